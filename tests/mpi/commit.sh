@@ -14,6 +14,8 @@ command_of() {
     case $1 in
     heat) command=("$jobs/heat" --size 64 --steps 50 --work 500) ;;
     bank) command=("$jobs/bank" --transfers 300 --work 500) ;;
+    # This one is stopped twice. A busy machine takes some snapshots more before each stop.
+    long-bank) command=("$jobs/bank" --transfers 1500 --work 100) ;;
     esac
 }
 
@@ -163,13 +165,13 @@ done
 
 # ---------------------------------------------------------------- what people do to DIR
 
-command_of bank
-expected_of bank 3
+command_of long-bank
+expected_of long-bank 3
 again=("$cairn" run --dir "$dir" -n 3 --interval off --keep 1000 -- "${command[@]}")
 
 # until_stopped DIR SNAPSHOT: let the run go on until it has this snapshot, and stop it.
 until_stopped() {
-    begin_slowly 500 "$cairn" run --dir "$1" -n 3 --interval 0 --keep 1000 -- "${command[@]}"
+    LINGER_TIMES=100 begin_slowly 100 "$cairn" run --dir "$1" -n 3 --interval 0 --keep 1000 -- "${command[@]}"
     until_true 30 test -f "$1/snapshots/$2/snapshot.h5" || fail "snapshot $2 was not committed"
     kill -TERM "$pid"
     finish
