@@ -57,8 +57,6 @@ static const char local_rule[] =
     "a restart on the same hosts goes on from the newest one, if it is newer than those in "
     "DIR, the job's log has it as committed, and all parts are still there";
 
-static const char *const use_texts[] = {"yes", "uncommitted", "damaged", "other run", "unreadable"};
-
 /* Messages in flight in the cut; the parts were checked just before. -1: cannot be told. */
 static int64_t count_messages(const char *dir, const cairn_entry *entry)
 {
@@ -121,8 +119,8 @@ static json_t *json_row(const row *one)
     const cairn_entry *entry = one->entry;
     const cairn_commit *commit = entry->commit;
     json_t *value = json_pack("{s:I, s:s, s:b, s:s, s:b, s:s, s:I}", "number", (json_int_t)entry->number, "level",
-                              "shared", "usable", entry->use == CAIRN_USE_YES, "use", use_texts[entry->use], "restart",
-                              one->restart, "why", "", "bytes", (json_int_t)entry->bytes);
+                              "shared", "usable", entry->use == CAIRN_USE_YES, "use", cairn_use_names[entry->use],
+                              "restart", one->restart, "why", "", "bytes", (json_int_t)entry->bytes);
 
     if (value == NULL) {
         return NULL;
@@ -222,6 +220,45 @@ static void find_local(const cairn_run_record *record, cairn_depth depth, hosted
     }
 }
 
+/* All but their messages. true: a restart would use one of them. */
+static bool fill_rows(row *rows, cairn_entry *entries, size_t count, bool finished)
+{
+    bool found = false;
+
+    for (size_t i = 0; i < count; i++) {
+        if (entries[i].use == CAIRN_USE_YES && finished) {
+            entries[i].use = CAIRN_USE_OTHER_RUN;
+            (void)snprintf(entries[i].why, sizeof entries[i].why, "its run has finished");
+        }
+        rows[i].entry = &entries[i];
+        rows[i].restart = !found && entries[i].use == CAIRN_USE_YES;
+        found = found || rows[i].restart;
+    }
+    return found;
+}
+
+static int list_remote(const char *url, bool json)
+{
+    cli_remote_snapshots all;
+    int code = cairn_cli_snapshots_remote(url, &all);
+    row *rows = calloc(all.count + 1, sizeof *rows);
+
+    if (rows == NULL) {
+        fprintf(stderr, "cairn: list: no memory\n");
+        code = CAIRN_EXIT_FAILURE;
+    } else if (code == CAIRN_EXIT_OK) {
+        for (size_t i = 0; i < all.count; i++) {
+            rows[i].messages = -1;
+        }
+        (void)fill_rows(rows, all.entries, all.count, all.finished);
+        code = print_rows(rows, all.count, &(hosted){.count = 0}, url, true, json);
+    }
+    free(rows);
+    free(all.entries);
+    free(all.commits);
+    return code;
+}
+
 static int list(const char *dir, cairn_depth depth, bool json)
 {
     cairn_run_record *record = NULL;
@@ -250,19 +287,11 @@ static int list(const char *dir, cairn_depth depth, bool json)
         goto out;
     }
     for (size_t i = 0; i < count; i++) {
-        rows[i] = (row){&entries[i], -1, false};
-        if (entries[i].use != CAIRN_USE_YES) {
-            continue;
-        }
-        rows[i].messages = depth == CAIRN_DEPTH_FULL ? count_messages(dir, &entries[i]) : -1;
-        if (record != NULL && record->finished) {
-            entries[i].use = CAIRN_USE_OTHER_RUN;
-            (void)snprintf(entries[i].why, sizeof entries[i].why, "its run has finished");
-            continue;
-        }
-        rows[i].restart = !found;
-        found = true;
+        bool counts = entries[i].use == CAIRN_USE_YES && depth == CAIRN_DEPTH_FULL;
+
+        rows[i].messages = counts ? count_messages(dir, &entries[i]) : -1;
     }
+    found = fill_rows(rows, entries, count, record != NULL && record->finished);
     if (status == CAIRN_OK && record == NULL && found) {
         fprintf(
             stderr,
@@ -306,7 +335,7 @@ int cairn_cli_list(int argc, char **argv)
         return o.code;
     }
     if (url != NULL && argc == optind) {
-        return cairn_cli_list_remote(url, json);
+        return list_remote(url, json);
     }
     if (url != NULL || argc - optind != 1) {
         return cairn_cli_usage_error("list", "one DIR is needed, or --url URL");

@@ -50,37 +50,55 @@ static const char *text_of(const json_t *row, const char *name)
     return text == NULL ? "-" : text;
 }
 
-int cairn_cli_list_remote(const char *url, bool json)
+static uint64_t number_of(const json_t *row, const char *name)
+{
+    const json_t *value = json_object_get(row, name);
+
+    return json_is_integer(value)  ? (uint64_t)json_integer_value(value)
+           : json_is_string(value) ? strtoull(json_string_value(value), NULL, 10)
+                                   : UINT64_MAX;
+}
+
+static void read_snapshot(const json_t *row, cairn_entry *entry, cairn_commit *commit)
+{
+    const char *why = json_string_value(json_object_get(row, "why"));
+
+    *entry = (cairn_entry){.number = number_of(row, "number"), .bytes = number_of(row, "bytes")};
+    while (entry->use < CAIRN_USE_UNREADABLE && strcmp(cairn_use_names[entry->use], text_of(row, "usable")) != 0) {
+        entry->use++;
+    }
+    (void)snprintf(entry->why, sizeof entry->why, "%s", why == NULL ? "" : why);
+    if (json_object_get(row, "committed") != NULL) {
+        *commit = (cairn_commit){.count = (uint32_t)number_of(row, "processes"),
+                                 .incarnation = (uint32_t)number_of(row, "incarnation"),
+                                 .step = number_of(row, "step")};
+        (void)snprintf(commit->committed, sizeof commit->committed, "%s", text_of(row, "committed"));
+        (void)snprintf(commit->job, sizeof commit->job, "%s", text_of(row, "job"));
+        (void)snprintf(commit->run, sizeof commit->run, "%s", text_of(row, "run"));
+        entry->commit = commit;
+    }
+}
+
+int cairn_cli_snapshots_remote(const char *url, cli_remote_snapshots *out)
 {
     int code = 0;
-    json_t *answer = ask("list", url, "GET", "/snapshots", &code);
+    json_t *job = ask("list", url, "GET", "", &code);
+    json_t *answer = job == NULL ? NULL : ask("list", url, "GET", "/snapshots", &code);
     const json_t *rows = json_object_get(answer, "snapshots");
 
-    if (answer == NULL) {
-        return code;
+    *out = (cli_remote_snapshots){.finished = strcmp(text_of(job, "state"), "finished") == 0};
+    out->entries = calloc(json_array_size(rows) + 1, sizeof *out->entries);
+    out->commits = calloc(json_array_size(rows) + 1, sizeof *out->commits);
+    if (out->entries == NULL || out->commits == NULL) {
+        fprintf(stderr, "cairn: list: no memory\n");
+        code = CAIRN_EXIT_FAILURE;
     }
-    if (json) {
-        code = cairn_cli_print_json("list", json_incref(json_object_get(answer, "snapshots")));
-        json_decref(answer);
-        return code;
-    }
-    if (json_array_size(rows) == 0) {
-        fprintf(stderr, "cairn: list: %s: no snapshots yet\n", url);
-    } else {
-        printf("%-8s %-21s %12s %9s %11s  %s\n", "NUMBER", "COMMITTED", "STEP", "PROCESSES", "BYTES", "USE");
-    }
-    for (size_t i = 0; i < json_array_size(rows); i++) {
-        const json_t *row = json_array_get(rows, i);
-        const char *why = text_of(row, "why");
-        char bytes[16];
-
-        cairn_cli_human(bytes, strtoull(text_of(row, "bytes"), NULL, 10));
-        printf("%-8s %-21s %12s %9d %11s  %s%s\n", text_of(row, "number"), text_of(row, "committed"),
-               text_of(row, "step"), (int)json_integer_value(json_object_get(row, "processes")), bytes,
-               strcmp(text_of(row, "usable"), "yes") == 0 ? "yes" : "no: ", strcmp(why, "-") == 0 ? "" : why);
+    for (; code == CAIRN_EXIT_OK && out->count < json_array_size(rows); out->count++) {
+        read_snapshot(json_array_get(rows, out->count), &out->entries[out->count], &out->commits[out->count]);
     }
     json_decref(answer);
-    return CAIRN_EXIT_OK;
+    json_decref(job);
+    return code;
 }
 
 int cairn_cli_stop_remote(const char *url, double timeout)

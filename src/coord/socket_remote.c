@@ -144,10 +144,11 @@ int cairn_remote_connect(const char *url, char *trouble, size_t bytes, bool *fin
     }
     *final = status == 401 || status == 403 || status == 404 || status == 400;
     (void)snprintf(trouble, bytes, "%s",
-                   status == 0                      ? "it does not answer"
-                   : status == 401 || status == 403 ? "it wants a token with the right `write`: set CAIRN_TOKEN"
-                   : status == 503                  ? "no job is running there"
-                                                    : "no `cairn serve` answers there");
+                   status == 0                            ? "it does not answer"
+                   : status == 401 || status == 403       ? "it wants a token with the right `write`: set CAIRN_TOKEN"
+                   : status == 404 && to.store[0] != '\0' ? "the server has no such job"
+                   : status == 503                        ? "no job is running there"
+                                                          : "no `cairn serve` answers there");
     (void)close(fd);
     return -1;
 }

@@ -13,15 +13,17 @@
 
 static json_t *json_snapshot(const cairn_entry *entry)
 {
-    static const char *const uses[] = {"yes", "uncommitted", "damaged", "other run", "unreadable"};
     const cairn_commit *commit = entry->commit;
     json_t *value = json_pack("{s:o, s:s, s:o, s:o}", "number", serve_json_number(entry->number), "usable",
-                              uses[entry->use], "bytes", serve_json_number(entry->bytes), "why",
+                              cairn_use_names[entry->use], "bytes", serve_json_number(entry->bytes), "why",
                               entry->use == CAIRN_USE_YES ? json_null() : cairn_json_text(entry->why));
 
     if (value != NULL && commit != NULL) {
         (void)json_object_set_new(value, "committed", cairn_json_text(commit->committed));
         (void)json_object_set_new(value, "processes", json_integer(commit->count));
+        (void)json_object_set_new(value, "incarnation", json_integer(commit->incarnation));
+        (void)json_object_set_new(value, "job", cairn_json_text(commit->job));
+        (void)json_object_set_new(value, "run", cairn_json_text(commit->run));
         (void)json_object_set_new(value, "step",
                                   commit->step == UINT64_MAX ? json_null() : serve_json_number(commit->step));
     }

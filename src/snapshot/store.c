@@ -12,6 +12,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+const char *const cairn_use_names[] = {"yes", "uncommitted", "damaged", "other run", "unreadable"};
+
 void cairn_store_snapshot_path(char *path, size_t bytes, const char *dir, uint64_t number)
 {
     (void)snprintf(path, bytes, "%s/snapshots/%06" PRIu64, dir, number);

@@ -65,6 +65,8 @@ typedef enum cairn_use {
     CAIRN_USE_UNREADABLE   /* no permission or input error; `why`                     */
 } cairn_use;
 
+extern const char *const cairn_use_names[];
+
 typedef struct cairn_entry {
     uint64_t number;
     cairn_use use;
