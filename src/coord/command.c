@@ -312,6 +312,7 @@ static void check_op(decoder *from, const cairn_question *request)
     int known = CAIRN_REQUEST_PREFIX | CAIRN_REQUEST_REPEAT;
 
     known |= request->op == CAIRN_OP_SEMAPHORE ? CAIRN_REQUEST_TRY : 0;
+    known |= request->op == CAIRN_OP_TXN ? CAIRN_REQUEST_SERVED : 0;
     if ((request->flags & ~known) != 0) {
         refuse_plainly(from, "unknown flags");
     }

@@ -42,8 +42,15 @@ typedef enum cairn_request_op {
 enum {
     CAIRN_REQUEST_PREFIX = 1, /* flags: the key is a prefix                                                     */
     CAIRN_REQUEST_REPEAT = 2, /* of no session, but it does no harm to apply it twice: it may be sent again */
-    CAIRN_REQUEST_TRY = 4     /* SEMAPHORE: CAIRN_E_BUSY if there is no permit                              */
+    CAIRN_REQUEST_TRY = 4,    /* SEMAPHORE: CAIRN_E_BUSY if there is no permit                              */
+    CAIRN_REQUEST_SERVED = 8  /* TXN: to delete a prefix leaves the keys under CAIRN_SERVE_KEYS         */
 };
+
+#define CAIRN_SERVE_KEYS "serve/" /* what `cairn serve` keeps in a store */
+
+/* Texts of refusals that a client can do something about. */
+#define CAIRN_TOO_LONG       "the request is too long: keys and values together have less than 64 KiB"
+#define CAIRN_UNACKNOWLEDGED "too many answers of this session are not acknowledged"
 
 #define CAIRN_TXN_MAX     128 /* comparisons, and operations of each branch */
 #define CAIRN_CHANGES_MAX 256

@@ -436,7 +436,7 @@ bool ask_begin(cairn_replica *r, uint64_t tag, const void *data, size_t bytes)
     refused.status = cairn_request_decode(data, bytes, &request, &r->storage, &error);
     if (refused.status == CAIRN_OK && bytes + 16 > r->options.paxos.value_max) {
         refused.status = CAIRN_E_INVALID;
-        refused.text = "the request is too long";
+        refused.text = CAIRN_TOO_LONG;
     }
     if (refused.status == CAIRN_OK && r->ask.count >= r->options.requests_max) {
         r->stats.busy++;

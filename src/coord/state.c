@@ -150,7 +150,7 @@ static cairn_response perform(cairn_state_machine *state, cairn_lease_entry *ses
     case CAIRN_OP_REVOKE:
         return revoke(state, session, command->number);
     case CAIRN_OP_TXN:
-        return cairn_state_transact(state, session, &command->txn);
+        return cairn_state_transact(state, session, command);
     case CAIRN_OP_LOCK:
         return cairn_wait_lock(state, session, command);
     case CAIRN_OP_UNLOCK:
@@ -220,7 +220,7 @@ static cairn_response apply_session(cairn_state_machine *state, const cairn_ques
             cairn_state_say(state, "request %" PRIu64 " was acknowledged and is forgotten", command->sequence));
     }
     if (command->op != CAIRN_OP_CLOSE && cairn_answers_full(session)) {
-        return cairn_state_refusal(CAIRN_E_BUSY, "too many answers of this session are not acknowledged");
+        return cairn_state_refusal(CAIRN_E_BUSY, CAIRN_UNACKNOWLEDGED);
     }
     cairn_response response = perform(state, session, command);
     begin_revision(state);
@@ -239,7 +239,7 @@ static cairn_response apply_plain(cairn_state_machine *state, const cairn_questi
     case CAIRN_OP_EXPIRE:
         return expire(state, command);
     case CAIRN_OP_TXN:
-        return cairn_state_transact(state, NULL, &command->txn);
+        return cairn_state_transact(state, NULL, command);
     default:
         return cairn_state_refusal(CAIRN_E_INVALID,
                                    cairn_state_say(state, "operation %u is no command without a session", command->op));

@@ -222,7 +222,8 @@ void cairn_change_delete(cairn_state_machine *state, cairn_key_entry *entry);
 void cairn_change_end_lease(cairn_state_machine *state, cairn_lease_entry *lease);
 
 /* Transactions (state_txn.c); session NULL: Cairn's own. */
-cairn_response cairn_state_transact(cairn_state_machine *state, const cairn_lease_entry *session, const cairn_txn *txn);
+cairn_response cairn_state_transact(cairn_state_machine *state, const cairn_lease_entry *session,
+                                    const cairn_question *command);
 
 /* Locks and barriers (state_wait.c). */
 cairn_response cairn_wait_lock(cairn_state_machine *state, cairn_lease_entry *session, const cairn_question *command);

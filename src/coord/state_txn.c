@@ -135,7 +135,7 @@ static void get(cairn_state_machine *state, const char *key)
 }
 
 /* Nobody but LOCK and UNLOCK changes locks, and no session Cairn's own keys: such keys stay. */
-static void delete_prefix(cairn_state_machine *state, const cairn_lease_entry *session, const char *prefix)
+static void delete_prefix(cairn_state_machine *state, const cairn_lease_entry *session, const char *prefix, bool served)
 {
     size_t length = strlen(prefix), count = 0, room = 0;
     cairn_cursor cursor = cairn_keys_seek(&state->keys, prefix, length, false);
@@ -143,7 +143,9 @@ static void delete_prefix(cairn_state_machine *state, const cairn_lease_entry *s
 
     while ((entry = cairn_keys_next(&state->keys, &cursor)) != NULL &&
            strncmp(entry->record->key, prefix, length) == 0) {
-        if (may_write(session, entry->record->key)) {
+        bool stays = served && strncmp(entry->record->key, CAIRN_SERVE_KEYS, strlen(CAIRN_SERVE_KEYS)) == 0;
+
+        if (!stays && may_write(session, entry->record->key)) {
             cairn_key_entry **more = cairn_state_more(state, doomed, &room, count, sizeof(cairn_key_entry *));
 
             if (more == NULL) {
@@ -159,7 +161,7 @@ static void delete_prefix(cairn_state_machine *state, const cairn_lease_entry *s
     free(doomed);
 }
 
-static void perform(cairn_state_machine *state, const cairn_lease_entry *session, const cairn_do *one)
+static void perform(cairn_state_machine *state, const cairn_lease_entry *session, const cairn_do *one, bool served)
 {
     cairn_key_entry *entry;
 
@@ -174,7 +176,7 @@ static void perform(cairn_state_machine *state, const cairn_lease_entry *session
         }
         break;
     case CAIRN_DO_DELETE_PREFIX:
-        delete_prefix(state, session, one->key);
+        delete_prefix(state, session, one->key, served);
         break;
     case CAIRN_DO_GET:
         get(state, one->key);
@@ -182,8 +184,10 @@ static void perform(cairn_state_machine *state, const cairn_lease_entry *session
     }
 }
 
-cairn_response cairn_state_transact(cairn_state_machine *state, const cairn_lease_entry *session, const cairn_txn *txn)
+cairn_response cairn_state_transact(cairn_state_machine *state, const cairn_lease_entry *session,
+                                    const cairn_question *command)
 {
+    const cairn_txn *txn = &command->txn;
     cairn_response response = {.status = CAIRN_OK, .held = true, .text = ""};
 
     if (!check_keys(state, session, txn->then, txn->then_count, &response) ||
@@ -199,7 +203,7 @@ cairn_response cairn_state_transact(cairn_state_machine *state, const cairn_leas
         return response;
     }
     for (size_t i = 0; i < count && !state->failed; i++) {
-        perform(state, session, &dos[i]);
+        perform(state, session, &dos[i], (command->flags & CAIRN_REQUEST_SERVED) != 0);
     }
     response.kvs = state->kvs;
     response.kv_count = state->kv_count;

@@ -1,5 +1,6 @@
 /* Changes of keys as they happen: server-sent events. The id of an event is its revision, so that a
- * client that was cut off goes on behind the last one that it has (`Last-Event-ID`).
+ * client that was cut off goes on behind the last one that it has (`Last-Event-ID`). A revision may
+ * change several keys. Then all its events but the last one have their number behind it: "17.1".
  *
  * Another job may come into production, and has a store of its own. So the ids of a service have the
  * name of the job before the revision, and the stream ends soon after a swap. */
@@ -12,15 +13,23 @@
 #include <stdlib.h>
 #include <string.h>
 
+/* Where a client goes on. */
+typedef struct resumed {
+    cairn_question watch;
+    uint64_t had; /* events of the watch's first revision */
+} resumed;
+
 static void put(serve_stream *s, const char *text)
 {
     cairn_pack_bytes(&s->out, text, strlen(text));
 }
 
-static void put_change(serve_stream *s, const cairn_change *change)
+/* nth: of its revision; 0: it is the last one. */
+static void put_change(serve_stream *s, const cairn_change *change, size_t nth)
 {
     json_t *value = change->deleted ? json_object() : serve_json_kv(&change->kv);
-    char head[80];
+    char head[100];
+    char part[24] = "";
     char *text;
 
     if (change->deleted && value != NULL) {
@@ -33,12 +42,33 @@ static void put_change(serve_stream *s, const cairn_change *change)
         s->ended = true;
         return;
     }
-    (void)snprintf(head, sizeof head, "id: %s%" PRIu64 "\nevent: %s\ndata: ", s->job, change->kv.modified,
+    if (nth != 0) {
+        (void)snprintf(part, sizeof part, ".%zu", nth);
+    }
+    (void)snprintf(head, sizeof head, "id: %s%" PRIu64 "%s\nevent: %s\ndata: ", s->job, change->kv.modified, part,
                    change->deleted ? "delete" : "put");
     put(s, head);
     put(s, text);
     put(s, "\n\n");
     free(text);
+}
+
+/* An answer has whole revisions, and every process has their changes in the same order. */
+static void put_changes(serve_request *r, const cairn_response *response)
+{
+    const resumed *from = r->own;
+    size_t nth = 0;
+
+    for (size_t i = 0; i < response->change_count; i++) {
+        const cairn_change *change = &response->changes[i];
+        bool last = i + 1 == response->change_count || change[1].kv.modified != change->kv.modified;
+
+        nth++;
+        if (change->kv.modified != from->watch.number || nth > from->had) {
+            put_change(r->stream, change, last ? 0 : nth);
+        }
+        nth = last ? 0 : nth;
+    }
 }
 
 /* In the thread of link.c. A client that does not read is cut off, and goes on when it comes back. */
@@ -52,8 +82,8 @@ static void told(serve_request *r, const cairn_response *response)
         put(s, ": still here\n\n");
     }
     s->ended = s->ended || moved || (response != NULL && response->status != CAIRN_OK);
-    for (size_t i = 0; response != NULL && i < response->change_count; i++) {
-        put_change(s, &response->changes[i]);
+    if (response != NULL) {
+        put_changes(r, response);
     }
     s->ended = s->ended || s->out.failed || s->out.bytes - s->sent > SERVE_STREAM_MAX;
     bool wake = s->waits && (s->ended || s->out.bytes > s->sent);
@@ -69,7 +99,7 @@ static void begun(serve_request *r, const cairn_response *response);
 /* The revision is ahead of the process that was asked. Is it ahead of the store, too? */
 static void compared(serve_request *r, const cairn_response *response)
 {
-    const cairn_question *watch = r->own;
+    const cairn_question *watch = &((const resumed *)r->own)->watch;
 
     if (response->status != CAIRN_OK && response->status != CAIRN_E_NOT_FOUND) {
         serve_refused(r, response);
@@ -80,17 +110,6 @@ static void compared(serve_request *r, const cairn_response *response)
                      response->revision, watch->number - 1);
     } else {
         serve_ask(r, watch, begun);
-    }
-}
-
-static void compare(serve_request *r)
-{
-    cairn_question *watch = serve_room(r, sizeof *watch);
-
-    if (watch != NULL) {
-        *watch = r->question;
-        r->own = watch;
-        serve_ask(r, &(cairn_question){.op = CAIRN_OP_READ, .key = "-"}, compared);
     }
 }
 
@@ -105,7 +124,7 @@ static void begun(serve_request *r, const cairn_response *response)
         return;
     }
     if (r->question.number > response->revision + 1) {
-        compare(r);
+        serve_ask(r, &(cairn_question){.op = CAIRN_OP_READ, .key = "-"}, compared);
         return;
     }
     r->stream = serve_stream_new();
@@ -128,14 +147,33 @@ static void begun(serve_request *r, const cairn_response *response)
     serve_ask(r, &next, begun);
 }
 
+/* "17" or "17.2" */
+static bool read_id(const char *id, resumed *from)
+{
+    size_t digits = strcspn(id, ".");
+
+    if (!serve_number(id, digits, &from->watch.number) || from->watch.number == UINT64_MAX) {
+        return false;
+    }
+    if (id[digits] == '\0') {
+        from->watch.number++;
+        return true;
+    }
+    return serve_number(id + digits + 1, strlen(id + digits + 1), &from->had);
+}
+
 void serve_events(serve_request *r)
 {
     const serve_text *prefix = serve_query(r, "prefix");
     const serve_text *from = serve_query(r, "from");
     const char *last = serve_asked(r, "Last-Event-ID");
-    cairn_question question = {
-        .op = CAIRN_OP_WATCH, .flags = CAIRN_REQUEST_PREFIX, .key = prefix == NULL ? "" : prefix->text};
+    resumed *at = r->own = serve_room(r, sizeof *at);
 
+    if (at == NULL) {
+        return;
+    }
+    at->watch = (cairn_question){
+        .op = CAIRN_OP_WATCH, .flags = CAIRN_REQUEST_PREFIX, .key = prefix == NULL ? "" : prefix->text};
     if (last != NULL && serve_route_is_live(r->route) && strchr(last, '-') != NULL) {
         const char *job = serve_folder_name(r->folder);
 
@@ -146,11 +184,9 @@ void serve_events(serve_request *r)
         }
         last += strlen(job) + 1;
     }
-    if (last != NULL && serve_number(last, strlen(last), &question.number)) {
-        question.number++;
-    } else if (last != NULL || (from != NULL && !serve_number(from->text, from->bytes, &question.number))) {
-        serve_refuse(r, "bad-request", NULL, "from and `Last-Event-ID` are revisions");
+    if (last != NULL ? !read_id(last, at) : from != NULL && !serve_number(from->text, from->bytes, &at->watch.number)) {
+        serve_refuse(r, "bad-request", NULL, "`from` is a revision, and `Last-Event-ID` the id of an event");
         return;
     }
-    serve_ask(r, &question, begun);
+    serve_ask(r, &at->watch, begun);
 }

@@ -170,6 +170,10 @@ static bool heeds_conditions(serve_request *r)
     if (r->head || strcmp(r->method, "GET") == 0) {
         return true;
     }
+    if (serve_asked(r, "Content-Range") != NULL) {
+        serve_refuse(r, "bad-request", NULL, "a part would replace the whole: send all of it, without `Content-Range`");
+        return false;
+    }
     for (size_t i = 0; i < sizeof who / sizeof who[0]; i++) {
         if (r->route->handle == who[i]) {
             return true;

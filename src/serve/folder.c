@@ -52,13 +52,37 @@ void serve_folder_hide(const serve_server *server, char *text)
     }
 }
 
-/* `cairn run` holds the lock of a folder for as long as it is at work there. */
-bool serve_folder_runs(const char *folder)
+const char *serve_folder_file(char path[CAIRN_PATH_BYTES], const char *folder, const char *name)
 {
-    char path[CAIRN_PATH_BYTES + 8];
+    (void)snprintf(path, CAIRN_PATH_BYTES, "%.4000s/%s", folder, name);
+    return path;
+}
 
-    (void)snprintf(path, sizeof path, "%s/lock", folder);
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
+bool serve_folder_has(const char *folder, const char *name)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    return access(serve_folder_file(path, folder, name), F_OK) == 0;
+}
+
+static bool has_keeper(const char *folder)
+{
+    char path[CAIRN_PATH_BYTES];
+    struct flock all = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
+    int fd = open(serve_folder_file(path, folder, SERVE_KEEPER), O_RDONLY | O_CLOEXEC);
+    bool held = fd >= 0 && fcntl(fd, F_OFD_GETLK, &all) == 0 && all.l_type != F_UNLCK;
+
+    if (fd >= 0) {
+        (void)close(fd);
+    }
+    return held;
+}
+
+/* `cairn run` holds the lock of a folder for as long as it is at work there. */
+static bool is_locked(const char *folder)
+{
+    char path[CAIRN_PATH_BYTES];
+    int fd = open(serve_folder_file(path, folder, "lock"), O_RDONLY | O_CLOEXEC);
     bool held = fd >= 0 && flock(fd, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK;
 
     if (fd >= 0) {
@@ -67,15 +91,18 @@ bool serve_folder_runs(const char *folder)
     return held;
 }
 
-/* The exit status that start.c has left there; -1: none. */
+bool serve_folder_runs(const char *folder)
+{
+    return has_keeper(folder) || is_locked(folder);
+}
+
+/* The exit status that launch.c has left there; -1: none. */
 static int exit_of(const char *folder)
 {
-    char path[CAIRN_PATH_BYTES + 8];
+    char path[CAIRN_PATH_BYTES];
     char text[8] = "";
     uint64_t status = 0;
-
-    (void)snprintf(path, sizeof path, "%s/exit", folder);
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    int fd = open(serve_folder_file(path, folder, "exit"), O_RDONLY | O_CLOEXEC);
     ssize_t got = fd < 0 ? 0 : read(fd, text, sizeof text - 1);
 
     if (fd >= 0) {
@@ -102,6 +129,7 @@ static bool is_ready(const char *path, serve_folder *folder)
             beat.phase == CAIRN_PHASE_STARTING) {
             return false;
         }
+        folder->leaves = folder->leaves || beat.phase != CAIRN_PHASE_RUNNING || beat.exit >= 0;
         double share = beat.total == 0 ? 0.0 : (double)beat.done / (double)beat.total;
         if (share < least) {
             least = share;
@@ -124,14 +152,17 @@ bool serve_folder_look(serve_request *r, const char *path, serve_folder *folder)
 {
     cairn_error error;
 
-    *folder = (serve_folder){.exit = exit_of(path)};
+    /* In this order: what a job leaves behind is there before it counts as ended. */
+    bool was_launched = serve_folder_has(path, "begun");
+    *folder = (serve_folder){.runs = serve_folder_runs(path)};
+    folder->exit = exit_of(path);
     if (cairn_run_record_read(path, &folder->record, &error) != CAIRN_OK && error.status != CAIRN_E_NOT_FOUND) {
         serve_folder_failed(r, &error);
         return false;
     }
     if (folder->record != NULL && folder->record->finished) {
         folder->state = SERVE_FINISHED;
-    } else if (serve_folder_runs(path)) {
+    } else if (folder->runs) {
         folder->state = folder->record != NULL && is_ready(path, folder) ? SERVE_RUNNING : SERVE_STARTING;
     } else if (folder->exit == CAIRN_EXIT_STOPPED) {
         folder->state = SERVE_STOPPED;
@@ -139,7 +170,7 @@ bool serve_folder_look(serve_request *r, const char *path, serve_folder *folder)
         folder->state = SERVE_FAILED;
     } else {
         /* A job that begins with another one's snapshot has a record before its first launch. */
-        bool launched = folder->record != NULL && folder->record->launches > 0;
+        bool launched = was_launched || (folder->record != NULL && folder->record->launches > 0);
 
         folder->state = launched ? SERVE_INTERRUPTED : SERVE_STARTING;
     }

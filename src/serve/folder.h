@@ -6,6 +6,10 @@
 #include "serve/parts.h"
 #include "snapshot/store.h"
 
+/* Files of a job that a server has started. */
+#define SERVE_KEEPER    "keeper" /* see launch.c */
+#define SERVE_WAS_READY "ready"  /* its start has succeeded */
+
 typedef enum serve_state {
     SERVE_STARTING,    /* it has been told to, and its processes are not ready */
     SERVE_RUNNING,     /* all processes are past cairn_init */
@@ -20,6 +24,8 @@ extern const char *const serve_state_names[];
 typedef struct serve_folder {
     cairn_run_record *record; /* NULL: there was no run yet */
     serve_state state;
+    bool runs;            /* see serve_folder_runs */
+    bool leaves;          /* it runs, and a process is on its way out */
     int exit;             /* -1: not known */
     uint64_t done, total; /* of the process that is furthest behind, while it runs; total 0: it does not say */
 } serve_folder;
@@ -27,7 +33,11 @@ typedef struct serve_folder {
 /* false: it cannot be read, which was refused. */
 bool serve_folder_look(serve_request *r, const char *path, serve_folder *folder);
 void serve_folder_end(serve_folder *folder);
+/* `cairn run` is at work there, or is being started. */
 bool serve_folder_runs(const char *path);
+/* The path of a file in the folder; returns `path`. */
+const char *serve_folder_file(char path[CAIRN_PATH_BYTES], const char *folder, const char *name);
+bool serve_folder_has(const char *folder, const char *name);
 /* An array: what each process of the newest launch has said of itself. */
 json_t *serve_folder_processes(const char *path, const cairn_run_record *record);
 

@@ -241,10 +241,10 @@ static bool fits(serve_request *r)
     return true;
 }
 
-/* Services and repeated POSTs have their keys under serve/: who may not start jobs may not touch what runs. */
-bool serve_key_is_own(serve_request *r, const char *key, bool prefix)
+/* Services and repeated POSTs have their keys under serve/. */
+bool serve_key_is_own(serve_request *r, const char *key)
 {
-    static const char *const own[] = {"cairn/", "serve/"};
+    static const char *const own[] = {"cairn/", CAIRN_SERVE_KEYS};
 
     for (size_t i = 0; i < sizeof own / sizeof own[0]; i++) {
         if (strncmp(key, own[i], strlen(own[i])) == 0) {
@@ -252,17 +252,13 @@ bool serve_key_is_own(serve_request *r, const char *key, bool prefix)
             return true;
         }
     }
-    if (prefix && strncmp(own[1], key, strlen(key)) == 0 && r->right < SERVE_RUN) {
-        serve_refuse(r, "right-missing", NULL, "services are among these keys, and this token may not stop jobs");
-        return true;
-    }
     return false;
 }
 
 void serve_key_put(serve_request *r)
 {
     const char *key = key_of(r);
-    change *c = key == NULL || serve_key_is_own(r, key, false) || !fits(r) ? NULL : serve_room(r, sizeof *c);
+    change *c = key == NULL || serve_key_is_own(r, key) || !fits(r) ? NULL : serve_room(r, sizeof *c);
 
     if (c == NULL || !precondition(r, key, c)) {
         return;
@@ -289,7 +285,7 @@ static void deleted_key(serve_request *r, const cairn_response *response)
 void serve_key_delete(serve_request *r)
 {
     const char *key = key_of(r);
-    change *c = key == NULL || serve_key_is_own(r, key, false) ? NULL : serve_room(r, sizeof *c);
+    change *c = key == NULL || serve_key_is_own(r, key) ? NULL : serve_room(r, sizeof *c);
 
     if (c == NULL || !precondition(r, key, c)) {
         return;
@@ -340,7 +336,7 @@ void serve_keys_add(serve_request *r)
     char *key = c == NULL || !fits(r) ? NULL : serve_room(r, CAIRN_KEY_MAX + 1);
     uint64_t name = 0;
 
-    if (key == NULL || (prefix != NULL && serve_key_is_own(r, prefix->text, false))) {
+    if (key == NULL || (prefix != NULL && serve_key_is_own(r, prefix->text))) {
         return;
     }
     if (!serve_once_number(r, &name) ||

@@ -10,6 +10,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define PAGE 1000u /* elements of a list at most, unless a client says otherwise */
+
 void serve_list_tag(char tag[SERVE_LIST_TAG_BYTES], const cairn_response *response)
 {
     uint64_t all = 0;
@@ -29,7 +31,48 @@ void serve_list_tag(char tag[SERVE_LIST_TAG_BYTES], const cairn_response *respon
     (void)snprintf(tag, SERVE_LIST_TAG_BYTES, "%" PRIu64 "-%08" PRIx32 "-list", response->revision, (uint32_t)all);
 }
 
-/* Where the list goes on, relative to where it is. */
+void serve_list_ask(serve_request *r, const char *room, serve_after *after)
+{
+    const serve_text *last = serve_query(r, "after");
+    size_t bytes = last == NULL ? 0 : strlen(room) + last->bytes;
+    char *key = last == NULL ? NULL : serve_room(r, bytes + 1);
+
+    if (key != NULL) {
+        (void)stpcpy(stpcpy(key, room), last->text);
+    }
+    if (last == NULL || key != NULL) {
+        serve_ask(r,
+                  &(cairn_question){.op = CAIRN_OP_READ,
+                                    .flags = CAIRN_REQUEST_PREFIX,
+                                    .key = room,
+                                    .value = key,
+                                    .bytes = bytes,
+                                    .number = PAGE},
+                  after);
+    }
+}
+
+/* Frees. */
+static json_t *json_link(cairn_pack *link)
+{
+    json_t *text = link->failed ? NULL : json_stringn((const char *)link->data, link->bytes);
+
+    free(link->data);
+    return text;
+}
+
+json_t *serve_list_next(const serve_request *r, const cairn_response *response)
+{
+    cairn_pack link = {0};
+
+    if (!response->more || response->kv_count == 0) {
+        return NULL;
+    }
+    serve_encode(&link, "?after=", response->kvs[response->kv_count - 1].key + strlen(r->question.key));
+    return json_link(&link);
+}
+
+/* Where the list of keys goes on, relative to where it is. */
 static json_t *json_next(const serve_request *r, const char *last)
 {
     char digits[SERVE_DIGITS_MAX];
@@ -38,9 +81,7 @@ static json_t *json_next(const serve_request *r, const char *last)
     serve_encode(&link, "?prefix=", r->question.key);
     serve_encode(&link, "&limit=", serve_digits(digits, r->question.number));
     serve_encode(&link, "&after=", last);
-    json_t *next = link.failed ? NULL : json_stringn((const char *)link.data, link.bytes);
-    free(link.data);
-    return next;
+    return json_link(&link);
 }
 
 static void got_list(serve_request *r, const cairn_response *response)
@@ -81,7 +122,7 @@ void serve_keys_list(serve_request *r)
     const serve_text *after = serve_query(r, "after");
     const serve_text *limit = serve_query(r, "limit");
     cairn_question question = {
-        .op = CAIRN_OP_READ, .flags = CAIRN_REQUEST_PREFIX, .key = prefix == NULL ? "" : prefix->text, .number = 1000};
+        .op = CAIRN_OP_READ, .flags = CAIRN_REQUEST_PREFIX, .key = prefix == NULL ? "" : prefix->text, .number = PAGE};
 
     if (serve_query(r, "key") != NULL) {
         serve_key_get(r);
@@ -134,10 +175,10 @@ void serve_keys_delete(serve_request *r)
     if (!serve_list_is_free(r)) {
         return;
     }
-    all = serve_key_is_own(r, prefix->text, true) ? NULL : serve_room(r, sizeof *all);
+    all = serve_key_is_own(r, prefix->text) ? NULL : serve_room(r, sizeof *all);
     if (all != NULL) {
         *all = (cairn_do){.kind = CAIRN_DO_DELETE_PREFIX, .key = prefix->text};
         cairn_txn txn = {.then = all, .then_count = 1};
-        serve_ask(r, &(cairn_question){.op = CAIRN_OP_TXN, .txn = txn}, deleted_keys);
+        serve_ask(r, &(cairn_question){.op = CAIRN_OP_TXN, .flags = CAIRN_REQUEST_SERVED, .txn = txn}, deleted_keys);
     }
 }

@@ -23,7 +23,7 @@
 #include <sys/random.h>
 #include <time.h>
 
-#define ROOM        "serve/once/"
+#define ROOM        CAIRN_SERVE_KEYS "once/"
 #define KEY_MAX     200u
 #define DAY_SECONDS 86400.0
 

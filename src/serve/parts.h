@@ -22,13 +22,15 @@
  *   begin.c         a job begins with the snapshot of another one
  *   forgotten.c     jobs that never got into the slot that they were started for
  *   programs.c      what may be started
- *   start.c         jobs are started
+ *   launch.c        `cairn run` is started
+ *   start.c         jobs are started, and go on
  *   tunnel.c        for `cairn kv --url`
  *   draw.c          traces: diagrams, and Chrome's format
  *   data.c          data sets
  *   words.c         what scan is asked
  *   rows.c          its answer, by GET
  *   queries.c       questions that take long
+ *   operations.c    how far is what takes long
  *   services.c      services, and what is swapped in them
  *   slots.c         deployments in staging and production
  *   events.c        changes of keys, as they happen
@@ -145,6 +147,8 @@ CAIRN_PRINTF(3, 4) void serve_header_add(serve_request *r, const char *name, con
 void serve_bytes(serve_request *r, unsigned status, const char *type, const void *data, size_t bytes);
 void serve_json(serve_request *r, unsigned status, json_t *value);
 void serve_empty(serve_request *r, unsigned status);
+/* 202, with the operation "WHAT-JOB". */
+void serve_accepted(serve_request *r, const char *what, const char *job);
 /* A file, or the part of it that `Range` asks for. It is closed later. tag: its ETag, or NULL: nobody is to keep it. */
 void serve_file(serve_request *r, const char *type, int fd, uint64_t size, const char *tag);
 /* An answer that says what went wrong and what to do. kind: one of serve_problems. more: further members, or NULL;
@@ -382,10 +386,14 @@ bool serve_target_read(serve_request *r);
 void serve_allow(const char *path, char *text, size_t bytes);
 
 /* true: clients may not change this key, or what begins so, which was refused. Of keys.c. */
-bool serve_key_is_own(serve_request *r, const char *key, bool prefix);
+bool serve_key_is_own(serve_request *r, const char *key);
 /* The ETag of a list of keys. Of lists.c. */
 #define SERVE_LIST_TAG_BYTES 48
 void serve_list_tag(char tag[SERVE_LIST_TAG_BYTES], const cairn_response *response);
+/* Ask for a page of what has its keys below `room`, from `?after=NAME` on. */
+void serve_list_ask(serve_request *r, const char *room, serve_after *after);
+/* Where that goes on, relative to where it is; NULL: it is whole. */
+json_t *serve_list_next(const serve_request *r, const cairn_response *response);
 /* No precondition belongs to it. false: there is one, which was refused. */
 bool serve_list_is_free(serve_request *r);
 serve_handler serve_keys_list, serve_keys_add, serve_keys_delete, serve_key_get, serve_key_put, serve_key_delete;
@@ -394,7 +402,8 @@ serve_handler serve_session_open, serve_session_keep, serve_session_end;
 serve_handler serve_locks_list, serve_lock_get, serve_lock_take, serve_lock_free;
 serve_handler serve_jobs_list, serve_job_get, serve_job_stop;
 serve_handler serve_snapshots_list, serve_snapshot_get, serve_snapshot_delete;
-serve_handler serve_programs_list, serve_job_start, serve_snapshot_take, serve_output_get, serve_processes_list;
+serve_handler serve_programs_list, serve_job_start, serve_job_go_on, serve_snapshot_take, serve_output_get,
+    serve_processes_list;
 serve_handler serve_services_list, serve_service_add, serve_service_get, serve_service_swap, serve_service_delete;
 serve_handler serve_slot_get, serve_slot_fill, serve_slot_empty, serve_deployment_get, serve_deployment_end;
 serve_handler serve_operation_get;

@@ -24,7 +24,7 @@ static const struct form *form_of(serve_request *r, const char *name)
 {
     const struct form *form = forms;
 
-    while (name != NULL && form->name != NULL && strcmp(form->name, name) != 0) {
+    while (form->name != NULL && (name == NULL || strcmp(form->name, name) != 0)) {
         form++;
     }
     if (form->name == NULL) {

@@ -23,7 +23,8 @@ const serve_problem serve_problems[] = {
     {"changed", 412, "It has changed", "A precondition does not hold: GET it again, and decide anew."},
     {"too-far-behind", 410, "These changes are no longer known",
      "Read what is there now, and go on from its revision."},
-    {"too-large", 413, "The body is too large", "A value has at most 32768 bytes, and JSON 512 KiB."},
+    {"too-large", 413, "The body is too large",
+     "A value has at most 32768 bytes, the keys and values of one change less than 64 KiB, and JSON 512 KiB."},
     {"wrong-type", 415, "The body is of another type", "JSON is needed here: `Content-Type: application/json`."},
     {"other-request", 422, "The Idempotency-Key was used before", "For another request: take a new one."},
     {"no-such-range", 416, "The file is shorter", "`Content-Range` says how long it is."},
@@ -127,6 +128,13 @@ void serve_json(serve_request *r, unsigned status, json_t *value)
     free(text);
 }
 
+void serve_accepted(serve_request *r, const char *what, const char *job)
+{
+    serve_header_add(r, "Location", SERVE_ROOT "/operations/%s-%s", what, job);
+    serve_header_add(r, "Retry-After", "1");
+    serve_json(r, 202, json_pack("{s:s, s:s}", "operation", what, "job", job));
+}
+
 const char *serve_id(const serve_request *r, char text[SERVE_ID_BYTES])
 {
     (void)snprintf(text, SERVE_ID_BYTES, "%d-%" PRIu64, (int)getpid(), r->number);
@@ -174,6 +182,8 @@ void serve_refused(serve_request *r, const cairn_response *response)
 
     switch (response->status) {
     case CAIRN_E_INVALID:
+        serve_refuse(r, strcmp(text, CAIRN_TOO_LONG) == 0 ? "too-large" : "bad-request", NULL, "%s", text);
+        break;
     case CAIRN_E_TRUNCATED:
     case CAIRN_E_RANGE:
         serve_refuse(r, "bad-request", NULL, "%s", text);

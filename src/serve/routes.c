@@ -22,6 +22,8 @@ static const serve_parameter of_delete[] = {
     {"key", "this key alone"},
     {NULL, NULL},
 };
+static const serve_parameter of_names[] = {
+    {"after", "only those behind this name; `next` of the answer is the next page"}, {NULL, NULL}};
 static const serve_parameter of_jobs[] = {{"before", "only jobs that were started before this one"}, {NULL, NULL}};
 static const serve_parameter of_output[] = {{"from", "only what is behind so many bytes"}, {NULL, NULL}};
 static const serve_parameter of_add[] = {{"prefix", "what the name begins with"}, {NULL, NULL}};
@@ -43,7 +45,7 @@ static const serve_parameter of_events[] = {
         {"processes", "integer", false, "how many (1)"},                                                               \
         {"spares", "integer", false, "more that wait for the death of one (0)"},                                       \
         {"interval", "number", false, "seconds between snapshots"}, {"trace", "boolean", false, "write a trace"},      \
-        {"from", "string", false, "the id of a job: begin with its newest snapshot"},                                  \
+        {"from", "string", false, "the id of a job: begin with its newest snapshot, without its keys"},                \
     {                                                                                                                  \
         .name = NULL                                                                                                   \
     }
@@ -135,7 +137,7 @@ const serve_route serve_routes[] = {
            JSON, NULL),
     STORES("DELETE", "/sessions/{session}", SERVE_WRITE, serve_session_end, "end a session, and free its locks", "200",
            NULL, NULL, JSON, NULL),
-    STORES("GET", "/locks", SERVE_READ, serve_locks_list, "locks that are held, and by whom", "200 304", NULL, NULL,
+    STORES("GET", "/locks", SERVE_READ, serve_locks_list, "locks that are held, and by whom", "200 304", of_names, NULL,
            JSON, "locks.js"),
     STORES("GET", "/locks/{lock*}", SERVE_READ, serve_lock_get, "who holds a lock", "200 304", NULL, NULL, JSON, NULL),
     STORES("PUT", "/locks/{lock*}", SERVE_WRITE, serve_lock_take, "take a lock; its token only rises",
@@ -160,6 +162,8 @@ const serve_route serve_routes[] = {
      "200 304", NULL, NULL, JSON, NULL},
     {"GET", SERVE_ROOT "/jobs/{job}", SERVE_READ, serve_job_get, "a job; `current` is that of this folder", "200 304",
      NULL, NULL, JSON, "job.js"},
+    {"POST", SERVE_ROOT "/jobs/{job}", SERVE_RUN, serve_job_go_on, "have a job go on that was stopped or has failed",
+     "202 409 429", NULL, NULL, JSON, NULL},
     {"DELETE", SERVE_ROOT "/jobs/{job}", SERVE_RUN, serve_job_stop, "take a last snapshot, and stop the job", "202 409",
      NULL, NULL, JSON, NULL},
     {"GET", SERVE_ROOT "/jobs/{job}/output", SERVE_READ, serve_output_get, "what it has printed; `Range` works",
@@ -189,8 +193,8 @@ const serve_route serve_routes[] = {
     {"DELETE", SERVE_ROOT "/queries/{query}", SERVE_RUN, serve_query_delete, "stop it, or delete its answer",
      "200 202 409", NULL, NULL, JSON, NULL},
 
-    {"GET", SERVE_ROOT "/services", SERVE_READ, serve_services_list, "services, and what is deployed", "200 304", NULL,
-     NULL, JSON, "services.js"},
+    {"GET", SERVE_ROOT "/services", SERVE_READ, serve_services_list, "services, and what is deployed", "200 304",
+     of_names, NULL, JSON, "services.js"},
     {"POST", SERVE_ROOT "/services", SERVE_RUN, serve_service_add, "make a service", "201 409 415", NULL,
      &takes_service, JSON, NULL},
     {"GET", SERVE_ROOT "/services/{service}", SERVE_READ, serve_service_get, "a service", "200 304", NULL, NULL, JSON,

@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define ROOM "serve/services/"
+#define ROOM CAIRN_SERVE_KEYS "services/"
 
 const char *const serve_slots[2] = {"production", "staging"};
 
@@ -136,12 +136,12 @@ static void got_services(serve_request *r, const cairn_response *response)
         (void)json_array_append_new(all, json_service(r, kv->key + strlen(ROOM), service));
         json_decref(service);
     }
-    serve_json_made(r, json_pack("{s:o}", "services", all));
+    serve_json_made(r, json_pack("{s:o, s:o*}", "services", all, "next", serve_list_next(r, response)));
 }
 
 void serve_services_list(serve_request *r)
 {
-    serve_ask(r, &(cairn_question){.op = CAIRN_OP_READ, .flags = CAIRN_REQUEST_PREFIX, .key = ROOM}, got_services);
+    serve_list_ask(r, ROOM, got_services);
 }
 
 static void added(serve_request *r, const cairn_response *response)

@@ -2,7 +2,8 @@
  * on with another server.
  *
  * A client's commands need a number that rises, and that no other server gives. The clock has it:
- * microseconds. Answers are forgotten when they are older than any client waits. */
+ * microseconds. Answers are forgotten when they are older than any client waits, and sooner when a
+ * busy session has no room for more. */
 #include "base/checksum.h"
 #include "serve/parts.h"
 
@@ -31,6 +32,20 @@ static cairn_question of_session(serve_request *r, uint8_t op, uint64_t session)
 
     r->own_session = true;
     return (cairn_question){.op = op, .session = session, .sequence = now, .acknowledged = now - FORGET_MICROS};
+}
+
+/* true: the session had no room for the answer. The question is asked again, and lets more go. */
+static bool makes_room(serve_request *r, const cairn_response *response, serve_after *after)
+{
+    cairn_question question = r->question;
+    uint64_t kept = question.acknowledged == 0 ? FORGET_MICROS : question.sequence - question.acknowledged;
+
+    if (response->status != CAIRN_E_BUSY || strcmp(response->text, CAIRN_UNACKNOWLEDGED) != 0 || kept == 0) {
+        return false;
+    }
+    question.acknowledged = question.sequence - kept / 8;
+    serve_ask(r, &question, after);
+    return true;
 }
 
 /* ---------------------------------------------------------------- sessions */
@@ -201,12 +216,12 @@ static void got_locks(serve_request *r, const cairn_response *response)
     for (size_t i = 0; i < response->kv_count; i++) {
         (void)json_array_append_new(locks, json_lock(&response->kvs[i]));
     }
-    serve_json(r, 200, json_pack("{s:o}", "locks", locks));
+    serve_json(r, 200, json_pack("{s:o, s:o*}", "locks", locks, "next", serve_list_next(r, response)));
 }
 
 void serve_locks_list(serve_request *r)
 {
-    serve_ask(r, &(cairn_question){.op = CAIRN_OP_READ, .flags = CAIRN_REQUEST_PREFIX, .key = LOCK_ROOM}, got_locks);
+    serve_list_ask(r, LOCK_ROOM, got_locks);
 }
 
 static void take(serve_request *r, const char *key);
@@ -215,8 +230,9 @@ static void take(serve_request *r, const char *key);
  * its place. */
 static void take_anew(serve_request *r, const cairn_response *response)
 {
-    (void)response;
-    take(r, r->question.key);
+    if (!makes_room(r, response, take_anew)) {
+        take(r, r->question.key);
+    }
 }
 
 static void unlock(serve_request *r, serve_after *after)
@@ -248,12 +264,16 @@ static void told_holder(serve_request *r, const cairn_response *response)
 
 static void ask_holder(serve_request *r, const cairn_response *response)
 {
-    (void)response;
-    serve_ask(r, &(cairn_question){.op = CAIRN_OP_READ, .key = r->question.key}, told_holder);
+    if (!makes_room(r, response, ask_holder)) {
+        serve_ask(r, &(cairn_question){.op = CAIRN_OP_READ, .key = r->question.key}, told_holder);
+    }
 }
 
 static void took_lock(serve_request *r, const cairn_response *response)
 {
+    if (makes_room(r, response, took_lock)) {
+        return;
+    }
     if (response->status == CAIRN_E_BUSY || response->status == CAIRN_E_STATE) {
         ask_holder(r, response);
     } else if (response->status == CAIRN_E_TIMEOUT) {
@@ -329,6 +349,9 @@ void serve_lock_take(serve_request *r)
 
 static void freed_lock(serve_request *r, const cairn_response *response)
 {
+    if (makes_room(r, response, freed_lock)) {
+        return;
+    }
     if (response->status != CAIRN_OK) {
         serve_refused(r, response);
     } else {
@@ -364,6 +387,7 @@ static void free_lock(serve_request *r, const cairn_response *response)
     cairn_question question = of_session(r, CAIRN_OP_UNLOCK, kv->lease);
     question.key = r->question.key;
     question.number = kv->modified;
+    question.acknowledged = 0; /* the holder may be a job or `cairn kv`, which count from 1 */
     serve_ask(r, &question, freed_lock);
 }
 

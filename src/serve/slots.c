@@ -1,4 +1,4 @@
-/* What is deployed in the slots of a service, and how far a start or a stop is. */
+/* What is deployed in the slots of a service. */
 #include "base/durable.h"
 #include "serve/folder.h"
 #include "serve/services.h"
@@ -77,13 +77,6 @@ void serve_deployment_get(serve_request *r)
     serve_with_service(r, got_deployment);
 }
 
-static void accepted(serve_request *r, const char *what, const char *job)
-{
-    serve_header_add(r, "Location", SERVE_ROOT "/operations/%s-%s", what, job);
-    serve_header_add(r, "Retry-After", "1");
-    serve_json(r, 202, json_pack("{s:s, s:s}", "operation", what, "job", job));
-}
-
 /* The job that was started is in no slot, so nobody would find it; unless the request may be sent
  * again. */
 static void undo(serve_request *r)
@@ -101,7 +94,7 @@ static void filled(serve_request *r, const cairn_response *response)
 {
     if (serve_once_changed(r, response) != 0) {
         serve_start_forget(r, json_string_value(json_object_get(r->json, "other")));
-        accepted(r, "start", r->started);
+        serve_accepted(r, "start", r->started);
     } else {
         undo(r);
     }
@@ -164,7 +157,7 @@ void serve_slot_fill(serve_request *r)
 {
     if (serve_once_done(r) != 0) {
         (void)serve_start_known(r, r->started);
-        accepted(r, "start", r->started);
+        serve_accepted(r, "start", r->started);
     } else if (slot_of(r) != NULL) {
         r->json = serve_body(r);
         if (r->json != NULL) {
@@ -183,7 +176,7 @@ static void emptied(serve_request *r, const cairn_response *response)
         if (serve_folder_runs(path) && r->server->options->stop(path, &error) != CAIRN_OK) {
             serve_folder_failed(r, &error);
         } else {
-            accepted(r, "stop", r->started);
+            serve_accepted(r, "stop", r->started);
         }
     }
 }
@@ -257,58 +250,4 @@ static void found_live(serve_request *r, const cairn_response *response)
 void serve_live(serve_request *r)
 {
     serve_with_service(r, found_live);
-}
-
-/* ---------------------------------------------------------------- operations */
-
-/* As the answer would have been if the client had waited for it. */
-static json_t *json_error(const char *job, const serve_folder *folder)
-{
-    char end[60] = "nobody knows how";
-
-    if (folder->exit >= 0) {
-        (void)snprintf(end, sizeof end, "with exit status %d", folder->exit);
-    }
-    return json_pack("{s:s, s:i, s:o}", "type", SERVE_PROBLEM_BASE "conflict", "status", 409, "detail",
-                     json_sprintf("the job has ended, %s; GET jobs/%s/output has what it said", end, job));
-}
-
-/* start-JOB, stop-JOB: what becomes of them is what the job's folder says. */
-void serve_operation_get(serve_request *r)
-{
-    char *id = r->name[0].text;
-    bool starts = strncmp(id, "start-", 6) == 0;
-    const char *job = starts ? id + 6 : strncmp(id, "stop-", 5) == 0 ? id + 5 : NULL;
-    serve_folder folder;
-    const char *status = "InProgress";
-
-    if (strncmp(id, "query-", 6) == 0) {
-        serve_query_operation(r, id + 6);
-        return;
-    }
-    if (strncmp(id, "snapshot-", 9) == 0) {
-        serve_snapshot_operation(r, id + 9);
-        return;
-    }
-    r->job = (serve_text){(char *)(uintptr_t)job, job == NULL ? 0 : strlen(job)};
-    if (job == NULL) {
-        serve_refuse(r, "not-found", NULL, "there is no such operation");
-        return;
-    }
-    if (!serve_job_find(r) || !serve_folder_look(r, r->folder, &folder)) {
-        return;
-    }
-    if (starts && folder.state != SERVE_STARTING) {
-        status = folder.state == SERVE_FAILED || folder.state == SERVE_INTERRUPTED ? "Failed" : "Succeeded";
-    } else if (!starts && !serve_folder_runs(r->folder)) {
-        status = "Succeeded";
-    }
-    json_t *operation = json_pack("{s:s, s:s, s:s, s:s}", "id", id, "status", status, "job", job, "state",
-                                  serve_state_names[folder.state]);
-    if (strcmp(status, "Failed") == 0) {
-        (void)json_object_set_new(operation, "error", json_error(job, &folder));
-    }
-    serve_folder_end(&folder);
-    serve_header_add(r, "Retry-After", "1");
-    serve_json_made(r, operation);
 }

@@ -1,37 +1,36 @@
 #include "serve/start.h"
 
 #include "serve/folder.h"
-#include "serve/process.h"
 
 #include <dirent.h>
 #include <errno.h>
-#include <fcntl.h>
+#include <ftw.h>
 #include <inttypes.h>
-#include <signal.h>
-#include <spawn.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 
-#define ARGUMENTS_MAX 256
-#define PROCESSES_MAX 4096
+#define ARGUMENTS_MAX  256
+#define ARGUMENT_BYTES 100000 /* Linux takes 128 KiB in one argument */
+#define PROCESSES_MAX  4096
 
-/* Runs what follows, and leaves its exit status in DIR/exit. It goes on when the server does not. A
- * POST that is sent again comes here again: whoever makes DIR/begun runs it, and nobody else. */
-static char script[] = "dir=$1; shift; set -C; (: >\"$dir/begun\") 2>/dev/null || exit 0; set +C\n"
-                       "(\"$@\"; echo $? >\"$dir/exit.new\"; mv \"$dir/exit.new\" \"$dir/exit\") &";
+static bool may_start(serve_request *r)
+{
+    if (r->server->options->programs == NULL) {
+        serve_refuse(r, "conflict", NULL, "this server starts no jobs; `cairn serve --programs FOLDER` does");
+    }
+    return r->server->options->programs != NULL;
+}
 
 /* The program: a name in the folder of programs, never a path. */
 static bool find_program(serve_request *r, const json_t *request, char path[CAIRN_PATH_BYTES])
 {
     const char *name = json_string_value(json_object_get(request, "program"));
 
-    if (r->server->options->programs == NULL) {
-        serve_refuse(r, "conflict", NULL, "this server starts no jobs; `cairn serve --programs FOLDER` does");
+    if (!may_start(r)) {
         return false;
     }
     if (name == NULL || !serve_program_find(r->server, name, path)) {
@@ -122,48 +121,20 @@ static bool make_folder(serve_request *r, char id[SERVE_JOB_DIGITS + 1], char pa
     return failed == 0;
 }
 
-bool serve_start_folder(serve_request *r, char id[SERVE_JOB_DIGITS + 1], char path[CAIRN_PATH_BYTES])
+static bool has_room(serve_request *r)
 {
     if (count_running(r->server) >= r->server->options->jobs_max) {
         serve_refuse(r, "too-many", NULL, "%u jobs run already", r->server->options->jobs_max);
         return false;
     }
-    return make_folder(r, id, path);
+    return true;
 }
 
-static int launch(const char *folder, char **arguments)
+bool serve_start_folder(serve_request *r, char id[SERVE_JOB_DIGITS + 1], char path[CAIRN_PATH_BYTES])
 {
-    char output[CAIRN_PATH_BYTES + 8];
-    posix_spawn_file_actions_t files;
-    posix_spawnattr_t attributes;
-    sigset_t none;
-    pid_t shell = 0;
-    int failed;
+    char known[SERVE_JOB_DIGITS + 1];
 
-    (void)snprintf(output, sizeof output, "%s/output", folder);
-    (void)sigemptyset(&none);
-    (void)posix_spawnattr_init(&attributes);
-    (void)posix_spawnattr_setsigmask(&attributes, &none);
-    (void)posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSID);
-    (void)posix_spawn_file_actions_init(&files);
-    (void)posix_spawn_file_actions_addopen(&files, 0, "/dev/null", O_RDONLY, 0);
-    (void)posix_spawn_file_actions_addopen(&files, 1, output, O_WRONLY | O_CREAT | O_APPEND, 0666);
-    (void)posix_spawn_file_actions_adddup2(&files, 1, 2);
-    failed = posix_spawn(&shell, "/bin/sh", &files, &attributes, arguments, environ);
-    (void)posix_spawn_file_actions_destroy(&files);
-    (void)posix_spawnattr_destroy(&attributes);
-    if (failed == 0) {
-        (void)waitpid(shell, NULL, 0); /* the job is in the background of it */
-    }
-    return failed;
-}
-
-static bool has_begun(const char *folder)
-{
-    char path[CAIRN_PATH_BYTES + 8];
-
-    (void)snprintf(path, sizeof path, "%s/begun", folder);
-    return access(path, F_OK) == 0;
+    return (serve_start_known(r, known) || has_room(r)) && make_folder(r, id, path);
 }
 
 bool serve_start_known(const serve_request *r, char id[SERVE_JOB_DIGITS + 1])
@@ -175,32 +146,27 @@ bool serve_start_known(const serve_request *r, char id[SERVE_JOB_DIGITS + 1])
         (void)snprintf(id, SERVE_JOB_DIGITS + 1, "%016" PRIx64, time);
         serve_folder_of(path, r->server, id);
     }
-    return time != 0 && has_begun(path);
+    return time != 0 && serve_folder_has(path, "begun");
 }
 
+static int remove_entry(const char *path, const struct stat *found, int kind, struct FTW *at)
+{
+    (void)found;
+    (void)kind;
+    (void)at;
+    (void)remove(path);
+    return 0;
+}
+
+/* The folder of a job that could not be started goes, with all that was put into it. */
 bool serve_start_run(serve_request *r, char *folder, char *const *options, size_t count)
 {
-    char shell[] = "sh";
-    char flag[] = "-c";
-    char run[] = "run";
-    char quiet[] = "--quiet";
-    char dir[] = "--dir";
-    char self[CAIRN_PATH_BYTES] = "";
-    char *const begin[] = {shell, flag, script, shell, folder, self, run, quiet, dir, folder};
-    size_t used = sizeof begin / sizeof begin[0];
-    char **arguments = serve_room(r, (used + count + 1) * sizeof *arguments);
-    int failed = serve_command(self) ? 0 : ENOENT;
+    bool launched = serve_launch(r, folder, options, count);
 
-    if (arguments == NULL) {
-        return false;
+    if (!launched && !serve_folder_has(folder, "begun")) {
+        (void)nftw(folder, remove_entry, 8, FTW_DEPTH | FTW_PHYS);
     }
-    memcpy(arguments, begin, sizeof begin);
-    memcpy(arguments + used, options, count * sizeof *options);
-    failed = failed == 0 ? launch(folder, arguments) : failed;
-    if (failed != 0) {
-        serve_refuse(r, "internal", NULL, "the job cannot be started: %s", strerror(failed));
-    }
-    return failed == 0;
+    return launched;
 }
 
 bool serve_start(serve_request *r, const json_t *request, char id[SERVE_JOB_DIGITS + 1])
@@ -245,8 +211,9 @@ bool serve_start(serve_request *r, const json_t *request, char id[SERVE_JOB_DIGI
     for (size_t i = 0; i < json_array_size(given); i++) {
         const json_t *one = json_array_get(given, i);
 
-        if (!json_is_string(one)) {
-            serve_refuse(r, "bad-request", NULL, "`arguments` is an array of texts");
+        if (!json_is_string(one) || json_string_length(one) > ARGUMENT_BYTES) {
+            serve_refuse(r, "bad-request", NULL, "`arguments` is an array of texts, each of at most %d bytes",
+                         ARGUMENT_BYTES);
             return false;
         }
         arguments[used] = serve_room(r, json_string_length(one) + 1);
@@ -260,7 +227,7 @@ bool serve_start(serve_request *r, const json_t *request, char id[SERVE_JOB_DIGI
     if (!serve_start_folder(r, id, folder)) {
         return false;
     }
-    if (has_begun(folder)) { /* the POST was sent again */
+    if (serve_folder_has(folder, "begun")) { /* the POST was sent again */
         return true;
     }
     if (!serve_begin(r, json_object_get(request, "from"), folder, arguments + first, used - first)) {
@@ -281,4 +248,28 @@ void serve_job_start(serve_request *r)
         serve_json(r, 201, json_pack("{s:s, s:s}", "id", id, "state", "starting"));
     }
     json_decref(request);
+}
+
+/* In its own folder, so it keeps its id, its store and its place in a service. */
+void serve_job_go_on(serve_request *r)
+{
+    char path[CAIRN_PATH_BYTES];
+    serve_folder folder;
+
+    if (r->body.bytes > 0) {
+        serve_refuse(r, "bad-request", NULL, "a job goes on as it was started: send no body");
+        return;
+    }
+    if (!serve_job_find(r) || !may_start(r) || !serve_folder_look(r, r->folder, &folder)) {
+        return;
+    }
+    (void)snprintf(path, sizeof path, "%s", r->folder);
+    if (folder.state == SERVE_FINISHED) {
+        serve_refuse(r, "conflict", NULL, "the job is done: POST jobs starts another one");
+    } else if (folder.runs) {
+        serve_refuse(r, "conflict", NULL, "the job is running");
+    } else if (has_room(r) && serve_launch_again(r, path)) {
+        serve_accepted(r, "start", r->job.text);
+    }
+    serve_folder_end(&folder);
 }

@@ -20,6 +20,11 @@ bool serve_start_known(const serve_request *r, char id[SERVE_JOB_DIGITS + 1]);
 bool serve_start_folder(serve_request *r, char id[SERVE_JOB_DIGITS + 1], char path[CAIRN_PATH_BYTES]);
 bool serve_start_run(serve_request *r, char *folder, char *const *options, size_t count);
 
+/* Start `cairn run` in the folder, unless that was done; start it once more, with the same options.
+ * Of launch.c. false: refused. */
+bool serve_launch(serve_request *r, char *folder, char *const *options, size_t count);
+bool serve_launch_again(serve_request *r, char *folder);
+
 /* Note in its folder the slot that a job is for, if it is for one; end those that were started for the
  * slot of this request and are in none. other: the job in the other slot, or NULL. Of forgotten.c. */
 void serve_start_note(const serve_request *r, const char *folder);

@@ -81,7 +81,7 @@ static bool read_do(serve_request *r, const json_t *from, cairn_do *to)
     }
     to->value = json_string_value(value);
     to->bytes = value == NULL ? 0 : json_string_length(value);
-    return to->kind == CAIRN_DO_GET || !serve_key_is_own(r, to->key, to->kind == CAIRN_DO_DELETE_PREFIX);
+    return to->kind == CAIRN_DO_GET || !serve_key_is_own(r, to->key);
 }
 
 /* An array of the body, as `size` bytes an element. false: refused. */
@@ -151,7 +151,7 @@ void serve_transact(serve_request *r)
     txn.otherwise = branches[1];
     txn.then_count = counts[0];
     txn.otherwise_count = counts[1];
-    serve_ask(r, &(cairn_question){.op = CAIRN_OP_TXN, .txn = txn}, done);
+    serve_ask(r, &(cairn_question){.op = CAIRN_OP_TXN, .flags = CAIRN_REQUEST_SERVED, .txn = txn}, done);
 }
 
 /* ---------------------------------------------------------------- all keys with a prefix */
@@ -185,7 +185,7 @@ static bool read_key(serve_request *r, const json_t *from, const char *prefix, c
     }
     to->value = json_string_value(value);
     to->bytes = json_string_length(value);
-    return !serve_key_is_own(r, to->key, false);
+    return !serve_key_is_own(r, to->key);
 }
 
 /* {"keys": [{"key": "config/rate", "value": "1M"}]} */
@@ -214,7 +214,7 @@ static void replace(serve_request *r, const char *prefix)
         }
     }
     cairn_txn txn = {.then = all, .then_count = count + 1};
-    serve_ask(r, &(cairn_question){.op = CAIRN_OP_TXN, .txn = txn}, replaced);
+    serve_ask(r, &(cairn_question){.op = CAIRN_OP_TXN, .flags = CAIRN_REQUEST_SERVED, .txn = txn}, replaced);
 }
 
 void serve_keys_put(serve_request *r)
@@ -225,7 +225,7 @@ void serve_keys_put(serve_request *r)
         serve_key_put(r);
     } else if (prefix == NULL) {
         serve_refuse(r, "bad-request", NULL, "say which keys: ?prefix=... (an empty one means all), or ?key=...");
-    } else if (serve_list_is_free(r) && !serve_key_is_own(r, prefix->text, true)) {
+    } else if (serve_list_is_free(r) && !serve_key_is_own(r, prefix->text)) {
         replace(r, prefix->text);
     }
 }

@@ -3,11 +3,12 @@
 import assert from 'node:assert/strict';
 import { createRequire } from 'node:module';
 import { OTHER, ask, raw, tokens } from './serve_ask.mjs';
-import { continued, deployments, died, listed } from './serve_deploy.mjs';
+import { continued, deployments, listed } from './serve_deploy.mjs';
+import { died, hasty, refused } from './serve_jobs.mjs';
 import { data, queries, sealed } from './serve_data.mjs';
 import { idle, limits } from './serve_limits.mjs';
 import { cached, killed, unread } from './serve_proxy.mjs';
-import { events, locks, repeated, stores, together, whole } from './serve_stores.mjs';
+import { busy, events, locks, repeated, spared, stores, together, whole } from './serve_stores.mjs';
 import { mixed, ways } from './serve_ways.mjs';
 
 /** What the server says of itself is OpenAPI 3.1, by a validator that others have written. */
@@ -156,6 +157,10 @@ const parts = {
         session,
         deployments,
         stores,
+        spared,
+        busy,
+        hasty,
+        refused,
         continued,
         died,
         data,

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# timeout: 120
+# timeout: 180
 # `cairn serve`: each path with each method, and what the six constraints of REST ask for. One job,
 # which dies in between.
 # shellcheck source-path=SCRIPTDIR source=common.sh
@@ -75,6 +75,14 @@ expect_code 0 "put into the store of another job elsewhere"
 run "$cairn" stop --url "$ONE/jobs/$id"
 expect_code 0 "stop another job elsewhere"
 expect_text "$out" "/jobs/$id: stopped$" "stop another job elsewhere"
+for how in --json --quick; do
+    run "$cairn" list $how --url "$ONE/jobs/$id"
+    "$cairn" list $how --quick "$dir/jobs/$id" | cmp -s - "$out" || show=$out fail "list $how is another one elsewhere"
+done
+# The session of who held a lock can go on when somebody has taken the lock away.
+run "$cairn" kv --url "$ONE" lock far -- curl -sS --unix-socket "$SOCKET" -X DELETE http://localhost/v1/locks/far
+expect_text "$out" '"revision"' "a lock is taken away"
+expect_no_text "$err" 'forgotten' "a lock is taken away"
 CAIRN_TOKEN=wrong run "$cairn" kv --url "$ONE" get far/a
 expect_code 69 "without a token"
 expect_text "$err" 'wants a token' "without a token"

@@ -1,13 +1,13 @@
 // Deployments: two versions of a service change places, and a new one goes on from the old one.
 import assert from 'node:assert/strict';
-import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { ask, location, OTHER, pause, TOKENS, until } from './serve_ask.mjs';
 
 const SWAPS = Number(process.env.SWAPS ?? 1000);
 
 /** @param {import('./serve_ask.mjs').Answer} answer */
-async function done(answer) {
+export async function done(answer) {
     assert.equal(answer.status, 202, answer.text);
     await until(location(answer), (json) => json.status === 'Succeeded');
     return answer.json.job;
@@ -264,26 +264,4 @@ export async function continued() {
     }
     await deleted(`/jobs/${old}/snapshots`);
     assert.equal((await ask('DELETE', '/services/sim')).status, 200);
-}
-
-/** The server is a client of the job: what is on disk is served when all of that is killed. */
-export async function died() {
-    const body = { program: 'coord', arguments: ['--quiet'] };
-    const { id } = (await ask('POST', '/jobs', { body })).json;
-    await until(`/jobs/${id}`, (json) => json.state === 'running');
-    assert.equal((await ask('PUT', `/jobs/${id}/keys/a`, { body: 'a' })).status, 201);
-    const folder = `${dirname(TOKENS)}/jobs/${id}`;
-    const runner = /^process (\d+)/.exec(readFileSync(`${folder}/lock`, 'utf8'))?.[1];
-    const own = / pid (\d+)/.exec(readFileSync(`${folder}/status/process-000000`, 'utf8'))?.[1];
-    for (const pid of [runner, own]) {
-        process.kill(Number(pid), 'SIGKILL');
-    }
-    await until(`/jobs/${id}`, (json) => json.state === 'failed');
-    for (const part of ['output', 'snapshots', 'processes']) {
-        assert.equal((await ask('GET', `/jobs/${id}/${part}`)).status, 200, part);
-    }
-    const { status, error } = (await ask('GET', `/operations/start-${id}`)).json;
-    assert.deepEqual([status, error?.status, /137/.test(error?.detail)], ['Failed', 409, true]);
-    const gone = await ask('GET', `/jobs/${id}/keys/a`);
-    assert.deepEqual([gone.status, gone.json.type, gone.headers['retry-after']], [503, 'problems/no-job', '1']);
 }

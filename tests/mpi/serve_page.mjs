@@ -173,7 +173,8 @@ async function again() {
     await browser.value(`(${press('Stop')}.click(), ${press('Sure?')}.click())`);
     await browser.until(`document.querySelector('h2 .stopped') !== null`);
     await browser.value(`${press('Go on from the last snapshot')}.click()`);
-    await browser.until(`location.hash !== '${stopped}' && ${text('restarted from snapshot')}`);
+    await browser.until(`location.hash === '${stopped}' && ${text('restarted from snapshot')}`);
+    await browser.until(`document.querySelector('h2 .running') !== null`);
     await browser.value(`(${press('Stop')}.click(), ${press('Sure?')}.click())`);
     await browser.until(`document.querySelector('h2 .stopped') !== null`);
 }

@@ -67,7 +67,10 @@ export async function whole(at = '') {
     assert.equal(await refused(Array.from({ length: 128 }, (_, i) => ({ key: `w/ä&${i}`, value: '' }))), 400);
     assert.equal((await ask('PUT', `${at}/keys`, { body: { keys: [] } })).status, 400, 'no prefix');
     assert.equal((await ask('PUT', `${at}/keys?prefix=serve/`, { body: { keys: [] } })).status, 409);
-    assert.equal((await ask('PUT', `${at}/keys?prefix=`, { body: { keys: [] }, right: 'write' })).status, 403);
+    const long = ['1', '2', '3'].map((name) => ({ key: `w/ä&${name}`, value: 'x'.repeat(30000) }));
+    assert.equal(await refused(long), 413);
+    const headers = { 'Content-Range': 'bytes 0-0/9' };
+    assert.equal((await ask('PUT', `${at}/keys/a`, { body: 'x', headers })).status, 400);
     assert.equal((await ask('GET', path)).json.keys.length, 2);
 
     for (const method of ['GET', 'PUT', 'DELETE']) {
@@ -160,13 +163,20 @@ export async function events(at = '') {
     const revisions = (/** @type {string[]} */ some) => some.map((id) => id.replace(/^[0-9a-f]{16}-/, ''));
     assert.deepEqual(revisions(ids), made);
     assert.deepEqual(revisions(await listen(ids[0], 2)), made.slice(1));
+    // Who is cut off between the events of one revision gets the rest of them.
+    const then = ['4', '5', '6'].map((name) => ({ put: `e/${name}`, value: name }));
+    const { revision: all } = (await ask('POST', `${at}/transactions`, { body: { then } })).json;
+    const three = await listen(ids[2], 3);
+    assert.deepEqual(revisions(three), [`${all}.1`, `${all}.2`, all]);
+    assert.deepEqual(await listen(three[0], 2), three.slice(1));
+    assert.deepEqual(await listen(three[1], 1), three.slice(2));
     const headers = { 'Last-Event-ID': '999999999' }; // of a store that was there before this one
     assert.equal((await ask('GET', `${at}/events`, { headers })).status, 410);
 }
 
 /** A POST that is sent again, to another server, is done once. @param {string} [at] */
 export async function repeated(at = '') {
-    const headers = { 'Idempotency-Key': 'order 7' };
+    const headers = { 'Idempotency-Key': `order 7 of ${at}` };
     const first = await ask('POST', `${at}/keys?prefix=once/`, { body: '1', headers });
     const second = await ask('POST', `${at}/keys?prefix=once/`, { body: '1', headers, server: OTHER });
     assert.deepEqual([first.status, second.status, second.text], [201, 201, first.text]);
@@ -176,9 +186,50 @@ export async function repeated(at = '') {
     // The answer leads to the key, whatever is in its name, also when it is repeated.
     const odd = `${at}/keys?prefix=${encodeURIComponent(`once/a&b+ä\r\n${'x'.repeat(300)}`)}`;
     for (let i = 0; i < 2; i++) {
-        const made = await ask('POST', odd, { body: 'odd', headers: { 'Idempotency-Key': 'order 8' } });
+        const made = await ask('POST', odd, { body: 'odd', headers: { 'Idempotency-Key': `order 8 of ${at}` } });
         assert.equal((await ask('GET', location(made))).text, 'odd');
     }
+}
+
+/** To delete a prefix leaves what the server itself keeps below it. */
+export async function spared() {
+    assert.equal((await ask('POST', '/services', { body: { name: 'spared' } })).status, 201);
+    /** @type {[string, string, object?][]} */
+    const ways = [
+        ['DELETE', '/keys?prefix=se'],
+        ['PUT', '/keys?prefix=se', { keys: [] }],
+        ['POST', '/transactions', { then: [{ 'delete-prefix': 'se' }] }],
+    ];
+    for (const [method, path, body] of ways) {
+        assert.equal((await ask('PUT', '/keys/server', { body: '' })).status, 201);
+        assert.equal((await ask(method, path, { body, right: 'write' })).status, 200, method);
+        assert.equal((await ask('GET', '/services/spared')).status, 200, method);
+    }
+    assert.equal((await ask('GET', '/keys/server')).status, 404);
+    assert.equal((await ask('DELETE', '/services/spared')).status, 200);
+}
+
+/** One session takes more locks than the store remembers answers, and the list has them all. */
+export async function busy() {
+    const COUNT = 4200;
+    const { session } = (await ask('POST', '/sessions', { body: { ttl: 3600 } })).json;
+    let taken = 0;
+    const take = async () => {
+        while (taken < COUNT) {
+            const answer = await ask('PUT', `/locks/busy/${taken++}`, { body: { session } });
+            assert.equal(answer.status, 201, answer.text);
+        }
+    };
+    await Promise.all(Array.from({ length: 32 }, take));
+    assert.equal((await ask('DELETE', '/locks/busy/0')).status, 200);
+    const names = new Set();
+    for (let next = ''; next !== undefined;) {
+        const { json } = await ask('GET', `/locks${next}`);
+        json.locks.forEach((/** @type {any} */ one) => one.session === session && names.add(one.name));
+        next = json.next;
+    }
+    assert.equal(names.size, COUNT - 1);
+    assert.equal((await ask('DELETE', `/sessions/${session}`)).status, 200);
 }
 
 /**

@@ -1,22 +1,5 @@
 // One job, with its processes, snapshots, output and space-time diagram.
-import { ask } from './ask.js';
 import { badge, danger, make } from './make.js';
-
-/**
- * Another job begins where this one has stopped.
- *
- * @param {any} job
- * @param {import('./main.js').Tools} tools
- */
-async function goOn({ id, arguments: [program, ...rest] }, tools) {
-    const { value } = await ask(`jobs/${id}/snapshots`);
-    const last = value.snapshots.find((/** @type {any} */ one) => one.usable === 'yes');
-    const how = last && { processes: last.processes, from: id };
-    const answer = await tools.act('jobs', { method: 'POST', body: { program, arguments: rest, ...how } });
-    if (answer) {
-        tools.go(`jobs/${answer.value.id}`);
-    }
-}
 
 /** @type {import('./main.js').Viewer} */
 export function show(job, tools) {
@@ -37,7 +20,7 @@ export function show(job, tools) {
             ),
             danger('Stop', 'the job', () => tools.act(path, { method: 'DELETE' }), !on),
             ['stopped', 'failed', 'interrupted'].includes(job.state) &&
-                make('button', { click: () => goOn(job, tools) }, 'Go on from the last snapshot'),
+                make('button', { click: () => tools.act(path, { method: 'POST' }) }, 'Go on from the last snapshot'),
             make('a', { href: `#${path}/trace` }, 'Space-time diagram'),
             make('a', { href: `#${path}/keys` }, 'Keys'),
             make('a', { href: `#${path}/locks` }, 'Locks'),

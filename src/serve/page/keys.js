@@ -15,7 +15,7 @@ function valueOf({ value, value_encoding: encoding }) {
 /** @type {import('./main.js').Viewer} */
 export function show(value, tools) {
     /** @type {any[]} */
-    const keys = value.keys;
+    const keys = value.keys.filter((/** @type {any} */ one) => !one.key.startsWith('serve/once/'));
     const root = tools.path.split('?')[0];
     // In a path, a browser takes a key of one or two dots for a folder.
     const path = (/** @type {string} */ key) =>

@@ -6,7 +6,8 @@ import { table } from './table.js';
 export function show(value, tools) {
     /** @type {any[]} */
     const locks = value.locks;
-    const own = tools.path === 'locks'; // those of other jobs are only looked at
+    const root = tools.path.split('?')[0];
+    const own = root === 'locks'; // those of other jobs are only looked at
     const free = (/** @type {string} */ name) => tools.act(`locks/${encodeURIComponent(name)}`, { method: 'DELETE' });
     return [
         make('h2', {}, 'Locks'),
@@ -23,5 +24,6 @@ export function show(value, tools) {
                       own && danger('Release', one.name, () => free(one.name)),
                   ],
               }),
+        value.next && make('p', {}, make('a', { href: `#${root}${value.next}` }, 'More locks')),
     ];
 }

@@ -73,6 +73,12 @@ export const time = (date) => make('time', { datetime: date.toISOString() }, for
  */
 export function danger(label, what, act, disabled = false) {
     const name = `${label} ${what}`;
+    const forget = (/** @type {Event} */ event) => {
+        const button = /** @type {HTMLButtonElement} */ (event.currentTarget);
+        delete button.dataset.asked;
+        button.textContent = label;
+        button.setAttribute('aria-label', name);
+    };
     return make(
         'button',
         {
@@ -86,6 +92,7 @@ export function danger(label, what, act, disabled = false) {
                     return;
                 }
                 if (button.dataset.asked) {
+                    forget(event); // a click does not give the focus in every browser
                     button.blur();
                     act();
                 } else {
@@ -94,12 +101,7 @@ export function danger(label, what, act, disabled = false) {
                     button.setAttribute('aria-label', `Sure? ${name}`);
                 }
             },
-            blur: (/** @type {Event} */ event) => {
-                const button = /** @type {HTMLButtonElement} */ (event.currentTarget);
-                delete button.dataset.asked;
-                button.textContent = label;
-                button.setAttribute('aria-label', name);
-            },
+            blur: forget,
         },
         label,
     );

@@ -6,6 +6,9 @@ const HEIGHT = 22;
 const LEFT = 150;
 const WIDE = 420;
 
+/** A number that fits behind the longest bar. @param {string} text */
+const short = (text) => (text.length > 12 ? Number(text).toPrecision(6) : text);
+
 /** @param {string[]} heads @param {string[][]} rows @param {number} column */
 export function plot(heads, rows, column) {
     const shown = rows.slice(0, BARS);
@@ -18,7 +21,7 @@ export function plot(heads, rows, column) {
             { transform: `translate(0 ${i * HEIGHT})` },
             makeSvg('text', { x: LEFT - 8, y: 15, 'text-anchor': 'end' }, row[0].slice(0, 20)),
             makeSvg('rect', { x: LEFT, y: 3, width, height: HEIGHT - 6, rx: 2, class: values[i] < 0 ? 'below' : null }),
-            makeSvg('text', { x: LEFT + width + 6, y: 15 }, row[column]),
+            makeSvg('text', { x: LEFT + width + 6, y: 15 }, short(row[column])),
         );
     });
     return makeSvg(

@@ -76,4 +76,5 @@ export const show = (value, tools) => [
                 ),
         );
     }),
+    value.next && make('p', {}, make('a', { href: `#services${value.next}` }, 'More services')),
 ];
