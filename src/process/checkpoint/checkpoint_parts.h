@@ -175,8 +175,8 @@ bool cairn_cut_take(cut *c, node *n);
 
 /* --- record.c --- */
 void cairn_record_head(cairn_process *p, cut *c, uint64_t attempt, uint64_t step);
-/* What `save` says now, in memory of its own. false: it failed. */
-bool cairn_region_save(const cairn_region *r, cairn_state *s);
+/* What `save` says now, in memory of its own. The status is that of `save`. */
+cairn_status cairn_region_save(const cairn_region *r, cairn_state *s);
 /* The state of this process and of its in-channels, into a new cut. */
 void cairn_record(cairn_process *p, uint64_t attempt, uint64_t step);
 

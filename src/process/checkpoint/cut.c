@@ -58,6 +58,7 @@ void cairn_cut_recycle(cairn_process *p, cut *c)
     c->complete = false;
     c->writing = false;
     c->dead = false;
+    c->refused = false;
     atomic_store_explicit(&c->unwanted, false, memory_order_relaxed);
     c->next = own->free_cuts;
     own->free_cuts = c;

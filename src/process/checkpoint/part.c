@@ -99,8 +99,10 @@ static void begin_writing(cairn_process *p)
     t = c->dead ? NULL : calloc(1, sizeof *t);
     if (t == NULL) {
         c->complete = false;
-        fprintf(stderr, "cairn: process %u: snapshot %llu: out of memory while recording\n", p->self,
-                (unsigned long long)c->head.number);
+        if (!c->refused) {
+            fprintf(stderr, "cairn: process %u: snapshot %llu: out of memory while recording\n", p->self,
+                    (unsigned long long)c->head.number);
+        }
         cairn_result_put(p, RESULT_PART, c->head.number, false);
         return;
     }

@@ -2,6 +2,7 @@
 #include "process/checkpoint/checkpoint_parts.h"
 #include "process/runtime/tracing.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -30,19 +31,21 @@ cairn_status cairn_sink_write(cairn_sink *sink, const void *data, size_t bytes)
     return CAIRN_OK;
 }
 
-bool cairn_region_save(const cairn_region *r, cairn_state *s)
+cairn_status cairn_region_save(const cairn_region *r, cairn_state *s)
 {
     cairn_sink sink = {0};
+    cairn_status status;
 
     cairn_registers_clean();
-    if (r->save(r->context, &sink) != CAIRN_OK) {
+    status = r->save(r->context, &sink);
+    if (status != CAIRN_OK) {
         free(sink.data);
-        return false;
+        return status;
     }
     s->data = sink.data;
     s->bytes = sink.bytes;
     s->shape[0] = sink.bytes;
-    return true;
+    return CAIRN_OK;
 }
 
 static bool record_states(cairn_process *p, cut *c)
@@ -64,7 +67,12 @@ static bool record_states(cairn_process *p, cut *c)
 
         *s = r->state;
         if (r->save != NULL) {
-            if (!cairn_region_save(r, s)) {
+            const cairn_status status = cairn_region_save(r, s);
+
+            if (status != CAIRN_OK) {
+                fprintf(stderr, "cairn: process %u: snapshot %llu: state %s was not saved: %s\n", p->self,
+                        (unsigned long long)c->head.number, s->name, cairn_status_text(status));
+                c->refused = true;
                 return false;
             }
         } else {
