@@ -58,6 +58,11 @@ static void started(void)
     front->started();
 }
 
+static void restarted(void)
+{
+    front->restarted();
+}
+
 static void undone(void)
 {
     front->undone();
@@ -80,7 +85,8 @@ static void go_back(void)
 
 void back_listen(const back_events *events)
 {
-    static const cairn_layer layer = {.started = started, .undone = undone, .go_back = go_back, .alone = alone};
+    static const cairn_layer layer = {
+        .started = started, .restarted = restarted, .undone = undone, .go_back = go_back, .alone = alone};
 
     front = events;
     process->layer = &layer;

@@ -55,6 +55,8 @@ uint64_t back_run(void); /* no other run has this number; 0: it has none */
 /* What the front is told. */
 typedef struct back_events {
     void (*started)(void); /* the program's start is over: what was made so far stays */
+    /* A new launch has loaded a snapshot. The messages that its start has sent are dropped. */
+    void (*restarted)(void);
     /* All go back, or are about to: what is open is void. The state of a snapshot is loaded after
      * that. It may be said more than once. */
     void (*undone)(void);

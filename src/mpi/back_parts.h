@@ -15,8 +15,8 @@ bool is_preloaded(void);
 /* ---------------------------------------------------------------- back_start.c */
 
 /* Where this process is: in its start, which it notes, or which it repeats without the others; or
- * behind it. */
-typedef enum start_phase { START_OVER, START_NOTED, START_REPEATED } start_phase;
+ * behind it. START_LEFT: it has left the job, and messages do not go any more. */
+typedef enum start_phase { START_OVER, START_NOTED, START_REPEATED, START_LEFT } start_phase;
 extern start_phase start_at;
 
 /* In MPI_Init. */

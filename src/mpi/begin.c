@@ -15,8 +15,11 @@ static void undone(void)
 
 int MPI_Init_thread(int *argc, char ***argv, int required, int *provided)
 {
-    static const back_events events = {
-        .started = communicator_started, .undone = undone, .alone = threads_alone, .has_one_thread = threads_are_one};
+    static const back_events events = {.started = communicator_started,
+                                       .restarted = message_restarted,
+                                       .undone = undone,
+                                       .alone = threads_alone,
+                                       .has_one_thread = threads_are_one};
 
     if (time_of_life != BEFORE) {
         back_stop(CAIRN_EXIT_FAILURE, "MPI_Init: it was called before");

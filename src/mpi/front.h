@@ -122,6 +122,8 @@ void general_free(struct general *g);
 void message_begin(void); /* in MPI_Init */
 /* All go back: requests, messages and collective calls are void. */
 void message_undone(void);
+/* back_events.restarted: the requests that the start has left open go on from the snapshot. */
+void message_restarted(void);
 /* Take what has come, without waiting for more; true: something had. */
 bool message_look(uint32_t from);
 /* Wait until something comes: from this process, or from any if there are more receives than the
@@ -155,6 +157,8 @@ void message_give(message *m, request *r);
 void communicator_begin(void); /* in MPI_Init */
 /* Collective, in MPI_Init: do several threads of this process make communicators at once? */
 void communicator_threads(bool many);
+/* communicator_calls.c: MPI_Finalize begins with this, while messages still go. */
+void communicator_delete_attributes_of_self(void);
 void communicator_started(void); /* the program's start is over */
 /* All go back: those that were made behind the start are void, and the others count their calls
  * from there. */

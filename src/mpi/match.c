@@ -150,6 +150,7 @@ match_message *match_post(match *m, match_receive *receive)
     match_message *found = match_probe(m, &receive->envelope);
     receives *list;
 
+    receive->order = ++m->order;
     receive->posted = false;
     receive->next = receive->before = NULL;
     if (found != NULL) {
@@ -157,7 +158,6 @@ match_message *match_post(match *m, match_receive *receive)
         return found;
     }
     list = list_of(m, receive);
-    receive->order = ++m->order;
     receive->posted = true;
     receive->before = list->last;
     *(list->last != NULL ? &list->last->next : &list->first) = receive;
@@ -209,6 +209,26 @@ match_send *match_answered(match *m, uint32_t from, uint64_t answer)
 match_message *match_first(const match *m)
 {
     return m->kept.first;
+}
+
+match_receive *match_any_posted(const match *m)
+{
+    match_receive *found = m->from_any.first;
+
+    for (uint32_t i = 0; found == NULL && i < m->count; i++) {
+        found = m->peers[i].posted.first;
+    }
+    return found;
+}
+
+match_send *match_any_send(const match *m)
+{
+    match_send *found = NULL;
+
+    for (uint32_t i = 0; found == NULL && i < m->count; i++) {
+        found = m->peers[i].sends;
+    }
+    return found;
 }
 
 uint32_t match_posted(const match *m)

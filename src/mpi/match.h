@@ -44,7 +44,7 @@ typedef struct match_receive {
     match_envelope envelope;
     /* the core's */
     struct match_receive *next, *before;
-    uint64_t order;
+    uint64_t order; /* one that began later has a higher one */
     bool posted;
 } match_receive;
 
@@ -99,6 +99,9 @@ match_send *match_answered(match *m, uint32_t from, uint64_t answer);
 /* Kept messages in the order in which they came. */
 match_message *match_first(const match *m);
 uint32_t match_posted(const match *m); /* how many receives are */
+/* One of the posted receives, and one of the synchronous sends without an answer. NULL: none. */
+match_receive *match_any_posted(const match *m);
+match_send *match_any_send(const match *m);
 /* After a recovery: nothing is kept, posted or waited for. What was listed is the caller's, and
  * is not looked at again: do not take or cancel it. */
 void match_forget(match *m);

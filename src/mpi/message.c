@@ -199,13 +199,10 @@ void message_keep(const match_head *head, size_t bytes, const void *data, const 
     match_keep(message_core, &m->match);
 }
 
-static void answered(uint32_t from)
+void message_answered(uint32_t from, uint64_t answer)
 {
-    uint64_t answer;
-    match_send *send;
+    match_send *send = match_answered(message_core, from, answer);
 
-    memcpy(&answer, slot, sizeof answer);
-    send = match_answered(message_core, from, answer);
     if (send != NULL) {
         ((request *)(void *)((char *)send - offsetof(request, answered)))->open--;
     }
@@ -237,7 +234,10 @@ static void arrived(back_message *m)
     wire_head wire = {0};
 
     if (m->word == WORD_ANSWER) {
-        answered(m->from);
+        uint64_t answer;
+
+        memcpy(&answer, slot, sizeof answer);
+        message_answered(m->from, answer);
         return;
     }
     if (m->word == WORD_HEAD) {

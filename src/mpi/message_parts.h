@@ -20,6 +20,9 @@ void message_start_receive(request *r);
  * first. */
 void message_keep(const match_head *head, size_t bytes, const void *data, const back_message *waiting);
 
+/* A synchronous send needs no answer any more. Nothing happens if it is not known. */
+void message_answered(uint32_t from, uint64_t answer);
+
 void message_claims_undone(void);
 
 /* ---------------------------------------------------------------- message_state.c */

@@ -7,6 +7,7 @@
 #include "mpi/message_parts.h"
 #include "mpi/types.h"
 
+#include <cairn/status.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -146,6 +147,65 @@ static cairn_status load(void *context, const void *data, size_t bytes, uint32_t
         at += kept.bytes;
     }
     return CAIRN_OK;
+}
+
+/* ---------------------------------------------------------------- a new launch */
+
+static int by_order(const void *a, const void *b)
+{
+    const uint64_t x = (*(request *const *)a)->receive.order;
+    const uint64_t y = (*(request *const *)b)->receive.order;
+
+    return (x > y) - (x < y);
+}
+
+_Noreturn static void refuse_open(const char *what)
+{
+    char text[150];
+
+    (void)snprintf(text, sizeof text, "cairn_restore: %s is open: complete it before the state is restored", what);
+    back_stop(CAIRN_EXIT_JOB_USAGE, text);
+}
+
+/* Each gives up what it has got in this launch, and begins again in its turn. */
+static void receive_again(void)
+{
+    size_t count = match_posted(message_core);
+    match_receive *posted;
+    request **open;
+
+    for (const request *r = got; r != NULL; r = r->next_got) {
+        count++;
+    }
+    open = back_memory(count * sizeof(request *));
+    for (count = 0; got != NULL; message_known(got)) {
+        open[count++] = got;
+    }
+    while ((posted = match_any_posted(message_core)) != NULL) {
+        (void)match_cancel(message_core, posted);
+        open[count] = (request *)(void *)posted;
+        if (open[count++]->of != NULL) {
+            refuse_open("a nonblocking collective call");
+        }
+    }
+    qsort((void *)open, count, sizeof(request *), by_order);
+    for (size_t i = 0; i < count; i++) {
+        request_start(open[i]);
+    }
+    free((void *)open);
+}
+
+void message_restarted(void)
+{
+    const match_send *send;
+
+    if (windows_under_way()) {
+        refuse_open("a one-sided call, or a lock for it,");
+    }
+    while ((send = match_any_send(message_core)) != NULL) { /* its message is dropped */
+        message_answered(send->to, send->answer);
+    }
+    receive_again();
 }
 
 void message_protect(void)

@@ -99,4 +99,28 @@ show=$out expect_text "$out" '^  state mpi\.messages: .*, [1-9]' "messages that 
 exchange -n 2
 expect_text "$err" '^cairn: restarted from snapshot' "gone on"
 right 2
+
+for count in 1 3; do
+    what="messages and receives of the start, $count processes"
+    echo "- $what"
+    early=("$cairn" run --quiet --dir "$room/early$count" --interval 0.05 -n "$count" -- "$tools/layer_early")
+    begin "${early[@]}"
+    until_true 30 has_committed "$room/early$count" || fail "$what: no snapshot"
+    kill -USR2 "$pid"
+    finish
+    expect_code 85 "$what: stopped"
+    run "${early[@]}"
+    expect_code 0 "$what"
+    expect_text "$out" '^each message came once$' "$what"
+done
+
+what="a collective call that is open at a safe point"
+echo "- $what"
+begin "$cairn" run --quiet --dir "$room/open" --interval 0.05 -n 1 -- "$tools/layer_early" "$room/enough"
+said_twice() { [ "$(grep -c 'no snapshot: a nonblocking collective call is open' "$err")" -ge 2 ]; }
+until_true 30 said_twice || fail "$what: no line says so"
+touch "$room/enough"
+finish
+expect_code 0 "$what"
+expect_no_text "$err" 'out of memory' "$what"
 report

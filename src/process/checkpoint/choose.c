@@ -65,6 +65,34 @@ static void say_restarted(const cairn_process *p, const opened *o)
             reason == NULL || *reason == '\0' ? "" : ": ", reason == NULL ? "" : reason);
 }
 
+/* What the job has sent before cairn_restore it has sent in the first launch, too. The snapshot has
+ * what was left of that. So these messages are awaited and dropped, or they would come twice. */
+static cairn_status drop_messages_of_start(cairn_process *p)
+{
+    static const char what[] = "the messages that were sent before cairn_restore";
+    const double end = cairn_now() + p->deadline;
+    uint64_t *balances = calloc(p->peers, sizeof *balances);
+    uint64_t on_their_way = 1;
+    cairn_status status = balances == NULL ? cairn_fail(&p->error, CAIRN_E_NOMEM, "%s", what) : CAIRN_OK;
+
+    while (balances != NULL && status == CAIRN_OK && on_their_way != 0) {
+        cairn_drive(p);
+        status = cairn_link_gather(p->link, cairn_channels_balance(p), balances, p->deadline, what, &p->error);
+        on_their_way = 0;
+        for (uint32_t i = 0; i < p->count; i++) {
+            on_their_way += balances[i];
+        }
+        if (status == CAIRN_OK && on_their_way != 0 && cairn_now() > end) {
+            status = cairn_fail(&p->error, CAIRN_E_TIMEOUT, "waited %.3g s for %s", p->deadline, what);
+        }
+    }
+    if (status == CAIRN_OK) {
+        cairn_channels_drop_arrived(p);
+    }
+    free(balances);
+    return status;
+}
+
 /* Try one snapshot on all processes: one in DIR, or with what the log says of it a local one.
  * *final: do not try older ones. */
 static cairn_status try_snapshot(cairn_process *p, uint64_t number, const char *local, cairn_restored *out, bool *final)
@@ -80,6 +108,9 @@ static cairn_status try_snapshot(cairn_process *p, uint64_t number, const char *
     }
     if (agreed == CAIRN_OK && worst == (uint64_t)CAIRN_OK) {
         *final = true;
+        agreed = o.commit->count == p->count ? drop_messages_of_start(p) : CAIRN_OK;
+    }
+    if (agreed == CAIRN_OK && worst == (uint64_t)CAIRN_OK) {
         status = cairn_snapshot_apply(p, &o, out);
         worst = (uint64_t)status;
         agreed = cairn_link_max(p->link, &worst, p->deadline, "loading a snapshot", &p->error);

@@ -205,5 +205,8 @@ cairn_status cairn_restore(cairn_process *p, cairn_restored *out)
     }
     cairn_say_ready(p);
     cairn_exit_call(p);
+    if (p->layer != NULL && result.restored) {
+        p->layer->restarted();
+    }
     return CAIRN_OK;
 }

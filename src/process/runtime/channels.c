@@ -151,6 +151,30 @@ void cairn_channels_empty(cairn_process *p)
     }
 }
 
+uint64_t cairn_channels_balance(const cairn_process *p)
+{
+    const runtime *own = runtime_of(p);
+    uint64_t balance = own->incoming_count; /* these have arrived without their payloads */
+
+    for (uint32_t i = 0; i < p->count; i++) {
+        for (uint32_t s = 0; s < CAIRN_STREAMS; s++) {
+            balance += own->channels[i].sent[s] - own->channels[i].arrived[s];
+        }
+    }
+    return balance;
+}
+
+void cairn_channels_drop_arrived(cairn_process *p)
+{
+    for (cairn_request *r = runtime_of(p)->posted; r != NULL; r = r->next) {
+        if (r->got != NULL) {
+            cairn_node_release(p, r->got);
+            r->got = NULL;
+        }
+    }
+    cairn_channels_empty(p);
+}
+
 /* ---------------------------------------------------------------- lost processes */
 
 void cairn_channels_forget_incoming(cairn_process *p, uint32_t from)

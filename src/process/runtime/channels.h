@@ -39,6 +39,11 @@ void cairn_channels_put_back(cairn_process *p, node *n);
 void cairn_channels_visit(cairn_process *p, void (*visit)(cairn_process *p, node *n));
 /* What was held goes to the job. */
 void cairn_channels_release_held(cairn_process *p);
+/* What this process has sent, less what has come to it whole, modulo 2^64. The sum over all
+ * processes is 0 when no message is on its way. */
+uint64_t cairn_channels_balance(const cairn_process *p);
+/* Drop all messages that have come. Requests stay, and a receive gets the next message. */
+void cairn_channels_drop_arrived(cairn_process *p);
 /* Drop all messages and void all requests. CAIRN_E_AGAIN: MPI still reads from the buffer of a long
  * send. */
 cairn_status cairn_channels_clear(cairn_process *p);

@@ -61,6 +61,10 @@ typedef struct cairn_layer {
     /* cairn_restore is called, so the job's start is over. Does not return if this process cannot
      * go on. */
     void (*started)(void);
+    /* cairn_restore has loaded a snapshot in a new launch. What the start had sent is dropped. */
+    void (*restarted)(void);
+    /* The job is left, and MPI is about to end. No message can be sent or received after that. */
+    void (*left)(void);
     /* All go back: what is open is void. Perhaps said more than once. */
     void (*undone)(void);
     /* A safe point is to return CAIRN_E_ROLLBACK. Does not return if there is another way back. */
