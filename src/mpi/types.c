@@ -11,12 +11,23 @@
 #define KNOWN 256 /* a power of two; MPI has some 70 types with names */
 #define PAIRS 61  /* of a type and an operation; a prime */
 
+#define HELD_LISTS 1021 /* a prime */
+
 typedef struct known_type {
     MPI_Datatype type;
     size_t flat;
 } known_type;
 
+/* A type of the program that requests use. */
+typedef struct held_type {
+    struct held_type *next;
+    MPI_Datatype type;
+    size_t users;
+    unsigned frees; /* calls of MPI_Type_free that are put off until it has no users */
+} held_type;
+
 static known_type known[KNOWN];
+static held_type *held[HELD_LISTS];
 
 static bool has_name(MPI_Datatype type)
 {
@@ -201,21 +212,58 @@ void types_free(void *room, MPI_Datatype type)
     }
 }
 
+/* Where the type is in its list, or the end of that. */
+static held_type **find_held(MPI_Datatype type)
+{
+    held_type **at = &held[(uintptr_t)type / 16 % HELD_LISTS];
+
+    while (*at != NULL && (*at)->type != type) {
+        at = &(*at)->next;
+    }
+    return at;
+}
+
+/* A duplicate would not do. An operation of the program knows a type by its handle, and the
+ * callbacks of its attributes would be called. */
 MPI_Datatype types_hold(MPI_Datatype type)
 {
-    MPI_Datatype held = type;
-
     if (types_flat(type) == 0 && !has_name(type)) {
-        (void)PMPI_Type_dup(type, &held);
+        held_type **at = find_held(type);
+
+        if (*at == NULL) {
+            *at = back_memory(sizeof **at);
+            **at = (held_type){.type = type};
+        }
+        (*at)->users++;
     }
-    return held;
+    return type;
 }
 
 void types_drop(MPI_Datatype type)
 {
-    if (types_flat(type) == 0 && !has_name(type)) {
-        (void)PMPI_Type_free(&type);
+    held_type **at = types_flat(type) == 0 ? find_held(type) : NULL;
+    held_type *one = at == NULL ? NULL : *at;
+
+    if (one != NULL && --one->users == 0) {
+        *at = one->next;
+        for (; one->frees > 0; one->frees--) {
+            (void)PMPI_Type_free(&(MPI_Datatype){type});
+        }
+        free(one);
     }
+}
+
+int MPI_Type_free(MPI_Datatype *type)
+{
+    ENTER;
+    held_type *one = type == NULL ? NULL : *find_held(*type);
+
+    if (one == NULL) {
+        return PMPI_Type_free(type);
+    }
+    one->frees++;
+    *type = MPI_DATATYPE_NULL;
+    return MPI_SUCCESS;
 }
 
 int types_reduce(const void *in, void *inout, size_t count, MPI_Datatype type, MPI_Op op)

@@ -84,8 +84,74 @@ static void error_handlers(void)
     say("error handlers");
 }
 
+static MPI_Datatype pair;
+static int copies, deletions; /* of its attribute */
+
+/* NOLINTNEXTLINE(readability-non-const-parameter): MPI_User_function */
+static void add_pairs(void *in, void *inout, int *count, MPI_Datatype *type)
+{
+    for (int i = 0; *type == pair && i < 2 * *count; i++) {
+        ((int *)inout)[i] += ((const int *)in)[i];
+    }
+}
+
+static int copied(MPI_Datatype type, int key, void *extra, void *in, void *out, int *flag)
+{
+    (void)type;
+    (void)key;
+    (void)extra;
+    *(void **)out = in;
+    *flag = 1;
+    copies++;
+    return MPI_SUCCESS;
+}
+
+static int deleted(MPI_Datatype type, int key, void *value, void *extra)
+{
+    (void)type;
+    (void)key;
+    (void)value;
+    (void)extra;
+    deletions++;
+    return MPI_SUCCESS;
+}
+
+/* A request uses the program's own type, and no copy of it. */
+static void types_in_use(void)
+{
+    const int mine[2] = {rank + 1, 10};
+    int got[2] = {0};
+    int key;
+    MPI_Op op;
+    MPI_Request request;
+
+    copies = deletions = 0;
+    MPI_Type_contiguous(2, MPI_INT, &pair);
+    MPI_Type_commit(&pair);
+    MPI_Type_create_keyval(copied, deleted, &key, NULL);
+    MPI_Type_set_attr(pair, key, NULL);
+    MPI_Op_create(add_pairs, 1, &op);
+    MPI_Iallreduce(mine, got, 1, pair, op, on, &request);
+    MPI_Wait(&request, MPI_STATUS_IGNORE);
+    add(got, sizeof got);
+    say("an operation that knows its type");
+
+    MPI_Irecv(got, 1, pair, before, 9, on, &request);
+    MPI_Type_free(&pair);
+    add_int(pair == MPI_DATATYPE_NULL);
+    MPI_Send(mine, 2, MPI_INT, next, 9, on);
+    MPI_Wait(&request, MPI_STATUS_IGNORE);
+    add(got, sizeof got);
+    add_int(copies);
+    add_int(deletions);
+    MPI_Op_free(&op);
+    MPI_Type_free_keyval(&key);
+    say("a type that is freed while a receive uses it");
+}
+
 void releases(void)
 {
+    types_in_use();
     error_handlers();
     requests();
     windows_in_use();
