@@ -83,10 +83,31 @@ static void go_back(void)
     return_to_program(process);
 }
 
+static int end_deleting(MPI_Comm self, int key, void *value, void *extra)
+{
+    (void)self;
+    (void)key;
+    (void)value;
+    (void)extra;
+    return MPI_ERR_OTHER;
+}
+
+/* A program that was stopped has not come to MPI_Finalize, and its libraries must not clean up.
+ * MPI deletes the newest attribute of MPI_COMM_SELF first, and no other one if that fails. */
+static void left(void)
+{
+    int key;
+
+    start_at = START_LEFT;
+    if (process->stopped && PMPI_Comm_create_keyval(MPI_COMM_NULL_COPY_FN, end_deleting, &key, NULL) == MPI_SUCCESS) {
+        (void)PMPI_Comm_set_attr(MPI_COMM_SELF, key, NULL);
+    }
+}
+
 void back_listen(const back_events *events)
 {
     static const cairn_layer layer = {
-        .started = started, .restarted = restarted, .undone = undone, .go_back = go_back, .alone = alone};
+        .started = started, .restarted = restarted, .left = left, .undone = undone, .go_back = go_back, .alone = alone};
 
     front = events;
     process->layer = &layer;
@@ -401,7 +422,7 @@ static bool receive(uint32_t from, back_patience patience, void *data, size_t ro
 
 bool back_receive(uint32_t from, back_patience patience, void *data, size_t room, back_message *out)
 {
-    if (start_at == START_REPEATED) {
+    if (start_at >= START_REPEATED) {
         return start_receive(patience, data, room, out);
     }
     if (!receive(from, patience, data, room, out)) {

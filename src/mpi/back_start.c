@@ -52,6 +52,16 @@ static bool is_last(void)
     return next.from == BACK_ANY;
 }
 
+/* Only a callback of an attribute can get here, while MPI ends. */
+static void refuse_when_left(void)
+{
+    if (start_at == START_LEFT) {
+        fprintf(stderr, "cairn: MPI_Finalize: the callback of an attribute communicates, and only those that C has set "
+                        "on MPI_COMM_SELF can\n");
+        exit(CAIRN_EXIT_JOB_USAGE);
+    }
+}
+
 /* ---------------------------------------------------------------- noted */
 
 /* The program goes on; only its place cannot be taken. */
@@ -93,6 +103,7 @@ void start_sent(uint32_t to, uint32_t word, const void *data, size_t bytes)
 {
     const cairn_digest digest = cairn_digest_of(data, bytes);
 
+    refuse_when_left();
     to_each[to].messages++;
     to_each[to].sum += (digest.low ^ word) * UINT64_C(0x9e3779b97f4a7c15) + digest.high;
 }
@@ -116,6 +127,7 @@ static void get(void *data, size_t bytes)
 
 bool start_receive(back_patience patience, void *data, size_t room, back_message *message)
 {
+    refuse_when_left();
     if (is_last()) {
         if (patience != BACK_LOOK) {
             refuse("before cairn_restore this program waits for a message that it did not get the first time");

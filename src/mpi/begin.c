@@ -49,6 +49,7 @@ int MPI_Init(int *argc, char ***argv)
 
 int MPI_Finalize(void)
 {
+    communicator_delete_attributes_of_self();
     request_finish_left();
     back_end();
     time_of_life = AFTER;

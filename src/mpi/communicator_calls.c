@@ -148,14 +148,63 @@ int MPI_Comm_idup_with_info(MPI_Comm handle, MPI_Info info, MPI_Comm *out, MPI_R
     return code == MPI_SUCCESS && info != MPI_INFO_NULL ? MPI_Comm_set_info(*out, info) : code;
 }
 
+/* ---------------------------------------------------------------- attributes of MPI_COMM_SELF */
+
+/* Libraries clean up in their callbacks, and may communicate there (MPI 3.1, 8.7.1). MPI would call
+ * them when the job is left, so their keys are noted here, the newest first. */
+typedef struct self_key {
+    struct self_key *older;
+    int key;
+} self_key;
+
+static self_key *self_keys;
+
+static void forget_key(int key)
+{
+    self_key **at = &self_keys;
+    self_key *found;
+
+    while (*at != NULL && (*at)->key != key) {
+        at = &(*at)->older;
+    }
+    found = *at;
+    if (found != NULL) {
+        *at = found->older;
+        free(found);
+    }
+}
+
+static void note_key(int key)
+{
+    self_key *newest = back_memory(sizeof *newest);
+
+    forget_key(key);
+    *newest = (self_key){.older = self_keys, .key = key};
+    self_keys = newest;
+}
+
+void communicator_delete_attributes_of_self(void)
+{
+    while (self_keys != NULL) {
+        const int key = self_keys->key;
+
+        forget_key(key);
+        (void)PMPI_Comm_delete_attr(MPI_COMM_SELF, key);
+    }
+}
+
 /* ---------------------------------------------------------------- what MPI itself keeps */
 
 int MPI_Comm_set_attr(MPI_Comm handle, int key, void *value)
 {
     ENTER;
     const communicator *c = communicator_of(handle, "MPI_Comm_set_attr");
+    const int code = c == NULL ? MPI_ERR_COMM : PMPI_Comm_set_attr(c->own, key, value);
 
-    return c == NULL ? MPI_ERR_COMM : PMPI_Comm_set_attr(c->own, key, value);
+    if (code == MPI_SUCCESS && handle == MPI_COMM_SELF) {
+        note_key(key);
+    }
+    return code;
 }
 
 int MPI_Comm_get_attr(MPI_Comm handle, int key, void *value, int *flag)
@@ -172,8 +221,12 @@ int MPI_Comm_delete_attr(MPI_Comm handle, int key)
 {
     ENTER;
     const communicator *c = communicator_of(handle, "MPI_Comm_delete_attr");
+    const int code = c == NULL ? MPI_ERR_COMM : PMPI_Comm_delete_attr(c->own, key);
 
-    return c == NULL ? MPI_ERR_COMM : PMPI_Comm_delete_attr(c->own, key);
+    if (code == MPI_SUCCESS && handle == MPI_COMM_SELF) {
+        forget_key(key);
+    }
+    return code;
 }
 
 int MPI_Attr_put(MPI_Comm handle, int key, void *value)

@@ -250,6 +250,9 @@ cairn_status cairn_finalize(cairn_process *p)
     cairn_copies_free(p);
     cairn_recovery_free(p);
     cairn_membership_free(p);
+    if (p->layer != NULL) {
+        p->layer->left();
+    }
     /* MPI_Finalize may wait for ever for one that dies now, or that others know to be lost. */
     if (!p->survive) {
         cairn_link_close(p->link);

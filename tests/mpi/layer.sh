@@ -109,6 +109,7 @@ for count in 1 3; do
     kill -USR2 "$pid"
     finish
     expect_code 85 "$what: stopped"
+    expect_no_text "$out" 'cleaning up' "$what: stopped"
     run "${early[@]}"
     expect_code 0 "$what"
     expect_text "$out" '^each message came once$' "$what"

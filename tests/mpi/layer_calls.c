@@ -635,6 +635,31 @@ static void attributes_at_the_end(void)
     }
 }
 
+static int clean_up(MPI_Comm self, int key, void *value, void *extra)
+{
+    int one = 1, sum, finalized;
+
+    (void)key;
+    (void)value;
+    (void)extra;
+    MPI_Finalized(&finalized);
+    MPI_Allreduce(&one, &sum, 1, MPI_INT, MPI_SUM, MPI_COMM_WORLD);
+    if (rank == 0) {
+        printf("%d processes clean up: %d %d\n", sum, self == MPI_COMM_SELF, finalized);
+    }
+    return MPI_SUCCESS;
+}
+
+/* As a library does it, which needs its key no more. */
+static void clean_up_at_the_end(void)
+{
+    int key;
+
+    MPI_Comm_create_keyval(MPI_COMM_NULL_COPY_FN, clean_up, &key, NULL);
+    MPI_Comm_set_attr(MPI_COMM_SELF, key, NULL);
+    MPI_Comm_free_keyval(&key);
+}
+
 int main(int argc, char **argv)
 {
     static const int sizes[] = {1, 2, 3, 5, 8};
@@ -690,6 +715,7 @@ int main(int argc, char **argv)
         MPI_Barrier(MPI_COMM_WORLD);
     }
     MPI_Comm_rank(MPI_COMM_WORLD, &rank);
+    clean_up_at_the_end();
     if (rank == 0) {
         attributes_at_the_end();
     }

@@ -91,9 +91,20 @@ static void pipeline(cairn_process *process, cairn_status status, uint64_t last)
     }
 }
 
+/* MPI_Finalize calls this. A program that is stopped does not get there. */
+static int clean_up(MPI_Comm self, int key, void *value, void *extra)
+{
+    (void)self;
+    (void)key;
+    (void)value;
+    (void)extra;
+    printf("cleaning up\n");
+    return MPI_Barrier(MPI_COMM_WORLD);
+}
+
 int main(int argc, char **argv)
 {
-    int rank, size;
+    int rank, size, key;
     cairn_restored restored = {0};
 
     MPI_Init(&argc, &argv);
@@ -101,6 +112,8 @@ int main(int argc, char **argv)
     MPI_Comm_size(MPI_COMM_WORLD, &size);
     next = (rank + 1) % size;
     before = (rank + size - 1) % size;
+    MPI_Comm_create_keyval(MPI_COMM_NULL_COPY_FN, clean_up, &key, NULL);
+    MPI_Comm_set_attr(MPI_COMM_SELF, key, NULL);
     send_for(0);
 
     cairn_process *process = cairn_mpi_process();
