@@ -73,13 +73,12 @@ static bool has_function(const cairn_elf *layer, const char *said, cairn_elf_sym
     return false;
 }
 
-/* Whether this function, when it is called, sees what the layer knows nothing of. */
+/* Whether a call of this function stops the program. The layer leads PMPI_Send to its MPI_Send. */
 static bool is_lacking(const cairn_elf *layer, const char *name)
 {
     cairn_elf_symbol found;
 
-    /* PMPI_Send goes past the layer. */
-    return has_function(layer, name, &found) && (begins(name, "PMPI_") || strcmp(found.section, "cairn_missing") == 0);
+    return has_function(layer, name, &found) && strcmp(found.section, "cairn_missing") == 0;
 }
 
 static void look_at_symbols(look *all, const cairn_elf *file)

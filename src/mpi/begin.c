@@ -1,4 +1,5 @@
 /* Beginning and ending, and what a program asks about that. */
+#include "mpi/fortran.h"
 #include "mpi/front.h"
 
 static enum { BEFORE, DURING, AFTER } time_of_life;
@@ -25,6 +26,7 @@ int MPI_Init_thread(int *argc, char ***argv, int required, int *provided)
         back_stop(CAIRN_EXIT_FAILURE, "MPI_Init: it was called before");
     }
     back_begins_for(__builtin_return_address(0));
+    fortran_redirect(); /* for what was loaded since the program began */
     back_begin(argc, argv, required == MPI_THREAD_MULTIPLE);
     communicator_begin();
     message_begin();

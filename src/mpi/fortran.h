@@ -15,7 +15,7 @@ typedef struct fortran_call {
 
 extern const fortran_call fortran_calls[]; /* a name of NULL ends them */
 
-/* Lead the calls of the Fortran libraries that are loaded here. Once is enough, and more do no harm. */
+/* Lead the calls of PMPI_* here, in all that is loaded. Once is enough, and more do no harm. */
 void fortran_redirect(void);
 
 #endif

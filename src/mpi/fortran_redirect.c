@@ -1,4 +1,5 @@
-/* The calls of MPI's Fortran libraries are led to this layer.
+/* Calls of PMPI_* are led to this layer: those of MPI's Fortran libraries, and those of programs and
+ * profilers that use MPI's profiling interface. MPI's own would see one process.
  *
  * A library calls functions of others through a table of addresses that the dynamic loader has
  * filled, and its relocations say which entry is whose. Those of PMPI_* get the address of the
@@ -21,12 +22,18 @@ typedef struct library {
     const struct dl_phdr_info *info;
     const ElfW(Sym) * symbols;
     const char *names;
+    bool is_fortran; /* one of MPI's */
 } library;
 
 typedef struct table {
     ElfW(Addr) at;
     size_t bytes, entry;
 } table;
+
+static bool begins(const char *text, const char *with)
+{
+    return strncmp(text, with, strlen(with)) == 0;
+}
 
 static const segment *segment_of(const struct dl_phdr_info *info, ElfW(Word) type)
 {
@@ -38,9 +45,9 @@ static const segment *segment_of(const struct dl_phdr_info *info, ElfW(Word) typ
     return NULL;
 }
 
-static void *instead_of(void *layer, const char *name)
+static void *instead_of(const library *in, void *layer, const char *name)
 {
-    for (const fortran_call *call = fortran_calls; call->name != NULL; call++) {
+    for (const fortran_call *call = fortran_calls; in->is_fortran && call->name != NULL; call++) {
         if (strcmp(call->name, name) == 0) {
             return (void *)(uintptr_t)call->function;
         }
@@ -71,7 +78,7 @@ static void redirect(const library *in, const table *relocations, void *layer)
     for (size_t i = 0; relocations->entry > 0 && i < relocations->bytes / relocations->entry; i++) {
         const ElfW(Rel) *one = (const void *)(relocations->at + i * relocations->entry);
         const char *name = in->names + in->symbols[SYMBOL_OF(one->r_info)].st_name;
-        void *function = strncmp(name, "PMPI_", 5) == 0 ? instead_of(layer, name) : NULL;
+        void *function = begins(name, "PMPI_") || begins(name, "PMPIX_") ? instead_of(in, layer, name) : NULL;
 
         if (function != NULL) {
             set(in->info, (void **)(in->info->dlpi_addr + one->r_offset), function);
@@ -79,15 +86,36 @@ static void redirect(const library *in, const table *relocations, void *layer)
     }
 }
 
+/* This layer and MPI itself mean MPI's own functions. */
+static bool is_below(const struct dl_phdr_info *info, const char *name)
+{
+    static const char *const of_mpi[] = {"libmpi.", "libompi", "libopen-", "libmca_", "mca_"};
+
+    for (size_t i = 0; i < sizeof of_mpi / sizeof of_mpi[0]; i++) {
+        if (begins(name, of_mpi[i])) {
+            return true;
+        }
+    }
+    for (size_t i = 0; i < info->dlpi_phnum; i++) {
+        const segment *one = &info->dlpi_phdr[i];
+
+        if (one->p_type == PT_LOAD && (uintptr_t)is_below - info->dlpi_addr - one->p_vaddr < one->p_memsz) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static int look_at(struct dl_phdr_info *info, size_t size, void *layer)
 {
     const char *slash = strrchr(info->dlpi_name, '/');
     const segment *dynamic = segment_of(info, PT_DYNAMIC);
-    library in = {.info = info};
+    const char *name = slash == NULL ? info->dlpi_name : slash + 1;
+    library in = {.info = info, .is_fortran = begins(name, "libmpi_")};
     table calls = {0}, others = {0};
 
     (void)size;
-    if (dynamic == NULL || strncmp(slash == NULL ? info->dlpi_name : slash + 1, "libmpi_", 7) != 0) {
+    if (dynamic == NULL || is_below(info, name)) {
         return 0;
     }
     for (const ElfW(Dyn) *item = (const void *)(info->dlpi_addr + dynamic->p_vaddr); item->d_tag != DT_NULL; item++) {

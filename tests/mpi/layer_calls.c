@@ -710,6 +710,7 @@ int main(int argc, char **argv)
             files();
             windows();
             releases();
+            profiling();
             MPI_Comm_free(&on);
         }
         MPI_Barrier(MPI_COMM_WORLD);

@@ -24,5 +24,6 @@ void intercommunicators(void);
 void files(void);
 void windows(void);
 void releases(void);
+void profiling(void);
 
 #endif
