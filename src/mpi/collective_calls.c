@@ -29,6 +29,39 @@ schedule *collective_begin_within(const char *call, MPI_Comm comm, int count, in
     return communicator_within(comm, call) == NULL ? NULL : collective_begin(call, comm, count, 0, code);
 }
 
+/* A datatype that the call does not look at. */
+#define UNUSED_TYPE MPI_BYTE
+
+/* collective_begin for a call in which each process has `own` as its datatype, and the root has
+ * `roots` as well. The root of an intercommunicator has `roots` alone. */
+static schedule *begin_rooted(const char *call, MPI_Comm comm, int count, MPI_Datatype own, MPI_Datatype roots,
+                              int root, int *code)
+{
+    if (own == MPI_DATATYPE_NULL || roots == MPI_DATATYPE_NULL) {
+        const communicator *c = communicator_of(comm, call);
+
+        if (c == NULL) {
+            *code = MPI_ERR_COMM;
+            return NULL;
+        }
+        if ((own == MPI_DATATYPE_NULL && root >= 0) ||
+            (roots == MPI_DATATYPE_NULL && root == (c->local != NULL ? MPI_ROOT : c->rank))) {
+            *code = communicator_error(c, MPI_ERR_TYPE, call);
+            return NULL;
+        }
+    }
+    return collective_begin(call, comm, count, root, code);
+}
+
+/* The same for a call in which all send and receive. */
+static schedule *begin_mutual(const char *call, MPI_Comm comm, int count, const void *in, MPI_Datatype in_type,
+                              MPI_Datatype out_type, int *code)
+{
+    const bool lacks_in_type = in != MPI_IN_PLACE && in_type == MPI_DATATYPE_NULL;
+
+    return begin_rooted(call, comm, count, lacks_in_type ? in_type : out_type, UNUSED_TYPE, 0, code);
+}
+
 static schedule *barrier(const char *call, MPI_Comm comm, int *code)
 {
     schedule *s = collective_begin(call, comm, 0, 0, code);
@@ -59,7 +92,7 @@ int MPI_Ibarrier(MPI_Comm comm, MPI_Request *handle)
 
 static schedule *bcast(const char *call, void *buffer, int count, MPI_Datatype type, int root, MPI_Comm comm, int *code)
 {
-    schedule *s = collective_begin(call, comm, count, root, code);
+    schedule *s = begin_rooted(call, comm, count, type, type, root, code);
 
     if (s != NULL) {
         collective_broadcast(s, buffer, count, type, root);
@@ -88,7 +121,8 @@ int MPI_Ibcast(void *buffer, int count, MPI_Datatype type, int root, MPI_Comm co
 static schedule *gather(const char *call, const void *in, int in_count, MPI_Datatype in_type, void *out, int out_count,
                         MPI_Datatype out_type, int root, MPI_Comm comm, int *code)
 {
-    schedule *s = collective_begin(call, comm, in == MPI_IN_PLACE ? 0 : in_count, root, code);
+    schedule *s = begin_rooted(call, comm, in == MPI_IN_PLACE ? 0 : in_count,
+                               in == MPI_IN_PLACE ? UNUSED_TYPE : in_type, out_type, root, code);
 
     if (s != NULL) {
         collective_gather(s, in, in_count, in_type, &(pieces){.buffer = out, .type = out_type, .count = out_count},
@@ -121,7 +155,8 @@ static schedule *gatherv(const char *call, const void *in, int in_count, MPI_Dat
                          const int *counts, const int *places, MPI_Datatype out_type, int root, MPI_Comm comm,
                          int *code)
 {
-    schedule *s = collective_begin(call, comm, in == MPI_IN_PLACE ? 0 : in_count, root, code);
+    schedule *s = begin_rooted(call, comm, in == MPI_IN_PLACE ? 0 : in_count,
+                               in == MPI_IN_PLACE ? UNUSED_TYPE : in_type, out_type, root, code);
 
     if (s != NULL) {
         collective_gather(s, in, in_count, in_type,
@@ -153,7 +188,8 @@ int MPI_Igatherv(const void *in, int in_count, MPI_Datatype in_type, void *out, 
 static schedule *scatter(const char *call, const void *in, int in_count, MPI_Datatype in_type, void *out, int out_count,
                          MPI_Datatype out_type, int root, MPI_Comm comm, int *code)
 {
-    schedule *s = collective_begin(call, comm, out == MPI_IN_PLACE ? 0 : out_count, root, code);
+    schedule *s = begin_rooted(call, comm, out == MPI_IN_PLACE ? 0 : out_count,
+                               out == MPI_IN_PLACE ? UNUSED_TYPE : out_type, in_type, root, code);
 
     if (s != NULL) {
         collective_scatter(s, &(pieces){.buffer = (void *)(uintptr_t)in, .type = in_type, .count = in_count}, out,
@@ -185,7 +221,8 @@ int MPI_Iscatter(const void *in, int in_count, MPI_Datatype in_type, void *out, 
 static schedule *scatterv(const char *call, const void *in, const int *counts, const int *places, MPI_Datatype in_type,
                           void *out, int out_count, MPI_Datatype out_type, int root, MPI_Comm comm, int *code)
 {
-    schedule *s = collective_begin(call, comm, out == MPI_IN_PLACE ? 0 : out_count, root, code);
+    schedule *s = begin_rooted(call, comm, out == MPI_IN_PLACE ? 0 : out_count,
+                               out == MPI_IN_PLACE ? UNUSED_TYPE : out_type, in_type, root, code);
 
     if (s != NULL) {
         collective_scatter(
@@ -218,7 +255,7 @@ int MPI_Iscatterv(const void *in, const int *counts, const int *places, MPI_Data
 static schedule *allgather(const char *call, const void *in, int in_count, MPI_Datatype in_type, void *out,
                            int out_count, MPI_Datatype out_type, MPI_Comm comm, int *code)
 {
-    schedule *s = collective_begin(call, comm, out_count, 0, code);
+    schedule *s = begin_mutual(call, comm, out_count, in, in_type, out_type, code);
 
     if (s != NULL) {
         collective_allgather(s, in, in_count, in_type, &(pieces){.buffer = out, .type = out_type, .count = out_count});
@@ -249,7 +286,7 @@ int MPI_Iallgather(const void *in, int in_count, MPI_Datatype in_type, void *out
 static schedule *allgatherv(const char *call, const void *in, int in_count, MPI_Datatype in_type, void *out,
                             const int *counts, const int *places, MPI_Datatype out_type, MPI_Comm comm, int *code)
 {
-    schedule *s = collective_begin(call, comm, 0, 0, code);
+    schedule *s = begin_mutual(call, comm, 0, in, in_type, out_type, code);
 
     if (s != NULL) {
         collective_allgather(s, in, in_count, in_type,
@@ -281,7 +318,7 @@ int MPI_Iallgatherv(const void *in, int in_count, MPI_Datatype in_type, void *ou
 static schedule *alltoall(const char *call, const void *in, int in_count, MPI_Datatype in_type, void *out,
                           int out_count, MPI_Datatype out_type, MPI_Comm comm, int *code)
 {
-    schedule *s = collective_begin(call, comm, out_count, 0, code);
+    schedule *s = begin_mutual(call, comm, out_count, in, in_type, out_type, code);
 
     if (s != NULL) {
         collective_alltoall(s, &(pieces){.buffer = (void *)(uintptr_t)in, .type = in_type, .count = in_count},
@@ -314,7 +351,7 @@ static schedule *alltoallv(const char *call, const void *in, const int *in_count
                            MPI_Datatype in_type, void *out, const int *out_counts, const int *out_places,
                            MPI_Datatype out_type, MPI_Comm comm, int *code)
 {
-    schedule *s = collective_begin(call, comm, 0, 0, code);
+    schedule *s = begin_mutual(call, comm, 0, in, in_type, out_type, code);
 
     if (s != NULL) {
         collective_alltoall(

@@ -220,7 +220,8 @@ int communicator_error(const communicator *c, int code, const char *call)
     if (fault_is_fatal(handler)) {
         fault_end(code, call);
     }
-    (void)PMPI_Comm_call_errhandler(own, code);
+    /* MPI_COMM_WORLD has the handler of its stand-in, and is the handle that the program knows. */
+    (void)PMPI_Comm_call_errhandler(own == world->own ? MPI_COMM_WORLD : own, code);
     (void)PMPI_Errhandler_free(&handler);
     return code;
 }

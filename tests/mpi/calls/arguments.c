@@ -189,8 +189,42 @@ static void wrong_operations(void)
     say("wrong operations");
 }
 
+static MPI_Comm blamed;
+
+/* NOLINTNEXTLINE(readability-non-const-parameter): MPI_Comm_errhandler_function */
+static void note_error(MPI_Comm *comm, int *code, ...)
+{
+    add_int(*comm == blamed);
+    add_class(*code);
+}
+
+/* The handler is told the program's handle, and returns. */
+static void own_handler(void)
+{
+    MPI_Errhandler handler;
+
+    MPI_Comm_create_errhandler(note_error, &handler);
+    MPI_Comm_set_errhandler(MPI_COMM_WORLD, handler);
+    blamed = MPI_COMM_WORLD;
+    add_class(MPI_Send(buffer, 1, MPI_INT, 99, 0, MPI_COMM_WORLD));
+    MPI_Comm_set_errhandler(MPI_COMM_WORLD, MPI_ERRORS_ARE_FATAL);
+    say("a handler of MPI_COMM_WORLD");
+
+    MPI_Comm_set_errhandler(on, handler);
+    blamed = on;
+    add_class(MPI_Bcast(buffer, 1, MPI_DATATYPE_NULL, 0, on));
+    add_class(MPI_Gather(buffer, 1, MPI_DATATYPE_NULL, buffer + 1, 1, MPI_INT, 0, on));
+    add_class(MPI_Scatter(buffer + 1, 1, MPI_INT, buffer, 1, MPI_DATATYPE_NULL, 0, on));
+    add_class(MPI_Allgather(buffer, 1, MPI_DATATYPE_NULL, buffer + 1, 1, MPI_INT, on));
+    add_class(MPI_Alltoall(buffer, 1, MPI_INT, buffer + 8, 1, MPI_DATATYPE_NULL, on));
+    MPI_Comm_set_errhandler(on, MPI_ERRORS_ARE_FATAL);
+    MPI_Errhandler_free(&handler);
+    say("collective calls without a datatype");
+}
+
 void arguments(void)
 {
+    own_handler();
     far_apart();
     wrong_operations();
     in_place();
