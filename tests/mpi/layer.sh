@@ -22,6 +22,16 @@ left=('T_.*' 'Type_.*' '.*_FN' '.*_F90' CONVERSION_FN_NULL Address Get_address A
 comm -23 "$room/all" "$room/here" | grep -Evx "MPI_($(IFS='|' && echo "${left[*]}"))" >"$room/forgotten"
 [ ! -s "$room/forgotten" ] || show=$room/forgotten fail "libcairnmpi leaves these to MPI, which sees one process"
 
+# With the check above: whatever a program imports is there, unless the manual names its family.
+families=('MPI_Comm_(spawn|spawn_multiple|accept|connect|join)' 'MPI_(Open|Close)_port' 'MPI_(Lookup|Publish|Unpublish)_name'
+    'MPI_Session_.*' 'MPI_.*_from_(group|groups|session_pset)' 'MPI_P(arrived|ready.*|(send|recv)_init)' 'MPI_Isendrecv.*' 'MPIX_Comm_.*')
+objdump -T "$library" | awk '$4 == "cairn_missing" && $NF ~ /^MPI/ { print $NF }' >"$room/refused"
+for family in "${families[@]}"; do
+    grep -Eqx "$family" "$room/refused" || fail "$family is not refused"
+done
+grep -Evx "$(IFS='|' && echo "${families[*]}")" "$room/refused" >"$room/unnamed"
+[ ! -s "$room/unnamed" ] || show=$room/unnamed fail "libcairnmpi refuses these, and the manual does not say so"
+
 [ "$(grep -c '/\* + \*/' "$top/docs/mpi-programs.md")" -eq 12 ] || fail "the manual's example does not take 12 lines"
 
 echo "- the back alone knows Cairn, and calls nothing of the layer"
