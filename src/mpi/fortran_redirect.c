@@ -55,13 +55,13 @@ static void *instead_of(const library *in, void *layer, const char *name)
     return dlsym(layer, name + 1); /* MPI_Send for PMPI_Send */
 }
 
-/* The loader may have made the table unchangeable when it was filled. */
+/* The loader may have made the table unchangeable when it was filled, in whole pages. */
 static void set(const struct dl_phdr_info *info, void **entry, void *function)
 {
     const segment *fixed = segment_of(info, PT_GNU_RELRO);
     const uintptr_t page = (uintptr_t)sysconf(_SC_PAGESIZE), at = (uintptr_t)entry;
-    const bool is_fixed = fixed != NULL && at - info->dlpi_addr >= fixed->p_vaddr &&
-                          at - info->dlpi_addr < fixed->p_vaddr + fixed->p_memsz;
+    const uintptr_t first = fixed == NULL ? 0 : info->dlpi_addr + fixed->p_vaddr;
+    const bool is_fixed = fixed != NULL && at >= first && at < ((first + fixed->p_memsz) & ~(page - 1));
     void *start = (void *)(at & ~(page - 1));
 
     if (is_fixed && mprotect(start, page, PROT_READ | PROT_WRITE) != 0) {
