@@ -1,5 +1,5 @@
-/* Calls of PMPI_* are led to this layer: those of MPI's Fortran libraries, and those of programs and
- * profilers that use MPI's profiling interface. MPI's own would see one process.
+/* Calls of PMPI_* are led to this layer: those of MPI's Fortran libraries, and those of programs
+ * and profilers that use MPI's profiling interface. MPI's own would see one process.
  *
  * A library calls functions of others through a table of addresses that the dynamic loader has
  * filled, and its relocations say which entry is whose. Those of PMPI_* get the address of the

@@ -27,7 +27,7 @@ int types_copy(const void *from, size_t from_count, MPI_Datatype from_type, void
 void *types_room(size_t count, MPI_Datatype type);
 void types_free(void *room, MPI_Datatype type);
 
-/* The program may free a type while a request uses it. One that is held lives until it is dropped. */
+/* The program may free a type while a request uses it. It lives as long as it is held. */
 MPI_Datatype types_hold(MPI_Datatype type);
 void types_drop(MPI_Datatype type);
 

@@ -16,7 +16,7 @@ typedef struct cut {
     node **nodes;
     size_t node_count, node_capacity;
     bool complete, writing, dead;
-    bool refused;         /* it is dead since the job did not save a state, and a line has said so */
+    bool refused;         /* the job did not save a state, and a line has said so */
     atomic_bool unwanted; /* the writer may give it up */
     double recorded_at, blocked;
 } cut;
