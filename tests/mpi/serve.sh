@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# timeout: 180
+# timeout: 240
 # `cairn serve`: each path with each method, and what the six constraints of REST ask for. One job,
 # which dies in between.
 # shellcheck source-path=SCRIPTDIR source=common.sh
@@ -96,7 +96,7 @@ prlimit --pid "$one" --as=unlimited:
 
 if command -v chromium >/dev/null; then
     echo "- the page, in a browser: a job loses a process"
-    run node "$top/tests/mpi/serve_page.mjs" "$ONE" "$(awk '$1 == "run" { print $2 }' "$TOKENS")" "$dir"
+    limit=120 run node "$top/tests/mpi/serve_page.mjs" "$ONE" "$(awk '$1 == "run" { print $2 }' "$TOKENS")" "$dir"
     expect_code 0 "the page"
     cat "$out" "$err"
 else

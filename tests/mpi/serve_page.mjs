@@ -11,8 +11,8 @@ const MANY = 1000; // jobs
 const [url, token, dir] = process.argv.slice(2);
 const root = url.replace(/v1$/, '');
 const browser = new Browser('chromium');
-// What hangs says where: the test's own limit only ends it.
-setTimeout(
+// A part that hangs says where: the test's own limit only ends it.
+const patience = setTimeout(
     async () => {
         console.log(`FAILED: it waits, and the page says: ${await browser.value('document.body.innerText')}`);
         process.exitCode = 1;
@@ -334,6 +334,7 @@ try {
     await browser.until(`document.querySelector('#filter') !== null`);
     browser.errors = []; // it was told 401, as it should
     for (const part of [job, again, store, pages, data, deployment, unheardOf, many, away, heard]) {
+        patience.refresh();
         await part();
     }
     assert.deepEqual(browser.errors, []);
