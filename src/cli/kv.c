@@ -73,8 +73,8 @@ static const cairn_usage_row option_rows[] = {
                  "(default " USAGE_NUMBER(TTL_SECONDS) ", at least 0.1)"),
     USAGE_OPTION("record", 0, 'R', "FILE", USAGE_FILE,
                  "get, put, cas, del, txn: append what was done and answered to FILE. Several commands may share it"),
-    USAGE_CHOICE("model", 0, 'M', "MODEL", "linearizable session prefix serializable",
-                 "check: linearizable, session, prefix or serializable"),
+    USAGE_CHOICE("model", 0, 'M', "MODEL", "linearizable session prefix serializable convergent",
+                 "check: linearizable, session, prefix, serializable or convergent"),
     USAGE_HEADING("Options for tables"),
     USAGE_OPTION("table", 0, 'n', "NAME", USAGE_TEXT, "get, list, put, cas, del, add, remove: in this table"),
     USAGE_CHOICE("level", 0, 'l', "LEVEL", "strong session weak",
@@ -443,9 +443,10 @@ static int check(const kv_options *o, const struct command *command, const char 
             return cairn_cli_usage_error("kv", "--%s: not an option of check, which needs no job",
                                          o->timeout_given ? "timeout" : "dir");
         }
-        return o->model != NULL ? -1
-                                : cairn_cli_usage_error("kv", "check: --model is needed: linearizable, session, prefix "
-                                                              "or serializable");
+        return o->model != NULL
+                   ? -1
+                   : cairn_cli_usage_error("kv", "check: --model is needed: linearizable, session, prefix, "
+                                                 "serializable or convergent");
     }
     if (o->record != NULL && o->prefix) {
         return cairn_cli_usage_error("kv",

@@ -9,10 +9,8 @@
 #include <string.h>
 
 static const char *const names[] = {
-    [HISTORY_LINEARIZABLE] = "linearizable",
-    [HISTORY_SESSION] = "session",
-    [HISTORY_PREFIX] = "prefix",
-    [HISTORY_SERIALIZABLE] = "serializable",
+    [HISTORY_LINEARIZABLE] = "linearizable", [HISTORY_SESSION] = "session",       [HISTORY_PREFIX] = "prefix",
+    [HISTORY_SERIALIZABLE] = "serializable", [HISTORY_CONVERGENT] = "convergent",
 };
 
 /* The lines of a file one by one. */
@@ -137,8 +135,8 @@ int kv_check(kv *k)
         model++;
     }
     if (model == sizeof names / sizeof names[0]) {
-        code = cairn_cli_usage_error("kv", "--model %s: linearizable, session, prefix or serializable is needed",
-                                     options->model);
+        code = cairn_cli_usage_error(
+            "kv", "--model %s: linearizable, session, prefix, serializable or convergent is needed", options->model);
     } else if (r.file == NULL) {
         code = say_unreadable(&r);
     } else if (h == NULL) {

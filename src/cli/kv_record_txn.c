@@ -27,7 +27,9 @@ static json_t *reads_of(const txn *x, uint32_t most)
             (void)json_object_set_new(entry, "found", json_false());
         } else {
             kv_json_number(entry, "modified", c->version.number);
-            if (c->there && !c->changed) {
+            if (c->found != NULL) {
+                (void)json_object_set(entry, "list", c->found);
+            } else if (c->there && !c->changed) {
                 kv_json_bytes(entry, "value", c->value, c->bytes);
             }
         }
@@ -61,7 +63,11 @@ static json_t *writes_of(const txn *x, bool *known)
         if (entry == NULL) {
             continue;
         }
-        if (c->there) {
+        json_t *appended = txn_appended(&x->program, i);
+
+        if (appended != NULL) {
+            (void)json_object_set_new(entry, "append", appended);
+        } else if (c->there) {
             kv_json_bytes(entry, "value", c->value, c->bytes);
         } else {
             (void)json_object_set_new(entry, "deleted", json_true());
@@ -75,6 +81,27 @@ static json_t *writes_of(const txn *x, bool *known)
     return list;
 }
 
+/* Nobody may find these elements, unless a later try appends them. */
+static void add_aborted(const txn *x, json_t *line)
+{
+    json_t *list = json_array();
+
+    for (uint32_t i = 0; i < x->program.cell_count; i++) {
+        json_t *appended = txn_appended(&x->program, i);
+
+        if (appended != NULL) {
+            json_t *entry = of_cell(x, &x->program.cells[i]);
+
+            (void)json_object_set_new(entry, "append", appended);
+            (void)json_array_append_new(list, entry);
+        }
+    }
+    if (json_array_size(list) > 0) {
+        (void)json_object_set(line, "aborted", list);
+    }
+    json_decref(list);
+}
+
 /* What was not done has only read, each key at a moment of its own. The first one says so. */
 static void add_end(const txn *x, json_t *line, bool done)
 {
@@ -83,6 +110,9 @@ static void add_end(const txn *x, json_t *line, bool done)
         kv_json_number(line, "revision", x->parts.tables[0].made);
     }
     (void)json_object_set_new(line, "read", reads_of(x, done ? TXN_KEYS_MAX : 1));
+    if (!done || x->failed != NULL) {
+        add_aborted(x, line);
+    }
 }
 
 /* The line of this try, when it begins, or has ended. Without anything to write it has none when it

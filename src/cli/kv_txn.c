@@ -47,6 +47,8 @@ static int take_value(txn *x, const txn_answer *answer)
         memcpy(c->value, a->values[0].value, c->bytes);
         c->value[c->bytes] = '\0';
     }
+    json_decref(c->found);
+    c->found = x->k->record >= 0 ? txn_list_of(c) : NULL;
     return -1;
 }
 

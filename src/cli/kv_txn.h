@@ -131,7 +131,7 @@ int txn_lead_on(txn_lead *lead);
 
 /* --- kv_txn_words.c: what is to be done --- */
 
-typedef enum txn_verb { TXN_GET, TXN_PUT, TXN_DELETE, TXN_ADD, TXN_IF } txn_verb;
+typedef enum txn_verb { TXN_GET, TXN_PUT, TXN_DELETE, TXN_ADD, TXN_APPEND, TXN_IF } txn_verb;
 typedef enum txn_sign {
     TXN_EQUAL,
     TXN_UNEQUAL,
@@ -152,6 +152,7 @@ typedef struct txn_cell {
     bool there, changed;
     char *value;
     size_t bytes;
+    json_t *found; /* with --record: the value as it was read, if that is a list */
 } txn_cell;
 
 typedef struct txn_step {
@@ -178,6 +179,15 @@ int txn_program_read(txn_program *program, char **words, int count);
  * nothing is changed. */
 int txn_program_run(txn_program *program, const txn_step **failed);
 void txn_program_free(txn_program *program);
+
+/* --- kv_txn_list.c: values that are lists --- */
+
+json_t *txn_list_of(const txn_cell *c); /* NULL: its value is none, or the key is missing */
+bool txn_is_element(const char *text);
+/* The value with one more element; free() it. NULL: *why says why not. */
+char *txn_list_with(const txn_cell *c, const char *element, const char **why);
+/* What the steps append to this cell. NULL: nothing, or they change it in other ways, too. */
+json_t *txn_appended(const txn_program *program, uint32_t cell);
 
 /* --- kv_txn_end.c --- */
 

@@ -1,7 +1,8 @@
 /* cairn kv txn: operations as people type them.
  *
  *   get TABLE/KEY   put TABLE/KEY VALUE   del TABLE/KEY   add TABLE/KEY NUMBER
- *   if TABLE/KEY =|!=|<|<=|>|>= VALUE     if TABLE/KEY missing|exists */
+ *   if TABLE/KEY =|!=|<|<=|>|>= VALUE     if TABLE/KEY missing|exists
+ *   append TABLE/KEY ELEMENT */
 #include "cli/kv_txn.h"
 
 #include <errno.h>
@@ -118,7 +119,7 @@ static const char *take_condition(txn_step *s, const char *rest)
 
 static const char *take_step(txn_program *p, txn_step *s)
 {
-    static const char *const verbs[] = {"get", "put", "del", "add", "if"};
+    static const char *const verbs[] = {"get", "put", "del", "add", "append", "if"};
     size_t length = strcspn(s->text, " ");
     const char *key = s->text + length + (s->text[length] == ' ');
     const char *rest = strchr(key, ' ');
@@ -130,19 +131,23 @@ static const char *take_step(txn_program *p, txn_step *s)
         verb++;
     }
     if (verb > TXN_IF) {
-        return "an operation is get, put, del, add or if";
+        return "an operation is get, put, del, add, append or if";
     }
     s->verb = (txn_verb)verb;
     why = find_cell(p, key, rest == NULL ? strlen(key) : (size_t)(rest - key), &s->cell);
     s->value = rest == NULL ? NULL : rest + 1;
     if (why == NULL && s->verb == TXN_IF) {
         why = take_condition(s, s->value);
-    } else if (why == NULL && (s->value != NULL) != (s->verb == TXN_PUT || s->verb == TXN_ADD)) {
+    } else if (why == NULL &&
+               (s->value != NULL) != (s->verb == TXN_PUT || s->verb == TXN_ADD || s->verb == TXN_APPEND)) {
         why = s->value == NULL ? "the value is missing" : "nothing stands behind the key";
     }
     s->bytes = s->value == NULL ? 0 : strlen(s->value);
     if (why == NULL && s->verb == TXN_ADD && !whole_number(s->value, s->bytes, &number)) {
         why = "only whole numbers are added";
+    }
+    if (why == NULL && s->verb == TXN_APPEND && !txn_is_element(s->value)) {
+        why = "an element is text in UTF-8";
     }
     return why != NULL || s->bytes <= TB_VALUE_MAX ? why : "a value has at most 32768 bytes";
 }
@@ -207,6 +212,7 @@ void txn_program_free(txn_program *p)
     for (uint32_t i = 0; i < p->cell_count; i++) {
         free(p->cells[i].lock);
         free(p->cells[i].value);
+        json_decref(p->cells[i].found);
     }
     for (uint32_t i = 0; i < p->step_count; i++) {
         free(p->steps[i].result);
@@ -245,6 +251,21 @@ static int add(txn_cell *c, const txn_step *s)
         return CAIRN_EXIT_FAILURE;
     }
     return set(c, text, (size_t)snprintf(text, sizeof text, "%" PRId64, number));
+}
+
+static int append(txn_cell *c, const txn_step *s)
+{
+    const char *why = NULL;
+    char *value = txn_list_with(c, s->value, &why);
+
+    if (value == NULL) {
+        fprintf(stderr, "cairn: kv: txn: '%s': nothing was done: %s\n", s->text, why);
+        return CAIRN_EXIT_FAILURE;
+    }
+    int code = set(c, value, strlen(value));
+
+    free(value);
+    return code;
 }
 
 /* As numbers, if both are some. */
@@ -300,6 +321,8 @@ int txn_program_run(txn_program *p, const txn_step **failed)
             code = set(c, s->value, s->bytes);
         } else if (s->verb == TXN_ADD) {
             code = add(c, s);
+        } else if (s->verb == TXN_APPEND) {
+            code = append(c, s);
         } else if (s->verb == TXN_DELETE) {
             c->changed = c->changed || c->there;
             c->there = false;

@@ -4,6 +4,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 history *history_new(void)
 {
@@ -17,6 +18,9 @@ void history_free(history *h)
         names_free(&h->clients);
         names_free(&h->clocks);
         names_free(&h->tables);
+        names_free(&h->elements);
+        free(h->members);
+        free(h->aborted);
         free(h->subjects);
         free(h->stamps);
         free(h->actions);
@@ -27,9 +31,35 @@ void history_free(history *h)
     }
 }
 
+static bool add_list(history *h, history_list from, piece *to)
+{
+    *to = (piece){(uint32_t)h->member_count, (uint32_t)from.count};
+    h->has_lists = h->has_lists || from.elements != NULL;
+    for (size_t i = 0; i < from.count; i++) {
+        uint32_t *more = history_more(h->members, h->member_count, &h->member_room, sizeof *more);
+
+        h->members = more == NULL ? h->members : more;
+        if (more == NULL || !names_number(&h->elements, from.elements[i], &h->members[h->member_count])) {
+            return false;
+        }
+        h->member_count++;
+    }
+    return true;
+}
+
+static bool keep_access(access **list, size_t *count, size_t *room, const access *one)
+{
+    access *more = history_more(*list, *count, room, sizeof *more);
+
+    if (more != NULL) {
+        *list = more;
+        more[(*count)++] = *one;
+    }
+    return more != NULL;
+}
+
 static bool add_access(history *h, uint32_t number, const history_op *op, const history_access *from)
 {
-    access *more = history_more(h->accesses, h->access_count, &h->access_room, sizeof *more);
     access one = {.action = number,
                   .reads = from->reads,
                   .found = from->found,
@@ -40,10 +70,12 @@ static bool add_access(history *h, uint32_t number, const history_op *op, const 
                   .made = op->revision == HISTORY_UNDATED ? from->made : op->revision,
                   .made_by = op->revision == HISTORY_UNDATED ? from->made_by : 0,
                   .has_old = from->old.text != NULL,
-                  .has_value = from->value.text != NULL};
+                  .has_value = from->value.text != NULL,
+                  .has_list = from->list.elements != NULL,
+                  .appends = from->appended.count > 0};
 
-    h->accesses = more == NULL ? h->accesses : more;
-    if (more == NULL || !names_number(&h->keys, from->key, &one.key)) {
+    if (!names_number(&h->keys, from->key, &one.key) || !add_list(h, from->list, &one.list) ||
+        !add_list(h, from->appended, &one.appended)) {
         return false;
     }
     if (one.has_old) {
@@ -52,8 +84,8 @@ static bool add_access(history *h, uint32_t number, const history_op *op, const 
     if (one.has_value) {
         one.value = cairn_digest_of(from->value.text, from->value.bytes);
     }
-    h->accesses[h->access_count++] = one;
-    return true;
+    return from->aborted ? keep_access(&h->aborted, &h->aborted_count, &h->aborted_room, &one)
+                         : keep_access(&h->accesses, &h->access_count, &h->access_room, &one);
 }
 
 bool history_add(history *h, const history_op *op)
@@ -117,7 +149,7 @@ static int by_line(const void *left, const void *right)
     return (a > b) - (a < b);
 }
 
-void history_check(history *h, history_model model, history_answer *answer)
+static void check_by_revisions(history *h, history_model model, history_answer *answer)
 {
     static void (*const models[])(history *, history_answer *) = {
         [HISTORY_LINEARIZABLE] = history_linearizable,
@@ -126,12 +158,10 @@ void history_check(history *h, history_model model, history_answer *answer)
         [HISTORY_SERIALIZABLE] = history_serializable,
     };
 
-    *answer = (history_answer){.verdict = HISTORY_NO_MEMORY};
-    if (!h->ready && !history_prepare(h)) {
-        return;
-    }
-    h->ready = true;
     *answer = h->flaw;
+    if (answer->verdict == HISTORY_BROKEN) { /* another check may have used the room for lines */
+        memcpy(h->lines, h->flaw_lines, answer->count * sizeof *h->lines);
+    }
     if (h->undated != 0 && model == HISTORY_LINEARIZABLE) {
         history_by_values(h, answer);
     } else if (h->undated != 0) {
@@ -139,6 +169,24 @@ void history_check(history *h, history_model model, history_answer *answer)
         (void)snprintf(answer->why, sizeof answer->why, "line %llu lacks a revision", (unsigned long long)h->undated);
     } else if (answer->verdict == HISTORY_KEPT) {
         models[model](h, answer);
+    }
+}
+
+void history_check(history *h, history_model model, history_answer *answer)
+{
+    *answer = (history_answer){.verdict = HISTORY_NO_MEMORY};
+    if (!h->ready && !history_prepare(h)) {
+        return;
+    }
+    if (!h->ready) {
+        memcpy(h->flaw_lines, h->lines, sizeof h->flaw_lines);
+    }
+    h->ready = true;
+    answer->verdict = HISTORY_KEPT;
+    if (model == HISTORY_CONVERGENT) {
+        history_convergent(h, answer);
+    } else if (model != HISTORY_SERIALIZABLE || !h->has_lists || !history_by_lists(h, answer)) {
+        check_by_revisions(h, model, answer);
     }
     if (answer->count > 1) {
         qsort(h->lines, answer->count, sizeof *h->lines, by_line);

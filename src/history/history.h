@@ -15,6 +15,9 @@
  * A history in which a revision is missing can only be linearizable or not, by its values. Then all
  * writes must be there.
  *
+ * A key that is only appended to is a list. The lists that were found tell the order of its
+ * versions, so serializability needs no revisions there.
+ *
  * history_new, then history_add_line or history_add for each operation, then history_check. */
 #ifndef CAIRN_HISTORY_HISTORY_H
 #define CAIRN_HISTORY_HISTORY_H
@@ -31,7 +34,8 @@ typedef enum history_model {
     HISTORY_LINEARIZABLE, /* by key */
     HISTORY_SESSION,
     HISTORY_PREFIX,
-    HISTORY_SERIALIZABLE
+    HISTORY_SERIALIZABLE,
+    HISTORY_CONVERGENT
 } history_model;
 
 typedef enum history_verdict {
@@ -46,17 +50,24 @@ typedef struct history_value {
     size_t bytes;
 } history_value;
 
+typedef struct history_list {
+    const char *const *elements; /* NULL: it is not known as a list */
+    size_t count;
+} history_list;
+
 /* What an operation did to one key. One that found several values, written at the same time, has an
  * access for each. */
 typedef struct history_access {
-    const char *key;           /* no other table has one of this name */
-    const char *table;         /* NULL: the store */
-    bool reads, found;         /* found: there was such a key, of version `seen` */
-    bool writes, deletes;      /* deletes: it wrote that there is none */
-    uint64_t seen;             /* a revision or a version's number, or HISTORY_UNDATED */
-    uint64_t made;             /* the same of what it wrote, if the operation has no revision; or 0 */
-    uint32_t seen_by, made_by; /* the replicas that tell versions of one number apart */
-    history_value old, value;  /* what it found and wrote */
+    const char *key;             /* no other table has one of this name */
+    const char *table;           /* NULL: the store */
+    bool reads, found;           /* found: there was such a key, of version `seen` */
+    bool writes, deletes;        /* deletes: it wrote that there is none */
+    uint64_t seen;               /* a revision or a version's number, or HISTORY_UNDATED */
+    uint64_t made;               /* the same of what it wrote, if the operation has no revision; or 0 */
+    uint32_t seen_by, made_by;   /* the replicas that tell versions of one number apart */
+    history_value old, value;    /* what it found and wrote */
+    history_list list, appended; /* the same of a list */
+    bool aborted;                /* it neither reads nor writes: `appended` was given up */
 } history_access;
 
 typedef struct history_op {

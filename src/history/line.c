@@ -12,6 +12,8 @@ typedef struct reading {
     size_t count;
     char **names; /* that are not the keys themselves */
     size_t name_count;
+    const char ***lists; /* of elements */
+    size_t list_count;
     char *why;
 } reading;
 
@@ -90,6 +92,31 @@ static bool is_replica(const reading *r, json_int_t replica)
     return (replica >= 0 && replica <= UINT32_MAX) || refuse(r, "\"replica\" is too great, or less than 0");
 }
 
+/* A list of texts; `from` may be NULL. */
+static bool list_of(reading *r, const json_t *from, const char *key, history_list *list)
+{
+    size_t count = json_array_size(from);
+    bool good = json_is_array(from);
+
+    if (from == NULL) {
+        return true;
+    }
+    const char **elements = (const char **)calloc(count + 1, sizeof *elements);
+
+    if (elements == NULL) {
+        return refuse(r, "out of memory");
+    }
+    r->lists[r->list_count++] = elements;
+    for (size_t i = 0; i < count && good; i++) {
+        const json_t *one = json_array_get(from, i);
+
+        elements[i] = json_string_value(one);
+        good = elements[i] != NULL && strlen(elements[i]) == json_string_length(one);
+    }
+    *list = (history_list){elements, count};
+    return good || refuse(r, "the elements of key %.200s are no list of texts", key);
+}
+
 static bool add_read(reading *r, json_t *from)
 {
     naming of = {0};
@@ -97,19 +124,22 @@ static bool add_read(reading *r, json_t *from)
     json_t *value = NULL;
     json_int_t modified = 0;
     json_int_t replica = 0;
+    json_t *list = NULL;
     int found = 1;
     json_error_t error;
 
-    if (json_unpack_ex(from, &error, 0, "{s:s, s?s, s?s, s?o, s?s, s?I, s?I, s?b !}", "key", &of.key, "key_encoding",
-                       &of.encoding, "table", &of.table, "value", &value, "value_encoding", &encoding, "modified",
-                       &modified, "replica", &replica, "found", &found) != 0) {
+    if (json_unpack_ex(from, &error, 0, "{s:s, s?s, s?s, s?o, s?s, s?I, s?I, s?b, s?o !}", "key", &of.key,
+                       "key_encoding", &of.encoding, "table", &of.table, "value", &value, "value_encoding", &encoding,
+                       "modified", &modified, "replica", &replica, "found", &found, "list", &list) != 0) {
         return refuse(r, "read: %s", error.text);
     }
     if (!is_encoding(of.encoding) || !is_encoding(encoding) || (value != NULL && !json_is_string(value))) {
         return refuse(r, "read: the value of key %.200s is no text", of.key);
     }
-    if (found != 0 ? modified < 0 || (modified == 0 && value == NULL) : modified != 0 || value != NULL) {
-        return refuse(r, "read: key %.200s needs \"modified\" or \"value\", or only \"found\":false", of.key);
+    if (found != 0 ? modified < 0 || (modified == 0 && value == NULL && list == NULL)
+                   : modified != 0 || value != NULL || list != NULL) {
+        return refuse(r, "read: key %.200s needs \"modified\" or \"value\" or \"list\", or only \"found\":false",
+                      of.key);
     }
     history_access *one = is_replica(r, replica) ? access_of(r, &of, false) : NULL;
 
@@ -120,7 +150,7 @@ static bool add_read(reading *r, json_t *from)
         one->seen_by = (uint32_t)replica;
         one->old = value_of(value);
     }
-    return one != NULL;
+    return one != NULL && list_of(r, list, of.key, &one->list);
 }
 
 static bool add_write(reading *r, json_t *from)
@@ -130,17 +160,21 @@ static bool add_write(reading *r, json_t *from)
     json_t *value = NULL;
     json_int_t modified = 0;
     json_int_t replica = 0;
+    json_t *append = NULL;
     int deleted = 0;
     json_error_t error;
 
-    if (json_unpack_ex(from, &error, 0, "{s:s, s?s, s?s, s?o, s?s, s?I, s?I, s?b !}", "key", &of.key, "key_encoding",
-                       &of.encoding, "table", &of.table, "value", &value, "value_encoding", &encoding, "modified",
-                       &modified, "replica", &replica, "deleted", &deleted) != 0) {
+    if (json_unpack_ex(from, &error, 0, "{s:s, s?s, s?s, s?o, s?s, s?I, s?I, s?b, s?o !}", "key", &of.key,
+                       "key_encoding", &of.encoding, "table", &of.table, "value", &value, "value_encoding", &encoding,
+                       "modified", &modified, "replica", &replica, "deleted", &deleted, "append", &append) != 0) {
         return refuse(r, "write: %s", error.text);
     }
     if (!is_encoding(of.encoding) || !is_encoding(encoding) || (value != NULL && !json_is_string(value)) ||
         (deleted != 0 && value != NULL)) {
         return refuse(r, "write: key %.200s needs a text as \"value\", or \"deleted\":true", of.key);
+    }
+    if (append != NULL && (deleted != 0 || json_array_size(append) == 0)) {
+        return refuse(r, "write: key %.200s needs elements in \"append\", and is not deleted then", of.key);
     }
     if (modified < 0) {
         return refuse(r, "write: \"modified\" of key %.200s is less than 0", of.key);
@@ -154,7 +188,25 @@ static bool add_write(reading *r, json_t *from)
         one->made_by = (uint32_t)replica;
         one->value = value_of(value);
     }
-    return one != NULL;
+    return one != NULL && list_of(r, append, of.key, &one->appended);
+}
+
+static bool add_aborted(reading *r, json_t *from)
+{
+    naming of = {0};
+    json_t *append = NULL;
+    json_error_t error;
+
+    if (json_unpack_ex(from, &error, 0, "{s:s, s?s, s?s, s:o !}", "key", &of.key, "key_encoding", &of.encoding, "table",
+                       &of.table, "append", &append) != 0) {
+        return refuse(r, "aborted: %s", error.text);
+    }
+    history_access *one = access_of(r, &of, false);
+
+    if (one != NULL) {
+        one->aborted = true;
+    }
+    return one != NULL && list_of(r, append, of.key, &one->appended);
 }
 
 static bool add_all(reading *r, const json_t *list, const char *name, bool (*add)(reading *, json_t *))
@@ -197,6 +249,7 @@ static bool add_object(history *h, json_t *object, history_op *op, reading *r)
 {
     json_t *read = NULL;
     json_t *write = NULL;
+    json_t *aborted = NULL;
     json_int_t begin = 0;
     json_int_t end = -1;
     json_int_t revision = -1;
@@ -204,22 +257,23 @@ static bool add_object(history *h, json_t *object, history_op *op, reading *r)
     json_error_t error;
 
     op->clock = "";
-    if (json_unpack_ex(object, &error, 0, "{s:s, s?s, s:I, s?I, s?I, s?b, s?o, s?o !}", "client", &op->client, "clock",
-                       &op->clock, "begin", &begin, "end", &end, "revision", &revision, "siblings", &siblings, "read",
-                       &read, "write", &write) != 0) {
+    if (json_unpack_ex(object, &error, 0, "{s:s, s?s, s:I, s?I, s?I, s?b, s?o, s?o, s?o !}", "client", &op->client,
+                       "clock", &op->clock, "begin", &begin, "end", &end, "revision", &revision, "siblings", &siblings,
+                       "read", &read, "write", &write, "aborted", &aborted) != 0) {
         return refuse(r, "%s", error.text);
     }
-    size_t most = json_array_size(read) + json_array_size(write);
+    size_t most = json_array_size(read) + json_array_size(write) + json_array_size(aborted);
 
     r->accesses = calloc(most + 1, sizeof *r->accesses);
     r->names = calloc(most + 1, sizeof *r->names);
-    if (r->accesses == NULL || r->names == NULL) {
+    r->lists = (const char ***)calloc(most + 1, sizeof *r->lists);
+    if (r->accesses == NULL || r->names == NULL || r->lists == NULL) {
         return refuse(r, "out of memory");
     }
     op->end = json_object_get(object, "end") == NULL ? HISTORY_UNKNOWN : (uint64_t)end;
     op->revision = json_object_get(object, "revision") == NULL ? HISTORY_UNDATED : (uint64_t)revision;
     if (!add_all(r, read, "read", add_read) || !add_all(r, write, "write", add_write) ||
-        !fits(r, op, begin, end, revision)) {
+        !add_all(r, aborted, "aborted", add_aborted) || !fits(r, op, begin, end, revision)) {
         return false;
     }
     op->begin = (uint64_t)begin;
@@ -248,6 +302,10 @@ bool history_add_line(history *h, const char *text, size_t bytes, uint64_t line,
     for (size_t i = 0; i < r.name_count; i++) {
         free(r.names[i]);
     }
+    for (size_t i = 0; i < r.list_count; i++) {
+        free((void *)r.lists[i]);
+    }
+    free((void *)r.lists);
     free((void *)r.names);
     free(r.accesses);
     return good;

@@ -23,6 +23,11 @@ typedef struct action {
     bool writes, beside;
 } action;
 
+/* Numbers of elements, as a piece of the history's `members`. */
+typedef struct piece {
+    uint32_t first, count;
+} piece;
+
 typedef struct access {
     uint32_t action, key;
     bool reads, found, writes, deletes;
@@ -33,6 +38,8 @@ typedef struct access {
     uint32_t seen_by, made_by;
     bool has_old, has_value;
     cairn_digest old, value;
+    bool has_list, appends;
+    piece list, appended;
 } access;
 
 /* Version 0 of each key, that there is none, is not in the list. */
@@ -59,7 +66,12 @@ typedef struct subject {
 } subject;
 
 struct history {
-    names keys, clients, clocks, tables;
+    names keys, clients, clocks, tables, elements;
+    uint32_t *members; /* of all lists */
+    size_t member_count, member_room;
+    access *aborted; /* appends that were given up; by key, once it is ready */
+    size_t aborted_count, aborted_room;
+    bool has_lists;
     subject *subjects; /* by key */
     stamp *stamps;     /* that of version v is stamps[v]; the first one is 0 */
     size_t stamp_count;
@@ -71,7 +83,8 @@ struct history {
     size_t replaced_count; /* lines that only said that something was begun */
     bool ready;
     uint64_t undated;    /* the first such line; 0: none */
-    history_answer flaw; /* of the revisions: no model can be kept */
+    history_answer flaw; /* of the revisions: no model that trusts them is kept */
+    uint64_t flaw_lines[2];
 };
 
 /* names.c */
@@ -112,5 +125,8 @@ void history_by_values(history *h, history_answer *answer); /* the same without 
 void history_session(history *h, history_answer *answer);
 void history_prefix(history *h, history_answer *answer);
 void history_serializable(history *h, history_answer *answer);
+/* The same by lists alone. false: they leave it to the revisions. */
+bool history_by_lists(history *h, history_answer *answer);
+void history_convergent(history *h, history_answer *answer);
 
 #endif

@@ -316,6 +316,9 @@ bool history_prepare(history *h)
     if (h->access_count > 0) {
         qsort(h->accesses, h->access_count, sizeof *h->accesses, by_access);
     }
+    if (h->aborted_count > 0) {
+        qsort(h->aborted, h->aborted_count, sizeof *h->aborted, by_access);
+    }
     if (h->undated != 0) {
         return true;
     }

@@ -145,6 +145,44 @@ wait $first && wait $second || fail "a transfer failed"
 balances
 [ $((a + b)) -eq 2000 ] || fail "after all transfers: $a and $b"
 
+# --- lists: what several append at once has a serial order, which the lists alone show ---
+appender() { # NAME WAY
+    local i
+    for ((i = 0; i < 3; i++)); do
+        "$cairn" kv txn "append a/list $1 $i" "append b/list $1 $i" "append b/list $1 $i too" --commit "$2" \
+            --timeout $((10 * slowness)) --record "$room/lists" || exit 1
+    done
+}
+appenders=()
+for way in 2pc paxos; do
+    for name in one two; do
+        appender "$way $name" $way &
+        appenders+=($!)
+    done
+done
+for appender in "${appenders[@]}"; do
+    "$cairn" kv txn 'get a/list' 'get b/list' --record "$room/lists" >/dev/null || fail "reading lists"
+    wait "$appender" || fail "appending failed"
+done
+run "$cairn" kv txn 'append a/list never' 'if b/list missing' --record "$room/lists"
+expect_code 1 "an append with a condition that does not hold"
+run "$cairn" kv txn 'get a/list' 'get b/list' --record "$room/lists"
+expect_text "$out" '^a/list.\[("[^"]*",){11}"[^"]*"\]$' "a list of twelve"
+sed -Ei 's/"(modified|revision)":[0-9]+,//g; s/,"modified":[0-9]+//g' "$room/lists"
+run "$cairn" kv check "$room/lists" --model serializable
+expect_code 0 "lists without revisions"
+spoiled() { # HOW TEXT: the last reader has found something else
+    sed -E "\$ $1" "$room/lists" >"$room/spoiled"
+    run "$cairn" kv check "$room/spoiled" --model serializable
+    expect_code 65 "lists: $2"
+    expect_text "$out" "$2" "lists that were spoiled"
+}
+spoiled 's/,"[^"]*"\]/]/' G-single
+spoiled 's/"\]/","never"]/' G1a
+spoiled 's/,"[^"]*"\]\}\]/]}]/' G1b
+refuses 1 'its value is no list' 'append a/money x'
+refuses 2 'an element is text in UTF-8' $'append a/list \xff'
+
 # stop_prepared WAY POINT: a coordinator that is stopped when tables are prepared; its id is $stopped
 stop_prepared() {
     MORTAL_AT=$2 MORTAL_STOPS=yes LD_PRELOAD=$tools/preload_mortal.so \
