@@ -2,7 +2,7 @@
 #   base -> libc, xxhash     clock -> base     core (the protocols) -> nothing     store -> HDF5, jansson
 #   detector -> libc     paxos -> core, base      coord -> paxos, store
 #   sealed -> base, HDF5     trace -> core, sealed     the rooms of dataset -> base, sealed, xxhash, zlib, zstd, liburing, HDF5, jansson
-#   history -> base, jansson
+#   history -> base, jansson     record -> sealed, jansson
 #   channel -> MPI     the rooms of process -> channel and all before it     cli -> no MPI
 # lint.rooms: no room calls one that stands behind it in the list `rooms` below.
 # Names are seen outside of a shared library when a header of include/cairn declares them (cairn/api.h).
@@ -93,7 +93,10 @@ if(coord_files)
   cairn_room(coord ${coord_files})
   target_include_directories(cairn_coord SYSTEM PRIVATE ${HDF5_C_INCLUDE_DIRS})
   target_link_libraries(cairn_coord PRIVATE PkgConfig::CAIRN_JANSSON PkgConfig::CAIRN_XXHASH)
-  list(APPEND consensus_rooms coord)
+  file(GLOB record_files CONFIGURE_DEPENDS record/*.c)
+  cairn_room(record ${record_files})
+  target_link_libraries(cairn_record PRIVATE PkgConfig::CAIRN_JANSSON)
+  list(APPEND consensus_rooms coord record)
 endif()
 
 if(paxos_files)

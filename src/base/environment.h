@@ -43,6 +43,7 @@
 #define CAIRN_ENV_LOG_SEGMENT "CAIRN_LOG_SEGMENT" /* bytes of a segment of the consensus log, default 1 MiB */
 #define CAIRN_ENV_IMAGE_AFTER "CAIRN_IMAGE_AFTER" /* bytes of consensus log before an image is made, default 64 MiB */
 #define CAIRN_ENV_SHIP        "CAIRN_SHIP"        /* seconds between two batches of a lazy table, default 0.01 */
+#define CAIRN_ENV_RECORD      "CAIRN_RECORD"      /* a file: handles of the store and of tables append a history */
 /* Seconds: SIGTERM is as SIGUSR2, and ends a process that is still there then. */
 #define CAIRN_ENV_TERM       "CAIRN_TERM"
 #define CAIRN_ENV_TRACE      "CAIRN_TRACE"      /* 1: what happens is written to DIR/trace (trace/trace.h) */

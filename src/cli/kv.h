@@ -5,6 +5,7 @@
 
 #include "cli/common.h"
 #include "coord/socket_client.h"
+#include "record/record.h"
 #include "replicate/bytes.h"
 
 #define KV_LOST_STATUS CAIRN_EXIT_AGAIN
@@ -44,7 +45,8 @@ typedef struct kv {
     bool alive_open, lost; /* lost: the service says that the session has ended */
     int record;            /* an open file, or -1 */
     uint64_t record_begin;
-    bool table_revisions, table_siblings; /* of the table that is recorded */
+    record_client record_client;
+    record_table recorded;
     tb_values table_values;
 } kv;
 
@@ -83,8 +85,7 @@ void kv_record_close(kv *k);
 int kv_record_begin(kv *k, const cairn_txn *txn);
 /* What was answered to that; key: of a read. */
 int kv_record_end(kv *k, const char *key, const cairn_txn *txn, const cairn_response *response);
-uint64_t kv_record_now(void);
-json_t *kv_record_line(uint64_t begin);          /* with who asks */
+json_t *kv_record_line(const kv *k);             /* with who asks */
 int kv_record_append(const kv *k, json_t *line); /* and frees it */
 
 /* --- the commands; return the exit code --- */

@@ -1,5 +1,6 @@
 /* cairn kv check: does a recorded history keep a model of consistency? */
 #include "cli/kv.h"
+#include "history/cut.h"
 #include "history/history.h"
 
 #include <errno.h>
@@ -37,13 +38,36 @@ static int say_unreadable(const reader *r)
     return errno == ENOENT ? CAIRN_EXIT_FAILURE : CAIRN_EXIT_IO;
 }
 
+/* Is it the beginning of a line whose writer was killed? That operation was not begun then, or an
+ * earlier line has it as open. A mark is taken off. */
+static bool is_torn(reader *r)
+{
+    static const char head[] = "{\"client\":";
+    const size_t mark = sizeof HISTORY_CUT - 1;
+    bool marked = r->bytes >= mark && memcmp(r->text + r->bytes - mark, HISTORY_CUT, mark) == 0;
+
+    r->bytes -= marked ? mark : 0;
+    if (r->bytes == 0 || r->text[r->bytes - 1] == '\n' ||
+        memcmp(r->text, head, r->bytes < sizeof head - 1 ? r->bytes : sizeof head - 1) != 0) {
+        return false;
+    }
+    json_error_t error;
+    json_t *whole = json_loadb(r->text, r->bytes, JSON_ALLOW_NUL, &error);
+    bool torn = whole == NULL && (marked || (size_t)error.position + 4 >= r->bytes); /* 4: within a character */
+
+    json_decref(whole);
+    return torn;
+}
+
 static int read_all(reader *r, history *h)
 {
     char why[HISTORY_WHY];
 
     errno = 0;
     while (next_line(r)) {
-        if (!history_add_line(h, r->text, r->bytes, r->line, why)) {
+        if (is_torn(r)) {
+            fprintf(stderr, "cairn: kv: %s: line %" PRIu64 " is cut off, and left out\n", r->path, r->line);
+        } else if (!history_add_line(h, r->text, r->bytes, r->line, why)) {
             fprintf(stderr, "cairn: kv: %s: line %" PRIu64 ": %s\n", r->path, r->line, why);
             return CAIRN_EXIT_FAILURE;
         }

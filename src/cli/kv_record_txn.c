@@ -105,7 +105,7 @@ static void add_aborted(const txn *x, json_t *line)
 /* What was not done has only read, each key at a moment of its own. The first one says so. */
 static void add_end(const txn *x, json_t *line, bool done)
 {
-    kv_json_number(line, "end", kv_record_now());
+    kv_json_number(line, "end", record_now());
     if (done && x->parts.count == 1 && x->parts.tables[0].made > 0) {
         kv_json_number(line, "revision", x->parts.tables[0].made);
     }
@@ -127,7 +127,7 @@ static int record(const txn *x, bool ended)
         json_decref(writes);
         return -1;
     }
-    json_t *line = kv_record_line(x->k->record_begin);
+    json_t *line = kv_record_line(x->k);
     if (ended) {
         add_end(x, line, done);
     }

@@ -143,7 +143,7 @@ int kv_table_get(kv *k)
     question.request =
         (tb_request){.level = k->options->level, .token = &token, .key = key, .key_bytes = strlen(key), .limit = 1};
     code = code < 0 ? kv_record_table_begin(k, NULL) : code;
-    if (k->record >= 0 && k->table_revisions && k->options->level == TB_WEAK) {
+    if (k->record >= 0 && k->recorded.revisions && k->options->level == TB_WEAK) {
         question.request.token = NULL; /* the answer is to say how far the copy is, and not what the client has seen */
     }
     code = code < 0 ? read_table(k, &question, &answer, key) : code;

@@ -51,5 +51,6 @@ const cairn_usage_entry cairn_usage_environment[] = {
     {CAIRN_ENV_LOG_SEGMENT, "bytes of a segment of the consensus log (default 1 MiB)"},
     {CAIRN_ENV_IMAGE_AFTER, "bytes of log before an image is made (default 64 MiB, of tables 8 MiB)"},
     {CAIRN_ENV_SHIP, "seconds between two batches of a lazy table (default 0.01)"},
+    {CAIRN_ENV_RECORD, "a file to which a job appends its history, for `cairn kv check`"},
     {NULL, NULL},
 };

@@ -291,6 +291,12 @@ static bool has_ended(cairn_coord *c)
     return c->ended;
 }
 
+cairn_response coord_response(const coord_question *q)
+{
+    return (cairn_response){
+        .status = q->status, .held = q->held, .revision = q->revision, .kvs = q->kvs, .kv_count = q->kv_count};
+}
+
 cairn_status coord_call(cairn_coord *c, cairn_question *request, double seconds, const char *what, coord_question **out)
 {
     bool gives_up = request->op == CAIRN_OP_UNLOCK || request->op == CAIRN_OP_CLOSE;

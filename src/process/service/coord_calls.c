@@ -12,8 +12,14 @@ static cairn_status get(cairn_coord *c, const char *key, cairn_kv *out, uint64_t
 {
     cairn_question request = {.op = CAIRN_OP_READ, .key = key};
     coord_question *q = NULL;
+    uint64_t begin = c->recorder != NULL ? recorder_begin(c->recorder) : 0;
     cairn_status status = coord_call(c, &request, c->deadline, key, &q);
 
+    if (begin != 0 && q != NULL) {
+        const cairn_response response = coord_response(q);
+
+        recorder_store_ended(c->recorder, begin, key, NULL, &response);
+    }
     if (status != CAIRN_OK) {
         return status;
     }
@@ -200,6 +206,49 @@ static cairn_status transact(cairn_coord *c, const cairn_txn *txn, const char *w
     return coord_call(c, &request, c->deadline, what, q);
 }
 
+static cairn_status say_unrecorded(cairn_coord *c, cairn_status status)
+{
+    return status == CAIRN_OK ? status : coord_fail(c, status, "%s", c->process->error.text);
+}
+
+/* The same for a single change, with a record. If the comparison fails, the key is read: the record
+ * says what was found instead. */
+static cairn_status transact_recorded(cairn_coord *c, cairn_txn txn, coord_question **q)
+{
+    const char *key = txn.then->key;
+    const cairn_do look = {.kind = CAIRN_DO_GET, .key = key};
+
+    if (!txn_is_good(c, &txn)) {
+        return CAIRN_E_INVALID;
+    }
+    txn.otherwise = &look;
+    txn.otherwise_count = txn.compare_count;
+    cairn_status status = recorder_may_delete(c->recorder, txn.then, 1, true);
+    uint64_t begin = recorder_begin(c->recorder);
+
+    status = say_unrecorded(c, status == CAIRN_OK ? recorder_store_begun(c->recorder, begin, &txn) : status);
+    status = status == CAIRN_OK ? transact(c, &txn, key, q) : status;
+    if (status == CAIRN_OK) {
+        cairn_response response = coord_response(*q);
+
+        response.held = response.held || txn.compare_count == 0;
+        recorder_store_ended(c->recorder, begin, key, &txn, &response);
+    }
+    return status;
+}
+
+static cairn_status record_deletions(cairn_coord *c, const cairn_txn *txn)
+{
+    if (!txn_is_good(c, txn)) {
+        return CAIRN_E_INVALID;
+    }
+    cairn_status status = recorder_may_delete(c->recorder, txn->then, txn->then_count, false);
+
+    status =
+        status == CAIRN_OK ? recorder_may_delete(c->recorder, txn->otherwise, txn->otherwise_count, false) : status;
+    return say_unrecorded(c, status);
+}
+
 /* One operation, if the comparison (NULL: none) holds; *held false: it did not. */
 static cairn_status change(cairn_coord *c, const cairn_compare *compare, const cairn_do *then, bool *held,
                            uint64_t *revision)
@@ -207,7 +256,8 @@ static cairn_status change(cairn_coord *c, const cairn_compare *compare, const c
     const cairn_txn txn = {
         .compares = compare, .compare_count = compare != NULL ? 1 : 0, .then = then, .then_count = 1};
     coord_question *q = NULL;
-    cairn_status status = transact(c, &txn, then->key == NULL ? "" : then->key, &q);
+    cairn_status status =
+        c->recorder != NULL ? transact_recorded(c, txn, &q) : transact(c, &txn, then->key == NULL ? "" : then->key, &q);
 
     if (status == CAIRN_OK) {
         *held = q->held || compare == NULL;
@@ -268,6 +318,9 @@ cairn_status cairn_coord_transact(cairn_coord *c, const cairn_txn *txn, bool *he
     cairn_status status = coord_enter(c);
     coord_question *q = NULL;
 
+    if (status == CAIRN_OK && c->recorder != NULL) {
+        status = record_deletions(c, txn);
+    }
     if (status == CAIRN_OK) {
         status = transact(c, txn, "cairn_coord_transact", &q);
     }

@@ -6,6 +6,7 @@
 #define CAIRN_PROCESS_COORD_HANDLE_H
 
 #include "process/service/consensus.h"
+#include "process/service/coord_record.h"
 
 /* A copy of what an answer points to. */
 typedef struct coord_copy {
@@ -35,6 +36,7 @@ typedef struct coord_question {
     coord_copy copy;
     cairn_answer answer;
     void *context;
+    record_note *note; /* of cairn_coord_begin_*, if it is recorded */
 } coord_question;
 
 typedef struct coord_list {
@@ -68,6 +70,7 @@ struct cairn_coord {
     coord_question *current; /* what the last call's pointers point into */
     cairn_kv *range;         /* of the last cairn_coord_range */
     size_t range_room;
+    recorder *recorder; /* NULL: nothing is recorded */
     cairn_error error;
 };
 
@@ -81,6 +84,8 @@ cairn_status coord_ask(coord_question *question, cairn_question *request);
  * too. CAIRN_E_NOT_FOUND is never about the session. */
 cairn_status coord_call(cairn_coord *coord, cairn_question *request, double seconds, const char *what,
                         coord_question **out);
+/* What an answered question was told, as far as it is about keys. */
+cairn_response coord_response(const coord_question *question);
 /* Enter a call of the handle; an error is final for it. */
 cairn_status coord_enter(cairn_coord *coord);
 cairn_status coord_leave(cairn_coord *coord, cairn_status status);

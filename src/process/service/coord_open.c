@@ -24,6 +24,7 @@ static void free_handle(cairn_coord *c)
     }
     coord_forget_answers(c);
     free(c->range);
+    recorder_close(c->recorder);
     while (c->free != NULL) {
         coord_question *next = c->free->next;
 
@@ -84,7 +85,8 @@ cairn_status cairn_coord_open(cairn_process *p, double ttl, cairn_coord **out)
     c->answered_end = &c->answered;
     c->next = p->coords;
     p->coords = c;
-    status = open_session(c);
+    status = recorder_open(p, &c->recorder, &c->error);
+    status = status == CAIRN_OK ? open_session(c) : status;
     if (status != CAIRN_OK) {
         cairn_error error = c->error;
 

@@ -50,6 +50,9 @@ pending *handle_new_pending(cairn_table *t)
 void handle_free_pending(pending *q)
 {
     if (q != NULL) {
+        if (q->note != NULL) {
+            free(q->note);
+        }
         q->next = q->table->free;
         q->table->free = q;
     }
@@ -60,7 +63,7 @@ static void on_answer(void *context, const tb_answer *answer)
     pending *q = context;
     cairn_table *t = q->table;
 
-    q->done = q->counted && !q->read && answer->status == CAIRN_OK;
+    q->done = q->counted && !q->read && answer->status == CAIRN_OK && q->note == NULL;
     if (q->done) {
         tb_token_join(&t->seen, &answer->token);
     } else {
@@ -96,6 +99,13 @@ cairn_status handle_ask(cairn_table *t, pending *q, tb_question *question)
     question->patience = patience < UINT32_MAX / 2 ? (uint32_t)patience : UINT32_MAX / 2;
     if (question->topic == TB_TOPIC_DATA) {
         question->request.token = &t->seen;
+    }
+    if (t->recorder != NULL) {
+        cairn_status status = handle_record_asked(t, q, &question->request);
+
+        if (status != CAIRN_OK) {
+            return status;
+        }
     }
     if (question->request.writes) {
         name_write(t, &question->request);
@@ -162,6 +172,9 @@ cairn_status handle_call(cairn_table *t, tb_question *question, const char *what
         return handle_fail(t, CAIRN_E_NOMEM, "table %s: out of memory", t->name);
     }
     handle_see(t, &t->last);
+    if (t->answer->note != NULL) {
+        handle_record_answered(t, t->answer, &t->last);
+    }
     return outcome(t, &t->last, what);
 }
 

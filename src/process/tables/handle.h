@@ -4,10 +4,12 @@
  *   handle_read.c   reading
  *   handle_write.c  one write at a time
  *   handle_many.c   many at once
+ *   handle_record.c CAIRN_RECORD
  *   handle_open.c   opening, closing, creating */
 #ifndef CAIRN_PROCESS_TABLES_HANDLE_H
 #define CAIRN_PROCESS_TABLES_HANDLE_H
 
+#include "process/service/coord_record.h"
 #include "process/tables/tables_parts.h"
 
 #include <cairn/table.h>
@@ -22,6 +24,7 @@ typedef struct pending {
     cairn_pack answer; /* tb_answer_encode */
     cairn_table_answer told;
     void *context;
+    record_note *note; /* NULL: it is not recorded */
 } pending;
 
 struct cairn_table {
@@ -45,6 +48,7 @@ struct cairn_table {
     pending *free;
     size_t open; /* counted, until they are told */
     bool telling;
+    recorder *recorder; /* NULL: nothing is recorded */
     cairn_error error;
 };
 
@@ -62,5 +66,10 @@ cairn_status handle_ask(cairn_table *t, pending *q, tb_question *question);
 cairn_status handle_call(cairn_table *t, tb_question *question, const char *what);
 /* What the handle has seen, with what an answer says. After a loss it begins anew. */
 void handle_see(cairn_table *t, const tb_answer *answer);
+
+/* Only with a recorder: before a request is sent. It gets a note if a history can have it. */
+cairn_status handle_record_asked(cairn_table *t, pending *q, tb_request *request);
+/* Only with a note: when the job is told the answer. */
+void handle_record_answered(cairn_table *t, const pending *q, const tb_answer *answer);
 
 #endif

@@ -27,6 +27,9 @@ static void tell_answer(cairn_table *t, const pending *q)
 
     (void)tb_answer_decode(q->answer.data, q->answer.bytes, &answer, &values);
     handle_see(t, &answer);
+    if (q->note != NULL) {
+        handle_record_answered(t, q, &answer);
+    }
     found = q->read && answer.status == CAIRN_OK && answer.value_count > 0 && answer.values[0].key_bytes <= TB_KEY_MAX;
     status = answer.status == CAIRN_E_AGAIN ? CAIRN_E_TIMEOUT : answer.status;
     status = status == CAIRN_OK && q->read && !found ? CAIRN_E_NOT_FOUND : status;
@@ -105,7 +108,8 @@ static cairn_status begin(cairn_table *t, const char *key, tb_question *question
         if (status != CAIRN_OK) {
             t->open--;
             handle_free_pending(q);
-            (void)handle_fail(t, status, "table %s: %s: %s", t->name, key, cairn_status_text(status));
+            (void)handle_fail(t, status, "table %s: %s: %s", t->name, key,
+                              status == t->process->fatal ? t->process->error.text : cairn_status_text(status));
         } else if (question->request.writes && t->sequence % DRIVE_EACH == 0) {
             cairn_drive(t->process); /* so the disk has work while the job begins more */
         }

@@ -37,6 +37,13 @@ cairn_status cairn_table_open(cairn_process *p, const char *name, cairn_table **
         free(t);
         return cairn_say(p, CAIRN_E_NOMEM, "cairn_table_open");
     }
+    cairn_error error;
+    cairn_status status = recorder_open(p, &t->recorder, &error);
+
+    if (status != CAIRN_OK) {
+        free(t);
+        return cairn_say(p, status, "%s", error.text);
+    }
     t->client |= 1;
     *out = t;
     cairn_exit_call(p);
@@ -53,6 +60,7 @@ static void free_table(cairn_table *t)
         free(t->free);
         t->free = next;
     }
+    recorder_close(t->recorder);
     free(t->question.data);
     free(t->values.list);
     free(t->cells);

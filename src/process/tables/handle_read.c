@@ -98,7 +98,7 @@ static cairn_status read_cells(cairn_table *t, tb_request *request, const char *
     tb_question question;
     cairn_status status;
 
-    if (read_direct(t, request)) {
+    if (t->recorder == NULL && read_direct(t, request)) {
         t->age = t->last.age == UINT64_MAX ? INFINITY : (double)t->last.age * 1e-6;
         return t->direct_status;
     }
