@@ -2,7 +2,10 @@
  *
  * Of each client the last read counts, if it began after those writes. A key that was written needs
  * two such clients: one alone agrees with itself. Values are compared, and versions where a value
- * is not known. It is not asked which write has won. */
+ * is not known. It is not asked which write has won.
+ *
+ * Times of two clocks are not compared. Then only the newest version shows that a read was late
+ * enough, and a difference proves nothing. */
 #include "history/parts.h"
 
 #include <stdio.h>
@@ -24,6 +27,9 @@ typedef struct survey {
     size_t client_count;
     bool compared;             /* some key was */
     const access *first, *end; /* of the key that is looked at */
+    uint64_t *since;           /* by clock: from when on its writes have ended */
+    uint64_t newest;           /* version that was written */
+    bool timed;                /* all that was done to it is of one clock */
 } survey;
 
 /* The first reason stays, and a violation that is found later takes its place. */
@@ -84,22 +90,42 @@ static bool may_show_open_write(const survey *s, finding f)
 }
 
 /* false: nobody wrote to the key. */
-static bool find_quiet(const survey *s, uint64_t *since)
+static bool find_quiet(survey *s)
 {
+    const action *actions = s->h->actions;
     bool written = false;
+    bool one_clock = true;
 
-    *since = 0;
+    s->newest = 0;
     for (const access *one = s->first; one < s->end; one++) {
-        const action *by = &s->h->actions[one->action];
+        s->since[actions[one->action].clock] = 0;
+        one_clock = one_clock && actions[one->action].clock == actions[s->first->action].clock;
+    }
+    for (const access *one = s->first; one < s->end; one++) {
+        const action *by = &actions[one->action];
         uint64_t end = by->end == HISTORY_UNKNOWN ? by->begin : by->end;
 
-        written = written || one->writes;
-        *since = one->writes && end >= *since ? end + 1 : *since;
+        if (one->writes) {
+            written = true;
+            s->since[by->clock] = end >= s->since[by->clock] ? end + 1 : s->since[by->clock];
+            s->newest = by->end != HISTORY_UNKNOWN && one->made > s->newest ? one->made : s->newest;
+        }
     }
+    s->timed = one_clock;
     return written;
 }
 
-static void find_last_reads(survey *s, uint64_t since)
+static bool shows_newest(const survey *s, finding f)
+{
+    bool shows = false;
+
+    for (size_t i = 0; i < f.count && s->h->undated == 0; i++) {
+        shows = shows || f.first[i].seen >= s->newest;
+    }
+    return shows;
+}
+
+static void find_last_reads(survey *s)
 {
     const action *actions = s->h->actions;
 
@@ -110,7 +136,7 @@ static void find_last_reads(survey *s, uint64_t since)
         const action *by = &actions[one->action];
         finding *last = &s->last[by->client];
 
-        if (!one->reads || by->end == HISTORY_UNKNOWN || by->begin < since) {
+        if (!one->reads || by->end == HISTORY_UNKNOWN || by->begin < s->since[by->clock]) {
             continue;
         }
         if (last->first == NULL) {
@@ -135,6 +161,8 @@ static void compare_clients(survey *s, finding a, finding b)
     }
     if (there != DIFFERENT && back != DIFFERENT) {
         undecided(s, "its last reads have neither values nor versions that can be compared");
+    } else if (!s->timed) {
+        undecided(s, "its last reads differ, but they and its writes are not timed by one clock");
     } else if (may_show_open_write(s, a) || may_show_open_write(s, b)) {
         undecided(s, "its last reads differ, but a write of unknown outcome may have come between them");
     } else {
@@ -147,10 +175,9 @@ static void compare_clients(survey *s, finding a, finding b)
 
 static void judge_key(survey *s)
 {
-    uint64_t since;
-    bool written = find_quiet(s, &since);
+    bool written = find_quiet(s);
 
-    find_last_reads(s, since);
+    find_last_reads(s);
     if (written && s->client_count < 2) {
         undecided(s, s->client_count == 0 ? "nobody has read it after its writes had ended"
                                           : "only one client has read it after its writes had ended");
@@ -158,18 +185,24 @@ static void judge_key(survey *s)
     for (size_t i = 1; i < s->client_count && s->answer->verdict != HISTORY_BROKEN; i++) {
         compare_clients(s, s->last[s->clients[0]], s->last[s->clients[i]]);
     }
+    for (size_t i = 0; i < s->client_count && written && !s->timed; i++) {
+        if (!shows_newest(s, s->last[s->clients[i]])) {
+            undecided(s, "neither one clock nor versions show that it was read after its writes had ended");
+        }
+    }
 }
 
 void history_convergent(history *h, history_answer *answer)
 {
     survey s = {.h = h,
                 .answer = answer,
+                .since = calloc(h->clocks.count + 1, sizeof *s.since),
                 .last = calloc(h->clients.count + 1, sizeof *s.last),
                 .clients = calloc(h->clients.count + 1, sizeof *s.clients)};
 
-    if (s.last == NULL || s.clients == NULL) {
+    if (s.since == NULL || s.last == NULL || s.clients == NULL) {
         answer->verdict = HISTORY_NO_MEMORY;
-    } else if (history_one_clock(h, answer)) {
+    } else {
         for (size_t from = 0, to; from < h->access_count && answer->verdict != HISTORY_BROKEN; from = to) {
             for (to = from; to < h->access_count && h->accesses[to].key == h->accesses[from].key; to++) {
             }
@@ -182,6 +215,7 @@ void history_convergent(history *h, history_answer *answer)
         answer->verdict = HISTORY_UNDECIDED;
         (void)snprintf(answer->why, sizeof answer->why, "no key was read by two clients");
     }
+    free(s.since);
     free(s.last);
     free(s.clients);
 }

@@ -33,9 +33,9 @@ void history_free(history *h)
 
 static bool add_list(history *h, history_list from, piece *to)
 {
-    *to = (piece){(uint32_t)h->member_count, (uint32_t)from.count};
+    *to = (piece){(uint32_t)h->member_count, from.elements == NULL ? 0 : (uint32_t)from.count};
     h->has_lists = h->has_lists || from.elements != NULL;
-    for (size_t i = 0; i < from.count; i++) {
+    for (size_t i = 0; from.elements != NULL && i < from.count; i++) {
         uint32_t *more = history_more(h->members, h->member_count, &h->member_room, sizeof *more);
 
         h->members = more == NULL ? h->members : more;

@@ -265,6 +265,12 @@ static void convergence(void)
     UNDECIDED("unknown outcome", WRITES, OPEN(WRITE(VALUE("x", "3"))), FINDS("a", 6, "2"), FINDS("b", 7, "3"));
     BROKEN("4 5", "differ", WRITES, OPEN(WRITE(VALUE("x", "3"))), FINDS("a", 6, "2"), FINDS("b", 7, "1"));
     UNDECIDED("no key", "");
+
+#define MAKES(at, made) AT("a", at, at, "'revision':" #made "," WRITE("{'key':'x'}"))
+#define HAS(who, seen)  AT(who, 1, 1, "'clock':'" who "','revision':2," READ("{'key':'x','modified':" #seen "}"))
+    KEPT(MAKES(5, 1), MAKES(6, 2), HAS("b", 2), HAS("c", 2));
+    UNDECIDED("one clock", MAKES(5, 1), MAKES(6, 2), HAS("b", 1), HAS("c", 2));
+    UNDECIDED("nor versions", MAKES(5, 1), MAKES(6, 2), HAS("b", 1), HAS("c", 1));
 }
 
 UNIT_MAIN("history_lists", {"cycles", cycles}, {"lists that cannot be", lists},

@@ -15,7 +15,7 @@ static cairn_status get(cairn_coord *c, const char *key, cairn_kv *out, uint64_t
     uint64_t begin = c->recorder != NULL ? recorder_begin(c->recorder) : 0;
     cairn_status status = coord_call(c, &request, c->deadline, key, &q);
 
-    if (begin != 0 && q != NULL) {
+    if (begin != 0 && (status == CAIRN_OK || status == CAIRN_E_NOT_FOUND)) {
         const cairn_response response = coord_response(q);
 
         recorder_store_ended(c->recorder, begin, key, NULL, &response);
