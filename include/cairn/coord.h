@@ -16,12 +16,19 @@
  * dead for longer than the time to live), its locks are released and its ephemeral keys deleted.
  *
  * Calls block, driving the process meanwhile, for at most the handle's deadline (cairn_coord_deadline). One handle may
- * be used by the job's own thread only. */
+ * be used by the job's own thread only.
+ *
+ * Tables have keys and values, too, but each is replicated in a mode of its own: eager or lazy,
+ * with a primary copy or without. cairn/table.h describes them, and this header includes it.
+ *
+ * With CAIRN_RECORD=FILE in the environment, handles append their gets, puts, compare-and-sets and
+ * deletes to FILE, for `cairn kv check`. */
 #ifndef CAIRN_COORD_H
 #define CAIRN_COORD_H
 
 #include <cairn/api.h>
 #include <cairn/process.h>
+#include <cairn/table.h>
 
 CAIRN_API_BEGIN
 

@@ -6,7 +6,9 @@
  * all: at the end each process reads until it finds what was written last.
  * diverge: each process writes to its own lazy copy, and reads there at once.
  * die: process 0 is killed while its writes are under way. */
-#include <cairn/cairn.h>
+#include <cairn/collective.h>
+#include <cairn/coord.h> /* which has tables, too */
+#include <cairn/snapshot.h>
 
 #include <signal.h>
 #include <stdio.h>
