@@ -1,5 +1,6 @@
 /* A rank that is to spawn another does so, and hands out its ports. The others connect. */
 #include "base/pack.h"
+#include "process/recover/origin.h"
 #include "process/recover/recover_parts.h"
 
 #include <stdlib.h>
@@ -107,16 +108,11 @@ static void spawn_one(cairn_process *p)
     recovery *r = p->recovery;
     spawning *s = &r->spawn;
     char program[4096] = "";
-    char folder[4096] = "";
+    const cairn_origin *origin = cairn_origin_get();
     uint32_t *peer_of = calloc(p->peers, sizeof *peer_of);
     cairn_pack facts = {0};
     cairn_error error = {CAIRN_E_NOMEM, "out of memory"};
-    cairn_link_birth child = {.slot = s->place,
-                              .parent = recovery_own_rank(p),
-                              .peer_of = peer_of,
-                              .program = program,
-                              .folder = folder,
-                              .arguments = p->arguments + 1};
+    cairn_link_birth child = {.slot = s->place, .parent = recovery_own_rank(p), .peer_of = peer_of, .program = program};
     cairn_status status = CAIRN_E_NOMEM;
     const bool is_spare = p->self >= p->count;
 
@@ -132,7 +128,9 @@ static void spawn_one(cairn_process *p)
         }
     }
     if (peer_of != NULL && pack_facts(p, &facts) && readlink("/proc/self/exe", program, sizeof program - 1) > 0 &&
-        getcwd(folder, sizeof folder) != NULL) {
+        origin != NULL) {
+        child.folder = origin->folder;
+        child.arguments = origin->arguments;
         child.facts = facts.data;
         child.facts_bytes = facts.bytes;
         /* Open MPI may never come back from this. A spare that has ended is better than one that

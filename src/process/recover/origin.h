@@ -1,0 +1,13 @@
+/* How this program was started, so that a rank which it spawns is started in the same way. */
+#ifndef CAIRN_PROCESS_RECOVER_ORIGIN_H
+#define CAIRN_PROCESS_RECOVER_ORIGIN_H
+
+typedef struct cairn_origin {
+    char *folder;
+    char **arguments; /* behind the program's name; NULL ends them */
+} cairn_origin;
+
+/* It stays until the program ends. NULL: it cannot be told. */
+const cairn_origin *cairn_origin_get(void);
+
+#endif
