@@ -268,7 +268,9 @@ int cairn_cli_run(int argc, char **argv)
         code = end;
     } else if (status == CAIRN_OK) {
         cairn_run_logout_warn(&run);
+        cairn_run_input_begin(&run);
         code = launches(&run);
+        cairn_run_input_end(&run);
     } else {
         cairn_run_say(&run, "%s", error.text);
         code = status == CAIRN_E_STATE || status == CAIRN_E_INVALID ? CAIRN_EXIT_USAGE : cairn_exit_code(status);

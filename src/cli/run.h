@@ -21,12 +21,13 @@
  *   run_beats.c       the signs of life of the processes
  *   run_stop.c        whether the run is to stop, and DIR/stop: requests of `cairn stop`
  *   run_plain.c       whether the job uses Cairn at all, and how it ends if it does not
+ *   run_ranks.c       how many ranks a launch has, and where they go
  *   run_joining.c     a process that ended before all had joined
  *   run_judge.c       why a launch ended and what follows from it
  *   run_record.c      which run is in DIR, and its newest snapshot
  *   run_lock.c        who may work in DIR
  *   run_logout.c      a warning about snapshots that are removed when the user logs out
- *   run_ranks.c       how many ranks a launch has, and where they go
+ *   run_input.c       standard input of process 0
  *   run_arguments.c   its command line
  *   run_environment.c what its processes are told by their environment
  *   run_launch.c      one mpirun
@@ -312,6 +313,14 @@ typedef struct cairn_run_hosts {
     char left[PATH_MAX]; /* the hostfile without them */
 } cairn_run_hosts;
 
+/* Of run_input.c. */
+typedef struct cairn_run_input {
+    int file;                 /* -1: the input is empty */
+    off_t from;               /* where it begins in the file */
+    bool is_copied;           /* into DIR */
+    char name[PATH_MAX + 48]; /* for who takes the place of process 0, or "" */
+} cairn_run_input;
+
 /* Of run_watch.c. */
 typedef struct cairn_run_events {
     int signals; /* signalfd */
@@ -325,6 +334,7 @@ typedef struct cairn_run {
     cairn_run_lock lock;
     cairn_run_log log;
     cairn_run_hosts hosts;
+    cairn_run_input input;
     cairn_run_events events;
     cairn_run_stop stop;
     cairn_run_bar bar;
@@ -593,6 +603,13 @@ uint32_t cairn_run_ranks(const cairn_run *run);
 bool cairn_run_is_chosen(const cairn_run *run, const char *name);
 /* Every process is on this host, as far as we can know. */
 bool cairn_run_is_local(const cairn_run *run);
+
+/* --- run_input.c --- */
+/* Once, before the first launch. Says so if there may be input that process 0 does not get. */
+void cairn_run_input_begin(cairn_run *run);
+/* The input from its beginning, to be closed by the caller. -1: there is none. */
+int cairn_run_input_open(const cairn_run *run);
+void cairn_run_input_end(cairn_run *run); /* safe twice */
 
 /* --- run_arguments.c --- */
 typedef struct cairn_run_arguments {

@@ -3,7 +3,6 @@
 #include "cli/run.h"
 
 #include <stdlib.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 /* The kills that have not happened yet, in seconds of this launch. */
@@ -75,21 +74,13 @@ static void set_term(const cairn_run *run)
     }
 }
 
-/* mpirun hands a file on standard input to process 0. Who takes its place reads it anew. */
+/* mpirun hands standard input to process 0. Who takes its place reads it anew. */
 static void set_input(const cairn_run *run)
 {
-    char path[PATH_MAX];
-    struct stat ours, named;
-    ssize_t length = readlink("/proc/self/fd/0", path, sizeof path - 1);
-
-    (void)unsetenv(CAIRN_ENV_INPUT);
-    if (!run->options.in_place || run->options.srun || length < 0 || lseek(STDIN_FILENO, 0, SEEK_CUR) != 0) {
-        return;
-    }
-    path[length] = '\0';
-    if (fstat(STDIN_FILENO, &ours) == 0 && S_ISREG(ours.st_mode) && stat(path, &named) == 0 &&
-        ours.st_dev == named.st_dev && ours.st_ino == named.st_ino) {
-        (void)setenv(CAIRN_ENV_INPUT, path, 1);
+    if (run->input.name[0] != '\0') {
+        (void)setenv(CAIRN_ENV_INPUT, run->input.name, 1);
+    } else {
+        (void)unsetenv(CAIRN_ENV_INPUT);
     }
 }
 

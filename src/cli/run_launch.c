@@ -9,35 +9,19 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
-#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
-/* Each launch reads a file from where ours is, which stays there. A pipe or a terminal could not be read again by a
- * restart. srun would hand it to all processes. */
-static int open_input(const cairn_run *run)
-{
-    struct stat status;
-    int input = -1;
-
-    if (!run->options.srun && fstat(STDIN_FILENO, &status) == 0 && S_ISREG(status.st_mode)) {
-        input = open("/proc/self/fd/0", O_RDONLY);
-        (void)lseek(input, lseek(STDIN_FILENO, 0, SEEK_CUR), SEEK_SET);
-    }
-    return input >= 0 ? input : open("/dev/null", O_RDONLY);
-}
-
 /* In the child: from here on only async-signal-safe calls. */
-static void become_mpirun(const cairn_run *run, char **arguments, int output, int error)
+static void become_mpirun(const cairn_run *run, char **arguments, int input, int output, int error)
 {
     static const char missing[] = "cairn: run: cannot start the launcher\n";
     sigset_t held;
-    int input = open_input(run);
 
     (void)setpgid(0, 0);
     /* Should the supervisor be killed, its launch must not run on unwatched. */
     (void)prctl(PR_SET_PDEATHSIG, cairn_run_end_signal(run));
-    (void)dup2(input, STDIN_FILENO);
+    (void)dup2(input >= 0 ? input : open("/dev/null", O_RDONLY), STDIN_FILENO);
     if (output >= 0) {
         (void)dup2(output, STDOUT_FILENO);
     }
@@ -101,9 +85,13 @@ static cairn_status start(cairn_run *run, char **arguments, cairn_error *error)
         return cairn_fail(error, CAIRN_E_IO, "pipe for mpirun: %s", strerror(errno));
     }
     char *preload = take_preload(run);
+    const int input = cairn_run_input_open(run);
     launch->mpirun = fork();
     if (launch->mpirun == 0) {
-        become_mpirun(run, arguments, output[1], errors[1]);
+        become_mpirun(run, arguments, input, output[1], errors[1]);
+    }
+    if (input >= 0) {
+        close(input);
     }
     if (preload != NULL) {
         (void)setenv("LD_PRELOAD", preload, 1);

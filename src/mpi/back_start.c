@@ -22,6 +22,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define MAGIC        UINT64_C(0x3174726174736d63) /* "cmstart1" */
@@ -165,16 +166,36 @@ static void hide_output(void)
     (void)close(nowhere);
 }
 
+/* "OFFSET:INODE:PATH", of cli/run_input.c. -1: that file is not there, as on another host. */
+static int open_input(const char *name)
+{
+    char *rest;
+    const long long from = strtoll(name, &rest, 10);
+    const unsigned long long inode = *rest == ':' ? strtoull(rest + 1, &rest, 10) : 0;
+    const int input = *rest == ':' ? open(rest + 1, O_RDONLY | O_CLOEXEC) : -1;
+    struct stat status;
+
+    if (input >= 0 && (fstat(input, &status) != 0 || status.st_ino != inode || lseek(input, from, SEEK_SET) < 0)) {
+        (void)close(input);
+        return -1;
+    }
+    return input;
+}
+
 /* mpirun has given it to the process before. */
 static void take_input(void)
 {
     const char *name = getenv(CAIRN_ENV_INPUT);
-    const int input = name == NULL || process->self != 0 ? -1 : open(name, O_RDONLY | O_CLOEXEC);
 
-    if (input >= 0) {
-        (void)dup2(input, STDIN_FILENO);
-        (void)close(input);
+    if (name == NULL || process->self != 0) {
+        return;
     }
+    const int input = open_input(name);
+
+    if (input < 0 || dup2(input, STDIN_FILENO) < 0) {
+        refuse("the standard input of that one cannot be read here");
+    }
+    (void)close(input);
 }
 
 static void show_output(void)

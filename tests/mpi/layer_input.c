@@ -1,26 +1,70 @@
 /* Process 0 reads a number and a word from standard input in its start. `layer_input ROOM` kills it
- * once in the middle of the loop; the answer has both. */
+ * once in the loop, when a snapshot is committed; the answer has both.
+ *
+ * It works in the folder ROOM. With BARE in the environment it overwrites its argument, and gives
+ * MPI_Init no command line. With REMOVE it removes that file just before it is killed. */
 #include <cairn/mpi.h>
 #include <fcntl.h>
+#include <glob.h>
 #include <mpi.h>
 #include <signal.h>
+#include <stdbool.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 enum { STEPS = 100, DEATH = 60 };
+
+static bool has_snapshot(void)
+{
+    char pattern[4096];
+    glob_t found;
+
+    (void)snprintf(pattern, sizeof pattern, "%s/snapshots/*/snapshot.h5", getenv("CAIRN_DIR"));
+    const bool is_there = glob(pattern, 0, NULL, &found) == 0;
+    globfree(&found);
+    return is_there;
+}
+
+/* Of process 0. true: it has been killed before. */
+static bool die_once(void)
+{
+    const char *removed = getenv("REMOVE");
+
+    if (access("killed", F_OK) == 0) {
+        return true;
+    }
+    if (has_snapshot() && open("killed", O_CREAT | O_WRONLY | O_CLOEXEC, 0600) >= 0) {
+        if (removed != NULL) {
+            (void)unlink(removed);
+        }
+        (void)raise(SIGKILL);
+    }
+    (void)usleep(2000);
+    return false;
+}
 
 int main(int argc, char **argv)
 {
     static uint64_t step;
     static int64_t sum;
-    char path[4096], word[100] = "nothing";
+    char word[100] = "nothing";
     int number = 0, rank, all;
+    static int ends;
     cairn_process *process;
     cairn_status status;
 
-    MPI_Init(&argc, &argv);
+    if (argc != 2 || chdir(argv[1]) != 0) {
+        fprintf(stderr, "there is no room\n");
+        return 5;
+    }
+    if (getenv("BARE") != NULL) {
+        argv[1][0] = '\0';
+        MPI_Init(NULL, NULL);
+    } else {
+        MPI_Init(&argc, &argv);
+    }
     MPI_Comm_rank(MPI_COMM_WORLD, &rank);
-    (void)snprintf(path, sizeof path, "%s/killed", argc > 1 ? argv[1] : ".");
     if (rank == 0 && scanf("%d %99s", &number, word) != 2) {
         fprintf(stderr, "there is no input\n");
         MPI_Abort(MPI_COMM_WORLD, 4);
@@ -34,18 +78,17 @@ int main(int argc, char **argv)
     if (status == CAIRN_OK) {
         status = cairn_mpi_restore(process, NULL);
     }
-    for (; step < STEPS; step++) {
+    for (ends = 0; !ends; step++) {
         if (status == CAIRN_OK) {
             status = cairn_safepoint(process, step);
         }
         if (status != CAIRN_OK) {
             return cairn_leave(process, status, "adding up");
         }
-        if (rank == 0 && step == DEATH && open(path, O_CREAT | O_EXCL | O_WRONLY | O_CLOEXEC, 0600) >= 0) {
-            (void)raise(SIGKILL);
-        }
         MPI_Allreduce(&number, &all, 1, MPI_INT, MPI_SUM, MPI_COMM_WORLD);
-        sum += all;
+        sum += step < STEPS ? all : 0;
+        ends = rank == 0 && step >= DEATH && die_once() && step >= STEPS;
+        MPI_Bcast(&ends, 1, MPI_INT, 0, MPI_COMM_WORLD);
     }
     if (rank == 0) {
         printf("%s %lld\n", word, (long long)sum);
