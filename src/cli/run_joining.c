@@ -83,12 +83,13 @@ static bool has_ended(const cairn_run_launch *launch, const cairn_run_joining *r
 int32_t cairn_run_ended_early(cairn_run *run, double now)
 {
     cairn_run_launch *launch = &run->launch;
-    const uint32_t count = launch->count + run->options.spares;
+    const uint32_t count = cairn_run_ranks(run);
 
     if (launch->seen_count > 0) { /* MPI has started everywhere */
         return -1;
     }
-    if (!launch->is_local && launch->filter.ended >= 0 && now - launch->filter.ended_at > ABROAD_SECONDS) {
+    const bool is_told = launch->filter.ended >= 0 && now - launch->filter.ended_at > ABROAD_SECONDS;
+    if (is_told && !launch->is_local) {
         return launch->filter.ended;
     }
     if (launch->joining == NULL) {
@@ -103,7 +104,7 @@ int32_t cairn_run_ended_early(cairn_run *run, double now)
         return -1;
     }
     bool was_passed = false;
-    int32_t ended = -1;
+    int32_t ended = is_told ? launch->filter.ended : -1; /* it may have gone before the first look */
     for (uint32_t i = count; i-- > 0;) {
         ended = has_ended(launch, &launch->joining[i], was_passed) ? (int32_t)i : ended;
         was_passed = was_passed || launch->joining[i].pid != 0;

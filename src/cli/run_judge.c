@@ -17,6 +17,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
+#include <unistd.h>
 
 /* Its own fault, and it will do the same again. */
 static bool is_crash(int signal)
@@ -135,6 +136,20 @@ static int silent_signal(const cairn_run_filter *said, int status)
     return said->process < 0 && said->last_block[0] == '\0' && status > 128 && status <= 128 + 64 ? status - 128 : -1;
 }
 
+/* No process can write its first sign of life, and so none can leave its exit status there. */
+static bool is_full(const cairn_run *run)
+{
+    const cairn_beat nothing = {0};
+    char path[PATH_MAX];
+
+    if (!cairn_run_path(run, path, sizeof path, "status/probe")) {
+        return false;
+    }
+    const cairn_status status = cairn_beat_write(path, &nothing);
+    (void)unlink(path);
+    return status == CAIRN_E_FULL;
+}
+
 static cairn_run_verdict judge_silent(const cairn_run *run, int status, int *code, char *text, size_t bytes)
 {
     const cairn_run_launch *launch = &run->launch;
@@ -157,7 +172,10 @@ static cairn_run_verdict judge_silent(const cairn_run *run, int status, int *cod
         (void)snprintf(text, bytes, "the job gave up while it was starting (exit status 75)");
         return CAIRN_RUN_RESTART;
     }
-    if (status == 0) {
+    if (status == 0 && is_full(run)) {
+        *code = cairn_exit_code(CAIRN_E_FULL);
+        (void)snprintf(text, bytes, "%s ended before it joined the job: the disk is full", run->options.job[0]);
+    } else if (status == 0) {
         (void)snprintf(text, bytes, "%s ended before it joined the job", run->options.job[0]);
     } else if (said->exit > 0 || said->last_block[0] == '\0') {
         (void)snprintf(text, bytes, "%s ended with exit status %d before it joined the job", run->options.job[0],

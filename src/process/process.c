@@ -52,6 +52,23 @@ static cairn_status join_later(cairn_process *p, bool vectors, const int *argc, 
     return status == CAIRN_OK ? cairn_tracing_start(p) : status;
 }
 
+/* Who has failed leaves out the agreements that follow. So all must leave them out, or its last one
+ * would meet another one of the others. */
+static cairn_status agree_to_go_on(cairn_process *p, cairn_status own)
+{
+    uint64_t worst = (uint64_t)own;
+    const cairn_status status = cairn_link_max(p->link, &worst, p->deadline, "cairn_init", &p->error);
+
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    if (own != CAIRN_OK || worst == (uint64_t)CAIRN_OK) {
+        return own;
+    }
+    return cairn_fail(&p->error, (cairn_status)worst, "another process cannot join: %s",
+                      cairn_status_text((cairn_status)worst));
+}
+
 /* Everything after MPI is up; errors that all processes share end without MPI_Abort. */
 static cairn_status join(cairn_process *p, bool vectors, const int *argc, char ***argv)
 {
@@ -76,6 +93,10 @@ static cairn_status join(cairn_process *p, bool vectors, const int *argc, char *
     }
     if (status == CAIRN_OK && p->dir[0] != '\0') {
         status = cairn_writer_start(p, &p->writer);
+    }
+    /* After these two an agreement is open, and there can be no other. */
+    if (p->dir[0] != '\0' && status != CAIRN_E_PEER && status != CAIRN_E_TIMEOUT) {
+        status = agree_to_go_on(p, status);
     }
     if (status == CAIRN_OK) {
         status = cairn_consensus_start(p, &p->error);
