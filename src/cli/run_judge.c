@@ -5,6 +5,7 @@
  *   - A process ended by itself: its status is the job's own failure, and passed on; but 75 asks for a restart, and 85
  *     is a stop.
  *   - A process ended with 0 in the middle of the job, and so took the others along: the job's own failure, with 1.
+ *     MPI_Abort with 0 in a program that does not know Cairn is done, as mpirun has it.
  *   - Nobody got into cairn_init: the job cannot be started, and the status is passed on.
  *   - Nobody reads standard output any more: passed on as 74.
  *   - A deadlock: the job's own failure, with 86.
@@ -208,10 +209,15 @@ static cairn_run_verdict judge_success(const cairn_run *run, int *code, char *te
     if (failed >= 0) {
         return judge_exit(run, failed, launch->beats[failed].exit, code, text, bytes);
     }
+    *code = 0;
+    /* mpirun fails after exit(0) in the middle of a program, so this was MPI_Abort. */
+    if (find_deserter(launch) >= 0 && run->layer[0] != '\0' && launch->filter.signal <= 0) {
+        (void)snprintf(text, bytes, "done");
+        return CAIRN_RUN_DONE;
+    }
     if (find_deserter(launch) >= 0) {
         return judge_deserter(find_deserter(launch), code, text, bytes);
     }
-    *code = 0;
     for (uint32_t i = 0; i < launch->count; i++) {
         const cairn_beat *beat = &launch->beats[i];
         if (launch->seen[i] && beat->exit < 0 && beat->phase != CAIRN_PHASE_FINISHED) {
@@ -267,6 +273,15 @@ static cairn_run_verdict judge_death(const cairn_run *run, int signal, int *code
     return CAIRN_RUN_OWN_FAILURE;
 }
 
+/* The program does not know Cairn, and had come back from MPI_Finalize. */
+static bool is_programs_status(const cairn_run *run, int32_t process)
+{
+    const cairn_run_launch *launch = &run->launch;
+
+    return run->layer[0] != '\0' && process >= 0 && (uint32_t)process < launch->count &&
+           launch->beats[process].phase == CAIRN_PHASE_FINISHED;
+}
+
 static cairn_run_verdict judge_failure(const cairn_run *run, int status, int *code, char *text, size_t bytes)
 {
     const cairn_run_launch *launch = &run->launch;
@@ -288,7 +303,8 @@ static cairn_run_verdict judge_failure(const cairn_run *run, int status, int *co
         return judge_deserter(find_deserter(launch), code, text, bytes);
     }
     if (said->exit > 0 || process >= 0) {
-        if (ended == CAIRN_EXIT_AGAIN && cairn_run_has_left(run)) { /* it met a death when it was through itself */
+        /* It met a death when it was through itself. */
+        if (ended == CAIRN_EXIT_AGAIN && cairn_run_has_left(run) && !is_programs_status(run, process)) {
             (void)snprintf(text, bytes, "a process was lost");
             return judge_death(run, 0, code, text, bytes);
         }

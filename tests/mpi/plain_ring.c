@@ -1,10 +1,11 @@
 /* An MPI program that knows nothing of Cairn: numbers go round a ring until FILE is there, and at
  * least ROUNDS times.
  *
- *   plain_ring ROUNDS [FILE [crash | exit | plugin]]
+ *   plain_ring ROUNDS [FILE [crash | exit | abort | again | plugin]]
  *
  * Process 0 prints the arguments and the sum of the first ROUNDS. In the end process 1 may crash,
- * or end with status 7; or all call what their symbols do not show, as a plugin does. */
+ * end with status 7, call MPI_Abort with 0, or return 75 after MPI_Finalize. Or all call what their
+ * symbols do not show, as a plugin does. */
 #include <dlfcn.h>
 #include <mpi.h>
 #include <stdio.h>
@@ -29,6 +30,9 @@ _Noreturn static void end_badly(const char *how)
     if (strcmp(how, "crash") == 0) {
         abort();
     }
+    if (strcmp(how, "abort") == 0) {
+        MPI_Abort(MPI_COMM_WORLD, 0);
+    }
     exit(7);
 }
 
@@ -45,6 +49,7 @@ static void open_port(char *port)
 int main(int argc, char **argv)
 {
     const int rounds = argc > 1 ? (int)strtol(argv[1], NULL, 10) : 0;
+    const int again = argc == 4 && strcmp(argv[3], "again") == 0;
     int rank, size;
     long sum = 0, all = 0;
 
@@ -62,7 +67,7 @@ int main(int argc, char **argv)
         static char port[MPI_MAX_PORT_NAME];
 
         open_port(port);
-    } else if (argc == 4 && rank == 1) {
+    } else if (argc == 4 && rank == 1 && !again) {
         end_badly(argv[3]);
     }
     MPI_Reduce(&sum, &all, 1, MPI_LONG, MPI_SUM, 0, MPI_COMM_WORLD);
@@ -73,5 +78,5 @@ int main(int argc, char **argv)
         printf("%d processes: %ld\n", size, all);
     }
     MPI_Finalize();
-    return 0;
+    return again && rank == 1 ? 75 : 0;
 }

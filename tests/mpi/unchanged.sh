@@ -76,6 +76,9 @@ launch 3 --mpi=yes -- sh -c "exec $jobs/heat --steps 10"
 expect_text "$err" '^cairn: this job uses Cairn itself, and --mpi has put libcairnmpi before it' "$what"
 
 launch 7 --mpi=yes -- "$ring" 20 . exit
+launch 0 -- "$ring" 20 . abort
+launch 69 --restarts 0 -- "$ring" 20 . again
+expect_text "$err" 'process 1 gave up \(exit status 75' "$what"
 launch 134 --mpi=yes -- "$ring" 20 . crash
 expect_text "$err" 'not restarted$' "$what"
 
