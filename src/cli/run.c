@@ -4,6 +4,7 @@
 #include "cli/cli.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
@@ -224,6 +225,9 @@ int cairn_cli_run(int argc, char **argv)
 
     if (code >= 0) {
         return code;
+    }
+    if (fcntl(STDIN_FILENO, F_GETFD) < 0) { /* or DIR/lock would become the job's input */
+        (void)open("/dev/null", O_RDONLY);
     }
     /* A batch script may send it as soon as we are there: it waits until there is a run to stop. */
     (void)sigemptyset(&early);

@@ -58,6 +58,11 @@ for script in "$file" "$pipe"; do
     printf '%s\n' 'one: two three ' 'two: three ' 'three: ' | cmp -s - "$out" || show=$out fail "a list: another output"
 done
 
+echo "- standard input is closed"
+fed 'exec "$@" <&-' "$cairn" run --quiet -n 1 --dir "$room/dir" -- cat
+expect_code 0 "closed input"
+[ ! -s "$out" ] || show=$out fail "closed input: something was read"
+
 # The command itself holds the pipe open.
 mkfifo fifo
 open='exec <>fifo; cat "$0" >&0; "$@" && read -r line && echo "left: $line"'
