@@ -1,6 +1,7 @@
 /* cairn lab partition: cuts a job apart, lets clients write and read on each side, heals it, and says what
  * was possible, what was lost, and whether all copies are equal again. */
 #include "cli/lab.h"
+#include "base/environment.h"
 #include "cli/cli.h"
 #include "cli/common.h"
 #include "cli/options.h"
@@ -14,6 +15,7 @@
 #include <unistd.h>
 
 #define SECONDS   10
+#define LONGER    60 /* seconds that a cut may last longer, until the majority has written */
 #define KEYS_MOST 1000000
 
 static const cairn_usage_row rows[] = {
@@ -41,6 +43,7 @@ static const cairn_usage_status statuses[] = {
     {CAIRN_EXIT_FAILURE, "one did not, or the drill could not be done"},
     {CAIRN_EXIT_USAGE, "wrong usage"},
     {CAIRN_EXIT_CANNOT_WRITE, "hosts cannot be made here: only root can, where namespaces are allowed"},
+    {CAIRN_EXIT_AGAIN, "the majority did not get to write: the cut was too short, or the hosts too busy"},
     {0, NULL},
 };
 
@@ -77,6 +80,36 @@ static void wait_until(double end)
     }
 }
 
+/* Only hosts of the drill stay cut for longer than was asked. */
+static void wait_for_majority(const lab_plan *plan, lab_result *result)
+{
+    result->seconds = plan->seconds;
+    if (plan->cut != NULL || lab_stalled(plan, result) == LAB_TABLES) {
+        return;
+    }
+    fprintf(stderr, "cairn: lab: the cut lasts until the majority has written, at most %d s longer\n", LONGER);
+    while (lab_stalled(plan, result) != LAB_TABLES && result->seconds < plan->seconds + LONGER && interrupted == 0) {
+        (void)usleep(20000);
+        result->seconds = lab_now() - result->cut_at;
+    }
+}
+
+static int judge(const lab_plan *plan, const lab_result *result)
+{
+    unsigned stalled = lab_stalled(plan, result);
+
+    if (stalled != LAB_TABLES) {
+        fprintf(stderr,
+                "cairn: lab: %s: the majority did not get to write within %.1f s. Try a longer cut, or a "
+                "larger " CAIRN_ENV_ELECTION " for the job if its hosts are busy\n",
+                lab_titles[stalled], result->seconds);
+    }
+    if (!lab_kept_its_word(result)) {
+        return CAIRN_EXIT_FAILURE;
+    }
+    return stalled == LAB_TABLES ? CAIRN_EXIT_OK : CAIRN_EXIT_AGAIN;
+}
+
 /* Cut, ask, heal, compare. */
 static int drill(lab_plan *plan)
 {
@@ -92,6 +125,7 @@ static int drill(lab_plan *plan)
         result->cut_at = lab_now();
         if (lab_ask_all(plan, result)) {
             wait_until(result->cut_at + plan->seconds);
+            wait_for_majority(plan, result);
             status = CAIRN_EXIT_OK;
         }
     } else {
@@ -108,7 +142,7 @@ static int drill(lab_plan *plan)
         fprintf(stderr, "cairn: lab: healed\n");
         lab_look_after(plan, result);
         status = lab_print(plan, result);
-        status = status == CAIRN_EXIT_OK && !lab_kept_its_word(result) ? CAIRN_EXIT_FAILURE : status;
+        status = status == CAIRN_EXIT_OK ? judge(plan, result) : status;
     }
     return interrupted != 0 ? 128 + (int)interrupted : status;
 }

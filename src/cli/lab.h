@@ -45,7 +45,7 @@ typedef struct lab_cell {
 
 typedef struct lab_result {
     atomic_bool stop;
-    double cut_at;
+    double cut_at, seconds; /* of the cut */
     lab_cell cells[LAB_TABLES][LAB_SIDES][LAB_WHATS];
     /* After the healing. */
     double equal_after[LAB_TABLES]; /* seconds; below 0: they never were */
@@ -82,6 +82,8 @@ void lab_write_keys(const lab_plan *plan, lab_result *result, unsigned side, con
 /* lab_after.c */
 void lab_look_after(const lab_plan *plan, lab_result *result);
 bool lab_kept_its_word(const lab_result *result); /* false: a mode broke its promise */
+/* A table that the side with the majority has not written to during the cut; LAB_TABLES: none. */
+unsigned lab_stalled(const lab_plan *plan, const lab_result *result);
 int lab_print(const lab_plan *plan, const lab_result *result);
 
 #endif

@@ -1,4 +1,5 @@
 /* cairn lab partition: what is left after the healing, and the table of it all. */
+#include "base/environment.h"
 #include "cli/common.h"
 #include "cli/lab.h"
 
@@ -147,6 +148,32 @@ bool lab_kept_its_word(const lab_result *result)
     return kept;
 }
 
+/* In a job of the drill with up to five processes, more than half of them have a majority of the votes.
+ * Of other jobs only the store can tell. */
+static bool has_majority(const lab_plan *plan, const lab_result *result, unsigned side)
+{
+    unsigned count = 0;
+
+    for (unsigned i = 0; i < plan->processes; i++) {
+        count += plan->side_of[i] == side ? 1 : 0;
+    }
+    return result->cells[LAB_STORE][side][LAB_WRITE].done > 0 ||
+           (plan->cut == NULL && plan->processes <= 5 && getenv(CAIRN_ENV_ACCEPTORS) == NULL &&
+            2 * count > plan->processes);
+}
+
+unsigned lab_stalled(const lab_plan *plan, const lab_result *result)
+{
+    for (unsigned side = 0; side < plan->sides; side++) {
+        for (unsigned i = 0; i < LAB_TABLES && has_majority(plan, result, side); i++) {
+            if (!plan->absent[i] && result->cells[i][side][LAB_WRITE].done == 0) {
+                return i;
+            }
+        }
+    }
+    return LAB_TABLES;
+}
+
 /* --- the table ------------------------------------------------------------------------------------ */
 
 /* seconds: of the cut. A request that is under way when it ends has no answer in it, so the last one that
@@ -190,7 +217,7 @@ static void print_cut(const lab_plan *plan, const lab_result *result)
 
             say_side(plan, side, name);
             for (lab_what what = LAB_WRITE; what < LAB_WHATS; what++) {
-                say_cell(&result->cells[table][side][what], plan->seconds, cells[what]);
+                say_cell(&result->cells[table][side][what], result->seconds, cells[what]);
             }
             printf("%-17s %-11s %-13s %-13s %-13s %s", side == 0 ? lab_titles[table] : "", name, cells[LAB_WRITE],
                    cells[LAB_STRONG], cells[LAB_SESSION], cells[LAB_WEAK]);
