@@ -22,9 +22,10 @@ int kv_table_record(kv *k, const char *table, tb_record *record);
 int kv_record_table_begin(kv *k, const tb_write *write);
 int kv_record_table_end(kv *k, const char *key, const tb_write *write, const tb_answer *answer);
 
-/* kv_table_token.c: --session. A file has a token for each table. Without it they do nothing. */
-int kv_token_read(const kv *k, tb_token *token);
-int kv_token_write(const kv *k, const tb_token *token);
+/* kv_table_token.c: --session. A file has a token for each table. Without it they do nothing.
+ * created: the revision that created the table, which tells it from others of its name. */
+int kv_token_read(kv *k, tb_token *token, uint64_t *created);
+int kv_token_write(const kv *k, const tb_token *token, uint64_t created);
 
 /* kv_table_data.c: get, list, put, cas and del with --table */
 int kv_table_get(kv *k);

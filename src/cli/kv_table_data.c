@@ -136,9 +136,10 @@ int kv_table_get(kv *k)
 {
     const char *key = k->options->words[0];
     tb_token token;
+    uint64_t created;
     tb_question question = {.topic = TB_TOPIC_DATA, .at = TB_NOBODY};
     tb_answer answer;
-    int code = kv_token_read(k, &token);
+    int code = kv_token_read(k, &token, &created);
 
     question.request =
         (tb_request){.level = k->options->level, .token = &token, .key = key, .key_bytes = strlen(key), .limit = 1};
@@ -152,7 +153,7 @@ int kv_table_get(kv *k)
         return code;
     }
     /* The token's file is written first: reading it again would make no difference to the answer. */
-    code = question.request.token == NULL && token.epoch != 0 ? -1 : kv_token_write(k, &answer.token);
+    code = question.request.token == NULL && token.epoch != 0 ? -1 : kv_token_write(k, &answer.token, created);
     return code >= 0 ? code : print_answer(k, key, &answer);
 }
 
@@ -181,7 +182,8 @@ int kv_table_list_keys(kv *k)
     char last[TB_KEY_MAX];
     size_t last_bytes = 0;
     tb_token token;
-    int code = kv_token_read(k, &token);
+    uint64_t created;
+    int code = kv_token_read(k, &token, &created);
     bool more = true;
 
     while (code < 0 && more && left > 0) {
@@ -215,7 +217,7 @@ int kv_table_list_keys(kv *k)
             say_age(k, &answer);
         }
     }
-    code = code < 0 ? kv_token_write(k, &token) : code;
+    code = code < 0 ? kv_token_write(k, &token, created) : code;
     return code < 0 ? CAIRN_EXIT_OK : code;
 }
 
@@ -279,9 +281,10 @@ static int write_one(kv *k, tb_write *write, const char *verb)
 {
     const char *key = k->options->words[0];
     tb_token token;
+    uint64_t created;
     tb_question question = {.topic = TB_TOPIC_DATA, .at = TB_NOBODY};
     tb_answer answer;
-    int code = kv_token_read(k, &token);
+    int code = kv_token_read(k, &token, &created);
 
     write->key = key;
     write->key_bytes = strlen(key);
@@ -297,7 +300,7 @@ static int write_one(kv *k, tb_write *write, const char *verb)
     }
     /* It is done: it is printed also if it cannot be noted. */
     int noted = kv_record_table_end(k, key, write, &answer);
-    noted = noted < 0 && answer.status == CAIRN_OK ? kv_token_write(k, &answer.token) : noted;
+    noted = noted < 0 && answer.status == CAIRN_OK ? kv_token_write(k, &answer.token, created) : noted;
     code = print_written(k, verb, key, &answer);
     return noted >= 0 ? noted : code;
 }

@@ -1,8 +1,8 @@
-/* cairn kv table redo, and cairn kv lost: what is on disk of a table, without a job. */
+/* cairn kv table redo: what is on disk of a table, without a job. */
+#include "cli/kv_table_disk.h"
 #include "cli/kv_table.h"
 
 #include "base/durable.h"
-#include "redo/lost.h"
 #include "redo/redo.h"
 #include "sealed/json.h"
 
@@ -26,9 +26,10 @@ static void host_send(void *context, uint32_t to, const void *data, size_t bytes
 
 static uint64_t host_log(void *context, const void *record, size_t bytes)
 {
+    (void)context;
     (void)record;
     (void)bytes;
-    return ++*(uint64_t *)context;
+    return 1;
 }
 
 static void host_answer(void *context, uint64_t tag, const tb_answer *answer)
@@ -56,21 +57,20 @@ typedef struct found {
     uint64_t digest;
 } found;
 
-static cairn_status repeat(const redo_table *table, uint32_t process, found *out)
+cairn_status kv_table_load(const redo_table *table, uint32_t process, kv_table_loaded *copy)
 {
     const tb_core *core = tb_core_of(table->mode);
-    uint64_t logged = 0;
-    const tb_host host = {&logged, host_send, host_log, host_answer, host_lost, host_caught_up, NULL, NULL};
+    const tb_host host = {copy->context,  host_send, host_log, host_answer, copy->lost == NULL ? host_lost : copy->lost,
+                          host_caught_up, NULL,      NULL};
     const tb_options options = {.self = process, .generation = table->generation, .merge = table->merge};
     tb_replica *replica = core == NULL ? NULL : core->open(&options, &host);
     cairn_unpack from = {.data = table->records.data, .bytes = table->records.bytes};
     cairn_status status = core == NULL ? CAIRN_E_VERSION : replica == NULL ? CAIRN_E_NOMEM : CAIRN_OK;
+    tb_stats stats = {0};
 
-    *out = (found){0};
     if (status == CAIRN_OK && table->image != NULL) {
         status = core->load(replica, table->image, table->image_bytes);
-        core->stats(replica, &out->stats);
-        out->image_keys = out->stats.keys;
+        core->stats(replica, &stats);
     }
     for (size_t i = 0; i < table->record_count && status == CAIRN_OK; i++) {
         size_t bytes;
@@ -79,11 +79,24 @@ static cairn_status repeat(const redo_table *table, uint32_t process, found *out
         status = core->redo(replica, record, bytes);
     }
     if (status == CAIRN_OK) {
-        core->stats(replica, &out->stats);
-        out->digest = core->digest(replica);
-    }
-    if (core != NULL) {
+        copy->core = core;
+        copy->replica = replica;
+        copy->image_keys = stats.keys;
+    } else if (core != NULL) {
         core->close(replica);
+    }
+    return status;
+}
+
+static cairn_status repeat(const redo_table *table, uint32_t process, found *out)
+{
+    kv_table_loaded copy = {0};
+    cairn_status status = kv_table_load(table, process, &copy);
+
+    if (status == CAIRN_OK) {
+        *out = (found){.image_keys = copy.image_keys, .digest = copy.core->digest(copy.replica)};
+        copy.core->stats(copy.replica, &out->stats);
+        copy.core->close(copy.replica);
     }
     return status;
 }
@@ -194,52 +207,4 @@ int kv_table_redo(kv *k)
         return CAIRN_EXIT_FAILURE;
     }
     return code;
-}
-
-/* ---------------------------------------------------------------- lost */
-
-static void print_bytes_of(const json_t *line, const char *name)
-{
-    size_t bytes;
-    char *data = cairn_json_bytes_of(line, name, &bytes);
-
-    if (data != NULL) {
-        kv_print_bytes(data, bytes);
-    }
-    free(data);
-}
-
-int kv_lost(kv *k)
-{
-    const char *name = k->options->words[0];
-    cairn_error error = {.text = ""};
-    json_t *list = NULL;
-    const json_t *line;
-    size_t i;
-
-    if (redo_read_lost(k->options->dir, name, &list, &error) != CAIRN_OK) {
-        return cairn_cli_fail("kv", &error);
-    }
-    if (k->options->json) {
-        json_t *object = json_object();
-
-        (void)json_object_set_new(object, "table", json_string(name));
-        kv_json_number(object, "lost", json_array_size(list));
-        (void)json_object_set_new(object, "writes", list);
-        return kv_print_json(object, CAIRN_EXIT_OK);
-    }
-    json_array_foreach(list, i, line)
-    {
-        printf("%" JSON_INTEGER_FORMAT "\t%s\t", json_integer_value(json_object_get(line, "number")),
-               json_string_value(json_object_get(line, "why")));
-        print_bytes_of(line, "key");
-        if (json_object_get(line, "deleted") == NULL) {
-            (void)putchar('\t');
-            print_bytes_of(line, "value");
-        }
-        (void)putchar('\n');
-    }
-    fprintf(stderr, "cairn: kv: %s: %zu acknowledged writes were lost\n", name, json_array_size(list));
-    json_decref(list);
-    return kv_flush(CAIRN_EXIT_OK);
 }

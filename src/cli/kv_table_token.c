@@ -1,5 +1,5 @@
 /* cairn kv --session FILE: what this client has seen of each table, so that a later command sees
- * that, too. One JSON object: "TABLE": {"epoch": E, "seen": [...]}. */
+ * that, too. One JSON object: "TABLE": {"created": R, "epoch": E, "seen": [...]}. */
 #include "cli/kv_table.h"
 
 #include "base/durable.h"
@@ -35,15 +35,34 @@ static json_t *read_file(const kv *k, int *code)
     return file;
 }
 
-int kv_token_read(const kv *k, tb_token *token)
+/* The process that is asked knows it, so this works in a cut network, too. *created stays 0 if there
+ * is no such table, which the request itself will say. */
+static int ask_created(kv *k, uint64_t *created)
+{
+    tb_question question = {.topic = TB_TOPIC_STATUS, .at = TB_NOBODY};
+    tb_answer answer;
+    int code = kv_table_call(k, k->options->table, &question, &answer, k->options->table);
+
+    if (code < 0 && answer.status == CAIRN_OK && answer.value_count == 1) {
+        char text[24];
+
+        (void)snprintf(text, sizeof text, "%.*s", (int)answer.values[0].bytes, (const char *)answer.values[0].value);
+        *created = strtoull(text, NULL, 10);
+    }
+    return code;
+}
+
+int kv_token_read(kv *k, tb_token *token, uint64_t *created)
 {
     const json_t *seen;
     const json_t *value;
     json_t *file;
+    uint64_t noted;
     size_t i;
     int code;
 
     *token = (tb_token){0};
+    *created = 0;
     if (k->options->session == NULL) {
         return -1;
     }
@@ -54,7 +73,10 @@ int kv_token_read(const kv *k, tb_token *token)
                           json_array_size(seen) > TB_REPLICAS_MAX)) {
         code = say_bad(k, "it is no file of a session");
     }
-    if (value != NULL && code < 0) {
+    code = code < 0 ? ask_created(k, created) : code;
+    noted = (uint64_t)json_integer_value(json_object_get(value, "created"));
+    /* A token of a table that was dropped means nothing to a later one of that name. */
+    if (value != NULL && code < 0 && (noted == 0 || noted >= *created)) {
         token->epoch = (uint64_t)json_integer_value(json_object_get(value, "epoch"));
         token->count = (uint32_t)json_array_size(seen);
         json_array_foreach(seen, i, value)
@@ -66,7 +88,7 @@ int kv_token_read(const kv *k, tb_token *token)
     return code;
 }
 
-int kv_token_write(const kv *k, const tb_token *token)
+int kv_token_write(const kv *k, const tb_token *token, uint64_t created)
 {
     json_t *seen = json_array();
     json_t *file;
@@ -83,8 +105,9 @@ int kv_token_write(const kv *k, const tb_token *token)
     for (uint32_t i = 0; i < token->count; i++) {
         (void)json_array_append_new(seen, json_integer((json_int_t)token->seen[i]));
     }
-    (void)json_object_set_new(file, k->options->table,
-                              json_pack("{s:I, s:o}", "epoch", (json_int_t)token->epoch, "seen", seen));
+    (void)json_object_set_new(
+        file, k->options->table,
+        json_pack("{s:I, s:I, s:o}", "created", (json_int_t)created, "epoch", (json_int_t)token->epoch, "seen", seen));
     text = json_dumps(file, JSON_INDENT(1));
     json_decref(file);
     if (text == NULL) {

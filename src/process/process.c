@@ -198,6 +198,22 @@ cairn_status cairn_init(cairn_process **out, int *argc, char ***argv)
 
 /* ---------------------------------------------------------------- leaving */
 
+/* The others get the last writes of lazy tables, since the next launch may be without this process.
+ * One that is cut off or hangs is not waited for long. */
+static cairn_status ship_tables(cairn_process *p)
+{
+    const uint64_t until = cairn_now_us() + UINT64_C(5000000);
+    waiting w = {0};
+    cairn_status status = CAIRN_OK;
+
+    cairn_tables_hurry(p);
+    while (status == CAIRN_OK && !cairn_tables_have_shipped(p) && cairn_now_us() < until) {
+        status = cairn_pause(p, &w);
+        status = status == CAIRN_E_STOPPED ? CAIRN_OK : status;
+    }
+    return status == CAIRN_E_TIMEOUT ? CAIRN_OK : status;
+}
+
 /* Wait until no attempt is under way and all processes are here. */
 static cairn_status quiesce(cairn_process *p)
 {
@@ -217,6 +233,7 @@ static cairn_status quiesce(cairn_process *p)
         status = cairn_pause(p, &w);
         status = status == CAIRN_E_STOPPED ? CAIRN_OK : status;
     }
+    status = status == CAIRN_OK ? ship_tables(p) : status;
     cairn_send_control(p, CAIRN_TO_ALL, CONTROL_LEAVING, 0);
     w.by = BLOCKED_BY_END;
     while (status == CAIRN_OK && !cairn_others_have_left(p, &came)) {

@@ -1,6 +1,7 @@
 /* What the members of a table tell each other: own writes, in batches; from time to time a word of what
  * each one has; and what another one lacks by its word. */
 #include "replicate/any_lazy_parts.h"
+#include "replicate/lazy.h"
 
 enum { WINDOW = 32 };
 
@@ -417,4 +418,26 @@ uint64_t al_next_tick(const tb_replica *r)
         }
     }
     return next;
+}
+
+void al_hurry(tb_replica *r, uint64_t ship, uint64_t again)
+{
+    r->options.ship = ship;
+    r->options.again = again;
+    r->ship_at = r->word_at = r->now;
+}
+
+uint64_t al_lacking(const tb_replica *r)
+{
+    uint64_t bits = 0;
+
+    for (uint32_t i = 0; i < r->peer_count; i++) {
+        const al_peer *peer = &r->peers[i];
+        uint64_t there = tb_vector_of(&peer->got, r->options.self, r->options.generation);
+
+        if (!peer->joining && there < own_number(r) && peer->id < TB_REPLICAS_MAX) {
+            bits |= UINT64_C(1) << peer->id;
+        }
+    }
+    return bits;
 }

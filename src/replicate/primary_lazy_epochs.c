@@ -52,3 +52,9 @@ uint64_t pl_common(const pl_order *o, const pl_epoch *theirs, uint32_t count)
     }
     return 0;
 }
+
+const pl_epoch *pl_epochs(const tb_replica *r, uint32_t *count)
+{
+    *count = r->order.epoch_count;
+    return r->order.epochs;
+}

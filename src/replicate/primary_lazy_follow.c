@@ -134,10 +134,9 @@ bool pl_hear_batch(tb_replica *r, cairn_unpack *in)
 
 /* --- a copy of the table --- */
 
-/* The new order instead of the old one, whose own part is told as lost. What is not kept of it is
- * told as far as the table has it. The rest was deleted, or replaced by others that are lost: it is
- * counted. */
-static void replace_order(tb_replica *r, const pl_order *order)
+/* The order's own part is told as lost. What is not kept of it is told as far as the table has it.
+ * The rest was deleted, or replaced by others that are lost: it is counted. */
+static void tell_own_part(tb_replica *r)
 {
     uint64_t missing = r->order.first > r->common + 1 ? r->order.first - r->common - 1 : 0;
 
@@ -162,6 +161,29 @@ static void replace_order(tb_replica *r, const pl_order *order)
         }
     }
     r->stats.lost += missing;
+}
+
+bool pl_tell_beyond(tb_replica *r, const pl_epoch *theirs, uint32_t count, bool all_of_them)
+{
+    if (count > 0 && pl_epoch_of(&r->order, r->order.last) >= theirs[count - 1].epoch) {
+        return true; /* it has followed that primary or a later one, and has told its part then */
+    }
+    r->common = pl_common(&r->order, theirs, count);
+    if (r->common == 0 && !all_of_them) {
+        return false;
+    }
+    tell_own_part(r);
+    return true;
+}
+
+bool pl_follows(const tb_replica *r)
+{
+    return r->started && !r->leading;
+}
+
+static void replace_order(tb_replica *r, const pl_order *order)
+{
+    tell_own_part(r);
     pl_free(&r->order);
     r->order = *order;
     forget_pending(r, r->common);

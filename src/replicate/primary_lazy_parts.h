@@ -3,6 +3,7 @@
 #define CAIRN_REPLICATE_PRIMARY_LAZY_PARTS_H
 
 #include "replicate/clients.h"
+#include "replicate/lazy.h"
 #include "replicate/map.h"
 #include "replicate/queue.h"
 #include "replicate/shipping.h"
@@ -67,11 +68,6 @@ typedef struct pl_record {
     pl_value old;    /* what the first change replaced, */
     pl_value *more;  /* and the others; NULL: there is one at most */
 } pl_record;
-
-/* The records from `number` on are of this epoch, up to the next one's. */
-typedef struct pl_epoch {
-    uint64_t epoch, number;
-} pl_epoch;
 
 typedef struct pl_order {
     tb_map map;             /* pl_entry: what the records up to `applied` make */

@@ -180,3 +180,29 @@ bool pl_hear_got(tb_replica *r, pl_peer *peer, cairn_unpack *in)
     peer->heard_at = r->now;
     return true;
 }
+
+bool pl_leads(const tb_replica *r)
+{
+    return r->leading;
+}
+
+void pl_hurry(tb_replica *r, uint64_t ship, uint64_t again)
+{
+    r->options.ship = ship;
+    r->options.again = again;
+    r->ship_at = r->now;
+}
+
+uint64_t pl_lacking(const tb_replica *r)
+{
+    uint64_t bits = 0;
+
+    for (uint32_t i = 0; i < r->peer_count; i++) {
+        const pl_peer *peer = &r->peers[i];
+
+        if (!peer->joining && peer->got < r->durable && peer->id < TB_REPLICAS_MAX) {
+            bits |= UINT64_C(1) << peer->id;
+        }
+    }
+    return bits;
+}

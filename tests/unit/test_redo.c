@@ -271,9 +271,9 @@ static void losses_are_counted_once(void)
     loss.write.bytes = 3;
     for (uint32_t i = 0; i < 6; i++) {
         loss.version.number = i / 2;
-        CU_ASSERT_FATAL(redo_note_lost(folder, "one", i % 2, &loss, &error) == CAIRN_OK);
+        CU_ASSERT_FATAL(redo_note_lost(&(redo_whose){folder, "one", 7, i % 2}, &loss, &error) == CAIRN_OK);
     }
-    CU_ASSERT_FATAL(redo_read_lost(folder, "one", &list, &error) == CAIRN_OK);
+    CU_ASSERT_FATAL(redo_read_lost(folder, "one", TB_NOBODY, &list, &error) == CAIRN_OK);
     CU_ASSERT(json_array_size(list) == 3);
     char *value = cairn_json_bytes_of(json_array_get(list, 0), "value", &bytes);
     CU_ASSERT(value != NULL && bytes == 3 && memcmp(value, "\xff\x00z", 3) == 0);
@@ -287,11 +287,11 @@ static void losses_are_counted_once(void)
     CU_ASSERT_FATAL(fd >= 0 && write(fd, "{\"why\":\"fail", 13) == 13);
     (void)close(fd);
     loss.version.number = 9;
-    CU_ASSERT(redo_note_lost(folder, "one", 1, &loss, &error) == CAIRN_OK);
-    CU_ASSERT_FATAL(redo_read_lost(folder, "one", &list, &error) == CAIRN_OK);
+    CU_ASSERT(redo_note_lost(&(redo_whose){folder, "one", 7, 1}, &loss, &error) == CAIRN_OK);
+    CU_ASSERT_FATAL(redo_read_lost(folder, "one", TB_NOBODY, &list, &error) == CAIRN_OK);
     CU_ASSERT(json_array_size(list) == 4);
     json_decref(list);
-    CU_ASSERT(redo_read_lost(folder, "other", &list, &error) == CAIRN_OK && json_array_size(list) == 0);
+    CU_ASSERT(redo_read_lost(folder, "other", TB_NOBODY, &list, &error) == CAIRN_OK && json_array_size(list) == 0);
     json_decref(list);
     end_folder();
 }

@@ -80,7 +80,9 @@ static void attempt(cairn_process *p, table_ask *a, tb_question *question)
         tables_ask_look(p, a, question->table);
     } else if (question->topic == TB_TOPIC_DATA) {
         ask_copy(p, a, c, question);
-    } else if (question->at == TB_NOBODY || question->at == p->self) {
+    } else if (question->at == TB_NOBODY) {
+        tables_answer_created(p, a, c);
+    } else if (question->at == p->self) {
         tables_answer_status(p, a, c);
     } else if (question->at < p->count && a->answered != NULL) {
         tables_send_to(p, a, question->at);

@@ -70,11 +70,20 @@ void tables_answer_status(cairn_process *p, table_ask *a, const table_copy *c)
     add_row(&rows, "records", "%" PRIu64, stats.records);
     add_row(&rows, "tombstones", "%" PRIu64, stats.tombstones);
     add_row(&rows, "dropped", "%" PRIu64, stats.dropped);
-    add_row(&rows, "lost", "%" PRIu64, stats.lost);
+    add_row(&rows, "lost", "%" PRIu64, c->losses.before + stats.lost);
     if (c->record.command[0] != '\0') {
         add_row(&rows, "unmerged", "%zu", c->merging.keys.count);
         add_row(&rows, "merge_error", "%s", c->merging.why);
     }
     answer.value_count = rows.count;
+    tables_give(p, a, &answer);
+}
+
+void tables_answer_created(cairn_process *p, table_ask *a, const table_copy *c)
+{
+    status_rows rows = {.count = 0};
+    const tb_answer answer = {.text = "", .elsewhere = TB_NOBODY, .values = rows.values, .value_count = 1};
+
+    add_row(&rows, "created", "%" PRIu64, c->created);
     tables_give(p, a, &answer);
 }

@@ -29,7 +29,10 @@ static uint64_t image_after(void)
 
 static cairn_status write_group(void *context, cairn_error *error)
 {
-    return redo_write(((const table_log *)context)->redo, error);
+    const cairn_process *p = context;
+    cairn_status status = tables_sync_sealed_losses(p, error);
+
+    return status == CAIRN_OK ? redo_write(p->tables->log.redo, error) : status;
 }
 
 void tables_fail(cairn_process *p, const char *why)
@@ -69,7 +72,7 @@ cairn_status tables_open_log(cairn_process *p)
         fprintf(stderr, "cairn: process %u: %s\n", p->self, said);
     }
     if (status == CAIRN_OK) {
-        status = cairn_log_thread_start(p, &l->thread, write_group, l, &error);
+        status = cairn_log_thread_start(p, &l->thread, write_group, p, &error);
         if (status != CAIRN_OK) {
             redo_close(l->redo);
             l->redo = NULL;
@@ -94,7 +97,10 @@ static void write_rest(cairn_process *p)
     if (l->writing) {
         redo_written(l->redo);
     }
-    if (redo_seal(l->redo) && redo_write(l->redo, &error) != CAIRN_OK) {
+    if (l->writing && l->thread.status != CAIRN_OK) {
+        tables_fail(p, l->thread.error.text);
+    }
+    if (tables_sync_losses(p) && redo_seal(l->redo) && redo_write(l->redo, &error) != CAIRN_OK) {
         fprintf(stderr, "cairn: process %u: %s\n", p->self, error.text);
     }
 }
@@ -107,6 +113,7 @@ void tables_close_log(cairn_process *p)
         write_rest(p);
     }
     cairn_log_thread_end(&l->thread);
+    free(l->losses.data);
     redo_close(l->redo);
     l->redo = NULL;
 }
@@ -135,7 +142,7 @@ static void begin_write(cairn_process *p)
 
     l->due = false;
     l->late = l->late_bytes = 0;
-    if (!redo_seal(l->redo)) {
+    if (!redo_seal(l->redo) || !tables_seal_losses(p)) {
         return;
     }
     l->writing = true;
@@ -231,7 +238,7 @@ static void take_written(cairn_process *p)
             (void)tables_check(c, c->core->durable(c->replica, c->durable, cairn_now_us()));
         }
     }
-    if (!l->imaging && !p->tables->failed && is_time_for_image(l)) {
+    if (!l->imaging && !p->tables->failed && is_time_for_image(l) && tables_sync_losses(p)) {
         begin_image(p);
     }
 }

@@ -3,7 +3,6 @@
 
 #include "base/environment.h"
 #include "base/plain_number.h"
-#include "redo/lost.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,8 +10,6 @@
 
 #define TICK_US       UINT64_C(1000)
 #define OPEN_AGAIN_US UINT64_C(50000)
-#define SHIP_US       UINT64_C(10000)
-#define AGAIN_US      UINT64_C(50000)
 
 /* ---------------------------------------------------------------- what a core needs */
 
@@ -52,12 +49,7 @@ static void host_answer(void *context, uint64_t tag, const tb_answer *answer)
 
 static void host_lost(void *context, const tb_loss *loss)
 {
-    table_copy *c = context;
-    cairn_error error;
-
-    if (redo_note_lost(c->process->dir, c->name, c->process->self, loss, &error) != CAIRN_OK) {
-        fprintf(stderr, "cairn: process %u: a write that was lost cannot be kept: %s\n", c->process->self, error.text);
-    }
+    tables_note_lost(context, loss);
 }
 
 static void host_caught_up(void *context, uint32_t id)
@@ -116,7 +108,7 @@ static void set_pace(tb_options *options, tb_mode mode)
 
     if (seconds > 0.0 && (mode == TB_PRIMARY_LAZY || mode == TB_ANY_LAZY)) {
         options->ship = (uint64_t)(seconds * 1e6);
-        options->again = options->ship * (AGAIN_US / SHIP_US);
+        options->again = options->ship * (TABLE_AGAIN_US / TABLE_SHIP_US);
     }
 }
 
@@ -127,8 +119,8 @@ static void open_copy(table_copy *c)
     tb_options options = {.self = p->self,
                           .generation = c->generation,
                           .merge = c->record.merge,
-                          .ship = SHIP_US,
-                          .again = AGAIN_US,
+                          .ship = TABLE_SHIP_US,
+                          .again = TABLE_AGAIN_US,
                           .seed = cairn_now_us() + p->self};
     const tb_host host = {.context = c,
                           .send = host_send,
@@ -153,7 +145,9 @@ static void open_copy(table_copy *c)
 
         (void)snprintf(why, sizeof why, "table %s: what is on disk: %s", c->name, cairn_status_text(status));
         tables_fail(p, why);
+        return;
     }
+    tables_note_opened(c);
 }
 
 /* ---------------------------------------------------------------- the disk */
@@ -392,8 +386,10 @@ static void drive_copy(table_copy *c, uint64_t now)
         if (!tables_check(c, c->core->view(c->replica, &c->record.view, now))) {
             return;
         }
+        tables_note_role(c);
         tables_ask_again(c->process);
     }
+    tables_note_role(c);
     tables_drive_sign(c, now);
     tables_drive_view(c, now);
     if (now >= c->core->next_tick(c->replica) && !tables_check(c, c->core->tick(c->replica, now))) {
@@ -549,10 +545,12 @@ void cairn_tables_end(cairn_process *p)
     if (t->disk_asking) {
         cairn_consensus_forget(p, t->disk_tag);
     }
+    (void)tables_sync_losses(p); /* the log is written once more below */
     while (t->copies != NULL) {
         table_copy *c = t->copies;
 
         t->copies = c->next;
+        tables_note_shipped(c);
         free_copy(c);
     }
     if (t->merger.started) { /* a command that runs still ends first, and is for nothing */

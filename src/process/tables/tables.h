@@ -9,6 +9,10 @@
 #include "replicate/bytes.h"
 
 void cairn_tables_end(cairn_process *p); /* before the coordination service's */
+/* Before the end: lazy tables ship at once, whatever CAIRN_SHIP says. They have shipped when all
+ * processes that live have received what this one answered. */
+void cairn_tables_hurry(cairn_process *p);
+bool cairn_tables_have_shipped(cairn_process *p);
 /* Timers, results of the log's thread, what the consensus store says. Called by cairn_drive. */
 void cairn_tables_drive(cairn_process *p, double now);
 void cairn_tables_frame(cairn_process *p, const cairn_frame *frame);

@@ -2,6 +2,7 @@
  *
  *   frames.c      messages between copies
  *   log.c         the REDO log: its thread, images
+ *   losses.c      lost writes, which the log syncs before it forgets them; the tail at the end
  *   session.c     this process's session in the consensus store, leases, signs
  *   views.c       who has a table next
  *   ask_answer.c  which questions are open, and what becomes of an answer
@@ -27,6 +28,9 @@
 #define TABLE_SIGNS "cairn/table-sign/" /* and a table and a process: it has a lease */
 #define SIGN_BYTES  64                  /* of such a key */
 
+#define TABLE_SHIP_US  UINT64_C(10000) /* the usual tb_options.ship */
+#define TABLE_AGAIN_US UINT64_C(50000) /* and tb_options.again */
+
 /* What a copy says in its sign. */
 typedef struct table_sign {
     uint32_t generation;
@@ -42,6 +46,14 @@ typedef struct table_merging {
     uint64_t again, pause; /* microseconds: after it has failed */
     char why[160];         /* it fails; "": it does not */
 } table_merging;
+
+/* What a copy has noted in DIR/tables/lost. */
+typedef struct table_losses {
+    uint64_t before; /* writes, in earlier launches */
+    bool unsynced;
+    bool told;           /* a write, since it last noted that it follows */
+    bool leads, follows; /* this is noted */
+} table_losses;
 
 typedef struct table_copy {
     struct table_copy *next;
@@ -77,6 +89,7 @@ typedef struct table_copy {
     uint64_t caught_up[TB_REPLICAS_MAX]; /* [id] when the core said so last; 0: never */
 
     table_merging merging;
+    table_losses losses;
 } table_copy;
 
 typedef struct table_log {
@@ -86,6 +99,7 @@ typedef struct table_log {
     bool due, writing; /* due: something was appended that somebody waits for */
     uint64_t late;     /* when the first record was appended that nobody waits for; 0: there is none */
     uint64_t late_bytes;
+    cairn_pack losses; /* names of tables: their losses are synced before the group that is written */
     bool imaging;
     uint64_t image_bytes; /* of the newest one */
     uint64_t image_after; /* bytes of log */
@@ -191,6 +205,16 @@ void tables_fail(cairn_process *p, const char *why);
 /* After each call of a core: false says that memory was short. */
 bool tables_check(table_copy *c, bool went_well);
 
+/* --- losses.c. Where a function fails, this process has no copies any more. --- */
+void tables_note_lost(table_copy *c, const tb_loss *loss);
+void tables_note_opened(table_copy *c);
+void tables_note_role(table_copy *c); /* after each view before the log is driven, and from time to time */
+void tables_note_shipped(const table_copy *c);
+bool tables_sync_losses(cairn_process *p);
+/* The same in two parts. The second one is for the log's thread. */
+bool tables_seal_losses(cairn_process *p);
+cairn_status tables_sync_sealed_losses(const cairn_process *p, cairn_error *error);
+
 /* --- session.c --- */
 void tables_drive_session(cairn_process *p, uint64_t now);
 void tables_end_session(cairn_process *p); /* no copy here is in use any more: others need not wait */
@@ -233,6 +257,8 @@ void tables_ask_look(cairn_process *p, table_ask *a, const char *table); /* this
 
 /* --- ask_status.c --- */
 void tables_answer_status(cairn_process *p, table_ask *a, const table_copy *c);
+/* To a question of status that names no process: which table of that name this is. */
+void tables_answer_created(cairn_process *p, table_ask *a, const table_copy *c);
 
 /* --- ask.c --- */
 /* As cairn_tables_ask. The question is that of these bytes already, and is good. */
