@@ -5,7 +5,6 @@
 #include "process/tables/tables_parts.h"
 
 #include "base/environment.h"
-#include "base/invariant.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -33,29 +32,6 @@ static cairn_status write_group(void *context, cairn_error *error)
     cairn_status status = tables_sync_sealed_losses(p, error);
 
     return status == CAIRN_OK ? redo_write(p->tables->log.redo, error) : status;
-}
-
-void tables_fail(cairn_process *p, const char *why)
-{
-    struct tables *t = p->tables;
-
-    if (t->failed) {
-        return;
-    }
-    t->failed = true;
-    fprintf(stderr, "cairn: process %u has no copies of tables any more: %s\n", p->self, why);
-}
-
-bool tables_check(table_copy *c, bool went_well)
-{
-    const char *broken = "";
-
-    if (!went_well) {
-        tables_fail(c->process, "out of memory");
-    } else if (cairn_cores_are_checked && !c->core->check(c->replica, &broken)) {
-        cairn_broken("table %s: %s", c->name, broken);
-    }
-    return went_well;
 }
 
 cairn_status tables_open_log(cairn_process *p)

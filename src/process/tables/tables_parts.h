@@ -1,8 +1,9 @@
 /* What the files of this room share. A file calls only those above it.
  *
+ *   fail.c        giving up the copies of this process
  *   frames.c      messages between copies
- *   log.c         the REDO log: its thread, images
  *   losses.c      lost writes, which the log syncs before it forgets them; the tail at the end
+ *   log.c         the REDO log: its thread, images
  *   session.c     this process's session in the consensus store, leases, signs
  *   views.c       who has a table next
  *   ask_answer.c  which questions are open, and what becomes of an answer
@@ -180,6 +181,13 @@ struct tables {
     bool direct_answered;
 };
 
+/* --- fail.c --- */
+/* A disk failed, or memory is short: this process has no copies any more. */
+void tables_fail(cairn_process *p, const char *why);
+
+/* After each call of a core: false says that memory was short. */
+bool tables_check(table_copy *c, bool went_well);
+
 /* --- frames.c --- */
 typedef enum table_speech { SPEECH_CORE = 1, SPEECH_ASK, SPEECH_ANSWER, SPEECH_CORES } table_speech;
 /* number: the table, or the question's tag. */
@@ -191,20 +199,6 @@ void tables_send_said(cairn_process *p); /* now */
 bool tables_take(cairn_process *p, const cairn_frame *frame, uint32_t *from, table_speech *what, uint64_t *number,
                  const void **data, size_t *bytes);
 
-/* --- log.c --- */
-/* CAIRN_E_BUSY: another process has it still. */
-cairn_status tables_open_log(cairn_process *p);
-void tables_close_log(cairn_process *p);
-void tables_log_due(cairn_process *p); /* somebody waits for what was appended */
-/* Nobody waits for these bytes: they are written soon, with others. */
-void tables_log_late(cairn_process *p, size_t bytes);
-void tables_drive_log(cairn_process *p, uint64_t now);
-/* A disk failed, or memory is short: this process has no copies any more. */
-void tables_fail(cairn_process *p, const char *why);
-
-/* After each call of a core: false says that memory was short. */
-bool tables_check(table_copy *c, bool went_well);
-
 /* --- losses.c. Where a function fails, this process has no copies any more. --- */
 void tables_note_lost(table_copy *c, const tb_loss *loss);
 void tables_note_opened(table_copy *c);
@@ -214,6 +208,15 @@ bool tables_sync_losses(cairn_process *p);
 /* The same in two parts. The second one is for the log's thread. */
 bool tables_seal_losses(cairn_process *p);
 cairn_status tables_sync_sealed_losses(const cairn_process *p, cairn_error *error);
+
+/* --- log.c --- */
+/* CAIRN_E_BUSY: another process has it still. */
+cairn_status tables_open_log(cairn_process *p);
+void tables_close_log(cairn_process *p);
+void tables_log_due(cairn_process *p); /* somebody waits for what was appended */
+/* Nobody waits for these bytes: they are written soon, with others. */
+void tables_log_late(cairn_process *p, size_t bytes);
+void tables_drive_log(cairn_process *p, uint64_t now);
 
 /* --- session.c --- */
 void tables_drive_session(cairn_process *p, uint64_t now);
