@@ -186,7 +186,9 @@ static bool tick(tb_replica *r, uint64_t now)
 
 /* --- life --- */
 
-/* Each value that was dropped is told by the replica that it was written to. */
+/* Each value that was dropped is told by the replica that it was written to. A replica that lost its
+ * disk tells nothing of the writes from before. It may hear one of them after the write that replaced
+ * it on purpose, and cannot tell that from a conflict. */
 static void tell_dropped(void *context, const al_entry *entry, const tb_part *part)
 {
     tb_replica *r = context;
@@ -194,6 +196,9 @@ static void tell_dropped(void *context, const al_entry *entry, const tb_part *pa
 
     if (part->dot.id != r->options.self || part->kind != TB_VALUE || r->view.epoch == 0) {
         return; /* while the log is read again there is no view: it was told before */
+    }
+    if (part->dot.generation != r->options.generation) {
+        return;
     }
     r->stats.dropped++;
     loss.write = (tb_write){.kind = TB_PUT,

@@ -496,6 +496,12 @@ void tw_lost(void *context, const tb_loss *loss)
     kept->value = deletes ? TW_ABSENT : read_value(w, loss->write.value, loss->write.bytes);
     tw_say(w, "%" PRIu32 " tells that operation %" PRIu32 " is lost: %s, number %" PRIu64, r->id, kept->value,
            loss->why, loss->version.number);
+    /* A new disk hears old writes in any order, so it cannot know that one lost in a conflict. */
+    if (kept->newer && kept->value <= w->op_count && w->ops[kept->value].tries == 1 &&
+        w->ops[kept->value].status == CAIRN_OK && w->ops[kept->value].end != 0 &&
+        tw_went_with_disk(w, &w->ops[kept->value])) {
+        tw_fail(w, "lost", "operation %" PRIu32 " is told to be lost by a disk that did not take it", kept->value);
+    }
 }
 
 bool tw_is_quiet(const tw_world *w)
