@@ -89,6 +89,22 @@ static cairn_status tell_beyond(account *a, const redo_table *table, uint32_t pr
     return status;
 }
 
+/* The process has opened a later copy of the table. */
+static bool has_begun_anew(const account *a, const json_t *led)
+{
+    const json_t *note;
+    size_t i;
+
+    json_array_foreach(a->notes, i, note)
+    {
+        if (redo_number(note, "process") == redo_number(led, "process") &&
+            redo_number(note, "generation") > redo_number(led, "generation")) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* CAIRN_E_BUSY: it will be known later. */
 static cairn_status read_old_primary(account *a, const json_t *led, const json_t *next, cairn_error *error)
 {
@@ -100,6 +116,9 @@ static cairn_status read_old_primary(account *a, const json_t *led, const json_t
     size_t count;
     cairn_status status;
 
+    if (has_begun_anew(a, led)) {
+        return cairn_fail(error, CAIRN_E_NOT_FOUND, "its copy of that time is gone");
+    }
     (void)snprintf(folder, sizeof folder, "%.3800s/tables/copy-%06" PRIu32, a->dir, process);
     status = redo_open(&log, folder, process, true, said, error);
     if (status != CAIRN_OK) {

@@ -73,6 +73,13 @@ exec {held}<&-
 mv "$copy" "$room/copy"
 lost tail 1 0 'cannot be known' "the disk of the old primary is gone"
 "$cairn" kv lost tail --json | grep -q '"complete":false' || fail "--json does not say that it is incomplete"
+cp -a "$CAIRN_DIR" "$room/before"
+start 3
+until_true 20 has_copies tail 3 || fail "the old primary does not join with a new disk"
+lost tail 1 0 'cannot be known' "the old primary is back with a new disk"
+stop
+rm -r "$CAIRN_DIR"
+mv "$room/before" "$CAIRN_DIR"
 mv "$room/copy" "$copy"
 
 # --- it is back, and cannot write down what it has lost ---

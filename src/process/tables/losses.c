@@ -173,8 +173,10 @@ void tables_note_opened(table_copy *c)
     cairn_error error;
     cairn_status status = note(c, REDO_OPENS, json_pack("{s:i}", "mode", (int)c->record.mode), &error);
 
-    if (!is_lazy(c) || !went_well(c->process, status, &error)) {
-        return; /* an eager table loses nothing, so it does without the note */
+    /* A reader learns from this note alone that the tail of a copy has gone with its disk. Tables of
+     * the other modes can do without it. */
+    if (!is_lazy(c) || (c->record.mode == TB_ANY_LAZY && !went_well(c->process, status, &error))) {
+        return;
     }
     c->losses.unsynced = true;
     c->losses.before = c->record.mode == TB_PRIMARY_LAZY ? lost_before(c) : 0;
@@ -212,7 +214,8 @@ void tables_note_role(table_copy *c)
         l->follows = false;
     }
     if (!l->follows && pl_follows(c->replica) && (!l->told || sync_copy(c))) {
-        l->follows = went_well(c->process, note(c, REDO_FOLLOWS, NULL, &error), &error);
+        (void)note(c, REDO_FOLLOWS, NULL, &error); /* without it a reader looks at the log */
+        l->follows = true;
         l->told = false;
     }
 }
