@@ -155,7 +155,8 @@ static void leave_open(account *a, const json_t *note, const char *what, bool la
     }
 }
 
-/* The primary that came after this one. NULL: there is none, or this copy has told its losses since. */
+/* The primary that came after this one. NULL: there is none, or this copy has told its losses
+ * since. */
 static const json_t *replaced_by(const account *a, size_t at)
 {
     const json_t *led = json_array_get(a->notes, at);

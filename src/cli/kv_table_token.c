@@ -35,8 +35,8 @@ static json_t *read_file(const kv *k, int *code)
     return file;
 }
 
-/* The process that is asked knows it, so this works in a cut network, too. *created stays 0 if there
- * is no such table, which the request itself will say. */
+/* The process that is asked knows it, so this works in a cut network, too. *created stays 0 if
+ * there is no such table, which the request itself will say. */
 static int ask_created(kv *k, uint64_t *created)
 {
     tb_question question = {.topic = TB_TOPIC_STATUS, .at = TB_NOBODY};

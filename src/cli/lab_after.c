@@ -148,8 +148,8 @@ bool lab_kept_its_word(const lab_result *result)
     return kept;
 }
 
-/* In a job of the drill with up to five processes, more than half of them have a majority of the votes.
- * Of other jobs only the store can tell. */
+/* In a job of the drill with up to five processes, more than half of them have a majority of the
+ * votes. Of other jobs only the store can tell. */
 static bool has_majority(const lab_plan *plan, const lab_result *result, unsigned side)
 {
     unsigned count = 0;

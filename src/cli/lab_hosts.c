@@ -251,8 +251,9 @@ static pid_t start_job(const lab_plan *plan)
     if (child == 0) {
         (void)setenv("OMPI_MCA_plm_rsh_agent", enter, 1);
         (void)setenv("PRTE_MCA_plm_ssh_agent", enter, 1);
-        /* All hosts and clients share this machine, so a leader is often late. Each new leader gives all
-         * leases their whole time again, and many elections would keep a dead primary in its place. */
+        /* All hosts and clients share this machine, so a leader is often late. Each new leader
+         * gives all leases their whole time again, and many elections would keep a dead primary in
+         * its place. */
         (void)setenv(CAIRN_ENV_ELECTION, "1.0", 0);
         (void)setenv("TMPDIR", plan->room, 1); /* Open MPI leaves folders there when it is killed */
         (void)execl("/bin/sh", "sh", "-c", command, (char *)NULL);

@@ -1,5 +1,5 @@
-/* Writes that were acknowledged and are no more. DIR/tables/lost/TABLE has two files of each process,
- * with an object a line. Nobody deletes them.
+/* Writes that were acknowledged and are no more. DIR/tables/lost/TABLE has two files of each
+ * process, with an object a line. Nobody deletes them.
  *
  *   process-NNNNNN  the writes that it has found to be lost
  *   notes-NNNNNN    what became of its copy: a reader sees from it whether the writes are complete

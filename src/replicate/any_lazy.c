@@ -186,9 +186,9 @@ static bool tick(tb_replica *r, uint64_t now)
 
 /* --- life --- */
 
-/* Each value that was dropped is told by the replica that it was written to. A replica that lost its
- * disk tells nothing of the writes from before. It may hear one of them after the write that replaced
- * it on purpose, and cannot tell that from a conflict. */
+/* Each value that was dropped is told by the replica that it was written to. A replica that lost
+ * its disk tells nothing of the writes from before. It may hear one of them after the write that
+ * replaced it on purpose, and cannot tell that from a conflict. */
 static void tell_dropped(void *context, const al_entry *entry, const tb_part *part)
 {
     tb_replica *r = context;

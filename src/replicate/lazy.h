@@ -1,5 +1,5 @@
-/* What the runtime asks of the two lazy cores besides tb_core: what a failover has lost, and whether
- * a process can end without keeping writes to itself. */
+/* What the runtime asks of the two lazy cores besides tb_core: what a failover has lost, and
+ * whether a process can end without keeping writes to itself. */
 #ifndef CAIRN_REPLICATE_LAZY_H
 #define CAIRN_REPLICATE_LAZY_H
 

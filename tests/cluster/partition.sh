@@ -22,7 +22,8 @@ grep -A 1 '^store of the job  0 1 2' "$room/cut" | grep -q '^  *3 4  *no  *no ' 
     show=$room/cut fail "a minority wrote to the store, or read what may be old"
 until_true 10 nothing_is_left || fail "the drill left $(ls "$TMPDIR")"
 
-# The primary is on the small side. The cut is shorter than its lease, and lasts until the others write.
+# The primary is on the small side. The cut is shorter than its lease, and lasts until the others
+# write.
 "$cairn" lab partition '1|2' --for 1 >"$room/cut" 2>"$room/why" || show=$room/why fail "a drill with a failover"
 for mode in 'eager, primary' 'lazy, primary' 'eager, any'; do
     grep -A 1 "^$mode  *0 " "$room/cut" | grep -Eq '^ +1 2 +(yes|from|until|[0-9]+ of)' ||
@@ -30,7 +31,8 @@ for mode in 'eager, primary' 'lazy, primary' 'eager, any'; do
 done
 until_true 10 nothing_is_left || fail "the drill left $(ls "$TMPDIR")"
 
-# A job that runs already. Its cut stops process 0, and ends before the others can leave that one out.
+# A job that runs already. Its cut stops process 0, and ends before the others can leave that one
+# out.
 begin "$cairn" run --quiet -n 3 --dir "$room/D" -- "$jobs/coord" --quiet
 until_true 30 "$cairn" kv --dir "$room/D" --timeout 1 put ready 1 || give_up "no job"
 for rank in $(ranks_of "$pid"); do

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# `cairn kv lost` never says a false 0: not while the old primary is away, not when its disk is gone,
-# and not after a loss could not be written down. A clean stop ships the tail of a lazy table. A table
-# has nothing of a dropped one of its name.
+# `cairn kv lost` never says a false 0: not while the old primary is away, not when its disk is
+# gone, and not after a loss could not be written down. A clean stop ships the tail of a lazy table.
+# A table has nothing of a dropped one of its name.
 in_memory=yes
 . "$(dirname "$0")/common.sh"
 
@@ -127,9 +127,11 @@ write_everywhere() {
     done
 }
 write_everywhere clean
+SECONDS=0
 stop
+took=$SECONDS
 CAIRN_SHIP=60 start 2
-if grep -q 'is left out' "$err"; then
+if [ "$took" -ge 5 ]; then # a process waits no longer for the others
     left_out "the tail at a clean stop: this machine was too slow for it"
 else
     until_true 5 has_keys tail 3 || fail "a clean stop has not shipped the tail"

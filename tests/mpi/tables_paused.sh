@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# A process of eager tables is stopped while clients write and read. It is left out, goes on with what
-# it knew, and joins again. What the clients saw is linearizable.
+# A process of eager tables is stopped while clients write and read. It is left out, goes on with
+# what it knew, and joins again. What the clients saw is linearizable.
 in_memory=yes
 . "$(dirname "$0")/common.sh"
 

@@ -12,7 +12,8 @@
 
 #define EPOCHS_NOTED 32u
 
-/* A copy whose files are synced with the next group of the log. The table may be dropped meanwhile. */
+/* A copy whose files are synced with the next group of the log. The table may be dropped
+ * meanwhile. */
 typedef struct unsynced {
     char name[TB_NAME_MAX + 1];
 } unsynced;
@@ -173,8 +174,8 @@ void tables_note_opened(table_copy *c)
     cairn_error error;
     cairn_status status = note(c, REDO_OPENS, json_pack("{s:i}", "mode", (int)c->record.mode), &error);
 
-    /* A reader learns from this note alone that the tail of a copy has gone with its disk. Tables of
-     * the other modes can do without it. */
+    /* A reader learns from this note alone that the tail of a copy has gone with its disk. Tables
+     * of the other modes can do without it. */
     if (!is_lazy(c) || (c->record.mode == TB_ANY_LAZY && !went_well(c->process, status, &error))) {
         return;
     }

@@ -202,7 +202,8 @@ bool tables_take(cairn_process *p, const cairn_frame *frame, uint32_t *from, tab
 /* --- losses.c. Where a function fails, this process has no copies any more. --- */
 void tables_note_lost(table_copy *c, const tb_loss *loss);
 void tables_note_opened(table_copy *c);
-void tables_note_role(table_copy *c); /* after each view before the log is driven, and from time to time */
+/* After each view, before the log is driven, and from time to time. */
+void tables_note_role(table_copy *c);
 void tables_note_shipped(const table_copy *c);
 bool tables_sync_losses(cairn_process *p);
 /* The same in two parts. The second one is for the log's thread. */
