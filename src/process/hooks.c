@@ -93,6 +93,9 @@ static void take_control(cairn_process *p, const cairn_frame *frame)
     case CONTROL_BEGUN:
         cairn_recovery_begun(p);
         break;
+    case CONTROL_TAKEN:
+        cairn_stand_in_relieved(p, (uint32_t)number);
+        break;
     case CONTROL_LOST:
         cairn_lose(p, p->self);
         break;

@@ -125,6 +125,8 @@ echo "- no spare: a rank is spawned"
 export CAIRN_SPAWNS=64
 killed 1 heat 3 0 --kill 1@50%
 killed 2 bank 3 1 --kill 2@30% --kill 0@70%
+echo "- the same for the only process that votes"
+killed 1 heat 2 0 --kill 0@50%
 
 echo "- mpirun hears of a death before it sees the connection's end, and its next one has the same number"
 REUSED=$room/reused LD_PRELOAD=$tools/preload_reuse.so killed 1 heat 3 0 --kill 1@50%

@@ -21,6 +21,10 @@ void cairn_recovery_begun(cairn_process *p);
 /* As often as anything is driven. */
 void cairn_recovery_drive(cairn_process *p, double now);
 
+/* --- stand_in.c --- */
+/* CONTROL_TAKEN came: the new carrier of this process knows the view, and waits for its log. */
+void cairn_stand_in_relieved(cairn_process *p, uint32_t process);
+
 /* --- spare.c --- */
 /* A spare, in cairn_init: until it is to carry a process, which it then does. It does not come back
  * when the job ends without it. */

@@ -82,7 +82,7 @@ typedef struct recovery {
     spawning spawn;
     uint32_t watched;    /* the newest view whose carriers all went on, as this spare knows */
     bool stands_in;      /* this rank speaks for an acceptor that died */
-    bool steps_back;     /* and is not to any more */
+    double steps_back;   /* when it is not to any more; 0: that is not known */
     double led_at;       /* when a leader was last heard of */
     double needed_since; /* somebody is to; 0: no */
 } recovery;

@@ -53,6 +53,7 @@ static cairn_status take_over(cairn_process *p)
     p->recovery->stands_in = false;
     cairn_consensus_suspend(p);
     end_predecessor(p);
+    cairn_send_control(p, CAIRN_TO_ALL, CONTROL_TAKEN, p->self);
     status = cairn_carry_process(p, 0);
     if (status == CAIRN_OK) {
         status = cairn_consensus_resume(p, LOCK_SECONDS, &p->error);

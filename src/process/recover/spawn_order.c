@@ -70,16 +70,6 @@ static bool is_settled(const cairn_process *p, double now)
     return peer == RC_NONE || peer < p->count || spawn_had_time(p, newest, now);
 }
 
-/* Nobody has come into the newest place, though the rank that was to see to it has not ended: Open
- * MPI may never come back from starting one. */
-static bool is_overdue(const cairn_process *p, double now)
-{
-    const spawning *s = &p->recovery->spawn;
-    uint32_t parent = is_settled(p, now) ? RC_NONE : recovery_peer_of(p, s->parents[s->next - 1]);
-
-    return parent != RC_NONE && !cairn_detector_ended(p, parent);
-}
-
 static void give_up(cairn_process *p, uint32_t rank)
 {
     cairn_send_control(p, CAIRN_TO_ALL, CONTROL_UNBORN, rank);
@@ -149,7 +139,7 @@ void spawn_consider(cairn_process *p, double now)
         s->until = 0.0;
     }
     if (idle < lost + ahead(p) && spawn_is_possible(p) && now >= s->until) {
-        if (is_overdue(p, now)) {
+        if (!is_settled(p, now)) { /* who was to start it has ended, or hangs in Open MPI */
             fprintf(stderr, "cairn: a rank that was to be started has not come: another one is started\n");
         }
         order(p, now);

@@ -2,8 +2,8 @@
  * nobody takes a place. But the dead ones' logs are on disk, and that is all that an acceptor is:
  * "Paxos Made Simple" (section 2.5) lets it fail and come back from its stable storage. So a spare
  * of the same host (or a process that does not vote, if there is no spare) locks the log of one,
- * and speaks for it until a view says who carries its process; then it lets go, and that rank goes
- * on from the log.
+ * and speaks for it until a view says who carries its process, and that rank knows so. Then it
+ * lets go, and that rank goes on from the log.
  *
  * Nothing is decided here, and nothing needs to be: the lock says that only one speaks, what the
  * one before had promised is in the log, and a message of it that comes late is as good as it ever
@@ -15,6 +15,7 @@
 #define TURN_SECONDS 0.05 /* spares try one after the other */
 /* Without a leader, where the ends of the others' processes are not seen. */
 #define SILENT_SECONDS 1.0
+#define RELIEF_SECONDS 5.0 /* for the new carrier to say that it knows the view */
 
 /* RC_NONE: none is known to have ended. */
 static uint32_t find_dead(const cairn_process *p, uint32_t *living)
@@ -106,10 +107,24 @@ static void step_back(cairn_process *p)
     }
 }
 
+static bool stands_in_for(cairn_process *p, uint32_t process)
+{
+    return p->recovery != NULL && p->recovery->stands_in && cairn_consensus_member(p) == process;
+}
+
+/* The new carrier may have nobody else to learn this view from, so it is waited for. */
 void stand_in_moved(cairn_process *p, uint32_t process)
 {
-    p->recovery->steps_back =
-        p->recovery->steps_back || (p->recovery->stands_in && cairn_consensus_member(p) == process);
+    if (stands_in_for(p, process) && p->recovery->steps_back <= 0.0) {
+        p->recovery->steps_back = cairn_now() + RELIEF_SECONDS;
+    }
+}
+
+void cairn_stand_in_relieved(cairn_process *p, uint32_t process)
+{
+    if (stands_in_for(p, process)) {
+        p->recovery->steps_back = cairn_now();
+    }
 }
 
 void stand_in_drive(cairn_process *p, double now)
@@ -125,12 +140,12 @@ void stand_in_drive(cairn_process *p, double now)
         return;
     }
     if (r->stands_in) {
-        if (r->steps_back) {
+        if (r->steps_back > 0.0 && now >= r->steps_back) {
             step_back(p);
         }
         return;
     }
-    r->steps_back = false;
+    r->steps_back = 0.0;
     if (!can(p)) {
         return;
     }

@@ -32,7 +32,8 @@ enum control {
     CONTROL_VOID,  /* payload: void_report. A process cannot have its part of a snapshot */
     CONTROL_FLUSH, /* from the coordinator; payload: flush_order */
     /* To the coordinator. sequence: snapshot << 1 | whether the part is in DIR. */
-    CONTROL_FLUSHED
+    CONTROL_FLUSHED,
+    CONTROL_TAKEN /* sequence: the process that the sender carries from now on */
 };
 
 /* The payload of CONTROL_READY. */

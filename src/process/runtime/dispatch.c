@@ -202,7 +202,7 @@ static bool is_timeless(const cairn_envelope *e)
             (e->tag == CONTROL_READY || e->tag == CONTROL_END || e->tag == CONTROL_LOST || e->tag == CONTROL_UNSERVED ||
              e->tag == CONTROL_SPAWN || e->tag == CONTROL_PORT || e->tag == CONTROL_CONNECTED ||
              e->tag == CONTROL_ENDED || e->tag == CONTROL_UNBORN || e->tag == CONTROL_HERE || e->tag == CONTROL_BEGUN ||
-             e->tag == CONTROL_VOID));
+             e->tag == CONTROL_VOID || e->tag == CONTROL_TAKEN));
 }
 
 /* A message of an older incarnation. If it was announced as a long one its payload comes all the
