@@ -102,12 +102,12 @@ static const cairn_usage_row option_rows[] = {
 
 static const cairn_usage_status statuses[] = {
     {CAIRN_EXIT_OK, "done"},
-    {CAIRN_EXIT_FAILURE,
-     "no such key or leader, the comparison failed, or refused; check: the history has a bad line, or cannot tell"},
+    {CAIRN_EXIT_FAILURE, "no such key or leader, the comparison failed, or refused; check: the history has a bad line, "
+                         "or cannot tell; lost: a loss cannot be known"},
     {CAIRN_EXIT_USAGE, "wrong usage"},
     {CAIRN_EXIT_DAMAGED, "check: the history breaks the model"},
     {CAIRN_EXIT_GAVE_UP, "no job is running in DIR"},
-    {CAIRN_EXIT_AGAIN, "no answer in time, too busy, or the lock was lost"},
+    {CAIRN_EXIT_AGAIN, "no answer in time, too busy, or the lock was lost; lost: a failover is not accounted for yet"},
     {CAIRN_EXIT_CANNOT_WRITE, "no permission for DIR, or the record cannot be written"},
     {CAIRN_EXIT_IO, "DIR or standard input and output cannot be read or written"},
     {-1,
