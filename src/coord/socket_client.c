@@ -30,7 +30,8 @@
 typedef struct question {
     bool open, patient, watch;
     uint64_t id;
-    double sent; /* on this connection */
+    double sent;    /* on this connection */
+    uint64_t sends; /* of the client, when it was put into `out` */
     cairn_pack request;
 } question;
 
@@ -43,6 +44,7 @@ struct cairn_client {
     bool final;      /* and asking there makes no sense */
     unsigned silent; /* processes in a row that did not answer */
     uint64_t serial;
+    uint64_t sends; /* calls of send() */
     question *questions;
     unsigned slots;
     bool ends; /* with its job: see cairn_client_open_wide */
@@ -170,6 +172,7 @@ static void ask_who_leads(cairn_client *c, double now)
 static void send_question(cairn_client *c, question *q)
 {
     q->sent = cairn_client_now();
+    q->sends = c->sends;
     if (c->seeks && c->fd >= 0 && q->sent >= c->seeks_at) {
         ask_who_leads(c, q->sent);
     }
@@ -187,6 +190,11 @@ void cairn_client_withdraw(cairn_client *c, unsigned slot)
         q->open = false;
         queue_frame(c, q->id, NULL);
     }
+}
+
+bool cairn_client_holds_back(const cairn_client *c, unsigned slot)
+{
+    return c->questions[slot].open && c->questions[slot].sends == c->sends;
 }
 
 cairn_status cairn_client_amend(cairn_client *c, unsigned slot, const cairn_question *request)
@@ -390,6 +398,7 @@ void cairn_client_send(cairn_client *c)
     if (c->fd >= 0 && c->sent < c->out.bytes) {
         ssize_t sent = send(c->fd, c->out.data + c->sent, c->out.bytes - c->sent, MSG_NOSIGNAL);
 
+        c->sends++;
         if (sent < 0 && errno != EAGAIN && errno != EINTR) {
             lose(c, "closed the connection");
             return;

@@ -30,6 +30,8 @@ cairn_status cairn_client_amend(cairn_client *client, unsigned slot, const cairn
 void cairn_client_withdraw(cairn_client *client, unsigned slot);
 /* Send what was asked, as cairn_client_wait does when there is no answer yet. */
 void cairn_client_send(cairn_client *client);
+/* No byte of this open question has been sent. */
+bool cairn_client_holds_back(const cairn_client *client, unsigned slot);
 
 /* Wait for the next answer until `until` (seconds of cairn_client_now; may be infinite). *response is valid until the
  * next call. An answered question is over, except a watch that was answered with CAIRN_OK.

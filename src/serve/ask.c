@@ -1,8 +1,13 @@
 /* Questions to a job, the session with its store, and the answers.
  *
  * The session makes that a change is made once, however often it must be asked for because a
- * process has died. */
+ * process has died.
+ *
+ * Who reads a key while a question for it is not sent yet shares that question. The job reads after
+ * both have asked, so both see every change that was answered before. */
 #include "serve/ask.h"
+
+#include "replicate/map.h"
 
 #include <math.h>
 #include <sys/random.h>
@@ -84,10 +89,38 @@ static void fail(serve_link *link, serve_request *r)
     finish(link, r);
 }
 
+static bool reads_one_key(const serve_request *r)
+{
+    return r != NULL && r->question.op == CAIRN_OP_READ && r->question.flags == 0 && r->late == NULL;
+}
+
+/* Where the slot of the last read of its key is noted. */
+static unsigned *last_read(serve_link *link, const serve_request *r)
+{
+    return &link->reads[tb_hash(r->question.key, strlen(r->question.key)) % SERVE_READ_PLACES];
+}
+
+static bool shares(serve_link *link, serve_request *r, unsigned slot)
+{
+    serve_request *first = link->asked[slot];
+
+    if (!reads_one_key(first) || !cairn_client_holds_back(link->client, slot) || r->deadline < first->deadline ||
+        strcmp(first->question.key, r->question.key) != 0) {
+        return false;
+    }
+    r->next = first->sharers;
+    first->sharers = r;
+    return true;
+}
+
 void serve_ask_begin(serve_link *link, serve_request *r)
 {
+    unsigned *read = reads_one_key(r) ? last_read(link, r) : NULL;
     unsigned slot = SESSION_SLOT;
 
+    if (read != NULL && shares(link, r, *read)) {
+        return;
+    }
     if (needs_session(r) && link->session == 0) {
         r->next = link->parked;
         link->parked = r;
@@ -106,6 +139,9 @@ void serve_ask_begin(serve_link *link, serve_request *r)
     r->slot = slot;
     link->asked[slot] = r;
     link->asked_count++;
+    if (read != NULL) {
+        *read = slot;
+    }
     if (needs_session(r)) {
         r->question.session = link->session;
         r->question.sequence = link->sequences[slot] = ++link->sequence;
@@ -124,23 +160,42 @@ void serve_ask_begin(serve_link *link, serve_request *r)
     }
 }
 
-static void begin_parked(serve_link *link)
+static void begin_all(serve_link *link, serve_request *list)
 {
-    serve_request *r = link->parked;
+    for (serve_request *next = NULL; list != NULL; list = next) {
+        next = list->next;
+        serve_ask_begin(link, list);
+    }
+}
 
-    link->parked = NULL;
-    while (r != NULL) {
-        serve_request *next = r->next;
+/* With the answer to its question. */
+static void go_on(serve_link *link, serve_request *r, const cairn_response *response)
+{
+    serve_after *after = r->after;
 
+    r->after = NULL;
+    if (r->reply.status == 0) { /* else it is the note of once.c */
+        r->seen = response->revision;
+    }
+    after(r, response);
+    if (r->told != NULL) {
         serve_ask_begin(link, r);
-        r = next;
+        if (r->told != NULL) {
+            r->resume(r);
+        }
+    } else if (r->after != NULL && r->moves) {
+        r->moves = false;
+        r->submit(r);
+        link->users--;
+    } else if (r->after != NULL) {
+        serve_ask_begin(link, r);
+    } else {
+        finish(link, r);
     }
 }
 
 static void answer(serve_link *link, serve_request *r, const cairn_response *response)
 {
-    serve_after *after = r->after;
-
     if (r->told != NULL) {
         r->told(r, response);
         if (response->status == CAIRN_OK && r->told != NULL) {
@@ -162,24 +217,12 @@ static void answer(serve_link *link, serve_request *r, const cairn_response *res
     if (r->question.op == CAIRN_OP_WATCH) {
         cairn_client_withdraw(link->client, r->slot);
     }
-    r->after = NULL;
-    if (r->reply.status == 0) { /* else it is the note of once.c */
-        r->seen = response->revision;
-    }
-    after(r, response);
-    if (r->told != NULL) {
-        serve_ask_begin(link, r);
-        if (r->told != NULL) {
-            r->resume(r);
-        }
-    } else if (r->after != NULL && r->moves) {
-        r->moves = false;
-        r->submit(r);
-        link->users--;
-    } else if (r->after != NULL) {
-        serve_ask_begin(link, r);
-    } else {
-        finish(link, r);
+    serve_request *sharer = r->sharers;
+    r->sharers = NULL;
+    go_on(link, r, response);
+    for (serve_request *next = NULL; sharer != NULL; sharer = next) {
+        next = sharer->next;
+        go_on(link, sharer, response);
     }
 }
 
@@ -218,8 +261,11 @@ static void hear_session(serve_link *link, const cairn_response *response)
     if (link->session != 0) {
         link->session = response->status == CAIRN_E_NOT_FOUND ? 0 : link->session;
     } else if (response->status == CAIRN_OK) {
+        serve_request *parked = link->parked;
+
         link->session = response->number;
-        begin_parked(link);
+        link->parked = NULL;
+        begin_all(link, parked);
     } else {
         link->alive_at = 0.0;
     }
@@ -235,6 +281,27 @@ void serve_ask_hear(serve_link *link, unsigned slot, const cairn_response *respo
 }
 
 /* ---------------------------------------------------------------- time */
+
+/* Those of a list whose time is up are refused; the others are returned. */
+static serve_request *refuse_late(serve_link *link, serve_request *list, double now, const char *kind, const char *why)
+{
+    serve_request **at = &list;
+
+    while (*at != NULL) {
+        serve_request *r = *at;
+
+        if (r->deadline > now) {
+            at = &r->next;
+            continue;
+        }
+        *at = r->next;
+        if (is_open(r)) {
+            serve_refuse(r, kind, NULL, "%s", why);
+        }
+        finish(link, r);
+    }
+    return list;
+}
 
 static void refuse(serve_link *link, serve_request *r, const char *kind, const char *why)
 {
@@ -261,24 +328,19 @@ static void refuse(serve_link *link, serve_request *r, const char *kind, const c
 /* Those whose time is up; or all, since no job is running. */
 void serve_ask_late(serve_link *link, double now, const char *kind, const char *why)
 {
-    serve_request **at = &link->parked;
+    serve_request *parked = link->parked;
 
-    while (*at != NULL) {
-        serve_request *r = *at;
-
-        if (r->deadline <= now) {
-            *at = r->next;
-            if (is_open(r)) {
-                serve_refuse(r, kind, NULL, "%s", why);
-            }
-            finish(link, r);
-        } else {
-            at = &r->next;
-        }
-    }
+    link->parked = NULL;
+    begin_all(link, refuse_late(link, parked, now, kind, why));
     for (unsigned i = 1; i < SERVE_QUESTIONS; i++) {
-        if (link->asked[i] != NULL && link->asked[i]->deadline <= now) {
-            refuse(link, link->asked[i], kind, why);
+        serve_request *r = link->asked[i];
+
+        if (r != NULL && r->deadline <= now) {
+            serve_request *sharers = r->sharers;
+
+            r->sharers = NULL;
+            refuse(link, r, kind, why);
+            begin_all(link, refuse_late(link, sharers, now, kind, why));
         }
     }
 }

@@ -9,6 +9,8 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
+#define SERVE_READ_PLACES 64
+
 struct serve_link {
     pthread_t thread;
     pthread_mutex_t mutex;
@@ -21,7 +23,8 @@ struct serve_link {
     serve_request *asked[SERVE_QUESTIONS]; /* by slot */
     uint64_t sequences[SERVE_QUESTIONS];   /* of the own session; 0: none */
     unsigned asked_count;
-    serve_request *parked; /* wait for the session */
+    unsigned reads[SERVE_READ_PLACES]; /* by a hash of the key: the slot in which it was read last */
+    serve_request *parked;             /* wait for the session */
     uint64_t session, sequence;
     bool session_asked;
     double alive_at, looked_at, quiet_at;

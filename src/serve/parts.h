@@ -225,6 +225,7 @@ struct serve_request {
     bool own_session;                     /* the question names its session */
     bool gone;                            /* the client is; under the link's mutex */
     unsigned slot;
+    serve_request *sharers;           /* get the answer to its question, too */
     serve_request *next;              /* also of those that are free */
     void (*resume)(serve_request *r); /* the reply is there; of http.c */
     /* A stream's question is a watch, which is answered again and again. NULL: nothing has happened

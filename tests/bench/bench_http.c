@@ -86,8 +86,8 @@ int main(int argc, char **argv)
     const pid_t library = serve_begin(&alone, serve_library);
     for (int what = 0; what < 3; what++) {
         const char *head = heads[2 + what % 2];
-        const load ours = {what < 2 ? &server : &alone, head, strlen(head), FEW, what == 1 ? 304 : 200};
-        const load theirs = {&plain, head, strlen(head), FEW, 200};
+        const load ours = {what < 2 ? &server : &alone, head, strlen(head), FEW, what == 1 ? 304 : 200, false};
+        const load theirs = {&plain, head, strlen(head), FEW, 200, false};
         double mine = 0.0;
         double floor = 0.0;
 
@@ -111,7 +111,7 @@ int main(int argc, char **argv)
     (void)snprintf(local.sun_path, sizeof local.sun_path, "%s/serve.sock", argv[1]);
     for (int what = 0; what < 6; what++) {
         const char *head = heads[what % 2];
-        const load ours = {what < 4 ? (const void *)&server : &local, head, strlen(head), MANY, 200};
+        const load ours = {what < 4 ? (const void *)&server : &local, head, strlen(head), MANY, 200, false};
         double mine = 0.0;
         double theirs = 0.0;
 
@@ -122,6 +122,22 @@ int main(int argc, char **argv)
         }
         row(what % 2 == 0 ? "PUT" : "GET, strong", against[what / 2], mine, theirs, "/s", ratios, rounds,
             what >= 4 ? ">=0.8" : "-");
+    }
+
+    /* Readers of one key share questions. These cannot. */
+    const load puts = {&server, heads[0], strlen(heads[0]), MANY, 0, true};
+    (void)drive(&puts, &count);
+    for (int tcp = 1; tcp >= 0; tcp--) {
+        const load ours = {tcp ? (const void *)&server : &local, heads[1], strlen(heads[1]), MANY, 200, true};
+        double mine = 0.0;
+        double theirs = 0.0;
+
+        for (size_t i = 0; i < rounds; i++) {
+            mine = drive(&ours, &count);
+            theirs = drive_sockets(argv[1], false);
+            ratios[i] = mine / theirs;
+        }
+        row("GET, strong, a key each", against[tcp ? 0 : 2], mine, theirs, "/s", ratios, rounds, tcp ? "-" : ">=0.8");
     }
 
     int streams[MANY];

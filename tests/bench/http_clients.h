@@ -17,7 +17,8 @@ typedef struct load {
     const char *request;
     size_t bytes;
     unsigned connections;
-    unsigned wanted; /* status */
+    unsigned wanted; /* status; 0: any */
+    bool own_keys;   /* each connection has its own, in the place of "bench" */
 } load;
 
 /* The answer is whole: its head, and as many bytes as that says. */
@@ -29,11 +30,25 @@ static bool is_whole(const char *text, size_t bytes, unsigned wanted)
     if (end == NULL) {
         return false;
     }
-    if ((unsigned)atoi(text + 9) != wanted) {
+    if (wanted != 0 && (unsigned)atoi(text + 9) != wanted) {
         (void)fprintf(stderr, "bench_http: %.60s\n", text);
         exit(1);
     }
     return bytes >= (size_t)(end + 4 - text) + (length == NULL || length > end ? 0 : (size_t)atoi(length + 15));
+}
+
+static void send_request(const load *l, int fd, unsigned connection)
+{
+    char request[1024];
+
+    memcpy(request, l->request, l->bytes + 1);
+    if (l->own_keys) {
+        char *digits = strstr(request, "bench") + 3;
+
+        digits[0] = (char)('0' + connection / 10);
+        digits[1] = (char)('0' + connection % 10);
+    }
+    (void)!send(fd, request, l->bytes, 0);
 }
 
 /* Requests a second, each connection asking when it has its answer. *count: how many. */
@@ -60,7 +75,7 @@ static double drive(const load *l, uint64_t *count)
             (void)setsockopt(fds[i], IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
         }
         (void)epoll_ctl(set, EPOLL_CTL_ADD, fds[i], &event);
-        (void)!send(fds[i], l->request, l->bytes, 0);
+        send_request(l, fds[i], i);
     }
     *count = 0;
     begin = now = bench_now();
@@ -80,7 +95,7 @@ static double drive(const load *l, uint64_t *count)
             if (is_whole(texts[at], got[at], l->wanted)) {
                 got[at] = 0;
                 (*count)++;
-                (void)!send(fds[at], l->request, l->bytes, 0);
+                send_request(l, fds[at], at);
             }
         }
         now = bench_now();

@@ -113,6 +113,27 @@ async function strict() {
     assert.match(String(value.headers['content-security-policy']), /sandbox/);
 }
 
+/** Many read one key at once, and share questions: each finds what was written before it asked. */
+async function crowd() {
+    let written = 0;
+    let over = false;
+    await ask('PUT', '/keys/crowd', { body: '0' });
+    const read = async () => {
+        while (!over) {
+            const before = written;
+            const { status, text } = await ask('GET', '/keys/crowd');
+            assert.ok(status === 200 && Number(text) >= before, `${status} ${text} after ${before}`);
+        }
+    };
+    const readers = Promise.all(Array.from({ length: 16 }, read));
+    for (let i = 1; i <= 100; i++) {
+        assert.equal((await ask('PUT', '/keys/crowd', { body: `${i}`, server: OTHER })).status, 200);
+        written = i;
+    }
+    over = true;
+    await readers;
+}
+
 /** Weak reads say how old they may be, and follow what is written. */
 async function weak() {
     const headers = { 'Cairn-Read': 'weak' };
@@ -153,6 +174,7 @@ const parts = {
         strict,
         ways,
         mixed,
+        crowd,
         weak,
         session,
         deployments,
