@@ -1,8 +1,12 @@
 // Requests of serve.sh: `serve.mjs running` while there is a job, `serve.mjs ended` afterwards. And
 // of serve_proxy.sh: `serve.mjs behind`, with a proxy in front of two servers.
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import { OTHER, ask, raw, tokens } from './serve_ask.mjs';
+import { connect } from 'node:net';
+import { dirname } from 'node:path';
+import { ONE, OTHER, TOKENS, ask, raw, tokens } from './serve_ask.mjs';
 import { continued, deployments, listed } from './serve_deploy.mjs';
 import { died, hasty, refused } from './serve_jobs.mjs';
 import { data, queries, sealed } from './serve_data.mjs';
@@ -134,6 +138,38 @@ async function crowd() {
     await readers;
 }
 
+/** A question that is under way is not shared: its answer may be older than the next reader. */
+async function late() {
+    const status = `${dirname(TOKENS)}/status`;
+    const pids = ['000000', '000001'].map((id) => / pid (\d+)/.exec(readFileSync(`${status}/process-${id}`, 'utf8')));
+    const job = (/** @type {string} */ signal) => pids.forEach((pid) => process.kill(Number(pid?.[1]), signal));
+    const server = (/** @type {string} */ signal) => process.kill(Number(process.env.ONE_PID), signal);
+    await ask('PUT', '/keys/late', { body: 'old' });
+    const head = `GET /v1/keys/late HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer ${tokens.read}\r\n\r\n`;
+    const [first, second] = [0, 1].map(() => connect(Number(new URL(ONE).port), '127.0.0.1'));
+    const send = (/** @type {import('node:net').Socket} */ socket) => new Promise((sent) => socket.write(head, sent));
+    await Promise.all([first, second].map((socket) => once(socket, 'connect')));
+    try {
+        job('SIGSTOP');
+        await send(first);
+        for (let i = 0; i < 2; i++) {
+            await ask('GET', '/health'); // then the server has asked the job
+        }
+        server('SIGSTOP');
+        job('SIGCONT');
+        for (const body of ['older', 'new']) {
+            assert.equal((await ask('PUT', '/keys/late', { body, server: OTHER })).status, 200);
+        }
+        await send(second);
+    } finally {
+        job('SIGCONT');
+        server('SIGCONT');
+    }
+    assert.match(String(await once(second, 'data')), /\r\n\r\nnew$/);
+    first.destroy();
+    second.destroy();
+}
+
 /** Weak reads say how old they may be, and follow what is written. */
 async function weak() {
     const headers = { 'Cairn-Read': 'weak' };
@@ -175,6 +211,7 @@ const parts = {
         ways,
         mixed,
         crowd,
+        late,
         weak,
         session,
         deployments,

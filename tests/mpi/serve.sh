@@ -34,7 +34,7 @@ printf 'a,b\nx\ty,"1,5"\n"say ""a\tb"", or not",2\n' >"$room/data/odd.csv"
 touch "$room/data/notes.md"
 serve one --listen 127.0.0.1:0 --programs "$jobs" --data "$room/data"
 serve other --listen 127.0.0.1:0 --socket "$room/other.sock" --prefix /cairn/ --hosts a.example
-export TOKENS=$dir/serve.tokens ONE OTHER SOCKET=$dir/serve.sock
+export TOKENS=$dir/serve.tokens ONE OTHER ONE_PID=$one SOCKET=$dir/serve.sock
 ONE=$(head -n 1 "$room/one") OTHER=$(sed 's/v1/cairn&/;s/cairnv1/cairn\/v1/;q' "$room/other")
 
 echo "- paths, methods, rights, deployments; two servers that share nothing but the job"

@@ -69,8 +69,8 @@ export async function whole(at = '') {
     assert.equal((await ask('PUT', `${at}/keys?prefix=serve/`, { body: { keys: [] } })).status, 409);
     const long = ['1', '2', '3'].map((name) => ({ key: `w/ä&${name}`, value: 'x'.repeat(30000) }));
     assert.equal(await refused(long), 413);
-    const headers = { 'Content-Range': 'bytes 0-0/9' };
-    assert.equal((await ask('PUT', `${at}/keys/a`, { body: 'x', headers })).status, 400);
+    const range = { 'Content-Range': 'bytes 0-0/9' };
+    assert.equal((await ask('PUT', `${at}/keys/a`, { body: 'x', headers: range })).status, 400);
     assert.equal((await ask('GET', path)).json.keys.length, 2);
 
     for (const method of ['GET', 'PUT', 'DELETE']) {
