@@ -7,7 +7,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#define ARGUMENTS_MAX 64 /* besides the job's own and those of --mpirun-args or --srun-args */
+/* Besides the job's own, those of --mpirun-args or --srun-args, and two for each variable. */
+#define ARGUMENTS_MAX 96
 
 static void add(cairn_run_arguments *list, const char *item)
 {
@@ -87,13 +88,13 @@ static void add_binding(cairn_run_arguments *list, const cairn_run *run, const c
 }
 
 static const char *const forwarded[] = {
-    CAIRN_ENV_RANKS,      CAIRN_ENV_DIR,       CAIRN_ENV_RUN,        CAIRN_ENV_LAUNCH,     CAIRN_ENV_REASON,
-    CAIRN_ENV_INTERVAL,   CAIRN_ENV_MTBF,      CAIRN_ENV_KEEP,       CAIRN_ENV_CLOCK,      CAIRN_ENV_WAIT_TIMEOUT,
-    CAIRN_ENV_KILL,       CAIRN_ENV_SURVIVE,   CAIRN_ENV_LOST_AFTER, CAIRN_ENV_SPARES,     CAIRN_ENV_ANCHOR,
-    CAIRN_ENV_SPAWNS,     CAIRN_ENV_ACCEPTORS, CAIRN_ENV_ELECTION,   CAIRN_ENV_LEASES,     CAIRN_ENV_LOG_SEGMENT,
-    CAIRN_ENV_TERM,       CAIRN_ENV_COPIES,    CAIRN_ENV_LOCAL,      CAIRN_ENV_QUIET,      CAIRN_ENV_TRACE,
-    CAIRN_ENV_TRACE_SIZE, CAIRN_ENV_CHECK,     CAIRN_ENV_WATCH,      CAIRN_ENV_KILL_WAITS, CAIRN_ENV_INPUT,
-    CAIRN_ENV_RECORD};
+    CAIRN_ENV_RANKS,      CAIRN_ENV_DIR,       CAIRN_ENV_RUN,         CAIRN_ENV_LAUNCH,       CAIRN_ENV_REASON,
+    CAIRN_ENV_INTERVAL,   CAIRN_ENV_MTBF,      CAIRN_ENV_KEEP,        CAIRN_ENV_CLOCK,        CAIRN_ENV_WAIT_TIMEOUT,
+    CAIRN_ENV_KILL,       CAIRN_ENV_SURVIVE,   CAIRN_ENV_LOST_AFTER,  CAIRN_ENV_SPARES,       CAIRN_ENV_ANCHOR,
+    CAIRN_ENV_SPAWNS,     CAIRN_ENV_ACCEPTORS, CAIRN_ENV_ELECTION,    CAIRN_ENV_LEASES,       CAIRN_ENV_LOG_SEGMENT,
+    CAIRN_ENV_TERM,       CAIRN_ENV_COPIES,    CAIRN_ENV_LOCAL,       CAIRN_ENV_QUIET,        CAIRN_ENV_TRACE,
+    CAIRN_ENV_TRACE_SIZE, CAIRN_ENV_CHECK,     CAIRN_ENV_WATCH,       CAIRN_ENV_KILL_WAITS,   CAIRN_ENV_INPUT,
+    CAIRN_ENV_RECORD,     CAIRN_ENV_SHIP,      CAIRN_ENV_IMAGE_AFTER, CAIRN_ENV_SHARED_MEMORY};
 
 static void add_mpirun(cairn_run_arguments *list, cairn_run *run, const char *hostfile)
 {
@@ -214,7 +215,8 @@ bool cairn_run_arguments_make(cairn_run_arguments *list, cairn_run *run)
 
     *list = (cairn_run_arguments){0};
     list->words = cairn_cli_launcher_words(more != NULL ? more : "");
-    list->items = calloc(ARGUMENTS_MAX + (list->words != NULL ? count_of(list->words) : 0) + count_of(arguments) + 2,
+    list->items = calloc(ARGUMENTS_MAX + 2 * (sizeof forwarded / sizeof forwarded[0]) +
+                             (list->words != NULL ? count_of(list->words) : 0) + count_of(arguments) + 2,
                          sizeof *list->items);
     list->preload = run->layer[0] == '\0' ? NULL : cairn_run_layer_preload(run, options->srun ? "--export=ALL," : "");
     if (list->items == NULL || list->words == NULL || (run->layer[0] != '\0' && list->preload == NULL)) {
