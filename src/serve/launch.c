@@ -4,6 +4,7 @@
  *   keeper   locked from before the start until the exit status is written. `cairn run` takes its
  *            own lock some moments after the start, and a job must not count as ended until then
  *   begun    whoever makes it starts the job: a POST that is sent again starts no second one
+ *   begun-*  the same of a POST with an Idempotency-Key that has the job go on
  *   exit     the exit status */
 #include "base/beat.h"
 #include "serve/folder.h"
@@ -12,21 +13,24 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <signal.h>
 #include <spawn.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define KEEPER_FD 3 /* of the shell */
+#define KEEPER_FD  3 /* of the shell */
+#define MARK_BYTES 24
 
-#define ONLY_ONCE "set -C; (: >\"$1/begun\") 2>/dev/null || exit 0; set +C\n"
+#define ONLY_ONCE "set -C; (: >\"$1/$0\") 2>/dev/null || exit 0; set +C\n"
 #define RUN       "dir=$1; shift; (\"$@\" 3>&-; echo $? >\"$dir/exit.new\"; mv \"$dir/exit.new\" \"$dir/exit\") &"
 
-static char first_script[] = ONLY_ONCE RUN;
-static char later_script[] = RUN;
+static char once_script[] = ONLY_ONCE RUN;
+static char plain_script[] = RUN;
 
 /* An errno, or 0. */
 static int spawn_shell(const char *folder, int keeper, char **arguments)
@@ -57,8 +61,9 @@ static int spawn_shell(const char *folder, int keeper, char **arguments)
     return failed;
 }
 
-/* A request to stop may come before `cairn run` has begun, and counts. false: refused. */
-static bool launch(serve_request *r, char *script, char *folder, int keeper, char *const *options, size_t count)
+/* A request to stop may come before `cairn run` has begun, and counts. mark: the file that says
+ * that this was done; NULL: none. false: refused. */
+static bool launch(serve_request *r, char *mark, char *folder, int keeper, char *const *options, size_t count)
 {
     char shell[] = "sh";
     char flag[] = "-c";
@@ -67,7 +72,17 @@ static bool launch(serve_request *r, char *script, char *folder, int keeper, cha
     char obey[] = "--obey-stop";
     char dir[] = "--dir";
     char self[CAIRN_PATH_BYTES] = "";
-    char *const begin[] = {shell, flag, script, shell, folder, self, run, quiet, obey, dir, folder};
+    char *const begin[] = {shell,
+                           flag,
+                           mark != NULL ? once_script : plain_script,
+                           mark != NULL ? mark : shell,
+                           folder,
+                           self,
+                           run,
+                           quiet,
+                           obey,
+                           dir,
+                           folder};
     size_t used = sizeof begin / sizeof begin[0];
     char **arguments = serve_room(r, (used + count + 1) * sizeof *arguments);
     int failed = serve_command(self) ? 0 : ENOENT;
@@ -160,9 +175,10 @@ static char **read_command(serve_request *r, const char *folder, size_t *count)
 
 bool serve_launch(serve_request *r, char *folder, char *const *options, size_t count)
 {
+    char mark[] = "begun";
     int keeper = take_keeper(r, folder, F_RDLCK); /* two servers may have the same POST */
-    bool launched = keeper >= 0 && write_command(r, folder, options, count) &&
-                    launch(r, first_script, folder, keeper, options, count);
+    bool launched =
+        keeper >= 0 && write_command(r, folder, options, count) && launch(r, mark, folder, keeper, options, count);
 
     if (keeper >= 0) {
         (void)close(keeper);
@@ -170,8 +186,23 @@ bool serve_launch(serve_request *r, char *folder, char *const *options, size_t c
     return launched;
 }
 
+/* NULL: the request has no Idempotency-Key. */
+static char *mark_of(const serve_request *r, char mark[MARK_BYTES])
+{
+    (void)snprintf(mark, MARK_BYTES, "begun-%016" PRIx64, serve_once_time(r));
+    return serve_once_time(r) == 0 ? NULL : mark;
+}
+
+bool serve_launched_again(const serve_request *r, const char *folder)
+{
+    char mark[MARK_BYTES];
+
+    return mark_of(r, mark) != NULL && serve_folder_has(folder, mark);
+}
+
 bool serve_launch_again(serve_request *r, char *folder)
 {
+    char mark[MARK_BYTES];
     static const char *const of_the_last[] = {"stop", "exit", SERVE_WAS_READY};
     char path[CAIRN_PATH_BYTES];
     size_t count = 0;
@@ -186,7 +217,7 @@ bool serve_launch_again(serve_request *r, char *folder)
     }
     cairn_beat_path(path, sizeof path, folder, 0); /* else the job would seem to be ready */
     (void)unlink(path);
-    bool launched = launch(r, later_script, folder, keeper, options, count);
+    bool launched = launch(r, mark_of(r, mark), folder, keeper, options, count);
     (void)close(keeper);
     return launched;
 }

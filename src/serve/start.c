@@ -264,7 +264,9 @@ void serve_job_go_on(serve_request *r)
         return;
     }
     (void)snprintf(path, sizeof path, "%s", r->folder);
-    if (folder.state == SERVE_FINISHED) {
+    if (serve_launched_again(r, path)) {
+        serve_accepted(r, "start", r->job.text);
+    } else if (folder.state == SERVE_FINISHED) {
         serve_refuse(r, "conflict", NULL, "the job is done: POST jobs starts another one");
     } else if (folder.runs) {
         serve_refuse(r, "conflict", NULL, "the job is running");

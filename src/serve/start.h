@@ -24,6 +24,8 @@ bool serve_start_run(serve_request *r, char *folder, char *const *options, size_
  * Of launch.c. false: refused. */
 bool serve_launch(serve_request *r, char *folder, char *const *options, size_t count);
 bool serve_launch_again(serve_request *r, char *folder);
+/* This POST has done the second when it came for the first time. */
+bool serve_launched_again(const serve_request *r, const char *folder);
 
 /* Note in its folder the slot that a job is for, if it is for one; end those that were started for the
  * slot of this request and are in none. other: the job in the other slot, or NULL. Of forgotten.c. */

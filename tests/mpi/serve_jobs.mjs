@@ -36,7 +36,9 @@ export async function refused() {
 async function goesOn(id) {
     const job = `/jobs/${id}`;
     assert.equal((await ask('POST', job, { body: { processes: 2 } })).status, 400, 'it would be passed over');
-    await done(await ask('POST', job));
+    const headers = { 'Idempotency-Key': `go on ${id}` };
+    await done(await ask('POST', job, { headers }));
+    assert.equal((await ask('POST', job, { headers })).status, 202, 'repeated');
     assert.equal((await ask('POST', job)).status, 409, 'it runs');
     const { json: key } = await ask('GET', `${job}/keys/a`, { headers: { Accept: 'application/json' } });
     assert.equal(key.value, 'a');
