@@ -1,5 +1,7 @@
 /* The command line of mpirun or srun for one launch. */
+#include "base/durable.h"
 #include "base/environment.h"
+#include "base/pack.h"
 #include "cli/paste.h"
 #include "cli/run.h"
 
@@ -206,6 +208,22 @@ static size_t count_of(char *const *arguments)
     return count;
 }
 
+/* A rank that is spawned is started by the same command (process/recover/origin.c). */
+static void note_command(const cairn_run *run, char *const *arguments)
+{
+    char path[PATH_MAX];
+    cairn_pack words = {0};
+
+    cairn_pack_bytes(&words, run->options.program, strlen(run->options.program) + 1);
+    for (; *arguments != NULL; arguments++) {
+        cairn_pack_bytes(&words, *arguments, strlen(*arguments) + 1);
+    }
+    if (cairn_pack_ok(&words) && cairn_run_path(run, path, sizeof path, "status/command")) {
+        (void)cairn_replace_file(path, words.data, words.bytes, NULL); /* a full disk ends the launch */
+    }
+    free(words.data);
+}
+
 bool cairn_run_arguments_make(cairn_run_arguments *list, cairn_run *run)
 {
     const char *hostfile = cairn_run_hosts_file(run);
@@ -233,5 +251,8 @@ bool cairn_run_arguments_make(cairn_run_arguments *list, cairn_run *run)
     add_all(list, (const char *const *)list->words);
     add(list, options->program);
     add_all(list, (const char *const *)arguments);
+    if (options->in_place) {
+        note_command(run, arguments);
+    }
     return true;
 }

@@ -118,7 +118,8 @@ void cairn_run_clear_status(const cairn_run *run, bool folder)
     while ((item = readdir(dir)) != NULL) {
         if (strncmp(item->d_name, "process-", 8) == 0 || strncmp(item->d_name, "killed-", 7) == 0 ||
             strncmp(item->d_name, "blocked-", 8) == 0 || strcmp(item->d_name, "wish") == 0 ||
-            strcmp(item->d_name, "input") == 0 || strcmp(item->d_name, CAIRN_STATUS_LACKS) == 0) {
+            strcmp(item->d_name, "input") == 0 || strcmp(item->d_name, "command") == 0 ||
+            strcmp(item->d_name, CAIRN_STATUS_LACKS) == 0) {
             (void)unlinkat(dirfd(dir), item->d_name, 0);
         }
     }

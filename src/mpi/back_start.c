@@ -20,6 +20,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <stdio_ext.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -186,8 +187,9 @@ static int open_input(const char *name)
 static void take_input(void)
 {
     const char *name = getenv(CAIRN_ENV_INPUT);
+    struct stat own; /* a script before the program may have given it a file */
 
-    if (name == NULL || process->self != 0) {
+    if (name == NULL || process->self != 0 || (fstat(STDIN_FILENO, &own) == 0 && S_ISREG(own.st_mode))) {
         return;
     }
     const int input = open_input(name);
@@ -254,6 +256,12 @@ void start_begin(const cairn_process *p)
         begin_to_repeat();
     } else {
         begin_to_note();
+    }
+    /* A spare has found its input empty when it came here. */
+    if (start_at == START_NOTED && p->self == 0 && getenv(CAIRN_ENV_INPUT) != NULL && __fbufsize(stdin) > 0) {
+        fprintf(stderr,
+                "cairn: process 0 has read standard input before MPI_Init: if it dies, all are launched anew\n");
+        stop_noting();
     }
 }
 

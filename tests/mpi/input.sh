@@ -40,7 +40,15 @@ expect_text "$err" "$in_place" "$what"
 if [ ${#raw[@]} -eq 0 ]; then # Open MPI 5 cannot spawn
     count=3 BARE=1 CAIRN_SPAWNS=4 killed "a spawned rank has the command line and the folder" "$file" --spares 0
     expect_text "$err" "$in_place" "$what"
+    echo "- process 0 is killed: a spawned rank is started by the program's script"
+    CAIRN_SPAWNS=4 run "$cairn" run --quiet -n 2 --dir "$room/dir" --interval 0 --spares 0 -- \
+        sh -c 'cd work && exec "$0" . <../input' "$tools/layer_input"
+    expect_text "$out" '^seven 1400$' "a script"
+    expect_text "$err" "$in_place" "a script"
+    rm -rf dir work/killed
 fi
+EARLY=1 killed "it reads before MPI_Init" "$file" --spares 1
+expect_text "$err" 'has read standard input before MPI_Init' "$what"
 REMOVE=$room/input killed "the spare does not find the file" "$file" --spares 1
 expect_text "$err" 'standard input of that one cannot be read here: all are launched anew' "$what"
 

@@ -2,7 +2,8 @@
  * once in the loop, when a snapshot is committed; the answer has both.
  *
  * It works in the folder ROOM. With BARE in the environment it overwrites its argument, and gives
- * MPI_Init no command line. With REMOVE it removes that file just before it is killed. */
+ * MPI_Init no command line. With REMOVE it removes that file just before it is killed. With EARLY
+ * it begins to read before MPI_Init. */
 #include <cairn/mpi.h>
 #include <fcntl.h>
 #include <glob.h>
@@ -57,6 +58,9 @@ int main(int argc, char **argv)
     if (argc != 2 || chdir(argv[1]) != 0) {
         fprintf(stderr, "there is no room\n");
         return 5;
+    }
+    if (getenv("EARLY") != NULL) {
+        (void)ungetc(getchar(), stdin);
     }
     if (getenv("BARE") != NULL) {
         argv[1][0] = '\0';

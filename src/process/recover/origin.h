@@ -3,11 +3,11 @@
 #define CAIRN_PROCESS_RECOVER_ORIGIN_H
 
 typedef struct cairn_origin {
-    char *folder;
-    char **arguments; /* behind the program's name; NULL ends them */
+    const char *folder;
+    char **words; /* the program and its arguments; NULL ends them */
 } cairn_origin;
 
-/* It stays until the program ends. NULL: it cannot be told. */
-const cairn_origin *cairn_origin_get(void);
+/* dir: of the run. It stays until the program ends. NULL: it cannot be told. */
+const cairn_origin *cairn_origin_get(const char *dir);
 
 #endif

@@ -107,12 +107,11 @@ static void spawn_one(cairn_process *p)
 {
     recovery *r = p->recovery;
     spawning *s = &r->spawn;
-    char program[4096] = "";
-    const cairn_origin *origin = cairn_origin_get();
+    const cairn_origin *origin = cairn_origin_get(p->dir);
     uint32_t *peer_of = calloc(p->peers, sizeof *peer_of);
     cairn_pack facts = {0};
     cairn_error error = {CAIRN_E_NOMEM, "out of memory"};
-    cairn_link_birth child = {.slot = s->place, .parent = recovery_own_rank(p), .peer_of = peer_of, .program = program};
+    cairn_link_birth child = {.slot = s->place, .parent = recovery_own_rank(p), .peer_of = peer_of};
     cairn_status status = CAIRN_E_NOMEM;
     const bool is_spare = p->self >= p->count;
 
@@ -127,10 +126,10 @@ static void spawn_one(cairn_process *p)
             s->others[child.others++] = rank;
         }
     }
-    if (peer_of != NULL && pack_facts(p, &facts) && readlink("/proc/self/exe", program, sizeof program - 1) > 0 &&
-        origin != NULL) {
+    if (peer_of != NULL && pack_facts(p, &facts) && origin != NULL) {
+        child.program = origin->words[0];
         child.folder = origin->folder;
-        child.arguments = origin->arguments;
+        child.arguments = origin->words + 1;
         child.facts = facts.data;
         child.facts_bytes = facts.bytes;
         /* Open MPI may never come back from this. A spare that has ended is better than one that
