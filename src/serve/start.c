@@ -264,13 +264,11 @@ void serve_job_go_on(serve_request *r)
         return;
     }
     (void)snprintf(path, sizeof path, "%s", r->folder);
-    if (serve_launched_again(r, path)) {
-        serve_accepted(r, "start", r->job.text);
-    } else if (folder.state == SERVE_FINISHED) {
-        serve_refuse(r, "conflict", NULL, "the job is done: POST jobs starts another one");
-    } else if (folder.runs) {
-        serve_refuse(r, "conflict", NULL, "the job is running");
-    } else if (has_room(r) && serve_launch_again(r, path)) {
+    const bool repeated = serve_launched_again(r, path);
+    if (!repeated && (folder.state == SERVE_FINISHED || folder.runs)) {
+        serve_refuse(r, "conflict", NULL, "the job is %s",
+                     folder.state == SERVE_FINISHED ? "done: POST jobs starts another one" : "running");
+    } else if (repeated || (has_room(r) && serve_launch_again(r, path))) {
         serve_accepted(r, "start", r->job.text);
     }
     serve_folder_end(&folder);
