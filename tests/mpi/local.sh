@@ -125,11 +125,19 @@ until_true 30 newer || fail "$what: no local snapshot"
 must_kill "$(pid_of 1)"
 answered 1 0
 
+# Puts a file where the hosts' folder was, so that nothing can be written there. The job may make
+# the folder again between the two steps; they are repeated then.
+put_file() {
+    { rm -rf "$local" && true >"$local"; } 2>/dev/null
+}
+block_folder() {
+    until_true 30 put_file || fail "$what: the folder could not be replaced"
+}
+
 echo "- in place: the folder is gone: all go back to the newest in DIR"
 place shared=off,local=0.3 --spares 1
 in_dir_and_newer
-rm -rf "$local"
-: >"$local" # nothing can be written there any more
+block_folder
 must_kill "$(pid_of 1)"
 answered 1 0
 expect_text "$err" 'process 1: its part of snapshot [0-9]+ was not in DIR and is lost: all go back further' "what is said"
@@ -137,16 +145,14 @@ expect_text "$err" 'process 1: its part of snapshot [0-9]+ was not in DIR and is
 echo "- in place, with copies: from the partner, though the folder is gone"
 place shared=off,local=0.3 --spares 1 --copies partner
 until_true 30 newer || fail "$what: no local snapshot"
-rm -rf "$local"
-: >"$local"
+block_folder
 must_kill "$(pid_of 1)"
 answered 1 0
 expect_text "$err" 'process 1 .* \(from the memory of process 2\)' "the source"
 
 echo "- the folder cannot be written: the next one is in DIR"
 place shared=1000,local=0.2
-rm -rf "$local"
-: >"$local"
+block_folder
 until_true 30 grep -q 'was not written on the hosts: the next one is in DIR' "$err" || fail "$what: nothing is said"
 until_true 30 has_committed "$dir" || fail "$what: no snapshot in DIR"
 answered 0 0
