@@ -23,8 +23,10 @@ comm -23 "$room/all" "$room/here" | grep -Evx "MPI_($(IFS='|' && echo "${left[*]
 [ ! -s "$room/forgotten" ] || show=$room/forgotten fail "libcairnmpi leaves these to MPI, which sees one process"
 
 # With the check above: whatever a program imports is there, unless the manual names its family.
-families=('MPI_Comm_(spawn|spawn_multiple|accept|connect|join)' 'MPI_(Open|Close)_port' 'MPI_(Lookup|Publish|Unpublish)_name'
-    'MPI_Session_.*' 'MPI_.*_from_(group|groups|session_pset)' 'MPI_P(arrived|ready.*|(send|recv)_init)' 'MPI_Isendrecv.*' 'MPIX_Comm_.*')
+families=('MPI_Comm_(spawn|spawn_multiple|accept|connect|join)' 'MPI_(Open|Close)_port'
+    'MPI_(Lookup|Publish|Unpublish)_name'
+    'MPI_Session_.*' 'MPI_.*_from_(group|groups|session_pset)' 'MPI_P(arrived|ready.*|(send|recv)_init)'
+    'MPI_Isendrecv.*' 'MPIX_Comm_.*')
 objdump -T "$library" | awk '$4 == "cairn_missing" && $NF ~ /^MPI/ { print $NF }' >"$room/refused"
 for family in "${families[@]}"; do
     grep -Eqx "$family" "$room/refused" || fail "$family is not refused"

@@ -73,7 +73,8 @@ all_write 0 1
 wait "${clients[@]}"
 for table in "${tables[@]}"; do
     until_true 30 is_back "$table" || fail "the process does not join $table again"
-    "$cairn" kv check "$room/$table" --model linearizable >"$room/verdict" 2>&1 || show=$room/verdict fail "--eager --$table"
+    "$cairn" kv check "$room/$table" --model linearizable >"$room/verdict" 2>&1 ||
+        show=$room/verdict fail "--eager --$table"
     echo "  $table: $(head -n 1 "$room/verdict")"
 done
 "$cairn" kv put coord/stop now >"$room/number"
