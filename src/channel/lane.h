@@ -41,9 +41,9 @@ typedef struct lane {
     _Alignas(LANE_LINE) lane_line lines[];
 } lane;
 
-/* Both are powers of two. There is room for four of the longest frames. */
 typedef struct lane_shape {
-    uint32_t lines, bodies;
+    uint32_t lines, bodies; /* powers of two; there is room for four of the longest frames */
+    uint32_t reserved;      /* bytes of bodies for the last frame: twice the longest one */
 } lane_shape;
 
 /* What one of the two knows of it. */
@@ -77,7 +77,7 @@ static inline uint32_t lane_room(size_t rest)
 static inline bool lane_has_room(const lane_end *w, uint32_t end, bool last)
 {
     const uint32_t lines = last ? w->shape.lines : w->shape.lines - 1;
-    const uint32_t bodies = last ? w->shape.bodies : w->shape.bodies / 2;
+    const uint32_t bodies = last ? w->shape.bodies : w->shape.bodies - w->shape.reserved;
 
     return w->frames - (uint32_t)w->taken < lines && end - (uint32_t)(w->taken >> 32) <= bodies;
 }

@@ -26,6 +26,8 @@
 #define LINES      128U
 #define LINES_MANY 16U
 #define BODIES_MIN 32768U
+#define BODIES_MAX 262144U
+#define BODIES_ALL 1048576U          /* of all lanes to a process, unless each has BODIES_MIN */
 #define SEEN_NS    10000000          /* no process gets the number of one that ended since */
 #define SOME_BYTES ((size_t)1 << 30) /* Linux copies at most 2 GiB at once */
 
@@ -50,10 +52,16 @@ struct near {
     piece pieces[]; /* of each process of this host */
 };
 
+/* A full lane waits for its reader, and on a shared core that takes a turn of the scheduler. So a
+ * lane holds what a table ships in some milliseconds, while the processes are few. */
 static lane_shape shape_for(const cairn_link *link, int count)
 {
-    lane_shape shape = {.lines = count <= FEW ? LINES : LINES_MANY, .bodies = BODIES_MIN};
+    lane_shape shape = {.lines = count <= FEW ? LINES : LINES_MANY, .bodies = BODIES_MAX};
 
+    shape.reserved = 2 * (uint32_t)link->slot_bytes;
+    while (shape.bodies > BODIES_MIN && (size_t)shape.bodies * (size_t)count > BODIES_ALL) {
+        shape.bodies /= 2;
+    }
     while (shape.bodies < 4 * link->slot_bytes) {
         shape.bodies *= 2;
     }

@@ -11,7 +11,7 @@
 #define LONGEST 1000U
 #define FRAMES  20000U
 
-static const lane_shape shape = {.lines = 8, .bodies = 4096};
+static const lane_shape shape = {.lines = 8, .bodies = 4096, .reserved = 2048};
 static void *memory;
 static lane_end writer, reader;
 

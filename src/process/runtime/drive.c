@@ -114,6 +114,9 @@ cairn_status cairn_pause(cairn_process *p, waiting *w)
     } else if ((w->passes & 15) == 0 && cairn_now() > w->deadline) {
         return CAIRN_E_TIMEOUT;
     }
+    if (is_busy) { /* the caller looks at what has come, before the core is given away */
+        return CAIRN_OK;
+    }
     if (may_rest) {
         cairn_link_rest(p->link, w->rounds < LONG_ROUNDS ? SLEEP_MAX_NS : LONG_SLEEP_NS);
     } else if (w->rounds < own->spin_rounds + YIELD_ROUNDS && own->no_yields == 0) {
