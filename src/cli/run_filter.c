@@ -370,6 +370,9 @@ void cairn_run_filter_flush(cairn_run_filter *filter, double now, bool all)
     /* Of a single blank that begins a line only what follows tells whose it is, and Open MPI 5 may take its time. */
     bool blank = !filter->middle && filter->held_bytes == 1 && is_blank(filter->held[0]);
 
+    if (all && blank && filter->held[0] == '\0') { /* Open MPI 5 has ended before it said more */
+        drop(filter, 1);
+    }
     if (filter->held_bytes > 0 && (all || (!blank && now - filter->held_since > HOLD_SECONDS))) {
         while (filter->held_bytes > 0 && decide(filter, false)) {
         }

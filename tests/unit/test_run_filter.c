@@ -174,6 +174,12 @@ static void zero_byte(void)
     cairn_run_filter_feed(&filter, said, sizeof said - 1, 1);
     end();
     CU_ASSERT_STRING_EQUAL(seen, "before\nafter\n");
+    begin();
+    cairn_run_filter_feed(&filter, "last\n", sizeof "last\n", 1); /* with the zero byte */
+    cairn_run_filter_flush(&filter, 100, true);
+    CU_ASSERT_EQUAL(write(ends[1], "cairn: run\n", 11), 11);
+    end();
+    CU_ASSERT_STRING_EQUAL(seen, "last\ncairn: run\n");
 }
 
 /* A process dies between the parts of such a line: what follows is somebody else's. */
