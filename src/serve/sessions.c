@@ -1,19 +1,23 @@
 /* Sessions of clients, and the locks that they hold. Both are in the job's store, so a client may go
  * on with another server.
  *
- * A client's commands need a number that rises, and that no other server gives. The clock has it:
- * microseconds. Answers are forgotten when they are older than any client waits, and sooner when a
- * busy session has no room for more. */
+ * A client's commands need a number that rises, and that no other server gives: the store takes a
+ * second command with the same number for a repeat. The number is the clock's microseconds, and
+ * below them a mark of this server. Answers are forgotten when they are older than any client
+ * waits, and sooner when a busy session has no room for more. */
 #include "base/checksum.h"
 #include "serve/parts.h"
 
 #include <inttypes.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
+#include <unistd.h>
 
 #define LOCK_ROOM        "cairn/lock/"
-#define FORGET_MICROS    UINT64_C(600000000)
+#define MARK_BITS        11
+#define FORGET_AFTER     (UINT64_C(600000000) << MARK_BITS) /* 10 minutes, as a number of a command */
 #define WAIT_SECONDS_MAX 3600u
 #define TTL_SECONDS      30.0
 #define TAG_BYTES        40
@@ -26,19 +30,47 @@ static uint64_t micros(void)
     return (uint64_t)t.tv_sec * 1000000 + (uint64_t)t.tv_nsec / 1000;
 }
 
+/* Servers that are started together differ by their process ids, or by their hosts' names. */
+static uint64_t mark_of_server(void)
+{
+    char host[256] = "";
+    uint64_t mark = 0;
+
+    (void)gethostname(host, sizeof host - 1);
+    for (const char *at = host; *at != '\0'; at++) {
+        mark = (mark + (unsigned char)*at) * 131;
+    }
+    return (mark + (uint64_t)getpid()) % (UINT64_C(1) << MARK_BITS);
+}
+
+/* No microsecond is used twice here, also if the clock is set back. */
+static uint64_t next_sequence(void)
+{
+    static _Atomic uint64_t last;
+    const uint64_t now = micros();
+    uint64_t before = atomic_load(&last);
+    uint64_t next;
+
+    do {
+        next = now > before ? now : before + 1;
+    } while (!atomic_compare_exchange_weak(&last, &before, next));
+    return next << MARK_BITS | mark_of_server();
+}
+
 static cairn_question of_session(serve_request *r, uint8_t op, uint64_t session)
 {
-    uint64_t now = micros();
+    const uint64_t sequence = next_sequence();
 
     r->own_session = true;
-    return (cairn_question){.op = op, .session = session, .sequence = now, .acknowledged = now - FORGET_MICROS};
+    return (cairn_question){
+        .op = op, .session = session, .sequence = sequence, .acknowledged = sequence - FORGET_AFTER};
 }
 
 /* true: the session had no room for the answer. The question is asked again, and lets more go. */
 static bool makes_room(serve_request *r, const cairn_response *response, serve_after *after)
 {
     cairn_question question = r->question;
-    uint64_t kept = question.acknowledged == 0 ? FORGET_MICROS : question.sequence - question.acknowledged;
+    uint64_t kept = question.acknowledged == 0 ? FORGET_AFTER : question.sequence - question.acknowledged;
 
     if (response->status != CAIRN_E_BUSY || strcmp(response->text, CAIRN_UNACKNOWLEDGED) != 0 || kept == 0) {
         return false;

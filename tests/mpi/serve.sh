@@ -33,7 +33,9 @@ printf 'city,people\nBonn,3\n' >"$room/small.csv"
 printf 'a,b\nx\ty,"1,5"\n"say ""a\tb"", or not",2\n' >"$room/data/odd.csv"
 touch "$room/data/notes.md"
 serve one --listen 127.0.0.1:0 --programs "$jobs" --data "$room/data"
-serve other --listen 127.0.0.1:0 --socket "$room/other.sock" --prefix /cairn/ --hosts a.example
+# Each lock of a session is taken, also when several are asked for at one time of its clock.
+LD_PRELOAD=$tools/preload_coarse.so \
+    serve other --listen 127.0.0.1:0 --socket "$room/other.sock" --prefix /cairn/ --hosts a.example
 export TOKENS=$dir/serve.tokens ONE OTHER ONE_PID=$one SOCKET=$dir/serve.sock
 ONE=$(head -n 1 "$room/one") OTHER=$(sed 's/v1/cairn&/;s/cairnv1/cairn\/v1/;q' "$room/other")
 

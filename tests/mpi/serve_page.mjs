@@ -211,7 +211,7 @@ async function pages() {
         `[...document.querySelectorAll('main a')].find((one) => one.textContent === 'More keys').click()`,
     );
     await browser.until(text('24 keys, at revision'));
-    assert.ok(await browser.value(text('page/2023')));
+    await browser.until(text('page/2023'));
     assert.equal((await fetch(`${url}/keys?prefix=page/`, { method: 'DELETE', headers })).status, 200);
 }
 
