@@ -49,9 +49,8 @@ typedef struct serving {
     cairn_process *process;
     cairn_coord *coord;
     cairn_watch *stop;
-    uint64_t modified; /* when the stop key had been changed last before; 0: never */
-    bool known;        /* ... which has been found out */
-    double until;      /* of the monotonic clock; infinite: no end */
+    uint64_t begun; /* a stop key up to this revision is of an earlier launch */
+    double until;   /* of the monotonic clock; infinite: no end */
     bool quiet;
 } serving;
 
@@ -123,7 +122,7 @@ static cairn_status look(serving *s, uint64_t *modified)
     return status == CAIRN_E_NOT_FOUND ? CAIRN_OK : status;
 }
 
-/* A session and a watch of the stop key, and how the key is from then on. What it was at first is old. */
+/* A session and a watch of the stop key, and how the key is from then on. */
 static cairn_status attend(serving *s, uint64_t *modified)
 {
     cairn_status status = cairn_set_deadline(s->process, AGAIN_SECONDS);
@@ -133,14 +132,11 @@ static cairn_status attend(serving *s, uint64_t *modified)
     }
     (void)cairn_set_deadline(s->process, DEADLINE_SECONDS);
     if (status == CAIRN_OK) {
+        s->begun = cairn_coord_begun(s->coord);
         status = cairn_coord_watch(s->coord, STOP_KEY, true, 0, &s->stop);
     }
     if (status == CAIRN_OK) {
         status = look(s, modified);
-    }
-    if (status == CAIRN_OK && !s->known) {
-        s->known = true;
-        s->modified = *modified;
     }
     if (status != CAIRN_OK) {
         turn_away(s);
@@ -170,7 +166,7 @@ static cairn_next on_idle(cairn_process *process, void *context, cairn_status *s
 {
     serving *s = context;
     cairn_change change = {.deleted = false};
-    uint64_t modified = s->modified;
+    uint64_t modified = 0;
 
     (void)process;
     if (s->coord == NULL) {
@@ -195,7 +191,7 @@ static cairn_next on_idle(cairn_process *process, void *context, cairn_status *s
         (void)nanosleep(&pause, NULL);
     }
     *status = CAIRN_OK;
-    if (modified > s->modified && !change.deleted) {
+    if (modified > s->begun && !change.deleted) {
         return CAIRN_STOP;
     }
     return told_to_stop != 0 || now() >= s->until ? CAIRN_STOP : CAIRN_CONTINUE;
@@ -241,7 +237,7 @@ static cairn_status serve(serving *s)
         printf("coord: %u processes, serving in %s\n", cairn_count(s->process), getenv("CAIRN_DIR"));
         (void)fflush(stdout);
     }
-    if (status == CAIRN_OK) {
+    if (status == CAIRN_OK && modified <= s->begun) {
         status = cairn_serve(s->process, &handlers, s);
     }
     turn_away(s);

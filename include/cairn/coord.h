@@ -47,6 +47,9 @@ cairn_status cairn_coord_close(cairn_coord *coord);
 cairn_status cairn_coord_deadline(cairn_coord *coord, double seconds);
 /* What the last failed call was about; never NULL. */
 const char *cairn_coord_error(const cairn_coord *coord);
+/* The revision at which this launch found the store. What the job or a client has written since has
+ * a later one, also if that was before this session. */
+uint64_t cairn_coord_begun(const cairn_coord *coord);
 
 /* A key and what is known of it. The pointers belong to the handle and are valid until its next call. */
 typedef struct cairn_kv {

@@ -183,6 +183,7 @@ cairn_status cairn_init(cairn_process **out, int *argc, char ***argv)
         /* The handle is lost on purpose: the exit handlers may still look at it. */
         return (cairn_status)worst;
     }
+    cairn_consensus_serve(p);
     cairn_births_done(p);
     cairn_link_part(p->link);
     if (p->self >= p->count && cairn_spare_wait(p) != CAIRN_OK) {

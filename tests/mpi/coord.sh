@@ -291,6 +291,21 @@ run "${kv[@]}" put coord/stop now
 expect_code 0 "the stop by key"
 stopped
 expect_code 0 "coord/stop"
+
+echo "- the stop is written before any process has looked at it"
+touch "$room/unready"
+UNREADY=$room/unready LD_PRELOAD=$tools/preload_unready.so \
+    "$cairn" run -n 3 --dir "$dir" -- "$jobs/coord" >"$room/served" 2>"$room/server" </dev/null &
+server=$!
+started+=("$server")
+until_true 30 test -S "$dir/coord-000000.sock" || give_up "no service before the job has looked"
+kv put coord/stop now >"$room/number" || fail "an early stop is not written"
+! serving || fail "the job was not held"
+rm "$room/unready"
+until_true 10 ended || give_up "an early stop is ignored"
+stopped
+expect_code 0 "an early stop"
+
 echo "- a process dies, the others go on"
 serve --survive
 run "${kv[@]}" status --json

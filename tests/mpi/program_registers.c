@@ -287,6 +287,7 @@ static void ask_keys(cairn_coord *c)
 
     ASK(status = cairn_coord_deadline(c, 60.0));
     ASK(text = cairn_coord_error(c));
+    ASK(revision = cairn_coord_begun(c));
     ASK(status = cairn_coord_put(c, "a", "1", 1, 0, &revision));
     expect(status, "cairn_coord_put");
     ASK(status = cairn_coord_get(c, "a", &kv, &revision));

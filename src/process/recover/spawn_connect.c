@@ -45,6 +45,7 @@ static bool pack_facts(const cairn_process *p, cairn_pack *pack)
     cairn_pack_bytes(pack, r->spawn.unborn, p->peers);
     cairn_pack_bytes(pack, r->spawn.parents, p->peers * sizeof *r->spawn.parents);
     cairn_pack_bytes(pack, cairn_consensus_speakers(p), p->peers * sizeof(uint32_t));
+    cairn_pack_u64(pack, cairn_consensus_begun(p));
     return cairn_pack_ok(pack);
 }
 

@@ -70,6 +70,7 @@ cairn_status cairn_spawned_join(cairn_process *p)
     unborn = cairn_unpack_bytes(&u, p->peers);
     parents = cairn_unpack_bytes(&u, p->peers * sizeof(uint32_t));
     speakers = cairn_unpack_bytes(&u, p->peers * sizeof(uint32_t));
+    const uint64_t begun = cairn_unpack_u64(&u);
     if (u.bad) {
         return cairn_fail(&p->error, CAIRN_E_BUG, "what the parent told is cut off");
     }
@@ -89,5 +90,5 @@ cairn_status cairn_spawned_join(cairn_process *p)
             r->spawn.whole[i] = cairn_now();
         }
     }
-    return cairn_consensus_join(p, &group, speakers, &p->error);
+    return cairn_consensus_join(p, &group, speakers, begun, &p->error);
 }

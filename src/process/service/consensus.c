@@ -235,7 +235,7 @@ void cairn_consensus_drive(cairn_process *p, double seconds)
             c->leads_since = now;
         }
     }
-    if (p->sockets != NULL) {
+    if (c->serves) {
         cairn_socket_drive(p);
     }
     if (p->coords != NULL) {

@@ -14,10 +14,15 @@
 /* Join the service: in cairn_init, collective, after DIR is known. Returns when this process knows
  * of a leader and has applied what was chosen before. */
 cairn_status cairn_consensus_start(cairn_process *p, cairn_error *error);
+/* All processes have joined: clients outside the job are answered from here on. So each of their
+ * writes has a later revision than cairn_consensus_begun, in every process. */
+void cairn_consensus_serve(cairn_process *p);
+uint64_t cairn_consensus_begun(const cairn_process *p);
 void cairn_consensus_end(cairn_process *p);
 /* Of a group that is at work, as one that learns. speakers: as cairn_consensus_speakers has it. Not
  * collective. */
-cairn_status cairn_consensus_join(cairn_process *p, const cairn_group *group, const void *speakers, cairn_error *error);
+cairn_status cairn_consensus_join(cairn_process *p, const cairn_group *group, const void *speakers, uint64_t begun,
+                                  cairn_error *error);
 /* A spare that takes a process's place takes its place in the group too: suspend as soon as it
  * knows (nothing is said in either name any more), resume as that member. An acceptor's log is
  * locked while who wrote it lives: CAIRN_E_BUSY after `seconds`. */

@@ -370,6 +370,11 @@ const mp *cairn_consensus_core(const cairn_process *p)
     return p->consensus == NULL || p->consensus->replica == NULL ? NULL : cairn_replica_core(p->consensus->replica);
 }
 
+uint64_t cairn_consensus_begun(const cairn_process *p)
+{
+    return p->consensus->begun;
+}
+
 const cairn_group *cairn_consensus_group(const cairn_process *p)
 {
     return &p->consensus->group;

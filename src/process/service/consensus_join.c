@@ -126,10 +126,20 @@ cairn_status cairn_consensus_start(cairn_process *p, cairn_error *error)
     if (status == CAIRN_OK && !c->group.formed) {
         status = consensus_form_group(p, error);
     }
+    c->begun = status == CAIRN_OK ? cairn_consensus_revision(p) : 0;
     return status == CAIRN_OK && p->self < p->count ? cairn_socket_start(p, error) : status;
 }
 
-cairn_status cairn_consensus_join(cairn_process *p, const cairn_group *group, const void *speakers, cairn_error *error)
+void cairn_consensus_serve(cairn_process *p)
+{
+    if (p->consensus != NULL) {
+        p->consensus->serves = true;
+        cairn_wake(p); /* a client may wait already */
+    }
+}
+
+cairn_status cairn_consensus_join(cairn_process *p, const cairn_group *group, const void *speakers, uint64_t begun,
+                                  cairn_error *error)
 {
     cairn_status status = make_room(p, error);
 
@@ -137,6 +147,7 @@ cairn_status cairn_consensus_join(cairn_process *p, const cairn_group *group, co
         return status;
     }
     p->consensus->group = *group;
+    p->consensus->begun = begun;
     status = consensus_open_replica(p, error);
     if (status == CAIRN_OK) {
         memcpy(p->consensus->place, speakers, p->peers * sizeof *p->consensus->place);

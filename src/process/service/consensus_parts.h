@@ -51,8 +51,10 @@ typedef struct consensus {
     cairn_replica *replica;
     cairn_disk disk;
     bool has_disk, failed, asking;
-    bool over;     /* too many acceptors have left: the service has ended */
-    uint32_t left; /* of them */
+    bool over;      /* too many acceptors have left: the service has ended */
+    uint32_t left;  /* of them */
+    bool serves;    /* clients of the socket are answered */
+    uint64_t begun; /* the revision at which this launch found the store */
     cairn_group group;
     /* The member that this process speaks for: its own number, or that of an acceptor that died. */
     uint32_t self;

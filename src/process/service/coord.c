@@ -377,6 +377,11 @@ const char *cairn_coord_error(const cairn_coord *c)
     return c->error.text;
 }
 
+uint64_t cairn_coord_begun(const cairn_coord *c)
+{
+    return cairn_consensus_begun(c->process);
+}
+
 cairn_status cairn_coord_deadline(cairn_coord *c, double seconds)
 {
     if (!(seconds > 0.0)) {
