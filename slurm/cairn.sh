@@ -48,7 +48,8 @@ cairn_ask() {
 # then nobody is left to do anything. So another node looks now and then whether that one is still
 # there. Should it come back, its slurmd takes the old start of the job for alive even if it is not:
 # it refuses the new one, and Slurm drains the node and holds the job. So the new start goes
-# elsewhere, if there are enough other nodes.
+# elsewhere, if there are enough other nodes. Enough are as many as the job started on: Slurm's
+# NumNodes lacks the lost ones until the next start.
 #
 # Without slurmdbd, Slurm lets nobody update a job that has lost a node before its old start is
 # over, and the guard is a part of that. So the job is requeued in a held state, and whoever is
@@ -62,16 +63,15 @@ cairn_exclude_script='
         sed -n "s/^\(.* \|\)$1=\([^ ]*\).*/\2/p" <<<"$said" | head -n 1
     }
     exclude() {
-        local without needed partition others
+        local without partition others
         without=$(ask ExcNodeList)
         [ "$without" != "(null)" ] || without=
         [ -z "$without" ] || ! scontrol show hostnames "$without" | grep -qxF "$lost" || return 0
         without=${without:+$without,}$lost
-        needed=$(ask NumNodes)
         partition=$(ask Partition)
         others=$(sinfo --noheader --Node --partition="$partition" --format=%N | sort -u |
             grep -vcxF "$(scontrol show hostnames "$without")")
-        if [ "$others" -lt "${needed%%-*}" ]; then
+        if [ "$others" -lt "$needed" ]; then
             log "it may come back to $lost: there are not enough other nodes. If Slurm holds it then: scontrol release $job"
             return 0
         fi
@@ -92,7 +92,7 @@ cairn_exclude_script='
     done'
 # shellcheck disable=SC2016
 cairn_guard_script='
-    lost=$1 job=$2 file=$4 exclude=$5 restarts=$6
+    lost=$1 job=$2 file=$4 exclude=$5 restarts=$6 needed=$7
     while sleep "$3"; do
         # At the end of a job its nodes leave it one by one. If the job ended as soon as this step
         # began, the step missed its SIGTERM, and would keep its node until KillWait is over.
@@ -106,7 +106,7 @@ cairn_guard_script='
         echo "$(date -u +%Y-%m-%dT%H:%M:%SZ) cairn: job $job: $lost, the node of the batch script, is lost; requeueing" >>"$file"
         partition=$(sed -n "s/^ *Partition=\([^ ]*\).*/\1/p" <<<"$said")
         held=
-        { echo "#!/usr/bin/env bash" && declare -p lost job file restarts && echo "$exclude"; } |
+        { echo "#!/usr/bin/env bash" && declare -p lost job file restarts needed && echo "$exclude"; } |
             sbatch --job-name="cairn-$job" --partition="$partition" --exclude="$lost" --nodes=1 --ntasks=1 --time=30 --requeue \
                 --output=/dev/null && held=hold
         until scontrol "requeue$held" "$job"; do # slurmctld may be away for a moment
@@ -122,7 +122,7 @@ cairn_guard() {
     [ -n "$other" ] || return 0
     SLURM_OVERLAP=1 srun --quiet --mpi=none --nodes=1 --ntasks=1 --nodelist="$other" --input=none bash -c "$cairn_guard_script" \
         guard "$SLURMD_NODENAME" "$cairn_job" "${CAIRN_GUARD:-30}" "$CAIRN_DIR.guard" \
-        "$cairn_exclude_script" "${SLURM_RESTART_COUNT:-0}" >/dev/null 2>&1 &
+        "$cairn_exclude_script" "${SLURM_RESTART_COUNT:-0}" "$SLURM_JOB_NUM_NODES" >/dev/null 2>&1 &
     cairn_guard_pid=$!
 }
 

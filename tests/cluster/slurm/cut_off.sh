@@ -48,6 +48,9 @@ await 30 "the processes on the host that is cut off" no_process_on "$victim"
 # Another host of the job hands it in again, while it goes on there as well.
 use scan "$third"
 await 60 "batch host" grep -q 'the node of the batch script, is lost; requeueing' "$dir.guard"
+# It needs two of the three hosts, and one was excluded when it was handed in. So the lost one must
+# not be excluded too: the job could never start.
+await 60 "batch host" grep -q "it may come back to $victim: there are not enough other nodes" "$dir.guard"
 await 60 "batch host" on head scontrol update JobId="$id" ExcNodeList=
 await 120 "batch host" says "start 1 on"
 use bank "$one"
