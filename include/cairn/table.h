@@ -7,7 +7,11 @@
  *
  * A handle belongs to the job's own thread. Its calls drive the process and wait for at most the
  * process's deadline. What a call returns belongs to the handle until its next call. A write is done
- * once, however often it has to be sent; CAIRN_E_PEER says that it may be done or not. */
+ * once, however often it has to be sent; CAIRN_E_PEER says that it may be done or not.
+ *
+ * A table that no copy can serve refuses at once: CAIRN_E_FULL if its disks are full or have failed
+ * (a write that was under way may be done), CAIRN_E_CORRUPT if its copies are gone, and
+ * CAIRN_E_STATE if only processes of a larger launch have its newest writes. */
 #ifndef CAIRN_TABLE_H
 #define CAIRN_TABLE_H
 
@@ -50,6 +54,8 @@ CAIRN_MUST_CHECK cairn_status cairn_table_create(cairn_process *process, const c
  * it fails, a reader gets siblings. It has 1 to 1024 bytes. */
 CAIRN_MUST_CHECK cairn_status cairn_table_create_merged(cairn_process *process, const char *name, const char *command,
                                                         uint32_t copies);
+/* Returns when the other processes know of it, or after 1 s. Handles stay open: with a new table of
+ * that name their sessions begin anew. */
 CAIRN_MUST_CHECK cairn_status cairn_table_drop(cairn_process *process, const char *name);
 
 /* Does not look whether there is such a table: the first call that needs it does. */

@@ -95,6 +95,19 @@ static inline void cairn_pack_text(cairn_pack *pack, const void *text, size_t by
     cairn_pack_bytes(pack, text, bytes);
 }
 
+/* All from `at` on is a text: its length goes into the u32 before `at`. */
+static inline void cairn_pack_close_text(cairn_pack *pack, size_t at)
+{
+    size_t end = pack->bytes;
+
+    pack->failed = pack->failed || end - at > UINT32_MAX;
+    if (!pack->failed) {
+        pack->bytes = at - sizeof(uint32_t);
+        cairn_pack_u32(pack, (uint32_t)(end - at));
+        pack->bytes = end;
+    }
+}
+
 static inline size_t cairn_unpack_left(const cairn_unpack *unpack)
 {
     return unpack->bad ? 0 : unpack->bytes - unpack->at;

@@ -108,7 +108,9 @@ static const cairn_usage_status statuses[] = {
     {CAIRN_EXIT_DAMAGED, "check: the history breaks the model"},
     {CAIRN_EXIT_GAVE_UP, "no job is running in DIR"},
     {CAIRN_EXIT_AGAIN, "no answer in time, too busy, or the lock was lost; lost: a failover is not accounted for yet"},
-    {CAIRN_EXIT_CANNOT_WRITE, "no permission for DIR, or the record cannot be written"},
+    {CAIRN_EXIT_NO_SNAPSHOT, "all whole copies of the table are gone; lost: its list is damaged"},
+    {CAIRN_EXIT_CANNOT_WRITE,
+     "no permission for DIR, the record cannot be written, or the disks of the table are full"},
     {CAIRN_EXIT_IO, "DIR or standard input and output cannot be read or written"},
     {-1,
      "with lock, semaphore and elect the command's own status, 127 if it cannot be run, 128 + N if signal N ended it"},
@@ -302,8 +304,7 @@ static int take_option(kv_options *o, int option, char *given, size_t room)
     case 'l':
         o->level_given = true;
         o->level = (tb_level)choice_of(optarg, "strong session weak");
-        good = o->level != 0;
-        break;
+        return o->level != 0 ? -1 : cairn_cli_usage_error("kv", "--level '%s': strong, session or weak", optarg);
     case 'G':
         o->merge = (tb_merge)choice_of(optarg, "siblings last counter set");
         o->merging = o->merge == 0 ? optarg : NULL;

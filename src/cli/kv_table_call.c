@@ -12,7 +12,16 @@ int kv_table_refused(const tb_answer *answer, const char *what)
 {
     fprintf(stderr, "cairn: kv: %s: %s\n", what,
             answer->text != NULL && answer->text[0] != '\0' ? answer->text : cairn_status_text(answer->status));
-    return answer->status == CAIRN_E_AGAIN || answer->status == CAIRN_E_PEER ? CAIRN_EXIT_AGAIN : CAIRN_EXIT_FAILURE;
+    switch (answer->status) {
+    case CAIRN_E_AGAIN:
+    case CAIRN_E_PEER:
+        return CAIRN_EXIT_AGAIN;
+    case CAIRN_E_FULL:
+    case CAIRN_E_CORRUPT:
+        return cairn_exit_code(answer->status);
+    default:
+        return CAIRN_EXIT_FAILURE;
+    }
 }
 
 static bool is_passing(const tb_answer *answer)

@@ -27,6 +27,15 @@ typedef struct account {
     bool short_of_memory;
 } account;
 
+static cairn_status read_log(const account *a, uint32_t process, redo **log, cairn_error *error)
+{
+    char folder[CAIRN_PATH_BYTES];
+    char said[500];
+
+    (void)snprintf(folder, sizeof folder, "%.3800s/tables/copy-%06" PRIu32, a->dir, process);
+    return redo_open(log, folder, process, true, said, error);
+}
+
 /* ---------------------------------------------------------------- the log of an old primary */
 
 /* true: it was not known before. */
@@ -109,8 +118,6 @@ static bool has_begun_anew(const account *a, const json_t *led)
 static cairn_status read_old_primary(account *a, const json_t *led, const json_t *next, cairn_error *error)
 {
     uint32_t process = (uint32_t)redo_number(led, "process");
-    char folder[CAIRN_PATH_BYTES];
-    char said[500];
     redo *log = NULL;
     const redo_table *tables;
     size_t count;
@@ -119,8 +126,7 @@ static cairn_status read_old_primary(account *a, const json_t *led, const json_t
     if (has_begun_anew(a, led)) {
         return cairn_fail(error, CAIRN_E_NOT_FOUND, "its copy of that time is gone");
     }
-    (void)snprintf(folder, sizeof folder, "%.3800s/tables/copy-%06" PRIu32, a->dir, process);
-    status = redo_open(&log, folder, process, true, said, error);
+    status = read_log(a, process, &log, error);
     if (status != CAIRN_OK) {
         return status;
     }
@@ -186,6 +192,46 @@ static bool lost_its_tail(const account *a, size_t at)
 
     return redo_note_is(next, REDO_OPENS) && redo_number(next, "process") == redo_number(opened, "process") &&
            !same_copy(next, opened);
+}
+
+/* A log that a job has open counts as there: the job says so if it is not. */
+static bool has_log(const account *a, uint32_t process)
+{
+    cairn_error error;
+    redo *log = NULL;
+    const cairn_status status = read_log(a, process, &log, &error);
+
+    if (status != CAIRN_OK) {
+        return status != CAIRN_E_NOT_FOUND && status != CAIRN_E_CORRUPT;
+    }
+    const bool is_born = redo_is_born(log);
+    redo_close(log);
+    return is_born;
+}
+
+/* A job has found so, or none has looked since the logs went. */
+static void look_if_all_is_gone(account *a)
+{
+    uint64_t looked = 0; /* bits: processes */
+    bool one_is_there = false;
+    const json_t *gone = NULL;
+    const json_t *note;
+    size_t i;
+
+    json_array_foreach(a->notes, i, note)
+    {
+        const uint64_t process = redo_number(note, "process");
+
+        gone = gone == NULL && redo_note_is(note, REDO_GONE) ? note : gone;
+        if (!one_is_there && process < TB_REPLICAS_MAX && (looked >> process & 1) == 0) {
+            looked |= UINT64_C(1) << process;
+            one_is_there = has_log(a, (uint32_t)process);
+        }
+    }
+    gone = gone == NULL && !one_is_there ? json_array_get(a->notes, 0) : gone;
+    if (gone != NULL) {
+        leave_open(a, gone, "disk", false, "all whole copies of the table are or were gone or damaged");
+    }
 }
 
 static void look_at_notes(account *a)
@@ -279,6 +325,7 @@ int kv_lost(kv *k)
     status = status == CAIRN_OK ? redo_read_lost(a.dir, a.table, TB_NOBODY, &a.writes, &error) : status;
     if (status == CAIRN_OK) {
         look_at_notes(&a);
+        look_if_all_is_gone(&a);
         status = a.short_of_memory ? cairn_fail(&error, CAIRN_E_NOMEM, "out of memory") : CAIRN_OK;
     }
     if (status != CAIRN_OK) {

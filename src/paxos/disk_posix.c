@@ -1,9 +1,10 @@
 /* The real disk: files in one folder, locked by the file "lock" in it (base/lock.h). Open files are
  * kept; the table of them has a mutex, since two threads may call.
  *
- * What is persisted goes past the page cache (O_DIRECT), from a buffer that is aligned, where the file system lets it:
- * then fdatasync has no page to look for and write back, which took as long as a third of a put. Reading still uses the
- * cache: the kernel throws away what it has of the bytes that are written. */
+ * What is persisted goes past the page cache (O_DIRECT), from an aligned buffer, where the file
+ * system allows it. Writing a page back takes as long as a third of a put. One system call writes
+ * and syncs (RWF_DSYNC), and a disk that can write through its cache needs no flush for it. Reading
+ * uses the cache: the kernel throws away what it has of the bytes that are written. */
 #include "paxos/disk.h"
 
 #include "base/durable.h"
@@ -16,7 +17,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
+#include <sys/uio.h>
 #include <unistd.h>
 
 #define NAME_BYTES  64
@@ -27,9 +30,9 @@
 
 #define NOT_OPEN     (-1)
 #define REFUSED      (-2)
-#define DIRECT_ALIGN ((size_t)4096)        /* of memory                                                           */
-#define DIRECT_UNIT  ((size_t)512)         /* of offset and length; a disk that wants more refuses, and is believed */
-#define DIRECT_MOST  ((size_t)1024 * 1024) /* what is longer gains nothing                                        */
+#define DIRECT_ALIGN ((size_t)4096)    /* of memory                                                           */
+#define DIRECT_UNIT  ((size_t)512)     /* of offset and length; a disk that wants more refuses, and is believed */
+#define DIRECT_MOST  ((size_t)4 << 20) /* what is longer is rare */
 
 typedef struct kept {
     char name[NAME_BYTES];
@@ -50,14 +53,19 @@ typedef struct posix_disk {
 static cairn_status path_of(const posix_disk *disk, char path[CAIRN_PATH_BYTES], const char *name, cairn_error *error)
 {
     size_t length = strlen(name);
+    size_t folder_bytes = strlen(disk->folder);
 
     if (length == 0 || length >= NAME_BYTES || name[0] == '.' || strchr(name, '/') != NULL ||
         strcmp(name, LOCK_NAME) == 0 || strcmp(name, LEASE_NAME) == 0 || strcmp(name, MAKING_NAME) == 0) {
         return cairn_fail(error, CAIRN_E_INVALID, "%s: \"%.80s\": not a name for a file here", disk->folder, name);
     }
-    if ((size_t)snprintf(path, CAIRN_PATH_BYTES, "%s/%s", disk->folder, name) >= CAIRN_PATH_BYTES) {
+    if (folder_bytes + 1 + length >= CAIRN_PATH_BYTES) {
         return cairn_fail(error, CAIRN_E_INVALID, "%.100s: path too long", disk->folder);
     }
+    /* Each put comes here twice, with cold caches: snprintf would take some microseconds. */
+    memcpy(path, disk->folder, folder_bytes);
+    path[folder_bytes] = '/';
+    memcpy(path + folder_bytes + 1, name, length + 1);
     return CAIRN_OK;
 }
 
@@ -184,6 +192,26 @@ static cairn_status posix_list(void *context, void (*each)(void *argument, const
     return status;
 }
 
+/* Past the page cache, which would copy them now and have to drop them at each later write.
+ * false: the file system does not take them so, or has failed. */
+static bool write_zeros_direct(const char *making, uint64_t bytes)
+{
+    int fd = bytes % ZERO_BYTES == 0 ? open(making, O_WRONLY | O_DIRECT | O_CLOEXEC | O_NOFOLLOW) : -1;
+    void *zeros = fd < 0 ? MAP_FAILED : mmap(NULL, ZERO_BYTES, PROT_READ, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    bool good = zeros != MAP_FAILED;
+
+    for (uint64_t at = 0; good && at < bytes; at += ZERO_BYTES) {
+        good = pwrite(fd, zeros, ZERO_BYTES, (off_t)at) == (ssize_t)ZERO_BYTES;
+    }
+    if (zeros != MAP_FAILED) {
+        (void)munmap(zeros, ZERO_BYTES);
+    }
+    if (fd >= 0) {
+        (void)close(fd);
+    }
+    return good;
+}
+
 static cairn_status write_zeros(int fd, uint64_t bytes, const char *path, cairn_error *error)
 {
     char *zeros = calloc(1, ZERO_BYTES);
@@ -220,7 +248,7 @@ static cairn_status posix_create(void *context, const char *name, uint64_t bytes
         return cairn_fail_errno(error, errno, path, "create");
     }
     (void)posix_fallocate(fd, 0, (off_t)bytes); /* in one piece if possible; a full disk is told by the writing */
-    status = write_zeros(fd, bytes, path, error);
+    status = write_zeros_direct(making, bytes) ? CAIRN_OK : write_zeros(fd, bytes, path, error);
     if (status == CAIRN_OK && fsync(fd) != 0) {
         status = cairn_fail_errno(error, errno, path, "sync");
     }
@@ -303,32 +331,36 @@ static void refuse_direct(posix_disk *disk, const char *name)
     (void)pthread_mutex_unlock(&disk->mutex);
 }
 
-/* False: it is to be written through the page cache. */
-static bool write_direct(posix_disk *disk, const char *name, const char *path, uint64_t offset, const void *data,
-                         size_t bytes)
+/* 0: the bytes are durable. Else an errno; ENOTSUP: they are to go through the page cache. */
+static int persist_direct(posix_disk *disk, const char *name, const char *path, uint64_t offset, const void *data,
+                          size_t bytes)
 {
     ssize_t written;
     int fd;
 
     if (bytes > DIRECT_MOST || bytes % DIRECT_UNIT != 0 || offset % DIRECT_UNIT != 0) {
-        return false;
+        return ENOTSUP;
     }
     if (disk->buffer == NULL && posix_memalign(&disk->buffer, DIRECT_ALIGN, DIRECT_MOST) != 0) {
         disk->buffer = NULL;
-        return false;
+        return ENOTSUP;
     }
     fd = open_direct(disk, name, path);
     if (fd < 0) {
-        return false;
+        return ENOTSUP;
     }
     memcpy(disk->buffer, data, bytes);
     do {
-        written = pwrite(fd, disk->buffer, bytes, (off_t)offset);
+        written = pwritev2(fd, &(struct iovec){disk->buffer, bytes}, 1, (off_t)offset, RWF_DSYNC);
     } while (written < 0 && errno == EINTR);
-    if (written < 0 && errno == EINVAL) {
-        refuse_direct(disk, name);
+    if (written >= 0) { /* the other way says why a write is short */
+        return written == (ssize_t)bytes ? 0 : ENOTSUP;
     }
-    return written == (ssize_t)bytes; /* what is wrong, if anything is, the other way will say */
+    if (errno == EINVAL || errno == ENOSYS || errno == ENOTSUP) {
+        refuse_direct(disk, name);
+        return ENOTSUP;
+    }
+    return errno;
 }
 
 static cairn_status posix_persist(void *context, const char *name, uint64_t offset, const void *data, size_t bytes,
@@ -337,13 +369,19 @@ static cairn_status posix_persist(void *context, const char *name, uint64_t offs
     char path[CAIRN_PATH_BYTES];
     int fd = -1;
     cairn_status status = open_file(context, name, &fd, path, error);
+    int failed;
 
-    if (status == CAIRN_OK && cairn_lock_is_lost(((posix_disk *)context)->lock)) {
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    if (cairn_lock_is_lost(((posix_disk *)context)->lock)) {
         return cairn_fail(error, CAIRN_E_STATE, "%s: another process has taken this log over", path);
     }
-    if (status == CAIRN_OK && !write_direct(context, name, path, offset, data, bytes)) {
-        status = cairn_write_at(fd, data, bytes, offset, path, error);
+    failed = persist_direct(context, name, path, offset, data, bytes);
+    if (failed != ENOTSUP) {
+        return failed == 0 ? CAIRN_OK : cairn_fail_errno(error, failed, path, "write");
     }
+    status = cairn_write_at(fd, data, bytes, offset, path, error);
     if (status == CAIRN_OK && fdatasync(fd) != 0) {
         status = cairn_fail_errno(error, errno, path, "sync");
     }

@@ -71,6 +71,10 @@ bool cairn_log_seal(cairn_log *log);
 cairn_status cairn_log_write(cairn_log *log, cairn_error *error);
 size_t cairn_log_sealed_bytes(const cairn_log *log); /* of the group to write; 0: there is none */
 void cairn_log_written(cairn_log *log, uint64_t *number);
+/* cairn_log_write in two halves. Between them the group is durable, but damage to it would be taken
+ * for a torn write. An acceptor must not answer there. */
+cairn_status cairn_log_write_unmarked(cairn_log *log, cairn_error *error);
+cairn_status cairn_log_mark(cairn_log *log, cairn_error *error);
 
 /* An image of the state after `slot` is durable: segments all of whose votes are at or below `slot` are no longer
  * needed and may be used again. Takes effect with the next written group. */

@@ -13,7 +13,13 @@ static const uint8_t mark_magic[8] = {'C', 'A', 'I', 'R', 'N', 'M', 'K', '1'};
 
 void log_name(char name[LOG_NAME_BYTES], uint64_t segment)
 {
-    (void)snprintf(name, LOG_NAME_BYTES, "log-%016" PRIx64, segment);
+    enum { PREFIX = sizeof "log-" - 1, DIGITS = 16 };
+
+    memcpy(name, "log-", PREFIX);
+    for (int i = 0; i < DIGITS; i++) {
+        name[PREFIX + i] = "0123456789abcdef"[segment >> (4 * (DIGITS - 1 - i)) & 15];
+    }
+    name[PREFIX + DIGITS] = '\0';
 }
 
 bool log_name_parse(const char *name, uint64_t *segment)

@@ -142,6 +142,7 @@ typedef struct log_writer {
     uint64_t last_record;               /* number of the last durable one since opening; 0: none */
     size_t durable;                     /* entries of the batch that are durable */
     bool prepared, tried;               /* the file of segment + 1 is there; making it ahead of need was tried */
+    bool marks_later;                   /* cairn_log_write_unmarked is under way */
     log_head head;
     uint64_t *spares; /* files below `oldest`, to be renamed for a new segment */
     size_t spare_count, spare_room;

@@ -57,7 +57,7 @@ cairn_status log_group_write(const cairn_disk *disk, log_writer *writer, const c
         writer->groups++;
         writer->records += records;
         writer->bytes += room;
-        status = log_mark_write(disk, writer, error);
+        status = writer->marks_later ? CAIRN_OK : log_mark_write(disk, writer, error);
     }
     return status;
 }
@@ -286,4 +286,19 @@ cairn_status cairn_log_write(cairn_log *log, cairn_error *error)
         *error = w->failed;
     }
     return w->failed.status;
+}
+
+cairn_status cairn_log_write_unmarked(cairn_log *log, cairn_error *error)
+{
+    cairn_status status;
+
+    log->writer.marks_later = true;
+    status = cairn_log_write(log, error);
+    log->writer.marks_later = false;
+    return status;
+}
+
+cairn_status cairn_log_mark(cairn_log *log, cairn_error *error)
+{
+    return log_mark_write(&log->disk, &log->writer, error);
 }

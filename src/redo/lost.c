@@ -168,7 +168,7 @@ static cairn_status read_file(const char *path, json_t *list, cairn_error *error
         return cairn_fail_errno(error, errno, path, "open");
     }
     while (status == CAIRN_OK && (length = getline(&text, &room, file)) > 0) {
-        json_t *line = json_loadb(text, (size_t)length, 0, NULL);
+        json_t *line = json_loadb(text, (size_t)length, JSON_ALLOW_NUL, NULL);
 
         number++;
         if (line == NULL && text[length - 1] == '\n') {

@@ -24,6 +24,7 @@ typedef struct redo_whose {
 #define REDO_OPENS   "opens"   /* the process has opened its copy; with "mode" */
 #define REDO_LEADS   "leads"   /* it is a lazy primary; with "epochs", and "all" if none is left out */
 #define REDO_FOLLOWS "follows" /* all that it had and the primary lacks is among the lost writes */
+#define REDO_GONE    "gone"    /* it has found that no copy is left that had all writes */
 #define REDO_SHIPPED "shipped" /* it has ended, and the others had all that it answered */
 
 json_t *redo_loss_json(const tb_loss *loss); /* as redo_read_lost has it; NULL: no memory */

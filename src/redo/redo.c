@@ -1,7 +1,5 @@
-/* Opening, appending and writing. Images are in redo_image.c. */
+/* Opening a log, and what is found in it. */
 #include "redo/redo_parts.h"
-
-#include "paxos/ballot.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -10,10 +8,6 @@
 #include <sys/stat.h>
 
 #define SEGMENT_BYTES ((uint64_t)4 << 20) /* to begin one takes four syncs */
-#define PIECE_MAX     (64u << 10)         /* with its flags */
-#define BALLOT        px_ballot_of(1, 0)
-
-enum { PIECE_FIRST = 1, PIECE_LAST = 2 };
 
 /* ---------------------------------------------------------------- what is found */
 
@@ -236,7 +230,7 @@ cairn_status redo_open(redo **out, const char *folder, uint32_t owner, bool read
         redo_close(log);
         return status;
     }
-    cairn_log_trim(log->log, log->image_slot);
+    log->counted = log->appended;
     *out = log;
     return CAIRN_OK;
 }
@@ -248,7 +242,10 @@ void redo_close(redo *log)
         cairn_log_close(log->log);
         cairn_disk_close(&log->disk);
         free(log->piece.data);
-        redo_end_bundles(log);
+        free(log->gathered.data);
+        free(log->sealed.data);
+        redo_end_compressor(&log->ahead);
+        redo_end_compressor(&log->compressor);
         free(log);
     }
 }
@@ -267,96 +264,4 @@ const redo_table *redo_tables(const redo *log, size_t *count)
 uint64_t redo_image_slot(const redo *log)
 {
     return log->image_slot;
-}
-
-/* ---------------------------------------------------------------- appending and writing */
-
-static bool append_piece(redo *log, const void *data, size_t bytes)
-{
-    const mp_record record = {.number = ++log->record,
-                              .kind = MP_RECORD_VOTE,
-                              .ballot = BALLOT,
-                              .slot = ++log->slot,
-                              .value = {.type = MP_COMMANDS, .bytes = (uint32_t)bytes, .data = data}};
-
-    log->appended += bytes;
-    return cairn_log_append(log->log, &record) == CAIRN_OK;
-}
-
-bool redo_append(redo *log, redo_kind kind, uint64_t table, const void *data, size_t bytes)
-{
-    cairn_pack *pack = &log->piece;
-    size_t end;
-
-    if (!redo_close_bundle(log)) {
-        return false;
-    }
-    pack->bytes = 0;
-    cairn_pack_u8(pack, 0); /* the first piece's flags */
-    cairn_pack_u8(pack, (uint8_t)kind);
-    cairn_pack_u64(pack, table);
-    cairn_pack_bytes(pack, data, bytes);
-    if (!cairn_pack_ok(pack)) {
-        return false;
-    }
-    end = pack->bytes;
-    /* Each later piece's flags take the place of a byte that is written already. */
-    for (size_t at = 0; at == 0 || at + 1 < end; at += PIECE_MAX - 1) {
-        size_t left = end - at < PIECE_MAX ? end - at : PIECE_MAX;
-
-        pack->data[at] = (uint8_t)((at == 0 ? PIECE_FIRST : 0) | (at + left == end ? PIECE_LAST : 0));
-        if (!append_piece(log, pack->data + at, left)) {
-            return false;
-        }
-    }
-    if (kind == REDO_BORN) {
-        log->born = true;
-    }
-    return true;
-}
-
-bool redo_append_table(redo *log, const redo_table *table)
-{
-    cairn_pack pack = {0};
-    bool done;
-
-    cairn_pack_u32(&pack, table->generation);
-    cairn_pack_u8(&pack, (uint8_t)table->mode);
-    cairn_pack_u8(&pack, (uint8_t)table->merge);
-    cairn_pack_text(&pack, table->name, strlen(table->name));
-    done = cairn_pack_ok(&pack) && redo_append(log, REDO_TABLE, table->created, pack.data, pack.bytes);
-    free(pack.data);
-    return done;
-}
-
-bool redo_seal(redo *log)
-{
-    return redo_close_bundle(log) && cairn_log_seal(log->log);
-}
-
-size_t redo_sealed_bytes(const redo *log)
-{
-    return cairn_log_sealed_bytes(log->log);
-}
-
-cairn_status redo_write(redo *log, cairn_error *error)
-{
-    return cairn_log_write(log->log, error);
-}
-
-void redo_written(redo *log)
-{
-    cairn_log_written(log->log, NULL);
-}
-
-uint64_t redo_bytes(const redo *log)
-{
-    return log->appended - log->imaged;
-}
-
-void redo_trim(redo *log, const redo_image *image)
-{
-    cairn_log_trim(log->log, image->slot);
-    log->image_slot = image->slot;
-    log->imaged = image->appended;
 }

@@ -58,22 +58,31 @@ bool redo_append(redo *log, redo_kind kind, uint64_t table, const void *data, si
 /* The same of a REDO_RECORD, which may be compressed with others. All keep their order. */
 bool redo_record(redo *log, uint64_t table, const void *data, size_t bytes);
 bool redo_append_table(redo *log, const redo_table *table);
+size_t redo_gathered_bytes(const redo *log); /* as redo_sealed_bytes will say */
+/* For a thread that has time while a write is under way: the next write has less to compress. */
+void redo_compress_ahead(redo *log);
 
-/* As cairn_log_seal, cairn_log_write and cairn_log_written. */
+/* As cairn_log_seal, cairn_log_write and cairn_log_written. redo_write also compresses. */
 bool redo_seal(redo *log);
-size_t redo_sealed_bytes(const redo *log);
+size_t redo_sealed_bytes(const redo *log);              /* before they are compressed */
 cairn_status redo_write(redo *log, cairn_error *error); /* any thread */
+/* The same in two halves, as cairn_log_write_unmarked and cairn_log_mark. */
+cairn_status redo_write_unmarked(redo *log, cairn_error *error);
+cairn_status redo_mark(redo *log, cairn_error *error);
 void redo_written(redo *log);
-uint64_t redo_bytes(const redo *log); /* since the newest image: when they are many it is time for another */
+uint64_t redo_bytes(const redo *log); /* written since the newest image: many ask for another one */
 
-/* An image: begin, add each table, then write it (any thread), and trim. */
+/* An image: begin while no write is under way, add each table, write it (any thread), and trim. */
 typedef struct redo_image {
     cairn_pack pack;
     uint64_t slot, appended; /* of the log when it was begun */
     uint32_t count;
+    size_t table_at; /* where the open table's image begins */
 } redo_image;
 void redo_image_begin(redo *log, redo_image *image);
-void redo_image_add(redo_image *image, const redo_table *table, const void *data, size_t bytes);
+/* Between these two the image of its core is appended to the pack. */
+cairn_pack *redo_image_open_table(redo_image *image, const redo_table *table);
+void redo_image_close_table(redo_image *image);
 cairn_status redo_image_write(const char *folder, redo_image *image, cairn_error *error);
 void redo_trim(redo *log, const redo_image *image); /* it is durable */
 

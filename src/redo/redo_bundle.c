@@ -1,82 +1,31 @@
-/* Records of cores, compressed together (redo.h): a disk that several processes share has fewer bytes to
- * write while a client waits. A few small ones are left as they are, since that is sooner done. */
+/* Records of cores, compressed together (redo.h): a disk that several processes share has fewer
+ * bytes to write while a client waits. */
 #include "redo/redo_parts.h"
 
 #include <zstd.h>
 
-#define BUNDLE_BYTES ((size_t)56 << 10) /* with these it is closed: about a piece of the log */
-#define BUNDLE_MOST  ((size_t)64 << 20) /* more is damage: one record has at most some MiB */
-#define FEW_BYTES    ((size_t)1 << 10)
-#define LEVEL        (-3)
+#define BUNDLE_MOST ((size_t)64 << 20) /* more is damage: one record has at most some MiB */
+#define LEVEL       (-20)              /* speed before size: a put may wait for it */
 
-bool redo_record(redo *log, uint64_t table, const void *data, size_t bytes)
+bool redo_compress(redo_compressor *c, const void *data, size_t bytes)
 {
-    cairn_pack_u64(&log->bundle, table);
-    cairn_pack_text(&log->bundle, data, bytes);
-    return cairn_pack_ok(&log->bundle) && (log->bundle.bytes < BUNDLE_BYTES || redo_close_bundle(log));
-}
-
-static bool compress(redo *log, cairn_pack *pack)
-{
-    size_t most = ZSTD_compressBound(log->bundle.bytes);
+    size_t most = ZSTD_compressBound(bytes);
     uint8_t *room = NULL;
-    size_t bytes = 0;
 
-    log->compressor = log->compressor == NULL ? ZSTD_createCCtx() : log->compressor;
-    room = log->compressor == NULL ? NULL : cairn_pack_room(pack, most);
+    c->context = c->context == NULL ? ZSTD_createCCtx() : c->context;
+    c->frame.bytes = 0;
+    room = c->context == NULL ? NULL : cairn_pack_room(&c->frame, most);
     if (room == NULL) {
         return false;
     }
-    bytes = ZSTD_compressCCtx(log->compressor, room, most, log->bundle.data, log->bundle.bytes, LEVEL);
-    if (ZSTD_isError(bytes)) {
-        return false;
-    }
-    pack->bytes -= most - bytes;
-    return true;
+    c->frame.bytes = ZSTD_compressCCtx(c->context, room, most, data, bytes, LEVEL);
+    return !ZSTD_isError(c->frame.bytes);
 }
 
-/* As they are. */
-static bool append_each(redo *log, cairn_unpack *from)
+void redo_end_compressor(redo_compressor *c)
 {
-    bool good = true;
-
-    while (good && cairn_unpack_left(from) > 0) {
-        uint64_t table = cairn_unpack_u64(from);
-        size_t bytes = 0;
-        const uint8_t *record = cairn_unpack_text(from, &bytes);
-
-        good = redo_append(log, REDO_RECORD, table, record, bytes);
-    }
-    return good;
-}
-
-static bool append_compressed(redo *log)
-{
-    cairn_pack pack = {0};
-    bool good = compress(log, &pack);
-
-    log->bundle.bytes = 0; /* before it is appended, which closes a bundle, too */
-    good = good && redo_append(log, REDO_BUNDLE, 0, pack.data, pack.bytes);
-    free(pack.data);
-    return good;
-}
-
-bool redo_close_bundle(redo *log)
-{
-    cairn_unpack all = {.data = log->bundle.data, .bytes = log->bundle.bytes};
-    bool good = true;
-
-    if (all.bytes == 0) {
-        return cairn_pack_ok(&log->bundle);
-    }
-    if (all.bytes <= FEW_BYTES) {
-        log->bundle.bytes = 0;
-        good = append_each(log, &all);
-    } else {
-        good = append_compressed(log);
-    }
-    log->bundle.failed = log->bundle.failed || !good; /* nothing may follow a record that is missing */
-    return good;
+    free(c->frame.data);
+    (void)ZSTD_freeCCtx(c->context); /* NULL-safe */
 }
 
 cairn_status redo_take_bundle(redo *log, const void *data, size_t bytes)
@@ -98,10 +47,4 @@ cairn_status redo_take_bundle(redo *log, const void *data, size_t bytes)
     }
     free(plain);
     return status;
-}
-
-void redo_end_bundles(redo *log)
-{
-    free(log->bundle.data);
-    (void)ZSTD_freeCCtx(log->compressor); /* NULL-safe */
 }

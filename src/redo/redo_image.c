@@ -22,7 +22,7 @@ static void path_of(char path[CAIRN_PATH_BYTES], const char *folder)
 void redo_image_begin(redo *log, redo_image *image)
 {
     static const uint8_t no_digest[DIGEST_BYTES];
-    bool good = redo_close_bundle(log); /* the cores have these records already */
+    bool good = redo_number_gathered(log); /* the cores have these records already */
 
     *image = (redo_image){.pack.failed = !good, .slot = log->slot, .appended = log->appended};
     cairn_pack_bytes(&image->pack, MAGIC, MAGIC_BYTES);
@@ -31,7 +31,7 @@ void redo_image_begin(redo *log, redo_image *image)
     cairn_pack_u32(&image->pack, 0);
 }
 
-void redo_image_add(redo_image *image, const redo_table *table, const void *data, size_t bytes)
+cairn_pack *redo_image_open_table(redo_image *image, const redo_table *table)
 {
     cairn_pack *pack = &image->pack;
 
@@ -41,7 +41,14 @@ void redo_image_add(redo_image *image, const redo_table *table, const void *data
     cairn_pack_u8(pack, (uint8_t)table->mode);
     cairn_pack_u8(pack, (uint8_t)table->merge);
     cairn_pack_text(pack, table->name, strlen(table->name));
-    cairn_pack_text(pack, data, bytes);
+    cairn_pack_u32(pack, 0);
+    image->table_at = pack->bytes;
+    return pack;
+}
+
+void redo_image_close_table(redo_image *image)
+{
+    cairn_pack_close_text(&image->pack, image->table_at);
 }
 
 static void put_digest(uint8_t *at, const void *data, size_t bytes)

@@ -9,10 +9,12 @@
  *   2. A write is in the table, is told and is answered when it is durable here.
  *   3. Each member takes the writes of one replica in their order. So one number for each replica, its
  *      version vector, says what it has.
- *   4. From time to time each member says its vector. Who sees that another one lacks something sends
- *      just that; a member that lacks what nobody keeps any more merges a copy of the table.
+ *   4. From time to time each member says its vector. Who sees that another one lacks something,
+ *      and has got no further since its last word, sends just that, once for each round trip. A
+ *      member that lacks what nobody keeps any more merges a copy of the table.
  *   5. A write is kept until all members have it, and so is a delete's mark (TB_LAST). A member that is
- *      gone for good has to be taken out of the view, or this does not end.
+ *      gone for good has to be taken out of the view, or this does not end. An image leaves out
+ *      kept writes that are far longer than the table (any_lazy_image.c).
  *   6. Nobody waits for another member's disk. It logs others' writes late, and says two vectors: what
  *      is in its table, so that it is not sent again, and what is durable, which counts for rule 5. A
  *      member that joins does not wait.
@@ -55,13 +57,19 @@ bool al_log(tb_replica *r, const void *data, size_t bytes, const tb_dot *dot)
     return tb_queue_add(&r->pending, &pending, sizeof pending);
 }
 
+void al_begin_message(const tb_replica *r, int kind, cairn_pack *pack)
+{
+    pack->bytes = 0;
+    cairn_pack_u8(pack, (uint8_t)kind);
+    cairn_pack_u64(pack, r->view.epoch);
+    cairn_pack_u64(pack, r->now + r->ahead > r->table.clock ? r->now + r->ahead : r->table.clock);
+}
+
 cairn_pack al_message(const tb_replica *r, int kind)
 {
     cairn_pack pack = {0};
 
-    cairn_pack_u8(&pack, (uint8_t)kind);
-    cairn_pack_u64(&pack, r->view.epoch);
-    cairn_pack_u64(&pack, r->now + r->ahead > r->table.clock ? r->now + r->ahead : r->table.clock);
+    al_begin_message(r, kind, &pack);
     return pack;
 }
 
@@ -139,7 +147,7 @@ static bool apply_own(tb_replica *r, uint64_t number)
             break;
         }
         good = al_write_read(record->data, record->bytes, &write) && al_apply(&r->table, &write);
-        free((void *)write.change.seen);
+        al_write_end(&write);
     }
     return good;
 }
@@ -232,6 +240,8 @@ static void close_it(tb_replica *r)
     free(r->pending.items);
     free(r->context.data);
     free(r->record.data);
+    free(r->replaced.dots);
+    free(r->batch.data);
     free(r);
 }
 
@@ -311,7 +321,7 @@ static cairn_status redo(tb_replica *r, const void *record, size_t bytes)
 
         status = good ? CAIRN_OK : CAIRN_E_NOMEM;
     }
-    free((void *)write.change.seen);
+    al_write_end(&write);
     return status == CAIRN_OK ? settle(r) : status;
 }
 
@@ -327,7 +337,7 @@ static uint64_t position(const tb_replica *r)
 
 static uint64_t digest(const tb_replica *r)
 {
-    return r->table.digest;
+    return al_digest(&r->table);
 }
 
 static void stats(const tb_replica *r, tb_stats *out)

@@ -51,7 +51,7 @@ void al_see(tb_token *token, tb_replica *r, const tb_token *before)
     for (uint32_t i = 0; before != NULL && i < al_seen_count(before); i += 2) {
         tb_dot dot = al_seen_of(before, i);
 
-        if (!al_has_all(r, &dot)) {
+        if (!tb_vector_has(&r->table.have, &dot)) { /* else all have it, or `lacked` covers it */
             tb_token_see(token, dot.id, dot.generation, dot.number);
         }
     }
@@ -143,7 +143,7 @@ static uint64_t age(const tb_replica *r)
 }
 
 /* The dots of all values of the key: a write with them replaces exactly these. */
-static void put_context(cairn_pack *pack, const al_entry *entry)
+static void put_context(cairn_pack *pack, al_entry *entry)
 {
     uint32_t count = 0;
 
@@ -160,22 +160,32 @@ static void put_context(cairn_pack *pack, const al_entry *entry)
             cairn_pack_u64(pack, part->dot.number);
         }
     }
-    if (cairn_pack_ok(pack)) {
-        cairn_pack_u64(pack, tb_hash(pack->data, pack->bytes));
+    if (!cairn_pack_ok(pack)) {
+        return;
     }
+    if (entry != NULL && entry->context_sum == 0) {
+        entry->context_sum = tb_hash(pack->data, pack->bytes);
+    }
+    cairn_pack_u64(pack, entry != NULL ? entry->context_sum : tb_hash(pack->data, pack->bytes));
 }
 
 /* A key with one value, which most have: nothing needs memory but what a reader of siblings gets. */
-static bool read_one(tb_replica *r, const tb_request *request, const al_entry *entry)
+static bool read_one(tb_replica *r, const tb_request *request, al_entry *entry)
 {
-    tb_answer with;
-    tb_value value = {0};
+    const tb_part *part = entry->cell.parts;
+    tb_value value = {.key = entry->entry.key,
+                      .key_bytes = entry->entry.key_bytes,
+                      .value = part->data,
+                      .bytes = part->bytes,
+                      .version = {part->dot.number, part->dot.id}};
     char text[TB_NUMBER_TEXT];
+    tb_answer with;
 
+    __builtin_prefetch(part->data); /* it arrives while the rest of the answer is made */
     tb_answer_begin(&with);
     with.age = age(r);
     al_see(&with.token, r, request->token);
-    with.value_count = add_values(r, entry, &value, text);
+    with.value_count = r->options.merge == TB_COUNTER ? add_values(r, entry, &value, text) : 1;
     with.values = &value;
     if (r->options.merge == TB_SIBLINGS) {
         put_context(&r->context, entry);

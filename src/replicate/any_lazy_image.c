@@ -1,6 +1,7 @@
 /* A table that any member writes to, as bytes: for the image that the log begins with, and for a member
  * that lacks more writes than are kept. */
 #include "replicate/any_lazy_parts.h"
+#include "replicate/limits.h"
 
 #define MAGIC 0x314c4154U /* "TAL1" */
 
@@ -23,15 +24,28 @@ static bool save_cells(const al_table *t, cairn_pack *pack)
     return true;
 }
 
-static void save_kept(const al_table *t, bool whole, cairn_pack *pack)
+/* Many writes to few keys are far longer than the table. A member that lacks them after a crash
+ * gets a copy then, which is less to send. TB_LAST keeps them: a copy does not tell all
+ * that was dropped. */
+static bool is_copy_shorter(const al_table *t, size_t table_bytes)
 {
-    for (uint32_t i = 0; i < t->have.count; i++) {
-        const al_kept *kept = i < t->kept_room ? &t->kept[i] : NULL;
-        size_t count = !whole || kept == NULL ? 0 : kept->records.count;
+    return t->rule != TB_LAST && t->held > TB_IMAGE_KEPT && t->held / 2 > table_bytes;
+}
 
-        cairn_pack_u64(pack, !whole || kept == NULL ? t->have.dots[i].number : kept->floor);
-        cairn_pack_u64(pack, count);
-        for (size_t j = 0; j < count; j++) {
+/* Own writes that are not in the table yet are in each whole image. */
+static void save_kept(const al_table *t, bool whole, size_t table_bytes, cairn_pack *pack)
+{
+    const bool all = whole && !is_copy_shorter(t, table_bytes);
+
+    for (uint32_t i = 0; i < t->have.count; i++) {
+        const al_kept *kept = whole && i < t->kept_room ? &t->kept[i] : NULL;
+        const uint64_t floor = all && kept != NULL ? kept->floor : t->have.dots[i].number;
+        const size_t first = kept == NULL ? 0 : al_after(kept, floor);
+        const size_t end = kept == NULL ? 0 : kept->records.count;
+
+        cairn_pack_u64(pack, floor);
+        cairn_pack_u64(pack, end - first);
+        for (size_t j = first; j < end; j++) {
             const al_record *record = tb_queue_at(&kept->records, j, sizeof(al_record));
 
             cairn_pack_text(pack, record->data, record->bytes);
@@ -51,7 +65,7 @@ bool al_image(const al_table *t, bool whole, cairn_pack *pack)
     if (!save_cells(t, pack)) {
         return false;
     }
-    save_kept(t, whole, pack);
+    save_kept(t, whole, pack->bytes - begin, pack);
     if (cairn_pack_ok(pack)) {
         cairn_pack_u64(pack, tb_hash(pack->data + begin, pack->bytes - begin));
     }
@@ -94,7 +108,7 @@ static bool load_kept(al_table *t, cairn_unpack *in)
 
             in->bad = in->bad || !good || write.dot.id != origin.id || write.dot.generation != origin.generation;
             good = in->bad || al_keep(t, &write, data, bytes);
-            free((void *)write.change.seen);
+            al_write_end(&write);
             if (!good) {
                 return false;
             }

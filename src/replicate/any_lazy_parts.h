@@ -4,6 +4,7 @@
 #define CAIRN_REPLICATE_ANY_LAZY_PARTS_H
 
 #include "replicate/clients.h"
+#include "replicate/fifo_memory.h"
 #include "replicate/map.h"
 #include "replicate/merge.h"
 #include "replicate/queue.h"
@@ -21,7 +22,8 @@ enum { AL_WRITE = 1, AL_PIECE, AL_WORD = 16, AL_BATCH, AL_ASK, AL_COPY, AL_GOT }
 typedef struct al_entry {
     tb_entry entry;
     tb_cell cell;
-    uint64_t *ahead; /* numbers of own writes that are not durable, and that no other one of them replaces */
+    uint64_t context_sum; /* that ends the context of a read; 0: not known since the cell changed */
+    uint64_t *ahead;      /* numbers of own writes that are not durable, and that no other one of them replaces */
     uint32_t ahead_count, ahead_room;
     int64_t total; /* TB_COUNTER: with the last one of these */
 } al_entry;
@@ -33,7 +35,8 @@ typedef struct al_write {
     uint64_t client, sequence;
     const char *key;
     size_t key_bytes;
-    tb_change change; /* seen: malloced */
+    tb_change change; /* seen: `few`, or malloced */
+    tb_dot few[4];
 } al_write;
 
 typedef struct al_record {
@@ -46,6 +49,7 @@ typedef struct al_record {
 typedef struct al_kept {
     uint64_t floor;   /* those up to it are not kept */
     tb_queue records; /* al_record */
+    tb_fifo_memory memory;
 } al_kept;
 
 /* TB_LAST dropped this part, which the other one's writer had not seen. */
@@ -62,7 +66,7 @@ typedef struct al_table {
     size_t held;    /* bytes of records */
     uint64_t clock; /* the highest number that was seen */
     tb_clients clients;
-    uint64_t keys, tombstones, digest;
+    uint64_t keys, tombstones;
     tb_queue gone; /* al_gone: deletes of TB_LAST, in the order that they came */
     al_drop *drop;
     al_split *split;          /* both may be NULL */
@@ -77,7 +81,8 @@ typedef struct al_gone {
     size_t key_bytes;
 } al_gone;
 
-bool al_write_read(const void *data, size_t bytes, al_write *write); /* free write->change.seen, also of a false one */
+bool al_write_read(const void *data, size_t bytes, al_write *write); /* end it, also a false one */
+void al_write_end(al_write *write);
 al_entry *al_find(const al_table *t, const char *key, size_t key_bytes); /* NULL: none */
 al_entry *al_make(al_table *t, const char *key, size_t key_bytes);       /* NULL: no memory */
 bool al_exists(const al_table *t, const al_entry *entry);                /* a reader gets a value */
@@ -94,6 +99,7 @@ size_t al_after(const al_kept *kept, uint64_t number); /* the first one that is 
 /* What all of these have, all being `count` vectors, goes; and what is too much. */
 void al_trim(al_table *t, const tb_vector *const *all, uint32_t count);
 void al_free(al_table *t);
+uint64_t al_digest(const al_table *t);
 bool al_table_check(const al_table *t, const char **broken);
 
 /* --- as bytes: any_lazy_image.c --- */
@@ -110,8 +116,10 @@ typedef struct al_peer {
     uint32_t lacking;        /* so many words ago it had what is not here, and is not kept there */
     tb_vector have;          /* that is durable there, */
     tb_vector got;           /* and what was in its table, by its newest word */
+    tb_vector had;           /* the same by the word before */
     tb_vector mine, earlier; /* what was here when it said so last, and the time before */
     uint64_t sent;           /* own writes, up to here */
+    uint64_t repeated_at;    /* when it was last sent what it lacked; 0: never */
     tb_echo echo;            /* of its newest word */
     tb_fresh fresh;          /* what it had answered is here: its own writes have these numbers */
     tb_copy_out copy;
@@ -146,6 +154,8 @@ struct tb_replica {
     bool lacked_known;  /* false: something has happened since */
     cairn_pack context; /* of the last read */
     cairn_pack record;  /* the own write that is being made */
+    tb_vector replaced; /* memory for the dots that it replaces */
+    cairn_pack batch;   /* the last one: new memory for each would cost page faults */
     tb_stats stats;
 };
 
@@ -168,6 +178,7 @@ void al_see(tb_token *token, tb_replica *r, const tb_token *before); /* the toke
 uint64_t al_next_number(tb_replica *r);
 bool al_log(tb_replica *r, const void *data, size_t bytes, const tb_dot *dot);
 cairn_pack al_message(const tb_replica *r, int kind);
+void al_begin_message(const tb_replica *r, int kind, cairn_pack *pack); /* the same in used memory */
 
 /* --- what replicas tell each other: any_lazy_ship.c --- */
 

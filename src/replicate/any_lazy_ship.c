@@ -14,6 +14,7 @@ void al_end_peer(al_peer *peer)
 {
     free(peer->have.dots);
     free(peer->got.dots);
+    free(peer->had.dots);
     free(peer->mine.dots);
     free(peer->earlier.dots);
     tb_copy_out_end(&peer->copy);
@@ -132,36 +133,45 @@ static bool send_writes(tb_replica *r, al_peer *peer, const tb_dot *origin, uint
         return false;
     }
     while (*number < last && *number >= kept->floor && most-- > 0) {
-        cairn_pack pack = al_message(r, AL_BATCH);
-
+        al_begin_message(r, AL_BATCH, &r->batch);
         while (*number < last) {
             const al_record *record = tb_queue_at(&kept->records, at, sizeof(al_record));
 
-            if (!tb_batch_add(&pack, record->data, record->bytes)) {
+            if (!tb_batch_add(&r->batch, record->data, record->bytes)) {
                 break;
             }
             *number = record->number;
             at++;
         }
-        if (!tb_ship(&r->host, &r->stats, peer->id, &pack)) {
+        if (!tb_send(&r->host, &r->stats, peer->id, &r->batch)) {
             return false;
         }
     }
     return true;
 }
 
-/* What it lacks, though it was here a period ago; of others' writes two, since they tell it first. */
-static bool send_missing(tb_replica *r, al_peer *peer)
+/* What it lacks, though it was here a period ago; of others' writes two, since they tell it first.
+ * A member that gets further is only slow. What it lacks is on its way, and more would slow it.
+ *
+ * echo: the time of the newest word from here that it had heard. A word that is older than the last
+ * repeat causes no other one. After a cut hundreds of such words come at once. */
+static bool send_missing(tb_replica *r, al_peer *peer, uint64_t echo)
 {
+    const bool knows_last = peer->repeated_at == 0 || echo > peer->repeated_at;
+
     for (uint32_t i = 0; i < r->table.have.count; i++) {
         tb_dot origin = r->table.have.dots[i];
         bool own = origin.id == r->options.self && origin.generation == r->options.generation;
         bool theirs = origin.id == peer->id && origin.generation == peer->generation;
         uint64_t there = tb_vector_of(&peer->got, origin.id, origin.generation);
         uint64_t due = tb_vector_of(own ? &peer->mine : &peer->earlier, origin.id, origin.generation);
+        bool stands = there <= tb_vector_of(&peer->had, origin.id, origin.generation);
 
-        if (there < due && !theirs && !send_writes(r, peer, &origin, &there, WINDOW)) {
-            return false;
+        if (there < due && !theirs && stands && knows_last) {
+            peer->repeated_at = r->now;
+            if (!send_writes(r, peer, &origin, &there, WINDOW)) {
+                return false;
+            }
         }
         if (own && there > peer->sent) {
             peer->sent = there;
@@ -311,8 +321,9 @@ static bool hear_word(tb_replica *r, al_peer *peer, cairn_unpack *in)
         peer->heard = true;
         peer->sent = tb_vector_of(&peer->got, r->options.self, r->options.generation);
     }
-    good = good && send_missing(r, peer) && copy_vector(&peer->earlier, &peer->mine) &&
-           copy_vector(&peer->mine, &r->table.have) && (!is_stuck(r, peer, lacks) || ask_for_copy(r, peer));
+    good = good && send_missing(r, peer, mine ? echo : 0) && copy_vector(&peer->had, &peer->got) &&
+           copy_vector(&peer->earlier, &peer->mine) && copy_vector(&peer->mine, &r->table.have) &&
+           (!is_stuck(r, peer, lacks) || ask_for_copy(r, peer));
     al_forget_old(r);
     if (peer->joining && tb_vector_covers(&peer->have, &peer->earlier) && peer->earlier.count > 0) {
         r->host.caught_up(r->host.context, peer->id);
@@ -339,7 +350,7 @@ static int take_write(tb_replica *r, const uint8_t *data, size_t bytes)
                 ? 1
                 : -1;
     }
-    free((void *)write.change.seen);
+    al_write_end(&write);
     return result;
 }
 

@@ -11,7 +11,6 @@ bool al_write_read(const void *data, size_t bytes, al_write *write)
     tb_change *change = &write->change;
     tb_dot *seen = NULL;
 
-    *write = (al_write){0};
     write->dot.id = cairn_unpack_u32(&in);
     write->dot.generation = cairn_unpack_u32(&in);
     write->dot.number = cairn_unpack_u64(&in);
@@ -25,7 +24,11 @@ bool al_write_read(const void *data, size_t bytes, al_write *write)
     good = good && !in.bad && write->dot.number > write->before && write->dot.number >> AL_NUMBER_BITS == 0 &&
            write->key_bytes <= TB_KEY_MAX && change->part.bytes <= TB_VALUE_MAX && change->part.kind <= TB_GONE &&
            cairn_unpack_left(&in) == change->seen_count * sizeof(tb_dot);
-    seen = good ? malloc((change->seen_count + 1) * sizeof(tb_dot)) : NULL;
+    if (good) {
+        size_t room = change->seen_count * sizeof(tb_dot);
+
+        seen = room <= sizeof write->few ? write->few : malloc(room);
+    }
     for (uint32_t i = 0; seen != NULL && i < change->seen_count; i++) {
         seen[i].id = cairn_unpack_u32(&in);
         seen[i].generation = cairn_unpack_u32(&in);
@@ -33,6 +36,13 @@ bool al_write_read(const void *data, size_t bytes, al_write *write)
     }
     change->seen = seen;
     return seen != NULL;
+}
+
+void al_write_end(al_write *write)
+{
+    if (write->change.seen != write->few) {
+        free((void *)write->change.seen);
+    }
 }
 
 al_kept *al_kept_of(al_table *t, const tb_dot *dot)
@@ -80,13 +90,18 @@ size_t al_after(const al_kept *kept, uint64_t number)
 bool al_keep(al_table *t, const al_write *write, const void *data, size_t bytes)
 {
     al_kept *kept = al_kept_of(t, &write->dot);
-    al_record record = {write->dot.number, malloc(bytes), bytes};
+    al_record *record = NULL;
 
-    if (kept == NULL || record.data == NULL || !tb_queue_add(&kept->records, &record, sizeof record)) {
-        free(record.data);
+    if (kept == NULL || !tb_queue_add(&kept->records, &(al_record){write->dot.number, NULL, bytes}, sizeof *record)) {
         return false;
     }
-    memcpy(record.data, data, bytes);
+    record = tb_queue_at(&kept->records, kept->records.count - 1, sizeof *record);
+    record->data = tb_fifo_take(&kept->memory, bytes);
+    if (record->data == NULL) {
+        kept->records.count--;
+        return false;
+    }
+    memcpy(record->data, data, bytes);
     t->held += bytes;
     return true;
 }
@@ -97,7 +112,7 @@ static void drop_first(al_table *t, al_kept *kept)
 
     kept->floor = record->number;
     t->held -= record->bytes;
-    free(record->data);
+    tb_fifo_free_oldest(&kept->memory);
     tb_queue_drop(&kept->records);
 }
 
@@ -125,16 +140,26 @@ void al_trim(al_table *t, const tb_vector *const *all, uint32_t count)
 
 /* --- entries --- */
 
-static uint64_t digest_of(const al_table *t, const al_entry *entry)
+uint64_t al_digest(const al_table *t)
 {
-    uint64_t both[2] = {entry->entry.hash, tb_cell_digest(t->rule, &entry->cell)};
+    uint64_t sum = 0;
 
-    return both[1] == 0 ? 0 : tb_hash(both, sizeof both);
+    for (tb_entry *at = tb_map_next(&t->map, NULL); at != NULL; at = tb_map_next(&t->map, at)) {
+        uint64_t both[2] = {at->hash, tb_cell_digest(t->rule, &((const al_entry *)at)->cell)};
+
+        sum += both[1] == 0 ? 0 : tb_hash(both, sizeof both);
+    }
+    return sum;
 }
 
 bool al_exists(const al_table *t, const al_entry *entry)
 {
-    return tb_cell_digest(t->rule, &entry->cell) != 0;
+    for (uint32_t i = 0; i < entry->cell.count; i++) {
+        if (entry->cell.parts[i].kind == TB_VALUE || t->rule == TB_COUNTER) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static uint64_t tombstones_of(const al_entry *entry)
@@ -150,10 +175,7 @@ static uint64_t tombstones_of(const al_entry *entry)
 /* Before and after a change of the cell. */
 static void uncount(al_table *t, const al_entry *entry)
 {
-    uint64_t digest = digest_of(t, entry);
-
-    t->digest -= digest;
-    t->keys -= digest != 0;
+    t->keys -= al_exists(t, entry);
     t->tombstones -= tombstones_of(entry);
 }
 
@@ -167,12 +189,10 @@ static bool is_split(const al_table *t, const al_entry *entry)
     return shown > 1;
 }
 
-static void count(al_table *t, const al_entry *entry)
+static void count(al_table *t, al_entry *entry)
 {
-    uint64_t digest = digest_of(t, entry);
-
-    t->digest += digest;
-    t->keys += digest != 0;
+    entry->context_sum = 0;
+    t->keys += al_exists(t, entry);
     t->tombstones += tombstones_of(entry);
     if (t->split != NULL && entry->cell.count > 1 && is_split(t, entry)) {
         t->split(t->context, entry);
@@ -350,6 +370,7 @@ void al_free(al_table *t)
             drop_first(t, &t->kept[i]);
         }
         free(t->kept[i].records.items);
+        tb_fifo_end(&t->kept[i].memory);
     }
     for (tb_entry *at = tb_map_next(&t->map, NULL); at != NULL; at = tb_map_next(&t->map, at)) {
         tb_cell_free(&((al_entry *)at)->cell);
@@ -382,17 +403,17 @@ static const char *check_entry(const al_table *t, const al_entry *entry)
 
 bool al_table_check(const al_table *t, const char **broken)
 {
-    uint64_t digest = 0;
+    uint64_t keys = 0;
 
     *broken = NULL;
     for (tb_entry *at = tb_map_next(&t->map, NULL); at != NULL; at = tb_map_next(&t->map, at)) {
         const char *wrong = check_entry(t, (al_entry *)at);
 
-        digest += digest_of(t, (al_entry *)at);
+        keys += tb_cell_digest(t->rule, &((al_entry *)at)->cell) != 0;
         *broken = wrong != NULL ? wrong : *broken;
     }
-    if (digest != t->digest) {
-        *broken = "the digest is not that of the table";
+    if (keys != t->keys) {
+        *broken = "the number of keys is not that of the table";
     }
     for (uint32_t i = 0; i < t->have.count && i < t->kept_room; i++) {
         uint64_t before = t->kept[i].floor;

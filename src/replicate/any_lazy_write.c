@@ -235,7 +235,7 @@ static bool write_now(tb_replica *r, const tb_request *request)
 {
     const tb_write *write = request->write;
     al_entry *entry = al_make(&r->table, write->key, write->key_bytes);
-    replaced x = {.good = true};
+    replaced x = {.dots = {.dots = r->replaced.dots, .room = r->replaced.room}, .good = true};
     char text[TB_NUMBER_TEXT];
     const void *value = write->value;
     size_t bytes = write->bytes;
@@ -258,7 +258,7 @@ static bool write_now(tb_replica *r, const tb_request *request)
         good = log_write(r, request, &x, value, bytes) && note_ahead(r, entry, &x, r->last);
         entry->total = total;
     }
-    free(x.dots.dots);
+    r->replaced = x.dots;
     return good;
 }
 
@@ -357,9 +357,11 @@ void al_answer_writes(tb_replica *r)
 {
     uint64_t durable = tb_vector_of(&r->table.have, r->options.self, r->options.generation);
     tb_value made = {.key = "", .value = "", .version = {.replica = r->options.self}};
-    tb_answer with = {.status = CAIRN_OK, .values = &made};
+    tb_answer with;
     bool seen = false;
 
+    tb_answer_begin(&with);
+    with.values = &made;
     while (r->waiting.writers.count > 0) {
         tb_writer writer = *(tb_writer *)tb_queue_at(&r->waiting.writers, 0, sizeof(tb_writer));
 

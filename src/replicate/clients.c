@@ -9,6 +9,9 @@ enum { ROOM_FIRST = 2 };
 
 static tb_client *find(const tb_clients *clients, uint64_t client)
 {
+    if (clients->newest != NULL && memcmp(clients->newest->entry.key, &client, sizeof client) == 0) {
+        return clients->newest;
+    }
     return (tb_client *)tb_map_find(&clients->map, (const char *)&client, sizeof client);
 }
 
@@ -70,6 +73,7 @@ static bool forget_old(tb_clients *clients)
     for (tb_entry *at = tb_map_next(&clients->map, NULL); at != NULL; at = tb_map_next(&clients->map, at)) {
         all[count++] = (tb_client *)at;
     }
+    clients->newest = NULL;
     qsort(all, count, sizeof(tb_client *), by_last);
     for (size_t i = 0; i + TB_CLIENTS < count; i++) {
         free(all[i]->done);
@@ -88,10 +92,14 @@ bool tb_clients_add(tb_clients *clients, uint64_t client, const tb_done *done)
     if (!forget_old(clients)) {
         return false;
     }
-    of = (tb_client *)tb_map_make(&clients->map, (const char *)&client, sizeof client, sizeof(tb_client));
+    of = find(clients, client);
+    if (of == NULL) {
+        of = (tb_client *)tb_map_make(&clients->map, (const char *)&client, sizeof client, sizeof(tb_client));
+    }
     if (of == NULL || (of->room == 0 && !widen(of))) {
         return false;
     }
+    clients->newest = of;
     of->highest = done->sequence > of->highest ? done->sequence : of->highest;
     of->last = when > of->last ? when : of->last;
     at = &of->done[done->sequence & (of->room - 1)];
@@ -171,4 +179,5 @@ void tb_clients_free(tb_clients *clients)
         free(((tb_client *)at)->done);
     }
     tb_map_free(&clients->map);
+    clients->newest = NULL;
 }

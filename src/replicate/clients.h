@@ -29,6 +29,7 @@ typedef struct tb_clients {
     tb_map map;
     bool counts; /* numbers do not rise from record to record: who wrote last is counted by `writes` */
     uint64_t writes;
+    tb_client *newest; /* that wrote last, and mostly is the next one; NULL: none */
 } tb_clients;
 
 typedef enum tb_known { TB_UNKNOWN, TB_KNOWN, TB_TOO_OLD /* to be remembered */ } tb_known;

@@ -21,21 +21,31 @@ static uint64_t word_at(const unsigned char *at)
     return word;
 }
 
+/* Fewer than eight bytes, with zeros behind them. */
+static uint64_t short_word_at(const unsigned char *at, size_t bytes)
+{
+    uint64_t word = 0;
+
+#if __BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__
+    for (size_t i = 0; i < bytes; i++) { /* a word that memcpy has just made is slow to load */
+        word |= (uint64_t)at[i] << (8 * i);
+    }
+#else
+    memcpy(&word, at, bytes);
+#endif
+    return word;
+}
+
 /* Eight bytes at a time, mixed as splitmix64 does. Images on disk end with it. */
 uint64_t tb_hash(const void *data, size_t bytes)
 {
     const unsigned char *at = data;
     uint64_t hash = 0x9e3779b97f4a7c15U ^ bytes;
-    uint64_t last = 0;
 
-    for (; bytes >= sizeof last; at += sizeof last, bytes -= sizeof last) {
+    for (; bytes >= sizeof hash; at += sizeof hash, bytes -= sizeof hash) {
         hash = mix(hash, word_at(at));
     }
-    if (bytes > 0) {
-        memcpy(&last, at, bytes);
-        hash = mix(hash, last);
-    }
-    return hash;
+    return bytes > 0 ? mix(hash, short_word_at(at, bytes)) : hash;
 }
 
 /* Four sums side by side: none waits for another one's multiplications. */

@@ -157,7 +157,10 @@ static bool put_in(tb_cell *cell, const tb_part *part)
     if (part->bytes > 0) {
         memcpy(copy.data, part->data, part->bytes);
     }
-    copy.hash = tb_hash_value(copy.data, copy.bytes);
+    if (cell->count == 1) {
+        cell->parts[0].hash = tb_hash_value(cell->parts[0].data, cell->parts[0].bytes);
+    }
+    copy.hash = cell->count == 0 ? 0 : tb_hash_value(part->data, part->bytes);
     memmove(cell->parts + at + 1, cell->parts + at, (cell->count - at) * sizeof(tb_part));
     cell->parts[at] = copy;
     cell->count++;
@@ -313,7 +316,7 @@ uint64_t tb_cell_digest(tb_merge rule, const tb_cell *cell)
         return cell->count == 0 ? 0 : tb_hash(text, tb_number_write(tb_cell_sum(cell), text));
     }
     for (uint32_t i = 0; i < cell->count; i++) {
-        digest += tb_cell_shows(cell, i) ? cell->parts[i].hash | 1 : 0;
+        digest += tb_cell_shows(cell, i) ? tb_hash_value(cell->parts[i].data, cell->parts[i].bytes) | 1 : 0;
     }
     return digest;
 }

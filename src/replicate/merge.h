@@ -42,7 +42,7 @@ typedef struct tb_part {
     tb_part_kind kind;
     uint8_t *data;
     size_t bytes;
-    uint64_t hash; /* of data */
+    uint64_t hash; /* of data, if the cell has other parts to compare it with */
 } tb_part;
 
 typedef struct tb_cell {

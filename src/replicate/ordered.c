@@ -26,7 +26,7 @@ const char *tb_ordered_refuses(const tb_request *request)
         const tb_write *write = &request->write[i];
 
         if (write->kind == TB_ADD || write->kind == TB_REMOVE) {
-            return "only a table without a primary adds and removes";
+            return "only counters and sets of a --lazy --any table are added to and taken from";
         }
         if (write->key_bytes == 0 || write->key_bytes > TB_KEY_MAX || write->bytes > TB_VALUE_MAX) {
             return "a key has 1 to 1024 bytes, and a value at most 32768";

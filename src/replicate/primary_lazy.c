@@ -37,12 +37,18 @@
 
 /* --- log and messages --- */
 
+void pl_begin_message(const tb_replica *r, int kind, cairn_pack *pack)
+{
+    pack->bytes = 0;
+    cairn_pack_u8(pack, (uint8_t)kind);
+    cairn_pack_u64(pack, r->view.epoch);
+}
+
 cairn_pack pl_message(const tb_replica *r, int kind)
 {
     cairn_pack pack = {0};
 
-    cairn_pack_u8(&pack, (uint8_t)kind);
-    cairn_pack_u64(&pack, r->view.epoch);
+    pl_begin_message(r, kind, &pack);
     return pack;
 }
 
@@ -265,6 +271,7 @@ static void close_it(tb_replica *r)
     pl_free(&r->order);
     free(r->pending.items);
     free(r->record.data);
+    free(r->batch.data);
     free(r);
 }
 
@@ -356,7 +363,7 @@ static uint64_t position(const tb_replica *r)
 
 static uint64_t digest(const tb_replica *r)
 {
-    return r->order.digest;
+    return pl_digest(&r->order);
 }
 
 static void stats(const tb_replica *r, tb_stats *out)

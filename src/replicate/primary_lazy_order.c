@@ -5,7 +5,7 @@
 #include "replicate/limits.h"
 #include "replicate/primary_lazy_parts.h"
 
-enum { RECORDS_FIRST = 64 };
+enum { RECORDS_FIRST = 64, FETCH_AHEAD = 8 };
 
 /* --- values --- */
 
@@ -33,7 +33,6 @@ bool pl_value_make(pl_value *value, const void *data, size_t bytes)
     if (value->of != NULL) {
         value->data = value->of->data;
         value->bytes = bytes;
-        value->hash = tb_hash_value(data, bytes);
     }
     return value->of != NULL;
 }
@@ -53,7 +52,6 @@ static bool take_value(const pl_record *record, const pl_change *change, pl_valu
     value->of = record->of;
     value->data = change->value;
     value->bytes = change->bytes;
-    value->hash = tb_hash_value(change->value, change->bytes);
     return true;
 }
 
@@ -109,6 +107,10 @@ static void free_record(pl_order *o, pl_record *record)
 void pl_trim(pl_order *o)
 {
     while (o->first <= o->applied && (o->held > TB_MOST_BYTES || (o->held > TB_KEEP_BYTES && o->first <= o->safe))) {
+        const pl_record *later = pl_record_at(o, o->first + FETCH_AHEAD);
+
+        __builtin_prefetch(later->of, 1); /* these are old, and in no cache. NULL does no harm */
+        __builtin_prefetch(later->old.of, 1);
         free_record(o, record_at(o, o->first));
         o->first++;
     }
@@ -116,20 +118,28 @@ void pl_trim(pl_order *o)
 
 /* --- the table --- */
 
-static uint64_t digest_of(const pl_entry *entry)
+/* A sum over all keys and values, so their order does not matter. */
+uint64_t pl_digest(const pl_order *o)
 {
-    uint64_t both[2] = {entry->entry.hash, entry->value.hash};
+    uint64_t sum = 0;
 
-    return entry->value.version.number == 0 ? 0 : tb_hash(both, sizeof both);
+    for (tb_entry *at = tb_map_next(&o->map, NULL); at != NULL; at = tb_map_next(&o->map, at)) {
+        const pl_value *value = &((const pl_entry *)at)->value;
+
+        if (value->version.number != 0) {
+            uint64_t both[2] = {at->hash, tb_hash_value(value->data, value->bytes)};
+
+            sum += tb_hash(both, sizeof both);
+        }
+    }
+    return sum;
 }
 
 /* The old one is the caller's. An entry without a value goes, unless a record that is not applied has one. */
 static void set_value(pl_order *o, pl_entry *entry, const pl_value *value)
 {
-    o->digest -= digest_of(entry);
     o->keys -= entry->value.version.number != 0;
     entry->value = *value;
-    o->digest += digest_of(entry);
     o->keys += entry->value.version.number != 0;
     if (entry->value.version.number == 0 && entry->logged == 0) {
         tb_map_remove(&o->map, &entry->entry);
@@ -156,39 +166,44 @@ bool pl_set(pl_order *o, const char *key, size_t key_bytes, const pl_value *valu
     return entry != NULL;
 }
 
-pl_record *pl_keep(pl_order *o, const void *data, size_t bytes)
+/* The head is read from `data`: the copy is in memory that the processor has yet to fetch. */
+static pl_record *keep(pl_order *o, const pl_head *head, const void *data, size_t bytes)
 {
     pl_record record = {.bytes = bytes, .held = bytes + sizeof(pl_record), .of = make_bytes(data, bytes)};
-    pl_head head;
 
     if (record.of == NULL || !widen(o)) {
         free(record.of);
         return NULL;
     }
-    head = pl_head_of(&record);
-    record.epoch = head.epoch;
-    record.replica = head.replica;
-    record.count = head.count;
-    if (head.count > 1 && (record.more = calloc(head.count - 1, sizeof(pl_value))) == NULL) {
+    record.epoch = head->epoch;
+    record.replica = head->replica;
+    record.count = head->count;
+    if (head->count > 1 && (record.more = calloc(head->count - 1, sizeof(pl_value))) == NULL) {
         free(record.of);
         return NULL;
     }
-    o->last = head.number;
+    o->last = head->number;
     *record_at(o, o->last) = record;
     o->held += record.held;
     return record_at(o, o->last);
 }
 
+pl_record *pl_keep(pl_order *o, const void *data, size_t bytes)
+{
+    pl_head head = pl_head_at(data, bytes);
+
+    return keep(o, &head, data, bytes);
+}
+
 bool pl_append(pl_order *o, const void *data, size_t bytes)
 {
-    pl_record *record = pl_keep(o, data, bytes);
-    pl_head head;
+    pl_head head = pl_head_at(data, bytes);
+    pl_record *record = keep(o, &head, data, bytes);
     pl_change change;
 
     if (record == NULL) {
         return false;
     }
-    head = pl_head_of(record);
     if (head.kind == PL_BEGIN && !pl_begin_epoch(o, head.epoch, head.number)) {
         return false;
     }
@@ -314,7 +329,6 @@ bool pl_take_back(pl_order *o, uint64_t to, pl_taken *taken, void *context)
 bool pl_order_check(const pl_order *o, const char **broken)
 {
     uint64_t keys = 0;
-    uint64_t digest = 0;
 
     *broken = o->applied > o->last || o->safe > o->last ? "a record is applied, or everywhere, that is not here" : NULL;
     for (uint32_t i = 1; i < o->epoch_count; i++) {
@@ -334,7 +348,6 @@ bool pl_order_check(const pl_order *o, const char **broken)
         const pl_entry *entry = (const pl_entry *)at;
 
         keys += entry->value.version.number != 0;
-        digest += digest_of(entry);
         if (entry->value.version.number > o->applied) {
             *broken = "a value is of a record that is not applied";
         }
@@ -342,8 +355,8 @@ bool pl_order_check(const pl_order *o, const char **broken)
             *broken = "a key waits for a record that is applied, or is not there";
         }
     }
-    if (keys != o->keys || digest != o->digest) {
-        *broken = "the digest is not that of the table";
+    if (keys != o->keys) {
+        *broken = "the number of keys is not that of the table";
     }
     return *broken == NULL;
 }

@@ -46,7 +46,6 @@ typedef struct pl_value {
     const uint8_t *data; /* in there */
     size_t bytes;
     tb_version version; /* number 0: there is no value */
-    uint64_t hash;      /* of data */
 } pl_value;
 
 typedef struct pl_entry {
@@ -81,12 +80,12 @@ typedef struct pl_order {
     uint32_t epoch_count, epoch_room;
     tb_clients clients;
     uint64_t keys;
-    uint64_t digest; /* the sum over all keys and values, so their order does not matter */
 } pl_order;
 
 /* primary_lazy_record.c */
 bool pl_head_read(const void *data, size_t bytes, pl_head *head); /* false: no such record. Looks at all of it */
 pl_head pl_head_of(const pl_record *record);                      /* the same of one that is kept */
+pl_head pl_head_at(const void *data, size_t bytes);               /* of one that is known to be good */
 bool pl_change_read(pl_head *head, pl_change *change);            /* the next one */
 
 /* false: no memory. pl_head_read has taken the record, and it is the next one (head.number == last + 1). */
@@ -107,6 +106,7 @@ void pl_free(pl_order *o);
 const pl_record *pl_record_at(const pl_order *o, uint64_t number); /* of first .. last */
 pl_value *pl_old(pl_record *record, uint32_t change);
 const pl_entry *pl_find(const pl_order *o, const char *key, size_t key_bytes);
+uint64_t pl_digest(const pl_order *o);
 bool pl_order_check(const pl_order *o, const char **broken);
 
 /* --- whose records they are: primary_lazy_epochs.c --- */
@@ -172,6 +172,7 @@ struct tb_replica {
 
     tb_waiting waiting;
     cairn_pack record; /* the one that is being made */
+    cairn_pack batch;  /* the last one: new memory for each would cost page faults */
     tb_stats stats;
 };
 
@@ -188,6 +189,7 @@ enum { PL_FINE, PL_NEEDS_START, PL_NEEDS_COPY, PL_GAP };     /* how a member is 
 enum { PL_EPOCHS_TOLD = 8192 };
 
 cairn_pack pl_message(const tb_replica *r, int kind);
+void pl_begin_message(const tb_replica *r, int kind, cairn_pack *pack); /* the same in used memory */
 /* When the record is durable, so is the order up to this number. false: no memory. */
 bool pl_log(tb_replica *r, const void *data, size_t bytes, uint64_t number);
 bool pl_log_shipped(tb_replica *r, const void *data, size_t bytes, uint64_t number); /* late, if nobody waits */

@@ -9,25 +9,31 @@ bool pl_change_read(pl_head *head, pl_change *change)
     return !head->rest.bad;
 }
 
-static void read_head(cairn_unpack *in, pl_head *head)
+/* head->rest is bad if the bytes are too few. */
+pl_head pl_head_at(const void *data, size_t bytes)
 {
-    head->kind = (pl_kind)cairn_unpack_u8(in);
-    head->number = cairn_unpack_u64(in);
-    head->epoch = cairn_unpack_u64(in);
-    head->replica = cairn_unpack_u32(in);
-    head->client = cairn_unpack_u64(in);
-    head->sequence = cairn_unpack_u64(in);
-    head->status = cairn_unpack_u32(in);
-    head->count = cairn_unpack_u32(in);
-    head->rest = *in;
+    cairn_unpack in = {.data = data, .bytes = bytes};
+    pl_head head;
+
+    head.kind = (pl_kind)cairn_unpack_u8(&in);
+    head.number = cairn_unpack_u64(&in);
+    head.epoch = cairn_unpack_u64(&in);
+    head.replica = cairn_unpack_u32(&in);
+    head.client = cairn_unpack_u64(&in);
+    head.sequence = cairn_unpack_u64(&in);
+    head.status = cairn_unpack_u32(&in);
+    head.count = cairn_unpack_u32(&in);
+    head.rest = in;
+    return head;
 }
 
 bool pl_head_read(const void *data, size_t bytes, pl_head *head)
 {
-    cairn_unpack in = {.data = data, .bytes = bytes};
+    cairn_unpack in;
     pl_change change;
 
-    read_head(&in, head);
+    *head = pl_head_at(data, bytes);
+    in = head->rest;
     if (in.bad || head->number == 0 || head->epoch == 0 || head->count > TB_WRITES_MAX ||
         (head->kind != PL_WRITES && (head->kind != PL_BEGIN || head->count != 0))) {
         return false;
@@ -46,9 +52,5 @@ bool pl_head_read(const void *data, size_t bytes, pl_head *head)
 
 pl_head pl_head_of(const pl_record *record)
 {
-    cairn_unpack in = {.data = record->of->data, .bytes = record->bytes};
-    pl_head head;
-
-    read_head(&in, &head);
-    return head;
+    return pl_head_at(record->of->data, record->bytes);
 }

@@ -29,25 +29,26 @@ static bool send_start(tb_replica *r, pl_peer *peer)
 /* Records behind what was sent, as many as go into one message; none of them is a sign of life. */
 static bool send_batch(tb_replica *r, pl_peer *peer)
 {
-    cairn_pack pack = pl_message(r, PL_BATCH);
+    cairn_pack *pack = &r->batch;
 
-    cairn_pack_u64(&pack, r->order.safe);
-    cairn_pack_u64(&pack, r->durable);
-    cairn_pack_u64(&pack, peer->echo.life);
-    cairn_pack_u64(&pack, r->now < r->lease ? peer->echo.time : 0);
+    pl_begin_message(r, PL_BATCH, pack);
+    cairn_pack_u64(pack, r->order.safe);
+    cairn_pack_u64(pack, r->durable);
+    cairn_pack_u64(pack, peer->echo.life);
+    cairn_pack_u64(pack, r->now < r->lease ? peer->echo.time : 0);
     if (peer->sent <= peer->got) {
         peer->heard_at = r->now;
     }
     while (peer->sent < r->durable) {
         const pl_record *record = pl_record_at(&r->order, peer->sent + 1);
 
-        if (!tb_batch_add(&pack, record->of->data, record->bytes)) {
+        if (!tb_batch_add(pack, record->of->data, record->bytes)) {
             break;
         }
         peer->sent++;
     }
     peer->sent_at = r->now;
-    return tb_ship(&r->host, &r->stats, peer->id, &pack);
+    return tb_send(&r->host, &r->stats, peer->id, pack);
 }
 
 static bool send_piece(tb_replica *r, pl_peer *peer)

@@ -4,15 +4,21 @@
 
 enum { HEAD = 64 }; /* more than the head of a batch, and than what is around a record */
 
+bool tb_send(const tb_host *host, tb_stats *stats, uint32_t to, const cairn_pack *message)
+{
+    if (!cairn_pack_ok(message)) {
+        return false;
+    }
+    stats->messages++;
+    stats->message_bytes += message->bytes;
+    host->send(host->context, to, message->data, message->bytes);
+    return true;
+}
+
 bool tb_ship(const tb_host *host, tb_stats *stats, uint32_t to, cairn_pack *message)
 {
-    bool good = cairn_pack_ok(message);
+    bool good = tb_send(host, stats, to, message);
 
-    if (good) {
-        stats->messages++;
-        stats->message_bytes += message->bytes;
-        host->send(host->context, to, message->data, message->bytes);
-    }
     free(message->data);
     return good;
 }

@@ -6,7 +6,9 @@
 #include "replicate/pieces.h"
 #include "replicate/table.h"
 
-/* Sends the message, and frees it. false: no memory. */
+/* Sends the message. Its memory stays for the next one. false: no memory. */
+bool tb_send(const tb_host *host, tb_stats *stats, uint32_t to, const cairn_pack *message);
+/* The same, and frees it. */
 bool tb_ship(const tb_host *host, tb_stats *stats, uint32_t to, cairn_pack *message);
 
 /* Logs what another replica has on disk already. Nobody waits for it, unless this one is joining. */

@@ -247,7 +247,8 @@ typedef struct tb_core {
     cairn_status (*load)(tb_replica *r, const void *image, size_t bytes);
     cairn_status (*redo)(tb_replica *r, const void *record, size_t bytes);
     /* Everything that is committed or durable here: records before this call are needed no more once
-     * the image is durable. Equal tables give equal images where the core can say so. */
+     * the image is durable. Equal tables give equal images where the core can say so. It is
+     * appended to what the pack has. */
     cairn_status (*save)(tb_replica *r, cairn_pack *pack);
 
     bool (*view)(tb_replica *r, const tb_view *view, uint64_t now);

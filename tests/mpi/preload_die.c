@@ -10,6 +10,7 @@
  *               after-confirmed   ... and it has the name snapshot.h5
  *   DIE_SAID  a line for each record that gets a name: launch, "proposed" or "confirmed", path; "died" in its place
  *             when the process dies there.
+ *   DIE_SLOW  if set, each sync of a log takes 0.1 s after the death.
  *   LINGER    what the job waits in each step, in microseconds (--work). In a launch that is to die it waits a hundred times as long
  *             until then: it cannot end before, and needs few steps after. */
 #include "base/environment.h"
@@ -22,6 +23,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/syscall.h>
+#include <sys/uio.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -83,9 +85,10 @@ static void die_if(const char *point, int count, const char *path)
 {
     char mark[4200];
 
-    if (is_planned(point, count)) {
+    /* A spare that takes the dead one's place lives. */
+    if (is_planned(point, count) && access(mark_of_death(mark, sizeof mark), F_OK) != 0) {
         say("died", path);
-        (void)close(open(mark_of_death(mark, sizeof mark), O_WRONLY | O_CREAT | O_CLOEXEC, 0644));
+        (void)close(open(mark, O_WRONLY | O_CREAT | O_CLOEXEC, 0644));
         (void)kill(getpid(), SIGKILL);
         for (;;) {
             (void)pause();
@@ -128,21 +131,51 @@ int rename(const char *from, const char *to)
     return result;
 }
 
-/* The first sync of the log after the record was proposed. */
+/* The first sync of the log after the record was proposed. count 0: none was. */
+static void die_at_sync(const char *point, int count)
+{
+    if (count > 0) {
+        die_if(point, count, last_path);
+    }
+}
+
+static void be_slow(void)
+{
+    const struct timespec pause = {.tv_nsec = 100000000};
+    char mark[4200];
+
+    if (getenv("DIE_SLOW") != NULL && access(mark_of_death(mark, sizeof mark), F_OK) == 0) {
+        (void)syscall(SYS_nanosleep, &pause, NULL);
+    }
+}
+
 int fdatasync(int fd)
 {
     int count = atomic_load(&syncs);
 
-    if (count > 0) {
-        die_if("before-sync", count, last_path);
-    }
+    be_slow();
+    die_at_sync("before-sync", count);
     if (syscall(SYS_fdatasync, fd) != 0) {
         return -1;
     }
-    if (count > 0) {
-        die_if("after-sync", count, last_path);
-    }
+    die_at_sync("after-sync", count);
     return 0;
+}
+
+ssize_t pwritev2(int fd, const struct iovec *pieces, int count, off_t offset, int flags)
+{
+    int proposal = (flags & RWF_DSYNC) != 0 ? atomic_load(&syncs) : 0;
+    ssize_t written;
+
+    if ((flags & RWF_DSYNC) != 0) {
+        be_slow();
+    }
+    die_at_sync("before-sync", proposal);
+    written = syscall(SYS_pwritev2, fd, pieces, count, offset, 0L, flags);
+    if (written >= 0) {
+        die_at_sync("after-sync", proposal);
+    }
+    return written;
 }
 
 int nanosleep(const struct timespec *pause, struct timespec *rest)

@@ -4,10 +4,11 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/syscall.h>
+#include <sys/uio.h>
 #include <time.h>
 #include <unistd.h>
 
-int fdatasync(int fd)
+static void be_late(void)
 {
     static atomic_int syncs;
     const char *self = getenv("OMPI_COMM_WORLD_RANK");
@@ -20,5 +21,18 @@ int fdatasync(int fd)
 
         (void)nanosleep(&pause, NULL);
     }
+}
+
+int fdatasync(int fd)
+{
+    be_late();
     return (int)syscall(SYS_fdatasync, fd);
+}
+
+ssize_t pwritev2(int fd, const struct iovec *pieces, int count, off_t offset, int flags)
+{
+    if ((flags & RWF_DSYNC) != 0) {
+        be_late();
+    }
+    return syscall(SYS_pwritev2, fd, pieces, count, offset, 0L, flags);
 }

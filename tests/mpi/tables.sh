@@ -133,9 +133,11 @@ recorded() { # TABLE COMMAND...
     kv --table "$@" --session "$room/seen" --record "$room/$1" 2>"$room/why"
 }
 # misses TABLE MODEL: a write, and a read that does not wait for it, break the model. Commands of one shell
-# session ask the same process, so the read has a session of its own.
+# session ask the same process, so the read has a session of its own. Its pid chooses the process,
+# and must not rise by the same multiple of 3 with each try.
 misses() {
     kv --table "$1" put key "$((++count))" --record "$room/weak-$1" >"$room/number"
+    [ $((count % 2)) -eq 0 ] || env true
     setsid -w "$cairn" kv --table "$1" get key --level weak --record "$room/weak-$1" >"$room/number" 2>&1
     "$cairn" kv check "$room/weak-$1" --model "$2" >"$room/verdict" 2>&1
     [ $? -eq 65 ]
@@ -174,10 +176,17 @@ kv put coord/stop now >"$room/number"
 finish
 [ "$(grep -c 'table broken: siblings stay' "$err")" -le 3 ] || fail "a process says again and again that a program fails"
 
+# --- dropped, and created again ---
+
+unset CAIRN_SHIP
+for count in 1 3; do
+    run "$cairn" run --quiet --restarts 0 -n $count --dir "$room/again-$count" -- "$tools/program_dropped"
+    expect_code 0 "handles of a dropped table, on $count"
+done
+
 # --- all of them, in the middle of writes ---
 
 export CAIRN_DIR=$room/E CAIRN_IMAGE_AFTER=30000
-unset CAIRN_SHIP
 mkdir "$room/notes"
 has_written() { # so many keys of each process to each table; without the one that is killed if $2 is 001
     local process table size
@@ -215,7 +224,7 @@ echo "  $(cat "$room/why")"
 # A busy process may answer too late for this.
 says_full() {
     "$cairn" kv --timeout 1 --table full get 0 2>"$room/why"
-    [ $? -eq 75 ] && grep -q 'the disk of this process.s copy is full' "$room/why"
+    [ $? -eq 73 ] && grep -q 'the disks of its copies are full' "$room/why"
 }
 if small_disk 6M; then
     export CAIRN_DIR=$room/F

@@ -56,8 +56,8 @@ has_keys() {
 
 CAIRN_SHIP=60 start 3
 until_true 5 whole tail --lazy --primary || give_up "no table"
-for key in a b c; do
-    kv --table tail put $key 1 >"$room/number" || fail "put $key"
+for key in a b c; do # a zero byte must not damage the list
+    printf '1\0002' | kv --table tail put $key - >"$room/number" || fail "put $key"
 done
 lost tail 0 0 '0 acknowledged writes were lost' "before a failover"
 lost nosuch 1 0 'no such table' "a table that never was"

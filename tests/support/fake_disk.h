@@ -246,16 +246,17 @@ static inline cairn_status fake_write(void *context, const char *name, uint64_t 
     return status;
 }
 
-static inline cairn_status fake_sync(void *context, const char *name, cairn_error *error)
+/* Of the sectors from `first` on, and before `end`. */
+static inline cairn_status fake_sync_sectors(fake_disk *disk, const char *name, size_t first, size_t end,
+                                             cairn_error *error)
 {
-    fake_disk *disk = context;
     fake_file *file = fake_disk_file(disk, name);
     cairn_status status = fake_may(disk, FAKE_SYNC, name, error);
 
     if (status != CAIRN_OK || file == NULL) {
         return status != CAIRN_OK ? status : fake_missing(name, error);
     }
-    for (size_t i = 0; i < fake_sectors(file->bytes); i++) {
+    for (size_t i = first; i < end && i < fake_sectors(file->bytes); i++) {
         size_t at = i * FAKE_SECTOR;
 
         if (file->dirty[i] != 0) {
@@ -267,12 +268,20 @@ static inline cairn_status fake_sync(void *context, const char *name, cairn_erro
     return CAIRN_OK;
 }
 
+static inline cairn_status fake_sync(void *context, const char *name, cairn_error *error)
+{
+    return fake_sync_sectors(context, name, 0, SIZE_MAX, error);
+}
+
+/* As on a real disk, nothing else of the file becomes durable with it. */
 static inline cairn_status fake_persist(void *context, const char *name, uint64_t offset, const void *data,
                                         size_t bytes, cairn_error *error)
 {
     cairn_status status = fake_write(context, name, offset, data, bytes, error);
 
-    return status == CAIRN_OK ? fake_sync(context, name, error) : status;
+    return status == CAIRN_OK
+               ? fake_sync_sectors(context, name, (size_t)(offset / FAKE_SECTOR), fake_sectors(offset + bytes), error)
+               : status;
 }
 
 static inline cairn_status fake_rename(void *context, const char *from, const char *to, cairn_error *error)

@@ -89,6 +89,12 @@ static redo_table begin(redo *log, uint64_t created, const char *name)
     return table;
 }
 
+static void add_to_image(redo_image *image, const redo_table *table, const void *data, size_t bytes)
+{
+    cairn_pack_bytes(redo_image_open_table(image, table), data, bytes);
+    redo_image_close_table(image);
+}
+
 static void begin_folder(const char *name)
 {
     (void)snprintf(folder, sizeof folder, "%s/%s", getenv("TMPDIR") == NULL ? "/tmp" : getenv("TMPDIR"), name);
@@ -170,7 +176,7 @@ static void late_records_keep_their_order(void)
 
     append_late(log, 11, 3001); /* an image has it, though it was in no group yet */
     redo_image_begin(log, &image);
-    redo_image_add(&image, &table, "all of it", 9);
+    add_to_image(&image, &table, "all of it", 9);
     append_late(log, 11, 3002);
     write_all(log);
     CU_ASSERT_FATAL(redo_image_write(folder, &image, &error) == CAIRN_OK);
@@ -179,6 +185,37 @@ static void late_records_keep_their_order(void)
     redo_close(log);
     log = open_log(true, CAIRN_OK, "");
     expect_records(table_of(log, 11), 3002, 3002, 300);
+    redo_close(log);
+    end_folder();
+}
+
+/* The next group is gathered, and in part compressed, while one is being written. */
+static void records_compressed_ahead_keep_their_order(void)
+{
+    cairn_error error;
+    uint32_t number = 0;
+
+    begin_folder("redo");
+    redo *log = open_log(false, CAIRN_OK, "");
+
+    (void)begin(log, 11, "one");
+    CU_ASSERT_FATAL(redo_append(log, REDO_BORN, 0, NULL, 0));
+    for (uint32_t group = 1; group <= 20; group++) {
+        CU_ASSERT_FATAL(redo_seal(log));
+        CU_ASSERT(group < 20 || redo_sealed_bytes(log) < 19 * 30 * 300 / 2);
+        for (uint32_t i = 1; i <= group * 30; i++) {
+            append_late(log, 11, ++number);
+            if (i % 70 == 0) {
+                redo_compress_ahead(log);
+            }
+        }
+        CU_ASSERT_FATAL(redo_write(log, &error) == CAIRN_OK);
+        redo_written(log);
+    }
+    write_all(log);
+    redo_close(log);
+    log = open_log(true, CAIRN_OK, "");
+    expect_records(table_of(log, 11), 1, number, 300);
     redo_close(log);
     end_folder();
 }
@@ -202,7 +239,7 @@ static void image_comes_first(void)
     }
     long_before = redo_bytes(log);
     redo_image_begin(log, &image);
-    redo_image_add(&image, &table, "all of it", 9);
+    add_to_image(&image, &table, "all of it", 9);
     append(log, 11, 3001, 50); /* while the image is written */
     write_all(log);
     CU_ASSERT_FATAL(redo_image_write(folder, &image, &error) == CAIRN_OK);
@@ -240,7 +277,7 @@ static void damage_is_set_aside(void)
     CU_ASSERT_FATAL(redo_append(log, REDO_BORN, 0, NULL, 0));
     write_all(log);
     redo_image_begin(log, &image);
-    redo_image_add(&image, &table, "all of it", 9);
+    add_to_image(&image, &table, "all of it", 9);
     CU_ASSERT_FATAL(redo_image_write(folder, &image, &error) == CAIRN_OK);
     free(image.pack.data);
     redo_close(log);
@@ -298,6 +335,7 @@ static void losses_are_counted_once(void)
 
 UNIT_MAIN("redo", {"records come back in order, whatever their length", records_come_back},
           {"late records keep their order", late_records_keep_their_order},
+          {"records that are compressed ahead keep their order", records_compressed_ahead_keep_their_order},
           {"an image comes first, and the log before it goes", image_comes_first},
           {"what is damaged is set aside", damage_is_set_aside},
           {"lost writes are counted once", losses_are_counted_once})

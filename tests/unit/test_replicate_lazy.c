@@ -2,6 +2,7 @@
  * token of it is refused at once; a replica comes back from its image and its log; one that lacks too
  * much gets a copy. Everything else is the simulator's.
  * Method: three replicas whose messages, logs and clock are arrays here. */
+#include "replicate/map.h"
 #include "replicate/table.h"
 #include "support/unit.h"
 
@@ -28,6 +29,7 @@ typedef struct replica {
 typedef struct parcel {
     uint32_t from, to;
     bytes what;
+    uint64_t due;
 } parcel;
 
 static const tb_core *core;
@@ -36,6 +38,7 @@ static replica all[COUNT];
 static parcel *parcels;
 static size_t parcel_count, parcel_next;
 static uint64_t now, epoch;
+static uint64_t delay;  /* of messages, in microseconds */
 static bool cut[COUNT]; /* from all others */
 static tb_answer answers[ANSWERS];
 static char values[ANSWERS][64];
@@ -57,7 +60,7 @@ static void send_it(void *context, uint32_t to, const void *data, size_t size)
     const replica *from = context;
 
     parcels = realloc(parcels, (parcel_count + 1) * sizeof(parcel));
-    parcels[parcel_count++] = (parcel){from->id, to, copied(data, size)};
+    parcels[parcel_count++] = (parcel){from->id, to, copied(data, size), now + delay};
 }
 
 static uint64_t log_it(void *context, const void *record, size_t size)
@@ -143,7 +146,7 @@ static void run(uint64_t milliseconds)
     const char *broken = "";
 
     for (uint64_t until = now + milliseconds * 1000; now < until; now += 1000) {
-        for (size_t end_of = parcel_count; parcel_next < end_of; parcel_next++) {
+        for (size_t end_of = parcel_count; parcel_next < end_of && parcels[parcel_next].due <= now; parcel_next++) {
             parcel p = parcels[parcel_next];
 
             if (!cut[p.from] && !cut[p.to] && all[p.to].r != NULL) {
@@ -195,7 +198,7 @@ static void begin(const tb_core *which, tb_merge how)
     core = which;
     merge = how;
     now = 1000;
-    epoch = 0;
+    epoch = delay = 0;
     tags = 0;
     memset(answered, 0, sizeof answered);
     for (uint32_t i = 0; i < COUNT; i++) {
@@ -558,8 +561,93 @@ static void test_one_copy(void)
     }
 }
 
+/* All that three replicas send for a second of writes, while messages take `slower` microseconds
+ * longer with each one. is_held: all of that second come at its end, as after a cut of TCP. */
+static uint64_t bytes_sent(uint64_t slower, bool is_held)
+{
+    uint64_t sum = 0;
+
+    begin(&tb_any_lazy, TB_SIBLINGS);
+    run(100);
+    for (int i = 0; i < 1000; i++) {
+        delay = is_held ? (uint64_t)(1000 - i) * 1000 : delay;
+        put(0, "k", "a value of some bytes");
+        run(1);
+        delay += slower;
+    }
+    run(1000);
+    CU_ASSERT(equal());
+    for (uint32_t i = 0; i < COUNT; i++) {
+        tb_stats stats;
+
+        core->stats(all[i].r, &stats);
+        sum += stats.message_bytes;
+    }
+    finish();
+    return sum;
+}
+
+/* Members that fall behind, and lose nothing, are not told everything several times. */
+static void test_slow_members(void)
+{
+    uint64_t needed = bytes_sent(0, false);
+
+    CU_ASSERT(bytes_sent(300, false) < needed + needed / 10);
+    CU_ASSERT(bytes_sent(0, true) < 3 * needed);
+}
+
+/* 100 writes of 32 KiB to one key, which nobody else has. Their replica starts from its image. */
+static size_t image_of_one_key(tb_merge how)
+{
+    static char big[TB_VALUE_MAX + 1];
+    cairn_pack image = {0};
+
+    memset(big, 'x', TB_VALUE_MAX);
+    begin(&tb_any_lazy, how);
+    run(100);
+    cut_all(true);
+    for (int i = 0; i < 100; i++) {
+        put(0, "k", big);
+        run(2);
+    }
+    put(0, "k", "not durable before the image");
+    CU_ASSERT(core->save(all[0].r, &image) == CAIRN_OK);
+    all[0].image = (bytes){image.data, image.bytes};
+    for (size_t i = 0; i < all[0].log_count; i++) {
+        free(all[0].log[i].data);
+    }
+    all[0].log_count = all[0].log_durable = 0;
+    end(0);
+    start(0);
+    cut_all(false);
+    view(TB_NOBODY, "012", "");
+    run(1000);
+    CU_ASSERT(equal());
+    CU_ASSERT_STRING_EQUAL(values[get(2, "k", TB_WEAK, NULL)], "not durable before the image");
+    finish();
+    return image.bytes;
+}
+
+static void test_short_image(void)
+{
+    CU_ASSERT(image_of_one_key(TB_SIBLINGS) < (size_t)2 * TB_VALUE_MAX);
+    CU_ASSERT(image_of_one_key(TB_LAST) > (size_t)100 * TB_VALUE_MAX);
+}
+
+/* Images and contexts that are stored end with this hash. */
+static void test_stored_hash(void)
+{
+    uint64_t sum = 0;
+
+    for (size_t length = 0; length <= 20; length++) {
+        sum = sum * 31 + tb_hash("\xff\x80 the quick brown fox", length);
+    }
+    CU_ASSERT(sum == UINT64_C(0xd1747e7e17ddfdf3));
+}
+
 UNIT_MAIN("lazy tables", {"what a failover lost", test_failover}, {"primary: image, log and copy", test_primary_again},
           {"any: image, log and copy", test_any_again}, {"siblings", test_siblings},
           {"too many siblings", test_many_siblings}, {"counters and sets", test_counter_and_set},
           {"the last one wins", test_last}, {"10,000 keys on both sides of a cut", test_after_cut},
-          {"one copy", test_one_copy})
+          {"one copy", test_one_copy}, {"slow members", test_slow_members}, {"a short image", test_short_image},
+          {"the stored hash", test_stored_hash})

@@ -2,12 +2,41 @@
 
 #include "process/runtime/runtime.h"
 
+#include <sched.h>
 #include <signal.h>
 #include <string.h>
+#include <sys/syscall.h>
+#include <unistd.h>
 
-/* What is written without the thread: groups up to so many bytes, while no write of late took longer. */
-#define HERE_BYTES   1024
-#define HERE_SECONDS 0.005
+/* A group of up to HERE_BYTES is written without the thread, unless SLOW_WRITES of the last 64 were
+ * slow. A fast disk has slow ones, too: they begin a new file, or meet somebody else's writes. */
+#define HERE_BYTES    1024
+#define SLOW_WRITES   8
+#define SLOW_SECONDS  0.005
+#define STUCK_SECONDS 0.05 /* one such write is enough */
+
+#define URGENT_SLICE_NS 100000 /* the shortest that Linux gives */
+
+/* Of sched_setattr(2), which the C library does not declare. */
+typedef struct scheduling {
+    uint32_t size, policy;
+    uint64_t flags;
+    int32_t nice;
+    uint32_t priority;
+    uint64_t runtime, deadline, period;
+} scheduling;
+
+/* A write wakes its thread three times. With a short time slice the thread gets a busy core at once
+ * (Linux 6.12), and no larger share of it. Older kernels ignore the wish. */
+static void set_urgent(bool urgent)
+{
+    scheduling wish = {0};
+
+    if (syscall(SYS_sched_getattr, 0, &wish, sizeof wish, 0) == 0 && wish.policy == SCHED_OTHER) {
+        wish.runtime = urgent ? URGENT_SLICE_NS : 0;
+        (void)syscall(SYS_sched_setattr, 0, &wish, 0);
+    }
+}
 
 static void write_group(cairn_log_thread *l)
 {
@@ -16,13 +45,17 @@ static void write_group(cairn_log_thread *l)
 
     l->status = l->write(l->context, &l->error);
     seconds = cairn_now() - begin;
-    l->slowest = seconds > l->slowest * 0.95 ? seconds : l->slowest * 0.95;
+    l->slow_writes = l->slow_writes << 1 | (seconds >= SLOW_SECONDS);
+    if (seconds >= STUCK_SECONDS) {
+        l->slow_writes |= (1U << SLOW_WRITES) - 1;
+    }
     atomic_store_explicit(&l->done, true, memory_order_release);
 }
 
 static void *log_main(void *argument)
 {
     cairn_log_thread *l = argument;
+    bool is_urgent = false;
 
     pthread_mutex_lock(&l->mutex);
     while (!l->stop) {
@@ -32,6 +65,10 @@ static void *log_main(void *argument)
         }
         l->wanted = false;
         pthread_mutex_unlock(&l->mutex);
+        if (l->urgent != is_urgent) {
+            is_urgent = l->urgent;
+            set_urgent(is_urgent);
+        }
         write_group(l);
         cairn_wake(l->process);
         pthread_mutex_lock(&l->mutex);
@@ -75,9 +112,14 @@ void cairn_log_thread_end(cairn_log_thread *l)
     memset(l, 0, sizeof *l);
 }
 
+bool cairn_log_thread_is_spared(const cairn_log_thread *l, size_t bytes)
+{
+    return cairn_is_waiting(l->process) && __builtin_popcountll(l->slow_writes) < SLOW_WRITES && bytes <= HERE_BYTES;
+}
+
 void cairn_log_thread_write(cairn_log_thread *l, size_t bytes)
 {
-    if (cairn_is_waiting(l->process) && l->slowest < HERE_SECONDS && bytes <= HERE_BYTES) {
+    if (cairn_log_thread_is_spared(l, bytes)) {
         write_group(l);
         return;
     }

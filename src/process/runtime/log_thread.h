@@ -10,6 +10,7 @@
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 /* Writes and syncs the group that waits. In any thread. */
 typedef cairn_status (*cairn_log_write_group)(void *context, cairn_error *error);
@@ -24,7 +25,8 @@ typedef struct cairn_log_thread {
     pthread_cond_t wake;
     bool wanted, stop; /* under mutex */
     atomic_bool done;
-    double slowest; /* seconds: the slowest write of late; it fades */
+    bool urgent;          /* the owner's, before a write: the thread is to go before others on a busy core */
+    uint64_t slow_writes; /* a bit for each of the last writes */
     /* Of the last group, once it is written. */
     cairn_status status;
     cairn_error error;
@@ -36,6 +38,8 @@ CAIRN_MUST_CHECK cairn_status cairn_log_thread_start(cairn_process *p, cairn_log
 void cairn_log_thread_end(cairn_log_thread *l);
 /* Have the group of so many bytes written. The one before must have been told of. */
 void cairn_log_thread_write(cairn_log_thread *l, size_t bytes);
+/* Would the caller write that group itself? */
+bool cairn_log_thread_is_spared(const cairn_log_thread *l, size_t bytes);
 /* Has it been written, also in vain? Told once for each. */
 bool cairn_log_thread_has_written(cairn_log_thread *l);
 

@@ -62,6 +62,23 @@ static void ask_copy(cairn_process *p, table_ask *a, table_copy *c, tb_question 
     }
 }
 
+/* A weak read may be of any age, so a copy that is behind still answers it. */
+static bool is_hopeless(const table_copy *c, const tb_request *request)
+{
+    const bool weak = !request->writes && request->level == TB_WEAK;
+
+    return c->stranded.status != CAIRN_OK && (!weak || c->replica == NULL || c->stranded.status == CAIRN_E_CORRUPT);
+}
+
+static void refuse_stranded(cairn_process *p, table_ask *a, const table_copy *c)
+{
+    char why[STRANDED_BYTES];
+
+    tables_why_stranded(c, why);
+    tables_refuse(p, a, c->stranded.status, "table %s cannot be used: %s%s", c->name, why,
+                  a->writes && a->tries > 1 ? "; this may be written or not" : "");
+}
+
 static void attempt(cairn_process *p, table_ask *a, tb_question *question)
 {
     table_copy *c;
@@ -78,6 +95,8 @@ static void attempt(cairn_process *p, table_ask *a, tb_question *question)
     c = tables_find(p, question->table);
     if (c == NULL) {
         tables_ask_look(p, a, question->table);
+    } else if (question->topic == TB_TOPIC_DATA && is_hopeless(c, &question->request)) {
+        refuse_stranded(p, a, c);
     } else if (question->topic == TB_TOPIC_DATA) {
         ask_copy(p, a, c, question);
     } else if (question->at == TB_NOBODY) {
@@ -229,7 +248,9 @@ void tables_drive_asks(cairn_process *p, uint64_t now)
         if (a->state == ASK_FREE) {
             continue;
         }
-        if (now >= a->deadline) {
+        if (a->state == ASK_TELLS && (now >= a->deadline || now >= a->again)) {
+            tables_end_drop(p, a);
+        } else if (now >= a->deadline) {
             end_late(p, a);
         } else if (now >= a->again) {
             a->in_doubt = a->in_doubt || (a->writes && a->state == ASK_AWAY);
@@ -275,6 +296,18 @@ void tables_forget_table(cairn_process *p, const table_copy *c)
             t->asks[i]->again = 0;
         }
     }
+}
+
+void tables_ask_stranded(cairn_process *p, const table_copy *c)
+{
+    struct tables *t = p->tables;
+
+    for (uint32_t i = 0; i < t->ask_count; i++) {
+        if (t->asks[i]->state == ASK_HERE && t->asks[i]->created == c->created) {
+            take_back(p, t->asks[i]);
+        }
+    }
+    tables_forget_table(p, c);
 }
 
 void tables_end_asks(cairn_process *p)

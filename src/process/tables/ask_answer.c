@@ -20,7 +20,7 @@ table_copy *tables_find(cairn_process *p, const char *name)
 {
     table_copy *c = p->tables->copies;
 
-    while (c != NULL && strcmp(c->name, name) != 0) {
+    while (c != NULL && (c->dropped || strcmp(c->name, name) != 0)) {
         c = c->next;
     }
     return c;
@@ -179,7 +179,7 @@ bool tables_read_at_once(cairn_process *p, const char *table, tb_request *reques
     struct tables *t = p->tables;
     table_copy *c = t == NULL || t->failed ? NULL : tables_find(p, table);
 
-    if (c == NULL || c->replica == NULL) {
+    if (c == NULL || c->replica == NULL || c->stranded.status != CAIRN_OK) {
         return false;
     }
     t->direct = answered;

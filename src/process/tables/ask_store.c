@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define TELL_US UINT64_C(1000000) /* a drop waits so long for a silent process */
+
 typedef struct record_key {
     char text[sizeof TB_RECORDS + TB_NAME_MAX];
 } record_key;
@@ -127,17 +129,66 @@ void tables_ask_create(cairn_process *p, table_ask *a, const tb_question *questi
     free(pack.data);
 }
 
+void tables_end_drop(cairn_process *p, table_ask *a)
+{
+    tables_give(p, a, &(tb_answer){.text = "", .elsewhere = TB_NOBODY});
+}
+
+static void note_dropped(cairn_process *p, uint64_t created)
+{
+    table_copy *c = tables_find_created(p, created);
+
+    if (c != NULL) {
+        c->dropped = true;
+        p->tables->changes++;
+    }
+}
+
+/* The others learn of the drop from the store, but later. A copy that does not know of it yet would
+ * acknowledge a write that is meant for the next table of that name. So they are told first. */
+static void tell_dropped(cairn_process *p, table_ask *a)
+{
+    uint8_t word[sizeof a->created];
+    cairn_pack pack = {.data = word, .room = sizeof word};
+
+    cairn_pack_u64(&pack, a->created);
+    note_dropped(p, a->created);
+    a->state = ASK_TELLS;
+    a->again = cairn_now_us() + TELL_US;
+    for (uint32_t to = 0; to < p->count; to++) {
+        a->untold += to != p->self && p->tables->ended[to] == 0;
+        tables_send(p, to, SPEECH_DROPPED, a->tag, word, sizeof word);
+    }
+    if (a->untold == 0) {
+        tables_end_drop(p, a);
+    }
+}
+
+void tables_hear_dropped(cairn_process *p, uint32_t from, uint64_t tag, const void *data, size_t bytes)
+{
+    note_dropped(p, cairn_unpack_u64(&(cairn_unpack){.data = data, .bytes = bytes}));
+    tables_send(p, from, SPEECH_KNOWS_DROP, tag, NULL, 0);
+}
+
+void tables_hear_knows_drop(cairn_process *p, uint32_t from, uint64_t tag)
+{
+    table_ask *a = tables_ask_find(p->tables, tag);
+
+    if (a != NULL && a->state == ASK_TELLS && p->tables->ended[from] == 0 && --a->untold == 0) {
+        tables_end_drop(p, a);
+    }
+}
+
 static void on_dropped(void *context, const cairn_response *response)
 {
     table_ask *a = context;
-    const tb_answer done = {.text = "", .elsewhere = TB_NOBODY};
 
     a->store_tag = 0;
     if (response->status != CAIRN_OK) {
         a->in_doubt = true;
         tables_put_off(a->process, a, &not_served);
     } else if (response->held) {
-        tables_give(a->process, a, &done);
+        tell_dropped(a->process, a);
     } else {
         say_none(a);
     }
@@ -162,5 +213,6 @@ void tables_ask_drop(cairn_process *p, table_ask *a, const tb_question *question
                                 .flags = CAIRN_REQUEST_REPEAT,
                                 .txn = {.compares = &same, .compare_count = 1, .then = gone, .then_count = 2}};
 
+    a->created = c->created;
     ask_store(p, a, &txn, on_dropped);
 }

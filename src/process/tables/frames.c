@@ -14,27 +14,39 @@
 #define PART_BYTES  12u /* before each of SPEECH_CORES */
 #define BYTES_MAX   ((size_t)TB_WRITES_MAX * (TB_VALUE_MAX + TB_KEY_MAX + 4096) + TB_MESSAGE_MAX)
 
-/* A whole message, with its head. It is empty afterwards. */
-static void send_pack(cairn_process *p, uint32_t to, cairn_pack *pack)
+/* Frames for the bytes of a message from `at` on. false: the rest of the message is lost. */
+static bool send_pieces(cairn_process *p, uint32_t to, size_t total, size_t at, const uint8_t *data, size_t bytes)
 {
     size_t most = cairn_link_frame_max(p->link);
-    size_t bytes = cairn_pack_ok(pack) && pack->bytes <= BYTES_MAX ? pack->bytes : 0;
-    cairn_outgoing piece = {.kind = CAIRN_KIND_TABLE};
+    cairn_outgoing piece = {.kind = CAIRN_KIND_TABLE, .tag = (uint32_t)total};
 
-    pack->failed = false;
-    pack->bytes = 0;
-    if (cairn_link_backlog(p->link, to) > BACKLOG_MAX) {
-        return;
-    }
-    piece.tag = (uint32_t)bytes;
-    for (size_t at = 0; at < bytes; at += most) {
-        piece.number = (uint64_t)p->self << 32 | at;
-        piece.payload = pack->data + at;
-        piece.bytes = bytes - at < most ? bytes - at : most;
+    for (size_t sent = 0; sent < bytes; sent += most) {
+        piece.number = (uint64_t)p->self << 32 | (at + sent);
+        piece.payload = data + sent;
+        piece.bytes = bytes - sent < most ? bytes - sent : most;
         if (cairn_send_frame(p, to, &piece) != CAIRN_OK) {
-            return;
+            return false;
         }
     }
+    return true;
+}
+
+/* A message that begins with the pack, and goes on with `rest`. The pack is empty afterwards. */
+static void send_both(cairn_process *p, uint32_t to, cairn_pack *pack, const uint8_t *rest, size_t rest_bytes)
+{
+    size_t total = pack->bytes + rest_bytes;
+
+    if (cairn_pack_ok(pack) && total <= BYTES_MAX && cairn_link_backlog(p->link, to) <= BACKLOG_MAX &&
+        send_pieces(p, to, total, 0, pack->data, pack->bytes)) {
+        (void)send_pieces(p, to, total, pack->bytes, rest, rest_bytes);
+    }
+    pack->failed = false;
+    pack->bytes = 0;
+}
+
+static void send_pack(cairn_process *p, uint32_t to, cairn_pack *pack)
+{
+    send_both(p, to, pack, NULL, 0);
 }
 
 static void begin_pack(cairn_pack *pack, table_speech what, uint64_t number)
@@ -47,11 +59,17 @@ static void begin_pack(cairn_pack *pack, table_speech what, uint64_t number)
 void tables_send(cairn_process *p, uint32_t to, table_speech what, uint64_t number, const void *data, size_t bytes)
 {
     cairn_pack *pack = &p->tables->pack;
+    bool fits = HEAD_BYTES + bytes <= cairn_link_frame_max(p->link);
 
-    if (to != p->self && to < p->count) {
-        begin_pack(pack, what, number);
+    if (to == p->self || to >= p->count) {
+        return;
+    }
+    begin_pack(pack, what, number);
+    if (fits) {
         cairn_pack_bytes(pack, data, bytes);
         send_pack(p, to, pack);
+    } else { /* the head has a frame of its own, which saves copying the rest */
+        send_both(p, to, pack, data, bytes);
     }
 }
 

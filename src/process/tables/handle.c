@@ -9,8 +9,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-_Static_assert(sizeof(cairn_seen) >= sizeof(tb_token), "a token fits");
-
 cairn_status handle_fail(cairn_table *t, cairn_status status, const char *format, ...)
 {
     va_list arguments;
@@ -65,7 +63,7 @@ static void on_answer(void *context, const tb_answer *answer)
 
     q->done = q->counted && !q->read && answer->status == CAIRN_OK && q->note == NULL;
     if (q->done) {
-        tb_token_join(&t->seen, &answer->token);
+        handle_join(t, &answer->token);
     } else {
         tb_answer_encode(&q->answer, answer);
     }
@@ -98,6 +96,7 @@ cairn_status handle_ask(cairn_table *t, pending *q, tb_question *question)
     question->at = TB_NOBODY;
     question->patience = patience < UINT32_MAX / 2 ? (uint32_t)patience : UINT32_MAX / 2;
     if (question->topic == TB_TOPIC_DATA) {
+        handle_forget_dropped(t);
         question->request.token = &t->seen;
     }
     if (t->recorder != NULL) {
@@ -118,16 +117,6 @@ cairn_status handle_ask(cairn_table *t, pending *q, tb_question *question)
     return question->request.writes
                ? tables_ask_known(p, question, t->question.data, t->question.bytes, on_answer, q, &q->tag)
                : cairn_tables_ask(p, t->question.data, t->question.bytes, on_answer, q, &q->tag);
-}
-
-/* What the handle has seen, with what an answer says. After a loss it begins anew. */
-void handle_see(cairn_table *t, const tb_answer *answer)
-{
-    if (answer->status == CAIRN_E_ROLLBACK) {
-        t->seen = answer->token;
-    } else {
-        tb_token_join(&t->seen, &answer->token);
-    }
 }
 
 /* An answer as the caller of the interface knows it. */
@@ -198,18 +187,4 @@ cairn_status handle_check_key(cairn_table *t, const char *key, bool prefix)
     return key != NULL && length <= TB_KEY_MAX && (length > 0 || prefix)
                ? CAIRN_OK
                : handle_fail(t, CAIRN_E_INVALID, "table %s: a key has 1 to %d bytes", t->name, TB_KEY_MAX);
-}
-
-/* ---------------------------------------------------------------- what was seen */
-
-void cairn_table_seen(const cairn_table *t, cairn_seen *out)
-{
-    memset(out, 0, sizeof *out);
-    memcpy(out, &t->seen, sizeof t->seen);
-}
-
-void cairn_table_see(cairn_table *t, const cairn_seen *seen)
-{
-    memcpy(&t->seen, seen, sizeof t->seen);
-    t->seen.count = t->seen.count > TB_REPLICAS_MAX ? TB_REPLICAS_MAX : t->seen.count;
 }

@@ -1,6 +1,7 @@
 /* What the files of a job's handle on a table (cairn/table.h) share.
  *
  *   handle.c        a question and its answer
+ *   handle_seen.c   what a session has seen
  *   handle_read.c   reading
  *   handle_write.c  one write at a time
  *   handle_many.c   many at once
@@ -33,7 +34,9 @@ struct cairn_table {
     size_t name_bytes; /* with its NUL */
     uint64_t client, sequence;
     tb_token seen;
-    tb_answer last; /* points into `answer` and `values` */
+    uint32_t seen_of; /* low bits of the revision that created the table of `seen`; 0: not known */
+    uint64_t changes; /* tables.changes, when that table was last found to be there */
+    tb_answer last;   /* points into `answer` and `values` */
     cairn_pack question;
     pending *answer;
     tb_values values;
@@ -66,6 +69,10 @@ cairn_status handle_ask(cairn_table *t, pending *q, tb_question *question);
 cairn_status handle_call(cairn_table *t, tb_question *question, const char *what);
 /* What the handle has seen, with what an answer says. After a loss it begins anew. */
 void handle_see(cairn_table *t, const tb_answer *answer);
+
+/* Before a request: what was seen of a table that has been dropped since is forgotten. */
+void handle_forget_dropped(cairn_table *t);
+void handle_join(cairn_table *t, const tb_token *token); /* of an answer */
 
 /* Only with a recorder: before a request is sent. It gets a note if a history can have it. */
 cairn_status handle_record_asked(cairn_table *t, pending *q, tb_request *request);

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #define PENDING_MAX 4096 /* begun and not told */
-#define DRIVE_EACH  64   /* so many are begun, and then what has come is taken in */
+#define DRIVE_EACH  128  /* so many are begun, and then what has come is taken in */
 
 static void call_back(const cairn_table *t, const pending *q, cairn_status status, const cairn_cell *cell)
 {

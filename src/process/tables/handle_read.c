@@ -75,7 +75,7 @@ static void on_direct(void *context, const tb_answer *answer)
     t->last.age = answer->age;
     t->last.value_count = answer->value_count;
     t->direct_status = keep(t, answer);
-    tb_token_join(&t->seen, &answer->token);
+    handle_join(t, &answer->token);
 }
 
 /* Elsewhere a strong read needs messages. Once that was so, it is asked in the usual way for a while. */
@@ -85,6 +85,7 @@ static bool read_direct(cairn_table *t, tb_request *request)
         t->strong_pause--;
         return false;
     }
+    handle_forget_dropped(t);
     request->token = &t->seen;
     if (tables_read_at_once(t->process, t->name, request, on_direct, t)) {
         return true;

@@ -17,7 +17,7 @@
 #define IMAGE_SURELY ((uint64_t)32 << 20) /* so long, and twice as long as the newest image */
 
 #define LATE_US    UINT64_C(100000)
-#define LATE_BYTES ((uint64_t)4 << 20)
+#define LATE_BYTES ((uint64_t)2 << 20)
 
 static uint64_t image_after(void)
 {
@@ -29,9 +29,13 @@ static uint64_t image_after(void)
 static cairn_status write_group(void *context, cairn_error *error)
 {
     const cairn_process *p = context;
+    const table_log *l = &p->tables->log;
     cairn_status status = tables_sync_sealed_losses(p, error);
 
-    return status == CAIRN_OK ? redo_write(p->tables->log.redo, error) : status;
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    return l->marks_later ? redo_write_unmarked(l->redo, error) : redo_write(l->redo, error);
 }
 
 cairn_status tables_open_log(cairn_process *p)
@@ -99,6 +103,11 @@ void tables_log_due(cairn_process *p)
     p->tables->log.due = true;
 }
 
+void tables_log_decides(cairn_process *p)
+{
+    p->tables->log.decides = true;
+}
+
 void tables_log_late(cairn_process *p, size_t bytes)
 {
     table_log *l = &p->tables->log;
@@ -116,6 +125,8 @@ static void begin_write(cairn_process *p)
 {
     table_log *l = &p->tables->log;
 
+    l->thread.urgent = l->decides;
+    l->decides = false;
     l->due = false;
     l->late = l->late_bytes = 0;
     if (!redo_seal(l->redo) || !tables_seal_losses(p)) {
@@ -125,6 +136,7 @@ static void begin_write(cairn_process *p)
     for (table_copy *c = p->tables->copies; c != NULL; c = c->next) {
         c->sealed = c->logged;
     }
+    l->marks_later = p->tables->open_asks == 0 && cairn_log_thread_is_spared(&l->thread, redo_sealed_bytes(l->redo));
     cairn_log_thread_write(&l->thread, redo_sealed_bytes(l->redo));
 }
 
@@ -162,7 +174,6 @@ static void begin_image(cairn_process *p)
 {
     table_log *l = &p->tables->log;
     image_task *task = calloc(1, sizeof *task);
-    cairn_pack pack = {0};
 
     if (task == NULL) {
         return;
@@ -177,14 +188,12 @@ static void begin_image(cairn_process *p)
         }
         table.merge = c->record.merge;
         memcpy(table.name, c->name, sizeof table.name);
-        pack.bytes = 0;
-        if (c->core->save(c->replica, &pack) != CAIRN_OK || !cairn_pack_ok(&pack)) {
+        if (c->core->save(c->replica, redo_image_open_table(&task->image, &table)) != CAIRN_OK) {
             task->image.pack.failed = true;
             break;
         }
-        redo_image_add(&task->image, &table, pack.data, pack.bytes);
+        redo_image_close_table(&task->image);
     }
-    free(pack.data);
     l->imaging = true;
     cairn_writer_post(&p->writer, &task->task);
 }
@@ -197,7 +206,27 @@ static bool is_time_for_image(const table_log *l)
            (bytes > 8 * l->image_bytes || (bytes > IMAGE_SURELY && bytes > 2 * l->image_bytes));
 }
 
-static void take_written(cairn_process *p)
+/* This process has no client of its own: another one waits for its acknowledgement. So it sends
+ * that first, and marks the end of its log afterwards. The mark takes a twentieth of a put. */
+static void tell_and_mark(cairn_process *p)
+{
+    cairn_error error;
+
+    tables_send_said(p);
+    if (redo_mark(p->tables->log.redo, &error) != CAIRN_OK) {
+        tables_fail(p, error.text);
+    }
+}
+
+/* The next group goes to the thread before the cores are told of this one, which takes as long as a
+ * fast disk does. An image needs a log that nobody writes to. */
+static bool writes_on_first(const table_log *l, uint64_t now)
+{
+    return is_due(l, now) && !l->marks_later && (l->imaging || !is_time_for_image(l)) &&
+           !cairn_log_thread_is_spared(&l->thread, redo_gathered_bytes(l->redo));
+}
+
+static void take_written(cairn_process *p, uint64_t now)
 {
     table_log *l = &p->tables->log;
 
@@ -209,12 +238,21 @@ static void take_written(cairn_process *p)
         return;
     }
     for (table_copy *c = p->tables->copies; c != NULL; c = c->next) {
-        if (c->replica != NULL && c->durable < c->sealed) {
-            c->durable = c->sealed;
+        c->written = c->sealed;
+    }
+    if (writes_on_first(l, now)) {
+        begin_write(p);
+    }
+    for (table_copy *c = p->tables->copies; c != NULL; c = c->next) {
+        if (c->replica != NULL && c->durable < c->written) {
+            c->durable = c->written;
             (void)tables_check(c, c->core->durable(c->replica, c->durable, cairn_now_us()));
         }
     }
-    if (!l->imaging && !p->tables->failed && is_time_for_image(l) && tables_sync_losses(p)) {
+    if (l->marks_later) {
+        tell_and_mark(p);
+    }
+    if (!l->writing && !l->imaging && !p->tables->failed && is_time_for_image(l) && tables_sync_losses(p)) {
         begin_image(p);
     }
 }
@@ -230,9 +268,11 @@ void tables_drive_log(cairn_process *p, uint64_t now)
         begin_write(p);
     }
     if (l->writing && cairn_log_thread_has_written(&l->thread)) {
-        take_written(p);
-        if (is_due(l, now) && !p->tables->failed) {
+        take_written(p, now);
+        if (!l->writing && is_due(l, now) && !p->tables->failed) {
             begin_write(p);
         }
+    } else if (l->writing && l->due && cairn_is_waiting(p)) {
+        redo_compress_ahead(l->redo);
     }
 }

@@ -186,6 +186,16 @@ void tables_note_opened(table_copy *c)
     }
 }
 
+void tables_note_gone(const table_copy *c)
+{
+    const redo_whose copy = whose(c);
+    cairn_error error;
+
+    if (note(c, REDO_GONE, NULL, &error) != CAIRN_OK || redo_sync_lost(&copy, &error) != CAIRN_OK) {
+        fprintf(stderr, "cairn: process %u: %s\n", c->process->self, error.text);
+    }
+}
+
 static json_t *newest_epochs(const table_copy *c)
 {
     uint32_t count;

@@ -28,6 +28,9 @@ static uint64_t host_log(void *context, const void *record, size_t bytes)
         tables_fail(c->process, "out of memory");
     }
     tables_log_due(c->process);
+    if (c->record.mode == TB_PRIMARY_LAZY || c->record.mode == TB_ANY_LAZY) {
+        tables_log_decides(c->process);
+    }
     return ++c->logged;
 }
 
@@ -219,7 +222,7 @@ static void bear(cairn_process *p, bool lost)
         tables_fail(p, "out of memory");
     }
     if (lost) {
-        fprintf(stderr, "cairn: process %u: its copies of tables are lost: they are copied from the others\n", p->self);
+        fprintf(stderr, "cairn: process %u: its copies of tables are lost: it asks the others for theirs\n", p->self);
     }
 }
 
@@ -370,6 +373,7 @@ static void look(cairn_process *p, uint64_t revision)
         drop_unseen(p);
     }
     t->looked = revision;
+    t->changes++;
 }
 
 /* ---------------------------------------------------------------- driving */
@@ -409,6 +413,13 @@ static void end_failed(struct tables *t)
         }
     }
     tables_end_session(t->process);
+    if (!t->told_failure) {
+        t->told_failure = true;
+        tables_note_failure(t->process, t->process->self, true);
+        for (uint32_t to = 0; to < t->process->count; to++) {
+            tables_send(t->process, to, SPEECH_FAILED, 0, NULL, 0);
+        }
+    }
 }
 
 static struct tables *tables_of(cairn_process *p)
@@ -468,6 +479,11 @@ void cairn_tables_drive(cairn_process *p, double seconds)
         }
         tables_drive_log(p, now);
     }
+    for (table_copy *c = t->copies; c != NULL; c = c->next) {
+        if (tables_gets_stranded(c)) {
+            tables_ask_stranded(p, c);
+        }
+    }
     if (t->open_asks > 0) {
         tables_drive_asks(p, now);
     }
@@ -515,6 +531,15 @@ void cairn_tables_frame(cairn_process *p, const cairn_frame *frame)
     case SPEECH_ANSWER:
         tables_answered(p, number, data, bytes);
         break;
+    case SPEECH_DROPPED:
+        tables_hear_dropped(p, from, number, data, bytes);
+        break;
+    case SPEECH_KNOWS_DROP:
+        tables_hear_knows_drop(p, from, number);
+        break;
+    case SPEECH_FAILED:
+        tables_note_failure(p, from, true);
+        break;
     }
     /* A wait for a message gives the core away many times before it drives, unless something is
      * due. */
@@ -527,6 +552,7 @@ void cairn_tables_ended(cairn_process *p, uint32_t process)
 {
     if (p->tables != NULL) {
         tables_close_session_of(p, process);
+        tables_note_failure(p, process, false);
         tables_ask_others(p, process);
     }
 }

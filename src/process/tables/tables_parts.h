@@ -5,6 +5,7 @@
  *   losses.c      lost writes, which the log syncs before it forgets them; the tail at the end
  *   log.c         the REDO log: its thread, images
  *   session.c     this process's session in the consensus store, leases, signs
+ *   stranded.c    tables that no copy can serve
  *   views.c       who has a table next
  *   ask_answer.c  which questions are open, and what becomes of an answer
  *   ask_store.c   those that the consensus store answers
@@ -56,6 +57,13 @@ typedef struct table_losses {
     bool leads, follows; /* this is noted */
 } table_losses;
 
+/* Why no copy can serve a table. CAIRN_E_STATE: `process` has it, and is not in this launch.
+ * CAIRN_E_FULL: its disks have failed. CAIRN_E_CORRUPT: its copies are gone. CAIRN_OK: one can. */
+typedef struct table_stranding {
+    cairn_status status;
+    uint32_t process;
+} table_stranding;
+
 typedef struct table_copy {
     struct table_copy *next;
     cairn_process *process;
@@ -63,13 +71,14 @@ typedef struct table_copy {
     uint64_t created;  /* revision of its record's creation: names this table */
     uint64_t modified; /* revision of the record below */
     tb_record record;
-    bool seen; /* in this look at the records */
+    bool seen;    /* in this look at the records */
+    bool dropped; /* as a process has said, before the store: it answers nothing any more */
 
     const tb_core *core;
     tb_replica *replica; /* NULL: there is no copy here (yet) */
     uint32_t generation;
-    uint64_t adopted;                 /* epoch of the view that the core has */
-    uint64_t logged, sealed, durable; /* numbers of its records */
+    uint64_t adopted;                          /* epoch of the view that the core has */
+    uint64_t logged, sealed, written, durable; /* numbers of its records */
 
     /* Its sign. */
     table_sign said;
@@ -88,6 +97,8 @@ typedef struct table_copy {
     uint64_t compared_at;                /* revision of the store for which that was worked out */
     uint64_t look_at;                    /* when time alone may have changed it */
     uint64_t caught_up[TB_REPLICAS_MAX]; /* [id] when the core said so last; 0: never */
+    table_stranding stranded;
+    uint64_t stranded_at; /* tables.changes when that was worked out */
 
     table_merging merging;
     table_losses losses;
@@ -98,6 +109,8 @@ typedef struct table_log {
     char folder[3400];
     cairn_log_thread thread;
     bool due, writing; /* due: something was appended that somebody waits for */
+    bool decides;      /* see tables_log_decides */
+    bool marks_later;  /* of the group that is written: after the other copies were told of it */
     uint64_t late;     /* when the first record was appended that nobody waits for; 0: there is none */
     uint64_t late_bytes;
     cairn_pack losses; /* names of tables: their losses are synced before the group that is written */
@@ -118,7 +131,7 @@ typedef struct table_session {
     uint64_t caught_up;
 } table_session;
 
-typedef enum ask_state { ASK_FREE, ASK_WAITS, ASK_HERE, ASK_AWAY, ASK_LOOKS } ask_state;
+typedef enum ask_state { ASK_FREE, ASK_WAITS, ASK_HERE, ASK_AWAY, ASK_LOOKS, ASK_TELLS } ask_state;
 
 typedef struct table_ask {
     cairn_process *process;
@@ -131,8 +144,9 @@ typedef struct table_ask {
     uint64_t origin_tag;
     uint64_t deadline, again; /* microseconds */
     uint32_t away;            /* ASK_AWAY: who was asked */
+    uint32_t untold;          /* ASK_TELLS: so many processes have yet to say that they know of the drop */
     uint64_t pause;
-    uint64_t created; /* of the table whose copy was asked here */
+    uint64_t created; /* of the table whose copy was asked here, or that is dropped */
     uint64_t store_tag;
     bool writes;
     bool repeats;   /* it does no harm to ask it again */
@@ -154,10 +168,13 @@ typedef struct table_assembly {
 struct tables {
     cairn_process *process;
     table_copy *copies;
-    uint64_t looked; /* revision of the store up to which its records are known */
+    uint64_t looked;  /* revision of the store up to which its records are known */
+    uint64_t changes; /* counts when tables may have come or gone */
     uint64_t next_tick;
-    bool failed;     /* this process has no copies any more */
-    bool disk_known; /* TABLE_DISKS has this process */
+    bool failed; /* this process has no copies any more */
+    bool told_failure;
+    uint64_t failures; /* bits: processes that have said the same of themselves */
+    bool disk_known;   /* TABLE_DISKS has this process */
     bool disk_asking;
     uint64_t disk_tag;
     bool opened;      /* the copies that were on disk are in memory */
@@ -189,7 +206,15 @@ void tables_fail(cairn_process *p, const char *why);
 bool tables_check(table_copy *c, bool went_well);
 
 /* --- frames.c --- */
-typedef enum table_speech { SPEECH_CORE = 1, SPEECH_ASK, SPEECH_ANSWER, SPEECH_CORES } table_speech;
+typedef enum table_speech {
+    SPEECH_CORE = 1,
+    SPEECH_ASK,
+    SPEECH_ANSWER,
+    SPEECH_CORES,
+    SPEECH_DROPPED,
+    SPEECH_KNOWS_DROP,
+    SPEECH_FAILED
+} table_speech;
 /* number: the table, or the question's tag. */
 void tables_send(cairn_process *p, uint32_t to, table_speech what, uint64_t number, const void *data, size_t bytes);
 /* What a core says, with the next drive at the latest. */
@@ -204,6 +229,7 @@ void tables_note_lost(table_copy *c, const tb_loss *loss);
 void tables_note_opened(table_copy *c);
 /* After each view, before the log is driven, and from time to time. */
 void tables_note_role(table_copy *c);
+void tables_note_gone(const table_copy *c); /* all whole copies are */
 void tables_note_shipped(const table_copy *c);
 bool tables_sync_losses(cairn_process *p);
 /* The same in two parts. The second one is for the log's thread. */
@@ -215,6 +241,9 @@ cairn_status tables_sync_sealed_losses(const cairn_process *p, cairn_error *erro
 cairn_status tables_open_log(cairn_process *p);
 void tables_close_log(cairn_process *p);
 void tables_log_due(cairn_process *p); /* somebody waits for what was appended */
+/* It waits for this disk alone, so the log's thread goes before others. With eager tables that
+ * would only make the groups smaller. */
+void tables_log_decides(cairn_process *p);
 /* Nobody waits for these bytes: they are written soon, with others. */
 void tables_log_late(cairn_process *p, size_t bytes);
 void tables_drive_log(cairn_process *p, uint64_t now);
@@ -230,14 +259,21 @@ bool tables_sign_decode(const cairn_kv *kv, table_sign *sign);
 /* Says in the store what this copy is, when that has changed; and gives the core its lease. */
 void tables_drive_sign(table_copy *c, uint64_t now);
 
+/* --- stranded.c --- */
+#define STRANDED_BYTES 120
+bool tables_gets_stranded(table_copy *c); /* looks; true: it is, and was not so before */
+void tables_why_stranded(const table_copy *c, char why[STRANDED_BYTES]);
+/* That process has no copies any more; or it has ended, and who takes its place may have some. */
+void tables_note_failure(cairn_process *p, uint32_t process, bool failed);
+
 /* --- views.c --- */
 void tables_drive_view(table_copy *c, uint64_t now);
 /* So many processes are to have a copy, the first ones. */
 uint32_t tables_wanted(const cairn_process *p, uint32_t copies);
 
 /* --- ask_answer.c --- */
-#define TABLE_ASKS_MAX 16384u /* open ones; a tag is that of a place in asks[] */
-table_copy *tables_find(cairn_process *p, const char *name);
+#define TABLE_ASKS_MAX 16384u                                /* open ones; a tag is that of a place in asks[] */
+table_copy *tables_find(cairn_process *p, const char *name); /* not one that is dropped */
 table_copy *tables_find_created(cairn_process *p, uint64_t created);
 table_ask *tables_ask_find(const struct tables *t, uint64_t tag); /* NULL: it is not open any more */
 table_ask *tables_ask_new(struct tables *t);                      /* NULL: too many, or no memory */
@@ -257,6 +293,9 @@ void tables_answered(cairn_process *p, uint64_t tag, const void *data, size_t by
 /* --- ask_store.c --- */
 void tables_ask_create(cairn_process *p, table_ask *a, const tb_question *question);
 void tables_ask_drop(cairn_process *p, table_ask *a, const tb_question *question);
+void tables_hear_dropped(cairn_process *p, uint32_t from, uint64_t tag, const void *data, size_t bytes);
+void tables_hear_knows_drop(cairn_process *p, uint32_t from, uint64_t tag);
+void tables_end_drop(cairn_process *p, table_ask *a);                    /* ASK_TELLS: it is answered */
 void tables_ask_look(cairn_process *p, table_ask *a, const char *table); /* this process does not know it */
 
 /* --- ask_status.c --- */
@@ -271,6 +310,7 @@ cairn_status tables_ask_known(cairn_process *p, tb_question *question, const voi
 void tables_drive_asks(cairn_process *p, uint64_t now);
 void tables_asked(cairn_process *p, uint32_t from, uint64_t tag, const void *data, size_t bytes);
 void tables_forget_table(cairn_process *p, const table_copy *c); /* who asked it asks again */
+void tables_ask_stranded(cairn_process *p, const table_copy *c); /* the same; its core lives on */
 void tables_ask_others(cairn_process *p, uint32_t process);      /* this one will not answer */
 void tables_ask_again(cairn_process *p); /* a view has changed: what was put off may go well now */
 void tables_end_asks(cairn_process *p);
