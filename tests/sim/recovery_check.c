@@ -203,6 +203,10 @@ void rw_check_chosen(world *w, const chosen *next)
         rw_fail(w, SNAPSHOT, "view %u goes back to snapshot %llu, view %u went to %llu", view->number,
                 (unsigned long long)view->snapshot, before->number, (unsigned long long)before->snapshot);
     }
+    if (view->snapshot < w->durable) {
+        rw_fail(w, SNAPSHOT, "view %u goes back to snapshot %llu, and misses %llu", view->number,
+                (unsigned long long)view->snapshot, (unsigned long long)w->durable);
+    }
     if (view->snapshot < w->base || view->snapshot >= w->base + w->cut_count ||
         !w->cuts[view->snapshot - w->base].committed || w->cuts[view->snapshot - w->base].gone) {
         rw_fail(w, SNAPSHOT, "view %u goes back to %llu, which is not committed, or gone", view->number,

@@ -473,12 +473,13 @@ static void propose(world *w, rank *r)
     bool further = rw_is_voided(r) && rc_proposal(r->core)->snapshot < r->void_snapshot;
 
     r->outstanding = true;
-    if (w->levels && r->knows > rc_proposal(r->core)->snapshot && !further) {
+    if (r->knows > rc_proposal(r->core)->snapshot && !further) {
         rw_plan(w, w->tick, answer); /* it has learned of that one meanwhile: once more */
         return;
     }
     rw_say(w, r, "proposes view %s", rw_view_text(w, rc_proposal(r->core), text, sizeof text));
     what.key = r->key;
+    what.durable = r->durable;
     what.voids = further && r->key == r->void_snapshot ? r->key : 0;
     w->result->proposed++;
     rc_view_put(what.bytes, rc_proposal(r->core), w->count, w->ranks);

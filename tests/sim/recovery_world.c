@@ -127,9 +127,9 @@ static void decide(world *w, const happening *what)
         w->result->refused++;
         return;
     }
-    if (what->key != w->key) {
-        rw_say(w, NULL, "view %u of rank %u is refused: it does not know of snapshot %llu in memory", next->view.number,
-               what->from, (unsigned long long)w->key);
+    if (what->key != w->key || what->durable != w->durable) {
+        rw_say(w, NULL, "view %u of rank %u is refused: it does not know of snapshot %llu", next->view.number,
+               what->from, (unsigned long long)(what->key != w->key ? w->key : w->durable));
         w->result->refused++;
         return;
     }
@@ -169,6 +169,7 @@ static void commit(world *w, uint64_t snapshot)
         w->cuts[w->key - w->base].gone = true;
     }
     w->key = c->in_memory ? snapshot : w->key;
+    w->durable = !c->in_memory && snapshot > w->durable ? snapshot : w->durable;
     w->result->committed++;
     append(w, (entry){.snapshot = snapshot, .in_memory = c->in_memory});
 }
@@ -499,6 +500,7 @@ static void begin(world *w, uint64_t *memory)
     w->base = rw_one_in(w, 4) ? UINT32_MAX - rw_below(w, 4) : 1 + rw_below(w, 1000);
     if (rw_one_in(w, 4)) { /* a launch that goes on from a snapshot */
         w->cuts[w->cut_count++].committed = true;
+        w->durable = w->base;
         for (uint32_t i = 0; i < w->ranks; i++) {
             w->all[i].knows = w->all[i].durable = w->base;
             w->all[i].told_committed = w->base;

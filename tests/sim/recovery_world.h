@@ -169,6 +169,7 @@ typedef struct happening {
     uint32_t to, from;
     uint64_t number;
     uint8_t bytes[VIEW_BYTES]; /* PROPOSE */
+    uint64_t durable;          /* PROPOSE: the newest durable snapshot that its proposer knew of */
     uint64_t key, voids;       /* PROPOSE: the key as its proposer saw it; the one to take away, or 0 */
 } happening;
 
@@ -191,9 +192,10 @@ typedef struct world {
     uint32_t newest;
     cut cuts[CUTS_MAX];
     uint64_t cut_count;
-    uint64_t base; /* cuts[i] is snapshot base + i */
-    bool levels;   /* some snapshots are in memory only */
-    uint64_t key;  /* the newest of those, or 0 */
+    uint64_t base;    /* cuts[i] is snapshot base + i */
+    bool levels;      /* some snapshots are in memory only */
+    uint64_t key;     /* the newest of those, or 0 */
+    uint64_t durable; /* the newest committed snapshot that is not in memory only, or 0 */
     entry log[VIEWS_MAX + CUTS_MAX];
     size_t log_count;
 } world;

@@ -21,7 +21,7 @@
  *   stale      no message of another incarnation is consumed, nor one twice, nor out of order, counted from the snapshot
  *   lost       a message of the view reaches no carrier that has not installed it, and is not thrown away
  *   snapshot   a view goes back to a committed snapshot that is still there, never to an older one than the view before
- *              it, unless somebody could not have that one
+ *              it, unless somebody could not have that one; and it misses no durable one
  *   proposal   only by who leads, when all have begun, one at a time, for the next number; moves just the processes whose
  *              carriers are suspected, to ranks that are not
  *   hopeless   said only by who leads, when it is so as far as it has been told, and once a view

@@ -65,6 +65,9 @@ void cairn_deadlocked_drive(cairn_process *p, double now);
  * or in DIR; 0: none. */
 uint64_t cairn_commit_newest(cairn_process *p, uint64_t before);
 uint64_t cairn_commit_newest_durable(cairn_process *p, uint64_t before);
+/* The key that each commit in DIR changes, with recovery in place. Returns the revision of its last
+ * change in this process's copy of the log; 0: none. */
+uint64_t cairn_commit_key(cairn_process *p, char key[CAIRN_LOST_KEY_BYTES]);
 /* Give the record of a chosen snapshot its name, if it has none yet. */
 cairn_status cairn_commit_name(cairn_process *p, uint64_t number, cairn_error *error);
 

@@ -4,7 +4,10 @@
  * of the key "cairn/snapshot/NNNNNN" (once only: the key must not exist), and then gives it its
  * name. If it dies before the seal is chosen the snapshot does not count, on whatever process
  * looks. If it dies after, the record gets its name when the job is restarted. Either way all
- * agree: a restart asks the log (reconcile.c). */
+ * agree: a restart asks the log (reconcile.c).
+ *
+ * With recovery in place each commit also changes the key "cairn/shared/RUN/LAUNCH". A view
+ * compares it, so none is chosen that misses a snapshot (recover/view.c). */
 #include "process/checkpoint/checkpoint_parts.h"
 
 #include <inttypes.h>
@@ -169,10 +172,12 @@ static void undecided(cairn_process *p, uint64_t number, const char *why)
     cairn_send_control(p, CAIRN_TO_ALL, CONTROL_UNDECIDED, number);
 }
 
+/* If the key is free and the seal was not chosen, a view came first. That view ends the attempt. */
 static void chosen(void *context, const cairn_response *response)
 {
     choice *c = context;
     cairn_process *p = c->process;
+    const bool is_taken = response->kv_count == 1 && response->kvs[0].key != NULL;
     cairn_part_seal other;
 
     if (response->status != CAIRN_OK && c->incarnation != p->incarnation) {
@@ -181,16 +186,28 @@ static void chosen(void *context, const cairn_response *response)
     }
     if (response->status != CAIRN_OK) {
         undecided(p, c->number, response->text[0] != '\0' ? response->text : cairn_status_text(response->status));
-    } else if (response->held || (response->kv_count == 1 && response->kvs[0].key != NULL &&
-                                  cairn_commit_read_seal(&response->kvs[0], &other) && other.bytes == c->seal.bytes &&
-                                  cairn_digest_equal(other.digest, c->seal.digest))) {
+    } else if (response->held || (is_taken && cairn_commit_read_seal(&response->kvs[0], &other) &&
+                                  other.bytes == c->seal.bytes && cairn_digest_equal(other.digest, c->seal.digest))) {
         confirm(p, c); /* chosen now, or by the same proposal that was sent twice */
-    } else if (c->incarnation == p->incarnation) {
+    } else if (is_taken && c->incarnation == p->incarnation) {
         fprintf(stderr, "cairn: snapshot %" PRIu64 " not committed: another one of this number was chosen before\n",
                 c->number);
         ended(p, c->number, c->flush, false);
     }
     free(c);
+}
+
+uint64_t cairn_commit_key(cairn_process *p, char key[CAIRN_LOST_KEY_BYTES])
+{
+    cairn_question question = {.op = CAIRN_OP_READ, .key = key};
+    cairn_response response = {0};
+
+    (void)snprintf(key, CAIRN_LOST_KEY_BYTES, "cairn/shared/%s/%u", p->run, p->launch);
+    if (cairn_consensus_peek(p, &question, &response) != CAIRN_OK || response.status != CAIRN_OK ||
+        response.kv_count != 1) {
+        return 0;
+    }
+    return response.kvs[0].modified;
 }
 
 cairn_status cairn_commit_propose(cairn_process *p, uint64_t number, const cairn_part_seal *seal, cairn_asked asked,
@@ -204,20 +221,23 @@ cairn_status cairn_commit_propose(cairn_process *p, uint64_t number, const cairn
     /* What was recorded before a recovery is not committed after it. */
     cairn_compare compares[2] = {{.kind = CAIRN_COMPARE_CREATED, .key = key, .number = 0},
                                  {.kind = CAIRN_COMPARE_MODIFIED, .key = view, .number = view_revision}};
-    cairn_do put = {.kind = CAIRN_DO_PUT, .key = key, .value = value, .bytes = bytes};
+    char latest[CAIRN_LOST_KEY_BYTES];
+    cairn_do puts[2] = {{.kind = CAIRN_DO_PUT, .key = key, .value = value, .bytes = bytes},
+                        {.kind = CAIRN_DO_PUT, .key = latest, .value = ""}};
     cairn_do get = {.kind = CAIRN_DO_GET, .key = key};
     cairn_question request = {.op = CAIRN_OP_TXN,
                               .flags = CAIRN_REQUEST_REPEAT,
                               .key = "",
                               .txn = {.compares = compares,
                                       .compare_count = p->recover ? 2 : 1,
-                                      .then = &put,
-                                      .then_count = 1,
+                                      .then = puts,
+                                      .then_count = p->recover ? 2 : 1,
                                       .otherwise = &get,
                                       .otherwise_count = 1}};
     uint64_t tag;
 
     key_of(key, number);
+    (void)cairn_commit_key(p, latest);
     return cairn_consensus_ask(p, &request, asked, context, &tag);
 }
 

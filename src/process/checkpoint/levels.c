@@ -203,20 +203,18 @@ typedef struct choice {
 } choice;
 
 /* If nobody knows whether it was chosen it is given up: should a view name it, it cannot be had,
- * and the next view is about an older one. */
+ * and the next view is about an older one. If a view came first, that view ends the attempt. */
 static void chosen(void *context, const cairn_response *response)
 {
     choice *c = context;
     cairn_process *p = c->process;
 
-    if (c->incarnation == p->incarnation) {
-        bool held = response->status == CAIRN_OK && response->held;
-
-        if (!held) {
-            fprintf(stderr, "cairn: snapshot %" PRIu64 " not committed: %s\n", c->number,
-                    response->status == CAIRN_OK ? "there was a recovery" : cairn_status_text(response->status));
-        }
-        cairn_result_put(p, RESULT_COMMIT, c->number, held);
+    if (c->incarnation == p->incarnation && response->status != CAIRN_OK) {
+        fprintf(stderr, "cairn: snapshot %" PRIu64 " not committed: %s\n", c->number,
+                cairn_status_text(response->status));
+        cairn_result_put(p, RESULT_COMMIT, c->number, false);
+    } else if (c->incarnation == p->incarnation && response->held) {
+        cairn_result_put(p, RESULT_COMMIT, c->number, true);
     }
     free(c);
 }

@@ -68,6 +68,7 @@ static void propose(cairn_process *p)
 {
     recovery *r = p->recovery;
     char key[CAIRN_LOST_KEY_BYTES];
+    char shared[CAIRN_LOST_KEY_BYTES];
     char local[CAIRN_LOST_KEY_BYTES];
     char memory[CAIRN_LOST_KEY_BYTES];
     uint64_t number;
@@ -75,14 +76,17 @@ static void propose(cairn_process *p)
     uint64_t back_to = rc_current(r->core)->snapshot;
     bool voided = recovery_is_voided(p) && rc_proposal(r->core)->snapshot < back_to;
     uint64_t tag;
-    /* A snapshot that is not in DIR lives no longer than the next one: no view may miss it. */
-    cairn_compare unchanged[3] = {{.kind = CAIRN_COMPARE_MODIFIED, .key = key, .number = cairn_view_key(p, key)},
-                                  {.kind = CAIRN_COMPARE_MODIFIED,
-                                   .key = memory,
-                                   .number = cairn_levels_key(p, CAIRN_LEVEL_MEMORY, memory, &number)},
-                                  {.kind = CAIRN_COMPARE_MODIFIED,
-                                   .key = local,
-                                   .number = cairn_levels_key(p, CAIRN_LEVEL_LOCAL, local, &number)}};
+    /* No view may miss a snapshot. The one before it may be removed already, and a later attempt
+     * could get its number. A new leader may not have applied the last commit yet. */
+    cairn_compare unchanged[4] = {
+        {.kind = CAIRN_COMPARE_MODIFIED, .key = key, .number = cairn_view_key(p, key)},
+        {.kind = CAIRN_COMPARE_MODIFIED, .key = shared, .number = cairn_commit_key(p, shared)},
+        {.kind = CAIRN_COMPARE_MODIFIED,
+         .key = memory,
+         .number = cairn_levels_key(p, CAIRN_LEVEL_MEMORY, memory, &number)},
+        {.kind = CAIRN_COMPARE_MODIFIED,
+         .key = local,
+         .number = cairn_levels_key(p, CAIRN_LEVEL_LOCAL, local, &number)}};
     char gone[CAIRN_LOST_KEY_BYTES];
     cairn_do then[2] = {
         {.kind = CAIRN_DO_PUT, .key = key, .value = (const char *)r->bytes, .bytes = recovery_value_bytes(p)}};
@@ -95,7 +99,7 @@ static void propose(cairn_process *p)
         r->answered = true; /* it has learned of that one meanwhile: once more */
         return;
     }
-    question.txn.compare_count = cairn_levels_on(p) ? 3 : 1;
+    question.txn.compare_count = cairn_levels_on(p) ? 4 : 2;
     for (uint32_t i = CAIRN_LEVEL_LOCAL; voided && i < CAIRN_LEVELS; i++) {
         (void)cairn_levels_key(p, (cairn_level)i, gone, &number);
         if (number == back_to) {
