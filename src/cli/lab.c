@@ -133,13 +133,16 @@ static int drill(lab_plan *plan)
     }
     atomic_store(&result->stop, true);
     healed = lab_heal(plan);
+    if (healed && status == CAIRN_EXIT_OK && interrupted == 0) {
+        fprintf(stderr, "cairn: lab: healed\n");
+        lab_time_healing(plan, result);
+    }
     lab_wait_all();
     if (!healed) {
         fprintf(stderr, "cairn: lab: the healing failed\n");
         return CAIRN_EXIT_FAILURE;
     }
     if (status == CAIRN_EXIT_OK && interrupted == 0) {
-        fprintf(stderr, "cairn: lab: healed\n");
         lab_look_after(plan, result);
         status = lab_print(plan, result);
         status = status == CAIRN_EXIT_OK ? judge(plan, result) : status;

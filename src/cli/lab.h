@@ -80,6 +80,8 @@ void lab_wait_all(void);
 void lab_write_keys(const lab_plan *plan, lab_result *result, unsigned side, const char *table);
 
 /* lab_after.c */
+/* At once after the healing, while the clients may still wait for their last answers. */
+void lab_time_healing(const lab_plan *plan, lab_result *result);
 void lab_look_after(const lab_plan *plan, lab_result *result);
 bool lab_kept_its_word(const lab_result *result); /* false: a mode broke its promise */
 /* A table that the side with the majority has not written to during the cut; LAB_TABLES: none. */

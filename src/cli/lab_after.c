@@ -13,13 +13,13 @@ enum { LAST_WORD = 3, SETTLE_SECONDS = 60, NAME = 160, AGE_UNKNOWN = 1000000000 
 /* --- after the healing ---------------------------------------------------------------------------- */
 
 /* "PROCESS\tROLE\tKEYS\tDIGEST\t...", a line for each copy: all are there, and alike. */
-static bool are_equal(const lab_plan *plan, const char *name)
+static bool are_equal(const lab_plan *plan, const char *name, const char *timeout)
 {
     char *said = NULL, *rest = NULL;
     char digest[64] = "";
     unsigned copies = 0;
     bool equal =
-        lab_kv(plan, LAB_ALL, &said, (const char *const[]){"--timeout", "2", "table", "status", name, NULL}) == 0;
+        lab_kv(plan, LAB_ALL, &said, (const char *const[]){"--timeout", timeout, "table", "status", name, NULL}) == 0;
 
     for (char *line = strtok_r(said, "\n", &rest); line != NULL; line = strtok_r(NULL, "\n", &rest)) {
         unsigned process;
@@ -33,6 +33,17 @@ static bool are_equal(const lab_plan *plan, const char *name)
     }
     free(said);
     return equal && copies == plan->processes;
+}
+
+/* Which copy is behind, or does not answer, cannot be asked later: the tables are dropped. */
+static void show_copies(const lab_plan *plan, const char *name)
+{
+    char *said = NULL;
+
+    (void)lab_kv(plan, LAB_ALL, &said, (const char *const[]){"--timeout", "10", "table", "status", name, NULL});
+    fprintf(stderr, "cairn: lab: the copies of %s are not equal after %d s:\n%s", name, SETTLE_SECONDS,
+            said == NULL || said[0] == '\0' ? "the job does not answer\n" : said);
+    free(said);
 }
 
 static bool has_line(const char *text, const char *key)
@@ -108,25 +119,46 @@ static uint32_t count_siblings(const lab_plan *plan)
     return count;
 }
 
-void lab_look_after(const lab_plan *plan, lab_result *result)
+/* after: seconds from the healing until the copies of each table were equal; below 0: never. */
+static void await_equal(const lab_plan *plan, double healed, double after[LAB_STORE])
 {
-    double healed = lab_now();
     unsigned open = LAB_STORE;
 
     for (unsigned i = 0; i < LAB_STORE; i++) {
-        result->equal_after[i] = plan->absent[i] ? 0.0 : -1.0;
+        after[i] = plan->absent[i] ? 0.0 : -1.0;
         open -= plan->absent[i] ? 1 : 0;
     }
-    while (open > 0 && lab_now() < healed + SETTLE_SECONDS) {
-        for (unsigned i = 0; i < LAB_STORE; i++) {
-            if (result->equal_after[i] < 0.0 && are_equal(plan, lab_names[i])) {
-                result->equal_after[i] = lab_now() - healed;
+    for (const double begin = lab_now(); open > 0 && lab_now() < begin + SETTLE_SECONDS;) {
+        /* On a very busy machine five copies do not answer in 2 s. */
+        const char *timeout = lab_now() < begin + SETTLE_SECONDS / 4.0 ? "2" : "10";
+
+        for (unsigned i = LAB_STORE; i-- > 0;) {
+            if (after[i] < 0.0 && are_equal(plan, lab_names[i], timeout)) {
+                after[i] = lab_now() - healed;
                 open--;
             }
         }
-        (void)usleep(50000);
+        (void)usleep(20000);
+    }
+}
+
+void lab_time_healing(const lab_plan *plan, lab_result *result)
+{
+    await_equal(plan, lab_now(), result->equal_after);
+}
+
+void lab_look_after(const lab_plan *plan, lab_result *result)
+{
+    double again[LAB_STORE];
+
+    await_equal(plan, result->cut_at + result->seconds, again); /* the clients' last writes may have come since */
+    for (unsigned i = 0; i < LAB_STORE; i++) {
+        result->equal_after[i] = again[i] < 0.0 || result->equal_after[i] < 0.0 ? again[i] : result->equal_after[i];
     }
     for (unsigned i = 0; i < LAB_TABLES; i++) {
+        if (i < LAB_STORE && result->equal_after[i] < 0.0) {
+            show_copies(plan, lab_names[i]);
+        }
         if (!plan->absent[i]) {
             count_lost(plan, result, i);
         }
