@@ -53,6 +53,13 @@ add_executable(mutant_bank ${PROJECT_SOURCE_DIR}/jobs/bank.c ${CMAKE_CURRENT_BIN
 target_link_libraries(mutant_bank PRIVATE cairn_usage cairn_inside cairn_flags MPI::MPI_C m)
 set_target_properties(mutant_bank PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests)
 
+# The cairn command with transactions that take no locks, for txn_bank.sh.
+get_target_property(libraries cairn_command LINK_LIBRARIES)
+add_executable(mutant_unlocked mutant_unlocked.c $<TARGET_OBJECTS:cairn_command>)
+target_link_libraries(mutant_unlocked PRIVATE ${libraries} cairn_flags)
+target_link_options(mutant_unlocked PRIVATE LINKER:--wrap=cm_participant_writes)
+set_target_properties(mutant_unlocked PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests)
+
 file(GLOB preloads CONFIGURE_DEPENDS preload_*.c)
 foreach(file ${preloads})
   get_filename_component(name ${file} NAME_WE)
