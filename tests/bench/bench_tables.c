@@ -1,10 +1,10 @@
 /* Tables in their four modes, from inside process 0: puts one at a time and 256 at once, strong reads
- * and weak ones. Beside each tenth of the puts: the same of the job's own store, and fdatasync of
+ * and weak ones. Beside each slice of the puts: the same of the job's own store, and fdatasync of
  * 4 KiB by process 0 alone and by all at once. A disk that others use changes from one moment to the
  * next.
  *
- *   bench_tables SECONDS [MODE]    of each measurement; with CAIRN_DIR on the disk; of one mode only.
- *                                  Prints "MODE what rate"
+ *   bench_tables SECONDS [MODE|all [one|many|reads]]    of each measurement; with CAIRN_DIR on the disk;
+ *                                  of one mode only; of one kind only. Prints "MODE what rate"
  *   bench_tables SECONDS MODE failover    under CAIRN_SURVIVE=1: process 0, the table's primary and the
  *                                  store's leader, kills itself. Prints "GAP table seconds" and "GAP store
  *                                  seconds": the longest time between two answered puts of a client in
@@ -22,7 +22,8 @@
 #define VALUE_BYTES 256
 #define KEYS        1000
 #define FILE_BYTES  (4u << 20)
-#define SLICES      10
+#define SLICES      40
+#define LONG_SLICES 5 /* of 256 at once: each is longer than other copies put off their writes */
 #define VALUES      4096
 #define LATE_US     120000 /* until other copies of a lazy table have written what they were told */
 
@@ -142,56 +143,61 @@ typedef struct entry {
     char value[VALUE_BYTES];
 } entry;
 
-static double look_up_rate(cairn_process *p, double seconds)
+static void fill(cairn_process *p, tb_map *map)
 {
-    static char value[VALUE_BYTES];
-    tb_map map = {0};
-    double begin;
-    uint64_t number = 0;
-
     for (int i = 0; i < KEYS; i++) {
         char key[32];
 
         (void)snprintf(key, sizeof key, "bench/%06d", i);
-        bench_must(p, tb_map_make(&map, key, strlen(key), sizeof(entry)) == NULL ? CAIRN_E_NOMEM : CAIRN_OK, "a key");
+        bench_must(p, tb_map_make(map, key, strlen(key), sizeof(entry)) == NULL ? CAIRN_E_NOMEM : CAIRN_OK, "a key");
     }
-    begin = bench_now();
+}
+
+static double look_up_rate(cairn_process *p, const tb_map *map, double seconds)
+{
+    static char value[VALUE_BYTES];
+    double begin = bench_now();
+    uint64_t number = 0;
+
     while (bench_now() - begin < seconds) {
         char key[32];
         const entry *found;
 
         (void)snprintf(key, sizeof key, "bench/%06llu", (unsigned long long)(number++ % KEYS));
-        found = (entry *)tb_map_find(&map, key, strlen(key));
+        found = (entry *)tb_map_find(map, key, strlen(key));
         bench_must(p, found == NULL ? CAIRN_E_NOT_FOUND : CAIRN_OK, "a key");
         memcpy(value, found->value, sizeof value);
         __asm__ volatile("" : : "r"(value) : "memory"); /* it is wanted */
     }
-    begin = bench_now() - begin;
-    tb_map_free(&map);
-    return (double)number / begin;
+    return (double)number / (bench_now() - begin);
 }
 
-/* Sums of seconds for one, of each slice. */
-typedef struct times {
+/* Means of a second, over slices of equal length. */
+typedef struct rates {
     double put, store, alone, all;
-} times;
+} rates;
 
-/* All processes call this; process 0 is the client. */
-static times beside_disk(cairn_process *p, load *table, load *store, int fd, double seconds)
+/* All processes call this; process 0 is the client. The table and the store go first in turn. */
+static rates beside_disk(cairn_process *p, load *table, load *store, int fd, double seconds)
 {
-    times sum = {0};
+    rates mean = {0};
 
     for (int i = 0; i < SLICES; i++) {
+        for (int turn = i; turn < i + 2 && cairn_id(p) == 0; turn++) {
+            if (turn % 2 == 0) {
+                mean.put += measure(p, table, 1, 0, seconds / SLICES) / SLICES;
+            } else {
+                mean.store += measure(p, store, 1, 0, seconds / SLICES) / SLICES;
+            }
+        }
         if (cairn_id(p) == 0) {
-            sum.put += 1.0 / measure(p, table, 1, 0, seconds / SLICES);
-            sum.store += 1.0 / measure(p, store, 1, 0, seconds / SLICES);
-            sum.alone += 1.0 / sync_rate(p, fd, seconds / 2 / SLICES);
+            mean.alone += sync_rate(p, fd, seconds / 2 / SLICES) / SLICES;
         }
         bench_must(p, cairn_barrier(p), "a barrier");
-        sum.all += 1.0 / sync_rate(p, fd, seconds / 2 / SLICES);
+        mean.all += sync_rate(p, fd, seconds / 2 / SLICES) / SLICES;
         bench_must(p, cairn_barrier(p), "a barrier");
     }
-    return sum;
+    return mean;
 }
 
 static void say(const char *mode, const char *what, double rate)
@@ -199,45 +205,93 @@ static void say(const char *mode, const char *what, double rate)
     printf("%s\t%s\t%.0f\n", mode, what, rate);
 }
 
-static void many_at_once(cairn_process *p, load *table, load *store, const char *name, double seconds)
+static void one_at_a_time(cairn_process *p, load *table, load *store, const char *name, int fd, double seconds)
 {
-    times sum = {0};
+    rates mean = beside_disk(p, table, store, fd, seconds);
 
-    for (int i = 0; i < SLICES / 2; i++) {
-        sum.put += 2.0 / measure(p, table, OUTSTANDING, 0, 2.0 * seconds / SLICES);
-        (void)usleep(LATE_US);
-        sum.store += 2.0 / measure(p, store, OUTSTANDING, 0, 2.0 * seconds / SLICES);
-    }
-    say(name, "put, 256 at once", SLICES / sum.put);
-    say(name, "the store, 256 at once", SLICES / sum.store);
+    say(name, "put, 1 client", mean.put);
+    say(name, "the store, 1 client", mean.store);
+    say(name, "fdatasync, alone", mean.alone);
+    say(name, "fdatasync, all at once", mean.all);
 }
 
-static void one_mode(cairn_process *p, cairn_table_mode mode, const char *name, int fd, double seconds)
+static void many_at_once(cairn_process *p, load *table, load *store, const char *name, double seconds)
+{
+    rates mean = {0};
+
+    /* Both logs have files to use again afterwards. */
+    (void)measure(p, table, OUTSTANDING, 0, seconds);
+    (void)measure(p, store, OUTSTANDING, 0, seconds);
+    for (int i = 0; i < LONG_SLICES; i++) {
+        mean.put += measure(p, table, OUTSTANDING, 0, seconds / LONG_SLICES) / LONG_SLICES;
+        (void)usleep(LATE_US);
+        mean.store += measure(p, store, OUTSTANDING, 0, seconds / LONG_SLICES) / LONG_SLICES;
+    }
+    say(name, "put, 256 at once", mean.put);
+    say(name, "the store, 256 at once", mean.store);
+}
+
+/* Reads and look-ups take turns, since the speed of a shared processor changes, too. */
+static void reads(cairn_process *p, load *table, const char *name, bool has_strong, double seconds)
+{
+    const double slice = seconds / 2 / SLICES;
+    double strong = 0.0;
+    double weak = 0.0;
+    double look_up = 0.0;
+    tb_map map = {0};
+
+    fill(p, &map);
+    for (int i = 0; i < SLICES; i++) {
+        strong += has_strong ? measure(p, table, 1, CAIRN_TABLE_STRONG, slice) / SLICES : 0.0;
+        weak += measure(p, table, 1, CAIRN_TABLE_WEAK, slice) / SLICES;
+        look_up += look_up_rate(p, &map, slice) / SLICES;
+    }
+    tb_map_free(&map);
+    if (has_strong) {
+        say(name, "strong read", strong);
+    }
+    say(name, "weak read", weak);
+    say(name, "look-up in memory", look_up);
+}
+
+static bool is_wanted(const char *only, const char *kind)
+{
+    return only == NULL || strcmp(only, kind) == 0;
+}
+
+static void one_mode(cairn_process *p, cairn_table_mode mode, const char *name, const char *only, int fd,
+                     double seconds)
 {
     load table = {.failed = 0};
     load store = {.failed = 0};
-    times beside;
 
     if (cairn_id(p) != 0) {
-        (void)beside_disk(p, &table, &store, fd, seconds);
+        if (is_wanted(only, "one")) {
+            (void)beside_disk(p, &table, &store, fd, seconds);
+        }
         return;
     }
     bench_must(p, cairn_coord_open(p, 0, &store.coord), "a session");
     bench_must(p, cairn_table_create(p, name, mode, CAIRN_TABLE_SIBLINGS, 0), "a table");
     bench_must(p, cairn_table_open(p, name, &table.table), "a table");
-    (void)measure(p, &table, OUTSTANDING, 0, seconds / 4); /* all keys are there */
-    (void)measure(p, &store, OUTSTANDING, 0, seconds / 4);
-    beside = beside_disk(p, &table, &store, fd, seconds);
-    say(name, "put, 1 client", SLICES / beside.put);
-    say(name, "the store, 1 client", SLICES / beside.store);
-    say(name, "fdatasync, alone", SLICES / beside.alone);
-    say(name, "fdatasync, all at once", SLICES / beside.all);
-    many_at_once(p, &table, &store, name, seconds);
-    if (mode == CAIRN_TABLE_EAGER_PRIMARY || mode == CAIRN_TABLE_EAGER_ANY) {
-        say(name, "strong read", measure(p, &table, 1, CAIRN_TABLE_STRONG, seconds / 2));
+    for (int i = 0; i < KEYS; i++) {
+        char key[32];
+
+        (void)snprintf(key, sizeof key, "bench/%06d", i);
+        put(p, &table, key, OUTSTANDING);
+        put(p, &store, key, OUTSTANDING);
     }
-    say(name, "weak read", measure(p, &table, 1, CAIRN_TABLE_WEAK, seconds / 2));
-    say(name, "look-up in memory", look_up_rate(p, seconds / 2));
+    bench_must(p, cairn_table_flush(table.table, 0), "all keys");
+    bench_must(p, cairn_coord_flush(store.coord, 0), "all keys");
+    if (is_wanted(only, "one")) {
+        one_at_a_time(p, &table, &store, name, fd, seconds);
+    }
+    if (is_wanted(only, "many")) {
+        many_at_once(p, &table, &store, name, seconds);
+    }
+    if (is_wanted(only, "reads")) {
+        reads(p, &table, name, mode == CAIRN_TABLE_EAGER_PRIMARY || mode == CAIRN_TABLE_EAGER_ANY, seconds);
+    }
     if (table.failed + store.failed > 0) {
         printf("%s\tfailed\t%llu: %s\n", name, (unsigned long long)(table.failed + store.failed),
                cairn_status_text(table.why));
@@ -343,12 +397,13 @@ int main(int argc, char **argv)
     cairn_process *p;
     cairn_status status = cairn_init(&p, &argc, &argv);
     double seconds = argc > 1 ? strtod(argv[1], NULL) : 1.0;
+    const char *only = argc > 3 ? argv[3] : NULL;
     int fd;
 
     if (status != CAIRN_OK) {
         return cairn_exit_code(status);
     }
-    for (size_t i = 0; argc > 3 && i < sizeof modes / sizeof modes[0]; i++) {
+    for (size_t i = 0; only != NULL && strcmp(only, "failover") == 0 && i < sizeof modes / sizeof modes[0]; i++) {
         if (strcmp(argv[2], modes[i].name) == 0) {
             failover(p, modes[i].mode, modes[i].name, seconds);
             return cairn_leave(p, CAIRN_OK, NULL);
@@ -356,8 +411,8 @@ int main(int argc, char **argv)
     }
     fd = open_blocks(p);
     for (size_t i = 0; i < sizeof modes / sizeof modes[0]; i++) {
-        if (argc < 3 || strcmp(argv[2], modes[i].name) == 0) {
-            one_mode(p, modes[i].mode, modes[i].name, fd, seconds);
+        if (argc < 3 || strcmp(argv[2], "all") == 0 || strcmp(argv[2], modes[i].name) == 0) {
+            one_mode(p, modes[i].mode, modes[i].name, only, fd, seconds);
         }
     }
     (void)close(fd);
