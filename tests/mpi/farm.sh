@@ -41,7 +41,7 @@ sent=$(sed -n 's/^{.*"messages":\([0-9]*\),.*/\1/p' "$err")
 
 echo "- stopped on three processes, on with one, stopped again, on with four"
 work=(--below 1000000 --work 20000)
-begin "$cairn" run -n 3 --dir moved --interval 0.05 -- "$jobs/farm" "${work[@]}"
+begin_slowly 20000 "$cairn" run -n 3 --dir moved --interval 0.05 -- "$jobs/farm" "${work[@]}"
 until_true 30 has_committed moved || fail "no snapshot on three processes"
 kill -TERM "$pid"
 finish

@@ -123,7 +123,7 @@ check_restarts() {
 }
 
 one_trial() {
-    local options=() begun percent
+    local options=() begun took percent
     name=${names[trial % ${#names[@]}]}
     n=$((RANDOM % 3 + 2))
     ways=(percent seconds rank "two ranks" mpirun twice "percent twice")
@@ -146,6 +146,7 @@ one_trial() {
     local watcher=$!
     [ ${#options[@]} -gt 0 ] || from_outside
     finish
+    took=$(awk -v a="$begun" -v b="$(now)" 'BEGIN { print b - a }')
     wait "$watcher"
     expect_code 0 "trial $trial: $name on $n, $way, interval $interval"
     is_answer || fail "trial $trial: $name on $n, $way, interval $interval: another answer"
@@ -158,6 +159,8 @@ one_trial() {
             { show=$room/verify && fail "trial $trial: bank --audit"; }
     fi
     disturbed=$(grep -c '; restart [0-9]* of ' "$err")
+    # The machine may have been busier when the job was timed: later kills would all come too late.
+    seconds[$name-$n]=$(awk -v s="${seconds[$name-$n]}" -v t="$took" 'BEGIN { print t < s ? t : s }')
     printf '%5d  %-6s %2d  %-14s %-8s %8s  %8.1f  %s\n' "$trial" "$name" "$n" "$way" "$interval" \
         "$disturbed" "$(awk -v a="$begun" -v b="$(now)" 'BEGIN { print b - a }')" \
         "$([ "$failures" -eq "$failures_before" ] && echo good || echo BAD)" | tee -a "$table"

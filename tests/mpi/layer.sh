@@ -101,7 +101,7 @@ right 8
 expect_deaths 1 "$what"
 
 echo "- stopped, and gone on"
-begin "$cairn" run --quiet --dir "$room/dir" --interval 0.05 -n 2 -- "${job[@]}"
+begin_slowly 1000 "$cairn" run --quiet --dir "$room/dir" --interval 0.05 -n 2 -- "${job[@]}"
 until_true 30 has_committed "$room/dir" || fail "no snapshot"
 kill -USR2 "$pid"
 finish

@@ -75,8 +75,8 @@ what="a spawned rank takes a place in Fortran"
 echo "- $what"
 undisturbed 3
 mkdir "$room/kills"
-run env KILLS="0:$((moments / 2)):0" KILLS_ROOM="$room/kills" "$cairn" run --quiet --interval 0 --dir "$room/dir" \
-    -n 3 --spares 0 -- "$room/fortran" $steps
+run env KILLS="0:$((moments / 2)):0" KILLS_ROOM="$room/kills" KILLS_AFTER="$room/dir/snapshots/*/snapshot.h5" \
+    "$cairn" run --quiet --interval 0 --dir "$room/dir" -n 3 --spares 0 -- "$room/fortran" $steps
 expect_code 0 "$what"
 cmp -s "$out" "$room/answer-3" || show=$out fail "$what: another answer"
 # Open MPI 5 cannot spawn.

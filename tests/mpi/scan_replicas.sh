@@ -59,7 +59,8 @@ rm "$room/a/2001-01-01.csv"
 truncate -s 1000 "$room/a/2001-01-02.csv"
 for n in 1 3; do
     answer "$n" "missing on $n" a b c
-    expect_text "$err" 'process 0: .*/a/2001-01-01.csv: No such file or directory; reading .*/b/2001-01-01.csv' "missing on $n"
+    expect_text "$err" 'process [0-9]: .*/a/2001-01-01.csv: No such file or directory; reading .*/b/2001-01-01.csv' \
+        "missing on $n"
     expect_text "$err" '/a/2001-01-02.csv: has another size; reading .*/b/2001-01-02.csv' "another size on $n"
 done
 rm -r "$room/a"
