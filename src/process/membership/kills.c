@@ -14,6 +14,11 @@
 #include <time.h>
 #include <unistd.h>
 
+/* While a kill waits for a snapshot: */
+#define HELD_TIMES    20.0 /* each step takes so many times as long */
+#define HELD_SECONDS  20.0 /* and the rest of the job at least this long, */
+#define PAUSE_SECONDS 2.0  /* but no pause is longer than this */
+
 static void kill_self(cairn_process *p, kill_order *order)
 {
     char path[4096];
@@ -94,47 +99,67 @@ cairn_status cairn_kills_start(cairn_process *p, cairn_error *error)
     return CAIRN_OK;
 }
 
-/* The job has come so far that a process is to die, and there is no snapshot to go on from. Until
- * then it goes on, since a process records itself at safe points only; but 20 times as slowly, so
- * that it is not over before. The driver thread does what is due meanwhile. */
-static void hold_back(membership *own)
+/* Carries out the kills that the progress has made due. True: one of them waits for a snapshot. */
+static bool kill_due(cairn_process *p)
 {
-    double now = cairn_now();
-    double pause = own->held_at > 0.0 ? fmin(20.0 * (now - own->held_at), 0.9) : 0.0;
+    membership *own = p->membership;
 
-    (void)nanosleep(&(struct timespec){.tv_nsec = (long)(1e9 * pause)}, NULL);
+    for (size_t i = 0; i < own->kill_count && p->fatal == CAIRN_OK; i++) {
+        kill_order *order = &own->kills[i];
+
+        if (order->done || order->fraction < 0.0 ||
+            (double)own->beat.done < order->fraction * (double)own->beat.total) {
+            continue;
+        }
+        if (own->kills_wait && own->beat.attempt == 0) {
+            return true;
+        }
+        order->done = true;
+        if (order->process == p->self) {
+            kill_self(p, order);
+        } else if (order->process < p->count) {
+            cairn_send_control(p, order->process, CONTROL_KILL, order->index);
+        }
+    }
+    return false;
+}
+
+/* A kill waits for a snapshot, so the job must not end. It must not stand still either: a process
+ * records itself at safe points only. So it pauses after each step, and the driver thread does what
+ * is due meanwhile. `step` is the step's share of the work that was left when the wait began. */
+static void hold_back(cairn_process *p, double step)
+{
+    const struct timespec moment = {.tv_nsec = 2000000};
+    membership *own = p->membership;
+    const double now = cairn_now();
+    const double slowed = own->held_at > 0.0 ? HELD_TIMES * (now - own->held_at) : 0.0;
+    const double until = now + fmin(fmax(slowed, HELD_SECONDS * step), PAUSE_SECONDS);
+    bool waits = true;
+
+    while (waits && cairn_now() < until) {
+        (void)nanosleep(&moment, NULL);
+        cairn_enter(p);
+        waits = kill_due(p);
+        cairn_exit_call(p);
+    }
     own->held_at = cairn_now();
 }
 
 void cairn_progress(cairn_process *p, uint64_t done, uint64_t total)
 {
     membership *own = p->membership;
-    bool too_early;
-    bool held_back = false;
+    uint64_t before;
+    bool waits;
 
     cairn_enter(p);
-    too_early = own->kills_wait && own->beat.attempt == 0;
+    before = own->beat.done;
     own->beat.done = done;
     own->beat.total = total;
-    for (size_t i = 0; i < own->kill_count && p->fatal == CAIRN_OK; i++) {
-        kill_order *order = &own->kills[i];
-
-        if (!order->done && order->fraction >= 0.0 && (double)done >= order->fraction * (double)total) {
-            if (too_early) {
-                held_back = true;
-                continue;
-            }
-            order->done = true;
-            if (order->process == p->self) {
-                kill_self(p, order);
-            } else if (order->process < p->count) {
-                cairn_send_control(p, order->process, CONTROL_KILL, order->index);
-            }
-        }
-    }
+    waits = kill_due(p);
     cairn_exit_call(p);
-    if (held_back) {
-        hold_back(own);
+    if (waits) {
+        own->held_left = own->held_at > 0.0 ? own->held_left : (double)total - (double)before;
+        hold_back(p, ((double)done - (double)before) / fmax(own->held_left, 1.0));
     }
 }
 

@@ -56,8 +56,9 @@ typedef struct membership {
 
     kill_order *kills;
     size_t kill_count;
-    bool kills_wait; /* those by progress, for the first committed snapshot */
-    double held_at;  /* when the job was held back for that; 0: it was not     */
+    bool kills_wait;  /* those by progress, for the first committed snapshot */
+    double held_at;   /* when the job was held back for that; 0: it was not     */
+    double held_left; /* the work that was left when that began */
 } membership;
 
 #endif
