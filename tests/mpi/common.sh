@@ -164,8 +164,24 @@ begin_lasting() {
     LINGER_UNTIL=$room/let-go LINGER_TIMES=${LINGER_TIMES:-100} begin_slowly "$@"
 }
 
+# The same for `scan --read-rate`, which waits 10 ms at a time. It reads plain text six times as
+# slowly.
+begin_lasting_scan() {
+    LINGER_TIMES=${LINGER_TIMES:-30} begin_lasting 10000 "$@"
+}
+
 let_go() {
     : >"$room/let-go"
+}
+
+# begin_gated PATTERN command...: whoever opens a file of such a path waits there until open_gate.
+begin_gated() {
+    : >"$room/gate"
+    GATE=$room/gate GATE_AT=$1 LD_PRELOAD=$tools/preload_gate.so begin "${@:2}"
+}
+
+open_gate() {
+    rm "$room/gate"
 }
 
 # A process lives, and is no zombie. $since is when it began: its id may be given again.

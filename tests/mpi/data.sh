@@ -346,12 +346,13 @@ echo "- killed, while another one is at work, and of a file that is written to m
 run "$cairn" data import "$room/whole" "$room/large.csv"
 expect_code 0 "a large file"
 begin_import() { # until it is at work
-    begin "$cairn" data import "$room/none" "$room/large.csv"
+    begin_gated '*/none/shard-*' "$cairn" data import "$room/none" "$room/large.csv"
     until_true 30 [ -e "$room/none/catalogue.json" ] || fail "the import does not begin"
 }
 killed=0
 for pause in 0 0.05 0.1 0.2 0.3 0.5 0.7 1; do
     begin_import
+    [ $pause = 0 ] || open_gate
     sleep $pause
     kill -KILL "$pid" 2>/dev/null
     finish 2>/dev/null
@@ -377,11 +378,13 @@ begin_import
 code=$?
 expect_code 75 "two imports"
 expect_text "$room/other.err" 'none: another import is at work here$' "two imports"
+open_gate
 finish
 expect_code 0 "the first of two imports"
 rm -r "$room/none"
 begin_import
 truncate -s 1000000 "$room/large.csv"
+open_gate
 finish
 expect_code 3 "a file that is cut off meanwhile"
 expect_text "$err" 'large.csv: (was changed|became shorter) while it was read$' "a file that is cut off meanwhile"

@@ -46,7 +46,7 @@ until_true 30 has_committed moved || fail "no snapshot on three processes"
 kill -TERM "$pid"
 finish
 expect_code 85 "stopped on three processes"
-begin "$cairn" run -n 1 --dir moved --interval 0.05 -- "$jobs/farm" "${work[@]}"
+begin_slowly 20000 "$cairn" run -n 1 --dir moved --interval 0.05 -- "$jobs/farm" "${work[@]}"
 until_true 30 grep -q 'from snapshot' "$err" || fail "one process does not go on"
 kill -TERM "$pid"
 finish

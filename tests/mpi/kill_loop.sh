@@ -153,6 +153,7 @@ one_trial() {
     check_restarts
     timeout "$patience" "$cairn" verify "$dir" >"$room/verify" 2>&1
     code=$?
+    grep -q 'committed snapshot' "$err" || ! grep -q ': no snapshots$' "$room/verify" || code=0 # it was over before
     [ "$code" -eq 0 ] || { show=$room/verify && fail "trial $trial: cairn verify: exit status $code"; }
     if [ "$name" = bank ] && has_committed "$dir"; then # every cut holds the whole sum of money
         timeout "$patience" "$jobs/bank" --audit "$dir" >"$room/verify" 2>&1 ||

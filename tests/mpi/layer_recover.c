@@ -7,7 +7,8 @@
  *
  * MICROSECONDS is the least time of a step. The process kills itself when it comes to this place,
  * in this step or later, all have gone back BACK times, and there is a snapshot. Places: start,
- * compute, wait, scan, alltoall, split, safe; and reduce, in the middle of MPI_Allreduce.
+ * compute, wait, scan, alltoall, split, safe; and reduce, in the middle of MPI_Allreduce. With such
+ * a death, steps count only once all know of a snapshot: the first one may take long.
  * With CHANGED in the environment the start is not the same the second time, and with AWAY the
  * function that restores the state has returned. With OWN a function of this program leaves the call
  * that notices a death. With EARLY process 1 of the first launch never gets to MPI, for which the
@@ -32,6 +33,7 @@
 /* The state of a process. */
 static uint64_t cells[CELLS + 2]; /* with a neighbour's at each end */
 static uint64_t sum, step;
+static uint64_t uncounted; /* steps */
 
 static int rank, size;
 static MPI_Comm ring, half;
@@ -65,7 +67,8 @@ static void die_at(const char *place)
         const size_t length = strlen(place);
 
         if (who == rank && when == back && strncmp(rest + 1, place, length) == 0 && rest[1 + length] == ':' &&
-            step >= strtoul(rest + length + 2, NULL, 10) && (strcmp(place, "start") == 0 || has_snapshot())) {
+            step - uncounted >= strtoul(rest + length + 2, NULL, 10) &&
+            (strcmp(place, "start") == 0 || has_snapshot())) {
             (void)raise(SIGKILL);
         }
     }
@@ -216,8 +219,18 @@ static uint64_t exchange(uint64_t total)
     return sum * FACTOR + all + 3 * up_to + 5 * of_half + 7 * in[(rank + size - 1) % size] + gift_in;
 }
 
+static bool counts(void)
+{
+    const int here = death_count == 0 || has_snapshot();
+    int everywhere;
+
+    MPI_Allreduce(&here, &everywhere, 1, MPI_INT, MPI_LAND, ring);
+    return everywhere != 0;
+}
+
 static void compute(void)
 {
+    const bool is_counted = counts();
     uint64_t gift;
 
     wait_for_borders();
@@ -227,6 +240,7 @@ static void compute(void)
     MPI_Send(&gift, 1, MPI_UINT64_T, (rank + 1) % size, 9, ring);
     die_at("safe");
     step++;
+    uncounted += is_counted ? 0 : 1;
 }
 
 /* Communicators, requests, and a number that process 0 draws; each tells it one, in any order. */
@@ -293,6 +307,9 @@ int main(int argc, char **argv)
     process = cairn_mpi_process();
     status = cairn_protect_replicated(process, "step", CAIRN_U64, 0, NULL, &step, NULL);
     if (status == CAIRN_OK) {
+        status = cairn_protect_replicated(process, "uncounted", CAIRN_U64, 0, NULL, &uncounted, NULL);
+    }
+    if (status == CAIRN_OK) {
         status = cairn_protect_array(process, "cells", CAIRN_U64, 1, &shape, cells, NULL);
     }
     if (status == CAIRN_OK) {
@@ -309,11 +326,11 @@ int main(int argc, char **argv)
         }
         cairn_mpi_unwind(leave, &top);
     }
-    while (status == CAIRN_OK && step < steps) {
+    while (status == CAIRN_OK && step - uncounted < steps) {
         status = cairn_safepoint(process, step);
         if (status == CAIRN_OK) {
             compute();
-            cairn_progress(process, step, steps);
+            cairn_progress(process, step - uncounted, steps);
             for (int i = 0; i < (has_snapshot() ? 1 : 20); i++) {
                 (void)nanosleep(&pause, NULL);
             }
@@ -325,7 +342,7 @@ int main(int argc, char **argv)
     MPI_Recv(&gift, 1, MPI_UINT64_T, (rank + size - 1) % size, 9, ring, MPI_STATUS_IGNORE);
     MPI_Reduce(&sum, &answer, 1, MPI_UINT64_T, MPI_SUM, 0, ring);
     if (rank == 0) {
-        printf("%d processes: %s\n", size, answer == work_out(steps) ? "the right answer" : "A WRONG ANSWER");
+        printf("%d processes: %s\n", size, answer == work_out(step) ? "the right answer" : "A WRONG ANSWER");
     }
     MPI_Finalize();
     return 0;

@@ -23,7 +23,7 @@ export CAIRN_SPAWNS=200
 export CAIRN_LOST_AFTER=${CAIRN_LOST_AFTER:-0.4} # a busy machine: who is only slow must not use up a spare
 echo "seed $seed (SEED=$seed repeats it)"
 
-# Longer than the kills take: heat waits longer in its steps until they have happened.
+# Longer than the kills take: each waits longer in its steps until they have happened.
 heat=("$jobs/heat" --size 240 --steps $((120 * kills)) --work 2000)
 scan=("$jobs/scan" --read-rate "$((800 / kills))K" --group-by origin --agg 'count,mean(delay),max(delay)' "$top/data/flights")
 layer=("$tools/layer_recover" $((30 * kills)) 2000)
@@ -73,7 +73,9 @@ for name in "${names[@]}"; do
         [ "$mode" = spawn ] || spares=4 # and then two are kept ready
         begun=$(date +%s.%N)
         happened=0
-        LINGER_TIMES=20 begin_lasting 2000 "$cairn" run --dir "$dir" -n $n --spares "$spares" --interval 0.1 \
+        work=2000
+        [ "$name" != scan ] || work=10000 # its wait for --read-rate
+        LINGER_TIMES=20 begin_lasting $work "$cairn" run --dir "$dir" -n $n --spares "$spares" --interval 0.1 \
             --restarts 100 -- "${job[@]}"
         while [ "$happened" -lt "$kills" ] && kill -0 "$pid" 2>/dev/null; do
             until_true 60 at_work || fail "$name, $mode: not at work again within 60 s"

@@ -136,8 +136,8 @@ same "$expected/flights-origin.csv" "a pattern"
     cat "$flights"/2001-01-01.csv
     tail -q -n +2 "$flights"/2001-01-0[2-9].csv
 } | gzip -c >"$room/one/all.gz" # known by its bytes, not its name
-begin "$cairn" run -n 2 --interval 0.1 --restarts 0 --dir "$room/inside" -- "$jobs/scan" --format csv --read-rate 300K \
-    --group-by origin --agg 'count,mean(delay),max(delay)' "$room/one/all.gz"
+LINGER_TIMES=300 begin_lasting_scan "$cairn" run -n 2 --interval 0.1 --restarts 0 --dir "$room/inside" -- \
+    "$jobs/scan" --format csv --read-rate 300K --group-by origin --agg 'count,mean(delay),max(delay)' "$room/one/all.gz"
 until_true 30 has_committed "$room/inside" || fail "compressed, killed: no snapshot"
 # shellcheck disable=SC2046 # one word a process
 kill -KILL $(ranks_of "$pid")

@@ -8,7 +8,7 @@ mkdir "$room/data"
 { echo k,v && seq 300000 | sed 's/^/x,/'; } >"$room/data/1.csv"
 asked=("$jobs/scan" --format csv --read-rate 600K --agg 'count,sum(v)' "$room/data")
 
-begin "$cairn" run -n 2 --interval 0.1 --restarts 0 --dir "$room/dir" -- "${asked[@]}"
+begin_lasting_scan "$cairn" run -n 2 --interval 0.1 --restarts 0 --dir "$room/dir" -- "${asked[@]}"
 until_true 30 compgen -G "$room/dir/snapshots/*/snapshot.h5" >/dev/null || give_up "no snapshot"
 kill -TERM "$pid"
 finish

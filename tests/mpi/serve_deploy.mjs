@@ -223,7 +223,7 @@ export async function continued() {
         ask('POST', `/services/sim/slots/${slot}`, { body: { name: slot, ...heat, ...more } });
     assert.equal((await ask('POST', '/services', { body: { name: 'sim' } })).status, 201);
     assert.equal((await fill('staging', { from: 'production' })).status, 409, 'nothing is there');
-    const old = await done(await fill('production', { arguments: ['--steps', '100000000', '--size', '32'] }));
+    const old = await done(await fill('production', { arguments: ['--steps', '100000000000', '--size', '32'] }));
     await until(`/jobs/${old}/snapshots`, (json) =>
         json.snapshots.some((/** @type {any} */ one) => one.usable === 'yes'),
     );
@@ -237,10 +237,10 @@ export async function continued() {
     const { jobs: all } = (await ask('GET', '/jobs')).json;
     assert.equal(all.find((/** @type {any} */ one) => one.id === old).percent, 0);
     const { done: steps, total, started, links } = (await ask('GET', `/jobs/${old}`)).json;
-    assert.ok(Number(steps) > 0 && total === '100000000' && Date.parse(started) > 0);
+    assert.ok(Number(steps) > 0 && total === '100000000000' && Date.parse(started) > 0);
     assert.equal((await ask('GET', `/${links.processes}`)).status, 200);
     const next = await done(
-        await fill('staging', { arguments: ['--steps', '90000000', '--size', '32'], from: 'production' }),
+        await fill('staging', { arguments: ['--steps', '90000000000', '--size', '32'], from: 'production' }),
     );
     await until(`/jobs/${next}/snapshots`, (json) => json.snapshots.length > 1);
     let output;

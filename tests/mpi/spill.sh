@@ -148,11 +148,12 @@ kill_merging() { # process, and the options of cairn run
     local who=$1
     shift
     rm -rf "$room/dir"
-    begin "$cairn" run --interval 0.1 --dir "$room/dir" "$@" -- "${merge[@]}"
+    begin_gated "*/spill/*-$who-merged-*.run" "$cairn" run --interval 0.1 --dir "$room/dir" "$@" -- "${merge[@]}"
     until_true 60 has_committed "$room/dir" || fail "process $who killed while it merges: no snapshot before"
     until_true 60 is_merging "$who" || fail "process $who killed while it merges: it does not"
     must_kill "$(sed -n 's/.* pid \([0-9]*\) .*/\1/p' "$room/dir/status/process-00000$who")"
     [ ! -s "$out" ] || fail "process $who killed while it merges: the answer was there"
+    open_gate
     finish
 }
 for who in 0 1 2; do

@@ -103,7 +103,8 @@ expect_code 0 "4 with --survive again"
 same "4 with --survive again"
 
 echo "- stopped on request after process 0 was lost"
-CAIRN_KILL_WAITS=1 begin "$cairn" run --survive -n 3 --interval 0.2 --kill 0@40% --dir "$room/stop" -- "${scan[@]}"
+CAIRN_KILL_WAITS=1 begin_lasting_scan "$cairn" run --survive -n 3 --interval 0.2 --kill 0@40% --dir "$room/stop" -- \
+    "${scan[@]}"
 until_true 20 grep -q ' lost 1 ' "$room/stop/status/process-000001" || fail "stop: nobody was lost"
 kill -TERM "$pid"
 finish

@@ -30,7 +30,7 @@ heat_killed() {
 stopped() {
     local heat=("$jobs/heat" --size 240 --steps 700 --work 2000)
     echo "- heat: stopped by SIGTERM, and on with 3 processes"
-    begin "$cairn" run -n 4 --interval off --dir "$room/heat" -- "${heat[@]}"
+    begin_slowly 2000 "$cairn" run -n 4 --interval off --dir "$room/heat" -- "${heat[@]}"
     until_true 20 grep -q 'phase running.* done [1-9]' "$room/heat/status/process-000003" || fail "stop: heat never ran"
     kill -TERM "$pid"
     finish
