@@ -80,9 +80,13 @@ static cairn_status open_service(scan *s)
     if (status == CAIRN_OK) {
         status = cairn_barrier(s->process);
     }
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    /* The watch waits for the leader. The others may read meanwhile, and one of them may die. */
+    cairn_lost_handler(s->process, survive_on_lost, s);
     (void)snprintf(prefix, sizeof prefix, "scan/%" PRIu32 "/", survive_launch(s));
-    return status == CAIRN_OK ? survive_service_failed(s, cairn_coord_watch(v->coord, prefix, false, 0, &v->watch))
-                              : status;
+    return survive_service_failed(s, cairn_coord_watch(v->coord, prefix, false, 0, &v->watch));
 }
 
 cairn_status scan_survive_begin(scan *s)
@@ -124,13 +128,7 @@ cairn_status scan_survive_begin(scan *s)
     for (size_t i = 0; i < s->reads.count && status == CAIRN_OK; i++) {
         v->bytes_done += s->reads.items[i].done ? cairn_plan_block_bytes(&s->plan, s->reads.items[i].block) : 0;
     }
-    if (status == CAIRN_OK) {
-        status = open_service(s);
-    }
-    if (status == CAIRN_OK) {
-        cairn_lost_handler(s->process, survive_on_lost, s);
-    }
-    return status;
+    return status == CAIRN_OK ? open_service(s) : status;
 }
 
 void scan_survive_end(scan *s)
