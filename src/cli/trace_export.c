@@ -56,9 +56,28 @@ static uint64_t send_of(const trace_export *e, uint64_t id)
 
 #define SLICE_NS 1000 /* an event takes no time; arrows end at what does */
 
-static void put_flow(const trace_export *e, uint64_t id, uint64_t receive, char phase)
+/* When the slice of each event begins: at least 1 ns after the one before it in its line. Events
+ * can have the same time, and an arrow finds its slice by the time alone. NULL: no memory. */
+static uint64_t *begin_slices(const trace_export *e)
 {
-    uint64_t time = cairn_export_time(e, id);
+    uint64_t *begins = calloc((size_t)e->h->events + 1, sizeof *begins);
+
+    for (uint32_t line = 0; begins != NULL && line < e->h->line_count; line++) {
+        uint64_t free_from = 0;
+
+        for (uint64_t id = e->h->first[line]; id < e->h->first[line + 1]; id++) {
+            const uint64_t time = cairn_export_time(e, id);
+
+            begins[id] = time > free_from ? time : free_from;
+            free_from = begins[id] + 1;
+        }
+    }
+    return begins;
+}
+
+static void put_flow(const trace_export *e, const uint64_t *begins, uint64_t id, uint64_t receive, char phase)
+{
+    uint64_t time = begins[id];
 
     (void)fprintf(e->out,
                   ",\n{\"ph\":\"%c\",\"pid\":0,\"tid\":%" PRIu32 ",\"ts\":%" PRIu64 ".%03" PRIu64 ",\"id\":%" PRIu64
@@ -67,12 +86,12 @@ static void put_flow(const trace_export *e, uint64_t id, uint64_t receive, char 
                   phase == 'f' ? ",\"bp\":\"e\"" : "");
 }
 
-static void put_slice(const trace_export *e, uint64_t id)
+static void put_slice(const trace_export *e, const uint64_t *begins, uint64_t id)
 {
     uint32_t line = cairn_past_line(e->h, id);
-    uint64_t time = cairn_export_time(e, id);
-    uint64_t next = id + 1 < e->h->first[line + 1] ? cairn_export_time(e, id + 1) : UINT64_MAX;
-    uint64_t length = next > time && next - time < SLICE_NS ? next - time : SLICE_NS;
+    uint64_t time = begins[id];
+    uint64_t next = id + 1 < e->h->first[line + 1] ? begins[id + 1] : UINT64_MAX;
+    uint64_t length = next - time < SLICE_NS ? next - time : SLICE_NS;
     char name[TRACE_NAME_BYTES];
     char text[TRACE_TEXT_BYTES];
 
@@ -90,7 +109,11 @@ static void put_slice(const trace_export *e, uint64_t id)
 
 cairn_status cairn_export_chrome(const trace_export *e, cairn_error *error)
 {
-    (void)error;
+    uint64_t *begins = begin_slices(e);
+
+    if (begins == NULL) {
+        return cairn_fail(error, CAIRN_E_NOMEM, "slices of %" PRIu64 " events", e->h->events);
+    }
     (void)fputs("{\"displayTimeUnit\":\"ns\",\"traceEvents\":[\n"
                 "{\"ph\":\"M\",\"pid\":0,\"name\":\"process_name\",\"args\":{\"name\":\"job\"}}",
                 e->out);
@@ -109,14 +132,15 @@ cairn_status cairn_export_chrome(const trace_export *e, cairn_error *error)
         if (!cairn_export_has(e, id)) {
             continue;
         }
-        put_slice(e, id);
+        put_slice(e, begins, id);
         send = send_of(e, id);
         if (send != TRACE_NOWHERE) {
-            put_flow(e, send, id, 's');
-            put_flow(e, id, id, 'f');
+            put_flow(e, begins, send, id, 's');
+            put_flow(e, begins, id, id, 'f');
         }
     }
     (void)fputs("\n]}\n", e->out);
+    free(begins);
     return CAIRN_OK;
 }
 

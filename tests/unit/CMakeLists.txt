@@ -23,6 +23,7 @@ target_sources(unit_run_filter PRIVATE ${PROJECT_SOURCE_DIR}/src/cli/run_filter.
 target_sources(unit_run_look PRIVATE ${PROJECT_SOURCE_DIR}/src/cli/run_survive.c)
 target_sources(unit_run_states PRIVATE ${PROJECT_SOURCE_DIR}/src/cli/run_deadlock_states.c)
 target_sources(unit_scale_fit PRIVATE ${PROJECT_SOURCE_DIR}/src/cli/scale_fit.c)
+target_sources(unit_trace_export PRIVATE ${PROJECT_SOURCE_DIR}/src/cli/trace_export.c)
 target_sources(unit_scan_guard PRIVATE ${PROJECT_SOURCE_DIR}/jobs/scan/guard.c)
 target_include_directories(unit_scan_guard PRIVATE ${PROJECT_SOURCE_DIR}/jobs)
 target_link_libraries(unit_usage PRIVATE cairn_usage cairn_serial)
