@@ -66,7 +66,7 @@ one() {
         expect_code 0 "$what"
         cmp -s "$out" "$expected" || fail "$what: another answer"
         expect_no_text "$err" 'never chose it|not the record that was chosen|starting from the beginning' "$what"
-        what_died 0 && break
+        what_died 0 && ! grep -q 'the job had ended by then' "$err" && break
         expect_text "$err" 'done in .* 0 restarts' "$what: nobody died, and it"
         [ "$turn" -lt 3 ] || { fail "$what: nobody died" && return; }
     done

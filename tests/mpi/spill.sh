@@ -179,7 +179,8 @@ rm -rf "$room/dir"
 echo "- on another number of processes, and in another place"
 stop_at() {
     rm -rf "$room/dir"
-    run "$cairn" run --quiet --dir "$room/dir" --interval 0 --restarts 0 --kill "$1" -n "$2" -- "${job[@]}"
+    CAIRN_KILL_WAITS=1 run "$cairn" run --quiet --dir "$room/dir" --interval 0 --restarts 0 --kill "$1" -n "$2" -- \
+        "${job[@]}"
     [ "$code" -ne 0 ] || fail "$1: the kill came too late"
     [ -n "$(ls "$room/dir/spill" 2>/dev/null)" ] || fail "$1: nothing was spilled"
 }
@@ -196,13 +197,22 @@ cmp -s "$out" "$room/expected-csv" || fail "2, then 4, elsewhere: another answer
 [ ! -e "$room/moved/spill" ] || fail "elsewhere: left behind: $(ls "$room/moved/spill")"
 
 echo "- a run that is damaged, or gone"
-stop_at 1@90% 2
+has_runs() { [ "$(compgen -G "$room/dir/spill/*.run" | wc -l)" -ge 4 ]; }
+stop_with_runs() { # its last snapshot names some
+    rm -rf "$room/dir"
+    begin_lasting_scan "$cairn" run --quiet --dir "$room/dir" --interval off -n 2 -- "${job[@]}"
+    until_true 60 has_runs || fail "nothing was spilled"
+    kill -TERM "$pid"
+    finish
+    expect_code 85 "stopped with runs"
+}
+stop_with_runs
 for file in "$room"/dir/spill/*.run; do printf '!' | dd of="$file" bs=1 seek=2000 conv=notrunc status=none; done
 run "$cairn" run --dir "$room/dir" --restarts 0 -n 2 -- "${job[@]}"
 [ "$code" -ne 0 ] || fail "damaged: an answer all the same"
 expect_text "$err" "$room/dir/spill/[0-9-]*.run: its groups are damaged at byte [0-9]+" "damaged"
 [ ! -s "$out" ] || fail "damaged: something was printed"
-stop_at 1@90% 2
+stop_with_runs
 rm "$room"/dir/spill/*.run
 run "$cairn" run --dir "$room/dir" --restarts 0 -n 2 -- "${job[@]}"
 [ "$code" -ne 0 ] || fail "gone: an answer all the same"
