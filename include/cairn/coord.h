@@ -177,7 +177,8 @@ void cairn_watch_close(cairn_watch *watch);
 
 /* Many at once: begin puts and gets without waiting, up to CAIRN_PENDING_MAX of a handle (then CAIRN_E_BUSY: flush);
  * each is answered once. `answer` (may be NULL) is called by the job's own thread, within a later cairn_coord_begin_*,
- * flush or close of the handle, and may itself begin more. */
+ * flush or close of the handle, and may itself begin more. A call waits only if 2048 later puts have
+ * overtaken one that must be sent again. */
 #define CAIRN_PENDING_MAX 1024
 typedef void (*cairn_answer)(void *context, cairn_status status, const cairn_kv *kv, uint64_t revision);
 cairn_status cairn_coord_begin_put(cairn_coord *coord, const char *key, const void *value, size_t bytes,

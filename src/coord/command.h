@@ -52,6 +52,8 @@ enum {
 #define CAIRN_TOO_LONG       "the request is too long: keys and values together have less than 64 KiB"
 #define CAIRN_UNACKNOWLEDGED "too many answers of this session are not acknowledged"
 
+#define CAIRN_REMEMBERED_MAX 4096 /* answers of one session that are not acknowledged */
+
 #define CAIRN_TXN_MAX     128 /* comparisons, and operations of each branch */
 #define CAIRN_CHANGES_MAX 256
 #define CAIRN_TABLE_BYTES (8u << 20) /* of a question about a table */

@@ -94,8 +94,7 @@ typedef struct cairn_remembered {
     uint8_t *encoded; /* the whole answer, when it has a text or keys; else NULL */
 } cairn_remembered;
 
-#define CAIRN_REMEMBERED_MAX   4096        /* answers of one session */
-#define CAIRN_REMEMBERED_BYTES (16u << 20) /* of their texts and keys, about */
+#define CAIRN_REMEMBERED_BYTES (16u << 20) /* of the texts and keys in a session's answers, about */
 
 typedef struct cairn_lease_entry {
     uint64_t id, session;

@@ -18,6 +18,7 @@ foreach(file ${programs})
   target_link_libraries(${name} PRIVATE cairn_inside cairn_flags cairn_test_support MPI::MPI_C m)
   set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests)
 endforeach()
+target_link_options(program_overtaken PRIVATE LINKER:--wrap=ask_on_request)
 
 # Programs for layer.sh, with MPI's functions from libcairnmpi; layer_calls, whose parts are in calls/, as it is, too.
 file(GLOB calls CONFIGURE_DEPENDS calls/*.c)

@@ -18,7 +18,7 @@
 enum { KEYS = 200, OUTSTANDING = 256 };
 
 static cairn_process *process;
-static uint64_t failed;
+static cairn_status failed; /* of a put */
 
 static void must(cairn_status status, const char *what)
 {
@@ -32,7 +32,7 @@ static void answered(void *context, cairn_status status, const cairn_kv *kv, uin
     (void)context;
     (void)kv;
     (void)revision;
-    failed += status != CAIRN_OK;
+    failed = status != CAIRN_OK ? status : failed;
 }
 
 static uint64_t number_at(cairn_coord *coord, const char *key)
@@ -77,7 +77,7 @@ static void fill(cairn_coord *coord, uint64_t puts)
     must(cairn_coord_flush(coord, 0), "the last answers");
     put(coord, "fill/last", first + puts);
     must(cairn_coord_flush(coord, 0), "the last answer");
-    must(failed == 0 ? CAIRN_OK : CAIRN_E_BUG, "answers");
+    must(failed, "answers");
 }
 
 static bool is_stopped(long pid)

@@ -187,11 +187,34 @@ static void on_answer(void *context, const cairn_response *r)
     queue_answered(q);
 }
 
+/* A request that was lost is sent again only after a while. The store remembers all answers behind
+ * it, and refuses commands when they are too many. So later ones wait here before that. */
+static cairn_status await_oldest(cairn_coord *c)
+{
+    waiting w = {0};
+    cairn_status status = CAIRN_OK;
+
+    while (status == CAIRN_OK && c->open[1].first != NULL &&
+           c->sequence - c->open[1].first->sequence >= CAIRN_REMEMBERED_MAX / 2) {
+        if (w.since <= 0.0) {
+            w.since = cairn_now();
+            w.deadline = w.since + c->deadline;
+        }
+        status = cairn_pause(c->process, &w);
+    }
+    return status;
+}
+
 cairn_status coord_ask(coord_question *q, cairn_question *request)
 {
     cairn_coord *c = q->coord;
-    cairn_status status;
+    /* These two must get through in a job that is being stopped, where no wait lasts. */
+    const bool gives_up = request->op == CAIRN_OP_UNLOCK || request->op == CAIRN_OP_CLOSE;
+    cairn_status status = gives_up ? CAIRN_OK : await_oldest(c);
 
+    if (status != CAIRN_OK) {
+        return status;
+    }
     if (request->op < CAIRN_OP_READ && request->op != CAIRN_OP_OPEN) {
         q->sequence = ++c->sequence;
         request->session = c->session;
