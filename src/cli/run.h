@@ -390,6 +390,7 @@ bool cairn_run_has_entry(int pid, const char *entry);
 /* Gone, or a zombie that nobody reaps. */
 bool cairn_run_is_dead(int64_t pid);
 bool cairn_run_catches(int pid, int signal);
+bool cairn_run_has_threads(int pid); /* more than one */
 /* A process that uses Cairn catches SIGUSR2 from its first moment on. */
 bool cairn_run_hears_requests(int pid);
 

@@ -44,6 +44,8 @@ bool cairn_run_is_plain(const cairn_run *run)
     return !is_any(run, cairn_run_hears_requests) && is_any(run, is_there); /* all on other hosts: who knows */
 }
 
+/* A program of Cairn's does not catch SIGUSR2 while it is being loaded, which may take long on a
+ * busy file system. So only one with threads counts: MPI_Init starts some. */
 static bool is_raw(int pid)
 {
     char path[64], line[PATH_MAX + 100];
@@ -57,7 +59,7 @@ static bool is_raw(int pid)
     if (maps != NULL) {
         (void)fclose(maps);
     }
-    return has_mpi && !cairn_run_hears_requests(pid);
+    return has_mpi && cairn_run_has_threads(pid) && !cairn_run_hears_requests(pid);
 }
 
 bool cairn_run_is_raw_mpi(const cairn_run *run)

@@ -55,22 +55,33 @@ bool cairn_run_is_dead(int64_t pid)
     return dead;
 }
 
-bool cairn_run_catches(int pid, int signal)
+/* A number in /proc/PID/status, whose line begins with `name`; 0: there is none. */
+static unsigned long long status_number(int pid, const char *name, int base)
 {
     char path[64], line[256];
-    unsigned long long caught = 0;
+    unsigned long long number = 0;
 
     (void)snprintf(path, sizeof path, "/proc/%d/status", pid);
     FILE *file = fopen(path, "re");
     while (file != NULL && fgets(line, sizeof line, file) != NULL) {
-        if (strncmp(line, "SigCgt:", 7) == 0) {
-            caught = strtoull(line + 7, NULL, 16);
+        if (strncmp(line, name, strlen(name)) == 0) {
+            number = strtoull(line + strlen(name), NULL, base);
         }
     }
     if (file != NULL) {
         fclose(file);
     }
-    return (caught >> (signal - 1) & 1) != 0;
+    return number;
+}
+
+bool cairn_run_catches(int pid, int signal)
+{
+    return (status_number(pid, "SigCgt:", 16) >> (signal - 1) & 1) != 0;
+}
+
+bool cairn_run_has_threads(int pid)
+{
+    return status_number(pid, "Threads:", 10) > 1;
 }
 
 bool cairn_run_hears_requests(int pid)

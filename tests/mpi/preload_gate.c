@@ -1,5 +1,6 @@
 /* Preloaded into a program: it waits after it has opened a file whose path matches the pattern
- * GATE_AT, as long as the file GATE exists. A test can then act in a phase that is otherwise short. */
+ * GATE_AT, as long as the file GATE exists. A test can then act in a phase that is otherwise short.
+ * GATE_AT=loading holds the program before its own constructors. */
 #include <fcntl.h>
 #include <fnmatch.h>
 #include <stdarg.h>
@@ -17,6 +18,11 @@ static void wait_at_gate(const char *path)
     while (pattern != NULL && gate != NULL && fnmatch(pattern, path, 0) == 0 && access(gate, F_OK) == 0) {
         (void)nanosleep(&moment, NULL);
     }
+}
+
+__attribute__((constructor)) static void load(void)
+{
+    wait_at_gate("loading");
 }
 
 int open(const char *path, int flags, ...)

@@ -64,6 +64,10 @@ launch 2 --spares 1 --mpi=no -- "$ring" 20
 expect_text "$err" 'would see the spares as well, without libcairnmpi before it$' "$what"
 launch 2 --spares 1 -- sh -c "exec $ring 20 $room/never"
 expect_text "$err" 'sh uses MPI without Cairn, and would see the spares as well: say --mpi=yes; not restarted' "$what"
+# A job of Cairn's own is not taken for such a program, however long it takes to load.
+: >"$room/gate"
+(sleep 5 && open_gate) & # `cairn run` looks three times, once a second
+launch 0 --spares 1 -- env "LD_PRELOAD=$tools/preload_gate.so" "GATE=$room/gate" GATE_AT=loading "$jobs/heat" --steps 10
 launch 3 --mpi=yes -- "$tools/plain_lacks" join
 expect_text "$err" '^cairn: process [01]: MPI_Comm_join: libcairnmpi does not have this function$' "$what"
 launch 3 --mpi=yes -- "$tools/plain_lacks" type
