@@ -7,6 +7,7 @@
 #   commit.sh [all]      each point with each job on one number of processes; all: on 2, 3 and 4
 in_memory=yes
 . "$(dirname "$0")/common.sh"
+export CAIRN_LOST_AFTER=$((2 * slowness)) # who is killed is noticed at once; who is only slow is not lost
 dir=$room/dir
 said=$room/said
 
@@ -66,7 +67,7 @@ one() {
         expect_code 0 "$what"
         cmp -s "$out" "$expected" || fail "$what: another answer"
         expect_no_text "$err" 'never chose it|not the record that was chosen|starting from the beginning' "$what"
-        what_died 0 && ! grep -q 'the job had ended by then' "$err" && break
+        what_died 0 && ! grep -q 'done in .* 0 restarts' "$err" && break
         expect_text "$err" 'done in .* 0 restarts' "$what: nobody died, and it"
         [ "$turn" -lt 3 ] || { fail "$what: nobody died" && return; }
     done
