@@ -13,8 +13,15 @@ void cairn_consensus_moved(cairn_process *p, uint32_t member, uint32_t from)
     if (c == NULL) {
         return;
     }
+    /* The new carrier may not know of the move yet. It learns of it from what is sent to `member`,
+     * but one who stands in for `member` sends nothing there. That one goes on sending to the
+     * carrier's old number. */
+    const bool stands_in = c->self == member && p->self != member;
+
     for (uint32_t i = 0; i < p->peers; i++) {
-        c->place[i] = c->place[i] == from || i == member ? i : c->place[i];
+        if (c->place[i] == from || i == member) {
+            c->place[i] = stands_in ? member : i;
+        }
     }
     if (member < p->peers) {
         c->assemblies[member].total = 0; /* the rest of it was sent to nobody */
