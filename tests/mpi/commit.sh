@@ -7,7 +7,6 @@
 #   commit.sh [all]      each point with each job on one number of processes; all: on 2, 3 and 4
 in_memory=yes
 . "$(dirname "$0")/common.sh"
-export CAIRN_LOST_AFTER=$((2 * slowness)) # who is killed is noticed at once; who is only slow is not lost
 dir=$room/dir
 said=$room/said
 

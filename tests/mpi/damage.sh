@@ -4,7 +4,6 @@
 # over for the one before; when none is left nothing starts over and nothing is overwritten.
 in_memory=yes
 . "$(dirname "$0")/common.sh"
-export CAIRN_LOST_AFTER=$((2 * slowness)) # who is killed is noticed at once; who is only slow is not lost
 
 base=$room/base
 dir=$room/dir

@@ -6,7 +6,6 @@
 # only what links them is new. CMake is the oldest one that CMakeLists.txt allows, where micromamba
 # can install it from conda-forge, else the one of this machine.
 . "$(dirname "$0")/common.sh"
-export CAIRN_LOST_AFTER=$((2 * slowness)) # who is killed is noticed at once; who is only slow is not lost
 
 here=$top/tests/mpi/package/parent
 tree=$room/tree

@@ -5,7 +5,6 @@
 # shellcheck source-path=SCRIPTDIR source=common.sh
 in_memory=yes
 . "$(dirname "$0")/common.sh"
-export CAIRN_LOST_AFTER=$((2 * slowness)) # who is killed is noticed at once; who is only slow is not lost
 
 ends() {
     rm -rf "$room/dir"

@@ -8,7 +8,6 @@ in_memory=yes
 load=$tools/program_coord_load
 dir=$room/dir
 hist=$room/hist
-export CAIRN_LOST_AFTER=4 # a busy machine is no fault, except where a test asks for it
 
 clean_up_more() {
     umount "$room/small" 2>/dev/null

@@ -4,7 +4,6 @@
 # file that is cut off, or gone, is said by its name; with a replica it is read there.
 in_memory=yes
 . "$(dirname "$0")/common.sh"
-export CAIRN_LOST_AFTER=$((2 * slowness)) # who is killed is noticed at once; who is only slow is not lost
 export OMPI_ALLOW_RUN_AS_ROOT=1 OMPI_ALLOW_RUN_AS_ROOT_CONFIRM=1
 query=(--format csv --group-by origin,destination --agg 'count,sum(delay),max(distance)' --block-size 30K)
 flights=$top/data/flights

@@ -7,7 +7,6 @@ in_memory=yes
 # shellcheck source-path=SCRIPTDIR source=common.sh
 . "$(dirname "$0")/common.sh"
 export CAIRN_SPAWNS=0
-export CAIRN_LOST_AFTER=$((2 * slowness)) # who is only slow is not lost
 in_place='^cairn: process 0 recovered in place'
 cd "$room" && mkdir work || exit
 

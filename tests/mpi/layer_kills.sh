@@ -10,7 +10,6 @@
 in_memory=yes
 # shellcheck source-path=SCRIPTDIR source=common.sh
 . "$(dirname "$0")/common.sh"
-export CAIRN_LOST_AFTER=$((2 * slowness)) # who is killed is noticed at once; who is only slow is not lost
 count=${COUNT:-3} first=${FIRST:-0}
 seed=${SEED:-$RANDOM}
 echo "seed $seed (SEED=$seed repeats it)"

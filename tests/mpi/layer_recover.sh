@@ -5,7 +5,6 @@
 # not the same again, is launched anew.
 in_memory=yes
 . "$(dirname "$0")/common.sh"
-export CAIRN_LOST_AFTER=$((2 * slowness)) # who is killed is noticed at once; who is only slow is not lost
 export CAIRN_SPAWNS=0                     # but where it is what is looked at
 seed=${SEED:-$RANDOM}
 RANDOM=$seed

@@ -4,7 +4,6 @@
 # what is lost or damaged leads to the newest in DIR, and a line says so. Each time the same answer as undisturbed.
 in_memory=yes
 . "$(dirname "$0")/common.sh"
-export CAIRN_LOST_AFTER=$((2 * slowness)) # who is killed is noticed at once; who is only slow is not lost
 
 dir=$room/dir
 local=$room/local

@@ -5,7 +5,6 @@
 #   lost.sh [CASE]      stopped: it is not killed, but silent; silent.sh has that looked at
 in_memory=yes
 . "$(dirname "$0")/common.sh"
-[ "${1-}" = stopped ] || export CAIRN_LOST_AFTER=$((2 * slowness)) # who is killed is noticed at once; who is only slow is not lost
 export OMPI_ALLOW_RUN_AS_ROOT=1 OMPI_ALLOW_RUN_AS_ROOT_CONFIRM=1
 
 # Not mpirun alone: with a dead process it does not always end.

@@ -4,7 +4,6 @@
 # kill; what is damaged or gone with its holder is read from the file, and a line says so. Each time the same answer as undisturbed.
 in_memory=yes
 . "$(dirname "$0")/common.sh"
-export CAIRN_LOST_AFTER=$((2 * slowness)) # who is killed is noticed at once; who is only slow is not lost
 
 trials=${1:-6}
 seed=${CAIRN_SEED:-$RANDOM}

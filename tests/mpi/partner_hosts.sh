@@ -3,7 +3,6 @@
 # Copies in memory on two hosts: every process has its partner on the other one, so that all processes of a host can be killed at once, their
 # files gone, and each gets its part from memory; with groups, too, which have no two processes of a host. The hosts are this machine under two names (hosts.sh); only root can make them.
 . "$(dirname "$0")/common.sh"
-export CAIRN_LOST_AFTER=$((2 * slowness)) # who is killed is noticed at once; who is only slow is not lost
 
 if [ "$(id -u)" -ne 0 ] || ! unshare --uts --mount true 2>/dev/null; then
     skip "only root can make hosts"

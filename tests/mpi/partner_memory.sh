@@ -4,7 +4,6 @@
 # the newest in DIR, and so do all when somebody's part of one in memory is lost. Each time the same answer as undisturbed.
 in_memory=yes
 . "$(dirname "$0")/common.sh"
-export CAIRN_LOST_AFTER=$((2 * slowness)) # who is killed is noticed at once; who is only slow is not lost
 
 trials=${1:-4}
 seed=${CAIRN_SEED:-$RANDOM}

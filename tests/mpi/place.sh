@@ -4,7 +4,6 @@
 # has nothing else to do. Hosts here are names: each process runs in a UTS namespace of its own.
 in_memory=yes
 . "$(dirname "$0")/common.sh"
-export CAIRN_LOST_AFTER=$((2 * slowness)) # who is killed is noticed at once; who is only slow is not lost
 export OMPI_ALLOW_RUN_AS_ROOT=1 OMPI_ALLOW_RUN_AS_ROOT_CONFIRM=1
 query=(--format csv --group-by origin --agg 'count,sum(delay)')
 

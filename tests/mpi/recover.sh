@@ -4,7 +4,6 @@
 # answer as undisturbed. Not judged: how long it takes (bench recover).
 in_memory=yes
 . "$(dirname "$0")/common.sh"
-export CAIRN_LOST_AFTER=$((2 * slowness)) # who is killed is noticed at once; who is only slow is not lost
 
 trials=${1:-5}
 seed=${CAIRN_SEED:-$RANDOM}

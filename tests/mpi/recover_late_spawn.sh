@@ -5,7 +5,6 @@
 in_memory=yes
 . "$(dirname "$0")/common.sh"
 
-export CAIRN_LOST_AFTER=3 # a busy machine: who is only slow must not use up a spare
 dir=$room/dir
 heat=("$jobs/heat" --size 240 --steps 200 --work 2000)
 

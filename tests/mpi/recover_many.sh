@@ -20,7 +20,6 @@ RANDOM=$((seed % 32768))
 dir=$room/dir
 n=4
 export CAIRN_SPAWNS=200
-export CAIRN_LOST_AFTER=${CAIRN_LOST_AFTER:-0.4} # a busy machine: who is only slow must not use up a spare
 echo "seed $seed (SEED=$seed repeats it)"
 
 # Longer than the kills take: each waits longer in its steps until they have happened.

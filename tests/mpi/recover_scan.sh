@@ -16,7 +16,6 @@ dir=$room/dir
 expected=$room/expected
 relaunched=0 # rightly
 begun=$(date +%s.%N)
-export CAIRN_LOST_AFTER=${CAIRN_LOST_AFTER:-$((2 * slowness))}
 
 command_at() { # RATE
     command=("$jobs/scan" --read-rate "$1" --group-by origin --agg 'count,mean(delay),max(delay)' "$top/data/flights")

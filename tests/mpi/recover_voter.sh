@@ -7,7 +7,6 @@ in_memory=yes
 # shellcheck source-path=SCRIPTDIR source=common.sh
 . "$(dirname "$0")/common.sh"
 export CAIRN_SPAWNS=4
-export CAIRN_LOST_AFTER=$((2 * slowness)) # who is only slow is not lost
 [ ${#raw[@]} -eq 0 ] || skip "Open MPI 5 cannot spawn"
 echo "7 seven" >"$room/input"
 

@@ -9,7 +9,6 @@ command -v node >/dev/null || skip "no node here"
 "$cairn" serve --help >/dev/null 2>&1 || skip "built without libmicrohttpd"
 dir=$room/dir
 mkdir "$dir"
-export CAIRN_LOST_AFTER=20
 clean_up_more() { end_jobs_in "$dir"; }
 
 one=

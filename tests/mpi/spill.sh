@@ -4,7 +4,6 @@
 # every mode, with a bound on memory that holds; nothing is left behind; a run that was damaged, or a full disk, is said by its name.
 in_memory=yes
 . "$(dirname "$0")/common.sh"
-export CAIRN_LOST_AFTER=$((2 * slowness)) # who is killed is noticed at once; who is only slow is not lost
 export OMPI_ALLOW_RUN_AS_ROOT=1 OMPI_ALLOW_RUN_AS_ROOT_CONFIRM=1
 mkdir "$room/data"
 clean_up_more() { umount "$room/small" 2>/dev/null; }

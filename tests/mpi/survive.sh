@@ -6,7 +6,6 @@
 #   survive.sh [SEED [TRIALS]]      default: 7 trials at random after the fixed ones
 in_memory=yes
 . "$(dirname "$0")/common.sh"
-export CAIRN_LOST_AFTER=$((2 * slowness)) # who is killed is noticed at once; who is only slow is not lost
 seed=${1:-1}
 RANDOM=$seed
 data=$room/stations

@@ -4,7 +4,6 @@
 # A table has nothing of a dropped one of its name.
 in_memory=yes
 . "$(dirname "$0")/common.sh"
-export CAIRN_LOST_AFTER=$((2 * slowness)) # who is killed is noticed at once; who is only slow is not lost
 
 export CAIRN_DIR=$room/D
 kv() {

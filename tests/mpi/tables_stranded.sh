@@ -4,7 +4,6 @@
 in_memory=yes
 # shellcheck source-path=SCRIPTDIR source=common.sh
 . "$(dirname "$0")/common.sh"
-export CAIRN_LOST_AFTER=$((2 * slowness)) # who is killed is noticed at once; who is only slow is not lost
 
 declare -A modes=([ep]='--eager --primary' [lp]='--lazy --primary' [ea]='--eager --any' [la]='--lazy --any')
 kv() {

@@ -4,7 +4,6 @@
 # lists and draws. One run.
 in_memory=yes
 . "$(dirname "$0")/common.sh"
-export CAIRN_LOST_AFTER=$((2 * slowness)) # who is killed is noticed at once; who is only slow is not lost
 
 echo "- a traced job, in which a process is killed and replaced"
 CAIRN_KILL_WAITS=1 run "$cairn" run -n 3 --spares 1 --dir "$room/dir" --clock vector --trace --trace-size 1 --interval 0.05 --kill 1@50% \

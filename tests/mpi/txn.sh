@@ -5,7 +5,6 @@
 #   txn.sh
 in_memory=yes
 . "$(dirname "$0")/common.sh"
-export CAIRN_LOST_AFTER=$((2 * slowness)) # who is killed is noticed at once; who is only slow is not lost
 export CAIRN_DIR=$room/dir
 
 begin "$cairn" run --quiet --survive -n 3 --dir "$CAIRN_DIR" -- "$jobs/coord" --quiet

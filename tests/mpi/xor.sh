@@ -4,7 +4,6 @@
 # the kill; two of one group at once, and what is damaged, are read from the file, and a line says so. Each time the same answer as undisturbed.
 in_memory=yes
 . "$(dirname "$0")/common.sh"
-export CAIRN_LOST_AFTER=$((2 * slowness)) # who is killed is noticed at once; who is only slow is not lost
 
 trials=${1:-3}
 seed=${CAIRN_SEED:-$RANDOM}
