@@ -34,7 +34,6 @@ foreach(folder sim fuzz mpi released cluster bench)
     add_subdirectory(${folder})
   endif()
 endforeach()
-include(support/StandIns.cmake)
 if(CAIRN_SANITIZE) # what takes longer to optimise than it runs
   foreach(target command serve usage trace sealed store plan)
     if(TARGET cairn_${target})

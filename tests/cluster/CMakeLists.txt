@@ -17,6 +17,6 @@ foreach(file ${scripts})
     set(cost 9000)
   endif()
   add_test(NAME cluster.${name} COMMAND bash ${file})
-  set_tests_properties(cluster.${name} PROPERTIES TIMEOUT ${timeout} LABELS cluster RESOURCE_LOCK cluster COST ${cost} SKIP_RETURN_CODE 77
+  set_tests_properties(cluster.${name} PROPERTIES TIMEOUT ${timeout} LABELS "cluster;wide" RESOURCE_LOCK cluster COST ${cost} SKIP_RETURN_CODE 77
     ENVIRONMENT "CAIRN_BUILD=${PROJECT_BINARY_DIR};CAIRN_SOURCE=${PROJECT_SOURCE_DIR}")
 endforeach()

@@ -2,7 +2,7 @@
 # longest begin first. Each takes two of ctest's seven places (./dev test), so three run at once, and one of tests/cluster or a unit:
 # more of them only take the cores from each other. A script with a line "# alone" takes all: for what judges who is taken for dead by its silence,
 # which a busy machine changes. Every program_*.c is built into build/tests/, and every preload_*.c there as a library to be preloaded into
-# a job.
+# a job. A script with a line "# wide" runs in `./dev test wide` only.
 #
 # A script gets in its environment CAIRN_BUILD (the build folder) and CAIRN_SOURCE (the top of the source); it ends with 77 when
 # this machine cannot run it.
@@ -85,7 +85,12 @@ foreach(file ${scripts})
     set(places 2)
     set(cost ${timeout})
   endif()
+  file(STRINGS ${file} wide LIMIT_COUNT 1 REGEX "^# wide$")
+  set(labels mpi)
+  if(wide)
+    list(APPEND labels wide)
+  endif()
   add_test(NAME mpi.${name} COMMAND bash ${file})
-  set_tests_properties(mpi.${name} PROPERTIES TIMEOUT ${timeout} LABELS mpi PROCESSORS ${places} COST ${cost} SKIP_RETURN_CODE 77
+  set_tests_properties(mpi.${name} PROPERTIES TIMEOUT ${timeout} LABELS "${labels}" PROCESSORS ${places} COST ${cost} SKIP_RETURN_CODE 77
     ENVIRONMENT "CAIRN_BUILD=${PROJECT_BINARY_DIR};CAIRN_SOURCE=${PROJECT_SOURCE_DIR}")
 endforeach()

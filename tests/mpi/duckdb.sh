@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # timeout: 300
+# wide
 # scan answers random questions as DuckDB does: conditions, groups, aggregates, orders, over real and small odd tables.
 . "$(dirname "$0")/common.sh"
 limit=280

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # timeout: 240
+# wide
 # Cairn as a part of another build, in C++ alone, from a tree without .git, with a shared libcairn:
 # what that build is spared, what the library shows, and that programs run with it that were built
 # with the first released headers (tests/released/include). The objects are those of this build:

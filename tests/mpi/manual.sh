@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # timeout: 240
+# wide
 # The manual is true: README.md and the pages under docs/. Its examples run and print what the page
 # shows, its links lead somewhere, its lines fit, what it names of the code is there, and it has the
 # same options as the help texts, which are at most 80 columns wide.
@@ -179,7 +180,7 @@ for page in "${pages[@]}"; do
     done < <(links_of "$page")
     while IFS= read -r line; do
         fail "$page:$line: more than 100 columns"
-    done < <(awk 'length > 100 { print FNR }' "$page")
+    done < <(awk '/^<!-- (begin|end) of / { generated = /begin/ } !generated && length > 100 { print FNR }' "$page")
 done
 # Both are read from their first to their last line.
 [ "$(wc -l <README.md)" -le 100 ] || fail "README.md: more than 100 lines"

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # timeout: 900
+# wide
 # mpi4py's own tests over libcairnmpi: what passes with Open MPI alone passes there as well. Debian's
 # package does not have them, so pip takes the source of the version that is installed, and keeps it
 # beside the build.

@@ -1,4 +1,5 @@
 #!/usr/bin/env bash
+# wide
 # The man pages, what bash completes, and --help say the same of each command and job, and
 # docs/reference.md says it too. No mpirun.
 . "$(dirname "$0")/common.sh"

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # timeout: 240
+# wide
 # Real programs, from Debian's packages, over libcairnmpi: the same results as with Open MPI alone.
 # LAMMPS is killed as well, and goes on from its own restart file.
 in_memory=yes

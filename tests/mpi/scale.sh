@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # timeout: 200
+# wide
 # `cairn scale`: a sweep with a table, JSON and an SVG, whose numbers follow from the times; and what
 # it says when a run fails or there is nothing to fit. No time is judged. The laws themselves are in
 # unit.scale_fit, and what limits a job in unit.trace_limits.

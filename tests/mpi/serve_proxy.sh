@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # timeout: 120
+# wide
 # `cairn serve` behind a proxy: another prefix, answers that it keeps, and two servers, each of which
 # gets every second request, until one is killed.
 # shellcheck source-path=SCRIPTDIR source=common.sh

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # timeout: 300
+# wide
 # A job that is traced while a process of it is killed: all rules are kept, and the trace says why,
 # lists and draws. One run.
 in_memory=yes

@@ -367,3 +367,8 @@ foreach(mode IN LISTS table_modes)
     set_tests_properties(sim.tables_${mode}_mutants PROPERTIES TIMEOUT 3600 LABELS sim ENVIRONMENT TABLES_MODE=${mode})
   endif()
 endforeach()
+
+# The mutants test the simulators, not Cairn: they run in `./dev test wide` only.
+get_directory_property(mutant_tests TESTS)
+list(FILTER mutant_tests INCLUDE REGEX mutants)
+set_property(TEST ${mutant_tests} APPEND PROPERTY LABELS wide)
