@@ -8,24 +8,24 @@
  * A process is signalled through a pidfd that was taken before its environment was found to hold
  * the run's id: in a container, or after its end, its id may be another one's. */
 #include "base/environment.h"
+#include "base/pid_handle.h"
 #include "base/place.h"
 #include "cli/run.h"
 
 #include <signal.h>
-#include <sys/pidfd.h>
 #include <unistd.h>
 
 static bool send_signal(const cairn_run *run, int64_t pid, int number)
 {
     char entry[64];
-    int fd = pid > 1 && pid <= INT32_MAX ? pidfd_open((pid_t)pid, 0) : -1;
+    cairn_pid_handle handle;
 
-    if (fd < 0) {
+    if (pid <= 1 || !cairn_pid_open(&handle, pid)) {
         return false;
     }
     (void)snprintf(entry, sizeof entry, "%s=%s", CAIRN_ENV_RUN, run->record->run);
-    bool sent = cairn_run_has_entry((int)pid, entry) && pidfd_send_signal(fd, number, NULL, 0) == 0;
-    close(fd);
+    bool sent = cairn_run_has_entry((int)pid, entry) && cairn_pid_signal(&handle, number);
+    cairn_pid_close(&handle);
     return sent;
 }
 

@@ -1,139 +1,134 @@
-/* Nothing of a dead launch lives on: a rank that lost its mpirun would go on writing into DIR beside the next launch.
+/* Finds and signals the processes of a run on this host. Nothing of a failed launch may live on: a
+ * rank that has lost its mpirun would keep writing into DIR beside the next launch.
  *
- * A process belongs to the run if its environment says so (CAIRN_RUN holds the run's id, 64 random bits), which also
- * finds what the ranks started themselves. The pidfd is taken before the environment is read: a pid that is used again
- * in between is never hit. Other hosts are mpirun's daemons' to clean: they end their ranks when mpirun is lost. */
+ * A process belongs to the run if its environment says so (CAIRN_RUN holds the run's id, 64 random
+ * bits), which also finds what the ranks have started themselves. Its handle is opened before the
+ * environment is read, so a pid that is reused in between is never hit. On other hosts mpirun's
+ * daemons end their ranks when mpirun is lost. */
 #include "base/environment.h"
+#include "base/pid_handle.h"
 #include "cli/run.h"
 
 #include <dirent.h>
-#include <errno.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
-#include <string.h>
-#include <sys/pidfd.h>
 #include <unistd.h>
 
-#define SWEEP_MAX     4096
 #define RANK_ENTRY    "OMPI_COMM_WORLD_RANK="
 #define SWEEP_SECONDS 10.0 /* a process in the middle of a disk write takes its time to die */
+#define SWEEP_ROUNDS  5
+#define POLL_MS       2
 
-/* Of the run; ranks: only what the launcher has started as one, and its children. pids: may be NULL. */
-static size_t find_all(const char *entry, bool ranks, int *fds, int *pids, size_t limit)
+/* One pass over /proc. Only one handle is open at a time, however many ranks the host has. */
+typedef struct search {
+    DIR *proc;
+    char entry[64];
+    bool ranks_only; /* what the launcher has started as a rank, and its children */
+    cairn_pid_handle found;
+} search;
+
+static search search_begin(const char *run_id, bool ranks_only)
 {
-    DIR *proc = opendir("/proc");
-    struct dirent *item;
-    size_t count = 0;
+    search s = {.proc = opendir("/proc"), .ranks_only = ranks_only, .found = {.fd = -1}};
 
-    while (proc != NULL && count < limit && (item = readdir(proc)) != NULL) {
-        char *end;
-        long pid = strtol(item->d_name, &end, 10);
+    (void)snprintf(s.entry, sizeof s.entry, "%s=%s", CAIRN_ENV_RUN, run_id);
+    return s;
+}
 
-        if (*end != '\0' || pid <= 1 || pid == getpid()) {
-            continue;
-        }
-        int fd = pidfd_open((pid_t)pid, 0);
-        if (fd < 0) {
-            continue;
-        }
-        if (cairn_run_has_entry((int)pid, entry) && (!ranks || cairn_run_has_entry((int)pid, RANK_ENTRY))) {
-            if (pids != NULL) {
-                pids[count] = (int)pid;
-            }
-            fds[count++] = fd;
-        } else {
-            close(fd);
-        }
+static bool matches(const search *s, int pid)
+{
+    return cairn_run_has_entry(pid, s->entry) && (!s->ranks_only || cairn_run_has_entry(pid, RANK_ENTRY));
+}
+
+/* Sets s->found to the next process. Returns false at the end, where the search is freed. */
+static bool search_next(search *s)
+{
+    const struct dirent *item;
+
+    cairn_pid_close(&s->found);
+    if (s->proc == NULL) {
+        return false;
     }
-    if (proc != NULL) {
-        closedir(proc);
+    while ((item = readdir(s->proc)) != NULL) {
+        char *end;
+        const long pid = strtol(item->d_name, &end, 10);
+
+        if (*end != '\0' || pid <= 1 || pid == getpid() || !matches(s, (int)pid) || !cairn_pid_open(&s->found, pid)) {
+            continue;
+        }
+        if (matches(s, (int)pid)) {
+            return true;
+        }
+        cairn_pid_close(&s->found);
+    }
+    (void)closedir(s->proc);
+    s->proc = NULL;
+    return false;
+}
+
+static unsigned signal_all(const char *run_id, bool ranks_only, int number)
+{
+    unsigned count = 0;
+
+    for (search s = search_begin(run_id, ranks_only); search_next(&s); count++) {
+        (void)cairn_pid_signal(&s.found, number);
     }
     return count;
 }
 
-/* A pidfd is readable when its process has ended. */
-static void wait_ended(int fd, double deadline)
-{
-    struct pollfd end = {.fd = fd, .events = POLLIN};
-    double left;
-
-    while ((left = deadline - cairn_run_now()) > 0) {
-        int ready = poll(&end, 1, (int)(left * 1000) + 1);
-        if (ready > 0 || (ready < 0 && errno != EINTR)) {
-            return;
-        }
-    }
-}
-
 bool cairn_run_lives_here(const char *run_id)
 {
-    char entry[64];
-    int fd;
+    return signal_all(run_id, false, 0) > 0;
+}
 
-    (void)snprintf(entry, sizeof entry, "%s=%s", CAIRN_ENV_RUN, run_id);
-    bool found = find_all(entry, false, &fd, NULL, 1) > 0;
-    if (found) {
-        close(fd);
+/* Kills all, then waits for all: a dying process has no environment to be found by again. */
+static unsigned kill_and_wait(const char *run_id, double deadline)
+{
+    static cairn_pid_handle killed[4096];
+    unsigned count = 0;
+
+    for (search s = search_begin(run_id, false); search_next(&s);) {
+        (void)cairn_pid_signal(&s.found, SIGKILL);
+        if (count < sizeof killed / sizeof killed[0]) {
+            killed[count] = s.found;
+            killed[count++].fd = -1;
+        }
     }
-    return found;
+    for (unsigned i = 0; i < count; i++) {
+        while (!cairn_pid_has_ended(&killed[i]) && cairn_run_now() < deadline) {
+            (void)poll(NULL, 0, POLL_MS);
+        }
+    }
+    return count;
 }
 
 unsigned cairn_run_sweep(const char *run_id)
 {
-    static int fds[SWEEP_MAX];
-    char entry[64];
+    const double deadline = cairn_run_now() + SWEEP_SECONDS;
     unsigned total = 0;
-    double deadline = cairn_run_now() + SWEEP_SECONDS;
+    unsigned count = 1;
 
-    (void)snprintf(entry, sizeof entry, "%s=%s", CAIRN_ENV_RUN, run_id);
-    /* Again until nobody is found: one may have forked while we looked. */
-    for (int round = 0; round < 5 && cairn_run_now() < deadline; round++) {
-        size_t count = find_all(entry, false, fds, NULL, SWEEP_MAX);
-
-        for (size_t i = 0; i < count; i++) {
-            (void)pidfd_send_signal(fds[i], SIGKILL, NULL, 0);
-        }
-        for (size_t i = 0; i < count; i++) {
-            wait_ended(fds[i], deadline);
-            close(fds[i]);
-        }
-        total += (unsigned)count;
-        if (count == 0) {
-            break;
-        }
+    /* Repeated until nothing is found: a process may have forked during the search. */
+    for (int round = 0; round < SWEEP_ROUNDS && count > 0 && cairn_run_now() < deadline; round++) {
+        count = kill_and_wait(run_id, deadline);
+        total += count;
     }
     return total;
 }
 
 unsigned cairn_run_signal_ranks(const char *run_id, int number)
 {
-    static int fds[SWEEP_MAX];
-    char entry[64];
-    size_t count;
-
-    (void)snprintf(entry, sizeof entry, "%s=%s", CAIRN_ENV_RUN, run_id);
-    count = find_all(entry, true, fds, NULL, SWEEP_MAX);
-    for (size_t i = 0; i < count; i++) {
-        (void)pidfd_send_signal(fds[i], number, NULL, 0);
-        close(fds[i]);
-    }
-    return (unsigned)count;
+    return signal_all(run_id, true, number);
 }
 
 void cairn_run_end_late_ranks(const char *run_id)
 {
-    static int fds[SWEEP_MAX], pids[SWEEP_MAX];
-    char entry[64];
-
-    (void)snprintf(entry, sizeof entry, "%s=%s", CAIRN_ENV_RUN, run_id);
-    size_t count = find_all(entry, true, fds, pids, SWEEP_MAX);
-    for (size_t i = 0; i < count; i++) {
-        if (cairn_run_hears_requests(pids[i])) {
-            (void)pidfd_send_signal(fds[i], SIGKILL, NULL, 0);
-        } else if (!cairn_run_catches(pids[i], SIGTERM)) {
-            (void)pidfd_send_signal(fds[i], SIGTERM, NULL, 0);
+    for (search s = search_begin(run_id, true); search_next(&s);) {
+        if (cairn_run_hears_requests(s.found.pid)) {
+            (void)cairn_pid_signal(&s.found, SIGKILL);
+        } else if (!cairn_run_catches(s.found.pid, SIGTERM)) {
+            (void)cairn_pid_signal(&s.found, SIGTERM);
         }
-        close(fds[i]);
     }
 }

@@ -3,11 +3,11 @@
 
 #include "base/environment.h"
 #include "base/lock.h"
+#include "base/pid_handle.h"
 
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 /* For the log of the one before to be let go. */
@@ -26,23 +26,22 @@ static void end_predecessor(const cairn_process *p)
     char own[1024] = "";
     char its[1024] = "";
     cairn_beat beat;
-    int fd;
+    cairn_pid_handle handle;
 
     cairn_beat_path(path, sizeof path, p->dir, p->self);
     if (cairn_beat_read(path, p->launch, &beat) != CAIRN_OK || !cairn_beat_is_near(&beat) ||
         beat.pid == (int64_t)getpid()) {
         return;
     }
-    fd = (int)syscall(SYS_pidfd_open, (pid_t)beat.pid, 0);
-    if (fd < 0) {
+    if (!cairn_pid_open(&handle, beat.pid)) {
         return;
     }
     (void)snprintf(path, sizeof path, "/proc/%lld/exe", (long long)beat.pid);
     if (readlink(path, its, sizeof its - 1) > 0 && readlink("/proc/self/exe", own, sizeof own - 1) > 0 &&
         strcmp(own, its) == 0) {
-        (void)syscall(SYS_pidfd_send_signal, fd, SIGKILL, NULL, 0);
+        (void)cairn_pid_signal(&handle, SIGKILL);
     }
-    (void)close(fd);
+    cairn_pid_close(&handle);
 }
 
 static cairn_status take_over(cairn_process *p)
