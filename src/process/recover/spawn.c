@@ -13,6 +13,7 @@
  * one more, the *anchor*: the launch's last rank, a spare that is given a process only if none can
  * be spawned. It spawns the others, and stands in for acceptors (stand_in.c). */
 #include "base/environment.h"
+#include "base/environment_number.h"
 #include "process/recover/recover_parts.h"
 
 #include <stdlib.h>
@@ -23,20 +24,16 @@
 
 uint32_t cairn_spawn_places(void)
 {
-    const char *text = getenv(CAIRN_ENV_SPAWNS);
-
-    if (!cairn_link_spawns()) {
-        return 0;
-    }
-    return text == NULL ? PLACES_DEFAULT : (uint32_t)strtoul(text, NULL, 10);
+    return cairn_link_spawns() ? (uint32_t)cairn_environment_number(CAIRN_ENV_SPAWNS, PLACES_DEFAULT) : 0;
 }
 
 cairn_status spawn_start(cairn_process *p)
 {
     spawning *s = &p->recovery->spawn;
+    const char *anchor = getenv(CAIRN_ENV_ANCHOR);
 
     s->first = s->next = p->peers - cairn_spawn_places();
-    s->anchor = getenv(CAIRN_ENV_ANCHOR) != NULL && s->first > p->count ? s->first - 1 : RC_NONE;
+    s->anchor = anchor != NULL && strcmp(anchor, "0") != 0 && s->first > p->count ? s->first - 1 : RC_NONE;
     s->orders_to = RC_NONE;
     s->invited = RC_NONE;
     s->unborn = calloc(p->peers, sizeof *s->unborn);

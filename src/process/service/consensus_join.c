@@ -1,6 +1,7 @@
 /* Joining the coordination service, and leaving it. */
 #include "process/service/consensus_parts.h"
 
+#include "base/environment_number.h"
 #include "base/lock.h"
 
 #include <stdlib.h>
@@ -96,7 +97,7 @@ cairn_status cairn_consensus_start(cairn_process *p, cairn_error *error)
     if (p->dir[0] == '\0') {
         return CAIRN_OK;
     }
-    if (!consensus_check_environment(error)) {
+    if (cairn_environment_check_numbers(error) != CAIRN_OK) {
         return CAIRN_E_INVALID;
     }
     status = make_room(p, error);

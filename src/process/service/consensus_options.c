@@ -2,7 +2,7 @@
 #include "process/service/consensus_parts.h"
 
 #include "base/environment.h"
-#include "base/plain_number.h"
+#include "base/environment_number.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -17,47 +17,11 @@
 #define ELECTION_RECOVER   0.2
 #define BEATS_PER_ELECTION 6
 
-/* A number within bounds, or nothing: then *value stays. */
-static bool take_number(const char *name, double least, double most, double *value, cairn_error *error)
-{
-    const char *text = getenv(name);
-
-    if (text != NULL && !cairn_plain_number_in(text, least, most, value)) {
-        (void)cairn_fail(error, CAIRN_E_INVALID, "%s: not a number from %g to %g: %s", name, least, most, text);
-        return false;
-    }
-    return true;
-}
-
-bool consensus_check_environment(cairn_error *error)
-{
-    double ignored = 0.0;
-    double acceptors = 3.0;
-
-    if (!take_number(CAIRN_ENV_ELECTION, 0.02, 60.0, &ignored, error) ||
-        !take_number(CAIRN_ENV_LEASES, 0.0, 1.0, &ignored, error) ||
-        !take_number(CAIRN_ENV_LOST_AFTER, 0.05, 86400.0, &ignored, error) ||
-        !take_number(CAIRN_ENV_LOG_SEGMENT, 262144.0, 1073741824.0, &ignored, error) ||
-        !take_number(CAIRN_ENV_IMAGE_AFTER, 0.0, 1e15, &ignored, error) ||
-        !take_number(CAIRN_ENV_SHIP, 0.001, 60.0, &ignored, error) ||
-        !take_number(CAIRN_ENV_ACCEPTORS, 1.0, 7.0, &acceptors, error)) {
-        return false;
-    }
-    if (acceptors != 1.0 && acceptors != 3.0 && acceptors != 5.0 && acceptors != 7.0) {
-        (void)cairn_fail(error, CAIRN_E_INVALID, "%s: 1, 3, 5 or 7, not %s", CAIRN_ENV_ACCEPTORS,
-                         getenv(CAIRN_ENV_ACCEPTORS));
-        return false;
-    }
-    return true;
-}
-
 static uint64_t election_us(const cairn_process *p)
 {
-    const char *text = getenv(CAIRN_ENV_ELECTION);
     double usual = p->recover ? ELECTION_RECOVER : ELECTION_DEFAULT;
-    double seconds = text == NULL ? usual : cairn_plain_number(text, NULL);
 
-    return (uint64_t)((seconds >= 0.02 && seconds <= 60.0 ? seconds : usual) * 1e6);
+    return (uint64_t)(cairn_environment_number(CAIRN_ENV_ELECTION, usual) * 1e6);
 }
 
 uint64_t cairn_consensus_heartbeat_us(const cairn_process *p)
@@ -68,7 +32,7 @@ uint64_t cairn_consensus_heartbeat_us(const cairn_process *p)
 mp_options consensus_paxos_options(const cairn_process *p, const cairn_group *group)
 {
     uint64_t election = election_us(p);
-    const char *leases = getenv(CAIRN_ENV_LEASES);
+    bool leases = cairn_environment_number(CAIRN_ENV_LEASES, 0.0) > 0.0;
     mp_options o = {.self = p->consensus->self,
                     .count = group->count,
                     .acceptor_count = group->acceptor_count,
@@ -77,7 +41,7 @@ mp_options consensus_paxos_options(const cairn_process *p, const cairn_group *gr
                     .pipeline = PIPELINE,
                     .heartbeat = election / BEATS_PER_ELECTION,
                     .election = election,
-                    .lease = leases != NULL && strcmp(leases, "1") == 0 ? election / 2 : 0,
+                    .lease = leases ? election / 2 : 0,
                     .drift = 10,
                     .seed = (uint64_t)getpid()};
 
@@ -90,29 +54,23 @@ mp_options consensus_paxos_options(const cairn_process *p, const cairn_group *gr
 /* Longer segments are for logs that are busy. */
 static uint64_t segment_bytes(void)
 {
-    const char *text = getenv(CAIRN_ENV_LOG_SEGMENT);
-    unsigned long long bytes = text == NULL ? 0 : strtoull(text, NULL, 10);
-
-    return bytes >= SEGMENT_BYTES / 4 && bytes <= (uint64_t)1 << 30 ? bytes / 512 * 512 : SEGMENT_BYTES;
+    return (uint64_t)cairn_environment_number(CAIRN_ENV_LOG_SEGMENT, (double)SEGMENT_BYTES) / 512 * 512;
 }
 
 /* 0: the replica's default. */
 static uint64_t image_after(void)
 {
-    const char *text = getenv(CAIRN_ENV_IMAGE_AFTER);
-
-    return text == NULL ? 0 : strtoull(text, NULL, 10);
+    return (uint64_t)cairn_environment_number(CAIRN_ENV_IMAGE_AFTER, 0.0);
 }
 
 uint32_t consensus_wanted_acceptors(const cairn_process *p)
 {
-    const char *text = getenv(CAIRN_ENV_ACCEPTORS);
-    long wanted = text == NULL ? 0 : strtol(text, NULL, 10);
+    uint32_t wanted = (uint32_t)cairn_environment_number(CAIRN_ENV_ACCEPTORS, 0.0);
 
-    if (text == NULL && p->survive) {
+    if (wanted == 0 && p->survive) {
         return p->count >= 7 ? 7 : p->count >= 5 ? 5 : p->count >= 3 ? 3 : 1;
     }
-    return wanted == 1 || wanted == 3 || wanted == 5 || wanted == 7 ? (uint32_t)wanted : 0;
+    return wanted;
 }
 
 cairn_status consensus_open_replica(cairn_process *p, cairn_error *error)

@@ -81,7 +81,6 @@ void consensus_say_place(cairn_process *p);
 cairn_replica_host consensus_host(cairn_process *p);
 
 /* --- consensus_options.c --- */
-bool consensus_check_environment(cairn_error *error);
 mp_options consensus_paxos_options(const cairn_process *p, const cairn_group *group);
 /* In survive mode as many deaths as possible leave a majority, also on one host. 0: any number. */
 uint32_t consensus_wanted_acceptors(const cairn_process *p);

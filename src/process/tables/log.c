@@ -5,6 +5,7 @@
 #include "process/tables/tables_parts.h"
 
 #include "base/environment.h"
+#include "base/environment_number.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -21,9 +22,7 @@
 
 static uint64_t image_after(void)
 {
-    const char *text = getenv(CAIRN_ENV_IMAGE_AFTER);
-
-    return text == NULL ? IMAGE_AFTER : strtoull(text, NULL, 10);
+    return (uint64_t)cairn_environment_number(CAIRN_ENV_IMAGE_AFTER, (double)IMAGE_AFTER);
 }
 
 static cairn_status write_group(void *context, cairn_error *error)
