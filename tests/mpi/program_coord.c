@@ -313,42 +313,24 @@ static void coord_watch(cairn_process *p)
     MUST(cairn_barrier(p));
 }
 
-/* The job computes for twice its lease: the handle keeps all of it alive. */
-static bool is_kept(cairn_coord *brief, const char *mine, const char *leased, double seconds, uint64_t *lease)
-{
-    uint64_t token;
-    cairn_kv kv;
-
-    if (cairn_coord_put(brief, mine, "1", 1, CAIRN_EPHEMERAL, NULL) != CAIRN_OK ||
-        cairn_coord_grant(brief, seconds, lease) != CAIRN_OK ||
-        cairn_coord_put(brief, leased, "1", 1, *lease, NULL) != CAIRN_OK ||
-        cairn_coord_lock(brief, own("lock"), -1.0, &token) != CAIRN_OK) {
-        return false;
-    }
-    pass_time(2 * seconds);
-    return cairn_coord_get(coord, mine, &kv, NULL) == CAIRN_OK && kv.lease != 0 &&
-           cairn_coord_get(coord, leased, &kv, NULL) == CAIRN_OK && kv.lease == *lease;
-}
-
 static void coord_sessions(cairn_process *p)
 {
     cairn_coord *brief = NULL;
     uint64_t lease = 0, token = 0;
     cairn_kv kv;
     char mine[64], leased[64];
-    double seconds = 1.2;
+    const double seconds = 1.2;
 
     (void)snprintf(mine, sizeof mine, "%s", own("ephemeral"));
     (void)snprintf(leased, sizeof leased, "%s", own("leased"));
     MUST(cairn_coord_open(p, seconds, &brief));
-    /* A busy machine may give a process nothing for a second, but not for 20. */
-    while (!is_kept(brief, mine, leased, seconds, &lease) && seconds < 19) {
-        (void)cairn_coord_close(brief);
-        seconds *= 4;
-        fprintf(stderr, "process %u: once more with leases of %g s\n", cairn_id(p), seconds);
-        MUST(cairn_coord_open(p, seconds, &brief));
-    }
+    COORD_MUST(cairn_coord_put(brief, mine, "1", 1, CAIRN_EPHEMERAL, NULL));
+    COORD_MUST(cairn_coord_grant(brief, seconds, &lease));
+    COORD_MUST(cairn_coord_put(brief, leased, "1", 1, lease, NULL));
+    COORD_MUST(cairn_coord_lock(brief, own("lock"), -1.0, &token));
+    pass_time(2 * seconds); /* the job computes, and the handle keeps all of this alive */
     COORD_MUST(cairn_coord_get(coord, mine, &kv, NULL));
+    CHECK(kv.lease != 0);
     COORD_MUST(cairn_coord_get(coord, leased, &kv, NULL));
     CHECK(kv.lease == lease);
     GIVES(cairn_coord_lock(coord, own("lock"), 0.0, &token), CAIRN_E_TIMEOUT);
