@@ -1,5 +1,6 @@
 #include "base/lock.h"
 
+#include "base/checksum.h"
 #include "base/durable.h"
 #include "base/lock_reach.h"
 #include "base/place.h"
@@ -19,7 +20,6 @@
 
 #define LEASE_BYTES 256 /* one line, blank padded */
 #define RENEWALS    8   /* while somebody else is patient */
-#define WATCHED     16  /* leases that one process watches at a time */
 
 struct cairn_lock {
     int fd;
@@ -45,11 +45,12 @@ typedef struct sight {
     char path[CAIRN_PATH_BYTES];
     uint64_t id, count;
     double since;
-    bool moved, claimed; /* claimed: it is this process's own, if nobody writes another one */
+    bool moved;
+    struct sight *next;
 } sight;
 
 static pthread_mutex_t sights_mutex = PTHREAD_MUTEX_INITIALIZER;
-static sight *sights[WATCHED];
+static sight *sights;
 
 static double now(void)
 {
@@ -77,13 +78,14 @@ static cairn_status read_lease(const char *path, lease *out)
     if (got < 0) {
         return CAIRN_E_IO;
     }
-    /* One that is being written counts as one that says nothing: it is watched all the same. */
     if (got == LEASE_BYTES && sscanf(line, "cairn-lease 1 id %" SCNx64 " host %" SCNx64 " count %" SCNu64 " %n",
                                      &out->id, &out->host, &out->count, &at) == 3) {
         (void)snprintf(out->holder, sizeof out->holder, "%.*s", (int)strcspn(line + at, "\n"), line + at);
         for (size_t end = strlen(out->holder); end > 0 && out->holder[end - 1] == ' ';) {
             out->holder[--end] = '\0';
         }
+    } else { /* half written, or of a newer format: it is alive as long as its bytes change */
+        *out = (lease){.count = cairn_digest_of(line, (size_t)got).low};
     }
     return CAIRN_OK;
 }
@@ -158,33 +160,36 @@ static cairn_status start_renewing(cairn_lock *lock)
 
 /* ---------------------------------------------------------------- watching another one's */
 
-/* With the mutex of sights held; NULL: no memory, or none is free. */
+/* Returns the link to the sight of this path, or the end of the list. Needs sights_mutex. */
+static sight **find_sight(const char *path)
+{
+    sight **link = &sights;
+
+    while (*link != NULL && strcmp((*link)->path, path) != 0) {
+        link = &(*link)->next;
+    }
+    return link;
+}
+
+/* Returns NULL without memory. Needs sights_mutex. */
 static sight *sight_of(const char *path)
 {
-    size_t free_one = WATCHED;
+    sight **link = find_sight(path);
 
-    for (size_t i = 0; i < WATCHED; i++) {
-        if (sights[i] == NULL) {
-            free_one = i;
-        } else if (strcmp(sights[i]->path, path) == 0) {
-            return sights[i];
-        }
+    if (*link == NULL && (*link = calloc(1, sizeof **link)) != NULL) {
+        (void)snprintf((*link)->path, sizeof(*link)->path, "%s", path);
     }
-    if (free_one == WATCHED || (sights[free_one] = calloc(1, sizeof *sights[0])) == NULL) {
-        return NULL;
-    }
-    (void)snprintf(sights[free_one]->path, sizeof sights[0]->path, "%s", path);
-    return sights[free_one];
+    return *link;
 }
 
 static void forget_sight(const char *path)
 {
     (void)pthread_mutex_lock(&sights_mutex);
-    for (size_t i = 0; i < WATCHED; i++) {
-        if (sights[i] != NULL && strcmp(sights[i]->path, path) == 0) {
-            free(sights[i]);
-            sights[i] = NULL;
-        }
+    sight **link = find_sight(path);
+    sight *found = *link;
+    if (found != NULL) {
+        *link = found->next;
+        free(found);
     }
     (void)pthread_mutex_unlock(&sights_mutex);
 }
@@ -423,31 +428,68 @@ void cairn_lock_release(cairn_lock *lock)
     free_lock(lock);
 }
 
-bool cairn_lock_is_held(const char *path, double patience, char *holder, size_t bytes)
+/* Looks at the lease of a lock whose flock is free on this host. The result is that of watch. */
+static cairn_status probe_lease(int file, const char *path, double patience, char *holder, size_t bytes)
 {
-    const struct timespec pause = {.tv_nsec = 100000000};
     char name[CAIRN_PATH_BYTES];
     lease there;
-    cairn_status status = CAIRN_E_AGAIN;
-    int fd = open(path, O_RDWR | O_CLOEXEC);
-    bool held;
+    cairn_status status;
+
+    if ((size_t)snprintf(name, sizeof name, "%s.lease", path) >= sizeof name) {
+        return CAIRN_OK;
+    }
+    status = read_lease(name, &there);
+    if (status == CAIRN_E_NOT_FOUND || cairn_lock_reaches_hosts(file) ||
+        (status == CAIRN_OK && there.host == cairn_place_host())) {
+        forget_sight(name);
+        return CAIRN_OK;
+    }
+    (void)snprintf(holder, bytes, "%s", there.holder);
+    /* A lease that cannot be read may be alive. */
+    return status == CAIRN_OK ? watch(name, &there, patience) : CAIRN_E_BUSY;
+}
+
+cairn_status cairn_lock_probe(const char *path, double patience, char *holder, size_t bytes)
+{
+    cairn_status status = CAIRN_E_BUSY;
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
 
     holder[0] = '\0';
     if (fd < 0) {
-        return false;
+        return CAIRN_OK;
     }
-    held = flock(fd, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK;
-    if (held) {
+    if (flock(fd, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
         read_holder(fd, holder, bytes);
-    } else if (!cairn_lock_reaches_hosts(fd) && (size_t)snprintf(name, sizeof name, "%s.lease", path) < sizeof name) {
-        (void)flock(fd, LOCK_UN); /* who wants it must not wait for one who only looks */
-        while (status == CAIRN_E_AGAIN && read_lease(name, &there) == CAIRN_OK && there.host != cairn_place_host()) {
-            status = watch(name, &there, patience);
-            (void)snprintf(holder, bytes, "%s", there.holder);
-            (void)nanosleep(&pause, NULL);
-        }
-        held = status == CAIRN_E_BUSY;
+    } else {
+        (void)flock(fd, LOCK_UN); /* a probe must not delay a process that wants the lock */
+        status = probe_lease(fd, path, patience, holder, bytes);
     }
     (void)close(fd);
-    return held;
+    return status;
+}
+
+bool cairn_run_holds_dir(const char *dir, bool wait, char holder[CAIRN_LOCK_TEXT_BYTES])
+{
+    const struct timespec pause = {.tv_nsec = 100000000};
+    char path[CAIRN_PATH_BYTES];
+    char unused[CAIRN_LOCK_TEXT_BYTES];
+    char *text = holder == NULL ? unused : holder;
+    cairn_status status;
+
+    (void)snprintf(path, sizeof path, "%s/lock", dir);
+    while ((status = cairn_lock_probe(path, CAIRN_LOCK_DIR_PATIENCE, text, sizeof unused)) == CAIRN_E_AGAIN && wait) {
+        (void)nanosleep(&pause, NULL);
+    }
+    return status != CAIRN_OK;
+}
+
+bool cairn_lock_is_held(const char *path, double patience, char *holder, size_t bytes)
+{
+    const struct timespec pause = {.tv_nsec = 100000000};
+    cairn_status status;
+
+    while ((status = cairn_lock_probe(path, patience, holder, bytes)) == CAIRN_E_AGAIN) {
+        (void)nanosleep(&pause, NULL);
+    }
+    return status != CAIRN_OK;
 }

@@ -31,8 +31,10 @@ cairn_status cairn_lock_join(cairn_lock **out, int file, const char *path, doubl
 bool cairn_lock_is_lost(cairn_lock *lock);
 /* Safe with NULL. */
 void cairn_lock_release(cairn_lock *lock);
-/* Whether somebody holds it; holder gets what he says of himself, or "". Where the lease of another
- * host has to be watched this takes as long as that may stand still. */
+/* Looks without taking or waiting. CAIRN_OK: the lock is free; otherwise as cairn_lock_take.
+ * `holder` gets the holder's description of itself, or "". */
+cairn_status cairn_lock_probe(const char *path, double patience, char *holder, size_t bytes);
+
 bool cairn_lock_is_held(const char *path, double patience, char *holder, size_t bytes);
 
 /* For DIR/lock, and for the logs of acceptors, whose places others are to take soon. */
@@ -41,5 +43,10 @@ bool cairn_lock_is_held(const char *path, double patience, char *holder, size_t 
 
 /* The text of PATH: "process PID on HOST". */
 #define CAIRN_LOCK_TEXT_BYTES 160
+
+/* The one answer to "does a run hold DIR", on this host or another. The lease of another host must
+ * be watched for up to CAIRN_LOCK_DIR_PATIENCE seconds. With `wait` this call does that; without,
+ * DIR counts as held until a later call finds the lease expired. `holder` may be NULL. */
+bool cairn_run_holds_dir(const char *dir, bool wait, char holder[CAIRN_LOCK_TEXT_BYTES]);
 
 #endif

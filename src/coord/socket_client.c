@@ -1,6 +1,7 @@
 #include "coord/socket_client.h"
 
 #include "base/durable.h"
+#include "base/lock.h"
 #include "coord/socket_remote.h"
 
 #include <ctype.h>
@@ -12,7 +13,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
-#include <sys/file.h>
 #include <sys/socket.h>
 #include <time.h>
 #include <unistd.h>
@@ -540,19 +540,19 @@ static bool wait_once(cairn_client *c, double until, struct pollfd *others, size
     return more;
 }
 
-/* Somebody holds the lock of DIR: a job that is being started again answers soon. */
-static bool a_run_is_on(const cairn_client *c)
+/* A job that holds DIR and is being restarted answers soon. */
+static bool a_run_is_on(cairn_client *c)
 {
+    char holder[CAIRN_LOCK_TEXT_BYTES];
+
     if (c->remote) {
         return !c->final;
     }
-    int fd = openat(c->folder_fd, "lock", O_RDONLY | O_CLOEXEC);
-    bool on = fd >= 0 && flock(fd, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK;
-
-    if (fd >= 0) {
-        (void)close(fd);
+    bool held = cairn_run_holds_dir(c->dir, false, holder);
+    if (held && !c->reached && holder[0] != '\0') {
+        (void)snprintf(c->trouble, sizeof c->trouble, "held by %.100s, but no rank listens on this host", holder);
     }
-    return on;
+    return held;
 }
 
 cairn_status cairn_client_wait(cairn_client *c, double until, struct pollfd *others, size_t count, unsigned *slot,

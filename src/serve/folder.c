@@ -2,16 +2,15 @@
 
 #include "base/beat.h"
 #include "base/checksum.h"
+#include "base/lock.h"
 #include "sealed/json.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/file.h>
 #include <unistd.h>
 
 const char *const serve_state_names[] = {"starting", "running", "finished", "stopped", "failed", "interrupted"};
@@ -78,22 +77,9 @@ static bool has_keeper(const char *folder)
     return held;
 }
 
-/* `cairn run` holds the lock of a folder for as long as it is at work there. */
-static bool is_locked(const char *folder)
-{
-    char path[CAIRN_PATH_BYTES];
-    int fd = open(serve_folder_file(path, folder, "lock"), O_RDONLY | O_CLOEXEC);
-    bool held = fd >= 0 && flock(fd, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK;
-
-    if (fd >= 0) {
-        (void)close(fd);
-    }
-    return held;
-}
-
 bool serve_folder_runs(const char *folder)
 {
-    return has_keeper(folder) || is_locked(folder);
+    return has_keeper(folder) || cairn_run_holds_dir(folder, false, NULL);
 }
 
 /* The exit status that launch.c has left there; -1: none. */

@@ -6,13 +6,14 @@
 # shellcheck source-path=SCRIPTDIR source=common.sh
 in_memory=yes
 . "$(dirname "$0")/common.sh"
+. "$(dirname "$0")/serve_common.bash"
 command -v node >/dev/null || skip "no node here"
-"$cairn" serve --help >/dev/null 2>&1 || skip "built without libmicrohttpd"
+has_serve || skip "built without libmicrohttpd"
 dir=$room/dir
 mkdir "$dir"
 clean_up_more() { end_jobs_in "$dir"; }
 
-one=
+one='' other=''
 # serve NAME OPTION...: its process id is in $NAME, its addresses are in $room/NAME
 serve() {
     local name=$1
@@ -147,6 +148,7 @@ run "$cairn" serve --dir "$dir" --programs "$room/none"
 expect_code 2 "no folder of programs"
 run "$cairn" serve --dir "$dir"
 expect_code 75 "a second server on one socket"
-kill -TERM "$one" && wait "$one" || fail "the server ended with $?"
+end_server "$one"
+end_server "$other"
 [ ! -e "$SOCKET" ] || fail "the socket is left behind"
 report

@@ -6,8 +6,9 @@
 # shellcheck source-path=SCRIPTDIR source=common.sh
 in_memory=yes
 . "$(dirname "$0")/common.sh"
+. "$(dirname "$0")/serve_common.bash"
 command -v node >/dev/null || skip "no node here"
-"$cairn" serve --help >/dev/null 2>&1 || skip "built without libmicrohttpd"
+has_serve || skip "built without libmicrohttpd"
 dir=$room/dir
 mkdir "$dir"
 clean_up_more() { end_jobs_in "$dir"; }

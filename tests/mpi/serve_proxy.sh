@@ -6,10 +6,11 @@
 # shellcheck source-path=SCRIPTDIR source=common.sh
 in_memory=yes
 . "$(dirname "$0")/common.sh"
+. "$(dirname "$0")/serve_common.bash"
 PATH=$PATH:/usr/sbin
 command -v node >/dev/null || skip "no node here"
 command -v nginx >/dev/null || skip "no nginx here"
-"$cairn" serve --help >/dev/null 2>&1 || skip "built without libmicrohttpd"
+has_serve || skip "built without libmicrohttpd"
 dir=$room/dir
 mkdir "$dir"
 clean_up_more() { end_jobs_in "$dir"; }
@@ -21,12 +22,12 @@ printf 'city,people\nBonn,3\n' >"$room/small.csv"
 "$cairn" data import "$dir/small.table" "$room/small.csv" >/dev/null || fail "the import ended with $?"
 begin "$cairn" run --quiet -n 1 --dir "$dir" --interval off -- "$jobs/coord" --quiet
 job=$pid
-servers=()
+servers=() victim=
 for name in one other; do
     "$cairn" serve --dir "$dir" --socket "$room/$name.sock" --listen 127.0.0.1:0 --prefix /cairn --max-age 600 \
         --programs "$jobs" --data "$room/data" >"$room/$name" 2>"$room/$name.err" &
     started+=($!)
-    victim=$!
+    survivor=$victim victim=$!
     until_true 20 grep -q sock "$room/$name" || give_up "$name does not serve: $(cat "$room/$name.err")"
     servers+=("$(head -n 1 "$room/$name")")
 done
@@ -82,6 +83,7 @@ ONE=http://127.0.0.1:$port/cairn/v1 OTHER=http://127.0.0.1:$port/cairn/v1 run no
 expect_code 0 "behind a proxy"
 cat "$out" "$err"
 kill -QUIT "$proxy" && wait "$proxy"
+end_server "$survivor"
 "$cairn" stop "$dir" >/dev/null 2>&1
 finish "$job"
 report

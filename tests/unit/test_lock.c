@@ -83,14 +83,14 @@ static void held_by_another_host(void)
     first = take("a", CAIRN_OK);
     CU_ASSERT_EQUAL(take_at_last("b", &second, &error), CAIRN_E_BUSY);
     CU_ASSERT_PTR_NOT_NULL(strstr(error.text, " on a"));
-    CU_ASSERT_TRUE(cairn_lock_is_held(path, PATIENCE, holder, sizeof holder));
+    CU_ASSERT_TRUE(cairn_run_holds_dir(folder, true, holder));
     CU_ASSERT_PTR_NOT_NULL(strstr(holder, " on a"));
     CU_ASSERT_FALSE(cairn_lock_is_lost(first));
     cairn_lock_release(first);
     second = take("b", CAIRN_OK); /* at once */
     cairn_lock_release(second);
     CU_ASSERT_NOT_EQUAL(access(lease, F_OK), 0);
-    CU_ASSERT_FALSE(cairn_lock_is_held(path, PATIENCE, holder, sizeof holder));
+    CU_ASSERT_FALSE(cairn_run_holds_dir(folder, false, NULL));
     sample_remove(folder);
 }
 
@@ -121,6 +121,41 @@ static void holder_died(void)
     CU_ASSERT_PTR_NOT_NULL_FATAL(lock);
     CU_ASSERT_FALSE(cairn_lock_is_lost(lock));
     cairn_lock_release(lock);
+    sample_remove(folder);
+}
+
+/* A server looks at more leases than a run does, and waits for none. */
+static void many_leases_expire(void)
+{
+    enum { LEASES = 40 };
+    char paths[LEASES][PATH_ROOM + 48];
+    char holder[CAIRN_LOCK_TEXT_BYTES];
+
+    begin();
+    leave_behind("a");
+    host = "b";
+    for (int i = 0; i < LEASES; i++) {
+        (void)snprintf(paths[i], sizeof paths[i], "%s-%d.lease", path, i);
+        CU_ASSERT_EQUAL(link(lease, paths[i]), 0);
+        *strrchr(paths[i], '.') = '\0';
+        sample_save(paths[i], "\n", 1);
+        CU_ASSERT_EQUAL_FATAL(cairn_lock_probe(paths[i], PATIENCE, holder, sizeof holder), CAIRN_E_AGAIN);
+    }
+    for (int i = 0; i < LEASES; i++) {
+        while (cairn_lock_probe(paths[i], PATIENCE, holder, sizeof holder) != CAIRN_OK) {
+            pause_shortly();
+        }
+    }
+    sample_remove(folder);
+}
+
+static void newer_lease_is_respected(void)
+{
+    begin();
+    sample_save(lease, "cairn-lease 2 one", 17);
+    (void)take("b", CAIRN_E_AGAIN);
+    sample_save(lease, "cairn-lease 2 two", 17);
+    (void)take("b", CAIRN_E_BUSY);
     sample_remove(folder);
 }
 
@@ -167,4 +202,5 @@ static void which_file_systems(void)
 }
 
 UNIT_MAIN("lock", {"held by another host", held_by_another_host}, {"its holder died", holder_died},
+          {"many leases expire", many_leases_expire}, {"a newer lease", newer_lease_is_respected},
           {"taken over", taken_over}, {"which file systems", which_file_systems})
