@@ -1,5 +1,6 @@
 /* How many ranks a launch has, where they go, and what the user has told mpirun of that himself. */
 #include "base/environment.h"
+#include "base/environment_number.h"
 #include "cli/run.h"
 
 #include <stdlib.h>
@@ -46,10 +47,8 @@ uint32_t cairn_run_slots(const cairn_run_options *options, const char *hostfile)
 /* Where ranks can be spawned: process/recover/spawn.c. */
 bool cairn_run_has_anchor(const cairn_run *run)
 {
-    const char *spawns = getenv(CAIRN_ENV_SPAWNS);
-
     return run->options.in_place && !run->options.srun && run->dialect->spawns &&
-           (spawns == NULL || strtoul(spawns, NULL, 10) > 0);
+           cairn_environment_number(CAIRN_ENV_SPAWNS, 1.0) > 0.0;
 }
 
 uint32_t cairn_run_ranks(const cairn_run *run)

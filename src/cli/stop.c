@@ -68,15 +68,6 @@ static double now(void)
     return (double)at.tv_sec + 1e-9 * (double)at.tv_nsec;
 }
 
-/* Whether somebody holds DIR/lock: a `cairn run`, or its launcher. *holder: what it says of itself. */
-static bool is_running(const char *dir, char *holder, size_t bytes)
-{
-    char path[CAIRN_PATH_BYTES];
-
-    (void)snprintf(path, sizeof path, "%s/lock", dir);
-    return cairn_lock_is_held(path, CAIRN_LOCK_DIR_PATIENCE, holder, bytes);
-}
-
 /* What there is to go on from, 0: nothing. */
 static uint64_t newest_of(const char *dir, const cairn_run_record *record)
 {
@@ -124,7 +115,7 @@ static int wait_for_end(const char *dir, double timeout)
     char holder[160], by[128];
     cairn_error error = {0};
 
-    while (is_running(dir, holder, sizeof holder)) {
+    while (cairn_run_holds_dir(dir, true, holder)) {
         if (now() - began > timeout) {
             fprintf(stderr, "cairn: stop: %s: still running after %g s (%s); the request stays\n", dir, timeout,
                     holder);
@@ -150,7 +141,7 @@ static int stop(const char *dir, double timeout)
     if (status != CAIRN_OK) {
         return cairn_cli_fail("stop", &error);
     }
-    if (is_running(dir, holder, sizeof holder)) {
+    if (cairn_run_holds_dir(dir, true, holder)) {
         if (timeout <= 0) {
             printf("%s: told to stop (%s)\n", dir, holder);
             return CAIRN_EXIT_OK;
