@@ -55,6 +55,8 @@ void cairn_snapshots_undecided(cairn_process *p); /* CONTROL_UNDECIDED came */
 /* A job that never calls cairn_restore has no snapshots: said once, when the first one would have
  * been due. */
 void cairn_miss_restore(cairn_process *p);
+/* The program is unmodified, and `cairn run` has told the user: cairn_miss_restore stays silent. */
+void cairn_expect_no_restore(cairn_process *p);
 
 /* --- deadlocked.c --- */
 /* This process stands still, and `cairn run` may want to know its state. */

@@ -52,6 +52,11 @@ void cairn_miss_restore(cairn_process *p)
     }
 }
 
+void cairn_expect_no_restore(cairn_process *p)
+{
+    p->checkpoint->restore_missed = true;
+}
+
 void cairn_snapshot_ended(cairn_process *p, bool committed, bool failed, uint64_t attempt)
 {
     checkpoint *own = p->checkpoint;
