@@ -12,7 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-const char *const cairn_use_names[] = {"yes", "uncommitted", "damaged", "other run", "unreadable"};
+const char *const cairn_use_names[] = {"yes", "uncommitted", "damaged", "other run", "newer format", "unreadable"};
 
 void cairn_store_snapshot_path(char *path, size_t bytes, const char *dir, uint64_t number)
 {
@@ -263,6 +263,7 @@ void cairn_store_examine(const char *dir, uint64_t number, const char *run, cair
     status = cairn_store_read(dir, number, &entry->commit, &error);
     if (status == CAIRN_E_NOT_FOUND || (status != CAIRN_OK && !cairn_store_stands(dir, number))) {
         say(entry, CAIRN_USE_UNCOMMITTED, entry->bytes > 0 ? "not committed: no commit record" : "empty folder");
+        entry->undecided = cairn_store_is_proposed(dir, number);
         return;
     }
     if (status != CAIRN_OK) {

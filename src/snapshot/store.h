@@ -62,6 +62,7 @@ typedef enum cairn_use {
     CAIRN_USE_UNCOMMITTED, /* no commit record: the job died or still is at it        */
     CAIRN_USE_DAMAGED,     /* `why` names file and fault; a missing part is damage    */
     CAIRN_USE_OTHER_RUN,   /* of an earlier, finished run                             */
+    CAIRN_USE_NEWER,       /* written by a newer Cairn: neither used nor removed      */
     CAIRN_USE_UNREADABLE   /* no permission or input error; `why`                     */
 } cairn_use;
 
@@ -73,6 +74,7 @@ typedef struct cairn_entry {
     char why[400];        /* empty for YES */
     cairn_commit *commit; /* NULL when there is none that can be read */
     uint64_t bytes;       /* of all files of it */
+    bool undecided;       /* UNCOMMITTED, with a proposed record or with all its parts: only the log can tell */
 } cairn_entry;
 
 typedef enum cairn_depth {
@@ -140,8 +142,9 @@ typedef struct cairn_run_record {
     bool finished;
     uint32_t launches; /* so far */
     uint32_t argument_count;
-    char **arguments; /* owned; the job's command line */
-    char *local;      /* owned; the folder on each host for local snapshots; NULL: there are none */
+    char **arguments;            /* owned; the job's command line */
+    char *local;                 /* owned; the folder on each host for local snapshots; NULL: there are none */
+    char input[33], program[33]; /* XXH3-128 in hex of standard input and of the program; "": not known */
 } cairn_run_record;
 /* CAIRN_E_NOT_FOUND when there is none; CAIRN_E_CORRUPT names the fault. Free with cairn_run_record_free. */
 cairn_status cairn_run_record_read(const char *dir, cairn_run_record **out, cairn_error *error);

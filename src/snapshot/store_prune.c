@@ -78,6 +78,8 @@ cairn_status cairn_store_remove(const char *dir, uint64_t number, bool *any, cai
 static bool may_go(cairn_use use, uint32_t usable, uint32_t keep)
 {
     switch (use) {
+    case CAIRN_USE_NEWER:
+        return false;
     case CAIRN_USE_YES:
     case CAIRN_USE_UNREADABLE:
         return usable >= keep;
