@@ -75,6 +75,14 @@ typedef struct cairn_run_kill {
     bool percent;
 } cairn_run_kill;
 
+/* What the program's file shows about its use of Cairn. */
+typedef enum cairn_run_kind {
+    CAIRN_RUN_UNKNOWN,    /* a script, or a program without MPI */
+    CAIRN_RUN_UNMODIFIED, /* an MPI program without Cairn; the user has been told at the start */
+    CAIRN_RUN_LINKED,     /* linked with libcairnmpi */
+    CAIRN_RUN_NATIVE      /* linked with libcairn */
+} cairn_run_kind;
+
 /* --mpi */
 typedef enum cairn_run_mpi {
     /* Not given: AUTO, and the layer is given up if the program calls what only a plugin showed. */
@@ -186,6 +194,7 @@ typedef struct cairn_run_filter {
     char last_block[2048]; /* mpirun's last message, for errors  */
     int32_t process;       /* the first that failed, or -1         */
     int signal, exit;      /* of it; -1 = unknown                  */
+    int32_t unfinalized;   /* a rank that exited without MPI_Finalize, as last_block says; -1: none */
     int32_t ended;         /* a rank that ended badly, as mpirun has heard from any host; -1: none */
     bool ended_by_signal;
     double ended_at; /* when that was said */
@@ -347,7 +356,8 @@ typedef struct cairn_run {
     uint32_t early_crashes;    /* before anybody had joined, which were taken for the launcher's */
     /* The path of libcairnmpi, if it is put before the program; else "". */
     char layer[PATH_MAX];
-    bool layer_is_free; /* nobody has asked for it */
+    bool layer_is_free; /* the program restarts without it if it calls a function that is missing */
+    cairn_run_kind kind;
     /* SIGTERM, which Slurm sends to all, does not end mpirun and its daemons. */
     bool launcher_holds;
     char reason[300]; /* of the next launch */
@@ -446,7 +456,7 @@ void cairn_run_slurm_environment(const cairn_run *run);
 int cairn_run_parse(cairn_run_options *options, int argc, char **argv);
 
 /* --- run_layer.c --- */
-/* Follow --mpi: sets run->layer, and says why not. -1: go on, otherwise the exit code. */
+/* Follow --mpi: sets run->layer and run->kind. -1: go on, otherwise the exit code. */
 int cairn_run_layer_choose(cairn_run *run);
 /* Whether not all have joined, since some host cannot load the layer. If so, why. */
 bool cairn_run_layer_is_missing(const cairn_run *run, char *text, size_t bytes);

@@ -137,6 +137,10 @@ static void add_mpirun(cairn_run_arguments *list, cairn_run *run, const char *ho
     if (list->preload != NULL) { /* for the ranks alone */
         add(list, "-x");
         add(list, list->preload);
+        if (!cairn_run_is_chosen(run, "ASAN_OPTIONS")) { /* see cairn_run_layer_environment */
+            add(list, "-x");
+            add(list, "ASAN_OPTIONS");
+        }
     }
     if (cairn_run_is_local(run)) {
         add_local(list, run);

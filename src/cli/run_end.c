@@ -23,7 +23,8 @@ int cairn_run_stopped(cairn_run *run, const char *text)
     command_again(run, command, sizeof command);
     if (run->stop.nobody_joined) {
         cairn_run_say(run, "%s, so there was no snapshot to take",
-                      run->layer[0] != '\0' ? "the program names no state" : "no process had called cairn_init");
+                      run->kind == CAIRN_RUN_UNMODIFIED ? "the program names no state"
+                                                        : "no process had called cairn_init");
     } else if (run->stop.is == CAIRN_RUN_STOP_NOW) {
         cairn_run_say(run, "killed before a last snapshot was committed");
     } else if (text != NULL) {
@@ -74,6 +75,9 @@ int cairn_run_own_failure(cairn_run *run, int code, const char *text)
         }
         cairn_run_say(run, "%s; not restarted (all of mpirun's output: %s/log/mpirun.log)", text, run->options.dir);
     } else {
+        if (run->launch.filter.unfinalized >= 0 && run->kind != CAIRN_RUN_NATIVE) {
+            fputs(block, stderr);
+        }
         cairn_run_say(run, "%s: the job's own failure, not restarted", text);
     }
     return code;

@@ -30,6 +30,7 @@ void cairn_run_filter_begin(cairn_run_filter *filter, int out, FILE *log, bool s
     filter->out = out;
     filter->log = log;
     filter->process = -1;
+    filter->unfinalized = -1;
     filter->ended = -1;
     filter->signal = -1;
     filter->exit = -1;

@@ -6,6 +6,7 @@
  *     is a stop.
  *   - A process ended with 0 in the middle of the job, and so took the others along: the job's own failure, with 1.
  *     MPI_Abort with 0 in a program that does not know Cairn is done, as mpirun has it.
+ *   - An MPI program ended without MPI_Finalize: its own failure, with mpirun's status.
  *   - Nobody got into cairn_init: the job cannot be started, and the status is passed on.
  *   - Nobody reads standard output any more: passed on as 74.
  *   - A deadlock: the job's own failure, with 86.
@@ -106,25 +107,44 @@ static int32_t find_exit(const cairn_run_launch *launch)
     return found;
 }
 
+/* The first process that exited with 0 before it had left the job, or -1. */
+static int32_t find_unfinalized(const cairn_run_launch *launch)
+{
+    for (uint32_t i = 0; i < launch->count; i++) {
+        if (launch->seen[i] && launch->beats[i].exit == 0 && launch->beats[i].phase != CAIRN_PHASE_FINISHED) {
+            return (int32_t)i;
+        }
+    }
+    return -1;
+}
+
+/* status: mpirun's, which is 0 where it outlives failures. */
+static cairn_run_verdict judge_unfinalized(int32_t process, int status, int *code, char *text, size_t bytes)
+{
+    *code = status != 0 ? status : CAIRN_EXIT_FAILURE;
+    (void)snprintf(text, bytes, "process %d exited without calling MPI_Finalize", process);
+    return CAIRN_RUN_OWN_FAILURE;
+}
+
 /* It has called exit(0) in the middle of the job. mpirun ends the others for that, and names nobody
  * by a status. -1: nobody did, or all did, and that is their end. */
 static int32_t find_deserter(const cairn_run_launch *launch)
 {
-    int32_t found = -1;
     bool alone = false;
 
     for (uint32_t i = 0; i < launch->count; i++) {
-        const cairn_beat *beat = &launch->beats[i];
-        bool left = launch->seen[i] && beat->exit == 0 && beat->phase != CAIRN_PHASE_FINISHED;
-
-        found = left && found < 0 ? (int32_t)i : found;
-        alone = alone || has_vanished(launch, i) || (launch->seen[i] && beat->exit == CAIRN_EXIT_AGAIN);
+        alone = alone || has_vanished(launch, i) || (launch->seen[i] && launch->beats[i].exit == CAIRN_EXIT_AGAIN);
     }
-    return alone ? found : -1;
+    return alone ? find_unfinalized(launch) : -1;
 }
 
-static cairn_run_verdict judge_deserter(int32_t process, int *code, char *text, size_t bytes)
+static cairn_run_verdict judge_deserter(const cairn_run *run, int *code, char *text, size_t bytes)
 {
+    const int32_t process = find_deserter(&run->launch);
+
+    if (run->kind == CAIRN_RUN_UNMODIFIED || run->kind == CAIRN_RUN_LINKED) {
+        return judge_unfinalized(process, 0, code, text, bytes);
+    }
     *code = CAIRN_EXIT_FAILURE;
     (void)snprintf(text, bytes, "process %d ended with exit status 0 in the middle of the job, without cairn_leave",
                    process);
@@ -173,7 +193,9 @@ static cairn_run_verdict judge_silent(const cairn_run *run, int status, int *cod
         (void)snprintf(text, bytes, "the job gave up while it was starting (exit status 75)");
         return CAIRN_RUN_RESTART;
     }
-    if (status == 0 && is_full(run)) {
+    if (run->kind == CAIRN_RUN_UNMODIFIED && said->exit > 0) { /* it was never going to join */
+        (void)snprintf(text, bytes, "process %d ended with exit status %d", said->process, said->exit);
+    } else if (status == 0 && is_full(run)) {
         *code = cairn_exit_code(CAIRN_E_FULL);
         (void)snprintf(text, bytes, "%s ended before it joined the job: the disk is full", run->options.job[0]);
     } else if (status == 0) {
@@ -216,7 +238,7 @@ static cairn_run_verdict judge_success(const cairn_run *run, int *code, char *te
         return CAIRN_RUN_DONE;
     }
     if (find_deserter(launch) >= 0) {
-        return judge_deserter(find_deserter(launch), code, text, bytes);
+        return judge_deserter(run, code, text, bytes);
     }
     for (uint32_t i = 0; i < launch->count; i++) {
         const cairn_beat *beat = &launch->beats[i];
@@ -300,7 +322,7 @@ static cairn_run_verdict judge_failure(const cairn_run *run, int status, int *co
     process = said->exit > 0 ? said->process : find_exit(launch);
     int ended = said->exit > 0 ? said->exit : process >= 0 ? launch->beats[process].exit : CAIRN_EXIT_AGAIN;
     if (ended == CAIRN_EXIT_AGAIN && find_deserter(launch) >= 0) {
-        return judge_deserter(find_deserter(launch), code, text, bytes);
+        return judge_deserter(run, code, text, bytes);
     }
     if (said->exit > 0 || process >= 0) {
         /* It met a death when it was through itself. */
@@ -322,6 +344,9 @@ static cairn_run_verdict judge_failure(const cairn_run *run, int status, int *co
         (void)snprintf(text, bytes, "%u of %u processes never joined (mpirun ended with status %d)",
                        launch->count - launch->seen_count, launch->count, status);
         return CAIRN_RUN_RESTART;
+    }
+    if (find_unfinalized(launch) >= 0 && run->kind != CAIRN_RUN_NATIVE) {
+        return judge_unfinalized(find_unfinalized(launch), status, code, text, bytes);
     }
     *code = 0;
     (void)snprintf(text, bytes, "done");
@@ -420,6 +445,10 @@ cairn_run_verdict cairn_run_judge(const cairn_run *run, int *code, char *text, s
         /* Even if all had ended: what they printed may have died with mpirun. Rather an answer twice than none. */
         (void)snprintf(text, bytes, "mpirun was killed (signal %d)", WTERMSIG(launch->status));
         return CAIRN_RUN_RESTART;
+    }
+    if (launch->filter.unfinalized >= 0 && !launch->filter.daemon_lost && run->kind != CAIRN_RUN_NATIVE &&
+        find_exit(launch) < 0) {
+        return judge_unfinalized(launch->filter.unfinalized, status, code, text, bytes);
     }
     if (launch->seen_count == 0 && !launch->filter.daemon_lost) {
         return judge_silent(run, status, code, text, bytes);

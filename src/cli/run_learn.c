@@ -85,6 +85,16 @@ static void remember_signal(cairn_run_filter *filter, const char *text)
     }
 }
 
+/* "mpirun has exited due to process rank 1 with PID 0 on node moss exiting improperly. ..." */
+static void remember_unfinalized(cairn_run_filter *filter, const char *text)
+{
+    const char *at = strstr(text, "process rank ");
+
+    if (at != NULL && strstr(at, " exiting improperly") != NULL && filter->process < 0) {
+        filter->unfinalized = (int32_t)strtol(at + strlen("process rank "), NULL, 10);
+    }
+}
+
 /* "[[20028,1],2]", or in 5.x "[prterun-host-17@1,2]" */
 static int32_t rank_of(const char *name)
 {
@@ -239,6 +249,7 @@ bool cairn_run_learn_block(cairn_run_filter *filter, const char *block, size_t b
     }
     remember_signal(filter, text);
     remember_exit(filter, text);
+    remember_unfinalized(filter, text);
     remember_daemon(filter, text);
     remember_start(filter, text);
     /* "Primary job terminated ..." says nothing that helps a reader. */

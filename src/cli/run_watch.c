@@ -233,7 +233,9 @@ static void look_for_plain(cairn_run *run, double still)
     cairn_run_launch *launch = &run->launch;
     double patience = run->options.hang_timeout > 0 ? fmin(run->options.hang_timeout, PLAIN_SECONDS) : PLAIN_SECONDS;
 
-    if (launch->seen_count > 0 || launch->plain || still <= patience || !cairn_run_is_plain(run)) {
+    launch->plain = launch->plain || (run->kind == CAIRN_RUN_UNMODIFIED && run->layer[0] == '\0');
+    if (launch->seen_count > 0 || launch->plain || run->kind == CAIRN_RUN_UNMODIFIED || still <= patience ||
+        !cairn_run_is_plain(run)) {
         return;
     }
     launch->plain = true;
