@@ -36,6 +36,9 @@
 #define CAIRN_ENV_LOCAL      "CAIRN_LOCAL"
 #define CAIRN_ENV_WATCH      "CAIRN_WATCH" /* deadlock: processes write down what they wait for (base/blocked.h)  */
 #define CAIRN_ENV_LOST_AFTER "CAIRN_LOST_AFTER" /* seconds of silence after which a process is lost */
+/* Where the liveness sockets listen (detector/tether.h): FIRST-LAST, and a name such as ib0. */
+#define CAIRN_ENV_LIVENESS_PORTS     "CAIRN_LIVENESS_PORTS"
+#define CAIRN_ENV_LIVENESS_INTERFACE "CAIRN_LIVENESS_INTERFACE"
 #define CAIRN_ENV_ACCEPTORS                                                                                            \
     "CAIRN_ACCEPTORS" /* how many processes vote: 1, 3, 5 or 7 (default: see process/service/consensus.h) */
 #define CAIRN_ENV_ELECTION    "CAIRN_ELECTION" /* seconds without a leader before another stands, default 0.4 */

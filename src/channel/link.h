@@ -15,6 +15,7 @@
 #include "channel/envelope.h"
 
 #include <cairn/status.h>
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -39,12 +40,16 @@ typedef struct cairn_link_options {
 /* What MPI is asked for if cairn_link_open begins it. MPI_THREAD_SERIALIZED, unless a program's threads
  * are to call it at once. */
 extern int cairn_link_threads;
+/* Set while this rank is in a blocking MPI call that a failed peer may never let return. For any thread to read. */
+extern atomic_bool cairn_link_blocks;
 
 /* Begin MPI if nobody has, and make the rings. Peers are numbered: processes, spares, those that come later. A rank that
  * was spawned finds out itself: cairn_link_facts then gives what its parent told, and all others have connected. */
 cairn_status cairn_link_open(cairn_link **out, int *argc, char ***argv, const cairn_link_options *options,
                              cairn_error *error);
 const void *cairn_link_facts(const cairn_link *link, size_t *bytes); /* NULL: not spawned */
+/* All ranks of the launch run on one host, and so does this one if it was spawned. */
+bool cairn_link_is_one_host(const cairn_link *link);
 /* There is a rank behind this number, which is not lost. */
 bool cairn_link_reaches(const cairn_link *link, uint32_t peer);
 

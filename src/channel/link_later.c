@@ -1,11 +1,15 @@
 /* Ranks that come later: MPI_Comm_spawn by one, MPI_Comm_connect by the others. */
 #include "channel/link_parts.h"
 
+#include "base/place.h"
+
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #define ACCEPT_SECONDS 10
+
+atomic_bool cairn_link_blocks;
 
 /* What a parent tells its child first; then peer_of[peers], by the launch's ranks, and the facts. */
 typedef struct birth {
@@ -13,6 +17,7 @@ typedef struct birth {
     uint32_t parent; /* the launch's rank that it is */
     uint32_t others; /* that will connect */
     uint64_t facts;  /* bytes */
+    uint64_t host;   /* of all ranks of the launch; 0: there are several */
 } birth;
 
 /* Wait for each of the others to connect, each through a port of its own: two that connect to one at once hang. The
@@ -82,6 +87,7 @@ cairn_status link_open_later(cairn_link *link, MPI_Comm parent, cairn_error *err
     link->count = b.peers;
     link->processes = b.processes;
     link->agreeing = MPI_COMM_NULL;
+    link->one_host = b.host == cairn_place_host();
     status = link_make_room(link, b.vectors != 0, error);
     if (status == CAIRN_OK) {
         status = link_open_alone(link, peer_of[b.parent], parent, error);
@@ -111,8 +117,8 @@ const void *cairn_link_facts(const cairn_link *link, size_t *bytes)
     return link->facts;
 }
 
-cairn_status cairn_link_spawn(cairn_link *link, const cairn_link_birth *child, char (*ports)[CAIRN_PORT_BYTES],
-                              cairn_error *error)
+static cairn_status spawn(cairn_link *link, const cairn_link_birth *child, char (*ports)[CAIRN_PORT_BYTES],
+                          cairn_error *error)
 {
     birth b = {.slot = child->slot,
                .processes = link->processes,
@@ -120,7 +126,8 @@ cairn_status cairn_link_spawn(cairn_link *link, const cairn_link_birth *child, c
                .vectors = link->vector_bytes != 0,
                .parent = child->parent,
                .others = child->others,
-               .facts = child->facts_bytes};
+               .facts = child->facts_bytes,
+               .host = link->one_host ? cairn_place_host() : 0};
     MPI_Info info = MPI_INFO_NULL;
     MPI_Comm comm = MPI_COMM_NULL;
     int failed = 0;
@@ -145,6 +152,16 @@ cairn_status cairn_link_spawn(cairn_link *link, const cairn_link_birth *child, c
     return link_open_alone(link, child->slot, comm, error);
 }
 
+cairn_status cairn_link_spawn(cairn_link *link, const cairn_link_birth *child, char (*ports)[CAIRN_PORT_BYTES],
+                              cairn_error *error)
+{
+    const bool blocked = atomic_exchange(&cairn_link_blocks, true);
+    const cairn_status status = spawn(link, child, ports, error);
+
+    atomic_store(&cairn_link_blocks, blocked);
+    return status;
+}
+
 void cairn_link_invite(cairn_link *link, uint32_t slot, uint32_t next)
 {
     MPI_Send(&next, sizeof next, MPI_BYTE, 0, TAG_NEXT, link->outlets[slot].comm); /* a few bytes: MPI keeps them */
@@ -156,7 +173,11 @@ cairn_status cairn_link_connect(cairn_link *link, uint32_t child, uint32_t rank,
     MPI_Comm comm = MPI_COMM_NULL;
 
     memcpy(name, port, strlen(port));
-    if (MPI_Comm_connect(name, MPI_INFO_NULL, 0, MPI_COMM_SELF, &comm) != MPI_SUCCESS) {
+    const bool blocked = atomic_exchange(&cairn_link_blocks, true);
+    const int status = MPI_Comm_connect(name, MPI_INFO_NULL, 0, MPI_COMM_SELF, &comm);
+
+    atomic_store(&cairn_link_blocks, blocked);
+    if (status != MPI_SUCCESS) {
         return cairn_fail(error, CAIRN_E_MPI, "MPI_Comm_connect failed");
     }
     MPI_Send(&rank, sizeof rank, MPI_BYTE, 0, TAG_WHO, comm);

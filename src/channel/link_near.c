@@ -233,6 +233,7 @@ static void join(cairn_link *link, MPI_Comm host, int self, char *can, char *the
 void link_open_near(cairn_link *link)
 {
     MPI_Comm host = MPI_COMM_NULL;
+    int launched = 0;
     int count = 0;
     int self = 0;
     char *flags;
@@ -240,6 +241,7 @@ void link_open_near(cairn_link *link)
     if (MPI_Comm_split_type(link->comm, MPI_COMM_TYPE_SHARED, (int)link->self, MPI_INFO_NULL, &host) != MPI_SUCCESS) {
         return;
     }
+    MPI_Comm_size(link->comm, &launched);
     MPI_Comm_size(host, &count);
     MPI_Comm_rank(host, &self);
     flags = calloc((size_t)count, 2);
@@ -251,11 +253,17 @@ void link_open_near(cairn_link *link)
         cairn_link_abort(link, CAIRN_EXIT_FAILURE); /* the others wait for this one */
     }
     link->near->count = count;
+    link->one_host = count == launched;
     if (count > 1) {
         join(link, host, self, flags, flags + count);
     }
     MPI_Comm_free(&host);
     free(flags);
+}
+
+bool cairn_link_is_one_host(const cairn_link *link)
+{
+    return link->one_host;
 }
 
 void link_close_near(cairn_link *link)

@@ -54,6 +54,7 @@ struct cairn_link {
     uint32_t processes;
     bool processes_only; /* agreements are among the processes from now on */
     bool owns_mpi;
+    bool one_host;
     char *facts; /* born later: what the parent told */
     size_t facts_bytes;
     size_t vector_bytes; /* behind every envelope */

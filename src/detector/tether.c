@@ -8,6 +8,9 @@
 #include <net/if.h>
 #include <netinet/in.h>
 #include <poll.h>
+#include <pthread.h>
+#include <signal.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -27,6 +30,17 @@
 #define LOOKS     6u                /* it was looked at so often                  */
 #define PAUSE_US  UINT64_C(50000)   /* between two questions, when they are answered   */
 #define IN_VAIN   3u                /* so many of them in a row: out of reach             */
+
+#define ACCEPT_PAUSE_US UINT64_C(100000) /* after accept(2) has failed for lack of descriptors */
+#define PORT_TRIES      32u              /* ports chosen by the kernel, until one is free for TCP too */
+#define STATE_BITS      UINT64_C(0xff)
+
+/* A probe, or the answer to it. */
+typedef struct datagram {
+    uint64_t to, from; /* tokens */
+    uint32_t peer;     /* the probed process, as the prober numbers it */
+    uint32_t state;    /* 0: this is a probe */
+} datagram;
 
 typedef enum line_state { LINE_NONE, LINE_WANTED, LINE_CONNECTING, LINE_NAMING, LINE_TIED } line_state;
 
@@ -50,10 +64,19 @@ typedef struct peer {
     bool asking;
     bool exists;   /* said in this silence */
     bool answered; /* ever                 */
+
+    uint64_t probed_at;
 } peer;
 
 struct cairn_tether {
-    int epoll, listener;
+    int epoll, listener, datagrams;
+    uint64_t accept_at; /* the listener is ignored until then; 0: it is not ignored */
+    uint8_t (*state)(void *context);
+    void *context;
+    pthread_t thread;
+    bool has_thread;
+    atomic_bool closing;
+    _Atomic uint64_t *answers; /* [peers] the answering peer's token, with its state in STATE_BITS */
     uint64_t token;
     char name[CAIRN_TETHER_NAME_BYTES];
     int taken[CAIRN_TETHER_TAKEN_MAX]; /* others hold these; < 0: free */
@@ -63,32 +86,53 @@ struct cairn_tether {
 
 /* ---------------------------------------------------------------- being held */
 
-/* All addresses of this host but its own loop, which is only for hosts without a network. */
-static cairn_status write_name(cairn_tether *t, uint16_t port)
+/* Keeps errno. */
+static void close_fd(int *fd)
 {
+    const int error = errno;
+
+    if (*fd >= 0) {
+        (void)close(*fd);
+        *fd = -1;
+    }
+    errno = error;
+}
+
+/* The first address of the named interface. Without a name: all addresses of this host, loopback only
+ * if there is no other. Returns how many; with 0, errno says why. */
+static uint32_t find_addresses(const char *interface, struct in_addr found[ADDRESSES_MAX])
+{
+    const uint32_t most = interface != NULL ? 1 : ADDRESSES_MAX;
     struct ifaddrs *list = NULL;
-    int used = snprintf(t->name, sizeof t->name, "%u %016" PRIx64 " ", (unsigned)port, t->token);
     uint32_t count = 0;
 
     if (getifaddrs(&list) != 0) {
-        return CAIRN_E_IO;
+        return 0;
     }
     for (unsigned loop = 0; loop < 2 && count == 0; loop++) {
-        for (const struct ifaddrs *i = list; i != NULL && count < ADDRESSES_MAX; i = i->ifa_next) {
-            char text[INET_ADDRSTRLEN];
-
-            if (i->ifa_addr == NULL || i->ifa_addr->sa_family != AF_INET || (i->ifa_flags & IFF_UP) == 0 ||
-                ((i->ifa_flags & IFF_LOOPBACK) != 0) != (loop != 0)) {
-                continue;
+        for (const struct ifaddrs *i = list; i != NULL && count < most; i = i->ifa_next) {
+            if (i->ifa_addr != NULL && i->ifa_addr->sa_family == AF_INET && (i->ifa_flags & IFF_UP) != 0 &&
+                ((i->ifa_flags & IFF_LOOPBACK) != 0) == (loop != 0) &&
+                (interface == NULL || strcmp(interface, i->ifa_name) == 0)) {
+                found[count++] = ((const struct sockaddr_in *)(const void *)i->ifa_addr)->sin_addr;
             }
-            (void)inet_ntop(AF_INET, &((const struct sockaddr_in *)(const void *)i->ifa_addr)->sin_addr, text,
-                            sizeof text);
-            used += snprintf(t->name + used, sizeof t->name - (size_t)used, "%s%s", count > 0 ? "," : "", text);
-            count++;
         }
     }
     freeifaddrs(list);
-    return count > 0 ? CAIRN_OK : CAIRN_E_IO;
+    errno = ENODEV;
+    return count;
+}
+
+static void write_name(cairn_tether *t, uint16_t port, const struct in_addr *addresses, uint32_t count)
+{
+    int used = snprintf(t->name, sizeof t->name, "%u %016" PRIx64 " ", (unsigned)port, t->token);
+
+    for (uint32_t i = 0; i < count; i++) {
+        char text[INET_ADDRSTRLEN];
+
+        (void)inet_ntop(AF_INET, &addresses[i], text, sizeof text);
+        used += snprintf(t->name + used, sizeof t->name - (size_t)used, "%s%s", i > 0 ? "," : "", text);
+    }
 }
 
 static bool attend(const cairn_tether *t, int fd, uint32_t events, uint64_t what)
@@ -98,58 +142,141 @@ static bool attend(const cairn_tether *t, int fd, uint32_t events, uint64_t what
     return epoll_ctl(t->epoll, EPOLL_CTL_ADD, fd, &event) == 0;
 }
 
-static cairn_status listen_here(cairn_tether *t)
+/* Binds both sockets to one port, which is written to *at if it was 0. UDP comes first: it is
+ * exclusive, while the TCP port may be reused as soon as the last launch has ended. */
+static bool bind_both(cairn_tether *t, struct sockaddr_in *at)
 {
-    struct sockaddr_in any = {.sin_family = AF_INET, .sin_addr = {.s_addr = htonl(INADDR_ANY)}};
-    socklen_t bytes = sizeof any;
+    const int yes = 1;
+    socklen_t bytes = sizeof *at;
 
-    t->epoll = epoll_create1(EPOLL_CLOEXEC);
+    t->datagrams = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     t->listener = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-    if (t->epoll < 0 || t->listener < 0 || bind(t->listener, (struct sockaddr *)&any, sizeof any) != 0 ||
-        listen(t->listener, BACKLOG) != 0 || getsockname(t->listener, (struct sockaddr *)&any, &bytes) != 0 ||
-        !attend(t, t->listener, EPOLLIN, LISTENER) || getrandom(&t->token, sizeof t->token, 0) != sizeof t->token) {
-        return CAIRN_E_IO;
+    if (t->datagrams >= 0 && t->listener >= 0 && bind(t->datagrams, (struct sockaddr *)at, sizeof *at) == 0 &&
+        getsockname(t->datagrams, (struct sockaddr *)at, &bytes) == 0 &&
+        setsockopt(t->listener, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes) == 0 &&
+        bind(t->listener, (struct sockaddr *)at, sizeof *at) == 0 && listen(t->listener, BACKLOG) == 0) {
+        return true;
     }
-    return write_name(t, ntohs(any.sin_port));
+    close_fd(&t->datagrams);
+    close_fd(&t->listener);
+    return false;
 }
 
-cairn_status cairn_tether_open(cairn_tether **out, uint32_t peers)
+/* Returns the port; with 0, errno says why. The ranks of a host begin at different ports. */
+static uint16_t bind_free_port(cairn_tether *t, struct in_addr address, const cairn_tether_options *o)
+{
+    const uint32_t tries = o->first_port == 0 ? PORT_TRIES : o->last_port - o->first_port + 1u;
+
+    for (uint32_t i = 0; i < tries; i++) {
+        const uint32_t port = o->first_port == 0 ? 0 : o->first_port + ((uint32_t)getpid() + i) % tries;
+        struct sockaddr_in at = {.sin_family = AF_INET, .sin_port = htons((uint16_t)port), .sin_addr = address};
+
+        if (bind_both(t, &at)) {
+            return ntohs(at.sin_port);
+        }
+        if (errno != EADDRINUSE) {
+            break;
+        }
+    }
+    return 0;
+}
+
+static bool listen_here(cairn_tether *t, const cairn_tether_options *o)
+{
+    const struct in_addr any = {.s_addr = htonl(INADDR_ANY)};
+    struct in_addr addresses[ADDRESSES_MAX] = {{.s_addr = htonl(INADDR_LOOPBACK)}};
+    const uint32_t count = o->interface == NULL && o->loopback ? 1 : find_addresses(o->interface, addresses);
+
+    if (count == 0 || (t->epoll = epoll_create1(EPOLL_CLOEXEC)) < 0 ||
+        getrandom(&t->token, sizeof t->token, 0) != sizeof t->token) {
+        return false;
+    }
+    const uint16_t port = bind_free_port(t, o->interface != NULL || o->loopback ? addresses[0] : any, o);
+
+    if (port == 0) {
+        return false;
+    }
+    write_name(t, port, addresses, count);
+    return attend(t, t->listener, EPOLLIN, LISTENER);
+}
+
+/* The thread that answers probes, and notes the answers to this process's own. */
+static void *answer_probes(void *argument)
+{
+    cairn_tether *t = argument;
+
+    while (!atomic_load(&t->closing)) {
+        struct sockaddr_in from;
+        socklen_t bytes = sizeof from;
+        datagram in;
+        const ssize_t got = recvfrom(t->datagrams, &in, sizeof in, MSG_TRUNC, (struct sockaddr *)&from, &bytes);
+
+        if (got < 0 && (errno == EBADF || errno == ENOTSOCK)) {
+            break; /* the program has closed the descriptor */
+        }
+        if (got != sizeof in || in.to != t->token) {
+            continue;
+        }
+        if (in.state == 0) {
+            const datagram out = {in.from, t->token, in.peer, t->state != NULL ? t->state(t->context) : 1u};
+
+            (void)sendto(t->datagrams, &out, sizeof out, MSG_DONTWAIT, (struct sockaddr *)&from, bytes);
+        } else if (in.peer < t->peers) {
+            atomic_store(&t->answers[in.peer], (in.from & ~STATE_BITS) | (in.state & STATE_BITS));
+        }
+    }
+    return NULL;
+}
+
+static bool start_thread(cairn_tether *t)
+{
+    sigset_t all;
+    sigset_t old;
+
+    sigfillset(&all);
+    pthread_sigmask(SIG_SETMASK, &all, &old);
+    const int failed = pthread_create(&t->thread, NULL, answer_probes, t);
+    pthread_sigmask(SIG_SETMASK, &old, NULL);
+    errno = failed;
+    t->has_thread = failed == 0;
+    return t->has_thread;
+}
+
+cairn_status cairn_tether_open(cairn_tether **out, uint32_t peers, const cairn_tether_options *options)
 {
     cairn_tether *t = calloc(1, sizeof *t + peers * sizeof t->peer[0]);
-    cairn_status status;
 
-    if (t == NULL) {
+    if (t == NULL || (t->answers = calloc(peers + 1, sizeof *t->answers)) == NULL) {
+        free(t);
         return CAIRN_E_NOMEM;
     }
-    t->epoll = t->listener = -1;
+    t->epoll = t->listener = t->datagrams = -1;
     t->peers = peers;
+    t->state = options->state;
+    t->context = options->context;
     for (uint32_t i = 0; i < CAIRN_TETHER_TAKEN_MAX; i++) {
         t->taken[i] = -1;
     }
     for (uint32_t i = 0; i < peers; i++) {
         t->peer[i].line = t->peer[i].question = -1;
     }
-    status = listen_here(t);
-    if (status != CAIRN_OK) {
+    if (!listen_here(t, options) || !start_thread(t)) {
         cairn_tether_close(t);
-        return status;
+        return CAIRN_E_IO;
     }
     *out = t;
     return CAIRN_OK;
-}
-
-static void close_fd(int *fd)
-{
-    if (*fd >= 0) {
-        (void)close(*fd);
-        *fd = -1;
-    }
 }
 
 void cairn_tether_close(cairn_tether *t)
 {
     if (t == NULL) {
         return;
+    }
+    if (t->has_thread) {
+        atomic_store(&t->closing, true);
+        (void)shutdown(t->datagrams, SHUT_RD); /* reports ENOTCONN, but ends the thread's recvfrom */
+        (void)pthread_join(t->thread, NULL);
     }
     for (uint32_t i = 0; i < t->peers; i++) {
         cairn_tether_forget(t, i);
@@ -158,7 +285,9 @@ void cairn_tether_close(cairn_tether *t)
         close_fd(&t->taken[i]);
     }
     close_fd(&t->listener);
+    close_fd(&t->datagrams);
     close_fd(&t->epoll);
+    free((void *)t->answers);
     free(t);
 }
 
@@ -167,17 +296,31 @@ const char *cairn_tether_name(const cairn_tether *t)
     return t->name;
 }
 
+/* A connection that cannot be accepted keeps the listener readable. It stays in the backlog, and the
+ * listener is ignored until `until`; 0 ends that. */
+static void pause_listener(cairn_tether *t, uint64_t until)
+{
+    struct epoll_event event = {.events = until == 0 ? EPOLLIN : 0, .data = {.u64 = LISTENER}};
+
+    t->accept_at = until;
+    (void)epoll_ctl(t->epoll, EPOLL_CTL_MOD, t->listener, &event);
+}
+
 /* Whoever is told the token holds a tether until this process ends or it lets go itself. Who finds no place is told
  * nothing. */
-static void take(cairn_tether *t)
+static void take(cairn_tether *t, uint64_t now)
 {
     int fd = accept4(t->listener, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
     uint32_t place = 0;
 
+    if (fd < 0) {
+        pause_listener(t, now + ACCEPT_PAUSE_US);
+        return;
+    }
     while (place < CAIRN_TETHER_TAKEN_MAX && t->taken[place] >= 0) {
         place++;
     }
-    if (fd >= 0 && place < CAIRN_TETHER_TAKEN_MAX && attend(t, fd, EPOLLIN, TAKEN_FIRST + place)) {
+    if (place < CAIRN_TETHER_TAKEN_MAX && attend(t, fd, EPOLLIN, TAKEN_FIRST + place)) {
         t->taken[place] = fd;
         if (send(fd, &t->token, sizeof t->token, MSG_NOSIGNAL) == sizeof t->token) {
             return;
@@ -248,6 +391,17 @@ void cairn_tether_forget(cairn_tether *t, uint32_t who)
     }
 }
 
+void cairn_tether_move(cairn_tether *t, uint32_t who, uint32_t from)
+{
+    cairn_tether_forget(t, who);
+    if (who < t->peers && cairn_tether_met(t, from)) {
+        untie(&t->peer[from], LINE_NONE);
+        cairn_tether_relent(t, from);
+        t->peer[who] = t->peer[from];
+        cairn_tether_forget(t, from);
+    }
+}
+
 bool cairn_tether_met(const cairn_tether *t, uint32_t who)
 {
     return who < t->peers && t->peer[who].address_count > 0;
@@ -265,7 +419,7 @@ bool cairn_tether_holds(const cairn_tether *t, uint32_t who)
     return who < t->peers && t->peer[who].state == LINE_TIED;
 }
 
-/* A socket that is on its way to an address of the peer; -1: it is not. */
+/* A socket that is on its way to an address of the peer; -1: it is not, and errno says why. */
 static int begin_connect(const peer *p, uint32_t address)
 {
     struct sockaddr_in to = {.sin_family = AF_INET, .sin_port = htons(p->port), .sin_addr = p->addresses[address]};
@@ -345,11 +499,14 @@ uint32_t cairn_tether_poll(cairn_tether *t, uint64_t now_us)
 {
     struct epoll_event event;
 
+    if (t->accept_at != 0 && now_us >= t->accept_at) {
+        pause_listener(t, 0);
+    }
     while (epoll_wait(t->epoll, &event, 1, 0) == 1) {
         uint64_t what = event.data.u64;
 
         if (what == LISTENER) {
-            take(t);
+            take(t, now_us);
         } else if (what >= TAKEN_FIRST) {
             close_fd(&t->taken[what - TAKEN_FIRST]); /* let go, or not as it should be */
         } else if (read_line(&t->peer[what], now_us)) {
@@ -369,6 +526,11 @@ int cairn_tether_fd(const cairn_tether *t)
 }
 
 /* ---------------------------------------------------------------- asking */
+
+static bool lacks_resources(int error)
+{
+    return error == EMFILE || error == ENFILE || error == ENOBUFS || error == ENOMEM;
+}
 
 /* 0: not yet; 1: its kernel has taken the connection; -1: it has not, or there is no way to it. */
 static int look_at_question(const peer *p)
@@ -422,7 +584,7 @@ cairn_tether_word cairn_tether_ask(cairn_tether *t, uint32_t who, uint64_t now_u
     }
     if (!p->asking && (p->in_vain > 0 || now_us >= p->asked_at + PAUSE_US)) {
         p->question = begin_connect(p, p->question_to);
-        p->asking = true;
+        p->asking = p->question >= 0 || !lacks_resources(errno); /* that says nothing of the peer */
         p->asked_at = now_us;
         p->looks = 0;
     }
@@ -444,4 +606,32 @@ void cairn_tether_relent(cairn_tether *t, uint32_t who)
 bool cairn_tether_answered(const cairn_tether *t, uint32_t who)
 {
     return who < t->peers && t->peer[who].answered;
+}
+
+/* ---------------------------------------------------------------- probing */
+
+static void send_probe(const cairn_tether *t, uint32_t who, uint32_t address)
+{
+    const peer *p = &t->peer[who];
+    const datagram probe = {.to = p->token, .from = t->token, .peer = who};
+    struct sockaddr_in to = {.sin_family = AF_INET, .sin_port = htons(p->port), .sin_addr = p->addresses[address]};
+
+    (void)sendto(t->datagrams, &probe, sizeof probe, MSG_DONTWAIT, (struct sockaddr *)&to, sizeof to);
+}
+
+uint8_t cairn_tether_probe(cairn_tether *t, uint32_t who, uint64_t now_us)
+{
+    if (!cairn_tether_met(t, who)) {
+        return 0;
+    }
+    peer *p = &t->peer[who];
+    const uint64_t answer = atomic_exchange(&t->answers[who], 0);
+
+    if (now_us >= p->probed_at + PAUSE_US) {
+        p->probed_at = now_us;
+        for (uint32_t i = 0; i < p->address_count; i++) {
+            send_probe(t, who, i);
+        }
+    }
+    return (answer & ~STATE_BITS) == (p->token & ~STATE_BITS) ? (uint8_t)answer : 0;
 }

@@ -9,6 +9,10 @@
  * And a kernel takes connections for a process that listens, even one that is stopped or has to wait for a core. So
  * who is asked and connects exists; who is asked again and again and does not, but did before, is out of reach.
  *
+ * A probe is a UDP datagram to the same port number. A thread of the probed process answers it. That
+ * thread takes no lock, touches no file and needs no new descriptor, so it answers whatever the other
+ * threads are blocked on. A stopped process does not answer.
+ *
  * IPv4. Not thread-safe. Nothing here waits. */
 #ifndef CAIRN_DETECTOR_TETHER_H
 #define CAIRN_DETECTOR_TETHER_H
@@ -29,9 +33,19 @@ typedef enum cairn_tether_word {
     CAIRN_TETHER_UNREACHABLE /* it did answer once, and does not any more         */
 } cairn_tether_word;
 
+typedef struct cairn_tether_options {
+    const char *interface;          /* to listen on; NULL: see `loopback` */
+    bool loopback;                  /* listen on 127.0.0.1; false: on all interfaces */
+    uint16_t first_port, last_port; /* 0: the kernel chooses */
+    /* The answer to a probe, not 0. Called by the answering thread; must not block. NULL: 1. */
+    uint8_t (*state)(void *context);
+    void *context;
+} cairn_tether_options;
+
 /* To peers 0 .. peers - 1, none of them held yet; this process listens from now on, until it ends or forever: to close
- * this means for the others that it has ended. CAIRN_E_NOMEM; CAIRN_E_IO: no sockets, or no address. */
-cairn_status cairn_tether_open(cairn_tether **out, uint32_t peers);
+ * this means for the others that it has ended. CAIRN_E_NOMEM; CAIRN_E_IO: errno says why,
+ * ENODEV if the interface has no IPv4 address and EADDRINUSE if no port of the range is free. */
+cairn_status cairn_tether_open(cairn_tether **out, uint32_t peers, const cairn_tether_options *options);
 void cairn_tether_close(cairn_tether *t); /* NULL-safe */
 
 /* "PORT TOKEN ADDRESS[,ADDRESS...]": what others need. Lives as long as t. */
@@ -41,6 +55,8 @@ const char *cairn_tether_name(const cairn_tether *t);
  * CAIRN_E_INVALID: peer is out of range, or this is no name. */
 cairn_status cairn_tether_meet(cairn_tether *t, uint32_t peer, const char *name);
 void cairn_tether_forget(cairn_tether *t, uint32_t peer);
+/* The process that was `from` is `peer` from now on. Its tether is not held any more. */
+void cairn_tether_move(cairn_tether *t, uint32_t peer, uint32_t from);
 bool cairn_tether_met(const cairn_tether *t, uint32_t peer);
 
 /* Hold a tether of this peer, which was met. It is tied in the course of the polls that follow; if it cannot be, or
@@ -60,5 +76,9 @@ cairn_tether_word cairn_tether_ask(cairn_tether *t, uint32_t peer, uint64_t now_
 void cairn_tether_relent(cairn_tether *t, uint32_t peer);
 /* It has answered a question or tied a tether once. */
 bool cairn_tether_answered(const cairn_tether *t, uint32_t peer);
+
+/* Probe a peer that was met, at most every 50 ms. Returns the state in the newest answer that has
+ * arrived since the last call, or 0. */
+uint8_t cairn_tether_probe(cairn_tether *t, uint32_t peer, uint64_t now_us);
 
 #endif

@@ -1,6 +1,7 @@
-/* One pidfd a peer, all in one epoll. */
+/* One pidfd a peer, all in one epoll. Peers without one are polled in /proc, in turn. */
 #include "detector/watch.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -10,19 +11,33 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#define BEGUN_FIELD 22 /* of /proc/PID/stat, from 1 */
-#define NAME_FIELD  2  /* in brackets; it may hold blanks and brackets of its own */
-#define STAT_BYTES  1024
+#define BEGUN_FIELD   22 /* of /proc/PID/stat, from 1 */
+#define NAME_FIELD    2  /* in brackets; it may hold blanks and brackets of its own */
+#define THREADS_FIELD 20
+#define STAT_BYTES    1024
+
+typedef struct watched {
+    int64_t pid; /* 0: not watched */
+    uint64_t begun;
+    int fd; /* < 0: polled */
+} watched;
+
+/* Fields of /proc/PID/stat. */
+typedef struct process_stat {
+    char state;
+    uint64_t threads, begun;
+} process_stat;
 
 struct cairn_pidwatch {
     int epoll;
     uint32_t peers;
-    int fd[]; /* [peers]; < 0: not watched */
+    uint32_t turn; /* the peer that was polled last */
+    watched peer[];
 };
 
 cairn_status cairn_pidwatch_open(cairn_pidwatch **out, uint32_t peers)
 {
-    cairn_pidwatch *w = malloc(sizeof *w + peers * sizeof w->fd[0]);
+    cairn_pidwatch *w = calloc(1, sizeof *w + peers * sizeof w->peer[0]);
 
     if (w == NULL) {
         return CAIRN_E_NOMEM;
@@ -33,9 +48,7 @@ cairn_status cairn_pidwatch_open(cairn_pidwatch **out, uint32_t peers)
         return CAIRN_E_IO;
     }
     w->peers = peers;
-    for (uint32_t i = 0; i < peers; i++) {
-        w->fd[i] = -1;
-    }
+    w->turn = (uint32_t)getpid(); /* the watchers of a host poll different peers at a time */
     *out = w;
     return CAIRN_OK;
 }
@@ -52,42 +65,48 @@ void cairn_pidwatch_close(cairn_pidwatch *w)
     free(w);
 }
 
-static ssize_t read_stat(int64_t pid, char text[STAT_BYTES])
+/* Of a process, or a thread. CAIRN_E_NOT_FOUND: there is none; CAIRN_E_IO: unknown. */
+static cairn_status read_stat(int64_t pid, int64_t thread, process_stat *out)
 {
-    char path[64];
-    ssize_t got;
-    int fd;
+    char path[80];
+    char text[STAT_BYTES];
+    const char *at;
 
-    (void)snprintf(path, sizeof path, "/proc/%lld/stat", (long long)pid);
-    do {
-        fd = open(path, O_RDONLY | O_CLOEXEC);
-    } while (fd < 0 && errno == EINTR);
-    if (fd < 0) {
-        return -1;
+    (void)snprintf(path, sizeof path, "/proc/%lld/task/%lld/stat", (long long)pid, (long long)thread);
+    const int fd = (int)TEMP_FAILURE_RETRY(open(path, O_RDONLY | O_CLOEXEC));
+    const ssize_t got = fd < 0 ? -1 : TEMP_FAILURE_RETRY(read(fd, text, sizeof text - 1));
+    const int error = errno;
+
+    if (fd >= 0) {
+        (void)close(fd);
     }
-    do {
-        got = read(fd, text, STAT_BYTES - 1);
-    } while (got < 0 && errno == EINTR);
-    (void)close(fd);
-    if (got >= 0) {
-        text[got] = '\0';
+    if (got < 0) {
+        return error == ENOENT || error == ESRCH ? CAIRN_E_NOT_FOUND : CAIRN_E_IO;
     }
-    return got;
+    text[got] = '\0';
+    *out = (process_stat){0};
+    at = strrchr(text, ')');
+    for (int field = NAME_FIELD + 1; at != NULL && (at = strchr(at + 1, ' ')) != NULL; field++) {
+        if (field == NAME_FIELD + 1) {
+            out->state = at[1];
+        } else if (field == THREADS_FIELD) {
+            out->threads = strtoull(at, NULL, 10);
+        } else if (field == BEGUN_FIELD) {
+            out->begun = strtoull(at, NULL, 10);
+        }
+    }
+    return out->begun > 0 ? CAIRN_OK : CAIRN_E_IO;
 }
 
 cairn_status cairn_pidwatch_begun(int64_t pid, uint64_t *begun)
 {
-    char text[STAT_BYTES];
-    char *at;
+    process_stat stat;
 
-    if (pid <= 0 || read_stat(pid, text) <= 0 || (at = strrchr(text, ')')) == NULL) {
+    if (pid <= 0 || read_stat(pid, pid, &stat) != CAIRN_OK) {
         return CAIRN_E_NOT_FOUND;
     }
-    for (int field = NAME_FIELD; field < BEGUN_FIELD && at != NULL; field++) {
-        at = strchr(at + 1, ' ');
-    }
-    *begun = at == NULL ? 0 : strtoull(at, NULL, 10);
-    return *begun > 0 ? CAIRN_OK : CAIRN_E_NOT_FOUND;
+    *begun = stat.begun;
+    return CAIRN_OK;
 }
 
 static int open_pidfd(int64_t pid)
@@ -111,40 +130,42 @@ static bool has_proc(void)
 cairn_status cairn_pidwatch_add(cairn_pidwatch *w, uint32_t peer, int64_t pid, uint64_t begun)
 {
     struct epoll_event event = {.events = EPOLLIN, .data = {.u32 = peer}};
-    uint64_t now_begun;
-    int fd;
+    process_stat stat;
 
     if (peer >= w->peers || pid <= 0 || (pid_t)pid != pid || begun == 0) {
         return CAIRN_E_INVALID;
     }
     cairn_pidwatch_drop(w, peer);
-    fd = open_pidfd(pid);
-    if (fd < 0) {
-        return errno == ESRCH ? CAIRN_E_NOT_FOUND : errno == EMFILE || errno == ENFILE ? CAIRN_E_IO : CAIRN_E_STATE;
-    }
+    const int fd = open_pidfd(pid);
     /* Only now: what has the id when its pidfd is open keeps it for as long as /proc shows this beginning. */
-    if (cairn_pidwatch_begun(pid, &now_begun) != CAIRN_OK || now_begun != begun) {
-        (void)close(fd);
-        return has_proc() ? CAIRN_E_NOT_FOUND : CAIRN_E_STATE;
+    cairn_status status = read_stat(pid, pid, &stat);
+
+    if (status != CAIRN_OK || stat.begun != begun) {
+        status = status != CAIRN_E_IO && has_proc() ? CAIRN_E_NOT_FOUND : CAIRN_E_STATE;
+    } else if (fd >= 0 && epoll_ctl(w->epoll, EPOLL_CTL_ADD, fd, &event) != 0) {
+        status = CAIRN_E_IO;
     }
-    if (epoll_ctl(w->epoll, EPOLL_CTL_ADD, fd, &event) != 0) {
+    if (status == CAIRN_OK) {
+        w->peer[peer] = (watched){.pid = pid, .begun = begun, .fd = fd};
+    } else if (fd >= 0) {
         (void)close(fd);
-        return CAIRN_E_IO;
     }
-    w->fd[peer] = fd;
-    return CAIRN_OK;
+    return status;
 }
 
 void cairn_pidwatch_drop(cairn_pidwatch *w, uint32_t peer)
 {
     struct epoll_event none = {0};
 
-    if (cairn_pidwatch_has(w, peer)) {
-        /* Closing alone would not do where a child has it too. */
-        (void)epoll_ctl(w->epoll, EPOLL_CTL_DEL, w->fd[peer], &none);
-        (void)close(w->fd[peer]);
-        w->fd[peer] = -1;
+    if (!cairn_pidwatch_has(w, peer)) {
+        return;
     }
+    if (w->peer[peer].fd >= 0) {
+        /* Closing alone would not do where a child has it too. */
+        (void)epoll_ctl(w->epoll, EPOLL_CTL_DEL, w->peer[peer].fd, &none);
+        (void)close(w->peer[peer].fd);
+    }
+    w->peer[peer].pid = 0;
 }
 
 bool cairn_pidwatch_move(cairn_pidwatch *w, uint32_t peer, uint32_t from)
@@ -152,29 +173,76 @@ bool cairn_pidwatch_move(cairn_pidwatch *w, uint32_t peer, uint32_t from)
     struct epoll_event event = {.events = EPOLLIN, .data = {.u32 = peer}};
 
     cairn_pidwatch_drop(w, peer);
-    if (!cairn_pidwatch_has(w, from) || epoll_ctl(w->epoll, EPOLL_CTL_MOD, w->fd[from], &event) != 0) {
+    if (!cairn_pidwatch_has(w, from) ||
+        (w->peer[from].fd >= 0 && epoll_ctl(w->epoll, EPOLL_CTL_MOD, w->peer[from].fd, &event) != 0)) {
         cairn_pidwatch_drop(w, from);
         return false;
     }
-    w->fd[peer] = w->fd[from];
-    w->fd[from] = -1;
+    w->peer[peer] = w->peer[from];
+    w->peer[from].pid = 0;
     return true;
 }
 
 bool cairn_pidwatch_has(const cairn_pidwatch *w, uint32_t peer)
 {
-    return peer < w->peers && w->fd[peer] >= 0;
+    return peer < w->peers && w->peer[peer].pid != 0;
+}
+
+/* A zombie with more than one thread has lost only its first thread. */
+static bool has_ended(const watched *one)
+{
+    process_stat stat;
+    const cairn_status status = read_stat(one->pid, one->pid, &stat);
+
+    if (status != CAIRN_OK) {
+        return status == CAIRN_E_NOT_FOUND;
+    }
+    return stat.begun != one->begun || ((stat.state == 'Z' || stat.state == 'X') && stat.threads <= 1);
+}
+
+/* Polls the next peer that has no pidfd. */
+static uint32_t poll_next(cairn_pidwatch *w)
+{
+    for (uint32_t i = 0; i < w->peers; i++) {
+        w->turn = (w->turn + 1) % w->peers;
+        if (cairn_pidwatch_has(w, w->turn) && w->peer[w->turn].fd < 0) {
+            return has_ended(&w->peer[w->turn]) ? w->turn : CAIRN_PIDWATCH_NONE;
+        }
+    }
+    return CAIRN_PIDWATCH_NONE;
 }
 
 uint32_t cairn_pidwatch_poll(cairn_pidwatch *w)
 {
     struct epoll_event event;
+    const uint32_t ended = epoll_wait(w->epoll, &event, 1, 0) == 1 ? event.data.u32 : poll_next(w);
 
-    if (epoll_wait(w->epoll, &event, 1, 0) != 1) {
-        return CAIRN_PIDWATCH_NONE;
+    cairn_pidwatch_drop(w, ended);
+    return ended;
+}
+
+bool cairn_pidwatch_is_busy(const cairn_pidwatch *w, uint32_t peer)
+{
+    char path[64];
+    bool busy = false;
+
+    if (!cairn_pidwatch_has(w, peer)) {
+        return false;
     }
-    cairn_pidwatch_drop(w, event.data.u32);
-    return event.data.u32;
+    (void)snprintf(path, sizeof path, "/proc/%lld/task", (long long)w->peer[peer].pid);
+    DIR *threads = opendir(path);
+
+    if (threads == NULL) {
+        return false;
+    }
+    for (const struct dirent *entry; !busy && (entry = readdir(threads)) != NULL;) {
+        process_stat stat;
+
+        busy = read_stat(w->peer[peer].pid, strtoll(entry->d_name, NULL, 10), &stat) == CAIRN_OK &&
+               (stat.state == 'R' || stat.state == 'D');
+    }
+    (void)closedir(threads);
+    return busy;
 }
 
 int cairn_pidwatch_fd(const cairn_pidwatch *w)

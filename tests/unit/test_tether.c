@@ -6,12 +6,14 @@
 #include "support/unit.h"
 
 #include <arpa/inet.h>
+#include <errno.h>
 #include <netinet/in.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 #include <time.h>
@@ -19,6 +21,16 @@
 
 #define PATIENCE_US UINT64_C(10000000) /* a bound, never waited for when all is well */
 #define WATCHED_US  UINT64_C(300000)   /* for something that must not happen */
+
+enum { STATE = 7 };
+
+static uint8_t state(void *context)
+{
+    (void)context;
+    return STATE;
+}
+
+static const cairn_tether_options loopback = {.loopback = true, .state = state};
 
 static uint64_t now(void)
 {
@@ -32,7 +44,7 @@ static cairn_tether *make(uint32_t peers)
 {
     cairn_tether *t = NULL;
 
-    CU_ASSERT_EQUAL_FATAL(cairn_tether_open(&t, peers), CAIRN_OK);
+    CU_ASSERT_EQUAL_FATAL(cairn_tether_open(&t, peers, &loopback), CAIRN_OK);
     return t;
 }
 
@@ -54,7 +66,7 @@ static child begin_child(void)
         cairn_tether *t;
 
         (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
-        if (cairn_tether_open(&t, 0) != CAIRN_OK) {
+        if (cairn_tether_open(&t, 0, &loopback) != CAIRN_OK) {
             _exit(1);
         }
         (void)!write(tell[1], cairn_tether_name(t), CAIRN_TETHER_NAME_BYTES);
@@ -296,6 +308,84 @@ static void no_more_than_there_is_room_for(void)
     cairn_tether_close(t);
 }
 
+static uint8_t probe_for(cairn_tether *t, uint32_t who, uint64_t timeout)
+{
+    const uint64_t end = now() + timeout;
+    uint8_t answer;
+
+    while ((answer = cairn_tether_probe(t, who, now())) == 0 && now() < end) {
+        (void)poll(NULL, 0, 5);
+    }
+    return answer;
+}
+
+static void probes_are_answered_unless_stopped(void)
+{
+    cairn_tether *t = make(2);
+    child c = begin_child();
+
+    CU_ASSERT_EQUAL(kill(c.pid, SIGSTOP), 0);
+    CU_ASSERT_EQUAL(waitpid(c.pid, NULL, WUNTRACED), c.pid);
+    CU_ASSERT_EQUAL(cairn_tether_meet(t, 0, c.name), CAIRN_OK);
+    CU_ASSERT_EQUAL(probe_for(t, 0, WATCHED_US), 0);
+    CU_ASSERT_EQUAL(kill(c.pid, SIGCONT), 0);
+    CU_ASSERT_EQUAL(probe_for(t, 0, PATIENCE_US), STATE);
+    cairn_tether_move(t, 1, 0);
+    CU_ASSERT_FALSE(cairn_tether_met(t, 0));
+    CU_ASSERT_EQUAL(probe_for(t, 1, PATIENCE_US), STATE);
+    end_child(&c);
+    cairn_tether_close(t);
+}
+
+/* With EMFILE a poll returns, probes work, nobody is called unreachable, and the waiting connection is
+ * accepted later. */
+static void survives_without_descriptors(void)
+{
+    cairn_tether *t = make(1);
+    cairn_tether *held = make(0);
+    struct pollfd waiting = {.fd = cairn_tether_fd(held), .events = POLLIN};
+    struct rlimit usual;
+
+    hold(t, 0, cairn_tether_name(held));
+    CU_ASSERT_EQUAL(ask_for(t, 0, CAIRN_TETHER_EXISTS, PATIENCE_US), CAIRN_TETHER_EXISTS);
+    cairn_tether_relent(t, 0);
+    CU_ASSERT_EQUAL(poll_for(t, 1000), CAIRN_TETHER_NONE);
+    CU_ASSERT_EQUAL(poll(&waiting, 1, (int)(PATIENCE_US / 1000)), 1);
+    CU_ASSERT_EQUAL_FATAL(getrlimit(RLIMIT_NOFILE, &usual), 0);
+    CU_ASSERT_EQUAL_FATAL(setrlimit(RLIMIT_NOFILE, &(struct rlimit){1, usual.rlim_max}), 0);
+    CU_ASSERT_EQUAL(cairn_tether_poll(held, now()), CAIRN_TETHER_NONE);
+    CU_ASSERT_EQUAL(poll(&waiting, 1, 0), 0);
+    CU_ASSERT_EQUAL(probe_for(t, 0, PATIENCE_US), STATE);
+    CU_ASSERT_EQUAL(ask_for(t, 0, CAIRN_TETHER_UNREACHABLE, WATCHED_US), CAIRN_TETHER_UNKNOWN);
+    CU_ASSERT_EQUAL_FATAL(setrlimit(RLIMIT_NOFILE, &usual), 0);
+    for (uint64_t end = now() + PATIENCE_US; !cairn_tether_holds(t, 0) && now() < end;) {
+        (void)cairn_tether_poll(held, now());
+        CU_ASSERT_EQUAL(poll_for(t, 1000), CAIRN_TETHER_NONE);
+    }
+    CU_ASSERT_TRUE(cairn_tether_holds(t, 0));
+    cairn_tether_close(t);
+    cairn_tether_close(held);
+}
+
+static void listens_where_it_is_told(void)
+{
+    cairn_tether *first = make(0);
+    const uint16_t port = (uint16_t)strtoul(cairn_tether_name(first), NULL, 10);
+    cairn_tether_options options = {.interface = "lo", .first_port = port, .last_port = port};
+    cairn_tether *t = NULL;
+
+    CU_ASSERT_EQUAL(cairn_tether_open(&t, 0, &options), CAIRN_E_IO);
+    CU_ASSERT_EQUAL(errno, EADDRINUSE);
+    cairn_tether_close(first);
+    CU_ASSERT_EQUAL_FATAL(cairn_tether_open(&t, 0, &options), CAIRN_OK);
+    CU_ASSERT_EQUAL(strtoul(cairn_tether_name(t), NULL, 10), port);
+    CU_ASSERT_STRING_EQUAL(strrchr(cairn_tether_name(t), ' '), " 127.0.0.1");
+    cairn_tether_close(t);
+    options.interface = "no-such";
+    CU_ASSERT_EQUAL(cairn_tether_open(&t, 0, &options), CAIRN_E_IO);
+    CU_ASSERT_EQUAL(errno, ENODEV);
+}
+
 static void bad_names(void)
 {
     static const char *const names[] = {
@@ -333,4 +423,7 @@ UNIT_MAIN("tether", {"says_who_was_killed", says_who_was_killed},
           {"who_answered_and_does_not_any_more", who_answered_and_does_not_any_more},
           {"the_address_that_is_good_is_found", the_address_that_is_good_is_found},
           {"strangers_and_broken_lines_are_nobodys_end", strangers_and_broken_lines_are_nobodys_end},
-          {"no_more_than_there_is_room_for", no_more_than_there_is_room_for}, {"bad_names", bad_names})
+          {"no_more_than_there_is_room_for", no_more_than_there_is_room_for},
+          {"probes_are_answered_unless_stopped", probes_are_answered_unless_stopped},
+          {"survives_without_descriptors", survives_without_descriptors},
+          {"listens_where_it_is_told", listens_where_it_is_told}, {"bad_names", bad_names})

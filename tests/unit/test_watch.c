@@ -109,6 +109,7 @@ static void stopped_is_not_ended(void)
     (void)kill(pid, SIGSTOP);
     await(pid, WSTOPPED);
     CU_ASSERT_EQUAL(cairn_pidwatch_poll(w), CAIRN_PIDWATCH_NONE);
+    CU_ASSERT_FALSE(cairn_pidwatch_is_busy(w, 0));
     (void)kill(pid, SIGCONT);
     await(pid, WCONTINUED);
     CU_ASSERT_EQUAL(cairn_pidwatch_poll(w), CAIRN_PIDWATCH_NONE);
@@ -238,7 +239,7 @@ static int without_pidfd(pid_t other, uint64_t ticks)
     };
     struct sock_fprog program = {.len = sizeof code / sizeof code[0], .filter = code};
     cairn_pidwatch *w;
-    cairn_status status;
+    uint32_t ended = CAIRN_PIDWATCH_NONE;
 
     if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0 || prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &program) != 0) {
         return NOT_FORBIDDEN;
@@ -246,9 +247,14 @@ static int without_pidfd(pid_t other, uint64_t ticks)
     if (cairn_pidwatch_open(&w, 1) != CAIRN_OK) {
         return 1;
     }
-    status = cairn_pidwatch_add(w, 0, other, ticks);
-    return status == CAIRN_E_STATE && !cairn_pidwatch_has(w, 0) && cairn_pidwatch_poll(w) == CAIRN_PIDWATCH_NONE ? 0
-                                                                                                                 : 2;
+    if (cairn_pidwatch_add(w, 0, other, ticks) != CAIRN_OK || cairn_pidwatch_poll(w) != CAIRN_PIDWATCH_NONE) {
+        return 2;
+    }
+    (void)kill(other, SIGKILL); /* it stays a zombie */
+    for (int i = 0; i < PATIENCE_MS && ended == CAIRN_PIDWATCH_NONE && !is_readable(w, 1); i++) {
+        ended = cairn_pidwatch_poll(w);
+    }
+    return ended == 0 ? 0 : 3;
 }
 
 static void kernel_without_pidfd(void)

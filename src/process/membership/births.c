@@ -81,4 +81,5 @@ void cairn_births_done(cairn_process *p)
         free(own->births);
         own->births = NULL;
     }
+    cairn_detector_start(p);
 }

@@ -1,6 +1,9 @@
 /* Who is suspected: a process of which no messages came for too long (detector/accrual.h, unless
  * CAIRN_LOST_AFTER says how long a silence may be), or whose end the kernel has reported
- * (detector/watch.h and tether.h). */
+ * (detector/watch.h and tether.h).
+ *
+ * Heartbeats are answered by the thread that drives, which may block on a file or wait for a core.
+ * So a silent process is probed (tether.h), and its silence counts from its last excuse on. */
 #include "base/environment.h"
 #include "base/invariant.h"
 #include "base/plain_number.h"
@@ -26,7 +29,19 @@
 #define ASK_BEATS 2   /* heartbeats that are missing when a silent one's kernel is asked */
 #define TRIES     100 /* looks, until the next one is tried                             */
 
+#define STALLED_US    UINT64_C(100000) /* without a look: this process reports that it is stalled */
+#define PROBE_SECONDS 0.2              /* without an answer to a probe: the kernel is asked */
+/* How long a silence is excused. A process that drives and is not heard has lost its MPI transport. */
+#define STALLED_MAX_US UINT64_C(120000000)
+#define IN_MPI_MAX_US  UINT64_C(4000000)
+#define DRIVING_MAX_US UINT64_C(2000000) /* since it was last stalled */
+
+/* The answer to a probe. */
+enum liveness { LIVENESS_NONE, LIVENESS_DRIVING, LIVENESS_STALLED, LIVENESS_IN_MPI };
+
 struct cairn_detector {
+    const cairn_process *process;
+    _Atomic uint64_t looked_us; /* read by the thread that answers probes */
     cairn_accrual *accrual;
     process_directory *directory; /* NULL: none */
     bool leads;
@@ -37,11 +52,26 @@ struct cairn_detector {
     uint32_t tried, tries; /* whose kernel is tried, and how often it was looked at */
     struct {
         uint64_t heard;
-        double ended_at; /* when its end became known; 0: has not ended */
-        double grace;    /* seconds from then on                          */
-        bool asked;      /* its kernel, in this silence         */
-    } peer[];            /* [peers] */
+        double ended_at;    /* when its end became known; 0: has not ended */
+        double grace;       /* seconds from then on                          */
+        bool asked;         /* its kernel, in this silence         */
+        double answered_at; /* a probe */
+        double excused_at;
+        uint64_t stalled_us; /* its silence when it was last stalled */
+    } peer[];                /* [peers] */
 };
+
+/* Runs in the thread that answers probes. A process that has failed drives no more, and has no excuse. */
+static uint8_t own_liveness(void *context)
+{
+    const struct cairn_detector *d = context;
+    const cairn_status fatal = __atomic_load_n(&d->process->fatal, __ATOMIC_RELAXED);
+
+    if (cairn_now_us() < atomic_load(&d->looked_us) + STALLED_US || (fatal != CAIRN_OK && fatal != CAIRN_E_ROLLBACK)) {
+        return LIVENESS_DRIVING;
+    }
+    return atomic_load(&cairn_link_blocks) ? LIVENESS_IN_MPI : LIVENESS_STALLED;
+}
 
 /* NULL: no memory now; tried again with the next look. */
 static struct cairn_detector *make(const cairn_process *p)
@@ -50,6 +80,7 @@ static struct cairn_detector *make(const cairn_process *p)
     cairn_accrual_options o = cairn_accrual_defaults(heartbeat);
     struct cairn_detector *d = calloc(1, sizeof *d + p->peers * sizeof d->peer[0]);
     void *memory = malloc(cairn_accrual_bytes(p->peers, o.window));
+    cairn_tether_options sockets = p->membership->sockets;
 
     if (d == NULL || memory == NULL) {
         free(d);
@@ -57,7 +88,10 @@ static struct cairn_detector *make(const cairn_process *p)
         return NULL;
     }
     d->accrual = cairn_accrual_init(memory, p->peers, &o, cairn_now_us());
-    d->directory = directory_new(p);
+    d->process = p;
+    sockets.context = d;
+    sockets.state = own_liveness;
+    d->directory = directory_new(p, &sockets);
     d->followed = NOBODY;
     d->heartbeat_us = heartbeat;
     return d;
@@ -204,6 +238,57 @@ static void try_one(const cairn_process *p, struct cairn_detector *d, double now
     (void)directory_ask(d->directory, i, now);
 }
 
+/* With CAIRN_LOST_AFTER only a stall is an excuse. */
+static bool is_excused(const cairn_process *p, enum liveness state, uint64_t silence, uint64_t stalled)
+{
+    if (state == LIVENESS_STALLED) {
+        return silence < STALLED_MAX_US;
+    }
+    return p->membership->lost_after <= 0.0 &&
+           silence < (state == LIVENESS_IN_MPI ? IN_MPI_MAX_US : stalled + DRIVING_MAX_US);
+}
+
+/* A process may be so starved that it does not even answer probes. On this host the kernel tells
+ * that from being stopped. */
+static void probe(const cairn_process *p, struct cairn_detector *d, uint32_t who, double now)
+{
+    const uint64_t silence = cairn_accrual_silence(d->accrual, who, cairn_now_us());
+    enum liveness state = (enum liveness)directory_probe(d->directory, who, now);
+
+    if (state == LIVENESS_NONE && now > d->peer[who].answered_at + PROBE_SECONDS &&
+        directory_is_busy(d->directory, who)) {
+        state = LIVENESS_STALLED;
+    }
+    if (state == LIVENESS_NONE) {
+        return;
+    }
+    d->peer[who].answered_at = now;
+    if (state == LIVENESS_STALLED) {
+        d->peer[who].stalled_us = silence;
+    }
+    if (is_excused(p, state, silence, d->peer[who].stalled_us)) {
+        d->peer[who].excused_at = now;
+        cairn_accrual_forgive(d->accrual, who, silence);
+    }
+}
+
+/* The leader probes all that are silent. An acceptor probes a silent leader, which it may have to
+ * judge as soon as it is elected. */
+static void probe_silent(const cairn_process *p, struct cairn_detector *d, double now)
+{
+    const uint64_t now_us = cairn_now_us();
+    const uint32_t followed = cairn_consensus_votes(p, p->self) ? d->followed : NOBODY;
+
+    for (uint32_t i = 0; i < p->peers; i++) {
+        if ((d->leads || i == followed) && i != p->self && d->peer[i].ended_at <= 0.0 &&
+            cairn_accrual_silence(d->accrual, i, now_us) > ASK_BEATS * d->heartbeat_us) {
+            probe(p, d, i, now);
+        } else {
+            d->peer[i].stalled_us = 0;
+        }
+    }
+}
+
 /* What they say when they are asked: only the leader has to know, of who is silent. */
 static void ask(const cairn_process *p, struct cairn_detector *d, double now)
 {
@@ -216,7 +301,10 @@ static void ask(const cairn_process *p, struct cairn_detector *d, double now)
         bool silent = d->leads && i != p->self && d->peer[i].ended_at <= 0.0 && !directory_has(d->directory, i) &&
                       cairn_accrual_silence(d->accrual, i, now_us) > ASK_BEATS * d->heartbeat_us;
 
-        if (silent) {
+        if (silent && now < d->peer[i].answered_at + PROBE_SECONDS) {
+            directory_relent(d->directory, i); /* a stalled process accepts nothing: its backlog would fill up */
+            cairn_accrual_known(d->accrual, i, CAIRN_ACCRUAL_EXISTS);
+        } else if (silent) {
             cairn_accrual_known(d->accrual, i, words[directory_ask(d->directory, i, now)]);
         } else if (d->peer[i].asked) {
             directory_relent(d->directory, i);
@@ -239,7 +327,8 @@ static bool is_suspected(const cairn_process *p, struct cairn_detector *d, uint3
         return false;
     }
     if (own->lost_after > 0.0) {
-        return cairn_consensus_silent(p, who) > own->lost_after + more;
+        return cairn_consensus_silent(p, who) > own->lost_after + more &&
+               now > d->peer[who].excused_at + own->lost_after;
     }
     cairn_accrual_forgive(d->accrual, who, (uint64_t)(more * 1e6));
     return cairn_accrual_suspects(d->accrual, who, cairn_now_us());
@@ -258,6 +347,15 @@ static struct cairn_detector *detector(cairn_process *p)
     return own->detector;
 }
 
+void cairn_detector_start(cairn_process *p)
+{
+    const struct cairn_detector *d = p->survive && p->consensus != NULL ? detector(p) : NULL;
+
+    if (d != NULL) {
+        directory_announce(p, d->directory);
+    }
+}
+
 bool cairn_detector_look(cairn_process *p, double now)
 {
     struct cairn_detector *d = detector(p);
@@ -265,8 +363,10 @@ bool cairn_detector_look(cairn_process *p, double now)
     if (d == NULL || cairn_consensus_core(p) == NULL) {
         return false;
     }
+    atomic_store(&d->looked_us, cairn_now_us());
     hear(p, d, cairn_now_us());
     learn(p, d, now);
+    probe_silent(p, d, now);
     ask(p, d, now);
     return true;
 }

@@ -4,6 +4,7 @@
 #include "base/environment.h"
 #include "base/plain_number.h"
 
+#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -117,6 +118,32 @@ static double lost_after(void)
     return seconds >= 0.05 && seconds <= 86400.0 ? seconds : 0.0;
 }
 
+/* "FIRST-LAST". */
+static bool parse_ports(const char *text, cairn_tether_options *sockets)
+{
+    char *end = NULL;
+    const unsigned long first = isdigit((unsigned char)text[0]) ? strtoul(text, &end, 10) : 0;
+    const unsigned long last =
+        first > 0 && end[0] == '-' && isdigit((unsigned char)end[1]) ? strtoul(end + 1, &end, 10) : 0;
+
+    sockets->first_port = (uint16_t)first;
+    sockets->last_port = (uint16_t)last;
+    return last > 0 && *end == '\0' && first <= last && last <= UINT16_MAX;
+}
+
+static cairn_status read_sockets(cairn_process *p, cairn_tether_options *sockets)
+{
+    const char *ports = getenv(CAIRN_ENV_LIVENESS_PORTS);
+
+    sockets->interface = getenv(CAIRN_ENV_LIVENESS_INTERFACE);
+    sockets->loopback = cairn_link_is_one_host(p->link);
+    if (ports != NULL && !parse_ports(ports, sockets)) {
+        return cairn_fail(&p->error, CAIRN_E_INVALID, "%s: not a range of ports such as 50000-50099: %s",
+                          CAIRN_ENV_LIVENESS_PORTS, ports);
+    }
+    return CAIRN_OK;
+}
+
 cairn_status cairn_membership_start(cairn_process *p)
 {
     membership *own = calloc(1, sizeof *own);
@@ -129,7 +156,8 @@ cairn_status cairn_membership_start(cairn_process *p)
     own->lost = calloc(p->peers, sizeof *own->lost);
     own->left = calloc(p->peers, sizeof *own->left);
     own->ready = calloc(p->peers, sizeof *own->ready);
-    return own->lost == NULL || own->left == NULL || own->ready == NULL ? CAIRN_E_NOMEM : CAIRN_OK;
+    return own->lost == NULL || own->left == NULL || own->ready == NULL ? CAIRN_E_NOMEM
+                                                                        : read_sockets(p, &own->sockets);
 }
 
 void cairn_membership_free(cairn_process *p)

@@ -1,16 +1,17 @@
 /* What only the files of membership/ know. A file calls only those above it.
  *
  *   beat.c               this process's signs of life
- *   births.c             whether all processes of a launch begin
  *   process_directory.c  which process is where, and what the kernels say of it
  *   membership.c         who is ready, and who has left
  *   lost.c               what follows when a process is lost
  *   detect.c             who is suspected
+ *   births.c             whether all processes of a launch begin
  *   agree.c              that a process is lost is proposed, and read in the log
  *   kills.c              `cairn run --kill` */
 #ifndef CAIRN_PROCESS_MEMBERSHIP_PARTS_H
 #define CAIRN_PROCESS_MEMBERSHIP_PARTS_H
 
+#include "detector/tether.h"
 #include "process/membership/membership.h"
 
 /* What this process knows of another one's death. */
@@ -44,6 +45,7 @@ typedef struct membership {
 
     struct cairn_detector *detector; /* NULL at first */
     double lost_after;               /* seconds of silence; 0: as detector/accrual.h says */
+    cairn_tether_options sockets;    /* where the liveness sockets listen */
     double look_at;                  /* when it is looked at again who is silent */
     uint64_t revision;               /* of the replicated state that was looked at */
     uint64_t tick;                   /* of the coordination service, likewise */
@@ -60,5 +62,8 @@ typedef struct membership {
     double held_at;   /* when the job was held back for that; 0: it was not     */
     double held_left; /* the work that was left when that began */
 } membership;
+
+/* Opens the liveness sockets and tells all ranks where they are, before anything can stall. */
+void cairn_detector_start(cairn_process *p);
 
 #endif

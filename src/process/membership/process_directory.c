@@ -1,10 +1,12 @@
 /* Who is where: said through the replicated state, watched through the kernel. */
 #include "process/membership/process_directory.h"
 
+#include "base/environment.h"
 #include "base/place.h"
 #include "detector/watch.h"
 #include "process/service/consensus.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -23,6 +25,7 @@ typedef struct fact {
     uint64_t place, begun;
     int64_t pid; /* 0: nothing was said */
     uint64_t rank;
+    char name[CAIRN_TETHER_NAME_BYTES]; /* "": it does not listen */
 } fact;
 
 struct process_directory {
@@ -49,7 +52,15 @@ static void attend(const process_directory *d, int fd)
     (void)epoll_ctl(d->sight, EPOLL_CTL_ADD, fd, &event);
 }
 
-process_directory *directory_new(const cairn_process *p)
+static const char *why_not_listening(int error)
+{
+    if (error == ENODEV) {
+        return "the interface has no IPv4 address (" CAIRN_ENV_LIVENESS_INTERFACE ")";
+    }
+    return error == EADDRINUSE ? "no port is free (" CAIRN_ENV_LIVENESS_PORTS ")" : strerror(error);
+}
+
+process_directory *directory_new(const cairn_process *p, const cairn_tether_options *sockets)
 {
     process_directory *d = calloc(1, sizeof *d + p->peers * sizeof d->peer[0]);
 
@@ -59,7 +70,9 @@ process_directory *directory_new(const cairn_process *p)
         free(d);
         return NULL;
     }
-    if (cairn_tether_open(&d->tether, p->peers) != CAIRN_OK) {
+    if (cairn_tether_open(&d->tether, p->peers, sockets) != CAIRN_OK) {
+        fprintf(stderr, "cairn: process %u has no liveness sockets, and may be taken for failed when it is slow: %s\n",
+                p->self, why_not_listening(errno));
         d->tether = NULL;
     }
     d->sight = epoll_create1(EPOLL_CLOEXEC);
@@ -96,8 +109,7 @@ void directory_moved(process_directory *d, uint32_t who, uint32_t from)
         d->said[who] = d->said[from];
         d->said[from] = (fact){0};
         if (d->tether != NULL) {
-            cairn_tether_forget(d->tether, who);
-            cairn_tether_forget(d->tether, from);
+            cairn_tether_move(d->tether, who, from);
         }
         d->read_revision = 0;
         d->told = false; /* by who moved itself; for the others it is said once more */
@@ -118,6 +130,20 @@ static int write_head(const cairn_process *p, char value[VALUE_BYTES])
     return snprintf(value, VALUE_BYTES, "%s %" PRIu32 " %" PRIu32 " ", p->run, p->launch, p->ranks[p->self]);
 }
 
+void directory_announce(cairn_process *p, const process_directory *d)
+{
+    if (d == NULL) {
+        return;
+    }
+    fact here = {.place = d->place, .pid = getpid(), .rank = p->ranks[p->self]};
+
+    (void)cairn_pidwatch_begun(getpid(), &here.begun); /* stays 0 without /proc */
+    if (d->tether != NULL) {
+        (void)snprintf(here.name, sizeof here.name, "%s", cairn_tether_name(d->tether));
+    }
+    cairn_send_control_bytes(p, CAIRN_TO_ALL, CONTROL_HERE, 0, &here, sizeof here);
+}
+
 static void tell(cairn_process *p, process_directory *d)
 {
     char keys[2][KEY_BYTES + 16];
@@ -135,11 +161,9 @@ static void tell(cairn_process *p, process_directory *d)
         (void)snprintf(keys[count], sizeof keys[0], "%s%" PRIu32, d->prefix, p->self);
         (void)snprintf(values[count] + used, VALUE_BYTES - (size_t)used, "%ld %" PRIu64, (long)getpid(), begun);
         count++;
-        if (p->recover) { /* who needs to know it when no majority is left has it from here */
-            fact here = {.place = d->place, .begun = begun, .pid = getpid(), .rank = p->ranks[p->self]};
-
-            cairn_send_control_bytes(p, CAIRN_TO_ALL, CONTROL_HERE, 0, &here, sizeof here);
-        }
+    }
+    if (p->recover) { /* ranks that were spawned since need it too, also when no majority is left */
+        directory_announce(p, d);
     }
     if (d->tether != NULL) {
         int used = write_head(p, values[count]);
@@ -209,7 +233,8 @@ void directory_told(process_directory *d, const cairn_frame *frame)
 
     if (d != NULL && frame->envelope->bytes == sizeof here) {
         memcpy(&here, frame->payload, sizeof here);
-        if (here.place == d->place && here.pid > 0) {
+        here.name[sizeof here.name - 1] = '\0';
+        if (here.pid > 0) {
             d->said[frame->from] = here;
             d->has_said = true;
         }
@@ -224,7 +249,13 @@ static directory_event hear(const cairn_process *p, process_directory *d, uint32
         directory_event event;
 
         d->said[i] = (fact){0};
-        if (here.pid == 0 || d->peer[i].met || here.rank != p->ranks[i]) {
+        if (here.pid == 0 || d->peer[i].ended || here.rank != p->ranks[i]) {
+            continue;
+        }
+        if (d->tether != NULL && !cairn_tether_met(d->tether, i)) {
+            (void)cairn_tether_meet(d->tether, i, here.name);
+        }
+        if (d->peer[i].met || here.place != d->place || here.begun == 0) {
             continue;
         }
         *who = i;
@@ -278,7 +309,7 @@ static void meet_far(cairn_process *p, process_directory *d)
         cairn_question question = {.op = CAIRN_OP_READ, .key = key};
         cairn_response response = {0};
 
-        if (d->peer[id].ended || cairn_pidwatch_has(d->watch, id)) {
+        if (d->peer[id].ended) {
             continue;
         }
         (void)snprintf(key, sizeof key, REACH "%" PRIu32, id);
@@ -287,7 +318,7 @@ static void meet_far(cairn_process *p, process_directory *d)
             (name = parse_head(p, &response.kvs[0], id, text)) != NULL) {
             (void)cairn_tether_meet(d->tether, id, name);
         }
-        if (cairn_tether_met(d->tether, id) && held < HELD) {
+        if (cairn_tether_met(d->tether, id) && !cairn_pidwatch_has(d->watch, id) && held < HELD) {
             held++;
             cairn_tether_hold(d->tether, id);
         }
@@ -349,6 +380,16 @@ cairn_tether_word directory_ask(process_directory *d, uint32_t who, double now)
 {
     return d == NULL || d->tether == NULL ? CAIRN_TETHER_UNKNOWN
                                           : cairn_tether_ask(d->tether, who, (uint64_t)(now * 1e6));
+}
+
+uint8_t directory_probe(process_directory *d, uint32_t who, double now)
+{
+    return d == NULL || d->tether == NULL ? 0 : cairn_tether_probe(d->tether, who, (uint64_t)(now * 1e6));
+}
+
+bool directory_is_busy(const process_directory *d, uint32_t who)
+{
+    return d != NULL && cairn_pidwatch_is_busy(d->watch, who);
 }
 
 void directory_relent(process_directory *d, uint32_t who)

@@ -24,8 +24,10 @@ typedef enum directory_event {
 } directory_event;
 
 /* NULL: this process cannot watch others (no /proc, no memory). Lives as long as the process
- * does. */
-process_directory *directory_new(const cairn_process *p);
+ * does. Prints a warning if it cannot listen. */
+process_directory *directory_new(const cairn_process *p, const cairn_tether_options *sockets);
+/* Sends CONTROL_HERE to all. Unlike the replicated state, that waits for no disk. d may be NULL. */
+void directory_announce(cairn_process *p, const process_directory *d);
 /* What is new, one event a call, as often as it is looked at who is silent; *who: of whom. */
 directory_event directory_poll(cairn_process *p, process_directory *d, double now, uint32_t *who);
 /* It is a neighbour, is watched, and has not ended. d may be NULL. */
@@ -39,8 +41,10 @@ int directory_fd(const process_directory *d);
 bool directory_answered(const process_directory *d, uint32_t who);
 cairn_tether_word directory_ask(process_directory *d, uint32_t who, double now);
 void directory_relent(process_directory *d, uint32_t who);
-/* A CONTROL_HERE came: what a rank says of itself, in recovery in place, without asking the log. d
- * may be NULL. */
+/* cairn_tether_probe and cairn_pidwatch_is_busy. d may be NULL. */
+uint8_t directory_probe(process_directory *d, uint32_t who, double now);
+bool directory_is_busy(const process_directory *d, uint32_t who);
+/* A CONTROL_HERE came. d may be NULL. */
 void directory_told(process_directory *d, const cairn_frame *frame);
 /* The rank that was peer `from` is this peer now, perhaps this one: it is to say where it is. d may
  * be NULL. */

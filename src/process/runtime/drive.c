@@ -137,6 +137,8 @@ cairn_status cairn_pause(cairn_process *p, waiting *w)
 
 void cairn_job_calls_mpi(const cairn_process *p, bool calls)
 {
+    /* The calls that libcairnmpi passes on are local: they wait for no other rank. */
+    atomic_store_explicit(&cairn_link_blocks, calls && p->layer == NULL, memory_order_relaxed);
     if (runtime_of(p)->shares_cores) {
         cairn_link_yield(p->link, calls);
     }
