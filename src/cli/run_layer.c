@@ -1,8 +1,9 @@
-/* libcairnmpi before a program that does not know Cairn: --mpi.
+/* Unmodified programs, and whether libcairnmpi is preloaded into them: only if --mpi or an option
+ * that needs the library asks for it, and never into a program that uses Cairn.
  *
- * What the program and its libraries want of MPI stands in their dynamic symbols, and ld.so itself
- * says which libraries those are. Nothing is put before a program that uses Cairn. What the layer
- * lacks is in its section cairn_missing (mpi/missing.c). */
+ * The dynamic symbols of the program and its libraries show which MPI functions it may call, and
+ * ld.so lists those libraries. The functions that libcairnmpi lacks are in its section
+ * cairn_missing (mpi/missing.c). */
 #include "base/environment.h"
 #include "cli/paste.h"
 #include "cli/run.h"
@@ -27,10 +28,11 @@ typedef enum fit {
 } fit;
 
 typedef struct look {
-    cairn_elf layer;
-    const char *mpi; /* the layer's MPI, such as "libmpi.so.40" */
-    bool uses_mpi, uses_cairn;
-    bool uses_gpu; /* and may give its memory to MPI */
+    cairn_elf layer; /* empty if it is not wanted */
+    const char *mpi; /* how the name of a fitting MPI library begins, such as "libmpi.so.40" */
+    bool uses_mpi, uses_cairn, uses_cairnmpi;
+    bool uses_gpu;  /* and may give its memory to MPI */
+    bool may_spawn; /* it has copies of the C++ bindings that start or connect processes */
     unsigned lacks;
     char names[200]; /* of the first of them */
 } look;
@@ -81,6 +83,35 @@ static bool is_lacking(const cairn_elf *layer, const char *name)
     return has_function(layer, name, &found) && strcmp(found.section, "cairn_missing") == 0;
 }
 
+/* Open MPI's mpi.h gives C++ code the classes of the namespace MPI, with inline virtual methods.
+ * The compiler emits all of them, whether or not the code uses the classes. */
+static bool has_cxx_bindings(const cairn_elf *file)
+{
+    cairn_elf_symbol symbol;
+    size_t at = 0;
+
+    while (cairn_elf_next(file, &at, &symbol)) {
+        if (begins(symbol.name, "_ZN3MPI") || begins(symbol.name, "_ZNK3MPI")) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The functions that those methods call and libcairnmpi lacks. */
+static bool is_called_by_cxx_bindings(const char *name)
+{
+    static const char *const names[] = {"MPI_Comm_accept", "MPI_Comm_connect", "MPI_Comm_spawn",
+                                        "MPI_Comm_spawn_multiple"};
+
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+        if (strcmp(name, names[i]) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void look_at_symbols(look *all, const cairn_elf *file)
 {
     cairn_elf_symbol symbol;
@@ -92,7 +123,9 @@ static void look_at_symbols(look *all, const cairn_elf *file)
             continue;
         }
         calls = true;
-        if (is_lacking(&all->layer, symbol.name) && all->lacks++ < NAMED_MAX) {
+        if (is_called_by_cxx_bindings(symbol.name) && has_cxx_bindings(file)) {
+            all->may_spawn = true;
+        } else if (is_lacking(&all->layer, symbol.name) && all->lacks++ < NAMED_MAX) {
             used = strlen(all->names);
             (void)snprintf(all->names + used, sizeof all->names - used, "%s%s", used > 0 ? ", " : "", symbol.name);
         }
@@ -112,8 +145,9 @@ static void look_at_file(look *all, const char *path)
     const char *name = base_of(path);
     cairn_elf file;
 
-    all->uses_mpi = all->uses_mpi || strcmp(name, all->mpi) == 0;
+    all->uses_mpi = all->uses_mpi || begins(name, all->mpi);
     all->uses_cairn = all->uses_cairn || begins(name, "libcairn");
+    all->uses_cairnmpi = all->uses_cairnmpi || begins(name, "libcairnmpi.");
     for (size_t i = 0; i < sizeof of_gpus / sizeof of_gpus[0]; i++) {
         all->uses_gpu = all->uses_gpu || begins(name, of_gpus[i]);
     }
@@ -188,10 +222,15 @@ static fit look_at_program(look *all, const char *name)
 
 /* ---------------------------------------------------------------- the choice */
 
-/* Only the layer gives these to a program that does not know Cairn. */
+/* An unmodified program gets these only from libcairnmpi. */
 static bool is_asked_for(const cairn_run_options *options)
 {
     return options->trace || options->costs || options->watch != NULL || options->clock != NULL || options->in_place;
+}
+
+static bool is_wanted(const cairn_run_options *options)
+{
+    return options->mpi == CAIRN_RUN_MPI_ASKED ? is_asked_for(options) : options->mpi != CAIRN_RUN_MPI_NO;
 }
 
 static void describe_lacks(const look *all, char *text, size_t bytes)
@@ -207,13 +246,15 @@ static void describe_lacks(const look *all, char *text, size_t bytes)
 static bool find_layer(look *all, char *path, size_t bytes)
 {
     static const char *const folders[] = {CAIRN_LIBRARIES, "../src"};
+    const char *mpi;
     size_t at = 0;
 
     for (size_t i = 0; i < sizeof folders / sizeof folders[0]; i++) {
         if (cairn_run_beside(folders[i], LAYER_FILE, path, bytes) && cairn_elf_open(&all->layer, path)) {
-            while ((all->mpi = cairn_elf_needed(&all->layer, &at)) != NULL && !begins(all->mpi, "libmpi.")) {
+            while ((mpi = cairn_elf_needed(&all->layer, &at)) != NULL && !begins(mpi, "libmpi.")) {
             }
-            if (all->mpi != NULL) {
+            if (mpi != NULL) {
+                all->mpi = mpi;
                 return true;
             }
             cairn_elf_close(&all->layer);
@@ -252,7 +293,7 @@ static int choose(cairn_run *run, const look *all, fit found)
     if (found == FIT_LACKS && wanted) {
         fprintf(stderr, "cairn: run: %s; %s\n", lacks,
                 all->lacks > 0 ? "a call of them ends the job" : "MPI must be given none of it");
-    } else if (found == FIT_LACKS) {
+    } else if (found == FIT_LACKS && is_wanted(options)) {
         fprintf(stderr, "cairn: run: %s runs without libcairnmpi: %s\n", job, lacks);
     } else if (found != FIT_GOOD && found != FIT_OWN && options->mpi == CAIRN_RUN_MPI_AUTO) {
         fprintf(stderr, "cairn: run: %s runs without libcairnmpi: nothing shows that it uses MPI (--mpi=yes knows)\n",
@@ -264,29 +305,54 @@ static int choose(cairn_run *run, const look *all, fit found)
     return -1;
 }
 
+/* Tell the user what Cairn does for a program that protects no state. */
+static void announce_unmodified(cairn_run *run)
+{
+    const cairn_run_options *options = &run->options;
+    const char *program = behind_env(options);
+
+    if (!options->quiet) {
+        cairn_run_say(run, "%s runs unmodified: Cairn takes no snapshots of it, and %s after a failure",
+                      base_of(program != NULL ? program : options->job[0]),
+                      options->restarts == 0    ? "does not restart it"
+                      : options->resume != NULL ? "restarts it with the arguments of --resume-with"
+                                                : "restarts it from the beginning");
+    }
+}
+
 int cairn_run_layer_choose(cairn_run *run)
 {
     cairn_run_options *options = &run->options;
-    look all = {0};
-    int code;
+    look all = {.mpi = "libmpi."};
 
-    if (options->mpi == CAIRN_RUN_MPI_NO && !options->in_place) {
-        return -1;
-    }
-    run->layer_is_free = options->mpi == CAIRN_RUN_MPI_ASKED && !is_asked_for(options);
-    if (!find_layer(&all, run->layer, sizeof run->layer)) {
-        if (options->mpi == CAIRN_RUN_MPI_ASKED || options->mpi == CAIRN_RUN_MPI_NO) {
-            return -1;
-        }
+    if (is_wanted(options) && !find_layer(&all, run->layer, sizeof run->layer) && options->mpi != CAIRN_RUN_MPI_ASKED) {
         fprintf(stderr, "cairn: run: --mpi: there is no " LAYER_FILE " beside this `cairn`\n");
         return CAIRN_EXIT_USAGE;
     }
-    code = choose(run, &all, look_at_program(&all, behind_env(options)));
+    const fit found = look_at_program(&all, behind_env(options));
+    const int code = choose(run, &all, found);
+
     cairn_elf_close(&all.layer);
-    if (run->layer[0] != '\0' && !options->hang_given) {
+    if (code >= 0) {
+        return code;
+    }
+    const bool preloads = run->layer[0] != '\0';
+
+    /* Only a call shows that the C++ bindings are used. The program then runs as if its symbols had
+     * shown it. */
+    run->layer_is_free = all.may_spawn && options->mpi != CAIRN_RUN_MPI_YES && !options->in_place;
+    if (preloads && !options->hang_given) {
         options->hang_timeout = 0;
     }
-    return code;
+    if (found == FIT_OWN) {
+        run->kind = all.uses_cairnmpi ? CAIRN_RUN_LINKED : CAIRN_RUN_NATIVE;
+    } else if (preloads || found == FIT_GOOD || found == FIT_LACKS) {
+        run->kind = CAIRN_RUN_UNMODIFIED;
+        announce_unmodified(run);
+        /* It cannot continue without a rank, and mpirun would leave the others waiting. */
+        options->survive = options->survive && preloads;
+    }
+    return -1;
 }
 
 bool cairn_run_layer_is_missing(const cairn_run *run, char *text, size_t bytes)
@@ -335,12 +401,31 @@ bool cairn_run_layer_give_up(cairn_run *run)
     return true;
 }
 
+/* A shared AddressSanitizer refuses to start behind a preloaded library, which might hide functions
+ * that it intercepts. libcairnmpi defines none of them. The library sets this default as well
+ * (mpi/back_preloaded.c), for scripts that overwrite the variable; but a program may have defaults
+ * of its own. */
+static void allow_address_sanitizer(void)
+{
+    static const char option[] = "verify_asan_link_order=0";
+    const char *others = getenv("ASAN_OPTIONS");
+    char *text = NULL;
+
+    if (others == NULL) {
+        (void)setenv("ASAN_OPTIONS", option, 1);
+    } else if (strstr(others, option) == NULL && asprintf(&text, "%s:%s", option, others) >= 0) {
+        (void)setenv("ASAN_OPTIONS", text, 1);
+        free(text);
+    }
+}
+
 void cairn_run_layer_environment(const cairn_run *run)
 {
     /* A program that knows nothing of Cairn may compute for hours while others wait for its
      * message. */
     if (run->layer[0] != '\0') {
         (void)setenv(CAIRN_ENV_WAIT_TIMEOUT, "1e9", 0);
+        allow_address_sanitizer();
     }
 }
 

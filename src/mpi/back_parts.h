@@ -20,7 +20,7 @@ typedef enum start_phase { START_OVER, START_NOTED, START_REPEATED, START_LEFT }
 extern start_phase start_at;
 
 /* In MPI_Init. */
-void start_begin(const cairn_process *process);
+void start_begin(cairn_process *process);
 /* cairn_restore is called. Does not return if the start was another one than the first time. */
 void start_end(void);
 /* Nobody will take this place. */

@@ -18,6 +18,15 @@ typedef struct search {
     bool is_cairn;
 } search;
 
+/* AddressSanitizer calls this before it has set itself up. See cli/run_layer.c for the reason. */
+/* NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp): the sanitizer's name */
+__attribute__((visibility("default"), no_sanitize_address)) const char *__asan_default_options(void);
+const char *__asan_default_options(void)
+{
+    return "verify_asan_link_order=0";
+}
+/* NOLINTEND(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */
+
 bool is_preloaded(void)
 {
     const char *libraries = getenv("LD_PRELOAD");

@@ -15,6 +15,7 @@
 
 #include "base/checksum.h"
 #include "base/environment.h"
+#include "process/checkpoint/checkpoint.h"
 
 #include <cairn/status.h>
 #include <errno.h>
@@ -242,9 +243,13 @@ static void begin_to_repeat(void)
     take_input();
 }
 
-void start_begin(const cairn_process *p)
+void start_begin(cairn_process *p)
 {
-    if (!p->recover || is_preloaded()) {
+    if (is_preloaded()) {
+        cairn_expect_no_restore(p);
+        return;
+    }
+    if (!p->recover) {
         return;
     }
     process = p;

@@ -113,7 +113,7 @@ rm -rf "$dir"
 what="a host without the library"
 echo "- $what"
 printf 'cairn slots=2\nbare slots=2\n' >"$room/two"
-ring=("$cairn" run --dir "$dir" --start-over --hostfile "$room/two" -n 4 -- "$tools/plain_ring" 20)
+ring=("$cairn" run --mpi=auto --dir "$dir" --start-over --hostfile "$room/two" -n 4 -- "$tools/plain_ring" 20)
 echo "$build/src" >"$room/hidden"
 run "${ring[@]}"
 expect_code 0 "$what"

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 120
-# Programs that know nothing of Cairn: `cairn run --mpi` puts libcairnmpi before them where that is
-# sound, and they end as they do without it.
+# Unmodified programs: `cairn run` preloads libcairnmpi only on request and where that is sound, and
+# they end as they do without it.
 in_memory=yes
 . "$(dirname "$0")/common.sh"
 ring=$tools/plain_ring
@@ -23,25 +23,59 @@ traced() {
     expect_code "$1" "trace of $what"
 }
 
-# Without --mpi the layer is there, unless a host or the program may lack something.
-launch 0 --mpi=no -- "$ring" 20
-expect_no_text "$dir/log/mpirun.log" 'libcairnmpi' "$what"
-launch 0 -- "$ring" 20
-expect_text "$dir/log/mpirun.log" 'LD_PRELOAD=.*/libcairnmpi' "$what"
+# Without --mpi only an option that needs libcairnmpi preloads it.
+preloaded() { expect_text "$dir/log/mpirun.log" 'LD_PRELOAD=.*/libcairnmpi' "$what"; }
+not_preloaded() { expect_no_text "$dir/log/mpirun.log" 'libcairnmpi' "$what"; }
+announced() {
+    expect_text "$err" "^cairn: run: plain_ring runs unmodified: Cairn takes no snapshots of it, and $1 after" "$what"
+    [ "$(grep -cv '^cairn: run: done' "$err")" -eq 1 ] || fail "$what: there is more than one message"
+}
+launch 0 -- "$ring" 20 . plugin
+not_preloaded
+announced 'restarts it from the beginning'
+launch 0 --survive --restarts 0 -- "$ring" 20
+not_preloaded
+announced 'does not restart it'
+launch 0 --quiet -- "$tools/plain_lacks"
+[ ! -s "$err" ] || fail "$what: it is not quiet"
+dir=$room/asked
+launch 0 --clock vector --interval 0 -- "$ring" 20
+preloaded
+announced 'restarts it from the beginning'
+
 { cat "$ring" && printf 'libcuda.so.1\0'; } >"$room/gpu" && chmod +x "$room/gpu"
-launch 0 -- "$room/gpu" 20
+launch 0 --trace -- "$room/gpu" 20
 expect_text "$err" "gpu runs without libcairnmpi: libcairnmpi cannot read a GPU's memory\$" "$what"
-launch 0 -- "$tools/plain_lacks"
-expect_text "$err" "plain_lacks runs without libcairnmpi: libcairnmpi does not have MPI_Comm_join\$" "$what"
-launch 0 --restarts 0 -- "$ring" 20 . plugin
-expect_text "$out" '2 processes: 400$' "$what"
-expect_text "$err" 'has called MPI_Open_port, which libcairnmpi does not have: it begins again without libcairnmpi$' "$what"
 launch 3 --mpi=auto -- "$ring" 20 . plugin
 echo localhost slots=2 >"$room/hosts"
-launch 0 --hostfile "$room/hosts" -- "$ring" 20
-expect_text "$dir/log/mpirun.log" 'LD_PRELOAD=.*/libcairnmpi' "$what"
+dir=$room/dir
+launch 0 --mpi=auto --hostfile "$room/hosts" -- "$ring" 20
+preloaded
 launch 0 -- sh -c "exec $ring 20"
-expect_no_text "$err" 'without libcairnmpi' "$what"
+expect_no_text "$err" 'without libcairnmpi|unmodified' "$what"
+
+# mpi.h gives all C++ code copies of methods that call MPI_Comm_spawn, MPI_Comm_accept and others.
+cat >"$room/cxx.cpp" <<'CXX'
+#include <mpi.h>
+int main(int argc, char **argv)
+{
+    MPI_Comm other;
+    MPI_Init(&argc, &argv);
+    MPI_Comm_set_errhandler(MPI_COMM_WORLD, MPI_ERRORS_RETURN);
+    if (argc > 1) {
+        MPI_Comm_connect("", MPI_INFO_NULL, -7, MPI_COMM_WORLD, &other); // Open MPI returns an error
+    }
+    return MPI_Finalize();
+}
+CXX
+mpicxx -fvisibility-inlines-hidden -s "$room/cxx.cpp" -o "$room/cxx" || give_up "mpicxx"
+launch 0 --trace -- "$room/cxx"
+traced 0
+if nm -D "$room/cxx" | grep -q MPI_Comm_spawn; then # Open MPI 5 has no C++ bindings
+    launch 0 --trace --restarts 0 -- "$room/cxx" connect
+    expect_text "$err" 'has called MPI_Comm_connect, which libcairnmpi does not have: it begins again without' "$what"
+    launch 3 --spares 1 -- "$room/cxx" connect
+fi
 
 launch 0 --trace -- "$ring" 20
 expect_text "$out" '^\[20\] 2 processes: 400$' "$what"
@@ -80,8 +114,8 @@ launch 3 --mpi=yes -- sh -c "exec $jobs/heat --steps 10"
 expect_text "$err" '^cairn: this job uses Cairn itself, and --mpi has put libcairnmpi before it' "$what"
 
 launch 7 --mpi=yes -- "$ring" 20 . exit
-launch 0 -- "$ring" 20 . abort
-launch 69 --restarts 0 -- "$ring" 20 . again
+launch 0 --mpi=auto -- "$ring" 20 . abort
+launch 69 --mpi=auto --restarts 0 -- "$ring" 20 . again
 expect_text "$err" 'process 1 gave up \(exit status 75' "$what"
 launch 134 --mpi=yes -- "$ring" 20 . crash
 expect_text "$err" 'not restarted$' "$what"

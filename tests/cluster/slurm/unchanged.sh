@@ -1,6 +1,6 @@
 # shellcheck shell=bash disable=SC2034,SC2154
-# An MPI program that knows nothing of Cairn has libcairnmpi before it on all hosts. If one of them
-# lacks the library, it runs without it.
+# --mpi=auto preloads libcairnmpi into an unmodified MPI program on all hosts. If one of them lacks
+# the library, the program runs without it.
 
 # Each host has a $room/local of its own.
 install_on() {
@@ -19,7 +19,7 @@ unchanged_program() {
 #SBATCH --nodes=3 --output=unchanged.log
 for launcher in mpirun srun; do
     for cairn in "$cairn" "$room/tree/bin/cairn"; do
-        "\$cairn" run --launcher \$launcher --dir "$room/unchanged" --start-over -- "$tools/plain_ring" 20 || exit
+        "\$cairn" run --mpi=auto --launcher \$launcher --dir "$room/unchanged" --start-over -- "$tools/plain_ring" 20 || exit
     done
 done
 SCRIPT
