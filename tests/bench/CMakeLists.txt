@@ -1,4 +1,4 @@
-# bench_*.c: one program each in build/bin; `run` runs them and prints the table. They measure the real thing, so they need MPI.
+# bench_*.c: one program each in build/bin; `run` runs them and makes the tables. They measure the real thing, so they need MPI.
 if(NOT CAIRN_MPI)
   return()
 endif()

@@ -1,4 +1,4 @@
-/* What the benchmarks share: the time, medians, and a line of the table. */
+/* What the benchmarks share: the time, medians, and the line of a sample. */
 #ifndef CAIRN_TESTS_BENCH_H
 #define CAIRN_TESTS_BENCH_H
 
@@ -39,16 +39,10 @@ static inline void bench_must(cairn_process *process, cairn_status status, const
     }
 }
 
-/* One line for tests/bench/run: what, measured, baseline, median ratio of the pairs, its quartiles, how many pairs,
- * goal. A goal like "<=1.20" or ">=0.9"; "-" when there is none. Sorts the ratios. */
-static inline void bench_row(const char *what, const char *measured, const char *baseline, double *ratios, size_t count,
-                             const char *goal)
+/* One measurement, for tests/bench/measure.sh. */
+static inline void bench_sample(const char *name, double value)
 {
-    double low = bench_quantile(ratios, count, 0.25);
-    double high = bench_quantile(ratios, count, 0.75);
-
-    printf("ROW\t%s\t%s\t%s\t%.3f\t%.3f-%.3f of %zu\t%s\n", what, measured, baseline,
-           bench_quantile(ratios, count, 0.5), low, high, count, goal);
+    printf("SAMPLE\t%s\t%.9g\n", name, value);
     (void)fflush(stdout);
 }
 

@@ -3,7 +3,7 @@
  *
  *   CAIRN_DIR=DIR CAIRN_INTERVAL=off mpirun -n N bench_after
  *
- * Prints "PAIR after before" in seconds, of the process for which the ratio is the worst. */
+ * Prints the samples "after" and "before", of the process for which the ratio is the worst. */
 #include "bench.h"
 
 #define SIDE   200
@@ -80,7 +80,8 @@ int main(int argc, char **argv)
         for (uint32_t i = 1; i < cairn_count(process); i++) {
             worst = all[2 * i] / all[2 * i + 1] > all[2 * worst] / all[2 * worst + 1] ? i : worst;
         }
-        printf("PAIR %.6f %.6f\n", all[2 * worst], all[2 * worst + 1]);
+        bench_sample("after", all[2 * worst]);
+        bench_sample("before", all[2 * worst + 1]);
         free(all);
     }
     return cairn_leave(process, CAIRN_OK, NULL);

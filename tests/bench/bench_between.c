@@ -33,7 +33,7 @@ int main(int argc, char **argv)
         }
     }
     if (rank == 0) {
-        printf("SECONDS %.9f\n", (MPI_Wtime() - begun) / CALLS);
+        bench_sample("time", (MPI_Wtime() - begun) / CALLS);
     }
     if (raw) {
         MPI_Finalize();

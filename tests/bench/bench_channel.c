@@ -1,23 +1,18 @@
-/* Channels against raw MPI between the same two ranks: ping-pong of 8 B, 64 KiB and 4 MiB, and the rate of 8 B messages
- * in windows of 64 with an answer per window. On 2 processes.
+/* Round trips of 8 B, 64 KiB and 4 MiB between two ranks, and the rate of 8 B messages in windows
+ * of 64 with one reply a window.
  *
- *   bench_channel both    pairs of rounds in one program, in turn first: the rows of the table. Cairn begins MPI, as in
- *                         a job; the raw rounds are between cairn_mpi_begin and cairn_mpi_end
- *   bench_channel cairn   channels only: prints seconds an operation
- *   bench_channel small   the same, of the first of these only
- *   bench_channel raw     MPI only, with MPI_THREAD_SINGLE and no Cairn at all: the same */
+ *   bench_channel cairn   over Cairn's channels
+ *   bench_channel small   the same, only the round trip of 8 B
+ *   bench_channel raw     over MPI, with MPI_THREAD_SINGLE and without Cairn */
 #include "bench.h"
 
 #include <mpi.h>
 
 #define LARGEST       (4u << 20)
 #define WINDOW        64
-#define PAIRS         21
-#define ALONE         75 /* of some 10 ms: scattered wakes of others weigh as they do in a job */
+#define BATCHES       41
 #define ROUND_SECONDS 0.1
 #define RAW_TAG       7
-
-enum { WAY_CAIRN, WAY_RAW };
 
 typedef struct bench {
     cairn_process *process; /* NULL in mode raw */
@@ -30,14 +25,13 @@ typedef struct kind {
     size_t bytes;
     bool rate;
     int rounds; /* ping-pongs or windows in one round, at most */
-    const char *goal;
 } kind;
 
 static const kind kinds[] = {
-    {"ping-pong 8 B", 8, false, 20000, "<=1.20"},
-    {"ping-pong 64 KiB", 65536, false, 2000, "<=1.03"},
-    {"ping-pong 4 MiB", LARGEST, false, 60, "<=1.03"},
-    {"message rate 8 B, windows of 64", 8, true, 1500, ">=0.7"},
+    {"8 B", 8, false, 20000},
+    {"64 KiB", 65536, false, 1000},
+    {"4 MiB", LARGEST, false, 20},
+    {"rate", 8, true, 1500},
 };
 
 static void ping_pong_raw(const bench *b, size_t bytes)
@@ -104,31 +98,22 @@ static void window_cairn(const bench *b, size_t bytes)
     bench_must(p, b->rank == 0 ? cairn_recv(p, 1, b->data, 4, NULL) : cairn_send(p, 0, RAW_TAG, b->data, 4), "answer");
 }
 
-/* Seconds for one operation (half a round trip, or one message); a tenth more rounds go before, to warm up. */
-static double measure(const bench *b, const kind *k, int way)
+/* The seconds of one round trip or window. A tenth more rounds go first, to warm up. */
+static double measure(const bench *b, const kind *k)
 {
-    int warm = k->rounds / 10 + 1;
     double begun = 0.0;
-    double seconds;
 
-    if (way == WAY_RAW && b->process != NULL) {
-        cairn_mpi_begin(b->process);
-    }
-    for (int i = -warm; i < k->rounds; i++) {
+    for (int i = -(k->rounds / 10 + 1); i < k->rounds; i++) {
         if (i == 0) {
             begun = bench_now();
         }
-        if (way == WAY_RAW) {
+        if (b->process == NULL) {
             (k->rate ? window_raw : ping_pong_raw)(b, k->bytes);
         } else {
             (k->rate ? window_cairn : ping_pong_cairn)(b, k->bytes);
         }
     }
-    seconds = (bench_now() - begun) / k->rounds / (k->rate ? WINDOW : 2);
-    if (way == WAY_RAW && b->process != NULL) {
-        cairn_mpi_end(b->process);
-    }
-    return seconds;
+    return (bench_now() - begun) / k->rounds;
 }
 
 /* The same with fewer rounds where they would take more than ROUND_SECONDS: a busy machine can be a hundred times
@@ -136,13 +121,12 @@ static double measure(const bench *b, const kind *k, int way)
 static kind calibrated(const bench *b, const kind *k)
 {
     kind few = *k;
-    int way = b->process != NULL ? WAY_CAIRN : WAY_RAW;
     double seconds;
 
     few.rounds = k->rounds / 10 < 20 ? k->rounds / 10 + 1 : 20;
-    seconds = measure(b, &few, way) * (k->rate ? WINDOW : 2);
+    seconds = measure(b, &few);
     few.rounds = seconds * k->rounds > ROUND_SECONDS ? (int)(ROUND_SECONDS / seconds) + 1 : k->rounds;
-    if (way == WAY_CAIRN) {
+    if (b->process != NULL) {
         bench_must(b->process, cairn_broadcast(b->process, 0, &few.rounds, sizeof few.rounds), "broadcast");
     } else {
         MPI_Bcast(&few.rounds, 1, MPI_INT, 0, MPI_COMM_WORLD);
@@ -150,52 +134,23 @@ static kind calibrated(const bench *b, const kind *k)
     return few;
 }
 
-static void in_words(char *text, size_t size, const kind *k, double seconds)
+static void print_median(const bench *b, const kind *k)
 {
-    if (k->rate) {
-        (void)snprintf(text, size, "%.2f M/s", 1e-6 / seconds);
-    } else {
-        (void)snprintf(text, size, seconds < 1e-5 ? "%.3f us" : "%.1f us", seconds * 1e6);
-    }
-}
+    double seconds[BATCHES];
 
-static void pairs(const bench *b, const kind *k)
-{
-    double seconds[2][PAIRS];
-    double ratios[PAIRS];
-    char measured[40];
-    char baseline[40];
-
-    for (int i = 0; i < PAIRS; i++) {
-        int first = i % 2;
-
-        seconds[first][i] = measure(b, k, first);
-        seconds[1 - first][i] = measure(b, k, 1 - first);
-        ratios[i] = k->rate ? seconds[WAY_RAW][i] / seconds[WAY_CAIRN][i] : seconds[WAY_CAIRN][i] / seconds[WAY_RAW][i];
+    for (int i = 0; i < BATCHES; i++) {
+        seconds[i] = measure(b, k);
     }
     if (b->rank == 0) {
-        in_words(measured, sizeof measured, k, bench_quantile(seconds[WAY_CAIRN], PAIRS, 0.5));
-        in_words(baseline, sizeof baseline, k, bench_quantile(seconds[WAY_RAW], PAIRS, 0.5));
-        bench_row(k->name, measured, baseline, ratios, PAIRS, k->goal);
-    }
-}
+        const double median = bench_quantile(seconds, BATCHES, 0.5);
 
-static void alone(const bench *b, const kind *k, int way)
-{
-    double seconds[ALONE];
-
-    for (int i = 0; i < ALONE; i++) {
-        seconds[i] = measure(b, k, way);
-    }
-    if (b->rank == 0) {
-        printf("SECONDS\t%s\t%.9g\n", k->name, bench_quantile(seconds, ALONE, 0.5));
+        bench_sample(k->name, k->rate ? WINDOW / median : median);
     }
 }
 
 int main(int argc, char **argv)
 {
-    const char *mode = argc > 1 ? argv[1] : "both";
-    bool both = strcmp(mode, "both") == 0;
+    const char *mode = argc > 1 ? argv[1] : "cairn";
     bench b = {.data = calloc(1, LARGEST)};
     int count = 0;
     int code = 0;
@@ -219,11 +174,7 @@ int main(int argc, char **argv)
     for (size_t i = 0; i < (strcmp(mode, "small") == 0 ? 1 : sizeof kinds / sizeof kinds[0]); i++) {
         kind k = calibrated(&b, &kinds[i]);
 
-        if (both) {
-            pairs(&b, &k);
-        } else {
-            alone(&b, &k, b.process != NULL ? WAY_CAIRN : WAY_RAW);
-        }
+        print_median(&b, &k);
     }
     if (b.process != NULL) {
         code = cairn_leave(b.process, CAIRN_OK, NULL);

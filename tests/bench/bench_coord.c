@@ -1,13 +1,9 @@
 /* The coordination service: puts and linearizable reads from inside the leader's process, one at a time and 256 at once.
  *
- *   bench_coord SECONDS             with CAIRN_DIR on the disk to be measured; prints "PAIR what rate beside goal"
- *   bench_coord SECONDS messages    prints "MESSAGES slots commands accepts accepteds bytes" of the leader for puts one at a
- *                                   time, then for 256 at once
- *   bench_coord SECONDS failover    under CAIRN_SURVIVE=1: process 0, the leader, kills itself; prints "GAP seconds": the
- *                                   longest time between two answered puts of a client in the last process
- *
- * Beside the puts: fdatasync of 4 KiB into a preallocated file of the same disk, by as many processes at once as there are
- * acceptors, right before and after. The other processes wait in a barrier of the job, and answer as members. */
+ *   bench_coord SECONDS             their rates, with CAIRN_DIR on the disk to be measured
+ *   bench_coord SECONDS messages    the leader's messages and bytes a put
+ *   bench_coord SECONDS failover    under CAIRN_SURVIVE=1 the leader kills itself: the longest time
+ *                                   between two acknowledged puts of another rank */
 #include "bench.h"
 
 #include "process/service/consensus.h"
@@ -104,16 +100,12 @@ static double sync_rate(cairn_process *p, const char *dir, double seconds)
     return (double)count / begin;
 }
 
-static void print_pair(const char *what, double rate, double baseline, const char *goal)
+static void print_sample(const char *what, size_t outstanding, double value)
 {
-    printf("PAIR\t%s\t%.0f\t%.0f\t%s\n", what, rate, baseline, goal);
-    (void)fflush(stdout);
-}
+    char name[40];
 
-static void one(cairn_process *p, load *l, const char *what, bool put, size_t outstanding, double seconds,
-                double baseline, const char *goal)
-{
-    print_pair(what, measure(p, l, put, outstanding, seconds), baseline, goal);
+    (void)snprintf(name, sizeof name, "%s %zu", what, outstanding);
+    bench_sample(name, value);
 }
 
 /* Of all processes: the disk is measured by all of them. */
@@ -131,11 +123,11 @@ static void table(cairn_process *p, load *l, double seconds)
     if (cairn_id(p) != 0) {
         return;
     }
-    print_pair("puts, 1 client, against fdatasync by all", puts, syncs, ">=0.8");
-    print_pair("the same, against the goal", puts, 4000.0, ">=1");
-    one(p, l, "puts, 256 outstanding, against the goal", true, OUTSTANDING, seconds, 50000.0, ">=1");
-    one(p, l, "linearizable reads, 1 client, against the goal", false, 1, seconds, 15000.0, ">=1");
-    one(p, l, "linearizable reads, 256 at once, against goal", false, OUTSTANDING, seconds, 80000.0, ">=1");
+    bench_sample("fdatasync", syncs);
+    print_sample("put", 1, puts);
+    print_sample("put", OUTSTANDING, measure(p, l, true, OUTSTANDING, seconds));
+    print_sample("read", 1, measure(p, l, false, 1, seconds));
+    print_sample("read", OUTSTANDING, measure(p, l, false, OUTSTANDING, seconds));
 }
 
 static void count_messages(cairn_process *p, load *l, double seconds, size_t outstanding)
@@ -146,10 +138,12 @@ static void count_messages(cairn_process *p, load *l, double seconds, size_t out
     cairn_consensus_stats(p, &before);
     (void)measure(p, l, true, outstanding, seconds);
     cairn_consensus_stats(p, &after);
-    printf("MESSAGES %llu %llu %llu %llu %llu\n", (unsigned long long)(after.proposals - before.proposals),
-           (unsigned long long)(after.commands - before.commands), (unsigned long long)(after.accepts - before.accepts),
-           (unsigned long long)(after.counted - before.counted),
-           (unsigned long long)(after.phase_2_bytes - before.phase_2_bytes));
+    const double commands = (double)(after.commands - before.commands);
+
+    print_sample("messages", outstanding,
+                 (double)(after.accepts - before.accepts + after.counted - before.counted) / commands);
+    print_sample("paxos", outstanding, 2.0 * (cairn_count(p) - 1));
+    print_sample("bytes", outstanding, (double)(after.phase_2_bytes - before.phase_2_bytes) / commands);
 }
 
 /* A client beside the leader: how long is nothing answered when the leader dies in the middle? */
@@ -176,7 +170,7 @@ static void failover(cairn_process *p, load *l, double seconds)
         last = now;
     }
     if (cairn_id(p) == cairn_count(p) - 1) {
-        printf("GAP %.4f\n", gap);
+        bench_sample("gap", gap);
         bench_must(p, cairn_coord_put(l->coord, "bench/done", "v", 1, 0, NULL), "a put");
     } else {
         cairn_kv kv;

@@ -178,30 +178,17 @@ static void set_up(bench *b)
     bench_must(b->process, cairn_restore(b->process, NULL), "restore");
 }
 
-static void rows(const bench *b, size_t mib, int rounds, double times[5][ROUNDS_MAX])
+static void print_samples(const bench *b, int rounds, double times[5][ROUNDS_MAX])
 {
-    double total = (double)b->bytes * cairn_count(b->process);
-    double rate[ROUNDS_MAX], blocked[ROUNDS_MAX], copied[ROUNDS_MAX];
-    char what[80], measured[40], baseline[40];
+    const double total = (double)b->bytes * cairn_count(b->process);
 
     for (int i = 0; i < rounds; i++) {
-        rate[i] = times[1][i] / times[0][i];
-        blocked[i] = times[2][i] / times[3][i];
-        copied[i] = times[4][i] / times[3][i];
+        bench_sample("snapshot", total / times[0][i]);
+        bench_sample("write", total / times[1][i]);
+        bench_sample("pause", times[2][i]);
+        bench_sample("memcpy", times[3][i]);
+        bench_sample("copy", times[4][i]);
     }
-    (void)snprintf(what, sizeof what, "snapshot %u x %zu MiB, until committed", cairn_count(b->process), mib);
-    (void)snprintf(measured, sizeof measured, "%.2f GB/s",
-                   total / bench_quantile(times[0], (size_t)rounds, 0.5) * 1e-9);
-    (void)snprintf(baseline, sizeof baseline, "%.2f GB/s",
-                   total / bench_quantile(times[1], (size_t)rounds, 0.5) * 1e-9);
-    bench_row(what, measured, baseline, rate, (size_t)rounds, ">=0.9");
-    (void)snprintf(what, sizeof what, "snapshot %u x %zu MiB, cannot compute", cairn_count(b->process), mib);
-    (void)snprintf(measured, sizeof measured, "%.1f ms", bench_quantile(times[2], (size_t)rounds, 0.5) * 1e3);
-    (void)snprintf(baseline, sizeof baseline, "%.1f ms", bench_quantile(times[3], (size_t)rounds, 0.5) * 1e3);
-    bench_row(what, measured, baseline, blocked, (size_t)rounds, "<=1.2");
-    (void)snprintf(what, sizeof what, "    of that the copy alone");
-    (void)snprintf(measured, sizeof measured, "%.1f ms", bench_quantile(times[4], (size_t)rounds, 0.5) * 1e3);
-    bench_row(what, measured, baseline, copied, (size_t)rounds, "-");
 }
 
 int main(int argc, char **argv)
@@ -240,7 +227,7 @@ int main(int argc, char **argv)
         times[3][at] = slowest(&b, copy_plainly(&b));
     }
     if (b.id == 0) {
-        rows(&b, mib, rounds, times);
+        print_samples(&b, rounds, times);
     }
     int code = cairn_leave(b.process, CAIRN_OK, NULL);
 

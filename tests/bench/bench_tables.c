@@ -3,12 +3,11 @@
  * 4 KiB by process 0 alone and by all at once. A disk that others use changes from one moment to the
  * next.
  *
- *   bench_tables SECONDS [MODE|all [one|many|reads]]    of each measurement; with CAIRN_DIR on the disk;
- *                                  of one mode only; of one kind only. Prints "MODE what rate"
- *   bench_tables SECONDS MODE failover    under CAIRN_SURVIVE=1: process 0, the table's primary and the
- *                                  store's leader, kills itself. Prints "GAP table seconds" and "GAP store
- *                                  seconds": the longest time between two answered puts of a client in
- *                                  process 2, and in process 1 */
+ *   bench_tables SECONDS [MODE|all [one|many|reads]]
+ *       SECONDS for each measurement, with CAIRN_DIR on the disk. The samples are "MODE what".
+ *   bench_tables SECONDS MODE failover
+ *       Under CAIRN_SURVIVE=1 rank 0, the table's primary and the store's leader, kills itself. The
+ *       samples "table" and "store" are the longest times between two acknowledged puts. */
 #include "bench.h"
 #include "replicate/map.h"
 
@@ -202,17 +201,20 @@ static rates beside_disk(cairn_process *p, load *table, load *store, int fd, dou
 
 static void say(const char *mode, const char *what, double rate)
 {
-    printf("%s\t%s\t%.0f\n", mode, what, rate);
+    char name[80];
+
+    (void)snprintf(name, sizeof name, "%s %s", mode, what);
+    bench_sample(name, rate);
 }
 
 static void one_at_a_time(cairn_process *p, load *table, load *store, const char *name, int fd, double seconds)
 {
     rates mean = beside_disk(p, table, store, fd, seconds);
 
-    say(name, "put, 1 client", mean.put);
-    say(name, "the store, 1 client", mean.store);
-    say(name, "fdatasync, alone", mean.alone);
-    say(name, "fdatasync, all at once", mean.all);
+    say(name, "put", mean.put);
+    say(name, "store", mean.store);
+    say(name, "sync one", mean.alone);
+    say(name, "sync all", mean.all);
 }
 
 static void many_at_once(cairn_process *p, load *table, load *store, const char *name, double seconds)
@@ -227,8 +229,8 @@ static void many_at_once(cairn_process *p, load *table, load *store, const char 
         (void)usleep(LATE_US);
         mean.store += measure(p, store, OUTSTANDING, 0, seconds / LONG_SLICES) / LONG_SLICES;
     }
-    say(name, "put, 256 at once", mean.put);
-    say(name, "the store, 256 at once", mean.store);
+    say(name, "put", mean.put);
+    say(name, "store", mean.store);
 }
 
 /* Reads and look-ups take turns, since the speed of a shared processor changes, too. */
@@ -248,10 +250,10 @@ static void reads(cairn_process *p, load *table, const char *name, bool has_stro
     }
     tb_map_free(&map);
     if (has_strong) {
-        say(name, "strong read", strong);
+        say(name, "strong", strong);
     }
-    say(name, "weak read", weak);
-    say(name, "look-up in memory", look_up);
+    say(name, "weak", weak);
+    say(name, "look-up", look_up);
 }
 
 static bool is_wanted(const char *only, const char *kind)
@@ -292,10 +294,7 @@ static void one_mode(cairn_process *p, cairn_table_mode mode, const char *name, 
     if (is_wanted(only, "reads")) {
         reads(p, &table, name, mode == CAIRN_TABLE_EAGER_PRIMARY || mode == CAIRN_TABLE_EAGER_ANY, seconds);
     }
-    if (table.failed + store.failed > 0) {
-        printf("%s\tfailed\t%llu: %s\n", name, (unsigned long long)(table.failed + store.failed),
-               cairn_status_text(table.why));
-    }
+    bench_must(p, table.failed + store.failed == 0 ? CAIRN_OK : CAIRN_E_BUG, cairn_status_text(table.why));
     cairn_table_close(table.table);
     bench_must(p, cairn_coord_close(store.coord), "a session");
 }
@@ -380,8 +379,7 @@ static void failover(cairn_process *p, cairn_table_mode mode, const char *name, 
         (void)kill(getpid(), SIGKILL);
     }
     gap = longest_gap(p, cairn_id(p) == 1 ? &store : &l, seconds);
-    printf("GAP %s %.4f\n", cairn_id(p) == 1 ? "store" : "table", gap);
-    (void)fflush(stdout);
+    bench_sample(cairn_id(p) == 1 ? "store" : "table", gap);
     wait_for_both(p, store.coord);
 }
 

@@ -25,16 +25,12 @@ static double measure(cairn_process *p, int rounds)
             bench_must(p, cairn_send(p, 0, 0, &data, sizeof data), "send");
         }
     }
-    return (bench_now() - begun) / rounds / 2;
+    return (bench_now() - begun) / rounds;
 }
 
 int main(int argc, char **argv)
 {
     cairn_process *p = NULL;
-    double seconds[2][PAIRS];
-    double ratios[PAIRS];
-    char measured[40];
-    char baseline[40];
 
     if (cairn_init(&p, &argc, &argv) != CAIRN_OK) {
         return 1;
@@ -46,7 +42,7 @@ int main(int argc, char **argv)
         return cairn_leave(p, CAIRN_E_INVALID, "two processes, and CAIRN_TRACE=1");
     }
     (void)measure(p, 1000);
-    double once = measure(p, 10000) * 2;
+    double once = measure(p, 10000);
 
     rounds = once * ROUNDS > ROUND_SECONDS ? (int)(ROUND_SECONDS / once) + 10 : ROUNDS;
     bench_must(p, cairn_broadcast(p, 0, &rounds, sizeof rounds), "broadcast");
@@ -55,15 +51,13 @@ int main(int argc, char **argv)
             int traced = (i + k) % 2;
 
             bench_set_trace(p, traced != 0 ? trace : NULL);
-            seconds[traced][i] = measure(p, rounds);
+            const double seconds = measure(p, rounds);
+
+            if (cairn_id(p) == 0) {
+                bench_sample(traced != 0 ? "traced" : "untraced", seconds);
+            }
         }
-        ratios[i] = seconds[1][i] / seconds[0][i];
     }
     bench_set_trace(p, trace);
-    if (cairn_id(p) == 0) {
-        (void)snprintf(measured, sizeof measured, "%.3f us", 1e6 * bench_quantile(seconds[1], PAIRS, 0.5));
-        (void)snprintf(baseline, sizeof baseline, "%.3f us", 1e6 * bench_quantile(seconds[0], PAIRS, 0.5));
-        bench_row("ping-pong of 8 bytes, traced", measured, baseline, ratios, PAIRS, "<=1.10");
-    }
     return cairn_leave(p, CAIRN_OK, NULL);
 }

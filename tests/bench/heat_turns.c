@@ -12,18 +12,12 @@ cairn_status __real_cairn_safepoint(cairn_process *p, uint64_t step);
 cairn_status __wrap_cairn_safepoint(cairn_process *p, uint64_t step);
 /* NOLINTEND(readability-identifier-naming,bugprone-reserved-identifier) */
 
-static void tell(double seconds[2][PAIRS])
+static void print_samples(double seconds[2][PAIRS])
 {
-    double ratios[PAIRS];
-    char measured[40];
-    char baseline[40];
-
     for (int i = 0; i < PAIRS; i++) {
-        ratios[i] = seconds[1][i] / seconds[0][i];
+        bench_sample("traced", seconds[1][i] / BLOCK);
+        bench_sample("untraced", seconds[0][i] / BLOCK);
     }
-    (void)snprintf(measured, sizeof measured, "%.4g ms", 1e3 / BLOCK * bench_quantile(seconds[1], PAIRS, 0.5));
-    (void)snprintf(baseline, sizeof baseline, "%.4g ms", 1e3 / BLOCK * bench_quantile(seconds[0], PAIRS, 0.5));
-    bench_row("a step of heat, traced", measured, baseline, ratios, PAIRS, "<=1.02");
 }
 
 /* Blocks 1 and 2 are a pair, 3 and 4, ...; every second pair begins with the trace. */
@@ -49,7 +43,7 @@ cairn_status __wrap_cairn_safepoint(cairn_process *p, uint64_t step)
             seconds[is_traced(block - 1)][(block - 2) / 2] = now - since;
         }
         if (block == 2 * PAIRS + 1 && cairn_id(p) == 0) {
-            tell(seconds);
+            print_samples(seconds);
         }
         bench_set_trace(p, is_traced(block) != 0 || block > 2 * PAIRS ? trace : NULL);
         since = now;

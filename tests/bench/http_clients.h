@@ -10,7 +10,7 @@
 #include <fcntl.h>
 #include <netinet/tcp.h>
 
-#define SECONDS 0.7
+#define SECONDS 0.4
 
 typedef struct load {
     const void *address; /* of TCP or a Unix socket */

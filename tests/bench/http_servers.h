@@ -108,19 +108,13 @@ static pid_t serve_begin(struct sockaddr_in *address, void (*serve)(int listenin
 /* Seconds of processor time. */
 static double cpu_of(pid_t pid)
 {
-    char path[64];
-    char text[1024] = "";
-    unsigned long user = 0;
-    unsigned long kernel = 0;
+    clockid_t clock;
+    struct timespec used = {0};
 
-    (void)snprintf(path, sizeof path, "/proc/%d/stat", (int)pid);
-    FILE *file = fopen(path, "r");
-    if (file == NULL || fgets(text, sizeof text, file) == NULL || strrchr(text, ')') == NULL ||
-        sscanf(strrchr(text, ')') + 1, " %*c %*d %*d %*d %*d %*d %*u %*u %*u %*u %*u %lu %lu", &user, &kernel) != 2) {
-        die(path);
+    if (clock_getcpuclockid(pid, &clock) != 0 || clock_gettime(clock, &used) != 0) {
+        die("the CPU time of a server");
     }
-    (void)fclose(file);
-    return (double)(user + kernel) / (double)sysconf(_SC_CLK_TCK);
+    return (double)used.tv_sec + (double)used.tv_nsec * 1e-9;
 }
 
 #endif

@@ -87,7 +87,7 @@ int main(int argc, char **argv)
         double seconds = ping_pong(p);
 
         if (cairn_id(p) == 0) {
-            printf("SECONDS\tping-pong 8 B\t%.9f\n", seconds);
+            bench_sample("8 B", seconds);
         }
     }
     return cairn_leave(p, CAIRN_OK, NULL);

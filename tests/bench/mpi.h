@@ -15,7 +15,7 @@ static inline void mpi_took(const char *what, double seconds)
 
     MPI_Comm_rank(MPI_COMM_WORLD, &rank);
     if (rank == 0) {
-        printf("SECONDS\t%s\t%.9f\n", what, seconds);
+        printf("SAMPLE\t%s\t%.9f\n", what, seconds);
     }
 }
 

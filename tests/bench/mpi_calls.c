@@ -1,7 +1,9 @@
-/* Single calls: `mpi_calls pingpong` on 2 processes, `mpi_calls collective` on any number. Each
- * figure is the median of many short batches, so that a pause of the machine does not count. The
- * least of them stands behind it, for who compares two builds on a busy machine. */
+/* Single calls: `mpi_calls pingpong` on 2 ranks, `mpi_calls collective` on any number. Each figure
+ * is the median of many short batches, so that a pause of the machine does not count.
+ * `mpi_calls start` prints the time of day at which its first barrier returns. */
 #include "mpi.h"
+
+#include <time.h>
 
 #define BATCHES 41
 
@@ -71,9 +73,7 @@ static void measure(const char *what, call one, int bytes, int rounds)
         mpi_must(memcmp(in, out + (size_t)rank * (size_t)bytes, (size_t)bytes) == 0, what);
     }
     qsort(took, BATCHES, sizeof *took, compare);
-    if (rank == 0) {
-        printf("SECONDS\t%s\t%.9f\t%.9f\n", what, took[BATCHES / 2], took[0]);
-    }
+    mpi_took(what, took[BATCHES / 2]);
     free(out);
     free(in);
 }
@@ -83,10 +83,18 @@ int main(int argc, char **argv)
     MPI_Init(&argc, &argv);
     MPI_Comm_rank(MPI_COMM_WORLD, &rank);
     MPI_Comm_size(MPI_COMM_WORLD, &size);
-    if (argc > 1 && strcmp(argv[1], "pingpong") == 0) {
-        measure("ping-pong 8 B", ping_pong, 8, 2000);
-        measure("ping-pong 64 KiB", ping_pong, 65536, 100);
-        measure("ping-pong 4 MiB", ping_pong, 4 << 20, 3);
+    if (argc > 1 && strcmp(argv[1], "start") == 0) {
+        struct timespec now;
+
+        MPI_Barrier(MPI_COMM_WORLD);
+        (void)clock_gettime(CLOCK_REALTIME, &now);
+        if (rank == 0) {
+            printf("%lld.%09ld\n", (long long)now.tv_sec, now.tv_nsec);
+        }
+    } else if (argc > 1 && strcmp(argv[1], "pingpong") == 0) {
+        measure("round trip of 8 B", ping_pong, 8, 2000);
+        measure("round trip of 64 KiB", ping_pong, 65536, 100);
+        measure("round trip of 4 MiB", ping_pong, 4 << 20, 3);
     } else {
         measure("Allreduce 8 B", all_reduce, 8, 200);
         measure("Allreduce 1 MiB", all_reduce, 1 << 20, 3);
