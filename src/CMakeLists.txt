@@ -217,12 +217,21 @@ if(CAIRN_MPI)
       target_compile_definitions(cairn_link_under PRIVATE ${call}=P${call})
     endforeach()
   endforeach()
-  add_library(cairnmpi SHARED $<TARGET_OBJECTS:cairn_mpi> $<TARGET_OBJECTS:cairn_link_under>
-              "$<FILTER:$<TARGET_OBJECTS:cairn_channel>,EXCLUDE,/channel/link[^/]*$>")
+  add_library(cairnmpi SHARED)
   add_library(Cairn::cairnmpi ALIAS cairnmpi)
-  foreach(room ${rooms} ${process_rooms} process)
-    target_sources(cairnmpi PRIVATE $<TARGET_OBJECTS:cairn_${room}>)
-  endforeach()
+  set(parts mpi link_under ${rooms} ${process_rooms} process)
+  list(TRANSFORM parts PREPEND cairn_)
+  list(TRANSFORM parts REPLACE ".+" "$<TARGET_OBJECTS:\\0>" OUTPUT_VARIABLE objects)
+  set(shared_hdf5 ${cairn_hdf5})
+  if(NOT "${cairn_hdf5}" MATCHES "hdf5[^;/]*\\.so") # a static HDF5 calls its own dependencies directly
+    set(shared_hdf5)
+    target_link_libraries(cairnmpi PRIVATE "$<BUILD_INTERFACE:${cairn_hdf5}>")
+  endif()
+  include(package/PrivateLibraries.cmake)
+  cairn_link_privately(cairnmpi LOADER mpi/back_libraries.c DEPENDS ${parts} cairn_channel
+    OBJECTS ${objects} "$<FILTER:$<TARGET_OBJECTS:cairn_channel>,EXCLUDE,/channel/link[^/]*$>"
+    LIBRARIES ${CAIRN_ZLIB_LINK_LIBRARIES} ${CAIRN_ZSTD_LINK_LIBRARIES} ${CAIRN_XXHASH_LINK_LIBRARIES}
+              ${CAIRN_JANSSON_LINK_LIBRARIES} ${uring_libraries} ${shared_hdf5})
   set_target_properties(cairn_mpi cairn_link_under PROPERTIES EXCLUDE_FROM_ALL ON)
   if(NOT CAIRN_INSTALL AND NOT PROJECT_IS_TOP_LEVEL) # built if the parent links it
     set_target_properties(cairnmpi PROPERTIES EXCLUDE_FROM_ALL ON)
@@ -230,7 +239,9 @@ if(CAIRN_MPI)
   set_target_properties(cairnmpi PROPERTIES LINKER_LANGUAGE C VERSION ${PROJECT_VERSION} SOVERSION ${PROJECT_VERSION_MAJOR})
   target_include_directories(cairnmpi PUBLIC $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include>
                              $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
-  target_link_libraries(cairnmpi PUBLIC $<BUILD_INTERFACE:MPI::MPI_C> PRIVATE "$<BUILD_INTERFACE:${needed}>")
+  # Before glibc 2.34 dlopen and shm_open are in libraries of their own.
+  target_link_libraries(cairnmpi PUBLIC $<BUILD_INTERFACE:MPI::MPI_C>
+                        PRIVATE "$<BUILD_INTERFACE:Threads::Threads;m;rt;${CMAKE_DL_LIBS}>")
   get_target_property(type cairn TYPE)
   if(type STREQUAL "STATIC_LIBRARY")
     add_custom_command(TARGET cairn POST_BUILD VERBATIM

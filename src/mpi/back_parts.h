@@ -7,6 +7,12 @@
 
 bool back_has_one_thread(void); /* back_events.has_one_thread */
 
+/* ---------------------------------------------------------------- back_libraries.c */
+
+/* Loads HDF5 and Cairn's other libraries once, or ends the process. It runs as a constructor, but
+ * the constructor of another library may call MPI_Init earlier. */
+void libraries_load(void);
+
 /* ---------------------------------------------------------------- back_preloaded.c */
 
 /* The layer was put before a program that does not know Cairn, and has no state to go back to. */

@@ -98,6 +98,7 @@ void back_begins_for(const void *caller)
 {
     search s = {.caller = (uintptr_t)caller, .layer = (uintptr_t)look_at};
 
+    libraries_load();
     if (!is_preloaded()) {
         return;
     }
