@@ -38,6 +38,7 @@ void start_received(const back_message *message, const void *data);
 /* While it is repeated: the next message, as back_receive has it, and as back_take. */
 bool start_receive(back_patience patience, void *data, size_t room, back_message *message);
 void start_take(void *data);
+const back_message *start_next(void); /* without taking it; NULL: none is left */
 
 /* ---------------------------------------------------------------- back_return.c */
 

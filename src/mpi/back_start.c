@@ -149,6 +149,11 @@ bool start_receive(back_patience patience, void *data, size_t room, back_message
     return true;
 }
 
+const back_message *start_next(void)
+{
+    return is_last() ? NULL : &next;
+}
+
 void start_take(void *data)
 {
     get(data, (size_t)next.bytes);
