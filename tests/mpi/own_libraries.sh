@@ -40,9 +40,12 @@ int main(int argc, char **argv)
     MPI_Init(&argc, &argv);
 #ifdef PLUGIN
     void *plugin = dlopen(argv[1], RTLD_NOW);
-    int (*are_own)(void) = plugin == NULL ? NULL : (int (*)(void))dlsym(plugin, "are_own");
+    if (plugin == NULL) {
+        return puts(dlerror());
+    }
+    int (*are_own)(void) = (int (*)(void))dlsym(plugin, "are_own");
 #endif
-    printf("%s libraries\n", are_own != NULL && are_own() ? "own" : "other");
+    printf("%s libraries\n", are_own() ? "own" : "other");
     return MPI_Finalize();
 }
 #ifdef DEFAULTS
@@ -83,7 +86,9 @@ fi
 
 echo 'const char *gnu_get_libc_version(void) { return "2.28"; }' >old.c
 cc -shared -fPIC old.c -o old.so || give_up old.so
-LD_PRELOAD=$room/old.so check "without namespaces: libraries of a library" -- ./indirect
+compile -w -shared -fPIC user.o own/*.c -o libother.so
+compile main.o "$room/libother.so" -o other
+LD_PRELOAD=$room/old.so check "without namespaces: the same symbols under another soname" -- ./other
 LD_PRELOAD=$room/old.so check "without namespaces: static libraries" -- ./static
 # The program shares Cairn's HDF5, and a variable of it has moved into the executable.
 hdf5=$(ldd "$cairn" | awk '$1 ~ /^libhdf5/ { print $3; exit }')
