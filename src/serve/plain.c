@@ -60,7 +60,7 @@ static bool read_field(serve_plain *plain, char *line, const char *end)
     }
     *colon = '\0';
     for (const char *c = colon + 2; c < end; c++) {
-        if ((*c >= 0 && *c < ' ') || *c == 0x7f) {
+        if ((unsigned char)*c < ' ' || *c == 0x7f) {
             return false;
         }
     }
