@@ -107,7 +107,7 @@ int txn_stand_in(txn_line *line, const char *id, const txn_origin *origin, txn_f
     int code = -1;
 
     *fate = TXN_LIVES;
-    if (status == CAIRN_E_NOMEM) {
+    if (status == CAIRN_E_NOMEM || status == CAIRN_E_VERSION) {
         return cairn_cli_fail("kv", &error);
     }
     if ((status == CAIRN_E_BUSY || status == CAIRN_E_AGAIN) &&

@@ -11,6 +11,7 @@
 #include "cli/kv_txn.h"
 
 #include "base/durable.h"
+#include "base/format.h"
 #include "base/lock.h"
 
 #include <errno.h>
@@ -25,6 +26,8 @@
 #define FOLDER   "transactions"
 #define LOGS_MAX 4096u
 #define PATIENCE 4.0 /* of the lock, where another host's lease has to be watched */
+
+static const cairn_directory_format FORMAT = {"transactions", 1};
 
 struct txn_log {
     cairn_lock *lock;
@@ -86,6 +89,7 @@ static bool path_of(char path[CAIRN_PATH_BYTES], const char *dir, uint32_t numbe
 static cairn_status open_log(txn_log **out, const char *dir, uint32_t number, int how, cairn_error *error)
 {
     char lock[CAIRN_PATH_BYTES];
+    char folder[CAIRN_PATH_BYTES];
     txn_log *log = calloc(1, sizeof *log);
     cairn_status status;
 
@@ -95,7 +99,9 @@ static cairn_status open_log(txn_log **out, const char *dir, uint32_t number, in
         return cairn_fail(error, CAIRN_E_NOMEM, "%s: a log", dir);
     }
     log->fd = -1;
-    status = cairn_lock_take(&log->lock, lock, PATIENCE, error);
+    cairn_folder_of(folder, sizeof folder, lock);
+    status = cairn_format_check_directory(folder, FORMAT, error);
+    status = status == CAIRN_OK ? cairn_lock_take(&log->lock, lock, PATIENCE, error) : status;
     if (status == CAIRN_OK) {
         log->fd = open(log->path, O_RDWR | O_CLOEXEC | how, 0666);
         if (log->fd < 0) {
@@ -121,6 +127,9 @@ cairn_status txn_log_open(txn_log **out, const char *dir, uint32_t *number, cair
         return cairn_fail(error, CAIRN_E_INVALID, "%s: the path is too long", dir);
     }
     if (access(folder, F_OK) != 0 && cairn_make_folders(folder, error) != CAIRN_OK) {
+        return error->status;
+    }
+    if (cairn_format_claim_directory(folder, FORMAT, error) != CAIRN_OK) {
         return error->status;
     }
     for (*number = 0; *number < LOGS_MAX; ++*number) {

@@ -8,6 +8,8 @@
  * text:     length u32 (without the NUL), bytes, NUL        value: length u32, bytes */
 #include "coord/command.h"
 
+#include "base/format.h"
+
 enum { ENCODING = 1, BIT_HELD = 1, BIT_MORE = 2, BIT_WAITING = 4 };
 /* The least that one encodes to. */
 enum { COMPARE_LEAST = 2 + 5 + 8 + 4, DO_LEAST = 1 + 5 + 4 + 8, KV_LEAST = 5 + 4 + 32, CHANGE_LEAST = 1 + KV_LEAST };
@@ -384,6 +386,9 @@ static cairn_status check_version(decoder *from, const char *what)
 {
     uint8_t version = cairn_unpack_u8(&from->in);
 
+    if (!from->in.bad && version > ENCODING) {
+        return cairn_format_check(what, version, ENCODING, from->error);
+    }
     if (!from->in.bad && version != ENCODING) {
         return cairn_fail(from->error, CAIRN_E_VERSION, "%s: an encoding of version %u (known: %d)", what, version,
                           ENCODING);

@@ -1,6 +1,7 @@
 #include "coord/group.h"
 
 #include "base/durable.h"
+#include "base/format.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -78,8 +79,12 @@ cairn_status cairn_group_read(const char *dir, cairn_group *group, cairn_error *
     }
     root = json_loadf(file, 0, &why);
     (void)fclose(file);
+    json_int_t format = json_integer_value(json_object_get(root, "format"));
     good = root != NULL && take_group(root, group);
     json_decref(root);
+    if (format > FORMAT) {
+        return cairn_format_check(path, (uint64_t)format, FORMAT, error);
+    }
     return good ? CAIRN_OK
                 : cairn_fail(error, CAIRN_E_CORRUPT, "%s: %s", path,
                              root == NULL ? why.text : "not the record of a group of acceptors");

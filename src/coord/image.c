@@ -1,5 +1,7 @@
 /* Images: written beside the older ones, and read back from the newest that is whole. */
 #include "coord/image.h"
+
+#include "base/format.h"
 #include "coord/image_keys.h"
 
 #include <ctype.h>
@@ -215,9 +217,9 @@ static cairn_status get_image(const cairn_sealed_reader *reader, cairn_image *im
     void *data = NULL;
     cairn_status status = cairn_get_u32(reader, reader->file, "format", &format, error);
 
-    if (status == CAIRN_OK && format != FORMAT) {
-        status = cairn_fail(error, CAIRN_E_VERSION, "%s: format %" PRIu32 "; this Cairn reads format %d", reader->path,
-                            format, FORMAT);
+    if (status == CAIRN_OK) {
+        status = format == 0 ? cairn_fail(error, CAIRN_E_CORRUPT, "%s: format 0", reader->path)
+                             : cairn_format_check(reader->path, format, FORMAT, error);
     }
     if (status != CAIRN_OK || (status = cairn_get_u64(reader, reader->file, "slot", &image->slot, error)) != CAIRN_OK) {
         return status;
@@ -256,6 +258,12 @@ static cairn_status read_one(const char *folder, uint64_t slot, cairn_image *ima
     return status;
 }
 
+/* The image may be intact, so an older one must not take its place. */
+static bool ends_search(cairn_status status)
+{
+    return status == CAIRN_E_NOMEM || status == CAIRN_E_VERSION;
+}
+
 cairn_status cairn_image_read(const char *folder, cairn_image *image, char passed_over[500], cairn_error *error)
 {
     uint64_t *slots;
@@ -274,7 +282,7 @@ cairn_status cairn_image_read(const char *folder, cairn_image *image, char passe
     }
     cairn_quiet quiet = cairn_quiet_begin();
     status = CAIRN_E_CORRUPT;
-    for (size_t i = 0; i < count && status != CAIRN_OK && status != CAIRN_E_NOMEM; i++) {
+    for (size_t i = 0; i < count && status != CAIRN_OK && !ends_search(status); i++) {
         status = read_one(folder, slots[i], image, &fault);
         if (status != CAIRN_OK && passed_over[0] == '\0') {
             (void)snprintf(passed_over, 500, "%s", fault.text);
@@ -282,7 +290,7 @@ cairn_status cairn_image_read(const char *folder, cairn_image *image, char passe
     }
     cairn_quiet_end(quiet);
     free(slots);
-    if (status == CAIRN_E_NOMEM) {
+    if (ends_search(status)) {
         (void)cairn_fail(error, status, "%s", fault.text);
     } else if (status != CAIRN_OK) {
         status = cairn_fail(error, CAIRN_E_CORRUPT, "%s", passed_over);

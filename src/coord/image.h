@@ -24,7 +24,8 @@ typedef struct cairn_image {
 cairn_status cairn_image_write(const char *folder, const cairn_image *image, cairn_error *error);
 /* The newest image that is whole; *image.state is malloc'ed (free it through cairn_image_free). CAIRN_E_NOT_FOUND:
  * there is no file of an image at all. CAIRN_E_CORRUPT: there are some, none is whole (the text names the newest and
- * its fault). A damaged one that has a whole older one beside it is told in *passed_over (text; "" if none). */
+ * its fault). A damaged one that has a whole older one beside it is told in *passed_over (text; "" if none).
+ * CAIRN_E_VERSION: the image is of a newer format; no older one is used in its place. */
 cairn_status cairn_image_read(const char *folder, cairn_image *image, char passed_over[500], cairn_error *error);
 void cairn_image_free(cairn_image *image);
 

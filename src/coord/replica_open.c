@@ -99,6 +99,8 @@ static cairn_status recover(cairn_replica *r, const cairn_image *image, cairn_er
 
     if (status == CAIRN_E_CORRUPT) { /* the replay found it impossible */
         found = CAIRN_LOG_DAMAGED;
+    } else if (status == CAIRN_E_VERSION) {
+        return cairn_wrap(error, status, "the consensus log of acceptor %u", r->self);
     } else if (status != CAIRN_OK) {
         return status;
     }

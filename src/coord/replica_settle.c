@@ -19,7 +19,12 @@ static cairn_status apply_commands(cairn_replica *r, const mp_value *value)
         cairn_applied applied;
         cairn_error error;
 
-        if (unpack.bad || cairn_request_decode(data, bytes, &command, &r->storage, &error) != CAIRN_OK) {
+        cairn_status status =
+            unpack.bad ? CAIRN_E_CORRUPT : cairn_request_decode(data, bytes, &command, &r->storage, &error);
+        if (status == CAIRN_E_VERSION) {
+            return replica_fail(r, status, "the consensus log: %s", error.text);
+        }
+        if (status != CAIRN_OK) {
             return replica_fail(r, CAIRN_E_CORRUPT, "a chosen command cannot be read");
         }
         if (cairn_state_apply(r->state, &command, &applied) != CAIRN_OK) {

@@ -1,6 +1,7 @@
 /* The state from the bytes of state_save.c. Everything is checked that the state machine relies on, so that bytes that
  * are whole but wrong are refused, and never lead to a fault later. */
 #include "base/checksum.h"
+#include "base/format.h"
 #include "coord/state_parts.h"
 
 enum { DIGEST_BYTES = 16 };
@@ -395,7 +396,8 @@ static bool get_head(loader *from, bool *second)
         if (memcmp(head, CAIRN_SAVED_HEAD, sizeof "cairn state " - 1) != 0) {
             return wrong(from, "no state of the coordination service");
         }
-        from->status = cairn_fail(from->error, CAIRN_E_VERSION, "state: of an unknown version (known: 1 and 2)");
+        from->status =
+            cairn_fail(from->error, CAIRN_E_VERSION, "state: " CAIRN_FORMAT_NEWER " (this one reads formats 1 and 2)");
         return false;
     }
     if (from->in.bytes < from->in.at + DIGEST_BYTES) {

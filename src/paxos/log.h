@@ -42,7 +42,8 @@ typedef cairn_status (*cairn_log_replay)(void *context, const mp_record *record)
 /* Open what is there: reads and checks everything, and only then replays it. *found says what; with NONE and DAMAGED
  * CAIRN_OK is returned, nothing was replayed, *out is NULL and the caller decides (cairn_log_set_aside,
  * cairn_log_create). A read error of the disk is an error (status of the disk), not damage; a value longer than
- * value_max is CAIRN_E_MISMATCH. `storage` gets the id that the log was created with. The disk is borrowed until
+ * value_max is CAIRN_E_MISMATCH; a log of a newer version is CAIRN_E_VERSION, and nothing is written.
+ * `storage` gets the id that the log was created with. The disk is borrowed until
  * close. */
 cairn_status cairn_log_open(cairn_log **out, const cairn_disk *disk, const cairn_log_options *options,
                             cairn_log_replay replay, void *context, cairn_log_found *found, uint64_t *storage,

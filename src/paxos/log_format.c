@@ -11,6 +11,32 @@
 static const uint8_t magic[8] = {'C', 'A', 'I', 'R', 'N', 'L', 'G', '1'};
 static const uint8_t mark_magic[8] = {'C', 'A', 'I', 'R', 'N', 'M', 'K', '1'};
 
+/* One flipped bit turns the version 1 into 3, 5 or 9. The checksum then still fits a 1. */
+static bool is_flipped_version(const uint8_t *data, size_t bytes)
+{
+    uint8_t restored[LOG_HEADER_BYTES];
+    cairn_unpack check = {.data = data, .bytes = bytes, .at = bytes - sizeof(uint64_t)};
+    unsigned flipped = (unsigned)(data[sizeof magic - 1] ^ magic[sizeof magic - 1]);
+
+    memcpy(restored, data, bytes);
+    restored[sizeof magic - 1] = magic[sizeof magic - 1];
+    return (flipped & (flipped - 1)) == 0 &&
+           cairn_unpack_u64(&check) == XXH3_64bits(restored, bytes - sizeof(uint64_t));
+}
+
+unsigned log_version_of(const uint8_t *data)
+{
+    bool group = memcmp(data, magic, sizeof magic - 1) == 0;
+    bool mark = memcmp(data, mark_magic, sizeof mark_magic - 1) == 0;
+    uint8_t digit = data[sizeof magic - 1];
+
+    if ((!group && !mark) || digit <= '1' || digit > '9' ||
+        is_flipped_version(data, group ? LOG_HEADER_BYTES : LOG_MARK_BYTES)) {
+        return 1;
+    }
+    return (unsigned)(digit - '0');
+}
+
 void log_name(char name[LOG_NAME_BYTES], uint64_t segment)
 {
     enum { PREFIX = sizeof "log-" - 1, DIGITS = 16 };

@@ -9,6 +9,9 @@
  * builds on it, and before the mark says so. */
 #include "paxos/log_parts.h"
 
+#include "base/format.h"
+#include "base/pack.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -37,7 +40,9 @@ typedef struct opening {
     bool torn;
     bool has_mark;  /* there is a file of that name ... */
     bool mark_fits; /* ... and of its size */
-    bool marked;    /* a group of the chain says that there must be */
+    uint64_t mark_bytes;
+    uint8_t mark[LOG_MARK_FILE];
+    bool marked; /* a group of the chain says that there must be */
 } opening;
 
 static void take_file(void *argument, const char *name, uint64_t bytes)
@@ -47,6 +52,7 @@ static void take_file(void *argument, const char *name, uint64_t bytes)
 
     if (strcmp(name, LOG_MARK_NAME) == 0) {
         o->has_mark = true;
+        o->mark_bytes = bytes;
         o->mark_fits = bytes == LOG_MARK_FILE;
     }
     if (!log_name_parse(name, &number)) {
@@ -168,6 +174,19 @@ static void look_for_later(opening *o, const file *f, uint64_t from)
     }
 }
 
+/* A newer Cairn may have continued the chain. Stale bytes there have no storage id in that place. */
+static cairn_status check_version_at(const opening *o, const file *f, uint64_t offset)
+{
+    char name[LOG_NAME_BYTES];
+    cairn_unpack header = {.data = o->data + offset, .bytes = LOG_HEADER_BYTES, .at = sizeof(uint64_t)};
+
+    if (cairn_unpack_u64(&header) != o->storage) {
+        return CAIRN_OK;
+    }
+    log_name(name, f->number);
+    return cairn_format_check(name, log_version_of(o->data + offset), LOG_VERSION, o->error);
+}
+
 /* The heads of all files, and the storage and the oldest segment by the newest that begins with a whole group. */
 static cairn_status find_oldest(opening *o, cairn_log_found *found)
 {
@@ -183,6 +202,8 @@ static cairn_status find_oldest(opening *o, cairn_log_found *found)
             if (status == CAIRN_OK && log_group_get(head, o->files[i].number, o->files[i].bytes, 0, &group)) {
                 o->files[i].head = group.number;
             }
+            status =
+                status == CAIRN_OK ? cairn_format_check(name, log_version_of(head), LOG_VERSION, o->error) : status;
         }
     }
     while (status == CAIRN_OK) {
@@ -242,6 +263,10 @@ static cairn_status follow_chain(opening *o, cairn_log_found *found)
             ended = true;
             torn = torn || o->torn;
         }
+        status = check_version_at(o, f, end);
+        if (status != CAIRN_OK) {
+            return status;
+        }
         look_for_later(o, f, end);
     }
     if (o->later > o->last.number + 1) {
@@ -279,11 +304,21 @@ static cairn_status compare_mark(opening *o, cairn_log_found *found, const log_m
     return CAIRN_OK;
 }
 
+static cairn_status load_mark(opening *o)
+{
+    size_t bytes = o->mark_bytes < sizeof o->mark ? (size_t)o->mark_bytes : sizeof o->mark;
+    cairn_status status =
+        bytes == 0 ? CAIRN_OK : o->disk->read(o->disk->context, LOG_MARK_NAME, 0, o->mark, bytes, o->error);
+
+    for (size_t at = 0; at + LOG_MARK_BYTES <= bytes && status == CAIRN_OK; at += LOG_SECTOR) {
+        status = cairn_format_check(LOG_MARK_NAME, log_version_of(o->mark + at), LOG_VERSION, o->error);
+    }
+    return status;
+}
+
 static cairn_status check_mark(opening *o, cairn_log_found *found)
 {
-    uint8_t data[LOG_MARK_FILE];
     log_mark newest = {.number = 0};
-    cairn_status status;
 
     if (!o->mark_fits && o->marked) {
         return damaged(o, found, o->end_segment,
@@ -294,15 +329,14 @@ static cairn_status check_mark(opening *o, cairn_log_found *found)
     if (!o->mark_fits) {
         return CAIRN_OK;
     }
-    status = o->disk->read(o->disk->context, LOG_MARK_NAME, 0, data, sizeof data, o->error);
-    for (uint64_t at = 0; at < sizeof data && status == CAIRN_OK; at += LOG_SECTOR) {
+    for (size_t at = 0; at < sizeof o->mark; at += LOG_SECTOR) {
         log_mark mark;
 
-        if (log_mark_get(data + at, &mark) && mark.number > newest.number) {
+        if (log_mark_get(o->mark + at, &mark) && mark.number > newest.number) {
             newest = mark;
         }
     }
-    return status == CAIRN_OK && newest.number > 0 ? compare_mark(o, found, &newest) : status;
+    return newest.number > 0 ? compare_mark(o, found, &newest) : CAIRN_OK;
 }
 
 /* From now on the log has a mark, also one that comes from before there were any. */
@@ -445,6 +479,9 @@ cairn_status cairn_log_open(cairn_log **out, const cairn_disk *disk, const cairn
     status = log_options_check(&log->options, options, error);
     if (status == CAIRN_OK) {
         status = list_files(&o);
+    }
+    if (status == CAIRN_OK) {
+        status = load_mark(&o);
     }
     if (status == CAIRN_OK && o.count > 0) {
         *found = CAIRN_LOG_WHOLE;

@@ -24,6 +24,7 @@
 
 #include "paxos/log.h"
 
+#define LOG_VERSION       1u
 #define LOG_SECTOR        512u
 #define LOG_HEADER_BYTES  88u
 #define LOG_RECORD_BYTES  52u
@@ -69,6 +70,10 @@ void log_group_put(uint8_t *at, log_group *group);
 bool log_group_get(const uint8_t *data, uint64_t segment, uint64_t segment_bytes, uint64_t offset, log_group *group);
 /* Body and records are whole. data: as for log_group_get. */
 bool log_group_whole(const uint8_t *data, const log_group *group);
+
+/* The version in the magic of a group header or a mark, whose LOG_HEADER_BYTES or LOG_MARK_BYTES
+ * bytes are at `data`; 1 if they are neither. */
+unsigned log_version_of(const uint8_t *data);
 
 void log_mark_put(uint8_t at[LOG_MARK_BYTES], const log_mark *mark);
 bool log_mark_get(const uint8_t *data, log_mark *mark); /* false: not whole */

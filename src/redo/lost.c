@@ -1,6 +1,7 @@
 #include "redo/lost.h"
 
 #include "base/durable.h"
+#include "base/format.h"
 #include "sealed/json.h"
 
 #include <dirent.h>
@@ -14,6 +15,8 @@
 
 #define WRITES "process-"
 #define NOTES  "notes-"
+
+static const cairn_directory_format FORMAT = {"losses", 1};
 
 static void folder_of(char path[CAIRN_PATH_BYTES], const char *dir, const char *table)
 {
@@ -108,6 +111,7 @@ static cairn_status add_line(const redo_whose *whose, const char *kind, json_t *
     (void)sprintf(whole, "%s\n", text);
     folder_of(path, whose->dir, whose->table);
     status = cairn_make_folders(path, error);
+    status = status == CAIRN_OK ? cairn_format_claim_directory(path, FORMAT, error) : status;
     path_of(path, whose, kind);
     status = status == CAIRN_OK ? append(path, whole, error) : status;
     free(whole);
@@ -196,8 +200,9 @@ static cairn_status read_files(const char *dir, const char *table, const char *k
     DIR *files;
 
     folder_of(folder, dir, table);
+    status = status == CAIRN_OK ? cairn_format_check_directory(folder, FORMAT, error) : status;
     files = opendir(folder);
-    if (files == NULL && errno != ENOENT) {
+    if (status == CAIRN_OK && files == NULL && errno != ENOENT) {
         status = cairn_fail_errno(error, errno, folder, "open");
     }
     while (status == CAIRN_OK && files != NULL && (entry = readdir(files)) != NULL) {

@@ -3,6 +3,7 @@
  *
  *   process-NNNNNN  the writes that it has found to be lost
  *   notes-NNNNNN    what became of its copy: a reader sees from it whether the writes are complete
+ *   format          "cairn losses 1": the version of both (base/format.h)
  *
  * Tables of one name share the folder, so a line has "table": the revision that created its table.
  * Lines without it are of an earlier version, and belong to the oldest table that has a note. */

@@ -1,6 +1,8 @@
 /* Opening a log, and what is found in it. */
 #include "redo/redo_parts.h"
 
+#include "base/format.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -8,6 +10,8 @@
 #include <sys/stat.h>
 
 #define SEGMENT_BYTES ((uint64_t)4 << 20) /* to begin one takes four syncs */
+
+static const cairn_directory_format FORMAT = {"redo", 1};
 
 /* ---------------------------------------------------------------- what is found */
 
@@ -172,7 +176,7 @@ static cairn_status read_all(redo *log, const char *folder, cairn_error *error)
                           log->slot);
     }
     if (status != CAIRN_OK) {
-        return status;
+        return status == CAIRN_E_VERSION ? cairn_wrap(error, status, "%s", folder) : status;
     }
     if (found == CAIRN_LOG_DAMAGED) {
         return CAIRN_E_CORRUPT;
@@ -196,6 +200,13 @@ static cairn_status set_aside(redo *log, const char *folder, cairn_error *error)
     return status == CAIRN_OK ? cairn_log_set_aside(&log->disk, error) : status;
 }
 
+cairn_status redo_check_format(const char *folder, cairn_error *error)
+{
+    cairn_status status = cairn_format_check_directory(folder, FORMAT, error);
+
+    return status == CAIRN_OK ? redo_image_check_format(folder, error) : status;
+}
+
 cairn_status redo_open(redo **out, const char *folder, uint32_t owner, bool reads, char said[500], cairn_error *error)
 {
     redo *log = calloc(1, sizeof *log);
@@ -212,7 +223,8 @@ cairn_status redo_open(redo **out, const char *folder, uint32_t owner, bool read
         return cairn_fail(error, CAIRN_E_NOT_FOUND, "%s: there is no copy of a table", folder);
     }
     log->owner = owner;
-    status = cairn_disk_open(&log->disk, folder, error);
+    status = redo_check_format(folder, error);
+    status = status == CAIRN_OK ? cairn_disk_open(&log->disk, folder, error) : status;
     if (status != CAIRN_OK) {
         free(log);
         return status;
@@ -225,6 +237,9 @@ cairn_status redo_open(redo **out, const char *folder, uint32_t owner, bool read
     }
     if (status == CAIRN_E_NOT_FOUND && !reads) {
         status = begin(log, error);
+    }
+    if (status == CAIRN_OK && !reads) {
+        status = cairn_format_claim_directory(folder, FORMAT, error);
     }
     if (status != CAIRN_OK) {
         redo_close(log);

@@ -2,6 +2,7 @@
  * log before it be forgotten. Recovery is the newest image, and then all later records in order.
  *
  * In its folder:
+ *   format   "cairn redo 1": the version of the records (base/format.h)
  *   log-*    the group-commit log of paxos/log.h. A record is cut into pieces, each the value of a
  *            slot: u8 flags (1: first, 2: last), bytes. The record itself: u8 redo_kind, u64 table,
  *            and what redo_kind says. Slots are numbered from 1 without gaps.
@@ -45,6 +46,9 @@ typedef struct redo_table {
  * is nothing. CAIRN_E_BUSY: another process has it. What is damaged is set aside, `said` tells so,
  * and all begins anew; with `reads` that is CAIRN_E_CORRUPT. */
 cairn_status redo_open(redo **out, const char *folder, uint32_t owner, bool reads, char said[500], cairn_error *error);
+/* CAIRN_E_VERSION if the records or the image are of a newer format; redo_open then fails, too.
+ * Takes no lock and writes nothing. */
+cairn_status redo_check_format(const char *folder, cairn_error *error);
 void redo_close(redo *log); /* NULL-safe; no write may be under way */
 
 /* It has REDO_BORN: tables that it does not know were never here. */

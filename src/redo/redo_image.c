@@ -3,6 +3,7 @@
 
 #include "base/checksum.h"
 #include "base/durable.h"
+#include "base/format.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -11,7 +12,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-static const char MAGIC[] = "CAIRNTB1";
+#define MAGIC_PREFIX "CAIRNTB"
+#define VERSION      1
+
+static const char MAGIC[] = MAGIC_PREFIX "1";
 enum { MAGIC_BYTES = 8, DIGEST_BYTES = 16, HEAD_BYTES = MAGIC_BYTES + DIGEST_BYTES, COUNT_AT = HEAD_BYTES + 8 };
 
 static void path_of(char path[CAIRN_PATH_BYTES], const char *folder)
@@ -117,6 +121,21 @@ static cairn_status take_image(redo *log, const uint8_t *data, size_t bytes)
     }
     log->born = true; /* an image is only made of what is born */
     return status;
+}
+
+/* A file that cannot be read is left for redo_image_read to report. */
+cairn_status redo_image_check_format(const char *folder, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+    char magic[MAGIC_BYTES + 1] = "";
+
+    path_of(path, folder);
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    if (fd >= 0) {
+        (void)!read(fd, magic, MAGIC_BYTES);
+        (void)close(fd);
+    }
+    return cairn_format_check(path, cairn_format_after(magic, MAGIC_PREFIX), VERSION, error);
 }
 
 cairn_status redo_image_read(redo *log, const char *folder, cairn_error *error)

@@ -61,6 +61,7 @@ cairn_status redo_take_bundle(redo *log, const void *data, size_t bytes);
 
 /* redo_image.c. CAIRN_E_NOT_FOUND: there is none */
 cairn_status redo_image_read(redo *log, const char *folder, cairn_error *error);
+cairn_status redo_image_check_format(const char *folder, cairn_error *error);
 cairn_status redo_image_set_aside(const char *folder, cairn_error *error);
 
 #endif

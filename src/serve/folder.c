@@ -13,7 +13,8 @@
 #include <string.h>
 #include <unistd.h>
 
-const char *const serve_state_names[] = {"starting", "running", "finished", "stopped", "failed", "interrupted"};
+const char *const serve_state_names[] = {"starting", "running",     "finished", "stopped",
+                                         "failed",   "interrupted", "newer"};
 
 void serve_folder_of(char path[CAIRN_PATH_BYTES], const serve_server *server, const char *id)
 {
@@ -130,21 +131,24 @@ void serve_folder_failed(serve_request *r, const cairn_error *error)
     char id[SERVE_ID_BYTES];
 
     fprintf(stderr, "cairn: serve: %s: %s\n", serve_id(r, id), error->text);
+    if (error->status == CAIRN_E_VERSION) {
+        serve_refuse(r, "conflict", NULL, "the files of this job were " CAIRN_FORMAT_NEWER);
+        return;
+    }
     serve_refuse(r, error->status == CAIRN_E_NOT_FOUND ? "not-found" : "internal", NULL,
                  "the folder of the job cannot be read; the server's standard error says why");
 }
 
-bool serve_folder_look(serve_request *r, const char *path, serve_folder *folder)
+static cairn_status look(const char *path, serve_folder *folder, cairn_error *error)
 {
-    cairn_error error;
-
     /* In this order: what a job leaves behind is there before it counts as ended. */
     bool was_launched = serve_folder_has(path, "begun");
     *folder = (serve_folder){.runs = serve_folder_runs(path)};
     folder->exit = exit_of(path);
-    if (cairn_run_record_read(path, &folder->record, &error) != CAIRN_OK && error.status != CAIRN_E_NOT_FOUND) {
-        serve_folder_failed(r, &error);
-        return false;
+    cairn_status status = cairn_format_check_directory(path, SERVE_JOB_FORMAT, error);
+    status = status == CAIRN_OK ? cairn_run_record_read(path, &folder->record, error) : status;
+    if (status != CAIRN_OK && status != CAIRN_E_NOT_FOUND) {
+        return status;
     }
     if (folder->record != NULL && folder->record->finished) {
         folder->state = SERVE_FINISHED;
@@ -160,7 +164,31 @@ bool serve_folder_look(serve_request *r, const char *path, serve_folder *folder)
 
         folder->state = launched ? SERVE_INTERRUPTED : SERVE_STARTING;
     }
-    return true;
+    return CAIRN_OK;
+}
+
+bool serve_folder_look(serve_request *r, const char *path, serve_folder *folder)
+{
+    cairn_error error;
+    cairn_status status = look(path, folder, &error);
+
+    if (status != CAIRN_OK) {
+        serve_folder_failed(r, &error);
+    }
+    return status == CAIRN_OK;
+}
+
+bool serve_folder_look_listed(serve_request *r, const char *path, serve_folder *folder)
+{
+    cairn_error error;
+    cairn_status status = look(path, folder, &error);
+
+    if (status == CAIRN_E_VERSION) {
+        *folder = (serve_folder){.state = SERVE_NEWER, .exit = -1};
+    } else if (status != CAIRN_OK) {
+        serve_folder_failed(r, &error);
+    }
+    return status == CAIRN_OK || status == CAIRN_E_VERSION;
 }
 
 void serve_folder_end(serve_folder *folder)

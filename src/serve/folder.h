@@ -3,12 +3,14 @@
 #define CAIRN_SERVE_FOLDER_H
 
 #include "base/durable.h"
+#include "base/format.h"
 #include "serve/parts.h"
 #include "snapshot/store.h"
 
 /* Files of a job that a server has started. */
-#define SERVE_KEEPER    "keeper" /* see launch.c */
-#define SERVE_WAS_READY "ready"  /* its start has succeeded */
+#define SERVE_KEEPER     "keeper"                             /* see launch.c */
+#define SERVE_WAS_READY  "ready"                              /* its start has succeeded */
+#define SERVE_JOB_FORMAT ((cairn_directory_format){"job", 1}) /* of all these files */
 
 typedef enum serve_state {
     SERVE_STARTING,    /* it has been told to, and its processes are not ready */
@@ -17,6 +19,7 @@ typedef enum serve_state {
     SERVE_STOPPED,     /* on request, after a last snapshot */
     SERVE_FAILED,      /* it ended with another status */
     SERVE_INTERRUPTED, /* nobody runs it, and nobody has said why */
+    SERVE_NEWER,       /* a newer Cairn wrote its files; only lists have such jobs */
 } serve_state;
 
 extern const char *const serve_state_names[];
@@ -32,6 +35,8 @@ typedef struct serve_folder {
 
 /* false: it cannot be read, which was refused. */
 bool serve_folder_look(serve_request *r, const char *path, serve_folder *folder);
+/* The same, but a job of a newer format is SERVE_NEWER and is not refused. */
+bool serve_folder_look_listed(serve_request *r, const char *path, serve_folder *folder);
 void serve_folder_end(serve_folder *folder);
 /* `cairn run` is at work there, or is being started. */
 bool serve_folder_runs(const char *path);

@@ -45,7 +45,7 @@ static bool is_for(const char *folder, const char *wanted)
         (void)!read(fd, text, sizeof text - 1);
         (void)close(fd);
     }
-    return strcmp(text, wanted) == 0;
+    return strcmp(text, wanted) == 0 && cairn_format_check_directory(folder, SERVE_JOB_FORMAT, NULL) == CAIRN_OK;
 }
 
 void serve_start_forget(serve_request *r, const char *other)

@@ -146,7 +146,7 @@ static json_t *json_started(serve_request *r, const char *id, const char *path)
     json_t *job = serve_known_find(known, id, &stamp);
     serve_folder one;
 
-    if (job == NULL && serve_folder_look(r, path, &one)) {
+    if (job == NULL && serve_folder_look_listed(r, path, &one)) {
         job = json_job(r->server, id, path, &one);
         if (one.state == SERVE_FINISHED) {
             serve_known_keep(known, id, &stamp, job);

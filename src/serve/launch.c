@@ -5,7 +5,8 @@
  *            own lock some moments after the start, and a job must not count as ended until then
  *   begun    whoever makes it starts the job: a POST that is sent again starts no second one
  *   begun-*  the same of a POST with an Idempotency-Key that has the job go on
- *   exit     the exit status */
+ *   exit     the exit status
+ *   format   "cairn job 1": the version of these files, and of `ready` and `slot` */
 #include "base/beat.h"
 #include "serve/folder.h"
 #include "serve/process.h"

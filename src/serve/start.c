@@ -112,13 +112,13 @@ static bool make_folder(serve_request *r, char id[SERVE_JOB_DIGITS + 1], char pa
         micros += SERVE_TIME_LOW + 1;
     } while (failed == EEXIST && known == 0);
     failed = failed == EEXIST ? 0 : failed;
-    if (failed != 0) {
-        cairn_error error;
-
-        (void)cairn_fail_errno(&error, failed, path, "make");
+    cairn_error error;
+    cairn_status status = failed != 0 ? cairn_fail_errno(&error, failed, path, "make")
+                                      : cairn_format_claim_directory(path, SERVE_JOB_FORMAT, &error);
+    if (status != CAIRN_OK) {
         serve_folder_failed(r, &error);
     }
-    return failed == 0;
+    return status == CAIRN_OK;
 }
 
 static bool has_room(serve_request *r)

@@ -2,6 +2,7 @@
 #include "serve/parts.h"
 
 #include "base/durable.h"
+#include "base/format.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -16,6 +17,8 @@
 #define TOKEN_BYTES 128
 #define FILE_MAX    (64u << 10)
 #define MADE_BYTES  24
+#define HEADER      "# cairn tokens " /* and the version; optional, since users write such files too */
+#define VERSION     1
 
 /* Zeros are behind its bytes. */
 typedef union secret {
@@ -37,7 +40,7 @@ static const char *const right_names[] = {[SERVE_READ] = "read", [SERVE_WRITE] =
 
 static cairn_status make_file(const char *path, cairn_error *error)
 {
-    char text[512] = "# a right (read, write, run), and a token: Authorization: Bearer TOKEN\n";
+    char text[512] = HEADER "1\n# a right (read, write, run), and a token: Authorization: Bearer TOKEN\n";
     size_t at = strlen(text);
     int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 
@@ -109,6 +112,8 @@ static cairn_status read_file(serve_tokens *tokens, const char *path, cairn_erro
         status = cairn_fail(error, CAIRN_E_ACCESS, "%s: others may read it: chmod 600 first", path);
     } else if (read(fd, text, FILE_MAX) < 0) {
         status = cairn_fail_errno(error, errno, path, "read");
+    } else {
+        status = cairn_format_check(path, cairn_format_after(text, HEADER), VERSION, error);
     }
     for (char *line = text, *next = NULL; status == CAIRN_OK && line != NULL && *line != '\0'; line = next) {
         next = strchr(line, '\n');

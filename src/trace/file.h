@@ -72,6 +72,9 @@ uint64_t cairn_trace_state_sum(const cairn_trace_state *state, const cairn_trace
 CAIRN_MUST_CHECK cairn_status cairn_trace_read_line(const char *path, const char *run, cairn_trace_line *line,
                                                     cairn_trace_label_text **labels, bool *wanted, cairn_error *error);
 
+/* CAIRN_E_VERSION if the file is a trace of a newer version; CAIRN_OK whatever else it is. */
+cairn_status cairn_trace_check_version(const char *path, cairn_error *error);
+
 /* All that is left of a run's traces. */
 typedef struct cairn_trace_set {
     cairn_trace_line *lines;         /* by process, then by incarnation */

@@ -1,5 +1,6 @@
 /* One file of a trace, read back. What was there before a kill is there; anything that no trace has
  * is an error. */
+#include "base/format.h"
 #include "sealed/sealed.h"
 #include "trace/file.h"
 #include "trace/packed.h"
@@ -82,10 +83,8 @@ static cairn_status read_version(reading *r)
     }
     (void)H5Aread(attribute, H5T_NATIVE_UINT32, &r->version);
     (void)H5Aclose(attribute);
-    return r->version >= 1 && r->version <= TRACE_VERSION
-               ? CAIRN_OK
-               : cairn_fail(r->error, CAIRN_E_VERSION, "%s: a trace of layout %u, and this Cairn reads up to %d",
-                            r->path, r->version, TRACE_VERSION);
+    return r->version == 0 ? damaged(r, "has no version")
+                           : cairn_format_check(r->path, r->version, TRACE_VERSION, r->error);
 }
 
 /* shape: [2]. 0: there is no such dataset. */
@@ -409,4 +408,19 @@ cairn_status cairn_trace_read_line(const char *path, const char *run, cairn_trac
     cairn_quiet_end(quiet);
     *labels = r.labels;
     return status;
+}
+
+cairn_status cairn_trace_check_version(const char *path, cairn_error *error)
+{
+    reading r = {.path = path, .error = error};
+    cairn_quiet quiet = cairn_quiet_begin();
+    cairn_status status = CAIRN_OK;
+
+    r.file = H5Fopen(path, H5F_ACC_RDONLY, H5P_DEFAULT);
+    if (r.file >= 0) {
+        status = read_version(&r);
+        (void)H5Fclose(r.file);
+    }
+    cairn_quiet_end(quiet);
+    return status == CAIRN_E_VERSION ? status : CAIRN_OK;
 }

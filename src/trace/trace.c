@@ -275,6 +275,30 @@ static bool start_thread(cairn_trace *t)
     return t->started;
 }
 
+/* New traces replace old ones, but not those of a newer Cairn. The files of process 0 stand for
+ * all, so that every process gets the same result from a few reads. */
+static cairn_status check_old(const cairn_trace *t, cairn_error *error)
+{
+    DIR *directory = opendir(t->folder);
+    const struct dirent *entry;
+    cairn_status status = CAIRN_OK;
+
+    while (directory != NULL && status == CAIRN_OK && (entry = readdir(directory)) != NULL) {
+        char path[sizeof t->path + 256];
+        uint32_t process;
+        uint32_t incarnation;
+
+        if (cairn_trace_name_read(entry->d_name, &process, &incarnation) && process == 0) {
+            (void)snprintf(path, sizeof path, "%s/%s", t->folder, entry->d_name);
+            status = cairn_trace_check_version(path, error);
+        }
+    }
+    if (directory != NULL) {
+        (void)closedir(directory);
+    }
+    return status;
+}
+
 cairn_status cairn_trace_open(cairn_trace **out, const cairn_trace_options *o, cairn_error *error)
 {
     cairn_trace *t;
@@ -292,7 +316,7 @@ cairn_status cairn_trace_open(cairn_trace **out, const cairn_trace_options *o, c
     t->fd = -1;
     t->frame.memory = -1;
     (void)snprintf(t->folder, sizeof t->folder, "%s/trace", o->dir);
-    status = make_ring(t, o) ? CAIRN_OK : cairn_fail(error, CAIRN_E_NOMEM, "a trace");
+    status = make_ring(t, o) ? check_old(t, error) : cairn_fail(error, CAIRN_E_NOMEM, "a trace");
     if (status == CAIRN_OK) {
         status = cairn_make_folders(t->folder, error);
     }

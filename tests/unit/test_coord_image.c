@@ -3,6 +3,7 @@
  * Method: images of a real state in a folder of their own; every 64th byte of the newest changed, and cuts at many
  * lengths. The full disk is a limit on the size of files, in a child process. */
 #include "coord/image.h"
+#include "sealed/seal.h"
 #include "support/snapshots.h"
 #include "support/unit.h"
 
@@ -141,6 +142,24 @@ static void image_damage(void)
     sample_remove(folder);
 }
 
+static void image_of_newer_format(void)
+{
+    size_t bytes = 0;
+    cairn_error error;
+
+    sample_folder(folder);
+    write_image(1, 20);
+    write_image(2, 21);
+    char *data = sample_load(path_of(2), &bytes);
+    CU_ASSERT_FATAL(data != NULL && strncmp(data, "cairn image 1\n", strlen("cairn image 1\n")) == 0);
+    data[strlen("cairn image ")] = '2';
+    cairn_seal_end(data);
+    sample_save(path_of(2), data, bytes);
+    CU_ASSERT(read_status(&error) == CAIRN_E_VERSION && strstr(error.text, "format 2") != NULL);
+    free(data);
+    sample_remove(folder);
+}
+
 static void image_refuses_what_cannot_be_loaded(void)
 {
     cairn_error error = {CAIRN_OK, ""};
@@ -233,5 +252,5 @@ static void image_for_people(void)
 
 UNIT_MAIN("coord_image", {"images come back", image_round_trip}, {"damage leads to the older one", image_damage},
           {"what cannot be loaded is not written", image_refuses_what_cannot_be_loaded},
-          {"a full disk", image_full_disk}, {"all keys are listed", image_lists_all_keys},
-          {"people can read it", image_for_people})
+          {"a newer one is not passed over", image_of_newer_format}, {"a full disk", image_full_disk},
+          {"all keys are listed", image_lists_all_keys}, {"people can read it", image_for_people})

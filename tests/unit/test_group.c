@@ -128,7 +128,6 @@ static void bad_records(void)
         "\xff\xfe",
         "{}",
         RECORD("1", "3", "[0,1,2]", "true") "x",
-        "{\"format\":2,\"epoch\":1,\"processes\":3,\"acceptors\":[0,1,2],\"formed\":true}",
         "{\"epoch\":1,\"processes\":3,\"acceptors\":[0,1,2],\"formed\":true}",
         "{\"format\":1,\"epoch\":1,\"processes\":3,\"acceptors\":[0,1,2]}",
         RECORD("0", "3", "[0,1,2]", "true"),
@@ -168,6 +167,8 @@ static void bad_records(void)
             CU_FAIL("bad record");
         }
     }
+    sample_save(path, "{\"format\":2}", strlen("{\"format\":2}"));
+    CU_ASSERT_EQUAL(cairn_group_read(dir, &group, &error), CAIRN_E_VERSION);
     sample_save(path, RECORD("1", "3", "[0,1,2]", "true"), strlen(RECORD("1", "3", "[0,1,2]", "true")));
     CU_ASSERT_EQUAL(cairn_group_read(dir, &group, &error), CAIRN_OK);
     CU_ASSERT_EQUAL(unlink(path), 0);

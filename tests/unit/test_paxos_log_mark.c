@@ -146,6 +146,27 @@ static void mark_end_lost(void)
     fake_disk_free(built);
 }
 
+/* A newer Cairn has written the last group: that is neither a torn end nor damage. */
+static void mark_newer_group(void)
+{
+    fake_disk *built = build();
+    const spot last = find_group(built, last_group);
+    const cairn_log_options options = {.segment_bytes = SEGMENT, .value_max = 1};
+    cairn_error error = {CAIRN_OK, ""};
+    cairn_log *log = NULL;
+    cairn_log_found found;
+    uint64_t storage;
+
+    copy_of(built);
+    for (unsigned bit = 0; bit < 2; bit++) { /* the digit 1 of the magic becomes 2 */
+        CU_ASSERT(fake_disk_flip(b.disk, last.file->name, last.offset + 7, bit));
+    }
+    CU_ASSERT_EQUAL(cairn_log_open(&log, &b.face, &options, NULL, NULL, &found, &storage, &error), CAIRN_E_VERSION);
+    CU_ASSERT_PTR_NOT_NULL(strstr(error.text, "newer Cairn"));
+    done();
+    fake_disk_free(built);
+}
+
 /* Any bit of the last group; the mark's own bits; the file cut off; segments gone from the end. */
 static void mark_end_damaged(void)
 {
@@ -458,5 +479,6 @@ static void mark_errors(void)
 }
 
 UNIT_MAIN("paxos_log_mark", {"end lost", mark_end_lost}, {"end damaged", mark_end_damaged},
-          {"of another", mark_of_another}, {"missing", mark_missing}, {"torn", mark_torn},
-          {"never ahead", mark_never_ahead}, {"interrupted", mark_interrupted}, {"errors", mark_errors})
+          {"a newer group", mark_newer_group}, {"of another", mark_of_another}, {"missing", mark_missing},
+          {"torn", mark_torn}, {"never ahead", mark_never_ahead}, {"interrupted", mark_interrupted},
+          {"errors", mark_errors})

@@ -56,6 +56,34 @@ static cairn_trace_set read_all(void)
     return set;
 }
 
+static void set_version(uint32_t version)
+{
+    char path[sizeof room + 32];
+
+    (void)snprintf(path, sizeof path, "%s/trace/0.0.h5", room);
+    hid_t file = H5Fopen(path, H5F_ACC_RDWR, H5P_DEFAULT);
+    hid_t attribute = H5Aopen(file, "cairn_trace", H5P_DEFAULT);
+    CU_ASSERT(H5Awrite(attribute, H5T_NATIVE_UINT32, &version) >= 0);
+    (void)H5Aclose(attribute);
+    (void)H5Fclose(file);
+}
+
+static void newer_is_refused_and_kept(void)
+{
+    const cairn_trace_options options = {.dir = room, .run = "run-2", .job = "test", .processes = 1, .bytes = 100000};
+    cairn_trace *t = open_trace(1, false, 100000);
+    cairn_trace_set set;
+    cairn_error error = {0};
+
+    begin(t, 0, 0);
+    cairn_trace_close(t);
+    set_version(TRACE_VERSION + 1);
+    CU_ASSERT_EQUAL(cairn_trace_read(&set, room, NULL, &error), CAIRN_E_VERSION);
+    CU_ASSERT_PTR_NOT_NULL(strstr(error.text, "newer Cairn"));
+    CU_ASSERT_EQUAL(cairn_trace_open(&t, &options, &error), CAIRN_E_VERSION);
+    set_version(TRACE_VERSION);
+}
+
 static void events_come_back(void)
 {
     cairn_trace *t = open_trace(2, true, 100000);
@@ -405,6 +433,7 @@ int main(void)
                                       {"kills while the file wraps", kills_while_it_wraps},
                                       {"every bit counts", every_bit_counts},
                                       {"damage is an error", damage_is_an_error},
+                                      {"a newer one is refused and kept", newer_is_refused_and_kept},
                                       {"names are exact", names_are_exact}};
     char command[64];
 

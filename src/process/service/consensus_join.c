@@ -1,9 +1,12 @@
 /* Joining the coordination service, and leaving it. */
 #include "process/service/consensus_parts.h"
 
+#include "base/durable.h"
 #include "base/environment_number.h"
 #include "base/lock.h"
+#include "redo/redo.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
@@ -69,6 +72,15 @@ static cairn_status open_patiently(cairn_process *p, cairn_error *error)
     return status;
 }
 
+/* Tables are opened later, but a job whose replicas a newer Cairn wrote must not start without them. */
+static cairn_status open_logs(cairn_process *p, cairn_error *error)
+{
+    char replicas[CAIRN_PATH_BYTES];
+
+    (void)snprintf(replicas, sizeof replicas, "%.4000s/tables/copy-%06u", p->dir, p->self);
+    return redo_check_format(replicas, error) == CAIRN_E_VERSION ? CAIRN_E_VERSION : open_patiently(p, error);
+}
+
 static cairn_status make_room(cairn_process *p, cairn_error *error)
 {
     consensus *c = p->consensus = calloc(1, sizeof *c);
@@ -107,7 +119,7 @@ cairn_status cairn_consensus_start(cairn_process *p, cairn_error *error)
     c = p->consensus;
     status = consensus_agree_on_group(p, error);
     if (status == CAIRN_OK) {
-        status = consensus_count_logs(p, open_patiently(p, error), error);
+        status = consensus_count_logs(p, open_logs(p, error), error);
     }
     if (status == CAIRN_E_FULL && !c->group.formed) {
         if (p->self == 0) {
