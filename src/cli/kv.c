@@ -75,6 +75,8 @@ static const cairn_usage_row option_rows[] = {
                  "get, put, cas, del, txn: append what was done and answered to FILE. Several commands may share it"),
     USAGE_CHOICE("model", 0, 'M', "MODEL", "linearizable session prefix serializable convergent",
                  "check: linearizable, session, prefix, serializable or convergent"),
+    USAGE_OPTION("memory", 0, 'Y', "MIB", USAGE_TEXT,
+                 "check: give up a search for an order that needs more memory (default 384)"),
     USAGE_HEADING("Options for tables"),
     USAGE_OPTION("table", 0, 'n', "NAME", USAGE_TEXT, "get, list, put, cas, del, add, remove: in this table"),
     USAGE_CHOICE("level", 0, 'l', "LEVEL", "strong session weak",
@@ -173,7 +175,7 @@ static const struct command {
     {"leader", kv_leader, 1, 1, "r", false},
     {"barrier", kv_barrier, 2, 2, "T", false},
     {"status", kv_status, 0, 0, "", false},
-    {"check", kv_check, 1, 1, "M", false},
+    {"check", kv_check, 1, 1, "MY", false},
     {"table", kv_table, 1, INT_MAX, "EZPAGCn", false},
     {"add", kv_add, 2, 2, "ns", false},
     {"remove", kv_remove, 2, 2, "ns", false},
@@ -297,6 +299,9 @@ static int take_option(kv_options *o, int option, char *given, size_t room)
         break;
     case 'A':
         o->any = true;
+        break;
+    case 'Y':
+        good = cairn_cli_number(optarg, UINT32_MAX, &o->memory);
         break;
     case 'C':
         good = cairn_cli_number(optarg, TB_REPLICAS_MAX, &o->copies);

@@ -21,6 +21,7 @@ typedef struct kv_options {
     int word_count;
     char **child;               /* behind "--"; NULL: nothing there. NULL-terminated */
     const char *record, *model; /* NULL: none */
+    uint64_t memory;            /* MiB for the search of `check`; 0: the default */
     /* Tables. */
     const char *table, *session, *context; /* NULL: none */
     uint64_t modified_replica, copies;

@@ -1,4 +1,5 @@
 /* cairn kv check: does a recorded history keep a model of consistency? */
+#include "base/memory.h"
 #include "cli/kv.h"
 #include "history/cut.h"
 #include "history/history.h"
@@ -18,18 +19,22 @@ static const char *const names[] = {
 typedef struct reader {
     const char *path;
     FILE *file;
-    char *text;
-    size_t room, bytes;
+    char *text; /* HISTORY_LINE_MAX + 1 bytes; only the pages that lines reach take memory */
+    size_t bytes;
     uint64_t line;
 } reader;
 
+/* Stops reading a line as soon as it has more than HISTORY_LINE_MAX bytes. */
 static bool next_line(reader *r)
 {
-    ssize_t length = getline(&r->text, &r->room, r->file);
+    int byte = 0;
 
-    r->bytes = length < 0 ? 0 : (size_t)length;
+    r->bytes = 0;
     r->line++;
-    return length >= 0;
+    while (byte != '\n' && r->bytes <= HISTORY_LINE_MAX && (byte = getc_unlocked(r->file)) != EOF) {
+        r->text[r->bytes++] = (char)byte;
+    }
+    return r->bytes > 0 && ferror(r->file) == 0;
 }
 
 static int say_unreadable(const reader *r)
@@ -59,12 +64,51 @@ static bool is_torn(reader *r)
     return torn;
 }
 
+/* Counts without parsing: every value but the first follows a comma or an opening bracket. */
+static size_t count_values(const reader *r)
+{
+    size_t count = 1;
+    bool quoted = false;
+
+    for (size_t i = 0; i < r->bytes; i++) {
+        char c = r->text[i];
+
+        i += quoted && c == '\\' ? 1 : 0;
+        quoted = quoted != (c == '"');
+        count += !quoted && (c == ',' || c == '[' || c == '{') ? 1 : 0;
+    }
+    return count;
+}
+
+/* available: bytes of memory; 0: unknown. */
+static bool is_within_limits(const reader *r, const history *h, uint64_t available)
+{
+    char why[HISTORY_WHY];
+
+    if (r->bytes > HISTORY_LINE_MAX) {
+        (void)snprintf(why, sizeof why, "longer than the limit of %zu MiB", HISTORY_LINE_MAX >> 20);
+    } else if (r->bytes > HISTORY_VALUES_MAX && count_values(r) > HISTORY_VALUES_MAX) {
+        (void)snprintf(why, sizeof why, "more than the limit of %d JSON values", HISTORY_VALUES_MAX);
+    } else if (available > 0 && history_bytes(h) > available) {
+        (void)snprintf(why, sizeof why, "the history needs more than the %" PRIu64 " MiB of available memory",
+                       available >> 20);
+    } else {
+        return true;
+    }
+    fprintf(stderr, "cairn: kv: %s: line %" PRIu64 ": %s\n", r->path, r->line, why);
+    return false;
+}
+
 static int read_all(reader *r, history *h)
 {
+    const uint64_t available = cairn_memory_available("");
     char why[HISTORY_WHY];
 
     errno = 0;
     while (next_line(r)) {
+        if (!is_within_limits(r, h, available)) {
+            return CAIRN_EXIT_FAILURE;
+        }
         if (is_torn(r)) {
             fprintf(stderr, "cairn: kv: %s: line %" PRIu64 " is cut off, and left out\n", r->path, r->line);
         } else if (!history_add_line(h, r->text, r->bytes, r->line, why)) {
@@ -149,7 +193,8 @@ static int print(reader *r, const char *model, const history *h, const history_a
 int kv_check(kv *k)
 {
     const kv_options *options = k->options;
-    reader r = {.path = options->words[0], .file = fopen(options->words[0], "re")};
+    reader r = {
+        .path = options->words[0], .file = fopen(options->words[0], "re"), .text = malloc(HISTORY_LINE_MAX + 1)};
     history *h = history_new();
     history_answer answer;
     size_t model = 0;
@@ -163,12 +208,13 @@ int kv_check(kv *k)
             "kv", "--model %s: linearizable, session, prefix, serializable or convergent is needed", options->model);
     } else if (r.file == NULL) {
         code = say_unreadable(&r);
-    } else if (h == NULL) {
+    } else if (h == NULL || r.text == NULL) {
         answer.verdict = HISTORY_NO_MEMORY;
         code = print(&r, names[model], h, &answer, false);
     }
     code = code < 0 ? read_all(&r, h) : code;
     if (code < 0) {
+        history_limit_search(h, options->memory << 20);
         history_check(h, (history_model)model, &answer);
         code = print(&r, names[model], h, &answer, options->json);
     }

@@ -18,6 +18,11 @@ int kv_record_open(kv *k)
     if (k->options->record == NULL) {
         return -1;
     }
+    cairn_error error;
+    if (record_check_format(k->options->record, &error) != CAIRN_OK) {
+        fprintf(stderr, "cairn: kv: %s\n", error.text);
+        return cairn_exit_code(error.status);
+    }
     int fault = record_open(k->options->record, &k->record);
 
     /* Who asks is the program that runs this command, mostly a shell. */

@@ -4,4 +4,7 @@
 
 #define HISTORY_CUT "\t#cut\n"
 
+/* The member "format" of each line; a line without it is of version 1. */
+#define HISTORY_FORMAT 1
+
 #endif

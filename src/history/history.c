@@ -6,6 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define NAME_OVERHEAD 64 /* bytes: malloc, the list and the hash table */
+
 history *history_new(void)
 {
     return calloc(1, sizeof(history));
@@ -118,6 +120,24 @@ bool history_add(history *h, const history_op *op)
 size_t history_operations(const history *h)
 {
     return h->action_count - h->replaced_count;
+}
+
+/* Arrays grow by doubling, and a check builds others of about their size. */
+uint64_t history_bytes(const history *h)
+{
+    const names *all[] = {&h->keys, &h->clients, &h->clocks, &h->tables, &h->elements};
+    uint64_t bytes = 3 * (h->action_count * sizeof(action) + (h->access_count + h->aborted_count) * sizeof(access) +
+                          h->member_count * sizeof *h->members);
+
+    for (size_t i = 0; i < sizeof all / sizeof all[0]; i++) {
+        bytes += all[i]->text_bytes + all[i]->count * NAME_OVERHEAD;
+    }
+    return bytes;
+}
+
+void history_limit_search(history *h, uint64_t bytes)
+{
+    h->search_bytes = bytes;
 }
 
 void history_break(history_answer *answer, const char *format, ...)

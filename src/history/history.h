@@ -30,6 +30,11 @@
 #define HISTORY_UNDATED UINT64_MAX /* a revision that is not known */
 #define HISTORY_WHY     512
 
+/* Limits of one line. */
+#define HISTORY_LINE_MAX   ((size_t)16 << 20)
+#define HISTORY_VALUES_MAX 500000 /* of JSON; each takes up to 250 bytes once it is parsed */
+#define HISTORY_WRITES_MAX 4096
+
 typedef enum history_model {
     HISTORY_LINEARIZABLE, /* by key */
     HISTORY_SESSION,
@@ -100,6 +105,10 @@ bool history_add(history *h, const history_op *op);
  * what is wrong with it. */
 bool history_add_line(history *h, const char *text, size_t bytes, uint64_t line, char why[HISTORY_WHY]);
 size_t history_operations(const history *h); /* after a check: without those that were replaced */
+/* An estimate of the memory that the operations added so far need, their check included. */
+uint64_t history_bytes(const history *h);
+/* The memory that a search for an order may take. Beyond it the verdict is HISTORY_UNDECIDED. */
+void history_limit_search(history *h, uint64_t bytes);
 
 /* No operation may be added after the first check. */
 void history_check(history *h, history_model model, history_answer *answer);

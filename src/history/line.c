@@ -1,4 +1,6 @@
 /* Operations as lines of JSON. What a line must have is in docs/coordination.md. */
+#include "base/format.h"
+#include "history/cut.h"
 #include "history/parts.h"
 
 #include <jansson.h>
@@ -256,14 +258,22 @@ static bool add_object(history *h, json_t *object, history_op *op, reading *r)
     int siblings = 0;
     json_error_t error;
 
+    json_int_t format = json_integer_value(json_object_get(object, "format"));
+    if (format > HISTORY_FORMAT) { /* before the other members, which may be unknown here */
+        return refuse(r, CAIRN_FORMAT_NEWER " (format %lld; this one reads up to %d)", (long long)format,
+                      HISTORY_FORMAT);
+    }
     op->clock = "";
-    if (json_unpack_ex(object, &error, 0, "{s:s, s?s, s:I, s?I, s?I, s?b, s?o, s?o, s?o !}", "client", &op->client,
-                       "clock", &op->clock, "begin", &begin, "end", &end, "revision", &revision, "siblings", &siblings,
-                       "read", &read, "write", &write, "aborted", &aborted) != 0) {
+    if (json_unpack_ex(object, &error, 0, "{s:s, s?I, s?s, s:I, s?I, s?I, s?b, s?o, s?o, s?o !}", "client", &op->client,
+                       "format", &format, "clock", &op->clock, "begin", &begin, "end", &end, "revision", &revision,
+                       "siblings", &siblings, "read", &read, "write", &write, "aborted", &aborted) != 0) {
         return refuse(r, "%s", error.text);
     }
     size_t most = json_array_size(read) + json_array_size(write) + json_array_size(aborted);
 
+    if (json_array_size(write) > HISTORY_WRITES_MAX) {
+        return refuse(r, "it writes more than the limit of %d keys", HISTORY_WRITES_MAX);
+    }
     r->accesses = calloc(most + 1, sizeof *r->accesses);
     r->names = calloc(most + 1, sizeof *r->names);
     r->lists = (const char ***)calloc(most + 1, sizeof *r->lists);

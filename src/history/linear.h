@@ -18,10 +18,11 @@ typedef enum linear_kind { LINEAR_PUT = 1, LINEAR_GET, LINEAR_CAS, LINEAR_DELETE
 typedef enum linear_verdict {
     LINEAR_YES,
     LINEAR_NO,
-    LINEAR_UNDECIDED, /* not within so many steps */
+    LINEAR_UNDECIDED, /* not within so many steps or bytes */
     LINEAR_NO_MEMORY
 } linear_verdict;
 
+#define LINEAR_BYTES   (UINT64_C(384) << 20)
 #define LINEAR_NONE    0u         /* the number of "no value" */
 #define LINEAR_UNKNOWN UINT64_MAX /* an end: the outcome is not known */
 
@@ -37,6 +38,10 @@ typedef struct linear_item {
 void linear_sort(linear_item *items, size_t count);
 /* *steps counts down; at 0 it is LINEAR_UNDECIDED. */
 linear_verdict linear_search(const linear_item *items, size_t count, uint32_t initial, uint64_t *steps);
+/* The same with another limit than LINEAR_BYTES on the configurations that are remembered. A few
+ * for each item are remembered whatever the limit is, since even a sequential history needs them. */
+linear_verdict linear_search_within(const linear_item *items, size_t count, uint32_t initial, uint64_t *steps,
+                                    uint64_t bytes);
 
 /* The smallest span of time whose operations have no order. */
 typedef struct linear_span {

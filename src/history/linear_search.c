@@ -61,7 +61,8 @@ typedef struct search {
     configuration taken;
     configuration *seen; /* open addressing */
     size_t seen_count, seen_room;
-    bool failed; /* no memory */
+    uint64_t seen_bytes_max;
+    bool failed, too_large; /* failed: no memory; too_large: because of seen_bytes_max */
 } search;
 
 static uint64_t mix(uint64_t z)
@@ -89,7 +90,8 @@ static void put_seen(configuration *seen, size_t room, const configuration *one)
 
 static bool grow_seen(search *s)
 {
-    configuration *more = calloc(s->seen_room * 2, sizeof *more);
+    s->too_large = (uint64_t)s->seen_room * 3 * sizeof *s->seen > s->seen_bytes_max; /* the old and the new one */
+    configuration *more = s->too_large ? NULL : calloc(s->seen_room * 2, sizeof *more);
 
     if (more == NULL) {
         return false;
@@ -406,7 +408,15 @@ static void link_nodes(search *s, node **order, size_t used)
 
 linear_verdict linear_search(const linear_item *items, size_t count, uint32_t initial, uint64_t *steps)
 {
-    search s = {.value = initial, .seen_room = 256};
+    return linear_search_within(items, count, initial, steps, LINEAR_BYTES);
+}
+
+linear_verdict linear_search_within(const linear_item *items, size_t count, uint32_t initial, uint64_t *steps,
+                                    uint64_t bytes)
+{
+    const uint64_t sequential =
+        (uint64_t)count * 2 * 6 * sizeof(configuration); /* two an item; six places each at a doubling */
+    search s = {.value = initial, .seen_room = 256, .seen_bytes_max = bytes > sequential ? bytes : sequential};
     node **order = calloc(count * 2 + 1, sizeof(node *));
     linear_verdict verdict = LINEAR_NO_MEMORY;
 
@@ -423,5 +433,5 @@ linear_verdict linear_search(const linear_item *items, size_t count, uint32_t in
     free(s.guesses);
     free(s.stack);
     free(s.seen);
-    return verdict;
+    return s.too_large ? LINEAR_UNDECIDED : verdict;
 }

@@ -72,6 +72,7 @@ bool names_number(names *list, const char *text, uint32_t *number)
         if (copy == NULL) {
             return false;
         }
+        list->text_bytes += strlen(copy);
         list->texts[list->count++] = copy;
         list->table[at] = (uint32_t)list->count;
     }

@@ -13,6 +13,7 @@ typedef struct names {
     char **texts;
     uint32_t *table; /* number + 1 */
     size_t count, room, table_room;
+    uint64_t text_bytes;
 } names;
 
 /* Revisions and versions are counted together, in their order, once the history is ready: so any two
@@ -72,8 +73,9 @@ struct history {
     access *aborted; /* appends that were given up; by key, once it is ready */
     size_t aborted_count, aborted_room;
     bool has_lists;
-    subject *subjects; /* by key */
-    stamp *stamps;     /* that of version v is stamps[v]; the first one is 0 */
+    uint64_t search_bytes; /* 0: LINEAR_BYTES */
+    subject *subjects;     /* by key */
+    stamp *stamps;         /* that of version v is stamps[v]; the first one is 0 */
     size_t stamp_count;
     action *actions;
     access *accesses;  /* by key, once it is ready */

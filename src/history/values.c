@@ -90,14 +90,19 @@ static void judge(judging *j, const access *first, size_t count)
         }
     }
     linear_sort(j->items, count);
-    switch (linear_search(j->items, count, LINEAR_NONE, &j->steps)) {
+    uint64_t bytes = j->h->search_bytes == 0 ? LINEAR_BYTES : j->h->search_bytes;
+    switch (linear_search_within(j->items, count, LINEAR_NONE, &j->steps, bytes)) {
     case LINEAR_YES:
         break;
     case LINEAR_NO:
         explain(j, first->key, count);
         break;
     case LINEAR_UNDECIDED:
-        undecided(j, "too many operations at once on the key of line %llu", j->h->actions[first->action].line);
+        undecided(j,
+                  j->steps == 0
+                      ? "too many operations at once on the key of line %llu"
+                      : "too many operations at once on the key of line %llu: the search needs more than --memory",
+                  j->h->actions[first->action].line);
         break;
     case LINEAR_NO_MEMORY:
         j->answer->verdict = HISTORY_NO_MEMORY;

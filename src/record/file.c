@@ -1,6 +1,7 @@
 /* The file of a history: whole lines, appended under a lock. */
 #include "record/record.h"
 
+#include "base/format.h"
 #include "history/cut.h"
 
 #include <errno.h>
@@ -11,6 +12,22 @@
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
+
+cairn_status record_check_format(const char *path, cairn_error *error)
+{
+    static const char member[] = "\"format\":";
+    char head[4096] = "";
+    struct stat there;
+    int file = stat(path, &there) == 0 && S_ISREG(there.st_mode) ? open(path, O_RDONLY | O_CLOEXEC) : -1;
+
+    if (file >= 0) {
+        (void)!read(file, head, sizeof head - 1);
+        (void)close(file);
+    }
+    head[strcspn(head, "\n")] = '\0';
+    const char *found = strstr(head, member); /* within a string the quotes would be escaped */
+    return cairn_format_check(path, found == NULL ? 1 : cairn_format_after(found, member), HISTORY_FORMAT, error);
+}
 
 int record_open(const char *path, int *file)
 {

@@ -1,6 +1,7 @@
 /* A line of a history: who did it and when, and what that was in the store. */
 #include "record/record.h"
 
+#include "history/cut.h"
 #include "sealed/json.h"
 
 #include <stdio.h>
@@ -61,7 +62,8 @@ void record_name_client(record_client *client, pid_t pid, uint64_t handle)
 
 json_t *record_line(const record_client *client, uint64_t begin)
 {
-    return json_pack("{s:s, s:s, s:I}", "client", client->name, "clock", client->clock, "begin", (json_int_t)begin);
+    return json_pack("{s:s, s:i, s:s, s:I}", "client", client->name, "format", HISTORY_FORMAT, "clock", client->clock,
+                     "begin", (json_int_t)begin);
 }
 
 /* --- the store --- */

@@ -21,6 +21,8 @@ typedef struct record_client {
 
 /* --- file.c. Functions that return int: 0, or an errno. --- */
 
+/* CAIRN_E_VERSION if the first line of the file is of a newer format: do not append to it. */
+cairn_status record_check_format(const char *path, cairn_error *error);
 int record_open(const char *path, int *file);
 /* All of the line or nothing. Frees it; NULL is ENOMEM. */
 int record_append(int file, struct json_t *line);

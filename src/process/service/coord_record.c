@@ -32,6 +32,10 @@ cairn_status recorder_open(cairn_process *p, recorder **out, cairn_error *error)
     if (r == NULL) {
         return cairn_fail(error, CAIRN_E_NOMEM, CAIRN_ENV_RECORD ": out of memory");
     }
+    if (record_check_format(path, error) != CAIRN_OK) {
+        free(r);
+        return CAIRN_E_VERSION;
+    }
     int fault = record_open(path, &r->file);
 
     if (fault != 0) {
