@@ -1,4 +1,5 @@
 /* The thread that drives while the job computes. */
+#include "process/runtime/gate.h"
 #include "process/runtime/runtime_parts.h"
 
 #include <errno.h>
@@ -16,21 +17,6 @@
 #define PERIOD_MS       5
 #define PERIOD_BUSY_MS  1
 #define PERIOD_SPARE_MS 100 /* its own thread looks after all */
-
-static bool driver_enter(cairn_process *p)
-{
-    atomic_store_explicit(&p->gate.wanted, 1, memory_order_seq_cst);
-    if (p->gate.fence) {
-        atomic_thread_fence(memory_order_seq_cst);
-    } else {
-        (void)syscall(SYS_membarrier, MEMBARRIER_CMD_PRIVATE_EXPEDITED, 0, 0);
-    }
-    if (atomic_load_explicit(&p->gate.inside, memory_order_acquire) == 0) {
-        return true;
-    }
-    atomic_store_explicit(&p->gate.wanted, 0, memory_order_release);
-    return false;
-}
 
 /* Sleeps for a period, or until somebody wants the thread. false: the period is over. */
 static bool sleep_a_while(cairn_process *p)
@@ -56,11 +42,11 @@ static void *driver_main(void *argument)
 
         /* A job that has driven since the last round does without help, unless somebody asked for
          * it. */
-        if ((atomic_exchange_explicit(&p->gate.is_due, true, memory_order_relaxed) || woken) && driver_enter(p)) {
+        if ((atomic_exchange_explicit(&p->gate.is_due, true, memory_order_relaxed) || woken) && cairn_gate_borrow(p)) {
             if (p->fatal == CAIRN_OK || p->fatal == CAIRN_E_ROLLBACK) {
                 cairn_drive(p);
             }
-            atomic_store_explicit(&p->gate.wanted, 0, memory_order_release);
+            cairn_gate_return(p);
         } else if (woken) { /* the job's thread is in a call, where it may sleep */
             cairn_link_rouse(p->link);
         }

@@ -38,7 +38,7 @@
  * The driver thread pays for the order of memory with a membarrier system call. */
 typedef struct cairn_gate {
     atomic_int inside;  /* the job's thread is in     */
-    atomic_int wanted;  /* the driver thread is, or wants to be */
+    atomic_int wanted;  /* another thread is in, wants to be, or has been (gate.c) */
     bool fence;         /* there is no membarrier: the job's thread pays for the order */
     atomic_bool is_due; /* timers are to be looked at */
 } cairn_gate;

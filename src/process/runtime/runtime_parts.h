@@ -1,6 +1,7 @@
 /* What only the files of runtime/ know. A file calls only those above it.
  *
- *   self.c         who this process is, how it stands, its clocks; the gate
+ *   gate.c         the gate, for threads other than that of the job
+ *   self.c         who this process is, how it stands, its clocks
  *   wake.c         what wakes the driver thread
  *   writer.c       the thread that makes things durable
  *   tracing.c      what the trace is told

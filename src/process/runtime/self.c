@@ -6,7 +6,6 @@
 #include "process/runtime/tracing.h"
 #include <cairn/clock.h>
 
-#include <sched.h>
 #include <stdarg.h>
 #include <string.h>
 
@@ -16,19 +15,6 @@ double cairn_now(void)
 
     clock_gettime(CLOCK_MONOTONIC, &t);
     return (double)t.tv_sec + (double)t.tv_nsec * 1e-9;
-}
-
-/* The driver thread is in, or on its way: let it finish. */
-void cairn_enter_slowly(cairn_process *p)
-{
-    do {
-        atomic_store_explicit(&p->gate.inside, 0, memory_order_release);
-        while (atomic_load_explicit(&p->gate.wanted, memory_order_acquire) != 0) {
-            sched_yield();
-        }
-        atomic_store_explicit(&p->gate.inside, 1, memory_order_relaxed);
-        atomic_thread_fence(memory_order_seq_cst);
-    } while (atomic_load_explicit(&p->gate.wanted, memory_order_acquire) != 0);
 }
 
 /* The wait that was written down (standstill.c) is over. */
