@@ -51,7 +51,7 @@ int MPI_Init(int *argc, char ***argv)
 
 int MPI_Finalize(void)
 {
-    communicator_delete_attributes_of_self();
+    communicator_delete_last_attributes();
     request_finish_left();
     back_end();
     time_of_life = AFTER;

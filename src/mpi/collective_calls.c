@@ -37,18 +37,16 @@ schedule *collective_begin_within(const char *call, MPI_Comm comm, int count, in
 static schedule *begin_rooted(const char *call, MPI_Comm comm, int count, MPI_Datatype own, MPI_Datatype roots,
                               int root, int *code)
 {
-    if (own == MPI_DATATYPE_NULL || roots == MPI_DATATYPE_NULL) {
-        const communicator *c = communicator_of(comm, call);
+    const communicator *c = communicator_of(comm, call);
 
-        if (c == NULL) {
-            *code = MPI_ERR_COMM;
-            return NULL;
-        }
-        if ((own == MPI_DATATYPE_NULL && root >= 0) ||
-            (roots == MPI_DATATYPE_NULL && root == (c->local != NULL ? MPI_ROOT : c->rank))) {
-            *code = communicator_error(c, MPI_ERR_TYPE, call);
-            return NULL;
-        }
+    if (c == NULL) {
+        *code = MPI_ERR_COMM;
+        return NULL;
+    }
+    if ((root >= 0 && fault_is_bad_type(own)) ||
+        (root == (c->local != NULL ? MPI_ROOT : c->rank) && fault_is_bad_type(roots))) {
+        *code = communicator_error(c, MPI_ERR_TYPE, call);
+        return NULL;
     }
     return collective_begin(call, comm, count, root, code);
 }
@@ -57,7 +55,7 @@ static schedule *begin_rooted(const char *call, MPI_Comm comm, int count, MPI_Da
 static schedule *begin_mutual(const char *call, MPI_Comm comm, int count, const void *in, MPI_Datatype in_type,
                               MPI_Datatype out_type, int *code)
 {
-    const bool lacks_in_type = in != MPI_IN_PLACE && in_type == MPI_DATATYPE_NULL;
+    const bool lacks_in_type = in != MPI_IN_PLACE && fault_is_bad_type(in_type);
 
     return begin_rooted(call, comm, count, lacks_in_type ? in_type : out_type, UNUSED_TYPE, 0, code);
 }

@@ -6,13 +6,14 @@
 /* Else some processes would get an error, and some none: those that have nothing to add up. */
 static bool is_right(const char *call, MPI_Datatype type, MPI_Op op, MPI_Comm comm, int *code)
 {
+    const int error = fault_is_bad_type(type) ? MPI_ERR_TYPE : types_reducible(type, op) ? MPI_SUCCESS : MPI_ERR_OP;
     const communicator *c;
 
-    if (types_reducible(type, op)) {
+    if (error == MPI_SUCCESS) {
         return true;
     }
     c = communicator_of(comm, call);
-    *code = c == NULL ? MPI_ERR_COMM : communicator_error(c, MPI_ERR_OP, call);
+    *code = c == NULL ? MPI_ERR_COMM : communicator_error(c, error, call);
     return false;
 }
 

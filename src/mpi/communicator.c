@@ -1,8 +1,15 @@
 /* Communicators: their members, their contexts, and what MPI keeps of them.
  *
- * A program's handle is a real one of MPI's, of a communicator of this process alone, so that MPI
- * itself keeps attributes, names and error handlers. MPI_COMM_WORLD has a stand-in for that. */
+ * A program's handle is a real one of Open MPI's, of a communicator of this process alone, so that
+ * Open MPI keeps names, hints and error handlers. MPI_COMM_WORLD is used in the same way.
+ *
+ * A communicator's number gives it two contexts. Numbers are in three ranges:
+ *
+ *     0 .. BLOCK                agreed on and reused; they fit the word of a short message
+ *     BLOCK .. + LATE_NUMBERS   a share for each process, given out without agreement, never reused
+ *     above                     agreed on and reused, once the first range is full */
 #include "mpi/communicator.h"
+#include "mpi/attribute.h"
 #include "mpi/collective.h"
 #include "mpi/schedule.h"
 
@@ -11,16 +18,19 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define COMMUNICATORS 1024 /* at the same time: message.c has 11 bits for two contexts of each */
-#define WORDS         (COMMUNICATORS / 64)
-#define LATE_NUMBERS  (1U << 30)       /* beyond those: of MPI_Comm_idup, a share for each process */
-#define NO_CONTEXT    (UINT32_MAX - 1) /* of no number */
+#define BLOCK        1024 /* numbers that one round of agreement covers */
+#define BLOCK_WORDS  (BLOCK / 64)
+#define LATE_NUMBERS (1U << 30)
+#define NO_CONTEXT   (UINT32_MAX - 1)
+#define NO_NUMBER    (NO_CONTEXT / 2)
+#define LISTS        509 /* a prime */
 
-static communicator *all;
-static communicator *newest; /* the one that was asked for last */
+static communicator *lists[LISTS]; /* by the hash of their handles */
+static communicator *newest;       /* the one that was asked for last */
 static communicator *world;
-static uint64_t taken[WORDS]; /* a bit for each communicator's number */
-static uint32_t late;         /* numbers of this process's share that are used up */
+static uint64_t *taken; /* a bit for each number that is agreed on, in whole blocks */
+static size_t taken_words;
+static uint32_t late; /* numbers of this process's share that are used up */
 static uint32_t late_at_start;
 static bool late_alone; /* there are no others: see agree_on_number */
 
@@ -29,13 +39,59 @@ static void *memory(size_t bytes)
     return memset(back_memory(bytes), 0, bytes);
 }
 
-static communicator *add(MPI_Comm handle, MPI_Comm own, uint32_t number, int size, const uint32_t *members)
+/* The local group of an intercommunicator has no handle, and is listed by its own address. */
+static communicator **list_of(const void *key)
+{
+    return &lists[(uintptr_t)key / 16 % LISTS];
+}
+
+static communicator **list_with(const communicator *c)
+{
+    return c->own == MPI_COMM_NULL ? list_of(c) : list_of(c->own);
+}
+
+/* The communicator after `c` in no particular order, or the first one after NULL. */
+static communicator *next_after(const communicator *c)
+{
+    communicator *next = c == NULL ? NULL : c->next;
+
+    for (communicator **list = c == NULL ? lists : list_with(c) + 1; next == NULL && list < lists + LISTS; list++) {
+        next = *list;
+    }
+    return next;
+}
+
+static uint64_t *block_at(size_t first_word)
+{
+    if (first_word == taken_words) {
+        uint64_t *more = memory((taken_words + BLOCK_WORDS) * sizeof *more);
+
+        if (taken_words > 0) {
+            memcpy(more, taken, taken_words * sizeof *more);
+        }
+        free(taken);
+        taken = more;
+        taken_words += BLOCK_WORDS;
+    }
+    return taken + first_word;
+}
+
+static void mark_number(uint32_t number, bool is_taken)
+{
+    const uint32_t index = number < BLOCK ? number : number - LATE_NUMBERS;
+    const uint64_t bit = UINT64_C(1) << index % 64;
+
+    if (number < BLOCK || (number >= BLOCK + LATE_NUMBERS && number != NO_NUMBER)) {
+        taken[index / 64] = is_taken ? taken[index / 64] | bit : taken[index / 64] & ~bit;
+    }
+}
+
+static communicator *add(MPI_Comm own, uint32_t number, int size, const uint32_t *members)
 {
     const uint32_t processes = back_count();
     communicator *c = memory(sizeof *c);
 
-    *c = (communicator){
-        .next = all, .handle = handle, .own = own, .context = 2 * number, .size = size, .peers = size, .users = 1};
+    *c = (communicator){.own = own, .context = 2 * number, .size = size, .peers = size, .users = 1};
     c->members = memory((size_t)size * sizeof *c->members);
     c->ranks = memory(processes * sizeof *c->ranks);
     for (uint32_t i = 0; i < processes; i++) {
@@ -46,55 +102,41 @@ static communicator *add(MPI_Comm handle, MPI_Comm own, uint32_t number, int siz
         c->ranks[members[i]] = i;
     }
     c->rank = c->ranks[back_id()];
-    if (number < COMMUNICATORS) {
-        taken[number / 64] |= UINT64_C(1) << number % 64;
-    }
-    all = c;
+    mark_number(number, true);
+    c->next = *list_with(c);
+    *list_with(c) = c;
     return c;
-}
-
-/* MPI_Finalize deletes the attributes of MPI_COMM_SELF first, the newest before the others. So the
- * oldest one of all is followed by those of MPI_COMM_WORLD. */
-static int end_world(MPI_Comm self, int key, void *value, void *extra)
-{
-    MPI_Comm stand_in = world->own;
-
-    (void)self;
-    (void)key;
-    (void)value;
-    (void)extra;
-    return PMPI_Comm_free(&stand_in);
 }
 
 void communicator_begin(void)
 {
-    int key;
     const uint32_t self = back_id();
     const uint32_t count = back_count();
     uint32_t *everybody = memory(count * sizeof *everybody);
-    MPI_Comm stand_in;
 
     for (uint32_t i = 0; i < count; i++) {
         everybody[i] = i;
     }
-    back_mpi_begin();
-    (void)PMPI_Comm_dup(MPI_COMM_SELF, &stand_in);
-    back_mpi_end();
-    (void)PMPI_Comm_set_name(stand_in, "MPI_COMM_WORLD");
-    (void)PMPI_Comm_set_errhandler(stand_in, MPI_ERRORS_ARE_FATAL);
-    world = newest = add(MPI_COMM_WORLD, stand_in, 0, (int)count, everybody);
-    (void)add(MPI_COMM_SELF, MPI_COMM_SELF, 1, 1, &self);
-    (void)PMPI_Comm_create_keyval(MPI_COMM_NULL_COPY_FN, end_world, &key, NULL);
-    (void)PMPI_Comm_set_attr(MPI_COMM_SELF, key, NULL);
+    (void)block_at(0);
+    world = newest = add(MPI_COMM_WORLD, 0, (int)count, everybody);
+    (void)add(MPI_COMM_SELF, 1, 1, &self);
     free(everybody);
     fault_begin();
 }
 
+void communicator_delete_last_attributes(void)
+{
+    ENTER;
+
+    (void)attribute_delete_all((attribute_owner){communicator_of(MPI_COMM_SELF, "MPI_Finalize"), MPI_WIN_NULL}, true);
+    (void)attribute_delete_all((attribute_owner){world, MPI_WIN_NULL}, true);
+}
+
 static communicator *find(MPI_Comm handle)
 {
-    communicator *c = handle == MPI_COMM_NULL ? NULL : all;
+    communicator *c = handle == MPI_COMM_NULL ? NULL : *list_of(handle);
 
-    while (c != NULL && c->handle != handle && c->own != handle) {
+    while (c != NULL && (c->own != handle || c->freed)) {
         c = c->next;
     }
     return c;
@@ -115,7 +157,7 @@ communicator *communicator_of(MPI_Comm handle, const char *call)
 {
     communicator *c;
 
-    if (newest != NULL && newest->handle == handle) {
+    if (newest != NULL && newest->own == handle) {
         return newest;
     }
     c = find(handle);
@@ -147,7 +189,7 @@ communicator *communicator_within(MPI_Comm handle, const char *call)
 
 bool communicator_has(uint32_t context)
 {
-    for (const communicator *c = all; c != NULL; c = c->next) {
+    for (const communicator *c = next_after(NULL); c != NULL; c = next_after(c)) {
         if (c->context == (context & ~1U)) {
             return true;
         }
@@ -155,17 +197,10 @@ bool communicator_has(uint32_t context)
     return false;
 }
 
-static void free_number(const communicator *c)
-{
-    if (c->context / 2 < COMMUNICATORS) {
-        taken[c->context / 128] &= ~(UINT64_C(1) << c->context / 2 % 64);
-    }
-}
-
 void communicator_started(void)
 {
     late_at_start = late;
-    for (communicator *c = all; c != NULL; c = c->next) {
+    for (communicator *c = next_after(NULL); c != NULL; c = next_after(c)) {
         c->of_start = true;
         c->calls_at_start = c->calls;
     }
@@ -175,11 +210,11 @@ void communicator_undone(void)
 {
     newest = world;
     late = late_at_start;
-    for (communicator *c = all; c != NULL; c = c->next) {
+    for (communicator *c = next_after(NULL); c != NULL; c = next_after(c)) {
         c->calls = c->calls_at_start;
         if (!c->of_start && !c->is_void) {
             c->is_void = true; /* until the program frees it */
-            free_number(c);
+            mark_number(c->context / 2, false);
             c->context = NO_CONTEXT;
         }
     }
@@ -187,18 +222,21 @@ void communicator_undone(void)
 
 void communicator_leave(communicator *c)
 {
-    communicator **at = &all;
+    communicator **at;
     communicator *local = c->local;
 
     if (--c->users > 0) {
         return;
     }
-    while (*at != c) {
-        at = &(*at)->next;
+    for (at = list_with(c); *at != c; at = &(*at)->next) {
     }
     *at = c->next;
-    newest = world;
-    free_number(c);
+    if (c->own != MPI_COMM_NULL) { /* only now, since errors of requests go to its handler */
+        back_mpi_begin();
+        (void)PMPI_Comm_free(&c->own);
+        back_mpi_end();
+    }
+    mark_number(c->context / 2, false);
     free(c->members);
     free(c->ranks);
     free(c->grid);
@@ -207,23 +245,6 @@ void communicator_leave(communicator *c)
     if (local != NULL) {
         communicator_leave(local);
     }
-}
-
-/* ---------------------------------------------------------------- errors */
-
-int communicator_error(const communicator *c, int code, const char *call)
-{
-    MPI_Comm own = c->own != MPI_COMM_NULL ? c->own : world->own;
-    MPI_Errhandler handler;
-
-    (void)PMPI_Comm_get_errhandler(own, &handler);
-    if (fault_is_fatal(handler)) {
-        fault_end(code, call);
-    }
-    /* MPI_COMM_WORLD has the handler of its stand-in, and is the handle that the program knows. */
-    (void)PMPI_Comm_call_errhandler(own == world->own ? MPI_COMM_WORLD : own, code);
-    (void)PMPI_Errhandler_free(&handler);
-    return code;
 }
 
 /* ---------------------------------------------------------------- making new ones */
@@ -236,7 +257,7 @@ static uint32_t late_number(void)
     if (late == share) {
         back_stop(CAIRN_EXIT_FAILURE, "too many communicators in this launch");
     }
-    return COMMUNICATORS + back_id() * share + late++;
+    return BLOCK + back_id() * share + late++;
 }
 
 void communicator_threads(bool many)
@@ -247,70 +268,99 @@ void communicator_threads(bool many)
     late_alone = all_many != 0;
 }
 
-/* The lowest number that is free on all processes of `parent`. With threads it may be taken before
- * all have agreed, so rank 0 gives a late one. */
-static uint32_t agree_on_number(communicator *parent)
+/* The lowest number that is free on all processes of `parent`, or NO_NUMBER if one of them has
+ * `failed`. With threads it may be taken before all have agreed, so rank 0 gives a late one. */
+static uint32_t agree_on_number(communicator *parent, bool failed)
 {
-    uint64_t used[WORDS];
+    uint64_t words[1 + BLOCK_WORDS] = {failed};
+    uint64_t *used = words + 1;
 
     if (late_alone) {
-        uint32_t number = parent->rank == 0 ? late_number() : 0;
-        schedule *s = schedule_new(parent);
-
-        collective_broadcast(s, &number, 1, MPI_UINT32_T, 0);
-        (void)schedule_do(s, "making a communicator");
-        return number;
+        used[0] = parent->rank == 0 ? late_number() : 0;
+        collective_union(parent, words, 2);
+        return words[0] != 0 ? NO_NUMBER : (uint32_t)used[0];
     }
-    memcpy(used, taken, sizeof used);
-    collective_union(parent, used, WORDS);
-    for (uint32_t i = 0; i < COMMUNICATORS; i++) {
-        if ((used[i / 64] >> i % 64 & 1) == 0) {
-            return i;
+    for (uint32_t first = 0;; first += BLOCK) {
+        memcpy(used, block_at(first / 64), BLOCK_WORDS * sizeof *used);
+        collective_union(parent, words, 1 + BLOCK_WORDS);
+        if (words[0] != 0) {
+            return NO_NUMBER;
+        }
+        for (uint32_t i = 0; i < BLOCK_WORDS; i++) {
+            if (used[i] != UINT64_MAX) {
+                return (first == 0 ? 0 : LATE_NUMBERS + first) + 64 * i + (uint32_t)__builtin_ctzll(~used[i]);
+            }
         }
     }
-    back_stop(CAIRN_EXIT_FAILURE, "more than 1024 communicators at the same time");
 }
 
-/* A communicator of MPI's, of this process alone, with the error handler of `parent`. */
-static MPI_Comm make_own(const communicator *parent, bool attributes)
+/* A handle with the error handler of `parent`, or MPI_COMM_NULL if Open MPI has none left. */
+static MPI_Comm make_handle(const communicator *parent)
 {
-    MPI_Errhandler handler;
     MPI_Comm own;
+    int code;
 
     back_mpi_begin();
-    if (attributes) {
-        (void)PMPI_Comm_dup(parent->own, &own);
-    } else {
-        (void)PMPI_Comm_split(MPI_COMM_SELF, 0, 0, &own);
-    }
+    code = PMPI_Comm_split(fault_quiet(), 0, 0, &own);
     back_mpi_end();
-    (void)PMPI_Comm_get_errhandler(parent->own, &handler);
-    (void)PMPI_Comm_set_errhandler(own, handler);
-    (void)PMPI_Errhandler_free(&handler);
+    if (code != MPI_SUCCESS) {
+        return MPI_COMM_NULL;
+    }
+    fault_inherit(parent->own, own);
     return own;
+}
+
+/* Collective over `among`. *made is NULL after an error, and if `peers` is empty. */
+static int create(const char *call, communicator *among, const communicator *parent, int peers, const uint32_t *members,
+                  communicator **made)
+{
+    MPI_Comm own = peers == 0 ? MPI_COMM_NULL : make_handle(parent);
+    const uint32_t number = agree_on_number(among, peers > 0 && own == MPI_COMM_NULL);
+
+    *made = own == MPI_COMM_NULL ? NULL : add(own, number, peers, members);
+    if (number != NO_NUMBER) {
+        return MPI_SUCCESS;
+    }
+    if (*made != NULL) {
+        communicator_leave(*made);
+        *made = NULL;
+    }
+    return communicator_error(parent, MPI_ERR_NO_MEM, call);
+}
+
+int communicator_create(const char *call, communicator *parent, int size, const uint32_t *members, MPI_Comm *out)
+{
+    communicator *made;
+    const int code = create(call, parent, parent, size, members, &made);
+
+    *out = made == NULL ? MPI_COMM_NULL : made->own;
+    return code;
 }
 
 MPI_Comm communicator_make(communicator *parent, int size, const uint32_t *members, bool attributes)
 {
-    const uint32_t number = agree_on_number(parent);
-    MPI_Comm own;
+    MPI_Comm made;
+    const int code = communicator_create("making a window", parent, size, members, &made);
 
-    if (size == 0) {
-        return MPI_COMM_NULL;
+    (void)attributes;
+    if (code != MPI_SUCCESS) {
+        fault_end(code, "making a window");
     }
-    own = make_own(parent, attributes);
-    (void)add(own, own, number, size, members);
-    return own;
+    return made;
 }
 
 communicator *communicator_numbered_later(const communicator *c, schedule *s)
 {
-    MPI_Comm own = make_own(c, true);
-    communicator *made = add(own, own, LATE_NUMBERS, c->peers, c->members);
+    MPI_Comm own = make_handle(c);
+    communicator *made;
 
+    if (own == MPI_COMM_NULL) { /* the others cannot be told without a wait */
+        fault_end(MPI_ERR_NO_MEM, "MPI_Comm_idup");
+    }
+    made = add(own, NO_NUMBER, c->peers, c->members);
     made->context = 2 * late_number();
     if (c->local != NULL) {
-        made->local = add(MPI_COMM_NULL, MPI_COMM_NULL, LATE_NUMBERS, c->size, c->local->members);
+        made->local = add(MPI_COMM_NULL, NO_NUMBER, c->size, c->local->members);
         made->size = c->size;
         made->rank = c->rank;
     }
@@ -344,28 +394,27 @@ void communicator_forget(communicator *among)
     free(among);
 }
 
-MPI_Comm communicator_make_inter(communicator *among, const communicator *parent, const side *mine, const side *theirs,
-                                 bool attributes)
+int communicator_create_inter(const char *call, communicator *among, const communicator *parent, const side *mine,
+                              const side *theirs, MPI_Comm *out)
 {
-    const uint32_t number = agree_on_number(among);
     communicator *c;
-    MPI_Comm own;
+    const int code = create(call, among, parent, mine->size == 0 ? 0 : theirs->size, theirs->members, &c);
 
-    if (mine->size == 0 || theirs->size == 0) {
-        return MPI_COMM_NULL;
+    *out = MPI_COMM_NULL;
+    if (c != NULL) {
+        c->local = add(MPI_COMM_NULL, c->context / 2, mine->size, mine->members);
+        c->size = c->local->size;
+        c->rank = c->local->rank;
+        *out = c->own;
     }
-    own = make_own(parent, attributes);
-    c = add(own, own, number, theirs->size, theirs->members);
-    c->local = add(MPI_COMM_NULL, MPI_COMM_NULL, number, mine->size, mine->members);
-    c->size = c->local->size;
-    c->rank = c->local->rank;
-    return own;
+    return code;
 }
 
 int MPI_Comm_free(MPI_Comm *handle)
 {
     ENTER;
     communicator *c = find(*handle);
+    int code;
 
     if (c == NULL || !c->is_void) {
         c = communicator_of(*handle, "MPI_Comm_free");
@@ -373,13 +422,13 @@ int MPI_Comm_free(MPI_Comm *handle)
     if (c == NULL) {
         return MPI_ERR_COMM;
     }
-    if (c->own == MPI_COMM_SELF || c == world) {
-        return communicator_error(c, MPI_ERR_COMM, "MPI_Comm_free");
+    code = c->own == MPI_COMM_SELF || c == world ? MPI_ERR_COMM
+                                                 : attribute_delete_all((attribute_owner){c, MPI_WIN_NULL}, false);
+    if (code != MPI_SUCCESS) {
+        return communicator_error(c, code, "MPI_Comm_free");
     }
-    c->handle = MPI_COMM_NULL; /* requests may still use it */
-    back_mpi_begin();
-    (void)PMPI_Comm_free(&c->own);
-    back_mpi_end();
+    c->freed = true;
+    newest = world;
     *handle = MPI_COMM_NULL;
     communicator_leave(c);
     return MPI_SUCCESS;

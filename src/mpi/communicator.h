@@ -10,13 +10,15 @@ typedef struct side {
     uint32_t *members;
 } side;
 
-/* Collective over `parent`. size 0: this process is in none. attributes: MPI copies those of
- * `parent`. */
-MPI_Comm communicator_make(communicator *parent, int size, const uint32_t *members, bool attributes);
+/* Collective over `parent`. size 0: this process is in none, and gets MPI_COMM_NULL. All processes get
+ * an error, through the handler of `parent`, if Open MPI has no handle left on one of them. */
+int communicator_create(const char *call, communicator *parent, int size, const uint32_t *members, MPI_Comm *out);
 /* The same with two sides. None is made if one of them is empty. `among` has the processes of both
  * at least. */
-MPI_Comm communicator_make_inter(communicator *among, const communicator *parent, const side *mine, const side *theirs,
-                                 bool attributes);
+int communicator_create_inter(const char *call, communicator *among, const communicator *parent, const side *mine,
+                              const side *theirs, MPI_Comm *out);
+/* For a window: a failure ends the program. */
+MPI_Comm communicator_make(communicator *parent, int size, const uint32_t *members, bool attributes);
 /* A duplicate, without a wait: `s` gives all the same number for it. */
 communicator *communicator_numbered_later(const communicator *c, schedule *s);
 
@@ -27,11 +29,14 @@ void communicator_forget(communicator *among);
 
 /* fault.c: in MPI_Init. */
 void fault_begin(void);
-/* What stands for this error handler on MPI_COMM_WORLD and MPI_COMM_SELF themselves. */
-MPI_Errhandler fault_handler(MPI_Errhandler asked);
-/* The other way: what the program is told of that of `own`. */
-void fault_show(MPI_Comm own, MPI_Errhandler *handler);
-bool fault_is_fatal(MPI_Errhandler handler);
+/* A communicator of Open MPI's with this process alone, on which errors are returned. */
+MPI_Comm fault_quiet(void);
+/* A reference to MPI_ERRORS_ARE_FATAL that the program may free. */
+MPI_Errhandler fault_predefined(void);
+void fault_inherit(MPI_Comm parent, MPI_Comm child);
+/* Calls the error handler of a file, or of MPI_FILE_NULL, and returns the code. */
+int fault_on_file(MPI_File file, int code, const char *call);
+/* MPI_ERRORS_ARE_FATAL: prints the error and ends the run, which is not restarted. */
 _Noreturn void fault_end(int code, const char *call);
 
 /* Tags: those of MPI_Comm_create_group are lower. */

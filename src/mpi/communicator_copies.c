@@ -1,4 +1,5 @@
 /* Communicators that are made out of others: duplicates and parts. */
+#include "mpi/attribute.h"
 #include "mpi/collective.h"
 #include "mpi/communicator.h"
 #include "mpi/schedule.h"
@@ -35,24 +36,42 @@ static void asked(const communicator *c, const everybody *e)
 
 /* ---------------------------------------------------------------- duplicates */
 
+/* A copy callback has failed: the duplicate is freed, with the attributes that it has got. */
+static int discard(const char *call, const communicator *original, int code, MPI_Comm *duplicate)
+{
+    (void)attribute_delete_all((attribute_owner){communicator_of(*duplicate, call), MPI_WIN_NULL}, true);
+    (void)MPI_Comm_free(duplicate);
+    return communicator_error(original, code, call);
+}
+
+/* The duplicate has its context before the first callback runs, which may make communicators. */
 int MPI_Comm_dup(MPI_Comm handle, MPI_Comm *out)
 {
     ENTER;
-    communicator *c = communicator_of(handle, "MPI_Comm_dup");
-    everybody e;
+    const char *call = "MPI_Comm_dup";
+    communicator *c = communicator_of(handle, call);
+    communicator *made;
+    int code;
 
     if (c == NULL) {
         return MPI_ERR_COMM;
     }
     if (c->local == NULL) {
-        *out = communicator_make(c, c->size, c->members, true);
-        topology_copy(c, communicator_of(*out, "MPI_Comm_dup"));
-        return MPI_SUCCESS;
+        code = communicator_create(call, c, c->size, c->members, out);
+    } else {
+        const everybody e = ask(c);
+
+        code = communicator_create_inter(call, e.all, c, &(side){c->size, c->local->members},
+                                         &(side){c->peers, c->members}, out);
+        asked(c, &e);
     }
-    e = ask(c);
-    *out = communicator_make_inter(e.all, c, &(side){c->size, c->local->members}, &(side){c->peers, c->members}, true);
-    asked(c, &e);
-    return MPI_SUCCESS;
+    if (code != MPI_SUCCESS) {
+        return code;
+    }
+    made = communicator_of(*out, call);
+    topology_copy(c, made);
+    code = attribute_copy_all(c, made);
+    return code == MPI_SUCCESS ? code : discard(call, c, code, out);
 }
 
 int MPI_Comm_idup(MPI_Comm handle, MPI_Comm *out, MPI_Request *done)
@@ -61,6 +80,7 @@ int MPI_Comm_idup(MPI_Comm handle, MPI_Comm *out, MPI_Request *done)
     communicator *c = communicator_of(handle, "MPI_Comm_idup");
     communicator *made;
     schedule *s;
+    int code;
 
     if (c == NULL) {
         return MPI_ERR_COMM;
@@ -69,7 +89,13 @@ int MPI_Comm_idup(MPI_Comm handle, MPI_Comm *out, MPI_Request *done)
     made = communicator_numbered_later(c, s);
     topology_copy(c, made);
     *out = made->own;
-    return schedule_begin(s, done);
+    (void)schedule_begin(s, done);
+    code = attribute_copy_all(c, made);
+    if (code != MPI_SUCCESS) {
+        (void)MPI_Wait(done, MPI_STATUS_IGNORE); /* the schedule writes into the duplicate */
+        return discard("MPI_Comm_idup", c, code, out);
+    }
+    return MPI_SUCCESS;
 }
 
 /* ---------------------------------------------------------------- parts */
@@ -117,6 +143,7 @@ int MPI_Comm_split(MPI_Comm handle, int color, int key, MPI_Comm *out)
     side own;
     side other;
     int *told;
+    int code;
 
     if (c == NULL) {
         return MPI_ERR_COMM;
@@ -129,14 +156,14 @@ int MPI_Comm_split(MPI_Comm handle, int color, int key, MPI_Comm *out)
     collective_tell(e.all, mine, 2, told);
     own = choose(e.all, e.first, e.last, told, color);
     if (c->local == NULL) {
-        *out = communicator_make(c, own.size, own.members, false);
+        code = communicator_create("MPI_Comm_split", c, own.size, own.members, out);
     } else {
         other = choose(e.all, e.other_first, e.other_last, told, color);
-        *out = communicator_make_inter(e.all, c, &own, &other, false);
+        code = communicator_create_inter("MPI_Comm_split", e.all, c, &own, &other, out);
         free(other.members);
     }
     free(own.members);
     free(told);
     asked(c, &e);
-    return MPI_SUCCESS;
+    return code;
 }

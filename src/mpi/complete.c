@@ -2,6 +2,7 @@
 #include "mpi/front.h"
 
 #include <stdbool.h>
+#include <stdlib.h>
 
 static request *of(MPI_Request handle)
 {
@@ -19,6 +20,7 @@ static void set_empty(MPI_Status *status)
     if (status != MPI_STATUS_IGNORE) {
         status->MPI_SOURCE = MPI_ANY_SOURCE;
         status->MPI_TAG = MPI_ANY_TAG;
+        status->MPI_ERROR = MPI_SUCCESS;
         status->_ucount = 0;
         status->_cancelled = 0;
     }
@@ -29,22 +31,49 @@ static MPI_Status *status_at(MPI_Status *statuses, int at)
     return statuses == MPI_STATUSES_IGNORE ? MPI_STATUS_IGNORE : &statuses[at];
 }
 
-/* The end of a complete request. Its error; call: the one to be named to the
- * error handler, if there is no array of statuses for it. */
+/* Fills in the status of a complete request, and returns its error. */
+static int outcome_of(const request *r, MPI_Status *status)
+{
+    request_status(r, status);
+    return r->kind == REQUEST_GENERAL ? general_query(r->general, status) : r->error;
+}
+
+/* Ends a complete request and returns its error, which goes to the handler of its communicator unless
+ * `call` is NULL. */
 static int end(MPI_Request *handle, MPI_Status *status, const char *call)
 {
-    request *r = of(*handle);
-    const int error = r->error == MPI_SUCCESS || call == NULL ? r->error : communicator_error(r->on, r->error, call);
+    const request *r = of(*handle);
+    int error = outcome_of(r, status);
 
-    request_status(r, status);
+    if (r->kind == REQUEST_GENERAL) {
+        const int released = general_release(r->general);
+
+        error = released == MPI_SUCCESS ? error : released;
+    }
+    if (error != MPI_SUCCESS && call != NULL) {
+        (void)communicator_error(r->on, error, call);
+    }
     request_end(handle);
     return error;
 }
 
-/* Of calls with an array of statuses. */
-static int in_statuses(bool wrong, const char *call)
+/* The same for a call with an array of statuses. The handler is called for its first error only, after
+ * which *result is MPI_ERR_IN_STATUS. */
+static void end_one_of_several(MPI_Request *handle, MPI_Status *status, const char *call, int *result)
 {
-    return wrong ? communicator_error(communicator_of(MPI_COMM_WORLD, call), MPI_ERR_IN_STATUS, call) : MPI_SUCCESS;
+    int error = MPI_SUCCESS;
+
+    if (is_idle(*handle)) {
+        set_empty(status);
+    } else {
+        error = end(handle, status, *result == MPI_SUCCESS ? call : NULL);
+    }
+    if (status != MPI_STATUS_IGNORE) {
+        status->MPI_ERROR = error;
+    }
+    if (error != MPI_SUCCESS) {
+        *result = MPI_ERR_IN_STATUS;
+    }
 }
 
 int MPI_Wait(MPI_Request *handle, MPI_Status *status)
@@ -83,7 +112,11 @@ int MPI_Request_get_status(MPI_Request handle, int *flag, MPI_Status *status)
     }
     *flag = request_complete(of(handle), false);
     if (*flag) {
-        request_status(of(handle), status);
+        const int error = outcome_of(of(handle), status);
+
+        if (error != MPI_SUCCESS && of(handle)->kind == REQUEST_GENERAL) {
+            return communicator_error(of(handle)->on, error, "MPI_Request_get_status");
+        }
     }
     return MPI_SUCCESS;
 }
@@ -93,22 +126,12 @@ int MPI_Request_get_status(MPI_Request handle, int *flag, MPI_Status *status)
 /* All are complete. */
 static int end_all(int count, MPI_Request *handles, MPI_Status *statuses, const char *call)
 {
-    bool wrong = false;
+    int result = MPI_SUCCESS;
 
     for (int i = 0; i < count; i++) {
-        int error = MPI_SUCCESS;
-
-        if (is_idle(handles[i])) {
-            set_empty(status_at(statuses, i));
-        } else {
-            error = end(&handles[i], status_at(statuses, i), NULL);
-        }
-        if (statuses != MPI_STATUSES_IGNORE) {
-            statuses[i].MPI_ERROR = error;
-        }
-        wrong = wrong || error != MPI_SUCCESS;
+        end_one_of_several(&handles[i], status_at(statuses, i), call, &result);
     }
-    return in_statuses(wrong, call);
+    return result;
 }
 
 int MPI_Waitall(int count, MPI_Request *handles, MPI_Status *statuses)
@@ -153,16 +176,40 @@ static int find_complete(int count, const MPI_Request *handles, int at, int *ope
     return count;
 }
 
-int MPI_Testany(int count, MPI_Request *handles, int *index, int *flag, MPI_Status *status)
+/* No request is complete: wait until that may have changed. */
+static void await_any(int count, const MPI_Request *handles)
 {
-    ENTER;
+    static uint32_t *senders; /* kept, since a recovery leaves the wait by longjmp */
+    static int capacity;
+    size_t sender_count = 0;
+
+    if (count > capacity) {
+        free(senders);
+        senders = back_memory((size_t)count * sizeof *senders);
+        capacity = count;
+    }
+    for (int i = 0; i < count; i++) {
+        if (is_idle(handles[i])) {
+            continue;
+        }
+        if (request_borrows(of(handles[i]))) { /* it completes without a message */
+            request_idle();
+            return;
+        }
+        senders[sender_count++] = request_awaits(of(handles[i]));
+    }
+    message_wait(senders[0], 0);
+}
+
+static int test_any(const char *call, int count, MPI_Request *handles, int *index, int *flag, MPI_Status *status)
+{
     int open = 0;
     const int at = find_complete(count, handles, 0, &open);
 
     *flag = at < count || open == 0;
     *index = at < count ? at : MPI_UNDEFINED;
     if (at < count) {
-        return end(&handles[at], status, "MPI_Testany");
+        return end(&handles[at], status, call);
     }
     if (open == 0) {
         set_empty(status);
@@ -170,21 +217,11 @@ int MPI_Testany(int count, MPI_Request *handles, int *index, int *flag, MPI_Stat
     return MPI_SUCCESS;
 }
 
-/* None is complete: wait until something comes. A send that borrows its bytes is complete without a
- * message, so then there is no wait. */
-static void await_one(int count, const MPI_Request *handles)
+int MPI_Testany(int count, MPI_Request *handles, int *index, int *flag, MPI_Status *status)
 {
-    request *awaited = NULL;
+    ENTER;
 
-    for (int i = 0; i < count; i++) {
-        if (!is_idle(handles[i])) {
-            if (request_borrows(of(handles[i]))) {
-                return;
-            }
-            awaited = awaited == NULL ? of(handles[i]) : awaited;
-        }
-    }
-    message_wait(request_awaits(awaited), 0);
+    return test_any("MPI_Testany", count, handles, index, flag, status);
 }
 
 int MPI_Waitany(int count, MPI_Request *handles, int *index, MPI_Status *status)
@@ -193,34 +230,36 @@ int MPI_Waitany(int count, MPI_Request *handles, int *index, MPI_Status *status)
     int flag = 0;
 
     for (;;) {
-        const int code = MPI_Testany(count, handles, index, &flag, status);
-        if (flag || code != MPI_SUCCESS) {
+        const int code = test_any("MPI_Waitany", count, handles, index, &flag, status);
+
+        if (flag) {
             return code;
         }
-        await_one(count, handles);
+        await_any(count, handles);
     }
 }
 
-int MPI_Testsome(int count, MPI_Request *handles, int *done, int *indices, MPI_Status *statuses)
+static int test_some(const char *call, int count, MPI_Request *handles, int *done, int *indices, MPI_Status *statuses)
 {
-    ENTER;
-    bool wrong = false;
+    int result = MPI_SUCCESS;
     int open = 0;
 
     *done = 0;
     for (int at = 0; (at = find_complete(count, handles, at, &open)) < count; at++) {
-        const int error = end(&handles[at], status_at(statuses, *done), NULL);
-
-        if (statuses != MPI_STATUSES_IGNORE) {
-            statuses[*done].MPI_ERROR = error;
-        }
-        wrong = wrong || error != MPI_SUCCESS;
+        end_one_of_several(&handles[at], status_at(statuses, *done), call, &result);
         indices[(*done)++] = at;
     }
     if (open == 0) {
         *done = MPI_UNDEFINED;
     }
-    return in_statuses(wrong, "MPI_Testsome");
+    return result;
+}
+
+int MPI_Testsome(int count, MPI_Request *handles, int *done, int *indices, MPI_Status *statuses)
+{
+    ENTER;
+
+    return test_some("MPI_Testsome", count, handles, done, indices, statuses);
 }
 
 int MPI_Waitsome(int count, MPI_Request *handles, int *done, int *indices, MPI_Status *statuses)
@@ -228,12 +267,12 @@ int MPI_Waitsome(int count, MPI_Request *handles, int *done, int *indices, MPI_S
     ENTER;
 
     for (;;) {
-        const int code = MPI_Testsome(count, handles, done, indices, statuses);
+        const int code = test_some("MPI_Waitsome", count, handles, done, indices, statuses);
 
-        if (*done != 0 || code != MPI_SUCCESS) {
+        if (*done != 0) {
             return code;
         }
-        await_one(count, handles);
+        await_any(count, handles);
     }
 }
 
@@ -247,14 +286,13 @@ static int no_request(const char *call)
 int MPI_Cancel(MPI_Request *handle)
 {
     ENTER;
+    int code;
 
     if (*handle == MPI_REQUEST_NULL) {
         return no_request("MPI_Cancel");
     }
-    if (!is_idle(*handle)) {
-        (void)request_cancel(of(*handle));
-    }
-    return MPI_SUCCESS;
+    code = is_idle(*handle) ? MPI_SUCCESS : request_cancel(of(*handle));
+    return code == MPI_SUCCESS ? code : communicator_error(of(*handle)->on, code, "MPI_Cancel");
 }
 
 int MPI_Request_free(MPI_Request *handle)
@@ -265,9 +303,9 @@ int MPI_Request_free(MPI_Request *handle)
     if (*handle == MPI_REQUEST_NULL) {
         return no_request("MPI_Request_free");
     }
-    if (r->kind == REQUEST_GENERAL && general_forget(r->general)) {
+    if (r->kind == REQUEST_GENERAL) {
         *handle = MPI_REQUEST_NULL;
-        return MPI_SUCCESS;
+        return general_forget(r);
     }
     if (r->kind == REQUEST_SCHEDULE && !is_idle(*handle)) { /* MPI forbids it */
         (void)request_complete(r, true);
@@ -275,7 +313,7 @@ int MPI_Request_free(MPI_Request *handle)
     }
     if (*handle != MPI_REQUEST_NULL) {
         r->persistent = false;
-        if (!r->active || request_is_void(r) || r->kind == REQUEST_GENERAL) {
+        if (!r->active || request_is_void(r)) {
             request_end(handle);
         } else {
             request_let_go(handle);

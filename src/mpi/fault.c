@@ -1,15 +1,26 @@
-/* MPI_ERRORS_ARE_FATAL, for faults that MPI finds itself.
+/* Error handlers of communicators and files.
  *
- * Calls that need no other process are MPI's own (MPI_Type_size). If one of them is called wrongly,
- * MPI would end all processes without a word that `cairn run` hears, and it would launch them again.
- * MPI asks the error handler of MPI_COMM_WORLD then, and since version 5 that of MPI_COMM_SELF. */
+ * Open MPI's MPI_ERRORS_ARE_FATAL kills all ranks without a word to `cairn run`, which would launch
+ * them again. So every object has a handler of this file in its place, also for the errors that Open
+ * MPI finds itself (in MPI_Type_size, MPI_File_seek, ...). The program never sees that handler. */
 #include "mpi/communicator.h"
+#include "mpi/types.h"
 
 #include <cairn/status.h>
 #include <stdarg.h>
 #include <stdio.h>
 
-static MPI_Errhandler fatal = MPI_ERRHANDLER_NULL;
+static MPI_Errhandler comm_fatal = MPI_ERRHANDLER_NULL;
+static MPI_Errhandler file_fatal = MPI_ERRHANDLER_NULL;
+static MPI_Comm quiet = MPI_COMM_NULL;
+/* With spares the back needs MPI_ERRORS_RETURN on Open MPI's MPI_COMM_SELF. For the program, errors
+ * on it are fatal until it sets a handler. */
+static bool self_has_default = true;
+
+/* Open MPI exports this for its language bindings. It calls a handler of any language. */
+extern int ompi_errhandler_invoke(MPI_Errhandler handler, void *object, int kind, int code, const char *call);
+
+enum { INVOKE_COMMUNICATOR = 1, INVOKE_FILE = 3 }; /* Open MPI's ompi_errhandler_type_t */
 
 _Noreturn void fault_end(int code, const char *call)
 {
@@ -17,54 +28,219 @@ _Noreturn void fault_end(int code, const char *call)
     char text[MPI_MAX_ERROR_STRING + 100];
     int length = 0;
 
-    (void)PMPI_Error_string(code, why, &length);
+    /* A callback may return any number, and MPI_Error_string reports those that it does not know. */
+    (void)PMPI_Comm_set_errhandler(MPI_COMM_WORLD, MPI_ERRORS_RETURN);
+    (void)PMPI_Comm_set_errhandler(MPI_COMM_SELF, MPI_ERRORS_RETURN);
+    if (PMPI_Error_string(code, why, &length) != MPI_SUCCESS || length == 0) {
+        (void)snprintf(why, sizeof why, "error code %d", code);
+    }
     (void)snprintf(text, sizeof text, "%s: %s", call, why);
     back_stop(back_error_status(code), text);
 }
 
-/* Open MPI says behind the code which call it was. */
-static void handle(MPI_Comm *comm, int *code, ...)
+/* Open MPI passes the name of the call behind the code. */
+_Noreturn static void end_in_handler(int code, va_list more)
+{
+    const char *call = va_arg(more, const char *);
+
+    fault_end(code, call == NULL ? "MPI" : call);
+}
+
+// NOLINTBEGIN(readability-non-const-parameter): MPI prescribes the types of handlers
+static void handle_comm(MPI_Comm *comm, int *code, ...)
 {
     va_list more;
-    const char *call;
 
     (void)comm;
     va_start(more, code);
-    call = va_arg(more, const char *);
-    va_end(more);
-    fault_end(*code, call == NULL ? "MPI" : call);
+    end_in_handler(*code, more);
 }
+
+static void handle_file(MPI_File *file, int *code, ...)
+{
+    va_list more;
+
+    (void)file;
+    va_start(more, code);
+    end_in_handler(*code, more);
+}
+
+// NOLINTEND(readability-non-const-parameter)
 
 void fault_begin(void)
 {
     MPI_Errhandler of_self;
 
-    (void)PMPI_Comm_create_errhandler(handle, &fatal);
-    (void)PMPI_Comm_set_errhandler(MPI_COMM_WORLD, fatal);
+    back_mpi_begin();
+    (void)PMPI_Comm_split(MPI_COMM_SELF, 0, 0, &quiet);
+    back_mpi_end();
+    (void)PMPI_Comm_set_errhandler(quiet, MPI_ERRORS_RETURN);
+    (void)PMPI_Comm_create_errhandler(handle_comm, &comm_fatal);
+    (void)PMPI_File_create_errhandler(handle_file, &file_fatal);
+    (void)PMPI_Comm_set_errhandler(MPI_COMM_WORLD, comm_fatal);
     (void)PMPI_Comm_get_errhandler(MPI_COMM_SELF, &of_self);
-    if (of_self == MPI_ERRORS_ARE_FATAL) { /* beside spares the back has another one there */
-        (void)PMPI_Comm_set_errhandler(MPI_COMM_SELF, fatal);
+    if (of_self == MPI_ERRORS_ARE_FATAL) {
+        (void)PMPI_Comm_set_errhandler(MPI_COMM_SELF, comm_fatal);
     }
     (void)PMPI_Errhandler_free(&of_self);
 }
 
-MPI_Errhandler fault_handler(MPI_Errhandler asked)
+MPI_Comm fault_quiet(void)
 {
-    return asked == MPI_ERRORS_ARE_FATAL ? fatal : asked;
+    return quiet;
 }
 
-/* MPI counts who has a handler, so the program must get one that is counted. */
-void fault_show(MPI_Comm own, MPI_Errhandler *handler)
+/* Open MPI checks a datatype even when there is nothing to pack. */
+bool fault_is_bad_type(MPI_Datatype type)
 {
-    if (*handler == fatal) {
+    char nothing;
+
+    return type == MPI_DATATYPE_NULL ||
+           (types_flat(type) == 0 && PMPI_Pack(&nothing, 0, type, &nothing, 0, &(int){0}, quiet) != MPI_SUCCESS);
+}
+
+/* A reference to a handler of communicators. Open MPI counts those to its own handlers, too. */
+static MPI_Errhandler reference_to(MPI_Errhandler handler)
+{
+    (void)PMPI_Comm_set_errhandler(quiet, handler);
+    (void)PMPI_Comm_get_errhandler(quiet, &handler);
+    (void)PMPI_Comm_set_errhandler(quiet, MPI_ERRORS_RETURN);
+    return handler;
+}
+
+MPI_Errhandler fault_predefined(void)
+{
+    return reference_to(MPI_ERRORS_ARE_FATAL);
+}
+
+/* Exchanges a reference to a handler of this file for what the program has set. */
+static void show_to_program(MPI_Errhandler *handler)
+{
+    if (*handler == comm_fatal || *handler == file_fatal) {
         (void)PMPI_Errhandler_free(handler);
-        (void)PMPI_Comm_set_errhandler(own, MPI_ERRORS_ARE_FATAL);
-        (void)PMPI_Comm_get_errhandler(own, handler);
-        (void)PMPI_Comm_set_errhandler(own, fatal);
+        *handler = fault_predefined();
     }
 }
 
-bool fault_is_fatal(MPI_Errhandler handler)
+/* ---------------------------------------------------------------- communicators */
+
+/* The caller frees the reference. */
+static MPI_Errhandler handler_of(MPI_Comm comm)
 {
-    return handler == MPI_ERRORS_ARE_FATAL || handler == fatal;
+    MPI_Errhandler handler;
+
+    if (comm == MPI_COMM_SELF && self_has_default) {
+        return reference_to(comm_fatal);
+    }
+    (void)PMPI_Comm_get_errhandler(comm, &handler);
+    return handler;
+}
+
+void fault_inherit(MPI_Comm parent, MPI_Comm child)
+{
+    MPI_Errhandler handler = handler_of(parent);
+
+    (void)PMPI_Comm_set_errhandler(child, handler);
+    (void)PMPI_Errhandler_free(&handler);
+}
+
+/* The handler may not return, so the reference is freed first. The object still has one. */
+static int invoke(MPI_Errhandler handler, void *object, int kind, int code, const char *call)
+{
+    (void)PMPI_Errhandler_free(&(MPI_Errhandler){handler});
+    (void)ompi_errhandler_invoke(handler, object, kind, code, call);
+    return code;
+}
+
+int communicator_error(const communicator *comm, int code, const char *call)
+{
+    MPI_Comm handle = comm->own != MPI_COMM_NULL ? comm->own : MPI_COMM_WORLD;
+
+    return invoke(handler_of(handle), handle, INVOKE_COMMUNICATOR, code, call);
+}
+
+int MPI_Comm_set_errhandler(MPI_Comm handle, MPI_Errhandler handler)
+{
+    ENTER;
+    int code;
+
+    if (communicator_of(handle, "MPI_Comm_set_errhandler") == NULL) {
+        return MPI_ERR_COMM;
+    }
+    code = PMPI_Comm_set_errhandler(handle, handler == MPI_ERRORS_ARE_FATAL ? comm_fatal : handler);
+    if (code == MPI_SUCCESS && handle == MPI_COMM_SELF) {
+        self_has_default = false;
+    }
+    return code;
+}
+
+int MPI_Comm_get_errhandler(MPI_Comm handle, MPI_Errhandler *handler)
+{
+    ENTER;
+    const communicator *comm = communicator_of(handle, "MPI_Comm_get_errhandler");
+
+    if (comm == NULL) {
+        return MPI_ERR_COMM;
+    }
+    if (handler == NULL) {
+        return communicator_error(comm, MPI_ERR_ARG, "MPI_Comm_get_errhandler");
+    }
+    *handler = handler_of(handle);
+    show_to_program(handler);
+    return MPI_SUCCESS;
+}
+
+int MPI_Comm_call_errhandler(MPI_Comm handle, int code)
+{
+    ENTER;
+    const communicator *comm = communicator_of(handle, "MPI_Comm_call_errhandler");
+
+    if (comm == NULL) {
+        return MPI_ERR_COMM;
+    }
+    (void)communicator_error(comm, code, "MPI_Comm_call_errhandler");
+    return MPI_SUCCESS;
+}
+
+/* Names of MPI-1, instead of which mpi.h has messages. */
+#undef MPI_Errhandler_set
+#undef MPI_Errhandler_get
+__attribute__((visibility("default"))) int MPI_Errhandler_set(MPI_Comm handle, MPI_Errhandler handler);
+int MPI_Errhandler_set(MPI_Comm handle, MPI_Errhandler handler)
+{
+    return MPI_Comm_set_errhandler(handle, handler);
+}
+
+__attribute__((visibility("default"))) int MPI_Errhandler_get(MPI_Comm handle, MPI_Errhandler *handler);
+int MPI_Errhandler_get(MPI_Comm handle, MPI_Errhandler *handler)
+{
+    return MPI_Comm_get_errhandler(handle, handler);
+}
+
+/* ---------------------------------------------------------------- files */
+
+int fault_on_file(MPI_File file, int code, const char *call)
+{
+    MPI_Errhandler handler;
+
+    (void)PMPI_File_get_errhandler(file, &handler);
+    return invoke(handler, file, INVOKE_FILE, code, call);
+}
+
+int MPI_File_set_errhandler(MPI_File file, MPI_Errhandler handler)
+{
+    ENTER;
+
+    return PMPI_File_set_errhandler(file, handler == MPI_ERRORS_ARE_FATAL ? file_fatal : handler);
+}
+
+int MPI_File_get_errhandler(MPI_File file, MPI_Errhandler *handler)
+{
+    ENTER;
+    const int code = PMPI_File_get_errhandler(file, handler);
+
+    if (code == MPI_SUCCESS) {
+        show_to_program(handler);
+    }
+    return code;
 }

@@ -4,7 +4,6 @@
 #include "mpi/collective.h"
 #include "mpi/schedule.h"
 
-#include <cairn/status.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
@@ -12,27 +11,12 @@
 
 static file *files;
 
-/* MPI calls the handler of a file, but not that for those that are not open. */
 int file_error(const file *f, int code)
 {
-    MPI_Errhandler handler;
-    char why[MPI_MAX_ERROR_STRING];
-    int length;
-
-    if (f != NULL) {
-        (void)PMPI_File_call_errhandler(f->handle, code);
-        return code;
-    }
-    (void)PMPI_File_get_errhandler(MPI_FILE_NULL, &handler);
-    if (handler == MPI_ERRORS_ARE_FATAL) {
-        (void)PMPI_Error_string(code, why, &length);
-        back_stop(CAIRN_EXIT_FAILURE, why);
-    }
-    (void)PMPI_Errhandler_free(&handler);
-    return code;
+    return fault_on_file(f->handle, code, f->call);
 }
 
-static file *find(MPI_File handle)
+file *file_find(MPI_File handle)
 {
     file *f = files;
 
@@ -49,15 +33,16 @@ void files_undone(void)
     }
 }
 
-file *file_of(MPI_File handle)
+file *file_of(MPI_File handle, const char *call)
 {
-    file *f = find(handle);
+    file *f = file_find(handle);
 
     if (f != NULL) {
-        communicator_refuse_void(f->all, "MPI_File_...");
+        communicator_refuse_void(f->all, call);
+        f->call = call;
         return f;
     }
-    (void)file_error(NULL, MPI_ERR_FILE);
+    (void)fault_on_file(MPI_FILE_NULL, MPI_ERR_FILE, call);
     return NULL;
 }
 
@@ -67,8 +52,16 @@ int file_agree(const file *f, int code)
     int worst = 0;
 
     collective_allreduce(s, &code, &worst, 1, MPI_INT, MPI_MAX);
-    (void)schedule_do(s, "MPI_File_open");
+    (void)schedule_do(s, f->call);
     return worst;
+}
+
+/* file_agree after a call of Open MPI's, which has called the handler where it failed. */
+static int share_error(const file *f, int code)
+{
+    const int worst = file_agree(f, code);
+
+    return code != MPI_SUCCESS || worst == MPI_SUCCESS ? code : file_error(f, worst);
 }
 
 void file_tell(const file *f, void *data, int count, MPI_Datatype type)
@@ -76,7 +69,7 @@ void file_tell(const file *f, void *data, int count, MPI_Datatype type)
     schedule *s = schedule_new(f->all);
 
     collective_broadcast(s, data, count, type, 0);
-    (void)schedule_do(s, "MPI_File_open");
+    (void)schedule_do(s, f->call);
 }
 
 /* ---------------------------------------------------------------- opening */
@@ -90,6 +83,9 @@ static int open_own(file *f, int left_out, MPI_Info info)
     back_mpi_begin();
     code = PMPI_File_open(MPI_COMM_SELF, f->name, mode, info, &f->handle);
     back_mpi_end();
+    if (code != MPI_SUCCESS) {
+        f->handle = MPI_FILE_NULL;
+    }
     return code;
 }
 
@@ -107,7 +103,7 @@ static int open_in_turn(file *f, MPI_Info info)
         if (code == MPI_SUCCESS) {
             code = open_own(f, MPI_MODE_CREATE | MPI_MODE_EXCL, info);
         } else {
-            (void)file_error(NULL, code);
+            (void)file_error(f, code);
         }
     }
     return file_agree(f, code);
@@ -142,14 +138,21 @@ int MPI_File_open(MPI_Comm comm, const char *name, int mode, MPI_Info info, MPI_
     if (c == NULL) {
         return MPI_ERR_COMM;
     }
+    if (name == NULL || out == NULL) {
+        return fault_on_file(MPI_FILE_NULL, MPI_ERR_ARG, __func__);
+    }
+    *out = MPI_FILE_NULL;
+    code = communicator_create(__func__, c, c->size, c->members, &all);
+    if (code != MPI_SUCCESS) {
+        return code;
+    }
     f = back_memory(sizeof *f);
-    all = communicator_make(c, c->size, c->members, false);
-    *f = (file){.all = communicator_of(all, "MPI_File_open"), .mode = mode, .name = strdup(name)};
+    *f = (file){.all = communicator_of(all, __func__), .call = __func__, .mode = mode, .name = strdup(name)};
     code = open_in_turn(f, info);
     if (code != MPI_SUCCESS) {
         if (f->handle != MPI_FILE_NULL) {
-            (void)file_error(NULL, code);
             (void)PMPI_File_close(&f->handle);
+            (void)file_error(f, code);
         }
         forget(f);
         return code;
@@ -157,7 +160,7 @@ int MPI_File_open(MPI_Comm comm, const char *name, int mode, MPI_Info info, MPI_
     if (unique == 0) {
         unique = (uint64_t)time(NULL) << 32 ^ (uint64_t)getpid() << 10;
     }
-    unique += opened++;
+    unique += ((uint64_t)back_id() << 32) + opened++; /* other groups open files, too */
     file_tell(f, &unique, 1, MPI_UINT64_T);
     file_shared_begin(f, unique);
     f->next = files;
@@ -180,12 +183,13 @@ static int delete (const file *f)
 int MPI_File_close(MPI_File *handle)
 {
     ENTER;
-    file *f = find(*handle);
+    file *f = file_find(*handle);
     int code;
 
     if (f == NULL) {
-        return file_error(NULL, MPI_ERR_FILE);
+        return fault_on_file(MPI_FILE_NULL, MPI_ERR_FILE, __func__);
     }
+    f->call = __func__;
     back_mpi_begin();
     code = PMPI_File_close(&f->handle);
     back_mpi_end();
@@ -206,7 +210,7 @@ int MPI_File_close(MPI_File *handle)
 int MPI_File_get_group(MPI_File handle, MPI_Group *out)
 {
     ENTER;
-    const file *f = file_of(handle);
+    const file *f = file_of(handle, __func__);
 
     return f == NULL ? MPI_ERR_FILE : MPI_Comm_group(f->all->own, out);
 }
@@ -214,7 +218,7 @@ int MPI_File_get_group(MPI_File handle, MPI_Group *out)
 int MPI_File_get_amode(MPI_File handle, int *mode)
 {
     ENTER;
-    const file *f = file_of(handle);
+    const file *f = file_of(handle, __func__);
 
     if (f == NULL) {
         return MPI_ERR_FILE;
@@ -224,9 +228,8 @@ int MPI_File_get_amode(MPI_File handle, int *mode)
 }
 
 /* One process does it when all have come, so that nobody's earlier call comes after. */
-static int resize(MPI_File handle, MPI_Offset size, int (*call)(MPI_File, MPI_Offset))
+static int resize(const file *f, MPI_Offset size, int (*call)(MPI_File, MPI_Offset))
 {
-    const file *f = file_of(handle);
     int code = MPI_SUCCESS;
 
     if (f == NULL) {
@@ -246,28 +249,28 @@ int MPI_File_set_size(MPI_File handle, MPI_Offset size)
 {
     ENTER;
 
-    return resize(handle, size, PMPI_File_set_size);
+    return resize(file_of(handle, __func__), size, PMPI_File_set_size);
 }
 
 int MPI_File_preallocate(MPI_File handle, MPI_Offset size)
 {
     ENTER;
 
-    return resize(handle, size, PMPI_File_preallocate);
+    return resize(file_of(handle, __func__), size, PMPI_File_preallocate);
 }
 
 int MPI_File_sync(MPI_File handle)
 {
     ENTER;
-    const file *f = file_of(handle);
+    const file *f = file_of(handle, __func__);
 
-    return f == NULL ? MPI_ERR_FILE : file_agree(f, PMPI_File_sync(f->handle));
+    return f == NULL ? MPI_ERR_FILE : share_error(f, PMPI_File_sync(f->handle));
 }
 
 int MPI_File_set_atomicity(MPI_File handle, int flag)
 {
     ENTER;
-    file *f = file_of(handle);
+    file *f = file_of(handle, __func__);
 
     if (f == NULL) {
         return MPI_ERR_FILE;
@@ -279,7 +282,7 @@ int MPI_File_set_atomicity(MPI_File handle, int flag)
 int MPI_File_get_atomicity(MPI_File handle, int *flag)
 {
     ENTER;
-    const file *f = file_of(handle);
+    const file *f = file_of(handle, __func__);
 
     if (f == NULL) {
         return MPI_ERR_FILE;
@@ -292,7 +295,7 @@ int MPI_File_set_view(MPI_File handle, MPI_Offset at, MPI_Datatype element, MPI_
                       MPI_Info info)
 {
     ENTER;
-    file *f = file_of(handle);
+    file *f = file_of(handle, __func__);
     int code;
 
     if (f == NULL) {
@@ -307,7 +310,7 @@ int MPI_File_set_view(MPI_File handle, MPI_Offset at, MPI_Datatype element, MPI_
     back_mpi_begin();
     code = PMPI_File_set_view(f->handle, at, element, type, form, info);
     back_mpi_end();
-    code = file_agree(f, code);
+    code = share_error(f, code);
     f->view++;
     f->first = 0;
     return code;

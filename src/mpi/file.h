@@ -12,6 +12,7 @@ typedef struct file {
     communicator *all; /* who has opened it, for this file alone */
     int mode;          /* as the program said */
     char *name;
+    const char *call; /* the latest one, for error messages */
     bool atomic;
     MPI_Status ahead; /* of a call in two parts, whose first one does it all */
     /* file_shared.c: */
@@ -21,8 +22,11 @@ typedef struct file {
     MPI_Offset first;   /* where the pointer begins */
 } file;
 
-/* NULL, after an error that the program's handler has let pass. */
-file *file_of(MPI_File handle);
+/* NULL: there is no such file. */
+file *file_find(MPI_File handle);
+/* The file for this call. NULL, after an error that the program's handler has let pass. */
+file *file_of(MPI_File handle, const char *call);
+/* Calls the error handler of the file, and returns the code. */
 int file_error(const file *f, int code);
 /* The worst code of all processes. Nobody returns before all have come. */
 int file_agree(const file *f, int code);

@@ -33,10 +33,8 @@ static int write_next(MPI_File handle, MPI_Offset at, void *buffer, int count, M
     return PMPI_File_write(handle, buffer, count, type, status);
 }
 
-static int move(transfer how, MPI_File handle, MPI_Offset at, void *buffer, int count, MPI_Datatype type,
-                MPI_Status *status)
+static int move(transfer how, file *f, MPI_Offset at, void *buffer, int count, MPI_Datatype type, MPI_Status *status)
 {
-    file *f = file_of(handle);
     int code;
 
     if (f == NULL) {
@@ -69,19 +67,17 @@ static int hand_out(int code, const MPI_Status *status, MPI_Request *out)
     return code;
 }
 
-static int move_later(transfer how, MPI_File handle, MPI_Offset at, void *buffer, int count, MPI_Datatype type,
+static int move_later(transfer how, file *f, MPI_Offset at, void *buffer, int count, MPI_Datatype type,
                       MPI_Request *out)
 {
     MPI_Status status = {0};
 
-    return hand_out(move(how, handle, at, buffer, count, type, &status), &status, out);
+    return hand_out(move(how, f, at, buffer, count, type, &status), &status, out);
 }
 
 /* The second part of a call: what the first one has done. */
-static int finish(MPI_File handle, MPI_Status *status)
+static int finish(const file *f, MPI_Status *status)
 {
-    const file *f = file_of(handle);
-
     if (f == NULL) {
         return MPI_ERR_FILE;
     }
@@ -93,7 +89,7 @@ static int finish(MPI_File handle, MPI_Status *status)
 
 static MPI_Status *ahead_of(MPI_File handle)
 {
-    file *f = file_of(handle);
+    file *f = file_find(handle);
 
     return f == NULL ? MPI_STATUS_IGNORE : &f->ahead;
 }
@@ -104,35 +100,35 @@ int MPI_File_read(MPI_File handle, void *buffer, int count, MPI_Datatype type, M
 {
     ENTER;
 
-    return move(read_next, handle, 0, buffer, count, type, status);
+    return move(read_next, file_of(handle, __func__), 0, buffer, count, type, status);
 }
 
 int MPI_File_iread(MPI_File handle, void *buffer, int count, MPI_Datatype type, MPI_Request *out)
 {
     ENTER;
 
-    return move_later(read_next, handle, 0, buffer, count, type, out);
+    return move_later(read_next, file_of(handle, __func__), 0, buffer, count, type, out);
 }
 
 int MPI_File_read_all(MPI_File handle, void *buffer, int count, MPI_Datatype type, MPI_Status *status)
 {
     ENTER;
 
-    return move(read_next, handle, 0, buffer, count, type, status);
+    return move(read_next, file_of(handle, __func__), 0, buffer, count, type, status);
 }
 
 int MPI_File_iread_all(MPI_File handle, void *buffer, int count, MPI_Datatype type, MPI_Request *out)
 {
     ENTER;
 
-    return move_later(read_next, handle, 0, buffer, count, type, out);
+    return move_later(read_next, file_of(handle, __func__), 0, buffer, count, type, out);
 }
 
 int MPI_File_read_all_begin(MPI_File handle, void *buffer, int count, MPI_Datatype type)
 {
     ENTER;
 
-    return move(read_next, handle, 0, buffer, count, type, ahead_of(handle));
+    return move(read_next, file_of(handle, __func__), 0, buffer, count, type, ahead_of(handle));
 }
 
 int MPI_File_read_all_end(MPI_File handle, void *buffer, MPI_Status *status)
@@ -140,42 +136,42 @@ int MPI_File_read_all_end(MPI_File handle, void *buffer, MPI_Status *status)
     ENTER;
 
     (void)buffer;
-    return finish(handle, status);
+    return finish(file_of(handle, __func__), status);
 }
 
 int MPI_File_read_at(MPI_File handle, MPI_Offset at, void *buffer, int count, MPI_Datatype type, MPI_Status *status)
 {
     ENTER;
 
-    return move(read_at, handle, at, buffer, count, type, status);
+    return move(read_at, file_of(handle, __func__), at, buffer, count, type, status);
 }
 
 int MPI_File_iread_at(MPI_File handle, MPI_Offset at, void *buffer, int count, MPI_Datatype type, MPI_Request *out)
 {
     ENTER;
 
-    return move_later(read_at, handle, at, buffer, count, type, out);
+    return move_later(read_at, file_of(handle, __func__), at, buffer, count, type, out);
 }
 
 int MPI_File_read_at_all(MPI_File handle, MPI_Offset at, void *buffer, int count, MPI_Datatype type, MPI_Status *status)
 {
     ENTER;
 
-    return move(read_at, handle, at, buffer, count, type, status);
+    return move(read_at, file_of(handle, __func__), at, buffer, count, type, status);
 }
 
 int MPI_File_iread_at_all(MPI_File handle, MPI_Offset at, void *buffer, int count, MPI_Datatype type, MPI_Request *out)
 {
     ENTER;
 
-    return move_later(read_at, handle, at, buffer, count, type, out);
+    return move_later(read_at, file_of(handle, __func__), at, buffer, count, type, out);
 }
 
 int MPI_File_read_at_all_begin(MPI_File handle, MPI_Offset at, void *buffer, int count, MPI_Datatype type)
 {
     ENTER;
 
-    return move(read_at, handle, at, buffer, count, type, ahead_of(handle));
+    return move(read_at, file_of(handle, __func__), at, buffer, count, type, ahead_of(handle));
 }
 
 int MPI_File_read_at_all_end(MPI_File handle, void *buffer, MPI_Status *status)
@@ -183,7 +179,7 @@ int MPI_File_read_at_all_end(MPI_File handle, void *buffer, MPI_Status *status)
     ENTER;
 
     (void)buffer;
-    return finish(handle, status);
+    return finish(file_of(handle, __func__), status);
 }
 
 int MPI_File_read_ordered_begin(MPI_File handle, void *buffer, int count, MPI_Datatype type)
@@ -198,7 +194,7 @@ int MPI_File_read_ordered_end(MPI_File handle, void *buffer, MPI_Status *status)
     ENTER;
 
     (void)buffer;
-    return finish(handle, status);
+    return finish(file_of(handle, __func__), status);
 }
 
 int MPI_File_iread_shared(MPI_File handle, void *buffer, int count, MPI_Datatype type, MPI_Request *out)
@@ -215,35 +211,35 @@ int MPI_File_write(MPI_File handle, const void *buffer, int count, MPI_Datatype 
 {
     ENTER;
 
-    return move(write_next, handle, 0, readable(buffer), count, type, status);
+    return move(write_next, file_of(handle, __func__), 0, readable(buffer), count, type, status);
 }
 
 int MPI_File_iwrite(MPI_File handle, const void *buffer, int count, MPI_Datatype type, MPI_Request *out)
 {
     ENTER;
 
-    return move_later(write_next, handle, 0, readable(buffer), count, type, out);
+    return move_later(write_next, file_of(handle, __func__), 0, readable(buffer), count, type, out);
 }
 
 int MPI_File_write_all(MPI_File handle, const void *buffer, int count, MPI_Datatype type, MPI_Status *status)
 {
     ENTER;
 
-    return move(write_next, handle, 0, readable(buffer), count, type, status);
+    return move(write_next, file_of(handle, __func__), 0, readable(buffer), count, type, status);
 }
 
 int MPI_File_iwrite_all(MPI_File handle, const void *buffer, int count, MPI_Datatype type, MPI_Request *out)
 {
     ENTER;
 
-    return move_later(write_next, handle, 0, readable(buffer), count, type, out);
+    return move_later(write_next, file_of(handle, __func__), 0, readable(buffer), count, type, out);
 }
 
 int MPI_File_write_all_begin(MPI_File handle, const void *buffer, int count, MPI_Datatype type)
 {
     ENTER;
 
-    return move(write_next, handle, 0, readable(buffer), count, type, ahead_of(handle));
+    return move(write_next, file_of(handle, __func__), 0, readable(buffer), count, type, ahead_of(handle));
 }
 
 int MPI_File_write_all_end(MPI_File handle, const void *buffer, MPI_Status *status)
@@ -251,7 +247,7 @@ int MPI_File_write_all_end(MPI_File handle, const void *buffer, MPI_Status *stat
     ENTER;
 
     (void)buffer;
-    return finish(handle, status);
+    return finish(file_of(handle, __func__), status);
 }
 
 int MPI_File_write_at(MPI_File handle, MPI_Offset at, const void *buffer, int count, MPI_Datatype type,
@@ -259,7 +255,7 @@ int MPI_File_write_at(MPI_File handle, MPI_Offset at, const void *buffer, int co
 {
     ENTER;
 
-    return move(write_at, handle, at, readable(buffer), count, type, status);
+    return move(write_at, file_of(handle, __func__), at, readable(buffer), count, type, status);
 }
 
 int MPI_File_iwrite_at(MPI_File handle, MPI_Offset at, const void *buffer, int count, MPI_Datatype type,
@@ -267,7 +263,7 @@ int MPI_File_iwrite_at(MPI_File handle, MPI_Offset at, const void *buffer, int c
 {
     ENTER;
 
-    return move_later(write_at, handle, at, readable(buffer), count, type, out);
+    return move_later(write_at, file_of(handle, __func__), at, readable(buffer), count, type, out);
 }
 
 int MPI_File_write_at_all(MPI_File handle, MPI_Offset at, const void *buffer, int count, MPI_Datatype type,
@@ -275,7 +271,7 @@ int MPI_File_write_at_all(MPI_File handle, MPI_Offset at, const void *buffer, in
 {
     ENTER;
 
-    return move(write_at, handle, at, readable(buffer), count, type, status);
+    return move(write_at, file_of(handle, __func__), at, readable(buffer), count, type, status);
 }
 
 int MPI_File_iwrite_at_all(MPI_File handle, MPI_Offset at, const void *buffer, int count, MPI_Datatype type,
@@ -283,14 +279,14 @@ int MPI_File_iwrite_at_all(MPI_File handle, MPI_Offset at, const void *buffer, i
 {
     ENTER;
 
-    return move_later(write_at, handle, at, readable(buffer), count, type, out);
+    return move_later(write_at, file_of(handle, __func__), at, readable(buffer), count, type, out);
 }
 
 int MPI_File_write_at_all_begin(MPI_File handle, MPI_Offset at, const void *buffer, int count, MPI_Datatype type)
 {
     ENTER;
 
-    return move(write_at, handle, at, readable(buffer), count, type, ahead_of(handle));
+    return move(write_at, file_of(handle, __func__), at, readable(buffer), count, type, ahead_of(handle));
 }
 
 int MPI_File_write_at_all_end(MPI_File handle, const void *buffer, MPI_Status *status)
@@ -298,7 +294,7 @@ int MPI_File_write_at_all_end(MPI_File handle, const void *buffer, MPI_Status *s
     ENTER;
 
     (void)buffer;
-    return finish(handle, status);
+    return finish(file_of(handle, __func__), status);
 }
 
 int MPI_File_write_ordered_begin(MPI_File handle, const void *buffer, int count, MPI_Datatype type)
@@ -313,7 +309,7 @@ int MPI_File_write_ordered_end(MPI_File handle, const void *buffer, MPI_Status *
     ENTER;
 
     (void)buffer;
-    return finish(handle, status);
+    return finish(file_of(handle, __func__), status);
 }
 
 int MPI_File_iwrite_shared(MPI_File handle, const void *buffer, int count, MPI_Datatype type, MPI_Request *out)

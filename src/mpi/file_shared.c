@@ -1,12 +1,17 @@
-/* The pointer that all processes of a file share. It is in a small file beside, under a lock of the
- * kernel's, since nobody waits then for a process that computes. It is made when it is first used,
- * and removed when the file is closed. */
+/* The pointer that all processes of a file share. It is in a small file of its own, under a lock of
+ * the kernel's, since nobody waits then for a process that computes. That file is removed when the
+ * data file is closed.
+ *
+ * It is made beside the data when it is first used. If the data is only read, or its directory cannot
+ * be written, it is made in DIR at once; without DIR, in the working directory. */
 #include "mpi/file.h"
 
+#include "base/environment.h"
 #include "mpi/collective.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -26,17 +31,43 @@ static const char *path_of(const char *name)
     return colon == NULL || colon < name + 2 || (slash != NULL && slash < colon) ? name : colon + 1;
 }
 
+static bool can_write_beside(const char *path)
+{
+    char *copy = strdup(path);
+    const bool can = copy != NULL && faccessat(AT_FDCWD, dirname(copy), W_OK | X_OK, AT_EACCESS) == 0;
+
+    free(copy);
+    return can;
+}
+
+static bool open_pointer(file *f)
+{
+    if (f->pointer < 0) {
+        f->pointer = open(f->pointer_name, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    }
+    return f->pointer >= 0;
+}
+
 void file_shared_begin(file *f, uint64_t unique)
 {
-    const size_t room = strlen(f->name) + 40;
+    const char *dir = getenv(CAIRN_ENV_DIR);
+    const bool has_dir = dir != NULL && dir[0] != '\0';
+    const bool is_elsewhere = (has_dir && (f->mode & MPI_MODE_RDONLY) != 0) ||
+                              file_agree(f, f->all->rank == 0 && !can_write_beside(path_of(f->name))) != 0;
+    const char *stem = !is_elsewhere ? path_of(f->name) : has_dir ? dir : ".";
+    const size_t room = strlen(stem) + 64;
 
     f->pointer = -1;
     f->pointer_name = back_memory(room);
-    (void)snprintf(f->pointer_name, room, "%s.shared-%016llx", path_of(f->name), (unsigned long long)unique);
+    (void)snprintf(f->pointer_name, room, "%s%s.shared-%016llx", stem, is_elsewhere ? "/mpi-io" : "",
+                   (unsigned long long)unique);
     if (f->all->rank == 0) {
         (void)unlink(f->pointer_name); /* of a launch that was killed */
     }
     (void)file_agree(f, MPI_SUCCESS);
+    if (is_elsewhere) {
+        (void)open_pointer(f); /* a failure matters only to a program that uses the pointer */
+    }
     (void)PMPI_File_get_position(f->handle, &f->first); /* the end, if it was opened for appending */
 }
 
@@ -69,10 +100,7 @@ static bool lock(int descriptor, short kind)
 
 bool file_lock(file *f)
 {
-    if (f->pointer < 0) {
-        f->pointer = open(f->pointer_name, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-    }
-    return f->pointer >= 0 && lock(f->pointer, F_WRLCK);
+    return open_pointer(f) && lock(f->pointer, F_WRLCK);
 }
 
 void file_unlock(file *f)
@@ -147,7 +175,7 @@ static MPI_Offset elements(const file *f, int count, MPI_Datatype type)
 int MPI_File_read_shared(MPI_File handle, void *buffer, int count, MPI_Datatype type, MPI_Status *status)
 {
     ENTER;
-    file *f = file_of(handle);
+    file *f = file_of(handle, __func__);
     MPI_Offset at;
 
     if (f == NULL) {
@@ -160,7 +188,7 @@ int MPI_File_read_shared(MPI_File handle, void *buffer, int count, MPI_Datatype 
 int MPI_File_write_shared(MPI_File handle, const void *buffer, int count, MPI_Datatype type, MPI_Status *status)
 {
     ENTER;
-    file *f = file_of(handle);
+    file *f = file_of(handle, __func__);
     MPI_Offset at;
 
     if (f == NULL) {
@@ -198,7 +226,7 @@ static int take_turn(file *f, int count, MPI_Datatype type, MPI_Offset *at)
 int MPI_File_read_ordered(MPI_File handle, void *buffer, int count, MPI_Datatype type, MPI_Status *status)
 {
     ENTER;
-    file *f = file_of(handle);
+    file *f = file_of(handle, __func__);
     MPI_Offset at;
     int code;
 
@@ -212,7 +240,7 @@ int MPI_File_read_ordered(MPI_File handle, void *buffer, int count, MPI_Datatype
 int MPI_File_write_ordered(MPI_File handle, const void *buffer, int count, MPI_Datatype type, MPI_Status *status)
 {
     ENTER;
-    file *f = file_of(handle);
+    file *f = file_of(handle, __func__);
     MPI_Offset at;
     int code;
 
@@ -228,7 +256,7 @@ int MPI_File_write_ordered(MPI_File handle, const void *buffer, int count, MPI_D
 int MPI_File_get_position_shared(MPI_File handle, MPI_Offset *at)
 {
     ENTER;
-    file *f = file_of(handle);
+    file *f = file_of(handle, __func__);
 
     if (f == NULL) {
         return MPI_ERR_FILE;
@@ -271,7 +299,7 @@ static int move_pointer(file *f, MPI_Offset by, int whence)
 int MPI_File_seek_shared(MPI_File handle, MPI_Offset by, int whence)
 {
     ENTER;
-    file *f = file_of(handle);
+    file *f = file_of(handle, __func__);
     int code = MPI_SUCCESS;
 
     if (f == NULL) {

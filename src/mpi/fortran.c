@@ -5,7 +5,7 @@
  * request, it looks into MPI's own structure. So each that Fortran sees has a real one of MPI's
  * beside it, its stand-in, which does nothing but to have that number. */
 #include "mpi/fortran.h"
-#include "mpi/front.h"
+#include "mpi/attribute.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -37,6 +37,8 @@ static int message_count;
 /* A handle that is done with may come again, and has its number again. */
 MPI_Fint MPI_Message_c2f(MPI_Message probed)
 {
+    ENTER;
+
     if (probed == MPI_MESSAGE_NULL || probed == MPI_MESSAGE_NO_PROC) {
         return PMPI_Message_c2f(probed);
     }
@@ -52,6 +54,8 @@ MPI_Fint MPI_Message_c2f(MPI_Message probed)
 
 MPI_Message MPI_Message_f2c(MPI_Fint number)
 {
+    ENTER;
+
     return number < MESSAGE_FIRST || number - MESSAGE_FIRST >= message_count ? PMPI_Message_f2c(number)
                                                                              : messages[number - MESSAGE_FIRST];
 }
@@ -67,6 +71,7 @@ static int group_count;
 
 static MPI_Group stand_in_of(MPI_Group own)
 {
+    ENTER;
     const int first = 0;
     MPI_Group self, made;
 
@@ -93,6 +98,7 @@ MPI_Fint MPI_Group_c2f(MPI_Group group)
 
 MPI_Group MPI_Group_f2c(MPI_Fint number)
 {
+    ENTER;
     MPI_Group stand_in = PMPI_Group_f2c(number);
 
     for (int i = 0; i < group_count; i++) {
@@ -173,6 +179,7 @@ static void enter(MPI_Fint number, request *r)
 
 MPI_Fint MPI_Request_c2f(MPI_Request handle)
 {
+    ENTER;
     request *r = (request *)(void *)handle;
 
     if (handle == MPI_REQUEST_NULL) {
@@ -189,6 +196,7 @@ MPI_Fint MPI_Request_c2f(MPI_Request handle)
 
 MPI_Request MPI_Request_f2c(MPI_Fint number)
 {
+    ENTER;
     request *r = number < 0 || number >= requests.room ? NULL : requests.by_number[number];
 
     return r == NULL ? PMPI_Request_f2c(number) : (MPI_Request)(void *)r;
@@ -263,5 +271,6 @@ const fortran_call fortran_calls[] = {
     {"PMPI_Group_excl", (any_function)group_excl},
     {"PMPI_Group_range_incl", (any_function)group_range_incl},
     {"PMPI_Group_range_excl", (any_function)group_range_excl},
+    {"ompi_attr_create_keyval", (any_function)attribute_create_cxx_key},
     {NULL, NULL},
 };

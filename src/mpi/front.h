@@ -20,9 +20,9 @@
 typedef struct schedule schedule;
 
 typedef struct communicator {
-    struct communicator *next;
-    MPI_Comm handle;            /* the program's */
-    MPI_Comm own;               /* where MPI keeps its attributes, name and error handler: of one process */
+    struct communicator *next;  /* in its list */
+    MPI_Comm own;               /* the program's handle, where Open MPI keeps the name and the error handler */
+    bool freed;                 /* by the program; requests may still use it */
     uint32_t context;           /* of the program's messages; those of collectives have the next one */
     uint32_t calls;             /* collective ones so far */
     uint32_t first_tag;         /* of collective calls */
@@ -32,11 +32,12 @@ typedef struct communicator {
     int *ranks;                 /* [processes]: the other way */
     struct communicator *local; /* an intercommunicator's own group. Its peers are the other one */
     uint32_t calls_at_start;
-    bool of_start;       /* it was made in the program's start */
-    bool is_void;        /* it was made in a step that is undone */
-    unsigned users;      /* requests, and the program while it has the handle */
-    struct grid *grid;   /* grid.c: if it is one */
-    struct graph *graph; /* graph.c: the same */
+    bool of_start;                /* it was made in the program's start */
+    bool is_void;                 /* it was made in a step that is undone */
+    unsigned users;               /* requests, and the program while it has the handle */
+    struct attribute *attributes; /* attribute.c: the newest first */
+    struct grid *grid;            /* grid.c: if it is one */
+    struct graph *graph;          /* graph.c: the same */
 } communicator;
 
 typedef enum request_kind { REQUEST_RECEIVE, REQUEST_SEND, REQUEST_SCHEDULE, REQUEST_GENERAL } request_kind;
@@ -94,6 +95,8 @@ void request_start(request *r);
 bool request_complete(request *r, bool wait);
 /* Does it wait for bytes that a send borrows, and not for a message? */
 bool request_borrows(const request *r);
+/* One round of a wait for something that is no message: other ranks and threads make progress. */
+void request_idle(void);
 /* The process whose message it waits for. */
 uint32_t request_awaits(const request *r);
 /* Counts how often all have gone back. What began in an earlier round is void: nothing comes of it,
@@ -106,16 +109,17 @@ void request_refuse(const char *call);
 /* Begin, wait and free. The error of it. */
 int request_do(request *r, MPI_Status *status);
 void request_status(const request *r, MPI_Status *status);
-bool request_cancel(request *r);
+int request_cancel(request *r); /* an error code */
 
 /* ---------------------------------------------------------------- general.c */
 
-bool general_complete(const struct general *g, bool wait);
-/* MPI_Request_free: true if it is not complete, and lives until it is. */
-bool general_forget(struct general *g);
-void general_status(const struct general *g, MPI_Status *status);
-void general_cancel(const struct general *g);
-void general_free(struct general *g);
+bool general_complete(const struct general *general, bool wait);
+/* MPI_Request_free. A request that is not complete lives until it is. */
+int general_forget(request *req);
+/* These three call the program's callbacks, and return their error codes. */
+int general_query(const struct general *general, MPI_Status *status);
+int general_cancel(const struct general *general);
+int general_release(struct general *general);
 
 /* ---------------------------------------------------------------- message.c */
 
@@ -157,8 +161,8 @@ void message_give(message *m, request *r);
 void communicator_begin(void); /* in MPI_Init */
 /* Collective, in MPI_Init: do several threads of this process make communicators at once? */
 void communicator_threads(bool many);
-/* communicator_calls.c: MPI_Finalize begins with this, while messages still go. */
-void communicator_delete_attributes_of_self(void);
+/* MPI_Finalize begins with this, while callbacks can still communicate. */
+void communicator_delete_last_attributes(void);
 void communicator_started(void); /* the program's start is over */
 /* All go back: those that were made behind the start are void, and the others count their calls
  * from there. */
@@ -169,8 +173,10 @@ void communicator_refuse_void(const communicator *c, const char *call);
 communicator *communicator_of(MPI_Comm handle, const char *call);
 /* The same for a call that intercommunicators do not have. */
 communicator *communicator_within(MPI_Comm handle, const char *call);
-/* MPI_SUCCESS, or what the error handler of the communicator returns to the program. */
-int communicator_error(const communicator *c, int code, const char *call);
+/* fault.c: calls the error handler of the communicator, and returns the code. */
+int communicator_error(const communicator *comm, int code, const char *call);
+/* fault.c: is it MPI_DATATYPE_NULL, or not committed? */
+bool fault_is_bad_type(MPI_Datatype type);
 /* Does one of them have this context? */
 bool communicator_has(uint32_t context);
 /* A request that used it is gone. */

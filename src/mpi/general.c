@@ -1,85 +1,141 @@
-/* Requests of the program's own: it says when they are complete, maybe in another thread. */
+/* Generalized requests (MPI 3.1, 12.2): the program says when they are complete, maybe in another
+ * thread. Their callbacks are written in C or in Fortran. */
+#include "mpi/fortran.h"
 #include "mpi/front.h"
 
-#include <stdlib.h>
+typedef void fortran_query(void *extra, MPI_Fint *status, MPI_Fint *error);
+typedef void fortran_release(void *extra, MPI_Fint *error);
+typedef void fortran_cancel(void *extra, MPI_Fint *complete, MPI_Fint *error);
+typedef void (*callback)(void);
 
 struct general {
-    MPI_Grequest_query_function *query;
-    MPI_Grequest_free_function *free;
-    MPI_Grequest_cancel_function *cancel;
+    callback query, release, cancel; /* NULL: there is none; `release` also once it was called */
+    bool is_fortran;
     void *extra;
-    bool complete;  /* read and written atomically */
-    bool forgotten; /* MPI_Request_free came before */
+    unsigned state; /* read and written atomically */
 };
 
-int MPI_Grequest_start(MPI_Grequest_query_function *query, MPI_Grequest_free_function *free_it,
-                       MPI_Grequest_cancel_function *cancel, void *extra, MPI_Request *out)
+enum { COMPLETE = 1, FORGOTTEN = 2 }; /* bits of the state */
+
+static MPI_Request start(struct general general)
 {
     ENTER;
-    request *r = request_new(REQUEST_GENERAL, communicator_of(MPI_COMM_WORLD, "MPI_Grequest_start"), NULL, 0, MPI_BYTE,
-                             MPI_PROC_NULL, 0);
+    request *req = request_new(REQUEST_GENERAL, communicator_of(MPI_COMM_WORLD, "MPI_Grequest_start"), NULL, 0,
+                               MPI_BYTE, MPI_PROC_NULL, 0);
 
-    r->general = back_memory(sizeof *r->general);
-    *r->general = (struct general){.query = query, .free = free_it, .cancel = cancel, .extra = extra};
-    r->active = true;
-    r->source = MPI_ANY_SOURCE;
-    r->got_tag = MPI_ANY_TAG;
-    *out = (MPI_Request)(void *)r;
+    req->general = back_memory(sizeof *req->general);
+    *req->general = general;
+    req->active = true;
+    req->source = MPI_ANY_SOURCE;
+    req->got_tag = MPI_ANY_TAG;
+    return (MPI_Request)(void *)req;
+}
+
+int MPI_Grequest_start(MPI_Grequest_query_function *query, MPI_Grequest_free_function *release,
+                       MPI_Grequest_cancel_function *cancel, void *extra, MPI_Request *out)
+{
+    *out = start((struct general){
+        .query = (callback)query, .release = (callback)release, .cancel = (callback)cancel, .extra = extra});
     return MPI_SUCCESS;
+}
+
+/* Open MPI's own would write into the request as if it had made it. */
+static void grequest_start(callback query, callback release, callback cancel, void *extra, MPI_Fint *out,
+                           MPI_Fint *error)
+{
+    *out = MPI_Request_c2f(start(
+        (struct general){.query = query, .release = release, .cancel = cancel, .is_fortran = true, .extra = extra}));
+    fortran_return(MPI_SUCCESS, error);
+}
+FORTRAN_EXPORT(grequest_start);
+
+/* The later of MPI_Grequest_complete and MPI_Request_free frees the request. */
+static int reach(request *req, unsigned state, const char *call)
+{
+    int code;
+
+    if ((__atomic_fetch_or(&req->general->state, state, __ATOMIC_ACQ_REL) | state) != (COMPLETE | FORGOTTEN)) {
+        return MPI_SUCCESS;
+    }
+    code = general_release(req->general);
+    request_free(req);
+    return code == MPI_SUCCESS ? code : communicator_error(communicator_of(MPI_COMM_WORLD, call), code, call);
 }
 
 int MPI_Grequest_complete(MPI_Request handle)
 {
     ENTER;
-    request *r = (request *)(void *)handle;
-    const bool forgotten = r->general->forgotten;
+    const char *call = "MPI_Grequest_complete";
+    request *req = (request *)(void *)handle;
 
-    __atomic_store_n(&r->general->complete, true, __ATOMIC_RELEASE);
-    if (forgotten) {
-        request_free(r);
+    if (handle == MPI_REQUEST_NULL || req == NULL || req->kind != REQUEST_GENERAL) {
+        return communicator_error(communicator_of(MPI_COMM_WORLD, call), MPI_ERR_REQUEST, call);
     }
-    return MPI_SUCCESS;
+    return reach(req, COMPLETE, call);
 }
 
-bool general_complete(const struct general *g, bool wait)
+int general_forget(request *req)
 {
-    bool complete = __atomic_load_n(&g->complete, __ATOMIC_ACQUIRE);
-
-    while (!complete && wait) {
-        if (!message_look(BACK_ANY)) {
-            threads_rest();
-        }
-        complete = __atomic_load_n(&g->complete, __ATOMIC_ACQUIRE);
-    }
-    return complete;
+    return reach(req, FORGOTTEN, "MPI_Request_free");
 }
 
-bool general_forget(struct general *g)
+static bool is_complete(const struct general *general)
 {
-    g->forgotten = !general_complete(g, false);
-    return g->forgotten;
+    return (__atomic_load_n(&general->state, __ATOMIC_ACQUIRE) & COMPLETE) != 0;
 }
 
-void general_status(const struct general *g, MPI_Status *status)
+/* Other ranks may need this one's progress before the request can complete. */
+bool general_complete(const struct general *general, bool wait)
 {
-    MPI_Status nobody;
-
-    if (g->query != NULL) { /* it is called also if nobody wants to know */
-        (void)g->query(g->extra, status == MPI_STATUS_IGNORE ? &nobody : status);
+    if (!wait && !is_complete(general)) {
+        (void)message_look(back_id());
     }
+    while (wait && !is_complete(general)) {
+        request_idle();
+    }
+    return is_complete(general);
 }
 
-void general_cancel(const struct general *g)
+int general_query(const struct general *general, MPI_Status *status)
 {
-    if (g->cancel != NULL) {
-        (void)g->cancel(g->extra, general_complete(g, false));
+    MPI_Status ignored = {0};
+    MPI_Status *filled = status == MPI_STATUS_IGNORE ? &ignored : status;
+    MPI_Fint fortran_status[sizeof(MPI_Status) / sizeof(MPI_Fint)];
+    MPI_Fint error = MPI_SUCCESS;
+
+    if (general->query != NULL && general->is_fortran) {
+        (void)PMPI_Status_c2f(filled, fortran_status);
+        ((fortran_query *)general->query)(general->extra, fortran_status, &error);
+        (void)PMPI_Status_f2c(fortran_status, filled);
+    } else if (general->query != NULL) {
+        error = ((MPI_Grequest_query_function *)general->query)(general->extra, filled);
     }
+    return error;
 }
 
-void general_free(struct general *g)
+int general_cancel(const struct general *general)
 {
-    if (g->free != NULL) {
-        (void)g->free(g->extra);
+    MPI_Fint complete = is_complete(general);
+    MPI_Fint error = MPI_SUCCESS;
+
+    if (general->cancel != NULL && general->is_fortran) {
+        ((fortran_cancel *)general->cancel)(general->extra, &complete, &error);
+    } else if (general->cancel != NULL) {
+        error = ((MPI_Grequest_cancel_function *)general->cancel)(general->extra, complete);
     }
-    free(g);
+    return error;
+}
+
+int general_release(struct general *general)
+{
+    const callback release = general->release;
+    MPI_Fint error = MPI_SUCCESS;
+
+    general->release = NULL;
+    if (release != NULL && general->is_fortran) {
+        ((fortran_release *)release)(general->extra, &error);
+    } else if (release != NULL) {
+        error = ((MPI_Grequest_free_function *)release)(general->extra);
+    }
+    return error;
 }

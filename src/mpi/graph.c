@@ -131,6 +131,7 @@ int MPI_Graph_create(MPI_Comm comm, int nodes, const int *index, const int *edge
 {
     ENTER;
     communicator *c = communicator_within(comm, "MPI_Graph_create");
+    int code;
     graph *g;
 
     (void)reorder;
@@ -140,14 +141,14 @@ int MPI_Graph_create(MPI_Comm comm, int nodes, const int *index, const int *edge
     if (nodes < 0 || nodes > c->size || (nodes > 0 && !is_graph(nodes, index, edges))) {
         return communicator_error(c, MPI_ERR_ARG, "MPI_Graph_create");
     }
-    *out = communicator_make(c, c->rank < nodes ? nodes : 0, c->members, false);
+    code = communicator_create("MPI_Graph_create", c, c->rank < nodes ? nodes : 0, c->members, out);
     if (*out != MPI_COMM_NULL) {
         g = room(false, nodes, index[nodes - 1]);
         copy(g->first, index, nodes);
         copy(g->second, edges, index[nodes - 1]);
         communicator_of(*out, "MPI_Graph_create")->graph = g;
     }
-    return MPI_SUCCESS;
+    return code;
 }
 
 int MPI_Graph_map(MPI_Comm comm, int nodes, const int *index, const int *edges, int *rank)
@@ -259,9 +260,14 @@ static bool are_ranks(const communicator *c, int count, const int *ranks)
 
 static int make(const char *call, communicator *c, graph *g, MPI_Comm *out)
 {
-    *out = communicator_make(c, c->size, c->members, false);
-    communicator_of(*out, call)->graph = g;
-    return MPI_SUCCESS;
+    const int code = communicator_create(call, c, c->size, c->members, out);
+
+    if (code == MPI_SUCCESS) {
+        communicator_of(*out, call)->graph = g;
+    } else {
+        free(g);
+    }
+    return code;
 }
 
 int MPI_Dist_graph_create_adjacent(MPI_Comm comm, int source_count, const int *sources, const int *source_weights,

@@ -115,6 +115,7 @@ int MPI_Cart_create(MPI_Comm comm, int count, const int *sizes, const int *perio
     communicator *c = communicator_within(comm, "MPI_Cart_create");
     int64_t total;
     grid *g;
+    int code;
 
     (void)reorder;
     if (c == NULL) {
@@ -124,7 +125,7 @@ int MPI_Cart_create(MPI_Comm comm, int count, const int *sizes, const int *perio
     if (total < 0) {
         return communicator_error(c, MPI_ERR_DIMS, "MPI_Cart_create");
     }
-    *out = communicator_make(c, c->rank < total ? (int)total : 0, c->members, false);
+    code = communicator_create("MPI_Cart_create", c, c->rank < total ? (int)total : 0, c->members, out);
     if (*out != MPI_COMM_NULL) {
         g = room(count);
         for (int i = 0; i < count; i++) {
@@ -132,7 +133,7 @@ int MPI_Cart_create(MPI_Comm comm, int count, const int *sizes, const int *perio
         }
         communicator_of(*out, "MPI_Cart_create")->grid = g;
     }
-    return MPI_SUCCESS;
+    return code;
 }
 
 int MPI_Cart_map(MPI_Comm comm, int count, const int *sizes, const int *periodic, int *rank)

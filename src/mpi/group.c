@@ -351,8 +351,8 @@ int MPI_Comm_create(MPI_Comm handle, MPI_Group members, MPI_Comm *out)
         rank = rank_in(g, back_id());
         return MPI_Comm_split(handle, rank == MPI_UNDEFINED ? MPI_UNDEFINED : 0, rank, out);
     }
-    *out = communicator_make(c, rank_in(g, back_id()) == MPI_UNDEFINED ? 0 : g->size, g->members, false);
-    return MPI_SUCCESS;
+    return communicator_create("MPI_Comm_create", c, rank_in(g, back_id()) == MPI_UNDEFINED ? 0 : g->size, g->members,
+                               out);
 }
 
 int MPI_Comm_create_group(MPI_Comm handle, MPI_Group members, int tag, MPI_Comm *out)
@@ -361,6 +361,7 @@ int MPI_Comm_create_group(MPI_Comm handle, MPI_Group members, int tag, MPI_Comm 
     const communicator *c = communicator_of(handle, "MPI_Comm_create_group");
     const group *g = of(members);
     communicator *among;
+    int code = MPI_SUCCESS;
 
     if (c == NULL) {
         return MPI_ERR_COMM;
@@ -371,8 +372,8 @@ int MPI_Comm_create_group(MPI_Comm handle, MPI_Group members, int tag, MPI_Comm 
     *out = MPI_COMM_NULL;
     if (rank_in(g, back_id()) != MPI_UNDEFINED) {
         among = communicator_among(c, g->size, g->members, (uint32_t)tag % AMONG_GROUP_TAGS);
-        *out = communicator_make(among, g->size, g->members, false);
+        code = communicator_create("MPI_Comm_create_group", among, g->size, g->members, out);
         communicator_forget(among);
     }
-    return MPI_SUCCESS;
+    return code;
 }

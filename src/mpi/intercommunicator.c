@@ -65,6 +65,7 @@ int MPI_Intercomm_create(MPI_Comm local, int leader, MPI_Comm peers, int remote_
     uint32_t own_size;
     side theirs;
     int first;
+    int code;
 
     if (c == NULL) {
         return MPI_ERR_COMM;
@@ -98,10 +99,10 @@ int MPI_Intercomm_create(MPI_Comm local, int leader, MPI_Comm peers, int remote_
     }
     among = both(communicator_of(MPI_COMM_WORLD, call), &(side){c->size, c->members}, &theirs,
                  AMONG_NEW + told[1] % AMONG_NEW_TAGS, &first);
-    *out = communicator_make_inter(among, c, &(side){c->size, c->members}, &theirs, false);
+    code = communicator_create_inter(call, among, c, &(side){c->size, c->members}, &theirs, out);
     communicator_forget(among);
     free(theirs.members);
-    return MPI_SUCCESS;
+    return code;
 }
 
 /* NULL: *code is what the program gets. */
@@ -143,11 +144,11 @@ int MPI_Intercomm_merge(MPI_Comm handle, int high, MPI_Comm *out)
     for (int i = 0; i < all->size; i++) {
         members[i] = all->members[(i + turn) % all->size];
     }
-    *out = communicator_make(all, all->size, members, false);
+    code = communicator_create("MPI_Intercomm_merge", all, all->size, members, out);
     free(members);
     free(told);
     communicator_forget(all);
-    return MPI_SUCCESS;
+    return code;
 }
 
 /* ---------------------------------------------------------------- asking one */

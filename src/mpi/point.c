@@ -8,8 +8,8 @@
 enum mode { PLAIN, SYNCHRONOUS };
 
 /* NULL: *code is what the program gets. */
-static communicator *check(const char *call, MPI_Comm comm, int count, MPI_Datatype type, int peer, int tag,
-                           bool receives, int *code)
+static communicator *check(const char *call, MPI_Comm comm, const void *buffer, int count, MPI_Datatype type, int peer,
+                           int tag, bool receives, int *code)
 {
     communicator *c = communicator_of(comm, call);
 
@@ -20,8 +20,10 @@ static communicator *check(const char *call, MPI_Comm comm, int count, MPI_Datat
     }
     if (count < 0) {
         *code = MPI_ERR_COUNT;
-    } else if (type == MPI_DATATYPE_NULL) {
+    } else if (fault_is_bad_type(type)) {
         *code = MPI_ERR_TYPE;
+    } else if (buffer == NULL && count > 0 && peer != MPI_PROC_NULL && types_flat(type) != 0) {
+        *code = MPI_ERR_BUFFER; /* with other datatypes it may be MPI_BOTTOM */
     } else if (tag < 0 && !(receives && tag == MPI_ANY_TAG)) {
         *code = MPI_ERR_TAG;
     } else if ((peer < 0 || peer >= c->peers) && peer != MPI_PROC_NULL && !(receives && peer == MPI_ANY_SOURCE)) {
@@ -40,7 +42,7 @@ static int send_now(const char *call, enum mode mode, const void *buffer, int co
                     MPI_Comm comm)
 {
     int code;
-    communicator *c = check(call, comm, count, type, to, tag, false, &code);
+    communicator *c = check(call, comm, buffer, count, type, to, tag, false, &code);
     request *r;
 
     if (c == NULL) {
@@ -58,7 +60,7 @@ int MPI_Recv(void *buffer, int count, MPI_Datatype type, int from, int tag, MPI_
 {
     ENTER;
     int code;
-    communicator *c = check("MPI_Recv", comm, count, type, from, tag, true, &code);
+    communicator *c = check("MPI_Recv", comm, buffer, count, type, from, tag, true, &code);
 
     if (c == NULL) {
         return code;
@@ -111,10 +113,10 @@ int MPI_Sendrecv(const void *out, int out_count, MPI_Datatype out_type, int to, 
 {
     ENTER;
     int code;
-    communicator *c = check("MPI_Sendrecv", comm, out_count, out_type, to, out_tag, false, &code);
+    communicator *c = check("MPI_Sendrecv", comm, out, out_count, out_type, to, out_tag, false, &code);
     request *receive;
 
-    if (c == NULL || check("MPI_Sendrecv", comm, in_count, in_type, from, in_tag, true, &code) == NULL) {
+    if (c == NULL || check("MPI_Sendrecv", comm, in, in_count, in_type, from, in_tag, true, &code) == NULL) {
         return code;
     }
     receive = request_new(REQUEST_RECEIVE, c, in, in_count, in_type, from, in_tag);
@@ -130,12 +132,12 @@ int MPI_Sendrecv_replace(void *buffer, int count, MPI_Datatype type, int to, int
 {
     ENTER;
     int code;
-    communicator *c = check("MPI_Sendrecv_replace", comm, count, type, to, out_tag, false, &code);
+    communicator *c = check("MPI_Sendrecv_replace", comm, buffer, count, type, to, out_tag, false, &code);
     request *receive;
     size_t bytes;
     void *out;
 
-    if (c == NULL || check("MPI_Sendrecv_replace", comm, count, type, from, in_tag, true, &code) == NULL) {
+    if (c == NULL || check("MPI_Sendrecv_replace", comm, buffer, count, type, from, in_tag, true, &code) == NULL) {
         return code;
     }
     receive = request_new(REQUEST_RECEIVE, c, buffer, count, type, from, in_tag);
@@ -157,7 +159,7 @@ static int hand_out(const char *call, request_kind kind, enum mode mode, begin w
                     MPI_Datatype type, int peer, int tag, MPI_Comm comm, MPI_Request *out)
 {
     int code;
-    communicator *c = check(call, comm, count, type, peer, tag, kind == REQUEST_RECEIVE, &code);
+    communicator *c = check(call, comm, buffer, count, type, peer, tag, kind == REQUEST_RECEIVE, &code);
     request *r;
 
     if (c == NULL) {

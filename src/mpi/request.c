@@ -99,7 +99,8 @@ void request_free(request *r)
     if (r->kind == REQUEST_SCHEDULE) {
         schedule_free(r->of);
     } else if (r->kind == REQUEST_GENERAL) {
-        general_free(r->general);
+        (void)general_release(r->general);
+        free(r->general);
     }
     communicator_leave(r->on);
     r->next_free = spare;
@@ -137,6 +138,13 @@ void request_start(request *r)
 bool request_borrows(const request *r)
 {
     return r->kind == REQUEST_GENERAL || (r->kind == REQUEST_SCHEDULE ? schedule_borrows(r->of) : r->sending != NULL);
+}
+
+void request_idle(void)
+{
+    if (!message_look(back_id())) { /* no snapshot holds back what a process sends to itself */
+        threads_rest();
+    }
 }
 
 uint32_t request_awaits(const request *r)
@@ -271,21 +279,19 @@ void request_status(const request *r, MPI_Status *status)
         status->_ucount = r->bytes;
         status->_cancelled = r->cancelled;
     }
-    if (r->kind == REQUEST_GENERAL) {
-        general_status(r->general, status);
-    }
 }
 
-bool request_cancel(request *r)
+int request_cancel(request *r)
 {
     if (request_is_void(r)) {
-        return r->cancelled;
+        return MPI_SUCCESS;
     }
     if (r->kind == REQUEST_GENERAL) {
-        general_cancel(r->general);
-    } else if (r->kind == REQUEST_RECEIVE && r->open > 0 && match_cancel(message_core, &r->receive)) {
+        return general_cancel(r->general);
+    }
+    if (r->kind == REQUEST_RECEIVE && r->open > 0 && match_cancel(message_core, &r->receive)) {
         r->cancelled = true;
         r->open = 0;
     }
-    return r->cancelled;
+    return MPI_SUCCESS;
 }

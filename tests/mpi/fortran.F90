@@ -2,20 +2,24 @@
 ! without libcairnmpi. WAY is 1 (mpif.h), 2 (use mpi) or 3 (use mpi_f08).
 #if WAY == 3
 #define HANDLE(kind) type(kind)
+#define CALLBACK(kind) procedure(kind)
 #define STATUS type(MPI_Status)
 #define SOURCE_OF(s) s%MPI_SOURCE
 #else
 #define HANDLE(kind) integer
+#define CALLBACK(kind) external
 #define STATUS integer, dimension(MPI_STATUS_SIZE)
 #define SOURCE_OF(s) s(MPI_SOURCE)
 #endif
 
 module user_functions
+    use iso_c_binding, only: c_intptr_t
+    integer :: seen(4) = 0 ! by callbacks
 contains
     subroutine larger(given, kept, count, kind)
 #if WAY == 3
         use mpi_f08
-        use iso_c_binding
+        use iso_c_binding, only: c_ptr, c_f_pointer
         type(c_ptr), value :: given, kept
         integer :: count
         type(MPI_Datatype) :: kind
@@ -33,6 +37,61 @@ contains
     end subroutine
 end module
 
+! Callbacks get handles as integers, which is also how `use mpi_f08` stores them.
+subroutine copy_plus(comm, key, extra, given, copy, flag, e)
+    use user_functions
+    integer :: comm, key, e
+    integer(c_intptr_t) :: extra, given, copy
+    logical :: flag
+    seen(1) = comm
+    copy = given + extra
+    flag = key /= 0
+    e = 0
+end subroutine
+
+subroutine note_deleted(handle, key, given, extra, e)
+    use user_functions
+    integer :: handle, key, e
+    integer(c_intptr_t) :: given, extra
+    seen(2) = seen(2) + int(given)
+    e = 0
+end subroutine
+
+! MPI_Finalize calls this one.
+subroutine add_up(comm, key, given, extra, e)
+    use user_functions
+    use mpi, only: MPI_Allreduce, MPI_INTEGER, MPI_SUM, MPI_COMM_WORLD
+    integer :: comm, key, e, sum
+    integer(c_intptr_t) :: given, extra
+    call MPI_Allreduce(int(given), sum, 1, MPI_INTEGER, MPI_SUM, MPI_COMM_WORLD, e)
+    print '(i3,a,i3)', given, ' at the end', sum
+end subroutine
+
+subroutine query(extra, status, e)
+    use user_functions
+    integer(c_intptr_t) :: extra
+    integer :: status(2), e
+    status(1) = int(extra) ! MPI_SOURCE
+    e = 0
+end subroutine
+
+subroutine release(extra, e)
+    use user_functions
+    integer(c_intptr_t) :: extra
+    integer :: e
+    seen(3) = int(extra)
+    e = 0
+end subroutine
+
+subroutine cancel(extra, complete, e)
+    use user_functions
+    integer(c_intptr_t) :: extra
+    logical :: complete
+    integer :: e
+    seen(4) = merge(1, 2, complete)
+    e = 0
+end subroutine
+
 program fortran
 #if WAY == 3
     use mpi_f08
@@ -44,9 +103,9 @@ program fortran
 #if WAY == 1
     include 'mpif.h'
 #endif
-    integer :: e, rank, size, left, right, i, n, got(4), sent(4), indices(2), position
+    integer :: e, rank, size, left, right, i, n, got(4), sent(4), indices(2), position, key
     integer :: numbers(8), lengths(2), more(8), lengths4(4), starts(4)
-    integer(MPI_ADDRESS_KIND) :: places(2), value
+    integer(MPI_ADDRESS_KIND) :: places(2), value, extra
     logical :: flag, periods(1)
     character(len=MPI_MAX_OBJECT_NAME) :: name
     character(len=80) :: packed
@@ -57,6 +116,11 @@ program fortran
     HANDLE(MPI_Op) :: op
     HANDLE(MPI_Message) :: probed
     HANDLE(MPI_Request) :: requests(2)
+    CALLBACK(MPI_Comm_copy_attr_function) :: copy_plus
+    CALLBACK(MPI_Comm_delete_attr_function) :: note_deleted, add_up
+    CALLBACK(MPI_Grequest_query_function) :: query
+    CALLBACK(MPI_Grequest_free_function) :: release
+    CALLBACK(MPI_Grequest_cancel_function) :: cancel
 
     call MPI_Init(e)
     call MPI_Comm_rank(MPI_COMM_WORLD, rank, e)
@@ -153,6 +217,28 @@ program fortran
     call MPI_Alltoallw(MPI_IN_PLACE, lengths4, starts, kinds, numbers, lengths4, starts, kinds, grid, e)
 #endif
     print '(i3,a,16i4)', rank, ' kinds', more, numbers
+
+    ! attributes with callbacks
+    extra = 5
+    value = 70
+    call MPI_Comm_create_keyval(copy_plus, note_deleted, key, extra, e)
+    call MPI_Comm_set_attr(MPI_COMM_WORLD, key, value, e)
+    call MPI_Comm_dup(MPI_COMM_WORLD, half, e)
+    call MPI_Comm_get_attr(half, key, places(1), flag, e)
+    call MPI_Comm_get_attr(half, MPI_TAG_UB, places(2), periods(1), e)
+    call MPI_Comm_free(half, e)
+    call MPI_Comm_delete_attr(MPI_COMM_WORLD, key, e)
+    print '(i3,a,3l2,3i4)', rank, ' attributes', flag, periods, places(2) >= 32767, places(1), seen(1:2)
+    call MPI_Comm_create_keyval(copy_plus, add_up, key, extra, e)
+    value = rank
+    call MPI_Comm_set_attr(MPI_COMM_SELF, key, value, e)
+
+    ! a generalized request
+    call MPI_Grequest_start(query, release, cancel, extra, requests(1), e)
+    call MPI_Cancel(requests(1), e)
+    call MPI_Grequest_complete(requests(1), e)
+    call MPI_Wait(requests(1), one, e)
+    print '(i3,a,3i4)', rank, ' generalized', SOURCE_OF(one), seen(3:4)
 
     ! packing, attributes, errors
     position = 0

@@ -9,12 +9,12 @@ program=$room/fortran
 for way in 1:mpif.h '2:use mpi' '3:use mpi_f08'; do
     what=${way#*:}
     echo "- $what"
-    run mpif90 -DWAY="${way%%:*}" -J "$room" "$top/tests/mpi/fortran.F90" -o "$program"
+    run mpif90 -fallow-argument-mismatch -DWAY="${way%%:*}" -J "$room" "$top/tests/mpi/fortran.F90" -o "$program"
     expect_code 0 "$what: built"
     run mpirun --oversubscribe "${raw[@]}" -n 4 "$program"
     expect_code 0 "$what: Open MPI alone"
     sort "$out" >"$room/expected"
-    [ "$(wc -l <"$room/expected")" -eq 36 ] || fail "$what: Open MPI alone: lines are missing"
+    [ "$(wc -l <"$room/expected")" -eq 48 ] || fail "$what: Open MPI alone: lines are missing"
     run "$cairn" run --dir "$room/dir" --mpi=auto -n 4 --trace -- "$program"
     expect_code 0 "$what: libcairnmpi"
     sort "$out" | diff "$room/expected" - >"$room/difference" || show=$room/difference fail "$what: libcairnmpi gives other results"

@@ -15,10 +15,10 @@ names "$library" >"$room/here"
 [ "$(comm -12 "$room/all" "$room/here" | wc -l)" -gt 250 ] || fail "the functions of MPI were not found"
 left=('T_.*' 'Type_.*' '.*_FN' '.*_F90' CONVERSION_FN_NULL Address Get_address Alloc_mem Free_mem Wtime Wtick Pcontrol Is_thread_main
     'Info_.*' 'Pack.*' 'Unpack.*' 'Op_(create|commutative|c2f|f2c)' Reduce_local Dims_create 'Buffer_(at|de)tach'
-    'Errhandler_(create|free|c2f|f2c)' 'Error_.*' 'Add_error_.*' 'Remove_error_.*' 'Comm_create_(errhandler|keyval)' 'Comm_(c2f|f2c)'
-    'File_(c2f|f2c|.*errhandler|delete|seek|get_(byte_offset|info|position|size|type_extent|view)|set_info)' Register_datarep
-    'Win_(c2f|f2c|.*errhandler|.*keyval|(set|delete)_attr|[gs]et_(info|name))' Comm_free_keyval
-    'Keyval_(create|free)' 'Status_.*' Test_cancelled 'Get_(count|elements|elements_x|library_version|processor_name|version)')
+    'Errhandler_(create|free|c2f|f2c)' 'Error_.*' 'Add_error_.*' 'Remove_error_.*' Comm_create_errhandler 'Comm_(c2f|f2c)'
+    'File_(c2f|f2c|(create|call)_errhandler|delete|seek|get_(byte_offset|info|position|size|type_extent|view)|set_info)' Register_datarep
+    'Win_(c2f|f2c|.*errhandler|.*keyval|(set|delete)_attr|[gs]et_(info|name))'
+    'Status_.*' Test_cancelled 'Get_(count|elements|elements_x|library_version|processor_name|version)')
 comm -23 "$room/all" "$room/here" | grep -Evx "MPI_($(IFS='|' && echo "${left[*]}"))" >"$room/forgotten"
 [ ! -s "$room/forgotten" ] || show=$room/forgotten fail "libcairnmpi leaves these to MPI, which sees one process"
 
