@@ -46,6 +46,8 @@ const cairn_usage_entry cairn_usage_environment[] = {
     {CAIRN_ENV_COPIES, "as `--copies`: `partner`, `xor`, `xor=G`"},
     {CAIRN_ENV_ANCHOR, "1: the last spare carries a process only if no rank can be started"},
     {CAIRN_ENV_LOST_AFTER, "seconds of silence after which a process is lost"},
+    {CAIRN_ENV_LIVENESS_PORTS, "`FIRST-LAST`: TCP and UDP ports for failure detection (default: any)"},
+    {CAIRN_ENV_LIVENESS_INTERFACE, "the interface for them (default: loopback on one host, else all)"},
     {CAIRN_ENV_ACCEPTORS, "how many processes vote: 1, 3, 5 or 7"},
     {CAIRN_ENV_ELECTION, "seconds without a leader before another process stands (default 0.4)"},
     {CAIRN_ENV_LEASES, "1: the leader answers reads by its lease, without asking the others"},
