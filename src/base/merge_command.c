@@ -1,5 +1,6 @@
 #include "base/merge_command.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <math.h>
@@ -7,6 +8,7 @@
 #include <signal.h>
 #include <spawn.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/mman.h>
 #include <sys/wait.h>
 #include <time.h>
@@ -112,6 +114,27 @@ static bool move_away(int *fd)
     return moved >= 0;
 }
 
+/* Connections of the job must not stay open when its process dies before the command does.
+ * posix_spawn_file_actions_addclosefrom_np would need glibc 2.34. */
+static int close_others(posix_spawn_file_actions_t *files)
+{
+    DIR *open_files = opendir("/dev/fd");
+    int failed = 0;
+
+    if (open_files == NULL) {
+        return errno;
+    }
+    for (const struct dirent *entry; failed == 0 && (entry = readdir(open_files)) != NULL;) {
+        const int fd = (int)strtol(entry->d_name, NULL, 10);
+
+        if (fd > STDERR_FILENO && (fd < VALUE_FD || fd > LAST_FD)) {
+            failed = posix_spawn_file_actions_addclose(files, fd);
+        }
+    }
+    (void)closedir(open_files);
+    return failed == EBADF ? 0 : failed; /* the rest lie above a limit that was lowered */
+}
+
 static int add_files(posix_spawn_file_actions_t *files, const run *r)
 {
     int failed = posix_spawn_file_actions_addopen(files, 0, "/dev/null", O_RDONLY, 0);
@@ -121,14 +144,7 @@ static int add_files(posix_spawn_file_actions_t *files, const run *r)
     failed = failed == 0 ? posix_spawn_file_actions_adddup2(files, r->values[0], VALUE_FD) : failed;
     failed = failed == 0 ? posix_spawn_file_actions_adddup2(files, r->values[1], VALUE_FD + 1) : failed;
     failed = failed == 0 ? posix_spawn_file_actions_adddup2(files, r->status[1], STATUS_FD) : failed;
-    for (int fd = 3; fd < VALUE_FD && failed == 0; fd++) {
-        failed = posix_spawn_file_actions_addclose(files, fd);
-    }
-#if defined(__GLIBC__) && (__GLIBC__ > 2 || __GLIBC_MINOR__ >= 34)
-    /* Connections of the job must not stay open when its process dies before the command does. */
-    failed = failed == 0 ? posix_spawn_file_actions_addclosefrom_np(files, LAST_FD + 1) : failed;
-#endif
-    return failed;
+    return failed == 0 ? close_others(files) : failed;
 }
 
 static int spawn(run *r, char *script)

@@ -52,6 +52,16 @@ run mpirun --oversubscribe "${raw[@]}" -n 2 "${without[@]}" "$jobs/scan" "${quer
 expect_code 3 "no io_uring, but asked for"
 expect_text "$err" "^scan: --read-by io_uring: there is none for process [01]" "no io_uring, but asked for"
 [ ! -s "$out" ] || fail "no io_uring, but asked for: an answer"
+scan_on 1 --in-flight 7 --explain "$flights"
+reader=$(grep -Eo 'ahead, by (io_uring|threads),' "$out")
+for kernel in 5.14 5.4 4.18; do
+    old=(mpirun --oversubscribe "${raw[@]}" -n 1 "${without[@]}" "OLD_KERNEL=$kernel" "$jobs/scan" --in-flight 7)
+    [ "$kernel" = 5.14 ] || reader='ahead, by threads,'
+    run "${old[@]}" --explain "$flights"
+    expect_text "$out" "$reader" "Linux $kernel"
+    run "${old[@]}" "${query[@]}" "$flights"
+    cmp -s "$out" "$room/expected" || fail "Linux $kernel: another answer"
+done
 
 echo "- quoted line breaks, whose blocks are begun anew"
 mkdir "$room/quoted"

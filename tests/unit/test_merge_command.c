@@ -56,6 +56,14 @@ static void bad_commands(void)
     CU_ASSERT(cairn_merge_run("sleep 1000; cat", text("a"), text("b"), MOST, 0.1, &out, &error) == CAIRN_E_TIMEOUT);
 }
 
+static void descriptors_are_closed(void)
+{
+    CU_ASSERT_FATAL(dup2(STDERR_FILENO, 5) == 5 && dup2(STDERR_FILENO, 40) == 40);
+    CU_ASSERT(merge("test ! -e /dev/fd/5 && test ! -e /dev/fd/40 && cat", "a", "b") == CAIRN_OK && is("ab"));
+    (void)close(5);
+    (void)close(40);
+}
+
 /* A job may take the exit statuses of all its children, or want none. */
 static void ignored_children(void)
 {
@@ -69,4 +77,4 @@ static void ignored_children(void)
 }
 
 UNIT_MAIN("merge_command", {"good commands", good_commands}, {"bad commands", bad_commands},
-          {"ignored children", ignored_children})
+          {"descriptors are closed", descriptors_are_closed}, {"ignored children", ignored_children})

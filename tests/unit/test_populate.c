@@ -3,10 +3,31 @@
 #include "base/populate.h"
 #include "support/unit.h"
 
+#include <errno.h>
+#include <sched.h>
+#include <stdatomic.h>
+#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
+#include <sys/syscall.h>
+#include <unistd.h>
 
 #define BYTES ((size_t)40 << 20)
+
+static atomic_bool is_old_kernel;
+static atomic_uint refusals;
+
+/* Linux before 5.14 does not know MADV_POPULATE_WRITE. */
+int madvise(void *addr, size_t len, int advice)
+{
+    if (is_old_kernel && advice != MADV_HUGEPAGE) {
+        refusals++;
+        errno = EINVAL;
+        return -1;
+    }
+    return (int)syscall(SYS_madvise, addr, len, advice);
+}
 
 static void contents_stay(void)
 {
@@ -38,4 +59,23 @@ static void small_pieces(void)
     cairn_populate_end(NULL);
 }
 
-UNIT_MAIN("populate", {"contents stay", contents_stay}, {"small pieces", small_pieces})
+static void old_kernel(void)
+{
+    unsigned char *data = calloc(1, BYTES);
+
+    CU_ASSERT_FATAL(data != NULL);
+    is_old_kernel = true;
+    cairn_populate *c = cairn_populate_begin(data, BYTES);
+
+    while (c != NULL && refusals == 0) {
+        (void)sched_yield();
+    }
+    data[BYTES / 2] = 1;
+    cairn_populate_end(c);
+    is_old_kernel = false;
+    CU_ASSERT(refusals == (c != NULL)); /* it gives up at the first one */
+    CU_ASSERT(data[BYTES / 2] == 1 && data[BYTES - 1] == 0);
+    free(data);
+}
+
+UNIT_MAIN("populate", {"contents stay", contents_stay}, {"old kernel", old_kernel}, {"small pieces", small_pieces})

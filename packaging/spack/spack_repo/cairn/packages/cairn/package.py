@@ -25,7 +25,7 @@ class Cairn(CMakePackage):
     depends_on("pkgconfig", type="build")
 
     depends_on("openmpi@4.1:5.0", type=("build", "link", "run"))
-    depends_on("hdf5@1.10:")
+    depends_on("hdf5@1.10.5:")
     depends_on("xxhash@0.8:")
     depends_on("jansson")
     depends_on("zlib-api")
