@@ -1,15 +1,17 @@
 /* The back of libcairnmpi over Cairn's channels, in the same process. */
 #include "mpi/back_parts.h"
 
-#include "base/environment.h"
 #include "channel/link.h"
 #include "process/membership/membership.h"
+#include "process/runtime/gate.h"
 #include "process/runtime/tracing.h"
+#include "process/runtime/transmit.h"
 
 #include <cairn/cairn.h>
 #include <cairn/mpi.h>
 #include <mpi.h>
 #include <sched.h>
+#include <setjmp.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
@@ -24,12 +26,21 @@
 #define YIELD_ROUNDS    200
 #define SLEEP_MIN_NS    4000L
 #define SLEEP_STEPS     6
+#define SERVE_MOST      256 /* messages at once: the program may be waiting to make a call */
+#define POLL_SECONDS    2.0 /* see release_held */
+/* In the number of a message that the start has noted: back_serve has taken it. */
+#define NUMBER_SERVED (UINT64_C(1) << 63)
 
 static cairn_process *process;
 static const back_events *front;
-static double deadline;  /* of a whole wait, in seconds */
-static unsigned misses;  /* in a row */
-static double missed_at; /* the first of them */
+static double deadline;         /* of a whole wait, in seconds */
+static unsigned misses;         /* in a row */
+static double missed_at;        /* the first of them */
+static const uint32_t *awaited; /* back_await_any_of */
+static size_t awaited_count;
+static bool (*serve_one)(uint32_t from);
+static bool is_serving;         /* in back_serve */
+static jmp_buf *background_end; /* in back_serve_in_background; else NULL */
 
 /* ---------------------------------------------------------------- the job */
 
@@ -44,6 +55,11 @@ static double now(void)
 static void check(cairn_status status, const char *what)
 {
     if (__builtin_expect(status != CAIRN_OK, 0)) {
+        if (background_end != NULL) {
+            cairn_keep_fatal(process, status);
+            longjmp(*background_end, 1); // NOLINT(cert-err52-cpp): the callers cannot fail
+        }
+        is_serving = false;
         if (status == CAIRN_E_ROLLBACK) {
             return_to_program(process);
             what = "this program has no way back (cairn_mpi_restore)";
@@ -54,6 +70,8 @@ static void check(cairn_status status, const char *what)
 
 static void started(void)
 {
+    while (back_repeats() && serve_one != NULL && back_serve()) { /* what the progress thread has left */
+    }
     start_end();
     front->started();
 }
@@ -122,7 +140,6 @@ bool back_has_threads(void)
 
 void back_begin(int *argc, char ***argv, bool threads)
 {
-    const char *timeout = getenv(CAIRN_ENV_WAIT_TIMEOUT);
     cairn_status status;
 
     cairn_link_threads = threads ? MPI_THREAD_MULTIPLE : MPI_THREAD_SERIALIZED;
@@ -131,8 +148,7 @@ void back_begin(int *argc, char ***argv, bool threads)
     if (status != CAIRN_OK) {
         exit(cairn_exit_code(status));
     }
-    /* cairn_init has checked it. */
-    deadline = timeout == NULL ? CAIRN_WAIT_TIMEOUT_DEFAULT : strtod(timeout, NULL);
+    deadline = process->deadline;
     start_begin(process);
 }
 
@@ -325,6 +341,14 @@ static void let_go(uint32_t from)
     }
 }
 
+/* The same without a wait, for a program that has been looking for a message since then. */
+static void stop_holding(uint32_t from, double since)
+{
+    cairn_enter(process);
+    cairn_unblock_held(process, from, 0, &(waiting){.since = since});
+    cairn_exit_call(process);
+}
+
 static bool look(void *data, size_t room, back_message *out)
 {
     cairn_message message;
@@ -349,7 +373,7 @@ static void missed(uint32_t from)
         (void)sched_yield();
         if (may_be_held(now() - missed_at)) {
             misses = 0;
-            let_go(from);
+            stop_holding(from, missed_at);
         }
     }
 }
@@ -377,8 +401,8 @@ _Noreturn static void give_up(uint32_t from)
 }
 
 /* A wait for anybody would give up attempts at snapshots whenever one process is slow. So this
- * looks at all channels, and waits for `from` alone. */
-static void welcome(uint32_t from, void *data, size_t room, back_message *out)
+ * looks at all channels, and waits for `from` and the first `others` of `awaited` alone. */
+static void welcome(uint32_t from, size_t others, void *data, size_t room, back_message *out)
 {
     double began = 0;
     double let_go_at = HELD_SECONDS;
@@ -392,6 +416,9 @@ static void welcome(uint32_t from, void *data, size_t room, back_message *out)
                 give_up(from);
             }
             let_go(from);
+            for (size_t i = 0; i < others; i++) {
+                stop_holding(awaited[i], began);
+            }
             let_go_at += HELD_SECONDS;
         }
     }
@@ -402,34 +429,66 @@ static void welcome(uint32_t from, void *data, size_t room, back_message *out)
     }
 }
 
+void back_await_any_of(const uint32_t *senders, size_t count)
+{
+    awaited = senders;
+    awaited_count = back_repeats() ? 0 : count;
+}
+
 static bool receive(uint32_t from, back_patience patience, void *data, size_t room, back_message *out)
 {
+    const size_t others = awaited_count;
     cairn_message message;
 
+    awaited_count = 0;
     if (patience == BACK_LOOK) {
         if (look(data, room, out)) {
             return true;
         }
-        missed(from);
+        if (!is_serving) {
+            missed(from);
+        }
         return false;
     }
-    if (patience == BACK_WELCOME && from != BACK_ANY) {
-        welcome(from, data, room, out);
+    if ((patience == BACK_WELCOME || others > 1) && from != BACK_ANY) {
+        welcome(from, others, data, room, out);
         return true;
     }
     return got(cairn_recv(process, from, data, room, &message), &message, out);
 }
 
+static void note_received(const back_message *message, const void *data)
+{
+    back_message noted = *message;
+
+    noted.number |= is_serving ? NUMBER_SERVED : 0;
+    start_received(&noted, data);
+}
+
+/* A replacement rank serves only what was served the first time. Any other message must wait for
+ * the call that took it then: the program may not have filled its window before. */
+static bool receive_again(back_patience patience, void *data, size_t room, back_message *out)
+{
+    if (is_serving && patience == BACK_LOOK && (start_next() == NULL || (start_next()->number & NUMBER_SERVED) == 0)) {
+        return false;
+    }
+    if (!start_receive(patience, data, room, out)) {
+        return false;
+    }
+    out->number &= ~NUMBER_SERVED;
+    return true;
+}
+
 bool back_receive(uint32_t from, back_patience patience, void *data, size_t room, back_message *out)
 {
     if (start_at >= START_REPEATED) {
-        return start_receive(patience, data, room, out);
+        return receive_again(patience, data, room, out);
     }
     if (!receive(from, patience, data, room, out)) {
         return false;
     }
     if (is_starting() && out->bytes <= room) {
-        start_received(out, data);
+        note_received(out, data);
     }
     return true;
 }
@@ -455,6 +514,72 @@ void back_take(const back_message *message, void *data)
     }
     check(cairn_recv(process, message->from, data, message->bytes, NULL), "receiving");
     if (is_starting()) {
-        start_received(message, data);
+        note_received(message, data);
     }
+}
+
+/* ---------------------------------------------------------------- serving one-sided calls */
+
+void back_serve_with(bool (*look_once)(uint32_t from))
+{
+    serve_one = look_once;
+}
+
+/* A program that polls its window may be waiting for a put that a snapshot holds back, and then never
+ * reaches its safe point. From outside it looks like one that computes. So the attempt is abandoned
+ * after a while, and the next one gets twice as long: a long step has its snapshot in the end. */
+static void release_held(void)
+{
+    static double limit = POLL_SECONDS;
+    static double since;
+    static uint64_t step;
+
+    if (!process->is_active || step != process->step || since <= 0) {
+        since = process->is_active ? now() : 0;
+        step = process->step;
+    } else if (now() - since > limit) {
+        stop_holding(BACK_ANY, since);
+        since = 0;
+        limit *= serve_one(BACK_ANY) ? 2 : 1;
+    }
+}
+
+bool back_serve(void)
+{
+    const bool was_serving = is_serving;
+    int served = 0;
+
+    is_serving = true;
+    while (served < SERVE_MOST && serve_one(BACK_ANY)) {
+        served++;
+    }
+    if (served == 0 && !is_starting()) {
+        release_held();
+    }
+    is_serving = was_serving;
+    return served > 0;
+}
+
+/* A replacement rank repeats its start while the runtime still says CAIRN_E_ROLLBACK. */
+static bool is_running(void)
+{
+    return (process->fatal == CAIRN_OK || back_repeats()) && !process->stopped && !process->finishing;
+}
+
+bool back_serve_in_background(void)
+{
+    jmp_buf end;
+    volatile bool served = false;
+
+    if (!cairn_gate_borrow(process)) {
+        return false;
+    }
+    background_end = &end;
+    if (setjmp(end) == 0) { // NOLINT(cert-err52-cpp): see check
+        served = is_running() && back_serve();
+    }
+    background_end = NULL;
+    is_serving = false;
+    cairn_gate_return(process);
+    return served;
 }

@@ -80,6 +80,8 @@ bool back_lends(uint32_t to, size_t bytes);
  * is, and message->bytes says how long it is: take it with back_take. false: none is there. */
 bool back_receive(uint32_t from, back_patience patience, void *data, size_t room, back_message *message);
 void back_take(const back_message *message, void *data);
+/* The next back_receive waits for one of these processes, which may be BACK_ANY. It reads the list. */
+void back_await_any_of(const uint32_t *senders, size_t count);
 /* back_receive with BACK_WAIT. A message that has these bits of its word may go into a buffer of its
  * own; true: it has. */
 typedef struct back_target {
@@ -88,6 +90,15 @@ typedef struct back_target {
     size_t room;
 } back_target;
 bool back_receive_into(uint32_t from, const back_target *target, void *data, size_t room, back_message *message);
+
+/* Serving one-sided calls: taking messages that no call of the program waits for. `look` takes one
+ * message of any process, with back_receive and BACK_LOOK, and says whether there was one. */
+void back_serve_with(bool (*look)(uint32_t from));
+/* Looks until nothing is left, or a limit is reached. true: there was a message. */
+bool back_serve(void);
+/* The same in a thread that is not the program's. It does nothing while the program is in a call of
+ * Cairn. It always returns: the program's next call learns of an error or a rollback. */
+bool back_serve_in_background(void);
 
 /* The front's own state in a snapshot, as cairn_protect_callbacks has it. */
 void back_protect(const char *name, cairn_save save, cairn_load load);

@@ -1,5 +1,6 @@
-/* Where the bytes of a datatype lie, so that another process can put them there: types are MPI's own,
- * and no process knows those of another one. */
+/* Where the bytes of a datatype lie, in a form that another rank can use: datatypes are MPI's own,
+ * and no rank knows those of another. A layout is computed once for each datatype, from the
+ * arguments of its constructors, so the cost does not depend on the datatype's extent. */
 #ifndef CAIRN_MPI_LAYOUT_H
 #define CAIRN_MPI_LAYOUT_H
 
@@ -7,16 +8,20 @@
 #include <stddef.h>
 #include <stdint.h>
 
+/* `count` blocks of `length` bytes, `stride` bytes apart. The first begins at offset `at`. */
 typedef struct layout_run {
-    int64_t at; /* bytes from the beginning of the buffer */
-    int64_t length;
+    int64_t at, length, count, stride;
 } layout_run;
 
-/* The runs of `count` elements in the order in which they are sent, in memory that the caller frees.
- * unit MPI_BYTE: lengths are in bytes. Else the type is made of this one alone, and they are in
- * elements of it. */
-layout_run *layout_of(MPI_Datatype type, size_t count, MPI_Datatype unit, size_t *runs);
-/* The type with a name that this one is made of, or MPI_DATATYPE_NULL if there are several. */
-MPI_Datatype layout_unit(MPI_Datatype type);
+/* One element of a datatype. */
+typedef struct layout {
+    layout_run *runs; /* in the order in which their bytes are packed */
+    size_t count, capacity;
+    int64_t first, end; /* all bytes lie between these offsets */
+    MPI_Datatype unit;  /* the named type of all its parts; MPI_DATATYPE_NULL if there are several */
+} layout;
+
+/* Valid until the datatype is freed. */
+const layout *layout_of(MPI_Datatype type);
 
 #endif

@@ -19,7 +19,12 @@ static _Thread_local unsigned depth; /* the layer's functions call each other */
 static _Thread_local unsigned rests; /* in a row */
 static _Thread_local unsigned no_yields;
 static _Thread_local bool is_counted;
-static unsigned callers; /* threads that have called */
+static unsigned callers;    /* threads that have called */
+static bool has_background; /* the progress thread exists */
+static bool is_background;  /* and has the lock */
+/* A call that began without the lock has not returned, such as the one that creates the first
+ * window. The progress thread stays out until it has. */
+static bool in_unlocked_call;
 
 static void take_gate(void)
 {
@@ -28,33 +33,65 @@ static void take_gate(void)
     (void)__atomic_sub_fetch(&wanted, 1, __ATOMIC_RELAXED);
 }
 
-bool threads_enter(void)
+threads_entry threads_enter(void)
 {
-    if (__builtin_expect(!threads_many, 1)) {
-        return false;
+    if (__builtin_expect(!threads_many && !has_background, 1)) {
+        if (__atomic_load_n(&in_unlocked_call, __ATOMIC_RELAXED)) {
+            return THREADS_NESTED;
+        }
+        __atomic_store_n(&in_unlocked_call, true, __ATOMIC_RELAXED);
+        return THREADS_UNLOCKED;
     }
     if (depth++ == 0) {
         take_gate();
-        callers += !is_counted;
+        callers += threads_many && !is_counted;
         is_counted = true;
     }
-    return true;
+    return THREADS_LOCKED;
 }
 
-void threads_leave(const bool *entered)
+void threads_leave(const threads_entry *entered)
 {
-    if (*entered && depth > 0 && --depth == 0) {
+    if (*entered == THREADS_UNLOCKED) {
+        __atomic_store_n(&in_unlocked_call, false, __ATOMIC_RELEASE);
+    } else if (*entered == THREADS_LOCKED && depth > 0 && --depth == 0) {
         (void)pthread_mutex_unlock(&gate);
     }
 }
 
 void threads_alone(bool begins)
 {
+    static threads_entry entered;
+
     if (begins) {
-        (void)threads_enter();
+        entered = threads_enter();
     } else {
-        threads_leave(&threads_many);
+        const threads_entry own = entered; /* the next thread may overwrite it */
+
+        threads_leave(&own);
     }
+}
+
+void threads_background_begins(void)
+{
+    has_background = true;
+}
+
+bool threads_background_enter(void)
+{
+    if (__atomic_load_n(&in_unlocked_call, __ATOMIC_ACQUIRE) || pthread_mutex_trylock(&gate) != 0) {
+        return false;
+    }
+    depth = 1;
+    is_background = true;
+    return true;
+}
+
+void threads_background_leave(void)
+{
+    is_background = false;
+    depth = 0;
+    (void)pthread_mutex_unlock(&gate);
 }
 
 bool threads_are_one(void)
@@ -64,6 +101,7 @@ bool threads_are_one(void)
 
 void threads_undone(void)
 {
+    __atomic_store_n(&in_unlocked_call, false, __ATOMIC_RELEASE);
     if (depth > 0) {
         depth = 0;
         (void)pthread_mutex_unlock(&gate);
@@ -101,7 +139,7 @@ void threads_rest(void)
     const unsigned doubles = rests < YIELDS ? 0 : (rests - YIELDS) / ROUNDS_A_SLEEP;
     const struct timespec pause = {0, SLEEP_MIN_NS << (doubles < SLEEP_DOUBLES ? doubles : SLEEP_DOUBLES)};
 
-    if (held == 0) {
+    if (held == 0 || is_background) { /* the progress thread holds the runtime, too */
         return;
     }
     depth = 0;

@@ -1,18 +1,27 @@
-/* Several threads of a program may call MPI: one at a time is in the layer, and who waits for a
- * message lets others in. Programs that ask for no more than MPI_THREAD_SERIALIZED pay a branch. */
+/* One thread at a time is in libcairnmpi, and a thread that waits for a message lets others in. The
+ * lock is taken only with MPI_THREAD_MULTIPLE, or once a window has started the progress thread. */
 #ifndef CAIRN_MPI_THREADS_H
 #define CAIRN_MPI_THREADS_H
 
 #include <stdbool.h>
 
 /* The first line of each of MPI's functions; it ends with the function. */
-#define ENTER const bool entered __attribute__((cleanup(threads_leave), unused)) = threads_enter()
+#define ENTER const threads_entry entered __attribute__((cleanup(threads_leave), unused)) = threads_enter()
+
+typedef enum threads_entry { THREADS_NESTED, THREADS_UNLOCKED, THREADS_LOCKED } threads_entry;
 
 extern bool threads_many; /* this process has MPI_THREAD_MULTIPLE */
 
-bool threads_enter(void);
-void threads_leave(const bool *entered);
+threads_entry threads_enter(void);
+void threads_leave(const threads_entry *entered);
 void threads_alone(bool begins); /* the same two, as a call of its own */
+
+/* The progress thread is about to start: the program's calls take the lock from now on. */
+void threads_background_begins(void);
+/* For that thread. It never waits for the lock; false: the program is in a call. */
+bool threads_background_enter(void);
+void threads_background_leave(void);
+
 /* Only one thread has ever called. */
 bool threads_are_one(void);
 /* This thread leaves the call that it is in by another way. */

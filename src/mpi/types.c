@@ -28,6 +28,7 @@ typedef struct held_type {
 
 static known_type known[KNOWN];
 static held_type *held[HELD_LISTS];
+static bool has_program_ops;
 
 static bool has_name(MPI_Datatype type)
 {
@@ -109,22 +110,32 @@ static size_t at_once(size_t size)
     return size == 0 || size >= INT_MAX ? 1 : INT_MAX / size;
 }
 
-void *types_pack(const void *buffer, size_t count, MPI_Datatype type, size_t *bytes)
+void types_pack_into(const void *buffer, size_t count, MPI_Datatype type, void *packed)
 {
     const size_t size = types_size(type);
     const size_t most = at_once(size);
-    char *out = back_memory(size * count);
 
-    *bytes = 0;
+    if (types_flat(type) != 0 && count > 0) {
+        memcpy(packed, buffer, size * count);
+        return;
+    }
     for (size_t i = 0; i < count && size > 0; i += most) {
         int elements = (int)(count - i < most ? count - i : most);
-        int length = elements * (int)size;
         int at = 0;
 
-        need(PMPI_Pack(types_at(buffer, (ptrdiff_t)i, type), elements, type, out + *bytes, length, &at, MPI_COMM_SELF));
-        *bytes += (size_t)at;
+        need(PMPI_Pack(types_at(buffer, (ptrdiff_t)i, type), elements, type, (char *)packed + i * size,
+                       elements * (int)size, &at, MPI_COMM_SELF));
     }
-    return out;
+}
+
+void *types_pack(const void *buffer, size_t count, MPI_Datatype type, size_t *bytes)
+{
+    void *packed;
+
+    *bytes = types_size(type) * count;
+    packed = back_memory(*bytes);
+    types_pack_into(buffer, count, type, packed);
+    return packed;
 }
 
 /* Only its first bytes came: the others stay as they are. */
@@ -305,8 +316,14 @@ bool types_reducible(MPI_Datatype type, MPI_Op op)
     if (code == MPI_SUCCESS) {
         right[at].type = type;
         right[at].op = op;
+        has_program_ops = has_program_ops || PMPI_Op_c2f(op) > PMPI_Op_c2f(MPI_NO_OP); /* MPI's last */
     }
     return code == MPI_SUCCESS;
+}
+
+bool types_have_program_ops(void)
+{
+    return has_program_ops;
 }
 
 bool types_commutes(MPI_Op op)

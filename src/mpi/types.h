@@ -17,6 +17,8 @@ void *types_at(const void *buffer, ptrdiff_t index, MPI_Datatype type);
 
 /* `count` elements as they are sent, in memory that the caller frees; *bytes says how many. */
 void *types_pack(const void *buffer, size_t count, MPI_Datatype type, size_t *bytes);
+/* The same into the caller's memory, which holds count * types_size(type) bytes. */
+void types_pack_into(const void *buffer, size_t count, MPI_Datatype type, void *packed);
 /* The other way; bytes are at most those of count elements, and may end within one. */
 void types_unpack(const void *data, size_t bytes, void *buffer, size_t count, MPI_Datatype type);
 /* MPI_ERR_TRUNCATE: there was no room for all. */
@@ -35,6 +37,8 @@ void types_drop(MPI_Datatype type);
 int types_reduce(const void *in, void *inout, size_t count, MPI_Datatype type, MPI_Op op);
 /* Is the operation for such elements? */
 bool types_reducible(MPI_Datatype type, MPI_Op op);
+/* Has types_reducible seen an operation that the program has created? */
+bool types_have_program_ops(void);
 /* Its result must not depend on the order: rounding aside, a built-in one's does not. */
 bool types_commutes(MPI_Op op);
 

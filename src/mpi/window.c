@@ -1,4 +1,4 @@
-/* Windows: making and freeing them, and what a program asks of one. */
+/* Creating and freeing windows, and their properties. */
 #include "mpi/window.h"
 
 #include "mpi/collective.h"
@@ -7,13 +7,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-static window *windows;
+#define ALIGNMENT 64 /* of MPI_Win_allocate: a cache line, and enough for vector instructions */
 
-int window_error(const window *w, int code)
-{
-    (void)PMPI_Win_call_errhandler(w->handle, code);
-    return code;
-}
+static window *windows; /* the newest first */
 
 static window *find(MPI_Win handle)
 {
@@ -25,15 +21,15 @@ static window *find(MPI_Win handle)
     return w;
 }
 
-window *window_of(MPI_Win handle)
+window *window_of(MPI_Win handle, const char *call)
 {
     window *w = find(handle);
 
     if (w != NULL) {
-        communicator_refuse_void(w->all, "one-sided call");
+        communicator_refuse_void(w->all, call);
         return w;
     }
-    (void)communicator_error(communicator_of(MPI_COMM_WORLD, "one-sided call"), MPI_ERR_WIN, "one-sided call");
+    (void)communicator_error(communicator_of(MPI_COMM_WORLD, call), MPI_ERR_WIN, call);
     return NULL;
 }
 
@@ -52,54 +48,94 @@ bool windows_open(void)
     return windows != NULL;
 }
 
-/* What this process itself has begun. */
-static bool is_used(const window *w)
+bool window_checks_epochs(const window *w)
 {
-    bool is = w->answer_count > 0;
-
-    for (int i = 0; i < w->all->size && !is; i++) {
-        const struct window_peer *p = &w->peers[i];
-
-        is = p->asked || p->locked || p->started || p->posted;
-    }
-    return is;
+    return w->flavor == MPI_WIN_FLAVOR_CREATE || w->flavor == MPI_WIN_FLAVOR_DYNAMIC;
 }
 
-bool windows_under_way(void)
+static bool has_open_epoch(const window *w)
 {
-    for (const window *w = windows; w != NULL; w = w->next) {
-        if (w->holders != 0 || w->waiting != NULL || is_used(w)) {
+    return w->epochs.locks > 0 || w->epochs.started || w->epochs.posted;
+}
+
+static bool has_incomplete_orders(const window *w)
+{
+    for (int i = 0; i < w->all->size; i++) {
+        if (w->peers[i].unconfirmed || w->peers[i].first != NULL) {
             return true;
         }
     }
     return false;
 }
 
+bool windows_under_way(void)
+{
+    for (const window *w = windows; w != NULL; w = w->next) {
+        if (w->holders != 0 || w->waiting != NULL || has_open_epoch(w) || has_incomplete_orders(w)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The snapshot may have been taken after a fence that this launch has not called. */
+void windows_restarted(void)
+{
+    for (window *w = windows; w != NULL; w = w->next) {
+        w->epochs.fenced = true;
+    }
+}
+
 void windows_undone(void)
 {
     for (window *w = windows; w != NULL; w = w->next) {
         while (w->waiting != NULL) {
-            turn *t = w->waiting;
+            lock_waiter *first = w->waiting;
 
-            w->waiting = t->next;
-            free(t);
+            w->waiting = first->next;
+            free(first);
+        }
+        for (window_peer *peer = w->peers; peer < w->peers + w->all->size; peer++) {
+            while (peer->first != NULL) {
+                pending_reply *first = peer->first; /* its request is void, like all that were open */
+
+                peer->first = first->next;
+                free(first);
+            }
+            *peer = (window_peer){0};
         }
         w->holders = 0;
-        w->answer_count = 0;
-        memset(w->peers, 0, (size_t)w->all->size * sizeof *w->peers);
+        w->epochs = (window_epochs){0};
+    }
+    windows_restarted();
+}
+
+/* Completes this rank's operations, and serves the other ranks until they have completed theirs. */
+static void quiesce(window *w, const char *call)
+{
+    schedule *s;
+
+    if (!w->all->is_void) {
+        window_flush(w, MPI_ANY_SOURCE);
+        s = schedule_new(w->all);
+        collective_barrier(s);
+        (void)schedule_do(s, call);
     }
 }
 
-static void barrier(const window *w)
+/* Other ranks may still access a window that the program never frees. */
+void windows_finalize(void)
 {
-    schedule *s = schedule_new(w->all);
+    ENTER;
 
-    collective_barrier(s);
-    (void)schedule_do(s, "one-sided call");
+    for (window *w = windows; w != NULL; w = w->next) {
+        quiesce(w, "MPI_Finalize");
+    }
+    progress_end();
 }
 
-/* What all kinds have. MPI makes its window without memory, since it has none of others for a single
- * process. NULL: *code is what the program gets. */
+/* What all flavors have in common. MPI allocates the handle's window, since it cannot create one
+ * over given memory for a single rank. NULL: *code is what the program gets. */
 static window *begin(const char *call, MPI_Comm comm, int flavor, MPI_Aint size, int unit, MPI_Info info, int *code)
 {
     communicator *c = communicator_within(comm, call);
@@ -117,21 +153,42 @@ static window *begin(const char *call, MPI_Comm comm, int flavor, MPI_Aint size,
     }
     all = communicator_make(c, c->size, c->members, false);
     w = back_memory(sizeof *w);
-    *w = (window){.all = communicator_of(all, call), .size = (size_t)size, .unit = unit, .flavor = flavor};
+    *w = (window){.all = communicator_of(all, call), .size = size, .unit = unit, .flavor = flavor};
+    w->memories = back_memory((size_t)c->size * sizeof *w->memories);
     w->peers = back_memory((size_t)c->size * sizeof *w->peers);
     memset(w->peers, 0, (size_t)c->size * sizeof *w->peers);
     back_mpi_begin();
     (void)PMPI_Win_allocate(0, 1, info, MPI_COMM_SELF, &none, &w->handle);
     back_mpi_end();
+    window_errors_are_fatal(w->handle);
     return w;
 }
 
-/* Questions may come when all have it. */
+/* Frees a window that is not in the list. */
+static void destroy(window *w)
+{
+    back_mpi_begin();
+    (void)PMPI_Win_free(&w->handle);
+    back_mpi_end();
+    (void)MPI_Comm_free(&(MPI_Comm){w->all->own});
+    if (w->shared != NULL) {
+        shared_free(w->shared);
+    }
+    free(w->allocated);
+    free(w->memories);
+    free(w->peers);
+    free(w);
+}
+
+/* No rank gets past the exchange of sizes before all have listed the window, and can serve it. */
 static int hand_out(window *w, MPI_Win *out)
 {
+    const window_memory own = {.size = w->size, .unit = w->unit};
+
     w->next = windows;
     windows = w;
-    barrier(w);
+    collective_tell(w->all, (const int *)(const void *)&own, sizeof own / sizeof(int), (int *)(void *)w->memories);
+    progress_needed(true);
     *out = w->handle;
     return MPI_SUCCESS;
 }
@@ -158,7 +215,11 @@ int MPI_Win_allocate(MPI_Aint size, int unit, MPI_Info info, MPI_Comm comm, void
     if (w == NULL) {
         return code;
     }
-    w->base = w->allocated = back_memory((size_t)size);
+    if (posix_memalign(&w->allocated, ALIGNMENT, (size_t)size + 1) != 0) {
+        destroy(w);
+        return communicator_error(communicator_of(comm, __func__), MPI_ERR_NO_MEM, __func__);
+    }
+    w->base = w->allocated;
     memcpy(base, &w->base, sizeof w->base);
     return hand_out(w, out);
 }
@@ -187,9 +248,10 @@ int MPI_Win_allocate_shared(MPI_Aint size, int unit, MPI_Info info, MPI_Comm com
     if (info != MPI_INFO_NULL) {
         (void)PMPI_Info_get(info, "alloc_shared_noncontig", sizeof apart - 1, apart, &has);
     }
-    w->shared = shared_make(w->all, w->size, (size_t)unit, has && strcmp(apart, "true") == 0, &w->base);
+    w->shared = shared_make(w, has && strcmp(apart, "true") == 0, &w->base);
     if (w->shared == NULL) {
-        return communicator_error(w->all, MPI_ERR_RMA_SHARED, call);
+        destroy(w);
+        return communicator_error(communicator_of(comm, call), MPI_ERR_RMA_SHARED, call);
     }
     memcpy(base, &w->base, sizeof w->base);
     return hand_out(w, out);
@@ -198,45 +260,36 @@ int MPI_Win_allocate_shared(MPI_Aint size, int unit, MPI_Info info, MPI_Comm com
 int MPI_Win_free(MPI_Win *handle)
 {
     ENTER;
-    window *w = find(*handle);
+    window *w = find(*handle); /* a void one may be freed */
     window **at = &windows;
 
     if (w == NULL) {
-        return window_of(*handle) == NULL ? MPI_ERR_WIN : MPI_SUCCESS;
+        (void)window_of(*handle, __func__);
+        return MPI_ERR_WIN;
     }
-    if (is_used(w)) { /* others may have a lock here until they come, too */
-        return window_error(w, MPI_ERR_RMA_SYNC);
+    if (has_open_epoch(w) && window_checks_epochs(w)) {
+        return window_error(w, MPI_ERR_RMA_SYNC, __func__);
     }
-    if (!w->all->is_void) {
-        barrier(w);
-    }
+    quiesce(w, __func__);
     while (*at != w) {
         at = &(*at)->next;
     }
     *at = w->next;
-    back_mpi_begin();
-    (void)PMPI_Win_free(handle);
-    back_mpi_end();
-    (void)MPI_Comm_free(&(MPI_Comm){w->all->own});
-    if (w->shared != NULL) {
-        shared_free(w->shared);
-    }
-    free(w->allocated);
-    free(w->answers);
-    free(w->peers);
-    free(w);
+    progress_needed(windows != NULL);
+    destroy(w);
+    *handle = MPI_WIN_NULL;
     return MPI_SUCCESS;
 }
 
-/* Addresses are the program's own, and those of another process that it tells. */
-static int check_dynamic(MPI_Win handle)
+/* The displacements of a dynamic window are addresses, so attached memory needs no record. */
+static int check_dynamic(MPI_Win handle, const char *call)
 {
-    const window *w = window_of(handle);
+    const window *w = window_of(handle, call);
 
     if (w == NULL) {
         return MPI_ERR_WIN;
     }
-    return w->flavor == MPI_WIN_FLAVOR_DYNAMIC ? MPI_SUCCESS : window_error(w, MPI_ERR_RMA_FLAVOR);
+    return w->flavor == MPI_WIN_FLAVOR_DYNAMIC ? MPI_SUCCESS : window_error(w, MPI_ERR_RMA_FLAVOR, call);
 }
 
 int MPI_Win_attach(MPI_Win handle, void *base, MPI_Aint size)
@@ -245,7 +298,7 @@ int MPI_Win_attach(MPI_Win handle, void *base, MPI_Aint size)
 
     (void)base;
     (void)size;
-    return check_dynamic(handle);
+    return check_dynamic(handle, __func__);
 }
 
 int MPI_Win_detach(MPI_Win handle, const void *base)
@@ -253,22 +306,42 @@ int MPI_Win_detach(MPI_Win handle, const void *base)
     ENTER;
 
     (void)base;
-    return check_dynamic(handle);
+    return check_dynamic(handle, __func__);
 }
 
 int MPI_Win_get_group(MPI_Win handle, MPI_Group *out)
 {
     ENTER;
-    const window *w = window_of(handle);
+    const window *w = window_of(handle, __func__);
 
     return w == NULL ? MPI_ERR_WIN : MPI_Comm_group(w->all->own, out);
+}
+
+bool window_attribute(const window *w, int key, MPI_Aint *value)
+{
+    switch (key) {
+    case MPI_WIN_BASE:
+        *value = (MPI_Aint)w->base;
+        return true;
+    case MPI_WIN_SIZE:
+        *value = w->size;
+        return true;
+    case MPI_WIN_DISP_UNIT:
+        *value = w->unit;
+        return true;
+    case MPI_WIN_CREATE_FLAVOR:
+        *value = w->flavor;
+        return true;
+    default:
+        return false;
+    }
 }
 
 /* MPI's own are of its window, which has no memory. */
 int MPI_Win_get_attr(MPI_Win handle, int key, void *value, int *flag)
 {
     ENTER;
-    window *w = window_of(handle);
+    window *w = window_of(handle, __func__);
     void *told = NULL;
 
     if (w == NULL) {

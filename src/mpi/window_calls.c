@@ -1,349 +1,304 @@
-/* Asking for what is in another process's memory, and changing it. */
-#include "mpi/layout.h"
+/* Reading and changing the memory of another rank: the origin's side. */
 #include "mpi/types.h"
 #include "mpi/window.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-#define ANSWER_TAGS 0x80000U /* used again after so many */
-
-/* What a call says of its own buffer, or of the other process's memory. */
 typedef struct span {
     const void *buffer;
     int count;
     MPI_Datatype type;
-    MPI_Aint at; /* displacement in the window */
 } span;
 
-static uint32_t next_tag(void)
-{
-    static uint32_t last;
+/* The target's memory, as a call names it. */
+typedef struct target {
+    MPI_Win handle;
+    int rank;
+    MPI_Aint displacement;
+    int count;
+    MPI_Datatype type;
+} target;
 
-    return 1 + last++ % ANSWER_TAGS;
-}
-
-void window_ask(window *w, int rank, question *q, const void *layout, const void *data, request *answer)
-{
-    const size_t layout_bytes = q->runs * sizeof(layout_run);
-    const size_t bytes = sizeof *q + layout_bytes + q->bytes;
-    char *whole = back_memory(bytes);
-
-    if (answer != NULL) {
-        q->answer = next_tag();
-        answer->tag = (int)q->answer;
-        request_start(answer);
-    }
-    memcpy(whole, q, sizeof *q);
-    if (layout != NULL && layout_bytes > 0) {
-        memcpy(whole + sizeof *q, layout, layout_bytes);
-    }
-    if (data != NULL && q->bytes > 0) {
-        memcpy(whole + sizeof *q + layout_bytes, data, q->bytes);
-    }
-    request_send_away(w->all, rank, 0, whole, bytes);
-}
-
-/* A receive for what is asked. */
-static request *expect(window *w, int rank, const span *to)
-{
-    request *r = request_new(REQUEST_RECEIVE, w->all, to->buffer, to->count, to->type, rank, 0);
-
-    r->type = types_hold(r->type);
-    r->holds = true;
-    return r;
-}
-
-static void remember(window *w, request *answer)
-{
-    if (w->answer_count == w->answer_room) {
-        w->answer_room = w->answer_room == 0 ? 16 : 2 * w->answer_room;
-        w->answers = realloc(w->answers, w->answer_room * sizeof(request *));
-        if (w->answers == NULL) {
-            back_stop(1, "out of memory");
-        }
-    }
-    w->answers[w->answer_count++] = answer;
-}
-
-void window_finish(window *w, int rank)
-{
-    const int first = rank == MPI_ANY_SOURCE ? 0 : rank;
-    const int last = rank == MPI_ANY_SOURCE ? w->all->size - 1 : rank;
-    unsigned left = 0;
-
-    for (int i = first; i <= last; i++) {
-        if (w->peers[i].asked) {
-            request *answer = expect(w, i, &(span){.type = MPI_BYTE});
-
-            window_ask(w, i, &(question){.kind = QUESTION_FLUSH}, NULL, NULL, answer);
-            remember(w, answer);
-            w->peers[i].asked = false;
-        }
-    }
-    for (unsigned i = 0; i < w->answer_count; i++) {
-        request *r = w->answers[i];
-
-        if (r->peer < first || r->peer > last) {
-            w->answers[left++] = r;
-            continue;
-        }
-        (void)request_complete(r, true);
-        request_free(r);
-    }
-    w->answer_count = left;
-}
-
-void window_ask_and_wait(window *w, int rank, question_kind kind, bool alone)
-{
-    request *answer = expect(w, rank, &(span){.type = MPI_BYTE});
-
-    window_ask(w, rank, &(question){.kind = kind, .op = alone}, NULL, NULL, answer);
-    (void)request_complete(answer, true);
-    request_free(answer);
-}
-
-/* ---------------------------------------------------------------- the way of all calls */
-
-/* A call: data is NULL if nothing is sent, and answer if nothing comes back. */
 typedef struct call {
-    question_kind kind;
-    const span *data, *answer;
-    span there;
+    const char *name;
+    const span *data;   /* NULL: nothing is sent */
+    const span *result; /* NULL: nothing comes back */
+    target to;
     MPI_Op op;
+    const void *expected; /* of MPI_Compare_and_swap; else NULL */
 } call;
 
-/* An accumulation is done in elements of the type that all is made of, others in bytes. */
-static MPI_Datatype unit_of(const call *one)
+static size_t bytes_of(int count, MPI_Datatype type)
 {
-    return one->kind == QUESTION_PUT || one->kind == QUESTION_GET ? MPI_BYTE : layout_unit(one->there.type);
+    return (size_t)count * types_size(type);
 }
 
-static size_t bytes_of(const span *s)
+/* ---------------------------------------------------------------- checks */
+
+/* MPI checks counts, datatypes and the operation, in a call that has no target and moves nothing.
+ * It calls the window's error handler itself. */
+static int check_arguments(const window *w, const call *c)
 {
-    return (size_t)s->count * types_size(s->type);
+    const span *data = c->data;
+    const span *result = c->result;
+    int code = MPI_SUCCESS;
+
+    window_errors_of(c->name);
+    if (data != NULL) {
+        code = c->op == MPI_REPLACE ? PMPI_Put(data->buffer, data->count, data->type, MPI_PROC_NULL, 0, c->to.count,
+                                               c->to.type, w->handle)
+                                    : PMPI_Accumulate(data->buffer, data->count, data->type, MPI_PROC_NULL, 0,
+                                                      c->to.count, c->to.type, c->op, w->handle);
+    }
+    if (result != NULL && code == MPI_SUCCESS) {
+        code = PMPI_Get((void *)(uintptr_t)result->buffer, result->count, result->type, MPI_PROC_NULL, 0, c->to.count,
+                        c->to.type, w->handle);
+    }
+    window_errors_of(NULL);
+    return code;
 }
 
-/* What is sent fits where it is to go. */
-static bool fits(const call *one)
+static int check_target(const window *w, const call *c)
 {
-    const size_t there = bytes_of(&one->there);
-    const bool sends = one->data != NULL && one->op != MPI_NO_OP && one->kind != QUESTION_SWAP;
+    const size_t bytes = bytes_of(c->to.count, c->to.type);
+    const int rank = c->to.rank;
 
-    return (!sends || bytes_of(one->data) <= there) && (one->answer == NULL || there <= bytes_of(one->answer));
-}
-
-static int check(const window *w, int rank, const call *one)
-{
-    if (rank != MPI_PROC_NULL && (rank < 0 || rank >= w->all->size)) {
+    if (rank < 0 || rank >= w->all->size) {
         return MPI_ERR_RANK;
     }
-    if (one->there.count < 0 || (one->data != NULL && one->data->count < 0) ||
-        (one->answer != NULL && one->answer->count < 0)) {
-        return MPI_ERR_COUNT;
+    if (c->to.displacement < 0 && w->flavor != MPI_WIN_FLAVOR_DYNAMIC) {
+        return MPI_ERR_DISP;
     }
-    if (PMPI_Op_c2f(one->op) > PMPI_Op_c2f(MPI_NO_OP)) { /* the last of MPI's own: another process has no other */
-        return MPI_ERR_OP;
+    if (!w->epochs.fenced && w->peers[rank].lock == LOCK_NONE && !w->peers[rank].started && window_checks_epochs(w)) {
+        return MPI_ERR_RMA_SYNC;
     }
-    return rank == MPI_PROC_NULL || fits(one) ? MPI_SUCCESS : MPI_ERR_TRUNCATE;
-}
-
-static void send_question(window *w, int rank, const call *one, MPI_Datatype unit, request *answer)
-{
-    question q = {.kind = one->kind, .place = one->there.at, .unit = PMPI_Type_c2f(unit), .op = PMPI_Op_c2f(one->op)};
-    layout_run *runs = layout_of(one->there.type, (size_t)one->there.count, unit, &q.runs);
-    void *data = NULL;
-
-    if (one->data != NULL && one->op != MPI_NO_OP) {
-        data = types_pack(one->data->buffer, (size_t)one->data->count, one->data->type, &q.bytes);
+    if (c->expected != NULL && types_flat(c->to.type) == 0) {
+        return MPI_ERR_TYPE;
     }
-    window_ask(w, rank, &q, runs, data, answer);
-    free(runs);
-    free(data);
-}
-
-/* later: NULL, or where the program gets a request for it. */
-static int do_call(MPI_Win handle, int rank, const call *one, MPI_Request *later)
-{
-    window *w = window_of(handle);
-    request *answer = NULL;
-    MPI_Datatype unit;
-    int code;
-
-    if (w == NULL) {
-        return MPI_ERR_WIN;
+    if ((c->data != NULL && bytes_of(c->data->count, c->data->type) > bytes) ||
+        (c->result != NULL && bytes > bytes_of(c->result->count, c->result->type))) {
+        return MPI_ERR_TRUNCATE;
     }
-    code = check(w, rank, one);
-    unit = code == MPI_SUCCESS && rank != MPI_PROC_NULL ? unit_of(one) : MPI_BYTE;
-    if (code != MPI_SUCCESS || unit == MPI_DATATYPE_NULL) {
-        return window_error(w, code != MPI_SUCCESS ? code : MPI_ERR_TYPE);
-    }
-    if (rank != MPI_PROC_NULL) {
-        if (one->answer != NULL) {
-            answer = expect(w, rank, one->answer);
-            answer->nonblocking = later != NULL;
-        }
-        send_question(w, rank, one, unit, answer);
-        w->peers[rank].asked = w->peers[rank].asked || answer == NULL;
-    }
-    if (later == NULL) {
-        if (answer != NULL) {
-            remember(w, answer);
-        }
-        return MPI_SUCCESS;
-    }
-    if (answer == NULL) { /* nothing is to come, so this is complete */
-        answer = expect(w, MPI_PROC_NULL, &(span){.type = MPI_BYTE});
-        request_start(answer);
-    }
-    *later = (MPI_Request)(void *)answer;
     return MPI_SUCCESS;
 }
 
-/* ---------------------------------------------------------------- calls */
-
-int MPI_Put(const void *buffer, int count, MPI_Datatype type, int rank, MPI_Aint at, int there_count,
-            MPI_Datatype there_type, MPI_Win handle)
+static bool is_within(const window *w, const target *to, const layout *element)
 {
-    ENTER;
-    const span data = {buffer, count, type, 0};
+    const window_memory *memory = &w->memories[to->rank];
+    const int64_t to_last = (to->count - 1) * (int64_t)types_extent(to->type);
+    int64_t offset;
 
-    return do_call(
-        handle, rank,
-        &(call){.kind = QUESTION_PUT, .data = &data, .there = {NULL, there_count, there_type, at}, .op = MPI_REPLACE},
-        NULL);
+    if (w->flavor == MPI_WIN_FLAVOR_DYNAMIC) {
+        return true;
+    }
+    return !__builtin_mul_overflow(to->displacement, memory->unit, &offset) &&
+           offset >= -(element->first + (to_last < 0 ? to_last : 0)) &&
+           offset <= memory->size - element->end - (to_last > 0 ? to_last : 0);
 }
 
-int MPI_Rput(const void *buffer, int count, MPI_Datatype type, int rank, MPI_Aint at, int there_count,
-             MPI_Datatype there_type, MPI_Win handle, MPI_Request *later)
-{
-    ENTER;
-    const span data = {buffer, count, type, 0};
+/* ---------------------------------------------------------------- the path of all calls */
 
-    return do_call(
-        handle, rank,
-        &(call){.kind = QUESTION_PUT, .data = &data, .there = {NULL, there_count, there_type, at}, .op = MPI_REPLACE},
-        later);
+static order *make_order(const window *w, const call *c, const layout *element)
+{
+    const size_t data_bytes = c->data == NULL ? 0 : bytes_of(c->data->count, c->data->type);
+    const size_t bytes = c->expected != NULL ? 2 * data_bytes : data_bytes;
+    order *o = back_memory(sizeof *o + element->count * sizeof(layout_run) + bytes);
+    layout_run *runs = (layout_run *)(void *)(o + 1);
+    char *data = (char *)(runs + element->count);
+
+    *o = (order){.kind = c->expected != NULL ? ORDER_SWAP : ORDER_ACCESS,
+                 .unit = PMPI_Type_c2f(element->unit),
+                 .op = PMPI_Op_c2f(c->op),
+                 .offset = c->to.displacement * w->memories[c->to.rank].unit,
+                 .elements = c->to.count,
+                 .extent = types_extent(c->to.type),
+                 .runs = element->count,
+                 .bytes = bytes};
+    memcpy(runs, element->runs, element->count * sizeof *runs);
+    if (o->runs == 1 && runs->count == 1 && runs->length == o->extent) { /* the elements adjoin */
+        runs->length *= o->elements;
+        o->elements = 1;
+    }
+    if (c->expected != NULL) {
+        memcpy(data, c->expected, data_bytes);
+        data += data_bytes;
+    }
+    if (data_bytes > 0) {
+        types_pack_into(c->data->buffer, (size_t)c->data->count, c->data->type, data);
+    }
+    return o;
 }
 
-int MPI_Get(void *buffer, int count, MPI_Datatype type, int rank, MPI_Aint at, int there_count, MPI_Datatype there_type,
-            MPI_Win handle)
+/* `later`: NULL, or where the program gets a request if there is a result. */
+static int send_order(window *w, const call *c, MPI_Request *later)
 {
-    ENTER;
-    const span answer = {buffer, count, type, 0};
+    const int64_t flat = (int64_t)types_flat(c->to.type);
+    layout_run whole = {.length = flat, .count = 1};
+    const layout plain = {.runs = &whole, .count = 1, .end = flat, .unit = c->to.type};
+    const layout *element = flat != 0 ? &plain : layout_of(c->to.type);
+    request *reply = NULL;
 
-    return do_call(
-        handle, rank,
-        &(call){.kind = QUESTION_GET, .answer = &answer, .there = {NULL, there_count, there_type, at}, .op = MPI_NO_OP},
-        NULL);
+    if (!is_within(w, &c->to, element)) {
+        return MPI_ERR_RMA_RANGE;
+    }
+    if (element->unit == MPI_DATATYPE_NULL && c->op != MPI_REPLACE && c->op != MPI_NO_OP) {
+        return MPI_ERR_TYPE;
+    }
+    if (c->result != NULL) {
+        reply = window_reply_into(w, c->to.rank, c->result->buffer, c->result->count, c->result->type);
+        if (later != NULL) {
+            *later = (MPI_Request)(void *)reply;
+        }
+    }
+    window_send(w, c->to.rank, make_order(w, c, element), reply, later == NULL);
+    return MPI_SUCCESS;
 }
 
-int MPI_Rget(void *buffer, int count, MPI_Datatype type, int rank, MPI_Aint at, int there_count,
-             MPI_Datatype there_type, MPI_Win handle, MPI_Request *later)
+/* `later`: NULL, or where the program gets its request. */
+static int perform(const call *c, MPI_Request *later)
 {
-    ENTER;
-    const span answer = {buffer, count, type, 0};
+    window *w = window_of(c->to.handle, c->name);
+    int code = w == NULL ? MPI_ERR_WIN : check_arguments(w, c);
+    MPI_Request handle = MPI_REQUEST_NULL;
 
-    return do_call(
-        handle, rank,
-        &(call){.kind = QUESTION_GET, .answer = &answer, .there = {NULL, there_count, there_type, at}, .op = MPI_NO_OP},
-        later);
+    if (code != MPI_SUCCESS) {
+        return code;
+    }
+    if (c->to.rank != MPI_PROC_NULL) {
+        code = check_target(w, c);
+        if (code == MPI_SUCCESS && bytes_of(c->to.count, c->to.type) > 0) {
+            code = send_order(w, c, later != NULL ? &handle : NULL);
+        }
+    }
+    if (code != MPI_SUCCESS) {
+        return window_error(w, code, c->name);
+    }
+    if (later != NULL && handle == MPI_REQUEST_NULL) { /* the data is copied, and nothing is to come */
+        request *complete = window_reply_into(w, MPI_PROC_NULL, NULL, 0, MPI_BYTE);
+
+        request_start(complete);
+        handle = (MPI_Request)(void *)complete;
+    }
+    if (later != NULL) {
+        *later = handle;
+    }
+    return MPI_SUCCESS;
 }
 
-int MPI_Accumulate(const void *buffer, int count, MPI_Datatype type, int rank, MPI_Aint at, int there_count,
-                   MPI_Datatype there_type, MPI_Op op, MPI_Win handle)
+/* Open MPI alone has the result of an atomic operation at once where ranks share memory, and
+ * programs use it without a flush. So this waits for it. */
+static int perform_and_wait(const call *c)
 {
-    ENTER;
-    const span data = {buffer, count, type, 0};
+    const int code = perform(c, NULL);
 
-    return do_call(
-        handle, rank,
-        &(call){.kind = QUESTION_ACCUMULATE, .data = &data, .there = {NULL, there_count, there_type, at}, .op = op},
-        NULL);
-}
-
-int MPI_Raccumulate(const void *buffer, int count, MPI_Datatype type, int rank, MPI_Aint at, int there_count,
-                    MPI_Datatype there_type, MPI_Op op, MPI_Win handle, MPI_Request *later)
-{
-    ENTER;
-    const span data = {buffer, count, type, 0};
-
-    return do_call(
-        handle, rank,
-        &(call){.kind = QUESTION_ACCUMULATE, .data = &data, .there = {NULL, there_count, there_type, at}, .op = op},
-        later);
-}
-
-int MPI_Get_accumulate(const void *buffer, int count, MPI_Datatype type, void *result, int result_count,
-                       MPI_Datatype result_type, int rank, MPI_Aint at, int there_count, MPI_Datatype there_type,
-                       MPI_Op op, MPI_Win handle)
-{
-    ENTER;
-    const span data = {buffer, count, type, 0};
-    const span answer = {result, result_count, result_type, 0};
-
-    return do_call(handle, rank,
-                   &(call){.kind = QUESTION_FETCH,
-                           .data = &data,
-                           .answer = &answer,
-                           .there = {NULL, there_count, there_type, at},
-                           .op = op},
-                   NULL);
-}
-
-int MPI_Rget_accumulate(const void *buffer, int count, MPI_Datatype type, void *result, int result_count,
-                        MPI_Datatype result_type, int rank, MPI_Aint at, int there_count, MPI_Datatype there_type,
-                        MPI_Op op, MPI_Win handle, MPI_Request *later)
-{
-    ENTER;
-    const span data = {buffer, count, type, 0};
-    const span answer = {result, result_count, result_type, 0};
-
-    return do_call(handle, rank,
-                   &(call){.kind = QUESTION_FETCH,
-                           .data = &data,
-                           .answer = &answer,
-                           .there = {NULL, there_count, there_type, at},
-                           .op = op},
-                   later);
-}
-
-/* Open MPI alone has the result of the next two at once where processes share memory, and programs
- * use it without a flush. So these wait for it. */
-static int finish(int code, int rank, MPI_Win handle)
-{
-    if (code == MPI_SUCCESS && rank != MPI_PROC_NULL) {
-        window_finish(window_of(handle), rank);
+    if (code == MPI_SUCCESS && c->to.rank != MPI_PROC_NULL) {
+        window_await(window_of(c->to.handle, c->name), c->to.rank);
     }
     return code;
 }
 
-int MPI_Fetch_and_op(const void *buffer, void *result, MPI_Datatype type, int rank, MPI_Aint at, MPI_Op op,
-                     MPI_Win handle)
+/* ---------------------------------------------------------------- calls */
+
+#define TARGET_PARAMETERS int rank, MPI_Aint displacement, int target_count, MPI_Datatype target_type
+#define TARGET            ((target){handle, rank, displacement, target_count, target_type})
+
+int MPI_Put(const void *buffer, int count, MPI_Datatype type, TARGET_PARAMETERS, MPI_Win handle)
 {
     ENTER;
+    const span data = {buffer, count, type};
 
-    return finish(MPI_Get_accumulate(buffer, 1, type, result, 1, type, rank, at, 1, type, op, handle), rank, handle);
+    return perform(&(call){.name = __func__, .data = &data, .to = TARGET, .op = MPI_REPLACE}, NULL);
 }
 
-/* Both operands are sent: what is compared, then what is put there. */
-int MPI_Compare_and_swap(const void *buffer, const void *compare, void *result, MPI_Datatype type, int rank,
-                         MPI_Aint at, MPI_Win handle)
+int MPI_Rput(const void *buffer, int count, MPI_Datatype type, TARGET_PARAMETERS, MPI_Win handle, MPI_Request *later)
 {
     ENTER;
-    const size_t size = types_size(type);
-    char *both = back_memory(2 * size);
-    const span data = {both, 2, type, 0};
-    const span answer = {result, 1, type, 0};
-    int code;
+    const span data = {buffer, count, type};
 
-    memcpy(both, compare, size);
-    memcpy(both + size, buffer, size);
-    code = do_call(
-        handle, rank,
-        &(call){
-            .kind = QUESTION_SWAP, .data = &data, .answer = &answer, .there = {NULL, 1, type, at}, .op = MPI_REPLACE},
-        NULL);
-    free(both);
-    return finish(code, rank, handle);
+    return perform(&(call){.name = __func__, .data = &data, .to = TARGET, .op = MPI_REPLACE}, later);
+}
+
+int MPI_Get(void *buffer, int count, MPI_Datatype type, TARGET_PARAMETERS, MPI_Win handle)
+{
+    ENTER;
+    const span result = {buffer, count, type};
+
+    return perform(&(call){.name = __func__, .result = &result, .to = TARGET, .op = MPI_NO_OP}, NULL);
+}
+
+int MPI_Rget(void *buffer, int count, MPI_Datatype type, TARGET_PARAMETERS, MPI_Win handle, MPI_Request *later)
+{
+    ENTER;
+    const span result = {buffer, count, type};
+
+    return perform(&(call){.name = __func__, .result = &result, .to = TARGET, .op = MPI_NO_OP}, later);
+}
+
+int MPI_Accumulate(const void *buffer, int count, MPI_Datatype type, TARGET_PARAMETERS, MPI_Op op, MPI_Win handle)
+{
+    ENTER;
+    const span data = {buffer, count, type};
+
+    return perform(&(call){.name = __func__, .data = &data, .to = TARGET, .op = op}, NULL);
+}
+
+int MPI_Raccumulate(const void *buffer, int count, MPI_Datatype type, TARGET_PARAMETERS, MPI_Op op, MPI_Win handle,
+                    MPI_Request *later)
+{
+    ENTER;
+    const span data = {buffer, count, type};
+
+    return perform(&(call){.name = __func__, .data = &data, .to = TARGET, .op = op}, later);
+}
+
+/* With MPI_NO_OP the arguments of the origin's data are ignored, and may be invalid. */
+static call fetching(const char *name, const span *data, const span *result, target to, MPI_Op op)
+{
+    return (call){.name = name, .data = op == MPI_NO_OP ? NULL : data, .result = result, .to = to, .op = op};
+}
+
+int MPI_Get_accumulate(const void *buffer, int count, MPI_Datatype type, void *result_buffer, int result_count,
+                       MPI_Datatype result_type, TARGET_PARAMETERS, MPI_Op op, MPI_Win handle)
+{
+    ENTER;
+    const span data = {buffer, count, type};
+    const span result = {result_buffer, result_count, result_type};
+    const call c = fetching(__func__, &data, &result, TARGET, op);
+
+    return perform(&c, NULL);
+}
+
+int MPI_Rget_accumulate(const void *buffer, int count, MPI_Datatype type, void *result_buffer, int result_count,
+                        MPI_Datatype result_type, TARGET_PARAMETERS, MPI_Op op, MPI_Win handle, MPI_Request *later)
+{
+    ENTER;
+    const span data = {buffer, count, type};
+    const span result = {result_buffer, result_count, result_type};
+    const call c = fetching(__func__, &data, &result, TARGET, op);
+
+    return perform(&c, later);
+}
+
+int MPI_Fetch_and_op(const void *buffer, void *result_buffer, MPI_Datatype type, int rank, MPI_Aint displacement,
+                     MPI_Op op, MPI_Win handle)
+{
+    ENTER;
+    const span data = {buffer, 1, type};
+    const span result = {result_buffer, 1, type};
+    const call c = fetching(__func__, &data, &result, (target){handle, rank, displacement, 1, type}, op);
+
+    return perform_and_wait(&c);
+}
+
+int MPI_Compare_and_swap(const void *buffer, const void *expected, void *result_buffer, MPI_Datatype type, int rank,
+                         MPI_Aint displacement, MPI_Win handle)
+{
+    ENTER;
+    const span data = {buffer, 1, type};
+    const span result = {result_buffer, 1, type};
+    call c = fetching(__func__, &data, &result, (target){handle, rank, displacement, 1, type}, MPI_REPLACE);
+
+    c.expected = expected;
+    return perform_and_wait(&c);
 }

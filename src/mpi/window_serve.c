@@ -1,259 +1,197 @@
-/* What other processes ask of this one's memory. */
-#include "mpi/layout.h"
+/* Carrying out the orders of other ranks on this rank's memory. One thread at a time is in
+ * libcairnmpi, so each order is atomic. */
 #include "mpi/types.h"
 #include "mpi/window.h"
 
-#include <cairn/status.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-/* A question whose parts have been found in the message. */
-typedef struct asked {
-    question q;
-    const layout_run *runs;
-    const char *data, *end;
-    uint32_t from;
-    MPI_Datatype unit;
-    size_t unit_size;
-    char *base;
-} asked;
-
-static void answer_with(const window *w, uint32_t to, uint32_t tag, const void *data, size_t bytes)
-{
-    if (tag != 0) {
-        message_answer(w->all, to, tag, data, bytes);
-    }
-}
-
 /* ---------------------------------------------------------------- locks */
 
-static bool gets_lock(window *w, bool alone)
+static void confirm(const window *w, uint32_t to, uint32_t tag)
 {
-    if (w->holders < 0 || (alone && w->holders > 0)) {
-        return false;
-    }
-    w->holders = alone ? -1 : w->holders + 1;
-    return true;
+    message_answer(w->all, to, tag, NULL, 0);
 }
 
-static void lock(window *w, const asked *a)
+/* Grants the lock in the order of arrival, so that no rank starves. */
+static void grant(window *w)
 {
-    const bool alone = a->q.op != 0;
-    turn **last = &w->waiting;
-    turn *t;
+    while (w->waiting != NULL && (w->waiting->exclusive ? w->holders == 0 : w->holders >= 0)) {
+        const lock_waiter first = *w->waiting;
 
-    if (w->waiting == NULL && gets_lock(w, alone)) {
-        answer_with(w, a->from, a->q.answer, NULL, 0);
-        return;
+        free(w->waiting);
+        w->waiting = first.next;
+        w->holders = first.exclusive ? -1 : w->holders + 1;
+        confirm(w, first.from, first.reply);
     }
-    t = back_memory(sizeof *t);
-    *t = (turn){.from = a->from, .answer = a->q.answer, .alone = alone};
+}
+
+static void lock(window *w, uint32_t from, const order *o)
+{
+    lock_waiter **last = &w->waiting;
+
     while (*last != NULL) {
         last = &(*last)->next;
     }
-    *last = t;
+    *last = back_memory(sizeof **last);
+    **last = (lock_waiter){.from = from, .reply = o->reply, .exclusive = o->kind == ORDER_LOCK_EXCLUSIVE};
+    grant(w);
 }
 
-static void unlock(window *w, const asked *a)
+static void unlock(window *w, uint32_t from, const order *o)
 {
     w->holders = w->holders < 0 ? 0 : w->holders - 1;
-    answer_with(w, a->from, a->q.answer, NULL, 0);
-    while (w->waiting != NULL && gets_lock(w, w->waiting->alone)) {
-        turn *t = w->waiting;
-
-        w->waiting = t->next;
-        answer_with(w, t->from, t->answer, NULL, 0);
-        free(t);
-    }
+    confirm(w, from, o->reply);
+    grant(w);
 }
 
 /* ---------------------------------------------------------------- memory */
 
-/* All runs are within the window. */
-static void check(const window *w, const asked *a)
+/* The memory that an order names. The origin has checked that it lies in the window. */
+typedef struct region {
+    uintptr_t base;
+    int64_t elements, extent;
+    const layout_run *runs;
+    size_t run_count;
+} region;
+
+static size_t size_of(const region *r)
 {
-    const int64_t extent = types_extent(a->unit);
-    const int64_t begin = a->q.place * w->unit;
-    char text[160];
+    int64_t bytes = 0;
 
-    for (uint64_t i = 0; i < a->q.runs && w->flavor != MPI_WIN_FLAVOR_DYNAMIC; i++) {
-        const int64_t first = begin + a->runs[i].at;
+    for (size_t i = 0; i < r->run_count; i++) {
+        bytes += r->runs[i].length * r->runs[i].count;
+    }
+    return (size_t)(bytes * r->elements);
+}
 
-        if (first < 0 || first + a->runs[i].length * extent > (int64_t)w->size) {
-            (void)snprintf(text, sizeof text,
-                           "a one-sided call of process %u is for byte %lld and more of a window of %zu bytes", a->from,
-                           (long long)(first + a->runs[i].length * extent - 1), w->size);
-            back_stop(CAIRN_EXIT_FAILURE, text);
+/* Copies the first `bytes` of a region out of `from`, or into `to` if that is not NULL. */
+static void copy(const region *r, const char *from, char *to, size_t bytes)
+{
+    size_t done = 0;
+
+    for (int64_t element = 0; element < r->elements; element++) {
+        for (const layout_run *run = r->runs; run < r->runs + r->run_count; run++) {
+            for (int64_t block = 0; block < run->count; block++) {
+                void *at = (void *)(r->base + (uintptr_t)(element * r->extent + run->at + block * run->stride));
+                const size_t length = (size_t)run->length < bytes - done ? (size_t)run->length : bytes - done;
+
+                memcpy(to != NULL ? to + done : at, to != NULL ? at : from + done, length);
+                done += length;
+                if (done == bytes) {
+                    return;
+                }
+            }
         }
     }
 }
 
-/* As types_pack and types_unpack, but most are bytes. */
-static void take(const asked *a, const void *from, size_t length, char *to)
+/* The first `bytes` of a region, packed, in memory that the caller frees. */
+static char *load(const region *r, size_t bytes)
 {
-    size_t bytes;
-    void *packed;
+    char *packed = back_memory(bytes);
 
-    if (types_flat(a->unit) != 0) {
-        memcpy(to, from, length * a->unit_size);
+    copy(r, NULL, packed, bytes);
+    return packed;
+}
+
+static void store(const region *r, const char *packed, size_t bytes)
+{
+    copy(r, packed, NULL, bytes);
+}
+
+static void reduce(const void *in, void *inout, size_t count, MPI_Datatype unit, MPI_Op op)
+{
+    const int code = types_reduce(in, inout, count, unit, op);
+
+    if (code != MPI_SUCCESS) {
+        fault_end(code, "MPI_Accumulate");
+    }
+}
+
+/* Pairs such as MPI_DOUBLE_INT have padding in memory, but none when they are packed. */
+static void reduce_pairs(const char *in, char *inout, size_t bytes, MPI_Datatype unit, MPI_Op op)
+{
+    const size_t count = bytes / types_size(unit);
+    void *operands = types_room(count, unit);
+    void *results = types_room(count, unit);
+
+    types_unpack(in, bytes, operands, count, unit);
+    types_unpack(inout, bytes, results, count, unit);
+    reduce(operands, results, count, unit, op);
+    types_pack_into(results, count, unit, inout);
+    types_free(results, unit);
+    types_free(operands, unit);
+}
+
+static void accumulate(const region *r, const char *data, size_t bytes, MPI_Datatype unit, MPI_Op op)
+{
+    const size_t flat = types_flat(unit);
+    char *values;
+
+    if (flat != 0 && r->elements == 1 && r->run_count == 1 && r->runs[0].count == 1) {
+        reduce(data, (void *)(r->base + (uintptr_t)r->runs[0].at), bytes / flat, unit, op);
         return;
     }
-    packed = types_pack(from, length, a->unit, &bytes);
-    memcpy(to, packed, bytes);
-    free(packed);
-}
-
-static void give(const asked *a, const char *from, size_t length, void *to)
-{
-    if (types_flat(a->unit) != 0) {
-        memcpy(to, from, length * a->unit_size);
+    values = load(r, bytes);
+    if (flat != 0) {
+        reduce(data, values, bytes / flat, unit, op);
     } else {
-        types_unpack(from, length * a->unit_size, to, length, a->unit);
+        reduce_pairs(data, values, bytes, unit, op);
     }
+    store(r, values, bytes);
+    free(values);
 }
 
-/* What is there now, as it is sent. */
-static char *gather(const asked *a, size_t *bytes)
+static void access_memory(window *w, uint32_t from, const order *o, const layout_run *runs)
 {
-    char *all;
+    const region r = {(uintptr_t)w->base + (uintptr_t)o->offset, o->elements, o->extent, runs, o->runs};
+    const char *data = (const char *)(runs + o->runs);
+    const size_t size = size_of(&r);
+    MPI_Op op = PMPI_Op_f2c(o->op);
+    char *old = o->reply != 0 ? load(&r, size) : NULL;
 
-    *bytes = 0;
-    for (uint64_t i = 0; i < a->q.runs; i++) {
-        *bytes += (size_t)a->runs[i].length * a->unit_size;
-    }
-    all = back_memory(*bytes);
-    *bytes = 0;
-    for (uint64_t i = 0; i < a->q.runs; i++) {
-        const size_t length = (size_t)a->runs[i].length;
-
-        take(a, a->base + a->runs[i].at, length, all + *bytes);
-        *bytes += length * a->unit_size;
-    }
-    return all;
-}
-
-/* Elements of a run that something was sent for: it may be less than there is room for. */
-static size_t given(const asked *a, uint64_t run, const char *data)
-{
-    const size_t length = (size_t)a->runs[run].length;
-    const size_t left = (size_t)(a->end - data) / a->unit_size;
-
-    return length < left ? length : left;
-}
-
-static void put(const asked *a)
-{
-    const char *data = a->data;
-
-    for (uint64_t i = 0; i < a->q.runs; i++) {
-        const size_t length = given(a, i, data);
-
-        give(a, data, length, a->base + a->runs[i].at);
-        data += length * a->unit_size;
-    }
-}
-
-static void accumulate(const asked *a)
-{
-    MPI_Op op = PMPI_Op_f2c(a->q.op);
-    const char *data = a->data;
-
-    if (op == MPI_REPLACE) {
-        put(a);
-    }
-    for (uint64_t i = 0; i < a->q.runs && op != MPI_REPLACE && op != MPI_NO_OP; i++) {
-        const size_t length = given(a, i, data);
-        void *operands = types_room(length, a->unit);
-        int code;
-
-        give(a, data, length, operands);
-        code = types_reduce(operands, a->base + a->runs[i].at, length, a->unit, op);
-        if (code != MPI_SUCCESS) {
-            fault_end(code, "MPI_Accumulate");
+    if (o->kind == ORDER_SWAP) {
+        if (old != NULL && memcmp(old, data, size) == 0) {
+            store(&r, data + size, size);
         }
-        types_free(operands, a->unit);
-        data += length * a->unit_size;
+    } else if (op == MPI_REPLACE) {
+        store(&r, data, o->bytes);
+    } else if (o->bytes > 0) {
+        accumulate(&r, data, o->bytes, PMPI_Type_f2c(o->unit), op);
+    }
+    if (old != NULL) { /* last, since the reply confirms the update */
+        request_send_away(w->all, w->all->ranks[from], (int)o->reply, old, size);
     }
 }
 
-/* The data is what is compared, and then what is put there. */
-static void swap(asked *a)
-{
-    size_t bytes;
-    char *there = gather(a, &bytes);
-    const bool same = memcmp(there, a->data, bytes) == 0;
-
-    a->data += bytes;
-    if (same) {
-        put(a);
-    }
-    free(there);
-}
-
-static void answer_old(const window *w, const asked *a)
-{
-    size_t bytes;
-    char *old = gather(a, &bytes);
-
-    request_send_away(w->all, w->all->ranks[a->from], (int)a->q.answer, old, bytes);
-}
-
-/* ---------------------------------------------------------------- all questions */
-
-static void carry_out(window *w, asked *a)
-{
-    struct window_peer *peer = &w->peers[w->all->ranks[a->from]];
-
-    switch (a->q.kind) {
-    case QUESTION_PUT:
-        put(a);
-        break;
-    case QUESTION_GET:
-        answer_old(w, a);
-        break;
-    case QUESTION_ACCUMULATE:
-        accumulate(a);
-        break;
-    case QUESTION_FETCH:
-        answer_old(w, a);
-        accumulate(a);
-        break;
-    case QUESTION_SWAP:
-        answer_old(w, a);
-        swap(a);
-        break;
-    case QUESTION_LOCK:
-        lock(w, a);
-        break;
-    case QUESTION_UNLOCK:
-        unlock(w, a);
-        break;
-    case QUESTION_FLUSH:
-        answer_with(w, a->from, a->q.answer, NULL, 0);
-        break;
-    case QUESTION_POST:
-        peer->posts++;
-        break;
-    case QUESTION_COMPLETE:
-        peer->completes++;
-        break;
-    }
-}
+/* ---------------------------------------------------------------- all orders */
 
 void window_serve(window *w, uint32_t from, const void *asks)
 {
-    asked a = {.from = from};
+    const order o = *(const order *)asks;
+    window_peer *peer = &w->peers[w->all->ranks[from]];
 
-    memcpy(&a.q, asks, sizeof a.q);
-    a.runs = (const layout_run *)(const void *)((const char *)asks + sizeof a.q);
-    a.data = (const char *)(a.runs + a.q.runs);
-    a.end = a.data + a.q.bytes;
-    if (a.q.runs > 0) {
-        a.unit = PMPI_Type_f2c(a.q.unit);
-        a.unit_size = types_size(a.unit);
-        check(w, &a);
-        a.base = (w->flavor == MPI_WIN_FLAVOR_DYNAMIC ? (char *)(uintptr_t)a.q.place : w->base + a.q.place * w->unit);
+    switch (o.kind) {
+    case ORDER_ACCESS:
+    case ORDER_SWAP:
+        access_memory(w, from, &o, (const void *)((const char *)asks + sizeof o));
+        break;
+    case ORDER_LOCK_SHARED:
+    case ORDER_LOCK_EXCLUSIVE:
+        lock(w, from, &o);
+        break;
+    case ORDER_UNLOCK:
+        unlock(w, from, &o);
+        break;
+    case ORDER_FLUSH:
+        confirm(w, from, o.reply);
+        break;
+    case ORDER_POST:
+        peer->posts++;
+        break;
+    case ORDER_COMPLETE:
+        peer->completes++;
+        break;
     }
-    carry_out(w, &a);
 }

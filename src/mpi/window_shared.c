@@ -24,6 +24,7 @@ struct shared_memory {
     char *all;
     size_t size;
     int count;
+    bool apart; /* alloc_shared_noncontig */
     segment segments[]; /* of each rank */
 };
 
@@ -81,10 +82,17 @@ static char *map_in_turn(communicator *c, size_t size)
     return have ? all : NULL;
 }
 
-struct shared_memory *shared_make(communicator *all, size_t size, size_t unit, bool apart, char **own)
+/* Among segments that do not adjoin, an empty one has no address. */
+static char *address_of(const struct shared_memory *s, const segment *one)
 {
+    return s->apart && one->size == 0 ? NULL : s->all + one->at;
+}
+
+struct shared_memory *shared_make(const window *w, bool apart, char **own)
+{
+    communicator *all = w->all;
     struct shared_memory *s = back_memory(sizeof *s + (size_t)all->size * sizeof *s->segments);
-    const segment mine = {.size = size, .unit = unit};
+    const segment mine = {.size = (uint64_t)w->size, .unit = (uint64_t)w->unit};
 
     if (back_repeats()) {
         back_stop(CAIRN_EXIT_AGAIN,
@@ -92,6 +100,7 @@ struct shared_memory *shared_make(communicator *all, size_t size, size_t unit, b
     }
     collective_tell(all, (const int *)(const void *)&mine, sizeof mine / sizeof(int), (int *)(void *)s->segments);
     s->count = all->size;
+    s->apart = apart;
     s->size = 0;
     for (int i = 0; i < s->count; i++) {
         s->segments[i].at = s->size;
@@ -106,7 +115,7 @@ struct shared_memory *shared_make(communicator *all, size_t size, size_t unit, b
         free(s);
         return NULL;
     }
-    *own = s->all + s->segments[all->rank].at;
+    *own = address_of(s, &s->segments[all->rank]);
     return s;
 }
 
@@ -119,7 +128,7 @@ void shared_free(struct shared_memory *s)
 int MPI_Win_shared_query(MPI_Win handle, int rank, MPI_Aint *size, int *unit, void *base)
 {
     ENTER;
-    const window *w = window_of(handle);
+    const window *w = window_of(handle, __func__);
     const segment *found;
     char *at;
 
@@ -127,7 +136,7 @@ int MPI_Win_shared_query(MPI_Win handle, int rank, MPI_Aint *size, int *unit, vo
         return MPI_ERR_WIN;
     }
     if (w->shared == NULL || (rank != MPI_PROC_NULL && (rank < 0 || rank >= w->shared->count))) {
-        return window_error(w, w->shared == NULL ? MPI_ERR_RMA_FLAVOR : MPI_ERR_RANK);
+        return window_error(w, w->shared == NULL ? MPI_ERR_RMA_FLAVOR : MPI_ERR_RANK, __func__);
     }
     found = &w->shared->segments[rank == MPI_PROC_NULL ? 0 : rank];
     for (int i = 0; rank == MPI_PROC_NULL && i < w->shared->count; i++) { /* the first that has any */
@@ -136,7 +145,7 @@ int MPI_Win_shared_query(MPI_Win handle, int rank, MPI_Aint *size, int *unit, vo
             break;
         }
     }
-    at = w->shared->all + found->at;
+    at = address_of(w->shared, found);
     *size = (MPI_Aint)found->size;
     *unit = (int)found->unit;
     memcpy(base, &at, sizeof at);

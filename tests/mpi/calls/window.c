@@ -174,6 +174,7 @@ static void shared(void)
     int *theirs;
     int unit;
     MPI_Aint bytes;
+    MPI_Info apart;
     MPI_Win window;
 
     MPI_Win_allocate_shared((MPI_Aint)sizeof(int) * (rank + 1), sizeof(int), MPI_INFO_NULL, on, &own, &window);
@@ -189,6 +190,13 @@ static void shared(void)
     MPI_Win_fence(0, window);
     add_int(own[rank]);
     MPI_Win_free(&window);
+    MPI_Info_create(&apart);
+    MPI_Info_set(apart, "alloc_shared_noncontig", "true");
+    MPI_Win_allocate_shared(rank == 1 ? 0 : 8, 1, apart, on, &own, &window);
+    MPI_Win_shared_query(window, next, &bytes, &unit, &theirs);
+    add_int(theirs == NULL);
+    MPI_Win_free(&window);
+    MPI_Info_free(&apart);
     say("shared windows");
 }
 
@@ -213,8 +221,133 @@ static void dynamic(void)
     say("dynamic windows");
 }
 
+/* Every constructor, over a part that has gaps itself. */
+static int make_types(MPI_Datatype *types, MPI_Datatype part)
+{
+    const int lengths[] = {2, 0, 1, 3};
+    const int places[] = {9, 4, 7, 1};
+    const int sizes[] = {3, 5, 2};
+    const int parts[] = {2, 3, 1};
+    const int starts[] = {1, 1, 1};
+    const int spread[] = {MPI_DISTRIBUTE_BLOCK, MPI_DISTRIBUTE_CYCLIC, MPI_DISTRIBUTE_NONE};
+    const int blocks[] = {MPI_DISTRIBUTE_DFLT_DARG, 2, MPI_DISTRIBUTE_DFLT_DARG};
+    const int grid[] = {2, 2, 1};
+    const MPI_Datatype members[] = {part, part, part, part};
+    MPI_Aint offsets[4];
+    MPI_Aint first;
+    MPI_Aint extent;
+    int count = 0;
+
+    MPI_Type_get_extent(part, &first, &extent);
+    for (int i = 0; i < 4; i++) {
+        offsets[i] = (places[i] - 3) * extent;
+    }
+    MPI_Type_dup(part, &types[count++]);
+    MPI_Type_contiguous(3, part, &types[count++]);
+    MPI_Type_vector(3, 2, 4, part, &types[count++]);
+    MPI_Type_create_hvector(3, 1, -2 * extent, part, &types[count++]);
+    MPI_Type_indexed(4, lengths, places, part, &types[count++]);
+    MPI_Type_create_hindexed(4, lengths, offsets, part, &types[count++]);
+    MPI_Type_create_indexed_block(4, 2, places, part, &types[count++]);
+    MPI_Type_create_hindexed_block(4, 2, offsets, part, &types[count++]);
+    MPI_Type_create_struct(4, lengths, offsets, members, &types[count++]);
+    MPI_Type_create_resized(part, -extent, 3 * extent, &types[count++]);
+    for (int i = 0; i < 2; i++) {
+        const int order = i == 0 ? MPI_ORDER_C : MPI_ORDER_FORTRAN;
+
+        MPI_Type_create_subarray(3, sizes, parts, starts, order, part, &types[count++]);
+        MPI_Type_create_darray(4, 2 - i, 3, sizes, spread, blocks, grid, order, part, &types[count++]);
+    }
+    return count;
+}
+
+/* Two elements of a type in the neighbour's window are set, accumulated into, and read. */
+static void use_type(MPI_Datatype type, MPI_Op op, MPI_Win window, const int *memory, int cells)
+{
+    int out[400];
+    int in[400] = {0};
+
+    for (int i = 0; i < 400; i++) {
+        out[i] = (rank + 3) * i % 17;
+    }
+    MPI_Type_commit(&type);
+    MPI_Win_lock(MPI_LOCK_EXCLUSIVE, next, 0, window);
+    MPI_Put(out + 100, 2, type, next, 100, 2, type, window);
+    MPI_Win_flush(next, window);
+    MPI_Accumulate(out + 102, 2, type, next, 100, 2, type, op, window);
+    MPI_Win_flush(next, window);
+    MPI_Get(in + 100, 2, type, next, 100, 2, type, window);
+    MPI_Win_unlock(next, window);
+    MPI_Type_free(&type);
+    MPI_Barrier(on);
+    add(in, sizeof in);
+    add(memory, (size_t)cells * sizeof *memory);
+    MPI_Barrier(on);
+}
+
+static void derived_types(void)
+{
+    enum { CELLS = 400 };
+    MPI_Datatype parts[3] = {MPI_INT, MPI_SHORT_INT};
+    int *memory;
+    MPI_Win window;
+
+    MPI_Type_vector(2, 1, 2, MPI_INT, &parts[2]);
+    MPI_Win_allocate(CELLS * sizeof *memory, sizeof *memory, MPI_INFO_NULL, on, &memory, &window);
+    for (int i = 0; i < CELLS; i++) {
+        memory[i] = -i;
+    }
+    MPI_Barrier(on);
+    for (int p = 0; p < 3; p++) {
+        MPI_Datatype types[14];
+        const int count = make_types(types, parts[p]);
+
+        for (int i = 0; i < count; i++) { /* Open MPI 4 reduces arrays of padded pairs wrongly */
+            use_type(types[i], p == 1 ? MPI_REPLACE : MPI_SUM, window, memory, CELLS);
+        }
+    }
+    MPI_Type_free(&parts[2]);
+    MPI_Win_free(&window);
+    say("derived types in windows");
+}
+
+static void add_class(int code)
+{
+    int class;
+
+    MPI_Error_class(code, &class);
+    add_int(class);
+}
+
+/* Wrong arguments come back to a program that has asked for that. */
+static void errors(void)
+{
+    MPI_Datatype uncommitted;
+    MPI_Win window = make();
+
+    MPI_Type_contiguous(2, MPI_INT, &uncommitted);
+    MPI_Win_set_errhandler(window, MPI_ERRORS_RETURN);
+    add_class(MPI_Win_fence(MPI_MODE_NOCHECK, window));
+    add_class(MPI_Win_lock(-1, next, 0, window));
+    add_class(MPI_Win_lock(MPI_LOCK_SHARED, next, MPI_MODE_NOPUT, window));
+    add_class(MPI_Win_wait(window));
+    MPI_Win_fence(0, window);
+    add_class(MPI_Put(mine, 1, uncommitted, next, 0, 2, MPI_INT, window));
+    add_class(MPI_Get(mine, 1, MPI_INT, next, 0, 1, MPI_DATATYPE_NULL, window));
+    add_class(MPI_Put(mine, 1, MPI_INT, next, -1, 1, MPI_INT, window));
+    add_class(MPI_Put(mine, 1, MPI_INT, size, 0, 1, MPI_INT, window));
+    add_class(MPI_Accumulate(mine, 1, MPI_FLOAT, next, 0, 1, MPI_FLOAT, MPI_BXOR, window));
+    add_class(MPI_Accumulate(mine, 1, MPI_INT, next, 0, 1, MPI_INT, MPI_NO_OP, window));
+    MPI_Win_fence(0, window);
+    MPI_Type_free(&uncommitted);
+    MPI_Win_free(&window);
+    say("errors on windows");
+}
+
 void windows(void)
 {
+    derived_types();
+    errors();
     fences();
     operations();
     locks();
