@@ -90,10 +90,12 @@ typedef struct order {
     uint32_t reply;   /* tag; 0: none is wanted */
     int32_t unit, op; /* Fortran handles, which are the same on all ranks for predefined objects */
     int64_t offset;   /* of the first element, in bytes from the window's base */
-    int64_t elements, extent;
-    uint64_t runs;
+    int64_t extent;
+    uint32_t elements, runs;
     uint64_t bytes; /* of data */
 } order;
+
+_Static_assert(sizeof(order) % 16 == 0 && sizeof(layout_run) % 16 == 0, "reductions need aligned data");
 
 /* ---------------------------------------------------------------- window.c */
 

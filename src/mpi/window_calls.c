@@ -46,10 +46,12 @@ static int check_arguments(const window *w, const call *c)
 
     window_errors_of(c->name);
     if (data != NULL) {
-        code = c->op == MPI_REPLACE ? PMPI_Put(data->buffer, data->count, data->type, MPI_PROC_NULL, 0, c->to.count,
-                                               c->to.type, w->handle)
-                                    : PMPI_Accumulate(data->buffer, data->count, data->type, MPI_PROC_NULL, 0,
-                                                      c->to.count, c->to.type, c->op, w->handle);
+        code = PMPI_Put(data->buffer, data->count, data->type, MPI_PROC_NULL, 0, c->to.count, c->to.type, w->handle);
+    }
+    /* Open MPI would refuse to accumulate an empty datatype, which the standard allows. */
+    if (data != NULL && code == MPI_SUCCESS && c->op != MPI_REPLACE && bytes_of(data->count, data->type) > 0) {
+        code = PMPI_Accumulate(data->buffer, data->count, data->type, MPI_PROC_NULL, 0, c->to.count, c->to.type, c->op,
+                               w->handle);
     }
     if (result != NULL && code == MPI_SUCCESS) {
         code = PMPI_Get((void *)(uintptr_t)result->buffer, result->count, result->type, MPI_PROC_NULL, 0, c->to.count,
@@ -111,9 +113,9 @@ static order *make_order(const window *w, const call *c, const layout *element)
                  .unit = PMPI_Type_c2f(element->unit),
                  .op = PMPI_Op_c2f(c->op),
                  .offset = c->to.displacement * w->memories[c->to.rank].unit,
-                 .elements = c->to.count,
+                 .elements = (uint32_t)c->to.count,
                  .extent = types_extent(c->to.type),
-                 .runs = element->count,
+                 .runs = (uint32_t)element->count,
                  .bytes = bytes};
     memcpy(runs, element->runs, element->count * sizeof *runs);
     if (o->runs == 1 && runs->count == 1 && runs->length == o->extent) { /* the elements adjoin */
@@ -142,7 +144,7 @@ static int send_order(window *w, const call *c, MPI_Request *later)
     if (!is_within(w, &c->to, element)) {
         return MPI_ERR_RMA_RANGE;
     }
-    if (element->unit == MPI_DATATYPE_NULL && c->op != MPI_REPLACE && c->op != MPI_NO_OP) {
+    if (element->unit == MPI_DATATYPE_NULL && c->op != MPI_REPLACE && c->data != NULL) {
         return MPI_ERR_TYPE;
     }
     if (c->result != NULL) {

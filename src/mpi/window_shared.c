@@ -24,7 +24,7 @@ struct shared_memory {
     char *all;
     size_t size;
     int count;
-    bool apart; /* alloc_shared_noncontig */
+    bool apart;         /* alloc_shared_noncontig */
     segment segments[]; /* of each rank */
 };
 
