@@ -22,7 +22,7 @@ require_cluster() {
         command -v "$program" >/dev/null || missing+=("$program")
     done
     if [ ${#missing[@]} -gt 0 ]; then
-        echo "SKIPPED: there is no ${missing[*]} here (./dev test installs them)"
+        echo "SKIPPED: there is no ${missing[*]} here (./dev test wide installs them)"
         exit 77
     fi
     if ! unshare --net iptables -A INPUT -i data -j DROP 2>/dev/null; then

@@ -6,7 +6,7 @@
 source "$(dirname "$0")/common.sh"
 
 if ! command -v valgrind >/dev/null; then
-    echo "FAILED: no valgrind here; ./dev test installs it"
+    echo "FAILED: no valgrind here; ./dev test wide installs it"
     exit 1
 fi
 cat >"$room/known.supp" <<'TEXT'
