@@ -1,5 +1,6 @@
 /* coord: processes that do nothing but hold the coordination service, for programs beside the job (cairn kv). */
 #include "options.h"
+#include "process/checkpoint/signals.h"
 
 #include <math.h>
 #include <signal.h>
@@ -54,20 +55,20 @@ typedef struct serving {
     bool quiet;
 } serving;
 
-/* `cairn run` asks every process to stop, for a last snapshot: there is nothing to take one of, and after the loss of a
- * process none can be taken. */
-static volatile sig_atomic_t told_to_stop;
+/* A request to stop ends the service without a last snapshot: it has no state besides its log. */
+static atomic_bool told_to_stop;
 
 static void on_signal(int number)
 {
     (void)number;
-    told_to_stop = 1;
+    told_to_stop = true;
 }
 
 static void take_signals(void)
 {
     const struct sigaction action = {.sa_handler = on_signal, .sa_flags = SA_RESTART};
 
+    cairn_divert_stop(&told_to_stop);
     (void)sigaction(SIGUSR2, &action, NULL);
     (void)sigaction(SIGTERM, &action, NULL);
 }
@@ -194,7 +195,7 @@ static cairn_next on_idle(cairn_process *process, void *context, cairn_status *s
     if (modified > s->begun && !change.deleted) {
         return CAIRN_STOP;
     }
-    return told_to_stop != 0 || now() >= s->until ? CAIRN_STOP : CAIRN_CONTINUE;
+    return told_to_stop || now() >= s->until ? CAIRN_STOP : CAIRN_CONTINUE;
 }
 
 static cairn_next on_message(cairn_process *process, const cairn_message *message, const void *payload, void *context,
@@ -241,6 +242,7 @@ static cairn_status serve(serving *s)
         status = cairn_serve(s->process, &handlers, s);
     }
     turn_away(s);
+    cairn_progress(s->process, 1, 1);                     /* a stop is the regular end of a service */
     return status == CAIRN_E_STOPPED ? CAIRN_OK : status; /* it has done what it was there for */
 }
 

@@ -15,6 +15,7 @@
 #define FORMAT_3_BYTES 352
 #define FORMAT_4_BYTES 400
 #define FORMAT_5_BYTES 480
+#define FORMAT_6_BYTES 496
 
 static const char *const phase_texts[] = {"starting", "running", "finishing", "finished"};
 static const char *const vote_texts[] = {"unknown", "learns", "votes", "over"};
@@ -76,13 +77,14 @@ cairn_status cairn_beat_write(const char *path, const cairn_beat *beat)
     number_or_dash(rank, beat->rank >= 0, (uint64_t)beat->rank);
     number_or_dash(ended, beat->exit >= 0, (uint64_t)(beat->exit & 255));
     length = snprintf(line, sizeof line,
-                      "cairn-beat 6 launch %" PRIu32 " pid %" PRId64 " host %s place %016" PRIx64
+                      "cairn-beat 7 launch %" PRIu32 " pid %" PRId64 " host %s place %016" PRIx64
                       " phase %s activity %" PRIu64 " step %s done %" PRIu64 " total %" PRIu64 " attempt %" PRIu64
                       " lost %" PRIu32 " held %" PRIu64 " vote %s result %s messages %" PRIu64 " bytes %" PRIu64
-                      " took %s rank %s exit %s",
+                      " took %s rank %s wrapper %" PRId32 " early %d exit %s",
                       beat->launch, beat->pid, host, beat->place, phase_texts[(unsigned)beat->phase & 3],
                       beat->activity, step, beat->done, beat->total, beat->attempt, beat->lost, beat->held,
-                      vote_texts[(unsigned)beat->vote & 3], result, beat->messages, beat->bytes, took, rank, ended);
+                      vote_texts[(unsigned)beat->vote & 3], result, beat->messages, beat->bytes, took, rank,
+                      beat->wrapper, (int)beat->early, ended);
     if (length < 0 || length >= CAIRN_BEAT_BYTES) {
         return CAIRN_E_BUG;
     }
@@ -154,6 +156,8 @@ static bool parse(char *line, int format, cairn_beat *beat)
     uint64_t pid;
     uint64_t lost;
     uint64_t rank = UINT64_MAX;
+    uint64_t wrapper = 0;
+    uint64_t early = CAIRN_EARLY_NO;
     uint64_t ended;
     unsigned phase = 0;
     unsigned vote = 0;
@@ -183,6 +187,8 @@ static bool parse(char *line, int format, cairn_beat *beat)
                         !take_number(&at, "bytes", false, 0, UINT64_MAX, &beat->bytes) ||
                         !take_number(&at, "took", true, 0, UINT64_MAX, &beat->took))) ||
         (format > 5 && !take_number(&at, "rank", true, UINT64_MAX, INT32_MAX, &rank)) ||
+        (format > 6 && (!take_number(&at, "wrapper", false, 0, INT32_MAX, &wrapper) ||
+                        !take_number(&at, "early", false, 0, CAIRN_EARLY_TOLD, &early))) ||
         !take_number(&at, "exit", true, UINT64_MAX, 255, &ended)) {
         return false;
     }
@@ -193,6 +199,8 @@ static bool parse(char *line, int format, cairn_beat *beat)
     beat->vote = (cairn_vote)vote;
     beat->result = result == UINT64_MAX ? -1 : (int)result;
     beat->rank = rank == UINT64_MAX ? -1 : (int32_t)rank;
+    beat->wrapper = (int32_t)wrapper;
+    beat->early = (cairn_early)early;
     beat->exit = ended == UINT64_MAX ? -1 : (int)ended;
     return at == NULL || strspn(at, " ") == strlen(at);
 }
@@ -200,7 +208,7 @@ static bool parse(char *line, int format, cairn_beat *beat)
 /* 0: of no format. */
 static int format_of(ssize_t bytes)
 {
-    static const ssize_t lengths[] = {FORMAT_3_BYTES, FORMAT_4_BYTES, FORMAT_5_BYTES, CAIRN_BEAT_BYTES};
+    static const ssize_t lengths[] = {FORMAT_3_BYTES, FORMAT_4_BYTES, FORMAT_5_BYTES, FORMAT_6_BYTES, CAIRN_BEAT_BYTES};
 
     for (size_t i = 0; i < sizeof lengths / sizeof lengths[0]; i++) {
         if (lengths[i] == bytes) {

@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
 #define PATH_ROOM 4096
@@ -24,9 +25,8 @@ cairn_status cairn_run_request_write(const char *dir, const cairn_run_request *r
     cairn_status status;
 
     path_of(path, dir);
-    (void)snprintf(
-        text, sizeof text, "cairn-wish 1 launch %" PRIu32 " snapshots %" PRIu32 " stop %d from %016" PRIx64 "%s",
-        request->launch, request->snapshots, request->stop ? 1 : 0, request->place, request->states ? STATES : "");
+    (void)snprintf(text, sizeof text, "cairn-wish 1 launch %" PRIu32 " snapshots %" PRIu32 " stop %d from %016d%s",
+                   request->launch, request->snapshots, request->stop ? 1 : 0, 0, request->states ? STATES : "");
     (void)snprintf(line, sizeof line, "%-*s\n", CAIRN_RUN_REQUEST_BYTES - 1, text);
     int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
     if (fd < 0) {
@@ -45,6 +45,7 @@ cairn_status cairn_run_request_read(const char *dir, uint32_t launch, cairn_run_
     char line[CAIRN_RUN_REQUEST_BYTES + 1];
     cairn_run_request found = {0};
     uint32_t stop;
+    uint64_t from;
     int length = 0;
 
     path_of(path, dir);
@@ -59,7 +60,7 @@ cairn_status cairn_run_request_read(const char *dir, uint32_t launch, cairn_run_
     }
     line[CAIRN_RUN_REQUEST_BYTES - 1] = '\0';
     if (sscanf(line, "cairn-wish 1 launch %" SCNu32 " snapshots %" SCNu32 " stop %" SCNu32 " from %" SCNx64 "%n",
-               &found.launch, &found.snapshots, &stop, &found.place, &length) != 4) {
+               &found.launch, &found.snapshots, &stop, &from, &length) != 4) {
         return CAIRN_E_NOT_FOUND;
     }
     found.states = strncmp(line + length, STATES, strlen(STATES)) == 0;
@@ -70,4 +71,14 @@ cairn_status cairn_run_request_read(const char *dir, uint32_t launch, cairn_run_
     found.stop = stop == 1;
     *request = found;
     return CAIRN_OK;
+}
+
+void cairn_run_request_announce(void)
+{
+    const int fd = memfd_create(CAIRN_RUN_MARK, MFD_CLOEXEC);
+
+    if (fd >= 0) {
+        (void)mmap(NULL, 1, PROT_NONE, MAP_PRIVATE, fd, 0); /* stays until the process ends */
+        (void)close(fd);
+    }
 }

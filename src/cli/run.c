@@ -181,6 +181,10 @@ static int launches(cairn_run *run)
             }
             return cairn_run_done(run, joined);
         }
+        if (verdict == CAIRN_RUN_LEFT_EARLY) {
+            cairn_run_say(run, "%s", text);
+            return cairn_run_stopped(run, NULL);
+        }
         if (verdict == CAIRN_RUN_STOPPED || run->stop.is == CAIRN_RUN_STOP_NOW) {
             return cairn_run_stopped(run, NULL);
         }

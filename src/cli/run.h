@@ -16,7 +16,8 @@
  *   run_bar.c         progress
  *   run_costs.c       what the run has cost
  *   run_sweep.c       no process of a dead launch is left
- *   run_request.c     a request for a snapshot, or to stop, reaches the processes and nobody else
+ *   run_request.c     requests for a snapshot or a stop, to the ranks
+ *   run_wrapper.c     scripts around the ranks, where mpirun's status says nothing
  *   run_survive.c     what is different when processes may die and the others go on
  *   run_beats.c       the signs of life of the processes
  *   run_stop.c        whether the run is to stop, and DIR/stop: requests of `cairn stop`
@@ -44,7 +45,7 @@
  *    also outlives a killed supervisor until its launch is gone.
  *  - A launch has ended (mpirun reaped, stragglers swept) before the next one starts.
  *  - Only processes whose environment holds the id of this run are ever sent a signal, through a
- *    pidfd taken before the check. */
+ *    handle opened before the check (base/pid_handle.h). */
 #ifndef CAIRN_CLI_RUN_H
 #define CAIRN_CLI_RUN_H
 
@@ -177,10 +178,16 @@ const cairn_run_dialect *cairn_run_dialect_read(const char *said);
 /* Ask the mpirun of PATH. NULL: as above, and said holds the first line of what it said instead. */
 const cairn_run_dialect *cairn_run_dialect_ask(char *said, size_t bytes);
 
-/* What mpirun said about the end of a launch, and the state of the filter that found it. */
-/* Of ranks that fail, more than this many do it for one reason. */
-#define CAIRN_RUN_FAILED_MAX 256
+#define CAIRN_RUN_REPORTED_MAX 65536 /* ranks whose ends are kept */
 
+/* How a rank has ended, as mpirun reports while failures are survived. */
+enum { CAIRN_RUN_UNREPORTED, CAIRN_RUN_SUCCEEDED, CAIRN_RUN_EXITED, CAIRN_RUN_KILLED };
+typedef struct cairn_run_rank_end {
+    uint8_t how;
+    uint8_t status; /* of CAIRN_RUN_EXITED; 0: not known, with Open MPI 4 */
+} cairn_run_rank_end;
+
+/* What mpirun said about the end of a launch, and the state of the filter that found it. */
 typedef struct cairn_run_filter {
     bool srun;   /* what srun says of its tasks is of the job's processes */
     bool stamps; /* Cairn's lines get their time */
@@ -197,14 +204,9 @@ typedef struct cairn_run_filter {
     int32_t unfinalized;   /* a rank that exited without MPI_Finalize, as last_block says; -1: none */
     int32_t ended;         /* a rank that ended badly, as mpirun has heard from any host; -1: none */
     bool ended_by_signal;
-    double ended_at; /* when that was said */
-    /* The first ranks that ended with a status other than 0, as mpirun tells while deaths are outlived. */
-    struct {
-        int32_t rank;
-        int exit; /* -1: not known, with Open MPI 4 */
-    } failed[CAIRN_RUN_FAILED_MAX];
-    uint32_t failed_count;
-    bool not_started; /* a fault of the hosts or of Slurm */
+    double ended_at;                                 /* when that was said */
+    cairn_run_rank_end ends[CAIRN_RUN_REPORTED_MAX]; /* by rank */
+    bool not_started;                                /* a fault of the hosts or of Slurm */
     /* Why some host cannot load a library, as its ld.so says, or "". */
     char not_loaded[200];
     bool not_preloaded; /* it is libcairnmpi, and the program runs without it there */
@@ -236,6 +238,7 @@ typedef enum cairn_run_stop_is {
 typedef struct cairn_run_stop {
     cairn_run_stop_is is;
     double at;
+    bool by_signal;     /* which the ranks may have got as well */
     bool for_good;      /* `cairn stop` wanted it */
     bool nobody_joined; /* when it was stopped: there was nothing to save */
 } cairn_run_stop;
@@ -278,8 +281,9 @@ typedef struct cairn_run_bar {
     double drawn_at, pause;     /* of a log: its last line, and how long it is to the next one */
     double told_at, told_pause; /* the same of what Slurm is told */
     char last[160];
-    double first_time, first_fraction; /* the base of the estimate */
-    uint32_t launch;
+    double first_time, first_fraction; /* the base of the estimate; first_time 0: none yet */
+    double fraction;                   /* as last seen in this launch; negative: not yet */
+    uint32_t launch;                   /* its number + 1 */
 } cairn_run_bar;
 
 typedef struct cairn_run_failure {
@@ -401,8 +405,10 @@ bool cairn_run_has_entry(int pid, const char *entry);
 bool cairn_run_is_dead(int64_t pid);
 bool cairn_run_catches(int pid, int signal);
 bool cairn_run_has_threads(int pid); /* more than one */
-/* A process that uses Cairn catches SIGUSR2 from its first moment on. */
-bool cairn_run_hears_requests(int pid);
+/* Whether a line of /proc/PID/maps contains this text. */
+bool cairn_run_has_mapped(int pid, const char *text);
+/* True from the moment that Cairn's library is loaded (cairn_run_request_announce). */
+bool cairn_run_uses_cairn(int pid);
 
 /* --- run_say.c --- */
 double cairn_run_now(void);
@@ -482,6 +488,8 @@ unsigned cairn_run_signal_ranks(const char *run_id, int number);
 /* mpirun stands still, and its ranks got SIGTERM. One that it had begun to start has not: it gets
  * one, too. One that uses Cairn catches it, and waits for mpirun; it has nothing to save. */
 void cairn_run_end_late_ranks(const char *run_id);
+/* Whether this host has ranks of the run, and all of them catch the signal. */
+bool cairn_run_ranks_catch(const char *run_id, int number);
 /* A process of this host belongs to the run. */
 bool cairn_run_lives_here(const char *run_id);
 
@@ -490,6 +498,15 @@ bool cairn_run_lives_here(const char *run_id);
 void cairn_run_requests_begin(cairn_run *run);
 /* Have the processes take a snapshot, and stop after it. */
 void cairn_run_requests_pass(cairn_run *run, bool stop);
+/* SIGUSR1 for an unmodified program, which has no snapshots: passed on as mpirun would, if the
+ * program handles it. */
+void cairn_run_requests_forward(cairn_run *run);
+
+/* --- run_wrapper.c --- */
+/* A process that has exited with 0, and whose wrapper is not known to have ended; -1: none. */
+int32_t cairn_run_wrapper_pending(const cairn_run *run);
+/* A process that has exited with 0, and whose rank has not; -1: none. *code: the exit status. */
+int32_t cairn_run_wrapper_failed(const cairn_run *run, int *code);
 
 /* --- run_survive.c --- */
 /* What a launch that has not ended waits for, and for how many seconds that is to be borne. */
@@ -548,6 +565,7 @@ typedef enum cairn_run_verdict {
     CAIRN_RUN_DONE,
     CAIRN_RUN_OWN_FAILURE, /* *code is passed on */
     CAIRN_RUN_STOPPED,
+    CAIRN_RUN_LEFT_EARLY, /* stopped too, but by the program's own way out */
     CAIRN_RUN_RESTART
 } cairn_run_verdict;
 

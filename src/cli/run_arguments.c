@@ -89,14 +89,42 @@ static void add_binding(cairn_run_arguments *list, const cairn_run *run, const c
     }
 }
 
-static const char *const forwarded[] = {
-    CAIRN_ENV_RANKS,      CAIRN_ENV_DIR,       CAIRN_ENV_RUN,         CAIRN_ENV_LAUNCH,       CAIRN_ENV_REASON,
-    CAIRN_ENV_INTERVAL,   CAIRN_ENV_MTBF,      CAIRN_ENV_KEEP,        CAIRN_ENV_CLOCK,        CAIRN_ENV_WAIT_TIMEOUT,
-    CAIRN_ENV_KILL,       CAIRN_ENV_SURVIVE,   CAIRN_ENV_LOST_AFTER,  CAIRN_ENV_SPARES,       CAIRN_ENV_ANCHOR,
-    CAIRN_ENV_SPAWNS,     CAIRN_ENV_ACCEPTORS, CAIRN_ENV_ELECTION,    CAIRN_ENV_LEASES,       CAIRN_ENV_LOG_SEGMENT,
-    CAIRN_ENV_TERM,       CAIRN_ENV_COPIES,    CAIRN_ENV_LOCAL,       CAIRN_ENV_QUIET,        CAIRN_ENV_TRACE,
-    CAIRN_ENV_TRACE_SIZE, CAIRN_ENV_CHECK,     CAIRN_ENV_WATCH,       CAIRN_ENV_KILL_WAITS,   CAIRN_ENV_INPUT,
-    CAIRN_ENV_RECORD,     CAIRN_ENV_SHIP,      CAIRN_ENV_IMAGE_AFTER, CAIRN_ENV_SHARED_MEMORY};
+static const char *const forwarded[] = {CAIRN_ENV_RANKS,
+                                        CAIRN_ENV_DIR,
+                                        CAIRN_ENV_RUN,
+                                        CAIRN_ENV_LAUNCH,
+                                        CAIRN_ENV_REASON,
+                                        CAIRN_ENV_INTERVAL,
+                                        CAIRN_ENV_MTBF,
+                                        CAIRN_ENV_KEEP,
+                                        CAIRN_ENV_CLOCK,
+                                        CAIRN_ENV_WAIT_TIMEOUT,
+                                        CAIRN_ENV_KILL,
+                                        CAIRN_ENV_SURVIVE,
+                                        CAIRN_ENV_LOST_AFTER,
+                                        CAIRN_ENV_SPARES,
+                                        CAIRN_ENV_ANCHOR,
+                                        CAIRN_ENV_SPAWNS,
+                                        CAIRN_ENV_ACCEPTORS,
+                                        CAIRN_ENV_ELECTION,
+                                        CAIRN_ENV_LEASES,
+                                        CAIRN_ENV_LOG_SEGMENT,
+                                        CAIRN_ENV_TERM,
+                                        CAIRN_ENV_COPIES,
+                                        CAIRN_ENV_LOCAL,
+                                        CAIRN_ENV_QUIET,
+                                        CAIRN_ENV_TRACE,
+                                        CAIRN_ENV_TRACE_SIZE,
+                                        CAIRN_ENV_CHECK,
+                                        CAIRN_ENV_WATCH,
+                                        CAIRN_ENV_KILL_WAITS,
+                                        CAIRN_ENV_INPUT,
+                                        CAIRN_ENV_RECORD,
+                                        CAIRN_ENV_SHIP,
+                                        CAIRN_ENV_IMAGE_AFTER,
+                                        CAIRN_ENV_SHARED_MEMORY,
+                                        CAIRN_ENV_LIVENESS_PORTS,
+                                        CAIRN_ENV_LIVENESS_INTERFACE};
 
 static void add_mpirun(cairn_run_arguments *list, cairn_run *run, const char *hostfile)
 {

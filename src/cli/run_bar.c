@@ -25,6 +25,25 @@ static void time_left(char *text, size_t bytes, double seconds)
     }
 }
 
+/* The speed counts from the first increase of the fraction in this launch, or after a rollback. What
+ * a program reports first may be from before it has restored its state. */
+static void estimate(cairn_run_bar *bar, uint32_t launch, double now, double fraction, char *text, size_t bytes)
+{
+    if (bar->launch != launch + 1 || fraction < bar->fraction) {
+        bar->launch = launch + 1;
+        bar->first_time = 0;
+    } else if (bar->first_time <= 0 && bar->fraction >= 0 && fraction > bar->fraction) {
+        bar->first_time = now;
+        bar->first_fraction = fraction;
+    }
+    bar->fraction = fraction;
+
+    const double gained = fraction - bar->first_fraction, passed = now - bar->first_time;
+    if (bar->first_time > 0 && gained > 0.005 && passed > 1) {
+        time_left(text, bytes, (1 - fraction) * passed / gained);
+    }
+}
+
 /* The job is as far as the process that reports most. false: nobody says anything yet. */
 static bool describe(cairn_run *run, double now, double *fraction, char *text, size_t bytes)
 {
@@ -52,16 +71,7 @@ static bool describe(cairn_run *run, double now, double *fraction, char *text, s
     if (run->newest > 0) {
         (void)snprintf(snapshot_text, sizeof snapshot_text, ", snapshot %llu", (unsigned long long)run->newest);
     }
-    /* The estimate counts from where this launch went on. */
-    if (run->bar.launch != launch->number || run->bar.first_time <= 0) {
-        run->bar.launch = launch->number;
-        run->bar.first_time = now;
-        run->bar.first_fraction = *fraction;
-    }
-    double gained = *fraction - run->bar.first_fraction, passed = now - run->bar.first_time;
-    if (*fraction >= 0 && gained > 0.005 && passed > 1) {
-        time_left(left, sizeof left, (1 - *fraction) * passed / gained);
-    }
+    estimate(&run->bar, launch->number, now, *fraction, left, sizeof left);
     if (*fraction >= 0) {
         (void)snprintf(text, bytes, "%.0f%%%s%s%s", floor(*fraction * 100), step_text, snapshot_text, left);
     } else {

@@ -281,6 +281,22 @@ static bool is_stray_blank(const cairn_run_filter *filter, char *end)
     return stray;
 }
 
+/* Where a line of mpirun or a daemon begins behind an unfinished line of the job, as in
+ * "50 %[stone:00017] [prterun-stone-17@0,1] ..."; NULL: nowhere. */
+static char *find_intruder(char *line, size_t bytes)
+{
+    for (char *at = line; (at = memchr(at, '[', bytes - (size_t)(at - line))) != NULL; at++) {
+        const size_t rest = bytes - (size_t)(at - line);
+        const char *behind = is_tagged(at, rest) ? memchr(at, ']', rest) : NULL;
+        const size_t left = behind == NULL ? 0 : bytes - (size_t)(behind - line);
+
+        if (left > 11 && (memcmp(behind, "] [[", 4) == 0 || memcmp(behind, "] [prterun-", 11) == 0)) {
+            return at;
+        }
+    }
+    return NULL;
+}
+
 /* Decide on the first line of what is held. false: it cannot be decided yet. */
 static bool decide(cairn_run_filter *filter, bool patience)
 {
@@ -288,6 +304,15 @@ static bool decide(cairn_run_filter *filter, bool patience)
     size_t line = end == NULL ? filter->held_bytes : (size_t)(end - filter->held) + 1;
     bool can_wait = patience && filter->held_bytes < sizeof filter->held;
 
+    char *intruder =
+        end == NULL || (!filter->middle && is_tagged(filter->held, line)) ? NULL : find_intruder(filter->held, line);
+    if (intruder != NULL && (filter->middle || intruder > filter->held + is_blank(filter->held[0]))) {
+        *end = '\0';
+        cairn_run_learn_line(filter, intruder);
+        pass(filter, filter->held, (size_t)(intruder - filter->held));
+        drop(filter, line);
+        return true;
+    }
     if (filter->middle) { /* the rest of a line of the job */
         pass(filter, filter->held, line);
         drop(filter, line);

@@ -62,7 +62,7 @@ static bool look(const cairn_run *run, uint32_t count, cairn_run_joining *ranks)
 
         if (rank >= 0 && (uint32_t)rank < count) {
             ranks[rank] = (cairn_run_joining){.pid = (int32_t)pid};
-            uses_cairn = uses_cairn || cairn_run_hears_requests((int)pid);
+            uses_cairn = uses_cairn || cairn_run_uses_cairn((int)pid);
         }
     }
     if (proc != NULL) {

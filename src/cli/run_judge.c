@@ -7,6 +7,7 @@
  *   - A process ended with 0 in the middle of the job, and so took the others along: the job's own failure, with 1.
  *     MPI_Abort with 0 in a program that does not know Cairn is done, as mpirun has it.
  *   - An MPI program ended without MPI_Finalize: its own failure, with mpirun's status.
+ *   - The program left early with status 0 because it was told to stop: stopped, not done.
  *   - Nobody got into cairn_init: the job cannot be started, and the status is passed on.
  *   - Nobody reads standard output any more: passed on as 74.
  *   - A deadlock: the job's own failure, with 86.
@@ -353,28 +354,24 @@ static cairn_run_verdict judge_failure(const cairn_run *run, int status, int *co
     return CAIRN_RUN_DONE;
 }
 
-/* A process has ended with 0, and mpirun says that its rank has not. So what is around the
- * process, a script or a debugger, has failed. */
-static bool judge_around(const cairn_run *run, cairn_run_verdict *verdict, int *code, char *text, size_t bytes)
+/* The processes have succeeded. What runs around them, a script or a debugger, must have too. */
+static cairn_run_verdict judge_wrappers(const cairn_run *run, int *code, char *text, size_t bytes)
 {
-    const cairn_run_launch *launch = &run->launch;
-    const cairn_run_filter *said = &launch->filter;
+    int32_t process = cairn_run_wrapper_failed(run, code);
 
-    for (uint32_t k = 0; k < said->failed_count; k++) {
-        for (uint32_t i = 0; i < launch->count; i++) {
-            const cairn_beat *beat = &launch->beats[i];
-            const int status = said->failed[k].exit;
-
-            if (launch->seen[i] && beat->exit == 0 && beat->rank == said->failed[k].rank) {
-                *code = status > 0 ? status : CAIRN_EXIT_FAILURE;
-                *verdict = CAIRN_RUN_OWN_FAILURE;
-                (void)snprintf(text, bytes, "%s failed after process %u had ended with exit status 0",
-                               run->options.job[0], i);
-                return true;
-            }
-        }
+    if (process >= 0) {
+        (void)snprintf(text, bytes, "%s failed after process %d had ended with exit status 0", run->options.job[0],
+                       process);
+        return CAIRN_RUN_OWN_FAILURE;
     }
-    return false;
+    process = cairn_run_wrapper_pending(run);
+    if (process >= 0) {
+        *code = CAIRN_EXIT_FAILURE;
+        (void)snprintf(text, bytes, "process %d ended with exit status 0, but mpirun did not report how %s ended there",
+                       process, run->options.job[0]);
+        return CAIRN_RUN_OWN_FAILURE;
+    }
+    return CAIRN_RUN_DONE;
 }
 
 /* Survive mode. false: nobody speaks for all, judge as usual. Whoever has left in order speaks for
@@ -407,11 +404,11 @@ static bool judge_survivors(const cairn_run *run, cairn_run_verdict *verdict, in
                        "all processes died on their way out, before the job had said whether it succeeded");
         return true;
     }
-    (void)judge_around(run, verdict, code, text, bytes);
+    *verdict = judge_wrappers(run, code, text, bytes);
     return true;
 }
 
-cairn_run_verdict cairn_run_judge(const cairn_run *run, int *code, char *text, size_t bytes)
+static cairn_run_verdict judge_launch(const cairn_run *run, int *code, char *text, size_t bytes)
 {
     const cairn_run_launch *launch = &run->launch;
     cairn_run_verdict verdict;
@@ -454,4 +451,45 @@ cairn_run_verdict cairn_run_judge(const cairn_run *run, int *code, char *text, s
         return judge_silent(run, status, code, text, bytes);
     }
     return judge_failure(run, status, code, text, bytes);
+}
+
+/* Whether the program may have cut its work short because of a request to stop. Slurm sends SIGTERM
+ * to the ranks as well as to us, and many programs then leave their loop and exit with 0. */
+static bool may_have_left_early(const cairn_run *run)
+{
+    const cairn_run_launch *launch = &run->launch;
+    bool may = run->stop.by_signal && (launch->seen_count == 0 || run->kind == CAIRN_RUN_UNMODIFIED);
+    bool complete = false;
+    bool short_of_total = false;
+
+    for (uint32_t i = 0; i < launch->count; i++) {
+        const cairn_beat *beat = &launch->beats[i];
+
+        if (!launch->seen[i]) {
+            continue;
+        }
+        complete = complete || (beat->total > 0 && beat->done >= beat->total);
+        short_of_total = short_of_total || beat->done < beat->total;
+        may = may || beat->early == CAIRN_EARLY_TOLD || (beat->early == CAIRN_EARLY_ON_SIGNAL && run->stop.by_signal);
+    }
+    return may && (short_of_total || !complete);
+}
+
+cairn_run_verdict cairn_run_judge(const cairn_run *run, int *code, char *text, size_t bytes)
+{
+    const cairn_run_launch *launch = &run->launch;
+    const cairn_run_verdict verdict = judge_launch(run, code, text, bytes);
+    /* A signal handler may also call exit(0) or exit(128 + SIGTERM) without MPI_Finalize. */
+    const bool just_exited =
+        verdict == CAIRN_RUN_OWN_FAILURE && launch->output_error == 0 && !launch->hung &&
+        (*code == 128 + SIGTERM ||
+         (find_exit(launch) < 0 && (find_unfinalized(launch) >= 0 || launch->filter.unfinalized >= 0)));
+
+    if ((verdict == CAIRN_RUN_DONE || just_exited) && may_have_left_early(run)) {
+        *code = CAIRN_EXIT_STOPPED;
+        (void)snprintf(text, bytes,
+                       "the program ended after the request to stop, and had not reported all its work done");
+        return CAIRN_RUN_LEFT_EARLY;
+    }
+    return verdict;
 }

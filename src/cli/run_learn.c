@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/wait.h>
 
 #define DIGITS_MAX 9 /* of the number of a task */
 
@@ -143,33 +144,44 @@ static void remember_daemon(cairn_run_filter *filter, const char *text)
     }
 }
 
-static void remember_failed(cairn_run_filter *filter, long rank, int code)
+/* The first report counts: Open MPI 4 calls a rank that has failed "normally terminated" later. */
+static void remember_rank(cairn_run_filter *filter, long rank, cairn_run_rank_end end)
 {
-    if (filter->failed_count < CAIRN_RUN_FAILED_MAX) {
-        filter->failed[filter->failed_count].rank = (int32_t)rank;
-        filter->failed[filter->failed_count++].exit = code;
+    if (rank >= 0 && rank < CAIRN_RUN_REPORTED_MAX && filter->ends[rank].how == CAIRN_RUN_UNREPORTED) {
+        filter->ends[rank] = end;
     }
 }
 
-/* "[stone:17] [prterun-stone-17@0,0] odls:waitpid_fired child [prterun-stone-17@1,3] exit code 2",
- * of 5.x */
+static cairn_run_rank_end end_by_status(int status)
+{
+    return (cairn_run_rank_end){status == 0 ? CAIRN_RUN_SUCCEEDED : CAIRN_RUN_EXITED, (uint8_t)status};
+}
+
+/* Open MPI 5: "[stone:17] [prterun-stone-17@0,0] odls:waitpid_fired child [prterun-stone-17@1,3] exit
+ * code 2". After the name may also come "terminated with signal Killed", or "was already dead exit
+ * code 512" with the status of waitpid. */
 static void remember_status(cairn_run_filter *filter, const char *line)
 {
-    const char *at = strstr(line, " odls:waitpid_fired child [");
+    static const char exited[] = "] exit code ";
+    static const char killed[] = "] terminated with signal";
+    static const char dead[] = "] was already dead exit code ";
+    const cairn_run_rank_end by_signal = {CAIRN_RUN_KILLED, 0};
+    const char *at = strstr(line, " odls:waitpid_fired child ");
     const char *name = at == NULL ? NULL : strstr(at, "@1,");
-    long rank, code;
     char *end = NULL;
 
     if (name == NULL) {
         return;
     }
-    rank = strtol(name + strlen("@1,"), &end, 10);
-    if (strncmp(end, "] exit code ", 12) != 0) {
-        return;
-    }
-    code = strtol(end + 12, NULL, 10);
-    if (code > 0) {
-        remember_failed(filter, rank, (int)code);
+    const long rank = strtol(name + strlen("@1,"), &end, 10);
+    if (strncmp(end, exited, strlen(exited)) == 0) {
+        remember_rank(filter, rank, end_by_status((int)strtol(end + strlen(exited), NULL, 10)));
+    } else if (strncmp(end, killed, strlen(killed)) == 0) {
+        remember_rank(filter, rank, by_signal);
+    } else if (strncmp(end, dead, strlen(dead)) == 0) {
+        const int status = (int)strtol(end + strlen(dead), NULL, 10);
+
+        remember_rank(filter, rank, WIFEXITED(status) ? end_by_status(WEXITSTATUS(status)) : by_signal);
     }
 }
 
@@ -191,7 +203,12 @@ static void remember_end(cairn_run_filter *filter, const char *line)
         return;
     }
     if (strncmp(end + 8, "EXITED WITH NON-ZERO", 20) == 0) {
-        remember_failed(filter, rank, -1);
+        remember_rank(filter, rank, (cairn_run_rank_end){CAIRN_RUN_EXITED, 0});
+    } else if (strncmp(end + 8, "ABORTED BY SIGNAL", 17) == 0) {
+        remember_rank(filter, rank, (cairn_run_rank_end){CAIRN_RUN_KILLED, 0});
+    } else if (strncmp(end + 8, "TERMINATED WITHOUT SYNC", 23) == 0 ||
+               strncmp(end + 8, "NORMALLY TERMINATED", 19) == 0) {
+        remember_rank(filter, rank, (cairn_run_rank_end){CAIRN_RUN_SUCCEEDED, 0});
     }
     for (size_t i = 0; i < sizeof bad / sizeof bad[0] && filter->ended < 0; i++) {
         if (strncmp(end + 8, bad[i], strlen(bad[i])) == 0) {

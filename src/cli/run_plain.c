@@ -1,6 +1,6 @@
-/* Does the job use Cairn at all? A program that does hears SIGUSR2 from its first moment on
- * (process/checkpoint/signals.c), so one that does not catch it will never show a sign of life, and
- * its silence is no hang.
+/* Does the job use Cairn at all? A program that does is marked as soon as it is loaded
+ * (base/run_request.h). One without the mark will never send a heartbeat, and its silence is no
+ * hang.
  *
  * It is ended as any program is: by SIGTERM, and time to put its things in order. mpirun leaves it
  * none (run_launch.c sets its kill time to 0 for the sake of restarts), and kills all others as
@@ -41,25 +41,14 @@ static bool is_there(int pid)
 
 bool cairn_run_is_plain(const cairn_run *run)
 {
-    return !is_any(run, cairn_run_hears_requests) && is_any(run, is_there); /* all on other hosts: who knows */
+    return !is_any(run, cairn_run_uses_cairn) && is_any(run, is_there); /* all on other hosts: who knows */
 }
 
-/* A program of Cairn's does not catch SIGUSR2 while it is being loaded, which may take long on a
+/* A program of Cairn's has no mark while it is being loaded, which may take long on a
  * busy file system. So only one with threads counts: MPI_Init starts some. */
 static bool is_raw(int pid)
 {
-    char path[64], line[PATH_MAX + 100];
-    bool has_mpi = false;
-
-    (void)snprintf(path, sizeof path, "/proc/%d/maps", pid);
-    FILE *maps = fopen(path, "re");
-    while (maps != NULL && !has_mpi && fgets(line, sizeof line, maps) != NULL) {
-        has_mpi = strstr(line, "/libmpi.so") != NULL;
-    }
-    if (maps != NULL) {
-        (void)fclose(maps);
-    }
-    return has_mpi && cairn_run_has_threads(pid) && !cairn_run_hears_requests(pid);
+    return cairn_run_has_mapped(pid, "/libmpi.so") && cairn_run_has_threads(pid) && !cairn_run_uses_cairn(pid);
 }
 
 bool cairn_run_is_raw_mpi(const cairn_run *run)

@@ -3,7 +3,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -84,7 +83,23 @@ bool cairn_run_has_threads(int pid)
     return status_number(pid, "Threads:", 10) > 1;
 }
 
-bool cairn_run_hears_requests(int pid)
+bool cairn_run_has_mapped(int pid, const char *text)
 {
-    return cairn_run_catches(pid, SIGUSR2);
+    char path[64], line[PATH_MAX + 100];
+    bool found = false;
+
+    (void)snprintf(path, sizeof path, "/proc/%d/maps", pid);
+    FILE *maps = fopen(path, "re");
+    while (maps != NULL && !found && fgets(line, sizeof line, maps) != NULL) {
+        found = strstr(line, text) != NULL;
+    }
+    if (maps != NULL) {
+        (void)fclose(maps);
+    }
+    return found;
+}
+
+bool cairn_run_uses_cairn(int pid)
+{
+    return cairn_run_has_mapped(pid, "/memfd:" CAIRN_RUN_MARK);
 }

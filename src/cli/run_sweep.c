@@ -122,10 +122,21 @@ unsigned cairn_run_signal_ranks(const char *run_id, int number)
     return signal_all(run_id, true, number);
 }
 
+bool cairn_run_ranks_catch(const char *run_id, int number)
+{
+    bool any = false;
+    bool all = true;
+
+    for (search s = search_begin(run_id, true); search_next(&s); any = true) {
+        all = all && cairn_run_catches(s.found.pid, number);
+    }
+    return any && all;
+}
+
 void cairn_run_end_late_ranks(const char *run_id)
 {
     for (search s = search_begin(run_id, true); search_next(&s);) {
-        if (cairn_run_hears_requests(s.found.pid)) {
+        if (cairn_run_uses_cairn(s.found.pid)) {
             (void)cairn_pid_signal(&s.found, SIGKILL);
         } else if (!cairn_run_catches(s.found.pid, SIGTERM)) {
             (void)cairn_pid_signal(&s.found, SIGTERM);

@@ -23,6 +23,7 @@
 #define PLAIN_SECONDS  30.0 /* without a sign of life, until it is asked whether there can be one */
 #define RAW_SECONDS    1.0  /* from one look to the next whether a program takes spares for its own */
 #define DRAIN_SECONDS  0.5  /* for what mpirun wrote last                                     */
+#define REPORT_SECONDS 10.0 /* the same, while the end of a script has not been reported */
 
 /* End the launch: first through mpirun, which reaches other hosts too. */
 static void kill_launch(cairn_run *run, double now)
@@ -103,6 +104,10 @@ static void pass_requests(cairn_run *run)
     if (run->launch.ended || (!run->snapshot_wanted && run->stop.is != CAIRN_RUN_STOP_WANTED)) {
         return;
     }
+    if (run->snapshot_wanted && run->kind == CAIRN_RUN_UNMODIFIED) {
+        run->snapshot_wanted = false;
+        cairn_run_requests_forward(run);
+    }
     /* What was computed before anybody joined, or by a program that does not use Cairn, is in no snapshot. */
     if (run->stop.is == CAIRN_RUN_STOP_WANTED && (run->launch.seen_count == 0 || run->layer[0] != '\0')) {
         cairn_run_plain_end(run);
@@ -142,6 +147,7 @@ static void take_signals(cairn_run *run, double now)
             run->snapshot_wanted = true;
             break;
         default:
+            run->stop.by_signal = true;
             if (run->stop.is == CAIRN_RUN_GO) {
                 cairn_run_stop_want(run, now);
                 cairn_run_say_stopping(run, "", ", once more kills at once");
@@ -159,6 +165,9 @@ static void look_for_survivors(cairn_run *run, double now)
     double patience = 0;
     int32_t dead;
     cairn_run_waits waits = cairn_run_look(run, &patience, &dead);
+    if (waits == CAIRN_RUN_FOR_NOBODY && cairn_run_spokesman(run) >= 0 && cairn_run_wrapper_pending(run) >= 0) {
+        waits = CAIRN_RUN_FOR_THE_JOB; /* a script continues after the program, and may still fail */
+    }
     int32_t early = launch->killed_at > 0 ? -1 : cairn_run_ended_early(run, now);
 
     /* Who dies while MPI starts leaves no sign of life, and mpirun lets the others wait for it. */
@@ -392,11 +401,15 @@ void cairn_run_watch(cairn_run *run)
     while (!launch->ended) {
         wait_event(run, 1.0);
     }
-    /* A rank that outlived mpirun must not hold the pipes open. */
-    double deadline = cairn_run_now() + DRAIN_SECONDS;
-    while ((launch->error_fd >= 0 || launch->output_fd >= 0) && cairn_run_now() < deadline) {
-        wait_event(run, 0.05);
-    }
+    /* A rank that outlived mpirun must not hold the pipes open. The daemons of other hosts report the
+     * ends of their ranks through connections of their own, which may lag behind mpirun. */
+    const double ended = cairn_run_now();
+    double limit;
+    cairn_run_read_beats(run);
+    do {
+        wait_event(run, launch->error_fd >= 0 || launch->output_fd >= 0 ? 0.05 : 0);
+        limit = launch->killed_at <= 0 && cairn_run_wrapper_pending(run) >= 0 ? REPORT_SECONDS : DRAIN_SECONDS;
+    } while ((launch->error_fd >= 0 || launch->output_fd >= 0) && cairn_run_now() < ended + limit);
     cairn_run_filter_flush(&launch->filter, cairn_run_now(), true);
     cairn_run_read_beats(run);
     cairn_run_bar_clear(run);

@@ -7,6 +7,7 @@
 
 #include "base/environment.h"
 #include "base/invariant.h"
+#include "base/request_signals.h"
 #include "process/runtime/standstill.h"
 #include "process/runtime/tracing.h"
 
@@ -140,6 +141,9 @@ cairn_status cairn_init(cairn_process **out, int *argc, char ***argv)
         return CAIRN_E_NOMEM;
     }
     cairn_choose_checks();
+    if (getenv(CAIRN_ENV_RUN) != NULL) { /* a request that arrives while MPI starts must not end the rank */
+        cairn_signals_claim(false);
+    }
     status = cairn_process_meet(p, argc, argv, &options);
     if (status != CAIRN_OK) {
         fprintf(stderr, "cairn: %s\n", p->error.text);

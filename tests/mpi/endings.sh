@@ -50,6 +50,20 @@ for more in "" "--spares 1" "--survive" "--spares 1 --kill 1@50%"; do
     expect_no_text "$err" '; restart ' "a script that fails $more"
 done
 
+echo "- the script outlasts the time that mpirun is given to end; it fails, is killed, or succeeds"
+# shellcheck disable=SC2016 # for the script
+for ending in 'exit 3' 'kill -KILL $$' 'echo finished'; do
+    run "$cairn" run --quiet -n 2 --survive --dir "$room/dir" --start-over -- \
+        sh -c '"$0" --size 50 --steps 5 || exit; [ "$OMPI_COMM_WORLD_RANK" = 0 ] || { sleep 3; '"$ending"'; }' "$jobs/heat"
+    if [ "$ending" = 'echo finished' ]; then
+        expect_code 0 "a slow script"
+        expect_text "$out" '^finished$' "a slow script"
+    else
+        [[ $code = [13] ]] || fail "a slow script, $ending: exit status $code"
+        expect_text "$err" 'sh failed after process 1 had ended' "a slow script, $ending"
+    fi
+done
+
 echo "- a child that it has forked ends with a status of its own"
 for more in "" "--spares 1"; do
     # shellcheck disable=SC2086

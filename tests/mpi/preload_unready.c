@@ -1,6 +1,6 @@
 /* Preloaded into the job `coord`: each process waits between cairn_init and its first look at the
  * store, as long as the file $UNREADY is there. It sets its handler of SIGUSR2 at that point, which
- * is the third one, after two of the library. */
+ * is the second one, after that of the library. */
 #include <dlfcn.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -26,7 +26,7 @@ int sigaction(int number, const struct sigaction *action, struct sigaction *old)
     void *found = dlsym(RTLD_NEXT, "sigaction");
     sigaction_call next;
 
-    if (number == SIGUSR2 && action != NULL && ++handlers == 3) {
+    if (number == SIGUSR2 && action != NULL && ++handlers == 2) {
         wait_for_test();
     }
     memcpy(&next, &found, sizeof next);

@@ -3,11 +3,12 @@
  *
  *   fake [--steps N] [--ms M] [--before ACTION] [--at STEP PROCESS ACTION] [--always] [--late]
  *   ACTION: exit:CODE  abort:CODE  signal:NUMBER  hang  quiet (ends without a last sign of life)  rules (prints dashes)
- * An action is taken in the first launch only, unless --always. SIGUSR1 is told on stderr, SIGUSR2 stops all with 85.
+ * An action is taken in the first launch only, unless --always. A request to stop ends all with 85.
  */
 #include "base/beat.h"
 #include "base/environment.h"
 #include "base/place.h"
+#include "base/run_request.h"
 
 #include <mpi.h>
 #include <signal.h>
@@ -20,15 +21,13 @@
 static cairn_beat beat;
 static char beat_path[4096]; /* "": there is no DIR */
 static bool quiet;
-static volatile sig_atomic_t asked, stopping;
 
-static void on_signal(int number)
+static bool is_to_stop(void)
 {
-    if (number == SIGUSR1) {
-        asked = 1;
-    } else {
-        stopping = 1;
-    }
+    const char *dir = getenv(CAIRN_ENV_DIR);
+    cairn_run_request request;
+
+    return dir != NULL && cairn_run_request_read(dir, beat.launch, &request) == CAIRN_OK && request.stop;
 }
 
 static void tell(void)
@@ -135,8 +134,7 @@ int main(int argc, char **argv)
     }
     beat.launch = launch == NULL ? 0 : (uint32_t)strtoul(launch, NULL, 10);
     bool due = always || beat.launch == 0;
-    (void)signal(SIGUSR1, on_signal);
-    (void)signal(SIGUSR2, on_signal);
+    cairn_run_request_announce();
     if (before != NULL && due) {
         act(before);
     }
@@ -154,11 +152,7 @@ int main(int argc, char **argv)
         beat.done = (uint64_t)step + 1;
         beat.total = (uint64_t)steps;
         tell();
-        if (asked != 0) {
-            asked = 0;
-            fprintf(stderr, "fake: process %d was asked for a snapshot\n", process);
-        }
-        all = largest_of_all((int)stopping);
+        all = largest_of_all(is_to_stop());
     }
     if (process == 0 && all == 0) {
         printf("fake: %d steps\n", steps);

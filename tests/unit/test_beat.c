@@ -35,6 +35,8 @@ static const cairn_beat full = {.launch = UINT32_MAX,
                                 .bytes = UINT64_MAX,
                                 .took = UINT64_MAX,
                                 .rank = INT32_MAX,
+                                .wrapper = INT32_MAX,
+                                .early = CAIRN_EARLY_TOLD,
                                 .exit = 255};
 
 static bool same(const cairn_beat *a, const cairn_beat *b)
@@ -43,7 +45,8 @@ static bool same(const cairn_beat *a, const cairn_beat *b)
            a->activity == b->activity && a->step == b->step && a->done == b->done && a->total == b->total &&
            a->attempt == b->attempt && a->lost == b->lost && a->held == b->held && a->exit == b->exit &&
            a->place == b->place && a->vote == b->vote && a->result == b->result && a->messages == b->messages &&
-           a->bytes == b->bytes && a->took == b->took && a->rank == b->rank;
+           a->bytes == b->bytes && a->took == b->took && a->rank == b->rank && a->wrapper == b->wrapper &&
+           a->early == b->early;
 }
 
 static void round_trip(void)
@@ -94,7 +97,8 @@ static void odd_host_stays_one_word(void)
 /* Torn lines of every length, and lines with a word changed, are no sign of life. */
 static void torn_and_wrong_lines(void)
 {
-    static const char *const wrong[][2] = {{"cairn-beat 6", "cairn-beat 5"},
+    static const char *const wrong[][2] = {{"cairn-beat 7", "cairn-beat 6"},
+                                           {"early 2", "early 3"},
                                            {"messages 1", "messages -"},
                                            {"took 1", "took x"},
                                            {"rank 2", "rank x"},
@@ -156,6 +160,10 @@ static void older_formats(void)
         {480,
          "cairn-beat 5 launch 4 pid 77 host n1 place 0000000000000001 phase finished activity 9 step 8 done 1 total 2 "
          "attempt 3 lost 0 held 0 vote votes result 5 messages 0 bytes 0 took - exit -",
+         5},
+        {496,
+         "cairn-beat 6 launch 4 pid 77 host n1 place 0000000000000001 phase finished activity 9 step 8 done 1 total 2 "
+         "attempt 3 lost 0 held 0 vote votes result 5 messages 0 bytes 0 took - rank - exit -",
          5},
     };
 

@@ -66,4 +66,34 @@ static void progress_becomes_rare(void)
     CU_ASSERT(told > DAYS * 24 && told < DAYS * 24 * 13); /* one in five minutes */
 }
 
-UNIT_MAIN("run_bar", {"progress becomes rare", progress_becomes_rare})
+/* The job has 1000 steps of a second each, and resumes at step 600 after it has reported `first`. */
+static void check_resumed(cairn_beat first)
+{
+    static cairn_run run; /* large */
+    cairn_beat beats[COUNT] = {{.step = UINT64_MAX}, first};
+    bool seen[COUNT] = {true, true};
+
+    memset(&run, 0, sizeof run);
+    run.started = 599;
+    run.launch.number = 1;
+    run.launch.count = COUNT;
+    run.launch.beats = beats;
+    run.launch.seen = seen;
+    cairn_run_bar_draw(&run, 599);
+    beats[1].total = 1000;
+    CU_ASSERT_EQUAL(lines_of(&run, 600, 630), 2);
+    CU_ASSERT_STRING_EQUAL(run.bar.last, "62%, step 629, 6 min left");
+    /* Recovery in place: back to step 500. */
+    run.bar.drawn_at = run.started = 499;
+    CU_ASSERT_EQUAL(lines_of(&run, 500, 540), 1);
+    CU_ASSERT_STRING_EQUAL(run.bar.last, "53%, step 539, 8 min left");
+}
+
+static void time_left_after_a_restart(void)
+{
+    check_resumed((cairn_beat){.step = 600});                       /* a safe point before the first cairn_progress */
+    check_resumed((cairn_beat){.step = UINT64_MAX, .total = 1000}); /* 0 %, before cairn_restore */
+}
+
+UNIT_MAIN("run_bar", {"progress becomes rare", progress_becomes_rare},
+          {"time left after a restart", time_left_after_a_restart})

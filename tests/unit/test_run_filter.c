@@ -132,20 +132,47 @@ static void ended_anywhere(void)
 #define ENDED(RANK, CODE)                                                                                              \
     "[stone:00017] [prterun-stone-17@0,0] odls:waitpid_fired child [prterun-stone-17@1," RANK "] exit code " CODE "\n"
 
-/* Of each rank that failed it is kept which one, and its status if mpirun tells it. */
+static bool has_ended(int rank, int how, int status)
+{
+    return filter.ends[rank].how == how && filter.ends[rank].status == status;
+}
+
+/* How each rank has ended is kept, with its status if mpirun reports it. */
 static void failed_ranks(void)
 {
-    check("before\n" SAYS("1],0", "ABORTED BY SIGNAL") SAYS("1],13", "EXITED WITH NON-ZERO STATUS") "after\n",
+    check("before\n" SAYS("1],0", "ABORTED BY SIGNAL") SAYS("1],13", "EXITED WITH NON-ZERO STATUS")
+              SAYS("1],13", "NORMALLY TERMINATED") SAYS("1],2", "TERMINATED WITHOUT SYNC")
+                  SAYS("1],3", "IOF COMPLETE") "after\n",
           "before\nafter\n", -1, -1, -1);
-    CU_ASSERT_EQUAL(filter.failed_count, 1);
-    CU_ASSERT_EQUAL(filter.failed[0].rank, 13);
-    CU_ASSERT_EQUAL(filter.failed[0].exit, -1);
-    check(ENDED("0", "0") ENDED("2", "3") "after\n" ENDED("11", "75"), "after\n", -1, -1, -1);
-    CU_ASSERT_EQUAL(filter.failed_count, 2);
-    CU_ASSERT_EQUAL(filter.failed[0].rank, 2);
-    CU_ASSERT_EQUAL(filter.failed[0].exit, 3);
-    CU_ASSERT_EQUAL(filter.failed[1].rank, 11);
-    CU_ASSERT_EQUAL(filter.failed[1].exit, 75);
+    CU_ASSERT(has_ended(0, CAIRN_RUN_KILLED, 0));
+    CU_ASSERT(has_ended(13, CAIRN_RUN_EXITED, 0));
+    CU_ASSERT(has_ended(2, CAIRN_RUN_SUCCEEDED, 0));
+    CU_ASSERT(has_ended(3, CAIRN_RUN_UNREPORTED, 0));
+    check(ENDED("0", "0") ENDED("2", "3") "after\n" ENDED("11", "75")
+              ENDED("99999999", "1") "[stone:00017] [prterun-stone-17@0,0] odls:waitpid_fired child "
+                                     "[prterun-stone-17@1,4] was already dead exit code 768\n"
+                                     "[stone:00017] [prterun-stone-17@0,0] odls:waitpid_fired child process "
+                                     "[prterun-stone-17@1,5] terminated with signal Killed\n",
+          "after\n", -1, -1, -1);
+    CU_ASSERT(has_ended(0, CAIRN_RUN_SUCCEEDED, 0));
+    CU_ASSERT(has_ended(2, CAIRN_RUN_EXITED, 3));
+    CU_ASSERT(has_ended(11, CAIRN_RUN_EXITED, 75));
+    CU_ASSERT(has_ended(4, CAIRN_RUN_EXITED, 3));
+    CU_ASSERT(has_ended(5, CAIRN_RUN_KILLED, 0));
+}
+
+/* A daemon's report is not lost behind a line that the job has not finished. */
+static void report_in_a_line(void)
+{
+    begin();
+    feed("50 %");
+    feed(ENDED("1", "3"));
+    feed(", 60 % [a:12345] b" ENDED("2", "4") "\nhalf" ENDED("3", "5") "\n");
+    end();
+    CU_ASSERT_STRING_EQUAL(seen, "50 %, 60 % [a:12345] b\nhalf\n");
+    CU_ASSERT(has_ended(1, CAIRN_RUN_EXITED, 3));
+    CU_ASSERT(has_ended(2, CAIRN_RUN_EXITED, 4));
+    CU_ASSERT(has_ended(3, CAIRN_RUN_EXITED, 5));
 }
 
 static void late_blank(void)
@@ -422,7 +449,7 @@ static void which_mpirun(void)
 UNIT_MAIN("what mpirun says", {"the job's own", of_the_job}, {"killed", killed}, {"exited", exited},
           {"ended anywhere", ended_anywhere}, {"aborted", aborted}, {"a late blank", late_blank}, {"begun", begun_line},
           {"a zero byte", zero_byte}, {"in a block", ours_inside}, {"failed ranks", failed_ranks},
-          {"lost hosts", lost_hosts}, {"of the loader", of_the_loader}, {"of libraries", of_libraries},
-          {"of srun", of_srun}, {"a node fails", a_node_fails}, {"long lines", long_lines},
-          {"a slow reader", slow_reader}, {"of sinfo", of_sinfo}, {"of the list of MPIs", of_the_list_of_mpis},
-          {"which mpirun", which_mpirun})
+          {"a report in a line", report_in_a_line}, {"lost hosts", lost_hosts}, {"of the loader", of_the_loader},
+          {"of libraries", of_libraries}, {"of srun", of_srun}, {"a node fails", a_node_fails},
+          {"long lines", long_lines}, {"a slow reader", slow_reader}, {"of sinfo", of_sinfo},
+          {"of the list of MPIs", of_the_list_of_mpis}, {"which mpirun", which_mpirun})

@@ -1,126 +1,97 @@
-/* What is asked for from outside: by signals, and by `cairn run` through a file, where its signals
- * do not reach. */
+/* Requests from outside for a snapshot or a stop: from `cairn run` through a file
+ * (base/run_request.h), and from anybody by a signal (base/request_signals.h). */
+#include "process/checkpoint/signals.h"
 #include "process/checkpoint/checkpoint_parts.h"
 
 #include "base/environment.h"
-#include "base/place.h"
 #include "base/plain_number.h"
+#include "base/request_signals.h"
 #include "base/run_request.h"
 
 #include <float.h>
+#include <math.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <unistd.h>
 
-#define REQUEST_SECONDS 0.5 /* between two looks at what `cairn run` requests by a file */
+/* Between two reads of the request file. On a slow file system they take 2 % of the time at most. */
+#define POLL_SECONDS     0.1
+#define POLL_SECONDS_MAX 1.0
+#define POLL_SHARE       50.0
 
-static volatile sig_atomic_t snapshot_signal;
-static volatile sig_atomic_t stop_signal;
-static volatile sig_atomic_t term_signal;
+/* Like signal handlers, these belong to the operating system's process. */
+static _Atomic(atomic_bool *) diverted;
+static uint32_t snapshots_served; /* of those that the request file counts */
+static double next_poll;
 
-static void on_signal(int number)
+__attribute__((constructor)) static void announce(void)
 {
-    if (number == SIGUSR1) {
-        snapshot_signal = 1;
-    } else {
-        stop_signal = 1;
-        term_signal |= number == SIGTERM;
+    if (getenv(CAIRN_ENV_RUN) != NULL) {
+        cairn_run_request_announce();
     }
 }
 
-/* A request that comes while MPI begins must not end this process: it is heard when all have begun.
- * Only where `cairn run` may have sent it, and nobody else wants it. */
-__attribute__((constructor)) static void hear_early(void)
+void cairn_divert_stop(atomic_bool *flag)
 {
-    static const int numbers[] = {SIGUSR1, SIGUSR2};
-    const struct sigaction note = {.sa_handler = on_signal, .sa_flags = SA_RESTART};
-    struct sigaction old;
-
-    for (size_t i = 0; i < sizeof numbers / sizeof numbers[0] && getenv(CAIRN_ENV_RUN) != NULL; i++) {
-        if (sigaction(numbers[i], NULL, &old) == 0 && old.sa_handler == SIG_DFL) {
-            (void)sigaction(numbers[i], &note, NULL);
-        }
-    }
+    atomic_store(&diverted, flag);
 }
 
-/* The job catches this signal itself. */
-static bool is_the_jobs(int number)
-{
-    struct sigaction handler;
-
-    return sigaction(number, NULL, &handler) == 0 && handler.sa_handler != on_signal && handler.sa_handler != SIG_DFL &&
-           handler.sa_handler != SIG_IGN;
-}
-
-/* A request that a signal from `cairn run` has brought, had it reached this place. */
-static void take_request(int number, bool is_coordinator)
-{
-    if (is_the_jobs(number)) {
-        (void)kill(getpid(), number); /* not raise: only the job's own threads take signals */
-    } else if (is_coordinator) {
-        on_signal(number);
-    }
-}
-
-/* What `cairn run` requests from another place, where its signals do not reach, is as if a signal
- * had come. */
-static void look_for_requests(const cairn_process *p, double now)
-{
-    static double next;
-    static cairn_run_request heard;
-    const bool is_coordinator = p->self == cairn_coordinator(p);
-    cairn_run_request request;
-
-    if (now < next || p->run[0] == '\0') {
-        return;
-    }
-    next = now + REQUEST_SECONDS;
-    if ((!is_coordinator && !is_the_jobs(SIGUSR1) && !is_the_jobs(SIGUSR2)) ||
-        cairn_run_request_read(p->dir, p->launch, &request) != CAIRN_OK || request.place == cairn_place()) {
-        return;
-    }
-    if (request.snapshots > heard.snapshots) {
-        take_request(SIGUSR1, is_coordinator);
-    }
-    if (request.stop && !heard.stop) {
-        take_request(SIGUSR2, is_coordinator);
-    }
-    heard = request;
-}
-
-/* ---------------------------------------------------------------- driving */
-
-static void signals(cairn_process *p)
+static void request_snapshot(cairn_process *p)
 {
     checkpoint *own = p->checkpoint;
 
-    if (snapshot_signal != 0) {
-        snapshot_signal = 0;
-        if (p->self != COORDINATOR) {
-            cairn_send_control(p, COORDINATOR, CONTROL_SNAPSHOT_REQUEST, 0);
-        } else if (own->can_snapshot && !p->finishing) {
-            own->level.wanted = CAIRN_LEVEL_SHARED;
-            cairn_snapshot_begin(p);
-        }
-    }
-    if (stop_signal != 0) {
-        stop_signal = 0;
-        /* Remembered here too, since the coordinator may be about to be lost. */
-        own->stop_requested = true;
-        if (p->self != cairn_coordinator(p)) {
-            cairn_send_control(p, cairn_coordinator(p), CONTROL_STOP_REQUEST, 0);
-        }
+    if (p->self != COORDINATOR) {
+        cairn_send_control(p, COORDINATOR, CONTROL_SNAPSHOT_REQUEST, 0);
+    } else if (own->can_snapshot && !p->finishing) {
+        own->level.wanted = CAIRN_LEVEL_SHARED;
+        cairn_snapshot_begin(p);
     }
 }
 
-/* Whoever sent SIGTERM wants this process to be gone, with a last snapshot or without. */
-static void obey_term(cairn_process *p, double now)
+static void request_stop(cairn_process *p)
 {
-    if (term_signal == 0) {
+    /* Remembered here too, since the coordinator may be about to be lost. */
+    p->checkpoint->stop_requested = true;
+    if (p->self != cairn_coordinator(p)) {
+        cairn_send_control(p, cairn_coordinator(p), CONTROL_STOP_REQUEST, 0);
+    }
+}
+
+/* A stop stays in the file, so a rank that becomes the coordinator later finds it too. */
+static void poll_requests(cairn_process *p, double now)
+{
+    atomic_bool *flag = atomic_load(&diverted);
+    cairn_run_request request;
+
+    if (now < next_poll || p->run[0] == '\0' || (flag == NULL && p->self != cairn_coordinator(p))) {
         return;
     }
-    p->checkpoint->term_at = p->checkpoint->term_at > 0.0 ? p->checkpoint->term_at : now;
-    if (now > p->checkpoint->term_at + p->checkpoint->term_grace) {
+    const cairn_status status = cairn_run_request_read(p->dir, p->launch, &request);
+    next_poll = now + fmin(fmax(POLL_SHARE * (cairn_now() - now), POLL_SECONDS), POLL_SECONDS_MAX);
+    if (status != CAIRN_OK) {
+        return;
+    }
+    if (request.snapshots > snapshots_served && p->self == COORDINATOR && p->checkpoint->can_snapshot) {
+        snapshots_served = request.snapshots;
+        request_snapshot(p);
+    }
+    if (request.stop && flag != NULL) {
+        atomic_store(flag, true);
+    } else if (request.stop) {
+        request_stop(p);
+    }
+}
+
+/* SIGTERM ends the rank after CAIRN_TERM seconds, with a last snapshot or without. */
+static void obey_term(cairn_process *p, double now)
+{
+    checkpoint *own = p->checkpoint;
+
+    if (cairn_signal_take(SIGTERM)) {
+        own->term_at = own->term_at > 0.0 ? own->term_at : now;
+        request_stop(p);
+    }
+    if (own->term_at > 0.0 && now > own->term_at + own->term_grace && cairn_signal_is_ours(SIGTERM)) {
         (void)signal(SIGTERM, SIG_DFL);
         (void)kill(getpid(), SIGTERM); /* not raise: only the job's own threads take signals */
     }
@@ -128,26 +99,31 @@ static void obey_term(cairn_process *p, double now)
 
 void cairn_signals_drive(cairn_process *p, double now)
 {
-    look_for_requests(p, now);
-    signals(p);
+    poll_requests(p, now);
+    if (cairn_signal_take(SIGUSR1)) {
+        request_snapshot(p);
+    }
+    if (cairn_signal_take(SIGUSR2)) {
+        request_stop(p);
+    }
     obey_term(p, now);
 }
 
 cairn_status cairn_signals_start(cairn_process *p, cairn_error *error)
 {
     const char *term = getenv(CAIRN_ENV_TERM);
-    struct sigaction action = {.sa_handler = on_signal, .sa_flags = SA_RESTART};
+    cairn_run_request request;
 
     if (term != NULL && !cairn_plain_number_in(term, 0.0, DBL_MAX, &p->checkpoint->term_grace)) {
         return cairn_fail(error, CAIRN_E_INVALID, "%s: not a number of seconds: %s", CAIRN_ENV_TERM, term);
     }
-    if (p->dir[0] != '\0') {
-        sigemptyset(&action.sa_mask);
-        sigaction(SIGUSR1, &action, NULL);
-        sigaction(SIGUSR2, &action, NULL);
-        if (term != NULL) {
-            sigaction(SIGTERM, &action, NULL);
-        }
+    if (p->dir[0] == '\0') {
+        return CAIRN_OK;
+    }
+    cairn_signals_claim(term != NULL);
+    /* A replacement does not repeat the snapshots that its predecessor was asked for. */
+    if (p->self == COORDINATOR && cairn_run_request_read(p->dir, p->launch, &request) == CAIRN_OK) {
+        snapshots_served = request.snapshots;
     }
     return CAIRN_OK;
 }

@@ -3,6 +3,7 @@
 
 #include "base/durable.h"
 #include "base/place.h"
+#include "base/request_signals.h"
 #include "process/membership/result.h"
 #include "process/service/consensus.h"
 
@@ -18,6 +19,18 @@
 
 /* Exit handlers know no handle: there is one process of a job in a program. */
 static cairn_process *the_process;
+
+/* It stays noted, since a program may remove its handlers before it leaves. */
+static void note_early(cairn_process *p, bool program_thread)
+{
+    cairn_beat *beat = &p->membership->beat;
+
+    if (p->stopped && p->error.status == CAIRN_E_STOPPED) {
+        beat->early = CAIRN_EARLY_TOLD;
+    } else if (beat->early == CAIRN_EARLY_NO && cairn_program_hears_signals(program_thread)) {
+        beat->early = CAIRN_EARLY_ON_SIGNAL;
+    }
+}
 
 void cairn_beat_now(cairn_process *p, cairn_phase phase, int exit_status)
 {
@@ -38,6 +51,7 @@ void cairn_beat_now(cairn_process *p, cairn_phase phase, int exit_status)
     own->beat.vote =
         phase == CAIRN_PHASE_RUNNING || phase == CAIRN_PHASE_FINISHING ? cairn_consensus_vote(p) : CAIRN_VOTE_UNKNOWN;
     own->beat.exit = exit_status;
+    note_early(p, phase == CAIRN_PHASE_FINISHED || exit_status >= 0);
     /* NOLINTNEXTLINE(bugprone-suspicious-memory-comparison): see memcpy below */
     if (memcmp(&own->beat, &own->beat_written, sizeof own->beat) != 0) {
         cairn_beat_path(path, sizeof path, p->dir, p->self);
@@ -95,6 +109,8 @@ cairn_status cairn_beat_start(cairn_process *p, cairn_error *error)
     own->beat.pid = getpid();
     own->beat.place = cairn_place();
     own->beat.result = -1;
+    /* mpirun makes what it starts the leader of a process group. */
+    own->beat.wrapper = getpgrp() == getpid() ? 0 : getpgrp();
     own->beat.rank = (int32_t)p->ranks[p->self];
     if (gethostname(own->beat.host, sizeof own->beat.host - 1) != 0) {
         (void)snprintf(own->beat.host, sizeof own->beat.host, "unknown");

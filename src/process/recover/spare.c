@@ -4,6 +4,7 @@
 #include "base/environment.h"
 #include "base/lock.h"
 #include "base/pid_handle.h"
+#include "base/request_signals.h"
 
 #include <signal.h>
 #include <stdlib.h>
@@ -87,11 +88,7 @@ cairn_status cairn_spare_wait(cairn_process *p)
     uint64_t revision = 0;
 
     cairn_driver_doze(p, true);
-    (void)signal(SIGUSR1, SIG_IGN); /* mpirun forwards them to all: they are for processes */
-    (void)signal(SIGUSR2, SIG_IGN);
-    if (getenv(CAIRN_ENV_TERM) != NULL) {
-        (void)signal(SIGTERM, SIG_IGN);
-    }
+    cairn_signals_claim(getenv(CAIRN_ENV_TERM) != NULL); /* mpirun and Slurm signal spares too */
     while (!p->recovery->taking) {
         cairn_drive(p);
         if (p->fatal != CAIRN_OK) {
@@ -105,5 +102,6 @@ cairn_status cairn_spare_wait(cairn_process *p)
         }
     }
     cairn_driver_doze(p, false);
+    cairn_signals_discard();
     return take_over(p);
 }

@@ -22,7 +22,7 @@ on_hosts() {
 }
 
 across_hosts() {
-    local host heat=("$jobs/heat" --size 240 --steps 700 --work 2000)
+    local host before heat=("$jobs/heat" --size 240 --steps 700 --work 2000)
     echo "- two hosts: a script that fails on the other one counts; a process is killed there"
     if [ "$(id -u)" -ne 0 ] || ! unshare --net --uts --mount --pid --fork --mount-proc true 2>/dev/null; then
         echo "SKIPPED: only root, where namespaces are allowed, can make hosts"
@@ -32,10 +32,13 @@ across_hosts() {
     mkdir -p "$room/local"
     printf '127.0.0.1 localhost\n10.78.1.1 head\n10.78.1.2 stone\n' >"$room/hosts"
     make_host head 1 && make_host stone 2 && make_agent || return
-    # shellcheck disable=SC2016
-    on_hosts -n 2 --survive --mpirun-args "--map-by node" --dir "$room/script" -- \
-        sh -c '"$0" --size 50 --steps 50 || exit; [ "$(hostname)" = head ] || exit 3' "$jobs/heat"
-    expect_code 3 "a script that fails on the other host"
+    # It fails at once; after the time that mpirun is given to end; behind an unfinished line.
+    for before in : 'sleep 3' 'printf half >&2'; do
+        # shellcheck disable=SC2016
+        on_hosts -n 2 --survive --mpirun-args "--map-by node" --dir "$room/script" --start-over -- \
+            sh -c '"$0" --size 50 --steps 50 || exit; [ "$(hostname)" = head ] || { '"$before"'; exit 3; }' "$jobs/heat"
+        expect_code 3 "a script that fails on the other host, after $before"
+    done
     CAIRN_KILL_WAITS=1 on_hosts -n 2 --spares 1 --interval 0.1 --kill 1@60% --dir "$room/killed" -- "${heat[@]}"
     expect_code 0 "two hosts, killed"
     expect_text "$err" 'restarted from snapshot|recovered in place' "two hosts, killed"
@@ -43,7 +46,7 @@ across_hosts() {
     echo "- two hosts: a program that nobody changed; the other one lacks libcairnmpi"
     for host in whole bare; do
         touch "$room/$host"
-        on_hosts -n 2 --mpirun-args "--map-by node" --dir "$room/$host-host" -- "$room/ring" 20
+        on_hosts -n 2 --mpi=auto --mpirun-args "--map-by node" --dir "$room/$host-host" -- "$room/ring" 20
         expect_code 0 "two hosts, a program that nobody changed, $host"
         expect_text "$out" ' 2 processes: 400$' "two hosts, a program that nobody changed, $host"
         expect_text "$room/$host-host/log/mpirun.log" 'LD_PRELOAD=.*/libcairnmpi' "two hosts, a program that nobody changed, $host"
