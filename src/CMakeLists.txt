@@ -130,7 +130,7 @@ foreach(room ${rooms})
 endforeach()
 set_target_properties(cairn_serial PROPERTIES LINKER_LANGUAGE C)
 target_link_libraries(cairn_serial PUBLIC cairn_flags ${cairn_hdf5} PkgConfig::CAIRN_JANSSON
-                      PkgConfig::CAIRN_XXHASH PkgConfig::CAIRN_ZLIB PkgConfig::CAIRN_ZSTD ${uring} Threads::Threads m)
+                      PkgConfig::CAIRN_XXHASH PkgConfig::CAIRN_ZLIB PkgConfig::CAIRN_ZSTD ${uring} Threads::Threads m ${CMAKE_DL_LIBS})
 
 # What the command and the jobs take, and all that is made of that; for no program outside.
 file(GLOB usage_files CONFIGURE_DEPENDS usage/*.c)
@@ -183,7 +183,7 @@ if(CAIRN_MPI)
   add_library(Cairn::cairn ALIAS cairn)
   add_library(cairn_inside STATIC EXCLUDE_FROM_ALL)
   set(needed ${cairn_hdf5} PkgConfig::CAIRN_JANSSON PkgConfig::CAIRN_XXHASH PkgConfig::CAIRN_ZLIB PkgConfig::CAIRN_ZSTD ${uring}
-      Threads::Threads m)
+      Threads::Threads m ${CMAKE_DL_LIBS})
   foreach(library cairn cairn_inside)
     foreach(room ${rooms} ${mpi_rooms})
       target_sources(${library} PRIVATE $<TARGET_OBJECTS:cairn_${room}>)

@@ -90,7 +90,7 @@ if(static)
       string(APPEND pc_libs " -l${library}")
     endif()
   endforeach()
-  string(APPEND pc_libs " -lpthread -lm")
+  string(APPEND pc_libs " -lpthread -lm -ldl")
 endif()
 # The prefix is found from where cairn.pc lies.
 file(RELATIVE_PATH pc_up ${CMAKE_INSTALL_FULL_LIBDIR}/pkgconfig ${CMAKE_INSTALL_PREFIX})

@@ -5,6 +5,7 @@
 # for aarch64. The old headers come from conda-forge, and are kept in ~/.cache/cairn/portable.
 . "$(dirname "$0")/common.sh"
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/cairn/portable
+err=$room/err show=$room/err
 cd "$top" || exit
 
 # Only these headers are taken from this machine, so that none of its C library's gets in.
