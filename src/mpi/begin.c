@@ -1,6 +1,7 @@
 /* Beginning and ending, and what a program asks about that. */
 #include "mpi/fortran.h"
 #include "mpi/front.h"
+#include "mpi/window.h"
 
 static enum { BEFORE, DURING, AFTER } time_of_life;
 static int level; /* of threads */
@@ -14,10 +15,16 @@ static void undone(void)
     threads_undone();
 }
 
+static void restarted(void)
+{
+    message_restarted();
+    windows_restarted();
+}
+
 int MPI_Init_thread(int *argc, char ***argv, int required, int *provided)
 {
     static const back_events events = {.started = communicator_started,
-                                       .restarted = message_restarted,
+                                       .restarted = restarted,
                                        .undone = undone,
                                        .alone = threads_alone,
                                        .has_one_thread = threads_are_one};
@@ -52,6 +59,7 @@ int MPI_Init(int *argc, char ***argv)
 int MPI_Finalize(void)
 {
     communicator_delete_last_attributes();
+    windows_finalize();
     request_finish_left();
     back_end();
     time_of_life = AFTER;

@@ -160,7 +160,7 @@ static schedule *gatherv(const char *call, const void *in, int in_count, MPI_Dat
         collective_gather(s, in, in_count, in_type,
                           &(pieces){.buffer = out, .type = out_type, .counts = counts, .places = places}, root);
     }
-    return s;
+    return s == NULL ? NULL : schedule_checked(s, call, code);
 }
 
 int MPI_Gatherv(const void *in, int in_count, MPI_Datatype in_type, void *out, const int *counts, const int *places,
@@ -227,7 +227,7 @@ static schedule *scatterv(const char *call, const void *in, const int *counts, c
             s, &(pieces){.buffer = (void *)(uintptr_t)in, .type = in_type, .counts = counts, .places = places}, out,
             out_count, out_type, root);
     }
-    return s;
+    return s == NULL ? NULL : schedule_checked(s, call, code);
 }
 
 int MPI_Scatterv(const void *in, const int *counts, const int *places, MPI_Datatype in_type, void *out, int out_count,
@@ -290,7 +290,7 @@ static schedule *allgatherv(const char *call, const void *in, int in_count, MPI_
         collective_allgather(s, in, in_count, in_type,
                              &(pieces){.buffer = out, .type = out_type, .counts = counts, .places = places});
     }
-    return s;
+    return s == NULL ? NULL : schedule_checked(s, call, code);
 }
 
 int MPI_Allgatherv(const void *in, int in_count, MPI_Datatype in_type, void *out, const int *counts, const int *places,
@@ -356,7 +356,7 @@ static schedule *alltoallv(const char *call, const void *in, const int *in_count
             s, &(pieces){.buffer = (void *)(uintptr_t)in, .type = in_type, .counts = in_counts, .places = in_places},
             &(pieces){.buffer = out, .type = out_type, .counts = out_counts, .places = out_places});
     }
-    return s;
+    return s == NULL ? NULL : schedule_checked(s, call, code);
 }
 
 int MPI_Alltoallv(const void *in, const int *in_counts, const int *in_places, MPI_Datatype in_type, void *out,
@@ -393,7 +393,7 @@ static schedule *alltoallw(const char *call, const void *in, const int *in_count
             s, &(pieces){.buffer = (void *)(uintptr_t)in, .types = in_types, .counts = in_counts, .places = in_places},
             &(pieces){.buffer = out, .types = out_types, .counts = out_counts, .places = out_places});
     }
-    return s;
+    return s == NULL ? NULL : schedule_checked(s, call, code);
 }
 
 int MPI_Alltoallw(const void *in, const int *in_counts, const int *in_places, const MPI_Datatype *in_types, void *out,

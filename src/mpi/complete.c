@@ -198,6 +198,7 @@ static void await_any(int count, const MPI_Request *handles)
         }
         senders[sender_count++] = request_awaits(of(handles[i]));
     }
+    back_await_any_of(senders, sender_count);
     message_wait(senders[0], 0);
 }
 

@@ -2,7 +2,7 @@
 #include "mpi/collective.h"
 #include "mpi/schedule.h"
 
-/* The schedule, or NULL after an error: there are no neighbours. */
+/* The schedule, or NULL after an error: there are no neighbours, or an argument is bad. */
 static schedule *checked(const char *call, schedule *s, bool has_neighbours, int *code)
 {
     if (!has_neighbours) {
@@ -10,7 +10,7 @@ static schedule *checked(const char *call, schedule *s, bool has_neighbours, int
         schedule_free(s);
         return NULL;
     }
-    return s;
+    return schedule_checked(s, call, code);
 }
 
 static schedule *allgather(const char *call, const void *in, int in_count, MPI_Datatype in_type, void *out,

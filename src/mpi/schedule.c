@@ -169,6 +169,22 @@ void *schedule_room(schedule *s, int count, MPI_Datatype type)
     return m->data;
 }
 
+schedule *schedule_checked(schedule *s, const char *call, int *code)
+{
+    for (unsigned i = 0; i < s->count; i++) {
+        const step *one = &s->steps[i];
+        const bool is_negative = one->count < 0 || one->to_count < 0;
+
+        if (is_negative || (one->count > 0 && fault_is_bad_type(one->type)) ||
+            (one->to_count > 0 && fault_is_bad_type(one->to_type))) {
+            *code = communicator_error(s->on, is_negative ? MPI_ERR_COUNT : MPI_ERR_TYPE, call);
+            schedule_free(s);
+            return NULL;
+        }
+    }
+    return s;
+}
+
 /* ---------------------------------------------------------------- carrying it out */
 
 static void communicate(schedule *s, step *one, request_kind kind, const void *buffer)

@@ -31,6 +31,9 @@ void schedule_then(schedule *s);
 /* Memory for `count` elements until the call is complete. */
 void *schedule_room(schedule *s, int count, MPI_Datatype type);
 
+/* For calls with arrays of counts or datatypes. If a step has a bad one, the error handler is called,
+ * the schedule is freed, and the result is NULL. */
+schedule *schedule_checked(schedule *s, const char *call, int *code);
 /* Carry it out. The error code that the program gets. */
 int schedule_do(schedule *s, const char *call);
 /* Begin it: the request completes it. */
