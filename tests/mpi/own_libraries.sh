@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # timeout: 120
-# libcairnmpi, preloaded or linked, neither replaces a library of the program nor uses it, and works
-# with AddressSanitizer.
+# libcairnmpi, preloaded or linked, neither replaces a library of the program nor uses it.
 in_memory=yes
 . "$(dirname "$0")/common.sh"
 cd "$room" || exit
@@ -48,9 +47,6 @@ int main(int argc, char **argv)
     printf("%s libraries\n", are_own() ? "own" : "other");
     return MPI_Finalize();
 }
-#ifdef DEFAULTS
-const char *__asan_default_options(void) { return "detect_leaks=0"; }
-#endif
 C
 rpath=-Wl,-rpath,$room/own
 compile() { mpicc "$@" -ldl || give_up "mpicc $*"; }
@@ -98,15 +94,4 @@ if [ -n "$hdf5" ]; then
     check "the same HDF5" -- ./same
     LD_PRELOAD=$room/old.so check "without namespaces: the same HDF5" -- ./same
 fi
-
-echo 'int are_own(void) { return 1; }' >none.c
-for compiler in gcc clang; do
-    if ! OMPI_CC=$compiler mpicc -fsanitize=address main.c none.c -o sanitized 2>"$err"; then
-        left_out "AddressSanitizer of $compiler: it is not installed"
-        continue
-    fi
-    check "$compiler's AddressSanitizer, with options from a script" -- sh -c 'ASAN_OPTIONS=detect_leaks=0 ./sanitized'
-    OMPI_CC=$compiler compile -fsanitize=address -DDEFAULTS main.c none.c -o sanitized
-    check "$compiler's AddressSanitizer, with the program's defaults" -- ./sanitized
-done
 report

@@ -1,0 +1,5 @@
+#!/usr/bin/env bash
+# timeout: 120
+# wide
+# asan.sh with clang, which links its AddressSanitizer statically.
+exec bash "$(dirname "$0")/asan.sh" clang
