@@ -96,8 +96,9 @@ static json_t *responses(const serve_route *route)
     char codes[120];
     char *rest = NULL;
 
-    (void)snprintf(codes, sizeof codes, "%s %s%s%s", route->statuses, always,
-                   strcmp(route->method, "POST") == 0 ? " 409 422" : "", route->takes != NULL ? " 413" : "");
+    (void)snprintf(codes, sizeof codes, "%s %s%s%s%s", route->statuses, always,
+                   strcmp(route->method, "GET") == 0 ? " 412" : "",
+                   strcmp(route->method, "POST") == 0 ? " 409 422" : "", route->takes != NULL ? " 413 415" : "");
     for (char *code = strtok_r(codes, " ", &rest); code != NULL; code = strtok_r(NULL, " ", &rest)) {
         bool good = code[0] == '2';
         const char *about = good ? "done" : code[0] == '3' ? "you have it already" : "a problem";
@@ -147,7 +148,7 @@ static void add_headers(const serve_route *route, json_t *parameters)
         (void)json_array_append_new(parameters, parameter("Idempotency-Key", "header",
                                                           "your own: what is sent again with it is done once", false));
     }
-    if (strstr(route->statuses, "412") != NULL) {
+    if (strstr(route->statuses, "412") != NULL || strcmp(route->method, "GET") == 0) {
         (void)json_array_append_new(
             parameters, parameter("If-Match", "header", "the ETag that you know: 412 if it is another one", false));
     }

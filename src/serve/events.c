@@ -94,6 +94,25 @@ static void told(serve_request *r, const cairn_response *response)
     }
 }
 
+/* A client that is cut off before the first event resumes from this id, and misses nothing. An id
+ * without data is no event. */
+static void put_start(serve_request *r, const cairn_response *response)
+{
+    const resumed *from = r->own;
+    uint64_t first = from->watch.number != 0      ? from->watch.number
+                     : response->change_count > 0 ? response->changes[0].kv.modified
+                                                  : response->number;
+    char id[100];
+
+    if (from->had > 0) {
+        (void)snprintf(id, sizeof id, "id: %s%" PRIu64 ".%" PRIu64 "\n\n", r->stream->job, first, from->had);
+    } else {
+        (void)snprintf(id, sizeof id, "id: %s%" PRIu64 "\n\n", r->stream->job, first - 1);
+    }
+    put(r->stream, ": changes follow\n");
+    put(r->stream, id);
+}
+
 static void begun(serve_request *r, const cairn_response *response);
 
 /* The revision is ahead of the process that was asked. Is it ahead of the store, too? */
@@ -127,6 +146,13 @@ static void begun(serve_request *r, const cairn_response *response)
         serve_ask(r, &(cairn_question){.op = CAIRN_OP_READ, .key = "-"}, compared);
         return;
     }
+    serve_header_add(r, "Cache-Control", "no-store");
+    serve_header_add(r, "X-Accel-Buffering", "no"); /* a proxy is to hand them on at once */
+    serve_bytes(r, 200, "text/event-stream", NULL, 0);
+    if (!serve_conditions_hold(r) || r->head) {
+        r->reply.unsized = r->reply.status != 412;
+        return;
+    }
     r->stream = serve_stream_new();
     if (r->stream == NULL) {
         serve_refuse(r, "too-many", NULL, "%d clients listen already", SERVE_STREAMS_MAX);
@@ -138,10 +164,7 @@ static void begun(serve_request *r, const cairn_response *response)
     }
     cairn_question next = r->question;
     next.number = response->number;
-    serve_header_add(r, "Cache-Control", "no-store");
-    serve_header_add(r, "X-Accel-Buffering", "no"); /* a proxy is to hand them on at once */
-    serve_bytes(r, 200, "text/event-stream", NULL, 0);
-    put(r->stream, ": changes follow\n\n");
+    put_start(r, response);
     told(r, response);
     r->told = told;
     serve_ask(r, &next, begun);

@@ -3,16 +3,19 @@
 #include "serve/parts.h"
 #include "trace/page.h"
 
+#include <microhttpd.h>
 #include <stdatomic.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <time.h>
 #include <unistd.h>
 
-#define LINK_BYTES 400
-#define KEEP_BYTES 4096u /* of the memory of an answer, for the next one */
+#define LINK_BYTES      400
+#define AUTHORITY_BYTES 272
+#define KEEP_BYTES      4096u /* of the memory of an answer, for the next one */
 
 /* ---------------------------------------------------------------- begin and end */
 
@@ -52,6 +55,7 @@ void serve_request_clear(serve_request *r)
     }
     if (r->arena != NULL) {
         serve_room_free(r);
+        r->fields = NULL;
     }
     if (r->reply.body.room > KEEP_BYTES || r->reply.body.failed) {
         free(r->reply.body.data);
@@ -78,18 +82,37 @@ void serve_requests_free(serve_request *spares)
 
 /* ---------------------------------------------------------------- who may ask what */
 
-/* "host:80" and "[::1]:80" without the port. */
+/* "host:80" and "[::1]:80" are that host, whatever the port. */
 static bool is_host(const char *given, const char *host)
 {
-    size_t bytes = given[0] == '[' ? strcspn(given, "]") + 1 : strcspn(given, ":");
+    size_t bytes = strlen(host);
 
-    return strlen(host) == bytes && strncasecmp(given, host, bytes) == 0;
+    if (strncasecmp(given, host, bytes) != 0) {
+        return false;
+    }
+    const char *port = given + bytes;
+    return *port == '\0' || (*port == ':' && port[1 + strspn(port + 1, "0123456789")] == '\0');
 }
 
-static bool host_is_known(const serve_request *r)
+/* Cuts scheme and authority off a target in absolute form (RFC 9112, section 3.2.2). Returns the
+ * authority, which takes the place of Host; or Host if the target has another form. */
+static const char *take_authority(serve_request *r, char authority[AUTHORITY_BYTES])
 {
-    const char *given = serve_asked(r, "Host");
+    size_t scheme = strncasecmp(r->target, "http://", 7) == 0 ? 7 : strncasecmp(r->target, "https://", 8) == 0 ? 8 : 0;
 
+    if (scheme == 0) {
+        return serve_asked(r, "Host");
+    }
+    size_t bytes = strcspn(r->target + scheme, "/?");
+    const char *path = r->target + scheme + bytes;
+    (void)snprintf(authority, AUTHORITY_BYTES, "%.*s", bytes < AUTHORITY_BYTES ? (int)bytes : 0, r->target + scheme);
+    r->target[0] = '/';
+    memmove(r->target + (*path == '/' ? 0 : 1), path, strlen(path) + 1);
+    return authority;
+}
+
+static bool host_is_known(const serve_request *r, const char *given)
+{
     for (const char *const *host = r->server->hosts; given != NULL && *host != NULL; host++) {
         if (is_host(given, *host)) {
             return true;
@@ -119,9 +142,24 @@ void serve_refuse_large(serve_request *r)
     r->body = (cairn_pack){.data = NULL};
 }
 
+/* A compressed value would be stored as it came, and served as if it were plain. false: refused. */
+static bool is_unencoded(serve_request *r)
+{
+    const char *encoding = serve_asked(r, "Content-Encoding");
+
+    if (r->route->takes == NULL || encoding == NULL || encoding[0] == '\0' || strcasecmp(encoding, "identity") == 0) {
+        return true;
+    }
+    serve_refuse(r, "wrong-encoding", NULL, "`Content-Encoding: %.60s` is not supported", encoding);
+    serve_header_add(r, "Accept-Encoding", "identity");
+    return false;
+}
+
 bool serve_admit(serve_request *r, serve_peer peer)
 {
     const char *length = serve_asked(r, "Content-Length");
+    char authority[AUTHORITY_BYTES];
+    const char *host = take_authority(r, authority);
     uint64_t bytes = 0;
 
     if (length != NULL && strspn(length, "0123456789") != strlen(length)) {
@@ -129,8 +167,12 @@ bool serve_admit(serve_request *r, serve_peer peer)
         serve_refuse(r, "bad-request", NULL, "`Content-Length` is no number");
         return false;
     }
-    if (peer == SERVE_REMOTE && !host_is_known(r)) {
+    if (peer == SERVE_REMOTE && !host_is_known(r, host)) {
         serve_refuse(r, "not-allowed-here", NULL, "this server has another name; --hosts sets its names");
+        return false;
+    }
+    if (strcmp(r->target, "*") == 0 && strcmp(r->method, "OPTIONS") == 0) {
+        serve_empty(r, 204);
         return false;
     }
     if (!serve_target_read(r)) {
@@ -151,7 +193,7 @@ bool serve_admit(serve_request *r, serve_peer peer)
         serve_refuse_large(r);
         return false;
     }
-    return true;
+    return is_unencoded(r);
 }
 
 /* ---------------------------------------------------------------- dispatch */
@@ -253,5 +295,65 @@ void serve_headers(const serve_request *r, serve_header_put *put, void *to)
     }
     if (r->closes) {
         put(to, "Connection", "close");
+    }
+}
+
+/* ---------------------------------------------------------------- a response as bytes */
+
+static void put_text(cairn_pack *out, const char *text)
+{
+    cairn_pack_bytes(out, text, strlen(text));
+}
+
+static uint8_t *copy(uint8_t *to, const char *text, size_t bytes)
+{
+    memcpy(to, text, bytes);
+    return to + bytes;
+}
+
+static void put_header(void *to, const char *name, const char *value)
+{
+    size_t bytes = strlen(name);
+    size_t more = strlen(value);
+    uint8_t *at = cairn_pack_room(to, bytes + more + 4);
+
+    if (at != NULL) {
+        (void)copy(copy(copy(copy(at, name, bytes), ": ", 2), value, more), "\r\n", 2);
+    }
+}
+
+static const char *date(void)
+{
+    static _Thread_local char text[40];
+    static _Thread_local time_t written;
+    time_t now = time(NULL);
+    struct tm parts;
+
+    if (now != written && gmtime_r(&now, &parts) != NULL) { /* in English: no locale is set */
+        (void)strftime(text, sizeof text, "%a, %d %b %Y %H:%M:%S GMT", &parts);
+        written = now;
+    }
+    return text;
+}
+
+void serve_reply_write(const serve_request *r, cairn_pack *out)
+{
+    const serve_reply *reply = &r->reply;
+    const bool bare = reply->status == 304 || reply->status == 204;
+    char text[SERVE_DIGITS_MAX];
+
+    put_text(out, "HTTP/1.1 ");
+    put_text(out, serve_digits(text, reply->status));
+    put_text(out, " ");
+    put_text(out, MHD_get_reason_phrase_for(reply->status));
+    put_text(out, "\r\n");
+    put_header(out, "Date", date());
+    serve_headers(r, put_header, out);
+    if (!bare) {
+        put_header(out, "Content-Length", serve_digits(text, reply->body.bytes));
+    }
+    put_text(out, "\r\n");
+    if (!bare && !r->head) {
+        cairn_pack_bytes(out, reply->body.data, reply->body.bytes);
     }
 }

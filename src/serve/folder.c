@@ -233,6 +233,6 @@ void serve_json_made(serve_request *r, json_t *value)
         char tag[20];
 
         (void)snprintf(tag, sizeof tag, "%016" PRIx64, cairn_digest_of(r->reply.body.data, r->reply.body.bytes).low);
-        (void)serve_unchanged(r, tag);
+        serve_tag(r, tag);
     }
 }

@@ -13,12 +13,17 @@
 #include <fcntl.h>
 #include <microhttpd.h>
 #include <stdatomic.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #define BEGIN_SECONDS 1.0
+#define ENTRIES_MAX   256 /* header fields, cookies and query parameters */
+/* Of a connection. libmicrohttpd keeps the head of the request, its entries and the head of the
+ * response in it, and closes the connection without a response if they do not fit. */
+#define POOL_BYTES ((size_t)4 * SERVE_HEAD_MAX)
 
 struct serve_http {
     struct MHD_Daemon *daemon;
@@ -81,25 +86,87 @@ static enum MHD_Result look_at_head(void *context, enum MHD_ValueKind kind, cons
         h->encodings++;
         h->bad = h->bad || value == NULL || strcasecmp(value, "chunked") != 0;
     }
-    h->bad = h->bad || key[0] == '\0' || strpbrk(key, " \t") != NULL;
+    h->bad =
+        h->bad || key[0] == '\0' || strpbrk(key, " \t\r") != NULL || (value != NULL && strchr(value, '\r') != NULL);
+    return MHD_YES;
+}
+
+static bool is_list(const char *name)
+{
+    static const char *const lists[] = {"Accept", "Content-Encoding", "If-Match", "If-None-Match"};
+
+    for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
+        if (strcasecmp(name, lists[i]) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Joins the lines of a list, and drops trailing spaces (RFC 9110, sections 5.3 and 5.5). */
+static enum MHD_Result clean_field(void *context, enum MHD_ValueKind kind, const char *key, const char *value)
+{
+    serve_request *r = context;
+    bool first = MHD_lookup_connection_value(r->connection, kind, key) == value;
+    size_t bytes = value == NULL ? 0 : strlen(value);
+
+    while (bytes > 0 && (value[bytes - 1] == ' ' || value[bytes - 1] == '\t')) {
+        bytes--;
+    }
+    if (value == NULL || (first ? value[bytes] == '\0' : !is_list(key))) {
+        return MHD_YES;
+    }
+    const char *before = first ? "" : serve_asked(r, key);
+    size_t size = strlen(before) + bytes + sizeof ", ";
+    serve_field *field = serve_room(r, sizeof *field + size);
+    if (field == NULL) {
+        return MHD_NO;
+    }
+    (void)snprintf(field->value, size, "%s%s%.*s", before, first ? "" : ", ", (int)bytes, value);
+    field->name = key;
+    field->next = r->fields;
+    r->fields = field;
     return MHD_YES;
 }
 
 /* false: refused. */
-static bool begin(const serve_http *http, serve_request *r)
+static bool head_fits(serve_request *r)
+{
+    const union MHD_ConnectionInfo *info =
+        MHD_get_connection_info(r->connection, MHD_CONNECTION_INFO_REQUEST_HEADER_SIZE);
+    const enum MHD_ValueKind kinds[] = {MHD_HEADER_KIND, MHD_COOKIE_KIND, MHD_GET_ARGUMENT_KIND};
+    int entries = 0;
+
+    for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
+        entries += MHD_get_connection_values(r->connection, kinds[i], NULL, NULL);
+    }
+    if (strlen(r->target) > SERVE_HEAD_MAX) {
+        serve_refuse(r, "target-too-long", NULL, "the target has more than %u bytes", SERVE_HEAD_MAX);
+    } else if ((info != NULL && info->header_size > SERVE_HEAD_MAX) || entries > ENTRIES_MAX) {
+        serve_refuse(r, "head-too-large", NULL, "a head has at most %u bytes and %d fields", SERVE_HEAD_MAX,
+                     ENTRIES_MAX);
+    }
+    return r->reply.status == 0;
+}
+
+/* false: refused. */
+static bool begin(const serve_http *http, serve_request *r, const char *version)
 {
     const union MHD_ConnectionInfo *info = MHD_get_connection_info(r->connection, MHD_CONNECTION_INFO_CONNECTION_FD);
     heads h = {.bad = false};
 
     (void)MHD_get_connection_values(r->connection, MHD_HEADER_KIND, look_at_head, &h);
     has_heard(r->connection, h.lengths + h.encodings == 0);
-    if (h.bad || h.lengths + h.encodings > 1 || h.hosts > 1) {
+    if (h.bad || h.lengths + h.encodings > 1 || h.hosts > 1 ||
+        (h.encodings > 0 && strcmp(version, MHD_HTTP_VERSION_1_0) == 0)) {
         r->closes = true;
         serve_refuse(r, "bad-request", NULL,
                      "the length of the body is said in more than one way, or a header is torn");
         return false;
     }
-    return serve_admit(r, serve_peer_of(info == NULL ? -1 : info->connect_fd, http->front->local));
+    (void)MHD_get_connection_values(r->connection, MHD_HEADER_KIND, clean_field, r);
+    return r->reply.status == 0 &&
+           serve_admit(r, serve_peer_of(info == NULL ? -1 : info->connect_fd, http->front->local));
 }
 
 /* ---------------------------------------------------------------- answers */
@@ -135,15 +202,56 @@ static void put_header(void *to, const char *name, const char *value)
     (void)MHD_add_response_header(to, name, value);
 }
 
+/* Sends a refusal where libmicrohttpd cannot: in the middle of a body, or with its pool used up by
+ * the head. The result has it close the connection, and let_go drains that. */
+static enum MHD_Result refuse_at_once(serve_request *r)
+{
+    const union MHD_ConnectionInfo *info = MHD_get_connection_info(r->connection, MHD_CONNECTION_INFO_CONNECTION_FD);
+    cairn_pack out = {.data = NULL};
+
+    r->closes = true;
+    serve_reply_write(r, &out);
+    if (info != NULL && !out.failed) {
+        (void)send(info->connect_fd, out.data, out.bytes, MSG_NOSIGNAL | MSG_DONTWAIT);
+    }
+    free(out.data);
+    return MHD_NO;
+}
+
+static ssize_t read_nothing(void *context, uint64_t position, char *to,
+                            size_t most) // NOLINT(readability-non-const-parameter): libmicrohttpd's type
+{
+    (void)context;
+    (void)position;
+    (void)to;
+    (void)most;
+    return MHD_CONTENT_READER_END_OF_STREAM;
+}
+
+/* libmicrohttpd 0.9.75 would state a length of 0, or send a last chunk as a body. It does neither
+ * if it closes the connection. */
+static struct MHD_Response *create_unsized(void)
+{
+    struct MHD_Response *response = MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, 1, read_nothing, NULL, NULL);
+
+    if (response != NULL) {
+        (void)MHD_set_response_options(response, MHD_RF_HTTP_VERSION_1_0_ONLY, MHD_RO_END);
+    }
+    return response;
+}
+
 static enum MHD_Result send_reply(serve_request *r)
 {
     serve_reply *reply = &r->reply;
     struct MHD_Response *response;
     enum MHD_Result result;
 
+    serve_conditions_apply(r);
     if (r->upgrade != NULL) {
         response = r->upgrade;
         r->upgrade = NULL;
+    } else if (reply->unsized) {
+        response = create_unsized();
     } else if (reply->fd > 0) {
         response = MHD_create_response_from_fd_at_offset64(reply->bytes, reply->fd, reply->offset);
         reply->fd = response == NULL ? reply->fd : 0;
@@ -185,7 +293,6 @@ static enum MHD_Result handle(void *context, struct MHD_Connection *connection, 
     serve_request *r = *own;
 
     (void)path;
-    (void)version;
     if (r == NULL || r->target == NULL) {
         return MHD_NO; /* no memory */
     }
@@ -193,19 +300,19 @@ static enum MHD_Result handle(void *context, struct MHD_Connection *connection, 
         r->method = method;
         r->head = strcmp(method, "HEAD") == 0;
         r->connection = connection;
-        return begin(http, r) ? MHD_YES : send_reply(r);
+        if (!head_fits(r)) {
+            return refuse_at_once(r);
+        }
+        return begin(http, r, version) ? MHD_YES : send_reply(r);
     }
     if (*bytes > 0) {
-        if (r->reply.status == 0 && r->body.bytes + *bytes > serve_route_most(r->route)) {
+        if (r->body.bytes + *bytes > serve_route_most(r->route)) {
             serve_refuse_large(r);
+            return refuse_at_once(r);
         }
-        if (r->reply.status == 0) {
-            cairn_pack_bytes(&r->body, data, *bytes);
-        } else { /* libmicrohttpd answers behind the body only */
-            r->dropped += *bytes;
-        }
+        cairn_pack_bytes(&r->body, data, *bytes);
         *bytes = 0;
-        return r->body.failed || r->dropped > SERVE_DROPPED_MAX ? MHD_NO : MHD_YES;
+        return r->body.failed ? MHD_NO : MHD_YES;
     }
     has_heard(connection, true);
     if (r->reply.status == 0 && serve_route_reads(r->route)) {
@@ -331,9 +438,9 @@ cairn_status serve_http_open(serve_http **out, serve_front *front, void (*drain)
     http->daemon = MHD_start_daemon(
         MHD_USE_EPOLL_INTERNAL_THREAD | MHD_USE_NO_LISTEN_SOCKET | MHD_ALLOW_SUSPEND_RESUME | MHD_ALLOW_UPGRADE, 0,
         NULL, NULL, handle, http, MHD_OPTION_CONNECTION_LIMIT, 2 * SERVE_CONNECTIONS, MHD_OPTION_CONNECTION_TIMEOUT,
-        front->server->options->idle, MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)SERVE_HEAD_MAX,
-        MHD_OPTION_STRICT_FOR_CLIENT, 1, MHD_OPTION_URI_LOG_CALLBACK, first_line, http, MHD_OPTION_NOTIFY_COMPLETED,
-        completed, http, MHD_OPTION_NOTIFY_CONNECTION, count, http, MHD_OPTION_END);
+        front->server->options->idle, MHD_OPTION_CONNECTION_MEMORY_LIMIT, POOL_BYTES, MHD_OPTION_STRICT_FOR_CLIENT, 1,
+        MHD_OPTION_URI_LOG_CALLBACK, first_line, http, MHD_OPTION_NOTIFY_COMPLETED, completed, http,
+        MHD_OPTION_NOTIFY_CONNECTION, count, http, MHD_OPTION_END);
     if (http->daemon == NULL) {
         (void)pthread_mutex_destroy(&http->hearing.mutex);
         free(http);

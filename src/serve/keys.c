@@ -67,9 +67,7 @@ static void got_key(serve_request *r, const cairn_response *response)
     }
     const cairn_kv *kv = &response->kvs[0];
     tag_of(tag, kv, json);
-    if (serve_unchanged(r, tag)) {
-        return;
-    }
+    serve_tag(r, tag);
     if (json) {
         serve_json(r, 200, serve_json_kv(kv));
     } else {
@@ -108,6 +106,7 @@ typedef struct change {
     cairn_do otherwise;
     size_t compare_count, then_count;
     char digits[DIGEST_DIGITS + 1]; /* of the value that the client knows; "": it says none */
+    const char *tags;               /* If-Match, unless that is a single tag of this server */
     serve_after *after;
 } change;
 
@@ -144,8 +143,11 @@ static bool precondition(serve_request *r, const char *key, change *c)
     } else if (match != NULL && strcmp(match, "*") == 0) {
         c->compare.sign = 2;
     } else if (match != NULL && !read_tag(match, c)) {
-        serve_refuse(r, "bad-request", NULL, "`If-Match` is the ETag of one answer, such as \"17-0badcafe\"");
-        return false;
+        if (!serve_is_tag_list(match)) {
+            serve_refuse(r, "bad-request", NULL, "`If-Match` is a list of ETags, such as \"17-0badcafe\"");
+            return false;
+        }
+        c->tags = match;
     } else if (match == NULL) {
         c->compare_count = 0;
     }
@@ -172,6 +174,16 @@ static void change_key(serve_request *r, change *c)
     serve_ask(r, &(cairn_question){.op = CAIRN_OP_TXN, .txn = txn}, c->after);
 }
 
+static bool is_listed(const char *tags, const cairn_kv *kv, bool json)
+{
+    char tag[TAG_BYTES];
+    char quoted[TAG_BYTES + 2];
+
+    tag_of(tag, kv, json);
+    (void)snprintf(quoted, sizeof quoted, "\"%s\"", tag);
+    return serve_tag_matches(tags, quoted, true);
+}
+
 /* Another store may have another value of this revision: the job in production is not always the same. */
 static void looked(serve_request *r, const cairn_response *response)
 {
@@ -183,7 +195,13 @@ static void looked(serve_request *r, const cairn_response *response)
         serve_refused(r, response);
         return;
     }
-    if (kv != NULL && kv->modified == c->compare.number) {
+    if (c->tags != NULL) {
+        if (kv == NULL || !(is_listed(c->tags, kv, false) || is_listed(c->tags, kv, true))) {
+            has_changed(r, response);
+            return;
+        }
+        c->compare.number = kv->modified;
+    } else if (kv != NULL && kv->modified == c->compare.number) {
         tag_of(tag, kv, false);
         if (strcmp(strchr(tag, '-') + 1, c->digits) != 0) {
             has_changed(r, response);
@@ -197,7 +215,7 @@ static void looked(serve_request *r, const cairn_response *response)
 static void ask_change(serve_request *r, change *c, serve_after *after)
 {
     c->after = after;
-    if (c->digits[0] == '\0') {
+    if (c->digits[0] == '\0' && c->tags == NULL) {
         change_key(r, c);
     } else {
         r->own = c;

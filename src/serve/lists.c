@@ -97,11 +97,7 @@ static void got_list(serve_request *r, const cairn_response *response)
         return;
     }
     serve_list_tag(tag, response);
-    if (serve_unchanged(r, tag)) {
-        json_decref(keys);
-        json_decref(list);
-        return;
-    }
+    serve_tag(r, tag);
     for (size_t i = 0; i < response->kv_count; i++) {
         (void)json_array_append_new(keys, serve_json_kv(&response->kvs[i]));
     }

@@ -18,9 +18,8 @@ static void give(serve_request *r, const char *name)
         return;
     }
     r->page = true;
-    if (!serve_unchanged(r, file->tag)) {
-        serve_bytes(r, 200, file->type, file->text, file->bytes);
-    }
+    serve_tag(r, file->tag);
+    serve_bytes(r, 200, file->type, file->text, file->bytes);
 }
 
 void serve_page(serve_request *r)

@@ -3,6 +3,8 @@
  *   plain.c         the heads of plain requests
  *   reply.c         answers, and problems (RFC 9457)
  *   request.c       paths, queries, headers and bodies
+ *   conditions.c    entity tags, and preconditions of reads
+ *   range.c         files, and parts of them
  *   ask.c           questions to a job, and the session with its store
  *   link.c          who asks a job, for all clients: a thread, or that of front.c
  *   mirror.c        a copy of a job's keys, for reads without a message
@@ -58,7 +60,6 @@
 #define SERVE_ROOT         "/v1"
 #define SERVE_HEAD_MAX     (16u << 10)
 #define SERVE_JSON_MAX     (512u << 10) /* the longest command of the store, with each byte as \u0001 */
-#define SERVE_DROPPED_MAX  (1u << 20)   /* of a body that is too large: its client may hear so yet */
 #define SERVE_NAMES_MAX    2            /* of a path */
 #define SERVE_HEADERS_MAX  8
 #define SERVE_CONNECTIONS  512 /* of an address */
@@ -133,6 +134,7 @@ typedef struct serve_reply {
     unsigned header_count;
     int fd; /* instead of a body: this file, from `offset` on, `bytes` of it; 0: none */
     uint64_t offset, bytes;
+    bool unsized; /* a response without a body (HEAD, 304), whose GET has a length that is not known */
 } serve_reply;
 
 /* A number in digits, for what is written often: it returns where they begin in the text. */
@@ -177,12 +179,20 @@ json_t *serve_json_number(uint64_t number);
 /* Called with the answer of the job; asks again, or replies. */
 typedef void serve_after(serve_request *r, const cairn_response *response);
 
+/* A header field that came in several lines or with trailing spaces, as one clean value. */
+typedef struct serve_field {
+    struct serve_field *next;
+    const char *name;
+    char value[];
+} serve_field;
+
 struct serve_request {
     serve_server *server;
     struct MHD_Connection *connection; /* if it came by http.c */
     serve_front *front;                /* if it came by front.c */
     serve_visit *visit;                /* its connection then */
     const struct serve_plain *plain;   /* and its head */
+    serve_field *fields;               /* in serve_room; they take the place of libmicrohttpd's */
     const serve_route *route;
     serve_right right; /* that the client has */
     const char *method;
@@ -202,7 +212,6 @@ struct serve_request {
     } query[16];
     unsigned query_count;
     cairn_pack body;
-    size_t dropped; /* bytes of a body that is too large */
     serve_reply reply;
     uint64_t number; /* of this server's requests */
 
@@ -251,9 +260,6 @@ struct serve_request {
 void *serve_room(serve_request *r, size_t bytes);
 /* A request header; NULL: not there. */
 const char *serve_asked(const serve_request *r, const char *name);
-/* The strong ETag of a revision: of this store and this way of writing answers. Sets ETag and
- * Cache-Control. true: the client has it, and 304 was answered. */
-bool serve_unchanged(serve_request *r, const char *tag);
 /* Which of these media types `Accept` likes best, the first one if it does not care; -1: none, which was refused. */
 int serve_accepts(serve_request *r, const char *const *types);
 /* The body, a JSON object with none but the members that the route has, or a refusal and NULL. The caller frees it. */
@@ -261,6 +267,20 @@ json_t *serve_body(serve_request *r);
 void serve_room_free(serve_request *r);
 /* Cuts the text up. false: percent signs that mean nothing, or too many names. */
 bool serve_query_read(serve_request *r, char *query);
+
+/* --- conditions.c --- */
+
+/* Sets the strong ETag of the response, and Cache-Control. */
+void serve_tag(serve_request *r, const char *tag);
+/* Evaluates If-Match and If-None-Match of a read against that. false: 412 or 304 was answered. */
+bool serve_conditions_hold(serve_request *r);
+/* Both, ahead of a body that is expensive to make. true: 412 or 304 was answered. */
+bool serve_unchanged(serve_request *r, const char *tag);
+/* Evaluates them for every response that is about to be sent, but for files and streams. */
+void serve_conditions_apply(serve_request *r);
+/* list: the value of such a header. strong: a weak tag in it matches nothing. */
+bool serve_tag_matches(const char *list, const char *quoted, bool strong);
+bool serve_is_tag_list(const char *list);
 
 /* --- ask.c --- */
 
@@ -445,6 +465,8 @@ void serve_dispatch(serve_request *r);
 /* All headers of the answer but its length and date. */
 typedef void serve_header_put(void *to, const char *name, const char *value);
 void serve_headers(const serve_request *r, serve_header_put *put, void *to);
+/* Appends the whole response as HTTP/1.1, unless it is a file or a stream. */
+void serve_reply_write(const serve_request *r, cairn_pack *out);
 
 /* --- http.c --- */
 

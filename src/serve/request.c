@@ -3,13 +3,11 @@
 #include "serve/plain.h"
 
 #include <ctype.h>
-#include <inttypes.h>
 #include <microhttpd.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
-#include <unistd.h>
 
 typedef struct serve_arena {
     struct serve_arena *next;
@@ -141,82 +139,13 @@ bool serve_number(const char *text, size_t bytes, uint64_t *number)
 
 const char *serve_asked(const serve_request *r, const char *name)
 {
+    for (const serve_field *field = r->fields; field != NULL; field = field->next) {
+        if (strcasecmp(field->name, name) == 0) {
+            return field->value;
+        }
+    }
     return r->plain != NULL ? serve_plain_field(r->plain, name)
                             : MHD_lookup_connection_value(r->connection, MHD_HEADER_KIND, name);
-}
-
-bool serve_unchanged(serve_request *r, const char *tag)
-{
-    const char *known = serve_asked(r, "If-None-Match");
-    const char *quoted = r->headers[r->reply.header_count].text;
-
-    serve_header_join(r, "ETag", "\"", tag, "\"");
-    if (r->weak) { /* only for who has the same token, by Vary */
-        char digits[SERVE_DIGITS_MAX];
-
-        serve_header_join(r, "Cache-Control", "public, max-age=", serve_digits(digits, r->server->options->max_age),
-                          "");
-    } else {
-        serve_header_add(r, "Cache-Control", "private, no-cache");
-    }
-    serve_header_add(r, "Vary", "Accept, Authorization, Cairn-Read, Cairn-Token");
-    if (known == NULL || (strcmp(known, "*") != 0 && strstr(known, quoted) == NULL)) {
-        return false;
-    }
-    serve_empty(r, 304);
-    return true;
-}
-
-/* "bytes=100-", "bytes=100-199", "bytes=-100": the last ones. What is anything else counts as none, as RFC 9110 has
- * it. */
-static bool range_of(const char *text, uint64_t size, uint64_t *first, uint64_t *last)
-{
-    const char *dash = text == NULL || strncmp(text, "bytes=", 6) != 0 ? NULL : strchr(text + 6, '-');
-    uint64_t bytes = 0;
-
-    *last = size - 1;
-    if (dash != NULL && dash == text + 6 && serve_number(dash + 1, strlen(dash + 1), &bytes)) {
-        *first = bytes < size ? size - bytes : 0;
-        return true;
-    }
-    return dash != NULL && serve_number(text + 6, (size_t)(dash - text - 6), first) &&
-           (dash[1] == '\0' || (serve_number(dash + 1, strlen(dash + 1), last) && *last >= *first));
-}
-
-void serve_file(serve_request *r, const char *type, int fd, uint64_t size, const char *tag)
-{
-    const char *known = serve_asked(r, "If-Range");
-    char quoted[80] = "";
-    uint64_t first = 0;
-    uint64_t last = 0;
-
-    if (tag != NULL) {
-        (void)snprintf(quoted, sizeof quoted, "\"%s\"", tag);
-    }
-    /* A part fits to what the client has only if that is the same file. */
-    bool same = known == NULL || (tag != NULL && strcmp(known, quoted) == 0);
-    bool part = same && range_of(serve_asked(r, "Range"), size, &first, &last);
-
-    if (part && first >= size) {
-        (void)close(fd);
-        serve_refuse(r, "no-such-range", NULL, "there are %" PRIu64 " bytes", size);
-        serve_header_add(r, "Content-Range", "bytes */%" PRIu64, size);
-        return;
-    }
-    last = part && last < size ? last : size - 1;
-    serve_bytes(r, part ? 206 : 200, type, NULL, 0);
-    serve_header_add(r, "Accept-Ranges", "bytes");
-    if (tag != NULL) {
-        serve_header_add(r, "ETag", "%s", quoted);
-    }
-    serve_header_add(r, "Vary", "Accept, Authorization");
-    serve_header_add(r, "Cache-Control", tag != NULL ? "private, no-cache" : "no-store");
-    if (part) {
-        serve_header_add(r, "Content-Range", "bytes %" PRIu64 "-%" PRIu64 "/%" PRIu64, first, last, size);
-    }
-    r->reply.fd = fd;
-    r->reply.offset = first;
-    r->reply.bytes = size == 0 ? 0 : last - first + 1;
 }
 
 /* ---------------------------------------------------------------- Accept */
@@ -320,7 +249,7 @@ json_t *serve_body(serve_request *r)
     json_error_t error;
     json_t *value;
 
-    if (type != NULL && strncmp(type, "application/json", strlen("application/json")) != 0) {
+    if (type != NULL && strncasecmp(type, "application/json", strlen("application/json")) != 0) {
         serve_refuse(r, "wrong-type", NULL, "this resource takes application/json, not %.100s", type);
         return NULL;
     }

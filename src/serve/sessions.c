@@ -217,9 +217,8 @@ static void got_lock(serve_request *r, const cairn_response *response)
         serve_refused(r, response);
     } else {
         tag_of(tag, r, &response->kvs[0]);
-        if (!serve_unchanged(r, tag)) {
-            serve_json(r, 200, json_lock(&response->kvs[0]));
-        }
+        serve_tag(r, tag);
+        serve_json(r, 200, json_lock(&response->kvs[0]));
     }
 }
 
@@ -241,9 +240,7 @@ static void got_locks(serve_request *r, const cairn_response *response)
         return;
     }
     serve_list_tag(tag, response);
-    if (serve_unchanged(r, tag)) {
-        return;
-    }
+    serve_tag(r, tag);
     json_t *locks = json_array();
     for (size_t i = 0; i < response->kv_count; i++) {
         (void)json_array_append_new(locks, json_lock(&response->kvs[i]));

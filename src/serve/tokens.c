@@ -162,11 +162,14 @@ serve_right serve_tokens_right(serve_tokens *tokens, const char *authorization)
     secret given = {.bytes = ""};
     serve_right right = SERVE_ANYBODY;
 
-    if (authorization == NULL || strncasecmp(authorization, "Bearer ", 7) != 0 ||
-        strlen(authorization + 7) > TOKEN_BYTES) {
+    if (authorization == NULL || strncasecmp(authorization, "Bearer ", 7) != 0) {
         return SERVE_ANYBODY;
     }
-    memcpy(given.bytes, authorization + 7, strlen(authorization + 7));
+    const char *text = authorization + 7 + strspn(authorization + 7, " ");
+    if (strlen(text) > TOKEN_BYTES) {
+        return SERVE_ANYBODY;
+    }
+    memcpy(given.bytes, text, strlen(text));
     for (size_t i = 0; i < tokens->count; i++) {
         uint64_t differs = 0;
 

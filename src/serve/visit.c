@@ -3,7 +3,6 @@
 #include "coord/socket_client.h"
 
 #include <errno.h>
-#include <microhttpd.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <stddef.h>
@@ -11,7 +10,6 @@
 #include <string.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
-#include <time.h>
 #include <unistd.h>
 
 #define KEEP_BYTES 16384u /* of an empty buffer */
@@ -149,64 +147,11 @@ void serve_visit_pass_on(serve_visit *v)
 
 /* ---------------------------------------------------------------- answers */
 
-static void put_text(cairn_pack *out, const char *text)
-{
-    cairn_pack_bytes(out, text, strlen(text));
-}
-
-static uint8_t *copy(uint8_t *to, const char *text, size_t bytes)
-{
-    memcpy(to, text, bytes);
-    return to + bytes;
-}
-
-static void put_header(void *to, const char *name, const char *value)
-{
-    size_t bytes = strlen(name);
-    size_t more = strlen(value);
-    uint8_t *at = cairn_pack_room(to, bytes + more + 4);
-
-    if (at != NULL) {
-        (void)copy(copy(copy(copy(at, name, bytes), ": ", 2), value, more), "\r\n", 2);
-    }
-}
-
-static const char *date(void)
-{
-    static _Thread_local char text[40];
-    static _Thread_local time_t written;
-    time_t now = time(NULL);
-    struct tm parts;
-
-    if (now != written && gmtime_r(&now, &parts) != NULL) { /* in English: no locale is set */
-        (void)strftime(text, sizeof text, "%a, %d %b %Y %H:%M:%S GMT", &parts);
-        written = now;
-    }
-    return text;
-}
-
 void serve_visit_write(serve_visit *v)
 {
-    const serve_request *r = v->asked;
-    const serve_reply *reply = &r->reply;
-    const bool bare = reply->status == 304 || reply->status == 204;
-    char text[SERVE_DIGITS_MAX];
-
     v->out.bytes = v->sent = 0;
-    put_text(&v->out, "HTTP/1.1 ");
-    put_text(&v->out, serve_digits(text, reply->status));
-    put_text(&v->out, " ");
-    put_text(&v->out, MHD_get_reason_phrase_for(reply->status));
-    put_text(&v->out, "\r\n");
-    put_header(&v->out, "Date", date());
-    serve_headers(r, put_header, &v->out);
-    if (!bare) {
-        put_header(&v->out, "Content-Length", serve_digits(text, reply->body.bytes));
-    }
-    put_text(&v->out, "\r\n");
-    if (!bare && !r->head) {
-        cairn_pack_bytes(&v->out, reply->body.data, reply->body.bytes);
-    }
+    serve_conditions_apply(v->asked);
+    serve_reply_write(v->asked, &v->out);
     if (v->out.failed) { /* the client hears so by the end of the connection */
         (void)shutdown(v->fd, SHUT_RDWR);
         return;

@@ -56,7 +56,7 @@ static void check(const serve_request *r)
     (void)snprintf(status, sizeof status, "%u", r->reply.status);
     must(r->reply.status != 500, "a fault of the server's", r);
     must(r->route == NULL || strstr(r->route->statuses, status) != NULL ||
-             strstr("200 400 401 403 404 405 409 422 503", status) != NULL,
+             strstr("200 400 401 403 404 405 409 412 422 503", status) != NULL,
          "a status that is in no table", r);
     if (r->reply.status >= 400) {
         json_t *problem = json_loadb((const char *)r->reply.body.data, r->reply.body.bytes, 0, NULL);

@@ -11,6 +11,7 @@ import { continued, deployments, listed } from './serve_deploy.mjs';
 import { died, hasty, refused } from './serve_jobs.mjs';
 import { data, queries, sealed } from './serve_data.mjs';
 import { idle, limits } from './serve_limits.mjs';
+import { conditional, encoded, fields, heads, oversized, streamed, targets } from './serve_protocol.mjs';
 import { cached, killed, unread } from './serve_proxy.mjs';
 import { busy, events, locks, repeated, spared, stores, together, whole } from './serve_stores.mjs';
 import { mixed, ways } from './serve_ways.mjs';
@@ -228,6 +229,7 @@ const parts = {
         listed,
         paths,
     ],
+    protocol: [targets, fields, conditional, encoded, oversized, heads, streamed],
     described: [described],
     full: [limits],
     idle: [idle],

@@ -45,6 +45,11 @@ run node "$top/tests/mpi/serve.mjs" running
 expect_code 0 "with a job"
 cat "$out" "$err"
 
+echo "- what RFC 9110 and RFC 9112 ask of a server"
+run node "$top/tests/mpi/serve.mjs" protocol
+expect_code 0 "the protocol"
+cat "$out" "$err"
+
 if [ -e "$build/web/node_modules/@seriousme/openapi-schema-validator" ]; then
     WEB=$build/web run node "$top/tests/mpi/serve.mjs" described
     expect_code 0 "OpenAPI"

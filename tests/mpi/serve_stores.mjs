@@ -144,7 +144,7 @@ export async function events(at = '') {
                 let text = '';
                 answer.on('data', (part) => {
                     text += part;
-                    const seen = [...text.matchAll(/^id: (.*)$/gm)].map((match) => match[1]);
+                    const seen = [...text.matchAll(/^id: (.*)\nevent: /gm)].map((match) => match[1]);
                     if (seen.length >= count) {
                         sent.destroy();
                         resolve(seen);

@@ -9,7 +9,7 @@ const OTHER_WAY = 'Connection: close\r\n'; // that is not plain
 /** @typedef {{body?: string, headers?: string, right?: string, host?: string}} More */
 
 /** @param {string} line @param {More} [more] */
-function request(line, { body, headers = '', right = 'run', host = 'localhost' } = {}) {
+export function request(line, { body, headers = '', right = 'run', host = 'localhost' } = {}) {
     const length = body === undefined ? '' : `Content-Length: ${body.length}\r\n`;
     const token = right ? `Authorization: Bearer ${tokens[right] ?? right}\r\n` : '';
     return `${line} HTTP/1.1\r\nHost: ${host}\r\n${token}${length}${headers}\r\n${body ?? ''}`;
@@ -22,7 +22,7 @@ function request(line, { body, headers = '', right = 'run', host = 'localhost' }
  * @param {string[]} parts
  * @returns {Promise<string>}
  */
-async function exchange(...parts) {
+export async function exchange(...parts) {
     const url = new URL(ONE);
     const socket = connect({ port: Number(url.port), host: url.hostname, allowHalfOpen: true });
     let text = '';
@@ -90,13 +90,14 @@ export async function ways() {
         assert.match(plain, /^HTTP\/1.1 \d+ /, line);
         assert.equal(same(plain), same(other), line);
     }
-    // Here they differ, which shows that there are two ways: a 304 must not say a length of 0.
+    // Here they differ, which shows that there are two ways: a 304 has no length, or that of the value.
+    await ask('PUT', '/keys/ways', { body: 'one' });
     const known = { headers: 'If-None-Match: *\r\n' };
     const short = await exchange(request('GET /v1/keys/ways', known));
     const long = await exchange(request('GET /v1/keys/ways', { headers: known.headers + OTHER_WAY }));
     assert.match(short, /^HTTP\/1.1 304 /);
     assert.doesNotMatch(short, /Content-Length/);
-    assert.equal(same(long).replace('Content-Length: 0\r\n', ''), same(short));
+    assert.equal(same(long).replace('Content-Length: 3\r\n', ''), same(short));
 }
 
 /** Requests that come together are answered in their order, and both ways take turns. */
