@@ -76,7 +76,7 @@ static const cairn_usage_row option_rows[] = {
     USAGE_CHOICE("model", 0, 'M', "MODEL", "linearizable session prefix serializable convergent",
                  "check: linearizable, session, prefix, serializable or convergent"),
     USAGE_OPTION("memory", 0, 'Y', "MIB", USAGE_TEXT,
-                 "check: give up a search for an order that needs more memory (default 384)"),
+                 "check: give up a search for an order that needs more memory (default 192)"),
     USAGE_HEADING("Options for tables"),
     USAGE_OPTION("table", 0, 'n', "NAME", USAGE_TEXT, "get, list, put, cas, del, add, remove: in this table"),
     USAGE_CHOICE("level", 0, 'l', "LEVEL", "strong session weak",

@@ -22,7 +22,7 @@ typedef enum linear_verdict {
     LINEAR_NO_MEMORY
 } linear_verdict;
 
-#define LINEAR_BYTES   (UINT64_C(384) << 20)
+#define LINEAR_BYTES   (UINT64_C(192) << 20)
 #define LINEAR_NONE    0u         /* the number of "no value" */
 #define LINEAR_UNKNOWN UINT64_MAX /* an end: the outcome is not known */
 
