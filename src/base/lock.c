@@ -482,14 +482,3 @@ bool cairn_run_holds_dir(const char *dir, bool wait, char holder[CAIRN_LOCK_TEXT
     }
     return status != CAIRN_OK;
 }
-
-bool cairn_lock_is_held(const char *path, double patience, char *holder, size_t bytes)
-{
-    const struct timespec pause = {.tv_nsec = 100000000};
-    cairn_status status;
-
-    while ((status = cairn_lock_probe(path, patience, holder, bytes)) == CAIRN_E_AGAIN) {
-        (void)nanosleep(&pause, NULL);
-    }
-    return status != CAIRN_OK;
-}

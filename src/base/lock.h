@@ -35,8 +35,6 @@ void cairn_lock_release(cairn_lock *lock);
  * `holder` gets the holder's description of itself, or "". */
 cairn_status cairn_lock_probe(const char *path, double patience, char *holder, size_t bytes);
 
-bool cairn_lock_is_held(const char *path, double patience, char *holder, size_t bytes);
-
 /* For DIR/lock, and for the logs of acceptors, whose places others are to take soon. */
 #define CAIRN_LOCK_DIR_PATIENCE 16.0
 #define CAIRN_LOCK_LOG_PATIENCE 4.0
