@@ -3,11 +3,12 @@
 # What a81aea3 stored (a81aea3/) opens whole, and the same files with a higher version are refused
 # as newer and stay as they are. The samples:
 #
-#   store    `coord` on 3 ranks: consensus logs and images; tables of four modes, with some writes in
-#            images and some in REDO logs; 3 lost writes; the log of a transaction coordinator that
-#            died after its decision; the tokens of `cairn serve`, and a stopped job that it started
-#   traced   a traced run of `bank`
-#   local    `heat`, killed with local snapshots only, which are in disk/
+#   store      `coord` on 3 ranks: consensus logs and images; tables of four modes, with some writes
+#              in images and some in REDO logs; 3 lost writes; the log of a transaction coordinator
+#              that died after its decision; the tokens of `cairn serve`, and a job that it started
+#   semaphore  a store image with a held semaphore, which is version 2 of the state
+#   traced     a traced run of `bank`
+#   local      `heat`, killed with local snapshots only, which are in disk/
 # shellcheck source-path=SCRIPTDIR source=../mpi/common.sh
 in_memory=yes
 . "$(dirname "$0")/../mpi/common.sh"
@@ -106,6 +107,15 @@ for line in 'tables/copy-000000 redo' 'tables/lost/ep losses'; do
     expect_text "store/${line% *}/format" "^cairn ${line#* } 1$" "$line"
 done
 expect_text new.jsonl '"format":1' "a history"
+
+echo "- a store image with a semaphore"
+unpack semaphore
+begin "$cairn" run --quiet -n 1 --dir semaphore --interval off -- coord --quiet
+until_true 30 eval '"$cairn" kv --dir semaphore list cairn/ 2>/dev/null | grep -q semaphore/slots' ||
+    fail "the semaphore is not held"
+"$cairn" stop semaphore >/dev/null 2>&1
+finish
+expect_no_text "$err" 'damaged|set aside|older image' "a semaphore"
 
 echo "- a trace, a history, local snapshots"
 unpack traced
