@@ -55,9 +55,6 @@
 /* 0: processes of one host talk by MPI, as those of several do (channel/lane.h). */
 #define CAIRN_ENV_SHARED_MEMORY "CAIRN_SHARED_MEMORY"
 #define CAIRN_ENV_QUIET         "CAIRN_QUIET" /* set: no summary of the snapshots at the end */
-/* SIGUSR1 to a process: take a snapshot. SIGUSR2: take a snapshot, then stop with exit status 85.
- * `cairn run` sends them to the processes of its own host, and requests the same by a file from
- * others (base/run_request.h). */
 
 /* In DIR/status: a function that the program has called, and libcairnmpi does not have. */
 #define CAIRN_STATUS_LACKS "lacks"

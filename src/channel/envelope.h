@@ -15,12 +15,14 @@ typedef enum cairn_kind {
     CAIRN_KIND_CONTROL,    /* between runtimes; tag says what, see enum control in process/runtime/control.h */
     CAIRN_KIND_CONSENSUS,  /* a piece of a replica's message: tag bytes in all; sequence: process/service/consensus.c */
     CAIRN_KIND_COPY,       /* of copies of parts in memory: process/recover/partner.c; tag: pc_kind                */
-    CAIRN_KIND_TABLE       /* a piece of a message between copies of tables: process/tables/frames.c           */
+    CAIRN_KIND_TABLE,      /* a piece of a message between copies of tables: process/tables/frames.c           */
+    CAIRN_KIND_FLOW        /* credit, and deferred payloads: process/runtime/flow.c */
 } cairn_kind;
 
 enum {
     CAIRN_FLAG_LONG = 1,
-    CAIRN_FLAG_PULL = 2 /* with CAIRN_FLAG_LONG: the receiver reads it out of the sender's memory (channel/lane.h) */
+    CAIRN_FLAG_PULL = 2, /* with CAIRN_FLAG_LONG: the receiver reads it out of the sender's memory (channel/lane.h) */
+    CAIRN_FLAG_DEFERRED = 4 /* with CAIRN_FLAG_LONG, for any length: a later frame brings the payload */
 };
 
 typedef struct cairn_envelope {

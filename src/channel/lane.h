@@ -38,6 +38,7 @@ typedef struct lane {
      * are free again. */
     _Alignas(LANE_LINE) _Atomic uint64_t taken;
     _Atomic uint64_t copied; /* the number of the last offer that it has copied */
+    atomic_bool refused;     /* the kernel lets it copy no more: it expects all later offers by MPI */
     _Alignas(LANE_LINE) lane_line lines[];
 } lane;
 

@@ -191,7 +191,7 @@ cairn_status cairn_link_open(cairn_link **out, int *argc, char ***argv, const ca
     if (link == NULL) {
         return cairn_fail(error, CAIRN_E_NOMEM, "link");
     }
-    link->rests = &link->alone;
+    link->rests = link->alone;
     status = begin_mpi(link, argc, argv, error);
     if (status == CAIRN_OK && options->in_place) {
         MPI_Comm_get_parent(&parent);
@@ -292,6 +292,7 @@ void cairn_link_lose(cairn_link *link, uint32_t peer)
         return;
     }
     link_post_last(link, &link->outlets[peer], true);
+    link_forget_offers(link, link->outlets[peer].lane.lane);
     while (*at != NULL) {
         if ((*at)->to == peer) {
             *at = (*at)->next;

@@ -130,8 +130,12 @@ bool cairn_link_pull_announced(const cairn_link *link, const cairn_frame *frame,
 cairn_transfer *cairn_link_leave_announced(const cairn_frame *frame);
 bool cairn_transfer_is_left(const cairn_transfer *transfer);
 /* CAIRN_OK: it is done, and the transfer freed. CAIRN_E_PEER: the sender has ended, and the transfer will never be
- * done. CAIRN_E_MPI: it failed. */
+ * done. CAIRN_E_MPI: it failed. CAIRN_E_AGAIN: the kernel refuses, and the sender is told to use MPI; call
+ * cairn_transfer_receive. cairn_link_receive_announced leaves a payload that is refused. */
 cairn_status cairn_transfer_pull(const cairn_link *link, cairn_transfer *transfer, void *data);
+cairn_status cairn_transfer_receive(cairn_link *link, cairn_transfer *transfer, void *data);
+/* Stands for a transfer that has not begun: always the same one, never done and never freed. */
+cairn_transfer *cairn_transfer_pending(void);
 /* Would `to` copy so long a payload out of this process's memory? */
 bool cairn_link_lends(const cairn_link *link, uint32_t to, size_t bytes);
 bool cairn_transfer_done(cairn_link *link, cairn_transfer *transfer);

@@ -15,13 +15,15 @@ struct cairn_transfer {
     lane_offer offer; /* of another process, `from`, that was left there. number 0: none */
     uint32_t from;
     size_t bytes;
+    const void *data; /* of this process's own offer; NULL: it is not in cairn_link.offers */
+    struct cairn_transfer *older, *newer;
     MPI_Request requests[];
 };
 
 static cairn_transfer *new_transfer(size_t bytes)
 {
     size_t pieces = (bytes + PIECE_BYTES - 1) / PIECE_BYTES;
-    cairn_transfer *transfer = malloc(sizeof *transfer + pieces * sizeof(MPI_Request));
+    cairn_transfer *transfer = malloc(sizeof *transfer + (pieces > 0 ? pieces : 1) * sizeof(MPI_Request));
 
     if (transfer != NULL) {
         *transfer = (cairn_transfer){.pieces = (uint32_t)pieces};
@@ -98,8 +100,67 @@ cairn_status cairn_link_send_announced(cairn_link *link, uint32_t to, const cair
     offer = (lane_offer){.address = (uint64_t)(uintptr_t)data, .number = ++o->offered};
     (*out)->lane = o->lane.lane;
     (*out)->number = offer.number;
+    (*out)->data = data;
+    (*out)->bytes = (size_t)e.bytes;
+    (*out)->older = link->offers;
+    if (link->offers != NULL) {
+        link->offers->newer = *out;
+    }
+    link->offers = *out;
     e.flags |= CAIRN_FLAG_PULL;
     return cairn_link_send(link, to, &e, vector, &offer);
+}
+
+static void unlist(cairn_link *link, cairn_transfer *transfer)
+{
+    if (transfer->data != NULL) {
+        *(transfer->newer != NULL ? &transfer->newer->older : &link->offers) = transfer->older;
+        if (transfer->older != NULL) {
+            transfer->older->newer = transfer->newer;
+        }
+        transfer->data = NULL;
+    }
+}
+
+void link_forget_offers(cairn_link *link, const lane *to)
+{
+    for (cairn_transfer *transfer = link->offers; transfer != NULL; transfer = transfer->older) {
+        if (transfer->lane == to) {
+            unlist(link, transfer);
+        }
+    }
+}
+
+/* Oldest first, as the reader receives them. If MPI fails, the send runs into its timeout. */
+static void resend_to(cairn_link *link, const outlet *o)
+{
+    cairn_transfer *transfer = link->offers;
+
+    while (transfer != NULL && transfer->older != NULL) {
+        transfer = transfer->older;
+    }
+    for (; transfer != NULL; transfer = transfer->newer) {
+        if (transfer->lane == o->lane.lane && atomic_load(&o->lane.lane->copied) < transfer->number &&
+            MPI_Isend(transfer->data, (int)transfer->bytes, MPI_BYTE, o->rank, TAG_REFUSED, o->comm,
+                      &transfer->requests[0]) == MPI_SUCCESS) {
+            unlist(link, transfer);
+            transfer->pieces = 1;
+            link->transfers++;
+        }
+    }
+}
+
+void link_resend_refused(cairn_link *link)
+{
+    atomic_store(&link->rests[1], 0);
+    for (uint32_t i = 0; i < link->count; i++) {
+        outlet *o = &link->outlets[i];
+
+        if (o->pulls && atomic_load(&o->lane.lane->refused)) {
+            o->pulls = false;
+            resend_to(link, o);
+        }
+    }
 }
 
 static pulled pull_announced(const cairn_link *link, const cairn_frame *frame, void *data)
@@ -128,6 +189,9 @@ cairn_status cairn_link_receive_announced(cairn_link *link, const cairn_frame *f
         return CAIRN_OK;
     case PULL_GONE:
         *out = new_transfer(0); /* as MPI has it: nothing more is heard of it, until the process is lost */
+        return *out == NULL ? CAIRN_E_NOMEM : CAIRN_OK;
+    case PULL_REFUSED:
+        *out = cairn_link_leave_announced(frame);
         return *out == NULL ? CAIRN_E_NOMEM : CAIRN_OK;
     case PULL_FAILED:
         break;
@@ -161,7 +225,30 @@ cairn_status cairn_transfer_pull(const cairn_link *link, cairn_transfer *transfe
         return CAIRN_OK;
     }
     transfer->offer.number = 0;
+    if (outcome == PULL_REFUSED) {
+        return CAIRN_E_AGAIN;
+    }
     return outcome == PULL_GONE ? CAIRN_E_PEER : CAIRN_E_MPI;
+}
+
+cairn_status cairn_transfer_receive(cairn_link *link, cairn_transfer *transfer, void *data)
+{
+    const outlet *o = &link->outlets[transfer->from];
+
+    if (MPI_Irecv(data, (int)transfer->bytes, MPI_BYTE, o->rank, TAG_REFUSED, o->comm, &transfer->requests[0]) !=
+        MPI_SUCCESS) {
+        return CAIRN_E_MPI;
+    }
+    transfer->pieces = 1;
+    link->transfers++;
+    return CAIRN_OK;
+}
+
+cairn_transfer *cairn_transfer_pending(void)
+{
+    static cairn_transfer pending;
+
+    return &pending;
 }
 
 bool cairn_transfer_done(cairn_link *link, cairn_transfer *transfer)
@@ -171,8 +258,10 @@ bool cairn_transfer_done(cairn_link *link, cairn_transfer *transfer)
     if (transfer->pieces == 0) {
         if (transfer->lane == NULL ||
             atomic_load_explicit(&transfer->lane->copied, memory_order_acquire) < transfer->number) {
+            link_heed_refusals(link);
             return false;
         }
+        unlist(link, transfer);
         free(transfer);
         return true;
     }

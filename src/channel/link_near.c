@@ -141,6 +141,7 @@ static bool read_there(const card *other, uint64_t address, void *data, size_t b
     const struct iovec here = {data, bytes};
     const struct iovec there = {(void *)(uintptr_t)address, bytes};
 
+    errno = 0;
     return process_vm_readv(other->pid, &here, 1, &there, 1, 0) == (ssize_t)bytes;
 }
 
@@ -161,6 +162,12 @@ static bool is_same(card *other)
     return true;
 }
 
+/* After a failed read. A process may cease to be dumpable, or come under a seccomp filter, at any time. */
+static bool was_refused(void)
+{
+    return errno != 0 && errno != ESRCH && errno != EFAULT;
+}
+
 /* Out of the memory of another process. */
 static pulled copy_from(card *other, uint64_t address, char *data, size_t bytes)
 {
@@ -168,6 +175,9 @@ static pulled copy_from(card *other, uint64_t address, char *data, size_t bytes)
         const size_t some = bytes < SOME_BYTES ? bytes : SOME_BYTES;
 
         if (!read_there(other, address, data, some)) {
+            if (was_refused()) {
+                return PULL_REFUSED;
+            }
             other->seen = 0;
             return is_same(other) ? PULL_FAILED : PULL_GONE; /* the sender's buffer is not there */
         }
@@ -175,15 +185,26 @@ static pulled copy_from(card *other, uint64_t address, char *data, size_t bytes)
         data += some;
         bytes -= some;
     }
-    return is_same(other) ? PULLED : PULL_GONE;
+    if (is_same(other)) {
+        return PULLED;
+    }
+    return was_refused() ? PULL_REFUSED : PULL_GONE;
 }
 
 pulled link_pull(const cairn_link *link, uint32_t from, const lane_offer *offer, void *data, size_t bytes)
 {
+    lane *shared = link->rings[from].lane.lane;
+
+    if (atomic_load_explicit(&shared->refused, memory_order_relaxed)) {
+        return PULL_REFUSED;
+    }
     const pulled outcome = copy_from(link->rings[from].of, offer->address, data, bytes);
 
     if (outcome == PULLED) {
-        atomic_store_explicit(&link->rings[from].lane.lane->copied, offer->number, memory_order_release);
+        atomic_store_explicit(&shared->copied, offer->number, memory_order_release);
+    } else if (outcome == PULL_REFUSED) {
+        atomic_store(&shared->refused, true);
+        atomic_store(&link->outlets[from].rests[1], 1);
     }
     return outcome;
 }
@@ -268,7 +289,7 @@ bool cairn_link_is_one_host(const cairn_link *link)
 
 void link_close_near(cairn_link *link)
 {
-    link->rests = &link->alone;
+    link->rests = link->alone;
     for (int i = 0; link->near != NULL && i < link->near->count; i++) {
         if (link->near->pieces[i].memory != NULL) {
             (void)munmap(link->near->pieces[i].memory, link->near->pieces[i].bytes);

@@ -7,7 +7,18 @@
 
 #include <mpi.h>
 
-enum { TAG_FRAME = 1, TAG_PAYLOAD, TAG_BIRTH, TAG_PEERS, TAG_FACTS, TAG_PORT, TAG_WHO, TAG_NEXT, TAG_NEVER };
+enum {
+    TAG_FRAME = 1,
+    TAG_PAYLOAD,
+    TAG_BIRTH,
+    TAG_PEERS,
+    TAG_FACTS,
+    TAG_PORT,
+    TAG_WHO,
+    TAG_NEXT,
+    TAG_NEVER,
+    TAG_REFUSED
+};
 
 typedef struct ring {
     MPI_Request *requests; /* persistent receives, [depth] */
@@ -24,7 +35,8 @@ typedef struct send_buffer {
     uint32_t to;
     int length;
     bool mark;
-    char bytes[];
+    bool fitted; /* just long enough for its frame, and not used again */
+    _Alignas(uint64_t) char bytes[];
 } send_buffer;
 
 /* Frames to one peer. */
@@ -69,18 +81,19 @@ struct cairn_link {
     void *idle_context;
     uint32_t (*ended)(void *context);
     void *ended_context;
-    outlet *outlets;         /* [count] */
-    struct near *near;       /* link_near.c; NULL: no lanes */
-    uint32_t near_top;       /* no lane at or above */
-    _Atomic uint32_t *rests; /* 1 while this process sleeps: in its shared memory, or `alone` */
-    _Atomic uint32_t alone;
-    atomic_bool roused;   /* by another thread, while it was awake: it does not sleep next time */
-    uint32_t turn;        /* whose lane is looked at first */
-    uint32_t polls;       /* of lanes alone */
-    uint32_t transfers;   /* long payloads on their way */
-    bool crowded;         /* frames wait for room in a lane */
-    MPI_Request pulse;    /* a receive of what is never sent: a test of it makes MPI do what is due */
-    MPI_Request complete; /* what Open MPI hands out for a send that was done at once; else never handed out */
+    outlet *outlets;           /* [count] */
+    struct near *near;         /* link_near.c; NULL: no lanes */
+    uint32_t near_top;         /* no lane at or above */
+    _Atomic uint32_t *rests;   /* 1 while this process sleeps: in its shared memory, or `alone` */
+    _Atomic uint32_t alone[2]; /* behind `rests` comes a word that is 1 when a peer has set lane.refused */
+    cairn_transfer *offers;    /* payloads that peers are to copy and that are not known to be done; newest first */
+    atomic_bool roused;        /* by another thread, while it was awake: it does not sleep next time */
+    uint32_t turn;             /* whose lane is looked at first */
+    uint32_t polls;            /* of lanes alone */
+    uint32_t transfers;        /* long payloads on their way */
+    bool crowded;              /* frames wait for room in a lane */
+    MPI_Request pulse;         /* a receive of what is never sent: a test of it makes MPI do what is due */
+    MPI_Request complete;      /* what Open MPI hands out for a send that was done at once; else never handed out */
 };
 
 #define CLOSE_ROUNDS 3000 /* of a millisecond, for what was said last to go out */
@@ -108,9 +121,19 @@ void link_open_near(cairn_link *link);
 void link_close_near(cairn_link *link);
 /* The process sleeps, of which this is `rests`. */
 void link_wake(_Atomic uint32_t *rests);
-typedef enum pulled { PULLED, PULL_GONE, PULL_FAILED } pulled;
+typedef enum pulled { PULLED, PULL_GONE, PULL_FAILED, PULL_REFUSED } pulled;
 /* Copy what this peer has offered. PULL_GONE: it has ended. */
 pulled link_pull(const cairn_link *link, uint32_t from, const lane_offer *offer, void *data, size_t bytes);
+/* Give MPI the payloads that peers were refused to copy. */
+void link_resend_refused(cairn_link *link);
+static inline void link_heed_refusals(cairn_link *link)
+{
+    if (__builtin_expect(atomic_load_explicit(&link->rests[1], memory_order_relaxed) != 0, 0)) {
+        link_resend_refused(link);
+    }
+}
+/* The reader of this lane is lost. */
+void link_forget_offers(cairn_link *link, const lane *to);
 /* Frames that had no room in their lanes. */
 void link_fill_lanes(cairn_link *link);
 /* Take back the send buffers whose messages are out. */

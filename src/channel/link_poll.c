@@ -132,6 +132,9 @@ bool cairn_link_poll_any(cairn_link *link, cairn_frame *frame)
 {
     const bool rings_first = link->top > 0 && ++link->polls % 2 == 0; /* neither kind keeps the other waiting */
 
+    if (link->offers != NULL) {
+        link_heed_refusals(link);
+    }
     if (rings_first && poll_rings(link, frame)) {
         return true;
     }

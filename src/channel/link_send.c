@@ -12,6 +12,8 @@
 #define MARK_EVERY 32
 #define MARKS_MAX  3
 
+#define FITTED_AFTER 256 /* frames in the backlog of a peer */
+
 static inline void wake(const outlet *o)
 {
     if (__builtin_expect(atomic_load_explicit(o->rests, memory_order_relaxed) != 0, 0)) {
@@ -58,6 +60,10 @@ static void keep(cairn_link *link, send_buffer *buffer, bool done)
 {
     send_buffer **list = done ? &link->free_sends : &link->busy_sends;
 
+    if (done && buffer->fitted) {
+        free(buffer);
+        return;
+    }
     buffer->next = *list;
     *list = buffer;
 }
@@ -204,10 +210,28 @@ static send_buffer *new_buffer(cairn_link *link)
     if (buffer == NULL) {
         buffer = malloc(sizeof *buffer + link->slot_bytes);
         if (buffer != NULL) {
+            buffer->fitted = false;
             keep(link, buffer, true);
         }
     }
     return buffer;
+}
+
+/* A frame has to wait. Behind many others it gets a buffer of its own length, so that a long backlog
+ * of short frames takes little memory. */
+static void postpone(cairn_link *link, outlet *o, send_buffer *buffer)
+{
+    const size_t bytes = offsetof(send_buffer, bytes) + (size_t)buffer->length;
+    send_buffer *fitted = o->backlog >= FITTED_AFTER ? malloc(sizeof *fitted + (size_t)buffer->length) : NULL;
+
+    link->crowded = link->crowded || o->lane.lane != NULL;
+    if (fitted != NULL) {
+        memcpy(fitted, buffer, bytes);
+        fitted->fitted = true;
+    } else {
+        link->free_sends = buffer->next;
+    }
+    enqueue(o, fitted != NULL ? fitted : buffer);
 }
 
 cairn_status cairn_link_send(cairn_link *link, uint32_t to, const cairn_envelope *envelope, const uint64_t *vector,
@@ -247,9 +271,7 @@ cairn_status cairn_link_send(cairn_link *link, uint32_t to, const cairn_envelope
     buffer->length = (int)length;
     buffer->to = to;
     if (__builtin_expect(o->first != NULL || o->marks == MARKS_MAX || o->lane.lane != NULL, 0)) {
-        link->crowded = link->crowded || o->lane.lane != NULL;
-        link->free_sends = buffer->next;
-        enqueue(o, buffer);
+        postpone(link, o, buffer);
         return CAIRN_OK;
     }
     if (post(link, buffer, false, &done) != CAIRN_OK) {

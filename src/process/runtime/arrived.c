@@ -103,7 +103,7 @@ cairn_status cairn_take(cairn_process *p, uint32_t stream, bool any, node *n, vo
     cairn_status status;
 
     cairn_describe(n, message);
-    if (n->bytes > capacity) {
+    if (n->bytes > capacity || n->deferred) {
         return CAIRN_E_TRUNCATED;
     }
     if (left) {
@@ -115,6 +115,9 @@ cairn_status cairn_take(cairn_process *p, uint32_t stream, bool any, node *n, vo
     (void)cairn_queue_pop(&own->channels[n->from].box[stream]);
     own->turn = (n->from + 1) % p->count;
     cairn_consumed(p, n->from, stream, any, n->lamport, n->vector);
+    if (stream == 0) {
+        flow_release(p, n->from, n->bytes);
+    }
     if (n->bytes != 0 && !n->direct && !left) {
         memcpy(data, n->payload, (size_t)n->bytes);
     }

@@ -40,6 +40,7 @@ node *cairn_node_new(cairn_process *p, const cairn_envelope *e, const uint64_t *
     n->transfer = NULL;
     n->pooled = pooled;
     n->apart = false;
+    n->deferred = false;
     n->direct = direct != NULL;
     n->payload = direct != NULL ? direct : (char *)(n + 1);
     n->vector = NULL;
@@ -104,6 +105,7 @@ void cairn_channels_visit(cairn_process *p, void (*visit)(cairn_process *p, node
 {
     const runtime *own = runtime_of(p);
 
+    cairn_flow_cut(p);
     for (const cairn_request *r = own->posted; r != NULL; r = r->next) {
         if (r->got != NULL) {
             visit(p, r->got);
@@ -141,6 +143,7 @@ static void empty(cairn_process *p, queue *q)
 
 void cairn_channels_empty(cairn_process *p)
 {
+    cairn_flow_reset(p);
     for (uint32_t i = 0; i < p->count; i++) {
         channel *c = &runtime_of(p)->channels[i];
 
@@ -275,7 +278,7 @@ cairn_status cairn_channels_open(cairn_process *p, bool vectors)
     own->channels = calloc(p->count, sizeof *own->channels);
     p->ranks = calloc(p->peers, sizeof *p->ranks);
     p->vector = vectors ? calloc(p->count, sizeof *p->vector) : NULL;
-    if (own->channels == NULL || p->ranks == NULL || (vectors && p->vector == NULL)) {
+    if (own->channels == NULL || p->ranks == NULL || (vectors && p->vector == NULL) || !cairn_flow_open(p)) {
         return CAIRN_E_NOMEM;
     }
     for (uint32_t i = 0; i < p->peers; i++) {
@@ -309,4 +312,6 @@ void cairn_channels_free(cairn_process *p)
     }
     free(own->channels);
     free(own->incoming);
+    free(own->flow.windows);
+    free(own->flow.tokens);
 }

@@ -16,7 +16,9 @@ typedef struct node {
     bool direct;
     bool pooled;
     bool apart;               /* the payload is memory of its own */
+    bool deferred;            /* the envelope came without the payload (flow.h) */
     cairn_transfer *transfer; /* NULL when the payload is whole */
+    struct node *next_awaited;
 } node;
 
 /* direct: the buffer that the payload is received into; NULL: the node's own. payload, vector:
@@ -35,7 +37,8 @@ void cairn_channels_set_counts(cairn_process *p, const uint64_t *sent, const uin
 /* This message was in its channel when a snapshot was taken, and is there again. Takes the
  * reference. */
 void cairn_channels_put_back(cairn_process *p, node *n);
-/* Every message that was received, is not held, and that the job has not consumed. */
+/* Every message that was received, is not held, and that the job has not consumed. Deferred payloads
+ * are sent and requested, so that all of a cut are on their way before its markers. */
 void cairn_channels_visit(cairn_process *p, void (*visit)(cairn_process *p, node *n));
 /* What was held goes to the job. */
 void cairn_channels_release_held(cairn_process *p);

@@ -31,7 +31,7 @@ enum control {
     CONTROL_LEVEL, /* from the coordinator. sequence: attempt << 2 | cairn_level */
     CONTROL_VOID,  /* payload: void_report. A process cannot have its part of a snapshot */
     CONTROL_FLUSH, /* from the coordinator; payload: flush_order */
-    /* To the coordinator. sequence: snapshot << 1 | whether the part is in DIR. */
+    /* To the coordinator. sequence: snapshot << 2 | flush_result (flush.c). */
     CONTROL_FLUSHED,
     CONTROL_TAKEN /* sequence: the process that the sender carries from now on */
 };

@@ -53,17 +53,30 @@ static void add_incoming(cairn_process *p, node *n)
     own->incoming[own->incoming_count++] = n;
 }
 
-/* Copy what was left in the sender's memory. data NULL: it is the node's from now on. */
+/* false: no memory. */
+static bool give_buffer(node *n)
+{
+    if (n->payload == NULL) {
+        n->payload = malloc((size_t)n->bytes + 1);
+        n->apart = true;
+    }
+    return n->payload != NULL;
+}
+
+/* Copy what was left in the sender's memory. data NULL: it is the node's from now on. If the kernel
+ * refuses, MPI brings it to the node. */
 static bool pull(cairn_process *p, node *n, void *data)
 {
     cairn_status status = CAIRN_E_NOMEM;
 
-    if (data == NULL) {
-        data = n->payload = malloc((size_t)n->bytes);
-        n->apart = true;
+    if (data != NULL || give_buffer(n)) {
+        status = cairn_transfer_pull(p->link, n->transfer, data != NULL ? data : n->payload);
     }
-    if (data != NULL) {
-        status = cairn_transfer_pull(p->link, n->transfer, data);
+    if (status == CAIRN_E_AGAIN) {
+        status = give_buffer(n) ? cairn_transfer_receive(p->link, n->transfer, n->payload) : CAIRN_E_NOMEM;
+        if (status == CAIRN_OK) {
+            return false;
+        }
     }
     if (status != CAIRN_OK && status != CAIRN_E_PEER) {
         cairn_set_fatal(p, status, "receiving %llu bytes from process %u", (unsigned long long)n->bytes, n->from);
@@ -147,7 +160,8 @@ static void dispatch_message(cairn_process *p, const cairn_frame *frame, uint32_
 {
     const cairn_envelope *e = frame->envelope;
     channel *c = &runtime_of(p)->channels[frame->from];
-    bool is_long = (e->flags & CAIRN_FLAG_LONG) != 0;
+    const bool is_deferred = (e->flags & CAIRN_FLAG_DEFERRED) != 0;
+    const bool is_long = (e->flags & CAIRN_FLAG_LONG) != 0;
     bool hold = false;
     bool in_cut = false;
     bool leave;
@@ -164,10 +178,10 @@ static void dispatch_message(cairn_process *p, const cairn_frame *frame, uint32_
         p->hooks->arrives(p, frame->from, &hold, &in_cut);
     }
     /* A sender that dies in the middle would leave MPI with the job's own buffer. */
-    if (is_long && !hold && !in_cut && (!p->survive || (e->flags & CAIRN_FLAG_PULL) != 0)) {
+    if (is_long && !is_deferred && !hold && !in_cut && (!p->survive || (e->flags & CAIRN_FLAG_PULL) != 0)) {
         direct = direct_buffer(p, e, frame->from, stream);
     }
-    leave = direct == NULL && is_looked_at(p, e, frame->from, stream);
+    leave = is_deferred || (direct == NULL && is_looked_at(p, e, frame->from, stream));
     n = cairn_node_new(p, e, frame->vector, frame->from, is_long ? NULL : frame->payload, leave ? no_payload : direct);
     if (n == NULL) {
         cairn_set_fatal(p, CAIRN_E_NOMEM, "a message of %llu bytes from process %u", (unsigned long long)e->bytes,
@@ -179,10 +193,15 @@ static void dispatch_message(cairn_process *p, const cairn_frame *frame, uint32_
         n->direct = false;
     }
     n->stream = stream;
-    if (is_long) {
+    if (is_deferred) {
+        cairn_flow_add_awaited(p, n);
+    } else if (is_long) {
         n = receive_payload(p, frame, n);
     }
     if (in_cut) {
+        if (is_deferred) { /* its sender may have to go on before it can record */
+            cairn_flow_request(p, n->from, n->sequence, false);
+        }
         p->hooks->add_to_cut(p, n);
     }
     if (n->direct) {
@@ -216,7 +235,8 @@ static void drop_frame(cairn_process *p, const cairn_frame *frame)
         p->hooks->drop(p, frame);
         return;
     }
-    if ((e->kind != CAIRN_KIND_DATA && e->kind != CAIRN_KIND_COLLECTIVE) || (e->flags & CAIRN_FLAG_LONG) == 0) {
+    if ((e->kind != CAIRN_KIND_DATA && e->kind != CAIRN_KIND_COLLECTIVE && e->kind != CAIRN_KIND_FLOW) ||
+        (e->flags & (CAIRN_FLAG_LONG | CAIRN_FLAG_DEFERRED)) != CAIRN_FLAG_LONG) {
         return;
     }
     n = cairn_node_new(p, e, NULL, frame->from, NULL, NULL);
@@ -231,6 +251,29 @@ static void drop_frame(cairn_process *p, const cairn_frame *frame)
     cairn_node_release(p, n); /* it goes when its payload is here */
 }
 
+/* The payload of a deferred message. One that can be copied out of the sender's memory is left there
+ * until the next drive, since its receive is likely to come before. */
+static void dispatch_payload(cairn_process *p, const cairn_frame *frame)
+{
+    const cairn_envelope *e = frame->envelope;
+    node *n = cairn_flow_take_awaited(p, frame->from, e->sequence);
+
+    if (n == NULL) {
+        drop_frame(p, frame);
+        return;
+    }
+    if ((e->flags & CAIRN_FLAG_PULL) == 0 && !give_buffer(n)) {
+        cairn_set_fatal(p, CAIRN_E_NOMEM, "a message of %llu bytes from process %u", (unsigned long long)e->bytes,
+                        frame->from);
+    } else if ((e->flags & CAIRN_FLAG_LONG) != 0) {
+        (void)receive_payload(p, frame, n); /* returns n, which is not direct */
+    } else {
+        memcpy(n->payload, frame->payload, (size_t)e->bytes);
+        n->transfer = NULL;
+    }
+    cairn_node_release(p, n);
+}
+
 void cairn_dispatch(cairn_process *p, cairn_frame *frame)
 {
     const cairn_envelope *e = frame->envelope;
@@ -243,6 +286,10 @@ void cairn_dispatch(cairn_process *p, cairn_frame *frame)
     } else if (e->kind == CAIRN_KIND_DATA || e->kind == CAIRN_KIND_COLLECTIVE) {
         if (frame->from < p->count) { /* a spare has no channels */
             dispatch_message(p, frame, e->kind == CAIRN_KIND_DATA ? 0 : 1);
+        }
+    } else if (e->kind == CAIRN_KIND_FLOW) {
+        if (frame->from < p->count) {
+            (e->tag == FLOW_PAYLOAD ? dispatch_payload : cairn_flow_frame)(p, frame);
         }
     } else if (!p->hooks->frame(p, frame)) {
         cairn_set_fatal(p, CAIRN_E_PEER, "process %u sent a message of unknown kind %u", frame->from, e->kind);

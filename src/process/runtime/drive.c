@@ -83,6 +83,9 @@ cairn_status cairn_pause(cairn_process *p, waiting *w)
         p->has_waited = true;
         cairn_trace_forget_clock(p->trace);
     }
+    if (p->layer != NULL && w->by != BLOCKED_NOT) { /* before the drive, which may end the wait */
+        cairn_flow_waits(p, FLOW_RECEIVES, w->by == BLOCKED_BY_MESSAGE ? w->peer : CAIRN_ANY);
+    }
     own->waits = true;
     cairn_drive(p);
     own->waits = false;

@@ -55,6 +55,9 @@ bool cairn_short_cut(cairn_process *p, uint32_t stream, uint32_t from, void *dat
     }
     c->arrived[stream]++;
     cairn_consumed(p, from, stream, false, e->lamport, frame.vector);
+    if (stream == 0) {
+        flow_release(p, from, e->bytes);
+    }
     if (message != NULL) {
         message->from = from;
         message->tag = e->tag;
@@ -92,6 +95,9 @@ static cairn_status finish_direct(cairn_process *p, uint32_t stream, cairn_messa
     cairn_describe(n, message);
     own->turn = (n->from + 1) % p->count;
     cairn_consumed(p, n->from, stream, any, n->lamport, n->vector);
+    if (stream == 0) {
+        flow_release(p, n->from, n->bytes);
+    }
     release(p, n);
     cairn_exit_call(p);
     return CAIRN_OK;

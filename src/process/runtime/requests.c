@@ -43,12 +43,15 @@ static void free_request(cairn_process *p, cairn_request *r)
     if (!r->receive && p->recover) {
         forget_send(p, r);
     }
+    if (r->deferred_link != NULL) {
+        cairn_flow_remove_send(p, r);
+    }
     r->next = own->free_requests;
     own->free_requests = r;
 }
 
-cairn_status cairn_isend(cairn_process *p, uint32_t to, uint32_t tag, const void *data, size_t bytes,
-                         cairn_request **request)
+static cairn_status start_send(cairn_process *p, bool defers, uint32_t to, uint32_t tag, const void *data, size_t bytes,
+                               cairn_request **request)
 {
     runtime *own = runtime_of(p);
     cairn_status status = cairn_enter_call(p, to, false, data, bytes, "cairn_isend");
@@ -63,7 +66,8 @@ cairn_status cairn_isend(cairn_process *p, uint32_t to, uint32_t tag, const void
     }
     r->peer = to;
     r->capacity = bytes;
-    status = cairn_begin_send(p, 0, to, tag, data, bytes, &r->transfer);
+    status =
+        defers ? cairn_begin_deferred(p, r, tag, data) : cairn_begin_send(p, 0, to, tag, data, bytes, &r->transfer);
     if (status != CAIRN_OK) {
         free_request(p, r);
         if (status == CAIRN_E_PEER) {
@@ -80,6 +84,18 @@ cairn_status cairn_isend(cairn_process *p, uint32_t to, uint32_t tag, const void
     *request = r;
     cairn_exit_call(p);
     return CAIRN_OK;
+}
+
+cairn_status cairn_isend(cairn_process *p, uint32_t to, uint32_t tag, const void *data, size_t bytes,
+                         cairn_request **request)
+{
+    return start_send(p, false, to, tag, data, bytes, request);
+}
+
+cairn_status cairn_flow_defer(cairn_process *p, uint32_t to, uint32_t tag, const void *data, size_t bytes,
+                              cairn_request **request)
+{
+    return start_send(p, true, to, tag, data, bytes, request);
 }
 
 cairn_status cairn_irecv(cairn_process *p, uint32_t from, void *data, size_t capacity, cairn_request **request)
@@ -191,6 +207,9 @@ static cairn_status advance(cairn_process *p, cairn_request *r, cairn_message *m
     cairn_status status = CAIRN_OK;
 
     if (!r->receive) {
+        if (r->deferred_link != NULL) {
+            cairn_flow_send_waits(p, r);
+        }
         for (uint32_t i = 0; i < looks && !r->done; i++) {
             r->done = cairn_transfer_done(p->link, r->transfer);
         }
@@ -361,7 +380,8 @@ static cairn_status void_requests(cairn_process *p)
 
 cairn_status cairn_channels_clear(cairn_process *p)
 {
-    cairn_status status = void_requests(p);
+    cairn_flow_reset(p); /* deferred sends wait for nothing any more */
+    const cairn_status status = void_requests(p);
 
     if (status == CAIRN_OK) {
         runtime_of(p)->pending_recv = (pending_recv){0};

@@ -7,6 +7,7 @@
  *   tracing.c      what the trace is told
  *   frames.c       to other runtimes
  *   run.c          DIR and the run
+ *   flow.c         flow control for libcairnmpi
  *   channels.c     messages in memory
  *   dispatch.c     taking frames in
  *   standstill.c   a wait that lasts, for `cairn run --watch deadlock`
@@ -17,6 +18,7 @@
  *   send.c         sending
  *   arrived.c      which message is next, and taking it out of its channel
  *   receive.c      receiving and probing; the short cut
+ *   fetch.c        receiving what flow control has deferred
  *   requests.c     the same, begun now and completed later
  *   collective.c   among all processes
  *   begin.c        begin and end of a cairn_process
@@ -25,7 +27,7 @@
 #ifndef CAIRN_PROCESS_RUNTIME_PARTS_H
 #define CAIRN_PROCESS_RUNTIME_PARTS_H
 
-#include "process/runtime/channels.h"
+#include "process/runtime/flow.h"
 
 #include <pthread.h>
 #include <stdlib.h>
@@ -45,7 +47,8 @@ typedef struct channel {
     uint64_t sent[CAIRN_STREAMS];
     uint64_t arrived[CAIRN_STREAMS];
     uint64_t consumed[CAIRN_STREAMS];
-    bool gone; /* its process is lost */
+    bool gone;                    /* its process is lost */
+    node *awaited, *awaited_last; /* deferred, and the payload is not on its way; each with a reference */
 } channel;
 
 struct cairn_request {
@@ -54,11 +57,36 @@ struct cairn_request {
     bool done; /* sends: the data is the caller's again */
     uint32_t peer, tag;
     uint32_t rank; /* recover, sends: that carried the peer */
-    char *data;    /* receives */
+    char *data;    /* receives, and deferred sends */
     size_t capacity;
     /* receives: the message that is meant for it; still in the channel for a cut. */
     node *got;
     cairn_transfer *transfer; /* sends of long payloads */
+    /* A deferred send. deferred_link NULL: it is none, or its payload is on its way. */
+    cairn_request *next_deferred, **deferred_link;
+    uint64_t sequence;
+    double waits_since;
+};
+
+typedef struct flow {
+    flow_window *windows;      /* [count][2] */
+    int64_t credit_step;       /* so much is returned at once; INT64_MAX: no flow control */
+    struct flow_token *tokens; /* [count] by origin: not passed on yet */
+    bool has_tokens;
+    uint64_t activity;  /* of the process, when it was looked at last */
+    double waits_since; /* its first wait since that changed; 0: none */
+    double token_at;    /* when this process sent its last one */
+} flow;
+
+/* The tags of CAIRN_KIND_FLOW. The envelope's sequence is bytes of credit, or a deferred message's. */
+enum flow_frame {
+    FLOW_CREDIT_SHORT,
+    FLOW_CREDIT_LONG,
+    FLOW_FETCH,
+    FLOW_FETCH_UP_TO,
+    FLOW_PAYLOAD,
+    FLOW_TOKEN,
+    FLOW_CYCLE
 };
 
 /* The receive that waits. A long message that is its next one goes straight into its buffer. */
@@ -83,6 +111,7 @@ typedef struct runtime {
     cairn_request *posted, **posted_end, *free_requests;
     cairn_request *open_sends; /* recover: not waited for yet */
     pending_recv pending_recv;
+    flow flow;
     cairn_wanted *wanted; /* of the receive that waits, or NULL */
     node *free_nodes;
     node **incoming; /* nodes whose payload is still on its way, each with a reference */
@@ -151,6 +180,50 @@ static inline void release(cairn_process *p, node *n)
     }
 }
 
+/* --- flow.c --- */
+bool cairn_flow_open(cairn_process *p); /* false: no memory */
+/* All messages are dropped: deferred sends are complete, and the windows are empty. */
+void cairn_flow_reset(cairn_process *p);
+/* Sends all deferred payloads, and requests all that are awaited. */
+void cairn_flow_cut(cairn_process *p);
+void cairn_flow_frame(cairn_process *p, const cairn_frame *frame); /* but FLOW_PAYLOAD */
+void cairn_flow_add_send(cairn_process *p, cairn_request *r);
+void cairn_flow_remove_send(cairn_process *p, cairn_request *r);
+void cairn_flow_add_awaited(cairn_process *p, node *n);
+/* With the list's reference. NULL: that message was dropped. */
+node *cairn_flow_take_awaited(cairn_process *p, uint32_t from, uint64_t sequence);
+void cairn_flow_request(cairn_process *p, uint32_t from, uint64_t sequence, bool and_earlier);
+void cairn_flow_return_credit(cairn_process *p, uint32_t from, uint64_t bytes);
+/* For the search for cycles: the job waits for this process or CAIRN_ANY, or for this deferred send. */
+enum flow_wait { FLOW_RECEIVES, FLOW_POLLS, FLOW_SENDS };
+void cairn_flow_waits(cairn_process *p, enum flow_wait how, uint32_t awaited);
+void cairn_flow_send_waits(cairn_process *p, cairn_request *r);
+
+static inline flow_window *flow_window_of(const cairn_process *p, uint32_t peer, uint64_t bytes)
+{
+    return &runtime_of(p)->flow.windows[cairn_flow_index(peer, bytes)];
+}
+
+/* A payload of the job's stream goes out. */
+static inline void flow_charge(cairn_process *p, uint32_t to, uint64_t bytes)
+{
+    flow_window *w = flow_window_of(p, to, bytes);
+    const int64_t owed = atomic_load_explicit(&w->owed, memory_order_relaxed);
+
+    atomic_store_explicit(&w->owed, owed + (int64_t)bytes + FLOW_OVERHEAD, memory_order_relaxed);
+}
+
+/* The job has received one. */
+static inline void flow_release(cairn_process *p, uint32_t from, uint64_t bytes)
+{
+    flow_window *w = flow_window_of(p, from, bytes);
+
+    w->credit += (int64_t)bytes + FLOW_OVERHEAD;
+    if (__builtin_expect(w->credit >= runtime_of(p)->flow.credit_step, 0)) {
+        cairn_flow_return_credit(p, from, bytes);
+    }
+}
+
 /* --- dispatch.c --- */
 /* Take one frame in and consume it. */
 void cairn_dispatch(cairn_process *p, cairn_frame *frame);
@@ -164,10 +237,10 @@ static inline bool is_left(const node *n)
 {
     return n->transfer != NULL && cairn_transfer_is_left(n->transfer);
 }
-/* The payload is here, or can be taken at once. */
+/* The payload is here, can be taken at once, or is the receiver's to ask for. */
 static inline bool is_there(const node *n)
 {
-    return n->transfer == NULL || is_left(n);
+    return n->transfer == NULL || n->deferred || is_left(n);
 }
 /* What was sent by who is lost: each payload of which all is here is whole after this. */
 void cairn_end_incoming(cairn_process *p, uint32_t from);

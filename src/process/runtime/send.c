@@ -35,6 +35,9 @@ cairn_status cairn_begin_send(cairn_process *p, uint32_t stream, uint32_t to, ui
         return CAIRN_E_PEER;
     }
     fill_envelope(p, &e, stream, to, tag, bytes);
+    if (stream == 0) {
+        flow_charge(p, to, bytes);
+    }
     if (to == p->self) {
         /* Sent and arrived in one event, between two safe points: no marker can lie in between. */
         node *n = cairn_node_new(p, &e, p->vector, to, data, NULL);
@@ -54,6 +57,22 @@ cairn_status cairn_begin_send(cairn_process *p, uint32_t stream, uint32_t to, ui
     /* Only now: the receiver need not wait until it is written down. */
     cairn_note(p, TRACE_SEND, to, stream, e.sequence);
     return status;
+}
+
+cairn_status cairn_begin_deferred(cairn_process *p, cairn_request *r, uint32_t tag, const void *data)
+{
+    cairn_envelope e;
+
+    if (cairn_is_gone(p, r->peer, 0)) {
+        return CAIRN_E_PEER;
+    }
+    fill_envelope(p, &e, 0, r->peer, tag, r->capacity);
+    e.flags = CAIRN_FLAG_LONG | CAIRN_FLAG_DEFERRED;
+    r->data = (char *)(uintptr_t)data;
+    r->sequence = e.sequence;
+    cairn_flow_add_send(p, r);
+    cairn_note(p, TRACE_SEND, r->peer, 0, e.sequence);
+    return cairn_link_send(p->link, r->peer, &e, p->vector, NULL);
 }
 
 static cairn_status wait_transfer(cairn_process *p, cairn_transfer *transfer, uint32_t to, size_t bytes)

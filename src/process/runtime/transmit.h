@@ -19,6 +19,8 @@ cairn_status cairn_complain(cairn_process *p, cairn_status status, uint32_t from
 /* Begin a send; *transfer stays NULL when data is the caller's again at once. */
 cairn_status cairn_begin_send(cairn_process *p, uint32_t stream, uint32_t to, uint32_t tag, const void *data,
                               size_t bytes, cairn_transfer **transfer);
+/* Send only the envelope of this request's message (flow.h). */
+cairn_status cairn_begin_deferred(cairn_process *p, cairn_request *r, uint32_t tag, const void *data);
 
 /* --- arrived.c --- */
 void cairn_describe(const node *n, cairn_message *message); /* message may be NULL */
