@@ -195,7 +195,7 @@ void serve_query_delete(serve_request *r)
         return;
     }
     serve_folder_end(&folder);
-    if (serve_folder_runs(path)) {
+    if (folder.runs && folder.state != SERVE_FINISHED) { /* a finished run holds DIR until it has exited */
         if (r->server->options->stop(path, &error) != CAIRN_OK) {
             serve_folder_failed(r, &error);
             return;
