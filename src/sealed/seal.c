@@ -1,5 +1,6 @@
 #include "sealed/seal.h"
 #include "base/durable.h"
+#include "base/format.h"
 #include "base/xxh3.h"
 
 #include <errno.h>
@@ -89,12 +90,11 @@ static cairn_status parse(const char block[CAIRN_SEAL_BYTES], const char *path, 
     }
     at = text + length;
     version = strtoul(at, &end, 10);
-    if (end == at || *end != '\n') {
+    if (version == 0 || *end != '\n') {
         return cairn_fail(error, CAIRN_E_CORRUPT, "%s: its seal names no format", path);
     }
     if (version != CAIRN_FORMAT) {
-        return cairn_fail(error, CAIRN_E_VERSION, "%s: format %lu; this Cairn reads format %d", path, version,
-                          CAIRN_FORMAT);
+        return cairn_format_check(path, version, CAIRN_FORMAT, error);
     }
     at = end + 1;
     if (strncmp(at, "bytes ", 6) != 0) {
@@ -150,6 +150,19 @@ cairn_status cairn_seal_read(int fd, const char *path, cairn_sealed_kind kind, c
                             (long long)found.st_size, (unsigned long long)seal->bytes);
     }
     return status;
+}
+
+bool cairn_seal_is_newer(const char *path, cairn_sealed_kind kind, cairn_error *error)
+{
+    cairn_part_seal seal;
+    int fd = -1;
+    cairn_status status = cairn_seal_open(&fd, path, NULL);
+
+    if (status == CAIRN_OK) {
+        status = cairn_seal_read(fd, path, kind, &seal, error);
+        (void)close(fd);
+    }
+    return status == CAIRN_E_VERSION;
 }
 
 cairn_status cairn_seal_check(int fd, const char *path, cairn_sealed_kind kind, const cairn_part_seal *expected,

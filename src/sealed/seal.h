@@ -54,6 +54,9 @@ cairn_status cairn_seal_read(int fd, const char *path, cairn_sealed_kind kind, c
 cairn_status cairn_seal_check(int fd, const char *path, cairn_sealed_kind kind, const cairn_part_seal *expected,
                               bool whole, cairn_part_seal *seal, cairn_error *error);
 
+/* The file is sealed in a newer format, and must be left as it is. error may be NULL. */
+bool cairn_seal_is_newer(const char *path, cairn_sealed_kind kind, cairn_error *error);
+
 /* Open for reading, without following what is no file (a pipe would block). */
 cairn_status cairn_seal_open(int *fd, const char *path, cairn_error *error);
 

@@ -18,6 +18,12 @@
 #include <hdf5.h>
 #include <stdatomic.h>
 
+#if !H5_VERSION_GE(1, 10, 7) || (H5_VERSION_GE(1, 11, 0) && !H5_VERSION_GE(1, 12, 1))
+/* These versions lock their files unless the environment has HDF5_USE_FILE_LOCKING=FALSE. That
+ * matters only on a file system without locks (docs/install.md). */
+#define H5Pset_file_locking(list, use, ignore_when_disabled) ((herr_t)0)
+#endif
+
 /* HDF5 is asked between begin and end only, which may be nested. Its printing of errors belongs to
  * the application, and is off there. Where HDF5 is for one thread at a time (hdf5_lock.h), the
  * others wait outside. */
@@ -53,6 +59,7 @@ typedef struct cairn_sealed_writer {
     /* Writing rests until then: microseconds of CLOCK_MONOTONIC. NULL: it never does */
     const atomic_uint_least64_t *rests_until;
     cairn_unfreed *unfreed; /* for the file's room, if it is abandoned. Or NULL */
+    uint64_t size_limit;    /* RLIMIT_FSIZE; UINT64_MAX: there is none */
     uint64_t unsent;        /* bytes written since writeback was last begun */
     uint64_t begun;         /* ... for all before this place of the file */
     cairn_extent *extents;  /* what of the file is still in the caller's memory */

@@ -168,6 +168,10 @@ cairn_status cairn_sealed_finish(cairn_sealed_writer *writer, cairn_sealed_kind 
     if (status == CAIRN_OK) {
         status = seal_file(writer, kind, &made, error);
     }
+    if (status == CAIRN_OK && writer->unwanted != NULL && atomic_load(writer->unwanted)) {
+        /* The caller's memory may have changed while it was written. */
+        status = cairn_fail(error, CAIRN_E_STOPPED, "%s: not wanted any more", writer->temporary);
+    }
     if (status == CAIRN_OK && rename(writer->temporary, writer->path) != 0) {
         status = cairn_fail_errno(error, errno, writer->path, "rename into place");
     }

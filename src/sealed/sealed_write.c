@@ -3,7 +3,8 @@
  *
  * HDF5 does not get over a file that it could not create, flush or close, and at the program's end
  * it says so in a line of hundreds of letters. So it never meets a full disk: what it writes goes
- * to memory, and from there to the file at the end. */
+ * to memory, and from there to the file at the end. The limit on file sizes holds for that memory
+ * too, so HDF5 is never asked for anything that would take the file beyond it. */
 #include "base/durable.h"
 #include "base/xxh3.h"
 #include "sealed/sealed.h"
@@ -14,6 +15,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/resource.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -23,6 +25,8 @@
 #define ALIGNMENT       64                /* so that elements can be used where they are mapped */
 #define WRITEBACK_BYTES ((uint64_t)32 << 20)
 #define PACED_BYTES     ((uint64_t)4 << 20)
+#define SLACK_BYTES     ((uint64_t)8 << 10) /* see check_size */
+#define SLACK_MAX_BYTES ((uint64_t)256 << 10)
 #define PAUSE_NS        2000000L
 
 /* Format 1.8 and up: every piece of metadata has a checksum, and an attribute may be long. No
@@ -89,10 +93,34 @@ static cairn_status open_file(cairn_sealed_writer *writer, cairn_error *error)
     return status;
 }
 
+/* The file may grow by so many bytes, and by the metadata that comes with one more object. HDF5's
+ * heaps grow in blocks that double up to 64 KiB, so small files need less slack for that. */
+static cairn_status check_size(const cairn_sealed_writer *writer, uint64_t bytes, cairn_error *error)
+{
+    hsize_t size = 0;
+    uint64_t slack;
+
+    if (writer->size_limit == UINT64_MAX) {
+        return CAIRN_OK;
+    }
+    (void)H5Fget_filesize(writer->file, &size);
+    slack = SLACK_BYTES + (size / 4 < SLACK_MAX_BYTES ? size / 4 : SLACK_MAX_BYTES);
+    if (bytes > writer->size_limit || size + slack > writer->size_limit - bytes) {
+        return cairn_fail_errno(error, EFBIG, writer->temporary, "write");
+    }
+    return CAIRN_OK;
+}
+
 static cairn_status create_file(cairn_sealed_writer *writer, bool ordered, cairn_error *error)
 {
+    struct rlimit limit;
     cairn_status status;
 
+    writer->size_limit =
+        getrlimit(RLIMIT_FSIZE, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY ? limit.rlim_cur : UINT64_MAX;
+    if (writer->size_limit < SLACK_BYTES) {
+        return cairn_fail_errno(error, EFBIG, writer->temporary, "write");
+    }
     writer->metadata = memfd_create("cairn-metadata", MFD_CLOEXEC);
     writer->fd = writer->metadata < 0 ? -1 : open(writer->temporary, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0666);
     if (writer->fd < 0) {
@@ -166,10 +194,15 @@ static cairn_status put_attribute(cairn_sealed_writer *writer, hid_t object, con
                                   const uint64_t *count, const void *value, cairn_error *error)
 {
     hsize_t length = count != NULL ? *count : 1;
-    hid_t space = count != NULL ? H5Screate_simple(1, &length, NULL) : H5Screate(H5S_SCALAR);
-    hid_t attribute = H5Acreate2(object, name, type, space, H5P_DEFAULT, H5P_DEFAULT);
-    cairn_status status = CAIRN_OK;
+    hid_t space;
+    hid_t attribute;
+    cairn_status status = check_size(writer, length * H5Tget_size(type), error);
 
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    space = count != NULL ? H5Screate_simple(1, &length, NULL) : H5Screate(H5S_SCALAR);
+    attribute = H5Acreate2(object, name, type, space, H5P_DEFAULT, H5P_DEFAULT);
     if (attribute < 0 || H5Awrite(attribute, type, value) < 0) {
         status = cairn_h5_fail(error, CAIRN_E_IO, writer->temporary, name);
     }
@@ -239,7 +272,8 @@ static hid_t create_dataset(const cairn_sealed_writer *writer, hid_t parent, con
 static cairn_status remember(const cairn_sealed_writer *writer, cairn_extent **list, size_t *count, cairn_extent one,
                              cairn_error *error)
 {
-    cairn_extent *more = realloc(*list, (*count + 1) * sizeof *more);
+    const bool is_full = (*count & (*count - 1)) == 0; /* its capacity is a power of two */
+    cairn_extent *more = is_full ? realloc(*list, (*count == 0 ? 1 : *count * 2) * sizeof *more) : *list;
 
     if (more == NULL) {
         return cairn_fail(error, CAIRN_E_NOMEM, "%s: no memory", writer->temporary);
@@ -261,7 +295,9 @@ cairn_status cairn_output_begin(cairn_sealed_writer *writer, cairn_output *outpu
     for (uint32_t i = 0; i < rank; i++) {
         output->bytes *= shape[i];
     }
-    output->dataset = create_dataset(writer, parent, name, type, rank, shape, &status, error);
+    status = check_size(writer, output->bytes, error);
+    output->dataset =
+        status == CAIRN_OK ? create_dataset(writer, parent, name, type, rank, shape, &status, error) : H5I_INVALID_HID;
     if (status != CAIRN_OK) {
         return status;
     }
