@@ -104,6 +104,7 @@ static void record(cl *core, cl_output *out)
         has_out = has_out || core->peers[i].out;
     }
     core->phase = RECORDED;
+    core->tight = 0;
     core->holding = false;
     out->record = true;
     out->release = true;
@@ -282,12 +283,36 @@ static void on_initiate(cl *core)
     }
 }
 
+/* The attempt may aim at a step beyond this process's next safe point, and nobody is known to have recorded it. */
+static bool may_aim_too_far(const cl *core)
+{
+    bool placed = core->phase == PLACING || core->phase == PLEDGED || core->phase == GOING;
+
+    for (uint32_t i = 0; i < core->count; i++) {
+        if (core->peers[i].behind) {
+            return false;
+        }
+    }
+    return core->seen && !core->unaligned && (core->phase == JOINED || (placed && core->step > lowest_step(core)));
+}
+
+static void on_hurry(cl *core, cl_output *out)
+{
+    if (!core->others_finished && may_aim_too_far(core)) {
+        abandon(core, out, CL_REASON_REPLACED);
+    }
+    core->tight = TIGHT_ROUNDS;
+    on_initiate(core);
+}
+
 /* --- finding a safe point that nobody has passed ----------------------------------------- */
 
 /* Leader: name an S, `lead` steps beyond the first process, and pledge it. */
 static void name_step(cl *core, cl_output *out)
 {
     uint64_t most = core->unaligned ? 0 : lowest_step(core);
+    /* A process alone is GOING at once, and must not name the safe point where this step may not record. */
+    uint64_t lead = core->tight > 0 ? (out->committed && core->at ? 1 : 0) : core->lead;
 
     for (uint32_t i = 0; i < core->count; i++) {
         if (i != core->self && core->peers[i].step > most) {
@@ -295,7 +320,8 @@ static void name_step(cl *core, cl_output *out)
         }
         core->peers[i].answered = false;
     }
-    core->step = most < CL_NO_STEP - 1 - core->lead ? most + core->lead : CL_NO_STEP - 1;
+    core->step = most < CL_NO_STEP - 1 - lead ? most + lead : CL_NO_STEP - 1;
+    core->tight -= core->tight > 0;
     core->phase = PLACING;
     tell(core, out, CL_ALL, CL_MSG_AT, core->step);
     check_answers(core, out);
@@ -482,10 +508,10 @@ static void on_committed(cl *core, cl_output *out, uint32_t from, const cl_messa
     }
 }
 
-static void on_failed(cl *core, cl_output *out, uint64_t attempt)
+static void on_failed(cl *core, cl_output *out, uint64_t attempt, cl_reason reason)
 {
     if (is_current(core, attempt) && (core->phase == RECORDED || core->phase == COMPLETE || core->committing)) {
-        abandon(core, out, CL_REASON_FAILED);
+        abandon(core, out, reason);
     }
 }
 
@@ -593,6 +619,9 @@ void cl_step(cl *core, const cl_event *event, cl_output *out)
     case CL_INITIATE:
         on_initiate(core);
         break;
+    case CL_HURRY:
+        on_hurry(core, out);
+        break;
     case CL_SAFEPOINT:
         on_safepoint(core, event->step);
         break;
@@ -619,7 +648,10 @@ void cl_step(cl *core, const cl_event *event, cl_output *out)
         on_commit_durable(core, out, event->attempt);
         break;
     case CL_FAILED:
-        on_failed(core, out, event->attempt);
+        on_failed(core, out, event->attempt, CL_REASON_FAILED);
+        break;
+    case CL_NO_SPACE:
+        on_failed(core, out, event->attempt, CL_REASON_NO_SPACE);
         break;
     case CL_FINISHED:
         on_finished(core, out);
@@ -681,6 +713,11 @@ void cl_passed(cl *core, uint64_t step)
         core->here = step;
         core->floor = step + 1;
     }
+}
+
+bool cl_seen(const cl *core)
+{
+    return core->seen;
 }
 
 uint64_t cl_attempt(const cl *core)

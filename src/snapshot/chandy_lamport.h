@@ -13,6 +13,8 @@
  *    PROGRESS), names a step S (AT); who has not passed S pledges not to pass it unrecorded (ACCEPT), who has passed
  *    says so (PASSED) and a later S is named; when all have pledged (GO) everybody records at the first safe point
  *    with step >= S. Who reaches S before GO stalls there.
+ *  - S normally lies some steps ahead, so that nobody stalls. For a last snapshot (CL_HURRY) it is the first step that
+ *    nobody has passed, and an attempt that aims at a later one is replaced.
  *  - Unaligned mode for event-style jobs: the paper's rule, at the first safe point after the first marker.
  *  - A job that waits, not at a safe point, for a held message would wait for ever: the attempt is abandoned.
  *  - Committing: each process reports its part durable (PART) to the coordinator, which writes the commit record and
@@ -47,6 +49,8 @@ typedef enum cl_reason {
     CL_REASON_HELD,      /* a job waited for a held message: another attempt follows by itself   */
     CL_REASON_FINISHED,  /* a process will not come to a safe point any more                      */
     CL_REASON_FAILED,    /* a part or the commit record could not be written                     */
+    CL_REASON_NO_SPACE,  /* the same, because the disk is full */
+    CL_REASON_REPLACED,  /* by the next attempt, which aims at an earlier step */
     CL_REASON_LOST,      /* local only: a process is lost; whoever wrote its part keeps it, for it may be committed */
     CL_REASON_SUPERSEDED /* local only: a later attempt was met; the earlier one's end was not heard */
 } cl_reason;
@@ -60,6 +64,7 @@ typedef struct cl_message {
 
 typedef enum cl_event_kind {
     CL_INITIATE,       /* this process requests a snapshot (timer, signal, call); merged into one not recorded yet  */
+    CL_HURRY,          /* the same, at the first safe point that all processes can still reach */
     CL_SAFEPOINT,      /* the job arrived at a safe point. step, or CL_NO_STEP                                     */
     CL_LEAVE,          /* the job goes on from the safe point. Only while !cl_must_stay                              */
     CL_DATA,           /* a job's message arrived on in-channel `peer`. out: hold or not, belongs to the cut or not  */
@@ -68,6 +73,7 @@ typedef enum cl_event_kind {
     CL_PART_DURABLE,   /* this process's part of attempt `attempt` is durable                                        */
     CL_COMMIT_DURABLE, /* coordinator: the commit record of `attempt` is durable                                     */
     CL_FAILED,         /* writing the part or the commit record of `attempt` failed                                  */
+    CL_NO_SPACE,       /* the same, because the disk is full */
     CL_FINISHED,       /* the job of this process will pass no safe point any more                                   */
     CL_LOST            /* a process is lost and the others go on, all of which are told so: no attempt any more       */
 } cl_event_kind;
@@ -76,7 +82,7 @@ typedef struct cl_event {
     cl_event_kind kind;
     uint32_t peer;      /* DATA, MESSAGE: from which process             */
     uint64_t step;      /* SAFEPOINT                                     */
-    uint64_t attempt;   /* PART_DURABLE, COMMIT_DURABLE, FAILED          */
+    uint64_t attempt;   /* PART_DURABLE, COMMIT_DURABLE, FAILED, NO_SPACE */
     cl_message message; /* MESSAGE                                       */
 } cl_event;
 
@@ -138,6 +144,8 @@ bool cl_must_stay(const cl *core);
 bool cl_idle(const cl *core);
 /* Short for CL_SAFEPOINT and CL_LEAVE at `step` while cl_idle. */
 void cl_passed(cl *core, uint64_t step);
+/* The job has come to a safe point since cl_init. */
+bool cl_seen(const cl *core);
 /* The attempt that is under way, or 0. */
 uint64_t cl_attempt(const cl *core);
 /* The largest attempt number met so far. */

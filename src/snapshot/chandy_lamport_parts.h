@@ -4,9 +4,10 @@
 
 #include "snapshot/chandy_lamport.h"
 
-#define NOBODY      UINT32_MAX
-#define LEAD_MAX    ((uint64_t)1 << 20)
-#define REPEATS_MAX 16 /* attempts in a row that follow by themselves after one was abandoned for a held message */
+#define NOBODY       UINT32_MAX
+#define LEAD_MAX     ((uint64_t)1 << 20)
+#define TIGHT_ROUNDS 2  /* a process may pass the first S while it is asked; after that steps are short */
+#define REPEATS_MAX  16 /* attempts in a row that follow by themselves after one was abandoned for a held message */
 
 typedef enum phase { IDLE, JOINED, QUERYING, PLACING, PLEDGED, GOING, WANTED, RECORDED, COMPLETE, REPORTED } phase;
 
@@ -45,6 +46,7 @@ struct cl {
     bool lost;            /* the same, for a process is gone                        */
     bool late;            /* within one step: see record_if_due                     */
     uint32_t repeats;
+    uint32_t tight;     /* CL_HURRY: rounds in which S is placed without a lead     */
     uint64_t lead;      /* how many steps ahead of the first process S is placed    */
     uint64_t committed; /* largest number known to be committed                     */
 

@@ -112,6 +112,7 @@ static void take_record(world *w, process *p, const cl_output *out)
                  self);
     }
     cairn_vector_local(p->vector, w->count, self);
+    p->hurried = false;
     mine->recorded = true;
     mine->time = w->now;
     mine->cut_step = out->cut_step;
@@ -182,6 +183,20 @@ static void release_held(process *p, uint32_t count)
     }
 }
 
+/* The lowest step that no process has passed, as its core has heard of it at most. */
+static uint64_t first_reachable_step(const world *w)
+{
+    uint64_t step = 0;
+
+    for (uint32_t i = 0; i < w->count; i++) {
+        const process *p = &w->processes[i];
+        const uint64_t next = p->label == CL_NO_STEP ? CL_NO_STEP : p->label + !p->told_point;
+
+        step = next > step ? next : step;
+    }
+    return step;
+}
+
 static void send_control(world *w, process *p, const cl_send *send)
 {
     uint32_t self = sim_id_of(w, p);
@@ -196,6 +211,11 @@ static void send_control(world *w, process *p, const cl_send *send)
             sim_fail(w, SIM_SHELL, "attempt %llu: both %u and %u name an S", (unsigned long long)send->message.attempt,
                      a->leader - 1, self);
         }
+        if (p->hurried && send->message.step > first_reachable_step(w)) {
+            sim_fail(w, SIM_STEP, "attempt %llu: %u is in a hurry, and names a later step than it must",
+                     (unsigned long long)send->message.attempt, self);
+        }
+        p->hurried = false;
         a->leader = self + 1;
         w->result->rounds++;
     }

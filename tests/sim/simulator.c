@@ -179,11 +179,14 @@ static void arrive(world *w, process *p, const happening *what)
 
 static void request(world *w, process *p)
 {
-    sim_say(w, p, "requests a snapshot");
+    const bool hurry = w->now % 4 == 0;
+
+    sim_say(w, p, "requests a snapshot%s", hurry ? ", in a hurry" : "");
+    p->hurried = p->hurried || hurry;
     if (!p->finished) {
         p->request_time = w->now;
     }
-    sim_feed(w, p, (cl_event){.kind = CL_INITIATE}, NULL);
+    sim_feed(w, p, (cl_event){.kind = hurry ? CL_HURRY : CL_INITIATE}, NULL);
 }
 
 static void disk_done(world *w, process *p, const happening *what)
@@ -194,7 +197,7 @@ static void disk_done(world *w, process *p, const happening *what)
     sim_say(w, p, "%s of attempt %llu %s", what->kind == PART_WRITTEN ? "part" : "commit record",
             (unsigned long long)what->number, what->failed ? "cannot be written" : "is durable");
     if (what->failed) {
-        kind = CL_FAILED;
+        kind = what->number % 2 == 0 ? CL_FAILED : CL_NO_SPACE;
     } else if (what->kind == PART_WRITTEN) {
         a->parts[sim_id_of(w, p)].durable = true;
     } else {

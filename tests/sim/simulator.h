@@ -16,7 +16,7 @@
  *   clock       the recording events of a committed cut are pairwise concurrent (vector clocks)
  *   money       states and channels of a committed cut hold what the bank began with
  *   step        aligned: one S for all, each at its first safe point >= S; aligned loops: all at the
- *               same iteration
+ *               same iteration; the first S of a process in a hurry is beyond nobody's next step
  *   durable     an attempt is committed only with every part durable
  *   agreement   an attempt is never committed for one and abandoned for another; committed ones are
  *               so for all

@@ -8,6 +8,7 @@
  *   --blind      do not look at the core's own invariants */
 #include "seeds.h"
 #include "simulator.h"
+#include "snapshot/chandy_lamport.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -53,9 +54,10 @@ static void print(const void *totals_of_all)
     const totals *sum = totals_of_all;
 
     printf("attempts %" PRIu64 ": committed %" PRIu64 "; abandoned: job waited for a held message %" PRIu64
-           ", job finished %" PRIu64 ", write failed %" PRIu64 ", superseded %" PRIu64 ", never met by others %" PRIu64
+           ", job finished %" PRIu64 ", write failed %" PRIu64 ", replaced %" PRIu64 ", never met by others %" PRIu64
            "\n",
-           sum->attempts, sum->committed, sum->abandoned[1], sum->abandoned[2], sum->abandoned[3], sum->abandoned[4],
+           sum->attempts, sum->committed, sum->abandoned[CL_REASON_HELD], sum->abandoned[CL_REASON_FINISHED],
+           sum->abandoned[CL_REASON_FAILED] + sum->abandoned[CL_REASON_NO_SPACE], sum->abandoned[CL_REASON_REPLACED],
            sum->abandoned[0]);
     printf("of %" PRIu64 " attempts on fair jobs, abandoned for a held message: %" PRIu64 "\n", sum->fair_attempts,
            sum->fair_held);

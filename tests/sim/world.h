@@ -67,6 +67,7 @@ typedef struct process {
     uint64_t consumed[MAX];
     queue mailbox[MAX], held[MAX];
     uint64_t request_time; /* of the last initiation; 0 = none */
+    bool hurried;          /* and has neither named an S nor recorded since */
     bool started;          /* the job has begun                */
     bool lingering;        /* at a safe point for a while      */
     uint32_t turn;

@@ -243,6 +243,35 @@ static void initiator_asks_names_a_step_and_says_go(void)
     CU_ASSERT(did_record(8, 15) && got.send_markers);
 }
 
+static void hurry_replaces_an_attempt_that_aims_beyond_the_next_step(void)
+{
+    begin_process(2, 0, 0);
+    arrive(10);
+    leave();
+    initiate();
+    hear(1, CL_MSG_PROGRESS, 8, 11);
+    hear(1, CL_MSG_ACCEPT, 8, 12);
+    step((cl_event){.kind = CL_HURRY});
+    CU_ASSERT(did_end(8, CL_REASON_REPLACED) && sent_abandon(8, CL_REASON_REPLACED) && cl_attempt(p) == 9);
+    hear(1, CL_MSG_PROGRESS, 9, 11);
+    CU_ASSERT(sent_only(CL_ALL, CL_MSG_AT, 9, 11));
+    step((cl_event){.kind = CL_HURRY}); /* no earlier step can be reached */
+    CU_ASSERT(is_quiet());
+    hear(1, CL_MSG_ACCEPT, 9, 11);
+    arrive(11);
+    CU_ASSERT(did_record(9, 11));
+}
+
+static void hurry_keeps_an_attempt_that_another_process_has_recorded(void)
+{
+    begin_process(2, 0, 0);
+    arrive(10);
+    leave();
+    hear(1, CL_MSG_MARKER, 8, 13);
+    step((cl_event){.kind = CL_HURRY});
+    CU_ASSERT(is_quiet() && cl_attempt(p) == 8);
+}
+
 static void initiator_counts_its_own_progress(void)
 {
     begin_process(2, 0, 0);
@@ -933,6 +962,8 @@ UNIT_MAIN(
     {"one process alone, steps", one_process_alone_with_steps_records_at_the_next_one},
     {"initiator asks, names, says go", initiator_asks_names_a_step_and_says_go},
     {"initiator counts itself", initiator_counts_its_own_progress},
+    {"hurry replaces", hurry_replaces_an_attempt_that_aims_beyond_the_next_step},
+    {"hurry keeps what is recorded", hurry_keeps_an_attempt_that_another_process_has_recorded},
     {"passed", passed_names_a_later_step_and_old_answers_do_not_count},
     {"lead", lead_doubles_when_passed_and_shrinks_again},
     {"follower pledges, stalls, records", follower_pledges_stalls_and_records_on_go},
