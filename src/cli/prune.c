@@ -29,7 +29,7 @@ static const cairn_usage_status statuses[] = {
     {CAIRN_EXIT_OK, "pruned, also when there was nothing to remove"},
     {CAIRN_EXIT_FAILURE, "DIR or FOLDER is not there"},
     {CAIRN_EXIT_USAGE, "wrong usage"},
-    {CAIRN_EXIT_NO_SNAPSHOT, "DIR/run.json is damaged (nothing is removed then)"},
+    {CAIRN_EXIT_NO_SNAPSHOT, "DIR/run.json is damaged or of a newer Cairn (nothing is removed then)"},
     {CAIRN_EXIT_CANNOT_WRITE, "no permission"},
     {CAIRN_EXIT_IO, "cannot read or remove"},
     {0, NULL},
@@ -74,6 +74,20 @@ static cairn_status prune_local(const char *dir, const cairn_run_record *record,
                                                         record->finished ? UINT64_MAX : newest, freed, error);
 }
 
+static void name_newer(const char *dir)
+{
+    cairn_entry *entries = NULL;
+    size_t count = 0;
+
+    (void)cairn_store_list(dir, NULL, CAIRN_DEPTH_SEALS, &entries, &count, NULL);
+    for (size_t i = 0; i < count; i++) {
+        if (entries[i].use == CAIRN_USE_NEWER) {
+            fprintf(stderr, "cairn: prune: snapshot %06" PRIu64 " stays: %s\n", entries[i].number, entries[i].why);
+        }
+    }
+    cairn_store_list_free(entries, count);
+}
+
 static int print_freed(const uint64_t *removed, size_t count, const cairn_local_freed *freed, bool json)
 {
     char size[16];
@@ -112,6 +126,7 @@ static int prune(const char *dir, uint32_t keep, cairn_depth depth, bool json)
         status = cairn_store_prune(dir, record != NULL ? record->run : NULL, keep, depth, &removed, &count, &error);
     }
     if (status == CAIRN_OK) {
+        name_newer(dir);
         status = prune_local(dir, record, &freed, &error);
     }
     int code = status == CAIRN_OK || !json ? print_freed(removed, count, &freed, json) : CAIRN_EXIT_OK;

@@ -17,7 +17,7 @@ static const cairn_usage_row option_rows[] = {
 static const cairn_usage_status statuses[] = {
     {CAIRN_EXIT_OK, "shown"},
     {CAIRN_EXIT_DAMAGED, "shown as far as it is whole"},
-    {CAIRN_EXIT_NO_SNAPSHOT, "the commit record is damaged"},
+    {CAIRN_EXIT_NO_SNAPSHOT, "the commit record is damaged, or a newer Cairn wrote the snapshot"},
     {CAIRN_EXIT_FAILURE, "no such snapshot, or it is not committed"},
     {CAIRN_EXIT_USAGE, "wrong usage"},
     {CAIRN_EXIT_CANNOT_WRITE, "no permission"},
@@ -79,12 +79,11 @@ static int show_part(const char *dir, const cairn_commit *commit, uint32_t proce
             (void)json_array_append_new(parts, json_pack("{s:I, s:b, s:o}", "process", (json_int_t)process, "whole", 0,
                                                          "fault", cairn_json_text(error.text)));
         } else {
-            printf("process %" PRIu32 ": damaged\n", process);
+            printf("process %" PRIu32 ": %s\n", process, error.status == CAIRN_E_VERSION ? "newer format" : "damaged");
         }
         (void)cairn_cli_fail("show", &error);
-        return error.status == CAIRN_E_CORRUPT || error.status == CAIRN_E_VERSION || error.status == CAIRN_E_NOT_FOUND
-                   ? CAIRN_EXIT_DAMAGED
-                   : cairn_exit_code(error.status);
+        return error.status == CAIRN_E_CORRUPT || error.status == CAIRN_E_NOT_FOUND ? CAIRN_EXIT_DAMAGED
+                                                                                    : cairn_exit_code(error.status);
     }
     if (json) {
         (void)json_array_append_new(parts, cairn_show_json_part(part, commit->parts[process].bytes));

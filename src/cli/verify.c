@@ -17,6 +17,7 @@ static const cairn_usage_row option_rows[] = {
 static const cairn_usage_status statuses[] = {
     {CAIRN_EXIT_OK, "all that is committed is whole"},
     {CAIRN_EXIT_DAMAGED, "damage was found"},
+    {CAIRN_EXIT_NO_SNAPSHOT, "a newer Cairn wrote a snapshot"},
     {CAIRN_EXIT_FAILURE, "there is no snapshot"},
     {CAIRN_EXIT_USAGE, "wrong usage"},
     {CAIRN_EXIT_CANNOT_WRITE, "no permission"},
@@ -48,7 +49,7 @@ typedef struct verdict {
 
 static void add_fault(verdict *found, const cairn_error *error)
 {
-    if (error->status == CAIRN_E_CORRUPT || error->status == CAIRN_E_VERSION || error->status == CAIRN_E_NOT_FOUND) {
+    if (error->status == CAIRN_E_CORRUPT || error->status == CAIRN_E_NOT_FOUND) {
         found->damaged = true;
     } else if (found->unreadable == CAIRN_OK) {
         found->unreadable = error->status;
@@ -79,10 +80,17 @@ static void verify_part(const char *dir, const cairn_commit *commit, uint32_t pr
 
 static void verify_snapshot(const char *dir, uint64_t number, verdict *found)
 {
+    char path[CAIRN_PATH_BYTES];
     cairn_commit *commit = NULL;
     cairn_error error;
     cairn_status status = cairn_store_read(dir, number, &commit, &error);
 
+    cairn_store_snapshot_path(path, sizeof path, dir, number);
+    if (status == CAIRN_E_NOT_FOUND && cairn_store_holds_newer(path, &error)) {
+        *found = (verdict){.number = number, .committed = true, .faults = json_array()};
+        add_fault(found, &error);
+        return;
+    }
     *found = (verdict){.number = number, .committed = status != CAIRN_E_NOT_FOUND, .faults = json_array()};
     if (status == CAIRN_E_NOT_FOUND) {
         return;
@@ -122,7 +130,10 @@ static void print_verdict(const verdict *found)
     for (size_t i = 0; i < json_array_size(found->faults); i++) {
         const char *text = json_string_value(json_array_get(found->faults, i));
 
-        printf("%06" PRIu64 "  %s: %s\n", found->number, found->damaged ? "damaged" : "unreadable",
+        printf("%06" PRIu64 "  %s: %s\n", found->number,
+               found->damaged                         ? "damaged"
+               : found->unreadable == CAIRN_E_VERSION ? "not checked"
+                                                      : "unreadable",
                text != NULL ? text : "a file whose name is not UTF-8");
     }
 }

@@ -1,5 +1,6 @@
 /* Reading a process's part without trust. After cairn_part_open HDF5 is done with the file: heads, messages and the
  * places of all states are in memory, and elements are read from the descriptor. */
+#include "base/format.h"
 #include "snapshot/image_part.h"
 
 #include <inttypes.h>
@@ -21,8 +22,8 @@ static cairn_status get_head(cairn_part *part, cairn_error *error)
         return status;
     }
     if (format != CAIRN_FORMAT) {
-        return cairn_fail(error, CAIRN_E_VERSION, "%s: format %" PRIu32 "; this Cairn reads format %d", reader->path,
-                          format, CAIRN_FORMAT);
+        return format == 0 ? cairn_fail(error, CAIRN_E_CORRUPT, "%s: there is no format 0", reader->path)
+                           : cairn_format_check(reader->path, format, CAIRN_FORMAT, error);
     }
     if ((status = cairn_get_text(reader, root, "job", head->job, sizeof head->job, error)) != CAIRN_OK ||
         (status = cairn_get_text(reader, root, "run", head->run, sizeof head->run, error)) != CAIRN_OK ||
@@ -464,14 +465,14 @@ const cairn_state *cairn_part_state(const cairn_part *part, size_t index)
     return index < part->state_count ? &part->states[index] : NULL;
 }
 
+static int by_name(const void *name, const void *state)
+{
+    return strcmp(name, ((const cairn_state *)state)->name);
+}
+
 const cairn_state *cairn_part_find(const cairn_part *part, const char *name)
 {
-    for (size_t i = 0; i < part->state_count; i++) {
-        if (strcmp(part->states[i].name, name) == 0) {
-            return &part->states[i];
-        }
-    }
-    return NULL;
+    return bsearch(name, part->states, part->state_count, sizeof *part->states, by_name);
 }
 
 size_t cairn_part_message_count(const cairn_part *part)

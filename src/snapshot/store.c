@@ -124,19 +124,6 @@ cairn_status cairn_store_numbers(const char *dir, uint64_t **numbers, size_t *co
     return CAIRN_OK;
 }
 
-cairn_status cairn_store_latest(const char *dir, uint64_t *number, cairn_error *error)
-{
-    uint64_t *numbers = NULL;
-    size_t count = 0;
-    cairn_status status = cairn_store_numbers(dir, &numbers, &count, error);
-
-    if (status == CAIRN_OK) {
-        *number = count > 0 ? numbers[0] : 0;
-    }
-    free(numbers);
-    return status;
-}
-
 bool cairn_store_is_ours(const char *name)
 {
     char stem[64];
@@ -159,6 +146,37 @@ bool cairn_store_is_ours(const char *name)
     }
     (void)strtoul(stem + 8, &end, 10);
     return strcmp(end, ".h5") == 0;
+}
+
+cairn_status cairn_store_file_seal(const char *path, cairn_sealed_kind kind, cairn_part_seal *seal, cairn_error *error)
+{
+    int fd = -1;
+    cairn_status status = cairn_seal_open(&fd, path, error);
+
+    if (status == CAIRN_OK) {
+        status = cairn_seal_read(fd, path, kind, seal, error);
+        (void)close(fd);
+    }
+    return status;
+}
+
+bool cairn_store_holds_newer(const char *path, cairn_error *error)
+{
+    struct dirent *entry;
+    DIR *folder = opendir(path);
+    bool newer = false;
+
+    while (folder != NULL && !newer && (entry = readdir(folder)) != NULL) {
+        char file[CAIRN_PATH_BYTES];
+
+        (void)snprintf(file, sizeof file, "%.3800s/%.255s", path, entry->d_name);
+        newer = cairn_store_is_ours(entry->d_name) &&
+                cairn_seal_is_newer(file, entry->d_name[0] == 'p' ? CAIRN_SEALED_PART : CAIRN_SEALED_SNAPSHOT, error);
+    }
+    if (folder != NULL) {
+        (void)closedir(folder);
+    }
+    return newer;
 }
 
 /* CAIRN_E_NOT_FOUND when the folder is gone. */
@@ -223,8 +241,9 @@ static cairn_status check_part(const char *dir, const cairn_commit *commit, uint
 static cairn_use use_of(cairn_status status)
 {
     switch (status) {
-    case CAIRN_E_CORRUPT:
     case CAIRN_E_VERSION:
+        return CAIRN_USE_NEWER;
+    case CAIRN_E_CORRUPT:
     case CAIRN_E_MISMATCH:
         return CAIRN_USE_DAMAGED;
     default:
@@ -247,6 +266,44 @@ bool cairn_store_stands(const char *dir, uint64_t number)
     return status != CAIRN_E_NOT_FOUND;
 }
 
+/* The part of every process is there, as far as its seal tells, and they are of this run (NULL: of any). */
+static bool has_all_parts(const char *dir, uint64_t number, const char *run)
+{
+    char path[CAIRN_PATH_BYTES];
+    cairn_part *part = NULL;
+    const cairn_part_head *head;
+    cairn_part_seal seal;
+    bool all;
+
+    cairn_store_part_path(path, sizeof path, dir, number, 0);
+    if (cairn_part_open_depth(&part, path, NULL, CAIRN_PART_SEAL, NULL) != CAIRN_OK) {
+        return false;
+    }
+    head = cairn_part_get_head(part);
+    all = run == NULL || strcmp(run, head->run) == 0 || cairn_store_is_adopted(dir, number, run);
+    for (uint32_t i = 1; all && i < head->count; i++) {
+        cairn_store_part_path(path, sizeof path, dir, number, i);
+        all = cairn_store_file_seal(path, CAIRN_SEALED_PART, &seal, NULL) == CAIRN_OK;
+    }
+    cairn_part_close(part);
+    return all;
+}
+
+static void examine_without_record(const char *dir, const char *path, const char *run, cairn_entry *entry)
+{
+    cairn_error error;
+
+    if (cairn_store_holds_newer(path, &error)) {
+        say(entry, CAIRN_USE_NEWER, error.text);
+        return;
+    }
+    entry->undecided = cairn_store_is_proposed(dir, entry->number) || has_all_parts(dir, entry->number, run);
+    say(entry, CAIRN_USE_UNCOMMITTED,
+        entry->undecided   ? "no commit record; a restart writes it again if the snapshot was committed"
+        : entry->bytes > 0 ? "not committed: no commit record"
+                           : "empty folder");
+}
+
 void cairn_store_examine(const char *dir, uint64_t number, const char *run, cairn_depth depth, cairn_entry *entry)
 {
     char path[CAIRN_PATH_BYTES];
@@ -262,8 +319,7 @@ void cairn_store_examine(const char *dir, uint64_t number, const char *run, cair
     }
     status = cairn_store_read(dir, number, &entry->commit, &error);
     if (status == CAIRN_E_NOT_FOUND || (status != CAIRN_OK && !cairn_store_stands(dir, number))) {
-        say(entry, CAIRN_USE_UNCOMMITTED, entry->bytes > 0 ? "not committed: no commit record" : "empty folder");
-        entry->undecided = cairn_store_is_proposed(dir, number);
+        examine_without_record(dir, path, run, entry);
         return;
     }
     if (status != CAIRN_OK) {
@@ -334,7 +390,7 @@ bool cairn_store_has_committed(const char *dir)
         return false;
     }
     for (size_t i = 0; i < count; i++) {
-        found = found || entries[i].use != CAIRN_USE_UNCOMMITTED || cairn_store_is_proposed(dir, entries[i].number);
+        found = found || entries[i].use != CAIRN_USE_UNCOMMITTED || entries[i].undecided;
     }
     cairn_store_list_free(entries, count);
     return found;

@@ -23,7 +23,7 @@ typedef struct cairn_commit {
     uint64_t number;
     uint32_t count, incarnation;
     uint64_t step;
-    char committed[32]; /* UTC, ISO 8601; filled in when written */
+    char committed[32]; /* UTC, ISO 8601; "" when written: now */
     uint32_t argument_count;
     char *const *arguments;       /* borrowed for writing; owned by the record when read */
     const cairn_part_seal *parts; /* [count] */
@@ -45,6 +45,22 @@ cairn_status cairn_store_confirm(const char *dir, uint64_t number, const cairn_p
 bool cairn_store_is_proposed(const char *dir, uint64_t number);
 /* The seal of a record that has its name. */
 cairn_status cairn_store_seal(const char *dir, uint64_t number, cairn_part_seal *seal, cairn_error *error);
+
+/* Binds the parts of a record; the log keeps it beside the record's seal. */
+uint64_t cairn_store_parts_digest(const cairn_commit *commit);
+
+/* Propose a commit record in place of a lost one, from the heads of the parts. CAIRN_E_NOT_FOUND: a part is missing.
+ * CAIRN_E_CORRUPT: the parts do not belong together, or do not have this digest. CAIRN_E_MISMATCH: they are of another
+ * run. Also the errors of cairn_part_open and cairn_store_propose. */
+typedef struct cairn_rebuild {
+    uint64_t number;
+    const char *run;
+    uint32_t argument_count;
+    char *const *arguments;
+    uint64_t parts_digest; /* in: what the log says, or 0 if it does not; out: that of the parts */
+    cairn_part_seal seal;  /* out: of the new record */
+} cairn_rebuild;
+cairn_status cairn_store_rebuild(const char *dir, cairn_rebuild *request, cairn_error *error);
 
 /* Read and check a commit record (not its parts). Free with cairn_store_free. */
 cairn_status cairn_store_read(const char *dir, uint64_t number, cairn_commit **out, cairn_error *error);
@@ -125,16 +141,32 @@ bool cairn_store_has_committed(const char *dir);
  * one file system. CAIRN_E_NOT_FOUND: there is none. */
 cairn_status cairn_store_adopt(const char *dir, const char *run, const char *from, cairn_error *error);
 
-/* The largest snapshot number in dir, committed or not; 0 when there is none. */
+/* The largest snapshot number that was used in dir, committed or not, also if its files are gone; 0: none was. */
 cairn_status cairn_store_latest(const char *dir, uint64_t *number, cairn_error *error);
+/* This number is used, and is the largest. Best effort. */
+void cairn_store_note_number(const char *dir, uint64_t number);
 
 /* Keep the newest `keep` (>= 1) usable snapshots of run (checked to `depth`) and remove all older ones; and damaged
  * ones, uncommitted leftovers and those of other runs when they are older than the newest usable one. If none is
  * usable nothing is removed. A snapshot is uncommitted first (its record is removed, the folder synced) and then
  * emptied, so that a crash in between leaves no half snapshot that looks committed. Only files that Cairn wrote are
- * removed. removed/removed_count: numbers, malloc'ed; may be NULL. */
+ * removed, and neither a newer format nor run.json's `previous`. Unreadable ones, and complete ones without a record, stay until `keep` newer ones are usable.
+ * removed/removed_count: numbers, malloc'ed; may be NULL. */
 cairn_status cairn_store_prune(const char *dir, const char *run, uint32_t keep, cairn_depth depth, uint64_t **removed,
                                size_t *removed_count, cairn_error *error);
+
+/* Free space for a snapshot that did not fit. Only numbers below `failed` are considered. Uncommitted leftovers go if
+ * there are any, since the caller has rebuilt every record that it can; else the oldest snapshot goes. Snapshot `needed`
+ * always stays; if it is 0, or no longer usable, the newest usable one of any run does. */
+typedef struct cairn_space {
+    uint64_t failed, needed;
+    uint64_t busy;    /* is being written, and stays; 0: none is */
+    bool freed;       /* out: something was removed */
+    uint64_t removed; /* out: the snapshot that gave way; 0: none */
+    uint64_t kept;    /* out: the one that must stay; 0: there is none */
+    uint32_t left;    /* out: snapshots that remain */
+} cairn_space;
+cairn_status cairn_store_free_space(const char *dir, cairn_space *space, cairn_error *error);
 
 /* DIR/run.json: what `cairn run` (or the first process under plain mpirun) notes of a run. */
 typedef struct cairn_run_record {
@@ -145,9 +177,15 @@ typedef struct cairn_run_record {
     char **arguments;            /* owned; the job's command line */
     char *local;                 /* owned; the folder on each host for local snapshots; NULL: there are none */
     char input[33], program[33]; /* XXH3-128 in hex of standard input and of the program; "": not known */
+    uint64_t previous; /* the last snapshot of the finished run before this one, which is not pruned; 0: none */
 } cairn_run_record;
 /* CAIRN_E_NOT_FOUND when there is none; CAIRN_E_CORRUPT names the fault. Free with cairn_run_record_free. */
 cairn_status cairn_run_record_read(const char *dir, cairn_run_record **out, cairn_error *error);
+/* For a new run in dir after the run `old`: the snapshot to keep (old's newest if it finished, else the one that old
+ * kept); 0: none. */
+uint64_t cairn_run_record_previous(const char *dir, const cairn_run_record *old);
+/* Make snapshot `number` of an earlier run in dir the one that `run` begins with. */
+cairn_status cairn_store_adopt_here(const char *dir, const char *run, uint64_t number, cairn_error *error);
 /* Durably, by rename. Makes dir. */
 cairn_status cairn_run_record_write(const char *dir, const cairn_run_record *record, cairn_error *error);
 void cairn_run_record_free(cairn_run_record *record);

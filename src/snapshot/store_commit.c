@@ -246,7 +246,8 @@ static cairn_status put_record_head(cairn_sealed_writer *writer, const cairn_com
         (status = cairn_put_u64(writer, root, "step", commit->step, error)) != CAIRN_OK) {
         return status;
     }
-    return cairn_put_text(writer, root, "committed", committed, error);
+    return cairn_put_text(writer, root, "committed", commit->committed[0] != '\0' ? commit->committed : committed,
+                          error);
 }
 
 /* A list of texts as one dataset: each as long as the longest, ended by zeros. */
@@ -415,14 +416,7 @@ bool cairn_store_is_proposed(const char *dir, uint64_t number)
 
 static cairn_status seal_of(const char *path, cairn_part_seal *seal, cairn_error *error)
 {
-    int fd = -1;
-    cairn_status status = cairn_seal_open(&fd, path, error);
-
-    if (status == CAIRN_OK) {
-        status = cairn_seal_read(fd, path, CAIRN_SEALED_SNAPSHOT, seal, error);
-        (void)close(fd);
-    }
-    return status;
+    return cairn_store_file_seal(path, CAIRN_SEALED_SNAPSHOT, seal, error);
 }
 
 cairn_status cairn_store_seal(const char *dir, uint64_t number, cairn_part_seal *seal, cairn_error *error)
@@ -449,8 +443,8 @@ cairn_status cairn_store_confirm(const char *dir, uint64_t number, const cairn_p
 
     cairn_store_record_path(record, sizeof record, dir, number);
     there = seal_of(record, &found, error);
-    if (there == CAIRN_OK && same_seal(&found, seal)) {
-        return CAIRN_OK;
+    if (there == CAIRN_E_VERSION || (there == CAIRN_OK && same_seal(&found, seal))) {
+        return there;
     }
     proposed_path(proposed, sizeof proposed, dir, number);
     status = seal_of(proposed, &found, error);

@@ -60,13 +60,23 @@ void cairn_balance_take(cairn_balance *balance, const cairn_part *part)
     }
 }
 
+uint32_t cairn_balance_first_open(const cairn_balance *balance)
+{
+    uint32_t process = 0;
+
+    while (process < balance->count && balance->open[process] == 0) {
+        process++;
+    }
+    return process;
+}
+
 void cairn_balance_guard(const cairn_balance *balance, uint64_t snapshot)
 {
-    for (uint32_t i = 0; i < balance->count; i++) {
-        if (balance->open[i] != 0) {
-            cairn_broken("snapshot %" PRIu64 " is no consistent cut: what process %" PRIu32
-                         " had sent is not what the others have got of it",
-                         snapshot, i);
-        }
+    const uint32_t process = cairn_balance_first_open(balance);
+
+    if (process < balance->count) {
+        cairn_broken("snapshot %" PRIu64 " is no consistent cut: what process %" PRIu32
+                     " had sent is not what the others have got of it",
+                     snapshot, process);
     }
 }

@@ -2,7 +2,7 @@
  * log can say, and the parts of other hosts nobody sees from here. */
 #include "base/durable.h"
 #include "sealed/seal.h"
-#include "snapshot/store.h"
+#include "snapshot/store_files.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -208,8 +208,12 @@ static cairn_status empty(const char *path, cairn_local_freed *freed, cairn_erro
     struct dirent *one;
     struct stat found;
     cairn_status status = CAIRN_OK;
-    DIR *folder = opendir(path);
+    DIR *folder;
 
+    if (cairn_store_holds_newer(path, NULL)) {
+        return CAIRN_OK;
+    }
+    folder = opendir(path);
     if (folder == NULL) {
         return errno == ENOENT ? CAIRN_OK : cairn_fail_errno(error, errno, path, "open");
     }

@@ -49,6 +49,9 @@ cairn_status cairn_store_remove(const char *dir, uint64_t number, bool *any, cai
 
     *any = false;
     cairn_store_snapshot_path(path, sizeof path, dir, number);
+    if (cairn_store_holds_newer(path, error)) {
+        return CAIRN_E_VERSION;
+    }
     folder = opendir(path);
     if (folder == NULL) {
         return errno == ENOENT ? CAIRN_OK : cairn_fail_errno(error, errno, path, "open the folder");
@@ -75,15 +78,17 @@ cairn_status cairn_store_remove(const char *dir, uint64_t number, bool *any, cai
 
 /* May this one go, given how many usable ones are newer? What cannot be judged stays until `keep` newer ones can be
  * used. */
-static bool may_go(cairn_use use, uint32_t usable, uint32_t keep)
+static bool may_go(const char *dir, const cairn_entry *entry, uint32_t usable, uint32_t keep)
 {
-    switch (use) {
+    switch (entry->use) {
     case CAIRN_USE_NEWER:
         return false;
     case CAIRN_USE_YES:
     case CAIRN_USE_UNREADABLE:
         return usable >= keep;
     case CAIRN_USE_UNCOMMITTED:
+        /* A proposed record that was chosen gets its name before a later snapshot is taken. */
+        return usable >= (entry->undecided && !cairn_store_is_proposed(dir, entry->number) ? keep : 1);
     case CAIRN_USE_DAMAGED:
     case CAIRN_USE_OTHER_RUN:
         break;
@@ -91,9 +96,19 @@ static bool may_go(cairn_use use, uint32_t usable, uint32_t keep)
     return usable > 0;
 }
 
+static uint64_t previous_of(const char *dir)
+{
+    cairn_run_record *record = NULL;
+    uint64_t previous = cairn_run_record_read(dir, &record, NULL) == CAIRN_OK ? record->previous : 0;
+
+    cairn_run_record_free(record);
+    return previous;
+}
+
 cairn_status cairn_store_prune(const char *dir, const char *run, uint32_t keep, cairn_depth depth, uint64_t **removed,
                                size_t *removed_count, cairn_error *error)
 {
+    const uint64_t previous = previous_of(dir);
     uint64_t *numbers = NULL;
     uint64_t *gone = NULL;
     size_t count = 0;
@@ -122,12 +137,13 @@ cairn_status cairn_store_prune(const char *dir, const char *run, uint32_t keep, 
 
             cairn_store_examine(dir, numbers[i], run, depth, &entry);
             cairn_store_free(entry.commit);
-            if (!may_go(entry.use, usable, keep)) {
+            if (!may_go(dir, &entry, usable, keep)) {
                 usable += entry.use == CAIRN_USE_YES;
                 continue;
             }
         }
-        status = cairn_store_remove(dir, numbers[i], &any, error);
+        status = numbers[i] == previous ? CAIRN_OK : cairn_store_remove(dir, numbers[i], &any, error);
+        status = status == CAIRN_E_VERSION ? CAIRN_OK : status;
         if (any) {
             gone[gone_count++] = numbers[i];
         }
@@ -141,5 +157,65 @@ cairn_status cairn_store_prune(const char *dir, const char *run, uint32_t keep, 
     } else {
         free(gone);
     }
+    return status;
+}
+
+/* ---------------------------------------------------------------- a full disk */
+
+/* Entries are newest first. */
+static uint64_t choose_kept(const cairn_entry *entries, size_t count, uint64_t needed)
+{
+    uint64_t newest = 0;
+
+    for (size_t i = 0; i < count; i++) {
+        if (entries[i].use == CAIRN_USE_YES && entries[i].number == needed) {
+            return needed;
+        }
+        newest = newest == 0 && entries[i].use == CAIRN_USE_YES ? entries[i].number : newest;
+    }
+    return newest;
+}
+
+static cairn_status give_way(const char *dir, const cairn_entry *entries, size_t count, cairn_space *space,
+                             cairn_error *error)
+{
+    uint64_t oldest = 0;
+    cairn_status status = CAIRN_OK;
+    bool any = false;
+
+    for (size_t i = 0; i < count && status == CAIRN_OK; i++) {
+        const cairn_entry *entry = &entries[i];
+
+        if (entry->number >= space->failed || entry->number == space->busy || entry->use == CAIRN_USE_NEWER) {
+            continue;
+        }
+        if (entry->use != CAIRN_USE_UNCOMMITTED) {
+            space->left++;
+            oldest = entry->number != space->kept ? entry->number : oldest;
+        } else if (entry->bytes > 0 && (space->kept != 0 || !entry->undecided)) {
+            status = cairn_store_remove(dir, entry->number, &any, error);
+            space->freed = space->freed || any;
+        }
+    }
+    if (status == CAIRN_OK && !space->freed && space->kept != 0 && oldest != 0) {
+        status = cairn_store_remove(dir, oldest, &space->freed, error);
+        space->removed = space->freed ? oldest : 0;
+        space->left -= space->freed;
+    }
+    return status;
+}
+
+cairn_status cairn_store_free_space(const char *dir, cairn_space *space, cairn_error *error)
+{
+    cairn_entry *entries = NULL;
+    size_t count = 0;
+    cairn_status status = cairn_store_list(dir, NULL, CAIRN_DEPTH_SEALS, &entries, &count, error);
+
+    *space = (cairn_space){.failed = space->failed, .needed = space->needed, .busy = space->busy};
+    if (status == CAIRN_OK) {
+        space->kept = choose_kept(entries, count, space->needed);
+        status = give_way(dir, entries, count, space, error);
+    }
+    cairn_store_list_free(entries, count);
     return status;
 }

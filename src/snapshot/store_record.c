@@ -1,4 +1,5 @@
 /* Reading a commit record without trust. */
+#include "base/format.h"
 #include "sealed/sealed.h"
 #include "snapshot/store_files.h"
 
@@ -41,8 +42,8 @@ static cairn_status get_record_head(const cairn_sealed_reader *reader, cairn_com
         return status;
     }
     if (format != CAIRN_FORMAT) {
-        return cairn_fail(error, CAIRN_E_VERSION, "%s: format %" PRIu32 "; this Cairn reads format %d", reader->path,
-                          format, CAIRN_FORMAT);
+        return format == 0 ? cairn_fail(error, CAIRN_E_CORRUPT, "%s: there is no format 0", reader->path)
+                           : cairn_format_check(reader->path, format, CAIRN_FORMAT, error);
     }
     if ((status = cairn_get_text(reader, root, "job", commit->job, sizeof commit->job, error)) != CAIRN_OK ||
         (status = cairn_get_text(reader, root, "run", commit->run, sizeof commit->run, error)) != CAIRN_OK ||

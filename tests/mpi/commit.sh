@@ -208,7 +208,7 @@ theirs=$(next_of "$newest")
 echo "- a record that was chosen, and is removed or damaged"
 fresh
 rm "$dir/snapshots/$newest/snapshot.h5"
-goes_on "removed" "$older"
+goes_on "removed" "$newest"
 fresh
 truncate -s 700 "$dir/snapshots/$newest/snapshot.h5"
 goes_on "damaged" "$older"

@@ -160,7 +160,7 @@ static void other_versions(void)
     sample_save(part_path, data, bytes);
     CU_ASSERT_EQUAL(open_part(part_path, NULL, &error), CAIRN_E_VERSION);
     CU_ASSERT_PTR_NOT_NULL(strstr(error.text, "format 2"));
-    CU_ASSERT_EQUAL(use_of(CAIRN_DEPTH_FULL, why), CAIRN_USE_DAMAGED);
+    CU_ASSERT_EQUAL(use_of(CAIRN_DEPTH_FULL, why), CAIRN_USE_NEWER);
     free(data);
     end();
 }

@@ -304,8 +304,9 @@ static void prune_keeps_what_it_must(void)
     prune_case("1y 2d 3d 4d", 1, "1234"); /* the only good one is the oldest: nothing newer is judged old */
     prune_case("1y 2y 3d", 1, "23");
     prune_case("1y 2d 3y 4u 5e", 2, "1345");
-    prune_case("1d 2d 3u 4e", 1, "1234"); /* none is usable: nothing is removed */
-    prune_case("1u 2e 3d 4r 5y", 2, "5");
+    prune_case("1d 2d 3u 4e", 1, "1234");  /* none is usable: nothing is removed */
+    prune_case("1u 2e 3d 4r 5y", 2, "15"); /* all its parts are there: the log may have chosen it */
+    prune_case("1u 2y 3y", 2, "23");
     prune_case("1o 2o 3u", 1, "123");
     prune_case("1o 2y 3o 4y", 2, "24");
     prune_case("1y 2o 3y 4y 5o", 2, "345");

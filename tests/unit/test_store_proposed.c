@@ -236,6 +236,9 @@ static void propose_refused(void)
     (void)strcat(path, ".tmp");
     CU_ASSERT_FALSE(sample_exists(path));
     CU_ASSERT_FALSE(cairn_store_is_proposed(dir, 7));
+    CU_ASSERT_TRUE(cairn_store_has_committed(dir)); /* all parts are there, and the record may be lost */
+    cairn_store_part_path(path, sizeof path, dir, 7, 1);
+    CU_ASSERT_EQUAL(unlink(path), 0);
     CU_ASSERT_FALSE(cairn_store_has_committed(dir));
     end();
 }

@@ -13,6 +13,7 @@ cairn_status cairn_checkpoint_new(cairn_process *p)
     if (own == NULL || (own->reports = calloc(p->count, sizeof *own->reports)) == NULL) {
         return CAIRN_E_NOMEM;
     }
+    (void)pthread_mutex_init(&own->reserve.mutex, NULL);
     if (p->vector != NULL) {
         own->report_vectors = calloc((size_t)p->count * p->count, sizeof *own->report_vectors);
         return own->report_vectors == NULL ? CAIRN_E_NOMEM : CAIRN_OK;
@@ -133,20 +134,14 @@ void cairn_checkpoint_free(cairn_process *p)
     }
     cairn_part_free(p);
     cairn_cuts_free(p);
-    while (own->regions != NULL) {
-        cairn_region *next = own->regions->next;
-
-        free(own->regions);
-        own->regions = next;
-    }
+    cairn_regions_free(p);
     free(own->reports);
     free(own->report_vectors);
-    free(own->chosen);
+    cairn_commit_forget_chosen(p);
     free(own->results.items);
     free(own->core);
     own->reports = NULL;
     own->report_vectors = NULL;
-    own->chosen = NULL;
     own->results = (core_results){0};
     own->core = NULL;
 }

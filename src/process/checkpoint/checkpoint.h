@@ -115,6 +115,8 @@ cairn_status cairn_restore_cut(cairn_process *p, const cut *c, cairn_restored *o
 bool cairn_restore_begins(cairn_process *p);
 /* The newest snapshot that all can use, if there is one, and snapshots from then on. Collective. */
 cairn_status cairn_restore_newest(cairn_process *p, cairn_restored *out);
+/* The largest snapshot number of earlier launches, as far as cairn_restore_newest found it in the log. */
+uint64_t cairn_checkpoint_before(const cairn_process *p);
 /* Room for the first cuts, touched, before a snapshot needs it. */
 void cairn_prepare_cuts(cairn_process *p);
 

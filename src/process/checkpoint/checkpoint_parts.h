@@ -1,6 +1,7 @@
 /* What only the files of checkpoint/ know. A file calls only those above it.
  *
  *   protect.c      what the job protects
+ *   absence.c      warnings about a process that comes to no safe point
  *   results.c      results of what was begun, for core.c
  *   cut.c          memory for what is recorded
  *   local.c        parts in a folder on the host of their process
@@ -31,7 +32,11 @@
 #include "snapshot/store.h"
 
 struct cairn_region {
-    struct cairn_region *next;
+    struct cairn_region *next, *previous; /* in the order of protecting, or of dropping */
+    struct cairn_region *next_in_bucket;
+    bool initial;              /* protected like this when cairn_restore was called, as the next launch will */
+    bool dropped;              /* an initial one that is remembered for its layout only */
+    const cairn_state *stored; /* restore.c: its state in the cut that is being loaded */
     cairn_process *process;
     cairn_state state;
     void *data;
@@ -39,6 +44,30 @@ struct cairn_region {
     cairn_load load;
     void *context;
 };
+
+/* protect.c: regions by name, and what is known of them as a whole. */
+typedef struct region_index {
+    cairn_region **buckets;
+    size_t bucket_count, entries; /* with the dropped ones */
+    cairn_region *dropped;        /* initial regions that are no longer protected */
+    size_t count, array_bytes;    /* of the protected ones */
+    bool warned;                  /* that they differ from the initial ones */
+} region_index;
+
+/* absence.c */
+typedef struct absence {
+    uint32_t abandoned;   /* attempts in a row that this process has abandoned for a held message */
+    bool since_abandoned; /* it has come to no safe point since the last of them */
+    double awaited_since; /* a snapshot has been waiting for this process; 0: none does */
+    bool warned;
+} absence;
+
+/* cut.c: cuts that the writer allocates ahead of the first snapshot. */
+typedef struct cut_reserve {
+    pthread_mutex_t mutex; /* held while one is allocated */
+    uint32_t wanted;       /* still to be allocated */
+    cut *ready;
+} cut_reserve;
 
 /* Behind the cl_message of a PART: what the coordinator needs for the commit record. With vector
  * clocks the vector follows. */
@@ -48,6 +77,21 @@ typedef struct part_report {
     double blocked, writer_cpu; /* seconds */
     double recorded_at;         /* not comparable between hosts */
 } part_report;
+
+/* What the log says of a snapshot in DIR: the value of its key. */
+typedef struct commit_value {
+    cairn_part_seal seal;      /* of its commit record */
+    uint64_t parts_digest;     /* 0: not known, since release 0.1 chose it */
+    char run[CAIRN_RUN_BYTES]; /* "": the same */
+} commit_value;
+
+typedef struct chosen_snapshot {
+    uint64_t number;
+    commit_value value;
+    bool foreign;  /* of another run */
+    bool replaced; /* DIR has another record of this number */
+    char *lost;    /* its record is missing, and why that cannot be written again; or NULL */
+} chosen_snapshot;
 
 /* A commit record on its way into DIR: for the writer. */
 typedef struct commit_task {
@@ -91,6 +135,7 @@ typedef struct flushing {
 typedef enum result_kind {
     RESULT_PART,     /* this process's part is where it belongs     */
     RESULT_COMMIT,   /* the snapshot is committed                   */
+    RESULT_NO_SPACE, /* the part or the record did not fit on the disk */
     RESULT_FLUSH,    /* a local one is committed in DIR, too        */
     RESULT_UNDECIDED /* nobody can say whether one was committed    */
 } result_kind;
@@ -120,19 +165,25 @@ typedef struct checkpoint {
     bool can_snapshot;
     /* Whether the open attempt counts will be known after a restart only: no more snapshots. */
     bool undecided;
-    cairn_region *regions;
+    cairn_region *regions; /* the first one's `previous` is the last */
+    region_index index;
+    absence absence;
     cut *cut;  /* of the attempt that is under way */
     cut *kept; /* recover: of the newest committed snapshot */
     cut *free_cuts;
+    cut *abandoned; /* the newest one that is of no use, while the writer still has it */
+    cut_reserve reserve;
     atomic_uint_least64_t rests_until; /* parts are not written before that: cairn_now_us() */
     cairn_unfreed unfreed;             /* the part of attempt `voided`, until all go on */
     uint64_t voided;
     cairn_snapshot_stats stats;
     bool restored_once;
 
-    uint64_t *chosen; /* coordinator: the snapshots that the log has chosen, as of the launch */
+    chosen_snapshot *chosen; /* coordinator: the snapshots that the log has chosen, as of the launch */
     size_t chosen_count;
-    part_report *reports; /* coordinator: [count] of the attempt that is under way */
+    uint64_t before;        /* the largest number that the log had at the launch */
+    uint64_t newest_shared; /* in DIR, and committed or loaded by this launch; 0: none */
+    part_report *reports;   /* coordinator: [count] of the attempt that is under way */
     uint64_t *report_vectors;
     uint32_t keep; /* committed snapshots */
 
@@ -155,6 +206,19 @@ typedef struct checkpoint {
     double term_at;      /* SIGTERM came; 0: it did not     */
     bool restore_missed; /* said that without cairn_restore there are no snapshots */
 } checkpoint;
+
+/* --- protect.c --- */
+cairn_region *cairn_region_find(const cairn_process *p, const char *name); /* NULL: not protected */
+/* A stored state can be loaded into one that is protected like this, on as many processes. */
+bool cairn_same_layout(const cairn_state *a, const cairn_state *b);
+/* Warns, once, if the next launch will not be able to load what is protected now. */
+void cairn_regions_check(cairn_process *p, uint64_t attempt);
+void cairn_regions_free(cairn_process *p);
+
+/* --- absence.c --- */
+/* This process has abandoned the attempt, since it waits for a held message. */
+void cairn_absence_abandoned(cairn_process *p, uint64_t attempt);
+void cairn_absence_drive(cairn_process *p, double now);
 
 /* --- results.c --- */
 void cairn_result_put(cairn_process *p, result_kind kind, uint64_t number, bool done);
@@ -203,19 +267,23 @@ void cairn_commit_begin(cairn_process *p, uint64_t attempt, uint64_t step);
 commit_task *cairn_commit_task(cairn_process *p, uint64_t attempt, uint64_t step);
 void cairn_commit_task_free(commit_task *t);
 void cairn_commit_prune(cairn_process *p); /* committed snapshots but for the newest */
-/* The number follows. The value is the seal of the snapshot's record. */
+/* A snapshot did not fit into DIR: remove the oldest one, if another remains. */
+void cairn_commit_free_space(cairn_process *p, uint64_t failed);
+/* The number follows. */
 #define CAIRN_SNAPSHOT_KEYS "cairn/snapshot/"
-bool cairn_commit_read_seal(const cairn_kv *kv, cairn_part_seal *seal);
-/* Have this seal chosen. The answer says whether it was. */
-cairn_status cairn_commit_propose(cairn_process *p, uint64_t number, const cairn_part_seal *seal, cairn_asked asked,
-                                  void *context);
+bool cairn_commit_read_value(const cairn_kv *kv, commit_value *value);
+/* Have this record chosen, unless one of this number was; with `replace`, even then. The answer says
+ * whether it was. */
+cairn_status cairn_commit_propose(cairn_process *p, uint64_t number, const commit_value *value, bool replace,
+                                  cairn_asked asked, void *context);
 
 /* --- reconcile.c --- */
 /* Process 0, before a snapshot is chosen to restart from: records and log are made to say the
  * same. */
 cairn_status cairn_commit_reconcile(cairn_process *p, cairn_error *error);
-/* The log has chosen it (known after reconcile). */
-bool cairn_commit_chosen(const cairn_process *p, uint64_t number);
+/* What the log says of this number (known after reconcile); NULL: nothing. */
+const chosen_snapshot *cairn_commit_chosen(const cairn_process *p, uint64_t number);
+void cairn_commit_forget_chosen(cairn_process *p);
 
 /* --- signals.c --- */
 cairn_status cairn_signals_start(cairn_process *p, cairn_error *error);

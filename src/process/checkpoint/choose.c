@@ -11,38 +11,99 @@ typedef struct candidates {
     uint32_t count;
     uint32_t refused; /* committed, of this run or nobody knows of which, and not whole */
     uint64_t status;
-    uint64_t local;       /* number of the newest local one */
-    uint64_t local_bytes; /* of what the log says of it */
+    uint64_t newer_format; /* the newest one, if a newer Cairn wrote it; 0: none */
+    uint64_t latest;       /* the largest number that the log has chosen */
+    uint64_t local;        /* number of the newest local one */
+    uint64_t local_bytes;  /* of what the log says of it */
+    uint64_t missing;      /* this run's newest committed one, if it is no longer in DIR; 0: it is */
 } candidates;
+
+static bool may_be_of_this_run(const cairn_process *p, const cairn_entry *e)
+{
+    const chosen_snapshot *chosen = cairn_commit_chosen(p, e->number);
+
+    if (e->commit != NULL) {
+        return e->use != CAIRN_USE_OTHER_RUN;
+    }
+    return chosen != NULL ? !chosen->foreign : p->incarnation > 0;
+}
+
+/* A snapshot that is older than a candidate is not worth a message. */
+static void refuse(candidates *c, uint64_t number, const char *what, const char *why)
+{
+    c->refused++;
+    if (c->count == 0) {
+        fprintf(stderr, "cairn: snapshot %llu not used: %s%s\n", (unsigned long long)number, what, why);
+    }
+}
+
+static void consider(cairn_process *p, const cairn_entry *e, candidates *c)
+{
+    const chosen_snapshot *chosen = cairn_commit_chosen(p, e->number);
+
+    if (!may_be_of_this_run(p, e)) {
+        return;
+    }
+    if (e->use == CAIRN_USE_YES && p->consensus != NULL && (chosen == NULL || chosen->replaced)) {
+        c->refused++;
+        fprintf(stderr, "cairn: snapshot %llu not used: the processes never chose it\n", (unsigned long long)e->number);
+    } else if (e->use == CAIRN_USE_YES) {
+        if (c->count < sizeof c->numbers / sizeof c->numbers[0]) {
+            c->numbers[c->count++] = e->number;
+        }
+    } else if (e->use != CAIRN_USE_UNCOMMITTED) {
+        refuse(c, e->number, "", e->why);
+        if (e->use == CAIRN_USE_NEWER && c->count == 0 && c->newer_format == 0) {
+            c->newer_format = e->number;
+        }
+    } else if (chosen != NULL && chosen->lost != NULL) {
+        refuse(c, e->number, "its commit record is missing and cannot be rebuilt: ", chosen->lost);
+    } else if (e->undecided && p->consensus == NULL) {
+        refuse(c, e->number, "", "its commit record is missing, and there is no space for a consensus log");
+    }
+}
+
+static void compare_with_log(const cairn_process *p, uint64_t newest_in_dir, candidates *c)
+{
+    for (size_t i = 0; i < p->checkpoint->chosen_count; i++) {
+        const chosen_snapshot *one = &p->checkpoint->chosen[i];
+
+        c->latest = one->number > c->latest ? one->number : c->latest;
+        if (!one->foreign && one->number > newest_in_dir && one->number > c->missing) {
+            c->missing = one->number;
+        }
+    }
+}
 
 static void list_candidates(cairn_process *p, candidates *c)
 {
     cairn_entry *entries = NULL;
     size_t count = 0;
+    uint64_t newest = 0;
 
     c->status = (uint64_t)cairn_commit_reconcile(p, &p->error);
     if (c->status == (uint64_t)CAIRN_OK) {
         c->status = (uint64_t)cairn_store_list(p->dir, p->run, CAIRN_DEPTH_SEALS, &entries, &count, &p->error);
     }
     for (size_t i = 0; i < count; i++) {
-        const cairn_entry *e = &entries[i];
-
-        if (e->use == CAIRN_USE_YES && !cairn_commit_chosen(p, e->number)) {
-            c->refused++;
-            fprintf(stderr, "cairn: snapshot %llu not used: the processes never chose it\n",
-                    (unsigned long long)e->number);
-        } else if (e->use == CAIRN_USE_YES && c->count < sizeof c->numbers / sizeof c->numbers[0]) {
-            c->numbers[c->count++] = e->number;
-        } else if ((e->use == CAIRN_USE_DAMAGED || e->use == CAIRN_USE_UNREADABLE) &&
-                   (p->incarnation > 0 || e->commit != NULL)) { /* else nobody knows whose it is */
-            c->refused++;
-            /* An older one than the one that is taken is nobody's concern now. */
-            if (c->count == 0) {
-                fprintf(stderr, "cairn: snapshot %llu not used: %s\n", (unsigned long long)e->number, e->why);
-            }
-        }
+        consider(p, &entries[i], c);
+        newest = newest == 0 && cairn_commit_chosen(p, entries[i].number) != NULL ? entries[i].number : newest;
     }
     cairn_store_list_free(entries, count);
+    compare_with_log(p, newest, c);
+    if (c->status == (uint64_t)CAIRN_OK && c->missing != 0) {
+        fprintf(stderr, "cairn: snapshot %llu was committed, but is no longer in %s/snapshots\n",
+                (unsigned long long)c->missing, p->dir);
+    }
+}
+
+/* Resuming from an older snapshot would give up the work that is in this one. */
+static cairn_status refuse_newer(cairn_process *p, uint64_t number)
+{
+    return cairn_fail(
+        &p->error, CAIRN_E_VERSION,
+        "%s: snapshot %llu was written by a newer Cairn: resume with that version, or begin a new run: %s", p->dir,
+        (unsigned long long)number, getenv(CAIRN_ENV_RUN) != NULL ? "--start-over" : "use another directory");
 }
 
 static void say_restarted(const cairn_process *p, const opened *o)
@@ -122,6 +183,10 @@ static cairn_status try_snapshot(cairn_process *p, uint64_t number, const char *
     if (agreed != CAIRN_OK) {
         return agreed;
     }
+    if (worst == (uint64_t)CAIRN_E_VERSION && !*final) {
+        *final = true;
+        return refuse_newer(p, number);
+    }
     if (status == CAIRN_OK && worst != (uint64_t)CAIRN_OK) {
         return cairn_fail(&p->error, *final ? (cairn_status)worst : CAIRN_E_CORRUPT,
                           "snapshot %llu cannot be used by another process", (unsigned long long)number);
@@ -152,7 +217,7 @@ static cairn_status try_local(cairn_process *p, const candidates *c, char *value
     return status;
 }
 
-static cairn_status restore(cairn_process *p, cairn_restored *out)
+static cairn_status restore(cairn_process *p, cairn_restored *out, bool *any_committed)
 {
     char *value = NULL;
     candidates c = {0};
@@ -175,6 +240,15 @@ static cairn_status restore(cairn_process *p, cairn_restored *out)
         }
         return (cairn_status)c.status;
     }
+    if (c.newer_format != 0) {
+        free(value);
+        return refuse_newer(p, c.newer_format);
+    }
+    *any_committed = c.missing != 0 || c.local != 0;
+    p->checkpoint->before = c.latest > c.local ? c.latest : c.local;
+    if (c.latest > cairn_checkpoint_latest(p)) {
+        cairn_checkpoint_skip(p, c.latest);
+    }
     if (c.local != 0) {
         status = try_local(p, &c, value, out, &final);
         free(value);
@@ -184,6 +258,7 @@ static cairn_status restore(cairn_process *p, cairn_restored *out)
     }
     for (uint32_t i = 0; i < c.count; i++) {
         status = try_snapshot(p, c.numbers[i], NULL, out, &final);
+        p->checkpoint->newest_shared = status == CAIRN_OK ? c.numbers[i] : 0;
         if (status == CAIRN_OK || final) {
             return status;
         }
@@ -197,6 +272,11 @@ static cairn_status restore(cairn_process *p, cairn_restored *out)
     return CAIRN_OK;
 }
 
+uint64_t cairn_checkpoint_before(const cairn_process *p)
+{
+    return p->checkpoint->before;
+}
+
 bool cairn_restore_begins(cairn_process *p)
 {
     bool first = !p->checkpoint->restored_once;
@@ -208,7 +288,8 @@ bool cairn_restore_begins(cairn_process *p)
 cairn_status cairn_restore_newest(cairn_process *p, cairn_restored *out)
 {
     checkpoint *own = p->checkpoint;
-    cairn_status status = restore(p, out);
+    bool any_committed = false;
+    cairn_status status = restore(p, out, &any_committed);
 
     if (status != CAIRN_OK) {
         return status;
@@ -218,8 +299,9 @@ cairn_status cairn_restore_newest(cairn_process *p, cairn_restored *out)
     } else if (p->incarnation > 0 && p->self == COORDINATOR && own->regions != NULL) {
         const char *reason = getenv(CAIRN_ENV_REASON);
 
-        fprintf(stderr, "cairn: no snapshot was committed yet: starting from the beginning%s%s\n",
-                reason == NULL || *reason == '\0' ? "" : ": ", reason == NULL ? "" : reason);
+        fprintf(stderr, "cairn: no snapshot %s: starting from the beginning%s%s\n",
+                any_committed ? "is left" : "was committed yet", reason == NULL || *reason == '\0' ? "" : ": ",
+                reason == NULL ? "" : reason);
     }
     cairn_schedule_begin(p);
     if (p->recover && own->interval >= 0.0 && !(out->restored && out->old_count == p->count)) {

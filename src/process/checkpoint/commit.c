@@ -6,6 +6,9 @@
  * looks. If it dies after, the record gets its name when the job is restarted. Either way all
  * agree: a restart asks the log (reconcile.c).
  *
+ * The value is "BYTES XXH3 PARTS RUN": the seal, a digest of the parts' seals, and the run. The
+ * last two let a restart write a lost record again; release 0.1 neither writes nor reads them.
+ *
  * With recovery in place each commit also changes the key "cairn/shared/RUN/LAUNCH". A view
  * compares it, so none is chosen that misses a snapshot (recover/view.c). */
 #include "process/checkpoint/checkpoint_parts.h"
@@ -19,26 +22,33 @@ static void key_of(char key[64], uint64_t number)
     (void)snprintf(key, 64, CAIRN_SNAPSHOT_KEYS "%06" PRIu64, number);
 }
 
-static size_t seal_text(char text[80], const cairn_part_seal *seal)
+#define VALUE_BYTES 96
+
+static size_t value_text(char text[VALUE_BYTES], const commit_value *value)
 {
     char digest[CAIRN_DIGEST_TEXT_BYTES];
 
-    cairn_digest_print(seal->digest, digest);
-    return (size_t)snprintf(text, 80, "%" PRIu64 " %s", seal->bytes, digest);
+    cairn_digest_print(value->seal.digest, digest);
+    return (size_t)snprintf(text, VALUE_BYTES, "%" PRIu64 " %s %016" PRIx64 " %s", value->seal.bytes, digest,
+                            value->parts_digest, value->run);
 }
 
-bool cairn_commit_read_seal(const cairn_kv *kv, cairn_part_seal *seal)
+bool cairn_commit_read_value(const cairn_kv *kv, commit_value *value)
 {
-    char text[80];
+    char text[VALUE_BYTES] = "";
     char *end;
 
     if (kv->bytes >= sizeof text) {
         return false;
     }
     memcpy(text, kv->value, kv->bytes);
-    text[kv->bytes] = '\0';
-    seal->bytes = strtoull(text, &end, 10);
-    return *end == ' ' && cairn_digest_parse(end + 1, &seal->digest);
+    *value = (commit_value){.seal.bytes = strtoull(text, &end, 10)};
+    if (*end != ' ' || !cairn_digest_parse(end + 1, &value->seal.digest)) {
+        return false;
+    }
+    value->parts_digest = strtoull(end + CAIRN_DIGEST_TEXT_BYTES, &end, 16);
+    (void)snprintf(value->run, sizeof value->run, "%.16s", *end == ' ' ? end + 1 : "");
+    return true;
 }
 
 /* ---------------------------------------------------------------- the commit record */
@@ -178,7 +188,7 @@ static void chosen(void *context, const cairn_response *response)
     choice *c = context;
     cairn_process *p = c->process;
     const bool is_taken = response->kv_count == 1 && response->kvs[0].key != NULL;
-    cairn_part_seal other;
+    commit_value other;
 
     if (response->status != CAIRN_OK && c->incarnation != p->incarnation) {
         free(c); /* of before a recovery: what was chosen is in the log */
@@ -186,8 +196,9 @@ static void chosen(void *context, const cairn_response *response)
     }
     if (response->status != CAIRN_OK) {
         undecided(p, c->number, response->text[0] != '\0' ? response->text : cairn_status_text(response->status));
-    } else if (response->held || (is_taken && cairn_commit_read_seal(&response->kvs[0], &other) &&
-                                  other.bytes == c->seal.bytes && cairn_digest_equal(other.digest, c->seal.digest))) {
+    } else if (response->held ||
+               (is_taken && cairn_commit_read_value(&response->kvs[0], &other) && other.seal.bytes == c->seal.bytes &&
+                cairn_digest_equal(other.seal.digest, c->seal.digest))) {
         confirm(p, c); /* chosen now, or by the same proposal that was sent twice */
     } else if (is_taken && c->incarnation == p->incarnation) {
         fprintf(stderr, "cairn: snapshot %" PRIu64 " not committed: another one of this number was chosen before\n",
@@ -210,26 +221,28 @@ uint64_t cairn_commit_key(cairn_process *p, char key[CAIRN_LOST_KEY_BYTES])
     return response.kvs[0].modified;
 }
 
-cairn_status cairn_commit_propose(cairn_process *p, uint64_t number, const cairn_part_seal *seal, cairn_asked asked,
-                                  void *context)
+cairn_status cairn_commit_propose(cairn_process *p, uint64_t number, const commit_value *value, bool replace,
+                                  cairn_asked asked, void *context)
 {
     char key[64];
-    char value[80];
-    size_t bytes = seal_text(value, seal);
+    char text[VALUE_BYTES];
+    size_t bytes = value_text(text, value);
     char view[CAIRN_LOST_KEY_BYTES];
     uint64_t view_revision = cairn_view_key(p, view);
     /* What was recorded before a recovery is not committed after it. */
     cairn_compare compares[2] = {{.kind = CAIRN_COMPARE_CREATED, .key = key, .number = 0},
                                  {.kind = CAIRN_COMPARE_MODIFIED, .key = view, .number = view_revision}};
     char latest[CAIRN_LOST_KEY_BYTES];
-    cairn_do puts[2] = {{.kind = CAIRN_DO_PUT, .key = key, .value = value, .bytes = bytes},
+    cairn_do puts[2] = {{.kind = CAIRN_DO_PUT, .key = key, .value = text, .bytes = bytes},
                         {.kind = CAIRN_DO_PUT, .key = latest, .value = ""}};
     cairn_do get = {.kind = CAIRN_DO_GET, .key = key};
     cairn_question request = {.op = CAIRN_OP_TXN,
                               .flags = CAIRN_REQUEST_REPEAT,
                               .key = "",
                               .txn = {.compares = compares,
-                                      .compare_count = p->recover ? 2 : 1,
+                                      .compare_count = replace      ? 0
+                                                       : p->recover ? 2
+                                                                    : 1,
                                       .then = puts,
                                       .then_count = p->recover ? 2 : 1,
                                       .otherwise = &get,
@@ -263,15 +276,22 @@ static void record_written(cairn_process *p, cairn_task *base)
     if (stale) {
         status = CAIRN_OK;
     } else if (status == CAIRN_OK) {
+        commit_value value = {.seal = t->seal, .parts_digest = cairn_store_parts_digest(&t->commit)};
+
+        memcpy(value.run, p->run, sizeof value.run);
         *c = (choice){
             .process = p, .incarnation = p->incarnation, .number = t->attempt, .seal = t->seal, .flush = t->flush};
-        status = cairn_commit_propose(p, t->attempt, &t->seal, chosen, c);
+        status = cairn_commit_propose(p, t->attempt, &value, false, chosen, c);
     }
     if (status != CAIRN_OK) {
         fprintf(stderr, "cairn: snapshot %" PRIu64 " not committed: %s\n", t->attempt,
                 base->error.text[0] != '\0' ? base->error.text : cairn_status_text(status));
         free(c);
-        ended(p, t->attempt, t->flush, false);
+        if (status == CAIRN_E_FULL && !t->flush) {
+            cairn_result_put(p, RESULT_NO_SPACE, t->attempt, false);
+        } else {
+            ended(p, t->attempt, t->flush, false);
+        }
     }
     free((void *)(uintptr_t)t->commit.parts);
     free((void *)(uintptr_t)t->commit.lamport);
@@ -289,6 +309,9 @@ static void record_named(cairn_process *p, cairn_task *base)
     if (!t->flush) {
         note_cost(p);
     }
+    if (base->status == CAIRN_OK && t->attempt > p->checkpoint->newest_shared) {
+        p->checkpoint->newest_shared = t->attempt;
+    }
     ended(p, t->attempt, t->flush, true);
 }
 
@@ -298,8 +321,22 @@ static void forgotten(void *context, const cairn_response *response)
     (void)response;
 }
 
+/* A key too many does no harm, so nobody waits for this. */
+static void forget_key(cairn_process *p, uint64_t number)
+{
+    char key[64];
+    cairn_do gone = {.kind = CAIRN_DO_DELETE, .key = key};
+    cairn_question request = {
+        .op = CAIRN_OP_TXN, .flags = CAIRN_REQUEST_REPEAT, .key = "", .txn = {.then = &gone, .then_count = 1}};
+    uint64_t tag;
+
+    key_of(key, number);
+    (void)cairn_consensus_ask(p, &request, forgotten, NULL, &tag);
+}
+
 typedef struct prune_task {
-    cairn_task base;   /* first */
+    cairn_task base; /* first */
+    uint32_t keep;
     uint64_t *removed; /* the snapshots that went, malloc'ed */
     size_t removed_count;
 } prune_task;
@@ -308,8 +345,8 @@ static void prune(cairn_process *p, cairn_task *base)
 {
     prune_task *t = (prune_task *)base;
 
-    base->status = cairn_store_prune(p->dir, p->run, p->checkpoint->keep, CAIRN_DEPTH_SEALS, &t->removed,
-                                     &t->removed_count, &base->error);
+    base->status =
+        cairn_store_prune(p->dir, p->run, t->keep, CAIRN_DEPTH_SEALS, &t->removed, &t->removed_count, &base->error);
 }
 
 static void pruned(cairn_process *p, cairn_task *base)
@@ -320,15 +357,7 @@ static void pruned(cairn_process *p, cairn_task *base)
         fprintf(stderr, "cairn: old snapshots not removed: %s\n", base->error.text);
     }
     for (size_t i = 0; i < t->removed_count; i++) {
-        char key[64];
-        cairn_do gone = {.kind = CAIRN_DO_DELETE, .key = key};
-        cairn_question request = {
-            .op = CAIRN_OP_TXN, .flags = CAIRN_REQUEST_REPEAT, .key = "", .txn = {.then = &gone, .then_count = 1}};
-        uint64_t tag;
-
-        key_of(key, t->removed[i]);
-        /* A key too many does no harm. */
-        (void)cairn_consensus_ask(p, &request, forgotten, NULL, &tag);
+        forget_key(p, t->removed[i]);
     }
     free(t->removed);
 }
@@ -339,6 +368,59 @@ void cairn_commit_prune(cairn_process *p)
 
     if (t != NULL) {
         t->base = (cairn_task){.work = prune, .done = pruned};
+        t->keep = p->checkpoint->keep;
+        cairn_writer_post(&p->writer, &t->base);
+    }
+}
+
+/* ---------------------------------------------------------------- a full disk */
+
+typedef struct space_task {
+    cairn_task base; /* first */
+    cairn_space space;
+} space_task;
+
+static void free_space(cairn_process *p, cairn_task *base)
+{
+    cairn_end_if_superseded(p);
+    base->status = cairn_store_free_space(p->dir, &((space_task *)base)->space, &base->error);
+}
+
+/* Keeping fewer snapshots from now on saves filling the disk again with every attempt, which would
+ * also hit the program's own output and the consensus log. */
+static void space_freed(cairn_process *p, cairn_task *base)
+{
+    const cairn_space *space = &((const space_task *)base)->space;
+    checkpoint *own = p->checkpoint;
+
+    if (base->status != CAIRN_OK) {
+        fprintf(stderr, "cairn: old snapshots not removed: %s\n", base->error.text);
+    } else if (space->removed != 0) {
+        own->keep = space->left < own->keep ? space->left : own->keep;
+        fprintf(stderr,
+                "cairn: %s is full: removed snapshot %" PRIu64 " and continuing with --keep %" PRIu32
+                " (--keep K needs space for K + 1 snapshots)\n",
+                p->dir, space->removed, own->keep);
+        forget_key(p, space->removed);
+    } else if (!space->freed && space->kept != 0 && own->failures <= 1) {
+        fprintf(stderr,
+                "cairn: %s is full, and snapshot %" PRIu64 " is the only one, so it stays: even --keep 1 needs space "
+                "for two snapshots\n",
+                p->dir, space->kept);
+    }
+    if (space->freed) {
+        own->failures = 0;
+    }
+}
+
+void cairn_commit_free_space(cairn_process *p, uint64_t failed)
+{
+    const checkpoint *own = p->checkpoint;
+    space_task *t = p->writer.started && !own->undecided ? calloc(1, sizeof *t) : NULL;
+
+    if (t != NULL) {
+        t->base = (cairn_task){.work = free_space, .done = space_freed};
+        t->space = (cairn_space){.failed = failed, .needed = own->newest_shared, .busy = own->flush.number};
         cairn_writer_post(&p->writer, &t->base);
     }
 }
@@ -376,12 +458,12 @@ cairn_status cairn_commit_name(cairn_process *p, uint64_t number, cairn_error *e
     char key[64];
     cairn_question question = {.op = CAIRN_OP_READ, .key = key};
     cairn_response response = {0};
-    cairn_part_seal seal;
+    commit_value value;
 
     key_of(key, number);
     if (cairn_consensus_peek(p, &question, &response) != CAIRN_OK || response.status != CAIRN_OK ||
-        response.kv_count != 1 || !cairn_commit_read_seal(&response.kvs[0], &seal)) {
+        response.kv_count != 1 || !cairn_commit_read_value(&response.kvs[0], &value)) {
         return CAIRN_E_NOT_FOUND; /* not here yet, or pruned */
     }
-    return cairn_store_confirm(p->dir, number, &seal, error);
+    return cairn_store_confirm(p->dir, number, &value.seal, error);
 }

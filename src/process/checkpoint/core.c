@@ -51,20 +51,26 @@ static void note_end(cairn_process *p, const cl_output *out)
 {
     checkpoint *own = p->checkpoint;
 
-    if (out->discard && out->ended_reason != CL_REASON_SUPERSEDED && out->ended_reason != CL_REASON_NONE) {
+    if (out->discard && out->ended_reason != CL_REASON_SUPERSEDED && out->ended_reason != CL_REASON_REPLACED &&
+        out->ended_reason != CL_REASON_NONE) {
+        const bool failed = out->ended_reason == CL_REASON_FAILED || out->ended_reason == CL_REASON_NO_SPACE;
+        const bool shared = cairn_level_of(p, out->ended) == CAIRN_LEVEL_SHARED;
+
         own->stats.attempts++;
         own->stats.abandoned++;
-        if (out->ended_reason == CL_REASON_FAILED) {
-            own->stats.failed++;
-        }
-        cairn_snapshot_ended(p, false, out->ended_reason == CL_REASON_FAILED, out->ended);
-        if (out->ended_reason != CL_REASON_LOST && cairn_level_of(p, out->ended) == CAIRN_LEVEL_SHARED) {
+        own->stats.failed += failed;
+        cairn_snapshot_ended(p, false, failed, out->ended);
+        if (out->ended_reason != CL_REASON_LOST && shared) {
             cairn_part_remove(&p->writer, out->ended);
+        }
+        if (out->ended_reason == CL_REASON_NO_SPACE && shared && p->self == COORDINATOR) {
+            cairn_commit_free_space(p, out->ended);
         }
     }
     if (out->committed) {
         own->stats.attempts++;
         own->stats.committed++;
+        own->absence.abandoned = 0;
         cairn_set_newest(p, out->attempt);
         cairn_note(p, TRACE_COMMIT, 0, 0, out->attempt);
         if (own->cut != NULL && own->cut->head.number == out->attempt) {
@@ -181,6 +187,9 @@ void cairn_checkpoint_settle(cairn_process *p)
         case RESULT_COMMIT:
             step_result(p, r.done ? CL_COMMIT_DURABLE : CL_FAILED, r.number);
             break;
+        case RESULT_NO_SPACE:
+            step_result(p, CL_NO_SPACE, r.number);
+            break;
         case RESULT_FLUSH:
             cairn_flush_ended(p, r.number, r.done);
             break;
@@ -232,7 +241,13 @@ void cairn_checkpoint_arrives(cairn_process *p, uint32_t from, bool *hold, bool 
 
 void cairn_checkpoint_waits_for_held(cairn_process *p)
 {
-    if (!p->checkpoint->at_safepoint) {
+    checkpoint *own = p->checkpoint;
+    const uint64_t attempt = cl_attempt(own->core);
+
+    if (!own->at_safepoint) {
         cairn_core_event(p, CL_HELD_WAIT, 0);
+        if (attempt != 0 && cl_attempt(own->core) != attempt) {
+            cairn_absence_abandoned(p, attempt);
+        }
     }
 }

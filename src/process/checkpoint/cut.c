@@ -1,10 +1,15 @@
-/* Cuts: memory for what is recorded, used again and again. */
+/* Cuts: memory for what is recorded, used again and again.
+ *
+ * However slow the writer is, a process holds one copy of its state, and with recovery in place a
+ * second one of the newest committed snapshot. So a new cut is allocated only when the writer
+ * neither is about to deliver one nor holds the pages of an abandoned one. */
 #include "process/checkpoint/checkpoint_parts.h"
 #include "process/runtime/tracing.h"
 
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <unistd.h>
 
 #define HUGE_BYTES ((size_t)2 << 20)
 
@@ -48,22 +53,6 @@ static void cut_release_states(cut *c)
     c->state_count = 0;
 }
 
-void cairn_cut_recycle(cairn_process *p, cut *c)
-{
-    checkpoint *own = p->checkpoint;
-
-    p->hooks->released(p, c);
-    cut_release_nodes(p, c);
-    cut_release_states(c);
-    c->complete = false;
-    c->writing = false;
-    c->dead = false;
-    c->refused = false;
-    atomic_store_explicit(&c->unwanted, false, memory_order_relaxed);
-    c->next = own->free_cuts;
-    own->free_cuts = c;
-}
-
 static void cut_free(cut *c)
 {
     cairn_arena_free(c->arena, c->arena_bytes);
@@ -71,6 +60,27 @@ static void cut_free(cut *c)
     free(c->counts);
     free(c->nodes);
     free(c);
+}
+
+void cairn_cut_recycle(cairn_process *p, cut *c)
+{
+    checkpoint *own = p->checkpoint;
+
+    p->hooks->released(p, c);
+    cut_release_nodes(p, c);
+    cut_release_states(c);
+    if (c->emptied) { /* another cut has taken its place */
+        cut_free(c);
+        return;
+    }
+    own->abandoned = own->abandoned == c ? NULL : own->abandoned;
+    c->complete = false;
+    c->writing = false;
+    c->dead = false;
+    c->refused = false;
+    atomic_store_explicit(&c->unwanted, false, memory_order_relaxed);
+    c->next = own->free_cuts;
+    own->free_cuts = c;
 }
 
 void cairn_cut_discard(cairn_process *p, cut *c)
@@ -111,15 +121,67 @@ void cairn_cut_add(cairn_process *p, node *n)
     }
 }
 
+/* The whole pages in this range read as zeros from now on. */
+static void release_pages(const void *data, size_t bytes)
+{
+    const uintptr_t page = (uintptr_t)sysconf(_SC_PAGESIZE);
+    const uintptr_t begin = ((uintptr_t)data + page - 1) / page * page;
+    const uintptr_t end = ((uintptr_t)data + bytes) / page * page;
+
+    if (begin < end) {
+        (void)madvise((void *)begin, end - begin, MADV_DONTNEED);
+    }
+}
+
+/* The writer may be stuck in a system call, so it is not waited for. What it still writes of this
+ * cut never gets the name of a part: it looks at `unwanted` before it renames the file. */
+static void empty_abandoned(checkpoint *own)
+{
+    cut *c = own->abandoned;
+
+    if (c == NULL) {
+        return;
+    }
+    own->abandoned = NULL;
+    c->emptied = true;
+    release_pages(c->arena, c->arena_bytes);
+    for (size_t i = 0; i < c->state_count; i++) {
+        if (c->states[i].kind == CAIRN_STATE_BYTES) {
+            release_pages(c->states[i].data, (size_t)c->states[i].bytes);
+        }
+    }
+}
+
+static cut *pop(cut **list)
+{
+    cut *c = *list;
+
+    if (c != NULL) {
+        *list = c->next;
+        c->next = NULL;
+    }
+    return c;
+}
+
+/* Waits for a cut that is being allocated. NULL: the caller allocates it, and the writer one less. */
+static cut *take_reserved(cut_reserve *reserve)
+{
+    cut *c;
+
+    (void)pthread_mutex_lock(&reserve->mutex);
+    c = pop(&reserve->ready);
+    reserve->wanted -= c == NULL && reserve->wanted > 0;
+    (void)pthread_mutex_unlock(&reserve->mutex);
+    return c;
+}
+
 cut *cairn_cut_new(cairn_process *p, size_t state_count)
 {
     checkpoint *own = p->checkpoint;
-    cut *c = own->free_cuts;
+    cut *c = own->free_cuts != NULL ? pop(&own->free_cuts) : take_reserved(&own->reserve);
 
-    if (c != NULL) {
-        own->free_cuts = c->next;
-        c->next = NULL;
-    } else {
+    empty_abandoned(own);
+    if (c == NULL) {
         c = calloc(1, sizeof *c);
         if (c == NULL) {
             return NULL;
@@ -165,7 +227,8 @@ void cairn_cut_forget(cairn_process *p)
     }
     if (c->writing) {
         c->dead = true; /* the writer's result gives it back */
-        atomic_store_explicit(&c->unwanted, true, memory_order_relaxed);
+        atomic_store(&c->unwanted, true);
+        own->abandoned = c;
     } else {
         cairn_cut_recycle(p, c);
     }
@@ -186,63 +249,63 @@ void cairn_cuts_free(cairn_process *p)
         own->kept = NULL;
     }
     while (own->free_cuts != NULL) {
-        cut *next = own->free_cuts->next;
-
-        cut_free(own->free_cuts);
-        own->free_cuts = next;
+        cut_free(pop(&own->free_cuts));
+    }
+    while (own->reserve.ready != NULL) { /* the writer has ended */
+        cut_free(pop(&own->reserve.ready));
     }
 }
 
 /* ---------------------------------------------------------------- before the first one */
 
-typedef struct room_task {
+typedef struct reserve_task {
     cairn_task base; /* first */
     size_t arena_bytes, counts;
-    cut *cut;
-} room_task;
+} reserve_task;
 
-static void make_room(cairn_process *p, cairn_task *base)
+static cut *allocate(const reserve_task *t)
 {
-    room_task *t = (room_task *)base;
     cut *c = calloc(1, sizeof *c);
 
-    (void)p;
-    if (c == NULL) {
-        return;
+    if (c == NULL || (c->counts = calloc(t->counts, sizeof *c->counts)) == NULL) {
+        free(c);
+        return NULL;
     }
-    c->counts = calloc(t->counts, sizeof *c->counts);
     c->arena = t->arena_bytes == 0 ? NULL : cairn_arena_new(t->arena_bytes);
     c->arena_bytes = c->arena == NULL ? 0 : t->arena_bytes;
-    if (c->counts == NULL) {
-        cut_free(c);
-        return;
-    }
-    t->cut = c;
+    return c;
 }
 
-static void room_made(cairn_process *p, cairn_task *base)
+static void reserve_cut(cairn_process *p, cairn_task *base)
 {
-    cut *c = ((room_task *)base)->cut;
+    cut_reserve *reserve = &p->checkpoint->reserve;
+    cut *c;
 
+    (void)pthread_mutex_lock(&reserve->mutex);
+    c = reserve->wanted > 0 ? allocate((const reserve_task *)base) : NULL;
     if (c != NULL) {
-        c->next = p->checkpoint->free_cuts;
-        p->checkpoint->free_cuts = c;
+        reserve->wanted--;
+        c->next = reserve->ready;
+        reserve->ready = c;
     }
+    (void)pthread_mutex_unlock(&reserve->mutex);
 }
 
 void cairn_prepare_cuts(cairn_process *p)
 {
-    int count = p->recover ? 2 : 1; /* one is kept, the next is recorded */
+    checkpoint *own = p->checkpoint;
+    const uint32_t count = p->recover && own->kept == NULL ? 2 : 1; /* one is kept, the next is recorded */
 
-    for (int i = 0; i < count; i++) {
-        room_task *t = calloc(1, sizeof *t);
+    own->reserve.wanted = count; /* the writer has no such task yet */
+    for (uint32_t i = 0; i < count; i++) {
+        reserve_task *t = calloc(1, sizeof *t);
 
         if (t == NULL) {
             return;
         }
-        *t = (room_task){.base = {.work = make_room, .done = room_made},
-                         .arena_bytes = cairn_array_bytes(p),
-                         .counts = (size_t)p->count * (2 * CAIRN_STREAMS + 1)};
+        *t = (reserve_task){.base = {.work = reserve_cut},
+                            .arena_bytes = cairn_array_bytes(p),
+                            .counts = (size_t)p->count * (2 * CAIRN_STREAMS + 1)};
         cairn_writer_post(&p->writer, &t->base);
     }
 }

@@ -16,6 +16,7 @@ typedef struct cut {
     node **nodes;
     size_t node_count, node_capacity;
     bool complete, writing, dead;
+    bool emptied;         /* its pages were given back while the writer had it */
     bool refused;         /* the job did not save a state, and a line has said so */
     atomic_bool unwanted; /* the writer may give it up */
     double recorded_at, blocked;

@@ -98,6 +98,9 @@ void cairn_flush_committed(cairn_process *p, uint64_t attempt)
     }
 }
 
+/* What a process reports of its part, in the two low bits of CONTROL_FLUSHED. */
+typedef enum flush_result { FLUSH_FAILED, FLUSH_COPIED, FLUSH_NO_SPACE } flush_result;
+
 static void give_up(cairn_process *p, uint64_t number)
 {
     uint32_t count = p->count;
@@ -116,11 +119,14 @@ void cairn_flush_reported(cairn_process *p, uint32_t from, uint64_t what)
     checkpoint *own = p->checkpoint;
     commit_task *t = own->flush.proposal;
 
-    if (p->self != COORDINATOR || t == NULL || own->flush.proposed || own->flush.number != what >> 1) {
+    if (p->self != COORDINATOR || t == NULL || own->flush.proposed || own->flush.number != what >> 2) {
         return;
     }
-    if ((what & 1) == 0) {
+    if ((what & 3) != FLUSH_COPIED) {
         give_up(p, own->flush.number);
+        if ((what & 3) == FLUSH_NO_SPACE) {
+            cairn_commit_free_space(p, what >> 2);
+        }
         return;
     }
     own->flush.there[from] = true;
@@ -155,12 +161,12 @@ void cairn_flush_undecided(cairn_process *p)
 
 /* ---------------------------------------------------------------- every process */
 
-static void report(cairn_process *p, uint64_t number, bool there)
+static void report(cairn_process *p, uint64_t number, flush_result result)
 {
     if (p->self == COORDINATOR) {
-        cairn_flush_reported(p, p->self, number << 1 | (there ? 1 : 0));
+        cairn_flush_reported(p, p->self, number << 2 | result);
     } else {
-        cairn_send_control(p, COORDINATOR, CONTROL_FLUSHED, number << 1 | (there ? 1 : 0));
+        cairn_send_control(p, COORDINATOR, CONTROL_FLUSHED, number << 2 | result);
     }
 }
 
@@ -197,7 +203,10 @@ static void part_copied(cairn_process *p, cairn_task *base)
     if (p->self != COORDINATOR) {
         f->number = 0;
     }
-    report(p, number, base->status == CAIRN_OK);
+    report(p, number,
+           base->status == CAIRN_OK       ? FLUSH_COPIED
+           : base->status == CAIRN_E_FULL ? FLUSH_NO_SPACE
+                                          : FLUSH_FAILED);
 }
 
 static void obey(cairn_process *p, const flush_order *o)
@@ -221,7 +230,7 @@ static void obey(cairn_process *p, const flush_order *o)
         if (!p->finishing) {
             say(p, o->number, "no memory");
         }
-        report(p, o->number, false);
+        report(p, o->number, FLUSH_FAILED);
         return;
     }
     atomic_store_explicit(&f->unwanted, false, memory_order_relaxed);

@@ -56,6 +56,7 @@ void cairn_schedule_drive(cairn_process *p, double now)
     checkpoint *own = p->checkpoint;
     const char *why;
 
+    cairn_absence_drive(p, now);
     /* In cairn_init all agree on many things, which takes seconds on a busy machine. A process that
      * stopped there would leave the others waiting for it. */
     if (p->self != cairn_coordinator(p) || cairn_job_began(p) <= 0.0) {
@@ -67,7 +68,11 @@ void cairn_schedule_drive(cairn_process *p, double now)
         cairn_send_control(p, CAIRN_TO_ALL, CONTROL_STOP, 0);
         cairn_set_stopped(p);
     }
-    if (!own->can_snapshot || p->finishing || p->stopped || own->undecided || now < own->not_before) {
+    if (!own->can_snapshot || p->finishing || p->stopped || own->undecided) {
+        return;
+    }
+    /* The first try of a last snapshot does not wait for the pause after a failed write. */
+    if (now < own->not_before && (!own->stop_requested || own->stop_requested_at > 0.0)) {
         return;
     }
     if (own->stop_requested && !own->stop_begun) {
@@ -75,7 +80,8 @@ void cairn_schedule_drive(cairn_process *p, double now)
         own->stop_begun = true;
         own->stop_requested_at = now;
         own->level.wanted = CAIRN_LEVEL_SHARED;
-        cairn_snapshot_begin(p);
+        own->attempt_began = now;
+        cairn_core_event(p, CL_HURRY, 0);
     } else if (!own->stop_requested && cl_attempt(own->core) == 0 && !p->is_active) {
         if (cairn_snapshot_period(p) >= 0.0 && now >= own->next_snapshot) {
             own->level.wanted = CAIRN_LEVEL_SHARED;

@@ -44,6 +44,9 @@ void cairn_local_sweep(const cairn_process *p, uint64_t below, uint64_t but, uin
             continue;
         }
         cairn_local_part(p, number, path);
+        if (cairn_seal_is_newer(path, CAIRN_SEALED_PART, NULL)) {
+            continue;
+        }
         (void)unlink(path);
         /* Of who was killed at it. */
         (void)snprintf(path + strlen(path), sizeof path - strlen(path), ".tmp");

@@ -63,7 +63,7 @@ static void part_written(cairn_process *p, cairn_task *base)
     if (base->status != CAIRN_OK) {
         fprintf(stderr, "cairn: process %u: snapshot %llu not written: %s\n", p->self,
                 (unsigned long long)c->head.number, base->error.text);
-        cairn_result_put(p, RESULT_PART, c->head.number, false);
+        cairn_result_put(p, base->status == CAIRN_E_FULL ? RESULT_NO_SPACE : RESULT_PART, c->head.number, false);
         return;
     }
     own->stats.bytes = t->seal.bytes;

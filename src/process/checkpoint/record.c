@@ -2,6 +2,8 @@
 #include "process/checkpoint/checkpoint_parts.h"
 #include "process/runtime/tracing.h"
 
+#include "base/buffered.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -119,13 +121,8 @@ void cairn_record(cairn_process *p, uint64_t attempt, uint64_t step)
 {
     checkpoint *own = p->checkpoint;
     double begin = cairn_now();
-    size_t regions = 0;
-    cut *c;
+    cut *c = cairn_cut_new(p, own->index.count);
 
-    for (const cairn_region *r = own->regions; r != NULL; r = r->next) {
-        regions++;
-    }
-    c = cairn_cut_new(p, regions);
     own->cut = c;
     if (c == NULL) {
         return; /* said to the core when the part would be written */
@@ -135,6 +132,8 @@ void cairn_record(cairn_process *p, uint64_t attempt, uint64_t step)
     if (!record_states(p, c)) {
         c->dead = true;
     }
+    cairn_regions_check(p, attempt);
+    cairn_flush_buffered_output();          /* a restart does not write it again */
     cairn_channels_visit(p, cairn_cut_add); /* the beginning of the state of every in-channel */
     c->recorded_at = begin;
     own->recorded_at = begin;

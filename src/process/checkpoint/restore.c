@@ -11,12 +11,6 @@ static cairn_status misfit(cairn_process *p, const char *name, const char *why)
     return cairn_fail(&p->error, CAIRN_E_MISMATCH, "state %s: %s", name, why);
 }
 
-static bool same_shape(const cairn_state *a, const cairn_state *b)
-{
-    return a->kind == b->kind && a->type == b->type && a->rank == b->rank &&
-           memcmp(a->shape, b->shape, a->rank * sizeof a->shape[0]) == 0;
-}
-
 static cairn_status load_bytes(cairn_process *p, cairn_region *r, cairn_part *part, const cairn_state *s,
                                uint32_t old_process, uint32_t old_count)
 {
@@ -54,10 +48,7 @@ static cairn_status load_own(cairn_process *p, cairn_region *r, const opened *o)
         return s->kind != CAIRN_STATE_BYTES ? misfit(p, s->name, "is of another kind in the snapshot")
                                             : load_bytes(p, r, part, s, p->self, p->count);
     }
-    if (!same_shape(s, &r->state) ||
-        (s->kind == CAIRN_STATE_SLAB &&
-         (memcmp(s->global_shape, r->state.global_shape, s->rank * sizeof s->shape[0]) != 0 ||
-          memcmp(s->offset, r->state.offset, s->rank * sizeof s->shape[0]) != 0))) {
+    if (!cairn_same_layout(s, &r->state)) {
         return misfit(p, s->name, "has another kind, type or shape in the snapshot");
     }
     pages = cairn_populate_begin(r->data, (size_t)s->bytes);
@@ -100,7 +91,7 @@ static cairn_status load_divided(cairn_process *p, cairn_region *r, const opened
     if (r->state.kind == CAIRN_STATE_REPLICATED) {
         const cairn_state *s = cairn_part_find(o->parts[0], r->state.name);
 
-        if (s == NULL || !same_shape(s, &r->state)) {
+        if (s == NULL || !cairn_same_layout(s, &r->state)) {
             return misfit(p, r->state.name, "has another kind, type or shape in the snapshot");
         }
         return cairn_part_read(o->parts[0], s, r->data, &p->error);
@@ -126,12 +117,8 @@ static cairn_status check_names(cairn_process *p, cairn_part *part)
 {
     for (size_t i = 0; i < cairn_part_state_count(part); i++) {
         const cairn_state *s = cairn_part_state(part, i);
-        const cairn_region *r = p->checkpoint->regions;
 
-        while (r != NULL && strcmp(r->state.name, s->name) != 0) {
-            r = r->next;
-        }
-        if (r == NULL) {
+        if (cairn_region_find(p, s->name) == NULL) {
             return misfit(p, s->name, "is in the snapshot, but this job does not protect it");
         }
     }
@@ -233,19 +220,23 @@ cairn_status cairn_restore_local(cairn_process *p, uint64_t number, cairn_restor
     return status;
 }
 
-static const cairn_state *state_of(const cut *c, const char *name)
+static void match_states(cairn_process *p, const cut *c)
 {
+    for (cairn_region *r = p->checkpoint->regions; r != NULL; r = r->next) {
+        r->stored = NULL;
+    }
     for (size_t i = 0; i < c->state_count; i++) {
-        if (strcmp(c->states[i].name, name) == 0) {
-            return &c->states[i];
+        cairn_region *r = cairn_region_find(p, c->states[i].name);
+
+        if (r != NULL) {
+            r->stored = &c->states[i];
         }
     }
-    return NULL;
 }
 
 static cairn_status load_copy(cairn_process *p, cairn_region *r, const cut *c)
 {
-    const cairn_state *s = state_of(c, r->state.name);
+    const cairn_state *s = r->stored;
     bool fresh = c != p->checkpoint->kept; /* a spare's memory */
     cairn_status status = CAIRN_OK;
 
@@ -260,7 +251,7 @@ static cairn_status load_copy(cairn_process *p, cairn_region *r, const cut *c)
                                   : cairn_fail(&p->error, status, "state %s: the job cannot load what it saved: %s",
                                                s->name, cairn_status_text(status));
     }
-    if (!same_shape(s, &r->state)) {
+    if (!cairn_same_layout(s, &r->state)) {
         return misfit(p, s->name, "has another kind, type or shape in the snapshot");
     }
     if (s->bytes != 0) {
@@ -277,6 +268,7 @@ cairn_status cairn_restore_cut(cairn_process *p, const cut *c, cairn_restored *o
     const cairn_part_head *h = &c->head;
     cairn_status status = CAIRN_OK;
 
+    match_states(p, c);
     for (cairn_region *r = p->checkpoint->regions; status == CAIRN_OK && r != NULL; r = r->next) {
         status = load_copy(p, r, c);
     }

@@ -4,6 +4,7 @@
 static void arrive(cairn_process *p, uint64_t step)
 {
     p->checkpoint->at_safepoint = true;
+    p->checkpoint->absence.since_abandoned = false;
     cairn_core_event(p, CL_SAFEPOINT, step);
 }
 

@@ -57,6 +57,26 @@ void cairn_expect_no_restore(cairn_process *p)
     p->checkpoint->restore_missed = true;
 }
 
+typedef struct number_task {
+    cairn_task base; /* first */
+    uint64_t number;
+} number_task;
+
+static void write_number(cairn_process *p, cairn_task *base)
+{
+    cairn_store_note_number(p->dir, ((const number_task *)base)->number);
+}
+
+static void note_number(cairn_process *p)
+{
+    number_task *t = p->writer.started ? calloc(1, sizeof *t) : NULL;
+
+    if (t != NULL) {
+        *t = (number_task){.base = {.work = write_number}, .number = cl_latest(p->checkpoint->core)};
+        cairn_writer_post(&p->writer, &t->base);
+    }
+}
+
 void cairn_snapshot_ended(cairn_process *p, bool committed, bool failed, uint64_t attempt)
 {
     checkpoint *own = p->checkpoint;
@@ -66,6 +86,7 @@ void cairn_snapshot_ended(cairn_process *p, bool committed, bool failed, uint64_
     if (p->self != COORDINATOR) {
         return;
     }
+    note_number(p);
     own->next_snapshot = shared ? own->attempt_began + cairn_snapshot_period(p) : own->next_snapshot;
     cairn_levels_ended(p, attempt);
     own->failures = failed ? own->failures + 1 : 0;

@@ -151,14 +151,15 @@ cairn_status cairn_recover(cairn_process *p, cairn_restored *out)
 
 /* ---------------------------------------------------------------- at the begin */
 
-/* This launch goes on from that snapshot. */
+/* This launch goes on from that snapshot. No view goes back to another one of an earlier launch. */
 static void note_restored(cairn_process *p, const cairn_restored *restored)
 {
     recovery *r = p->recovery;
     uint64_t local = cairn_levels_local(p);
+    uint64_t latest = cairn_checkpoint_before(p);
 
-    r->before = local > r->before ? local : r->before;
-    r->latest = local > r->latest ? local : r->latest;
+    r->before = latest > r->before ? latest : r->before;
+    r->latest = latest > r->latest ? latest : r->latest;
     if (restored->restored && restored->old_count == p->count) {
         rc_event event = {.kind = RC_COMMITTED, .number = restored->number};
 
@@ -167,7 +168,7 @@ static void note_restored(cairn_process *p, const cairn_restored *restored)
     }
 }
 
-cairn_status cairn_restore(cairn_process *p, cairn_restored *out)
+static cairn_status restore(cairn_process *p, cairn_restored *out)
 {
     cairn_restored result = {0};
     cairn_status status;
@@ -209,4 +210,17 @@ cairn_status cairn_restore(cairn_process *p, cairn_restored *out)
         p->layer->restarted();
     }
     return CAIRN_OK;
+}
+
+cairn_status cairn_restore(cairn_process *p, cairn_restored *out)
+{
+    cairn_status status;
+
+    if (p->layer == NULL) {
+        return restore(p, out);
+    }
+    p->layer->alone(true); /* no other thread receives while messages and memory are replaced */
+    status = restore(p, out);
+    p->layer->alone(false);
+    return status;
 }
