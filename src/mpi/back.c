@@ -101,25 +101,9 @@ static void go_back(void)
     return_to_program(process);
 }
 
-static int end_deleting(MPI_Comm self, int key, void *value, void *extra)
-{
-    (void)self;
-    (void)key;
-    (void)value;
-    (void)extra;
-    return MPI_ERR_OTHER;
-}
-
-/* A program that was stopped has not come to MPI_Finalize, and its libraries must not clean up.
- * MPI deletes the newest attribute of MPI_COMM_SELF first, and no other one if that fails. */
 static void left(void)
 {
-    int key;
-
     start_at = START_LEFT;
-    if (process->stopped && PMPI_Comm_create_keyval(MPI_COMM_NULL_COPY_FN, end_deleting, &key, NULL) == MPI_SUCCESS) {
-        (void)PMPI_Comm_set_attr(MPI_COMM_SELF, key, NULL);
-    }
 }
 
 void back_listen(const back_events *events)

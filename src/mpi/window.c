@@ -1,6 +1,7 @@
 /* Creating and freeing windows, and their properties. */
 #include "mpi/window.h"
 
+#include "mpi/attribute.h"
 #include "mpi/collective.h"
 #include "mpi/schedule.h"
 
@@ -151,7 +152,10 @@ static window *begin(const char *call, MPI_Comm comm, int flavor, MPI_Aint size,
         *code = communicator_error(c, size < 0 ? MPI_ERR_SIZE : MPI_ERR_DISP, call);
         return NULL;
     }
-    all = communicator_make(c, c->size, c->members, false);
+    *code = communicator_create(call, c, c->size, c->members, &all);
+    if (*code != MPI_SUCCESS) {
+        return NULL;
+    }
     w = back_memory(sizeof *w);
     *w = (window){.all = communicator_of(all, call), .size = size, .unit = unit, .flavor = flavor};
     w->memories = back_memory((size_t)c->size * sizeof *w->memories);
@@ -262,6 +266,7 @@ int MPI_Win_free(MPI_Win *handle)
     ENTER;
     window *w = find(*handle); /* a void one may be freed */
     window **at = &windows;
+    int code;
 
     if (w == NULL) {
         (void)window_of(*handle, __func__);
@@ -269,6 +274,10 @@ int MPI_Win_free(MPI_Win *handle)
     }
     if (has_open_epoch(w) && window_checks_epochs(w)) {
         return window_error(w, MPI_ERR_RMA_SYNC, __func__);
+    }
+    code = attribute_delete_all((attribute_owner){w->all, w->handle}, false);
+    if (code != MPI_SUCCESS) {
+        return window_error(w, code, __func__);
     }
     quiesce(w, __func__);
     while (*at != w) {
@@ -315,50 +324,4 @@ int MPI_Win_get_group(MPI_Win handle, MPI_Group *out)
     const window *w = window_of(handle, __func__);
 
     return w == NULL ? MPI_ERR_WIN : MPI_Comm_group(w->all->own, out);
-}
-
-bool window_attribute(const window *w, int key, MPI_Aint *value)
-{
-    switch (key) {
-    case MPI_WIN_BASE:
-        *value = (MPI_Aint)w->base;
-        return true;
-    case MPI_WIN_SIZE:
-        *value = w->size;
-        return true;
-    case MPI_WIN_DISP_UNIT:
-        *value = w->unit;
-        return true;
-    case MPI_WIN_CREATE_FLAVOR:
-        *value = w->flavor;
-        return true;
-    default:
-        return false;
-    }
-}
-
-/* MPI's own are of its window, which has no memory. */
-int MPI_Win_get_attr(MPI_Win handle, int key, void *value, int *flag)
-{
-    ENTER;
-    window *w = window_of(handle, __func__);
-    void *told = NULL;
-
-    if (w == NULL) {
-        return MPI_ERR_WIN;
-    }
-    if (key == MPI_WIN_BASE) {
-        told = w->base;
-    } else if (key == MPI_WIN_SIZE) {
-        told = &w->size;
-    } else if (key == MPI_WIN_DISP_UNIT) {
-        told = &w->unit;
-    } else if (key == MPI_WIN_CREATE_FLAVOR) {
-        told = &w->flavor;
-    } else {
-        return PMPI_Win_get_attr(handle, key, value, flag);
-    }
-    memcpy(value, &told, sizeof told);
-    *flag = 1;
-    return MPI_SUCCESS;
 }

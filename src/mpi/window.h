@@ -2,7 +2,7 @@
  * and without memory. It keeps the name, the info and the error handler, and checks arguments.
  *
  *     window.c           creating and freeing windows
- *     window_error.c     their error handlers
+ *     window_error.c     their error handlers, and window_attributes.c their attributes
  *     window_calls.c     MPI_Put, MPI_Get, MPI_Accumulate and the like, at the origin
  *     window_sync.c      fences, locks, flushes, post and start
  *     window_order.c     sending orders, and waiting for their replies
@@ -101,8 +101,6 @@ _Static_assert(sizeof(order) % 16 == 0 && sizeof(layout_run) % 16 == 0, "reducti
 
 /* NULL, after an error that the program's handler has let pass. */
 window *window_of(MPI_Win handle, const char *call);
-/* A predefined attribute as Fortran sees it. false: the key is another one. */
-bool window_attribute(const window *w, int key, MPI_Aint *value);
 /* Must operations and flushes lie in an epoch? Open MPI does not check that in windows whose memory
  * it allocates on one host, and programs rely on it. */
 bool window_checks_epochs(const window *w);
