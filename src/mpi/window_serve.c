@@ -65,8 +65,8 @@ static size_t size_of(const region *r)
     return (size_t)(bytes * r->elements);
 }
 
-/* Copies the first `bytes` of a region out of `from`, or into `to` if that is not NULL. */
-static void copy(const region *r, const char *from, char *to, size_t bytes)
+/* Copies between the first `bytes` of a region and their packed form. */
+static void copy(const region *r, char *packed, size_t bytes, bool is_load)
 {
     size_t done = 0;
 
@@ -76,7 +76,7 @@ static void copy(const region *r, const char *from, char *to, size_t bytes)
                 void *at = (void *)(r->base + (uintptr_t)(element * r->extent + run->at + block * run->stride));
                 const size_t length = (size_t)run->length < bytes - done ? (size_t)run->length : bytes - done;
 
-                memcpy(to != NULL ? to + done : at, to != NULL ? at : from + done, length);
+                memcpy(is_load ? packed + done : at, is_load ? at : packed + done, length);
                 done += length;
                 if (done == bytes) {
                     return;
@@ -91,13 +91,13 @@ static char *load(const region *r, size_t bytes)
 {
     char *packed = back_memory(bytes);
 
-    copy(r, NULL, packed, bytes);
+    copy(r, packed, bytes, true);
     return packed;
 }
 
 static void store(const region *r, const char *packed, size_t bytes)
 {
-    copy(r, packed, NULL, bytes);
+    copy(r, (char *)(uintptr_t)packed, bytes, false);
 }
 
 static void reduce(const void *in, void *inout, size_t count, MPI_Datatype unit, MPI_Op op)
