@@ -100,32 +100,39 @@ static void *choose_for_cairn(const char *name, const ElfW(Sym) * symbol, void *
     fail("libcairnmpi: undefined symbol: ", name);
 }
 
-/* *space: the namespace; LM_ID_NEWLM becomes the one that was made. */
-static void load(private_library *library, Lmid_t *space, void *libc)
+/* *space is the namespace; LM_ID_NEWLM is replaced by the one that was made. */
+static bool load(private_library *library, Lmid_t *space)
 {
     /* On another machine it may be elsewhere. */
     const char *name = access(library->path, F_OK) == 0 ? library->path : strrchr(library->path, '/') + 1;
+    void *libc = dlopen(LIBC_SO, RTLD_LAZY | RTLD_NOLOAD);
     struct link_map *map = NULL;
 
-    if (*space == LM_ID_NEWLM && (library->handle = dlmopen(LM_ID_NEWLM, name, RTLD_NOW)) == NULL) {
-        *space = LM_ID_BASE; /* the number of namespaces is limited */
+    library->handle = *space == LM_ID_BASE ? dlmopen(LM_ID_BASE, name, RTLD_LAZY | RTLD_NOLOAD) : NULL;
+    library->is_shared = library->handle != NULL;
+    if (library->is_shared) {
+        return true;
     }
-    if (*space == LM_ID_BASE) {
-        library->handle = dlmopen(LM_ID_BASE, name, RTLD_LAZY | RTLD_NOLOAD);
-        library->is_shared = library->handle != NULL;
-    }
-    if (library->handle == NULL) {
-        library->handle = dlmopen(*space, name, RTLD_NOW);
-    }
+    library->handle = dlmopen(*space, name, RTLD_NOW);
     if (library->handle == NULL || dlinfo(library->handle, RTLD_DI_LMID, space) != 0 ||
-        dlinfo(library->handle, RTLD_DI_LINKMAP, &map) != 0) {
-        fail("", dlerror());
+        dlinfo(library->handle, RTLD_DI_LINKMAP, (void *)&map) != 0) {
+        return false;
     }
-    if (!library->is_shared) {
-        const struct dl_phdr_info loaded = library_at(map->l_ld);
+    const struct dl_phdr_info loaded = library_at(map->l_ld);
 
-        relocations_rebind(&loaded, choose_for_library, &(binding){.base = map->l_addr, .libc = libc});
+    relocations_rebind(&loaded, choose_for_library, &(binding){.base = map->l_addr, .libc = libc});
+    return true;
+}
+
+/* After a failure dlerror has the reason. */
+static bool load_all(Lmid_t space)
+{
+    for (private_library *library = libraries; library->path != NULL; library++) {
+        if (!load(library, &space)) {
+            return false;
+        }
     }
+    return true;
 }
 
 __attribute__((constructor)) void libraries_load(void)
@@ -138,11 +145,11 @@ __attribute__((constructor)) void libraries_load(void)
     loaded = true;
     const int saved_errno = errno;
     const struct dl_phdr_info self = library_at(libraries);
-    Lmid_t space = strverscmp(gnu_get_libc_version(), "2.34") >= 0 ? LM_ID_NEWLM : LM_ID_BASE;
-    void *libc = dlopen(LIBC_SO, RTLD_LAZY | RTLD_NOLOAD);
+    /* Namespaces, and the thread-local memory for them, can also run out. */
+    const bool is_apart = strverscmp(gnu_get_libc_version(), "2.34") >= 0 && load_all(LM_ID_NEWLM);
 
-    for (private_library *library = libraries; library->path != NULL; library++) {
-        load(library, &space, libc);
+    if (!is_apart && !load_all(LM_ID_BASE)) {
+        fail("", dlerror());
     }
     relocations_rebind(&self, choose_for_cairn, NULL);
     (void)dlerror(); /* failed searches are not the program's errors */

@@ -19,13 +19,13 @@ typedef struct search {
 } search;
 
 /* AddressSanitizer calls this before it has set itself up. See cli/run_layer.c for the reason. */
-/* NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp): the sanitizer's name */
+/* NOLINTBEGIN(*-reserved-identifier,cert-dcl*,*-identifier-naming): the sanitizer's name */
 __attribute__((visibility("default"), no_sanitize_address)) const char *__asan_default_options(void);
 const char *__asan_default_options(void)
 {
     return "verify_asan_link_order=0";
 }
-/* NOLINTEND(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */
+/* NOLINTEND(*-reserved-identifier,cert-dcl*,*-identifier-naming) */
 
 bool is_preloaded(void)
 {

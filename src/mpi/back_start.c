@@ -59,8 +59,8 @@ static bool is_last(void)
 static void refuse_when_left(void)
 {
     if (start_at == START_LEFT) {
-        fprintf(stderr, "cairn: MPI_Finalize: the callback of an attribute communicates, and only those that C has set "
-                        "on MPI_COMM_SELF can\n");
+        fprintf(stderr, "cairn: MPI is called after the job has ended, for example by the delete callback of a "
+                        "datatype attribute\n");
         exit(CAIRN_EXIT_JOB_USAGE);
     }
 }
