@@ -3,6 +3,7 @@
 
 #include "channel/link.h"
 #include "process/membership/membership.h"
+#include "process/runtime/flow.h"
 #include "process/runtime/gate.h"
 #include "process/runtime/tracing.h"
 #include "process/runtime/transmit.h"
@@ -33,6 +34,8 @@
 
 static cairn_process *process;
 static const back_events *front;
+static const flow_window *windows;
+static node *discarded;         /* back_discard may be called with or without the gate: they are released later */
 static double deadline;         /* of a whole wait, in seconds */
 static unsigned misses;         /* in a row */
 static double missed_at;        /* the first of them */
@@ -133,6 +136,7 @@ void back_begin(int *argc, char ***argv, bool threads)
         exit(cairn_exit_code(status));
     }
     deadline = process->deadline;
+    windows = cairn_flow_begin(process);
     start_begin(process);
 }
 
@@ -284,6 +288,56 @@ bool back_sent(back_sending **sending, bool wait)
     return true;
 }
 
+/* What the start sends and receives is noted and repeated in the order of its channels. */
+bool back_may_defer(void)
+{
+    return !is_starting();
+}
+
+bool back_is_congested(uint32_t to, size_t bytes)
+{
+    return cairn_flow_is_full(&windows[cairn_flow_index(to, bytes)]) && back_may_defer();
+}
+
+back_sending *back_send_deferred(uint32_t to, uint32_t word, const void *data, size_t bytes)
+{
+    back_sending *sending = NULL;
+
+    check(cairn_flow_defer(process, to, word, data, bytes, &sending), "sending");
+    return sending;
+}
+
+void back_buffers(uint32_t from, size_t bytes, bool begins)
+{
+    cairn_flow_buffers(process, from, bytes, begins);
+}
+
+const void *back_deferred_bytes(const back_deferred *deferred)
+{
+    return deferred->transfer == NULL ? deferred->payload : NULL;
+}
+
+void back_discard(back_deferred *deferred)
+{
+    deferred->next = discarded;
+    discarded = deferred;
+}
+
+static back_deferred *detach(uint32_t from)
+{
+    cairn_enter(process);
+    while (discarded != NULL) {
+        node *n = discarded;
+
+        discarded = n->next;
+        cairn_node_release(process, n);
+    }
+    back_deferred *deferred = cairn_flow_detach(process, from);
+
+    cairn_exit_call(process);
+    return deferred;
+}
+
 /* In the start all processes send the same, wherever they are. */
 bool back_lends(uint32_t to, size_t bytes)
 {
@@ -295,7 +349,7 @@ static void describe(const cairn_message *from, back_message *to)
     *to = (back_message){.from = from->from, .word = from->tag, .bytes = from->bytes, .number = from->sequence};
 }
 
-/* The outcome of a receive. CAIRN_E_TRUNCATED: it stays first in its channel. */
+/* The outcome of a receive. CAIRN_E_TRUNCATED: it stays first in its channel, or is deferred. */
 static bool got(cairn_status status, const cairn_message *message, back_message *out)
 {
     if (status == CAIRN_E_AGAIN) {
@@ -305,6 +359,9 @@ static bool got(cairn_status status, const cairn_message *message, back_message 
         check(status, "receiving");
     }
     describe(message, out);
+    if (status == CAIRN_E_TRUNCATED) {
+        out->deferred = detach(out->from);
+    }
     misses = 0;
     return true;
 }
@@ -350,6 +407,7 @@ static bool may_be_held(double elapsed)
 /* Nothing was there, for a program that may call MPI_Test in a loop. */
 static void missed(uint32_t from)
 {
+    cairn_flow_polls(process, from);
     if (misses++ == 0) {
         missed_at = now();
     }
@@ -445,6 +503,7 @@ static void note_received(const back_message *message, const void *data)
 {
     back_message noted = *message;
 
+    noted.deferred = NULL;
     noted.number |= is_serving ? NUMBER_SERVED : 0;
     start_received(&noted, data);
 }
@@ -471,7 +530,7 @@ bool back_receive(uint32_t from, back_patience patience, void *data, size_t room
     if (!receive(from, patience, data, room, out)) {
         return false;
     }
-    if (is_starting() && out->bytes <= room) {
+    if (is_starting() && out->bytes <= room && out->deferred == NULL) {
         note_received(out, data);
     }
     return true;
@@ -496,7 +555,9 @@ void back_take(const back_message *message, void *data)
         start_take(data);
         return;
     }
-    check(cairn_recv(process, message->from, data, message->bytes, NULL), "receiving");
+    check(message->deferred != NULL ? cairn_flow_fetch(process, message->deferred, data)
+                                    : cairn_recv(process, message->from, data, message->bytes, NULL),
+          "receiving");
     if (is_starting()) {
         note_received(message, data);
     }

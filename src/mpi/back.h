@@ -17,12 +17,18 @@
 
 #define BACK_ANY UINT32_MAX /* as `from` */
 
+/* A message whose bytes flow control has left with its sender. */
+typedef struct node back_deferred;
+
 /* What is known of a message besides its bytes. */
 typedef struct back_message {
     uint32_t from; /* process */
     uint32_t word; /* as given to the send; the front's */
     uint64_t bytes;
     uint64_t number; /* in its channel, from 1 */
+    /* Not NULL: it has left its channel without its bytes, however short. back_take gets them, at
+     * once or after other messages. */
+    back_deferred *deferred;
 } back_message;
 
 /* Which message a receive or a probe of the program has got. */
@@ -72,6 +78,19 @@ void back_send(uint32_t to, uint32_t word, const void *data, size_t bytes);
 /* Begin to send; complete it with back_sent, which sets *sending to NULL. NULL: it is complete. */
 back_sending *back_send_begin(uint32_t to, uint32_t word, const void *data, size_t bytes);
 bool back_sent(back_sending **sending, bool wait);
+
+/* Flow control. Does `to` buffer as much as it should of messages of this length? Then defer the
+ * next one: that send is complete when the receiver has room, or has asked for it. */
+bool back_is_congested(uint32_t to, size_t bytes);
+back_sending *back_send_deferred(uint32_t to, uint32_t word, const void *data, size_t bytes);
+/* The front begins, or ceases, to buffer a message for which the program has no receive yet. */
+void back_buffers(uint32_t from, size_t bytes, bool begins);
+/* May back_take of a deferred message be put off? */
+bool back_may_defer(void);
+/* Its bytes, if they have arrived, as they have at a safe point; else NULL. */
+const void *back_deferred_bytes(const back_deferred *deferred);
+/* Instead of back_take, when its channel has been emptied. */
+void back_discard(back_deferred *deferred);
 
 /* Is so long a message left in this process's memory until its receiver has a buffer for it? */
 bool back_lends(uint32_t to, size_t bytes);
