@@ -94,6 +94,25 @@ void threads_background_leave(void)
     (void)pthread_mutex_unlock(&gate);
 }
 
+unsigned threads_step_out(void)
+{
+    const unsigned held = depth;
+
+    if (held > 0) {
+        depth = 0;
+        (void)pthread_mutex_unlock(&gate);
+    }
+    return held;
+}
+
+void threads_step_in(const unsigned *held)
+{
+    if (*held > 0) {
+        take_gate();
+        depth = *held;
+    }
+}
+
 bool threads_are_one(void)
 {
     return callers <= 1;

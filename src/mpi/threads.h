@@ -22,6 +22,12 @@ void threads_background_begins(void);
 bool threads_background_enter(void);
 void threads_background_leave(void);
 
+/* The first line of a function that calls a callback of the program: other threads may call MPI until
+ * it ends, since the callback may wait for one of them. */
+#define STEP_OUT const unsigned held __attribute__((cleanup(threads_step_in), unused)) = threads_step_out()
+unsigned threads_step_out(void);
+void threads_step_in(const unsigned *held);
+
 /* Only one thread has ever called. */
 bool threads_are_one(void);
 /* This thread leaves the call that it is in by another way. */
