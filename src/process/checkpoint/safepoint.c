@@ -1,8 +1,10 @@
 /* Safe points of loop-style jobs, and the event loop of event-style ones. */
 #include "process/checkpoint/checkpoint_parts.h"
+#include "process/runtime/flow.h"
 
 static void arrive(cairn_process *p, uint64_t step)
 {
+    cairn_flow_settle(p);
     p->checkpoint->at_safepoint = true;
     p->checkpoint->absence.since_abandoned = false;
     cairn_core_event(p, CL_SAFEPOINT, step);
