@@ -215,6 +215,11 @@ static int launches(cairn_run *run)
         if (run->stop.is != CAIRN_RUN_GO) {
             return cairn_run_stopped(run, NULL);
         }
+        if (cairn_run_settle_again(run, &error) != CAIRN_OK) {
+            cairn_run_say(run, "%s; not restarted, since the input file has changed", text);
+            cairn_run_say(run, "%s", error.text);
+            return CAIRN_EXIT_USAGE;
+        }
     }
 }
 
@@ -271,18 +276,20 @@ int cairn_cli_run(int argc, char **argv)
         return code;
     }
     run.launcher_holds = cairn_run_slurm_can_hold(&run);
+    cairn_run_input_begin(&run);
+    cairn_run_identity_take(&run);
     cairn_status status = set_up(&run, &end, &error);
     if (status == CAIRN_OK && end >= 0) {
         code = end;
     } else if (status == CAIRN_OK) {
         cairn_run_logout_warn(&run);
-        cairn_run_input_begin(&run);
+        cairn_run_input_share(&run);
         code = launches(&run);
-        cairn_run_input_end(&run);
     } else {
         cairn_run_say(&run, "%s", error.text);
         code = status == CAIRN_E_STATE || status == CAIRN_E_INVALID ? CAIRN_EXIT_USAGE : cairn_exit_code(status);
     }
+    cairn_run_input_end(&run);
     cairn_run_lock_release(&run);
     cairn_run_record_free(run.record);
     free(run.failures);

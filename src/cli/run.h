@@ -25,6 +25,7 @@
  *   run_ranks.c       how many ranks a launch has, and where they go
  *   run_joining.c     a process that ended before all had joined
  *   run_judge.c       why a launch ended and what follows from it
+ *   run_identity.c    checksums of the input and the program that a run was started with
  *   run_record.c      which run is in DIR, and its newest snapshot
  *   run_lock.c        who may work in DIR
  *   run_logout.c      a warning about snapshots that are removed when the user logs out
@@ -53,6 +54,7 @@
 
 #include "base/beat.h"
 #include "base/blocked.h"
+#include "base/checksum.h"
 #include "base/lock.h"
 #include "base/nodelist.h"
 #include "base/run_request.h"
@@ -107,6 +109,7 @@ typedef struct cairn_run_options {
     cairn_run_mpi mpi;
     double grace;
     bool start_over, quiet, survive;
+    bool other_input, from_finished;
     bool in_memory;  /* snapshots in memory only, too */
     bool on_hosts;   /* snapshots in a folder of each host, too */
     bool in_place;   /* who dies is replaced */
@@ -206,7 +209,9 @@ typedef struct cairn_run_filter {
     bool ended_by_signal;
     double ended_at;                                 /* when that was said */
     cairn_run_rank_end ends[CAIRN_RUN_REPORTED_MAX]; /* by rank */
-    bool not_started;                                /* a fault of the hosts or of Slurm */
+    /* The lines with which Open MPI has ended the job for an MPI error, or "". */
+    char mpi_error[400];
+    bool not_started; /* a fault of the hosts or of Slurm */
     /* Why some host cannot load a library, as its ld.so says, or "". */
     char not_loaded[200];
     bool not_preloaded; /* it is libcairnmpi, and the program runs without it there */
@@ -334,6 +339,11 @@ typedef struct cairn_run_input {
     char name[PATH_MAX + 48]; /* for who takes the place of process 0, or "" */
 } cairn_run_input;
 
+/* Of run_identity.c. "": not known. */
+typedef struct cairn_run_identity {
+    char input[CAIRN_DIGEST_TEXT_BYTES], program[CAIRN_DIGEST_TEXT_BYTES];
+} cairn_run_identity;
+
 /* Of run_watch.c. */
 typedef struct cairn_run_events {
     int signals; /* signalfd */
@@ -348,6 +358,7 @@ typedef struct cairn_run {
     cairn_run_log log;
     cairn_run_hosts hosts;
     cairn_run_input input;
+    cairn_run_identity identity;
     cairn_run_events events;
     cairn_run_stop stop;
     cairn_run_bar bar;
@@ -599,6 +610,14 @@ void cairn_run_plain_end(cairn_run *run);
 /* Nobody of it is left on this host: what the launcher does now can hurt nobody. */
 bool cairn_run_plain_has_ended(const cairn_run *run);
 
+/* --- run_identity.c --- */
+/* Computes run->identity from the program and the input as they are now. */
+void cairn_run_identity_take(cairn_run *run);
+bool cairn_run_same_input(const cairn_run *run, const cairn_run_record *record);
+/* Compares run->identity with run->record, and enters it there. has_state: the next launch resumes
+ * saved state. CAIRN_E_STATE: that state was computed from other input. */
+cairn_status cairn_run_identity_check(cairn_run *run, bool has_state, cairn_error *error);
+
 /* --- run_record.c --- */
 /* The job's command line is that of the record. */
 bool cairn_run_same_arguments(const cairn_run *run, const cairn_run_record *record);
@@ -610,6 +629,9 @@ const char *cairn_run_begins_with(const cairn_run *run);
 /* On start, with the lock: go on with the unfinished run in DIR, or begin a new one. *done_already:
  * neither, since somebody else has finished this very run since --unless-done. */
 cairn_status cairn_run_settle(cairn_run *run, bool *done_already, cairn_error *error);
+
+/* Before a restart: the input file or the program may have been overwritten since the last launch. */
+cairn_status cairn_run_settle_again(cairn_run *run, cairn_error *error);
 
 /* --- run_lock.c --- */
 /* Take DIR/lock. CAIRN_E_STATE: another `cairn run` is at work there. */
@@ -636,6 +658,8 @@ bool cairn_run_is_local(const cairn_run *run);
 /* --- run_input.c --- */
 /* Once, before the first launch. Says so if there may be input that process 0 does not get. */
 void cairn_run_input_begin(cairn_run *run);
+/* With the lock on DIR: makes the input available to a replacement of process 0. */
+void cairn_run_input_share(cairn_run *run);
 /* The input from its beginning, to be closed by the caller. -1: there is none. */
 int cairn_run_input_open(const cairn_run *run);
 void cairn_run_input_end(cairn_run *run); /* safe twice */

@@ -69,6 +69,7 @@ int cairn_run_own_failure(cairn_run *run, int code, const char *text)
 {
     const char *block = run->launch.filter.last_block;
 
+    fputs(run->launch.filter.mpi_error, stderr);
     if (run->launch.seen_count == 0) {
         if (*block != '\0' && run->launch.filter.exit < 0) {
             fputs(block, stderr);

@@ -14,6 +14,10 @@ static const cairn_usage_row option_rows[] = {
     USAGE_OPTION("dir", 0, OPTION_DIR, "DIR", USAGE_FOLDER,
                  "where snapshots, log and state of the run are (default: ./cairn-JOBNAME)"),
     USAGE_FLAG("start-over", 0, OPTION_START_OVER, "begin a new run even if DIR holds an unfinished one"),
+    USAGE_FLAG("other-input", 0, OPTION_OTHER_INPUT,
+               "resume an unfinished run even if standard input is not what it was started with"),
+    USAGE_FLAG("from-finished", 0, OPTION_FROM_FINISHED,
+               "begin a new run from the last snapshot of the finished one in DIR, not from the beginning"),
     USAGE_FLAG("quiet", 0, OPTION_QUIET, "no progress and no summary"),
     USAGE_HELP('h'),
 
@@ -132,7 +136,7 @@ static const cairn_usage_entry environment[] = {
 };
 
 static const cairn_usage_entry files[] = {
-    {"DIR/run.json", "the run: job, arguments, processes, and whether it is done"},
+    {"DIR/run.json", "the run: job, arguments, checksums of input and program, and whether it is done"},
     {"DIR/snapshots/NUMBER/", "a snapshot: an HDF5 file for each process, and the commit record"},
     {"DIR/log/mpirun.log", "all that the processes and mpirun said on standard error"},
     {"DIR/trace/", "with --trace: what happened in each process"},
@@ -152,16 +156,19 @@ const cairn_usage cairn_run_takes = {
     .name = "run",
     .summary = "run a job under mpirun, and restart it from its last snapshot",
     .synopsis = "cairn run [OPTIONS] -- JOB [ARGS]",
-    .about = "Run a job under mpirun, watch it, and restart it from its newest committed snapshot when a process is "
-             "killed, crashes, hangs, or a host is lost. If DIR holds an unfinished run of the same job with the same "
-             "arguments, go on with it. JOB is a program as a shell finds it, or the name of one of Cairn's own jobs: "
-             "heat, scan, bank, farm, coord, stations, philosophers, counter.",
+    .about =
+        "Run a job under mpirun, watch it, and restart it from its newest committed snapshot when a process is "
+        "killed, crashes, hangs, or a host is lost. If DIR holds an unfinished run of the same job with the same "
+        "arguments and input, resume it. JOB is a program as a shell finds it, or the name of one of Cairn's own jobs: "
+        "heat, scan, bank, farm, coord, stations, philosophers, counter.",
     .rows = option_rows,
-    .notes = "The job's standard output passes through untouched; its input is empty. What mpirun itself prints goes "
+    .notes = "The job's standard output passes through untouched. Process 0 reads standard input, from its "
+             "beginning in every launch, if that is a file or a pipe whose writer has ended (not with srun). What "
+             "mpirun itself prints goes "
              "to DIR/log/mpirun.log.\n"
              "SIGUSR1 takes a snapshot now. SIGINT and SIGTERM take a last snapshot and stop; a second one kills. "
-             "SIGUSR2 does the same, but never kills; and `cairn stop DIR`, from anywhere. Only the job's processes "
-             "are told, not scripts around them.",
+             "SIGUSR2 does the same, but never kills; and `cairn stop DIR`, from anywhere. These requests reach the "
+             "job through DIR, not as signals, so a program keeps its own signal handlers.",
     .statuses = statuses,
     .operands = USAGE_JOB,
     .environment = environment,

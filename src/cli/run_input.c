@@ -207,7 +207,11 @@ void cairn_run_input_begin(cairn_run *run)
     } else if (who != READER_OWN && S_ISSOCK(status.st_mode) && waiting_bytes() > 0) {
         say_unread(run, "a socket");
     }
-    if (run->input.file >= 0 && run->options.in_place && who != READER_OWN) {
+}
+
+void cairn_run_input_share(cairn_run *run)
+{
+    if (run->input.file >= 0 && run->options.in_place && reader_of(run) != READER_OWN) {
         name_input(run);
     }
 }

@@ -297,9 +297,22 @@ static void remember_loader(cairn_run_filter *filter, const char *line)
     }
 }
 
+/* "[stone:00017] *** An error occurred in MPI_Put", and later "[stone:00017] *** MPI_ERR_RMA_SYNC:
+ * error executing rma sync". Only the first error is kept; those of other ranks follow from it. */
+static void remember_mpi_error(cairn_run_filter *filter, const char *line)
+{
+    const size_t used = strlen(filter->mpi_error);
+    const char *at = strstr(line, used == 0 ? "] *** An error occurred in " : "] *** MPI_ERR_");
+
+    if (at != NULL && strstr(filter->mpi_error, "*** MPI_ERR_") == NULL) {
+        (void)snprintf(filter->mpi_error + used, sizeof filter->mpi_error - used, "%.190s\n", at + strlen("] "));
+    }
+}
+
 void cairn_run_learn_line(cairn_run_filter *filter, const char *line)
 {
     remember_loader(filter, line);
+    remember_mpi_error(filter, line);
     remember_signal(filter, line);
     remember_end(filter, line);
     remember_status(filter, line);

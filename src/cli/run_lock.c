@@ -86,10 +86,11 @@ static cairn_status check_arguments(const cairn_run *run, cairn_error *error)
     cairn_status status = CAIRN_OK;
 
     if (!run->options.start_over && cairn_run_record_read(run->options.dir, &record, NULL) == CAIRN_OK &&
-        !record->finished && !cairn_run_same_arguments(run, record)) {
-        status =
-            cairn_fail(error, CAIRN_E_STATE, "%s: a run of other arguments is at work here (%s ...): use another --dir",
-                       run->options.dir, record->argument_count > 0 ? record->arguments[0] : "?");
+        !record->finished &&
+        (!cairn_run_same_arguments(run, record) || !(run->options.other_input || cairn_run_same_input(run, record)))) {
+        status = cairn_fail(error, CAIRN_E_STATE, "%s: a run of other %s is at work here (%s ...): use another --dir",
+                            run->options.dir, cairn_run_same_arguments(run, record) ? "standard input" : "arguments",
+                            record->argument_count > 0 ? record->arguments[0] : "?");
     }
     cairn_run_record_free(record);
     return status;

@@ -215,6 +215,12 @@ static int parse_option(cairn_run_options *options, int option, const char *valu
     case OPTION_START_OVER:
         options->start_over = true;
         return -1;
+    case OPTION_OTHER_INPUT:
+        options->other_input = true;
+        return -1;
+    case OPTION_FROM_FINISHED:
+        options->from_finished = true;
+        return -1;
     case OPTION_MPIRUN_ARGS:
         options->mpirun_args = value;
         return -1;
@@ -441,7 +447,8 @@ static int parse_options(cairn_run_options *options, int argc, char **argv)
             return wrong_option(takes.options, option, argv);
         }
         code = parse_option(options, option, optarg);
-        if (option != OPTION_START_OVER && option != OPTION_KILL) {
+        if (option != OPTION_START_OVER && option != OPTION_KILL && option != OPTION_OTHER_INPUT &&
+            option != OPTION_FROM_FINISHED) {
             add_again(options, &again, argv, from);
         }
     }

@@ -35,9 +35,8 @@ uint64_t cairn_run_newest(const cairn_run *run, bool *unsure)
         if (entries[i].use == CAIRN_USE_YES) {
             newest = entries[i].number;
         }
-        *unsure =
-            *unsure || entries[i].use == CAIRN_USE_DAMAGED || entries[i].use == CAIRN_USE_UNREADABLE ||
-            (entries[i].use == CAIRN_USE_UNCOMMITTED && cairn_store_is_proposed(run->options.dir, entries[i].number));
+        *unsure = *unsure || entries[i].use == CAIRN_USE_DAMAGED || entries[i].use == CAIRN_USE_UNREADABLE ||
+                  entries[i].use == CAIRN_USE_NEWER || entries[i].undecided;
     }
     *unsure = *unsure && newest == 0;
     cairn_store_list_free(entries, count);
@@ -46,6 +45,7 @@ uint64_t cairn_run_newest(const cairn_run *run, bool *unsure)
 
 static cairn_status new_record(cairn_run *run, cairn_error *error)
 {
+    const uint64_t previous = run->record == NULL ? 0 : cairn_run_record_previous(run->options.dir, run->record);
     uint64_t id;
 
     cairn_run_record_free(run->record);
@@ -68,7 +68,60 @@ static cairn_status new_record(cairn_run *run, cairn_error *error)
         return cairn_fail(error, CAIRN_E_IO, "getrandom: %s", strerror(errno));
     }
     (void)snprintf(run->record->run, sizeof run->record->run, "%016llx", (unsigned long long)id);
+    run->record->previous = previous;
+    return cairn_run_identity_check(run, false, error);
+}
+
+/* With --from-finished it begins with the snapshot that is kept of the last finished run. */
+static cairn_status begin_new_run(cairn_run *run, cairn_error *error)
+{
+    const char *dir = run->options.dir;
+    const bool was_finished = run->record != NULL && run->record->finished;
+    const cairn_status status = new_record(run, error);
+
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    const unsigned long long kept = run->record->previous;
+    run->newest = 0;
+    if (run->options.from_finished && kept == 0) {
+        return cairn_fail(error, CAIRN_E_CORRUPT, "--from-finished: %s holds no snapshot of a finished run", dir);
+    }
+    if (run->options.from_finished) {
+        cairn_run_say(run, "a new run begins in %s, from snapshot %llu of the finished one", dir, kept);
+        run->newest = kept;
+        return cairn_store_adopt_here(dir, run->record->run, kept, error);
+    }
+    if (!was_finished || run->options.start_over) {
+        return CAIRN_OK;
+    }
+    if (kept > 0) {
+        cairn_run_say(
+            run,
+            "the run in %s was finished; a new run starts from the beginning. Snapshot %llu is kept; to start "
+            "from it instead, add --start-over --from-finished",
+            dir, kept);
+    } else if (!run->options.quiet) {
+        cairn_run_say(run, "the run in %s was finished; a new run starts from the beginning", dir);
+    }
     return CAIRN_OK;
+}
+
+/* Besides the snapshots in DIR there may be some on the hosts, or the program's own restart files. */
+static bool has_state(const cairn_run *run, bool has_snapshot)
+{
+    return has_snapshot || run->record->local != NULL || cairn_run_resumes(run);
+}
+
+cairn_status cairn_run_settle_again(cairn_run *run, cairn_error *error)
+{
+    bool unsure = false;
+
+    cairn_run_identity_take(run);
+    /* Listing the snapshots would delay every restart. */
+    const bool has_snapshot =
+        run->newest > 0 || (!cairn_run_same_input(run, run->record) && cairn_run_newest(run, &unsure) > 0) || unsure;
+    return cairn_run_identity_check(run, has_state(run, has_snapshot), error);
 }
 
 /* Somebody else has finished this very run since --unless-done. It is said. */
@@ -79,8 +132,9 @@ static bool is_done_already(cairn_run *run)
     struct tm utc;
 
     if (!run->record->finished || run->options.start_over || run->options.unless_done < 0 ||
-        !cairn_run_same_arguments(run, run->record) || !cairn_run_path(run, path, sizeof path, "run.json") ||
-        stat(path, &file) != 0 || (double)file.st_mtime < run->options.unless_done) {
+        !cairn_run_same_arguments(run, run->record) || !cairn_run_same_input(run, run->record) ||
+        !cairn_run_path(run, path, sizeof path, "run.json") || stat(path, &file) != 0 ||
+        (double)file.st_mtime < run->options.unless_done) {
         return false;
     }
     if (gmtime_r(&file.st_mtime, &utc) != NULL) {
@@ -110,7 +164,7 @@ cairn_status cairn_run_settle(cairn_run *run, bool *done_already, cairn_error *e
                           run->options.dir);
     }
     if (status == CAIRN_E_NOT_FOUND || (status == CAIRN_E_CORRUPT && run->options.start_over)) {
-        return new_record(run, error);
+        return begin_new_run(run, error);
     }
     if (status == CAIRN_E_CORRUPT) {
         char why[sizeof error->text];
@@ -127,11 +181,15 @@ cairn_status cairn_run_settle(cairn_run *run, bool *done_already, cairn_error *e
         return CAIRN_OK;
     }
     if (run->record->finished || run->options.start_over) {
-        return new_record(run, error);
+        return begin_new_run(run, error);
     }
     run->newest = cairn_run_newest(run, &unsure);
     if (cairn_run_same_arguments(run, run->record)) {
         run->has_run = run->record->launches > 0;
+        status = cairn_run_identity_check(run, has_state(run, run->newest > 0 || unsure), error);
+        if (status != CAIRN_OK) {
+            return status;
+        }
         (void)snprintf(run->reason, sizeof run->reason, "the run was not finished");
         cairn_run_say(run, "going on with the unfinished run in %s%s", run->options.dir,
                       run->newest > 0 || unsure ? "" : cairn_run_begins_with(run));
@@ -145,5 +203,5 @@ cairn_status cairn_run_settle(cairn_run *run, bool *done_already, cairn_error *e
     }
     cairn_run_say(run, "%s holds an unfinished run of other arguments without a snapshot: a new run begins",
                   run->options.dir);
-    return new_record(run, error);
+    return begin_new_run(run, error);
 }

@@ -1,9 +1,12 @@
 /* DIR/run.json. {"format":1,"run":"0123456789abcdef","finished":false,"launches":1,"arguments":["scan",...]}
  * and, if there are snapshots on the hosts, "local":"/their/folder".
+ * Since 0.2.0 there may also be "input" and "program" (checksums) and "previous" (a snapshot's number).
  * JSON holds Unicode only; an argument that is none is a list of its bytes instead of a text. */
+#include "base/checksum.h"
 #include "base/durable.h"
+#include "base/format.h"
 #include "sealed/json.h"
-#include "snapshot/store.h"
+#include "snapshot/store_files.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -13,6 +16,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#define RECORD_FORMAT    1
 #define RECORD_BYTES_MAX ((off_t)64 << 20)
 
 json_t *cairn_json_text(const char *text)
@@ -55,6 +59,28 @@ char *cairn_json_text_of(const json_t *value)
     return text;
 }
 
+/* It may be absent. */
+static bool take_digest(const json_t *root, const char *name, char text[CAIRN_DIGEST_TEXT_BYTES])
+{
+    const json_t *value = json_object_get(root, name);
+    cairn_digest digest;
+
+    if (value == NULL) {
+        return true;
+    }
+    if (json_string_length(value) != CAIRN_DIGEST_TEXT_BYTES - 1 ||
+        !cairn_digest_parse(json_string_value(value), &digest)) {
+        return false;
+    }
+    cairn_digest_print(digest, text);
+    return true;
+}
+
+static bool put_digest(json_t *root, const char *name, const char *text)
+{
+    return text[0] == '\0' || json_object_set_new(root, name, json_string(text)) == 0;
+}
+
 static cairn_status take_record(const json_t *root, const char *path, cairn_run_record *record, cairn_error *error)
 {
     const json_t *run = json_object_get(root, "run");
@@ -62,15 +88,20 @@ static cairn_status take_record(const json_t *root, const char *path, cairn_run_
     const json_t *launches = json_object_get(root, "launches");
     const json_t *arguments = json_object_get(root, "arguments");
     const json_t *format = json_object_get(root, "format");
+    const json_t *previous = json_object_get(root, "previous");
     const json_t *local = json_object_get(root, "local");
 
-    if (!json_is_integer(format)) {
-        return cairn_fail(error, CAIRN_E_CORRUPT, "%s: format is missing", path);
+    if (!json_is_integer(format) || json_integer_value(format) < 1) {
+        return cairn_fail(error, CAIRN_E_CORRUPT, "%s: format is missing or wrong", path);
     }
-    if (json_integer_value(format) != CAIRN_FORMAT) {
-        return cairn_fail(error, CAIRN_E_VERSION, "%s: format %lld; this Cairn reads format %d", path,
-                          (long long)json_integer_value(format), CAIRN_FORMAT);
+    if (cairn_format_check(path, (uint64_t)json_integer_value(format), RECORD_FORMAT, error) != CAIRN_OK) {
+        return CAIRN_E_VERSION;
     }
+    if (!take_digest(root, "input", record->input) || !take_digest(root, "program", record->program) ||
+        (previous != NULL && (!json_is_integer(previous) || json_integer_value(previous) < 0))) {
+        return cairn_fail(error, CAIRN_E_CORRUPT, "%s: input, program or previous is wrong", path);
+    }
+    record->previous = (uint64_t)json_integer_value(previous);
     if (!json_is_string(run) || json_string_length(run) != CAIRN_RUN_BYTES - 1 ||
         strspn(json_string_value(run), "0123456789abcdef") != CAIRN_RUN_BYTES - 1) {
         return cairn_fail(error, CAIRN_E_CORRUPT, "%s: run is not 16 hex digits", path);
@@ -172,12 +203,17 @@ cairn_status cairn_run_record_write(const char *dir, const cairn_run_record *rec
     for (uint32_t i = 0; i < record->argument_count && good; i++) {
         good = json_array_append_new(arguments, cairn_json_text(record->arguments[i])) == 0;
     }
-    root = json_pack("{s:i, s:s, s:b, s:I, s:O}", "format", CAIRN_FORMAT, "run", record->run, "finished",
+    root = json_pack("{s:i, s:s, s:b, s:I, s:O}", "format", RECORD_FORMAT, "run", record->run, "finished",
                      record->finished ? 1 : 0, "launches", (json_int_t)record->launches, "arguments", arguments);
     if (root != NULL && record->local != NULL) {
         good = good && json_object_set_new(root, "local", cairn_json_text(record->local)) == 0;
     }
-    text = good && root != NULL ? json_dumps(root, JSON_INDENT(2)) : NULL;
+    if (root != NULL && record->previous > 0) {
+        good = good && json_object_set_new(root, "previous", json_integer((json_int_t)record->previous)) == 0;
+    }
+    good = good && root != NULL && put_digest(root, "input", record->input) &&
+           put_digest(root, "program", record->program);
+    text = good ? json_dumps(root, JSON_INDENT(2)) : NULL;
     status = text != NULL ? cairn_make_folders(dir, error) : cairn_fail(error, CAIRN_E_NOMEM, "%s: no memory", path);
     if (status == CAIRN_OK) {
         status = cairn_replace_file(path, text, strlen(text), error);
@@ -199,4 +235,29 @@ void cairn_run_record_free(cairn_run_record *record)
     free(record->arguments);
     free(record->local);
     free(record);
+}
+
+uint64_t cairn_run_record_previous(const char *dir, const cairn_run_record *old)
+{
+    cairn_entry *entries = NULL;
+    size_t count = 0;
+    uint64_t newest = 0;
+
+    if (old->finished && cairn_store_list(dir, old->run, CAIRN_DEPTH_SEALS, &entries, &count, NULL) == CAIRN_OK) {
+        for (size_t i = 0; i < count && newest == 0; i++) {
+            newest = entries[i].use == CAIRN_USE_YES ? entries[i].number : 0;
+        }
+        cairn_store_list_free(entries, count);
+    }
+    return newest == 0 && old->previous > 0 && cairn_store_stands(dir, old->previous) ? old->previous : newest;
+}
+
+cairn_status cairn_store_adopt_here(const char *dir, const char *run, uint64_t number, cairn_error *error)
+{
+    char snapshot[CAIRN_PATH_BYTES];
+    char path[CAIRN_PATH_BYTES];
+
+    cairn_store_snapshot_path(snapshot, sizeof snapshot, dir, number);
+    (void)snprintf(path, sizeof path, "%.4000s/" CAIRN_STORE_ADOPTED, snapshot);
+    return cairn_replace_file(path, run, strlen(run), error);
 }

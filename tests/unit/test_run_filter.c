@@ -175,6 +175,16 @@ static void report_in_a_line(void)
     CU_ASSERT(has_ended(3, CAIRN_RUN_EXITED, 5));
 }
 
+static void mpi_error(void)
+{
+    check("[stone:00017] *** An error occurred in MPI_Put\n[stone:00017] *** on win 3\n"
+          "[stone:00017] *** MPI_ERR_RMA_SYNC: error executing rma sync\n"
+          "[stone:00018] *** An error occurred in MPI_Recv\n[stone:00018] *** MPI_ERR_OTHER: known error\n",
+          "", -1, -1, -1);
+    CU_ASSERT_STRING_EQUAL(filter.mpi_error,
+                           "*** An error occurred in MPI_Put\n*** MPI_ERR_RMA_SYNC: error executing rma sync\n");
+}
+
 static void late_blank(void)
 {
     begin();
@@ -449,7 +459,7 @@ static void which_mpirun(void)
 UNIT_MAIN("what mpirun says", {"the job's own", of_the_job}, {"killed", killed}, {"exited", exited},
           {"ended anywhere", ended_anywhere}, {"aborted", aborted}, {"a late blank", late_blank}, {"begun", begun_line},
           {"a zero byte", zero_byte}, {"in a block", ours_inside}, {"failed ranks", failed_ranks},
-          {"a report in a line", report_in_a_line}, {"lost hosts", lost_hosts}, {"of the loader", of_the_loader},
-          {"of libraries", of_libraries}, {"of srun", of_srun}, {"a node fails", a_node_fails},
-          {"long lines", long_lines}, {"a slow reader", slow_reader}, {"of sinfo", of_sinfo},
-          {"of the list of MPIs", of_the_list_of_mpis}, {"which mpirun", which_mpirun})
+          {"an MPI error", mpi_error}, {"a report in a line", report_in_a_line}, {"lost hosts", lost_hosts},
+          {"of the loader", of_the_loader}, {"of libraries", of_libraries}, {"of srun", of_srun},
+          {"a node fails", a_node_fails}, {"long lines", long_lines}, {"a slow reader", slow_reader},
+          {"of sinfo", of_sinfo}, {"of the list of MPIs", of_the_list_of_mpis}, {"which mpirun", which_mpirun})

@@ -74,10 +74,17 @@ static cairn_status keep_record(cairn_process *p, cairn_error *error)
     if (old != NULL && !old->finished) {
         (void)snprintf(record.run, sizeof record.run, "%s", old->run);
         record.launches = old->launches + 1;
+        record.previous = old->previous;
+        memcpy(record.input, old->input, sizeof record.input);
+        memcpy(record.program, old->program, sizeof record.program);
         p->incarnation = old->launches;
         status = CAIRN_OK;
     } else {
+        record.previous = old != NULL ? cairn_run_record_previous(p->dir, old) : 0;
         status = new_run_id(record.run, error);
+    }
+    if (old != NULL && old->finished) {
+        fprintf(stderr, "cairn: the run in %s was finished; a new run starts from the beginning\n", p->dir);
     }
     cairn_run_record_free(old);
     if (status == CAIRN_OK) {
@@ -149,16 +156,21 @@ void cairn_join_run(cairn_process *p, uint32_t launch, const char *run, size_t l
 void cairn_close_run(cairn_process *p)
 {
     runtime *own = runtime_of(p);
-    cairn_run_record record = {
-        .finished = true, .launches = p->launch + 1, .argument_count = p->argument_count, .arguments = p->arguments};
+    cairn_run_record *record = NULL;
     cairn_error error;
 
-    if (own->own_record) {
-        (void)snprintf(record.run, sizeof record.run, "%s", p->run);
-        if (cairn_run_record_write(p->dir, &record, &error) != CAIRN_OK) {
-            fprintf(stderr, "cairn: %s\n", error.text);
-        }
+    if (!own->own_record) {
+        return;
     }
+    cairn_status status = cairn_run_record_read(p->dir, &record, &error);
+    if (status == CAIRN_OK) {
+        record->finished = true;
+        status = cairn_run_record_write(p->dir, record, &error);
+    }
+    if (status != CAIRN_OK) {
+        fprintf(stderr, "cairn: %s\n", error.text);
+    }
+    cairn_run_record_free(record);
 }
 
 /* ---------------------------------------------------------------- superseded */
