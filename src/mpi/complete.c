@@ -162,18 +162,43 @@ int MPI_Testall(int count, MPI_Request *handles, int *flag, MPI_Status *statuses
 
 /* ---------------------------------------------------------------- one or some of them */
 
+/* False if it is complete, or will be without a message: a send that borrows its bytes, or a
+ * generalized request. */
+static bool needs_message(const request *r)
+{
+    return !request_is_void(r) && !request_borrows(r) && (r->kind == REQUEST_SCHEDULE || r->open > 0);
+}
+
 /* The first that is complete, from `at` on; count: none. *open counts those that are under way. */
 static int find_complete(int count, const MPI_Request *handles, int at, int *open)
 {
     for (; at < count; at++) {
         if (!is_idle(handles[at])) {
             ++*open;
-            if (request_complete(of(handles[at]), false)) {
+            if (!needs_message(of(handles[at])) && request_complete(of(handles[at]), false)) {
                 return at;
             }
         }
     }
     return count;
+}
+
+/* Takes the messages that have come, on behalf of one request. A program that keeps testing must in
+ * time ask for every sender, whose message a snapshot may hold back. The request is picked at random,
+ * since a fixed order could keep step with a program that tests several arrays in turn. */
+static void take_messages(int count, const MPI_Request *handles)
+{
+    static uint32_t seed;
+
+    seed = seed * 1664525U + 1013904223U;
+    for (int i = 0; i < count; i++) {
+        MPI_Request handle = handles[((seed >> 8) + (uint32_t)i) % (uint32_t)count];
+
+        if (!is_idle(handle) && needs_message(of(handle))) {
+            (void)request_complete(of(handle), false);
+            return;
+        }
+    }
 }
 
 /* No request is complete: wait until that may have changed. */
@@ -192,7 +217,7 @@ static void await_any(int count, const MPI_Request *handles)
         if (is_idle(handles[i])) {
             continue;
         }
-        if (request_borrows(of(handles[i]))) { /* it completes without a message */
+        if (!needs_message(of(handles[i]))) {
             request_idle();
             return;
         }
@@ -205,8 +230,12 @@ static void await_any(int count, const MPI_Request *handles)
 static int test_any(const char *call, int count, MPI_Request *handles, int *index, int *flag, MPI_Status *status)
 {
     int open = 0;
-    const int at = find_complete(count, handles, 0, &open);
+    int at = find_complete(count, handles, 0, &open);
 
+    if (at == count) {
+        take_messages(count, handles);
+        at = find_complete(count, handles, 0, &open);
+    }
     *flag = at < count || open == 0;
     *index = at < count ? at : MPI_UNDEFINED;
     if (at < count) {
@@ -246,6 +275,7 @@ static int test_some(const char *call, int count, MPI_Request *handles, int *don
     int open = 0;
 
     *done = 0;
+    take_messages(count, handles);
     for (int at = 0; (at = find_complete(count, handles, at, &open)) < count; at++) {
         end_one_of_several(&handles[at], status_at(statuses, *done), call, &result);
         indices[(*done)++] = at;
