@@ -50,6 +50,7 @@ typedef struct request {
     bool persistent, active;
     unsigned round; /* request_round when it began */
     bool synchronous;
+    bool buffered; /* a send that flow control does not defer */
     bool cancelled;
     unsigned open; /* events that it waits for */
     communicator *on;

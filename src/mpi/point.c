@@ -1,11 +1,11 @@
-/* MPI's point-to-point calls. A channel buffers without bound, so a buffered send and a ready
- * one are sends like others. */
+/* MPI's point-to-point calls. A ready send is a standard one. So is a buffered send, except that
+ * flow control never makes it wait for its receiver. */
 #include "mpi/front.h"
 #include "mpi/types.h"
 
 #include <stdlib.h>
 
-enum mode { PLAIN, SYNCHRONOUS };
+enum mode { PLAIN, SYNCHRONOUS, BUFFERED };
 
 /* NULL: *code is what the program gets. */
 static communicator *check(const char *call, MPI_Comm comm, const void *buffer, int count, MPI_Datatype type, int peer,
@@ -48,11 +48,12 @@ static int send_now(const char *call, enum mode mode, const void *buffer, int co
     if (c == NULL) {
         return code;
     }
-    if (mode == PLAIN && message_send_now(c, buffer, count, type, to, tag)) {
+    if (mode != SYNCHRONOUS && message_send_now(c, buffer, count, type, to, tag)) {
         return MPI_SUCCESS;
     }
     r = request_new(REQUEST_SEND, c, buffer, count, type, to, tag);
     r->synchronous = mode == SYNCHRONOUS;
+    r->buffered = mode == BUFFERED;
     return request_do(r, MPI_STATUS_IGNORE);
 }
 
@@ -87,7 +88,7 @@ int MPI_Bsend(const void *buffer, int count, MPI_Datatype type, int to, int tag,
 {
     ENTER;
 
-    return send_now("MPI_Bsend", PLAIN, buffer, count, type, to, tag, comm);
+    return send_now("MPI_Bsend", BUFFERED, buffer, count, type, to, tag, comm);
 }
 
 int MPI_Rsend(const void *buffer, int count, MPI_Datatype type, int to, int tag, MPI_Comm comm)
@@ -167,6 +168,7 @@ static int hand_out(const char *call, request_kind kind, enum mode mode, begin w
     }
     r = request_new(kind, c, buffer, count, type, peer, tag);
     r->synchronous = mode == SYNCHRONOUS;
+    r->buffered = mode == BUFFERED;
     r->persistent = when == LATER;
     request_hand_out(r, out);
     if (when == AT_ONCE) {
@@ -193,7 +195,7 @@ int MPI_Ibsend(const void *buffer, int count, MPI_Datatype type, int to, int tag
 {
     ENTER;
 
-    return hand_out("MPI_Ibsend", REQUEST_SEND, PLAIN, AT_ONCE, buffer, count, type, to, tag, comm, handle);
+    return hand_out("MPI_Ibsend", REQUEST_SEND, BUFFERED, AT_ONCE, buffer, count, type, to, tag, comm, handle);
 }
 
 int MPI_Irsend(const void *buffer, int count, MPI_Datatype type, int to, int tag, MPI_Comm comm, MPI_Request *handle)
@@ -230,7 +232,7 @@ int MPI_Bsend_init(const void *buffer, int count, MPI_Datatype type, int to, int
 {
     ENTER;
 
-    return hand_out("MPI_Bsend_init", REQUEST_SEND, PLAIN, LATER, buffer, count, type, to, tag, comm, handle);
+    return hand_out("MPI_Bsend_init", REQUEST_SEND, BUFFERED, LATER, buffer, count, type, to, tag, comm, handle);
 }
 
 int MPI_Rsend_init(const void *buffer, int count, MPI_Datatype type, int to, int tag, MPI_Comm comm,

@@ -199,11 +199,18 @@ bool request_complete(request *r, bool wait)
     return true;
 }
 
-/* Those that are complete by now are freed. */
+/* Those that are complete by now are freed. A long list is gone through only when it has grown by a
+ * sixteenth, or a flood of sends would take quadratic time. */
 static void look_at_left(void)
 {
+    static size_t calls_to_skip;
     request **at = &left;
+    size_t open = 0;
 
+    if (calls_to_skip > 0) {
+        calls_to_skip--;
+        return;
+    }
     while (*at != NULL) {
         request *r = *at;
 
@@ -211,11 +218,13 @@ static void look_at_left(void)
             *at = r->next_free;
         } else if ((r->sending != NULL && !give_back(r, false)) || r->open > 0) {
             at = &r->next_free;
+            open++;
         } else {
             *at = r->next_free;
             request_free(r);
         }
     }
+    calls_to_skip = open / 16;
 }
 
 void request_let_go(MPI_Request *handle)
@@ -239,6 +248,7 @@ void request_send_away(communicator *on, int to, int tag, void *data, size_t byt
 
     r->count = bytes;
     r->packed = data;
+    r->buffered = true;
     request_start(r);
     if (r->open > 0 && (bytes > AWAY_BYTES || ++in_a_row % AWAY_MOST == 0)) {
         (void)request_complete(r, true);
