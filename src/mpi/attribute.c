@@ -138,6 +138,7 @@ static void convert(attribute_value *value, attribute_type type, void *out)
 
 static int call_copy(MPI_Comm from, attribute *original, attribute_value *copy, int *wanted)
 {
+    STEP_OUT;
     keyval *entry = original->keyval;
     attribute_value given;
     MPI_Fint handle = PMPI_Comm_c2f(from);
@@ -156,6 +157,7 @@ static int call_copy(MPI_Comm from, attribute *original, attribute_value *copy, 
 
 static int call_release(attribute_owner owner, attribute *old)
 {
+    STEP_OUT;
     keyval *entry = old->keyval;
     attribute_value given;
     MPI_Fint handle = entry->for_windows ? PMPI_Win_c2f(owner.window) : PMPI_Comm_c2f(owner.comm->own);

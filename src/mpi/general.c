@@ -98,6 +98,7 @@ bool general_complete(const struct general *general, bool wait)
 
 int general_query(const struct general *general, MPI_Status *status)
 {
+    STEP_OUT;
     MPI_Status ignored = {0};
     MPI_Status *filled = status == MPI_STATUS_IGNORE ? &ignored : status;
     MPI_Fint fortran_status[sizeof(MPI_Status) / sizeof(MPI_Fint)];
@@ -115,6 +116,7 @@ int general_query(const struct general *general, MPI_Status *status)
 
 int general_cancel(const struct general *general)
 {
+    STEP_OUT;
     MPI_Fint complete = is_complete(general);
     MPI_Fint error = MPI_SUCCESS;
 
@@ -131,10 +133,15 @@ int general_release(struct general *general)
     const callback release = general->release;
     MPI_Fint error = MPI_SUCCESS;
 
+    if (release == NULL) {
+        return MPI_SUCCESS;
+    }
+    STEP_OUT;
+
     general->release = NULL;
-    if (release != NULL && general->is_fortran) {
+    if (general->is_fortran) {
         ((fortran_release *)release)(general->extra, &error);
-    } else if (release != NULL) {
+    } else {
         error = ((MPI_Grequest_free_function *)release)(general->extra);
     }
     return error;

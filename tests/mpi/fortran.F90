@@ -57,6 +57,14 @@ subroutine note_deleted(handle, key, given, extra, e)
     e = 0
 end subroutine
 
+subroutine window_deleted(window, key, given, extra, e)
+    use user_functions
+    integer :: window, key, e
+    integer(c_intptr_t) :: given, extra
+    seen(2) = int(given + extra)
+    e = 0
+end subroutine
+
 ! MPI_Finalize calls this one.
 subroutine add_up(comm, key, given, extra, e)
     use user_functions
@@ -114,10 +122,12 @@ program fortran
     HANDLE(MPI_Group) :: everybody, some
     HANDLE(MPI_Datatype) :: pair, kinds(4)
     HANDLE(MPI_Op) :: op
+    HANDLE(MPI_Win) :: window
     HANDLE(MPI_Message) :: probed
     HANDLE(MPI_Request) :: requests(2)
     CALLBACK(MPI_Comm_copy_attr_function) :: copy_plus
     CALLBACK(MPI_Comm_delete_attr_function) :: note_deleted, add_up
+    CALLBACK(MPI_Win_delete_attr_function) :: window_deleted
     CALLBACK(MPI_Grequest_query_function) :: query
     CALLBACK(MPI_Grequest_free_function) :: release
     CALLBACK(MPI_Grequest_cancel_function) :: cancel
@@ -232,6 +242,16 @@ program fortran
     call MPI_Comm_create_keyval(copy_plus, add_up, key, extra, e)
     value = rank
     call MPI_Comm_set_attr(MPI_COMM_SELF, key, value, e)
+
+    ! attributes of a window
+    call MPI_Win_create(more, 8 * extra - 8, 4, MPI_INFO_NULL, MPI_COMM_WORLD, window, e)
+    call MPI_Win_create_keyval(MPI_WIN_NULL_COPY_FN, window_deleted, key, extra, e)
+    call MPI_Win_set_attr(window, key, extra, e)
+    call MPI_Win_get_attr(window, key, value, flag, e)
+    call MPI_Win_get_attr(window, MPI_WIN_SIZE, places(1), flag, e)
+    call MPI_Win_get_attr(window, MPI_WIN_DISP_UNIT, places(2), flag, e)
+    call MPI_Win_free(window, e)
+    print '(i3,a,l2,4i4)', rank, ' window', flag, value, places, seen(2)
 
     ! a generalized request
     call MPI_Grequest_start(query, release, cancel, extra, requests(1), e)

@@ -14,7 +14,7 @@ for way in 1:mpif.h '2:use mpi' '3:use mpi_f08'; do
     run mpirun --oversubscribe "${raw[@]}" -n 4 "$program"
     expect_code 0 "$what: Open MPI alone"
     sort "$out" >"$room/expected"
-    [ "$(wc -l <"$room/expected")" -eq 48 ] || fail "$what: Open MPI alone: lines are missing"
+    [ "$(wc -l <"$room/expected")" -eq 52 ] || fail "$what: Open MPI alone: lines are missing"
     run "$cairn" run --dir "$room/dir" --mpi=auto -n 4 --trace -- "$program"
     expect_code 0 "$what: libcairnmpi"
     sort "$out" | diff "$room/expected" - >"$room/difference" || show=$room/difference fail "$what: libcairnmpi gives other results"

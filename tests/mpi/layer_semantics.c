@@ -254,7 +254,17 @@ static int cancel_request(void *result, int complete)
     return *(int *)result;
 }
 
-/* The message comes only once the main thread has made progress on the barrier. */
+static pthread_t helper;
+
+/* The helper thread can end only by calling MPI. */
+static int cancel_and_join(void *result, int complete)
+{
+    (void)complete;
+    MPI_Send(NULL, 0, MPI_INT, 1, 0, MPI_COMM_WORLD);
+    pthread_join(helper, NULL);
+    return *(int *)result;
+}
+
 static void *complete_later(void *request)
 {
     MPI_Recv(NULL, 0, MPI_INT, 1, 0, MPI_COMM_WORLD, MPI_STATUS_IGNORE);
@@ -269,7 +279,6 @@ static void generalized_requests(bool has_threads)
     MPI_Request request;
     MPI_Request same;
     MPI_Status status;
-    pthread_t helper;
     int index;
 
     MPI_Comm_set_errhandler(MPI_COMM_WORLD, MPI_ERRORS_RETURN);
@@ -288,7 +297,13 @@ static void generalized_requests(bool has_threads)
         pthread_join(helper, NULL);
         MPI_Get_count(&status, MPI_INT, &index);
         CHECK(index == 7);
-    } else if (has_threads && rank == 1) {
+        MPI_Grequest_start(query_request, free_request, cancel_and_join, &result, &request);
+        same = request;
+        pthread_create(&helper, NULL, complete_later, (void *)&same);
+        MPI_Cancel(&request);
+        MPI_Wait(&request, MPI_STATUS_IGNORE);
+    }
+    for (int round = 0; has_threads && rank == 1 && round < 2; round++) {
         MPI_Recv(NULL, 0, MPI_INT, 0, 0, MPI_COMM_WORLD, MPI_STATUS_IGNORE);
         MPI_Ssend(NULL, 0, MPI_INT, 0, 0, MPI_COMM_WORLD);
     }
@@ -322,6 +337,35 @@ static void wait_for_some(void)
     MPI_Recv(NULL, 0, MPI_INT, 0, 1, MPI_COMM_WORLD, MPI_STATUS_IGNORE);
 }
 
+/* The only message comes while MPI_Waitany is going through the other requests. */
+static void wait_among_many(void)
+{
+    enum { REQUESTS = 200, ROUNDS = 10 };
+    MPI_Request receives[REQUESTS];
+    int index;
+
+    for (int round = 0; rank == 1 && round < ROUNDS; round++) {
+        MPI_Recv(NULL, 0, MPI_INT, 0, 0, MPI_COMM_WORLD, MPI_STATUS_IGNORE);
+        MPI_Send(NULL, 0, MPI_INT, 0, 100, MPI_COMM_WORLD);
+    }
+    if (rank != 0) {
+        return;
+    }
+    for (int i = 1; i < REQUESTS; i++) {
+        MPI_Irecv(NULL, 0, MPI_INT, 1, 100 + i, MPI_COMM_WORLD, &receives[i]);
+    }
+    for (int round = 0; round < ROUNDS; round++) {
+        MPI_Irecv(NULL, 0, MPI_INT, 1, 100, MPI_COMM_WORLD, &receives[0]);
+        MPI_Send(NULL, 0, MPI_INT, 1, 0, MPI_COMM_WORLD);
+        MPI_Waitany(REQUESTS, receives, &index, MPI_STATUS_IGNORE);
+        CHECK(index == 0);
+    }
+    for (int i = 1; i < REQUESTS; i++) {
+        MPI_Cancel(&receives[i]);
+    }
+    MPI_Waitall(REQUESTS, receives, MPI_STATUSES_IGNORE);
+}
+
 // NOLINTEND(clang-analyzer-optin.mpi.MPI-Checker)
 
 /* ---------------------------------------------------------------- resources */
@@ -349,8 +393,8 @@ static void many_communicators(void)
     }
 }
 
-/* MPI_Iprobe used to sleep in many short steps, first after 10 ms. A thread of Cairn's may still make
- * it wait for a lock now and then. */
+/* The loop lasts long enough for libcairnmpi to ask whether a snapshot holds a message back. A thread
+ * of Cairn's may make it wait for a lock now and then. */
 static void probes_do_not_sleep(void)
 {
     struct rusage before;
@@ -462,6 +506,7 @@ int main(int argc, char **argv)
     errors_of_files();
     generalized_requests(level == MPI_THREAD_MULTIPLE);
     wait_for_some();
+    wait_among_many();
     many_communicators();
     split_types();
     read_only_directory(argv[1], MPI_MODE_RDONLY);
