@@ -18,7 +18,7 @@ node *cairn_node_new(cairn_process *p, const cairn_envelope *e, const uint64_t *
     runtime *own = runtime_of(p);
     size_t payload_bytes = direct != NULL ? 0 : ((size_t)e->bytes + 7) / 8 * 8;
     size_t vector_bytes = vector != NULL ? p->count * sizeof *vector : 0;
-    bool pooled = payload_bytes + vector_bytes <= POOLED_BYTES;
+    bool pooled = payload_bytes + vector_bytes <= POOLED_BYTES && (e->flags & CAIRN_FLAG_DEFERRED) == 0;
     node *n = pooled ? own->free_nodes : NULL;
 
     if (n != NULL) {

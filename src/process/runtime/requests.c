@@ -23,16 +23,11 @@ static cairn_request *new_request(cairn_process *p)
     return r;
 }
 
-static void forget_send(cairn_process *p, const cairn_request *r)
+static void forget_send(const cairn_request *r)
 {
-    runtime *own = runtime_of(p);
-    cairn_request **at = &own->open_sends;
-
-    while (*at != NULL && *at != r) {
-        at = &(*at)->next;
-    }
-    if (*at != NULL) {
-        *at = r->next;
+    *r->open_link = r->next;
+    if (r->next != NULL) {
+        r->next->open_link = r->open_link;
     }
 }
 
@@ -40,8 +35,8 @@ static void free_request(cairn_process *p, cairn_request *r)
 {
     runtime *own = runtime_of(p);
 
-    if (!r->receive && p->recover) {
-        forget_send(p, r);
+    if (r->open_link != NULL) {
+        forget_send(r);
     }
     if (r->deferred_link != NULL) {
         cairn_flow_remove_send(p, r);
@@ -79,6 +74,10 @@ static cairn_status start_send(cairn_process *p, bool defers, uint32_t to, uint3
     if (p->recover) {
         r->rank = p->ranks[to];
         r->next = own->open_sends;
+        r->open_link = &own->open_sends;
+        if (r->next != NULL) {
+            r->next->open_link = &r->next;
+        }
         own->open_sends = r;
     }
     *request = r;

@@ -52,7 +52,8 @@ typedef struct channel {
 } channel;
 
 struct cairn_request {
-    cairn_request *next; /* posted receives, in order; open sends; or the free list */
+    cairn_request *next;       /* posted receives, in order; open sends; or the free list */
+    cairn_request **open_link; /* what points to it among the open sends; NULL: it is none */
     bool receive;
     bool done; /* sends: the data is the caller's again */
     uint32_t peer, tag;
