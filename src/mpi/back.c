@@ -25,8 +25,10 @@
 #define YIELD_MISSES    20 /* who looks again and again must not keep others from the core */
 #define CLOCK_ROUNDS    64 /* a wait looks at the time after so many */
 #define YIELD_ROUNDS    200
-#define SLEEP_MIN_NS    4000L
-#define SLEEP_STEPS     6
+#define YIELD_SECONDS   0.002 /* a slow one */
+#define NO_YIELDS       2000  /* rounds after that */
+#define SLEEP_MIN_NS    16000L
+#define SLEEP_STEPS     4
 #define SERVE_MOST      256 /* messages at once: the program may be waiting to make a call */
 #define POLL_SECONDS    2.0 /* see release_held */
 /* In the number of a message that the start has noted: back_serve has taken it. */
@@ -420,18 +422,28 @@ static void missed(uint32_t from)
     }
 }
 
-/* Spin, then yield, then sleep in longer and longer steps. */
+/* Spin, then yield, then sleep in longer and longer steps, which a message from this host ends. On a
+ * busy machine a yield costs a whole time slice, so after a slow one the waits sleep instead. */
 static void rest(unsigned round)
 {
+    static unsigned no_yields;
     const unsigned spins = cairn_spins(process); /* few where processes share cores */
     const unsigned steps = round < spins + YIELD_ROUNDS ? 0 : (round - spins - YIELD_ROUNDS) / 8;
-    const struct timespec pause = {0, SLEEP_MIN_NS << (steps < SLEEP_STEPS ? steps : SLEEP_STEPS)};
 
-    if (round >= spins + YIELD_ROUNDS) {
-        (void)nanosleep(&pause, NULL);
-    } else if (round >= spins) {
-        (void)sched_yield();
+    if (round < spins) {
+        return;
     }
+    if (round < spins + YIELD_ROUNDS && no_yields == 0) {
+        const double before = now();
+
+        (void)sched_yield();
+        no_yields = now() - before > YIELD_SECONDS ? NO_YIELDS : 0;
+        return;
+    }
+    no_yields -= no_yields > 0;
+    cairn_enter(process);
+    cairn_link_rest(process->link, SLEEP_MIN_NS << (steps < SLEEP_STEPS ? steps : SLEEP_STEPS));
+    cairn_exit_call(process);
 }
 
 _Noreturn static void give_up(uint32_t from)

@@ -184,10 +184,23 @@ static void destroy(window *w)
     free(w);
 }
 
+static uint64_t hash_of_host(void)
+{
+    char name[MPI_MAX_PROCESSOR_NAME];
+    int length = 0;
+    uint64_t hash = 0;
+
+    (void)PMPI_Get_processor_name(name, &length);
+    for (int i = 0; i < length; i++) {
+        hash = hash * 131 + (unsigned char)name[i];
+    }
+    return hash;
+}
+
 /* No rank gets past the exchange of sizes before all have listed the window, and can serve it. */
 static int hand_out(window *w, MPI_Win *out)
 {
-    const window_memory own = {.size = w->size, .unit = w->unit};
+    const window_memory own = {.size = w->size, .unit = w->unit, .host = hash_of_host()};
 
     w->next = windows;
     windows = w;

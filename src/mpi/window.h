@@ -40,6 +40,7 @@ typedef struct window_peer {
     pending_reply *first, *last;
     uint64_t awaited, received; /* replies so far; the difference is in the list */
     bool unconfirmed;           /* an order was sent after the last one whose reply is listed */
+    size_t unflushed;           /* bytes of the orders since the last flush, and of their replies */
     lock_state lock;
     int posts;            /* its calls of MPI_Win_post, less this rank's of MPI_Win_start */
     int completes;        /* its calls of MPI_Win_complete, less this rank's of MPI_Win_wait */
@@ -48,12 +49,14 @@ typedef struct window_peer {
 
 typedef struct window_memory {
     int64_t size, unit; /* bytes of the whole, and of one displacement */
+    uint64_t host;      /* a hash of its name */
 } window_memory;
 
 /* The epochs that this rank has open. */
 typedef struct window_epochs {
     bool fenced; /* a fence may have begun one */
     bool started, posted;
+    bool locked_all; /* the locks are those of MPI_Win_lock_all */
     int locks;
 } window_epochs;
 

@@ -5,6 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+/* An origin is at most so far ahead of a target, which bounds the memory of both. */
+#define UNFLUSHED_BYTES ((size_t)4 << 20)
+#define ORDER_BYTES     256 /* what the bookkeeping of one order counts for */
+
 typedef struct span {
     const void *buffer;
     int count;
@@ -139,6 +143,7 @@ static int send_order(window *w, const call *c, MPI_Request *later)
     layout_run whole = {.length = flat, .count = 1};
     const layout plain = {.runs = &whole, .count = 1, .end = flat, .unit = c->to.type};
     const layout *element = flat != 0 ? &plain : layout_of(c->to.type);
+    window_peer *peer = &w->peers[c->to.rank];
     request *reply = NULL;
 
     if (!is_within(w, &c->to, element)) {
@@ -147,12 +152,16 @@ static int send_order(window *w, const call *c, MPI_Request *later)
     if (element->unit == MPI_DATATYPE_NULL && c->op != MPI_REPLACE && c->data != NULL) {
         return MPI_ERR_TYPE;
     }
+    if (peer->unflushed > UNFLUSHED_BYTES) {
+        window_flush(w, c->to.rank);
+    }
     if (c->result != NULL) {
         reply = window_reply_into(w, c->to.rank, c->result->buffer, c->result->count, c->result->type);
         if (later != NULL) {
             *later = (MPI_Request)(void *)reply;
         }
     }
+    peer->unflushed += ORDER_BYTES + element->count * sizeof whole + bytes_of(c->to.count, c->to.type);
     window_send(w, c->to.rank, make_order(w, c, element), reply, later == NULL);
     return MPI_SUCCESS;
 }
@@ -188,14 +197,19 @@ static int perform(const call *c, MPI_Request *later)
     return MPI_SUCCESS;
 }
 
-/* Open MPI alone has the result of an atomic operation at once where ranks share memory, and
- * programs use it without a flush. So this waits for it. */
-static int perform_and_wait(const call *c)
+/* Open MPI has the result at once where ranks share memory, and some programs use it without a
+ * flush. They do so after atomic operations, and OpenCoarrays does after MPI_Get under MPI_Win_lock.
+ * Those calls wait for their result; all other reads overlap. */
+static int perform_and_wait(const call *c, bool is_atomic)
 {
     const int code = perform(c, NULL);
+    const int rank = c->to.rank;
+    window *w = code == MPI_SUCCESS && rank != MPI_PROC_NULL ? window_of(c->to.handle, c->name) : NULL;
 
-    if (code == MPI_SUCCESS && c->to.rank != MPI_PROC_NULL) {
-        window_await(window_of(c->to.handle, c->name), c->to.rank);
+    if (w != NULL && (is_atomic || (w->peers[rank].lock != LOCK_NONE && !w->epochs.locked_all &&
+                                    w->flavor == MPI_WIN_FLAVOR_ALLOCATE &&
+                                    w->memories[rank].host == w->memories[w->all->rank].host))) {
+        window_await(w, rank);
     }
     return code;
 }
@@ -226,7 +240,7 @@ int MPI_Get(void *buffer, int count, MPI_Datatype type, TARGET_PARAMETERS, MPI_W
     ENTER;
     const span result = {buffer, count, type};
 
-    return perform(&(call){.name = __func__, .result = &result, .to = TARGET, .op = MPI_NO_OP}, NULL);
+    return perform_and_wait(&(call){.name = __func__, .result = &result, .to = TARGET, .op = MPI_NO_OP}, false);
 }
 
 int MPI_Rget(void *buffer, int count, MPI_Datatype type, TARGET_PARAMETERS, MPI_Win handle, MPI_Request *later)
@@ -290,7 +304,7 @@ int MPI_Fetch_and_op(const void *buffer, void *result_buffer, MPI_Datatype type,
     const span result = {result_buffer, 1, type};
     const call c = fetching(__func__, &data, &result, (target){handle, rank, displacement, 1, type}, op);
 
-    return perform_and_wait(&c);
+    return perform_and_wait(&c, true);
 }
 
 int MPI_Compare_and_swap(const void *buffer, const void *expected, void *result_buffer, MPI_Datatype type, int rank,
@@ -302,5 +316,5 @@ int MPI_Compare_and_swap(const void *buffer, const void *expected, void *result_
     call c = fetching(__func__, &data, &result, (target){handle, rank, displacement, 1, type}, MPI_REPLACE);
 
     c.expected = expected;
-    return perform_and_wait(&c);
+    return perform_and_wait(&c, true);
 }

@@ -74,6 +74,9 @@ void window_await(window *w, int rank)
     window_peer *peer = &w->peers[rank];
     const uint64_t goal = peer->awaited;
 
+    if (!peer->unconfirmed) {
+        peer->unflushed = 0;
+    }
     for (collect(peer); peer->received < goal; collect(peer)) {
         message_wait(w->all->members[rank], 0);
     }

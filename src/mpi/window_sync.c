@@ -85,6 +85,7 @@ int MPI_Win_lock(int type, int rank, int assertion, MPI_Win handle)
     if (w->peers[rank].lock != LOCK_NONE || (w->epochs.started && window_checks_epochs(w))) {
         return window_error(w, MPI_ERR_RMA_SYNC, __func__);
     }
+    w->epochs.locked_all = false;
     lock(w, rank, type == MPI_LOCK_EXCLUSIVE ? ORDER_LOCK_EXCLUSIVE : ORDER_LOCK_SHARED, assertion);
     return MPI_SUCCESS;
 }
@@ -119,6 +120,7 @@ int MPI_Win_lock_all(int assertion, MPI_Win handle)
     if (w->epochs.locks > 0 || (w->epochs.started && window_checks_epochs(w))) {
         return window_error(w, MPI_ERR_RMA_SYNC, __func__);
     }
+    w->epochs.locked_all = true;
     for (int i = 0; i < w->all->size; i++) {
         lock(w, i, ORDER_LOCK_SHARED, assertion);
     }

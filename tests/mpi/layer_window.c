@@ -203,6 +203,19 @@ static void costs(void)
     (void)munmap(matrix, CELLS * row);
 }
 
+/* Puts do not pile up, even if their target has no time for them: here it is busy making them. */
+static void flood(void)
+{
+    const long before = peak_mib();
+
+    MPI_Win_lock_all(0, window);
+    for (long i = 0; i < 300000; i++) {
+        MPI_Put(&i, 1, MPI_LONG, rank, 0, 1, MPI_LONG, window);
+    }
+    MPI_Win_unlock_all(window);
+    require(cell(0) == 300000 - 1 && peak_mib() - before < 12, "the peak of memory");
+}
+
 /* Rank 0 goes straight on to MPI_Finalize. The window is never freed. */
 static void unfreed(void)
 {
@@ -254,10 +267,17 @@ static void no_name(void)
 static const struct {
     const char *name;
     void (*run)(void);
-} cases[] = {
-    {"polling", polling},           {"nocheck", nocheck}, {"requests", requests}, {"pairs", pairs},
-    {"threads", threads},           {"costs", costs},     {"unfreed", unfreed},   {"outside_epoch", outside_epoch},
-    {"out_of_range", out_of_range}, {"no_name", no_name}};
+} cases[] = {{"polling", polling},
+             {"nocheck", nocheck},
+             {"requests", requests},
+             {"pairs", pairs},
+             {"threads", threads},
+             {"costs", costs},
+             {"flood", flood},
+             {"unfreed", unfreed},
+             {"outside_epoch", outside_epoch},
+             {"out_of_range", out_of_range},
+             {"no_name", no_name}};
 
 static void run(const char *name)
 {

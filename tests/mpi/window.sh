@@ -22,7 +22,7 @@ succeeds() {
     printf '%s: ok\n' "$@" | cmp -s - "$out" || show=$out fail "$what: not all are ok"
 }
 
-succeeds polling nocheck requests pairs costs unfreed
+succeeds polling nocheck requests pairs costs flood unfreed
 succeeds threads polling
 CAIRN_SHARED_MEMORY=0 succeeds polling requests
 

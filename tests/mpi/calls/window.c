@@ -128,6 +128,10 @@ static void locks(void)
     MPI_Wait(&request, MPI_STATUS_IGNORE);
     MPI_Win_unlock_all(window);
     MPI_Barrier(on);
+    MPI_Win_lock(MPI_LOCK_SHARED, next, 0, window);
+    MPI_Get(&old, 1, MPI_INT, next, 20, 1, MPI_INT, window);
+    add_int(old); /* too early by the standard, but OpenCoarrays does it */
+    MPI_Win_unlock(next, window);
     MPI_Win_lock(MPI_LOCK_SHARED, rank, 0, window);
     add(mine, COUNT * sizeof *mine);
     MPI_Win_unlock(rank, window);
