@@ -56,7 +56,8 @@ CAIRN_MUST_CHECK cairn_status cairn_protect_callbacks(cairn_process *process, co
 
 /* The region's data lies elsewhere from now on (two buffers that swap); same type and shape. */
 void cairn_region_move(cairn_region *region, void *data);
-/* The region is no longer part of the state. */
+/* The region is no longer part of the state. A restart can load only snapshots of what is protected when cairn_restore
+ * is called: a warning is printed at the first snapshot that has other names, types or shapes. */
 void cairn_region_drop(cairn_region *region);
 
 /* Load the state of the snapshot that this launch continues from, if there is one. Collective; once, after

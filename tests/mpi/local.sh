@@ -116,7 +116,7 @@ until_true 30 newer || fail "$what: no local snapshot"
 die rm -rf "$local"
 answered 0 1
 expect_text "$err" 'snapshot [0-9]+ not used: ' "what is said"
-expect_text "$err" 'no snapshot was committed yet: starting from the beginning' "what is said"
+expect_text "$err" 'no snapshot is left: starting from the beginning' "what is said"
 
 echo "- in place: who takes the place finds the part on its host"
 place shared=off,local=0.2 --spares 1

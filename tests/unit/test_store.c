@@ -3,6 +3,8 @@
 #include "support/unit.h"
 
 #include <hdf5.h>
+#include <signal.h>
+#include <sys/resource.h>
 #include <sys/wait.h>
 
 static char dir[PATH_ROOM];
@@ -484,7 +486,92 @@ static void run_record_damaged(void)
     end();
 }
 
-UNIT_MAIN("store", {"commit record", commit_round_trip}, {"record of another number", record_of_another_number},
+/* The first text is format 1, byte for byte. */
+static void last_number_outlives_snapshots(void)
+{
+    static const char *const texts[] = {"cairn last-number 1\n00000000000000000041\n", "cairn last-number 1\n000",
+                                        "cairn last-number 2\n"};
+    cairn_error error = {CAIRN_OK, ""};
+    char path[PATH_ROOM];
+    uint64_t latest = 0;
+
+    begin();
+    sample_snapshot(dir, SAMPLE_RUN, 7, 1);
+    (void)snprintf(path, sizeof path, "%.4000s/last-number", dir);
+    sample_save(path, texts[0], strlen(texts[0]));
+    CU_ASSERT(cairn_store_latest(dir, &latest, &error) == CAIRN_OK && latest == 41);
+    sample_save(path, texts[1], strlen(texts[1]));
+    CU_ASSERT(cairn_store_latest(dir, &latest, &error) == CAIRN_OK && latest == 7);
+    cairn_store_note_number(dir, 42);
+    CU_ASSERT(cairn_store_latest(dir, &latest, &error) == CAIRN_OK && latest == 42);
+    sample_save(path, texts[2], strlen(texts[2]));
+    CU_ASSERT_EQUAL(cairn_store_latest(dir, &latest, &error), CAIRN_E_VERSION);
+    end();
+}
+
+/* The launch has loaded snapshot 2, since 3 is damaged where its seal does not show it. */
+static void free_space_spares_what_is_needed(void)
+{
+    static const uint64_t removed[] = {0, 1, 3, 0};
+    cairn_error error = {CAIRN_OK, ""};
+    cairn_part_seal seal;
+    char path[PATH_ROOM];
+
+    begin();
+    for (uint64_t number = 1; number <= 3; number++) {
+        sample_snapshot(dir, SAMPLE_RUN, number, 1);
+    }
+    cairn_store_part_path(path, sizeof path, dir, 3, 0);
+    sample_flip(path, 0.7);
+    CU_ASSERT_EQUAL(sample_part(dir, SAMPLE_RUN, 4, 0, 2, &seal, &error), CAIRN_OK); /* left by a crash */
+    CU_ASSERT_EQUAL(sample_part(dir, SAMPLE_RUN, 6, 0, 2, &seal, &error), CAIRN_OK); /* the next attempt */
+    for (size_t i = 0; i < 4; i++) {
+        cairn_space space = {.failed = 5, .needed = 2};
+
+        CU_ASSERT_EQUAL(cairn_store_free_space(dir, &space, &error), CAIRN_OK);
+        CU_ASSERT(space.removed == removed[i] && space.freed == (i < 3) && space.kept == 2);
+    }
+    for (uint64_t number = 1; number <= 6; number++) {
+        cairn_store_part_path(path, sizeof path, dir, number, 0);
+        CU_ASSERT_EQUAL(sample_exists(path), number == 2 || number == 6);
+    }
+    end();
+}
+
+/* Wherever the limit strikes, in elements or in metadata, HDF5 keeps nothing of the file: end() looks. */
+static void every_limit_on_file_size(void)
+{
+    enum { STATES = 400 };
+    static cairn_state states[STATES];
+    const uint64_t counts[CAIRN_STREAMS] = {0};
+    const cairn_part_head head = {
+        .job = "many", .run = SAMPLE_RUN, .number = 1, .count = 1, .sent = counts, .received = counts};
+    cairn_status status = CAIRN_E_IO;
+    struct rlimit old;
+
+    begin();
+    for (size_t i = 0; i < STATES; i++) {
+        states[i] = (cairn_state){.type = CAIRN_U64, .data = counts, .bytes = sizeof counts[0]};
+        (void)snprintf(states[i].name, sizeof states[i].name, "%060zu", i);
+    }
+    (void)signal(SIGXFSZ, SIG_IGN);
+    CU_ASSERT_EQUAL_FATAL(getrlimit(RLIMIT_FSIZE, &old), 0);
+    for (rlim_t bytes = 1; status == CAIRN_E_IO && bytes < (1 << 20); bytes += 700 + bytes / 16) {
+        const struct rlimit limit = {bytes, old.rlim_max};
+        cairn_error error = {CAIRN_OK, ""};
+
+        CU_ASSERT_EQUAL_FATAL(setrlimit(RLIMIT_FSIZE, &limit), 0);
+        status = cairn_part_write(dir, &head, states, STATES, NULL, 0, NULL, &error);
+        CU_ASSERT_EQUAL_FATAL(setrlimit(RLIMIT_FSIZE, &old), 0);
+        CU_ASSERT(status == CAIRN_OK || strstr(error.text, "File too large") != NULL);
+    }
+    CU_ASSERT_EQUAL(status, CAIRN_OK);
+    end();
+}
+
+UNIT_MAIN("store", {"last number", last_number_outlives_snapshots}, {"free space", free_space_spares_what_is_needed},
+          {"limits on file size", every_limit_on_file_size}, {"commit record", commit_round_trip},
+          {"record of another number", record_of_another_number},
           {"commit is refused unless parts fit", commit_refused_unless_parts_fit}, {"slabs must tile", slabs_must_tile},
           {"list", list_orders_and_tells}, {"prune keeps what it must", prune_keeps_what_it_must},
           {"prune, wrong use", prune_wrong_use}, {"prune leaves foreign files", prune_leaves_foreign_files},
