@@ -53,6 +53,7 @@ static cairn_status compare_notes(scan *s, bool restored, uint64_t notes[NOTES])
 static void refuse(scan *s, int code, const cairn_error *error)
 {
     s->exit_code = code;
+    s->refused = true;
     if (s->id == 0) {
         fprintf(stderr, "scan: %s\n", error->text);
         (void)fflush(stderr);
@@ -62,17 +63,15 @@ static void refuse(scan *s, int code, const cairn_error *error)
 
 static cairn_status parse_query(scan *s, cairn_error *error)
 {
+    s->options.query.comma = false;
+    for (uint32_t i = 0; i < s->plan.file_count; i++) {
+        s->options.query.comma = s->options.query.comma || s->plan.files[i].form.comma;
+    }
     cairn_query_free(&s->query);
     cairn_status status = cairn_query_parse(&s->query, &s->options.query, &s->plan.columns, s->plan.holds, error);
 
     if (status == CAIRN_OK) {
         cairn_query_of_texts(&s->query, s->plan.holds);
-        for (uint32_t i = 0; i < s->plan.file_count && s->query.where != NULL; i++) {
-            if (s->plan.files[i].form.comma) {
-                cairn_expr_mend_decimals(s->query.where);
-                break;
-            }
-        }
     }
     return status;
 }
@@ -94,6 +93,16 @@ static cairn_status check_output(const scan *s, cairn_error *error)
     return errno == 0 ? CAIRN_OK : cairn_fail(error, CAIRN_E_IO, "--output %s: %s", path, strerror(errno));
 }
 
+/* The condition compares the column with dates, and nothing else uses it. */
+static bool is_only_dated(const scan *s, uint32_t column)
+{
+    cairn_query others = s->query;
+
+    others.where = NULL;
+    return s->query.where != NULL && cairn_expr_takes_times(s->query.where, column) &&
+           !cairn_query_names(&others, column);
+}
+
 /* 12/31/2023 is a larger text than 01/02/2024, and 9,5 than 10,5. */
 static void warn_of_disorder(const scan *s)
 {
@@ -101,7 +110,51 @@ static void warn_of_disorder(const scan *s)
         if (s->plan.disorder[i] != NULL && cairn_query_orders_texts(&s->query, i)) {
             fprintf(stderr, "scan: warning: %s holds %s\n", s->plan.columns.name[i], s->plan.disorder[i]);
         }
+        if (s->plan.doubt[i] != NULL && cairn_query_names(&s->query, i) && !is_only_dated(s, i)) {
+            fprintf(stderr, "scan: warning: %s holds %s\n", s->plan.columns.name[i], s->plan.doubt[i]);
+        }
     }
+}
+
+/* A query that names no column does not tell which table of the file it means. */
+static void warn_of_grids(const scan *s)
+{
+    const cairn_query *query = &s->query;
+    const cairn_columns *grids = &s->plan.grids;
+
+    if (grids->count > 0 && query->where == NULL &&
+        (query->selects_all || query->group_count + query->value_count == 0)) {
+        fprintf(stderr, "scan: warning: %s: has grids beside the columns that are read: --hdf5 '%s' reads one\n",
+                s->plan.files[0].path, grids->name[grids->count - 1]);
+    }
+}
+
+/* The query does not fit the columns of an HDF5 group: the smallest grid of it that has all that
+ * the query names is read instead. If there is none, the error is that of the largest. */
+static cairn_status try_grids(scan *s, cairn_plan_options options, cairn_status status, cairn_error *error)
+{
+    cairn_columns grids = s->plan.grids;
+
+    s->plan.grids = (cairn_columns){0};
+    for (uint32_t i = 0; i < grids.count && status != CAIRN_OK; i++) {
+        cairn_error why = {CAIRN_OK, ""};
+
+        options.inside = grids.name[i];
+        cairn_plan_free(&s->plan);
+        if (cairn_plan_make(&s->plan, s->options.paths, s->options.path_count, &options, &why) != CAIRN_OK) {
+            continue;
+        }
+        if (parse_query(s, &why) == CAIRN_OK) {
+            fprintf(stderr, "scan: reading the grid %s, with a row for each cell\n", grids.name[i]);
+            status = CAIRN_OK;
+            why = (cairn_error){CAIRN_OK, ""};
+        } else {
+            (void)cairn_wrap(&why, why.status, "the grid %s", grids.name[i]);
+        }
+        *error = why;
+    }
+    cairn_columns_free(&grids);
+    return status;
 }
 
 static cairn_status make_plan(scan *s, cairn_error *error)
@@ -126,12 +179,14 @@ static cairn_status make_plan(scan *s, cairn_error *error)
     }
     if (status == CAIRN_OK) {
         status = parse_query(s, error);
+        status = status == CAIRN_E_INVALID ? try_grids(s, options, status, error) : status;
     }
     if (status == CAIRN_OK && scan_keep_to_numbers(s)) {
         status = parse_query(s, error);
     }
     if (status == CAIRN_OK) {
         warn_of_disorder(s);
+        warn_of_grids(s);
     }
     s->planned = status == CAIRN_OK;
     return status;
@@ -338,7 +393,7 @@ cairn_status scan_begin(scan *s, const cairn_restored *restored, cairn_error *er
     }
     if (status == CAIRN_OK && restored->restored) {
         status = scan_resume(s, restored, error);
-        if (status == CAIRN_E_MISMATCH) {
+        if (status == CAIRN_E_MISMATCH || status == CAIRN_E_VERSION) {
             refuse(s, CAIRN_EXIT_JOB_USAGE, error);
             status = CAIRN_OK;
         }

@@ -36,6 +36,9 @@ static void print_files(const scan *s)
            s->plan.file_count == 1 ? "" : "s", bytes, s->plan.block_count, s->plan.block_count == 1 ? "" : "s",
            (unsigned long long)s->plan.block_bytes);
     printf(s->plan.delimiter == '\t' ? "tab\n" : "'%c'\n", s->plan.delimiter);
+    if (s->plan.trims) {
+        printf("spaces around values are dropped\n");
+    }
     for (uint32_t i = 0; i < s->plan.file_count; i++) {
         const cairn_plan_file *file = &s->plan.files[i];
 
@@ -65,7 +68,12 @@ static void print_columns(const scan *s)
     static const char *const held[] = {[CAIRN_HOLDS_UNKNOWN] = "no value yet",
                                        [CAIRN_HOLDS_NUMBERS] = "numbers",
                                        [CAIRN_HOLDS_TEXTS] = "text",
-                                       [CAIRN_HOLDS_BOTH] = "numbers, and some texts"};
+                                       [CAIRN_HOLDS_BOTH] = "numbers, and some texts",
+                                       [CAIRN_HOLDS_TIMES] = "times",
+                                       [CAIRN_HOLDS_DAY_FIRST] = "times, day first",
+                                       [CAIRN_HOLDS_MONTH_FIRST] = "times, month first",
+                                       [CAIRN_HOLDS_AMBIGUOUS] = "text: dates of an unknown order",
+                                       [CAIRN_HOLDS_TICKS] = "numbers that count time"};
     const uint32_t *where = NULL;
     uint32_t where_count = s->query.where == NULL ? 0 : cairn_expr_columns(s->query.where, &where);
 

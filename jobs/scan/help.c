@@ -10,7 +10,8 @@ static const cairn_usage_row option_rows[] = {
         "where", 0, 'w', "CONDITION", USAGE_TEXT,
         "only rows of which this is true, such as \"origin = 'ATL' and (delay > 60 or delay is null)\": = <> < "
         "<= > >=, and, or, not, in (...), is [not] null, starts_with(COL, 'text'), + - * / %. Text is put in "
-        "'single quotes', a column name that is no plain word in double quotes"),
+        "'single quotes', a column name that is no plain word in double quotes. Dates and times compare as times: day "
+        ">= '2024-03-01'"),
     USAGE_OPTION("group-by", 0, 'g', "COLS", USAGE_TEXT, "columns, comma between; default: one group of all rows"),
     USAGE_OPTION("agg", 0, 'a', "LIST", USAGE_TEXT,
                  "comma between; default: count. count, count(COL), sum(COL), mean(COL), min(COL), max(COL), "
@@ -27,12 +28,13 @@ static const cairn_usage_row option_rows[] = {
     USAGE_FLAG("strict", 0, 'S',
                "text where a number is needed, or a row with too few or too many fields, is an error"),
     USAGE_OPTION("delimiter", 0, 'd', "C", USAGE_TEXT,
-                 "one character, or tab; default: found in the first file, among , ; tab and |"),
+                 "one character, tab, or spaces (any run of them); default: found in the first file"),
     CAIRN_TEXT_ROWS('T'),
     USAGE_OPTION("columns", 0, 'C', "NAMES", USAGE_TEXT,
                  "the files have no header row; these are the names of their columns, comma between"),
-    USAGE_CHOICE("format", 0, 'f', "F", "table csv json hdf5",
-                 "table (default), csv, json, or with --output hdf5: a table that scan reads again"),
+    USAGE_CHOICE("format", 0, 'f', "F", "table csv json hdf5 spreadsheet",
+                 "table (default), csv, json; spreadsheet: CSV in which a text that looks like a formula gets an "
+                 "apostrophe; with --output hdf5: a table that scan reads again"),
     USAGE_OPTION("output", 0, 'o', "FILE", USAGE_FILE, "write the answer there instead of to standard output"),
     USAGE_OPTION("read-rate", 0, 'r', "BYTES", USAGE_TEXT,
                  "each process reads no more than this a second (K, M, G: thousands), to be polite on a shared file "
@@ -52,7 +54,8 @@ static const cairn_usage_row option_rows[] = {
                  "the control group, has left its share; without a folder on several hosts no limit)"),
     USAGE_OPTION("hdf5", 0, 'H', "PATH", USAGE_TEXT,
                  "what is read of HDF5 files: a group, whose datasets of one dimension are the columns (default: the "
-                 "root), or a dataset; of one of two dimensions the columns are c0, c1, ..."),
+                 "root), or a dataset; of one of two dimensions the columns are c0, c1, ...; NAME[]: a grid, with a "
+                 "row for each cell and its coordinates"),
     USAGE_OPTION(
         "replica", 0, 'R', "FOLDER", USAGE_FOLDER,
         "the files are there as well, under the same names; may be said several times. What is missing, cannot "

@@ -16,17 +16,6 @@
 #include "base/environment.h"
 #include "process/membership/result.h"
 
-static char parse_delimiter(job_fault *fault, const char *text)
-{
-    if (strcmp(text, "tab") == 0 || strcmp(text, "\\t") == 0) {
-        return '\t';
-    }
-    if (strlen(text) != 1 || text[0] == '"' || text[0] == '\n' || text[0] == '\r') {
-        job_wrong(fault, "--delimiter %s: must be one character (not a quote or line break), or tab", text);
-    }
-    return text[0];
-}
-
 static double parse_seconds(job_fault *fault, const char *option, const char *text)
 {
     char *end;
@@ -102,7 +91,11 @@ static bool parse(scan_options *o, job_fault *fault, int argc, char **argv)
             o->strict = true;
             break;
         case 'd':
-            o->delimiter = parse_delimiter(fault, optarg);
+            o->delimiter = cairn_delimiter_option(&o->text, optarg);
+            if (o->delimiter == '\0') {
+                job_wrong(fault, "--delimiter %s: must be one character (not a quote or line break), tab or spaces",
+                          optarg);
+            }
             break;
         case 'C':
             o->columns = optarg;

@@ -105,7 +105,13 @@ static void warn_of_order(const scan *s, const cairn_answer_rows *answer)
         bool is_text = k < s->query.group_count && !cairn_answer_numeric(answer)[k];
         cairn_holds holds = is_text ? s->plan.holds[s->query.group_column[k]] : CAIRN_HOLDS_TEXTS;
 
-        if (holds == CAIRN_HOLDS_UNKNOWN ? cairn_answer_some_numbers(answer)[k] : holds != CAIRN_HOLDS_TEXTS) {
+        if (cairn_holds_times(holds)) {
+            fprintf(stderr,
+                    "scan: warning: %s holds times and other texts: it is ordered as text; a comparison with a date in "
+                    "--where leaves out what is no time\n",
+                    s->plan.columns.name[s->query.group_column[k]]);
+        } else if (holds == CAIRN_HOLDS_UNKNOWN ? cairn_answer_some_numbers(answer)[k]
+                                                : cairn_holds_basic(holds) != CAIRN_HOLDS_TEXTS) {
             fprintf(stderr,
                     "scan: warning: %s holds numbers and other texts: it is ordered as text, in which 9 comes behind "
                     "100; --where leaves out what is no number\n",
@@ -145,6 +151,11 @@ static cairn_status print_answer(scan *s, cairn_error *error)
         warn_of_texts(s, answer);
         warn_of_samples(s);
         warn_of_order(s, answer);
+        if (cairn_answer_has_formulas(answer)) {
+            fputs("scan: warning: some texts begin with =, +, - or @, and a spreadsheet would take them for formulas: "
+                  "--format spreadsheet keeps them text\n",
+                  stderr);
+        }
         if (cairn_answer_has_lost(answer)) {
             fprintf(stderr,
                     "scan: warning: texts that are not UTF-8 are not as they were: JSON has no others; --encoding "
@@ -165,6 +176,54 @@ static bool has_decimal_comma(const char *text)
     return whole > 0 && digits > 0 && digits != 3 && text[whole + 1 + digits] == '\0';
 }
 
+/* 1,234 or 1 234 or 1'234.5: the name of what stands between the groups; or NULL. */
+static const char *find_thousands(const char *text)
+{
+    const char *at = text + (text[0] == '-');
+    size_t digits = strspn(at, "0123456789");
+    size_t gap = strcspn(at + digits, "0123456789");
+
+    if (digits == 0 || digits > 3 || gap == 0 || gap > 3 || strspn(at + digits + gap, "0123456789") != 3) {
+        return NULL;
+    }
+    at += digits;
+    return *at == ','                                 ? "comma"
+           : *at == '.'                               ? "point"
+           : *at == '\''                              ? "apostrophe"
+           : *at == ' ' || (unsigned char)*at >= 0x80 ? "space"
+                                                      : NULL;
+}
+
+/* The row of a note, from 1 in its file. */
+static uint64_t row_of(const scan *s, const cairn_note *note)
+{
+    uint64_t row = note->row + 1;
+
+    for (uint32_t i = s->plan.files[s->plan.blocks[note->block].file].first_block; i < note->block; i++) {
+        row += s->lead.share[i].rows;
+    }
+    return row;
+}
+
+/* If most rows begin with #, they are colours or tags. */
+static void warn_of_comments(const scan *s)
+{
+    const cairn_note *note = &s->lead.total.comments;
+
+    if (note->count == 0 || note->block >= s->plan.block_count ||
+        note->count > s->lead.total.rows - s->lead.total.rows / 4 - 1 || s->options.text.comment_said) {
+        return;
+    }
+    const cairn_plan_file *file = &s->plan.files[s->plan.blocks[note->block].file];
+
+    if (file->compression != CAIRN_HDF5) {
+        fprintf(stderr,
+                "scan: warning: %llu rows begin with # and were read as data: --comment '#' leaves them out; the "
+                "first: %s: row %llu\n",
+                (unsigned long long)note->count, file->path, (unsigned long long)row_of(s, note));
+    }
+}
+
 /* false: there is nothing to say. */
 static bool print_note(const scan *s, const cairn_note *note, const char *what)
 {
@@ -172,11 +231,8 @@ static bool print_note(const scan *s, const cairn_note *note, const char *what)
         return false;
     }
     const cairn_plan_file *file = &s->plan.files[s->plan.blocks[note->block].file];
-    uint64_t row = note->row + 1;
+    uint64_t row = row_of(s, note);
 
-    for (uint32_t i = file->first_block; i < note->block; i++) {
-        row += s->lead.share[i].rows;
-    }
     fprintf(stderr, "scan: %s%llu %s; the first: %s: row %llu",
             s->options.strict ? "" : "warning: ", (unsigned long long)note->count, what, file->path,
             (unsigned long long)row);
@@ -188,6 +244,8 @@ static bool print_note(const scan *s, const cairn_note *note, const char *what)
     }
     if (!s->options.text.comma && has_decimal_comma(note->text)) {
         fputs(" (--decimal comma reads it)", stderr);
+    } else if (s->options.text.edits.thousands == '\0' && find_thousands(note->text) != NULL) {
+        fprintf(stderr, " (--thousands %s reads it)", find_thousands(note->text));
     }
     fputs("\n", stderr);
     return true;
@@ -209,15 +267,19 @@ static bool print_notes(const scan *s)
                 s->options.strict ? "" : "warning: ", empty, first);
     }
     for (uint32_t i = 0; i < s->query.value_count; i++) {
-        (void)snprintf(what, sizeof what, "values of %s are not numbers%s",
-                       s->plan.columns.name[s->query.value_column[i]], s->options.strict ? "" : " and were left out");
-        any = (cairn_query_wants_numbers(&s->query, i) && print_note(s, &total->bad[i], what)) || any;
+        bool numbers = cairn_query_wants_numbers(&s->query, i);
+
+        (void)snprintf(what, sizeof what, "values of %s are not %s%s", s->plan.columns.name[s->query.value_column[i]],
+                       numbers ? "numbers" : "times", s->options.strict ? "" : " and were left out");
+        any = ((numbers || cairn_query_has_time_keys(&s->query, i)) && print_note(s, &total->bad[i], what)) || any;
     }
     for (uint32_t i = 0; i < where_count; i++) {
-        (void)snprintf(what, sizeof what, "values of %s are not numbers, as --where needs them",
-                       s->plan.columns.name[where[i]]);
+        (void)snprintf(what, sizeof what, "values of %s are not %s, as --where needs them",
+                       s->plan.columns.name[where[i]],
+                       cairn_expr_takes_times(s->query.where, where[i]) ? "times" : "numbers");
         any = print_note(s, &total->bad_where[i], what) || any;
     }
+    warn_of_comments(s);
     any = print_note(s, &total->few, "rows have fewer fields than the header") || any;
     any = print_note(s, &total->many, "rows have more fields than the header") || any;
     return print_note(

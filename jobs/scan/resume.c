@@ -14,8 +14,6 @@
  * from an earlier one: all of that is forgotten first, and the plan and the open files stay. */
 #include "past.h"
 
-#include "base/checksum.h"
-
 /* A snapshot of commit 8245fe9 has only the numbers of a column without a value in the samples, and
  * not the texts that its min and max may be. Such a run goes on as it began: with numbers only. */
 bool scan_keep_to_numbers(scan *s)
@@ -37,42 +35,6 @@ bool scan_keep_to_numbers(scan *s)
     }
     scan_free_past(&p);
     return changed;
-}
-
-/* Process 0: does its first blob fit the plan and the query of now? */
-static cairn_status check_input(const scan *s, cairn_error *error)
-{
-    cairn_digest now = {0, 0};
-    cairn_plan then = {0};
-    scan_past p = {0};
-    cairn_status status = scan_fingerprint(s, &now);
-
-    if (status != CAIRN_OK || s->blob_count == 0) {
-        return cairn_fail(error, CAIRN_E_BUG, "the snapshot has no state of process 0");
-    }
-    cairn_unpack unpack = {.data = s->blobs[0].data, .bytes = s->blobs[0].bytes};
-    (void)cairn_unpack_bytes(&unpack, 4 + 4); /* magic and epoch */
-    cairn_digest digest = {cairn_unpack_u64(&unpack), 0};
-    digest.low = cairn_unpack_u64(&unpack);
-    if (cairn_digest_equal(digest, now)) {
-        return CAIRN_OK;
-    }
-    *error = (cairn_error){CAIRN_OK, ""}; /* of looking for a catalogue, say */
-    if (scan_take_any_apart(s, &s->blobs[0], &p) == CAIRN_OK) {
-        size_t bytes;
-        const uint8_t *text = cairn_unpack_text(&p.lead, &bytes);
-        cairn_unpack inner = {.data = text, .bytes = bytes};
-        if (text != NULL && cairn_plan_unpack(&then, &inner) == CAIRN_OK &&
-            cairn_plan_compare(&then, &s->plan, error) == CAIRN_OK) {
-            (void)cairn_fail(error, CAIRN_E_MISMATCH, "the arguments are not those that the snapshot was taken with");
-        }
-    }
-    if (error->text[0] == '\0') {
-        (void)cairn_fail(error, CAIRN_E_MISMATCH, "the input is not what the snapshot was taken of");
-    }
-    cairn_plan_free(&then);
-    scan_free_past(&p);
-    return CAIRN_E_MISMATCH;
 }
 
 /* Process 0's part. division: made for as many processes as took the snapshot. */
@@ -344,24 +306,23 @@ static bool was_survive(const scan *s)
 
 cairn_status scan_resume(scan *s, const cairn_restored *restored, cairn_error *error)
 {
-    uint64_t checked = CAIRN_OK;
+    uint32_t generation;
     scan_past p;
-    bool same;
+    bool same, anew;
+    cairn_status status = scan_check_blobs(s, &anew, &generation, error);
 
-    if (s->id == 0) {
-        checked = (uint64_t)check_input(s, error);
-    }
-    cairn_status status = cairn_broadcast(s->process, 0, &checked, sizeof checked);
-    if (status != CAIRN_OK || checked != CAIRN_OK) {
-        return status != CAIRN_OK ? status : (cairn_status)checked;
-    }
-    same = restored->old_count == s->count && !s->survive.on && !was_survive(s) && !s->scattered;
-    s->failed = false;
-    status = scan_forget(s, 0);
     if (status != CAIRN_OK) {
         return status;
     }
-    if (!same) {
+    same = restored->old_count == s->count && !s->survive.on && !was_survive(s) && !s->scattered;
+    s->failed = false;
+    status = scan_forget(s, anew ? generation : 0);
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    if (anew) {
+        status = s->id == 0 ? scan_lead_ready(s) : CAIRN_OK;
+    } else if (!same) {
         status = resume_redivided(s, restored->old_count);
         /* What is in the channels may be there still, and is of the old division. */
         s->generation += s->scattered ? SCAN_DIVIDED : 0;

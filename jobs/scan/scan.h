@@ -197,6 +197,7 @@ typedef struct scan {
     bool planned;  /* plan and query are known */
     /* the answer is out, or why there is none: with exit_code. Only if recovers is this known
      * elsewhere than at process 0 */
+    bool refused; /* it has not begun to read, so DIR/spill stays for another attempt */
     bool said;
     uint32_t epoch; /* counts the restarts and recoveries that this state has come through */
     /* the state of a reading process */

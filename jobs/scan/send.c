@@ -17,6 +17,7 @@ int scan_exit_code(cairn_status status)
     switch (status) {
     case CAIRN_E_INVALID:
     case CAIRN_E_MISMATCH:
+    case CAIRN_E_VERSION:
     case CAIRN_E_NOT_FOUND:
     case CAIRN_E_ACCESS:
         return CAIRN_EXIT_JOB_USAGE;

@@ -143,7 +143,7 @@ void scan_spill_end(scan *s, bool over)
 {
     if (s->spill.folder != NULL) {
         /* By who has given the answer: until then it may still be reading. */
-        if (over && (s->said || s->exit_code != CAIRN_EXIT_OK)) {
+        if (over && !s->refused && !s->options.explain && (s->said || s->exit_code != CAIRN_EXIT_OK)) {
             scan_spill_remove(s);
         }
     } else {

@@ -1,16 +1,30 @@
 /* The protected state of scan: it is saved, kept when it is loaded, and taken apart. resume.c goes on
  * from it.
  *
- * One blob a process, format 9 ("CSC9"): the epoch; fingerprint of plan and query; the mode;
+ * One blob a process, format 10 ("CSCA"): the epoch; fingerprint of plan and query; the mode;
  * generation, flags, leases, what was read of which block, bytes read, the groups, and the rows of
  * the first lease that are apart from them; of both what is on disk by its names (spill.c). Process
  * 0's blob goes on with the plan itself (to name the file that has changed), the careful files, how
- * far they are scanned, and the division. */
+ * far they are scanned, and the division.
+ *
+ * Format 9 of version 0.1 is laid out alike, but its fingerprint is without the rules of the plan. */
 #include "past.h"
 
 #include "base/checksum.h"
 
-enum { MAGIC = 0x39435343 }; /* "CSC9" */
+enum { MAGIC = 0x41435343 }; /* "CSCA" */
+
+unsigned scan_blob_format(const scan_blob *blob)
+{
+    cairn_unpack unpack = {.data = blob->data, .bytes = blob->bytes};
+
+    return cairn_magic_version(cairn_unpack_u32(&unpack), MAGIC);
+}
+
+static bool is_known(const scan_blob *blob)
+{
+    return scan_blob_format(blob) == SCAN_FORMAT || scan_blob_format(blob) == SCAN_FORMAT_0_1;
+}
 
 static bool fits_query(const cairn_groups *groups, const cairn_query *query)
 {
@@ -19,7 +33,7 @@ static bool fits_query(const cairn_groups *groups, const cairn_query *query)
     return memcmp(&groups->shape, &shape, sizeof shape) == 0;
 }
 
-cairn_status scan_fingerprint(const scan *s, cairn_digest *digest)
+cairn_status scan_fingerprint(const scan *s, const cairn_plan *plan, unsigned format, cairn_digest *digest)
 {
     cairn_pack pack = {0};
     const cairn_query_text *text = &s->options.query;
@@ -29,7 +43,10 @@ cairn_status scan_fingerprint(const scan *s, cairn_digest *digest)
                            text->select, first};
 
     (void)snprintf(first, sizeof first, "%llu", (unsigned long long)cairn_query_first(&s->query));
-    cairn_plan_pack_input(&s->plan, &pack);
+    cairn_plan_pack_input(plan, &pack);
+    if (format != SCAN_FORMAT_0_1) {
+        cairn_plan_pack_rules(plan, &pack);
+    }
     /* what is done with the groups may be asked anew */
     for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++) {
         const char *part = parts[i] == NULL ? "" : parts[i];
@@ -71,7 +88,7 @@ cairn_status scan_save(void *context, cairn_sink *sink)
     cairn_error error = {CAIRN_OK, ""};
     cairn_pack pack = {0};
     cairn_digest digest;
-    cairn_status status = s->failed ? CAIRN_E_STATE : scan_fingerprint(s, &digest);
+    cairn_status status = s->failed ? CAIRN_E_STATE : scan_fingerprint(s, &s->plan, SCAN_FORMAT, &digest);
 
     if (status == CAIRN_OK) {
         status = cairn_runs_sync(&s->runs, &error);
@@ -181,8 +198,10 @@ uint32_t scan_blobs_epoch(const scan *s)
 
     for (size_t i = 0; i < s->blob_count; i++) {
         cairn_unpack unpack = {.data = s->blobs[i].data, .bytes = s->blobs[i].bytes};
-        uint32_t magic = cairn_unpack_u32(&unpack), epoch = cairn_unpack_u32(&unpack);
-        if (!unpack.bad && magic == MAGIC && epoch >= latest) {
+        (void)cairn_unpack_u32(&unpack);
+        uint32_t epoch = cairn_unpack_u32(&unpack);
+
+        if (!unpack.bad && is_known(&s->blobs[i]) && epoch >= latest) {
             latest = epoch + 1;
         }
     }
@@ -205,10 +224,10 @@ cairn_status scan_take_any_apart(const scan *s, const scan_blob *blob, scan_past
 
     memset(p, 0, sizeof *p);
     p->fits = true;
-    if (cairn_unpack_u32(&unpack) != MAGIC) {
+    if (!is_known(blob)) {
         return CAIRN_E_VERSION;
     }
-    (void)cairn_unpack_bytes(&unpack, 4 + 16); /* epoch and fingerprint */
+    (void)cairn_unpack_bytes(&unpack, 4 + 4 + 16); /* magic, epoch and fingerprint */
     p->has_lead = cairn_unpack_u8(&unpack) != 0;
     p->survive = cairn_unpack_u8(&unpack) != 0;
     p->generation = cairn_unpack_u32(&unpack);

@@ -18,7 +18,7 @@ static const cairn_usage_row option_rows[] = {
     USAGE_HELP('h'),
     USAGE_PART("import"),
     USAGE_OPTION("delimiter", 'd', 'd', "C", USAGE_TEXT,
-                 "the byte between fields, or 'tab'; found in the first file if not given"),
+                 "the byte between fields, 'tab', or 'spaces'; found in the first file if not given"),
     USAGE_OPTION("columns", 'c', 'c', "A,B", USAGE_TEXT,
                  "the files have no header row, and these are the names of their columns"),
     CAIRN_TEXT_ROWS('T'),
@@ -39,7 +39,7 @@ static const cairn_usage_status statuses[] = {
     {CAIRN_EXIT_OK, "done, or whole"},
     {CAIRN_EXIT_DAMAGED, "damage was found"},
     {CAIRN_EXIT_FAILURE, "there is no such file or table"},
-    {CAIRN_EXIT_JOB_USAGE, "the input cannot become a table"},
+    {CAIRN_EXIT_JOB_USAGE, "the input cannot become a table, or a newer Cairn wrote the table"},
     {CAIRN_EXIT_USAGE, "wrong usage"},
     {CAIRN_EXIT_CANNOT_WRITE, "no permission, or a full disk"},
     {CAIRN_EXIT_IO, "cannot read or write"},
@@ -110,8 +110,9 @@ static void print_import(const cairn_import *import, const char *folder)
 /* Bad input is the user's to mend. */
 static int exit_code(const cairn_error *error)
 {
-    return error->status == CAIRN_E_INVALID || error->status == CAIRN_E_MISMATCH ? CAIRN_EXIT_JOB_USAGE
-                                                                                 : cairn_exit_code(error->status);
+    return error->status == CAIRN_E_INVALID || error->status == CAIRN_E_MISMATCH || error->status == CAIRN_E_VERSION
+               ? CAIRN_EXIT_JOB_USAGE
+               : cairn_exit_code(error->status);
 }
 
 static int import(const char *folder, char *const *paths, size_t count, const cairn_plan_options *options,
@@ -134,12 +135,21 @@ static int import(const char *folder, char *const *paths, size_t count, const ca
         if (plan.disorder[i] != NULL) {
             fprintf(stderr, "cairn: data import: warning: %s holds %s\n", plan.columns.name[i], plan.disorder[i]);
         }
+        if (plan.doubt[i] != NULL) {
+            fprintf(stderr, "cairn: data import: warning: %s holds %s\n", plan.columns.name[i], plan.doubt[i]);
+        }
     }
     if (status == CAIRN_OK) {
         status = cairn_import_run(&result, &plan, folder, how, &error);
     }
     if (status == CAIRN_OK) {
         print_import(&result, folder);
+        if (result.comments > 0 && result.comments < result.rows - result.rows / 4 && !options->text.comment_said) {
+            fprintf(stderr,
+                    "cairn: data import: warning: %" PRIu64
+                    " rows begin with # and were read as data: --comment '#' leaves them out\n",
+                    result.comments);
+        }
         if (options->columns == NULL && (empty = cairn_plan_empty(&plan, &first)) > 0) {
             printf("%" PRIu32 " files were empty, without a header row; the first: %s\n", empty, first);
         }
@@ -177,7 +187,7 @@ static void check_shard(checked *c, const char *path, const cairn_catalogue_shar
         if (!c->quiet) {
             printf("%s: whole, %" PRIu64 " rows\n", path, rows);
         }
-    } else if (status == CAIRN_E_CORRUPT || status == CAIRN_E_VERSION || status == CAIRN_E_NOT_FOUND) {
+    } else if (status == CAIRN_E_CORRUPT || status == CAIRN_E_NOT_FOUND) {
         c->damaged = true;
         printf("%s\n", error.text);
     } else {
@@ -257,7 +267,9 @@ static int check(char *const *paths, size_t count, bool quiet)
     if (c.elsewhere > 0) {
         printf("not looked at: %" PRIu32 " shards, which are not on this host\n", c.elsewhere);
     }
-    return c.damaged ? CAIRN_EXIT_DAMAGED : c.unreadable == CAIRN_OK ? CAIRN_EXIT_OK : cairn_exit_code(c.unreadable);
+    return c.damaged                  ? CAIRN_EXIT_DAMAGED
+           : c.unreadable == CAIRN_OK ? CAIRN_EXIT_OK
+                                      : exit_code(&(cairn_error){.status = c.unreadable});
 }
 
 /* ---------------------------------------------------------------- place */
@@ -375,8 +387,8 @@ static const char *take_option(data_options *o, int option, const char *name, co
 
     switch (option) {
     case 'd':
-        o->read.delimiter = strcmp(value, "tab") == 0 ? '\t' : value[0];
-        return strlen(value) == 1 || strcmp(value, "tab") == 0 ? NULL : "must be one byte, or tab";
+        o->read.delimiter = cairn_delimiter_option(&o->read.text, value);
+        return o->read.delimiter != '\0' ? NULL : "must be one byte, tab or spaces";
     case 'c':
         o->read.columns = value;
         return NULL;

@@ -15,7 +15,7 @@ static void look(cairn_sample sample)
     uint64_t row;
     char other, text[48];
     char delimiter = cairn_find_delimiter(sample, 0, sample.bytes % 2 == 0, &other);
-    cairn_header_place header = cairn_find_header(sample, delimiter);
+    cairn_header_place header = cairn_find_header(sample, delimiter, delimiter == ';' ? '#' : 0);
 
     (void)cairn_why_no_text(sample.text, sample.bytes);
     (void)cairn_find_charset(sample.text, sample.bytes);

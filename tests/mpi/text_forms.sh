@@ -81,7 +81,7 @@ scan --select k,v --order-by 'v desc' --limit 2 "$room/missing.csv"
 answer "order by" k,v d,100 a,10
 scan --group-by v "$room/missing.csv"
 answer "groups" v,count ,1 9,1 10,1 100,1
-printf 'k,v\na,10\nb,9\nc,NA\nd,100\n' >"$room/text.csv"
+printf 'k,v\na,10\nb,9\nc,few\nd,100\n' >"$room/text.csv"
 scan --select v --order-by v "$room/text.csv"
 expect_text "$err" 'warning: v holds numbers and other texts: it is ordered as text' "a text among them"
 
@@ -101,10 +101,10 @@ for what in late.csv late; do
 done
 run mpirun --oversubscribe "${raw[@]}" -n 3 "$jobs/scan" --format csv --block-size 8K --agg 'max(late),max(number)' "$room/late.csv"
 answer "types on three processes" 'max(late),max(number)' pear,100
-printf 'a,b\n10,9\n9,10\nNA,10\n' >"$room/na.csv"
+printf 'a,b\n10,9\n9,10\nfew,10\n' >"$room/na.csv"
 scan --select a --where 'a > b' "$room/na.csv"
-answer "NA among numbers" a 10
-expect_text "$err" 'warning: 1 values of a are not numbers, as --where needs them; the first: .*: row 3: NA' "NA among numbers"
+answer "a text among numbers" a 10
+expect_text "$err" 'warning: 1 values of a are not numbers, as --where needs them; the first: .*: row 3: few' "a text among numbers"
 awk 'BEGIN { print "v"; for (i = 0; i < 20000; i++) print 1000 + i % 9; for (i = 0; i < 30000; i++) print "x" }' >"$room/turns.csv"
 scan --agg 'max(v)' "$room/turns.csv"
 answer "texts behind numbers" 'max(v)' 1008
@@ -131,7 +131,7 @@ scan --agg 'sum(x)' "$room/numpy.csv"
 answer "a # before the names" 'sum(# x)' 4
 
 echo "- dates that are not in the order of time as texts"
-printf 'day,n\n01/15/2024,1\n12/31/2023,2\n' >"$room/days.csv"
+printf 'day,n\n01/05/2024,1\n12/01/2023,2\n' >"$room/days.csv"
 warns_of_days() {
     scan "$@" "$room/days.csv"
     expect_text "$err" 'warning: day holds dates or times that are compared as texts' "dates: $*"

@@ -49,6 +49,9 @@ static inline void check_open(check_text *t, char delimiter, const void *data, s
         cairn_query_parse(&t->query, &asked, &t->plan.columns, t->plan.holds, &error) != CAIRN_OK) {
         check_die(error.text);
     }
+    for (uint32_t i = 0; i < t->plan.columns.count; i++) {
+        t->plan.holds[i] = CAIRN_HOLDS_TEXTS; /* so that no field is cleaned */
+    }
 }
 
 static inline void check_close(check_text *t)

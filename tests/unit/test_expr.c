@@ -92,7 +92,8 @@ static void conditions_are_what_they_say(void)
         {"starts_with(origin, '')", 'y'},
         {"not STARTS_WITH(empty, '')", 'u'},
         {"n > 9007199254740993", 'n'},
-        {"n * 1e300 * 1e300 = 1", 'u'},
+        {"n * 1e300 * 1e300 = inf", 'y'},
+        {"inf - inf = 0", 'u'},
         {"origin > 5", 'u'},
     };
 

@@ -459,6 +459,106 @@ static void categories_of_pandas(void)
     end();
 }
 
+static void floats_are_their_shortest_decimals(void)
+{
+    begin();
+    put(id, "x", H5T_IEEE_F32LE, 5, (float[5]){0.1F, -273.15F, 1.00000012F, 3e-30F, 16777216.F});
+    (void)H5Fclose(id);
+    CU_ASSERT_EQUAL(read_columns("", NULL), CAIRN_OK);
+    CU_ASSERT_STRING_EQUAL(text, "x\n0.1\n-273.15\n1.0000001\n3e-30\n16777216\n");
+    end();
+}
+
+static void valid_ranges_and_missing_values_of_other_types(void)
+{
+    begin();
+    put(id, "a", H5T_IEEE_F32LE, 3, (float[3]){-999.9F, 0.3F, 0.31F});
+    put_number("a", "missing_value", H5T_NATIVE_DOUBLE, &(double){-999.9});
+    put_number("a", "valid_max", H5T_NATIVE_DOUBLE, &(double){0.3});
+    put(id, "b", H5T_IEEE_F64LE, 3, (double[3]){1e20, (double)1e20F, 2});
+    put_number("b", "missing_value", H5T_NATIVE_FLOAT, &(float){1e20F});
+    put(id, "c", H5T_STD_U8LE, 3, (uint8_t[3]){0, 7, 99});
+    put_number("c", "_FillValue", H5T_NATIVE_INT, &(int){-1});
+    put_attribute("c", "missing_value", "99");
+    put(id, "d", H5T_STD_I16LE, 3, (int16_t[3]){-1, 3, 300});
+    put_number("d", "scale_factor", H5T_NATIVE_FLOAT, &(float){0.1F});
+    put_number("d", "valid_min", H5T_NATIVE_SHORT, &(int16_t){3});
+    put(id, "e", H5T_STD_I64LE, 3, (int64_t[3]){5, 6, 7});
+    put_number("e", "valid_max", H5T_NATIVE_INT, &(int){6});
+    (void)H5Fclose(id);
+    CU_ASSERT_EQUAL(read_columns("", NULL), CAIRN_OK);
+    CU_ASSERT_STRING_EQUAL(text, "a,b,c,d,e\n,,0,,5\n0.3,,7,0.3,6\n,2,,30,\n");
+    end();
+}
+
+/* As the netCDF library notes the dimensions of a variable. */
+static void put_dimensions(const char *dataset, hsize_t count, const char *const *scales)
+{
+    hid_t type = H5Tvlen_create(H5T_STD_REF_OBJ);
+    hid_t space = H5Screate_simple(1, &count, NULL);
+    hid_t attribute =
+        H5Acreate_by_name(id, dataset, "DIMENSION_LIST", type, space, H5P_DEFAULT, H5P_DEFAULT, H5P_DEFAULT);
+    hobj_ref_t scale[3];
+    hvl_t lists[3];
+
+    for (hsize_t i = 0; i < count; i++) {
+        CU_ASSERT(H5Rcreate(&scale[i], id, scales[i], H5R_OBJECT, -1) >= 0);
+        lists[i] = (hvl_t){1, &scale[i]};
+    }
+    CU_ASSERT(H5Awrite(attribute, type, lists) >= 0);
+    (void)H5Aclose(attribute);
+    (void)H5Sclose(space);
+    (void)H5Tclose(type);
+}
+
+static void characters_and_grids_of_netcdf(void)
+{
+    static const char bare[] = "This is a netCDF dimension but not a netCDF variable.   2";
+    hid_t chunked = H5Pcreate(H5P_DATASET_CREATE);
+    cairn_hdf5_text *t = NULL;
+    cairn_time_unit *units = NULL;
+    cairn_columns grids = {0};
+
+    begin();
+    put(id, "site", H5T_IEEE_F32BE, 2, NULL);
+    put(id, "len", H5T_IEEE_F32BE, 4, NULL);
+    put_attribute("site", "NAME", bare);
+    put_attribute("len", "NAME", bare);
+    put_listed(id, "name", H5T_C_S1, 2, (hsize_t[]){2, 4}, H5Pcreate(H5P_DATASET_CREATE), "OsloUlm ");
+    put_dimensions("name", 2, (const char *[]){"site", "len"});
+    put(id, "height", H5T_STD_I32LE, 2, (int32_t[]){23, 478});
+    put_dimensions("height", 1, (const char *[]){"site"});
+    put(id, "time", H5T_STD_I32LE, 3, (int32_t[]){0, 6, 12});
+    put_attribute("time", "units", "hours since 1970-01-02");
+    (void)H5Pset_chunk(chunked, 2, (hsize_t[]){2, 1});
+    put_listed(id, "t", H5T_STD_I32LE, 2, (hsize_t[]){3, 2}, chunked, (int32_t[]){1, 2, 3, 4, 5, 6});
+    put_dimensions("t", 2, (const char *[]){"time", "site"});
+    put_listed(id, "u", H5T_STD_I32LE, 2, (hsize_t[]){2, 3}, H5Pcreate(H5P_DATASET_CREATE),
+               (int32_t[]){10, 30, 50, 20, 40, 60});
+    put_dimensions("u", 2, (const char *[]){"site", "time"});
+    put_listed(id, "new", H5T_STD_I32LE, 2, (hsize_t[]){0, 2}, H5Pcreate(H5P_DATASET_CREATE), NULL); /* no step yet */
+    put_dimensions("new", 2, (const char *[]){"time", "site"});
+    put_listed(id, "cube", H5T_STD_I32LE, 3, (hsize_t[]){2, 1, 2}, H5Pcreate(H5P_DATASET_CREATE),
+               (int32_t[]){7, 8, 9, 0});
+    (void)H5Fclose(id);
+    CU_ASSERT_EQUAL(read_columns("", "110"), CAIRN_OK);
+    CU_ASSERT_STRING_EQUAL(text, "height,name,time\n23,Oslo,\n478,Ulm,\n");
+    CU_ASSERT_EQUAL(read_columns("new[]", NULL), CAIRN_OK);
+    CU_ASSERT_STRING_EQUAL(text,
+                           "time,site,height,name,t,u,new\n0,0,23,Oslo,1,10,\n0,1,478,Ulm,2,20,\n6,0,23,Oslo,3,30,\n"
+                           "6,1,478,Ulm,4,40,\n12,0,23,Oslo,5,50,\n12,1,478,Ulm,6,60,\n");
+    CU_ASSERT_EQUAL(read_columns("cube", NULL), CAIRN_OK);
+    CU_ASSERT_STRING_EQUAL(text, "dim0,dim1,dim2,cube\n0,0,0,7\n0,0,1,8\n1,0,0,9\n1,0,1,0\n");
+    CU_ASSERT_FATAL(cairn_hdf5_text_open(&t, file, "", ',', 0, 0, &error) == CAIRN_OK);
+    CU_ASSERT(cairn_hdf5_text_grids(t, &grids) == CAIRN_OK && grids.count == 3 && strcmp(grids.name[1], "/t[]") == 0);
+    CU_ASSERT(cairn_hdf5_text_units(t, &units) == CAIRN_OK && units != NULL && units[0].tick == 0 &&
+              units[2].seconds == 86400);
+    free(units);
+    cairn_columns_free(&grids);
+    cairn_hdf5_text_close(t);
+    end();
+}
+
 static void what_is_no_table_is_named(void)
 {
     const hsize_t field[2] = {2, 3};
@@ -494,4 +594,7 @@ UNIT_MAIN("hdf5 kinds", {"types of numbers", types_of_numbers}, {"what was never
           {"missing and packed numbers of netCDF", missing_and_packed_numbers_of_netcdf},
           {"numbers of netCDF without a sign", numbers_of_netcdf_without_a_sign},
           {"missing values of pandas", missing_values_of_pandas}, {"categories of pandas", categories_of_pandas},
+          {"floats are their shortest decimals", floats_are_their_shortest_decimals},
+          {"valid ranges, and missing values of other types", valid_ranges_and_missing_values_of_other_types},
+          {"characters and grids of netCDF", characters_and_grids_of_netcdf},
           {"what is no table is named", what_is_no_table_is_named})

@@ -100,7 +100,7 @@ static void a_group_is_a_table(void)
         CU_ASSERT_STRING_EQUAL(text, "\"a,natural\",b,c,d whole,e\n"
                                      "0,0.5,ab,-5,plain\n"
                                      "7,,abcd,0,\"a,b \"\"c\"\"\nd\"\n"
-                                     "18446744073709551615,-1.0000000200408773e+20,c ,2147483647,\n");
+                                     "18446744073709551615,-1e+20,c ,2147483647,\n");
     }
     CU_ASSERT_EQUAL(read_all("table", ';', 1, 1, 64), CAIRN_OK);
     CU_ASSERT_STRING_EQUAL(text, "a,natural;b;c;d whole;e\n7;;abcd;0;\"a,b \"\"c\"\"\nd\"\n");

@@ -175,7 +175,7 @@ static void the_edges(void)
     }
 }
 
-static void infinities_are_noted(void)
+static void infinities_are_numbers(void)
 {
     table native;
 
@@ -184,9 +184,9 @@ static void infinities_are_noted(void)
         values[i] = i == 700 ? INFINITY : 1.5;
     }
     CU_ASSERT(cairn_native_f64(&native.to, values, 1024) == CAIRN_OK);
-    CU_ASSERT(native.groups.bad[0].count == 1);
-    CU_ASSERT(native.groups.bad[0].row == 710);
-    CU_ASSERT(native.to.group->cell[0].numbers == 1023);
+    CU_ASSERT(native.groups.bad[0].count == 0);
+    CU_ASSERT(cairn_cell_infinity(&native.to.group->cell[0]) == INFINITY);
+    CU_ASSERT(native.to.group->cell[0].numbers == 1024);
     cairn_groups_free(&native.groups);
 }
 
@@ -244,5 +244,5 @@ static void prints_as_written(void)
 }
 
 UNIT_MAIN("native", {"doubles of one kind", doubles_of_one_kind}, {"mixtures", mixtures}, {"the edges", the_edges},
-          {"infinities are noted", infinities_are_noted}, {"whole numbers", whole_numbers},
+          {"infinities are numbers", infinities_are_numbers}, {"whole numbers", whole_numbers},
           {"prints as written", prints_as_written})

@@ -324,9 +324,11 @@ static void damage_is_noticed(void)
     (void)fclose(file);
     CU_ASSERT(read_all(run, groups.shape, &error) == CAIRN_OK);
     for (size_t at = 0; at < run->bytes; at++) {
+        const cairn_status expected = at == 3 ? CAIRN_E_VERSION : CAIRN_E_CORRUPT; /* the version rises */
+
         data[at] = (char)(data[at] ^ (1 << at % 8));
         put_bytes(run->path, data, (size_t)run->bytes);
-        CU_ASSERT(read_all(run, groups.shape, &error) == CAIRN_E_CORRUPT && strstr(error.text, run->path) != NULL);
+        CU_ASSERT(read_all(run, groups.shape, &error) == expected && strstr(error.text, run->path) != NULL);
         data[at] = (char)(data[at] ^ (1 << at % 8));
     }
     for (size_t bytes = 0; bytes < run->bytes; bytes++) {

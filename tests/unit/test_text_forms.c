@@ -38,8 +38,12 @@ static void delimiters(void)
         {"x y\n1 2.5\n3 4e5\n", 0, ' ', 0},
         {"1 2.5\r\n3 4e5\r\n", 0, ' ', 0},
         {"# x y\n1 2.5\n3 4e5\n", 0, ' ', 0},
-        {"x   y\n1   2\n10 20\n", 0, ',', ' '}, /* aligned */
-        {" 1 2\n 3 4\n", 0, ',', ' '},
+        {"x   y\n1   2\n10 20\n", 0, ' ', 0}, /* aligned */
+        {" 1 2\n 3 4\n", 0, ' ', 0},
+        {"# run 5, T=300\n# x y\n1 2\n3 4\n", 0, ' ', 0},
+        {"atom  x\nFe  1.5\nO   NaN\n", 0, ' ', 0},
+        {"street address\n12 Main\n5 Oak\n", 0, ',', 0},
+        {"a b, c\n1 2, 3\n4 5, 6\n", 0, ',', 0},
         {"full name\nAnn Lee\nBob Ray\n", 0, ',', 0},
         {"phone\n555 1234\n555 1235\n", 0, ',', 0},
         {"", 0, ',', 0},
@@ -212,7 +216,7 @@ static void headers(void)
     };
 
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        cairn_header_place place = cairn_find_header(sample_of(cases[i].text), ',');
+        cairn_header_place place = cairn_find_header(sample_of(cases[i].text), ',', 0);
         const char *found = cases[i].text + place.at;
 
         if (strncmp(found, cases[i].header, strlen(cases[i].header)) != 0 || place.titles != cases[i].titles ||

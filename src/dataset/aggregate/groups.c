@@ -5,7 +5,9 @@
 
 #include <math.h>
 
-enum { FIRST_SLOTS = 1024, ROOMY_SLOTS = 1 << 16, MAGIC = 0x33524743 }; /* "CGR3" */
+enum { FIRST_SLOTS = 1024, ROOMY_SLOTS = 1 << 16 };
+/* "CGR4", and "CGR3" of version 0.1, which has no note of comments. */
+enum { MAGIC = 0x34524743, MAGIC_3 = 0x33524743 };
 
 cairn_shape cairn_query_shape(const cairn_query *query)
 {
@@ -210,6 +212,27 @@ cairn_sketch *cairn_groups_new_sketch(cairn_groups *groups, const cairn_group *g
     return *sketch;
 }
 
+/* The least and the greatest time are those of texts that begin with the time's key. */
+static cairn_status add_time(cairn_groups *groups, cairn_group *group, const cairn_query *query, uint32_t value,
+                             const cairn_field *field, uint32_t block, uint64_t row)
+{
+    char keyed[CAIRN_TIME_KEY_BYTES + 64];
+    cairn_time time;
+
+    if (field->bytes > sizeof keyed - CAIRN_TIME_KEY_BYTES ||
+        !cairn_time_parse(field->text, field->bytes, cairn_holds_order(query->value_holds[value]), &time)) {
+        if (!query->numeric[value]) { /* else it is noted as no number */
+            cairn_note_add(&groups->bad[value], block, row, field->text, field->bytes);
+        }
+        return CAIRN_OK;
+    }
+    cairn_time_key(time, keyed);
+    memcpy(keyed + CAIRN_TIME_KEY_BYTES, field->text, field->bytes);
+    const cairn_sketch_value what = {.text = {keyed, CAIRN_TIME_KEY_BYTES + field->bytes}};
+
+    return cairn_sketch_add(cairn_groups_sketch(groups, group, value), CAIRN_NEEDS_TEXT_RANGE, &what);
+}
+
 cairn_status cairn_groups_add(cairn_groups *groups, cairn_group *group, const cairn_query *query, uint32_t value,
                               const cairn_field *field, uint32_t block, uint64_t row)
 {
@@ -221,7 +244,10 @@ cairn_status cairn_groups_add(cairn_groups *groups, cairn_group *group, const ca
 
     cell->present++;
     if (query->numeric[value] || (query->of_numbers[value] && needs != 0)) {
-        number = cairn_number_parse(field->text, field->bytes);
+        number.kind = CAIRN_NUMBER_FIXED;
+        if (!cairn_number_quick(field->text, field->bytes, &number.fixed)) {
+            number = cairn_number_parse(field->text, field->bytes);
+        }
     }
     if (query->numeric[value]) {
         if (number.kind == CAIRN_NUMBER_NONE) {
@@ -229,6 +255,10 @@ cairn_status cairn_groups_add(cairn_groups *groups, cairn_group *group, const ca
         } else {
             status = cairn_cell_add_number(cell, number);
         }
+    }
+    if ((needs & CAIRN_NEEDS_TEXT_RANGE) != 0 && cairn_query_has_time_keys(query, value) && status == CAIRN_OK) {
+        status = add_time(groups, group, query, value, field, block, row);
+        needs &= (uint8_t)~CAIRN_NEEDS_TEXT_RANGE;
     }
     if (needs != 0 && status == CAIRN_OK) {
         const cairn_sketch_value what = {*field, number, query->of_numbers[value]};
@@ -381,6 +411,7 @@ cairn_status cairn_groups_merge(cairn_groups *groups, const cairn_groups *other)
     cairn_note_merge(&groups->few, &other->few);
     cairn_note_merge(&groups->many, &other->many);
     cairn_note_merge(&groups->unclosed, &other->unclosed);
+    cairn_note_merge(&groups->comments, &other->comments);
     return CAIRN_OK;
 }
 
@@ -415,6 +446,7 @@ void cairn_groups_pack(const cairn_groups *groups, cairn_pack *pack)
     cairn_note_pack(&groups->few, pack);
     cairn_note_pack(&groups->many, pack);
     cairn_note_pack(&groups->unclosed, pack);
+    cairn_note_pack(&groups->comments, pack);
     for (uint32_t i = 0; i < groups->count; i++) {
         cairn_groups_pack_one(groups, cairn_groups_at(groups, i), pack);
     }
@@ -514,7 +546,7 @@ cairn_status cairn_groups_unpack(cairn_groups *groups, cairn_unpack *unpack)
     shape.where_count = cairn_unpack_u32(unpack);
     const uint8_t *needs = cairn_unpack_bytes(unpack, sizeof shape.needs);
     uint32_t count = cairn_unpack_u32(unpack);
-    if (!unpack->bad && magic != MAGIC) {
+    if (!unpack->bad && magic != MAGIC && magic != MAGIC_3) {
         return CAIRN_E_VERSION;
     }
     if (unpack->bad || shape.value_count > CAIRN_VALUE_COLUMNS_MAX || shape.where_count > CAIRN_EXPR_COLUMNS_MAX) {
@@ -524,6 +556,9 @@ cairn_status cairn_groups_unpack(cairn_groups *groups, cairn_unpack *unpack)
     cairn_status status = cairn_groups_init(groups, shape);
     if (status == CAIRN_OK) {
         unpack_counts(groups, unpack);
+        if (magic == MAGIC) {
+            cairn_note_unpack(&groups->comments, unpack);
+        }
     }
     for (uint32_t i = 0; i < count && status == CAIRN_OK; i++) {
         status = unpack_group(groups, unpack);

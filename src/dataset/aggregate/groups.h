@@ -60,6 +60,7 @@ typedef struct cairn_groups {
     cairn_note few, many;
     /* rows with quotes that never end, or end before the field */
     cairn_note unclosed;
+    cairn_note comments; /* rows that begin with # */
     /* Of a select, and of one block: so many rows are kept, the first ones. 0: all. Not packed. */
     uint64_t most;
 } cairn_groups;

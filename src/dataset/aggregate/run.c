@@ -179,6 +179,25 @@ static cairn_status read_table(cairn_run_reader *reader, cairn_error *error)
     return CAIRN_OK;
 }
 
+cairn_status cairn_run_check_version(const char *path, cairn_error *error)
+{
+    uint8_t head[4];
+    cairn_unpack unpack = {.data = head, .bytes = sizeof head};
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    unsigned version = fd >= 0 && read(fd, head, sizeof head) == sizeof head
+                           ? cairn_magic_version(cairn_unpack_u32(&unpack), MAGIC)
+                           : 0;
+    unsigned own = cairn_magic_version(MAGIC, MAGIC);
+
+    if (fd >= 0) {
+        (void)close(fd);
+    }
+    return version <= own
+               ? CAIRN_OK
+               : cairn_fail(error, CAIRN_E_VERSION, "%s: written by a newer Cairn (format %u; this one reads up to %u)",
+                            path, version, own);
+}
+
 cairn_status cairn_run_open(cairn_run_reader *reader, const cairn_run *run, cairn_range range, cairn_shape shape,
                             cairn_error *error)
 {
@@ -194,7 +213,10 @@ cairn_status cairn_run_open(cairn_run_reader *reader, const cairn_run *run, cair
                               ? cairn_read_at(reader->fd, header, sizeof header, 0, run->path, error)
                               : cairn_fail(error, CAIRN_E_NOMEM, "%s: reading groups", run->path);
     if (status == CAIRN_OK && memcmp(header, expected.data, sizeof header) != 0) {
-        status = cairn_fail(error, CAIRN_E_CORRUPT, "%s: holds no groups of this query", run->path);
+        status = cairn_run_check_version(run->path, error);
+        status = status != CAIRN_OK
+                     ? status
+                     : cairn_fail(error, CAIRN_E_CORRUPT, "%s: holds no groups of this query", run->path);
     }
     free(expected.data);
     status = status == CAIRN_OK ? read_table(reader, error) : status;

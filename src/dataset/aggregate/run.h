@@ -58,6 +58,18 @@ CAIRN_MUST_CHECK cairn_status cairn_runs_unpack(cairn_runs *runs, const char *fo
 /* Each file is there and as long as it was. CAIRN_E_CORRUPT, naming the file. */
 CAIRN_MUST_CHECK cairn_status cairn_runs_check(const cairn_runs *runs, cairn_error *error);
 
+/* CAIRN_E_VERSION if the file is a run of a newer format; CAIRN_OK for anything else. */
+CAIRN_MUST_CHECK cairn_status cairn_run_check_version(const char *path, cairn_error *error);
+
+/* A magic number is three letters and a version: 1 to 9, then A for 10. Returns the version of
+ * `magic` if it has the letters of `own`, and else 0. */
+static inline unsigned cairn_magic_version(uint32_t magic, uint32_t own)
+{
+    unsigned last = magic >> 24;
+
+    return ((magic ^ own) & 0xffffff) != 0 || last < '0' ? 0 : last >= 'A' ? last - 'A' + 10 : last - '0';
+}
+
 /* ---------------------------------------------------------------- writing */
 
 typedef struct cairn_slice {

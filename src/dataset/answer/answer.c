@@ -42,6 +42,11 @@ bool cairn_answer_has_lost(const cairn_answer_rows *a)
     return a->lost;
 }
 
+bool cairn_answer_has_formulas(const cairn_answer_rows *a)
+{
+    return a->formulas;
+}
+
 const bool *cairn_answer_numeric(const cairn_answer_rows *a)
 {
     return a->numeric;

@@ -1,7 +1,7 @@
 /* Printing the groups.
  *
  * Groups are sorted by their columns from left to right: by value where every key of that column is
- * a number or missing, by bytes elsewhere (and between numbers of equal value), missing values
+ * a number, a time or missing, by bytes elsewhere (and between numbers of equal value), missing values
  * first; before that by what the query orders by, missing values last. Numbers print the same
  * wherever and in whatever order they were read: counts as integers; a sum, min or max of fixed
  * numbers exactly, without trailing zeros; means and what holds wide numbers as the shortest text
@@ -21,7 +21,8 @@ typedef enum cairn_format {
     CAIRN_FORMAT_TABLE,
     CAIRN_FORMAT_CSV,
     CAIRN_FORMAT_JSON,
-    CAIRN_FORMAT_HDF5 /* cairn_answer_write only */
+    CAIRN_FORMAT_HDF5,       /* cairn_answer_write only */
+    CAIRN_FORMAT_SPREADSHEET /* CSV with an apostrophe before each text that looks like a formula */
 } cairn_format;
 
 typedef struct cairn_answer_rows cairn_answer_rows;
@@ -40,7 +41,9 @@ void cairn_answer_free(cairn_answer_rows *answer); /* safe on NULL */
 const bool *cairn_answer_has_numbers(const cairn_answer_rows *answer);
 /* Of an answer that was printed as JSON: some text in it is not UTF-8, and so not as it was. */
 bool cairn_answer_has_lost(const cairn_answer_rows *answer);
-/* [group_count] the column is ordered by value: each of its keys is a number, or missing. */
+/* Of an answer that was printed as CSV: a spreadsheet would take some text for a formula. */
+bool cairn_answer_has_formulas(const cairn_answer_rows *answer);
+/* [group_count] the column is ordered by value: each of its keys is a number, a time or missing. */
 const bool *cairn_answer_numeric(const cairn_answer_rows *answer);
 /* [group_count] the answer is ordered by the column, and a key of it was seen to be a number. */
 const bool *cairn_answer_some_numbers(const cairn_answer_rows *answer);

@@ -53,8 +53,10 @@ struct cairn_answer_rows {
     bool some_numbers[CAIRN_GROUP_COLUMNS_MAX]; /* a key of it was a number */
     /* the first or last text that a row has of this column is a number */
     bool has_numbers[CAIRN_VALUE_COLUMNS_MAX];
-    bool lost; /* JSON: a text was no UTF-8 */
-    rows rows; /* all of them, unless: */
+    bool lost;                           /* JSON: a text was no UTF-8 */
+    bool formulas;                       /* CSV: a text looks like one */
+    bool times[CAIRN_GROUP_COLUMNS_MAX]; /* a key of it was a time */
+    rows rows;                           /* all of them, unless: */
     /* where `sorted` is; not NULL: the rows are there */
     cairn_spill *spill;
     cairn_runs sorted;

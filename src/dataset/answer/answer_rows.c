@@ -79,6 +79,18 @@ static int compare_exactly(const cairn_answer_rows *about, const row *a, const r
     return function->compare(&left, &right);
 }
 
+/* The text of an aggregate as it is kept and ordered: a time has its key in front. */
+static cairn_field kept_text(const cairn_answer_rows *a, const row *r, uint32_t k)
+{
+    if (!answer_has_text(a, k)) {
+        return (cairn_field){"", 0};
+    }
+    const cairn_aggregate *aggregate = &a->query->aggregate[k - a->query->group_count];
+    const cairn_values values = answer_values(r, aggregate);
+
+    return values.sketch == NULL ? (cairn_field){"", 0} : cairn_function_of(aggregate)->text(values.sketch);
+}
+
 /* By the i-th thing that the query orders by. */
 static int compare_ordered(const cairn_answer_rows *about, const row *a, const row *b, uint32_t i)
 {
@@ -92,7 +104,7 @@ static int compare_ordered(const cairn_answer_rows *about, const row *a, const r
     if (by->column < about->query->group_count) {
         order = compare_keys(about, a, b, by->column);
     } else if (answer_has_text(about, by->column)) {
-        order = cairn_text_compare(answer_text(about, a, by->column), answer_text(about, b, by->column));
+        order = cairn_text_compare(kept_text(about, a, by->column), kept_text(about, b, by->column));
     } else {
         order = (left.value > right.value) - (left.value < right.value);
         order = order != 0 ? order : compare_exactly(about, a, b, by->column);
@@ -123,12 +135,14 @@ cairn_field answer_text(const cairn_answer_rows *a, const row *r, uint32_t k)
     if (k < a->query->group_count) {
         return r->key[k];
     }
-    if (!answer_has_text(a, k)) {
-        return (cairn_field){"", 0};
-    }
     const cairn_aggregate *aggregate = &a->query->aggregate[k - a->query->group_count];
-    const cairn_values values = answer_values(r, aggregate);
-    return values.sketch == NULL ? (cairn_field){"", 0} : cairn_function_of(aggregate)->text(values.sketch);
+    cairn_field text = kept_text(a, r, k);
+
+    if (text.bytes >= CAIRN_TIME_KEY_BYTES && cairn_function_of(aggregate)->is_end &&
+        cairn_query_has_time_keys(a->query, aggregate->value)) {
+        return (cairn_field){text.text + CAIRN_TIME_KEY_BYTES, text.bytes - CAIRN_TIME_KEY_BYTES};
+    }
+    return text;
 }
 
 /* ---------------------------------------------------------------- the rank */
@@ -185,7 +199,7 @@ static uint64_t rank_of(const cairn_answer_rows *a, const row *r)
     if (by->column < a->query->group_count) {
         rank = rank_of_key(a, r, by->column);
     } else if (answer_has_text(a, by->column)) {
-        rank = rank_of_text(answer_text(a, r, by->column));
+        rank = rank_of_text(kept_text(a, r, by->column));
     } else {
         rank = rank_of_double(r->order[0].value);
     }
@@ -231,16 +245,21 @@ static void look_for_numbers(cairn_answer_rows *a, const row *r)
     }
 }
 
-/* Columns of doubles have infinite ones, which are no numbers to add, but have their place among
- * them. */
-static cairn_number number_of(cairn_field key)
+/* A key of column k as what it is ordered by. A time counts as its seconds, and its nanoseconds are
+ * what it is more than those. */
+static cairn_number number_of(cairn_answer_rows *a, uint32_t k, cairn_field key)
 {
-    bool negative = key.bytes > 0 && key.text[0] == '-';
+    const cairn_holds holds = a->query->group_holds[k];
+    cairn_number number = cairn_number_parse(key.text, key.bytes);
+    cairn_time time;
 
-    if (key.bytes == 3u + negative && memcmp(key.text + negative, "inf", 3) == 0) {
-        return (cairn_number){.kind = CAIRN_NUMBER_WIDE, .wide = negative ? -INFINITY : INFINITY};
+    /* Rows that are selected stay in the order of the files unless the query orders them. */
+    if (number.kind == CAIRN_NUMBER_NONE && (a->ordered[k] || !a->query->selects) && holds != CAIRN_HOLDS_AMBIGUOUS &&
+        cairn_time_parse(key.text, key.bytes, cairn_holds_order(holds), &time)) {
+        a->times[k] = true;
+        return (cairn_number){CAIRN_NUMBER_WIDE, time.nanoseconds, (double)time.seconds};
     }
-    return cairn_number_parse(key.text, key.bytes);
+    return number;
 }
 
 /* Everything about a row that its group says. A group column with a key that is a text, and no
@@ -254,11 +273,11 @@ static void fill_row(cairn_answer_rows *a, row *r, const cairn_groups *groups, c
     }
     for (uint32_t k = a->first; k < a->query->group_count && group != NULL; k++) {
         if (a->numeric[k]) {
-            r->number[k] = number_of(r->key[k]);
+            r->number[k] = number_of(a, k, r->key[k]);
             a->numeric[k] = r->number[k].kind != CAIRN_NUMBER_NONE || r->key[k].bytes == 0;
             a->some_numbers[k] = a->some_numbers[k] || r->number[k].kind != CAIRN_NUMBER_NONE;
         } else if (a->ordered[k] && !a->some_numbers[k]) {
-            a->some_numbers[k] = number_of(r->key[k]).kind != CAIRN_NUMBER_NONE;
+            a->some_numbers[k] = number_of(a, k, r->key[k]).kind != CAIRN_NUMBER_NONE;
         }
     }
     look_for_numbers(a, r);

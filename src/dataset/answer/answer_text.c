@@ -15,18 +15,44 @@ static bool print_value(const cairn_answer_rows *a, const row *r, uint32_t index
            cairn_function_print(cairn_function_of(aggregate), &values, rounded, text);
 }
 
-static void csv_field(FILE *out, const char *text, size_t bytes)
+/* A spreadsheet would compute it. Finite numbers and a lone sign are no formulas. */
+static bool is_formula(const char *text, size_t bytes)
 {
+    size_t at = 0;
+    cairn_decimal number;
+
+    while (at < bytes && (unsigned char)text[at] <= ' ') {
+        at++;
+    }
+    if (at == bytes || (text[at] != '=' && text[at] != '@' && text[at] != '+' && text[at] != '-')) {
+        return false;
+    }
+    const cairn_field value = cairn_field_trim((cairn_field){text + at, bytes - at});
+
+    return value.bytes > 1 && !cairn_decimal_read(value.text, value.bytes, &number);
+}
+
+/* guarded: for a spreadsheet, which in some locales also parts cells at semicolons or tabs. */
+static void csv_field(cairn_answer_rows *a, FILE *out, const char *text, size_t bytes, bool guarded)
+{
+    const bool guard = guarded && is_formula(text, bytes);
     bool quote = false;
 
+    if (!guarded && !a->formulas && bytes > 0 && (text[0] < '0' || text[0] == '=' || text[0] == '@')) {
+        a->formulas = is_formula(text, bytes) && cairn_number_parse(text, bytes).kind == CAIRN_NUMBER_NONE;
+    }
     for (size_t i = 0; i < bytes && !quote; i++) {
         quote = text[i] == ',' || text[i] == '"' || text[i] == '\n' || text[i] == '\r';
+    }
+    quote = quote || (guarded && (memchr(text, ';', bytes) != NULL || memchr(text, '\t', bytes) != NULL));
+    if (guard) {
+        (void)fputs(quote ? "\"'" : "'", out);
     }
     if (!quote) {
         (void)fwrite(text, 1, bytes, out);
         return;
     }
-    (void)putc('"', out);
+    (void)fputs(guard ? "" : "\"", out);
     for (size_t i = 0; i < bytes; i++) {
         if (text[i] == '"') {
             (void)putc('"', out);
@@ -59,7 +85,7 @@ static void json_string(FILE *out, const char *text, size_t bytes, bool *lost)
     (void)putc('"', out);
 }
 
-static void print_csv(cairn_answer_rows *a, FILE *out)
+static void print_csv(cairn_answer_rows *a, FILE *out, bool guarded)
 {
     uint32_t width = a->query->group_count + a->query->aggregate_count;
     char text[CAIRN_NUMBER_TEXT], name[ANSWER_NAME_BYTES];
@@ -68,7 +94,7 @@ static void print_csv(cairn_answer_rows *a, FILE *out)
     for (uint32_t k = a->first; k < width; k++) {
         answer_name(a, k, name, sizeof name);
         (void)fputs(k == a->first ? "" : ",", out);
-        csv_field(out, name, strlen(name));
+        csv_field(a, out, name, strlen(name), guarded);
     }
     (void)putc('\n', out);
     answer_rewind(a);
@@ -77,8 +103,9 @@ static void print_csv(cairn_answer_rows *a, FILE *out)
             (void)fputs(k == a->first ? "" : ",", out);
             cairn_field field = answer_text(a, r, k);
             if (k < a->query->group_count || field.bytes > 0) {
-                csv_field(out, field.text, field.bytes);
+                csv_field(a, out, field.text, field.bytes, guarded);
             } else if (print_value(a, r, k - a->query->group_count, false, text)) {
+                (void)fputs(guarded && is_formula(text, strlen(text)) ? "'" : "", out); /* -inf */
                 (void)fputs(text, out);
             }
         }
@@ -106,9 +133,12 @@ static void print_json(cairn_answer_rows *a, FILE *out)
             cairn_field field = answer_text(a, r, k);
             if (k < a->query->group_count || field.bytes > 0) {
                 json_string(out, field.text, field.bytes, &a->lost);
-            } else if (print_value(a, r, k - a->query->group_count, false, text) && strcmp(text, "inf") != 0 &&
-                       strcmp(text, "-inf") != 0) {
+            } else if (print_value(a, r, k - a->query->group_count, false, text)) {
+                const char *quote = strstr(text, "inf") != NULL ? "\"" : ""; /* JSON has no such number */
+
+                (void)fputs(quote, out);
                 (void)fputs(text, out);
+                (void)fputs(quote, out);
             } else {
                 (void)fputs("null", out);
             }
@@ -159,7 +189,7 @@ static cairn_field table_text(const cairn_answer_rows *a, const row *r, uint32_t
 
 static bool is_right(const cairn_answer_rows *a, uint32_t k)
 {
-    return k < a->query->group_count ? a->numeric[k] : !answer_has_text(a, k);
+    return k < a->query->group_count ? a->numeric[k] && !a->times[k] : !answer_has_text(a, k);
 }
 
 static void print_table(cairn_answer_rows *a, FILE *out)
@@ -199,8 +229,8 @@ cairn_status cairn_answer_print(cairn_answer_rows *a, FILE *out, cairn_format fo
     /* A lock for each word takes time. */
     const int locking = __fsetlocking(out, FSETLOCKING_BYCALLER);
 
-    if (format == CAIRN_FORMAT_CSV) {
-        print_csv(a, out);
+    if (format == CAIRN_FORMAT_CSV || format == CAIRN_FORMAT_SPREADSHEET) {
+        print_csv(a, out, format == CAIRN_FORMAT_SPREADSHEET);
     } else if (format == CAIRN_FORMAT_JSON) {
         print_json(a, out);
     } else {

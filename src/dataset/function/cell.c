@@ -21,6 +21,9 @@ cairn_status cairn_cell_add_number(cairn_value_cell *cell, cairn_number number)
     } else {
         cell->wide_low = number.wide < cell->wide_low ? number.wide : cell->wide_low;
         cell->wide_high = number.wide > cell->wide_high ? number.wide : cell->wide_high;
+        if (isinf(number.wide)) {
+            return CAIRN_OK; /* see cairn_cell_infinity */
+        }
     }
     return cairn_sum_add(&cell->sum, number);
 }

@@ -5,6 +5,8 @@
 
 #include "dataset/number/sum.h"
 
+#include <math.h>
+
 typedef struct cairn_value_cell {
     cairn_sum sum;
     uint64_t present;           /* values that are not missing                    */
@@ -45,6 +47,12 @@ static inline void cairn_cell_add_many(cairn_value_cell *cell, uint64_t count, c
 /* Any number, of a value that is counted in `present` already. CAIRN_E_NOMEM only. */
 CAIRN_MUST_CHECK cairn_status cairn_cell_add_number(cairn_value_cell *cell, cairn_number number);
 CAIRN_MUST_CHECK cairn_status cairn_cell_merge(cairn_value_cell *cell, const cairn_value_cell *other);
+/* The sum of its infinite numbers, which are not in `sum`: 0 without any, NaN with both signs. */
+static inline double cairn_cell_infinity(const cairn_value_cell *cell)
+{
+    return (cell->wide_high == INFINITY ? INFINITY : 0) + (cell->wide_low == -INFINITY ? -INFINITY : 0);
+}
+
 /* Memory that it uses beside itself. */
 static inline size_t cairn_cell_memory(const cairn_value_cell *cell)
 {

@@ -30,7 +30,9 @@ static double distinct_value(const cairn_values *v)
 
 static double sum_value(const cairn_values *v)
 {
-    return cairn_sum_divide(&v->cell->sum, 1);
+    double infinity = cairn_cell_infinity(v->cell);
+
+    return infinity != 0 ? infinity : cairn_sum_divide(&v->cell->sum, 1);
 }
 
 /* Whole numbers of up to 64 bits are added as they are written, and so their sum is said. Beyond
@@ -40,7 +42,9 @@ static void sum_print(const cairn_values *v, char text[CAIRN_NUMBER_TEXT])
     const cairn_value_cell *cell = v->cell;
     bool known = cell->sum.wide != NULL && cell->wide_low >= -0x1p63 && cell->wide_high <= 0x1p64;
 
-    if (!known || !cairn_sum_whole(&cell->sum, text)) {
+    if (cairn_cell_infinity(cell) != 0) {
+        cairn_double_print(cairn_cell_infinity(cell), text);
+    } else if (!known || !cairn_sum_whole(&cell->sum, text)) {
         cairn_sum_print(&cell->sum, text);
     }
 }
@@ -49,16 +53,23 @@ static int sum_compare(const cairn_values *a, const cairn_values *b)
 {
     const cairn_sum *left = &a->cell->sum, *right = &b->cell->sum;
 
-    return left->wide != NULL || right->wide != NULL ? 0 : (left->fixed > right->fixed) - (left->fixed < right->fixed);
+    return left->wide != NULL || right->wide != NULL || cairn_cell_infinity(a->cell) != 0
+               ? 0
+               : (left->fixed > right->fixed) - (left->fixed < right->fixed);
 }
 
 static double mean_value(const cairn_values *v)
 {
-    return cairn_sum_divide(&v->cell->sum, v->cell->numbers);
+    double infinity = cairn_cell_infinity(v->cell);
+
+    return infinity != 0 ? infinity : cairn_sum_divide(&v->cell->sum, v->cell->numbers);
 }
 
 static double variance_value(const cairn_values *v)
 {
+    if (cairn_cell_infinity(v->cell) != 0) {
+        return NAN;
+    }
     return v->sketch == NULL ? 0 : cairn_variance(&v->sketch->squares, &v->cell->sum, v->cell->numbers);
 }
 
@@ -69,7 +80,9 @@ static double deviation_value(const cairn_values *v)
 
 static double geometric_mean_value(const cairn_values *v)
 {
-    return v->sketch == NULL ? NAN : cairn_log_sum_mean(&v->sketch->logs, v->cell->numbers);
+    double mean = v->sketch == NULL ? NAN : cairn_log_sum_mean(&v->sketch->logs, v->cell->numbers);
+
+    return v->cell->wide_high == INFINITY ? mean * INFINITY : mean; /* NaN with a zero */
 }
 
 /* ---------------------------------------------------------------- ends */
@@ -253,7 +266,7 @@ bool cairn_function_print(const cairn_function *function, const cairn_values *va
         if (known) {
             function->print(values, text);
         }
-        return known;
+        return known && strcmp(text, "nan") != 0;
     }
     if (!cairn_function_value(function, values, &value)) {
         return false;

@@ -48,7 +48,7 @@ typedef struct cairn_function {
     bool is_exact;
     /* The nearest double. NaN: the result is missing. */
     double (*value)(const cairn_values *values);
-    /* All digits, of a result that is never NaN; NULL: the shortest text of `value`. */
+    /* All digits, or "nan"; NULL: the shortest text of `value`. */
     void (*print)(const cairn_values *values, char text[CAIRN_NUMBER_TEXT]);
     /* The order of two whose `value` is the same double; NULL: they are equal. */
     int (*compare)(const cairn_values *a, const cairn_values *b);

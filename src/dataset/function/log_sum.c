@@ -45,7 +45,7 @@ void cairn_log_sum_add(cairn_log_sum *logs, cairn_number number)
     double value = number.kind == CAIRN_NUMBER_WIDE ? number.wide : cairn_fixed_to_double(number.fixed);
     int exponent;
 
-    if (value <= 0) {
+    if (value <= 0 || isinf(value)) { /* the cell knows of infinite ones */
         logs->has_zero = logs->has_zero || value == 0;
         logs->has_negative = logs->has_negative || value < 0;
         return;

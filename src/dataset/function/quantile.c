@@ -4,7 +4,7 @@
 #include <math.h>
 #include <stdio.h>
 
-enum { KEPT_BITS = 9, CUT_BITS = 52 - KEPT_BITS, INDEX_MAX = 2047 << KEPT_BITS, FIRST_SIZE = 16 };
+enum { KEPT_BITS = 9, CUT_BITS = 52 - KEPT_BITS, INDEX_MAX = (2047 << KEPT_BITS) + 1, FIRST_SIZE = 16 };
 
 static int32_t index_of(double value)
 {
@@ -132,7 +132,9 @@ static cairn_bucket *sorted(const cairn_quantiles *quantiles)
 static double value_of(int32_t index)
 {
     int32_t size = index < 0 ? -index : index;
-    double value = index == 0 ? 0 : shortest_between(bucket_start(size), bucket_start(size + 1));
+    double value = index == 0          ? 0
+                   : size == INDEX_MAX ? INFINITY
+                                       : shortest_between(bucket_start(size), bucket_start(size + 1));
 
     return index < 0 ? -value : value;
 }

@@ -122,6 +122,14 @@ static cairn_status begin(const char *folder, const char *catalogue, cairn_error
 
 /* ---------------------------------------------------------------- all of it */
 
+static cairn_time_spelling spelling_of(cairn_holds holds)
+{
+    return holds == CAIRN_HOLDS_DAY_FIRST     ? CAIRN_TIME_DAY_FIRST
+           : holds == CAIRN_HOLDS_MONTH_FIRST ? CAIRN_TIME_MONTH_FIRST
+           : holds == CAIRN_HOLDS_AMBIGUOUS   ? CAIRN_TIME_EITHER
+                                              : CAIRN_TIME_CLEAR;
+}
+
 static cairn_status name_columns(cairn_import *import, const cairn_plan *plan)
 {
     cairn_catalogue *c = &import->catalogue;
@@ -130,11 +138,14 @@ static cairn_status name_columns(cairn_import *import, const cairn_plan *plan)
     for (uint32_t i = 0; c->columns != NULL && i < plan->columns.count; i++) {
         bool unknown = plan->holds[i] == CAIRN_HOLDS_UNKNOWN;
 
-        c->columns[i] = (cairn_catalogue_column){.name = strdup(plan->columns.name[i]),
-                                                 .type = import->columns[i].type,
-                                                 .width = import->columns[i].width,
-                                                 .numbers = unknown || plan->holds[i] == CAIRN_HOLDS_NUMBERS,
-                                                 .texts = unknown || plan->holds[i] == CAIRN_HOLDS_TEXTS};
+        c->columns[i] = (cairn_catalogue_column){
+            .name = strdup(plan->columns.name[i]),
+            .type = import->columns[i].type,
+            .width = import->columns[i].width,
+            .numbers = unknown || plan->holds[i] == CAIRN_HOLDS_NUMBERS,
+            .texts = unknown || cairn_holds_basic(plan->holds[i]) == CAIRN_HOLDS_TEXTS,
+            .has_times = cairn_holds_times(plan->holds[i]) || plan->holds[i] == CAIRN_HOLDS_AMBIGUOUS,
+            .times = spelling_of(plan->holds[i])};
         c->column_count++;
         if (c->columns[i].name == NULL) {
             return CAIRN_E_NOMEM;

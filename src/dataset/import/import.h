@@ -39,6 +39,7 @@ typedef struct cairn_import {
     char first_behind[240]; /* where the first one is */
     cairn_import_column *columns;
     cairn_catalogue catalogue;
+    uint64_t comments; /* rows that begin with # */
 } cairn_import;
 
 typedef struct cairn_import_options {

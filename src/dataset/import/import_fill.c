@@ -12,6 +12,7 @@
 #include "dataset/import/import_value.h"
 #include "dataset/import/import_vectors.h"
 
+#include <math.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -163,7 +164,10 @@ static bool put_odd_reals(double *to, const fields *f, const uint8_t *odd)
     bool good = true;
 
     for (size_t i = 0; i < f->count && good; i++) {
-        good = !odd[i] || import_real_of(f->text + f->begin[i], f->bytes[i], &to[i]) != IMPORT_NO_REAL;
+        if (odd[i] && import_real_of(f->text + f->begin[i], f->bytes[i], &to[i]) == IMPORT_NO_REAL) {
+            good = cairn_is_absent((cairn_field){f->text + f->begin[i], f->bytes[i]});
+            to[i] = NAN;
+        }
     }
     return good;
 }

@@ -18,8 +18,9 @@ typedef struct place {
 } place;
 
 typedef struct guess {
-    bool whole, real; /* all are whole numbers; all are doubles */
-    uint64_t present, missing;
+    bool whole, real;   /* all are whole numbers; all are doubles */
+    bool may_be_absent; /* NA is a missing value */
+    uint64_t present, missing, absent;
     size_t longest;
     uint64_t bytes; /* of all */
     place first;    /* of those that are no doubles */
@@ -53,6 +54,7 @@ typedef struct looker {
     uint64_t few;
     uint64_t behind; /* fields with text behind their closing quote, */
     place first_behind;
+    uint64_t comments; /* rows that begin with # */
     const import_vectors *vectors;
 } looker;
 
@@ -97,6 +99,11 @@ static void look_at_number(guess *g, place at, const char *text, size_t bytes)
     double value;
 
     if (bytes == 0) {
+        return;
+    }
+    if (g->may_be_absent && cairn_field_clean((cairn_field){text, bytes}, CAIRN_CLEAN_ABSENT).bytes == 0) {
+        g->whole = false;
+        g->absent++;
         return;
     }
     if (g->whole) {
@@ -171,6 +178,7 @@ static bool find_bad_text(const cairn_rows *r, size_t rows, fault *f)
 static bool look_at_piece(looker *l, cairn_rows *rows, const cairn_piece *piece, uint64_t *count)
 {
     bool zeros = memchr(piece->text, '\0', piece->bytes) != NULL;
+    bool has_hash = memchr(piece->text, '#', piece->bytes) != NULL;
     fault f = {.at.piece = piece->number};
 
     cairn_rows_begin(rows, piece);
@@ -190,6 +198,9 @@ static bool look_at_piece(looker *l, cairn_rows *rows, const cairn_piece *piece,
             import_fields fields = {rows->text, rows->begin + i * rows->room, rows->bytes + i * rows->room, some};
 
             look_at_numbers(&l->guess[i], f.at, fields, l->vectors);
+        }
+        for (size_t i = 0; i < some && !l->guess[0].real && has_hash; i++) { /* such a row makes its column text */
+            l->comments += rows->bytes[i] > 0 && rows->text[rows->begin[i]] == '#';
         }
     }
     *count = f.at.row;
@@ -372,13 +383,14 @@ static void add_guess(guess *sum, const guess *g)
     sum->real = sum->real && g->real;
     sum->present += g->present;
     sum->missing += g->missing;
+    sum->absent += g->absent;
     sum->bytes += g->bytes;
     sum->longest = g->longest > sum->longest ? g->longest : sum->longest;
 }
 
 static void decide(const import_job *job, const guess *g, cairn_import_column *c)
 {
-    c->missing = g->missing;
+    c->missing = g->missing + (g->real ? g->absent : 0);
     c->type = g->whole && g->missing == 0 && g->present > 0                        ? CAIRN_SHARD_I64
               : g->real                                                            ? CAIRN_SHARD_F64
               : cairn_shard_is_long(g->longest, g->present + g->missing, g->bytes) ? CAIRN_SHARD_LONG
@@ -421,7 +433,10 @@ static cairn_status look_with(looking *l, looker *lookers, cairn_error *error)
             return CAIRN_E_NOMEM;
         }
         for (uint32_t k = 0; k < columns; k++) {
-            lookers[i].guess[k] = (guess){.whole = true, .real = true};
+            lookers[i].guess[k] =
+                (guess){.whole = true,
+                        .real = true,
+                        .may_be_absent = (cairn_plan_cleaning(job->plan, k) & CAIRN_CLEAN_ABSENT) != 0};
         }
     }
     import_work(job->jobs, lookers, sizeof *lookers, look);
@@ -431,6 +446,7 @@ static cairn_status look_with(looking *l, looker *lookers, cairn_error *error)
     }
     for (uint32_t i = 0; i < job->jobs; i++) {
         job->import->few += lookers[i].few;
+        job->import->comments += lookers[i].comments;
         for (uint32_t k = 0; k < columns && i > 0; k++) {
             add_guess(&lookers[0].guess[k], &lookers[i].guess[k]);
         }

@@ -152,6 +152,10 @@ import_real import_any_real(const char *text, size_t bytes, double *value)
         *value = (double)whole;
         return IMPORT_SAME_REAL;
     }
+    if ((bytes == 3 && memcmp(text, "inf", 3) == 0) || (bytes == 4 && memcmp(text, "-inf", 4) == 0)) {
+        *value = bytes == 3 ? INFINITY : -INFINITY;
+        return IMPORT_SAME_REAL;
+    }
     if (bytes >= ANY_BYTES || import_is_odd(text, bytes) || !cairn_decimal_read(text, bytes, &number)) {
         return IMPORT_NO_REAL;
     }

@@ -10,7 +10,7 @@
 
 cairn_status cairn_rows_open(cairn_rows *r, const cairn_plan *plan)
 {
-    *r = (cairn_rows){.columns = plan->columns.count, .delimiter = plan->delimiter};
+    *r = (cairn_rows){.columns = plan->columns.count, .delimiter = plan->delimiter, .trims = plan->trims};
     r->room = r->columns < FIELDS ? FIELDS / r->columns : 1;
     r->begin = calloc(r->room * (r->columns + (size_t)1), sizeof *r->begin); /* one too many */
     r->bytes = calloc(r->room * (r->columns + (size_t)1), sizeof *r->bytes);
@@ -256,6 +256,18 @@ static size_t take_plain(cairn_rows *r)
     return rows;
 }
 
+static void trim(const cairn_rows *r, size_t rows)
+{
+    for (uint32_t column = 0; column < r->columns; column++) {
+        for (size_t at = column * r->room; at < column * r->room + rows; at++) {
+            cairn_field field = cairn_field_trim((cairn_field){r->text + r->begin[at], r->bytes[at]});
+
+            r->begin[at] = (uint32_t)(field.text - r->text);
+            r->bytes[at] = (uint32_t)field.bytes;
+        }
+    }
+}
+
 size_t cairn_rows_next(cairn_rows *r)
 {
     const char *end = r->text + r->piece->bytes;
@@ -266,6 +278,9 @@ size_t cairn_rows_next(cairn_rows *r)
             look_ahead(r);
         }
         rows = r->plain > 0 ? take_plain(r) : take_odd(r);
+    }
+    if (r->trims) {
+        trim(r, rows);
     }
     return rows;
 }

@@ -40,6 +40,7 @@ typedef enum cairn_row_fault { CAIRN_ROW_GOOD, CAIRN_ROW_TOO_MANY, CAIRN_ROW_UNC
 typedef struct cairn_rows {
     uint32_t columns;
     char delimiter;
+    bool trims;            /* spaces around fields are dropped */
     size_t room;           /* rows at once */
     const char *text;      /* from which `begin` counts */
     uint32_t *begin;       /* [columns][room]; 64 bytes from there on can be read */

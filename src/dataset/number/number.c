@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 static bool is_digit(char c)
 {
@@ -177,6 +178,47 @@ static int64_t beyond_double(const char *at, size_t bytes, double wide)
     return negative ? -more : more;
 }
 
+static bool is_infinity(const char *text, size_t bytes)
+{
+    return (bytes == 3 || bytes == 8) && strncasecmp(text, "infinity", bytes) == 0;
+}
+
+/* 2.5D+01 or 0.25-101, read as with an E. Without a point or a sign 2d6 is a name. */
+static cairn_number parse_fortran(const char *text, size_t bytes, size_t sign)
+{
+    char plain[CAIRN_NUMBER_TEXT + 16];
+    size_t point = 0, at = sign;
+
+    for (; at < bytes && (is_digit(text[at]) || (text[at] == '.' && point == 0)); at++) {
+        point = text[at] == '.' ? at + 1 : point;
+    }
+    if (at == sign || at + 1 >= bytes || bytes >= sizeof plain) {
+        return (cairn_number){.kind = CAIRN_NUMBER_NONE};
+    }
+    bool letter = ((text[at] | 0x20) == 'd' || (text[at] | 0x20) == 'q') && (point > 0 || !is_digit(text[at + 1]));
+    bool bare = (text[at] == '-' || text[at] == '+') && point > 0 && point <= sign + 2 && point < at &&
+                bytes - at == 4 && text[at + 1] != '0';
+
+    if (!letter && !bare) {
+        return (cairn_number){.kind = CAIRN_NUMBER_NONE};
+    }
+    memcpy(plain, text, at);
+    plain[at] = 'e';
+    memcpy(plain + at + 1, text + at + letter, bytes - at - letter);
+    return cairn_number_parse(plain, bytes + bare);
+}
+
+/* What is no plain decimal. */
+static __attribute__((noinline)) cairn_number parse_other(const char *text, size_t bytes)
+{
+    size_t sign = *text == '-' || *text == '+';
+
+    if (is_infinity(text + sign, bytes - sign)) {
+        return (cairn_number){.kind = CAIRN_NUMBER_WIDE, .wide = *text == '-' ? -INFINITY : INFINITY};
+    }
+    return parse_fortran(text, bytes, sign);
+}
+
 cairn_number cairn_number_parse(const char *text, size_t bytes)
 {
     cairn_number number = {.kind = CAIRN_NUMBER_NONE};
@@ -189,8 +231,11 @@ cairn_number cairn_number_parse(const char *text, size_t bytes)
     while (bytes > 0 && (text[bytes - 1] == ' ' || text[bytes - 1] == '\t')) {
         bytes--;
     }
-    if (bytes == 0 || !cairn_decimal_read(text, bytes, &parts)) {
+    if (bytes == 0) {
         return number;
+    }
+    if (!cairn_decimal_read(text, bytes, &parts)) {
+        return parse_other(text, bytes);
     }
     if (to_fixed(&parts, &number.fixed)) {
         number.kind = CAIRN_NUMBER_FIXED;
@@ -201,7 +246,7 @@ cairn_number cairn_number_parse(const char *text, size_t bytes)
     return number;
 }
 
-/* Compare a finite double with billionths, exactly. */
+/* Compare a double with billionths, exactly. */
 static int compare_wide_fixed(double wide, int64_t fixed)
 {
     int exponent;
@@ -326,6 +371,42 @@ void cairn_double_print(double value, char text[CAIRN_NUMBER_TEXT])
         int places = precision - 1 - exponent;
         (void)snprintf(text, CAIRN_NUMBER_TEXT, "%.*f", places > 0 ? places : 0, value);
     }
+}
+
+/* The double nearest to `value` rounded to so many decimal digits; its first one counts 10^first. */
+static double round_to_digits(double value, int first, int digits)
+{
+    static const double power[] = {1e0,  1e1,  1e2,  1e3,  1e4,  1e5,  1e6,  1e7,  1e8,  1e9,  1e10, 1e11,
+                                   1e12, 1e13, 1e14, 1e15, 1e16, 1e17, 1e18, 1e19, 1e20, 1e21, 1e22};
+    char text[CAIRN_NUMBER_TEXT];
+    int places = digits - 1 - first;
+
+    if (abs(places) <= 22) { /* these powers are exact */
+        return places >= 0 ? nearbyint(value * power[places]) / power[places]
+                           : nearbyint(value / power[-places]) * power[-places];
+    }
+    (void)snprintf(text, sizeof text, "%.*e", digits - 1, value);
+    return strtod(text, NULL);
+}
+
+double cairn_double_widen(double value, int bits)
+{
+    if (value == 0 || !isfinite(value)) {
+        return value;
+    }
+    int first = (int)floor(log10(fabs(value)));
+
+    /* The type keeps every decimal of the first length that is tried, and so all shorter ones. */
+    for (int digits = bits > 4 ? (bits - 1) * 3 / 10 : 1; digits <= FLT_DECIMAL_DIG; digits++) {
+        int exponent;
+        double near = round_to_digits(value, first, digits);
+        double mantissa = nearbyint(ldexp(frexp(near, &exponent), bits));
+
+        if (ldexp(mantissa, exponent - bits) == value) {
+            return near;
+        }
+    }
+    return value;
 }
 
 void cairn_fixed_print(cairn_i128 fixed, char text[CAIRN_NUMBER_TEXT])

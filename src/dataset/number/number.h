@@ -8,7 +8,9 @@
  *          long ids are told from each other.
  * The kind depends on the value alone, not on how it is written: 1e3, 1000 and 1000.000 are the
  * same fixed number. Accepted: [+-] digits [. digits] [e [+-] digits], with blanks around; at least
- * one digit. Not numbers: hexadecimal, inf, nan, and what overflows a double. */
+ * one digit. Also Fortran's exponents (2.5D+01, and 0.25-101, which has no space for a letter),
+ * and inf or infinity in any case, which is a wide number. Not numbers: hexadecimal, nan, and what
+ * overflows a double. */
 #ifndef CAIRN_DATASET_NUMBER_NUMBER_H
 #define CAIRN_DATASET_NUMBER_NUMBER_H
 
@@ -52,6 +54,10 @@ int cairn_number_compare(cairn_number a, cairn_number b);
 
 /* The nearest double of a fixed number of billionths. */
 double cairn_fixed_to_double(cairn_i128 fixed);
+
+/* The double of the shortest decimal that reads back as `value` in a type with a mantissa of so many
+ * bits (24 for float, at most): 0.1 for the float nearest to 0.1. */
+double cairn_double_widen(double value, int bits);
 
 /* Shortest text that reads back as the same double; "1e+20" style only outside 1e-5..1e15. */
 void cairn_double_print(double value, char text[CAIRN_NUMBER_TEXT]);

@@ -277,8 +277,10 @@ static cairn_status take_replicas(cairn_plan *plan, const cairn_plan_options *op
 
     plan->inside = strdup(options->inside == NULL ? "" : options->inside);
     plan->encoding = strdup(options->text.encoding == NULL ? "" : options->text.encoding);
+    plan->edits = options->text.edits;
+    plan->edits.missing = strdup(plan->edits.missing == NULL ? "" : plan->edits.missing);
     plan->replica = calloc(1, sizeof *plan->replica);
-    if (plan->inside == NULL || plan->encoding == NULL || plan->replica == NULL) {
+    if (plan->inside == NULL || plan->encoding == NULL || plan->edits.missing == NULL || plan->replica == NULL) {
         return CAIRN_E_NOMEM;
     }
     for (size_t i = 0; i < options->replica_count && status == CAIRN_OK; i++) {
@@ -373,17 +375,6 @@ cairn_status plan_make_blocks(cairn_plan *plan, cairn_error *error)
     return CAIRN_OK;
 }
 
-static const char *find_disorder(const cairn_kinds *kinds)
-{
-    return kinds->mixed > 0 && kinds->dates > kinds->texts / 2
-               ? "dates or times that are compared as texts, and so not by time: only forms like 2024-01-31 and 09:30 "
-                 "are in its order"
-           : kinds->amounts > kinds->texts / 2
-               ? "numbers with commas, units or currencies, which are compared as texts, and so not by size (--decimal "
-                 "comma reads 9,5)"
-               : NULL;
-}
-
 cairn_status cairn_plan_make(cairn_plan *plan, char *const *paths, size_t path_count, const cairn_plan_options *options,
                              cairn_error *error)
 {
@@ -392,6 +383,7 @@ cairn_status cairn_plan_make(cairn_plan *plan, char *const *paths, size_t path_c
                       .bytes = malloc(CAIRN_SAMPLE_BYTES + CAIRN_CSV_SLACK),
                       .room = CAIRN_SAMPLE_BYTES,
                       .quotes = options->text.quotes,
+                      .aligned = options->text.aligned,
                       .quotes_known = options->text.quotes_said};
     struct stat about;
 
@@ -422,13 +414,10 @@ cairn_status cairn_plan_make(cairn_plan *plan, char *const *paths, size_t path_c
     }
     if (status == CAIRN_OK) {
         plan->delimiter = plan->delimiter == 0 ? ',' : plan->delimiter; /* all files are empty */
-        plan->holds = calloc(plan->columns.count + (size_t)1, sizeof *plan->holds);
-        plan->disorder = calloc(plan->columns.count + (size_t)1, sizeof *plan->disorder);
-        status = plan->holds == NULL || plan->disorder == NULL ? CAIRN_E_NOMEM : plan_make_blocks(plan, error);
+        status = plan_judge_columns(plan, &s);
     }
-    for (uint32_t i = 0; i < plan->columns.count && status == CAIRN_OK && s.kinds != NULL; i++) {
-        plan->holds[i] = cairn_kinds_hold(&s.kinds[i]);
-        plan->disorder[i] = find_disorder(&s.kinds[i]);
+    if (status == CAIRN_OK) {
+        status = plan_make_blocks(plan, error);
     }
     if (status == CAIRN_E_NOMEM) {
         status = cairn_fail(error, CAIRN_E_NOMEM, "the plan");
@@ -445,6 +434,7 @@ void cairn_plan_free(cairn_plan *plan)
 {
     for (uint32_t i = 0; i < plan->file_count; i++) {
         free(plan->files[i].path);
+        free(plan->files[i].units);
     }
     for (uint32_t i = 0; i < plan->replica_count; i++) {
         free(plan->replica[i]);
@@ -460,6 +450,9 @@ void cairn_plan_free(cairn_plan *plan)
     free(plan->blocks);
     free(plan->holds);
     free(plan->disorder);
+    free(plan->doubt);
+    free((void *)(uintptr_t)plan->edits.missing);
+    cairn_columns_free(&plan->grids);
     cairn_columns_free(&plan->columns);
     memset(plan, 0, sizeof *plan);
 }
@@ -484,6 +477,8 @@ cairn_source_what cairn_plan_source(const cairn_plan *plan, uint32_t block)
     return (cairn_source_what){.compression = (cairn_compression)file->compression,
                                .form = file->form,
                                .encoding = plan->encoding,
+                               .edits = plan->edits,
+                               .data_start = file->data_start,
                                .delimiter = plan->delimiter,
                                .part = {.inside = plan->inside,
                                         .delimiter = plan->delimiter,

@@ -61,10 +61,11 @@ typedef struct cairn_plan_file {
     uint8_t compression;
     /* Of the text. If it is not plain, data_start counts bytes of what it is recoded to. */
     cairn_form form;
-    uint64_t rows;   /* HDF5 */
-    bool is_shard;   /* shard.h */
-    bool sealed;     /* named by a catalogue, which says what its seal has to be */
-    uint32_t layout; /* of a shard: layouts[layout - 1]; 0: none */
+    uint64_t rows;          /* HDF5 */
+    bool is_shard;          /* shard.h */
+    bool sealed;            /* named by a catalogue, which says what its seal has to be */
+    uint32_t layout;        /* of a shard: layouts[layout - 1]; 0: none */
+    cairn_time_unit *units; /* HDF5: [columns.count]; NULL: no column counts time */
 } cairn_plan_file;
 
 typedef struct cairn_block {
@@ -105,6 +106,13 @@ typedef struct cairn_plan {
     /* [columns.count]: what most of its texts are, if they are compared as texts and so in no order
      * that anybody wants; or NULL. All NULL but where the plan was made. */
     const char **disorder;
+    /* [columns.count]: why its values may be meant otherwise than they are read; as above. */
+    const char **doubt;
+    bool trims;        /* spaces around values are dropped */
+    cairn_edits edits; /* `missing` is owned, and "" if there are none */
+    /* What `inside` could be to read a grid beside the columns of the first file, the smallest grid
+ * first; only where the plan was made. */
+    cairn_columns grids;
     uint32_t file_count, block_count;
     cairn_plan_file *files;
     cairn_block *blocks;
@@ -140,6 +148,13 @@ typedef struct cairn_plan_options {
 CAIRN_MUST_CHECK cairn_status cairn_plan_make(cairn_plan *plan, char *const *paths, size_t path_count,
                                               const cairn_plan_options *options, cairn_error *error);
 void cairn_plan_free(cairn_plan *plan); /* safe on zeros */
+/* What cairn_field_clean is to do to the values of a column. */
+static inline unsigned cairn_plan_cleaning(const cairn_plan *plan, uint32_t column)
+{
+    return (plan->trims ? CAIRN_CLEAN_SPACES : 0) |
+           (plan->holds != NULL && cairn_holds_absent(plan->holds[column]) ? CAIRN_CLEAN_ABSENT : 0);
+}
+
 /* The places of a file: 0 is its path, the others are in the replicas. */
 #define CAIRN_PLAN_PATH_BYTES 4096
 uint32_t cairn_plan_places(const cairn_plan *plan);
@@ -175,6 +190,9 @@ uint64_t cairn_plan_block_bytes(const cairn_plan *plan, uint32_t block);
 /* The same but where columns lie, which is only known of shards that were seen: what a plan is
  * of, whoever made it. */
 void cairn_plan_pack_input(const cairn_plan *plan, cairn_pack *pack);
+/* How values are read, as far as plans of version 0.1 did not say it. */
+void cairn_plan_pack_rules(const cairn_plan *plan, cairn_pack *pack);
+
 /* Equal plans pack to equal bytes. unpack: CAIRN_E_CORRUPT, CAIRN_E_VERSION, CAIRN_E_NOMEM;
  * *plan is empty then. */
 void cairn_plan_pack(const cairn_plan *plan, cairn_pack *pack);
@@ -183,5 +201,8 @@ CAIRN_MUST_CHECK cairn_status cairn_plan_unpack(cairn_plan *plan, cairn_unpack *
 /* CAIRN_OK when `now` reads the same as `then`; else CAIRN_E_MISMATCH, and error names the first
  * file that differs and how. */
 CAIRN_MUST_CHECK cairn_status cairn_plan_compare(const cairn_plan *then, const cairn_plan *now, cairn_error *error);
+/* The same for the files alone, however they are read. */
+CAIRN_MUST_CHECK cairn_status cairn_plan_compare_files(const cairn_plan *then, const cairn_plan *now,
+                                                       cairn_error *error);
 
 #endif

@@ -3,6 +3,8 @@
 
 /* Plans of texts that are as csv.h reads them are written as "CPL9", without a word about that. */
 enum { PLAN_MAGIC = 0x394c5043, PLAN_MAGIC_FORMS = 0x414c5043 }; /* "CPL9", "CPLA" */
+/* Before either of them, if rules follow the plan. */
+enum { PLAN_MAGIC_RULES = 0x424c5043 }; /* "CPLB" */
 
 static bool has_forms(const cairn_plan *plan)
 {
@@ -28,10 +30,10 @@ static void pack_input(const cairn_plan *plan, bool all, cairn_pack *pack)
     cairn_pack_u32(pack, plan->columns.count);
     for (uint32_t i = 0; i < plan->columns.count; i++) {
         cairn_pack_text(pack, plan->columns.name[i], strlen(plan->columns.name[i]));
-        cairn_pack_u8(pack, plan->holds[i] == CAIRN_HOLDS_NUMBERS);
-        cairn_pack_u8(pack, plan->holds[i] == CAIRN_HOLDS_TEXTS            ? 1
-                            : all && plan->holds[i] == CAIRN_HOLDS_UNKNOWN ? 2
-                                                                           : 0);
+        cairn_pack_u8(pack, cairn_holds_basic(plan->holds[i]) == CAIRN_HOLDS_NUMBERS);
+        cairn_pack_u8(pack, cairn_holds_basic(plan->holds[i]) == CAIRN_HOLDS_TEXTS ? 1
+                            : all && plan->holds[i] == CAIRN_HOLDS_UNKNOWN         ? 2
+                                                                                   : 0);
     }
     cairn_pack_u32(pack, plan->file_count);
     for (uint32_t i = 0; i < plan->file_count; i++) {
@@ -64,10 +66,38 @@ void cairn_plan_pack_input(const cairn_plan *plan, cairn_pack *pack)
     pack_input(plan, false, pack);
 }
 
+void cairn_plan_pack_rules(const cairn_plan *plan, cairn_pack *pack)
+{
+    const char *missing = plan->edits.missing == NULL ? "" : plan->edits.missing;
+
+    cairn_pack_u8(pack, plan->trims);
+    cairn_pack_u8(pack, (uint8_t)plan->edits.comment);
+    cairn_pack_u8(pack, (uint8_t)plan->edits.thousands);
+    cairn_pack_text(pack, missing, strlen(missing));
+    for (uint32_t i = 0; i < plan->columns.count; i++) {
+        cairn_pack_u8(pack, (uint8_t)plan->holds[i]);
+    }
+    for (uint32_t i = 0; i < plan->file_count; i++) {
+        const cairn_plan_file *file = &plan->files[i];
+
+        cairn_pack_u8(pack, file->form.aligned);
+        cairn_pack_u8(pack, file->form.edited);
+        cairn_pack_u8(pack, file->units != NULL);
+        for (uint32_t k = 0; file->units != NULL && k < plan->columns.count; k++) {
+            cairn_pack_u64(pack, (uint64_t)file->units[k].tick);
+            cairn_pack_u64(pack, (uint64_t)file->units[k].seconds);
+            cairn_pack_u32(pack, (uint32_t)file->units[k].nanoseconds);
+            cairn_pack_u32(pack, (uint32_t)file->units[k].year_days);
+        }
+    }
+}
+
 void cairn_plan_pack(const cairn_plan *plan, cairn_pack *pack)
 {
+    cairn_pack_u32(pack, PLAN_MAGIC_RULES);
     pack_input(plan, true, pack);
     plan_pack_layouts(plan, pack);
+    cairn_plan_pack_rules(plan, pack);
 }
 
 /* A text as a new string; NULL when there is none or no memory. */
@@ -109,12 +139,46 @@ static void unpack_file(cairn_plan_file *file, bool forms, cairn_unpack *unpack)
     }
 }
 
+static void unpack_units(cairn_plan_file *file, uint32_t columns, cairn_unpack *unpack)
+{
+    file->units = calloc(columns, sizeof *file->units);
+    unpack->bad = unpack->bad || file->units == NULL;
+    for (uint32_t k = 0; k < columns && !unpack->bad; k++) {
+        file->units[k].tick = (int64_t)cairn_unpack_u64(unpack);
+        file->units[k].seconds = (int64_t)cairn_unpack_u64(unpack);
+        file->units[k].nanoseconds = (int32_t)cairn_unpack_u32(unpack);
+        file->units[k].year_days = (int32_t)cairn_unpack_u32(unpack);
+    }
+}
+
+static void unpack_rules(cairn_plan *plan, cairn_unpack *unpack)
+{
+    plan->trims = cairn_unpack_u8(unpack) != 0;
+    plan->edits.comment = (char)cairn_unpack_u8(unpack);
+    plan->edits.thousands = (char)cairn_unpack_u8(unpack);
+    plan->edits.missing = unpack_string(unpack);
+    for (uint32_t i = 0; i < plan->columns.count; i++) {
+        plan->holds[i] = (cairn_holds)cairn_unpack_u8(unpack);
+        unpack->bad = unpack->bad || plan->holds[i] >= CAIRN_HOLDS_KINDS;
+    }
+    for (uint32_t i = 0; i < plan->file_count && !unpack->bad; i++) {
+        plan->files[i].form.aligned = cairn_unpack_u8(unpack) != 0;
+        plan->files[i].form.edited = cairn_unpack_u8(unpack) != 0;
+        if (cairn_unpack_u8(unpack) != 0) {
+            unpack_units(&plan->files[i], plan->columns.count, unpack);
+        }
+    }
+}
+
 cairn_status cairn_plan_unpack(cairn_plan *plan, cairn_unpack *unpack)
 {
     uint64_t total = 0;
 
     memset(plan, 0, sizeof *plan);
     uint32_t magic = cairn_unpack_u32(unpack);
+    bool rules = magic == PLAN_MAGIC_RULES;
+
+    magic = rules ? cairn_unpack_u32(unpack) : magic;
     bool forms = magic == PLAN_MAGIC_FORMS;
     plan->encoding = forms ? unpack_string(unpack) : strdup("");
     plan->delimiter = (char)cairn_unpack_u8(unpack);
@@ -160,6 +224,9 @@ cairn_status cairn_plan_unpack(cairn_plan *plan, cairn_unpack *unpack)
     if (!unpack->bad) {
         plan_unpack_layouts(plan, unpack);
     }
+    if (!unpack->bad && rules) {
+        unpack_rules(plan, unpack);
+    }
     if (unpack->bad || plan->files == NULL || plan->inside == NULL || plan->replica == NULL || total > 1u << 29 ||
         plan_make_blocks(plan, NULL) != CAIRN_OK) {
         cairn_plan_free(plan);
@@ -190,7 +257,7 @@ static cairn_status tell_other_path(const cairn_plan *then, const cairn_plan *no
                : cairn_fail(error, CAIRN_E_MISMATCH, "%s: was taken away since the snapshot was taken", was);
 }
 
-cairn_status cairn_plan_compare(const cairn_plan *then, const cairn_plan *now, cairn_error *error)
+cairn_status cairn_plan_compare_files(const cairn_plan *then, const cairn_plan *now, cairn_error *error)
 {
     for (uint32_t i = 0; i < then->file_count && i < now->file_count; i++) {
         const cairn_plan_file *a = &then->files[i], *b = &now->files[i];
@@ -201,14 +268,9 @@ cairn_status cairn_plan_compare(const cairn_plan *then, const cairn_plan *now, c
             return cairn_fail(error, CAIRN_E_MISMATCH, "%s: has %llu bytes, but had %llu when the snapshot was taken",
                               b->path, (unsigned long long)b->bytes, (unsigned long long)a->bytes);
         }
-        if (a->modified_s != b->modified_s || a->modified_ns != b->modified_ns || a->data_start != b->data_start ||
+        if (a->modified_s != b->modified_s || a->modified_ns != b->modified_ns ||
             !cairn_digest_equal(a->ends, b->ends)) {
             return cairn_fail(error, CAIRN_E_MISMATCH, "%s: was changed since the snapshot was taken", b->path);
-        }
-        if (cairn_form_pack(a->form) != cairn_form_pack(b->form)) {
-            return cairn_fail(error, CAIRN_E_MISMATCH,
-                              "%s: its quotes, line ends or letters were read otherwise when the snapshot was taken",
-                              b->path);
         }
     }
     if (then->file_count != now->file_count) {
@@ -216,6 +278,30 @@ cairn_status cairn_plan_compare(const cairn_plan *then, const cairn_plan *now, c
         uint32_t index = then->file_count > now->file_count ? now->file_count : then->file_count;
         return cairn_fail(error, CAIRN_E_MISMATCH, "%s: was %s since the snapshot was taken", longer->files[index].path,
                           longer == now ? "added" : "taken away");
+    }
+    return CAIRN_OK;
+}
+
+cairn_status cairn_plan_compare(const cairn_plan *then, const cairn_plan *now, cairn_error *error)
+{
+    cairn_status status = cairn_plan_compare_files(then, now, error);
+
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    for (uint32_t i = 0; i < now->file_count; i++) {
+        const cairn_plan_file *a = &then->files[i], *b = &now->files[i];
+
+        if (cairn_form_pack(a->form) != cairn_form_pack(b->form) || a->form.aligned != b->form.aligned ||
+            a->form.edited != b->form.edited) {
+            return cairn_fail(
+                error, CAIRN_E_MISMATCH,
+                "%s: its quotes, line ends, letters or values were read otherwise when the snapshot was taken",
+                b->path);
+        }
+        if (a->data_start != b->data_start) {
+            return cairn_fail(error, CAIRN_E_MISMATCH, "%s: was changed since the snapshot was taken", b->path);
+        }
     }
     if (then->delimiter != now->delimiter || then->block_bytes != now->block_bytes) {
         return cairn_fail(error, CAIRN_E_MISMATCH, "the delimiter or the block size is not the snapshot's");

@@ -5,6 +5,7 @@
  *   plan_place.c   places, hosts, and which of several copies is to be believed
  *   plan_sample.c  the first bytes of all files
  *   plan_text.c    what the first bytes of a text say: how it is written, header, kinds of columns
+ *   plan_kinds.c   what the samples of all files say of each column
  *   plan_layout.c  where the columns of shards lie
  *   plan_pack.c    a plan as bytes; two plans compared */
 #ifndef CAIRN_DATASET_PLAN_PLAN_PARTS_H
@@ -50,6 +51,8 @@ typedef struct plan_sampled {
     cairn_quotes quotes;
     bool quotes_known; /* asked for, or found */
     bool had_quotes;   /* before they were known */
+    bool aligned;      /* asked for, or found in a file */
+    bool padded;       /* a file has spaces around its values */
 } plan_sampled;
 /* Its columns are what the catalogue says. */
 static inline bool plan_has_catalogue(const cairn_plan *plan, const cairn_plan_file *file)
@@ -67,6 +70,13 @@ bool plan_ends_with(const char *name, size_t bytes, const char *ending);
  * row. */
 cairn_status plan_look_at_text(cairn_plan *plan, cairn_plan_file *file, plan_sampled *s, cairn_sample text,
                                bool *enough, cairn_error *error);
+
+/* --- plan_kinds.c --- */
+
+/* What the columns of an HDF5 file count, and which grids it has. CAIRN_E_NOMEM. */
+cairn_status plan_take_units(cairn_plan *plan, cairn_plan_file *file, const cairn_hdf5_text *text);
+/* When all files were seen: holds, disorder, doubt and trims. CAIRN_E_NOMEM. */
+cairn_status plan_judge_columns(cairn_plan *plan, const plan_sampled *s);
 
 /* --- plan_layout.c --- */
 cairn_status plan_take_layout(cairn_plan *plan, cairn_plan_file *file, const cairn_hdf5_text *text);

@@ -162,12 +162,15 @@ cairn_status plan_check_sealed(const cairn_plan_file *file, int fd, uint64_t byt
 {
     cairn_digest ends;
 
+    if (cairn_shard_check_version(fd, path, error) != CAIRN_OK) {
+        return CAIRN_E_VERSION;
+    }
     if (bytes != file->bytes) {
         return cairn_fail(error, CAIRN_E_MISMATCH, "%s: has %llu bytes, but the catalogue says %llu", path,
                           (unsigned long long)bytes, (unsigned long long)file->bytes);
     }
     cairn_status status = cairn_plan_ends(file, fd, path, &ends, error);
-    if (status == CAIRN_E_CORRUPT || status == CAIRN_E_VERSION) { /* it is not what was asked for */
+    if (status == CAIRN_E_CORRUPT) { /* it is not what was asked for */
         error->status = status = CAIRN_E_MISMATCH;
     }
     return status == CAIRN_OK && !cairn_digest_equal(ends, file->ends)

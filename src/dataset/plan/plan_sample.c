@@ -59,6 +59,8 @@ static cairn_status unpack_sample(cairn_plan *plan, cairn_plan_file *file, const
     }
     if (status == CAIRN_OK && file->is_shard) {
         status = plan_take_layout(plan, file, cairn_compressed_hdf5(compressed));
+    } else if (status == CAIRN_OK && file->compression == CAIRN_HDF5) {
+        status = plan_take_units(plan, file, cairn_compressed_hdf5(compressed));
     }
     cairn_compressed_close(compressed);
     return status;
@@ -82,6 +84,9 @@ static cairn_status look_at_head(cairn_plan *plan, cairn_plan_file *file, const 
     if (file->sealed && file->compression != CAIRN_HDF5) {
         return cairn_fail(error, CAIRN_E_INVALID, "%s: its beginning is damaged: no HDF5 is found behind its seal",
                           path);
+    }
+    if (file->compression == CAIRN_HDF5 && (status = cairn_shard_check_version(fd, path, error)) != CAIRN_OK) {
+        return status;
     }
     bool whole = bytes == file->bytes;
     if (file->compression != CAIRN_NOT_COMPRESSED) {
@@ -217,7 +222,9 @@ static cairn_status ask_catalogues(cairn_plan *plan, plan_sampled *s, cairn_erro
         }
         for (uint32_t k = 0; k < plan->columns.count && status == CAIRN_OK && is_next; k++) {
             s->kinds[k].numbers += kinds[k].numbers;
-            s->kinds[k].others += kinds[k].others;
+            for (int spelling = 0; spelling < CAIRN_TIME_NONE; spelling++) {
+                s->kinds[k].times[spelling] += kinds[k].times[spelling];
+            }
             s->kinds[k].texts += kinds[k].texts;
         }
     }
@@ -277,8 +284,12 @@ static void doubt_header(cairn_plan *plan, const plan_sampled *s)
         const char *name = plan->columns.name[i];
         size_t bytes = strlen(name);
         bool numbers = cairn_kinds_hold(&s->kinds[i]) == CAIRN_HOLDS_NUMBERS;
-        bool dates = s->kinds[i].dates > 0 && s->kinds[i].dates == s->kinds[i].others && s->kinds[i].numbers == 0;
+        bool dates =
+            s->kinds[i].texts > 0 && cairn_kinds_dates(&s->kinds[i]) == s->kinds[i].texts && s->kinds[i].numbers == 0;
 
+        if (numbers && cairn_is_absent((cairn_field){name, bytes}) && bytes > 0) {
+            continue;
+        }
         if ((numbers && cairn_number_parse(name, bytes).kind == CAIRN_NUMBER_NONE) ||
             (dates && !cairn_is_date(name, bytes))) {
             return;

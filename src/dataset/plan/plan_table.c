@@ -67,7 +67,7 @@ static cairn_status find_catalogue(const cairn_plan *plan, const char *folder, c
         }
         (void)snprintf(path, sizeof path, "%s/" CAIRN_CATALOGUE_NAME, place);
         status = cairn_catalogue_read(catalogue, path, error);
-        if (status == CAIRN_OK || status == CAIRN_E_MISMATCH || status == CAIRN_E_NOMEM) {
+        if (status == CAIRN_OK || status == CAIRN_E_MISMATCH || status == CAIRN_E_VERSION || status == CAIRN_E_NOMEM) {
             return status;
         }
         first = first.status == CAIRN_E_NOT_FOUND ? *error : first;
@@ -132,7 +132,10 @@ cairn_status plan_ask_table(const cairn_plan *plan, const char *shard, char **he
         names[i] = column->name;
         /* So the same is known of a column as of the text that it was made of. */
         if (!column->numbers || !column->texts) {
-            (*kinds)[i] = (cairn_kinds){.numbers = column->numbers, .others = !column->numbers, .texts = column->texts};
+            (*kinds)[i] = (cairn_kinds){.numbers = !column->texts, .texts = !column->numbers};
+        }
+        if (column->has_times) {
+            (*kinds)[i].times[column->times] = 1;
         }
     }
     if (status == CAIRN_OK) {

@@ -59,9 +59,15 @@ static cairn_status count_kinds(const cairn_plan *plan, const cairn_plan_file *f
             return CAIRN_E_NOMEM;
         }
     }
-    return plan_has_catalogue(plan, file) ? CAIRN_OK
-                                          : cairn_csv_sample(text.text, text.bytes, (size_t)file->data_start,
-                                                             text.whole, plan->delimiter, columns, s->kinds);
+    if (plan_has_catalogue(plan, file)) {
+        return CAIRN_OK;
+    }
+    bool padded = false;
+    cairn_status status = cairn_kinds_sample(text.text, text.bytes, (size_t)file->data_start, text.whole,
+                                             plan->delimiter, columns, s->kinds, &padded);
+
+    s->padded = s->padded || (padded && file->compression != CAIRN_HDF5 && !s->options->as_is);
+    return status;
 }
 
 /* The first row says how many columns there are, and not how they are named. */
@@ -107,6 +113,25 @@ static const char *name_of(char delimiter)
                               : "another byte";
 }
 
+/* Behind so many lines from `at` on. */
+static size_t skip_lines(cairn_sample text, size_t at, uint32_t lines)
+{
+    for (uint32_t i = 0; i < lines && at < text.bytes; i++) {
+        const char *feed = memchr(text.text + at, '\n', text.bytes - at);
+
+        at = feed == NULL ? text.bytes : (size_t)(feed - text.text) + 1;
+    }
+    return at;
+}
+
+/* Without the lines that --skip leaves out, which say nothing about the table. */
+static cairn_sample below_skipped(const plan_sampled *s, cairn_sample text)
+{
+    size_t at = skip_lines(text, 0, s->options->text.skip);
+
+    return (cairn_sample){text.text + at, text.bytes - at, text.whole};
+}
+
 static void find_delimiter(cairn_plan *plan, const char *path, const plan_sampled *s, cairn_sample text)
 {
     char favour = favoured_by_name(path), other;
@@ -114,13 +139,8 @@ static void find_delimiter(cairn_plan *plan, const char *path, const plan_sample
 
     plan->delimiter = cairn_find_separator_line(text, &behind);
     if (plan->delimiter == 0) {
-        plan->delimiter = cairn_find_delimiter(text, favour, s->options->text.comma, &other);
-        if (other == ' ') {
-            plan_say(
-                plan, PLAN_DELIMITER,
-                "%s: several blanks part its numbers, which are taken for one column: tr -s ' ' leaves one of them",
-                path);
-        } else if (other != 0 && plan->delimiter != favour) {
+        plan->delimiter = cairn_find_delimiter(below_skipped(s, text), favour, s->options->text.comma, &other);
+        if (other != 0 && plan->delimiter != favour) {
             plan_say(plan, PLAN_DELIMITER,
                      "%s: its fields are parted by %s, but could be by %s: --delimiter says which", path,
                      name_of(plan->delimiter), name_of(other));
@@ -148,15 +168,20 @@ static void find_quotes(cairn_plan *plan, const char *path, plan_sampled *s, cai
     }
 }
 
-/* text: what was read of the file. It becomes what csv.h reads, in `made`. */
-static cairn_status recode(const cairn_plan *plan, const char *path, cairn_form form, cairn_sample *text,
+/* text: what was read of the file. It becomes what csv.h reads, in `made`. An edited form is edited
+ * from byte `from` on. */
+static cairn_status recode(const cairn_plan *plan, const char *path, cairn_form form, uint64_t from, cairn_sample *text,
                            cairn_recoder **made, cairn_error *error)
 {
     cairn_status status = cairn_recoder_open(made, form, plan->encoding, plan->delimiter, error);
 
-    return status == CAIRN_OK
-               ? cairn_recoder_put(*made, text->text, text->bytes, text->whole, path, &text->text, &text->bytes, error)
-               : status;
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    if (form.edited) {
+        cairn_recoder_edit(*made, plan->edits, from);
+    }
+    return cairn_recoder_put(*made, text->text, text->bytes, text->whole, path, &text->text, &text->bytes, error);
 }
 
 /* Everything that is not known yet of how the text is written. *made is to be closed when `text` is
@@ -171,30 +196,36 @@ static cairn_status find_form(cairn_plan *plan, cairn_plan_file *file, plan_samp
     cairn_status status = CAIRN_OK;
     uint64_t row;
 
-    file->form =
-        (cairn_form){.charset = (uint8_t)cairn_find_charset(raw.text, raw.bytes), .comma = s->options->text.comma};
+    file->form = (cairn_form){.charset = (uint8_t)cairn_find_charset(raw.text, raw.bytes),
+                              .comma = s->options->text.comma,
+                              .edited = plan->edits.comment != '\0' || plan->edits.thousands != '\0' ||
+                                        plan->edits.missing[0] != '\0'};
     if (file->form.charset == CAIRN_CHARSET_KEPT && plan->encoding[0] != '\0') {
         file->form.charset = CAIRN_CHARSET_NAMED;
     }
     if (file->form.charset != CAIRN_CHARSET_KEPT) {
-        status = recode(plan, path, (cairn_form){.charset = file->form.charset}, text, &first, error);
+        status = recode(plan, path, (cairn_form){.charset = file->form.charset}, 0, text, &first, error);
     }
     if (status == CAIRN_OK && (why = cairn_why_no_text(text->text, text->bytes)) != NULL) {
         status = cairn_fail(error, CAIRN_E_INVALID, "%s: %s", path, why);
     }
     if (status == CAIRN_OK) {
         file->form.lines = (uint8_t)cairn_find_line_ends(*text);
-        if (file->form.lines != CAIRN_LINES_FEED) {
+        if (file->form.lines != CAIRN_LINES_FEED || plan->edits.comment != '\0') {
+            cairn_form lines = {
+                .charset = file->form.charset, .lines = file->form.lines, .edited = plan->edits.comment != '\0'};
+
             cairn_recoder_close(first);
             *text = raw;
-            status = recode(plan, path, (cairn_form){.charset = file->form.charset, .lines = file->form.lines}, text,
-                            &first, error);
+            status = recode(plan, path, lines, skip_lines(raw, 0, s->options->text.skip), text, &first, error);
         }
     }
     if (status == CAIRN_OK) {
         if (plan->delimiter == 0) {
             find_delimiter(plan, path, s, *text);
         }
+        s->aligned = plan->delimiter == ' ' && (s->aligned || cairn_is_aligned(below_skipped(s, *text)));
+        file->form.aligned = s->aligned;
         find_quotes(plan, path, s, *text);
         file->form.quotes = (uint8_t)s->quotes;
         /* Files without any need no care. */
@@ -212,8 +243,9 @@ static cairn_status find_form(cairn_plan *plan, cairn_plan_file *file, plan_samp
         *text = raw;
     }
     cairn_recoder_close(first);
-    return status == CAIRN_OK && !cairn_form_is_plain(file->form) ? recode(plan, path, file->form, text, made, error)
-                                                                  : status;
+    return status == CAIRN_OK && !cairn_form_is_plain(file->form)
+               ? recode(plan, path, file->form, UINT64_MAX, text, made, error)
+               : status;
 }
 
 /* ---------------------------------------------------------------- the first bytes of a file */
@@ -229,17 +261,18 @@ static size_t find_start(cairn_plan *plan, const cairn_plan_file *file, const pl
     if (cairn_find_separator_line(text, &behind) != 0) {
         at = behind;
     }
-    if (s->options->text.skip_said) {
-        for (uint32_t i = 0; i < s->options->text.skip && at < text.bytes; i++) {
-            const char *feed = memchr(text.text + at, '\n', text.bytes - at);
-            at = feed == NULL ? text.bytes : (size_t)(feed - text.text) + 1;
-        }
-        return at;
-    }
+    at = skip_lines(text, at, s->options->text.skip);
     if (s->headless) {
         return at;
     }
-    cairn_header_place header = cairn_find_header(text, plan->delimiter);
+    if (s->options->text.skip_said) {
+        cairn_sample rest = {text.text + at, text.bytes - at, text.whole};
+        bool is_comment = rest.bytes > 0 && plan->edits.comment != '\0' && rest.text[0] == plan->edits.comment;
+
+        return at + (is_comment ? cairn_find_header(rest, plan->delimiter, plan->edits.comment).at : 0);
+    }
+    cairn_header_place header = cairn_find_header(text, plan->delimiter, plan->edits.comment);
+
     if (header.titles > 0) {
         size_t bytes = strcspn(text.text + header.at, "\r\n");
 
@@ -302,12 +335,11 @@ static cairn_status check_delimiter(const cairn_plan *plan, const cairn_plan_fil
                       file->path, name_of(own), name_of(plan->delimiter));
 }
 
-/* Header, quoted line breaks, what is in the columns. */
-static cairn_status take_sample(cairn_plan *plan, cairn_plan_file *file, plan_sampled *s, cairn_sample text,
-                                cairn_error *error)
+/* The names in the header, or in the first row if there is none. Sets where the rows begin. */
+static cairn_status take_header(cairn_plan *plan, cairn_plan_file *file, const plan_sampled *s, cairn_sample text,
+                                size_t start, cairn_columns *columns, cairn_error *error)
 {
-    cairn_columns columns = {0, NULL};
-    size_t start = find_start(plan, file, s, text), behind;
+    size_t behind;
 
     if (plan->delimiter == ' ' && !s->headless && start < text.bytes && text.text[start] == '#') {
         do {
@@ -315,17 +347,26 @@ static cairn_status take_sample(cairn_plan *plan, cairn_plan_file *file, plan_sa
         } while (start < text.bytes && text.text[start] == ' ');
     }
     cairn_status status =
-        cairn_csv_header(text.text + start, text.bytes - start, text.whole, plan->delimiter, &columns, &behind, error);
+        cairn_csv_header(text.text + start, text.bytes - start, text.whole, plan->delimiter, columns, &behind, error);
 
     if (status != CAIRN_OK) {
         return cairn_wrap(error, status, "%s", file->path);
     }
+    file->data_start = s->headless ? start : start + behind;
+    return CAIRN_OK;
+}
+
+/* Quoted line breaks, and what is in the columns. `columns` is consumed. */
+static cairn_status take_rows(cairn_plan *plan, cairn_plan_file *file, plan_sampled *s, cairn_sample text,
+                              cairn_columns columns, cairn_error *error)
+{
+    cairn_status status = CAIRN_OK;
+
     if (!s->headless && !s->options->as_is && file->compression != CAIRN_HDF5 &&
-        (status = name_rows(plan, file, text, start + behind, &columns)) != CAIRN_OK) {
+        (status = name_rows(plan, file, text, (size_t)file->data_start, &columns)) != CAIRN_OK) {
         cairn_columns_free(&columns);
         return status;
     }
-    file->data_start = s->headless ? start : start + behind;
     file->careful = !cairn_plan_is_stream(file) && cairn_csv_has_quoted_newline(text.text, text.bytes, plan->delimiter);
     if (plan->columns.count == 0) {
         plan->columns = columns;
@@ -337,6 +378,31 @@ static cairn_status take_sample(cairn_plan *plan, cairn_plan_file *file, plan_sa
     }
     cairn_columns_free(&columns);
     return status == CAIRN_OK ? count_kinds(plan, file, s, text) : status;
+}
+
+/* text: recoded from `raw`, but not edited, since edits begin behind the header. */
+static cairn_status take_sample(cairn_plan *plan, cairn_plan_file *file, plan_sampled *s, cairn_sample raw,
+                                cairn_sample text, cairn_error *error)
+{
+    cairn_columns columns = {0, NULL};
+    cairn_recoder *edited = NULL;
+    size_t start = find_start(plan, file, s, text);
+    cairn_status status = s->headless ? CAIRN_OK : take_header(plan, file, s, text, start, &columns, error);
+
+    if (status == CAIRN_OK && file->form.edited) {
+        text = raw;
+        status = recode(plan, file->path, file->form, s->headless ? start : file->data_start, &text, &edited, error);
+    }
+    if (status == CAIRN_OK && s->headless) {
+        status = take_header(plan, file, s, text, start, &columns, error);
+    }
+    if (status == CAIRN_OK) {
+        status = take_rows(plan, file, s, text, columns, error);
+    } else {
+        cairn_columns_free(&columns);
+    }
+    cairn_recoder_close(edited);
+    return status;
 }
 
 /* Behind the header there is a whole row. */
@@ -358,6 +424,7 @@ static bool is_enough(const cairn_plan *plan, const plan_sampled *s, cairn_sampl
 cairn_status plan_look_at_text(cairn_plan *plan, cairn_plan_file *file, plan_sampled *s, cairn_sample text,
                                bool *enough, cairn_error *error)
 {
+    const cairn_sample raw = text;
     cairn_recoder *made = NULL;
     cairn_status status = CAIRN_OK;
 
@@ -373,7 +440,7 @@ cairn_status plan_look_at_text(cairn_plan *plan, cairn_plan_file *file, plan_sam
     }
     if (status == CAIRN_OK && text.bytes > 0) {
         *enough = is_enough(plan, s, text) || text.bytes >= PLAN_SAMPLE_MAX;
-        status = *enough ? take_sample(plan, file, s, text, error) : CAIRN_OK;
+        status = *enough ? take_sample(plan, file, s, raw, text, error) : CAIRN_OK;
     }
     cairn_recoder_close(made);
     return status;

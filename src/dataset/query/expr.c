@@ -42,7 +42,7 @@ static cairn_number fixed_number(int64_t fixed)
 
 static cairn_number wide_number(double value)
 {
-    return isfinite(value) ? (cairn_number){CAIRN_NUMBER_WIDE, 0, value} : nothing;
+    return !isnan(value) ? (cairn_number){CAIRN_NUMBER_WIDE, 0, value} : nothing;
 }
 
 static double to_double(cairn_number number)
@@ -53,6 +53,16 @@ static double to_double(cairn_number number)
     /* A quotient of two doubles that hold their values exactly is rounded once. */
     bool exact = number.fixed <= (INT64_C(1) << 53) && number.fixed >= -(INT64_C(1) << 53);
     return exact ? (double)number.fixed / (double)CAIRN_FIXED_ONE : cairn_fixed_to_double(number.fixed);
+}
+
+static void note_bad(const expr_node *node, cairn_expr_row *row)
+{
+    cairn_field field = row->field[node->left];
+
+    if ((row->noted >> node->left & 1) == 0) {
+        row->noted |= UINT32_C(1) << node->left;
+        cairn_note_add(&row->bad[node->left], row->block, row->row, field.text, field.bytes);
+    }
 }
 
 static cairn_number column_number(const expr_node *node, cairn_expr_row *row)
@@ -67,9 +77,8 @@ static cairn_number column_number(const expr_node *node, cairn_expr_row *row)
         return fixed_number(fixed);
     }
     cairn_number number = cairn_number_parse(field.text, field.bytes);
-    if (number.kind == CAIRN_NUMBER_NONE && (row->noted >> node->left & 1) == 0) {
-        row->noted |= UINT32_C(1) << node->left;
-        cairn_note_add(&row->bad[node->left], row->block, row->row, field.text, field.bytes);
+    if (number.kind == CAIRN_NUMBER_NONE) {
+        note_bad(node, row);
     }
     return number;
 }
@@ -188,10 +197,54 @@ static bool is_missing(const expr_node *node, cairn_field field)
     return node->kind == EXPR_COLUMN && field.bytes == 0;
 }
 
+/* Returns false if the value is no time. */
+static bool time_of(const cairn_expr *expr, const expr_node *node, cairn_expr_row *row, cairn_time *time)
+{
+    if (node->kind == EXPR_TEXT) {
+        *time = node->time;
+        return true;
+    }
+    const cairn_field field = row->field[node->left];
+    const cairn_time_unit *unit = row->units == NULL ? NULL : &row->units[expr->column[node->left]];
+
+    return unit != NULL && unit->tick != 0
+               ? cairn_time_of_count(unit, cairn_number_parse(field.text, field.bytes), time)
+               : cairn_time_parse(field.text, field.bytes, cairn_holds_order(node->holds), time);
+}
+
+/* Returns false if the test is to be made of texts or numbers. A time of day is no date. */
+static __attribute__((noinline)) bool test_times(const cairn_expr *expr, const expr_node *node, cairn_expr_row *row,
+                                                 truth *result)
+{
+    const expr_node *side[2] = {&expr->node[node->left], &expr->node[node->right]};
+    cairn_time time[2];
+    bool is_time[2];
+
+    for (int i = 0; i < 2; i++) {
+        is_time[i] = time_of(expr, side[i], row, &time[i]);
+    }
+    if (is_time[0] && is_time[1] && time[0].has_date == time[1].has_date) {
+        *result = judge(node->kind, cairn_time_compare(time[0], time[1]));
+        return true;
+    }
+    *result = UNKNOWN;
+    for (int i = 0; i < 2 && node->times == EXPR_TIMES_ALWAYS; i++) {
+        if (side[i]->kind == EXPR_COLUMN && row->field[side[i]->left].bytes > 0 && (!is_time[i] || is_time[!i])) {
+            note_bad(side[i], row);
+        }
+    }
+    return node->times == EXPR_TIMES_ALWAYS;
+}
+
 static truth test(const cairn_expr *expr, const expr_node *node, cairn_expr_row *row)
 {
     const expr_node *a = &expr->node[node->left], *b = &expr->node[node->right];
 
+    truth of_times;
+
+    if (node->times != EXPR_NO_TIMES && test_times(expr, node, row, &of_times)) {
+        return of_times;
+    }
     if (node->as_text || node->as_found || node->kind == EXPR_STARTS) {
         cairn_field left = text_of(a, row), right = text_of(b, row);
         if (is_missing(a, left) || is_missing(b, right)) {
@@ -277,7 +330,7 @@ static bool is_fixed_literal(const cairn_expr *expr, const expr_node *node, int6
 
 static bool is_simple(const cairn_expr *expr, const expr_node *node, cairn_expr_test *out)
 {
-    if (node->kind < EXPR_EQUAL || node->kind > EXPR_MORE_EQUAL) {
+    if (node->kind < EXPR_EQUAL || node->kind > EXPR_MORE_EQUAL || node->times != EXPR_NO_TIMES) {
         return false;
     }
     const expr_node *column = &expr->node[node->left], *literal = &expr->node[node->right];

@@ -16,6 +16,10 @@
  * texts as text, by their samples (plan.h). When one holds numbers and the other texts, or nothing
  * is known of both, each row decides: two numbers are compared as such, anything else as text.
  *
+ * A 'text' that is a date or a time (timestamp.h) is compared as a time with values that are times.
+ * Against a column of numbers a 'text' must be a number: it is ordered by its value, and equal to
+ * the values that are spelled like it, so that '1.10' and '007' find a version and a code.
+ *
  * A missing value, text where a number is needed (counted, as it may be a mistake in the data) and
  * division by zero are null: whatever is computed from them is null, a test of them is unknown, and
  * a row counts only when its condition is true. "unknown and false" is false, "unknown or true" is
@@ -28,7 +32,7 @@
 #define CAIRN_DATASET_QUERY_EXPR_H
 
 #include "dataset/number/number.h"
-#include "dataset/table/csv.h"
+#include "dataset/table/kinds.h"
 #include "dataset/table/note.h"
 
 #define CAIRN_EXPR_COLUMNS_MAX 32
@@ -44,6 +48,15 @@ void cairn_expr_free(cairn_expr *expr); /* NULL-safe */
  * texts that columns are compared with. */
 void cairn_expr_mend_decimals(cairn_expr *expr);
 
+/* Decides how 'texts' are compared, by what the columns hold. After the two functions above.
+ * CAIRN_E_INVALID: a comparison makes no sense, such as of numbers with a date. */
+CAIRN_MUST_CHECK cairn_status cairn_expr_bind(cairn_expr *expr, const cairn_columns *columns, const cairn_holds *holds,
+                                              cairn_error *error);
+/* It compares times or numbers where version 0.1 compared texts. */
+bool cairn_expr_converts(const cairn_expr *expr);
+/* This column of the header is compared as times, and in no other way. */
+bool cairn_expr_takes_times(const cairn_expr *expr, uint32_t column);
+
 /* The columns that it reads, each once: indices into the header. */
 uint32_t cairn_expr_columns(const cairn_expr *expr, const uint32_t **column);
 
@@ -55,6 +68,7 @@ bool cairn_expr_orders_texts(const cairn_expr *expr, uint32_t column);
 typedef struct cairn_expr_row {
     const cairn_field *field;
     cairn_note *bad;
+    const cairn_time_unit *units; /* of its file, for each column of the header; or NULL */
     uint32_t block;
     uint32_t noted; /* 0 at first: of this row, which are noted already */
     uint64_t row;

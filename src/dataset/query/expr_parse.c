@@ -239,7 +239,15 @@ static int name(parser *p)
         return wrong(p, p->token.at, "a value is missing here (a column of that name is put in double quotes)");
     } else {
         (void)snprintf(text, sizeof text, "%.*s", (int)p->token.bytes, p->token.at);
-        made = column(p, text);
+        expr_node infinity = {.kind = EXPR_NUMBER, .number = cairn_number_parse(text, strlen(text))};
+        cairn_error unknown = {CAIRN_OK, ""};
+        uint32_t index;
+
+        /* The only word that is a number is inf, unless a column has that name. */
+        made = infinity.number.kind != CAIRN_NUMBER_NONE &&
+                       cairn_find_column(p->columns, text, &index, &unknown) != CAIRN_OK
+                   ? add_node(p, infinity)
+                   : column(p, text);
     }
     advance(p);
     return made;
@@ -340,7 +348,8 @@ static bool is_column(const parser *p, int index)
 
 static cairn_holds what_holds(const parser *p, int index)
 {
-    return p->holds == NULL ? CAIRN_HOLDS_UNKNOWN : p->holds[p->expr->column[node_at(p, index)->left]];
+    return p->holds == NULL ? CAIRN_HOLDS_UNKNOWN
+                            : cairn_holds_basic(p->holds[p->expr->column[node_at(p, index)->left]]);
 }
 
 /* Of texts or of numbers, by what stands there. */

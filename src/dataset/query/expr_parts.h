@@ -1,4 +1,4 @@
-/* What a condition is made of, for expr_parse.c and expr.c. */
+/* What a condition is made of, for expr_parse.c, expr_bind.c and expr.c. */
 #ifndef CAIRN_DATASET_QUERY_EXPR_PARTS_H
 #define CAIRN_DATASET_QUERY_EXPR_PARTS_H
 
@@ -28,10 +28,20 @@ typedef enum expr_kind {
     EXPR_NOT
 } expr_kind;
 
+/* Whether a test compares times. */
+typedef enum expr_times {
+    EXPR_NO_TIMES,
+    EXPR_TIMES_IF_BOTH, /* in a row that has two; else as the flags of the node say */
+    EXPR_TIMES_ALWAYS   /* a value that is none is null, and is counted */
+} expr_times;
+
 typedef struct expr_node {
     expr_kind kind;
     bool as_text;  /* a test: of texts. A column: read as text */
     bool as_found; /* a test: of numbers in a row that has two, else of texts */
+    expr_times times;
+    cairn_holds holds; /* a column: what it holds */
+    cairn_time time;   /* a text that is compared as a time */
     uint32_t left, right;
     cairn_number number;
     cairn_field text; /* in expr.texts */
@@ -44,6 +54,7 @@ struct cairn_expr {
     uint32_t count;
     uint32_t column[CAIRN_EXPR_COLUMNS_MAX], column_count;
     char *texts;
+    bool converts; /* see cairn_expr_converts */
 };
 
 #endif

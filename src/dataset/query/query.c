@@ -281,13 +281,23 @@ cairn_status cairn_query_parse(cairn_query *query, const cairn_query_text *text,
         at++;
     }
     for (uint32_t i = 0; i < query->value_count; i++) {
-        query->of_numbers[i] = holds != NULL && holds[query->value_column[i]] == CAIRN_HOLDS_NUMBERS;
+        query->value_holds[i] = holds == NULL ? CAIRN_HOLDS_UNKNOWN : holds[query->value_column[i]];
+        query->of_numbers[i] = cairn_holds_basic(query->value_holds[i]) == CAIRN_HOLDS_NUMBERS;
+    }
+    for (uint32_t i = query->selects; i < query->group_count && holds != NULL; i++) {
+        query->group_holds[i] = holds[query->group_column[i]];
     }
     if (status == CAIRN_OK && text->order_by != NULL) {
         status = parse_order(query, text->order_by, columns, error);
     }
     if (status == CAIRN_OK && text->where != NULL) {
         status = cairn_expr_parse(&query->where, text->where, columns, holds, error);
+    }
+    if (status == CAIRN_OK && text->where != NULL) {
+        if (text->comma) {
+            cairn_expr_mend_decimals(query->where);
+        }
+        status = cairn_expr_bind(query->where, columns, holds, error);
     }
     return status;
 }
@@ -303,7 +313,8 @@ void cairn_query_of_texts(cairn_query *query, const cairn_holds *holds)
         if (a->value == CAIRN_NO_VALUE) {
             continue;
         }
-        cairn_holds held = function->text_needs == 0 ? CAIRN_HOLDS_NUMBERS : holds[query->value_column[a->value]];
+        cairn_holds held =
+            function->text_needs == 0 ? CAIRN_HOLDS_NUMBERS : cairn_holds_basic(holds[query->value_column[a->value]]);
         if (held == CAIRN_HOLDS_TEXTS || held == CAIRN_HOLDS_UNKNOWN) {
             query->needs[a->value] |= function->text_needs;
             query->unsettled[a->value] = held == CAIRN_HOLDS_UNKNOWN;
@@ -325,6 +336,25 @@ bool cairn_query_wants_numbers(const cairn_query *query, uint32_t value)
         wants = a->value == value && !cairn_function_of(a)->takes_texts && !cairn_query_is_text(query, a);
     }
     return wants;
+}
+
+static bool is_among(const uint32_t *columns, uint32_t count, uint32_t column)
+{
+    uint32_t i = 0;
+
+    while (i < count && columns[i] != column) {
+        i++;
+    }
+    return i < count;
+}
+
+bool cairn_query_names(const cairn_query *query, uint32_t column)
+{
+    const uint32_t *tested = NULL;
+    uint32_t count = query->where == NULL ? 0 : cairn_expr_columns(query->where, &tested);
+
+    return is_among(tested, count, column) || is_among(query->value_column, query->value_count, column) ||
+           is_among(query->group_column, query->group_count, column);
 }
 
 bool cairn_query_orders_texts(const cairn_query *query, uint32_t column)

@@ -32,6 +32,7 @@ typedef struct cairn_order_by {
 typedef struct cairn_query_text {
     const char *select, *where, *group_by, *aggregates, *order_by;
     uint64_t limit; /* rows of the answer; 0: all */
+    bool comma;     /* the files have decimal commas: see cairn_expr_mend_decimals */
 } cairn_query_text;
 
 typedef struct cairn_query {
@@ -47,6 +48,7 @@ typedef struct cairn_query {
     /* samples have no value of it: all rows tell what its min and max are, */
     bool unsettled[CAIRN_VALUE_COLUMNS_MAX];
     bool proved_numbers[CAIRN_VALUE_COLUMNS_MAX]; /* and that was it */
+    cairn_holds group_holds[CAIRN_GROUP_COLUMNS_MAX], value_holds[CAIRN_VALUE_COLUMNS_MAX];
     cairn_aggregate aggregate[CAIRN_AGGREGATES_MAX];
     cairn_expr *where; /* NULL: all rows */
     uint32_t order_count;
@@ -82,6 +84,15 @@ static inline bool cairn_query_is_text(const cairn_query *query, const cairn_agg
     uint8_t need = cairn_function_of(aggregate)->text_needs;
     return need != 0 && (query->needs[aggregate->value] & need) != 0 && !query->proved_numbers[aggregate->value];
 }
+/* Min and max of this value column are times: each is kept as its cairn_time_key, then its text. */
+static inline bool cairn_query_has_time_keys(const cairn_query *query, uint32_t value)
+{
+    return cairn_holds_times(query->value_holds[value]);
+}
+
+/* The query names this column of the header. */
+bool cairn_query_names(const cairn_query *query, uint32_t column);
+
 /* The answer depends on which texts of this column are smaller, or larger. */
 bool cairn_query_orders_texts(const cairn_query *query, uint32_t column);
 /* Some aggregate takes the numbers of this value column. */

@@ -33,6 +33,20 @@ void reader_close_work(row_work *work)
     }
 }
 
+void reader_clean_texts(const cairn_reader *reader, uint32_t slot, cairn_field *text, uint32_t count, size_t stride)
+{
+    const unsigned how = reader->cleaning[slot];
+
+    if (how == CAIRN_CLEAN_ABSENT) { /* every column of numbers: a loop of its own */
+        for (; count > 0; count--, text += stride) {
+            text->bytes = cairn_field_clean(*text, CAIRN_CLEAN_ABSENT).bytes;
+        }
+    }
+    for (; count > 0 && how != 0; count--, text += stride) {
+        *text = cairn_field_clean(*text, how);
+    }
+}
+
 /* Of a query that selects. Each row is a group of its own, and those that come first are wanted. */
 static void keep_first(const cairn_groups *groups, row_selection *some)
 {

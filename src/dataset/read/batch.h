@@ -40,7 +40,8 @@ struct row_source {
      * those that are missing, no fixed numbers, or not quickly read. */
     bool (*numbers)(cairn_reader *reader, const row_selection *some, uint32_t slot);
     /* The texts of a column: that of the i-th chosen row to text[i * stride]. They last until the
-     * next ones of the column. CAIRN_CSV_SLACK bytes are readable behind each. */
+     * next ones of the column. CAIRN_CSV_SLACK bytes are readable behind each. They are
+ * cleaned (reader->cleaning), and so are the keys of the quicker ways. */
     void (*texts)(cairn_reader *reader, const row_selection *some, uint32_t slot, cairn_field *text, size_t stride);
 
     /* Quicker ways. Each may be NULL. */
@@ -87,6 +88,9 @@ row_work *reader_open_work(const cairn_reader *reader);
 void reader_close_work(row_work *work); /* NULL-safe */
 /* Takes all rows in hand into the groups. CAIRN_E_NOMEM. */
 CAIRN_MUST_CHECK cairn_status reader_take_rows(cairn_reader *reader, cairn_groups *groups, const row_batch *batch);
+
+/* Cleans the texts of a column, which lie `stride` apart. */
+void reader_clean_texts(const cairn_reader *reader, uint32_t slot, cairn_field *text, uint32_t count, size_t stride);
 
 /* --- filter.c --- */
 /* Leaves the rows of which the condition is true. */

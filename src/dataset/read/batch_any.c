@@ -55,6 +55,7 @@ static void find_texts(cairn_reader *reader, const row_selection *some, uint32_t
     for (uint32_t i = 0; i < some->count; i++) {
         text[i * stride] = *field_at(reader, some, i, slot);
     }
+    reader_clean_texts(reader, slot, text, some->count, stride);
 }
 
 static const row_source any_source = {.numbers = read_numbers, .texts = find_texts};
@@ -214,6 +215,9 @@ cairn_status reader_take_any(cairn_reader *reader, const char *text, size_t byte
         }
         if (look.fields < columns || look.has_more) { /* a delimiter at the end is no field */
             note_length(reader, groups, &batch, fields, look.fields);
+        }
+        if (*row == '#') {
+            cairn_note_add(&groups->comments, block, batch.first + batch.count, "", 0);
         }
         if (look.fault != CAIRN_QUOTE_GOOD) {
             cairn_note_add(&groups->unclosed, block, batch.first + batch.count, look.faulty.text, look.faulty.bytes);

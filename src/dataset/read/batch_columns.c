@@ -31,13 +31,13 @@ static const cairn_hdf5_raw *raw_of(const cairn_reader *reader, uint32_t slot)
 /* ---------------------------------------------------------------- texts */
 
 /* room: for a number. */
-static cairn_field text_of(const cairn_hdf5_raw *raw, const char *at, char room[CAIRN_NUMBER_TEXT])
+static cairn_field text_of(const cairn_hdf5_raw *raw, unsigned cleaning, const char *at, char room[CAIRN_NUMBER_TEXT])
 {
     int64_t whole;
     double real;
 
     if (raw->kind == CAIRN_RAW_TEXT) {
-        return (cairn_field){at, strnlen(at, raw->width)};
+        return cairn_field_clean((cairn_field){at, strnlen(at, raw->width)}, cleaning);
     }
     if (raw->kind == CAIRN_RAW_I64) {
         memcpy(&whole, at, sizeof whole);
@@ -63,7 +63,7 @@ static void find_texts(cairn_reader *reader, const row_selection *some, uint32_t
     char *room = room_of(reader, slot);
 
     for (uint32_t i = 0; i < some->count; i++, room += CAIRN_NUMBER_TEXT) {
-        text[i * stride] = text_of(raw, values + row_at(some->chosen, i) * raw->width, room);
+        text[i * stride] = text_of(raw, reader->cleaning[slot], values + row_at(some->chosen, i) * raw->width, room);
     }
 }
 
@@ -137,10 +137,10 @@ static cairn_status add(cairn_reader *reader, cairn_groups *groups, const row_se
         if (is_number) {
             status = raw->kind == CAIRN_RAW_I64 ? cairn_native_one_i64(&to, at)
                                                 : cairn_native_one_f64(&to, at, some->batch->first + row);
-        } else if (use == USE_COUNT) {
+        } else if (use == USE_COUNT && (raw->kind != CAIRN_RAW_TEXT || reader->cleaning[slot] == 0)) {
             is_missing(raw, at) ? groups->missing[value]++ : to.group->cell[value].present++;
         } else {
-            cairn_field field = text_of(raw, at, room);
+            cairn_field field = text_of(raw, reader->cleaning[slot], at, room);
 
             status = reader_add_text(reader, groups, to.group, value, &field, some->batch, row);
         }
@@ -175,7 +175,7 @@ static bool filter(cairn_reader *reader, row_selection *some, const cairn_expr_t
     char text[KEY_BYTES] = "";
     uint32_t passed = 0;
 
-    if (raw->kind != CAIRN_RAW_TEXT || bytes >= KEY_BYTES) {
+    if (raw->kind != CAIRN_RAW_TEXT || bytes >= KEY_BYTES || reader->cleaning[slot] != 0) {
         return false;
     }
     /* The text, and the zero behind it where there is room for one. */
@@ -340,7 +340,8 @@ static cairn_group *find_in_table(cairn_reader *reader, cairn_groups *groups, co
     for (uint32_t i = 0; i < reader->query->group_count; i++) {
         const uint32_t slot = reader->group_slot[i];
 
-        field[i] = text_of(raw_of(reader, slot), key + reader->columns.key_at[i], room_of(reader, slot));
+        field[i] = text_of(raw_of(reader, slot), reader->cleaning[slot], key + reader->columns.key_at[i],
+                           room_of(reader, slot));
     }
     return reader_find_group(reader, groups, field);
 }
@@ -501,7 +502,8 @@ static __attribute__((noinline)) cairn_group *find_by_texts(cairn_reader *reader
         const uint32_t slot = reader->group_slot[i];
         const cairn_hdf5_raw *raw = raw_of(reader, slot);
 
-        field[i] = text_of(raw, column_at(some, slot) + row * raw->width, room_of(reader, slot));
+        field[i] =
+            text_of(raw, reader->cleaning[slot], column_at(some, slot) + row * raw->width, room_of(reader, slot));
     }
     return reader_find_group(reader, groups, field);
 }

@@ -26,7 +26,8 @@ typedef struct plain_rows {
     const char *text;
     const uint32_t *end;
     uint32_t columns;
-    bool quoted; /* fields may be in quotes */
+    bool quoted;       /* fields may be in quotes */
+    bool has_comments; /* a row but the first may begin with # */
 } plain_rows;
 
 static const plain_rows *plain_of(const row_batch *batch)
@@ -118,6 +119,7 @@ static void find_texts(cairn_reader *reader, const row_selection *some, uint32_t
     for (uint32_t i = 0; i < some->count; i++) {
         text[i * stride] = field_at(r, row_at(some->chosen, i), column);
     }
+    reader_clean_texts(reader, slot, text, some->count, stride);
 }
 
 /* ---------------------------------------------------------------- groups of one column */
@@ -170,10 +172,14 @@ INSTANCE bool load_key(const key_source *from, size_t row, bool all_between, tex
     return true;
 }
 
-/* Not at the first look: a long key, one whose place another one has, or a new one. */
-static __attribute__((noinline)) cairn_group *find_slowly(cairn_groups *groups, const text_key *key)
+/* Not at the first look: a long key, one whose place another one has, a new one, or one that
+ * changes when it is cleaned. */
+static __attribute__((noinline)) cairn_group *find_in_table(cairn_reader *reader, cairn_groups *groups, const char *key,
+                                                            uint32_t bytes)
 {
-    return cairn_groups_find(groups, key->text, key->bytes);
+    const cairn_field clean = cairn_field_clean((cairn_field){key, bytes}, reader->cleaning[reader->group_slot[0]]);
+
+    return cairn_groups_find(groups, clean.text, (uint32_t)clean.bytes);
 }
 
 /* Most rows find their group at the first look. What that needs is in registers, and everything
@@ -203,7 +209,7 @@ INSTANCE cairn_status find_by_text(cairn_reader *reader, cairn_groups *groups, c
             }
         }
         if (__builtin_expect(found == NULL, 0)) {
-            found = find_slowly(groups, &key);
+            found = find_in_table(reader, groups, key.text, key.bytes);
             if (found == NULL) {
                 return CAIRN_E_NOMEM;
             }
@@ -239,12 +245,6 @@ static void clear_sums(front_group *group)
 static uint64_t rows_of(const front_group *group)
 {
     return group->rows;
-}
-
-static cairn_group *find_in_table(cairn_reader *reader, cairn_groups *groups, const char *key, uint32_t bytes)
-{
-    (void)reader;
-    return cairn_groups_find(groups, key, bytes);
 }
 
 static void add_to_table(const cairn_reader *reader, cairn_group *to, const front_group *from)
@@ -323,25 +323,48 @@ static const row_source plain_source = {
 
 /* ---------------------------------------------------------------- pieces */
 
-/* Whether all rows of the piece that are whole are plain. */
-static bool is_plain(const plain_rows *r, const cairn_ends *ends)
+/* The last byte of each row and the first of the next one are loaded at once. The low byte of the
+ * result is 0 if all rows end with a line feed. The subtraction borrows if a # follows, and unless
+ * `exact` also for a quote or a space, which saves an instruction a row. */
+INSTANCE uint32_t look_at_ends(const plain_rows *r, uint32_t lines, bool exact)
 {
-    uint32_t last = r->columns - 1;
+    const unsigned char *const text = (const unsigned char *)r->text;
+    const size_t columns = r->columns;
+    const uint32_t *end = r->end + columns - 1;
+    uint32_t seen = 0;
 
+#pragma GCC unroll 8
+    for (uint32_t i = 0; i < lines; i++) {
+        const unsigned char *at = text + *end;
+        const uint32_t two = (uint32_t)(at[0] | at[1] << 8);
+
+        seen |= exact ? (two ^ ('\n' | '#' << 8)) - 0x100 : two - ('\n' | ('#' + 1) << 8);
+        end += columns;
+    }
+    return seen;
+}
+
+/* Whether all rows of the piece that are whole are plain. */
+static bool is_plain(plain_rows *r, const cairn_ends *ends)
+{
     if (ends->quoted || ends->count / r->columns != ends->lines) {
         return false;
     }
     /* With as many line feeds as rows, and one at the end of each, there is none inside of any. */
-    const uint32_t *end = r->end + last;
-    const char *const text = r->text;
-    const size_t columns = r->columns;
-    bool plain = true;
-#pragma GCC unroll 4
-    for (uint32_t i = 0; i < ends->lines; i++) {
-        plain &= text[*end] == '\n';
-        end += columns;
+    uint32_t seen = r->quoted ? look_at_ends(r, ends->lines, true) : look_at_ends(r, ends->lines, false);
+
+    r->has_comments = seen > UINT16_MAX;
+    return (seen & 0xff) == 0;
+}
+
+/* Of the first `count` rows. */
+static void note_comments(cairn_groups *groups, const plain_rows *r, uint32_t count)
+{
+    for (uint32_t i = 0; i < (r->has_comments ? count : 1); i++) {
+        if (r->text[(uint32_t)((r->end + (size_t)i * r->columns)[-1] + 1)] == '#') {
+            cairn_note_add(&groups->comments, r->batch.block, r->batch.first + i, "", 0);
+        }
     }
-    return plain;
 }
 
 /* So many of `rows` begin before `stop`. */
@@ -359,6 +382,7 @@ static size_t take_piece(cairn_reader *reader, cairn_groups *groups, plain_rows 
 {
     const uint32_t most = reader->work->rows_most;
 
+    note_comments(groups, r, count);
     while (count > 0 && *status == CAIRN_OK) {
         r->batch.count = count < most ? count : most;
         *status = reader_take_rows(reader, groups, &r->batch);

@@ -58,14 +58,20 @@ static void ask(cairn_reader *reader, cairn_groups *groups, row_selection *some,
     const uint32_t *column;
     const uint32_t columns = cairn_expr_columns(where, &column);
     const cairn_field *field = reader->work->field;
+    const cairn_plan *plan = reader->plan;
+    const uint32_t block = some->batch->block;
+    const cairn_time_unit *units = block < plan->block_count ? plan->files[plan->blocks[block].file].units : NULL;
     uint32_t passed = 0;
 
     for (uint32_t k = 0; k < columns; k++) {
         some->batch->source->texts(reader, some, reader->where_slot[k], reader->work->field + k, columns);
     }
     for (uint32_t i = 0; i < some->count; i++, field += columns) {
-        cairn_expr_row about = {
-            .field = field, .bad = groups->bad_where, .block = some->batch->block, .row = some->batch->first + rows[i]};
+        cairn_expr_row about = {.field = field,
+                                .bad = groups->bad_where,
+                                .units = units,
+                                .block = block,
+                                .row = some->batch->first + rows[i]};
 
         rows[passed] = rows[i];
         passed += cairn_expr_holds(where, &about);

@@ -9,6 +9,7 @@ static uint32_t slot_for(cairn_reader *reader, uint32_t column)
 {
     if (reader->slot_of[column] == UINT32_MAX) {
         reader->column_of[reader->slots] = column;
+        reader->cleaning[reader->slots] = (uint8_t)cairn_plan_cleaning(reader->plan, column);
         reader->slot_of[column] = reader->slots++;
     }
     return reader->slot_of[column];

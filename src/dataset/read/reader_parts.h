@@ -88,6 +88,7 @@ struct cairn_reader {
     uint32_t *slot_of; /* [columns]; `slots`: nobody wants it */
     bool *wanted;      /* [columns] */
     uint32_t column_of[SLOTS_MAX];
+    uint8_t cleaning[SLOTS_MAX]; /* for cairn_field_clean */
     uint32_t group_slot[CAIRN_GROUP_COLUMNS_MAX], value_slot[CAIRN_VALUE_COLUMNS_MAX];
     uint32_t where_slot[CAIRN_EXPR_COLUMNS_MAX];
     value_use use[CAIRN_VALUE_COLUMNS_MAX];

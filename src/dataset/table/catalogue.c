@@ -10,13 +10,21 @@
 #include <string.h>
 #include <unistd.h>
 
-#define FORMAT     "cairn catalogue 1"
+#define KIND       "cairn catalogue "
+#define VERSION    1
+#define FORMAT     KIND "1"
 #define UNFINISHED FORMAT ", unfinished"
 
 static const char *const type_names[] = {[CAIRN_SHARD_I64] = "i64",
                                          [CAIRN_SHARD_F64] = "f64",
                                          [CAIRN_SHARD_TEXT] = "text",
                                          [CAIRN_SHARD_LONG] = "long text"};
+
+/* Under "times", which version 0.1 neither writes nor minds. */
+static const char *const time_names[] = {[CAIRN_TIME_CLEAR] = "unambiguous",
+                                         [CAIRN_TIME_DAY_FIRST] = "day-first",
+                                         [CAIRN_TIME_MONTH_FIRST] = "month-first",
+                                         [CAIRN_TIME_EITHER] = "ambiguous"};
 
 const char *cairn_shard_type_name(cairn_shard_type type)
 {
@@ -47,6 +55,14 @@ static bool take_column(cairn_catalogue_column *column, const json_t *from)
     const char *type = json_string_value(json_object_get(from, "type"));
     const json_t *numbers = json_object_get(from, "numbers"), *texts = json_object_get(from, "texts");
 
+    const char *times = json_string_value(json_object_get(from, "times"));
+
+    for (uint32_t i = 0; times != NULL && i < sizeof time_names / sizeof time_names[0]; i++) {
+        if (strcmp(times, time_names[i]) == 0) {
+            column->has_times = true;
+            column->times = (cairn_time_spelling)i;
+        }
+    }
     column->name = cairn_json_text_of(json_object_get(from, "name"));
     column->width = (uint32_t)json_integer_value(json_object_get(from, "width"));
     for (uint32_t i = 0; type != NULL && i < sizeof type_names / sizeof type_names[0]; i++) {
@@ -141,8 +157,15 @@ cairn_status cairn_catalogue_read(cairn_catalogue *catalogue, const char *path, 
     }
     format = json_string_value(json_object_get(root, "format"));
     unfinished = format != NULL && strcmp(format, UNFINISHED) == 0;
+    unsigned long version =
+        format != NULL && strncmp(format, KIND, strlen(KIND)) == 0 ? strtoul(format + strlen(KIND), NULL, 10) : 0;
+
     good = !unfinished && take(catalogue, root);
     json_decref(root);
+    if (version > VERSION) {
+        return cairn_fail(error, CAIRN_E_VERSION, "%s: written by a newer Cairn (format %lu; this one reads up to %d)",
+                          path, version, VERSION);
+    }
     if (unfinished) {
         return cairn_fail(error, CAIRN_E_MISMATCH,
                           "%s: this table is not finished: its import is under way, or must be repeated", path);
@@ -172,9 +195,10 @@ cairn_status cairn_catalogue_write(const cairn_catalogue *c, const char *path, c
 
     for (uint32_t i = 0; i < c->column_count; i++) {
         (void)json_array_append_new(
-            columns, json_pack("{s:o, s:s, s:I, s:b, s:b}", "name", cairn_json_text(c->columns[i].name), "type",
+            columns, json_pack("{s:o, s:s, s:I, s:b, s:b, s:s*}", "name", cairn_json_text(c->columns[i].name), "type",
                                type_names[c->columns[i].type], "width", (json_int_t)c->columns[i].width, "numbers",
-                               c->columns[i].numbers, "texts", c->columns[i].texts));
+                               c->columns[i].numbers, "texts", c->columns[i].texts, "times",
+                               c->columns[i].has_times ? time_names[c->columns[i].times] : NULL));
     }
     for (uint32_t i = 0; i < c->shard_count; i++) {
         char digest[CAIRN_DIGEST_TEXT_BYTES];

@@ -16,6 +16,7 @@
 #define CAIRN_DATASET_TABLE_CATALOGUE_H
 
 #include "dataset/table/shard.h"
+#include "dataset/table/timestamp.h"
 
 #define CAIRN_CATALOGUE_NAME "catalogue.json"
 
@@ -28,9 +29,11 @@ typedef struct cairn_catalogue_shard {
 typedef struct cairn_catalogue_column {
     char *name;
     cairn_shard_type type;
-    uint32_t width; /* bytes of an element; of a long text: of the longest one */
-    bool numbers;   /* samples of what it was made of hold nothing else */
-    bool texts;     /* they hold more of them than numbers. Both are true: they hold no value */
+    uint32_t width;            /* bytes of an element; of a long text: of the longest one */
+    bool numbers;              /* samples of what it was made of hold nothing else */
+    bool texts;                /* they hold more of them than numbers. Both are true: they hold no value */
+    bool has_times;            /* its texts are dates or times, */
+    cairn_time_spelling times; /* spelled like this: CLEAR, DAY_FIRST, MONTH_FIRST or EITHER */
 } cairn_catalogue_column;
 
 typedef struct cairn_catalogue {

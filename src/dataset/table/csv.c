@@ -1,10 +1,6 @@
 /* CSV: states, headers, delimiters. The loop over rows is in reader.c. */
 #include "dataset/table/csv.h"
 
-#include "dataset/number/number.h"
-#include "dataset/table/amount.h"
-#include "dataset/table/date.h"
-
 #include <stdlib.h>
 #include <string.h>
 
@@ -300,67 +296,6 @@ out:
     cairn_columns_free(&found);
     free(room);
     return status;
-}
-
-/* Most can be told by their first byte, or are short. */
-static bool is_number(const cairn_field *field)
-{
-    int64_t fixed;
-
-    return (unsigned char)field->text[0] <= '9' &&
-           (cairn_number_quick(field->text, field->bytes, &fixed) ||
-            cairn_number_parse(field->text, field->bytes).kind != CAIRN_NUMBER_NONE);
-}
-
-static bool is_infinite(const cairn_field *field)
-{
-    return (field->bytes == 3 && memcmp(field->text, "inf", 3) == 0) ||
-           (field->bytes == 4 && memcmp(field->text, "-inf", 4) == 0);
-}
-
-cairn_holds cairn_kinds_hold(const cairn_kinds *kinds)
-{
-    return kinds->numbers + kinds->others == 0 ? CAIRN_HOLDS_UNKNOWN
-           : kinds->others == 0                ? CAIRN_HOLDS_NUMBERS
-           : kinds->texts > kinds->numbers     ? CAIRN_HOLDS_TEXTS
-                                               : CAIRN_HOLDS_BOTH;
-}
-
-cairn_status cairn_csv_sample(const char *sample, size_t bytes, size_t data_start, bool whole, char delimiter,
-                              uint32_t count, cairn_kinds *kinds)
-{
-    const char *at = sample + data_start, *end = sample + bytes;
-    char *room = malloc(bytes + 1);
-    cairn_field field = {NULL, 0};
-
-    if (room == NULL) {
-        return CAIRN_E_NOMEM;
-    }
-    while (at < end) {
-        size_t used = 0;
-        bool last = false;
-        for (uint32_t i = 0; !last; i++) {
-            if (!slow_field(&at, end, whole, delimiter, room, &used, &field, &last)) {
-                free(room);
-                /* The last row is not whole. What was counted of its first columns is true. */
-                return CAIRN_OK;
-            }
-            if (i < count && field.bytes > 0) {
-                bool number = is_number(&field);
-                kinds[i].numbers += number;
-                kinds[i].others += !number;
-                kinds[i].texts += !number && !is_infinite(&field);
-                if (!number && cairn_is_date(field.text, field.bytes)) {
-                    kinds[i].dates++;
-                    kinds[i].mixed += !cairn_date_is_in_order(field.text, field.bytes);
-                } else {
-                    kinds[i].amounts += !number && cairn_is_amount(field.text, field.bytes);
-                }
-            }
-        }
-    }
-    free(room);
-    return CAIRN_OK;
 }
 
 bool cairn_csv_is_plain(const char *text, size_t bytes, char delimiter)

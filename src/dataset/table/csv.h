@@ -56,28 +56,6 @@ size_t cairn_csv_mark_bytes(const char *sample, size_t bytes);
 CAIRN_MUST_CHECK cairn_status cairn_csv_header(const char *sample, size_t bytes, bool whole, char delimiter,
                                                cairn_columns *columns, size_t *data_start, cairn_error *error);
 
-/* Values of a column that are not missing. */
-typedef struct cairn_kinds {
-    uint64_t numbers, others;
-    uint64_t texts;   /* others, but for infinity, which columns of doubles have */
-    uint64_t dates;   /* of them: dates and times */
-    uint64_t mixed;   /* of these: as texts they are not in the order of time */
-    uint64_t amounts; /* others: amount.h */
-} cairn_kinds;
-
-/* What a column holds, as far as samples show. */
-typedef enum cairn_holds {
-    CAIRN_HOLDS_UNKNOWN, /* they have no value of it */
-    CAIRN_HOLDS_NUMBERS, /* and nothing else */
-    CAIRN_HOLDS_TEXTS,   /* more texts than numbers */
-    CAIRN_HOLDS_BOTH     /* a few texts among numbers, such as NA */
-} cairn_holds;
-cairn_holds cairn_kinds_hold(const cairn_kinds *kinds);
-
-/* What the whole rows behind the header hold in each column: [count]; counts go up. */
-CAIRN_MUST_CHECK cairn_status cairn_csv_sample(const char *sample, size_t bytes, size_t data_start, bool whole,
-                                               char delimiter, uint32_t count, cairn_kinds *kinds);
-
 /* A quoted line break is in the sample. */
 bool cairn_csv_has_quoted_newline(const char *sample, size_t bytes, char delimiter);
 

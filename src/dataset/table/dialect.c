@@ -8,6 +8,62 @@
 
 enum { ROWS_MAX = 200, TITLES_MAX = 20 };
 
+char cairn_delimiter_option(cairn_text_options *o, const char *value)
+{
+    o->aligned = strcmp(value, "spaces") == 0;
+    if (o->aligned) {
+        return ' ';
+    }
+    if (strcmp(value, "tab") == 0 || strcmp(value, "\\t") == 0) {
+        return '\t';
+    }
+    return strlen(value) == 1 && strchr("\"\r\n", value[0]) == NULL ? value[0] : '\0';
+}
+
+/* Points between thousands go with a comma before decimals. */
+static const char *take_thousands(cairn_text_options *o, const char *value)
+{
+    static const char *const names[] = {"comma", "point", "space", "apostrophe"};
+    static const char separators[] = ",. '";
+
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+        if (strcmp(value, names[i]) == 0 || (value[0] == separators[i] && value[1] == '\0')) {
+            o->edits.thousands = separators[i];
+            o->comma = o->decimal_said ? o->comma : separators[i] == '.';
+            return o->edits.thousands != (o->comma ? ',' : '.') ? NULL : "must differ from --decimal";
+        }
+    }
+    return "must be comma, point, space or apostrophe";
+}
+
+/* The options about values, as cairn_text_option. */
+static const char *take_value_option(cairn_text_options *o, const char *name, const char *value)
+{
+    if (strcmp(name, "thousands") == 0) {
+        return take_thousands(o, value);
+    }
+    if (strcmp(name, "decimal") == 0) {
+        o->decimal_said = true;
+        o->comma = strcmp(value, "comma") == 0;
+        if (!o->comma && strcmp(value, "point") != 0) {
+            return "must be point or comma";
+        }
+        return o->edits.thousands != (o->comma ? ',' : '.') ? NULL : "must differ from --thousands";
+    }
+    if (strcmp(name, "missing") == 0) {
+        o->edits.missing = value;
+        return value[0] != '\0' ? NULL : "must be words, comma between";
+    }
+    if (strcmp(name, "spaces") == 0) {
+        o->spaces_said = true;
+        o->trim = strcmp(value, "trim") == 0;
+        return o->trim || strcmp(value, "keep") == 0 ? NULL : "must be trim or keep";
+    }
+    o->dates = strcmp(value, "day-first") == 0 ? CAIRN_ORDER_DAY_FIRST : CAIRN_ORDER_MONTH_FIRST;
+    return o->dates == CAIRN_ORDER_DAY_FIRST || strcmp(value, "month-first") == 0 ? NULL
+                                                                                  : "must be day-first or month-first";
+}
+
 const char *cairn_text_option(cairn_text_options *o, const char *name, const char *value)
 {
     static const char *const quotes[] = {"rfc4180", "none", "backslash", "spaced"};
@@ -16,9 +72,14 @@ const char *cairn_text_option(cairn_text_options *o, const char *name, const cha
         o->encoding = value;
         return value[0] != '\0' ? NULL : "must be a name";
     }
-    if (strcmp(name, "decimal") == 0) {
-        o->comma = strcmp(value, "comma") == 0;
-        return o->comma || strcmp(value, "point") == 0 ? NULL : "must be point or comma";
+    if (strcmp(name, "comment") == 0) {
+        bool none = strcmp(value, "none") == 0;
+
+        o->comment_said = true;
+        o->edits.comment = none ? '\0' : value[0];
+        return none || (strlen(value) == 1 && strchr("\" \t\r\n", value[0]) == NULL)
+                   ? NULL
+                   : "must be one character (no quote or space), or none";
     }
     if (strcmp(name, "skip") == 0) {
         size_t digits = strspn(value, "0123456789");
@@ -26,6 +87,9 @@ const char *cairn_text_option(cairn_text_options *o, const char *name, const cha
         o->skip_said = true;
         o->skip = (uint32_t)strtoul(value, NULL, 10);
         return digits > 0 && digits < 7 && value[digits] == '\0' ? NULL : "must be a number of lines, below a million";
+    }
+    if (strcmp(name, "quotes") != 0) {
+        return take_value_option(o, name, value);
     }
     o->quotes_said = true;
     for (int i = 0; i < 4; i++) {
@@ -93,7 +157,41 @@ static bool find_below_titles(cairn_sample s, size_t at, char delimiter, char *r
     return false;
 }
 
-cairn_header_place cairn_find_header(cairn_sample s, char delimiter)
+/* Behind the comment lines and empty lines from `at` on. */
+static size_t skip_comments(cairn_sample s, size_t at, char comment)
+{
+    while (at < s.bytes && (s.text[at] == comment || s.text[at] == '\n' || s.text[at] == '\r')) {
+        at += dialect_line_bytes(s, at);
+    }
+    return at;
+}
+
+/* The header is the row at `first`, or a comment line between header->at and it. */
+static void find_among_comments(cairn_sample s, size_t first, char delimiter, char comment, char *room,
+                                cairn_header_place *header)
+{
+    size_t at = header->at, next = first;
+    row_facts row, names;
+    bool is_data = take_row(s, &next, delimiter, CAIRN_QUOTES_RFC, room, &row) && row.numbers > 0;
+
+    header->at = first;
+    for (; at < first; at += dialect_line_bytes(s, at)) {
+        size_t start = at + 1;
+
+        while (start < first && s.text[start] == ' ') {
+            start++;
+        }
+        next = start;
+        if (s.text[at] != comment) {
+            header->titles += dialect_line_bytes(s, at) > 2;
+        } else if (is_data && take_row(s, &next, delimiter, CAIRN_QUOTES_RFC, room, &names) &&
+                   names.fields == row.fields && names.numbers == 0 && names.filled == names.fields) {
+            header->at = start;
+        }
+    }
+}
+
+cairn_header_place cairn_find_header(cairn_sample s, char delimiter, char comment)
 {
     cairn_header_place header = {.at = cairn_csv_mark_bytes(s.text, s.bytes)};
     char *room = malloc(s.bytes + 1);
@@ -103,6 +201,16 @@ cairn_header_place cairn_find_header(cairn_sample s, char delimiter)
 
     if (cairn_find_separator_line(s, &behind) != 0) {
         header.at = behind;
+    }
+    bool has_blanks = delimiter == ' ' && dialect_find_blanks(s, false, &place) != NO_BLANKS && place >= header.at;
+
+    if (room != NULL && (has_blanks || comment != '\0')) {
+        place = has_blanks ? place : skip_comments(s, header.at, comment);
+        find_among_comments(s, place, delimiter, comment != '\0' ? comment : '#', room, &header);
+        if (has_blanks || header.at < place) {
+            free(room);
+            return header;
+        }
     }
     for (at = header.at; room != NULL && take_row(s, &at, delimiter, CAIRN_QUOTES_RFC, room, &first);) {
         if (first.filled > 0) {
@@ -252,11 +360,9 @@ char cairn_find_delimiter(cairn_sample s, char favour, bool comma, char *other)
         candidate blank = judge(s, start, ' ', CAIRN_QUOTES_RFC, room);
 
         best = blank.share >= 990 ? blank : best;
-    } else if (room != NULL && best.share == 0) {
-        dialect_blanks blanks = dialect_find_blanks(s, start);
-
-        best.delimiter = blanks == ONE_BLANK ? ' ' : best.delimiter;
-        *other = blanks == MANY_BLANKS ? ' ' : 0;
+    } else if ((best.delimiter != '\t' || best.share < 900) && dialect_find_blanks(s, comma, &start) != NO_BLANKS) {
+        best.delimiter = ' '; /* any other one is in comments, or a tab among spaces */
+        *other = 0;
     }
     free(room);
     return best.delimiter;

@@ -2,6 +2,7 @@
  *
  *   dialect_bytes.c   bytes that are no text, marks, ends of lines
  *   dialect_rows.c    what one row tells
+ *   dialect_blanks.c  tables between spaces
  *   dialect_quotes.c  what quotes mean
  *   dialect.c         options, delimiter and header */
 #ifndef CAIRN_DATASET_TABLE_DIALECT_PARTS_H
@@ -31,9 +32,11 @@ size_t dialect_line_bytes(cairn_sample s, size_t at);
 bool dialect_look_at_row(cairn_sample s, size_t *at, char delimiter, cairn_quotes quotes, row_look look, char *room,
                          row_facts *row);
 
-/* Rows of numbers between blanks, under a first row of as many words: gnuplot, NumPy and Fortran
- * write them so. MANY: with several blanks in a row, or before the first number. */
+/* A table between spaces, with a column of numbers: gnuplot, NumPy and Fortran write such. Lines
+ * that begin with # are no rows. MANY: with several spaces in a row, or before the first field.
+ * *first gets where its first row begins, below any titles. comma: decimals have one. */
 typedef enum dialect_blanks { NO_BLANKS, ONE_BLANK, MANY_BLANKS } dialect_blanks;
-dialect_blanks dialect_find_blanks(cairn_sample s, size_t at);
+
+dialect_blanks dialect_find_blanks(cairn_sample s, bool comma, size_t *first);
 
 #endif

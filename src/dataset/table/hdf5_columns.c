@@ -25,6 +25,8 @@ typedef struct source {
     int rank, along;
     hsize_t shape[2];
     bool is_contiguous;
+    hsize_t chars; /* of each string, if it holds netCDF's characters; else 0 */
+    hdf5_axes axes;
     hdf5_column common; /* why: it cannot be read */
 } source;
 
@@ -131,7 +133,7 @@ static cairn_hdf5_raw find_raw(const source *s, const hdf5_column *c, hid_t type
     cairn_hdf5_raw raw = {.kind = CAIRN_RAW_NONE};
 
     if (offset != HADDR_UNDEF && s->rank == 1 && c->width == 1 && c->missing_count == 0 && !c->is_scaled &&
-        c->kept == 0) {
+        c->kept == 0 && !c->has_range && s->axes.count == 0) {
         raw.offset = offset;
         raw.width = (uint32_t)c->size;
 #if __BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__
@@ -150,10 +152,10 @@ static cairn_status find_filling(const source *s, hdf5_column *c)
 {
     hid_t list = H5Dget_create_plist(s->dataset);
     H5D_fill_value_t defined = H5D_FILL_VALUE_UNDEFINED;
-    size_t bytes = H5Tget_size(c->memory);
+    size_t bytes = c->is_chars ? c->size : H5Tget_size(c->memory);
 
     c->filling = calloc(1, bytes);
-    if (c->filling != NULL && c->kind != HDF5_VARIABLE && H5Pfill_value_defined(list, &defined) >= 0 &&
+    if (c->filling != NULL && c->kind != HDF5_VARIABLE && !c->is_chars && H5Pfill_value_defined(list, &defined) >= 0 &&
         defined == H5D_FILL_VALUE_USER_DEFINED && H5Pget_fill_value(list, c->memory, c->filling) < 0) {
         memset(c->filling, 0, bytes);
     }
@@ -193,6 +195,8 @@ void hdf5_free_columns(hdf5_table *t)
         free_column(&t->column[i]);
     }
     free(t->column);
+    free(t->group);
+    t->group = NULL;
     t->column = NULL;
     t->count = 0;
 }
@@ -236,7 +240,10 @@ static cairn_status add_column(hdf5_table *t, const source *s, hid_t type, const
                        .is_matrix = name == NULL,
                        .rank = s->rank,
                        .along = s->along,
-                       .length = s->rank == 0 ? 1 : s->shape[s->along]};
+                       .axes = s->axes,
+                       .length = s->axes.count > 0 ? t->rows
+                                 : s->rank == 0    ? 1
+                                                   : s->shape[s->along]};
     (void)H5Iinc_ref(s->dataset);
     if (t->count > CAIRN_COLUMNS_MAX) {
         return hdf5_refuse(t, s->name, "there are too many columns", error);
@@ -246,6 +253,10 @@ static cairn_status add_column(hdf5_table *t, const source *s, hid_t type, const
         return CAIRN_E_NOMEM;
     }
     status = hdf5_take_type(c, type);
+    if (s->chars > 0) {
+        c->is_chars = c->padded = true;
+        c->size = (size_t)s->chars;
+    }
     if (status == CAIRN_OK && m == NULL) {
         status = hdf5_take_conventions(c);
     } else if (status == CAIRN_OK && m->above == NULL) {
@@ -303,35 +314,84 @@ static cairn_status add_members(hdf5_table *t, const source *s, hid_t type, cons
     return status;
 }
 
-cairn_status hdf5_add_dataset(hdf5_table *t, hid_t dataset, const char *name, bool alone, cairn_error *error)
+/* status: of what was found out about it so far. */
+static cairn_status add_source(hdf5_table *t, source *s, cairn_status status, bool alone, cairn_error *error)
+{
+    hid_t type = H5Dget_type(s->dataset);
+
+    status = status == CAIRN_OK ? check_storage(t, s, error) : status;
+    if (status == CAIRN_OK) {
+        status = H5Tget_class(type) == H5T_COMPOUND
+                     ? add_members(t, s, type, alone ? "" : s->name, NULL, error)
+                     : add_column(t, s, type, s->rank == 2 && alone ? NULL : s->name, NULL, error);
+    }
+    free(s->common.why);
+    (void)H5Tclose(type);
+    if (s->dataset >= 0) {
+        (void)H5Dclose(s->dataset);
+    }
+    return status;
+}
+
+static source source_of(hid_t dataset, const char *name)
 {
     source s = {.dataset = dataset, .name = name};
-    hid_t space = H5Dget_space(dataset), type = H5Dget_type(dataset);
+    hid_t space = H5Dget_space(dataset);
+    hsize_t shape[H5S_MAX_RANK] = {0};
+
+    s.rank = H5Sget_simple_extent_type(space) == H5S_NULL ? -1 : H5Sget_simple_extent_dims(space, shape, NULL);
+    memcpy(s.shape, shape, sizeof s.shape);
+    s.chars = s.rank > 1 && hdf5_is_chars(dataset) ? shape[s.rank - 1] : 0;
+    (void)H5Sclose(space);
+    return s;
+}
+
+cairn_status hdf5_add_dataset(hdf5_table *t, hid_t dataset, const char *name, bool alone, cairn_error *error)
+{
+    source s = source_of(dataset, name);
+    hid_t type = H5Dget_type(dataset);
     bool is_compound = H5Tget_class(type) == H5T_COMPOUND;
     cairn_status status = CAIRN_OK;
 
-    s.rank = H5Sget_simple_extent_type(space) == H5S_NULL ? -1 : H5Sget_simple_extent_ndims(space);
-    if (s.rank == 1 || s.rank == 2) {
-        (void)H5Sget_simple_extent_dims(space, s.shape, NULL);
-    }
-    (void)H5Sclose(space);
+    (void)H5Tclose(type);
+    alone = alone && s.chars == 0;
     if (s.rank < 0 || s.rank > 2 || (s.rank == 2 && is_compound)) {
         status = hdf5_refuse(t, name, s.rank < 0 ? "is empty" : "has neither one nor two dimensions", error);
     } else if (s.rank == 2 && alone && (s.shape[1] == 0 || s.shape[1] > CAIRN_COLUMNS_MAX)) {
         status = hdf5_refuse(t, name, "has no columns, or too many", error);
     }
-    s.along = s.rank == 2 && !alone && s.shape[0] == 1 ? 1 : 0;
-    status = status == CAIRN_OK ? check_storage(t, &s, error) : status;
-    if (status == CAIRN_OK) {
-        status = is_compound ? add_members(t, &s, type, alone ? "" : name, NULL, error)
-                             : add_column(t, &s, type, s.rank == 2 && alone ? NULL : name, NULL, error);
+    s.along = s.rank == 2 && !alone && s.chars == 0 && s.shape[0] == 1 ? 1 : 0;
+    return add_source(t, &s, status, alone, error);
+}
+
+cairn_status hdf5_add_to_grid(hdf5_table *t, hid_t dataset, const char *name, const hdf5_axes *axes, cairn_error *error)
+{
+    source s = source_of(dataset, name);
+
+    s.axes = *axes;
+    return add_source(t, &s, CAIRN_OK, false, error);
+}
+
+cairn_status hdf5_add_index(hdf5_table *t, const char *name, const hdf5_axes *axes)
+{
+    hdf5_column *more = realloc(t->column, (t->count + (size_t)1) * sizeof *more);
+
+    if (more == NULL) {
+        return CAIRN_E_NOMEM;
     }
-    free(s.common.why);
-    (void)H5Tclose(type);
-    if (s.dataset >= 0) {
-        (void)H5Dclose(s.dataset);
-    }
-    return status;
+    t->column = more;
+    hdf5_column *c = &more[t->count++];
+
+    *c = (hdf5_column){.name = strdup(name),
+                       .dataset = H5I_INVALID_HID,
+                       .memory = H5I_INVALID_HID,
+                       .kind = HDF5_WHOLE,
+                       .size = sizeof(int64_t),
+                       .width = 1,
+                       .axes = *axes,
+                       .length = t->rows,
+                       .unwanted = calloc(1, sizeof *c->unwanted)};
+    return c->name == NULL || c->unwanted == NULL ? CAIRN_E_NOMEM : CAIRN_OK;
 }
 
 cairn_status hdf5_add_long(hdf5_table *t, hid_t group, const char *name, cairn_error *error)

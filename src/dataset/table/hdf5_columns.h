@@ -21,6 +21,14 @@ typedef enum hdf5_kind {
 } hdf5_kind;
 
 #define HDF5_MISSING_MAX 10
+#define HDF5_AXES_MAX    8
+
+/* Where a column of a grid has the value of a row. Its index along axis i is
+ * row / stride[i] % length[i]. */
+typedef struct hdf5_axes {
+    int count; /* 0: the table is no grid */
+    uint64_t stride[HDF5_AXES_MAX], length[HDF5_AXES_MAX];
+} hdf5_axes;
 
 /* The names of an enumeration. */
 typedef struct hdf5_names {
@@ -42,6 +50,10 @@ typedef struct hdf5_column {
     int rank;       /* dimensions of the dataset, */
     int along;      /* and the one that the rows are */
     bool padded;    /* strings, by blanks */
+    bool is_chars;  /* netCDF: a string is the characters along the last dimension */
+    int bits;       /* REAL: of the mantissa, if that is shorter than a double's; else 0 */
+    hdf5_axes axes; /* of a grid; without a dataset the value is the index along its one axis */
+    cairn_time_unit unit;
     hdf5_names names;
     /* Elements that stand for no value, as they are in memory. */
     uint64_t missing[HDF5_MISSING_MAX];
@@ -50,6 +62,10 @@ typedef struct hdf5_column {
     uint64_t kept;  /* NATURAL: bits of an element that the file has as a signed one; 0: all */
     bool is_scaled; /* numbers are element * scale + offset */
     double scale, offset;
+    bool is_decimal; /* and these are exactly so many billionths: */
+    int64_t fixed_scale, fixed_offset;
+    bool has_range, range_is_scaled; /* elements, or else numbers, outside of it are missing */
+    double valid_min, valid_max;
     char *filling; /* one row of what was never written */
     uint64_t length;
     bool *unwanted; /* [width]: left empty */
@@ -68,6 +84,7 @@ typedef struct hdf5_table {
     uint64_t rows;
     bool is_shard;
     uint64_t cached; /* bytes that larger caches of chunks may take */
+    char *group;     /* whose datasets of one dimension are the columns; or NULL */
 } hdf5_table;
 
 /* Text that is made of rows. */
@@ -91,6 +108,25 @@ void hdf5_free_columns(hdf5_table *table);
  * owned by the table whatever comes. */
 CAIRN_MUST_CHECK cairn_status hdf5_add_dataset(hdf5_table *table, hid_t dataset, const char *name, bool alone,
                                                cairn_error *error);
+/* A dataset becomes a column of a grid of table->rows rows, as hdf5_add_dataset. */
+CAIRN_MUST_CHECK cairn_status hdf5_add_to_grid(hdf5_table *table, hid_t dataset, const char *name,
+                                               const hdf5_axes *axes, cairn_error *error);
+/* A column of a grid that counts along one axis, from 0. */
+CAIRN_MUST_CHECK cairn_status hdf5_add_index(hdf5_table *table, const char *name, const hdf5_axes *axes);
+/* The dataset holds netCDF's characters, and has more than one dimension. */
+bool hdf5_is_chars(hid_t dataset);
+/* It stands for a dimension of netCDF that has no variable, and holds nothing. */
+bool hdf5_is_bare_dimension(hid_t dataset);
+
+/* --- hdf5_grid.c --- */
+
+/* The columns of the grid of the dataset at `path`. */
+CAIRN_MUST_CHECK cairn_status hdf5_add_grid(hdf5_table *table, const char *path, cairn_error *error);
+/* As cairn_hdf5_text_grids, of this group. */
+CAIRN_MUST_CHECK cairn_status hdf5_list_grids(hid_t file, const char *group, cairn_columns *grids);
+/* Selects in `space` the elements of rows [first, first + count). Returns false on failure. */
+bool hdf5_select_cells(const hdf5_column *column, hid_t space, uint64_t first, uint64_t count);
+
 /* Of a shard: a group is a column of texts of different lengths. */
 CAIRN_MUST_CHECK cairn_status hdf5_add_long(hdf5_table *table, hid_t group, const char *name, cairn_error *error);
 /* CAIRN_E_INVALID, with error: "path: name: why". */
@@ -99,6 +135,8 @@ cairn_status hdf5_refuse(const hdf5_table *table, const char *name, const char *
 /* How elements of this type are read: kind, memory, size and all that belongs to it; or why they
  * are not. CAIRN_E_NOMEM. */
 CAIRN_MUST_CHECK cairn_status hdf5_take_type(hdf5_column *column, hid_t type);
+/* Bits of the mantissa of a floating point type of up to 32 bits; 0 for any other type. */
+int hdf5_short_bits(hid_t type);
 /* Missing values, scales and other things that attributes say. memory is that of an element.
  * CAIRN_E_NOMEM. */
 CAIRN_MUST_CHECK cairn_status hdf5_take_conventions(hdf5_column *column);

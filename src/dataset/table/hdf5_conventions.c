@@ -3,7 +3,8 @@
  * netCDF (CF): elements equal to _FillValue or missing_value are missing, and numbers are element *
  * scale_factor + add_offset. With _Unsigned = "true" whole numbers are unsigned, whatever their
  * type. Without _FillValue the netCDF library fills with a value of its own, which the dataset
- * knows.
+ * knows. Elements outside of valid_range, valid_min and valid_max are missing too. `units` and
+ * `calendar` say which times the numbers count.
  *
  * MATLAB: MATLAB_class is "char" where numbers are the characters of a text.
  *
@@ -16,6 +17,8 @@
 
 #include "dataset/number/number.h"
 
+#include <float.h>
+#include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -108,9 +111,175 @@ static void take_unsigned(hdf5_column *c)
     free(text);
 }
 
+/* The numbers of an attribute, whatever type its writer gave it. */
+typedef struct attribute_numbers {
+    uint32_t count;
+    double value[HDF5_MISSING_MAX];
+    bool is_whole; /* of an integer type: then */
+    bool is_signed;
+    uint64_t whole[HDF5_MISSING_MAX]; /* has all their bits */
+} attribute_numbers;
+
+/* A float counts as its shortest decimal. Some writers put a number into a string. */
+static attribute_numbers read_any_numbers(hid_t dataset, const char *name)
+{
+    attribute_numbers found = {0};
+
+    if (H5Aexists(dataset, name) <= 0) {
+        return found;
+    }
+    hid_t attribute = H5Aopen(dataset, name, H5P_DEFAULT);
+    hid_t type = H5Aget_type(attribute);
+    int bits = hdf5_short_bits(type);
+    char *text = read_attribute(dataset, name);
+    cairn_number number = cairn_number_parse(text == NULL ? "" : text, text == NULL ? 0 : strlen(text));
+
+    found.count = read_numbers(dataset, name, H5T_NATIVE_DOUBLE, found.value, HDF5_MISSING_MAX);
+    for (uint32_t i = 0; i < found.count && bits > 0; i++) {
+        found.value[i] = cairn_double_widen(found.value[i], bits);
+    }
+    found.is_whole = H5Tget_class(type) == H5T_INTEGER;
+    found.is_signed = found.is_whole && H5Tget_sign(type) != H5T_SGN_NONE;
+    if (found.is_whole) {
+        (void)read_numbers(dataset, name, found.is_signed ? H5T_NATIVE_INT64 : H5T_NATIVE_UINT64, found.whole,
+                           HDF5_MISSING_MAX);
+    } else if (number.kind != CAIRN_NUMBER_NONE) {
+        found.value[found.count++] =
+            number.kind == CAIRN_NUMBER_WIDE ? number.wide : cairn_fixed_to_double(number.fixed);
+    }
+    free(text);
+    (void)H5Tclose(type);
+    (void)H5Aclose(attribute);
+    return found;
+}
+
+/* The nearest number with a mantissa of so many bits; 0: those of a double. */
+static double narrow(double value, int bits)
+{
+    int exponent;
+
+    if (bits == 0 || !isfinite(value)) {
+        return value;
+    }
+    double mantissa = nearbyint(ldexp(frexp(value, &exponent), bits));
+
+    return ldexp(mantissa, exponent - bits);
+}
+
+static void add_missing(hdf5_column *c, const void *element)
+{
+    if (c->missing_count < HDF5_MISSING_MAX - 1) {
+        memcpy(&c->missing[c->missing_count++], element, sizeof c->missing[0]);
+    }
+}
+
+/* 1e20 as a float and as a double differ, and writers mix them up: both are missing. */
+static void take_missing(hdf5_column *c, const char *name)
+{
+    const attribute_numbers said = read_any_numbers(c->dataset, name);
+
+    for (uint32_t i = 0; i < said.count; i++) {
+        double value = said.value[i];
+
+        if (c->kind == HDF5_REAL) {
+            double own = narrow(value, c->bits);
+            double single = narrow(value, FLT_MANT_DIG);
+
+            add_missing(c, &own);
+            if (c->bits == 0 && single != own && cairn_double_widen(single, FLT_MANT_DIG) == value) {
+                add_missing(c, &single);
+            }
+        } else if (said.is_whole) {
+            add_missing(c, &said.whole[i]);
+        } else if (value == trunc(value) && fabs(value) < 0x1p63) {
+            add_missing(c, &(int64_t){(int64_t)value});
+        }
+    }
+}
+
+/* The range is of the elements, but for a floating point one of packed integers (NCEP). */
+static void take_bound(hdf5_column *c, const attribute_numbers *said, uint32_t i, double *bound)
+{
+    if (i < said->count) {
+        c->has_range = true;
+        c->range_is_scaled = c->is_scaled && c->kind != HDF5_REAL && !said->is_whole;
+        *bound = c->kept != 0 && said->is_signed ? (double)(said->whole[i] & c->kept) : narrow(said->value[i], c->bits);
+    }
+}
+
+static void take_range(hdf5_column *c)
+{
+    const attribute_numbers range = read_any_numbers(c->dataset, "valid_range");
+    const attribute_numbers low = read_any_numbers(c->dataset, "valid_min");
+    const attribute_numbers high = read_any_numbers(c->dataset, "valid_max");
+
+    c->valid_min = -INFINITY;
+    c->valid_max = INFINITY;
+    take_bound(c, range.count == 2 ? &range : &low, 0, &c->valid_min);
+    take_bound(c, range.count == 2 ? &range : &high, range.count == 2, &c->valid_max);
+    c->has_range = c->has_range && c->valid_min <= c->valid_max;
+}
+
+static bool is_decimal(double value, int64_t *fixed)
+{
+    char text[CAIRN_NUMBER_TEXT];
+
+    cairn_double_print(value, text);
+    cairn_number number = cairn_number_parse(text, strlen(text));
+
+    *fixed = number.fixed;
+    return number.kind == CAIRN_NUMBER_FIXED;
+}
+
+static void take_scale(hdf5_column *c)
+{
+    const attribute_numbers scale = read_any_numbers(c->dataset, "scale_factor");
+    const attribute_numbers offset = read_any_numbers(c->dataset, "add_offset");
+
+    c->is_scaled = scale.count == 1 || offset.count == 1;
+    c->scale = scale.count == 1 ? scale.value[0] : 1;
+    c->offset = offset.count == 1 ? offset.value[0] : 0;
+    c->is_decimal = c->is_scaled && c->kind != HDF5_REAL && is_decimal(c->scale, &c->fixed_scale) &&
+                    is_decimal(c->offset, &c->fixed_offset);
+}
+
+static void take_units(hdf5_column *c)
+{
+    char *units = read_attribute(c->dataset, "units");
+    char *calendar = units == NULL ? NULL : read_attribute(c->dataset, "calendar");
+
+    if (units != NULL && cairn_time_unit_parse(units, calendar, &c->unit)) {
+        c->bits = 0; /* 86400.5 days is exact; its shortest decimal may be minutes off */
+    }
+    free(units);
+    free(calendar);
+}
+
+bool hdf5_is_chars(hid_t dataset)
+{
+    hid_t type = H5Dget_type(dataset), space = H5Dget_space(dataset);
+    hsize_t shape[H5S_MAX_RANK];
+    int rank = H5Sget_simple_extent_dims(space, shape, NULL);
+    bool is = H5Tget_class(type) == H5T_STRING && H5Tis_variable_str(type) == 0 && H5Tget_size(type) == 1 && rank > 1 &&
+              shape[rank - 1] > 0 && shape[rank - 1] <= LIST_BYTES_MAX && H5Aexists(dataset, "DIMENSION_LIST") > 0;
+
+    (void)H5Sclose(space);
+    (void)H5Tclose(type);
+    return is;
+}
+
+bool hdf5_is_bare_dimension(hid_t dataset)
+{
+    static const char bare[] = "This is a netCDF dimension but not a netCDF variable";
+    char *name = read_attribute(dataset, "NAME");
+    bool is = name != NULL && strncmp(name, bare, sizeof bare - 1) == 0;
+
+    free(name);
+    return is;
+}
+
 cairn_status hdf5_take_conventions(hdf5_column *c)
 {
-    static const char *const missing[] = {"_FillValue", "missing_value"};
     char *class = read_attribute(c->dataset, "MATLAB_class");
     bool is_text = class != NULL && strcmp(class, "char") == 0;
 
@@ -121,20 +290,18 @@ cairn_status hdf5_take_conventions(hdf5_column *c)
     if (c->why != NULL || c->is_array || (c->kind != HDF5_WHOLE && c->kind != HDF5_NATURAL && c->kind != HDF5_REAL)) {
         return CAIRN_OK;
     }
-    for (size_t i = 0; i < sizeof missing / sizeof missing[0]; i++) {
-        c->missing_count += read_numbers(c->dataset, missing[i], c->memory, &c->missing[c->missing_count],
-                                         HDF5_MISSING_MAX - 1 - c->missing_count);
-    }
-    if (H5Aexists(c->dataset, missing[0]) <= 0) {
+    take_missing(c, "_FillValue");
+    take_missing(c, "missing_value");
+    if (H5Aexists(c->dataset, "_FillValue") <= 0) {
         c->missing_count += has_own_filling(c, &c->missing[c->missing_count]);
     }
     take_unsigned(c);
     for (uint32_t i = 0; i < c->missing_count && c->kept != 0; i++) {
         c->missing[i] &= c->kept;
     }
-    c->scale = 1;
-    c->is_scaled = read_numbers(c->dataset, "scale_factor", H5T_NATIVE_DOUBLE, &c->scale, 1) > 0;
-    c->is_scaled = read_numbers(c->dataset, "add_offset", H5T_NATIVE_DOUBLE, &c->offset, 1) > 0 || c->is_scaled;
+    take_scale(c);
+    take_range(c);
+    take_units(c);
     return CAIRN_OK;
 }
 
@@ -236,6 +403,19 @@ static cairn_status take_categories(hdf5_column *c, const char *member)
                                   : CAIRN_OK;
 }
 
+/* "datetime64[us, UTC]"; without a unit it is nanoseconds. The numbers are UTC in any case. */
+static cairn_time_unit pandas_unit(const char *type)
+{
+    const char *bracket = strchr(type, '[');
+    cairn_time_unit unit = {0};
+    char units[40];
+
+    (void)snprintf(units, sizeof units, "%.*s since 1970-01-01", bracket == NULL ? 2 : (int)strcspn(bracket + 1, ",]"),
+                   bracket == NULL ? "ns" : bracket + 1);
+    return strncmp(type, "datetime64", 10) == 0 && cairn_time_unit_parse(units, NULL, &unit) ? unit
+                                                                                             : (cairn_time_unit){0};
+}
+
 /* NaT is the lowest whole number, and None a text. */
 cairn_status hdf5_take_pandas(hdf5_column *c, const char *member)
 {
@@ -257,6 +437,7 @@ cairn_status hdf5_take_pandas(hdf5_column *c, const char *member)
 
         if (type != NULL && (strncmp(type, "datetime", 8) == 0 || strncmp(type, "timedelta", 9) == 0)) {
             c->missing[c->missing_count++] = (uint64_t)INT64_MIN;
+            c->unit = pandas_unit(type);
         }
         free(type);
     }

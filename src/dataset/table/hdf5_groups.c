@@ -37,7 +37,13 @@ static shape shape_of(hid_t dataset)
         (void)H5Sget_simple_extent_dims(space, extent, NULL);
     }
     (void)H5Sclose(space);
-    return rank == 1 ? COLUMN : rank == 2 && (extent[0] == 1 || extent[1] == 1) ? FLAT : rank == 2 ? MATRIX : NO_COLUMN;
+    if (rank == 1 && hdf5_is_bare_dimension(dataset)) {
+        return NO_COLUMN;
+    }
+    return rank == 1 || (rank == 2 && hdf5_is_chars(dataset)) ? COLUMN
+           : rank == 2 && (extent[0] == 1 || extent[1] == 1)  ? FLAT
+           : rank == 2                                        ? MATRIX
+                                                              : NO_COLUMN;
 }
 
 /* Only hard links: others may lead elsewhere. */
@@ -203,6 +209,20 @@ static cairn_status look_below(hdf5_table *t, hid_t group, const char *where, ca
                        : hdf5_add_dataset(t, dataset, h.one, true, error);
 }
 
+/* A group without columns stands for its largest grid. The others are left to be named. */
+static cairn_status add_only_grid(hdf5_table *t, const char *where, cairn_error *error)
+{
+    cairn_columns grids = {0};
+    cairn_status status = hdf5_list_grids(t->file, where, &grids);
+
+    if (status == CAIRN_OK && grids.count > 0) {
+        t->group = grids.count > 1 ? strdup(where) : NULL;
+        status = hdf5_add_grid(t, grids.name[grids.count - 1], error);
+    }
+    cairn_columns_free(&grids);
+    return status;
+}
+
 static cairn_status add_group(hdf5_table *t, hid_t group, const char *where, cairn_error *error)
 {
     walk w = {.table = t, .status = CAIRN_OK, .error = error};
@@ -217,6 +237,12 @@ static cairn_status add_group(hdf5_table *t, hid_t group, const char *where, cai
         w.status = cairn_h5_fail(error, CAIRN_E_INVALID, t->path, "look for columns");
     }
     status = w.status == CAIRN_OK ? add_listed(&w, group) : w.status;
+    if (status == CAIRN_OK && t->count == 0) {
+        status = add_only_grid(t, where, error);
+    } else if (status == CAIRN_OK && !t->is_shard) {
+        t->group = strdup(where);
+        status = t->group == NULL ? CAIRN_E_NOMEM : CAIRN_OK;
+    }
     if (status == CAIRN_OK && t->count == 0) {
         status = look_below(t, group, where, error);
     }
@@ -289,10 +315,33 @@ static cairn_status check_lengths(hdf5_table *t, const char *matrix, cairn_error
                : status;
 }
 
+static bool names_grid(const hdf5_table *t, const char *where)
+{
+    size_t bytes = strlen(where);
+
+    if (bytes > 2 && strcmp(where + bytes - 2, "[]") == 0) {
+        return true;
+    }
+    hid_t dataset = H5Dopen2(t->file, where, H5P_DEFAULT);
+    hid_t space = dataset < 0 ? H5I_INVALID_HID : H5Dget_space(dataset);
+    bool is_grid = space >= 0 && H5Sget_simple_extent_ndims(space) > 2;
+
+    if (dataset >= 0) {
+        (void)H5Sclose(space);
+        (void)H5Dclose(dataset);
+    }
+    return is_grid;
+}
+
 cairn_status hdf5_find_columns(hdf5_table *t, const char *inside, cairn_error *error)
 {
     const char *where = inside[0] == '\0' ? "/" : inside;
     const char *slash = strrchr(where, '/');
+    if (inside[0] != '\0' && names_grid(t, where)) {
+        cairn_status added = hdf5_add_grid(t, where, error);
+
+        return added == CAIRN_OK ? check_lengths(t, where, error) : added;
+    }
     hid_t object = H5Oopen(t->file, where, H5P_DEFAULT);
     H5I_type_t type = object < 0 ? H5I_BADID : H5Iget_type(object);
     cairn_status status;

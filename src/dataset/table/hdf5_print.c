@@ -61,6 +61,34 @@ static void put_named(hdf5_lines *l, const hdf5_names *names, int64_t value)
     }
 }
 
+static cairn_i128 whole_of(const hdf5_column *c, const char *at)
+{
+    uint64_t element;
+
+    memcpy(&element, at, sizeof element);
+    return c->kind == HDF5_WHOLE ? (cairn_i128)(int64_t)element
+                                 : (cairn_i128)(c->kept == 0 ? element : element & c->kept);
+}
+
+static double element_of(const hdf5_column *c, const char *at)
+{
+    double real;
+
+    memcpy(&real, at, sizeof real);
+    return c->kind == HDF5_REAL ? real : (double)whole_of(c, at);
+}
+
+/* 3 times 0.1 is 0.3 where scale and offset are short decimals. */
+static double scaled_of(const hdf5_column *c, const char *at)
+{
+    double element = element_of(c, at);
+
+    if (c->is_decimal && fabs(element) < 0x1p53) {
+        return cairn_fixed_to_double(whole_of(c, at) * c->fixed_scale + c->fixed_offset);
+    }
+    return (c->bits > 0 ? cairn_double_widen(element, c->bits) : element) * c->scale + c->offset;
+}
+
 /* Its attributes say that this element is no value. */
 static bool is_missing(const hdf5_column *c, const char *at)
 {
@@ -77,20 +105,19 @@ static bool is_missing(const hdf5_column *c, const char *at)
             return true;
         }
     }
+    if (c->has_range) {
+        double value = c->range_is_scaled ? scaled_of(c, at) : element_of(c, at);
+
+        return value < c->valid_min || value > c->valid_max;
+    }
     return false;
 }
 
 static void put_scaled(hdf5_lines *l, const hdf5_column *c, const char *at)
 {
     char text[CAIRN_NUMBER_TEXT];
-    uint64_t element;
-    double real;
+    double real = scaled_of(c, at);
 
-    memcpy(&element, at, sizeof element);
-    memcpy(&real, at, sizeof real);
-    element = c->kept == 0 ? element : element & c->kept;
-    real = c->kind == HDF5_REAL ? real : c->kind == HDF5_WHOLE ? (double)(int64_t)element : (double)element;
-    real = real * c->scale + c->offset;
     if (!isnan(real)) {
         cairn_double_print(real, text);
         put(l, text, strlen(text));
@@ -119,6 +146,7 @@ static void put_value(hdf5_lines *l, const hdf5_column *c, const char *at)
         break;
     case HDF5_REAL:
         memcpy(&real, at, sizeof real);
+        real = c->bits > 0 ? cairn_double_widen(real, c->bits) : real;
         if (!isnan(real)) {
             cairn_double_print(real, text);
             put(l, text, strlen(text));

@@ -132,6 +132,31 @@ uint32_t cairn_hdf5_text_columns(const cairn_hdf5_text *t)
     return t->table.count;
 }
 
+cairn_status cairn_hdf5_text_units(const cairn_hdf5_text *t, cairn_time_unit **units)
+{
+    size_t fields = 0;
+    bool any = false;
+
+    for (uint32_t i = 0; i < t->table.count; i++) {
+        fields += t->table.column[i].width;
+        any = any || t->table.column[i].unit.tick != 0;
+    }
+    *units = any ? calloc(fields + 1, sizeof **units) : NULL;
+    for (uint32_t k = 0; *units != NULL && k < fields; k++) {
+        (*units)[k] = column_of(t, k)->unit;
+    }
+    return any && *units == NULL ? CAIRN_E_NOMEM : CAIRN_OK;
+}
+
+cairn_status cairn_hdf5_text_grids(const cairn_hdf5_text *t, cairn_columns *grids)
+{
+    cairn_quiet quiet = cairn_quiet_begin();
+    cairn_status status = t->table.group == NULL ? CAIRN_OK : hdf5_list_grids(t->table.file, t->table.group, grids);
+
+    cairn_quiet_end(quiet);
+    return status;
+}
+
 static bool is_wanted(const hdf5_column *c)
 {
     return memchr(c->unwanted, false, c->width) != NULL;
@@ -324,21 +349,43 @@ static void fill(hdf5_column *c, uint64_t elements, size_t bytes)
     }
 }
 
+static bool select_rows(const hdf5_column *c, hid_t space, uint64_t first, uint64_t count)
+{
+    hsize_t start[2] = {0, 0}, shape[2] = {1, 1};
+
+    if (c->axes.count > 0) {
+        return hdf5_select_cells(c, space, first, count);
+    }
+    start[c->along] = first;
+    shape[c->along] = count;
+    if (c->is_matrix || c->is_chars) {
+        shape[1] = c->is_chars ? c->size : c->width;
+    }
+    return c->rank == 0 || H5Sselect_hyperslab(space, H5S_SELECT_SET, start, NULL, shape, NULL) >= 0;
+}
+
+static void count_along_axis(hdf5_column *c, uint64_t first, uint64_t count)
+{
+    for (uint64_t i = 0; i < count; i++) {
+        uint64_t index = (first + i) / c->axes.stride[0] % c->axes.length[0];
+
+        memcpy(c->data + i * sizeof index, &index, sizeof index);
+    }
+}
+
 static cairn_status read_column(cairn_hdf5_text *t, hdf5_column *c, uint64_t count, cairn_error *error)
 {
-    hsize_t start[2] = {0, 0}, shape[2] = {1, 1}, elements = c->is_matrix ? count * c->width : count;
+    if (c->dataset < 0) {
+        count_along_axis(c, t->at, count);
+        return CAIRN_OK;
+    }
+    hsize_t values = c->is_matrix ? count * c->width : count, elements = c->is_chars ? count * c->size : values;
     hid_t space = H5Dget_space(c->dataset);
     hid_t memory = H5Screate_simple(1, &elements, NULL);
     cairn_status status = CAIRN_OK;
 
-    start[c->along] = t->at;
-    shape[c->along] = count;
-    if (c->is_matrix) {
-        shape[1] = c->width;
-    }
-    fill(c, elements, (size_t)(count * c->width / elements) * c->size);
-    if (space < 0 || memory < 0 ||
-        (c->rank > 0 && H5Sselect_hyperslab(space, H5S_SELECT_SET, start, NULL, shape, NULL) < 0) ||
+    fill(c, values, (size_t)(count * c->width / values) * c->size);
+    if (space < 0 || memory < 0 || !select_rows(c, space, t->at, count) ||
         H5Dread(c->dataset, c->memory, memory, space, H5P_DEFAULT, c->data) < 0) {
         status = cairn_h5_fail(error, CAIRN_E_INVALID, t->path, c->name == NULL ? "read its rows" : c->name);
     }

@@ -16,12 +16,18 @@
  * that this HDF5 has not, and virtual and external ones, where HDF5 gives zeros when their source
  * is missing.
  *
+ * A grid is a dataset of several dimensions as a table with a row for each cell (hdf5_grid.c). It is
+ * named by "NAME[]"; with three or more dimensions the brackets may be left out.
+ *
  * Of a shard (shard.h) the rows are checked before they are given, and its groups are columns of
  * long texts.
  *
  * Memory: a few thousand rows. HDF5 is asked by one thread at a time, and prints nothing. */
 #ifndef CAIRN_DATASET_TABLE_HDF5_TEXT_H
 #define CAIRN_DATASET_TABLE_HDF5_TEXT_H
+
+#include "dataset/table/csv.h"
+#include "dataset/table/timestamp.h"
 
 #include <cairn/status.h>
 #include <stdbool.h>
@@ -52,6 +58,13 @@ void cairn_hdf5_text_leave_out(cairn_hdf5_text *text);
 uint64_t cairn_hdf5_text_rows(const cairn_hdf5_text *text);  /* of the whole file */
 bool cairn_hdf5_text_is_shard(const cairn_hdf5_text *text);  /* its rows have checksums: shard.h */
 uint64_t cairn_hdf5_text_taken(const cairn_hdf5_text *text); /* bytes of elements that were read */
+/* What the numbers of each field of the header count; *units is to be freed, and is NULL if none
+ * counts time. CAIRN_E_NOMEM. */
+CAIRN_MUST_CHECK cairn_status cairn_hdf5_text_units(const cairn_hdf5_text *text, cairn_time_unit **units);
+/* The grids that lie beside the columns and are not read, as `inside` names them: one of each set
+ * of dimensions, the smallest first. *grids is to be freed. CAIRN_E_NOMEM. */
+CAIRN_MUST_CHECK cairn_status cairn_hdf5_text_grids(const cairn_hdf5_text *text, cairn_columns *grids);
+
 /* The next `room` bytes; *got is less at the end only. */
 CAIRN_MUST_CHECK cairn_status cairn_hdf5_text_read(cairn_hdf5_text *text, void *to, size_t room, size_t *got,
                                                    cairn_error *error);

@@ -3,6 +3,7 @@
 
 #include "dataset/table/csv.h"
 
+#include <float.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -104,6 +105,14 @@ static cairn_status take_string(hdf5_column *c, hid_t type)
     return CAIRN_OK;
 }
 
+int hdf5_short_bits(hid_t type)
+{
+    size_t mantissa = 0;
+    bool is_float = H5Tget_class(type) == H5T_FLOAT && H5Tget_fields(type, NULL, NULL, NULL, NULL, &mantissa) >= 0;
+
+    return is_float && mantissa < FLT_MANT_DIG ? (int)mantissa + 1 : 0;
+}
+
 cairn_status hdf5_take_type(hdf5_column *c, hid_t type)
 {
     H5T_class_t class = H5Tget_class(type);
@@ -119,6 +128,7 @@ cairn_status hdf5_take_type(hdf5_column *c, hid_t type)
         return CAIRN_OK;
     case H5T_FLOAT:
         c->kind = HDF5_REAL;
+        c->bits = hdf5_short_bits(type);
         c->memory = H5Tcopy(H5T_NATIVE_DOUBLE);
         return CAIRN_OK;
     case H5T_STRING:

@@ -2,6 +2,8 @@
  * whole. */
 #include "dataset/table/recode.h"
 
+#include "dataset/table/kinds.h"
+
 #include <errno.h>
 #include <iconv.h>
 #include <stdlib.h>
@@ -28,11 +30,18 @@ struct cairn_recoder {
     size_t given; /* of `made`, which the caller had */
     /* in the text */
     quoting state;
-    size_t returns; /* that came last, outside of quotes */
-    size_t blanks;  /* SPACED: likewise, where a field begins or behind its closing quote */
-    bool escaped;   /* a backslash came last, in quotes */
-    size_t field;   /* where the field begins in `made`, */
-    bool is_cut;    /* unless its beginning was given away */
+    size_t returns;  /* that came last, outside of quotes */
+    size_t blanks;   /* SPACED: likewise, where a field begins or behind its closing quote */
+    bool escaped;    /* a backslash came last, in quotes */
+    size_t field;    /* where the field begins in `made`, */
+    bool is_cut;     /* unless its beginning was given away */
+    uint64_t passed; /* bytes that came before those in `made` */
+    uint64_t line;   /* where the line begins in the recoded text */
+    uint8_t mark;    /* bytes of a byte order mark that came */
+    bool gap;        /* aligned: spaces came last, behind a field */
+    enum { NO_COMMENT, IN_COMMENT, COMMENT_ENDED } comment; /* ENDED: by a carriage return */
+    cairn_edits edits;
+    uint64_t edits_from;
 };
 
 /* ---------------------------------------------------------------- forms */
@@ -280,6 +289,12 @@ size_t cairn_mend_decimal(char *field, size_t bytes)
         field++;
         end--;
     }
+    while (field != end && *field == ' ') {
+        field++;
+    }
+    while (field != end && end[-1] == ' ') {
+        end--;
+    }
     at = field + (field != end && (*field == '-' || *field == '+'));
     for (char *c = at; c != end; c++) {
         if (*c >= '0' && *c <= '9') {
@@ -307,9 +322,125 @@ size_t cairn_mend_decimal(char *field, size_t bytes)
     return (size_t)(to - begin);
 }
 
-static void mend_number(cairn_recoder *r)
+/* Bytes of the separator of thousands at `at`; 0: there is none. */
+static size_t separator_bytes(const char *at, const char *end, char separator)
 {
-    r->made.bytes = r->field + cairn_mend_decimal(r->made.data + r->field, r->made.bytes - r->field);
+    static const char *const spaces[] = {"\u00a0", "\u202f", "\u2009"};
+    size_t left = (size_t)(end - at);
+
+    for (size_t i = 0; separator == ' ' && i < sizeof spaces / sizeof spaces[0]; i++) {
+        if (left >= strlen(spaces[i]) && memcmp(at, spaces[i], strlen(spaces[i])) == 0) {
+            return strlen(spaces[i]);
+        }
+    }
+    if (separator == '\'' && left >= 3 && memcmp(at, "\u2019", 3) == 0) {
+        return 3;
+    }
+    return left > 0 && *at == separator;
+}
+
+static size_t count_digits(const char *at, const char *end)
+{
+    size_t count = 0;
+
+    while (at + count != end && at[count] >= '0' && at[count] <= '9') {
+        count++;
+    }
+    return count;
+}
+
+/* The value of a field: without spaces around it, and without its quotes. */
+static cairn_field value_of(const char *field, size_t bytes)
+{
+    bool quoted = bytes >= 2 && field[0] == '"' && field[bytes - 1] == '"';
+
+    return cairn_field_trim((cairn_field){field + quoted, bytes - 2 * (size_t)quoted});
+}
+
+/* 1,234,567.5 becomes 1234567.5, and so does 12,34,567.5. Returns how many bytes are left. */
+static size_t drop_thousands(char *field, size_t bytes, char separator, char decimal)
+{
+    const cairn_field value = value_of(field, bytes);
+    const char *end = value.text + value.bytes;
+    const char *at = value.text + (value.bytes > 0 && (*value.text == '-' || *value.text == '+'));
+    size_t digits = count_digits(at, end);
+    size_t used = (size_t)(at - field) + digits;
+    char plain[NUMBER_BYTES];
+
+    if (digits == 0 || digits > 3 || *at == '0') {
+        return bytes;
+    }
+    memcpy(plain, field, used);
+    at += digits;
+    for (size_t gap; (gap = separator_bytes(at, end, separator)) > 0; at += gap + digits) {
+        digits = count_digits(at + gap, end);
+        if (digits != 2 && digits != 3) {
+            return bytes;
+        }
+        memcpy(plain + used, at + gap, digits);
+        used += digits;
+    }
+    if (digits != 3 || (at != end && (*at != decimal || at + 1 + count_digits(at + 1, end) != end))) {
+        return bytes;
+    }
+    memmove(field + used, at, (size_t)(field + bytes - at));
+    memcpy(field, plain, used);
+    return used + (size_t)(field + bytes - at);
+}
+
+/* -999 stands for -999.0 as well. */
+static bool is_listed(const char *list, cairn_field value)
+{
+    const cairn_number number = cairn_number_parse(value.text, value.bytes);
+
+    for (size_t bytes; *list != '\0'; list += bytes + (list[bytes] == ',')) {
+        bytes = strcspn(list, ",");
+        cairn_field word = cairn_field_trim((cairn_field){list, bytes});
+        cairn_number listed = number.kind == CAIRN_NUMBER_NONE ? number : cairn_number_parse(word.text, word.bytes);
+
+        if (listed.kind != CAIRN_NUMBER_NONE
+                ? cairn_number_compare(listed, number) == 0
+                : word.bytes == value.bytes && memcmp(word.text, value.text, word.bytes) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool is_edited(const cairn_recoder *r)
+{
+    return r->line >= r->edits_from;
+}
+
+static bool is_at_line(const cairn_recoder *r)
+{
+    return r->passed + r->made.bytes == r->line;
+}
+
+/* Fields may change when their end is known. */
+static bool changes_fields(const cairn_recoder *r)
+{
+    return r->form.comma || r->edits.thousands != 0 || r->edits.missing != NULL;
+}
+
+static void change_field(cairn_recoder *r)
+{
+    char *field = r->made.data + r->field;
+    size_t bytes = r->made.bytes - r->field;
+
+    if (!changes_fields(r) || r->is_cut || bytes > NUMBER_BYTES) {
+        return;
+    }
+    if (r->edits.thousands != 0 && is_edited(r)) {
+        bytes = drop_thousands(field, bytes, r->edits.thousands, r->form.comma ? ',' : '.');
+    }
+    if (r->form.comma) {
+        bytes = cairn_mend_decimal(field, bytes);
+    }
+    if (r->edits.missing != NULL && is_edited(r) && is_listed(r->edits.missing, value_of(field, bytes))) {
+        bytes = 0;
+    }
+    r->made.bytes = r->field + bytes;
 }
 
 /* What ends a field, and perhaps the row. */
@@ -318,10 +449,9 @@ static void end_field(cairn_recoder *r, char c)
     if (r->state == WRAPPED) {
         put(r, '"');
     }
-    if (r->form.comma && !r->is_cut) {
-        mend_number(r);
-    }
+    change_field(r);
     put(r, c);
+    r->line = c == '\n' ? r->passed + r->made.bytes : r->line;
     r->field = r->made.bytes;
     r->is_cut = false;
     r->state = AT_FIELD;
@@ -381,7 +511,7 @@ static void take_returns(cairn_recoder *r, char next)
 
 static bool may_be_around_quotes(const cairn_recoder *r)
 {
-    return r->form.quotes == CAIRN_QUOTES_SPACED && (r->state == AT_FIELD || r->state == CLOSED);
+    return r->form.quotes == CAIRN_QUOTES_SPACED && !r->form.aligned && (r->state == AT_FIELD || r->state == CLOSED);
 }
 
 /* They are text, unless a quote comes next, or the field ends behind one. */
@@ -396,12 +526,51 @@ static void take_blanks(cairn_recoder *r, char next)
     }
 }
 
+/* Returns true if the byte belongs to a comment line, or to its end. */
+static bool skip_comment(cairn_recoder *r, char c)
+{
+    bool belongs = r->comment == IN_COMMENT || c == '\r' || c == '\n';
+
+    if (c == '\n' || !belongs) {
+        r->comment = NO_COMMENT;
+    } else if (c == '\r' && r->form.lines == CAIRN_LINES_RETURNS) {
+        r->comment = COMMENT_ENDED;
+    }
+    return belongs;
+}
+
+/* A byte outside of quotes, but no carriage return. */
+static void take_unquoted(cairn_recoder *r, char c)
+{
+    if (r->form.aligned && (c == ' ' || c == '\t')) {
+        r->gap = !is_at_line(r);
+        return;
+    }
+    if (r->gap && c != '\n') {
+        end_field(r, r->delimiter);
+    }
+    r->gap = false;
+    if (c == r->edits.comment && c != '\0' && is_at_line(r) && is_edited(r)) {
+        r->comment = IN_COMMENT;
+    } else if (c == '\n' || c == r->delimiter) {
+        end_field(r, c);
+    } else if (r->mark < 3 && r->passed + r->made.bytes == r->mark && c == "\xef\xbb\xbf"[r->mark]) {
+        take_plain(r, c);
+        r->line = ++r->mark == 3 ? 3 : 0; /* the first line begins behind a byte order mark */
+    } else {
+        take_plain(r, c);
+    }
+}
+
 /* text to made. For each byte there is room for three. */
 static void take_text(cairn_recoder *r, bool last)
 {
     for (size_t i = 0; i < r->text.bytes; i++) {
         char c = r->text.data[i];
 
+        if (r->comment != NO_COMMENT && skip_comment(r, c)) {
+            continue;
+        }
         if (c == ' ' && r->returns == 0 && may_be_around_quotes(r)) {
             r->blanks++;
             continue;
@@ -413,15 +582,12 @@ static void take_text(cairn_recoder *r, bool last)
             take_quoted(r, c);
         } else if (c == '\r') {
             r->returns++;
+            r->gap = false;
         } else {
             if (r->returns > 0) {
                 take_returns(r, c);
             }
-            if (c == '\n' || c == r->delimiter) {
-                end_field(r, c);
-            } else {
-                take_plain(r, c);
-            }
+            take_unquoted(r, c);
         }
     }
     r->text.bytes = 0;
@@ -438,9 +604,7 @@ static void take_text(cairn_recoder *r, bool last)
         if (r->state == WRAPPED) {
             put(r, '"');
         }
-        if (r->form.comma && !r->is_cut) {
-            mend_number(r);
-        }
+        change_field(r);
     }
 }
 
@@ -488,12 +652,20 @@ void cairn_recoder_close(cairn_recoder *r)
     free(r);
 }
 
+void cairn_recoder_edit(cairn_recoder *r, cairn_edits edits, uint64_t from)
+{
+    r->edits = edits;
+    r->edits.missing = edits.missing == NULL || edits.missing[0] == '\0' ? NULL : edits.missing;
+    r->edits_from = from;
+}
+
 cairn_status cairn_recoder_put(cairn_recoder *r, const char *data, size_t bytes, bool last, const char *path,
                                const char **made, size_t *made_bytes, cairn_error *error)
 {
     cairn_status status;
 
     drop(&r->made, r->given);
+    r->passed += r->given;
     r->field -= r->given < r->field ? r->given : r->field;
     r->given = 0;
     status = take_characters(r, data, bytes, last, path, error);
@@ -505,7 +677,7 @@ cairn_status cairn_recoder_put(cairn_recoder *r, const char *data, size_t bytes,
     }
     take_text(r, last);
     /* A field that may become a number stays until its end is known. */
-    bool waits = r->form.comma && !last && r->made.bytes - r->field <= NUMBER_BYTES;
+    bool waits = changes_fields(r) && !last && r->made.bytes - r->field <= NUMBER_BYTES;
     *made = r->made.data;
     *made_bytes = r->given = waits ? r->field : r->made.bytes;
     r->is_cut = r->is_cut || r->given > r->field;

@@ -38,17 +38,26 @@ typedef enum cairn_line_ends {
 /* How a text is written. All zeros: as csv.h reads it, and nothing is to be done. */
 typedef struct cairn_form {
     uint8_t charset, quotes, lines;
-    bool comma; /* decimals are written with a comma, and thousands with dots */
+    bool comma;   /* decimals are written with a comma, and thousands with dots */
+    bool aligned; /* any run of spaces and tabs parts fields; those at the ends of a line part none */
+    bool edited;  /* cairn_edits apply */
 } cairn_form;
 
 static inline bool cairn_form_is_plain(cairn_form form)
 {
     return form.charset == CAIRN_CHARSET_KEPT && form.quotes == CAIRN_QUOTES_RFC && form.lines == CAIRN_LINES_FEED &&
-           !form.comma;
+           !form.comma && !form.aligned && !form.edited;
 }
-/* In one byte. unpack: false: it is no form. */
+/* In one byte, without `aligned` and `edited`. unpack: false: it is no form. */
 uint8_t cairn_form_pack(cairn_form form);
 bool cairn_form_unpack(uint8_t byte, cairn_form *form);
+
+/* What options take out of rows. */
+typedef struct cairn_edits {
+    char comment;        /* lines that begin with it are left out; 0: none are */
+    char thousands;      /* it is dropped between groups of digits; a space stands for no-break ones too */
+    const char *missing; /* fields that become empty, comma between; NULL or "": none */
+} cairn_edits;
 
 typedef struct cairn_recoder cairn_recoder;
 
@@ -57,6 +66,10 @@ typedef struct cairn_recoder cairn_recoder;
 CAIRN_MUST_CHECK cairn_status cairn_recoder_open(cairn_recoder **out, cairn_form form, const char *encoding,
                                                  char delimiter, cairn_error *error);
 void cairn_recoder_close(cairn_recoder *recoder); /* NULL-safe */
+/* Before the first bytes. Lines from byte `from` of the recoded text on are edited, so that the
+ * header stays as it is. edits.missing is borrowed. */
+void cairn_recoder_edit(cairn_recoder *recoder, cairn_edits edits, uint64_t from);
+
 /* The next bytes; last: there are no more. *made gets what is ready, which is valid until the next
  * call. CAIRN_E_INVALID: they are not of that encoding; CAIRN_E_NOMEM. path is for the message. */
 CAIRN_MUST_CHECK cairn_status cairn_recoder_put(cairn_recoder *recoder, const char *data, size_t bytes, bool last,

@@ -460,3 +460,13 @@ cairn_status cairn_shard_check(const char *path, const cairn_part_seal *expected
     cairn_quiet_end(quiet);
     return status;
 }
+
+cairn_status cairn_shard_check_version(int fd, const char *path, cairn_error *error)
+{
+    cairn_error why = {CAIRN_OK, ""};
+    cairn_part_seal seal;
+
+    return cairn_seal_read(fd, path, CAIRN_SEALED_SHARD, &seal, &why) == CAIRN_E_VERSION
+               ? cairn_fail(error, CAIRN_E_VERSION, "%s", why.text)
+               : CAIRN_OK;
+}

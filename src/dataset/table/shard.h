@@ -88,4 +88,7 @@ CAIRN_MUST_CHECK cairn_status cairn_shard_end(cairn_shard_writer *writer, cairn_
 CAIRN_MUST_CHECK cairn_status cairn_shard_check(const char *path, const cairn_part_seal *expected, uint64_t *rows,
                                                 cairn_error *error);
 
+/* CAIRN_E_VERSION if the open file is a shard of a newer format; CAIRN_OK for any other file. */
+CAIRN_MUST_CHECK cairn_status cairn_shard_check_version(int fd, const char *path, cairn_error *error);
+
 #endif

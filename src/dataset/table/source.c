@@ -29,6 +29,9 @@ cairn_status cairn_source_open(cairn_source **out, const cairn_source_what *what
     if (status == CAIRN_OK && !cairn_form_is_plain(what->form)) {
         status = cairn_recoder_open(&s->recoder, what->form, what->encoding, what->delimiter, error);
     }
+    if (status == CAIRN_OK && what->form.edited) {
+        cairn_recoder_edit(s->recoder, what->edits, what->data_start);
+    }
     if (status != CAIRN_OK) {
         cairn_source_close(s);
         return status == CAIRN_E_NOMEM ? cairn_fail(error, status, "no memory to read a file") : status;

@@ -10,12 +10,14 @@
  *   compressed.c       gzip, zstd and HDF5 files as streams of text
  *   source.c           both, one after the other
  *   hdf5_groups.c      what is a table in an HDF5 file
- *   hdf5_columns.c     what its columns are
+ *   hdf5_grid.c        datasets of several dimensions as tables
+ *   hdf5_columns.c      what its columns are
  *   hdf5_type.c        its types; hdf5_conventions.c: attributes of netCDF, MATLAB and pandas
  *   hdf5_text.c        its rows as text; hdf5_print.c: one value; hdf5_long.c: long texts
  *   hdf5_check.c       whether rows of a shard are as they were written
  *   shard.c            a table's rows as HDF5 columns, written
  *   catalogue.c        which shards a table has
+ *   kinds.c            what a column holds; timestamp.c: dates and times
  *   foreign.c          files that are no text; date.c, amount.c: texts whose order is not by value
  *   note.c             something odd in the input: how often, and where first
  *   text_rows.h        the options that say how text is written */
@@ -33,6 +35,8 @@ typedef struct cairn_source_what {
     cairn_form form;
     const char *encoding;       /* of a form that names it */
     char delimiter;             /* for the form */
+    cairn_edits edits;          /* if the form is edited: */
+    uint64_t data_start;        /* from this byte of the text on */
     cairn_compressed_part part; /* for HDF5 */
 } cairn_source_what;
 
