@@ -96,7 +96,7 @@ void threads_background_leave(void)
 
 unsigned threads_step_out(void)
 {
-    const unsigned held = depth;
+    const unsigned held = depth > 0 && is_background ? 0 : depth; /* as in threads_rest */
 
     if (held > 0) {
         depth = 0;
