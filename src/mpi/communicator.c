@@ -337,18 +337,6 @@ int communicator_create(const char *call, communicator *parent, int size, const 
     return code;
 }
 
-MPI_Comm communicator_make(communicator *parent, int size, const uint32_t *members, bool attributes)
-{
-    MPI_Comm made;
-    const int code = communicator_create("making a window", parent, size, members, &made);
-
-    (void)attributes;
-    if (code != MPI_SUCCESS) {
-        fault_end(code, "making a window");
-    }
-    return made;
-}
-
 communicator *communicator_numbered_later(const communicator *c, schedule *s)
 {
     MPI_Comm own = make_handle(c);

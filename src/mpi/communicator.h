@@ -17,8 +17,6 @@ int communicator_create(const char *call, communicator *parent, int size, const 
  * at least. */
 int communicator_create_inter(const char *call, communicator *among, const communicator *parent, const side *mine,
                               const side *theirs, MPI_Comm *out);
-/* For a window: a failure ends the program. */
-MPI_Comm communicator_make(communicator *parent, int size, const uint32_t *members, bool attributes);
 /* A duplicate, without a wait: `s` gives all the same number for it. */
 communicator *communicator_numbered_later(const communicator *c, schedule *s);
 
@@ -31,8 +29,6 @@ void communicator_forget(communicator *among);
 void fault_begin(void);
 /* A communicator of Open MPI's with this process alone, on which errors are returned. */
 MPI_Comm fault_quiet(void);
-/* A reference to MPI_ERRORS_ARE_FATAL that the program may free. */
-MPI_Errhandler fault_predefined(void);
 void fault_inherit(MPI_Comm parent, MPI_Comm child);
 /* Calls the error handler of a file, or of MPI_FILE_NULL, and returns the code. */
 int fault_on_file(MPI_File file, int code, const char *call);

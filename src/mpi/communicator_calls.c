@@ -11,6 +11,9 @@ int MPI_Comm_rank(MPI_Comm handle, int *rank)
     if (c == NULL) {
         return MPI_ERR_COMM;
     }
+    if (rank == NULL) {
+        return communicator_error(c, MPI_ERR_ARG, __func__);
+    }
     *rank = c->rank;
     return MPI_SUCCESS;
 }
@@ -22,6 +25,9 @@ int MPI_Comm_size(MPI_Comm handle, int *size)
 
     if (c == NULL) {
         return MPI_ERR_COMM;
+    }
+    if (size == NULL) {
+        return communicator_error(c, MPI_ERR_ARG, __func__);
     }
     *size = c->size;
     return MPI_SUCCESS;
@@ -62,6 +68,9 @@ int MPI_Comm_compare(MPI_Comm a, MPI_Comm b, int *result)
 
     if (x == NULL || y == NULL) {
         return MPI_ERR_COMM;
+    }
+    if (result == NULL) {
+        return communicator_error(x, MPI_ERR_ARG, __func__);
     }
     *result = x == y ? MPI_IDENT : (x->local == NULL) != (y->local == NULL) ? MPI_UNEQUAL : compare(x, y);
     if (x != y && x->local != NULL && y->local != NULL) {

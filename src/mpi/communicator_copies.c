@@ -56,6 +56,9 @@ int MPI_Comm_dup(MPI_Comm handle, MPI_Comm *out)
     if (c == NULL) {
         return MPI_ERR_COMM;
     }
+    if (out == NULL) {
+        return communicator_error(c, MPI_ERR_ARG, __func__);
+    }
     if (c->local == NULL) {
         code = communicator_create(call, c, c->size, c->members, out);
     } else {
@@ -84,6 +87,9 @@ int MPI_Comm_idup(MPI_Comm handle, MPI_Comm *out, MPI_Request *done)
 
     if (c == NULL) {
         return MPI_ERR_COMM;
+    }
+    if (out == NULL || done == NULL) {
+        return communicator_error(c, MPI_ERR_ARG, __func__);
     }
     s = schedule_new(c);
     made = communicator_numbered_later(c, s);
@@ -147,6 +153,9 @@ int MPI_Comm_split(MPI_Comm handle, int color, int key, MPI_Comm *out)
 
     if (c == NULL) {
         return MPI_ERR_COMM;
+    }
+    if (out == NULL) {
+        return communicator_error(c, MPI_ERR_ARG, __func__);
     }
     if (color < 0 && color != MPI_UNDEFINED) {
         return communicator_error(c, MPI_ERR_ARG, "MPI_Comm_split");

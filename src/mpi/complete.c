@@ -20,7 +20,6 @@ static void set_empty(MPI_Status *status)
     if (status != MPI_STATUS_IGNORE) {
         status->MPI_SOURCE = MPI_ANY_SOURCE;
         status->MPI_TAG = MPI_ANY_TAG;
-        status->MPI_ERROR = MPI_SUCCESS;
         status->_ucount = 0;
         status->_cancelled = 0;
     }

@@ -46,7 +46,6 @@ _Noreturn static void end_in_handler(int code, va_list more)
     fault_end(code, call == NULL ? "MPI" : call);
 }
 
-// NOLINTBEGIN(readability-non-const-parameter): MPI prescribes the types of handlers
 static void handle_comm(MPI_Comm *comm, int *code, ...)
 {
     va_list more;
@@ -64,8 +63,6 @@ static void handle_file(MPI_File *file, int *code, ...)
     va_start(more, code);
     end_in_handler(*code, more);
 }
-
-// NOLINTEND(readability-non-const-parameter)
 
 void fault_begin(void)
 {
@@ -108,17 +105,12 @@ static MPI_Errhandler reference_to(MPI_Errhandler handler)
     return handler;
 }
 
-MPI_Errhandler fault_predefined(void)
-{
-    return reference_to(MPI_ERRORS_ARE_FATAL);
-}
-
 /* Exchanges a reference to a handler of this file for what the program has set. */
 static void show_to_program(MPI_Errhandler *handler)
 {
     if (*handler == comm_fatal || *handler == file_fatal) {
         (void)PMPI_Errhandler_free(handler);
-        *handler = fault_predefined();
+        *handler = reference_to(MPI_ERRORS_ARE_FATAL);
     }
 }
 

@@ -138,6 +138,9 @@ int MPI_Graph_create(MPI_Comm comm, int nodes, const int *index, const int *edge
     if (c == NULL) {
         return MPI_ERR_COMM;
     }
+    if (out == NULL) {
+        return communicator_error(c, MPI_ERR_ARG, __func__);
+    }
     if (nodes < 0 || nodes > c->size || (nodes > 0 && !is_graph(nodes, index, edges))) {
         return communicator_error(c, MPI_ERR_ARG, "MPI_Graph_create");
     }

@@ -121,6 +121,9 @@ int MPI_Cart_create(MPI_Comm comm, int count, const int *sizes, const int *perio
     if (c == NULL) {
         return MPI_ERR_COMM;
     }
+    if (out == NULL) {
+        return communicator_error(c, MPI_ERR_ARG, __func__);
+    }
     total = processes_of(c, count, sizes);
     if (total < 0) {
         return communicator_error(c, MPI_ERR_DIMS, "MPI_Cart_create");

@@ -7,21 +7,30 @@
 
 /* What an MPI_Group points to. */
 typedef struct group {
+    uint32_t magic;
     int size;
     uint32_t members[];
 } group;
 
-static const group empty = {.size = 0};
+#define GROUP_MAGIC 0x67727570U
+
+static const group empty = {.magic = GROUP_MAGIC};
 
 static const group *of(MPI_Group handle)
 {
     return handle == MPI_GROUP_EMPTY ? &empty : (const group *)(const void *)handle;
 }
 
+static bool is_group(MPI_Group handle)
+{
+    return handle != NULL && handle != MPI_GROUP_NULL && of(handle)->magic == GROUP_MAGIC;
+}
+
 static group *room(int size)
 {
     group *g = back_memory(sizeof *g + (size_t)size * sizeof *g->members);
 
+    g->magic = GROUP_MAGIC;
     g->size = 0;
     return g;
 }
@@ -50,6 +59,15 @@ static int wrong(const char *call, int code)
     return communicator_error(communicator_of(MPI_COMM_WORLD, call), code, call);
 }
 
+/* Checks the groups of a call, which may be the same one, and the pointer for its result. */
+static int check(const char *call, MPI_Group first, MPI_Group second, const void *result)
+{
+    if (!is_group(first) || !is_group(second)) {
+        return wrong(call, MPI_ERR_GROUP);
+    }
+    return result == NULL ? wrong(call, MPI_ERR_ARG) : MPI_SUCCESS;
+}
+
 static MPI_Group group_of(int size, const uint32_t *members)
 {
     group *g = room(size);
@@ -67,6 +85,9 @@ int MPI_Comm_group(MPI_Comm handle, MPI_Group *out)
     if (c == NULL) {
         return MPI_ERR_COMM;
     }
+    if (out == NULL) {
+        return communicator_error(c, MPI_ERR_ARG, __func__);
+    }
     *out = group_of(c->size, c->local != NULL ? c->local->members : c->members);
     return MPI_SUCCESS;
 }
@@ -79,6 +100,9 @@ int MPI_Comm_remote_group(MPI_Comm handle, MPI_Group *out)
     if (c == NULL) {
         return MPI_ERR_COMM;
     }
+    if (out == NULL) {
+        return communicator_error(c, MPI_ERR_ARG, __func__);
+    }
     if (c->local == NULL) {
         return communicator_error(c, MPI_ERR_COMM, "MPI_Comm_remote_group");
     }
@@ -90,6 +114,9 @@ int MPI_Group_free(MPI_Group *handle)
 {
     ENTER;
 
+    if (handle == NULL || (*handle != MPI_GROUP_NULL && !is_group(*handle))) {
+        return wrong(__func__, MPI_ERR_GROUP);
+    }
     if (*handle != MPI_GROUP_EMPTY && *handle != MPI_GROUP_NULL) {
         free((void *)*handle);
     }
@@ -100,9 +127,10 @@ int MPI_Group_free(MPI_Group *handle)
 int MPI_Group_size(MPI_Group handle, int *size)
 {
     ENTER;
+    const int code = check(__func__, handle, handle, size);
 
-    if (handle == MPI_GROUP_NULL) {
-        return wrong("MPI_Group_size", MPI_ERR_GROUP);
+    if (code != MPI_SUCCESS) {
+        return code;
     }
     *size = of(handle)->size;
     return MPI_SUCCESS;
@@ -111,9 +139,10 @@ int MPI_Group_size(MPI_Group handle, int *size)
 int MPI_Group_rank(MPI_Group handle, int *rank)
 {
     ENTER;
+    const int code = check(__func__, handle, handle, rank);
 
-    if (handle == MPI_GROUP_NULL) {
-        return wrong("MPI_Group_rank", MPI_ERR_GROUP);
+    if (code != MPI_SUCCESS) {
+        return code;
     }
     *rank = rank_in(of(handle), back_id());
     return MPI_SUCCESS;
@@ -122,9 +151,13 @@ int MPI_Group_rank(MPI_Group handle, int *rank)
 int MPI_Group_translate_ranks(MPI_Group from, int count, const int *ranks, MPI_Group to, int *out)
 {
     ENTER;
+    const int code = check(__func__, from, to, count == 0 ? &count : out);
 
-    if (from == MPI_GROUP_NULL || to == MPI_GROUP_NULL) {
-        return wrong("MPI_Group_translate_ranks", MPI_ERR_GROUP);
+    if (code != MPI_SUCCESS) {
+        return code;
+    }
+    if (count < 0 || (count > 0 && ranks == NULL)) {
+        return wrong(__func__, MPI_ERR_ARG);
     }
     for (int i = 0; i < count; i++) {
         if (ranks[i] != MPI_PROC_NULL && (ranks[i] < 0 || ranks[i] >= of(from)->size)) {
@@ -140,9 +173,10 @@ int MPI_Group_compare(MPI_Group a, MPI_Group b, int *result)
     ENTER;
     const group *x = of(a);
     const group *y = of(b);
+    const int code = check(__func__, a, b, result);
 
-    if (a == MPI_GROUP_NULL || b == MPI_GROUP_NULL) {
-        return wrong("MPI_Group_compare", MPI_ERR_GROUP);
+    if (code != MPI_SUCCESS) {
+        return code;
     }
     *result = x->size == y->size ? MPI_IDENT : MPI_UNEQUAL;
     for (int i = 0; i < x->size && *result != MPI_UNEQUAL; i++) {
@@ -161,9 +195,13 @@ int MPI_Group_incl(MPI_Group from, int count, const int *ranks, MPI_Group *out)
 {
     ENTER;
     group *g;
+    const int code = check(__func__, from, from, out);
 
-    if (from == MPI_GROUP_NULL) {
-        return wrong("MPI_Group_incl", MPI_ERR_GROUP);
+    if (code != MPI_SUCCESS) {
+        return code;
+    }
+    if (count < 0 || (count > 0 && ranks == NULL)) {
+        return wrong(__func__, MPI_ERR_ARG);
     }
     g = room(count);
     for (int i = 0; i < count; i++) {
@@ -194,10 +232,13 @@ int MPI_Group_excl(MPI_Group from, int count, const int *ranks, MPI_Group *out)
 {
     ENTER;
     bool *marked;
-    int code = MPI_SUCCESS;
+    int code = check(__func__, from, from, out);
 
-    if (from == MPI_GROUP_NULL) {
-        return wrong("MPI_Group_excl", MPI_ERR_GROUP);
+    if (code != MPI_SUCCESS) {
+        return code;
+    }
+    if (count < 0 || (count > 0 && ranks == NULL)) {
+        return wrong(__func__, MPI_ERR_ARG);
     }
     marked = calloc((size_t)of(from)->size + 1, sizeof *marked);
     for (int i = 0; i < count && marked != NULL && code == MPI_SUCCESS; i++) {
@@ -242,11 +283,11 @@ int MPI_Group_range_incl(MPI_Group from, int count, int ranges[][3], MPI_Group *
 {
     ENTER;
     int total;
-    int *ranks = from == MPI_GROUP_NULL ? NULL : ranks_of(count, ranges, of(from)->size, &total);
+    int *ranks = !is_group(from) ? NULL : ranks_of(count, ranges, of(from)->size, &total);
     int code;
 
     if (ranks == NULL) {
-        return wrong("MPI_Group_range_incl", from == MPI_GROUP_NULL ? MPI_ERR_GROUP : MPI_ERR_RANK);
+        return wrong("MPI_Group_range_incl", !is_group(from) ? MPI_ERR_GROUP : MPI_ERR_RANK);
     }
     code = MPI_Group_incl(from, total, ranks, out);
     free(ranks);
@@ -257,11 +298,11 @@ int MPI_Group_range_excl(MPI_Group from, int count, int ranges[][3], MPI_Group *
 {
     ENTER;
     int total;
-    int *ranks = from == MPI_GROUP_NULL ? NULL : ranks_of(count, ranges, of(from)->size, &total);
+    int *ranks = !is_group(from) ? NULL : ranks_of(count, ranges, of(from)->size, &total);
     int code;
 
     if (ranks == NULL) {
-        return wrong("MPI_Group_range_excl", from == MPI_GROUP_NULL ? MPI_ERR_GROUP : MPI_ERR_RANK);
+        return wrong("MPI_Group_range_excl", !is_group(from) ? MPI_ERR_GROUP : MPI_ERR_RANK);
     }
     code = MPI_Group_excl(from, total, ranks, out);
     free(ranks);
@@ -291,9 +332,10 @@ static MPI_Group combine(const group *a, const group *b, bool shared, bool own, 
 int MPI_Group_union(MPI_Group a, MPI_Group b, MPI_Group *out)
 {
     ENTER;
+    const int code = check(__func__, a, b, out);
 
-    if (a == MPI_GROUP_NULL || b == MPI_GROUP_NULL) {
-        return wrong("MPI_Group_union", MPI_ERR_GROUP);
+    if (code != MPI_SUCCESS) {
+        return code;
     }
     *out = combine(of(a), of(b), true, true, true);
     return MPI_SUCCESS;
@@ -302,9 +344,10 @@ int MPI_Group_union(MPI_Group a, MPI_Group b, MPI_Group *out)
 int MPI_Group_intersection(MPI_Group a, MPI_Group b, MPI_Group *out)
 {
     ENTER;
+    const int code = check(__func__, a, b, out);
 
-    if (a == MPI_GROUP_NULL || b == MPI_GROUP_NULL) {
-        return wrong("MPI_Group_intersection", MPI_ERR_GROUP);
+    if (code != MPI_SUCCESS) {
+        return code;
     }
     *out = combine(of(a), of(b), true, false, false);
     return MPI_SUCCESS;
@@ -313,9 +356,10 @@ int MPI_Group_intersection(MPI_Group a, MPI_Group b, MPI_Group *out)
 int MPI_Group_difference(MPI_Group a, MPI_Group b, MPI_Group *out)
 {
     ENTER;
+    const int code = check(__func__, a, b, out);
 
-    if (a == MPI_GROUP_NULL || b == MPI_GROUP_NULL) {
-        return wrong("MPI_Group_difference", MPI_ERR_GROUP);
+    if (code != MPI_SUCCESS) {
+        return code;
     }
     *out = combine(of(a), of(b), false, true, false);
     return MPI_SUCCESS;
@@ -326,12 +370,12 @@ static bool is_part(MPI_Group members, const communicator *c)
 {
     const group *g = of(members);
 
-    for (int i = 0; members != MPI_GROUP_NULL && i < g->size; i++) {
+    for (int i = 0; is_group(members) && i < g->size; i++) {
         if (c->ranks[g->members[i]] == MPI_UNDEFINED) {
             return false;
         }
     }
-    return members != MPI_GROUP_NULL;
+    return is_group(members);
 }
 
 int MPI_Comm_create(MPI_Comm handle, MPI_Group members, MPI_Comm *out)
@@ -343,6 +387,9 @@ int MPI_Comm_create(MPI_Comm handle, MPI_Group members, MPI_Comm *out)
 
     if (c == NULL) {
         return MPI_ERR_COMM;
+    }
+    if (out == NULL) {
+        return communicator_error(c, MPI_ERR_ARG, __func__);
     }
     if (!is_part(members, c->local != NULL ? c->local : c)) {
         return communicator_error(c, MPI_ERR_GROUP, "MPI_Comm_create");
@@ -365,6 +412,9 @@ int MPI_Comm_create_group(MPI_Comm handle, MPI_Group members, int tag, MPI_Comm 
 
     if (c == NULL) {
         return MPI_ERR_COMM;
+    }
+    if (out == NULL) {
+        return communicator_error(c, MPI_ERR_ARG, __func__);
     }
     if (c->local != NULL || !is_part(members, c)) {
         return communicator_error(c, c->local != NULL ? MPI_ERR_COMM : MPI_ERR_GROUP, "MPI_Comm_create_group");

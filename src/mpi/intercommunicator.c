@@ -70,6 +70,9 @@ int MPI_Intercomm_create(MPI_Comm local, int leader, MPI_Comm peers, int remote_
     if (c == NULL) {
         return MPI_ERR_COMM;
     }
+    if (out == NULL) {
+        return communicator_error(c, MPI_ERR_ARG, __func__);
+    }
     if (leader < 0 || leader >= c->size) {
         return communicator_error(c, MPI_ERR_RANK, call);
     }
@@ -134,6 +137,9 @@ int MPI_Intercomm_merge(MPI_Comm handle, int high, MPI_Comm *out)
     if (c == NULL) {
         return code;
     }
+    if (out == NULL) {
+        return communicator_error(c, MPI_ERR_ARG, __func__);
+    }
     all = inter_both(c, &first);
     told = back_memory((size_t)all->size * sizeof *told);
     members = back_memory((size_t)all->size * sizeof *members);
@@ -161,6 +167,9 @@ int MPI_Comm_test_inter(MPI_Comm handle, int *flag)
     if (c == NULL) {
         return MPI_ERR_COMM;
     }
+    if (flag == NULL) {
+        return communicator_error(c, MPI_ERR_ARG, __func__);
+    }
     *flag = c->local != NULL;
     return MPI_SUCCESS;
 }
@@ -171,6 +180,9 @@ int MPI_Comm_remote_size(MPI_Comm handle, int *size)
     int code;
     const communicator *c = check("MPI_Comm_remote_size", handle, &code);
 
+    if (c != NULL && size == NULL) {
+        return communicator_error(c, MPI_ERR_ARG, __func__);
+    }
     if (c != NULL) {
         *size = c->peers;
     }

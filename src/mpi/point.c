@@ -254,7 +254,7 @@ int MPI_Start(MPI_Request *handle)
 {
     ENTER;
 
-    if (*handle == MPI_REQUEST_NULL) {
+    if (*handle == MPI_REQUEST_NULL || !((const request *)(void *)*handle)->persistent) {
         return communicator_error(communicator_of(MPI_COMM_WORLD, "MPI_Start"), MPI_ERR_REQUEST, "MPI_Start");
     }
     request_start((request *)(void *)*handle);

@@ -8,7 +8,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-// NOLINTBEGIN(clang-analyzer-optin.mpi.MPI-Checker): it does not know MPI_Waitany
 /* The first request is for rank 1, which sends only when rank 2's message is here. */
 static int receive_from_second(const char *how)
 {
@@ -26,8 +25,6 @@ static int receive_from_second(const char *how)
     MPI_Wait(&requests[0], MPI_STATUS_IGNORE);
     return last;
 }
-
-// NOLINTEND(clang-analyzer-optin.mpi.MPI-Checker)
 
 static void pass_safe_point(cairn_process *process, uint64_t step)
 {

@@ -49,7 +49,6 @@ static struct {
     MPI_File file;
 } handled;
 
-// NOLINTBEGIN(readability-non-const-parameter): MPI prescribes the types of callbacks
 static void note_comm_error(MPI_Comm *comm, int *code, ...)
 {
     handled.calls++;
@@ -63,8 +62,6 @@ static void note_file_error(MPI_File *file, int *code, ...)
     handled.code = *code;
     handled.file = *file;
 }
-
-// NOLINTEND(readability-non-const-parameter)
 
 static MPI_Comm noting_duplicate(void)
 {
@@ -115,7 +112,12 @@ static void errors_of_arguments(void)
     CHECK(MPI_Send(NULL, 1, MPI_INT, 0, 0, comm) == MPI_ERR_BUFFER);
     CHECK(MPI_Alltoallw(numbers, ones, places, types, numbers + RANKS, ones, places, types, comm) == MPI_ERR_TYPE);
     CHECK(MPI_Allgatherv(&rank, 1, MPI_INT, numbers, (int[]){-1, -1, -1}, places, MPI_INT, comm) == MPI_ERR_COUNT);
-    CHECK(handled.calls == 7 && handled.comm == comm);
+    CHECK(MPI_Comm_size(comm, NULL) == MPI_ERR_ARG && MPI_Comm_dup(comm, NULL) == MPI_ERR_ARG);
+    CHECK(handled.calls == 9 && handled.comm == comm);
+    MPI_Comm_set_errhandler(MPI_COMM_WORLD, MPI_ERRORS_RETURN);
+    CHECK(MPI_Group_size(MPI_GROUP_EMPTY, NULL) == MPI_ERR_ARG);
+    CHECK(MPI_Group_size((MPI_Group)(void *)comm, numbers) == MPI_ERR_GROUP);
+    MPI_Comm_set_errhandler(MPI_COMM_WORLD, MPI_ERRORS_ARE_FATAL);
     MPI_Type_free(&uncommitted);
     MPI_Comm_free(&comm);
 }
@@ -200,7 +202,7 @@ static void callbacks_communicate(int private_key)
 
         (void)(nonblocking ? MPI_Comm_idup(MPI_COMM_WORLD, &duplicate, &request)
                            : MPI_Comm_dup(MPI_COMM_WORLD, &duplicate));
-        MPI_Wait(&request, MPI_STATUS_IGNORE); // NOLINT(clang-analyzer-optin.mpi.MPI-Checker): of MPI_Comm_idup
+        MPI_Wait(&request, MPI_STATUS_IGNORE);
         MPI_Comm_get_attr(duplicate, private_key, (void *)&inner, &found);
         CHECK(found && copied_from == MPI_COMM_WORLD);
         check_contexts_differ(*inner, duplicate);
@@ -272,7 +274,6 @@ static void *complete_later(void *request)
     return NULL;
 }
 
-// NOLINTBEGIN(clang-analyzer-optin.mpi.MPI-Checker): it knows neither MPI_Waitsome nor generalized requests
 static void generalized_requests(bool has_threads)
 {
     int result = MPI_ERR_OTHER;
@@ -365,8 +366,6 @@ static void wait_among_many(void)
     }
     MPI_Waitall(REQUESTS, receives, MPI_STATUSES_IGNORE);
 }
-
-// NOLINTEND(clang-analyzer-optin.mpi.MPI-Checker)
 
 /* ---------------------------------------------------------------- resources */
 
