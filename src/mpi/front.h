@@ -51,6 +51,7 @@ typedef struct request {
     unsigned round; /* request_round when it began */
     bool synchronous;
     bool buffered; /* a send that flow control does not defer */
+    bool deferred; /* a send of the program that it has deferred: it may wait long for its receiver */
     bool cancelled;
     unsigned open; /* events that it waits for */
     communicator *on;

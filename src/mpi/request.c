@@ -167,6 +167,23 @@ static bool give_back(request *r, bool wait)
     return true;
 }
 
+/* The receiver of a deferred send may itself be waiting for a receive, a window or another thread of
+ * this process, so these are served meanwhile. */
+static bool complete_send(request *r, bool wait)
+{
+    while (r->deferred && (match_posted(message_core) > 0 || threads_many || windows_open())) {
+        if (give_back(r, false)) {
+            return true;
+        }
+        if (!wait) {
+            (void)message_look(back_id());
+            return false;
+        }
+        request_idle();
+    }
+    return give_back(r, wait);
+}
+
 bool request_complete(request *r, bool wait)
 {
     if (__builtin_expect(r->round != request_round, 0)) {
@@ -185,7 +202,7 @@ bool request_complete(request *r, bool wait)
     }
     while (r->open > 0) {
         if (r->sending != NULL) {
-            if (!give_back(r, wait)) {
+            if (!complete_send(r, wait)) {
                 return false;
             }
             continue;
