@@ -12,7 +12,7 @@
 
 /* Exports the static function `name` in place of Open MPI's Fortran function MPI_NAME, under the names
  * that mpif.h, `use mpi`, `use mpi_f08` and profilers call. */
-#define FORTRAN_ALIAS(name, symbol) extern __typeof__(name) symbol __attribute__((visibility("default"), alias(#name)))
+#define FORTRAN_ALIAS(name, symbol) extern __typeof__(name)(symbol) __attribute__((visibility("default"), alias(#name)))
 #define FORTRAN_EXPORT(name)                                                                                           \
     FORTRAN_ALIAS(name, mpi_##name##_);                                                                                \
     FORTRAN_ALIAS(name, mpi_##name##__);                                                                               \
