@@ -25,7 +25,7 @@ bool serve_data_look(serve_data *data);
 
 /* --- words.c --- */
 
-#define SERVE_WORDS_MAX 16
+#define SERVE_WORDS_MAX 24
 
 /* What a client asks for, as options of scan: "--where=delay > 60". They live as long as the request. */
 typedef struct serve_words {
@@ -33,7 +33,9 @@ typedef struct serve_words {
     unsigned count;
 } serve_words;
 
-extern const serve_parameter serve_words_known[]; /* the last one's name is NULL */
+/* Those of GET rows: `format`, then the options that are passed to scan. The last name is NULL. */
+extern const serve_parameter serve_rows_parameters[];
+#define SERVE_WORDS (&serve_rows_parameters[1])
 /* Out of the query; or out of an object. false: refused. */
 bool serve_words_of_query(serve_request *r, serve_words *words);
 bool serve_words_of_json(serve_request *r, const json_t *object, serve_words *words);

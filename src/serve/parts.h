@@ -209,7 +209,7 @@ struct serve_request {
     struct {
         const char *name;
         serve_text value;
-    } query[16];
+    } query[24];
     unsigned query_count;
     cairn_pack body;
     serve_reply reply;

@@ -18,7 +18,11 @@
 /* In which form the answer is, by the ending of its file. */
 static const struct form {
     const char *name, *type;
-} forms[] = {{"csv", SERVE_CSV}, {"json", "application/json"}, {"hdf5", "application/x-hdf5"}, {NULL, NULL}};
+} forms[] = {{"csv", SERVE_CSV},
+             {"json", "application/json"},
+             {"hdf5", "application/x-hdf5"},
+             {"spreadsheet", SERVE_CSV},
+             {NULL, NULL}};
 
 static const struct form *form_of(serve_request *r, const char *name)
 {
@@ -28,7 +32,7 @@ static const struct form *form_of(serve_request *r, const char *name)
         form++;
     }
     if (form->name == NULL) {
-        serve_refuse(r, "bad-request", NULL, "`format` is csv, json or hdf5");
+        serve_refuse(r, "bad-request", NULL, "`format` is csv, json, hdf5 or spreadsheet");
         return NULL;
     }
     return form;

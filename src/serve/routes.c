@@ -76,7 +76,7 @@ static const serve_member of_whole[] = {
 };
 static const serve_member of_query[] = {{"data", "string", true, "one of those that GET data lists"},
                                         {"processes", "integer", false, "that answer it (1)"},
-                                        {"format", "string", false, "csv, json or hdf5"},
+                                        {"format", "string", false, "csv, json, hdf5 or spreadsheet"},
                                         {.name = NULL}};
 static const serve_member of_service[] = {{"name", "string", true, "of the service"}, {.name = NULL}};
 static const serve_member of_swap[] = {{"production", "string", false, "who is there; without it nobody is"},
@@ -90,7 +90,7 @@ static const serve_taking takes_session = {JSON, of_session, NULL};
 static const serve_taking takes_holder = {JSON, of_holder, NULL};
 static const serve_taking takes_transaction = {JSON, of_transaction, NULL};
 static const serve_taking takes_whole = {"*/*", of_whole, NULL};
-static const serve_taking takes_query = {JSON, of_query, serve_words_known};
+static const serve_taking takes_query = {JSON, of_query, SERVE_WORDS};
 static const serve_taking takes_service = {JSON, of_service, NULL};
 static const serve_taking takes_swap = {JSON, of_swap, NULL};
 
@@ -184,8 +184,8 @@ const serve_route serve_routes[] = {
     {"GET", SERVE_ROOT "/data/{data}", SERVE_READ, serve_data_get, "its seal and its columns", "200 304 409", NULL,
      NULL, JSON, NULL},
     {"GET", SERVE_ROOT "/data/{data}/rows", SERVE_READ, serve_rows_get,
-     "the answer to a question, by `Accept` as CSV, TSV or JSON", "200 206 304 406 409 416 429 504", serve_words_known,
-     NULL, CSV, NULL},
+     "the answer to a question, by `Accept` as CSV, TSV or JSON", "200 206 304 406 409 416 429 504",
+     serve_rows_parameters, NULL, CSV, NULL},
     {"POST", SERVE_ROOT "/queries", SERVE_RUN, serve_query_ask, "ask what takes long: a job answers it",
      "202 409 415 429", NULL, &takes_query, JSON, NULL},
     {"GET", SERVE_ROOT "/queries/{query}", SERVE_READ, serve_query_get, "its answer; `Range` works",

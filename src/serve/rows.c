@@ -43,6 +43,7 @@ static void tag_of(const question *q, char tag[SERVE_TAG_BYTES])
 
     cairn_pack_bytes(&pack, q->data.tag, strlen(q->data.tag) + 1);
     cairn_pack_bytes(&pack, q->type, strlen(q->type) + 1);
+    cairn_pack_bytes(&pack, q->format, strlen(q->format) + 1);
     cairn_pack_bytes(&pack, cairn_version(), strlen(cairn_version()) + 1);
     for (unsigned i = 0; i < q->words.count; i++) {
         cairn_pack_bytes(&pack, q->words.option[i], strlen(q->words.option[i]) + 1);
@@ -185,6 +186,14 @@ void serve_rows_get(serve_request *r)
     }
     q->type = types[type];
     q->format = formats[type];
+    const serve_text *format = serve_query(r, "format");
+    if (format != NULL && strcmp(format->text, "spreadsheet") != 0) {
+        serve_refuse(r, "bad-request", NULL, "`format` can only be spreadsheet; `Accept` chooses CSV, TSV or JSON");
+        return;
+    }
+    if (format != NULL && strcmp(q->format, "csv") == 0) {
+        q->format = "spreadsheet";
+    }
     tag_of(q, q->tag);
     if (q->tag[0] == '\0' || !serve_unchanged(r, q->tag)) {
         r->reply.header_count = 0;

@@ -10,7 +10,8 @@
 #define TAIL_BYTES 8192
 
 /* Those that say what is asked for, and how text is to be read. The rest is for who runs scan. */
-const serve_parameter serve_words_known[] = {
+const serve_parameter serve_rows_parameters[] = {
+    {"format", "spreadsheet: in CSV and TSV, a text that looks like a formula gets an apostrophe"},
     {"select", "print rows: columns, comma between, or *"},
     {"where", "only rows of which this is true, such as delay > 60 and origin = 'ATL'"},
     {"group-by", "columns, comma between; default: one group of all rows"},
@@ -22,6 +23,11 @@ const serve_parameter serve_words_known[] = {
     {"quotes", "rfc4180, none, backslash or spaced"},
     {"encoding", "of text that is not UTF-8"},
     {"decimal", "point, or comma"},
+    {"thousands", "between groups of digits: comma, point, space or apostrophe"},
+    {"comment", "leave out lines that begin with this character"},
+    {"missing", "values that are missing in every column, comma between"},
+    {"spaces", "around values: trim or keep"},
+    {"dates", "day-first or month-first"},
     {"skip", "leave out so many lines of each file"},
     {"columns", "the files have no header row, and these are the names of their columns"},
     {"hdf5", "the group or dataset that is read of HDF5 files"},
@@ -57,7 +63,7 @@ static bool add(serve_request *r, serve_words *words, const char *name, const ch
 
 bool serve_words_of_query(serve_request *r, serve_words *words)
 {
-    for (const serve_parameter *known = serve_words_known; known->name != NULL; known++) {
+    for (const serve_parameter *known = SERVE_WORDS; known->name != NULL; known++) {
         const serve_text *value = serve_query(r, known->name);
 
         if (value != NULL && !add(r, words, known->name, value->text, value->bytes)) {
@@ -69,7 +75,7 @@ bool serve_words_of_query(serve_request *r, serve_words *words)
 
 bool serve_words_of_json(serve_request *r, const json_t *object, serve_words *words)
 {
-    for (const serve_parameter *known = serve_words_known; known->name != NULL; known++) {
+    for (const serve_parameter *known = SERVE_WORDS; known->name != NULL; known++) {
         const json_t *value = json_object_get(object, known->name);
         char number[32];
 

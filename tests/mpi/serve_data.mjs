@@ -1,6 +1,6 @@
 // Data sets that `cairn serve` has, and questions to them.
 import assert from 'node:assert/strict';
-import { renameSync } from 'node:fs';
+import { renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { ask, location, TOKENS, until } from './serve_ask.mjs';
 
@@ -47,6 +47,15 @@ export async function data() {
     const preferred = { Accept: 'text/csv;q=0.5, application/json, text/*;q=0.1' };
     assert.deepEqual((await ask('GET', '/data/odd.csv/rows', { headers: preferred })).json, [{ count: 2 }]);
     assert.equal((await ask('GET', ROWS, { headers: { Accept: 'image/png' } })).status, 406);
+
+    // A spreadsheet must not take a text for a formula; plain CSV stays exact.
+    const file = `${dirname(TOKENS)}/../data/formulas.csv`;
+    writeFileSync(file, '# a comment\nname,n\n=1+1,-5\n');
+    const cells = '/data/formulas.csv/rows?select=*&comment=%23';
+    assert.equal((await ask('GET', cells)).text, 'name,n\n=1+1,-5\n');
+    assert.match((await ask('GET', `${cells}&format=spreadsheet`)).text, /^"?'=1\+1"?,-5$/m);
+    assert.equal((await ask('GET', `${cells}&format=other`)).status, 400);
+    rmSync(file);
 }
 
 /** Who has an answer is told so without a look at the data: its shards may even be away. */

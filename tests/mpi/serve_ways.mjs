@@ -90,7 +90,7 @@ export async function ways() {
         assert.match(plain, /^HTTP\/1.1 \d+ /, line);
         assert.equal(same(plain), same(other), line);
     }
-    // Here they differ, which shows that there are two ways: a 304 has no length, or that of the value.
+    // The two ways differ here: a 304 has no length, or that of the value.
     await ask('PUT', '/keys/ways', { body: 'one' });
     const known = { headers: 'If-None-Match: *\r\n' };
     const short = await exchange(request('GET /v1/keys/ways', known));
