@@ -6,7 +6,10 @@
  *
  * Others, synchronous sends and long messages have a head sent before them, a message of its own.
  * The receiver answers a synchronous send when a receive has got it. It takes a long message
- * straight into the buffer that it is for. */
+ * straight into the buffer that it is for.
+ *
+ * A message to a congested receiver is deferred (back.h). It is matched like any other, and its bytes
+ * are fetched when a receive has got it. Heads and answers are never deferred. */
 #include "mpi/message_parts.h"
 #include "mpi/types.h"
 
@@ -15,13 +18,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define TAG_BITS     20
-#define CONTEXT_BITS 11
-#define WORD_HEAD    0x80000000U /* a wire_head; its message follows */
-#define WORD_BODY    0x80000001U
-#define WORD_ANSWER  0x80000002U /* the number of a synchronous send that is received */
-#define SHORT_BYTES  4096        /* have room in the slot */
-#define LONG_BYTES   32768       /* a copy costs more than a head */
+#define TAG_BITS           20
+#define CONTEXT_BITS       11
+#define WORD_HEAD          0x80000000U /* a wire_head; its message follows */
+#define WORD_BODY          0x80000001U
+#define WORD_ANSWER        0x80000002U /* the number of a synchronous send that is received */
+#define WORD_HEAD_DEFERRED 0x80000003U /* as WORD_HEAD; the message was deferred */
+#define SHORT_BYTES        4096        /* have room in the slot */
+#define LONG_BYTES         32768       /* a copy costs more than a head */
 
 /* The first 16 bytes go in one cache line with their envelope, and are all if nobody waits for an
  * answer. */
@@ -46,15 +50,16 @@ static void send_answer(const match_head *head)
 }
 
 /* The word of the message itself, after its head if it needs one. */
-static uint32_t announce(uint32_t to, uint32_t context, uint32_t tag, uint64_t answer, size_t bytes)
+static uint32_t announce(uint32_t to, uint32_t context, uint32_t tag, uint64_t answer, size_t bytes, bool defers)
 {
     const wire_head head = {.context = context, .tag = tag, .answer = answer, .bytes = bytes};
 
-    if (answer == 0 && (bytes < LONG_BYTES || back_lends(to, bytes)) && context >> CONTEXT_BITS == 0 &&
+    if (answer == 0 && (bytes < LONG_BYTES || defers || back_lends(to, bytes)) && context >> CONTEXT_BITS == 0 &&
         tag >> TAG_BITS == 0) {
         return context << TAG_BITS | tag;
     }
-    back_send(to, WORD_HEAD, &head, answer != 0 ? sizeof head : offsetof(wire_head, answer));
+    back_send(to, defers ? WORD_HEAD_DEFERRED : WORD_HEAD, &head,
+              answer != 0 ? sizeof head : offsetof(wire_head, answer));
     return WORD_BODY;
 }
 
@@ -74,9 +79,12 @@ void message_start_send(request *r)
         answer = match_send_begins(message_core, &r->answered);
         r->open++;
     }
-    word = announce(to, r->context, (uint32_t)r->tag, answer, bytes);
-    if (bytes > SHORT_BYTES) {
-        r->sending = back_send_begin(to, word, data, bytes);
+    const bool defers = !r->buffered && back_is_congested(to, bytes);
+
+    r->deferred = defers && r->of == NULL; /* a collective call may wait while a message is taken in */
+    word = announce(to, r->context, (uint32_t)r->tag, answer, bytes, defers);
+    if (defers || bytes > SHORT_BYTES) {
+        r->sending = defers ? back_send_deferred(to, word, data, bytes) : back_send_begin(to, word, data, bytes);
         if (r->sending != NULL) {
             r->open++;
             return;
@@ -103,7 +111,15 @@ bool message_send_short(const communicator *c, uint32_t context, const void *dat
         (uint32_t)tag >> TAG_BITS != 0) {
         return false;
     }
-    back_send(c->members[to], context << TAG_BITS | (uint32_t)tag, data, bytes);
+    const uint32_t word = context << TAG_BITS | (uint32_t)tag;
+
+    if (back_is_congested(c->members[to], bytes)) {
+        back_sending *sending = back_send_deferred(c->members[to], word, data, bytes);
+
+        (void)back_sent(&sending, true);
+    } else {
+        back_send(c->members[to], word, data, bytes);
+    }
     return true;
 }
 
@@ -113,7 +129,7 @@ bool message_send_now(const communicator *c, const void *data, int count, MPI_Da
     const size_t bytes = flat * (size_t)count;
 
     if (to == MPI_PROC_NULL || flat == 0 || !message_is_short(c->context) || (uint32_t)tag >> TAG_BITS != 0 ||
-        (bytes > SHORT_BYTES && !back_lends(c->members[to], bytes))) {
+        (bytes > SHORT_BYTES && !back_lends(c->members[to], bytes)) || back_is_congested(c->members[to], bytes)) {
         return false;
     }
     back_send(c->members[to], c->context << TAG_BITS | (uint32_t)tag, data, bytes);
@@ -122,7 +138,7 @@ bool message_send_now(const communicator *c, const void *data, int count, MPI_Da
 
 void message_answer(const communicator *c, uint32_t to, uint32_t tag, const void *data, size_t bytes)
 {
-    const uint32_t word = announce(to, c->context, tag, 0, bytes);
+    const uint32_t word = announce(to, c->context, tag, 0, bytes, false);
 
     back_send(to, word, data, bytes);
 }
@@ -151,8 +167,8 @@ static void finish(request *r)
     }
 }
 
-/* The bytes of a message for the receive that it is for. data NULL: they are still in the
- * channel, where `waiting` is the first. */
+/* The bytes of a message for the receive that it is for. data NULL: back_take is to get
+ * those of `waiting`. */
 static void hand_over(request *r, const match_head *head, size_t bytes, const void *data, const back_message *waiting)
 {
     const size_t room = (r->flat != 0 ? r->flat : types_size(r->type)) * r->count;
@@ -187,14 +203,20 @@ static void hand_over(request *r, const match_head *head, size_t bytes, const vo
 
 void message_keep(const match_head *head, size_t bytes, const void *data, const back_message *waiting)
 {
-    message *m = back_memory(sizeof *m + bytes);
+    back_deferred *deferred = data == NULL && back_may_defer() ? waiting->deferred : NULL;
+    message *m = back_memory(sizeof *m + (deferred != NULL ? 0 : bytes));
 
     m->match.head = *head;
     m->bytes = bytes;
-    if (data == NULL) {
-        back_take(waiting, m->data);
-    } else {
+    m->deferred = deferred;
+    m->buffered = waiting != NULL && deferred == NULL && !back_repeats();
+    if (m->buffered) {
+        back_buffers(head->from, bytes, true);
+    }
+    if (data != NULL) {
         memcpy(m->data, data, m->bytes);
+    } else if (deferred == NULL) {
+        back_take(waiting, m->data);
     }
     match_keep(message_core, &m->match);
 }
@@ -221,7 +243,12 @@ static void serve(window *w, uint32_t from, const void *data, const back_message
     free(aside);
 }
 
-/* Something has come: in the slot, if it is short. */
+static bool is_in_slot(const back_message *m)
+{
+    return m->bytes <= sizeof slot && m->deferred == NULL;
+}
+
+/* Something has come. */
 static void arrived(back_message *m)
 {
     match_head head = {.from = m->from,
@@ -240,7 +267,7 @@ static void arrived(back_message *m)
         message_answered(m->from, answer);
         return;
     }
-    if (m->word == WORD_HEAD) {
+    if (m->word == WORD_HEAD || m->word == WORD_HEAD_DEFERRED) {
         memcpy(&wire, slot, m->bytes);
         head = (match_head){.from = m->from,
                             .context = wire.context,
@@ -248,11 +275,11 @@ static void arrived(back_message *m)
                             .number = (uint32_t)m->number,
                             .answer = wire.answer};
         m->bytes = wire.bytes;
-        if (m->bytes <= sizeof slot) {
+        if (m->bytes <= sizeof slot || m->word == WORD_HEAD_DEFERRED) {
             (void)back_receive(m->from, BACK_WAIT, slot, sizeof slot, m);
         }
     }
-    data = m->bytes <= sizeof slot ? slot : NULL;
+    data = is_in_slot(m) ? slot : NULL;
     asked = head.tag == 0 && windows_open() ? window_with(head.context) : NULL;
     if (asked != NULL) {
         serve(asked, m->from, data, m);
@@ -299,7 +326,12 @@ void message_wait(uint32_t from, unsigned own)
 
 static void receive_kept(message *m, request *r)
 {
-    hand_over(r, &m->match.head, m->bytes, m->data, NULL);
+    const back_message waiting = {.from = m->match.head.from, .bytes = m->bytes, .deferred = m->deferred};
+
+    if (m->buffered) {
+        back_buffers(waiting.from, m->bytes, false);
+    }
+    hand_over(r, &m->match.head, m->bytes, m->deferred != NULL ? NULL : m->data, &waiting);
     free(m);
 }
 
@@ -356,7 +388,7 @@ int message_receive_now(communicator *c, uint32_t context, void *buffer, int cou
         const bool is_here = back_receive_into(envelope.from, &direct, slot, sizeof slot, &m);
 
         if (is_here || fits(&m, &envelope, direct.room)) {
-            if (!is_here && m.bytes > sizeof slot) {
+            if (!is_here && !is_in_slot(&m)) {
                 back_take(&m, buffer);
             } else if (!is_here && m.bytes > 0) {
                 memcpy(buffer, slot, m.bytes);
@@ -425,6 +457,11 @@ void message_give(message *m, request *r)
 {
     if (m->round != request_round) {
         request_refuse("MPI_Mrecv");
+        if (m->deferred != NULL) { /* its sender has gone back too */
+            back_discard(m->deferred);
+            m->deferred = NULL;
+            m->bytes = 0;
+        }
     }
     claims--;
     receive_kept(m, r);

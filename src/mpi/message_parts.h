@@ -6,8 +6,10 @@
 
 /* One that came before its receive. */
 struct message {
-    match_message match; /* the core's; first */
-    unsigned round;      /* request_round, if a program has claimed it */
+    match_message match;     /* the core's; first */
+    unsigned round;          /* request_round, if a program has claimed it */
+    bool buffered;           /* back_buffers was told */
+    back_deferred *deferred; /* NULL: its bytes are in `data` */
     uint64_t bytes;
     char data[];
 };
@@ -16,8 +18,8 @@ extern match *message_core;
 
 void message_start_send(request *r);
 void message_start_receive(request *r);
-/* There is no receive for it yet. data NULL: it is still in its channel, where `waiting` is the
- * first. */
+/* There is no receive for it yet. data NULL: back_take is to get the bytes of `waiting`. waiting
+ * NULL: it comes from a snapshot. */
 void message_keep(const match_head *head, size_t bytes, const void *data, const back_message *waiting);
 
 /* A synchronous send needs no answer any more. Nothing happens if it is not known. */

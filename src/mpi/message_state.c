@@ -84,8 +84,9 @@ static cairn_status save(void *context, cairn_sink *sink)
     }
     for (const match_message *at = match_first(message_core); at != NULL && status == CAIRN_OK; at = at->next) {
         const message *m = (const message *)(const void *)at;
+        const void *data = m->deferred != NULL ? back_deferred_bytes(m->deferred) : m->data;
 
-        status = save_one(sink, &m->match.head, m->data, m->bytes);
+        status = data != NULL ? save_one(sink, &m->match.head, data, m->bytes) : CAIRN_E_STATE;
     }
     return status;
 }
@@ -95,6 +96,11 @@ static void forget_kept(void)
     match_message *m;
 
     while ((m = match_first(message_core)) != NULL) {
+        back_deferred *deferred = ((message *)(void *)m)->deferred;
+
+        if (deferred != NULL) {
+            back_discard(deferred);
+        }
         match_take(message_core, m);
         free(m);
     }

@@ -358,10 +358,12 @@ void cairn_flow_reset(cairn_process *p)
     for (size_t i = 0; i < 2 * (size_t)p->count; i++) {
         flow_window *w = &own->flow.windows[i];
 
-        while (w->deferred != NULL) {
-            w->deferred->done = true;
-            cairn_flow_remove_send(p, w->deferred);
+        for (cairn_request *r = w->deferred; r != NULL; r = r->next_deferred) {
+            r->done = true;
+            r->deferred_link = NULL;
         }
+        w->deferred = NULL;
+        w->last_link = &w->deferred;
         w->owed = 0;
         w->credit = 0;
     }
