@@ -17,12 +17,12 @@
  *   run_costs.c       what the run has cost
  *   run_sweep.c       no process of a dead launch is left
  *   run_request.c     requests for a snapshot or a stop, to the ranks
- *   run_wrapper.c     scripts around the ranks, where mpirun's status says nothing
  *   run_survive.c     what is different when processes may die and the others go on
  *   run_beats.c       the signs of life of the processes
  *   run_stop.c        whether the run is to stop, and DIR/stop: requests of `cairn stop`
  *   run_plain.c       whether the job uses Cairn at all, and how it ends if it does not
  *   run_ranks.c       how many ranks a launch has, and where they go
+ *   run_wrapper.c     scripts around the ranks, where mpirun's status says nothing
  *   run_joining.c     a process that ended before all had joined
  *   run_judge.c       why a launch ended and what follows from it
  *   run_identity.c    checksums of the input and the program that a run was started with
