@@ -204,6 +204,8 @@ static bool compute(void)
     }
     if (is_mode("long-step") && step == 0) {
         wait_for_stop_request();
+    } else if (is_mode("long-step") && cairn_count(process) == 1) {
+        printf("another step\n");
     } else if (is_mode("lines")) {
         fprintf(lines, "%" PRIu64 "\n", step);
     } else if (is_mode("large-refused") && saves == 2 && cairn_id(process) == 0) {

@@ -67,6 +67,7 @@ last_snapshot() {
         await "$case" grep -q 'first step' "$out"
         stop "long step, $case"
         [ "$(newest_step)" = 1 ] || fail "long step, $case: the last snapshot is of step $(newest_step), not 1"
+        expect_no_text "$out" 'another step' "long step, $case"
     done
 }
 

@@ -201,6 +201,7 @@ typedef struct checkpoint {
     double cost;              /* seconds that the last snapshot took from the job, measured */
     bool stop_requested;      /* SIGUSR2 */
     double stop_requested_at; /* what is recorded later is the last snapshot */
+    double stop_heard_at;     /* this process learned that a last snapshot is under way; 0: it has not */
     bool stop_begun;
     double term_grace;   /* seconds from SIGTERM to the end */
     double term_at;      /* SIGTERM came; 0: it did not     */

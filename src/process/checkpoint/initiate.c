@@ -81,6 +81,8 @@ void cairn_schedule_drive(cairn_process *p, double now)
         own->stop_requested_at = now;
         own->level.wanted = CAIRN_LEVEL_SHARED;
         own->attempt_began = now;
+        own->stop_heard_at = now;
+        cairn_send_control(p, CAIRN_TO_ALL, CONTROL_STOP_REQUEST, 0);
         cairn_core_event(p, CL_HURRY, 0);
     } else if (!own->stop_requested && cl_attempt(own->core) == 0 && !p->is_active) {
         if (cairn_snapshot_period(p) >= 0.0 && now >= own->next_snapshot) {
@@ -95,6 +97,7 @@ void cairn_schedule_drive(cairn_process *p, double now)
 void cairn_stop_requested(cairn_process *p)
 {
     p->checkpoint->stop_requested = true;
+    p->checkpoint->stop_heard_at = cairn_now();
 }
 
 void cairn_snapshots_undecided(cairn_process *p)

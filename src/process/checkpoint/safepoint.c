@@ -2,6 +2,8 @@
 #include "process/checkpoint/checkpoint_parts.h"
 #include "process/runtime/flow.h"
 
+#define OTHERS_SECONDS 2.0 /* for the others to record a last snapshot, and for the order to stop */
+
 static void arrive(cairn_process *p, uint64_t step)
 {
     cairn_flow_settle(p);
@@ -16,6 +18,42 @@ static void depart(cairn_process *p)
     p->checkpoint->at_safepoint = false;
 }
 
+static bool all_have_recorded(const cairn_process *p)
+{
+    for (uint32_t i = 0; i < p->count; i++) {
+        if (cl_recording(p->checkpoint->core, i)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* The last snapshot was recorded at this safe point. Another step would be thrown away, and might
+ * outlast the grace period, so the job stays here until it is stopped or the attempt fails.
+ *
+ * A job may need this process to bring another one to its safe point. So the wait is unlimited only
+ * from when all have recorded until the commit. */
+static cairn_status await_stop(cairn_process *p)
+{
+    const checkpoint *own = p->checkpoint;
+    const uint64_t attempt = cl_attempt(own->core);
+    const uint64_t abandoned = own->stats.abandoned;
+    const double waited = own->recorded_at - own->stop_heard_at;
+    double limit = own->recorded_at + (waited > OTHERS_SECONDS ? waited : OTHERS_SECONDS);
+    waiting w = {0};
+    cairn_status status = CAIRN_OK;
+
+    while (status == CAIRN_OK && cl_latest(own->core) == attempt && own->stats.abandoned == abandoned) {
+        if (cl_attempt(own->core) == attempt && !own->undecided && all_have_recorded(p)) {
+            limit = cairn_now() + OTHERS_SECONDS;
+        } else if (cairn_now() > limit) {
+            break;
+        }
+        status = cairn_pause(p, &w);
+    }
+    return status == CAIRN_E_TIMEOUT ? CAIRN_OK : status;
+}
+
 /* Arrive, stay as long as the core wants, leave. */
 static cairn_status pass(cairn_process *p, uint64_t step)
 {
@@ -23,6 +61,7 @@ static cairn_status pass(cairn_process *p, uint64_t step)
     waiting w = {0};
     double begin = 0.0;
     double before = 0.0;
+    const double recorded_before = own->recorded_at;
     cairn_status status = CAIRN_OK;
 
     arrive(p, step);
@@ -44,6 +83,9 @@ static cairn_status pass(cairn_process *p, uint64_t step)
         cairn_keep_fatal(p, status);
     }
     own->at_safepoint = false;
+    if (status == CAIRN_OK && own->stop_heard_at > 0.0 && own->recorded_at > recorded_before) {
+        status = await_stop(p);
+    }
     return status;
 }
 
