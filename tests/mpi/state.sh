@@ -93,7 +93,7 @@ buffered_output() {
     expect_code 0 "Fortran: built"
     for where in '' inside; do
         rm -rf "$dir" "$room/fixed" "$room/new"
-        CAIRN_DIR=$dir CAIRN_INTERVAL=0.05 run mpirun -n 1 --wdir "$room" "$room/buffered" $where
+        CAIRN_DIR=$dir CAIRN_INTERVAL=0.05 run mpirun -n 1 --wdir "$room" "$room/buffered" ${where:+"$where"}
         expect_code 9 "Fortran $where"
         expect_lines "$room/fixed" "Fortran $where, unit 11"
         expect_lines "$room/new" "Fortran $where, NEWUNIT"
