@@ -22,6 +22,10 @@
 #include <string.h>
 #include <unistd.h>
 
+#ifndef CAIRN_PRIVATE_LIBRARIES /* the build defines it: {.path = "..."}, for each library */
+#define CAIRN_PRIVATE_LIBRARIES
+#endif
+
 #define PREFIX          "cairn_private_"
 #define EXIT_NOT_LOADED 127 /* as from the loader */
 
