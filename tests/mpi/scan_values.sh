@@ -42,6 +42,7 @@ answers 'min(at),max(at),count(at) 1 Feb 2024,2024-3-1,4' --agg 'min(at),max(at)
 expect_no_text "$err" warning "times"
 refuses "at < '01/02/2024'" "at holds times, and '01/02/2024' is no time"
 refuses "n > '2024-03-01'" "n holds numbers, and '2024-03-01' is no number"
+refuses "n > 2024-03-01" "a date is put in .single quotes."
 refuses "at > n" "at holds times, and n holds numbers"
 given 'day,due\n12/31/2023,2024-01-01\n1/2/2024,2024-01-01\n'
 answers 'day 1/2/2024' --select day --where "day > due and day < '2024-01-03'"

@@ -104,20 +104,20 @@ expect_code 0 "texts, survived"
 expect_deaths 1 "texts, survived"
 cmp -s "$out" "$room/expected" || fail "texts, survived: another answer"
 
-echo "- what is a text: not what the first rows do not show, nor NA among numbers, nor infinity; of numbers among texts a line warns"
+echo "- what is a text: not what the first rows do not show, nor NA among numbers, nor inf; of numbers among texts a line warns"
 awk 'BEGIN { print "k,late,some,mixed"; for (i = 0; i < 20000; i++) printf "a,%s,%s,%s\n", i < 19000 ? "" : i - 19990, i % 9 ? i - 9 : "NA", i % 3 ? "n" i : i }' >"$room/late.csv"
 run "$cairn" data import "$room/late" "$room/late.csv"
 for what in late.csv late; do
     scan_on 2 --agg 'min(late),max(late),min(some),max(some),min(mixed),max(mixed)' "$room/$what"
     expect_code 0 "$what"
     expect_text "$out" '^-990,9,-8,19990,0,n9998$' "$what"
-    expect_text "$err" 'warning: 2223 values of some are not numbers and were left out' "$what"
+    expect_no_text "$err" 'values of some' "$what"
     expect_text "$err" 'warning: mixed holds numbers and other texts' "$what"
     expect_no_text "$err" 'warning: late' "$what"
 done
 printf 'v\n9\n10\ninf\n' >"$room/infinite.csv"
 scan_on 1 --agg 'min(v),max(v)' "$room/infinite.csv"
-expect_text "$out" '^9,10$' "an infinite number"
+expect_text "$out" '^9,inf$' "an infinite number"
 
 echo "- ids that no double holds are told from each other"
 awk 'BEGIN { print "id,t"; for (i = 0; i < 20000; i++) printf "12345678901234%05d,x%d\n", i * 7919 % 20000 + 50000, i % 7 }' >"$room/ids.csv"

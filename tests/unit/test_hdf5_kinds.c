@@ -482,7 +482,7 @@ static void valid_ranges_and_missing_values_of_other_types(void)
     put_attribute("c", "missing_value", "99");
     put(id, "d", H5T_STD_I16LE, 3, (int16_t[3]){-1, 3, 300});
     put_number("d", "scale_factor", H5T_NATIVE_FLOAT, &(float){0.1F});
-    put_number("d", "valid_min", H5T_NATIVE_SHORT, &(int16_t){3});
+    put_number("d", "valid_min", H5T_NATIVE_DOUBLE, &(double){3});
     put(id, "e", H5T_STD_I64LE, 3, (int64_t[3]){5, 6, 7});
     put_number("e", "valid_max", H5T_NATIVE_INT, &(int){6});
     (void)H5Fclose(id);

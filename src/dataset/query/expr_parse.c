@@ -257,7 +257,12 @@ static int literal(parser *p)
 {
     int made = NOTHING;
 
-    if (p->token.kind == TOKEN_NUMBER) {
+    cairn_time time;
+
+    if (p->token.kind == TOKEN_NUMBER && strspn(p->token.at, "0123456789-/") == 10 &&
+        cairn_time_parse(p->token.at, 10, CAIRN_ORDER_UNKNOWN, &time)) {
+        made = wrong(p, p->token.at, "a date is put in 'single quotes': this would be arithmetic");
+    } else if (p->token.kind == TOKEN_NUMBER) {
         expr_node node = {.kind = EXPR_NUMBER, .number = cairn_number_parse(p->token.at, p->token.bytes)};
         made = node.number.kind == CAIRN_NUMBER_NONE ? wrong(p, p->token.at, "no number") : add_node(p, node);
     } else {

@@ -39,7 +39,9 @@ void reader_clean_texts(const cairn_reader *reader, uint32_t slot, cairn_field *
 
     if (how == CAIRN_CLEAN_ABSENT) { /* every column of numbers: a loop of its own */
         for (; count > 0; count--, text += stride) {
-            text->bytes = cairn_field_clean(*text, CAIRN_CLEAN_ABSENT).bytes;
+            if (cairn_field_is_absent(*text)) {
+                text->bytes = 0;
+            }
         }
     }
     for (; count > 0 && how != 0; count--, text += stride) {

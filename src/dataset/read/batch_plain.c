@@ -111,13 +111,31 @@ static bool read_numbers(cairn_reader *reader, const row_selection *some, uint32
     return reader->plain->vectors->numbers(work->word, work->length, count, work->value, work->odd);
 }
 
+/* all_between: all that lies between two ends is the field. Copies of what the loop needs stay in
+ * registers, which they would not behind pointers. */
+INSTANCE void load_texts(const row_selection *some, uint32_t column, cairn_field *text, size_t stride, bool all_between)
+{
+    const plain_rows r = *plain_of(some->batch);
+    const uint16_t *const chosen = some->chosen;
+    const size_t count = some->count;
+
+    for (size_t i = 0; i < count; i++, text += stride) {
+        const uint32_t *end = r.end + row_at(chosen, i) * r.columns + column;
+        const uint32_t from = end[-1] + 1;
+
+        *text = all_between ? (cairn_field){r.text + from, *end - from} : field_at(&r, row_at(chosen, i), column);
+    }
+}
+
 static void find_texts(cairn_reader *reader, const row_selection *some, uint32_t slot, cairn_field *text, size_t stride)
 {
     const plain_rows *r = plain_of(some->batch);
     const uint32_t column = reader->column_of[slot];
 
-    for (uint32_t i = 0; i < some->count; i++) {
-        text[i * stride] = field_at(r, row_at(some->chosen, i), column);
+    if (!r->quoted && column + 1 != r->columns) {
+        load_texts(some, column, text, stride, true);
+    } else {
+        load_texts(some, column, text, stride, false);
     }
     reader_clean_texts(reader, slot, text, some->count, stride);
 }

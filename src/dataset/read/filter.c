@@ -66,13 +66,13 @@ static void ask(cairn_reader *reader, cairn_groups *groups, row_selection *some,
     for (uint32_t k = 0; k < columns; k++) {
         some->batch->source->texts(reader, some, reader->where_slot[k], reader->work->field + k, columns);
     }
-    for (uint32_t i = 0; i < some->count; i++, field += columns) {
-        cairn_expr_row about = {.field = field,
-                                .bad = groups->bad_where,
-                                .units = units,
-                                .block = block,
-                                .row = some->batch->first + rows[i]};
+    cairn_expr_row about = {.bad = groups->bad_where, .units = units, .block = block};
+    const uint64_t first = some->batch->first;
 
+    for (uint32_t i = 0; i < some->count; i++, field += columns) {
+        about.field = field;
+        about.noted = 0;
+        about.row = first + rows[i];
         rows[passed] = rows[i];
         passed += cairn_expr_holds(where, &about);
     }

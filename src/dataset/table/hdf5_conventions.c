@@ -197,12 +197,14 @@ static void take_missing(hdf5_column *c, const char *name)
     }
 }
 
-/* The range is of the elements, but for a floating point one of packed integers (NCEP). */
+/* The range is of the elements. Some writers (NCEP) give that of packed integers as the numbers that
+ * they stand for: it is of a floating point type then, and has a fraction or goes with an offset. */
 static void take_bound(hdf5_column *c, const attribute_numbers *said, uint32_t i, double *bound)
 {
     if (i < said->count) {
         c->has_range = true;
-        c->range_is_scaled = c->is_scaled && c->kind != HDF5_REAL && !said->is_whole;
+        c->range_is_scaled = c->range_is_scaled || (c->is_scaled && c->kind != HDF5_REAL && !said->is_whole &&
+                                                    (c->offset != 0 || said->value[i] != trunc(said->value[i])));
         *bound = c->kept != 0 && said->is_signed ? (double)(said->whole[i] & c->kept) : narrow(said->value[i], c->bits);
     }
 }

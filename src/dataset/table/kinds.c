@@ -40,7 +40,7 @@ bool cairn_is_absent(cairn_field field)
     field = cairn_field_trim(field);
     return field.bytes == 0 || is_word(field, "na") || is_nan(field) || is_word(field, "n/a") ||
            is_word(field, "#n/a") || is_word(field, "<na>") || is_word(field, "nat") || is_word(field, "null") ||
-           is_word(field, "none") || is_word(field, "\\n");
+           (field.bytes == 4 && memcmp(field.text, "None", 4) == 0) || is_word(field, "\\n");
 }
 
 static uint64_t count_times(const cairn_kinds *kinds)
@@ -88,22 +88,17 @@ cairn_holds cairn_kinds_hold(const cairn_kinds *kinds)
 
 /* ---------------------------------------------------------------- samples */
 
-static void count_number(cairn_kinds *kinds, cairn_field field)
+static void count_point(cairn_kinds *kinds, cairn_field field)
 {
     const char *first = field.text + (field.text[0] == '-');
     const char *end = field.text + field.bytes;
+    const char *point = memchr(first, '.', (size_t)(end - first));
 
-    kinds->numbers++;
-    if (kinds->dotted > 0) { /* one settles it */
-        return;
-    }
-    for (const char *at = first; at != end; at++) {
-        if (*at == '.') {
-            bool is_grouped = end - at == 4 && at > first && at - first <= 3 && *first != '0';
+    if (point != NULL) {
+        bool is_grouped = end - point == 4 && point > first && point - first <= 3 && *first != '0';
 
-            kinds->grouped += is_grouped;
-            kinds->dotted += !is_grouped;
-        }
+        kinds->grouped += is_grouped;
+        kinds->dotted += !is_grouped;
     }
 }
 
@@ -145,25 +140,30 @@ typedef struct padding {
     uint64_t values, padded;
 } padding;
 
-static void count_value(cairn_kinds *kinds, padding *spaces, cairn_field field, bool is_quoted)
+/* has_commas: a value may have a decimal comma, so that points may part thousands. */
+static void count_value(cairn_kinds *kinds, padding *spaces, cairn_field field, bool is_quoted, bool has_commas)
 {
-    bool is_padded = is_space(field.text[0]) || is_space(field.text[field.bytes - 1]);
+    bool is_padded = false;
 
-    if (is_padded) {
+    if ((field.text[0] <= ' ' || field.text[field.bytes - 1] <= ' ') && cairn_field_trim(field).bytes < field.bytes) {
         field = cairn_field_trim(field);
-    }
-    if (field.bytes == 0) {
-        return;
+        is_padded = !is_quoted;
+        if (field.bytes == 0) {
+            return;
+        }
+        spaces->padded += is_padded;
     }
     spaces->values++;
-    spaces->padded += is_padded && !is_quoted;
     if (is_number(field)) {
-        count_number(kinds, field);
+        kinds->numbers++;
+        if (has_commas && kinds->dotted == 0) { /* one settles it */
+            count_point(kinds, field);
+        }
     } else if (may_be_absent(field) && cairn_is_absent(field)) {
         kinds->numbers += is_nan(field);
         kinds->absent++;
     } else {
-        kinds->padded += is_padded && !is_quoted;
+        kinds->padded += is_padded;
         count_text(kinds, field);
     }
 }
@@ -173,6 +173,7 @@ cairn_status cairn_kinds_sample(const char *sample, size_t bytes, size_t data_st
 {
     const char *at = sample + data_start;
     const char *end = sample + bytes;
+    const bool has_commas = delimiter != ',' || memchr(sample, '"', bytes) != NULL;
     char *unescaped = malloc(bytes + 1);
     padding *spaces = calloc(count, sizeof *spaces);
     cairn_status status = unescaped == NULL || spaces == NULL ? CAIRN_E_NOMEM : CAIRN_OK;
@@ -189,7 +190,7 @@ cairn_status cairn_kinds_sample(const char *sample, size_t bytes, size_t data_st
             break;
         }
         if (column < count && field.bytes > 0) {
-            count_value(&kinds[column], &spaces[column], field, is_quoted);
+            count_value(&kinds[column], &spaces[column], field, is_quoted, has_commas);
         }
         column = last ? 0 : column + 1;
     }

@@ -70,8 +70,14 @@ static inline bool cairn_holds_absent(cairn_holds holds)
 CAIRN_MUST_CHECK cairn_status cairn_kinds_sample(const char *sample, size_t bytes, size_t data_start, bool whole,
                                                  char delimiter, uint32_t count, cairn_kinds *kinds, bool *padded);
 
-/* NA, N/A, #N/A, <NA>, nan, NaT, null, None or \N, in any case, perhaps with spaces around. */
+/* NA, N/A, #N/A, <NA>, nan, NaT, null or \N in any case, or Python's None; spaces may be around. */
 bool cairn_is_absent(cairn_field field);
+
+/* The same, but false if it is empty. Most fields end with a digit, and need no more. */
+static inline bool cairn_field_is_absent(cairn_field field)
+{
+    return field.bytes > 0 && (unsigned char)(field.text[field.bytes - 1] - '0') > 9 && cairn_is_absent(field);
+}
 
 /* Without spaces and tabs at its ends. */
 cairn_field cairn_field_trim(cairn_field field);
@@ -84,8 +90,7 @@ static inline cairn_field cairn_field_clean(cairn_field field, unsigned how)
     if ((how & CAIRN_CLEAN_SPACES) != 0) {
         field = cairn_field_trim(field);
     }
-    if ((how & CAIRN_CLEAN_ABSENT) != 0 && field.bytes > 0 && (unsigned char)(field.text[field.bytes - 1] - '0') > 9 &&
-        cairn_is_absent(field)) {
+    if ((how & CAIRN_CLEAN_ABSENT) != 0 && cairn_field_is_absent(field)) {
         field.bytes = 0;
     }
     return field;

@@ -110,7 +110,7 @@ static bool take_month(cursor *c, int *month)
                                         "july",    "august",   "september", "october", "november", "december"};
 
     for (int i = 0; i < 12 && c->end - c->at >= 3 && *c->at > '9'; i++) {
-        if (strncasecmp(c->at, names[i], 3) == 0) {
+        if ((*c->at | 0x20) == names[i][0] && strncasecmp(c->at, names[i], 3) == 0) {
             c->at += take_word(c, names[i]) ? 0 : 3;
             *month = i + 1;
             return true;
@@ -283,6 +283,9 @@ bool cairn_time_parse(const char *text, size_t bytes, cairn_date_order order, ca
 
 cairn_time_spelling cairn_time_spelling_of(const char *text, size_t bytes)
 {
+    if (bytes < 4) {
+        return CAIRN_TIME_NONE;
+    }
     cursor c = without_spaces(text, bytes);
     date_parts parts;
     cairn_time time;
