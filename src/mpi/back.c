@@ -43,6 +43,7 @@ static unsigned misses;         /* in a row */
 static double missed_at;        /* the first of them */
 static const uint32_t *awaited; /* back_await_any_of */
 static size_t awaited_count;
+static bool has_rested; /* since the last look */
 static bool (*serve_one)(uint32_t from);
 static bool is_serving;         /* in back_serve */
 static jmp_buf *background_end; /* in back_serve_in_background; else NULL */
@@ -414,12 +415,20 @@ static void missed(uint32_t from)
         missed_at = now();
     }
     if (misses > YIELD_MISSES) {
-        (void)sched_yield();
+        if (!has_rested) {
+            (void)sched_yield();
+        }
+        has_rested = false;
         if (may_be_held(now() - missed_at)) {
             misses = 0;
             stop_holding(from, missed_at);
         }
     }
+}
+
+void back_rested(void)
+{
+    has_rested = true;
 }
 
 /* Spin, then yield, then sleep in longer and longer steps, which a message from this host ends. On a

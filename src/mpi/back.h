@@ -99,6 +99,8 @@ bool back_lends(uint32_t to, size_t bytes);
  * is, and message->bytes says how long it is: take it with back_take. false: none is there. */
 bool back_receive(uint32_t from, back_patience patience, void *data, size_t room, back_message *message);
 void back_take(const back_message *message, void *data);
+/* The caller has given the core away itself, so the next BACK_LOOK that finds nothing does not. */
+void back_rested(void);
 /* The next back_receive waits for one of these processes, which may be BACK_ANY. It reads the list. */
 void back_await_any_of(const uint32_t *senders, size_t count);
 /* back_receive with BACK_WAIT. A message that has these bits of its word may go into a buffer of its

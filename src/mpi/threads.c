@@ -1,5 +1,7 @@
 #include "mpi/threads.h"
 
+#include "mpi/back.h"
+
 #include <pthread.h>
 #include <sched.h>
 #include <time.h>
@@ -171,4 +173,5 @@ void threads_rest(void)
     }
     take_gate();
     depth = held;
+    back_rested(); /* a yield with the lock held would stop all threads for a time slice */
 }

@@ -48,6 +48,7 @@ int MPI_Win_fence(int assertion, MPI_Win handle)
  * an epoch while another takes an exclusive lock. */
 static void lock(window *w, int rank, order_kind kind, int assertion)
 {
+    w->epochs.fenced = false; /* the last fence has begun no epoch after all */
     w->epochs.locks++;
     w->peers[rank].lock = (assertion & MPI_MODE_NOCHECK) != 0 ? LOCK_ASSUMED : LOCK_HELD;
     if (w->peers[rank].lock == LOCK_HELD) {
@@ -287,6 +288,7 @@ int MPI_Win_start(MPI_Group group, int assertion, MPI_Win handle)
     if (code != MPI_SUCCESS) {
         return window_error(w, code, __func__);
     }
+    w->epochs.fenced = false;
     for (int i = 0; i < w->all->size; i++) {
         w->peers[i].posts -= w->peers[i].started;
     }

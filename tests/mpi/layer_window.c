@@ -227,8 +227,12 @@ static void unfreed(void)
     window = MPI_WIN_NULL;
 }
 
+/* The lock shows that the fence has begun no epoch. */
 static void outside_epoch(void)
 {
+    MPI_Win_fence(0, window);
+    MPI_Win_lock_all(0, window);
+    MPI_Win_unlock_all(window);
     if (rank == 1) {
         put(1, 0);
     }
