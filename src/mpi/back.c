@@ -20,6 +20,7 @@
 #define HELD_SECONDS    0.01   /* who looks in vain for so long may wait for what is held back */
 #define DENSE_SECONDS   0.0002 /* between two looks of a program that does nothing else */
 #define SPARSE_SECONDS  0.5    /* HELD_SECONDS of a program that does */
+#define POLLING_SECONDS 2e-5   /* a program that looks again so soon gives the core away */
 #define GLANCE_SECONDS  1e-6
 #define ANYBODY_SECONDS 0.008
 #define YIELD_MISSES    20 /* who looks again and again must not keep others from the core */
@@ -407,19 +408,23 @@ static bool may_be_held(double elapsed)
     return elapsed > HELD_SECONDS && (elapsed < misses * DENSE_SECONDS || elapsed > SPARSE_SECONDS);
 }
 
-/* Nothing was there, for a program that may call MPI_Test in a loop. */
+/* Nothing was there, for a program that may call MPI_Test in a loop. One that computes between its
+ * looks keeps the core: on a busy machine each yield would cost it a time slice. */
 static void missed(uint32_t from)
 {
+    static double returned_at;
+
     cairn_flow_polls(process, from);
     if (misses++ == 0) {
         missed_at = now();
     }
     if (misses > YIELD_MISSES) {
-        if (!has_rested) {
+        if (!has_rested && now() - returned_at < POLLING_SECONDS) {
             (void)sched_yield();
         }
         has_rested = false;
-        if (may_be_held(now() - missed_at)) {
+        returned_at = now();
+        if (may_be_held(returned_at - missed_at)) {
             misses = 0;
             stop_holding(from, missed_at);
         }
