@@ -66,7 +66,8 @@ if(uring)
 endif()
 
 configure_package_config_file(CairnConfig.cmake.in CairnConfig.cmake INSTALL_DESTINATION ${package_dir})
-write_basic_package_version_file(CairnConfigVersion.cmake COMPATIBILITY SameMinorVersion)
+# A project that asks for an earlier release works with this one.
+write_basic_package_version_file(CairnConfigVersion.cmake COMPATIBILITY SameMajorVersion)
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/CairnConfig.cmake ${CMAKE_CURRENT_BINARY_DIR}/CairnConfigVersion.cmake
         DESTINATION ${package_dir} COMPONENT development)
 

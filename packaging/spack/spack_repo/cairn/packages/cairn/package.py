@@ -13,7 +13,7 @@ class Cairn(CMakePackage):
 
     license("Apache-2.0")
 
-    version("0.1.0")
+    version("0.2.0")
 
     variant("shared", default=False, description="Build a shared libcairn")
     variant("uring", default=True, description="Read ahead by io_uring")
