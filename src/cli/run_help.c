@@ -86,7 +86,8 @@ static const cairn_usage_row option_rows[] = {
     USAGE_CHOICE(
         "mpi", 0, OPTION_MPI, "yes|no|auto", "yes no auto",
         "preload libcairnmpi into an MPI program, so that its calls use Cairn's channels; auto: if it has all that "
-        "the program needs (default: auto with --trace, --watch, --costs, --clock or --spares, otherwise no)"),
+        "the program needs (default: auto with --trace, --watch, --costs, --clock, --spares, --kill or a timeout, "
+        "otherwise no)"),
     USAGE_OPTION("resume-with", 0, OPTION_RESUME_WITH, "ARGS", USAGE_TEXT,
                  "when the program is launched again, it gets these arguments instead of its own, such as those that "
                  "read its own restart file; quoted as in a shell: --resume-with '-in \"my restart.in\"'"),

@@ -228,9 +228,19 @@ static bool is_asked_for(const cairn_run_options *options)
     return options->trace || options->costs || options->watch != NULL || options->clock != NULL || options->in_place;
 }
 
+/* These options would be ignored without libcairnmpi, but the run does not depend on them. */
+static bool acts_on_ranks(const cairn_run_options *options)
+{
+    return options->kill_count > 0 || (options->hang_given && options->hang_timeout > 0) ||
+           options->wait_timeout != NULL;
+}
+
 static bool is_wanted(const cairn_run_options *options)
 {
-    return options->mpi == CAIRN_RUN_MPI_ASKED ? is_asked_for(options) : options->mpi != CAIRN_RUN_MPI_NO;
+    if (options->mpi != CAIRN_RUN_MPI_ASKED) {
+        return options->mpi != CAIRN_RUN_MPI_NO;
+    }
+    return is_asked_for(options) || acts_on_ranks(options);
 }
 
 static void describe_lacks(const look *all, char *text, size_t bytes)

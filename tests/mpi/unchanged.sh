@@ -38,6 +38,11 @@ not_preloaded
 announced 'does not restart it'
 launch 0 --quiet -- "$tools/plain_lacks"
 [ ! -s "$err" ] || fail "$what: it is not quiet"
+for option in --kill=1@3600 --hang-timeout=3600 --wait-timeout=3600; do
+    dir=$room/dir$option
+    launch 0 "$option" -- "$ring" 20
+    preloaded
+done
 dir=$room/asked
 launch 0 --clock vector --interval 0 -- "$ring" 20
 preloaded
