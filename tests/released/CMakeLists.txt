@@ -12,7 +12,8 @@ file(GLOB scripts CONFIGURE_DEPENDS *.sh)
 foreach(file ${scripts})
   get_filename_component(name ${file} NAME_WE)
   cairn_timeout(${file} timeout)
+  cairn_labels(${file} labels)
   add_test(NAME released.${name} COMMAND bash ${file})
-  set_tests_properties(released.${name} PROPERTIES TIMEOUT ${timeout} LABELS mpi PROCESSORS 3 COST ${timeout} SKIP_RETURN_CODE 77
+  set_tests_properties(released.${name} PROPERTIES TIMEOUT ${timeout} LABELS "${labels}" PROCESSORS 3 COST ${timeout} SKIP_RETURN_CODE 77
     ENVIRONMENT "CAIRN_BUILD=${PROJECT_BINARY_DIR};CAIRN_SOURCE=${PROJECT_SOURCE_DIR}")
 endforeach()

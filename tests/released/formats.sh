@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # timeout: 120
+# wide
 # What a81aea3 stored (a81aea3/) opens whole, and the same files with a higher version are refused
 # as newer and stay as they are. The samples:
 #
@@ -158,4 +159,13 @@ if has_serve; then
     sed -i '1i # cairn tokens 2' store/serve.tokens
     refused store/serve.tokens 66 "$cairn" serve
 fi
+
+echo "- last-number, as 0.2.0 writes it"
+mkdir numbered
+cp "$top/tests/released/last-number" numbered
+CAIRN_KILL_WAITS=1 run "$cairn" run -n 1 --dir numbered --keep 1000 --interval 0.05 --kill 0@50% -- heat --size 48 \
+    --steps 100 --work 1000
+expect_code 0 "last-number"
+first=$(find numbered/snapshots -mindepth 1 -maxdepth 1 -printf '%f\n' | sort | head -n 1)
+[ "$((10#${first:-0}))" -gt 41 ] || fail "last-number: the first snapshot is '$first'"
 report
