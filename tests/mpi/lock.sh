@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # timeout: 120
+# wide
 # Two runs on different hosts in one DIR, on a file system whose flock does not exclude other hosts:
 # the second one is refused.
 # shellcheck source-path=SCRIPTDIR source=common.sh

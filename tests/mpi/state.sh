@@ -150,7 +150,7 @@ has_snapshot_above() {
 small_quota() {
     local dir=$room/small/dir
     small_disk 24m || return
-    start 2 0.01 megabytes
+    LD_PRELOAD=$tools/preload_slow_unlink.so start 2 0.01 megabytes
     await "space for two" has_snapshot_above 6
     stop "space for two"
     expect_text "$err" 'removed snapshot 1 .*--keep' "space for two"

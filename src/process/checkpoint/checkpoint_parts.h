@@ -185,7 +185,9 @@ typedef struct checkpoint {
     uint64_t newest_shared; /* in DIR, and committed or loaded by this launch; 0: none */
     part_report *reports;   /* coordinator: [count] of the attempt that is under way */
     uint64_t *report_vectors;
-    uint32_t keep; /* committed snapshots */
+    uint32_t keep;      /* committed snapshots */
+    uint32_t prunes;    /* posted to the writer, and not done */
+    bool disk_was_full; /* in this launch */
 
     levels level;
     flushing flush;

@@ -353,6 +353,7 @@ static void pruned(cairn_process *p, cairn_task *base)
 {
     const prune_task *t = (const prune_task *)base;
 
+    p->checkpoint->prunes--;
     if (base->status != CAIRN_OK) {
         fprintf(stderr, "cairn: old snapshots not removed: %s\n", base->error.text);
     }
@@ -369,6 +370,7 @@ void cairn_commit_prune(cairn_process *p)
     if (t != NULL) {
         t->base = (cairn_task){.work = prune, .done = pruned};
         t->keep = p->checkpoint->keep;
+        p->checkpoint->prunes++;
         cairn_writer_post(&p->writer, &t->base);
     }
 }
@@ -393,6 +395,7 @@ static void space_freed(cairn_process *p, cairn_task *base)
     const cairn_space *space = &((const space_task *)base)->space;
     checkpoint *own = p->checkpoint;
 
+    own->disk_was_full = true;
     if (base->status != CAIRN_OK) {
         fprintf(stderr, "cairn: old snapshots not removed: %s\n", base->error.text);
     } else if (space->removed != 0) {

@@ -75,6 +75,11 @@ void cairn_schedule_drive(cairn_process *p, double now)
     if (now < own->not_before && (!own->stop_requested || own->stop_requested_at > 0.0)) {
         return;
     }
+    /* Other ranks would write beside the snapshot that is being removed, so DIR would need space for
+     * K + 2. A last snapshot is urgent, and waits only where space is known to be short. */
+    if (own->prunes > 0 && (!own->stop_requested || own->disk_was_full)) {
+        return;
+    }
     if (own->stop_requested && !own->stop_begun) {
         /* Merged into an attempt that is not recorded yet, or the one after. */
         own->stop_begun = true;
