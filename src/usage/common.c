@@ -13,7 +13,7 @@ const cairn_usage_status cairn_usage_statuses[] = {
     {CAIRN_EXIT_JOB_USAGE, "a job was called wrongly, or its input is bad"},
     {CAIRN_EXIT_DAMAGED, "`cairn verify` or `cairn data check` found damage; `cairn kv check`: the model is broken"},
     {CAIRN_EXIT_NO_SNAPSHOT,
-     "snapshots exist and none can be used; or most consensus logs, or a table's copies, are lost"},
+     "no snapshot is usable; most consensus logs or replicas are lost; a file has a newer format"},
     {CAIRN_EXIT_GAVE_UP, "still failing after all restarts; `cairn kv`: no job is running in DIR"},
     {CAIRN_EXIT_BUG, "Cairn found a mistake of its own, and ended before it wrote anything wrong"},
     {CAIRN_EXIT_CANNOT_WRITE, "DIR or another folder cannot be written, or its disk is full"},

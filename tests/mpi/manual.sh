@@ -95,7 +95,7 @@ prepare() {
     mkdir -p "$base/checkout" "$base/empty" "$base/path"
     script_of "$page" "$base" "$base/checkout" "$base/empty"
     [ -s "$base.sh" ] || return 0
-    for item in "$top"/*; do
+    for item in "$top"/* "$top/.ci"; do
         case ${item##*/} in build | cairn-*) continue ;; esac # what runs of the user's own left there
         ln -s "$item" "$base/checkout/"
     done
