@@ -11,6 +11,8 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
+#include <sys/syscall.h>
+#include <unistd.h>
 
 #define CHECK(condition) check(condition, #condition, __LINE__)
 
@@ -409,6 +411,29 @@ static void probes_do_not_sleep(void)
     CHECK(after.ru_nvcsw - before.ru_nvcsw < 10);
 }
 
+static _Thread_local unsigned yields;
+
+/* Counts the calls of libcairnmpi, too. */
+__attribute__((visibility("default"))) int sched_yield(void)
+{
+    yields++;
+    return (int)syscall(SYS_sched_yield);
+}
+
+/* A rank that computes between its probes keeps the core. */
+static void probes_do_not_yield(void)
+{
+    int found;
+
+    yields = 0;
+    for (int probe = 0; rank == 0 && probe < 200; probe++) {
+        for (const double began = MPI_Wtime(); MPI_Wtime() - began < 100e-6;) {
+        }
+        MPI_Iprobe(MPI_ANY_SOURCE, 99, MPI_COMM_WORLD, &found, MPI_STATUS_IGNORE);
+    }
+    CHECK(yields < 10);
+}
+
 static int size_of_split(int type)
 {
     MPI_Comm part;
@@ -512,6 +537,7 @@ int main(int argc, char **argv)
     read_only_directory(argv[1], MPI_MODE_RDWR);
     if (!wants_threads) {
         probes_do_not_sleep();
+        probes_do_not_yield();
     }
     MPI_Barrier(MPI_COMM_WORLD);
     if (rank == 0) {
