@@ -44,6 +44,9 @@ refuses "at < '01/02/2024'" "at holds times, and '01/02/2024' is no time"
 refuses "n > '2024-03-01'" "n holds numbers, and '2024-03-01' is no number"
 refuses "n > 2024-03-01" "a date is put in .single quotes."
 refuses "at > n" "at holds times, and n holds numbers"
+given 'at\n2024-03-02_run\nWeek 1\n'
+answers 'at 2024-03-02_run' --select at --where "at > '2024-03-01'"
+expect_text "$err" 'warning: 1 values of at are not times.*Week 1' "a text that is no time"
 given 'day,due\n12/31/2023,2024-01-01\n1/2/2024,2024-01-01\n'
 answers 'day 1/2/2024' --select day --where "day > due and day < '2024-01-03'"
 given 'day\n01/02/24\n02/01/24\n'

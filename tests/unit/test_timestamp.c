@@ -38,6 +38,12 @@ static void spellings_of_one_instant(void)
                                         "2024-03-01 00:00:00 UTC",
                                         " 2024-03-01 ",
                                         "2024-03",
+                                        "20240301",
+                                        "20240301T0100+0100",
+                                        "20240301T000000Z",
+                                        "Fri, 01 Mar 2024 00:00:00 GMT",
+                                        "Fri Mar  1 00:00:00 2024",
+                                        "Thu Feb 29 23:00:00 -01 2024",
                                         "29/02/2024 24:00"};
 
     for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
@@ -67,7 +73,10 @@ static void what_is_no_time(void)
                                         "May Jun 2024",
                                         "12 34 5678",
                                         "555-1234-5678",
-                                        "2024-03/01"};
+                                        "2024-03/01",
+                                        "20240230",
+                                        "20240301T25",
+                                        "Fri Mar  1 00:00:00 CET 2024"};
     cairn_time time;
 
     for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {

@@ -277,8 +277,9 @@ static size_t find_start(cairn_plan *plan, const cairn_plan_file *file, const pl
         size_t bytes = strcspn(text.text + header.at, "\r\n");
 
         plan_say(plan, PLAN_HEADER,
-                 "%s: its header is taken to be '%.*s', and what stands above it a title; --skip 0 reads all",
-                 file->path, (int)(bytes < 60 ? bytes : 60), text.text + header.at);
+                 "%s: its header is taken to be '%.*s', and what stands above it a title; --skip 0 reads all%s",
+                 file->path, (int)(bytes < 60 ? bytes : 60), text.text + header.at,
+                 text.text[header.at] == '#' ? ", and --comment '#' leaves out comments" : "");
     } else if (header.doubtful) {
         plan_say(plan, PLAN_HEADER,
                  "%s: several columns have no name: if its first line is a title, --skip 1 leaves it out", file->path);

@@ -212,6 +212,20 @@ static bool time_of(const cairn_expr *expr, const expr_node *node, cairn_expr_ro
                : cairn_time_parse(field.text, field.bytes, cairn_holds_order(node->holds), time);
 }
 
+/* A date is ordered among texts that are none. That makes sense only if both begin with a year and
+ * the same separator, as 2024-01-31 and 2024-01-31_run2 do. */
+static bool orders_unlike(const expr_node *node, const expr_node *const side[2], cairn_expr_row *row)
+{
+    const expr_node *literal = side[0]->kind == EXPR_TEXT ? side[0] : side[1];
+    const cairn_field a = text_of(side[0], row), b = text_of(side[1], row);
+    bool alike = a.bytes > 4 && b.bytes > 4 && a.text[4] == b.text[4];
+
+    for (int i = 0; i < 4 && alike; i++) {
+        alike = a.text[i] >= '0' && a.text[i] <= '9' && b.text[i] >= '0' && b.text[i] <= '9';
+    }
+    return node->kind >= EXPR_LESS && literal->kind == EXPR_TEXT && literal->time.has_date && !alike;
+}
+
 /* Returns false if the test is to be made of texts or numbers. A time of day is no date. */
 static __attribute__((noinline)) bool test_times(const cairn_expr *expr, const expr_node *node, cairn_expr_row *row,
                                                  truth *result)
@@ -227,13 +241,15 @@ static __attribute__((noinline)) bool test_times(const cairn_expr *expr, const e
         *result = judge(node->kind, cairn_time_compare(time[0], time[1]));
         return true;
     }
+    const bool needs_times = node->times == EXPR_TIMES_ALWAYS || orders_unlike(node, side, row);
+
     *result = UNKNOWN;
-    for (int i = 0; i < 2 && node->times == EXPR_TIMES_ALWAYS; i++) {
+    for (int i = 0; i < 2 && needs_times; i++) {
         if (side[i]->kind == EXPR_COLUMN && row->field[side[i]->left].bytes > 0 && (!is_time[i] || is_time[!i])) {
             note_bad(side[i], row);
         }
     }
-    return node->times == EXPR_TIMES_ALWAYS;
+    return needs_times;
 }
 
 static truth test(const cairn_expr *expr, const expr_node *node, cairn_expr_row *row)

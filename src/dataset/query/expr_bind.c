@@ -167,7 +167,7 @@ bool cairn_expr_takes_times(const cairn_expr *expr, uint32_t column)
             const expr_node *operand = &expr->node[side == 0 ? node->left : node->right];
 
             if (operand->kind == EXPR_COLUMN && expr->column[operand->left] == column) {
-                if (node->times != EXPR_TIMES_ALWAYS) {
+                if (node->times == EXPR_NO_TIMES || (node->as_found && node->times != EXPR_TIMES_ALWAYS)) {
                     return false;
                 }
                 takes = true;

@@ -247,6 +247,76 @@ static bool take_rest(cursor *c, int least, civil *time)
     return c->at == c->end && time->month >= 1 && time->month <= 12 && time->day >= 1;
 }
 
+/* 20240131T093015, or without seconds. */
+static bool take_basic(cursor *c, civil *time)
+{
+    int year;
+    int hour;
+    int minute;
+    int second;
+
+    if (take_digits(c, 4, &year) != 4 || take_digits(c, 2, &time->month) != 2 || take_digits(c, 2, &time->day) != 2 ||
+        !take(c, 'T') || take_digits(c, 2, &hour) != 2 || take_digits(c, 2, &minute) != 2 ||
+        take_digits(c, 2, &second) == 1) {
+        return false;
+    }
+    if (take(c, '.')) {
+        take_fraction(c, &time->nanoseconds);
+    }
+    time->year = year;
+    time->seconds = hour * 3600 + minute * 60 + second;
+    return hour < 24 && minute < 60 && second <= 60 && take_zone(c, time) && c->at == c->end && take_rest(c, 2, time);
+}
+
+static bool take_weekday(cursor *c)
+{
+    static const char *const names[] = {"monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday"};
+
+    for (int i = 0; i < 7 && c->end - c->at > 10 && *c->at > '9'; i++) {
+        if ((*c->at | 0x20) == names[i][0] && strncasecmp(c->at, names[i], 3) == 0) {
+            c->at += take_word(c, names[i]) ? 0 : 3;
+            (void)take(c, ',');
+            skip_spaces(c);
+            return true;
+        }
+    }
+    return false;
+}
+
+/* What ctime(3) and date(1) print behind the weekday: Jan 31 09:30:15 UTC 2024. */
+static bool take_ctime(cursor *c, civil *time)
+{
+    int year;
+
+    if (!take_month(c, &time->month)) {
+        return false;
+    }
+    skip_spaces(c);
+    if (take_digits(c, 2, &time->day) == 0 || !take(c, ' ') || !take_clock(c, 2, time) ||
+        (!at_digit(c) && !take_zone(c, time))) {
+        return false;
+    }
+    skip_spaces(c);
+    bool has_year = take_digits(c, 4, &year) == 4;
+
+    time->year = year;
+    return has_year && c->at == c->end && take_rest(c, 2, time);
+}
+
+/* All of the text: a date, and perhaps a time. */
+static bool take_date(cursor c, cairn_date_order order, civil *time)
+{
+    const bool has_weekday = take_weekday(&c);
+    cursor again = c;
+    date_parts parts;
+
+    if (take_parts(&c, &parts) && arrange(&parts, order, time)) {
+        return take_rest(&c, 2, time);
+    }
+    *time = (civil){0};
+    return has_weekday ? take_ctime(&again, time) : take_basic(&again, time);
+}
+
 static cursor without_spaces(const char *text, size_t bytes)
 {
     cursor c = {text, text + bytes};
@@ -262,7 +332,6 @@ bool cairn_time_parse(const char *text, size_t bytes, cairn_date_order order, ca
 {
     cursor c = without_spaces(text, bytes);
     civil found = {0};
-    date_parts parts;
 
     if (c.end - c.at < 4 || c.end - c.at > TEXT_BYTES_MAX) {
         return false;
@@ -271,8 +340,7 @@ bool cairn_time_parse(const char *text, size_t bytes, cairn_date_order order, ca
         if (!take_clock(&c, 2, &found) || c.at != c.end) {
             return false;
         }
-    } else if (take_parts(&c, &parts) && arrange(&parts, order, &found) && take_rest(&c, 2, &found) &&
-               found.day <= month_days(found.year, found.month)) {
+    } else if (take_date(c, order, &found) && found.day <= month_days(found.year, found.month)) {
         found.seconds += gregorian_days(found.year, found.month, found.day) * DAY;
     } else {
         return false;
@@ -313,6 +381,7 @@ bool cairn_time_parse_literal(const char *text, size_t bytes, cairn_date_order o
     cursor c = without_spaces(text, bytes);
     int year;
     int month = 1;
+    int day = 1;
 
     if (cairn_time_parse(text, bytes, order, time)) {
         return true;
@@ -328,11 +397,14 @@ bool cairn_time_parse_literal(const char *text, size_t bytes, cairn_date_order o
     }
     if (take(&c, '-') || take(&c, '/')) {
         (void)take_digits(&c, 2, &month);
+    } else if (c.end - c.at == 4) {
+        (void)take_digits(&c, 2, &month);
+        (void)take_digits(&c, 2, &day);
     }
-    if (c.at != c.end || month < 1 || month > 12) {
+    if (c.at != c.end || month < 1 || month > 12 || day < 1 || day > month_days(year, month)) {
         return false;
     }
-    *time = (cairn_time){gregorian_days(year, month, 1) * DAY, 0, true};
+    *time = (cairn_time){gregorian_days(year, month, day) * DAY, 0, true};
     return true;
 }
 

@@ -4,6 +4,7 @@
  *   date  2024-01-31, 2024/1/31, 2024.01.31, 31.01.2024, 31 Jan 2024, 31-Jan-2024, Jan 31, 2024;
  *         31/01/2024, 01/31/2024 and years of two digits only if the order is known
  *   time  9:30, 09:30:15.25, 9:30 PM; behind a date also a zone: Z, UTC, +01:00, -0600, +01
+ * Also 20240131T093015Z, and with a weekday: Wed, 31 Jan 2024 09:30 GMT; Wed Jan 31 09:30:15 2024.
  * A time without a zone is UTC. Dates are in the proleptic Gregorian calendar. */
 #ifndef CAIRN_DATASET_TABLE_TIMESTAMP_H
 #define CAIRN_DATASET_TABLE_TIMESTAMP_H
@@ -22,8 +23,8 @@ typedef enum cairn_date_order { CAIRN_ORDER_UNKNOWN, CAIRN_ORDER_DAY_FIRST, CAIR
 /* Returns false if the text is no time. */
 bool cairn_time_parse(const char *text, size_t bytes, cairn_date_order order, cairn_time *time);
 
-/* The same for a literal of a query, which may also be a year (2024) or a month (2024-03), or show
- * its order by itself (31/01/2024). */
+/* The same for a literal of a query, which may also be a year (2024), a month (2024-03) or 20240301,
+ * or show its order by itself (31/01/2024). */
 bool cairn_time_parse_literal(const char *text, size_t bytes, cairn_date_order order, cairn_time *time);
 
 /* What one value tells about the order of its column. */
