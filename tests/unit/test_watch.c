@@ -16,6 +16,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#ifndef SYS_pidfd_open     /* headers before Linux 5.3 */
+#define SYS_pidfd_open 434 /* NOLINT(readability-identifier-naming): the C library's name */
+#endif
+
 #define PATIENCE_MS 20000 /* a bound, never waited for when all is well */
 
 static cairn_pidwatch *make(uint32_t peers)
