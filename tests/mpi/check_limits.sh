@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # timeout: 60
+# wide
 # `cairn kv check` refuses what exceeds its limits, names the limit, and takes little memory for that.
 # shellcheck source-path=SCRIPTDIR source=common.sh
 in_memory=yes

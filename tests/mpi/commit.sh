@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # timeout: 600
+# wide
 # The process that commits snapshots is killed at every point of a commit: before a snapshot is chosen it does not count, once it is
 # chosen it does, and the log, the restart and `cairn list` never say different things. Then what people do to DIR: records that
 # are damaged, removed or copied in, a log that was removed.

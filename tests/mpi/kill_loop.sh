@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # timeout: 600
+# wide
 # Kill jobs at random moments, and compare every answer with that of the run that nobody disturbed.
 #
 #   kill_loop.sh [TRIALS] [JOB...]      default: 18 trials over heat, bank and scan; SEED=n repeats a loop's choices

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # timeout: 240
+# wide
 # A process is killed and the others go on: messages, collectives, serving, snapshots, leaving.
 #
 #   lost.sh [CASE]      stopped: it is not killed, but silent; silent.sh has that looked at

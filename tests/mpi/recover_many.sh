@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # timeout: 300
+# wide
 # Many random SIGKILLs in one run, in place: heat and scan finish with the same answer as undisturbed; on spares
 # without a new launch.
 #

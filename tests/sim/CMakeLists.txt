@@ -368,7 +368,9 @@ foreach(mode IN LISTS table_modes)
   endif()
 endforeach()
 
-# The mutants test the simulators, not Cairn: they run in `./dev test wide` only.
-get_directory_property(mutant_tests TESTS)
-list(FILTER mutant_tests INCLUDE REGEX mutants)
-set_property(TEST ${mutant_tests} APPEND PROPERTY LABELS wide)
+# These run in `./dev test wide` only: the mutants, which test the simulators and not Cairn, and the
+# longest runs of seeds and states. Their shorter twins (_determinism, _small) check the same properties.
+get_directory_property(wide_tests TESTS)
+list(FILTER wide_tests INCLUDE REGEX
+     "mutants|^sim[.](paxos|paxos_core|detector|explore_single_refusals|tables_[a-z]+_(eager|lazy))$")
+set_property(TEST ${wide_tests} APPEND PROPERTY LABELS wide)
