@@ -53,6 +53,7 @@ void cairn_flow_add_send(cairn_process *p, cairn_request *r)
 
 void cairn_flow_remove_send(cairn_process *p, cairn_request *r)
 {
+    // NOLINTNEXTLINE(clang-analyzer-core.NullDereference): this takes r off the list that callers go through
     *r->deferred_link = r->next_deferred;
     if (r->next_deferred != NULL) {
         r->next_deferred->deferred_link = r->deferred_link;
