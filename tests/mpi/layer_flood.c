@@ -124,6 +124,21 @@ static void flood_waiting(int source, int bytes)
     }
 }
 
+/* The receiver looks for a control message between pieces of its work. */
+static void flood_polling(void)
+{
+    int found;
+
+    if (rank == 0) {
+        send_all(1, FLOOD / LONG, LONG);
+    } else if (rank == 1) {
+        for (const double begun = MPI_Wtime(); MPI_Wtime() - begun < 1.0; (void)usleep(POLL_US)) {
+            MPI_Iprobe(0, SIGNAL, MPI_COMM_WORLD, &found, MPI_STATUS_IGNORE);
+        }
+        receive_all(0, FLOOD / LONG, LONG);
+    }
+}
+
 /* The barrier's messages are behind the flood. */
 static void flood_nonblocking(int bytes, bool reversed)
 {
@@ -182,6 +197,8 @@ static void bounded(void)
     require_small(before, "memory: a rank that waits for another one");
     flood_waiting(MPI_ANY_SOURCE, SHORT);
     require_small(before, "memory: a rank that waits for any source");
+    flood_polling();
+    require_small(before, "memory: a rank that computes and polls");
     flood_nonblocking(LONG, true);
     require_small(before, "memory: MPI_Isend, received in reverse");
     flood_nonblocking(MEDIUM, false);

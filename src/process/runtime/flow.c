@@ -14,15 +14,18 @@ enum {
     ALL_WINDOWS_BYTES = 16 << 20, /* to one receiver, for each of the two lengths */
     WINDOW_MAX = 4 << 20,
     WINDOW_MIN = 256 << 10,
-    CREDITS_A_WINDOW = 4
+    CREDITS_A_WINDOW = 4,
+    EAGER_BYTES = 4096 /* Open MPI buffers no longer message on one host */
 };
 
 #define QUIET_SECONDS     0.02 /* of waiting, without a message or a safe point */
+#define POLL_SECONDS      1.0  /* the same of polling, for a message that Open MPI would not buffer */
 #define TOKEN_SECONDS_MIN 0.005
 #define TOKEN_SECONDS_MAX 1.0
 
 typedef struct flow_token {
     uint64_t sequence; /* of the deferred message; 0: no token */
+    uint64_t bytes;    /* its length */
     int64_t window;    /* its limit */
     uint32_t origin, receiver;
     uint32_t hops;
@@ -239,11 +242,13 @@ static bool may_end_wait(const cairn_process *p, uint32_t awaited)
 }
 
 /* Seconds for which this process must have waited before it passes a token on. A program that polls
- * may only be computing, so the wider the window is already, the longer it has to poll. */
+ * may only be computing, so the wider the window is already, the longer it has to poll. Few
+ * programs rely on the buffering of long messages, so for these it has to poll much longer. */
 static double quiet_seconds(const flow_token *token, enum flow_wait how, uint32_t awaited)
 {
     if (how == FLOW_POLLS) {
-        return QUIET_SECONDS * fmax(1.0, (double)token->window / WINDOW_MAX);
+        return (token->bytes > EAGER_BYTES ? POLL_SECONDS : QUIET_SECONDS) *
+               fmax(1.0, (double)token->window / WINDOW_MAX);
     }
     const bool is_direct = token->hops == 0 && token->round_left == 0 && awaited == token->origin;
 
@@ -287,7 +292,8 @@ void cairn_flow_send_waits(cairn_process *p, cairn_request *r)
         return;
     }
     if (waited > TOKEN_SECONDS_MIN && now > f->token_at + fmin(waited / 2, TOKEN_SECONDS_MAX)) {
-        const flow_token token = {.sequence = r->sequence, .window = w->limit, .origin = p->self, .receiver = r->peer};
+        const flow_token token = {
+            .sequence = r->sequence, .bytes = r->capacity, .window = w->limit, .origin = p->self, .receiver = r->peer};
 
         f->token_at = now;
         tell(p, r->peer, FLOW_TOKEN, 0, &token);
