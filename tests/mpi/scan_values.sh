@@ -47,6 +47,16 @@ refuses "at > n" "at holds times, and n holds numbers"
 given 'at\n2024-03-02_run\nWeek 1\n'
 answers 'at 2024-03-02_run' --select at --where "at > '2024-03-01'"
 expect_text "$err" 'warning: 1 values of at are not times.*Week 1' "a text that is no time"
+given 'at\n2024-01\n2024-02\n'
+answers 'at 2024-02' --select at --where "at >= '2024/02/01'"
+given 'at\n2024-01-31 10:00:00 EST\n'
+answers 'count 0' --agg count --where "at > '03/15/2024'"
+expect_text "$err" 'warning: 1 values of at are not times' "a zone that is not read"
+for values in 'Jan 2024\nFeb 2024' 'Mon Jan 29 10:00:00 CET 2024\nFri Feb  2 10:00:00 CET 2024'; do
+    given "at\n$values\n"
+    run "$jobs/scan" --agg 'max(at)' input.txt
+    expect_text "$err" 'warning: at holds dates or times that are compared as texts' "$values"
+done
 given 'day,due\n12/31/2023,2024-01-01\n1/2/2024,2024-01-01\n'
 answers 'day 1/2/2024' --select day --where "day > due and day < '2024-01-03'"
 given 'day\n01/02/24\n02/01/24\n'

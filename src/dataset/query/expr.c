@@ -207,9 +207,15 @@ static bool time_of(const cairn_expr *expr, const expr_node *node, cairn_expr_ro
     const cairn_field field = row->field[node->left];
     const cairn_time_unit *unit = row->units == NULL ? NULL : &row->units[expr->column[node->left]];
 
-    return unit != NULL && unit->tick != 0
-               ? cairn_time_of_count(unit, cairn_number_parse(field.text, field.bytes), time)
-               : cairn_time_parse(field.text, field.bytes, cairn_holds_order(node->holds), time);
+    if (unit != NULL && unit->tick != 0) {
+        return cairn_time_of_count(unit, cairn_number_parse(field.text, field.bytes), time);
+    }
+    /* A month is its first instant here, as in a query. It makes no column one of times, since 2010-11
+     * may be a season. */
+    const bool may_be_month = field.bytes == strlen("2024-03") && (field.text[4] == '-' || field.text[4] == '/');
+
+    return may_be_month ? cairn_time_parse_literal(field.text, field.bytes, CAIRN_ORDER_UNKNOWN, time)
+                        : cairn_time_parse(field.text, field.bytes, cairn_holds_order(node->holds), time);
 }
 
 /* A date is ordered among texts that are none. That makes sense only if both begin with a year and

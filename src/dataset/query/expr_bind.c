@@ -73,7 +73,8 @@ static cairn_status bind_literal(expr_node *test, const expr_node *column, expr_
     if (column->holds == CAIRN_HOLDS_NUMBERS || column->holds == CAIRN_HOLDS_BOTH) {
         return bind_to_numbers(test, column, literal, name, error);
     }
-    if (!cairn_time_parse(literal->text.text, literal->text.bytes, CAIRN_ORDER_UNKNOWN, &literal->time)) {
+    if (cairn_time_spelling_of(literal->text.text, literal->text.bytes) == CAIRN_TIME_NONE ||
+        !cairn_time_parse_literal(literal->text.text, literal->text.bytes, CAIRN_ORDER_UNKNOWN, &literal->time)) {
         return CAIRN_OK;
     }
     test->times = EXPR_TIMES_IF_BOTH;

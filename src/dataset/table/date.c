@@ -32,10 +32,44 @@ static size_t half_day_bytes(const char *text, size_t bytes)
     return has ? 2 : 0;
 }
 
+/* The length of a leading "Mon ", or 0. */
+static size_t weekday_bytes(const char *text, size_t bytes)
+{
+    static const char days[] = "MonTueWedThuFriSatSun";
+
+    for (size_t i = 0; i + 3 <= sizeof days && bytes > 4; i += 3) {
+        if (memcmp(text, days + i, 3) == 0 && (text[3] == ' ' || text[3] == ',')) {
+            return 4 + (text[4] == ' ');
+        }
+    }
+    return 0;
+}
+
+/* The length of a zone's name such as CET, or 0. */
+static size_t zone_bytes(const char *text, size_t bytes)
+{
+    size_t capitals = 0;
+
+    while (capitals < bytes && text[capitals] >= 'A' && text[capitals] <= 'Z') {
+        capitals++;
+    }
+    return capitals == 3 || capitals == 4 ? capitals : 0;
+}
+
+/* The end of "Jan 2024". */
+static bool ends_with_year(const char *text, size_t bytes)
+{
+    return bytes >= 8 && (text[bytes - 5] == ' ' || text[bytes - 5] == '-') &&
+           (memcmp(text + bytes - 4, "19", 2) == 0 || memcmp(text + bytes - 4, "20", 2) == 0);
+}
+
 bool cairn_is_date(const char *text, size_t bytes)
 {
     size_t digits = 0, marks = 0, colons = 0, months = 0;
+    const size_t weekday = weekday_bytes(text, bytes);
 
+    text += weekday;
+    bytes -= weekday;
     bytes -= half_day_bytes(text, bytes);
     for (size_t i = 0; i < bytes && bytes <= DATE_BYTES_MAX; i++) {
         size_t month = months == 0 ? month_bytes(text + i, bytes - i) : 0;
@@ -45,6 +79,8 @@ bool cairn_is_date(const char *text, size_t bytes)
         } else if (month > 0) {
             months++;
             i += month - 1;
+        } else if (colons > 0 && zone_bytes(text + i, bytes - i) > 0) {
+            i += zone_bytes(text + i, bytes - i) - 1;
         } else if (strchr("-/.:+, TZ", text[i]) != NULL && text[i] != '\0') {
             marks += text[i] == '-' || text[i] == '/' || text[i] == '.' || text[i] == ':';
             colons += text[i] == ':';
@@ -52,7 +88,7 @@ bool cairn_is_date(const char *text, size_t bytes)
             return false;
         }
     }
-    return digits >= 3 && (marks >= 2 || colons > 0 || (months > 0 && digits > 4)) &&
+    return digits >= 3 && (marks >= 2 || colons > 0 || (months > 0 && (digits > 4 || ends_with_year(text, bytes)))) &&
            (text[0] > '9' || (text[0] >= '0' && text[0] <= '9'));
 }
 
