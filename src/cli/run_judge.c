@@ -202,8 +202,8 @@ static cairn_run_verdict judge_silent(const cairn_run *run, int status, int *cod
     } else if (status == 0) {
         (void)snprintf(text, bytes, "%s ended before it joined the job", run->options.job[0]);
     } else if (said->exit > 0 || said->last_block[0] == '\0') {
-        (void)snprintf(text, bytes, "%s ended with exit status %d before it joined the job", run->options.job[0],
-                       status);
+        (void)snprintf(text, bytes, "%s ended with exit status %d%s", run->options.job[0], status,
+                       run->kind == CAIRN_RUN_UNMODIFIED ? "" : " before it joined the job");
     } else {
         (void)snprintf(text, bytes, "%s could not start %s (exit status %d)", run->options.srun ? "srun" : "mpirun",
                        run->options.job[0], status);
