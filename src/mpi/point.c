@@ -146,8 +146,12 @@ int MPI_Sendrecv_replace(void *buffer, int count, MPI_Datatype type, int to, int
         request_start(receive);
     } else { /* packed, since an element may reach from static memory to the stack */
         out = types_pack(buffer, (size_t)count, type, &bytes);
+        request *send = request_new(REQUEST_SEND, c, out, 0, MPI_BYTE, to, out_tag);
+
+        send->count = bytes;
+        send->packed = out; /* freed with it */
         request_start(receive);
-        request_send_away(c, to, out_tag, out, bytes);
+        (void)request_do(send, MPI_STATUS_IGNORE);
     }
     return receive_rest("MPI_Sendrecv_replace", receive, status);
 }

@@ -124,6 +124,18 @@ static void flood_waiting(int source, int bytes)
     }
 }
 
+static void flood_replacing(void)
+{
+    for (int i = 0; rank == 0 && i < FLOOD / LONG; i++) {
+        memcpy(received, message(i), LONG);
+        MPI_Sendrecv_replace(received, LONG, MPI_BYTE, 1, DATA, MPI_PROC_NULL, DATA, MPI_COMM_WORLD, MPI_STATUS_IGNORE);
+    }
+    if (rank == 1) {
+        (void)usleep(COMPUTE_US);
+        receive_all(0, FLOOD / LONG, LONG);
+    }
+}
+
 /* The receiver looks for a control message between pieces of its work. */
 static void flood_polling(void)
 {
@@ -197,6 +209,8 @@ static void bounded(void)
     require_small(before, "memory: a rank that waits for another one");
     flood_waiting(MPI_ANY_SOURCE, SHORT);
     require_small(before, "memory: a rank that waits for any source");
+    flood_replacing();
+    require_small(before, "memory: MPI_Sendrecv_replace");
     flood_polling();
     require_small(before, "memory: a rank that computes and polls");
     flood_nonblocking(LONG, true);
