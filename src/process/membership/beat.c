@@ -19,6 +19,7 @@
 
 /* Exit handlers know no handle: there is one process of a job in a program. */
 static cairn_process *the_process;
+static bool exits_midway;
 
 /* It stays noted, since a program may remove its handlers before it leaves. */
 static void note_early(cairn_process *p, bool program_thread)
@@ -85,9 +86,15 @@ static void on_end(int status, void *unused)
     (void)unused;
     /* A child that the job has forked inherits this handler. Its end says nothing of the job. */
     if (p != NULL && p->membership->beat.pid == getpid()) {
+        exits_midway = p->membership->job_began > 0.0 && p->membership->beat.exit < 0 && status != CAIRN_EXIT_AGAIN;
         cairn_beat_now(p, p->membership->beat.phase, status);
         cairn_unlock_run(p);
     }
+}
+
+cairn_process *cairn_exiting_midway(void)
+{
+    return exits_midway && the_process->membership->beat.phase != CAIRN_PHASE_FINISHED ? the_process : NULL;
 }
 
 /* What is registered last is called first. */

@@ -57,24 +57,41 @@ uint32_t cairn_coordinator(const cairn_process *p)
     return lowest;
 }
 
-void cairn_end_all(cairn_process *p, int code)
+/* `cairn run` ends the ranks that this does not reach. */
+static void end_others(cairn_process *p, int code)
 {
     const struct timespec pause = {0, END_PAUSE_NS};
     cairn_frame frame;
 
+    cairn_send_control(p, CAIRN_TO_ALL, CONTROL_END, (uint64_t)code);
+    for (int i = 0; i < END_ROUNDS; i++) {
+        if (cairn_link_poll_any(p->link, &frame)) {
+            cairn_link_consume(p->link, &frame);
+        }
+        (void)nanosleep(&pause, NULL);
+    }
+}
+
+void cairn_end_all(cairn_process *p, int code)
+{
     cairn_beat_now(p, p->finishing && !p->stopped ? CAIRN_PHASE_FINISHING : CAIRN_PHASE_RUNNING, code);
     cairn_tracing_end(p); /* its last events say why */
     if (p->survive) {
-        cairn_send_control(p, CAIRN_TO_ALL, CONTROL_END, (uint64_t)code);
-        /* Whoever does not take it is ended by `cairn run`. */
-        for (int i = 0; i < END_ROUNDS; i++) {
-            if (cairn_link_poll_any(p->link, &frame)) {
-                cairn_link_consume(p->link, &frame);
-            }
-            (void)nanosleep(&pause, NULL);
-        }
+        end_others(p, code);
     }
     cairn_link_abort(p->link, code);
+}
+
+/* A program's own exit is no failure to recover from: its replacement would do the same again. This
+ * runs after all exit handlers, since one of them may still call MPI_Finalize. */
+__attribute__((destructor)) static void end_others_at_exit(void)
+{
+    cairn_process *p = cairn_exiting_midway();
+
+    if (p != NULL && p->recovery != NULL && !p->stopped) {
+        cairn_enter(p);
+        end_others(p, CAIRN_EXIT_AGAIN);
+    }
 }
 
 /* This job cannot go on without it: the leader ends the launch, and the restart is `cairn

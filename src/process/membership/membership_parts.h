@@ -63,6 +63,9 @@ typedef struct membership {
     double held_left; /* the work that was left when that began */
 } membership;
 
+/* The process, if the program has called exit() without having left the job; otherwise NULL. */
+cairn_process *cairn_exiting_midway(void);
+
 /* Opens the liveness sockets and tells all ranks where they are, before anything can stall. */
 void cairn_detector_start(cairn_process *p);
 
