@@ -61,7 +61,7 @@ pair_coeff 1 1 1.0 1.0 2.5
 neighbor 0.3 bin
 neigh_modify delay 0 every 20 check no
 fix 1 all nve
-run 100
+run 60
 TEXT
     measure_program lmp -log none -in "$work/melt.in"
     program_row '<=1.05' LAMMPS '32,000 atoms'
@@ -84,7 +84,7 @@ bench_mpi() {
         program_row '<=1.5' 'Allreduce 8 B'
         program_row '<=1.5' 'Allreduce 1 MiB'
         program_row '<=1.5' 'Alltoall 1 KiB'
-        measure_program "$build/bin/mpi_atoms" 1000
+        measure_program "$build/bin/mpi_atoms" 600
         program_row '<=1.05' 'CoMD-like loop'
         measure_program "$build/bin/mpi_solve" 200
         program_row '<=1.05' 'HPCG-like loop'

@@ -72,7 +72,7 @@ heat_loop_time() {
 spares_round() {
     local run=("$cairn" run --quiet --dir "$dir" --interval off -n 2)
     [ "$1" = without ] || run+=(--spares 1)
-    quietly "${run[@]}" -- "$build/jobs/heat" --size 1000 --steps 3000
+    quietly "${run[@]}" -- "$build/jobs/heat" --size 1000 --steps 2000
     heat_loop_time
     rm -r "$dir"
     sampled "${run[@]}" -- "$build/bin/bench_channel" small

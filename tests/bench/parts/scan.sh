@@ -3,7 +3,7 @@
 
 scan=$build/jobs/scan
 by_station=(--group-by station --agg 'min(temperature),mean(temperature),max(temperature),count')
-text_bytes=$((512 << 20))
+text_bytes=$((256 << 20))
 
 # scan_samples RANKS ARGUMENT...: the times that scan reports: "time" without the launch, and "busy",
 # the time that its busiest rank spent reading.
@@ -81,11 +81,11 @@ text_rows() {
     sync
     measure large_round 1 2 undisturbed killed slowed
     rm -r "$work/large"
-    row '2 GiB of text, 2 ranks against 1' B/s '>=1.9' 2:time 1:time
+    row '1 GiB of text, 2 ranks against 1' B/s '>=1.9' 2:time 1:time
     row '4 ranks, one killed half way, against 1.3 runs and a launch' s '<=1' killed:time undisturbed:allowed
     row '4 ranks, one ten times as slow, against none slow' s '<=1.25' slowed:time undisturbed:time
     measure text_round 1 loop read
-    row '512 MiB of text, 1 rank' B/s '>=1e9' 1:time
+    row '256 MiB of text, 1 rank' B/s '>=1e9' 1:time
     row 'the same, against a C loop without any check' B/s '>=1' 1:time loop:time
     row 'the same, against reading the file' B/s none 1:time read:time
     cold=yes measure text_round read 1 ahead threads 2

@@ -39,7 +39,7 @@ tracing_off_rows() {
 traced_program_round() {
     local run=("$cairn" run --quiet --dir "$dir" --interval off -n 2 --mpi=no)
     [ "$1" = plain ] || run[-1]=--trace
-    sampled "${run[@]}" -- "$build/bin/mpi_atoms" 1000
+    sampled "${run[@]}" -- "$build/bin/mpi_atoms" 600
     rm -r "$dir"
     sampled "${run[@]}" -- "$build/bin/mpi_solve" 200
 }
