@@ -44,6 +44,7 @@ expect_text "$out" '^changed$' "the store of coord"
 run "$cairn" kv get config/k5
 expect_code 1 "a key that was deleted"
 kill -TERM "${runs[coord]}"
+unset CAIRN_DIR
 
 run "$jobs/scan" --group-by origin --agg 'count,sum(delay),min(date)' flights.table
 expect_code 0 "a table"
