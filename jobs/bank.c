@@ -13,7 +13,7 @@
  *    nothing is on its way to this process any more, and it stops. */
 #include "options.h"
 
-#include "snapshot/store.h"
+#include "snapshot/store/store.h"
 
 #include <inttypes.h>
 #include <time.h>

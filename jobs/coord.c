@@ -1,6 +1,6 @@
 /* coord: processes that do nothing but hold the coordination service, for programs beside the job (cairn kv). */
 #include "options.h"
-#include "process/checkpoint/signals.h"
+#include "process/snapshot/signals.h"
 
 #include <math.h>
 #include <signal.h>

@@ -1,5 +1,4 @@
-# unit/test_*.c and sim/test_*.c: one program and one ctest each, named unit.* and sim.*
-# mpi/*.sh, cluster/*.sh, fuzz/: see the CMakeLists.txt there.
+# Each directory is a kind of test, and its CMakeLists.txt says how to add one.
 find_library(CUNIT cunit REQUIRED)
 # There are more than a hundred programs to link. The default linker takes four times as long for one.
 include(CheckLinkerFlag)
@@ -17,7 +16,7 @@ endfunction()
 # support/*.c, for whoever needs it.
 add_library(cairn_test_support STATIC support/linear.c support/linear_text.c support/reference_rows.c)
 target_include_directories(cairn_test_support PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
-target_link_libraries(cairn_test_support PRIVATE cairn_flags PUBLIC cairn_history)
+target_link_libraries(cairn_test_support PRIVATE cairn_flags PUBLIC cairn_serial)
 # The limit of a script, from a line "# timeout: SECONDS" of a good machine (default 120): four times that, as tests/mpi/common.sh says.
 function(cairn_timeout file result)
   set(timeout 120)
@@ -37,18 +36,11 @@ function(cairn_labels file result)
     set(${result} mpi PARENT_SCOPE)
   endif()
 endfunction()
-if(NOT CAIRN_SANITIZE)
-  add_test(NAME lint.report COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/report_test.sh)
-  set_tests_properties(lint.report PROPERTIES LABELS lint)
-endif()
-add_subdirectory(unit)
-foreach(folder sim fuzz mpi released cluster bench)
-  if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/CMakeLists.txt)
-    add_subdirectory(${folder})
-  endif()
+foreach(directory unit lint sim fuzz mpi released cluster bench)
+  add_subdirectory(${directory})
 endforeach()
 if(CAIRN_SANITIZE) # what takes longer to optimise than it runs
-  foreach(target command serve usage trace sealed store plan)
+  foreach(target command supervisor client serve usage trace trace_export sealed dataset_plan)
     if(TARGET cairn_${target})
       target_compile_options(cairn_${target} PRIVATE -O0)
     endif()

@@ -13,8 +13,8 @@
  * that, the answer is printed once more. */
 #include "scan.h"
 
-#include "base/environment.h"
 #include "process/membership/result.h"
+#include "rundir/environment.h"
 
 static double parse_seconds(job_fault *fault, const char *option, const char *text)
 {

@@ -2,8 +2,8 @@
  * far the read is. */
 #include "scan.h"
 
-#include "base/environment.h"
 #include "dataset/number/number.h"
+#include "rundir/environment.h"
 
 #include <sys/stat.h>
 #include <unistd.h>

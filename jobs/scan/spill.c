@@ -15,9 +15,9 @@
  * take half of it, all together. */
 #include "scan.h"
 
-#include "base/durable.h"
-#include "base/environment.h"
-#include "base/memory.h"
+#include "os/durable.h"
+#include "os/memory.h"
+#include "rundir/environment.h"
 
 #include <dirent.h>
 #include <unistd.h>

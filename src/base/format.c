@@ -1,6 +1,6 @@
 #include "base/format.h"
 
-#include "base/durable.h"
+#include "os/durable.h"
 
 #include <ctype.h>
 #include <errno.h>

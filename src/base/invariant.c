@@ -1,6 +1,6 @@
 #include "base/invariant.h"
 
-#include "base/environment.h"
+#include "rundir/environment.h"
 
 #include <stdarg.h>
 #include <stdio.h>

@@ -1,6 +1,6 @@
 #include "channel/launched.h"
 
-#include "base/environment.h"
+#include "rundir/environment.h"
 
 #include <stdlib.h>
 

@@ -1,7 +1,7 @@
 /* Ranks that come later: MPI_Comm_spawn by one, MPI_Comm_connect by the others. */
 #include "channel/link_parts.h"
 
-#include "base/place.h"
+#include "os/place.h"
 
 #include <stdlib.h>
 #include <string.h>

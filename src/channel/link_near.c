@@ -6,7 +6,7 @@
  * other's memory exchange their frames through MPI. */
 #include "channel/link_parts.h"
 
-#include "base/environment.h"
+#include "rundir/environment.h"
 
 #include <errno.h>
 #include <fcntl.h>

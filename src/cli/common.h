@@ -2,9 +2,9 @@
 #ifndef CAIRN_CLI_COMMON_H
 #define CAIRN_CLI_COMMON_H
 
-#include "base/durable.h"
-#include "sealed/json.h"
-#include "snapshot/store.h"
+#include "base/json.h"
+#include "os/durable.h"
+#include "snapshot/store/store.h"
 #include "usage/usage.h"
 
 /* "cairn: COMMAND: why" and where help is, on stderr. Returns CAIRN_EXIT_USAGE. */

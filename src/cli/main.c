@@ -1,6 +1,6 @@
 /* The `cairn` command: finds the subcommand. What each does is in a file of its own. */
 #include "cli/cli.h"
-#include "cli/paste.h"
+#include "os/paste.h"
 
 #include <cairn/status.h>
 #include <cairn/version.h>

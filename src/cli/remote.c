@@ -1,7 +1,7 @@
 #include "cli/remote.h"
 
 #include "cli/common.h"
-#include "coord/socket_remote.h"
+#include "client/socket_remote.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -2,7 +2,7 @@
 #ifndef CAIRN_CLI_REMOTE_H
 #define CAIRN_CLI_REMOTE_H
 
-#include "snapshot/store.h"
+#include "snapshot/store/store.h"
 
 #include <stdbool.h>
 

@@ -3,8 +3,8 @@
 #include "cli/cli.h"
 #include "cli/common.h"
 #include "cli/options.h"
-#include "cli/run.h"
-#include "cli/stop.h"
+#include "rundir/stop.h"
+#include "supervisor/run.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -1,12 +1,12 @@
 /* cairn stop: have the run of a folder take a last snapshot and end for good. */
-#include "cli/stop.h"
+#include "rundir/stop.h"
 #include "cli/cli.h"
 #include "cli/common.h"
 #include "cli/options.h"
-#include "cli/paste.h"
 #include "cli/remote.h"
+#include "os/paste.h"
 
-#include "base/lock.h"
+#include "os/lock.h"
 
 #include <errno.h>
 #include <inttypes.h>

@@ -1,6 +1,6 @@
 #include "cli/suggest.h"
 #include "cli/common.h"
-#include "cli/paste.h"
+#include "os/paste.h"
 
 #include <stdarg.h>
 #include <stdio.h>

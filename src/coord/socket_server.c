@@ -1,7 +1,7 @@
 #include "coord/socket_server.h"
 
-#include "base/durable.h"
 #include "base/pack.h"
+#include "os/durable.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -18,7 +18,7 @@
 #ifndef CAIRN_DETECTOR_DEADLOCK_H
 #define CAIRN_DETECTOR_DEADLOCK_H
 
-#include "base/blocked.h"
+#include "rundir/blocked.h"
 
 typedef struct cairn_deadlock_look {
     const cairn_blocked *blocked;       /* [count]; serial 0: it does not wait */

@@ -1,7 +1,7 @@
 /* Operations as lines of JSON. What a line must have is in docs/coordination.md. */
 #include "base/format.h"
-#include "history/cut.h"
 #include "history/parts.h"
+#include "history/record/cut.h"
 
 #include <jansson.h>
 #include <stdarg.h>

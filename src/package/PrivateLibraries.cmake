@@ -1,5 +1,5 @@
 # libcairnmpi loads the libraries that it needs for itself at run time, hidden from the program;
-# src/mpi/back_libraries.c says why and how.
+# src/mpi/back/libraries.c says why and how.
 #
 # cairn_link_privately(TARGET LOADER file OBJECTS ... DEPENDS ... LIBRARIES ...)
 #   Makes TARGET of OBJECTS. Their references to the shared LIBRARIES become weak and get the prefix

@@ -27,7 +27,7 @@
  *   I3  Proposer: a majority has promised in PHASE_2, and issued.value is that of `highest`, if there is one (P2c).
  *   I4  Proposer: highest.ballot < ballot.
  *   I5  Learner: chosen was accepted by a majority, at one ballot.
- * Of all processes together (tests/sim/explore_single.c looks at them in every state that can be reached):
+ * Of all processes together (tests/sim/explore/explore_single.c looks at them in every state that can be reached):
  *   I6  Proposals issued at the same ballot have the same value: a ballot has one owner, who never uses it twice.
  *   I7  All proposals accepted by a majority have the same value, and it is one that somebody proposed. */
 #include "paxos/single.h"

@@ -1,8 +1,8 @@
 #include "process/hooks.h"
 
-#include "process/recover/partner.h"
-#include "process/recover/recover.h"
-#include "process/tables/tables.h"
+#include "process/recovery/partner/partner.h"
+#include "process/recovery/recover.h"
+#include "process/replication/tables.h"
 
 #include <unistd.h>
 

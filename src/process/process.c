@@ -1,15 +1,15 @@
 /* Joining and leaving the job. */
 #include "process/hooks.h"
 #include "process/membership/result.h"
-#include "process/recover/partner.h"
-#include "process/recover/recover.h"
-#include "process/tables/tables.h"
+#include "process/recovery/partner/partner.h"
+#include "process/recovery/recover.h"
+#include "process/replication/tables.h"
 
-#include "base/environment.h"
 #include "base/invariant.h"
-#include "base/request_signals.h"
+#include "os/request_signals.h"
 #include "process/runtime/standstill.h"
 #include "process/runtime/tracing.h"
+#include "rundir/environment.h"
 
 #include <stdlib.h>
 #include <string.h>

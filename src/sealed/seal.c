@@ -1,7 +1,7 @@
 #include "sealed/seal.h"
-#include "base/durable.h"
 #include "base/format.h"
 #include "base/xxh3.h"
+#include "os/durable.h"
 
 #include <errno.h>
 #include <fcntl.h>

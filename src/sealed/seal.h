@@ -29,8 +29,8 @@ typedef struct cairn_part_seal {
     cairn_digest digest; /* of everything behind the user block */
 } cairn_part_seal;
 
-/* IMAGE: of the coordination service (coord/image.h). SHARD: of a table (dataset/table/shard.h).
- * DEADLOCK: how a process stood in one (snapshot/image.h). */
+/* IMAGE: of the coordination service (coord/replica/image.h). SHARD: of a table (dataset/table/shard.h).
+ * DEADLOCK: how a process stood in one (snapshot/part/image.h). */
 typedef enum cairn_sealed_kind {
     CAIRN_SEALED_PART,
     CAIRN_SEALED_SNAPSHOT,

@@ -8,8 +8,8 @@
 #ifndef CAIRN_SEALED_SEALED_H
 #define CAIRN_SEALED_SEALED_H
 
-#include "base/durable.h"
-#include "base/unfreed.h"
+#include "os/durable.h"
+#include "os/unfreed.h"
 #include "sealed/hdf5_lock.h"
 #include "sealed/seal.h"
 

@@ -1,8 +1,8 @@
 /* The end of writing a sealed file: HDF5's metadata, seal, fsync, rename, fsync of the folder.
  *
  * Invariant: under its final name the file is whole and durable, or it is not there. */
-#include "base/durable.h"
 #include "base/xxh3.h"
+#include "os/durable.h"
 #include "sealed/sealed.h"
 
 #include <errno.h>

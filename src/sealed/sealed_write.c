@@ -5,8 +5,8 @@
  * it says so in a line of hundreds of letters. So it never meets a full disk: what it writes goes
  * to memory, and from there to the file at the end. The limit on file sizes holds for that memory
  * too, so HDF5 is never asked for anything that would take the file beyond it. */
-#include "base/durable.h"
 #include "base/xxh3.h"
+#include "os/durable.h"
 #include "sealed/sealed.h"
 
 #include <errno.h>

@@ -1,5 +1,5 @@
 /* The one table of resources. Dispatch, `Allow`, OPTIONS, the OpenAPI document and the tests are made of it. */
-#include "serve/data.h"
+#include "serve/data/data.h"
 
 #include <stdio.h>
 #include <string.h>

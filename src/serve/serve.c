@@ -1,7 +1,7 @@
 /* The server begins, and ends at a signal. */
 #include "serve/serve.h"
 
-#include "serve/known.h"
+#include "serve/jobs/known.h"
 #include "serve/parts.h"
 
 #include <arpa/inet.h>

@@ -17,7 +17,7 @@
 #ifndef CAIRN_TRACE_FILE_H
 #define CAIRN_TRACE_FILE_H
 
-#include "trace/past.h"
+#include "trace/analysis/past.h"
 
 #include <cairn/status.h>
 

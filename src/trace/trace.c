@@ -5,7 +5,7 @@
  * counter, which costs a third of asking the kernel. Both clocks are read where a piece begins, and
  * whenever the file is written to. */
 #include "trace/trace.h"
-#include "base/durable.h"
+#include "os/durable.h"
 #include "trace/file.h"
 #include "trace/packed.h"
 

@@ -1,8 +1,8 @@
-/* What docs/reference.md has too, in the same words: tests/mpi/usage.sh compares them. */
+/* What docs/reference.md has too, in the same words: tests/mpi/package/usage.sh compares them. */
 #include "usage/usage.h"
 
-#include "base/environment.h"
 #include "base/invariant.h"
+#include "rundir/environment.h"
 
 #include <cairn/status.h>
 

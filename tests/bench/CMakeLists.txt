@@ -30,7 +30,7 @@ endforeach()
 
 # What tracing costs when it is off: the same programs with a runtime that knows of traces, and with
 # one that does not. Its files come before the library, which has the same functions.
-file(GLOB runtime_files CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/src/process/runtime/*.c)
+file(GLOB_RECURSE runtime_files CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/src/process/runtime/*.c)
 set(hooked)
 foreach(file ${runtime_files})
   file(STRINGS ${file} hooks REGEX "include \"process/runtime/tracing.h\"")
@@ -46,12 +46,12 @@ foreach(way untraced traceable)
   add_executable(message_${way} message.c $<TARGET_OBJECTS:${way}>)
   add_executable(heat_${way} ${PROJECT_SOURCE_DIR}/jobs/heat.c $<TARGET_OBJECTS:${way}>)
   foreach(program message_${way} heat_${way})
-    target_link_libraries(${program} PRIVATE cairn_usage cairn_inside cairn_flags MPI::MPI_C m)
+    target_link_libraries(${program} PRIVATE cairn_inside cairn_flags MPI::MPI_C m)
   endforeach()
 endforeach()
 target_compile_definitions(untraced PRIVATE CAIRN_UNTRACED)
 
 # And when it is on: heat with and without it in turn.
 add_executable(heat_turns heat_turns.c ${PROJECT_SOURCE_DIR}/jobs/heat.c)
-target_link_libraries(heat_turns PRIVATE cairn_usage cairn_inside cairn_flags MPI::MPI_C m)
+target_link_libraries(heat_turns PRIVATE cairn_inside cairn_flags MPI::MPI_C m)
 target_link_options(heat_turns PRIVATE -Wl,--wrap=cairn_safepoint)

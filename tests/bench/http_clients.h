@@ -4,7 +4,7 @@
 
 #include "http_servers.h"
 
-#include "coord/socket_client.h"
+#include "client/socket_client.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,6 +1,6 @@
 // node page.mjs PAGE.html: the seconds until the diagram is drawn, and the frames a second while it
 // is moved, at the slowest of three scales.
-import { Browser } from '../mpi/browser.mjs';
+import { Browser } from '../support/browser.mjs';
 
 const FRAMES = 60;
 const move = `(async () => {

@@ -2,7 +2,7 @@
  * encode to the same bytes again; a request is also applied to a small state, which must be as good as new after it
  * went through bytes. A state gets its checksum here, so that reading goes on behind it. */
 #include "base/checksum.h"
-#include "coord/state.h"
+#include "coord/state/state.h"
 
 #include <stdio.h>
 

@@ -5,7 +5,7 @@
  * says so, every group's checks, and the chain, are made right again after them, and what is behind is reached; the
  * mark's, too, or there is none. */
 #include "base/pack.h"
-#include "paxos/log_parts.h"
+#include "paxos/log/parts.h"
 #include "support/fake_disk.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

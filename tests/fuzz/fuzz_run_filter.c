@@ -1,6 +1,6 @@
 /* What a launcher and a job print: the filter of `cairn run` survives everything, and what it lets through and learns does not
  * depend on how it was cut into pieces. Slurm's words, too. Input: flags, then what is printed. */
-#include "cli/run.h"
+#include "supervisor/run.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -4,9 +4,9 @@
  * request must be the same when it is read by the loosest rules: no second one can hide in it.
  *
  * Nothing is listened to and nothing is started: there is no job, no folder and no program. */
+#include "serve/http/plain.h"
+#include "serve/http/stream.h"
 #include "serve/parts.h"
-#include "serve/plain.h"
-#include "serve/stream.h"
 
 #include <microhttpd.h>
 #include <stdio.h>

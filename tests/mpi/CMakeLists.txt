@@ -1,8 +1,8 @@
-# Real runs. Every NAME.sh is the test mpi.NAME; a line "# timeout: SECONDS" in its head gives it more than the default, and has the
+# Real runs. Every SUBJECT/NAME.sh is the test mpi.NAME; a line "# timeout: SECONDS" in its head gives it more than the default, and has the
 # longest begin first. Each takes two of ctest's seven places (./dev test), so three run at once, and one of tests/cluster or a unit:
 # more of them only take the cores from each other. A script with a line "# alone" takes all: for what judges who is taken for dead by its silence,
-# which a busy machine changes. Every program_*.c is built into build/tests/, and every preload_*.c there as a library to be preloaded into
-# a job. A script with a line "# wide" runs in `./dev test wide` only.
+# which a busy machine changes. programs/NAME.c becomes build/tests/program_NAME, and preload/NAME.c the library
+# build/tests/preload_NAME.so, to be preloaded into a job. A script with a line "# wide" runs in `./dev test wide` only.
 #
 # A script gets in its environment CAIRN_BUILD (the build folder) and CAIRN_SOURCE (the top of the source); it ends with 77 when
 # this machine cannot run it.
@@ -10,9 +10,10 @@ if(NOT CAIRN_MPI)
   return()
 endif()
 
-file(GLOB programs CONFIGURE_DEPENDS program_*.c)
+file(GLOB programs CONFIGURE_DEPENDS programs/*.c)
 foreach(file ${programs})
   get_filename_component(name ${file} NAME_WE)
+  string(PREPEND name program_)
   add_executable(${name} ${file})
   target_include_directories(${name} PRIVATE ${PROJECT_SOURCE_DIR}/tests)
   target_link_libraries(${name} PRIVATE cairn_inside cairn_flags cairn_test_support MPI::MPI_C m)
@@ -21,8 +22,8 @@ endforeach()
 target_link_options(program_overtaken PRIVATE LINKER:--wrap=ask_on_request)
 
 # Programs for layer.sh, with MPI's functions from libcairnmpi; layer_calls, whose parts are in calls/, as it is, too.
-file(GLOB calls CONFIGURE_DEPENDS calls/*.c)
-file(GLOB programs CONFIGURE_DEPENDS layer_*.c)
+file(GLOB calls CONFIGURE_DEPENDS libcairnmpi/calls/*.c)
+file(GLOB programs CONFIGURE_DEPENDS libcairnmpi/layer_*.c)
 foreach(file ${programs})
   get_filename_component(name ${file} NAME_WE)
   add_executable(${name} ${file})
@@ -33,9 +34,9 @@ add_library(calls OBJECT ${calls})
 target_link_libraries(calls PRIVATE cairn_flags MPI::MPI_C)
 target_sources(layer_calls PRIVATE $<TARGET_OBJECTS:calls>)
 # Programs that know nothing of Cairn.
-add_executable(plain_calls layer_calls.c $<TARGET_OBJECTS:calls>)
-add_executable(plain_lacks plain_lacks.c)
-add_executable(plain_ring plain_ring.c)
+add_executable(plain_calls libcairnmpi/layer_calls.c $<TARGET_OBJECTS:calls>)
+add_executable(plain_lacks libcairnmpi/plain_lacks.c)
+add_executable(plain_ring libcairnmpi/plain_ring.c)
 foreach(name calls lacks ring)
   target_link_libraries(plain_${name} PRIVATE cairn_flags MPI::MPI_C)
   set_target_properties(plain_${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests)
@@ -51,31 +52,29 @@ if(mutant STREQUAL text)
 endif()
 file(GENERATE OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/mutant_core.c CONTENT "${mutant}")
 add_executable(mutant_bank ${PROJECT_SOURCE_DIR}/jobs/bank.c ${CMAKE_CURRENT_BINARY_DIR}/mutant_core.c)
-target_link_libraries(mutant_bank PRIVATE cairn_usage cairn_inside cairn_flags MPI::MPI_C m)
+target_link_libraries(mutant_bank PRIVATE cairn_inside cairn_flags MPI::MPI_C m)
 set_target_properties(mutant_bank PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests)
 
 # The cairn command with transactions that take no locks, for txn_bank.sh.
 get_target_property(libraries cairn_command LINK_LIBRARIES)
-add_executable(mutant_unlocked mutant_unlocked.c $<TARGET_OBJECTS:cairn_command>)
+add_executable(mutant_unlocked coord/mutant_unlocked.c $<TARGET_OBJECTS:cairn_command>)
 target_link_libraries(mutant_unlocked PRIVATE ${libraries} cairn_flags)
 target_link_options(mutant_unlocked PRIVATE LINKER:--wrap=cm_participant_writes)
 set_target_properties(mutant_unlocked PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests)
 
-file(GLOB preloads CONFIGURE_DEPENDS preload_*.c)
+file(GLOB preloads CONFIGURE_DEPENDS preload/*.c)
 foreach(file ${preloads})
   get_filename_component(name ${file} NAME_WE)
+  string(PREPEND name preload_)
   add_library(${name} MODULE ${file})
   target_include_directories(${name} SYSTEM PRIVATE ${MPI_C_INCLUDE_DIRS})
   target_link_libraries(${name} PRIVATE cairn_flags)
   set_target_properties(${name} PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests)
 endforeach()
 
-file(GLOB scripts CONFIGURE_DEPENDS *.sh)
+file(GLOB scripts CONFIGURE_DEPENDS */*.sh)
 foreach(file ${scripts})
   get_filename_component(name ${file} NAME_WE)
-  if(name STREQUAL "common") # read by the others
-    continue()
-  endif()
   cairn_timeout(${file} timeout)
   file(STRINGS ${file} alone LIMIT_COUNT 1 REGEX "^# alone$")
   if(alone)

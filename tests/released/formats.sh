@@ -14,7 +14,7 @@
 in_memory=yes
 . "$(dirname "$0")/../mpi/common.sh"
 # shellcheck source=../mpi/serve_common.bash
-. "$(dirname "$0")/../mpi/serve_common.bash"
+. "$(dirname "$0")/../mpi/serve/serve_common.bash"
 
 samples=$top/tests/released/a81aea3
 cd "$room" || exit 1

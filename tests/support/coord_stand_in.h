@@ -4,7 +4,7 @@
 #define CAIRN_TESTS_SUPPORT_COORD_STAND_IN_H
 
 #include "coord/socket_server.h"
-#include "coord/state.h"
+#include "coord/state/state.h"
 
 #include <poll.h>
 #include <pthread.h>

@@ -2,8 +2,8 @@
 #ifndef CAIRN_TESTS_SUPPORT_SNAPSHOTS_H
 #define CAIRN_TESTS_SUPPORT_SNAPSHOTS_H
 
-#include "base/durable.h"
-#include "snapshot/store.h"
+#include "os/durable.h"
+#include "snapshot/store/store.h"
 
 #include <fcntl.h>
 #include <ftw.h>

@@ -4,7 +4,7 @@
  * is read as a scan does and compared with the answer in CSV. The bytes of a LONG column in all kinds of pieces against all at once. */
 #include "base/checksum.h"
 #include "dataset/answer/answer.h"
-#include "dataset/table/hdf5_text.h"
+#include "dataset/table/hdf5/text.h"
 #include "dataset/table/shard.h"
 #include "support/unit.h"
 

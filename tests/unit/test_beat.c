@@ -1,5 +1,5 @@
-#include "base/beat.h"
-#include "base/place.h"
+#include "os/place.h"
+#include "rundir/beat.h"
 #include "support/snapshots.h"
 #include "support/unit.h"
 

@@ -2,7 +2,7 @@
  * that is told; a write that fails leaves the older ones as they were.
  * Method: images of a real state in a folder of their own; every 64th byte of the newest changed, and cuts at many
  * lengths. The full disk is a limit on the size of files, in a child process. */
-#include "coord/image.h"
+#include "coord/replica/image.h"
 #include "sealed/seal.h"
 #include "support/snapshots.h"
 #include "support/unit.h"

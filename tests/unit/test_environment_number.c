@@ -1,6 +1,6 @@
 /* Numeric environment variables: every spelling that is accepted has its value. */
-#include "base/environment.h"
-#include "base/environment_number.h"
+#include "rundir/environment.h"
+#include "rundir/environment_number.h"
 #include "support/unit.h"
 
 #include <stdlib.h>

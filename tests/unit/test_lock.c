@@ -1,7 +1,7 @@
-/* base/lock.h on a file system whose flock does not exclude other hosts: both are made up here, in
+/* os/lock.h on a file system whose flock does not exclude other hosts: both are made up here, in
  * place of the C library's functions. */
-#include "base/lock.h"
-#include "base/lock_reach.h"
+#include "os/lock.h"
+#include "os/lock_reach.h"
 #include "support/snapshots.h"
 #include "support/unit.h"
 

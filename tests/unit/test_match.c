@@ -1,6 +1,6 @@
 /* The matching core of MPI programs, rule by rule. What the rules are good for together is the
- * simulator's (tests/sim/test_match.c). */
-#include "mpi/match.h"
+ * simulator's (tests/sim/match/main.c). */
+#include "mpi/match/match.h"
 
 #include "support/unit.h"
 

@@ -1,7 +1,7 @@
 /* Goal: a process knows what it may take, on a bare host and under the limits of either version of control groups.
  * Method: small trees that stand for /proc and /sys. */
-#include "base/durable.h"
-#include "base/memory.h"
+#include "os/durable.h"
+#include "os/memory.h"
 #include "support/unit.h"
 
 #include <ftw.h>

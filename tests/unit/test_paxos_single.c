@@ -1,7 +1,7 @@
 /* Goal: one value is chosen in each of the situations that a lecture on Paxos goes through, and what could choose a
  * second one is refused.
  * Method: three processes, each acceptor, proposer and learner, on a table: the test says which packet arrives when,
- * who dies and what his disk has kept. tests/sim/explore_single.c does it in every order there is. */
+ * who dies and what his disk has kept. tests/sim/explore/explore_single.c does it in every order there is. */
 #include "paxos/single.h"
 #include "support/unit.h"
 

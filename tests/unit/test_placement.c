@@ -1,6 +1,6 @@
-/* Who keeps whose copy: the rules of partner/placement.h, for every way to put up to 7 processes on up to 7 hosts, and for
+/* Who keeps whose copy: the rules of recovery/partner/placement.h, for every way to put up to 7 processes on up to 7 hosts, and for
  * random ones of hundreds. */
-#include "partner/placement.h"
+#include "recovery/partner/placement.h"
 
 #include "support/unit.h"
 

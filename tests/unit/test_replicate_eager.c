@@ -2,8 +2,8 @@
  * test says so.
  *
  * Goal: what each mode promises in the plain cases, and what a write costs. What comes of losses,
- * cuts and crashes is the simulator's (tests/sim/test_tables.c). */
-#include "replicate/table.h"
+ * cuts and crashes is the simulator's (tests/sim/tables/main.c). */
+#include "replication/common/table.h"
 
 #include "support/unit.h"
 

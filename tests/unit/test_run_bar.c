@@ -1,6 +1,6 @@
 /* A long job does not fill its log, nor Slurm's controller with questions: lines of progress become
  * rare. Method: two days of a job that is a little further each second, without waiting for them. */
-#include "cli/run.h"
+#include "supervisor/run.h"
 #include "support/unit.h"
 
 #include <string.h>

@@ -1,5 +1,5 @@
 /* What mpirun says, of Open MPI 4.1 and 5.0: which of it a user sees, and what `cairn run` learns from it. */
-#include "cli/run.h"
+#include "supervisor/run.h"
 #include "support/unit.h"
 
 #include <fcntl.h>

@@ -1,6 +1,6 @@
 /* Recovery in place and survive mode: what `cairn run` waits for, by the last words of the processes, on this host and another one. */
-#include "base/place.h"
-#include "cli/run.h"
+#include "os/place.h"
+#include "supervisor/run.h"
 #include "support/unit.h"
 
 #include <string.h>

@@ -1,4 +1,4 @@
-#include "base/run_request.h"
+#include "rundir/run_request.h"
 #include "support/snapshots.h"
 #include "support/unit.h"
 

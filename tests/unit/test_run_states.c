@@ -1,5 +1,5 @@
 /* How processes stood in a deadlock: for whom `cairn run` waits, and what it says of those whose state is missing. */
-#include "cli/run.h"
+#include "supervisor/run.h"
 #include "support/snapshots.h"
 #include "support/unit.h"
 

@@ -1,6 +1,6 @@
 /* The two ends of the coordination service's sockets: frames that are none, clients that do not read, ask too much or
  * vanish, names that are too long. */
-#include "coord/socket_client.h"
+#include "client/socket_client.h"
 #include "coord/socket_server.h"
 #include "support/snapshots.h"
 #include "support/unit.h"

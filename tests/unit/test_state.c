@@ -2,7 +2,7 @@
  * and their exactly-once requests, locks, barriers, watches, and the state as bytes.
  * Method: each rule by a few commands. test_state_model.c has the random runs against a plain model. */
 #include "base/checksum.h"
-#include "coord/state.h"
+#include "coord/state/state.h"
 #include "support/unit.h"
 
 static cairn_state_machine *s;

@@ -3,7 +3,7 @@
  * and people write them, with the right reading; recoded in one piece and cut at every byte. */
 #include "dataset/table/amount.h"
 #include "dataset/table/date.h"
-#include "dataset/table/dialect.h"
+#include "dataset/table/dialect/dialect.h"
 #include "support/unit.h"
 
 #include <stdlib.h>

@@ -4,8 +4,8 @@
  * worked out by hand. Each rule is then broken in it once. Random histories are compared with a
  * closure over all pairs of events. */
 #include "support/unit.h"
-#include "trace/check.h"
-#include "trace/gaps.h"
+#include "trace/analysis/check.h"
+#include "trace/analysis/gaps.h"
 
 #include <stdlib.h>
 #include <string.h>

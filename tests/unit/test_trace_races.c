@@ -5,7 +5,7 @@
  * of events. The core sees the traces only, and has to say the same. Then the lecture's lost
  * update, by hand. */
 #include "support/unit.h"
-#include "trace/races.h"
+#include "trace/analysis/races.h"
 
 #define PROCESSES  4
 #define EVENTS_MAX 60

@@ -2,7 +2,7 @@
 #include "dataset/aggregate/run.h"
 
 #include "base/checksum.h"
-#include "base/durable.h"
+#include "os/durable.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,6 +1,6 @@
 /* Lists of runs: see run.h. */
-#include "base/durable.h"
 #include "dataset/aggregate/run.h"
+#include "os/durable.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,7 +1,7 @@
 /* Spilling: see spill.h. */
 #include "dataset/aggregate/spill.h"
 
-#include "base/durable.h"
+#include "os/durable.h"
 
 #include <errno.h>
 #include <fcntl.h>

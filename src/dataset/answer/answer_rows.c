@@ -1,8 +1,8 @@
 /* Rows of the answer: what is in them, and which of two comes first.
  *
  * A row has a rank: a whole number that most rows are told apart by without a look at them. */
-#include "base/durable.h"
 #include "dataset/answer/answer_parts.h"
+#include "os/durable.h"
 
 #include <math.h>
 #include <stdlib.h>

@@ -1,7 +1,7 @@
 #include "dataset/import/import.h"
 
-#include "base/durable.h"
 #include "dataset/import/import_parts.h"
+#include "os/durable.h"
 
 #include <dirent.h>
 #include <errno.h>

@@ -7,10 +7,10 @@
  * Shard s is filled in buffer s % count. So there are never more than `count` shards under way, and
  * a worker may have to wait for a buffer. That wait ends: all pieces before one that is taken were
  * taken as well, so the first shard under way waits for nobody. */
-#include "base/durable.h"
 #include "dataset/import/import_parts.h"
 #include "dataset/import/import_value.h"
 #include "dataset/import/import_vectors.h"
+#include "os/durable.h"
 
 #include <math.h>
 #include <pthread.h>

@@ -1,7 +1,7 @@
 /* The text of all files, in pieces of whole rows: see rows.h. */
-#include "base/durable.h"
 #include "dataset/import/rows.h"
 #include "dataset/read/reader.h"
+#include "os/durable.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -19,7 +19,7 @@
  *
  * A compressed file (compressed.h) is known by its first bytes. It is one block, since its text can
  * only be read from the start: many files are divided, a large one is not. So is a text that has to
- * be recoded (recode.h). An HDF5 file (hdf5_text.h) is cut into blocks of as many rows each, whose
+ * be recoded (recode.h). An HDF5 file (hdf5/text.h) is cut into blocks of as many rows each, whose
  * texts begin anew.
  *
  * Replicas are folders that hold the same files under the same names. A file of the plan may then
@@ -39,8 +39,8 @@
 #include "base/checksum.h"
 #include "base/pack.h"
 #include "dataset/table/csv.h"
-#include "dataset/table/dialect.h"
-#include "dataset/table/hdf5_text.h"
+#include "dataset/table/dialect/dialect.h"
+#include "dataset/table/hdf5/text.h"
 #include "dataset/table/source.h"
 
 #define CAIRN_SAMPLE_BYTES    ((size_t)65536)

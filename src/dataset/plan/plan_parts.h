@@ -12,7 +12,7 @@
 #define CAIRN_DATASET_PLAN_PLAN_PARTS_H
 
 #include "dataset/plan/plan.h"
-#include "dataset/table/dialect.h"
+#include "dataset/table/dialect/dialect.h"
 
 enum { PATH_BYTES_MAX = CAIRN_PLAN_PATH_BYTES };
 #define PLAN_SAMPLE_MAX ((size_t)64 << 20) /* for a row that is longer than CAIRN_SAMPLE_BYTES */

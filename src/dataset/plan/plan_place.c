@@ -1,8 +1,8 @@
 /* Where the files of a plan are: places, hosts, and which of several copies is to be believed. */
 #include "dataset/plan/plan_parts.h"
 
-#include "base/durable.h"
 #include "dataset/table/shard.h"
+#include "os/durable.h"
 #include "sealed/seal.h"
 
 #include <errno.h>

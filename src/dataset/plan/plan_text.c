@@ -2,7 +2,7 @@
  * what is in its columns. */
 #include "dataset/plan/plan_parts.h"
 #include "dataset/query/expr.h"
-#include "dataset/table/dialect.h"
+#include "dataset/table/dialect/dialect.h"
 
 #include <stdarg.h>
 #include <stdio.h>

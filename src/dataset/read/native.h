@@ -1,5 +1,5 @@
 /* Columns of numbers as they lie in a file, folded without becoming text in between. The result is
- * what the text of the same values would give (hdf5_text.h prints a double as the shortest text
+ * what the text of the same values would give (hdf5/text.h prints a double as the shortest text
  * that reads back as it; number.h says which of these are fixed numbers, and which are wide).
  *
  * A double x below 10^6 is the fixed number of v billionths if v / 10^9, rounded once, is x, and

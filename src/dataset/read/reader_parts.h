@@ -9,10 +9,10 @@
 #ifndef CAIRN_DATASET_READ_READER_PARTS_H
 #define CAIRN_DATASET_READ_READER_PARTS_H
 
-#include "base/mapped.h"
 #include "dataset/read/ahead.h"
 #include "dataset/read/reader.h"
-#include "dataset/table/hdf5_text.h"
+#include "dataset/table/hdf5/text.h"
+#include "os/mapped.h"
 
 enum {
     OPEN_MAX = 8,

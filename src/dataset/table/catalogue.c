@@ -1,7 +1,7 @@
 #include "dataset/table/catalogue.h"
 
-#include "base/durable.h"
-#include "sealed/json.h"
+#include "base/json.h"
+#include "os/durable.h"
 
 #include <errno.h>
 #include <fcntl.h>

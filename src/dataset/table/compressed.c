@@ -3,9 +3,9 @@
  * it must not. */
 #include "dataset/table/compressed.h"
 
-#include "base/memory.h"
 #include "dataset/table/foreign.h"
-#include "dataset/table/hdf5_text.h"
+#include "dataset/table/hdf5/text.h"
+#include "os/memory.h"
 
 #include <errno.h>
 #include <stdbool.h>

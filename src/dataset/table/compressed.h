@@ -1,5 +1,5 @@
 /* Files that are read as streams of their text: gzip (RFC 1952, members one after the other) by
- * zlib, Zstandard (RFC 8878, frames one after the other) by libzstd, HDF5 by hdf5_text.h. What is
+ * zlib, Zstandard (RFC 8878, frames one after the other) by libzstd, HDF5 by hdf5/text.h. What is
  * text already is none of its business.
  *
  * A file that is neither text nor one of these, but known (foreign.h), is a stream as well: reading
@@ -12,7 +12,7 @@
 #ifndef CAIRN_DATASET_TABLE_COMPRESSED_H
 #define CAIRN_DATASET_TABLE_COMPRESSED_H
 
-#include "dataset/table/hdf5_text.h"
+#include "dataset/table/hdf5/text.h"
 
 #include <cairn/status.h>
 #include <stdbool.h>

@@ -5,16 +5,16 @@
  *
  *   csv.c              rows and fields of text, by RFC 4180
  *   vectors.c          the same for many fields at once; vectors_four.h: numbers, four at a time
- *   dialect*.c         how a text is written, by its first bytes (dialect_parts.h has their list)
+ *   dialect*.c         how a text is written, by its first bytes (dialect/parts.h has their list)
  *   recode.c           text that is written in another way, made into what csv.c reads
  *   compressed.c       gzip, zstd and HDF5 files as streams of text
  *   source.c           both, one after the other
- *   hdf5_groups.c      what is a table in an HDF5 file
- *   hdf5_grid.c        datasets of several dimensions as tables
- *   hdf5_columns.c      what its columns are
- *   hdf5_type.c        its types; hdf5_conventions.c: attributes of netCDF, MATLAB and pandas
- *   hdf5_text.c        its rows as text; hdf5_print.c: one value; hdf5_long.c: long texts
- *   hdf5_check.c       whether rows of a shard are as they were written
+ *   hdf5/groups.c      what is a table in an HDF5 file
+ *   hdf5/grid.c        datasets of several dimensions as tables
+ *   hdf5/columns.c      what its columns are
+ *   hdf5/type.c        its types; hdf5/conventions.c: attributes of netCDF, MATLAB and pandas
+ *   hdf5/text.c        its rows as text; hdf5/print.c: one value; hdf5/long.c: long texts
+ *   hdf5/check.c       whether rows of a shard are as they were written
  *   shard.c            a table's rows as HDF5 columns, written
  *   catalogue.c        which shards a table has
  *   kinds.c            what a column holds; timestamp.c: dates and times

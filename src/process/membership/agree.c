@@ -6,9 +6,9 @@
  *
  * A process that was only slow is lost all the same, and ends when it reads its own name: what
  * matters is that all agree. */
+#include "process/coord/consensus.h"
 #include "process/membership/membership_parts.h"
 #include "process/runtime/tracing.h"
-#include "process/service/consensus.h"
 
 #include <stdlib.h>
 #include <string.h>

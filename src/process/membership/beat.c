@@ -1,11 +1,11 @@
-/* Signs of life: what `cairn run` and whoever looks at DIR see of this process (base/beat.h). */
+/* Signs of life: what `cairn run` and whoever looks at DIR see of this process (rundir/beat.h). */
 #include "process/membership/membership_parts.h"
 
-#include "base/durable.h"
-#include "base/place.h"
-#include "base/request_signals.h"
+#include "os/durable.h"
+#include "os/place.h"
+#include "os/request_signals.h"
+#include "process/coord/consensus.h"
 #include "process/membership/result.h"
-#include "process/service/consensus.h"
 
 #include <errno.h>
 #include <math.h>

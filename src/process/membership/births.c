@@ -2,8 +2,8 @@
  * others live on: they would wait for that rank in the next agreement. Before anything is known in
  * the replicated state the ranks tell each other by MPI who they are, and each watches those of its
  * host. */
-#include "base/place.h"
 #include "detector/watch.h"
+#include "os/place.h"
 #include "process/membership/membership_parts.h"
 
 #include <stdlib.h>

@@ -4,14 +4,14 @@
  *
  * Heartbeats are answered by the thread that drives, which may block on a file or wait for a core.
  * So a silent process is probed (tether.h), and its silence counts from its last excuse on. */
-#include "base/environment.h"
 #include "base/invariant.h"
 #include "base/plain_number.h"
 #include "detector/accrual.h"
+#include "process/coord/consensus.h"
 #include "process/membership/membership_parts.h"
 #include "process/membership/process_directory.h"
-#include "process/service/consensus.h"
-#include "process/tables/tables.h"
+#include "process/replication/tables.h"
+#include "rundir/environment.h"
 
 #include <stdlib.h>
 

@@ -2,8 +2,8 @@
  * come so far. */
 #include "process/membership/membership_parts.h"
 
-#include "base/environment.h"
 #include "base/plain_number.h"
+#include "rundir/environment.h"
 
 #include <errno.h>
 #include <fcntl.h>

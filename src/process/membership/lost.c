@@ -1,9 +1,9 @@
 /* When a process dies and the others go on: what is dropped, what ends, who is told. That a process
  * is lost is not decided here. */
+#include "process/coord/consensus.h"
 #include "process/membership/membership_parts.h"
-#include "process/runtime/channels.h"
+#include "process/runtime/messages/channels.h"
 #include "process/runtime/tracing.h"
-#include "process/service/consensus.h"
 
 #include <stdlib.h>
 #include <time.h>

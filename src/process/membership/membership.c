@@ -1,8 +1,8 @@
 /* Who is ready, who has left, and which view holds. */
 #include "process/membership/membership_parts.h"
 
-#include "base/environment.h"
 #include "base/plain_number.h"
+#include "rundir/environment.h"
 
 #include <ctype.h>
 #include <stdlib.h>

@@ -3,8 +3,8 @@
 #ifndef CAIRN_PROCESS_MEMBERSHIP_H
 #define CAIRN_PROCESS_MEMBERSHIP_H
 
-#include "base/beat.h"
 #include "process/runtime/runtime.h"
+#include "rundir/beat.h"
 
 /* --- membership.c --- */
 cairn_status cairn_membership_start(cairn_process *p); /* the link is open */

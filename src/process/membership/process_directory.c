@@ -1,10 +1,10 @@
 /* Who is where: said through the replicated state, watched through the kernel. */
 #include "process/membership/process_directory.h"
 
-#include "base/environment.h"
-#include "base/place.h"
 #include "detector/watch.h"
-#include "process/service/consensus.h"
+#include "os/place.h"
+#include "process/coord/consensus.h"
+#include "rundir/environment.h"
 
 #include <errno.h>
 #include <inttypes.h>

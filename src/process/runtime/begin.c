@@ -1,8 +1,8 @@
 /* Begin and end of a cairn_process: its peers, what the environment says, its channels. */
 #include "process/runtime/runtime_parts.h"
 
-#include "base/environment.h"
 #include "base/plain_number.h"
+#include "rundir/environment.h"
 
 #include <float.h>
 #include <stdlib.h>

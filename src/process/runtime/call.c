@@ -1,5 +1,5 @@
 /* How a call about messages begins, and how it ends in vain. */
-#include "process/runtime/transmit.h"
+#include "process/runtime/messages/transmit.h"
 
 cairn_status cairn_enter_call(cairn_process *p, uint32_t peer, bool any, const void *data, size_t bytes,
                               const char *call)

@@ -1,7 +1,7 @@
 /* Taking frames in: what they are, whether they count, and where they go. */
 #include "process/runtime/runtime_parts.h"
 
-#include "partner/copies.h"
+#include "recovery/partner/copies.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-/* Writing a log in groups (paxos/log.h): one group is written and synced while the next one is
+/* Writing a log in groups (paxos/log/log.h): one group is written and synced while the next one is
  * gathered. A thread does it; or whoever waits anyhow, which saves waking that thread and being woken
  * by it, when the group is small and the disk has been fast of late. */
 #ifndef CAIRN_PROCESS_LOG_THREAD_H

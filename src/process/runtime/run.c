@@ -1,10 +1,10 @@
 /* DIR and the run: its id, its record DIR/run.json, and who may be at work there. */
 #include "process/runtime/runtime_parts.h"
 
-#include "base/durable.h"
-#include "base/environment.h"
-#include "base/lock.h"
-#include "snapshot/store.h"
+#include "os/durable.h"
+#include "os/lock.h"
+#include "rundir/environment.h"
+#include "snapshot/store/store.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -17,13 +17,13 @@
 #ifndef CAIRN_PROCESS_RUNTIME_H
 #define CAIRN_PROCESS_RUNTIME_H
 
-#include "base/blocked.h"
 #include "base/registers.h"
 #include "channel/link.h"
 #include "process/runtime/control.h"
 #include "process/runtime/hooks.h"
 #include "process/runtime/writer.h"
-#include "snapshot/image.h"
+#include "rundir/blocked.h"
+#include "snapshot/part/image.h"
 
 #include <cairn/cairn.h>
 #include <stdatomic.h>

@@ -27,7 +27,7 @@
 #ifndef CAIRN_PROCESS_RUNTIME_PARTS_H
 #define CAIRN_PROCESS_RUNTIME_PARTS_H
 
-#include "process/runtime/flow.h"
+#include "process/runtime/messages/flow.h"
 
 #include <pthread.h>
 #include <stdlib.h>

@@ -1,7 +1,7 @@
 #include "process/runtime/standstill.h"
 
-#include "base/environment.h"
 #include "process/runtime/runtime_parts.h"
+#include "rundir/environment.h"
 
 #include <stdlib.h>
 #include <string.h>

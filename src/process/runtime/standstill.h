@@ -1,4 +1,4 @@
-/* For `cairn run --watch deadlock`: a wait that lasts is written down (base/blocked.h), and taken
+/* For `cairn run --watch deadlock`: a wait that lasts is written down (rundir/blocked.h), and taken
  * back before the job does anything else. */
 #ifndef CAIRN_PROCESS_STANDSTILL_H
 #define CAIRN_PROCESS_STANDSTILL_H

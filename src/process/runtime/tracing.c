@@ -1,7 +1,7 @@
 #include "process/runtime/tracing.h"
 
-#include "base/environment.h"
 #include "base/plain_number.h"
+#include "rundir/environment.h"
 
 #include <stdlib.h>
 #include <string.h>

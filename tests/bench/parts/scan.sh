@@ -148,7 +148,7 @@ duckdb_round() {
 duckdb_rows() {
     local input
     [ -d "$build/duckdb/node_modules/@duckdb/node-api" ] ||
-        { not_measured 'against DuckDB' 'run tests/mpi/duckdb.sh first' && return; }
+        { not_measured 'against DuckDB' 'run tests/mpi/scan/duckdb.sh first' && return; }
     mkdir "$work/quoted"
     sed -E '2,$ s/^([^,]*),([^,]*,[^,]*),([^,]*),(.*)/"\1",\2,"\3","\4"/' "$work/flights/all.csv" \
         >"$work/quoted/all.csv"

@@ -107,7 +107,7 @@ stop_service() {
     wait "$service_job" || true
 }
 
-# The coordinator is killed when both tables are prepared (tests/mpi/preload_mortal.c).
+# The coordinator is killed when both tables are prepared (tests/mpi/preload/mortal.c).
 locks_round() {
     local -A moment=([2pc]=synced [paxos]=8)
     (MORTAL_AT=${moment[$1]} LD_PRELOAD=$build/tests/preload_mortal.so "$cairn" kv --dir "$service" \

@@ -91,7 +91,7 @@ layer() {
 }
 
 over_the_layer() {
-    local programs=$top/tests/mpi
+    local programs=$top/tests/mpi/libcairnmpi
     echo "- libcairnmpi: before a program that nobody changed; one that names its state is killed, then in place"
     if ! OMPI_CC=gcc mpicc -O1 "$programs/plain_ring.c" -o "$room/ring" ||
         ! OMPI_CC=gcc mpicc -O1 -I "$top/include" "$programs/layer_recover.c" -o "$room/recover" -L "$build/src" -lcairnmpi \

@@ -6,7 +6,7 @@ slow=("${quick[@]}" --work 4001)      # the same, and does not end before it is 
 flights=(--group-by origin --agg 'count,mean(delay)' --format csv "$top/data/flights")
 plate=(--size 60 --steps 200) # of heat
 
-# hand_in OPTIONS AND ARGUMENTS OF SBATCH: the id of the job goes to $id. preload_hold.c says what
+# hand_in OPTIONS AND ARGUMENTS OF SBATCH: the id of the job goes to $id. preload/hold.c says what
 # holds it.
 hand_in() {
     local hold=$room/hold-$BASHPID-$((handed_in += 1))

@@ -1,0 +1,230 @@
+/* What a sweep has shown: for people, and as JSON. */
+#include "cli/common.h"
+#include "cli/scale/scale.h"
+
+#include <math.h>
+#include <string.h>
+
+#define SMALL 0.05 /* of the time: no cause to speak of */
+#define VAGUE 0.5  /* an interval of a share that says nothing */
+
+double scale_one(const scale_sweep *sweep)
+{
+    const scale_point *first = &sweep->points[0];
+
+    return first->times.processes == 1 ? scale_median(&first->times) : sweep->fit.one;
+}
+
+static bool knows_one(const scale_sweep *sweep)
+{
+    return sweep->has_fit || sweep->points[0].times.processes == 1;
+}
+
+/* ---------------------------------------------------------------- what limits it */
+
+/* The time that processes waited, in all, and how much of it comes of what. */
+static const char *cause_of(const scale_sweep *sweep, const scale_point *p)
+{
+    const cairn_limits *l = &p->limits;
+    double count = l->processes;
+    double waited = count * (l->seconds - l->busy);
+    double serial = (count - 1) * l->alone;
+    double unequal = count * (l->busiest - l->busy);
+    const cairn_limits *one = &sweep->points[0].limits;
+    double grows = sweep->options->weak ? 1 : count;
+
+    if (waited < SMALL * count * l->seconds) {
+        bool more = sweep->points[0].traced && one->processes == 1 && l->busy * grows > (1 + 2 * SMALL) * one->busy;
+
+        return more ? "more work: in all the processes compute longer than one does alone"
+                    : "nothing: they hardly wait";
+    }
+    if (serial > waited / 2) {
+        return "a serial part: one process works while all others wait";
+    }
+    return unequal > waited / 2 ? "unequal work: some processes have more to do than others"
+                                : "messages: the processes wait for each other's";
+}
+
+static const scale_point *last_traced(const scale_sweep *sweep)
+{
+    const scale_point *last = NULL;
+
+    for (uint32_t i = 0; i < sweep->options->count; i++) {
+        const scale_point *p = &sweep->points[i];
+
+        last = p->traced && p->limits.processes > 1 && (last == NULL || !scale_shares_cores(p)) ? p : last;
+    }
+    return last;
+}
+
+static double waiting(const cairn_limits *l)
+{
+    return 1 - l->busy / l->seconds;
+}
+
+static double unequal(const cairn_limits *l)
+{
+    return l->busiest > 0 ? 1 - l->busy / l->busiest : 0;
+}
+
+/* ---------------------------------------------------------------- the table */
+
+static scale_share karp_flatt(const scale_sweep *sweep, const scale_point *p)
+{
+    const scale_times *first = &sweep->points[0].times;
+
+    return scale_karp_flatt_of(first->processes == 1 ? first : NULL, sweep->fit.one, &p->times, sweep->options->weak);
+}
+
+static void print_share(const char *name, const scale_share *share)
+{
+    printf("%s: %.1f %% ", name, 100 * share->value);
+    if (isfinite(share->low)) {
+        printf("(95 %%: %.1f to %.1f) ", 100 * share->low, 100 * share->high);
+    }
+}
+
+static void print_point(const scale_sweep *sweep, const scale_point *p)
+{
+    double median = scale_median(&p->times);
+    uint32_t processes = p->times.processes;
+
+    printf("%8u%c %9.3f", processes, scale_shares_cores(p) ? '*' : ' ', median);
+    if (knows_one(sweep)) {
+        double speedup = scale_speedup(scale_one(sweep), median, processes, sweep->options->weak);
+
+        printf(" %8.2f %5.0f %%", speedup, 100 * speedup / processes);
+    } else {
+        printf(" %8s %7s", "-", "-");
+    }
+    if (processes > 1 && knows_one(sweep)) {
+        scale_share e = karp_flatt(sweep, p);
+
+        char range[40] = "";
+
+        if (isfinite(e.low)) {
+            (void)snprintf(range, sizeof range, "%.3f to %.3f", e.low, e.high);
+        }
+        printf(" %7.3f %16s", e.value, range);
+    } else {
+        printf(" %7s %16s", "-", "");
+    }
+    if (p->traced) {
+        printf(" %4.0f %% %5.0f %% %4.0f %%", 100 * waiting(&p->limits), 100 * unequal(&p->limits),
+               100 * p->limits.alone / p->limits.seconds);
+    }
+    (void)putchar('\n');
+}
+
+static void print_laws(const scale_sweep *sweep)
+{
+    const scale_share *serial = &sweep->fit.serial;
+
+    if (serial->high - serial->low > VAGUE) {
+        printf("Equal runs took too different times to tell a serial share: it is between %.0f and %.0f %%.\n"
+               "A quiet machine, longer runs or a higher --repeat help\n",
+               100 * serial->low, 100 * serial->high);
+        return;
+    }
+    uint32_t most = sweep->fitted[sweep->fitted_count - 1].processes;
+
+    if (serial->value > 1) {
+        printf("%s: more processes are slower than one, which no serial share explains: the job costs more than it "
+               "saves\n",
+               sweep->options->weak ? "Gustafson" : "Amdahl");
+        return;
+    }
+    if (sweep->options->weak) {
+        print_share("Gustafson", serial);
+        printf("of the time is serial: %u processes do %.2f times the work of one\n", most,
+               scale_gustafson(serial->value, most));
+        return;
+    }
+    print_share("Amdahl", serial);
+    printf("of the work is serial");
+    if (serial->value > 0) {
+        printf(": at most %.4g times as fast", 1 / serial->value);
+    }
+    printf("\nGustafson: if the problem grew with them, %u processes would do %.2f times the work\n", most,
+           scale_gustafson(serial->value, most));
+}
+
+void scale_print(const scale_sweep *sweep)
+{
+    const scale_point *limited = last_traced(sweep);
+    bool shares = false;
+
+    printf("processes   seconds speed-up effic. Karp-Flatt %13s %s\n", "",
+           limited != NULL ? "waits unequal alone" : "");
+    for (uint32_t i = 0; i < sweep->options->count; i++) {
+        print_point(sweep, &sweep->points[i]);
+        shares = shares || scale_shares_cores(&sweep->points[i]);
+    }
+    if (shares) {
+        printf("* more processes than cores (%u): what is measured is how they share them. Not in the fits\n",
+               sweep->points[0].cores);
+    }
+    if (sweep->points[0].whole) {
+        printf("The times include the launch, since the program runs without Cairn\n");
+    }
+    if (sweep->has_fit) {
+        print_laws(sweep);
+        if (sweep->points[0].times.processes != 1) {
+            printf("The time of one process was not measured: by the fit it is %.3f s\n", sweep->fit.one);
+        }
+    }
+    if (limited != NULL) {
+        printf("What limits it on %u processes: %s\n", limited->times.processes, cause_of(sweep, limited));
+    }
+}
+
+/* ---------------------------------------------------------------- JSON */
+
+static json_t *real(double value)
+{
+    return isfinite(value) ? json_real(value) : json_null();
+}
+
+static json_t *share_json(const scale_share *share)
+{
+    return json_pack("{s:o, s:o, s:o}", "value", real(share->value), "low", real(share->low), "high",
+                     real(share->high));
+}
+
+static json_t *point_json(const scale_sweep *sweep, const scale_point *p)
+{
+    uint32_t processes = p->times.processes;
+    double median = scale_median(&p->times);
+    double speedup = knows_one(sweep) ? scale_speedup(scale_one(sweep), median, processes, sweep->options->weak) : NAN;
+    json_t *seconds = json_array();
+    scale_share e = processes > 1 && knows_one(sweep) ? karp_flatt(sweep, p) : (scale_share){NAN, NAN, NAN};
+
+    for (uint32_t i = 0; i < p->times.count; i++) {
+        (void)json_array_append_new(seconds, json_real(p->times.seconds[i]));
+    }
+    return json_pack("{s:i, s:b, s:o, s:f, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "processes", (int)processes,
+                     "shares_cores", scale_shares_cores(p), "seconds", seconds, "median", median, "speedup",
+                     real(speedup), "efficiency", real(speedup / processes), "karp_flatt", share_json(&e), "messages",
+                     p->messages < 0 ? json_null() : json_integer((json_int_t)p->messages), "bytes",
+                     p->bytes < 0 ? json_null() : json_integer((json_int_t)p->bytes), "waiting",
+                     real(p->traced ? waiting(&p->limits) : NAN), "unequal",
+                     real(p->traced ? unequal(&p->limits) : NAN), "alone",
+                     real(p->traced ? p->limits.alone / p->limits.seconds : NAN));
+}
+
+int scale_print_json(const scale_sweep *sweep)
+{
+    const scale_point *limited = last_traced(sweep);
+    json_t *points = json_array();
+
+    for (uint32_t i = 0; i < sweep->options->count; i++) {
+        (void)json_array_append_new(points, point_json(sweep, &sweep->points[i]));
+    }
+    json_t *all = json_pack("{s:s, s:b, s:b, s:o, s:o, s:o, s:o}", "law", sweep->options->weak ? "gustafson" : "amdahl",
+                            "weak", sweep->options->weak, "with_launch", sweep->points[0].whole, "points", points,
+                            "serial", sweep->has_fit ? share_json(&sweep->fit.serial) : json_null(), "one",
+                            real(knows_one(sweep) ? scale_one(sweep) : NAN), "limit",
+                            limited == NULL ? json_null() : json_string(cause_of(sweep, limited)));
+    return cairn_cli_print_json("scale", all);
+}

@@ -1,0 +1,248 @@
+/* cairn scale: a job on more and more processes, and what its times say. */
+#include "cli/scale/scale.h"
+#include "cli/cli.h"
+#include "cli/common.h"
+#include "cli/options.h"
+#include "os/paste.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+enum { OPTION_WEAK = 256, OPTION_DIR, OPTION_RUN_ARGS, OPTION_NO_TRACE, OPTION_QUIET };
+
+static const cairn_usage_row option_rows[] = {
+    USAGE_OPTION("processes", 'n', 'n', "N,N,...", USAGE_TEXT, "numbers of processes, such as 1,2,4,8"),
+    USAGE_FLAG("weak", 0, OPTION_WEAK,
+               "the problem grows with the processes: fit Gustafson's law, and not Amdahl's. The job's arguments say "
+               "how it grows: `{100:200:400}` stands for its first number in runs on the first number of processes, "
+               "and so on"),
+    USAGE_OPTION("repeat", 'r', 'r', "R", USAGE_TEXT, "runs on each number of processes (default 3)"),
+    USAGE_FLAG("no-trace", 0, OPTION_NO_TRACE, "leave out the traced run of each, which shows what limits the job"),
+    USAGE_OPTION("dir", 0, OPTION_DIR, "DIR", USAGE_FOLDER,
+                 "where the runs are: DIR/N and DIR/output-N (default: ./cairn-scale)"),
+    USAGE_OPTION("run-args", 0, OPTION_RUN_ARGS, "ARGS", USAGE_TEXT,
+                 "more options of `cairn run`, such as --run-args '--hostfile hosts'"),
+    USAGE_OPTION("output", 'o', 'o', "FILE", USAGE_FILE, "draw the measured speed-ups and both laws: an SVG"),
+    USAGE_FLAG("json", 'j', 'j', "print a JSON object"),
+    USAGE_FLAG("quiet", 0, OPTION_QUIET, "no line for each run"),
+    USAGE_HELP('h'),
+    USAGE_END,
+};
+
+static const cairn_usage_status statuses[] = {
+    {CAIRN_EXIT_OK, "done"},
+    {CAIRN_EXIT_FAILURE, "measured, but too few runs had a core for each process: there is nothing to fit"},
+    {CAIRN_EXIT_USAGE, "wrong usage"},
+    {CAIRN_EXIT_STOPPED, "stopped"},
+    {-1, "otherwise that of the run that failed"},
+    {0, NULL},
+};
+
+static const cairn_usage_entry examples[] = {
+    {"cairn scale -n 1,2,4,8 -o heat.svg -- heat --steps 500", "How fast does it get?"},
+    {"cairn scale --weak -n 1,2,4 -- farm --tasks {1000:2000:4000}", "And if the problem grows?"},
+    {NULL, NULL},
+};
+
+const cairn_usage cairn_scale_takes = {
+    .name = "scale",
+    .summary = "speed-up of a job on more processes, and what limits it",
+    .synopsis = "cairn scale -n N,N,... [OPTIONS] -- JOB [ARGS]",
+    .about = "Run a job on each number of processes, several times in turn. Print the medians, the speed-ups, and the "
+             "serial part by the laws of Amdahl, Gustafson, and Karp and Flatt.\n"
+             "The time of a run is that between cairn_init and cairn_finalize, or MPI_Init and MPI_Finalize.",
+    .rows = option_rows,
+    .statuses = statuses,
+    .operands = USAGE_JOB,
+    .examples = examples,
+    .see = "cairn-run cairn-trace",
+};
+
+/* ---------------------------------------------------------------- the command line */
+
+static int take_counts(scale_options *o, const char *text)
+{
+    const char *at = text;
+
+    for (o->count = 0; o->count < SCALE_POINTS_MAX; at++) {
+        char *end;
+        unsigned long number = strtoul(at, &end, 10);
+        bool rises = o->count == 0 || number > o->counts[o->count - 1];
+
+        if (*at < '0' || *at > '9' || number < 1 || number > 1000000 || !rises || (*end != ',' && *end != '\0')) {
+            break;
+        }
+        o->counts[o->count++] = (uint32_t)number;
+        at = end;
+        if (*end == '\0') {
+            return o->count > 1 ? -1
+                                : cairn_cli_usage_error("scale",
+                                                        "-n %s: one number shows no speed-up; two are needed at "
+                                                        "least, such as 1,%s",
+                                                        text, number > 1 ? text : "2");
+        }
+    }
+    return cairn_cli_usage_error("scale", "-n %s: rising numbers of processes are needed, such as 1,2,4", text);
+}
+
+static int take_option(scale_options *o, int option, const char *value)
+{
+    uint64_t number;
+
+    switch (option) {
+    case 'n':
+        return take_counts(o, value);
+    case 'r':
+        if (!cairn_cli_number(value, SCALE_REPEAT_MAX, &number)) {
+            return cairn_cli_usage_error("scale", "--repeat %s: a number from 1 to %d is needed", value,
+                                         SCALE_REPEAT_MAX);
+        }
+        o->repeat = (uint32_t)number;
+        return -1;
+    case OPTION_DIR:
+        if (value[0] == '\0' || strlen(value) > sizeof o->dir - 256) {
+            return cairn_cli_usage_error("scale", "--dir '%s': a folder is needed", value);
+        }
+        (void)snprintf(o->dir, sizeof o->dir, "%s", value);
+        return -1;
+    case OPTION_RUN_ARGS:
+        free(o->run_args);
+        o->run_args = cairn_cli_words(value);
+        return o->run_args != NULL ? -1 : cairn_cli_usage_error("scale", "--run-args %s: a quote is not closed", value);
+    case 'o':
+        o->output = value;
+        return -1;
+    default:
+        o->weak = o->weak || option == OPTION_WEAK;
+        o->json = o->json || option == 'j';
+        o->quiet = o->quiet || option == OPTION_QUIET;
+        o->no_trace = o->no_trace || option == OPTION_NO_TRACE;
+        return -1;
+    }
+}
+
+static int parse(scale_options *o, int argc, char **argv)
+{
+    cli_options given = cairn_cli_options(&cairn_scale_takes, argc, argv);
+
+    *o = (scale_options){.repeat = 3, .dir = "cairn-scale"};
+    while (cairn_cli_next(&given)) {
+        given.code = take_option(o, given.id, given.value);
+    }
+    if (given.code >= 0) {
+        return given.code;
+    }
+    o->job = argv + optind;
+    o->job_count = (size_t)(argc - optind);
+    return o->count == 0       ? cairn_cli_usage_error("scale", "on how many processes? -n 1,2,4 is needed")
+           : o->job_count == 0 ? cairn_cli_usage_error("scale", "which job? cairn scale -n 1,2,4 -- JOB [ARGS]")
+                               : -1;
+}
+
+/* ---------------------------------------------------------------- the sweep */
+
+/* In turn, so that a machine that is busy for a while slows all of them. */
+static int measure(scale_sweep *sweep)
+{
+    const scale_options *o = sweep->options;
+    uint32_t rounds = o->repeat + !o->no_trace;
+    int code = CAIRN_EXIT_OK;
+
+    for (uint32_t round = 0; round < rounds; round++) {
+        bool traced = round == o->repeat;
+
+        for (uint32_t i = 0; i < o->count && code == CAIRN_EXIT_OK; i++) {
+            const scale_point *p = &sweep->points[i];
+
+            code = scale_run(sweep, i, traced);
+            if (code == CAIRN_EXIT_OK && !o->quiet && !traced) {
+                fprintf(stderr, "cairn: scale: %u process%s, run %u of %u: %.3f s\n", p->times.processes,
+                        p->times.processes == 1 ? "" : "es", round + 1, o->repeat, p->seconds[round]);
+            }
+        }
+    }
+    return code;
+}
+
+static bool fit(scale_sweep *sweep)
+{
+    const scale_options *o = sweep->options;
+    double *room = calloc((size_t)3 * o->count * o->repeat, sizeof *room);
+
+    for (uint32_t i = 0; i < o->count; i++) {
+        scale_sort(sweep->points[i].seconds, o->repeat);
+        if (!scale_shares_cores(&sweep->points[i])) {
+            sweep->fitted[sweep->fitted_count++] = sweep->points[i].times;
+        }
+    }
+    sweep->has_fit = room != NULL && scale_fit_laws(sweep->fitted, sweep->fitted_count, o->weak, room, &sweep->fit);
+    free(room);
+    return sweep->has_fit;
+}
+
+static int draw(const scale_sweep *sweep)
+{
+    const char *path = sweep->options->output;
+    cairn_error error;
+    FILE *out = fopen(path, "we");
+    bool bad = out == NULL;
+
+    if (out != NULL) {
+        scale_draw(sweep, out);
+        bad = ferror(out) != 0;
+        bad = fclose(out) != 0 || bad;
+    }
+    if (bad) {
+        (void)cairn_fail_errno(&error, errno, path, "cannot be written");
+        return cairn_cli_fail("scale", &error);
+    }
+    return CAIRN_EXIT_OK;
+}
+
+static int report(scale_sweep *sweep)
+{
+    const scale_options *o = sweep->options;
+    bool fitted = fit(sweep);
+    int code = CAIRN_EXIT_OK;
+
+    if (o->json) {
+        code = scale_print_json(sweep);
+    } else {
+        scale_print(sweep);
+    }
+    if (!fitted) {
+        fprintf(stderr,
+                "cairn: scale: no law can be fitted: two numbers of processes are needed that have a core for "
+                "each (%u here)\n",
+                sweep->points[0].cores);
+        return code == CAIRN_EXIT_OK ? CAIRN_EXIT_FAILURE : code;
+    }
+    return code == CAIRN_EXIT_OK && o->output != NULL ? draw(sweep) : code;
+}
+
+int cairn_cli_scale(int argc, char **argv)
+{
+    static scale_options options; /* large */
+    static scale_sweep sweep;
+    int code = parse(&options, argc, argv);
+
+    if (code < 0) {
+        double *seconds = calloc((size_t)options.count * options.repeat, sizeof *seconds);
+
+        sweep.options = &options;
+        for (uint32_t i = 0; i < options.count && seconds != NULL; i++) {
+            sweep.points[i].seconds = seconds + (size_t)i * options.repeat;
+            sweep.points[i].times = (scale_times){options.counts[i], 0, sweep.points[i].seconds};
+        }
+        code =
+            seconds == NULL ? cairn_cli_fail("scale", &(cairn_error){CAIRN_E_NOMEM, "out of memory"}) : measure(&sweep);
+        if (code == CAIRN_EXIT_OK) {
+            code = report(&sweep);
+        }
+        free(seconds);
+    }
+    free(options.run_args);
+    return code;
+}

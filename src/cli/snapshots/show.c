@@ -1,0 +1,168 @@
+/* cairn show: what is in one snapshot. */
+#include "cli/snapshots/show.h"
+#include "cli/cli.h"
+#include "cli/common.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+static const cairn_usage_row option_rows[] = {
+    USAGE_FLAG("json", 'j', 'j', "print a JSON object"),
+    USAGE_HELP('h'),
+    USAGE_END,
+};
+
+static const cairn_usage_status statuses[] = {
+    {CAIRN_EXIT_OK, "shown"},
+    {CAIRN_EXIT_DAMAGED, "shown as far as it is whole"},
+    {CAIRN_EXIT_NO_SNAPSHOT, "the commit record is damaged, or a newer Cairn wrote the snapshot"},
+    {CAIRN_EXIT_FAILURE, "no such snapshot, or it is not committed"},
+    {CAIRN_EXIT_USAGE, "wrong usage"},
+    {CAIRN_EXIT_CANNOT_WRITE, "no permission"},
+    {CAIRN_EXIT_IO, "cannot read"},
+    {0, NULL},
+};
+
+const cairn_usage cairn_show_takes = {
+    .name = "show",
+    .summary = "show what is in a snapshot",
+    .synopsis = "cairn show [OPTIONS] DIR [NUMBER] | DIR/snapshots/NUMBER | DIR/deadlock",
+    .about = "Show a snapshot (DIR alone: its newest committed one): the commit record and, for every process, its "
+             "clock, the states with kind, type and shape, and the messages in flight by channel. Every byte is "
+             "checked on the way. DIR/deadlock is how the processes stood in a deadlock, which is no snapshot.",
+    .rows = option_rows,
+    .statuses = statuses,
+    .operands = USAGE_FOLDER,
+    .see = "cairn-list cairn-verify",
+};
+
+static void print_record(const cairn_commit *commit, const char *path)
+{
+    char step[24];
+
+    cairn_cli_step(step, commit->step);
+    printf("snapshot %06" PRIu64 " in %s\n", commit->number, path);
+    printf("job %s, run %s, launch %" PRIu32 ", committed %s\n", commit->job, commit->run, commit->incarnation,
+           commit->committed);
+    printf("processes %" PRIu32 ", step %s\ncommand", commit->count, step);
+    for (uint32_t i = 0; i < commit->argument_count; i++) {
+        printf(" %s", commit->arguments[i]);
+    }
+    printf("\n");
+}
+
+static json_t *json_record(const cairn_commit *commit, json_t *parts)
+{
+    json_t *arguments = json_array();
+
+    for (uint32_t i = 0; i < commit->argument_count; i++) {
+        (void)json_array_append_new(arguments, cairn_json_text(commit->arguments[i]));
+    }
+    return json_pack("{s:I, s:o, s:s, s:I, s:s, s:o, s:I, s:o, s:O}", "number", (json_int_t)commit->number, "job",
+                     cairn_json_text(commit->job), "run", commit->run, "incarnation", (json_int_t)commit->incarnation,
+                     "committed", commit->committed, "step", cairn_cli_json_step(commit->step), "processes",
+                     (json_int_t)commit->count, "arguments", arguments, "parts", parts);
+}
+
+/* Returns the exit code for this part. */
+static int show_part(const char *dir, const cairn_commit *commit, uint32_t process, json_t *parts, bool json)
+{
+    char path[CAIRN_PATH_BYTES];
+    cairn_part *part = NULL;
+    cairn_error error;
+
+    cairn_store_part_path(path, sizeof path, dir, commit->number, process);
+    if (cairn_part_open(&part, path, &commit->parts[process], &error) != CAIRN_OK) {
+        if (json) {
+            (void)json_array_append_new(parts, json_pack("{s:I, s:b, s:o}", "process", (json_int_t)process, "whole", 0,
+                                                         "fault", cairn_json_text(error.text)));
+        } else {
+            printf("process %" PRIu32 ": %s\n", process, error.status == CAIRN_E_VERSION ? "newer format" : "damaged");
+        }
+        (void)cairn_cli_fail("show", &error);
+        return error.status == CAIRN_E_CORRUPT || error.status == CAIRN_E_NOT_FOUND ? CAIRN_EXIT_DAMAGED
+                                                                                    : cairn_exit_code(error.status);
+    }
+    if (json) {
+        (void)json_array_append_new(parts, cairn_show_json_part(part, commit->parts[process].bytes));
+    } else {
+        cairn_show_print_part(part, commit->parts[process].bytes);
+    }
+    cairn_part_close(part);
+    return CAIRN_EXIT_OK;
+}
+
+static int show(const char *dir, uint64_t number, bool json)
+{
+    char path[CAIRN_PATH_BYTES];
+    cairn_commit *commit = NULL;
+    json_t *parts = json_array();
+    cairn_error error;
+    int code = CAIRN_EXIT_OK;
+
+    cairn_store_snapshot_path(path, sizeof path, dir, number);
+    if (cairn_store_read(dir, number, &commit, &error) != CAIRN_OK) {
+        json_decref(parts);
+        if (error.status == CAIRN_E_NOT_FOUND) {
+            fprintf(stderr, "cairn: show: %s: no such snapshot, or it is not committed\n", path);
+            return CAIRN_EXIT_FAILURE;
+        }
+        return cairn_cli_fail("show", &error);
+    }
+    if (!json) {
+        print_record(commit, path);
+    }
+    for (uint32_t i = 0; i < commit->count; i++) {
+        int this_code = show_part(dir, commit, i, parts, json);
+
+        code = code == CAIRN_EXIT_OK || this_code == CAIRN_EXIT_DAMAGED ? this_code : code;
+    }
+    if (json) {
+        int printed = cairn_cli_print_json("show", json_record(commit, parts));
+
+        code = code == CAIRN_EXIT_OK ? printed : code;
+    }
+    json_decref(parts);
+    cairn_store_free(commit);
+    return code;
+}
+
+/* The newest snapshot that has a commit record, whole or not; 0 when there is none. */
+static cairn_status newest(const char *dir, uint64_t *number, cairn_error *error)
+{
+    cairn_entry *entries = NULL;
+    size_t count = 0;
+    cairn_status status = cairn_store_list(dir, NULL, CAIRN_DEPTH_SEALS, &entries, &count, error);
+
+    *number = 0;
+    for (size_t i = 0; i < count && *number == 0; i++) {
+        *number = entries[i].use != CAIRN_USE_UNCOMMITTED ? entries[i].number : 0;
+    }
+    cairn_store_list_free(entries, count);
+    if (status == CAIRN_OK && *number == 0) {
+        status = cairn_fail(error, CAIRN_E_NOT_FOUND, "%s: no snapshots", dir);
+    }
+    return status;
+}
+
+int cairn_cli_show(int argc, char **argv)
+{
+    char dir[CAIRN_PATH_BYTES];
+    uint64_t number = 0;
+    bool json = false;
+    cairn_error error;
+    int code = cairn_cli_which(&cairn_show_takes, argc, argv, dir, &number, &json);
+
+    if (code >= 0) {
+        return code;
+    }
+    if (number == 0 && cairn_show_is_deadlock(dir)) {
+        return cairn_show_deadlock(dir, json);
+    }
+    if (number == 0 && newest(dir, &number, &error) != CAIRN_OK) {
+        return cairn_cli_fail("show", &error);
+    }
+    return show(dir, number, json);
+}

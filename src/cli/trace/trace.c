@@ -1,0 +1,188 @@
+/* cairn trace: what happened in a run that was traced. */
+#include "cli/cli.h"
+#include "cli/common.h"
+#include "cli/options.h"
+#include "cli/trace/parts.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+static const cairn_usage_row option_rows[] = {
+    USAGE_HEADING("Commands"),
+    USAGE_COMMAND("check", "DIR", "pair sends with receives, and verify their order, the clocks and the snapshots"),
+    USAGE_COMMAND("why", "DIR EVENT EVENT", "which of the two was before the other, and by which messages"),
+    USAGE_COMMAND("list", "DIR", "all events, in the order of their clocks"),
+    USAGE_COMMAND("draw", "DIR", "the space-time diagram, an SVG or a page for the browser"),
+    USAGE_COMMAND("export", "DIR", "all events in the format of another tool"),
+
+    USAGE_HEADING("Options"),
+    USAGE_OPTION("process", 'p', 'p', "P", USAGE_TEXT, "list: only what process P did"),
+    USAGE_FLAG("json", 'j', 'j', "list: a JSON object a line"),
+    USAGE_FLAG("races", 'r', 'r',
+               "check: look also for receives from anybody that could have taken another message, and for reads of "
+               "keys that could have found another value"),
+    USAGE_CHOICE("format", 0, 'F', "FORMAT", "chrome dot html otf2 shiviz",
+                 "export: chrome (also for Perfetto), dot (Graphviz), html (the page of draw), otf2 (Vampir, ViTE), "
+                 "or shiviz"),
+    USAGE_OPTION("output", 'o', 'o', "FILE", USAGE_FILE,
+                 "draw, export: into this file (default: standard output). draw makes a page for the browser, which "
+                 "has all events, if its name ends with .html. export makes a folder for otf2"),
+    USAGE_OPTION("from", 'f', 'f', "CLOCK", USAGE_TEXT,
+                 "draw, export: from this Lamport clock on (default: an SVG has the last " USAGE_NUMBER(
+                     CLOCKS_DRAWN) " clocks)"),
+    USAGE_OPTION("to", 't', 't', "CLOCK", USAGE_TEXT, "draw, export: up to this one"),
+    USAGE_HELP('h'),
+    USAGE_END,
+};
+
+static const cairn_usage_status statuses[] = {
+    {CAIRN_EXIT_OK, "done; all rules are kept"},
+    {CAIRN_EXIT_DAMAGED, "check found a rule that is broken, or a trace is damaged"},
+    {CAIRN_EXIT_FAILURE, "there is no trace, or nothing to draw"},
+    {CAIRN_EXIT_USAGE, "wrong usage"},
+    {CAIRN_EXIT_CANNOT_WRITE, "no permission, or a full disk"},
+    {CAIRN_EXIT_IO, "cannot read or write"},
+    {0, NULL},
+};
+
+static const cairn_usage_entry files[] = {
+    {"DIR/trace/PROCESS.INCARNATION.h5", "the events of one process, until it was killed or went back"},
+    {NULL, NULL},
+};
+
+static const cairn_usage_entry examples[] = {
+    {"cairn run -n 3 --trace -- bank\ncairn trace draw -o bank.svg cairn-bank", "Trace a job, and see its end:"},
+    {NULL, NULL},
+};
+
+const cairn_usage cairn_trace_takes = {
+    .name = "trace",
+    .summary = "what happened in a run: check, explain and draw it",
+    .synopsis = "cairn trace check [--races] DIR\n"
+                "cairn trace why DIR EVENT EVENT\n"
+                "cairn trace list [OPTIONS] DIR\n"
+                "cairn trace draw [OPTIONS] DIR\n"
+                "cairn trace export --format FORMAT [OPTIONS] DIR",
+    .about = "Look at what `cairn run --trace` wrote into DIR.\n"
+             "An EVENT is PROCESS:NUMBER, as list prints it: 2:17 is the 17th of process 2, and 2.1:17 that of its "
+             "incarnation 1, after a recovery.",
+    .rows = option_rows,
+    .statuses = statuses,
+    .operands = USAGE_FOLDER,
+    .files = files,
+    .examples = examples,
+    .see = "cairn-run",
+};
+
+/* ---------------------------------------------------------------- the command line */
+
+static const struct action {
+    const char *name;
+    int operands;
+    const char *needs;
+    const char *options; /* letters of those that it takes */
+    trace_action *run;
+} actions[] = {
+    {"check", 1, "check needs DIR", "r", cairn_trace_cli_check},
+    {"why", 3, "why needs DIR and two events, such as 0:12 2:17", "", NULL},
+    {"list", 1, "list needs DIR", "jp", cairn_trace_cli_list},
+    {"draw", 1, "draw needs DIR", "oft", cairn_trace_cli_draw},
+    {"export", 1, "export needs DIR", "Foft", cairn_trace_cli_export},
+};
+
+#define ACTION_COUNT (sizeof actions / sizeof actions[0])
+
+static bool take_clock(const char *text, uint64_t *clock)
+{
+    char *end;
+
+    errno = 0;
+    *clock = strtoull(text, &end, 10);
+    return text[0] >= '0' && text[0] <= '9' && *end == '\0' && errno == 0;
+}
+
+static int parse(trace_options *o, const struct action *action, int argc, char **argv)
+{
+    cli_options given = cairn_cli_options(&cairn_trace_takes, argc, argv);
+
+    *o = (trace_options){.process = UINT64_MAX};
+    while (cairn_cli_next(&given)) {
+        const int option = given.id;
+        uint64_t number = 0;
+
+        if (strchr(action->options, option) == NULL) {
+            return cairn_cli_usage_error("trace", "%s: --%s is for another command", action->name, given.name);
+        }
+        if (strchr("ojFr", option) == NULL && !take_clock(given.value, &number)) {
+            return cairn_cli_usage_error("trace", "%s: --%s %s: a number from 0 is needed", action->name, given.name,
+                                         given.value);
+        }
+        o->json = o->json || option == 'j';
+        o->races = o->races || option == 'r';
+        o->process = option == 'p' ? number : o->process;
+        o->output = option == 'o' ? given.value : o->output;
+        o->format = option == 'F' ? given.value : o->format;
+        o->window.from = option == 'f' ? number : o->window.from;
+        o->window.to = option == 't' ? number : o->window.to;
+        o->has_from = o->has_from || option == 'f';
+        o->has_to = o->has_to || option == 't';
+    }
+    return given.code;
+}
+
+static int look(const struct action *action, char **operands, const trace_options *o)
+{
+    cairn_run_record *record = NULL;
+    cairn_trace_set set = {0};
+    cairn_past history = {0};
+    cairn_error error;
+    cairn_status status = cairn_cli_run_record(operands[0], &record, &error);
+
+    if (status == CAIRN_OK) {
+        status = cairn_trace_read(&set, operands[0], record == NULL ? NULL : record->run, &error);
+    }
+    if (status == CAIRN_OK && !cairn_past_build(&history, set.lines, set.line_count)) {
+        status = cairn_fail(&error, CAIRN_E_NOMEM, "%s: its trace", operands[0]);
+    }
+    int code = status != CAIRN_OK    ? error.status == CAIRN_E_CORRUPT ? CAIRN_EXIT_DAMAGED : cairn_exit_code(status)
+                  : action->run == NULL ? cairn_trace_cli_why(&set, &history, operands + 1)
+                                     : action->run(operands[0], &set, &history, o);
+    if (status != CAIRN_OK) {
+        fprintf(stderr, "cairn: trace: %s\n", error.text);
+    }
+    cairn_past_free(&history);
+    cairn_trace_set_free(&set);
+    cairn_run_record_free(record);
+    return code;
+}
+
+int cairn_cli_trace(int argc, char **argv)
+{
+    const char *what = argc > 1 ? argv[1] : "";
+    const struct action *action = NULL;
+    trace_options options;
+    int code;
+
+    if (strcmp(what, "--help") == 0 || strcmp(what, "-h") == 0) {
+        return cairn_usage_help(&cairn_trace_takes, NULL);
+    }
+    if (strncmp(what, "--help=", 7) == 0) {
+        return cairn_usage_help(&cairn_trace_takes, what + 7);
+    }
+    for (size_t i = 0; i < ACTION_COUNT; i++) {
+        action = strcmp(what, actions[i].name) == 0 ? &actions[i] : action;
+    }
+    if (action == NULL) {
+        return cairn_cli_usage_error("trace", "check, why, list, draw or export is needed first, not '%s'", what);
+    }
+    code = parse(&options, action, argc - 1, argv + 1);
+    if (code >= 0) {
+        return code;
+    }
+    if (argc - 1 - optind != action->operands) {
+        return cairn_cli_usage_error("trace", "%s", action->needs);
+    }
+    return look(action, argv + 1 + optind, &options);
+}

@@ -1,0 +1,104 @@
+/* The file of a history: whole lines, appended under a lock. */
+#include "history/record/record.h"
+
+#include "base/format.h"
+#include "history/record/cut.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <jansson.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+cairn_status record_check_format(const char *path, cairn_error *error)
+{
+    static const char member[] = "\"format\":";
+    char head[4096] = "";
+    struct stat there;
+    int file = stat(path, &there) == 0 && S_ISREG(there.st_mode) ? open(path, O_RDONLY | O_CLOEXEC) : -1;
+
+    if (file >= 0) {
+        (void)!read(file, head, sizeof head - 1);
+        (void)close(file);
+    }
+    head[strcspn(head, "\n")] = '\0';
+    const char *found = strstr(head, member); /* within a string the quotes would be escaped */
+    return cairn_format_check(path, found == NULL ? 1 : cairn_format_after(found, member), HISTORY_FORMAT, error);
+}
+
+int record_open(const char *path, int *file)
+{
+    const int flags = O_APPEND | O_CREAT | O_CLOEXEC;
+    struct stat there;
+    bool special = stat(path, &there) == 0 && !S_ISREG(there.st_mode);
+    int opened = special ? -1 : open(path, O_RDWR | flags, 0666); /* its last byte is looked at */
+
+    opened = opened < 0 ? open(path, O_WRONLY | flags, 0666) : opened;
+    if (opened < 0) {
+        return errno;
+    }
+    *file = opened;
+    return 0;
+}
+
+static int write_all(int file, const char *text, size_t bytes)
+{
+    for (size_t done = 0; done < bytes;) {
+        ssize_t count = write(file, text + done, bytes - done);
+
+        if (count > 0) {
+            done += (size_t)count;
+        } else if (count == 0 || errno != EINTR) {
+            return count == 0 ? ENOSPC : errno;
+        }
+    }
+    return 0;
+}
+
+/* SIGKILL can end a write in the middle. The next line must not become a part of that one. */
+static bool is_cut(int file, const struct stat *now)
+{
+    char last = '\n';
+
+    return S_ISREG(now->st_mode) && now->st_size > 0 && pread(file, &last, 1, now->st_size - 1) == 1 && last != '\n';
+}
+
+/* What a full disk cuts off is taken back. */
+static int append_locked(int file, const char *text, size_t bytes)
+{
+    struct stat before;
+
+    if (fstat(file, &before) != 0) {
+        return errno;
+    }
+    int fault = is_cut(file, &before) ? write_all(file, HISTORY_CUT, sizeof HISTORY_CUT - 1) : 0;
+
+    fault = fault == 0 ? write_all(file, text, bytes) : fault;
+    if (fault != 0 && S_ISREG(before.st_mode)) {
+        (void)(ftruncate(file, before.st_size) != 0);
+    }
+    return fault;
+}
+
+int record_append(int file, json_t *line)
+{
+    char *text = line == NULL ? NULL : json_dumps(line, JSON_COMPACT);
+    size_t bytes = text == NULL ? 0 : strlen(text);
+    int fault;
+
+    json_decref(line);
+    if (text == NULL) {
+        return ENOMEM;
+    }
+    text[bytes] = '\n'; /* in place of the end */
+    do {
+        fault = flock(file, LOCK_EX) == 0 ? 0 : errno;
+    } while (fault == EINTR);
+    fault = fault == 0 ? append_locked(file, text, bytes + 1) : fault;
+    (void)flock(file, LOCK_UN);
+    free(text);
+    return fault;
+}

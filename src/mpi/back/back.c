@@ -1,0 +1,656 @@
+/* The back of libcairnmpi over Cairn's channels, in the same process. */
+#include "mpi/back/parts.h"
+
+#include "channel/link.h"
+#include "process/membership/membership.h"
+#include "process/runtime/gate.h"
+#include "process/runtime/messages/flow.h"
+#include "process/runtime/messages/transmit.h"
+#include "process/runtime/tracing.h"
+
+#include <cairn/cairn.h>
+#include <cairn/mpi.h>
+#include <mpi.h>
+#include <sched.h>
+#include <setjmp.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <time.h>
+
+#define HELD_SECONDS    0.01   /* who looks in vain for so long may wait for what is held back */
+#define DENSE_SECONDS   0.0002 /* between two looks of a program that does nothing else */
+#define SPARSE_SECONDS  0.5    /* HELD_SECONDS of a program that does */
+#define POLLING_SECONDS 2e-5   /* a program that looks again so soon gives the core away */
+#define GLANCE_SECONDS  1e-6
+#define ANYBODY_SECONDS 0.008
+#define YIELD_MISSES    20 /* who looks again and again must not keep others from the core */
+#define CLOCK_ROUNDS    64 /* a wait looks at the time after so many */
+#define YIELD_ROUNDS    200
+#define YIELD_SECONDS   0.002 /* a slow one */
+#define NO_YIELDS       2000  /* rounds after that */
+#define SLEEP_MIN_NS    16000L
+#define SLEEP_STEPS     4
+#define SERVE_MOST      256 /* messages at once: the program may be waiting to make a call */
+#define POLL_SECONDS    2.0 /* see release_held */
+/* In the number of a message that the start has noted: back_serve has taken it. */
+#define NUMBER_SERVED (UINT64_C(1) << 63)
+
+static cairn_process *process;
+static const back_events *front;
+static const flow_window *windows;
+static node *discarded;         /* back_discard may be called with or without the gate: they are released later */
+static double deadline;         /* of a whole wait, in seconds */
+static unsigned misses;         /* in a row */
+static double missed_at;        /* the first of them */
+static const uint32_t *awaited; /* back_await_any_of */
+static size_t awaited_count;
+static bool has_rested; /* since the last look */
+static bool (*serve_one)(uint32_t from);
+static bool is_serving;         /* in back_serve */
+static jmp_buf *background_end; /* in back_serve_in_background; else NULL */
+
+/* ---------------------------------------------------------------- the job */
+
+static double now(void)
+{
+    struct timespec t;
+
+    (void)clock_gettime(CLOCK_MONOTONIC, &t);
+    return (double)t.tv_sec + (double)t.tv_nsec * 1e-9;
+}
+
+static void check(cairn_status status, const char *what)
+{
+    if (__builtin_expect(status != CAIRN_OK, 0)) {
+        if (background_end != NULL) {
+            cairn_keep_fatal(process, status);
+            longjmp(*background_end, 1); // NOLINT(cert-err52-cpp): the callers cannot fail
+        }
+        is_serving = false;
+        if (status == CAIRN_E_ROLLBACK) {
+            return_to_program(process);
+            what = "this program has no way back (cairn_mpi_restore)";
+        }
+        exit(cairn_leave(process, status, what)); /* it returns after a stop on request alone */
+    }
+}
+
+static void started(void)
+{
+    while (back_repeats() && serve_one != NULL && back_serve()) { /* what the progress thread has left */
+    }
+    start_end();
+    front->started();
+}
+
+static void restarted(void)
+{
+    front->restarted();
+}
+
+static void undone(void)
+{
+    front->undone();
+}
+
+bool back_has_one_thread(void)
+{
+    return front->has_one_thread();
+}
+
+static void alone(bool begins)
+{
+    front->alone(begins);
+}
+
+static void go_back(void)
+{
+    return_to_program(process);
+}
+
+static void left(void)
+{
+    start_at = START_LEFT;
+}
+
+void back_listen(const back_events *events)
+{
+    static const cairn_layer layer = {
+        .started = started, .restarted = restarted, .left = left, .undone = undone, .go_back = go_back, .alone = alone};
+
+    front = events;
+    process->layer = &layer;
+}
+
+bool back_has_threads(void)
+{
+    int level;
+
+    return PMPI_Query_thread(&level) == MPI_SUCCESS && level == MPI_THREAD_MULTIPLE;
+}
+
+void back_begin(int *argc, char ***argv, bool threads)
+{
+    cairn_status status;
+
+    cairn_link_threads = threads ? MPI_THREAD_MULTIPLE : MPI_THREAD_SERIALIZED;
+    status = cairn_init(&process, argc, argv);
+
+    if (status != CAIRN_OK) {
+        exit(cairn_exit_code(status));
+    }
+    deadline = process->deadline;
+    windows = cairn_flow_begin(process);
+    start_begin(process);
+}
+
+void back_end(void)
+{
+    check(cairn_finalize(process), "MPI_Finalize");
+    start_forget();
+    process = NULL;
+}
+
+cairn_process *cairn_mpi_process(void)
+{
+    int begun = 0;
+
+    if (process == NULL && PMPI_Initialized(&begun) == MPI_SUCCESS && begun) {
+        (void)PMPI_Finalized(&begun);
+        if (!begun) {
+            back_stop(CAIRN_EXIT_FAILURE,
+                      "cairn_mpi_process: this program's MPI_Init is not that of libcairnmpi, which "
+                      "must be linked before MPI");
+        }
+    }
+    return process;
+}
+
+uint32_t back_id(void)
+{
+    return cairn_id(process);
+}
+
+uint32_t back_count(void)
+{
+    return cairn_count(process);
+}
+
+bool back_repeats(void)
+{
+    return start_at == START_REPEATED;
+}
+
+uint64_t back_run(void)
+{
+    return strtoull(process->run, NULL, 16);
+}
+
+void back_protect(const char *name, cairn_save save, cairn_load load)
+{
+    check(cairn_protect_callbacks(process, name, save, load, NULL, 0, NULL), "MPI_Init");
+}
+
+void back_mpi_begin(void)
+{
+    cairn_mpi_begin(process);
+}
+
+void back_mpi_end(void)
+{
+    cairn_mpi_end(process);
+}
+
+void back_note(const char *call)
+{
+    if (process->trace != NULL) {
+        cairn_event_labelled(process, call);
+    }
+}
+
+bool back_note_match(const back_match *m)
+{
+    if (process->trace == NULL) {
+        return false;
+    }
+    cairn_enter(process);
+    cairn_note(process, TRACE_MATCH, m->from, (m->any_source ? TRACE_ANY_SOURCE : 0) | (m->any_tag ? TRACE_ANY_TAG : 0),
+               m->number);
+    cairn_note(process, TRACE_TAG, m->context, 0, m->tag);
+    cairn_exit_call(process);
+    return true;
+}
+
+void back_stop(int exit_status, const char *why)
+{
+    if (why != NULL) {
+        if (process != NULL) {
+            fprintf(stderr, "cairn: process %u: %s\n", cairn_id(process), why);
+        } else {
+            fprintf(stderr, "cairn: %s\n", why);
+        }
+    }
+    (void)fflush(NULL);
+    if (process != NULL) {
+        cairn_enter(process);
+        cairn_end_all(process, exit_status);
+    }
+    exit(exit_status);
+}
+
+void *back_memory(size_t bytes)
+{
+    void *got = malloc(bytes + 1); /* NULL is for failures only */
+
+    if (got == NULL) {
+        back_stop(CAIRN_EXIT_FAILURE, "out of memory");
+    }
+    return got;
+}
+
+/* ---------------------------------------------------------------- messages */
+
+/* Behind the start all messages go their way. */
+static bool is_starting(void)
+{
+    return __builtin_expect(start_at != START_OVER, 0);
+}
+
+void back_send(uint32_t to, uint32_t word, const void *data, size_t bytes)
+{
+    if (is_starting()) {
+        start_sent(to, word, data, bytes);
+        if (start_at == START_REPEATED) {
+            return;
+        }
+    }
+    check(cairn_send(process, to, word, data, bytes), "sending");
+}
+
+back_sending *back_send_begin(uint32_t to, uint32_t word, const void *data, size_t bytes)
+{
+    back_sending *sending = NULL;
+
+    if (is_starting()) {
+        start_sent(to, word, data, bytes);
+        if (start_at == START_REPEATED) {
+            return NULL;
+        }
+    }
+    check(cairn_isend(process, to, word, data, bytes, &sending), "sending");
+    return sending;
+}
+
+bool back_sent(back_sending **sending, bool wait)
+{
+    cairn_status status = wait ? cairn_wait(process, sending, NULL) : cairn_test(process, sending, NULL);
+
+    if (status == CAIRN_E_AGAIN) {
+        return false;
+    }
+    check(status, "sending");
+    return true;
+}
+
+/* What the start sends and receives is noted and repeated in the order of its channels. */
+bool back_may_defer(void)
+{
+    return !is_starting();
+}
+
+bool back_is_congested(uint32_t to, size_t bytes)
+{
+    return cairn_flow_is_full(&windows[cairn_flow_index(to, bytes)]) && back_may_defer();
+}
+
+back_sending *back_send_deferred(uint32_t to, uint32_t word, const void *data, size_t bytes)
+{
+    back_sending *sending = NULL;
+
+    check(cairn_flow_defer(process, to, word, data, bytes, &sending), "sending");
+    return sending;
+}
+
+void back_buffers(uint32_t from, size_t bytes, bool begins)
+{
+    cairn_flow_buffers(process, from, bytes, begins);
+}
+
+const void *back_deferred_bytes(const back_deferred *deferred)
+{
+    return deferred->transfer == NULL ? deferred->payload : NULL;
+}
+
+void back_discard(back_deferred *deferred)
+{
+    deferred->next = discarded;
+    discarded = deferred;
+}
+
+static back_deferred *detach(uint32_t from)
+{
+    cairn_enter(process);
+    while (discarded != NULL) {
+        node *n = discarded;
+
+        discarded = n->next;
+        cairn_node_release(process, n);
+    }
+    back_deferred *deferred = cairn_flow_detach(process, from);
+
+    cairn_exit_call(process);
+    return deferred;
+}
+
+/* In the start all processes send the same, wherever they are. */
+bool back_lends(uint32_t to, size_t bytes)
+{
+    return !is_starting() && cairn_link_lends(process->link, to, bytes);
+}
+
+static void describe(const cairn_message *from, back_message *to)
+{
+    *to = (back_message){.from = from->from, .word = from->tag, .bytes = from->bytes, .number = from->sequence};
+}
+
+/* The outcome of a receive. CAIRN_E_TRUNCATED: it stays first in its channel, or is deferred. */
+static bool got(cairn_status status, const cairn_message *message, back_message *out)
+{
+    if (status == CAIRN_E_AGAIN) {
+        return false;
+    }
+    if (status != CAIRN_E_TRUNCATED) {
+        check(status, "receiving");
+    }
+    describe(message, out);
+    if (status == CAIRN_E_TRUNCATED) {
+        out->deferred = detach(out->from);
+    }
+    misses = 0;
+    return true;
+}
+
+/* A wait, unlike a look, gives up the attempt at a snapshot that holds back what is waited for.
+ * This is the shortest one; for a message of anybody the runtime takes a moment before it does
+ * so. */
+static void let_go(uint32_t from)
+{
+    cairn_message message;
+    cairn_status status;
+
+    check(cairn_set_deadline(process, from == BACK_ANY ? ANYBODY_SECONDS : GLANCE_SECONDS), "receiving");
+    status = cairn_probe(process, from, &message);
+    check(cairn_set_deadline(process, deadline), "receiving");
+    if (status != CAIRN_E_TIMEOUT) {
+        check(status, "receiving");
+    }
+}
+
+/* The same without a wait, for a program that has been looking for a message since then. */
+static void stop_holding(uint32_t from, double since)
+{
+    cairn_enter(process);
+    cairn_unblock_held(process, from, 0, &(waiting){.since = since});
+    cairn_exit_call(process);
+}
+
+static bool look(void *data, size_t room, back_message *out)
+{
+    cairn_message message;
+
+    return got(cairn_try_recv(process, CAIRN_ANY, data, room, &message), &message, out);
+}
+
+/* Has this program looked in vain for so long that a snapshot may hold back what it looks for? One
+ * that computes between its looks is given more time, since a wait would cost it some. */
+static bool may_be_held(double elapsed)
+{
+    return elapsed > HELD_SECONDS && (elapsed < misses * DENSE_SECONDS || elapsed > SPARSE_SECONDS);
+}
+
+/* Nothing was there, for a program that may call MPI_Test in a loop. One that computes between its
+ * looks keeps the core: on a busy machine each yield would cost it a time slice. */
+static void missed(uint32_t from)
+{
+    static double returned_at;
+
+    cairn_flow_polls(process, from);
+    if (misses++ == 0) {
+        missed_at = now();
+    }
+    if (misses > YIELD_MISSES) {
+        if (!has_rested && now() - returned_at < POLLING_SECONDS) {
+            (void)sched_yield();
+        }
+        has_rested = false;
+        returned_at = now();
+        if (may_be_held(returned_at - missed_at)) {
+            misses = 0;
+            stop_holding(from, missed_at);
+        }
+    }
+}
+
+void back_rested(void)
+{
+    has_rested = true;
+}
+
+/* Spin, then yield, then sleep in longer and longer steps, which a message from this host ends. On a
+ * busy machine a yield costs a whole time slice, so after a slow one the waits sleep instead. */
+static void rest(unsigned round)
+{
+    static unsigned no_yields;
+    const unsigned spins = cairn_spins(process); /* few where processes share cores */
+    const unsigned steps = round < spins + YIELD_ROUNDS ? 0 : (round - spins - YIELD_ROUNDS) / 8;
+
+    if (round < spins) {
+        return;
+    }
+    if (round < spins + YIELD_ROUNDS && no_yields == 0) {
+        const double before = now();
+
+        (void)sched_yield();
+        no_yields = now() - before > YIELD_SECONDS ? NO_YIELDS : 0;
+        return;
+    }
+    no_yields -= no_yields > 0;
+    cairn_enter(process);
+    cairn_link_rest(process->link, SLEEP_MIN_NS << (steps < SLEEP_STEPS ? steps : SLEEP_STEPS));
+    cairn_exit_call(process);
+}
+
+_Noreturn static void give_up(uint32_t from)
+{
+    char text[100];
+
+    (void)snprintf(text, sizeof text, "receiving: no message from process %u within %.3g s", from, deadline);
+    back_stop(CAIRN_EXIT_AGAIN, text);
+}
+
+/* A wait for anybody would give up attempts at snapshots whenever one process is slow. So this
+ * looks at all channels, and waits for `from` and the first `others` of `awaited` alone. */
+static void welcome(uint32_t from, size_t others, void *data, size_t room, back_message *out)
+{
+    double began = 0;
+    double let_go_at = HELD_SECONDS;
+
+    for (unsigned round = 0; !look(data, room, out); round++) {
+        rest(round);
+        if (round == CLOCK_ROUNDS) {
+            began = now();
+        } else if (round > CLOCK_ROUNDS && now() - began > let_go_at) {
+            if (let_go_at > deadline) {
+                give_up(from);
+            }
+            let_go(from);
+            for (size_t i = 0; i < others; i++) {
+                stop_holding(awaited[i], began);
+            }
+            let_go_at += HELD_SECONDS;
+        }
+    }
+    if (began > 0 && process->trace != NULL) {
+        cairn_enter(process);
+        cairn_note_wait(process, began);
+        cairn_exit_call(process);
+    }
+}
+
+void back_await_any_of(const uint32_t *senders, size_t count)
+{
+    awaited = senders;
+    awaited_count = back_repeats() ? 0 : count;
+}
+
+static bool receive(uint32_t from, back_patience patience, void *data, size_t room, back_message *out)
+{
+    const size_t others = awaited_count;
+    cairn_message message;
+
+    awaited_count = 0;
+    if (patience == BACK_LOOK) {
+        if (look(data, room, out)) {
+            return true;
+        }
+        if (!is_serving) {
+            missed(from);
+        }
+        return false;
+    }
+    if ((patience == BACK_WELCOME || others > 1) && from != BACK_ANY) {
+        welcome(from, others, data, room, out);
+        return true;
+    }
+    return got(cairn_recv(process, from, data, room, &message), &message, out);
+}
+
+static void note_received(const back_message *message, const void *data)
+{
+    back_message noted = *message;
+
+    noted.deferred = NULL;
+    noted.number |= is_serving ? NUMBER_SERVED : 0;
+    start_received(&noted, data);
+}
+
+/* A replacement rank serves only what was served the first time. Any other message must wait for
+ * the call that took it then: the program may not have filled its window before. */
+static bool receive_again(back_patience patience, void *data, size_t room, back_message *out)
+{
+    if (is_serving && patience == BACK_LOOK && (start_next() == NULL || (start_next()->number & NUMBER_SERVED) == 0)) {
+        return false;
+    }
+    if (!start_receive(patience, data, room, out)) {
+        return false;
+    }
+    out->number &= ~NUMBER_SERVED;
+    return true;
+}
+
+bool back_receive(uint32_t from, back_patience patience, void *data, size_t room, back_message *out)
+{
+    if (start_at >= START_REPEATED) {
+        return receive_again(patience, data, room, out);
+    }
+    if (!receive(from, patience, data, room, out)) {
+        return false;
+    }
+    if (is_starting() && out->bytes <= room && out->deferred == NULL) {
+        note_received(out, data);
+    }
+    return true;
+}
+
+bool back_receive_into(uint32_t from, const back_target *target, void *data, size_t room, back_message *out)
+{
+    cairn_wanted wanted = {.tag = target->word, .mask = target->mask, .data = target->data, .capacity = target->room};
+    cairn_message message;
+
+    if (is_starting()) {
+        (void)back_receive(from, BACK_WAIT, data, room, out);
+        return false;
+    }
+    (void)got(cairn_recv_wanted(process, from, &wanted, data, room, &message), &message, out);
+    return wanted.placed;
+}
+
+void back_take(const back_message *message, void *data)
+{
+    if (start_at == START_REPEATED) {
+        start_take(data);
+        return;
+    }
+    check(message->deferred != NULL ? cairn_flow_fetch(process, message->deferred, data)
+                                    : cairn_recv(process, message->from, data, message->bytes, NULL),
+          "receiving");
+    if (is_starting()) {
+        note_received(message, data);
+    }
+}
+
+/* ---------------------------------------------------------------- serving one-sided calls */
+
+void back_serve_with(bool (*look_once)(uint32_t from))
+{
+    serve_one = look_once;
+}
+
+/* A program that polls its window may be waiting for a put that a snapshot holds back, and then never
+ * reaches its safe point. From outside it looks like one that computes. So the attempt is abandoned
+ * after a while, and the next one gets twice as long: a long step has its snapshot in the end. */
+static void release_held(void)
+{
+    static double limit = POLL_SECONDS;
+    static double since;
+    static uint64_t step;
+
+    if (!process->is_active || step != process->step || since <= 0) {
+        since = process->is_active ? now() : 0;
+        step = process->step;
+    } else if (now() - since > limit) {
+        stop_holding(BACK_ANY, since);
+        since = 0;
+        limit *= serve_one(BACK_ANY) ? 2 : 1;
+    }
+}
+
+bool back_serve(void)
+{
+    const bool was_serving = is_serving;
+    int served = 0;
+
+    is_serving = true;
+    while (served < SERVE_MOST && serve_one(BACK_ANY)) {
+        served++;
+    }
+    if (served == 0 && !is_starting()) {
+        release_held();
+    }
+    is_serving = was_serving;
+    return served > 0;
+}
+
+/* A replacement rank repeats its start while the runtime still says CAIRN_E_ROLLBACK. */
+static bool is_running(void)
+{
+    return (process->fatal == CAIRN_OK || back_repeats()) && !process->stopped && !process->finishing;
+}
+
+bool back_serve_in_background(void)
+{
+    jmp_buf end;
+    volatile bool served = false;
+
+    if (!cairn_gate_borrow(process)) {
+        return false;
+    }
+    background_end = &end;
+    if (setjmp(end) == 0) { // NOLINT(cert-err52-cpp): see check
+        served = is_running() && back_serve();
+    }
+    background_end = NULL;
+    is_serving = false;
+    cairn_gate_return(process);
+    return served;
+}

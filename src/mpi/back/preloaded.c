@@ -1,0 +1,115 @@
+/* The layer before a program that does not know it (`cairn run --mpi`).
+ *
+ * With --mpi=yes `cairn run` cannot see what a script starts. If that is a job of Cairn's own, the
+ * job would join through the layer, which has joined itself, and both would wait for each other. */
+#include "mpi/back/parts.h"
+
+#include "channel/launched.h"
+#include "rundir/environment.h"
+
+#include <link.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+typedef struct search {
+    uintptr_t caller, layer;
+    bool is_cairn;
+} search;
+
+/* AddressSanitizer calls this before it has set itself up. See supervisor/launcher/layer.c for the reason. */
+/* NOLINTBEGIN(*-reserved-identifier,cert-dcl*,*-identifier-naming): the sanitizer's name */
+__attribute__((visibility("default"), no_sanitize_address)) const char *__asan_default_options(void);
+const char *__asan_default_options(void)
+{
+    return "verify_asan_link_order=0";
+}
+/* NOLINTEND(*-reserved-identifier,cert-dcl*,*-identifier-naming) */
+
+bool is_preloaded(void)
+{
+    const char *libraries = getenv("LD_PRELOAD");
+
+    return libraries != NULL && strstr(libraries, "libcairnmpi") != NULL;
+}
+
+static bool has_address(const struct dl_phdr_info *file, uintptr_t address)
+{
+    for (size_t i = 0; i < file->dlpi_phnum; i++) {
+        const ElfW(Phdr) *segment = &file->dlpi_phdr[i];
+
+        if (segment->p_type == PT_LOAD && address - file->dlpi_addr - segment->p_vaddr < segment->p_memsz) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A static libcairn leaves no symbol behind, but the names of its environment. */
+static bool holds_cairn(const struct dl_phdr_info *file)
+{
+    for (size_t i = 0; i < file->dlpi_phnum; i++) {
+        const ElfW(Phdr) *segment = &file->dlpi_phdr[i];
+
+        if (segment->p_type == PT_LOAD && (segment->p_flags & (PF_R | PF_W)) == PF_R &&
+            memmem((const void *)(file->dlpi_addr + segment->p_vaddr), segment->p_filesz, CAIRN_ENV_LAUNCH,
+                   sizeof CAIRN_ENV_LAUNCH) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static int look_at(struct dl_phdr_info *file, size_t size, void *into)
+{
+    search *s = into;
+
+    (void)size;
+    if (!has_address(file, s->caller)) {
+        return 0;
+    }
+    s->is_cairn = !has_address(file, s->layer) && holds_cairn(file);
+    return 1;
+}
+
+void back_lacks(const char *name)
+{
+    const char *dir = getenv(CAIRN_ENV_DIR);
+    char path[4096];
+    FILE *file = NULL;
+
+    if (is_preloaded() && dir != NULL &&
+        snprintf(path, sizeof path, "%s/status/" CAIRN_STATUS_LACKS, dir) < (int)sizeof path) {
+        file = fopen(path, "we");
+    }
+    if (file != NULL) {
+        (void)fputs(name, file);
+        (void)fclose(file);
+    }
+}
+
+int back_error_status(int code)
+{
+    return code > 0 && code < CAIRN_EXIT_DAMAGED ? code : CAIRN_EXIT_FAILURE;
+}
+
+void back_begins_for(const void *caller)
+{
+    search s = {.caller = (uintptr_t)caller, .layer = (uintptr_t)look_at};
+
+    libraries_load();
+    if (!is_preloaded()) {
+        return;
+    }
+    (void)dl_iterate_phdr(look_at, &s);
+    if (!s.is_cairn) {
+        return;
+    }
+    if (cairn_launched_read().rank > 0) { /* the first one speaks for all */
+        (void)sleep(1);
+        exit(CAIRN_EXIT_JOB_USAGE);
+    }
+    back_stop(CAIRN_EXIT_JOB_USAGE, "this job uses Cairn itself, and --mpi has put libcairnmpi before it: "
+                                    "start it without --mpi");
+}

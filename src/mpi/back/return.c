@@ -1,0 +1,116 @@
+/* Where a program goes on after a death. It is noticed in any MPI call and at safe points, in the
+ * middle of whatever the program does. The program has said how it gets out of there:
+ *
+ *   cairn_mpi_restore   its state is loaded here, and longjmp brings it back to that line
+ *   cairn_mpi_unwind    a function of its own leaves the call, and the program calls cairn_recover
+ *   neither             a safe point returns CAIRN_E_ROLLBACK; an MPI call ends the launch */
+#include "mpi/back/parts.h"
+
+#include <cairn/cairn.h>
+#include <cairn/mpi.h>
+#include <setjmp.h>
+#include <stdio.h>
+#include <unwind.h>
+
+/* A call of a function that has not returned: no other one has the same two at the same time. */
+typedef struct call {
+    uintptr_t function, end; /* of its frame */
+} call;
+
+/* The line of cairn_mpi_restore. */
+static struct {
+    bool is_set;
+    jmp_buf at;
+    call of;
+    cairn_restored *restored;
+    cairn_status status;
+} place;
+
+static cairn_mpi_unwinder unwinder;
+static void *unwinder_context;
+
+/* ---------------------------------------------------------------- is that line still there? */
+
+typedef struct search {
+    uintptr_t address; /* 0, or where the call that is wanted goes on */
+    call wanted, before;
+    bool before_has_address, found;
+} search;
+
+/* What is known of a frame tells where the one before it ends. */
+static _Unwind_Reason_Code look_at(struct _Unwind_Context *context, void *into)
+{
+    search *s = into;
+
+    s->before.end = _Unwind_GetCFA(context);
+    if (s->before_has_address) {
+        s->wanted = s->before;
+    }
+    s->found = s->wanted.function != 0 && s->wanted.function == s->before.function && s->wanted.end == s->before.end;
+    s->before.function = _Unwind_GetRegionStart(context);
+    s->before_has_address = s->address != 0 && _Unwind_GetIP(context) == s->address;
+    return s->found ? _URC_END_OF_STACK : _URC_NO_REASON;
+}
+
+static bool is_under_way(const call *one)
+{
+    search s = {.wanted = *one};
+
+    (void)_Unwind_Backtrace(look_at, &s);
+    return s.found;
+}
+
+cairn_status cairn_mpi_restore_first(cairn_process *process, cairn_restored *restored)
+{
+    search caller = {.address = (uintptr_t)__builtin_return_address(0)};
+
+    place.status = cairn_restore(process, restored);
+    place.restored = restored;
+    (void)_Unwind_Backtrace(look_at, &caller);
+    place.of = caller.wanted;
+    place.is_set = place.status == CAIRN_OK && caller.found;
+    return place.status;
+}
+
+jmp_buf *cairn_mpi_place(void)
+{
+    return &place.at;
+}
+
+cairn_status cairn_mpi_restore_status(void)
+{
+    return place.status;
+}
+
+void cairn_mpi_unwind(cairn_mpi_unwinder leave, void *context)
+{
+    unwinder = leave;
+    unwinder_context = context;
+}
+
+void return_to_program(cairn_process *process)
+{
+    if (!back_has_one_thread()) { /* others are in the middle of something else */
+        fprintf(stderr, "cairn: process %u: several threads have called MPI, so all are launched anew\n",
+                process->self);
+        return;
+    }
+    if (unwinder != NULL) {
+        process->layer->undone();
+        unwinder(unwinder_context);
+        fprintf(stderr, "cairn: process %u: the function of cairn_mpi_unwind has returned\n", process->self);
+        return;
+    }
+    if (!place.is_set) {
+        return;
+    }
+    if (!is_under_way(&place.of)) {
+        fprintf(stderr,
+                "cairn: process %u: the function that called cairn_mpi_restore has returned: nobody can go back "
+                "there, and all are launched anew\n",
+                process->self);
+        return;
+    }
+    place.status = cairn_recover(process, place.restored);
+    longjmp(place.at, 1); // NOLINT(cert-err52-cpp): the way that this file is about
+}

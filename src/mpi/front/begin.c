@@ -1,0 +1,91 @@
+/* Beginning and ending, and what a program asks about that. */
+#include "mpi/front/fortran/fortran.h"
+#include "mpi/front/front.h"
+#include "mpi/front/rma/window.h"
+
+static enum { BEFORE, DURING, AFTER } time_of_life;
+static int level; /* of threads */
+
+static void undone(void)
+{
+    message_undone();
+    communicator_undone();
+    windows_undone();
+    files_undone();
+    threads_undone();
+}
+
+static void restarted(void)
+{
+    message_restarted();
+    windows_restarted();
+}
+
+int MPI_Init_thread(int *argc, char ***argv, int required, int *provided)
+{
+    static const back_events events = {.started = communicator_started,
+                                       .restarted = restarted,
+                                       .undone = undone,
+                                       .alone = threads_alone,
+                                       .has_one_thread = threads_are_one};
+
+    if (time_of_life != BEFORE) {
+        back_stop(CAIRN_EXIT_FAILURE, "MPI_Init: it was called before");
+    }
+    back_begins_for(__builtin_return_address(0));
+    fortran_redirect(); /* for what was loaded since the program began */
+    back_begin(argc, argv, required == MPI_THREAD_MULTIPLE);
+    communicator_begin();
+    message_begin();
+    back_listen(&events);
+    time_of_life = DURING;
+    level = required;
+    if (level == MPI_THREAD_MULTIPLE && !back_has_threads()) {
+        level = MPI_THREAD_SERIALIZED;
+    }
+    threads_many = level == MPI_THREAD_MULTIPLE;
+    communicator_threads(threads_many);
+    *provided = level;
+    return MPI_SUCCESS;
+}
+
+int MPI_Init(int *argc, char ***argv)
+{
+    int provided;
+
+    return MPI_Init_thread(argc, argv, MPI_THREAD_SINGLE, &provided);
+}
+
+int MPI_Finalize(void)
+{
+    communicator_delete_last_attributes();
+    windows_finalize();
+    request_finish_left();
+    back_end();
+    time_of_life = AFTER;
+    return MPI_SUCCESS;
+}
+
+int MPI_Initialized(int *flag)
+{
+    *flag = time_of_life != BEFORE;
+    return MPI_SUCCESS;
+}
+
+int MPI_Finalized(int *flag)
+{
+    *flag = time_of_life == AFTER;
+    return MPI_SUCCESS;
+}
+
+int MPI_Query_thread(int *provided)
+{
+    *provided = level;
+    return MPI_SUCCESS;
+}
+
+int MPI_Abort(MPI_Comm comm, int code)
+{
+    (void)comm;
+    back_stop(code, NULL);
+}

@@ -1,0 +1,428 @@
+#include "mpi/front/coll/schedule.h"
+
+#include "mpi/front/types.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+typedef enum step_kind { STEP_SEND, STEP_RECEIVE, STEP_COPY, STEP_REDUCE, STEP_THEN } step_kind;
+
+typedef struct step {
+    step_kind kind;
+    const void *from;
+    void *to;
+    int count, to_count;
+    MPI_Datatype type, to_type;
+    MPI_Op op;
+    int peer;
+    communicator *on; /* whose rank that is */
+    request *request; /* of a send or a receive that has begun */
+} step;
+
+typedef struct memory_of {
+    struct memory_of *next;
+    void *data;
+    MPI_Datatype type;
+} memory_of;
+
+struct schedule {
+    schedule *next_free;
+    communicator *on;
+    communicator *now; /* schedule_on */
+    uint32_t tag;
+    step *steps;
+    unsigned count, room;
+    unsigned at;    /* the next one to begin */
+    unsigned first; /* whose request is not freed */
+    unsigned look;  /* no receive before this one is open */
+    unsigned open;  /* receives, and one more while steps are begun */
+    memory_of *memory;
+    bool holds; /* types, since the program has got a request */
+    bool kept;  /* it can be started again */
+    int error;
+};
+
+static schedule *spare;
+static unsigned doing; /* blocking calls */
+static unsigned kept;  /* those that can be started again */
+static bool keeps_next;
+static unsigned begun;  /* nonblocking calls that are not complete */
+static MPI_Op *dropped; /* operations that the program has freed meanwhile */
+static unsigned dropped_count;
+
+static void *grow(void *memory, size_t bytes)
+{
+    void *got = realloc(memory, bytes);
+
+    if (got == NULL) {
+        back_stop(CAIRN_EXIT_FAILURE, "out of memory");
+    }
+    return got;
+}
+
+/* ---------------------------------------------------------------- making one */
+
+uint32_t schedule_next_tag(communicator *on)
+{
+    return on->first_tag + on->calls++ % SCHEDULE_TAGS;
+}
+
+schedule *schedule_new(communicator *on)
+{
+    schedule *s = spare;
+    step *steps;
+    unsigned room;
+
+    if (s != NULL) {
+        spare = s->next_free;
+    } else {
+        s = grow(NULL, sizeof *s);
+        memset(s, 0, sizeof *s);
+    }
+    steps = s->steps;
+    room = s->room;
+    *s = (schedule){.on = on, .now = on, .steps = steps, .room = room, .tag = schedule_next_tag(on)};
+    on->users++;
+    return s;
+}
+
+communicator *schedule_on(const schedule *s)
+{
+    return s->now;
+}
+
+void schedule_within(schedule *s)
+{
+    s->now = s->on->local;
+}
+
+void schedule_across(schedule *s)
+{
+    s->now = s->on;
+}
+
+static step *add(schedule *s, step_kind kind)
+{
+    if (s->count == s->room) {
+        s->room = s->room == 0 ? 16 : 2 * s->room;
+        s->steps = grow(s->steps, s->room * sizeof *s->steps);
+    }
+    s->steps[s->count] = (step){.kind = kind, .type = MPI_BYTE, .to_type = MPI_BYTE, .on = s->now};
+    return &s->steps[s->count++];
+}
+
+void schedule_send(schedule *s, const void *buffer, int count, MPI_Datatype type, int to)
+{
+    step *one = add(s, STEP_SEND);
+
+    one->from = buffer;
+    one->count = count;
+    one->type = type;
+    one->peer = to;
+}
+
+void schedule_receive(schedule *s, void *buffer, int count, MPI_Datatype type, int from)
+{
+    step *one = add(s, STEP_RECEIVE);
+
+    one->to = buffer;
+    one->count = count;
+    one->type = type;
+    one->peer = from;
+}
+
+void schedule_copy(schedule *s, const void *from, int from_count, MPI_Datatype from_type, void *to, int to_count,
+                   MPI_Datatype to_type)
+{
+    step *one = add(s, STEP_COPY);
+
+    one->from = from;
+    one->count = from_count;
+    one->type = from_type;
+    one->to = to;
+    one->to_count = to_count;
+    one->to_type = to_type;
+}
+
+void schedule_reduce(schedule *s, const void *in, void *inout, int count, MPI_Datatype type, MPI_Op op)
+{
+    step *one = add(s, STEP_REDUCE);
+
+    one->from = in;
+    one->to = inout;
+    one->count = count;
+    one->type = type;
+    one->op = op;
+}
+
+void schedule_then(schedule *s)
+{
+    (void)add(s, STEP_THEN);
+}
+
+void *schedule_room(schedule *s, int count, MPI_Datatype type)
+{
+    memory_of *m = grow(NULL, sizeof *m);
+
+    *m = (memory_of){.next = s->memory, .data = types_room((size_t)count, type), .type = type};
+    s->memory = m;
+    return m->data;
+}
+
+schedule *schedule_checked(schedule *s, const char *call, int *code)
+{
+    for (unsigned i = 0; i < s->count; i++) {
+        const step *one = &s->steps[i];
+        const bool is_negative = one->count < 0 || one->to_count < 0;
+
+        if (is_negative || (one->count > 0 && fault_is_bad_type(one->type)) ||
+            (one->to_count > 0 && fault_is_bad_type(one->to_type))) {
+            *code = communicator_error(s->on, is_negative ? MPI_ERR_COUNT : MPI_ERR_TYPE, call);
+            schedule_free(s);
+            return NULL;
+        }
+    }
+    return s;
+}
+
+/* ---------------------------------------------------------------- carrying it out */
+
+static void communicate(schedule *s, step *one, request_kind kind, const void *buffer)
+{
+    const uint32_t context = one->on->context + 1; /* apart from the program's messages */
+    request *r;
+
+    if (kind == REQUEST_SEND &&
+        message_send_short(one->on, context, buffer, one->count, one->type, one->peer, (int)s->tag)) {
+        return;
+    }
+    r = request_new(kind, one->on, buffer, one->count, one->type, one->peer, (int)s->tag);
+    r->context = context;
+    r->of = s;
+    one->request = r;
+    s->open += kind == REQUEST_RECEIVE;
+    request_start(r);
+}
+
+static void carry_out(schedule *s, step *one)
+{
+    int error = MPI_SUCCESS;
+
+    switch (one->kind) {
+    case STEP_SEND:
+        communicate(s, one, REQUEST_SEND, one->from);
+        break;
+    case STEP_RECEIVE:
+        communicate(s, one, REQUEST_RECEIVE, one->to);
+        break;
+    case STEP_COPY:
+        error = types_copy(one->from, (size_t)one->count, one->type, one->to, (size_t)one->to_count, one->to_type);
+        break;
+    case STEP_REDUCE:
+        error = types_reduce(one->from, one->to, (size_t)one->count, one->type, one->op);
+        break;
+    case STEP_THEN:
+        break;
+    }
+    s->error = error != MPI_SUCCESS ? error : s->error;
+}
+
+/* All receives are complete. Sends need nothing of this layer on the other side, so waiting for
+ * them here ends. */
+static bool finish_begun(schedule *s, bool wait)
+{
+    for (; s->first < s->at; s->first++) {
+        request *r = s->steps[s->first].request;
+
+        if (r != NULL) {
+            if (!request_complete(r, wait)) {
+                return false;
+            }
+            s->error = r->error != MPI_SUCCESS ? r->error : s->error;
+            request_free(r);
+        }
+    }
+    return true;
+}
+
+static void advance(schedule *s)
+{
+    while (s->open == 0 && s->at < s->count) {
+        (void)finish_begun(s, true);
+        s->open = 1;
+        while (s->at < s->count && s->steps[s->at].kind != STEP_THEN) {
+            carry_out(s, &s->steps[s->at++]);
+        }
+        s->at += s->at < s->count;
+        s->open--;
+    }
+}
+
+void schedule_arrived(schedule *s)
+{
+    if (--s->open == 0) {
+        advance(s);
+    }
+}
+
+bool schedule_borrows(const schedule *s)
+{
+    return s->open == 0; /* all that is left is to finish sends */
+}
+
+uint32_t schedule_awaits(schedule *s)
+{
+    s->look = s->look > s->first ? s->look : s->first;
+    while (s->steps[s->look].kind != STEP_RECEIVE || s->steps[s->look].request->open == 0) {
+        s->look++;
+    }
+    return s->steps[s->look].request->receive.envelope.from;
+}
+
+bool schedule_complete(schedule *s, bool wait)
+{
+    while (s->open > 0) {
+        if (wait) {
+            message_wait(schedule_awaits(s), s->open);
+        } else if (!message_look(schedule_awaits(s))) {
+            return false;
+        }
+    }
+    return finish_begun(s, wait);
+}
+
+bool schedule_under_way(void)
+{
+    return begun > 0 || doing > 0;
+}
+
+static void drop_operations(void)
+{
+    for (unsigned i = 0; i < dropped_count; i++) {
+        (void)PMPI_Op_free(&dropped[i]);
+    }
+    dropped_count = 0;
+}
+
+void schedule_undone(void)
+{
+    begun = doing = 0;
+    keeps_next = false;
+    if (kept == 0) {
+        drop_operations();
+    }
+}
+
+void schedule_free(schedule *s)
+{
+    while (s->memory != NULL) {
+        memory_of *m = s->memory;
+
+        s->memory = m->next;
+        types_free(m->data, m->type);
+        if (s->holds) {
+            types_drop(m->type);
+        }
+        free(m);
+    }
+    if (s->holds) {
+        for (unsigned i = 0; i < s->count; i++) {
+            types_drop(s->steps[i].type);
+            types_drop(s->steps[i].to_type);
+        }
+        *(s->kept ? &kept : &begun) -= 1;
+        if (begun + kept == 0) {
+            drop_operations();
+        }
+    }
+    communicator_leave(s->on);
+    s->next_free = spare;
+    spare = s;
+}
+
+int schedule_do(schedule *s, const char *call)
+{
+    int error;
+
+    doing++;
+    advance(s);
+    (void)schedule_complete(s, true);
+    doing--;
+    error = s->error == MPI_SUCCESS ? MPI_SUCCESS : communicator_error(s->on, s->error, call);
+    schedule_free(s);
+    return error;
+}
+
+/* The program may free its types before the call is complete. */
+static void hold(schedule *s)
+{
+    for (unsigned i = 0; i < s->count; i++) {
+        s->steps[i].type = types_hold(s->steps[i].type);
+        s->steps[i].to_type = types_hold(s->steps[i].to_type);
+    }
+    for (memory_of *m = s->memory; m != NULL; m = m->next) {
+        m->type = types_hold(m->type);
+    }
+    s->holds = true;
+}
+
+int schedule_begin(schedule *s, MPI_Request *out)
+{
+    request *r = request_new(REQUEST_SCHEDULE, s->on, NULL, 0, MPI_BYTE, 0, 0);
+
+    hold(s);
+    r->of = s;
+    r->source = MPI_ANY_SOURCE;
+    r->got_tag = MPI_ANY_TAG;
+    r->persistent = s->kept = keeps_next;
+    request_hand_out(r, out);
+    if (s->kept) {
+        kept++;
+        return MPI_SUCCESS;
+    }
+    begun++;
+    r->active = true;
+    advance(s);
+    return MPI_SUCCESS;
+}
+
+void schedule_keep_next(bool keeps)
+{
+    keeps_next = keeps;
+}
+
+void schedule_start(schedule *s)
+{
+    for (unsigned i = 0; i < s->count; i++) {
+        s->steps[i].request = NULL;
+    }
+    s->tag = schedule_next_tag(s->on);
+    s->at = s->first = s->look = s->open = 0;
+    s->error = MPI_SUCCESS;
+    begun++;
+    advance(s);
+}
+
+void schedule_rest(void)
+{
+    begun--;
+}
+
+int schedule_error(const schedule *s)
+{
+    return s->error;
+}
+
+/* A reduction that is under way still needs it. */
+int MPI_Op_free(MPI_Op *op)
+{
+    ENTER;
+
+    if (begun + kept == 0) {
+        return PMPI_Op_free(op);
+    }
+    dropped = grow(dropped, (dropped_count + 1) * sizeof(MPI_Op));
+    dropped[dropped_count++] = *op;
+    *op = MPI_OP_NULL;
+    return MPI_SUCCESS;
+}

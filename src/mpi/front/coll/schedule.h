@@ -1,0 +1,44 @@
+/* A collective call as a list of steps, which each process makes for itself and carries out
+ * while it is in any MPI call. So a blocking call and its nonblocking twin are the same thing.
+ *
+ * Steps begin in their order. After schedule_then, the next ones begin when all before are
+ * complete: only then may a buffer that was received into be read, or one that was sent be
+ * written. */
+#ifndef CAIRN_MPI_SCHEDULE_H
+#define CAIRN_MPI_SCHEDULE_H
+
+#include "mpi/front/front.h"
+
+#define SCHEDULE_TAGS 0x100000U /* of a communicator; message.c has 20 bits for one */
+
+/* Counts as the next collective call of this communicator. */
+schedule *schedule_new(communicator *on);
+/* The same for a call that needs no schedule: the tag of its messages. */
+uint32_t schedule_next_tag(communicator *on);
+/* Whose ranks the next steps say: it begins with the call's own communicator. */
+communicator *schedule_on(const schedule *s);
+/* Of an intercommunicator's call: the next steps are within its own group, or with the other one. */
+void schedule_within(schedule *s);
+void schedule_across(schedule *s);
+
+void schedule_send(schedule *s, const void *buffer, int count, MPI_Datatype type, int to);
+void schedule_receive(schedule *s, void *buffer, int count, MPI_Datatype type, int from);
+void schedule_copy(schedule *s, const void *from, int from_count, MPI_Datatype from_type, void *to, int to_count,
+                   MPI_Datatype to_type);
+/* inout = in op inout */
+void schedule_reduce(schedule *s, const void *in, void *inout, int count, MPI_Datatype type, MPI_Op op);
+void schedule_then(schedule *s);
+/* Memory for `count` elements until the call is complete. */
+void *schedule_room(schedule *s, int count, MPI_Datatype type);
+
+/* For calls with arrays of counts or datatypes. If a step has a bad one, the error handler is called,
+ * the schedule is freed, and the result is NULL. */
+schedule *schedule_checked(schedule *s, const char *call, int *code);
+/* Carry it out. The error code that the program gets. */
+int schedule_do(schedule *s, const char *call);
+/* Begin it: the request completes it. */
+int schedule_begin(schedule *s, MPI_Request *out);
+/* From now on schedule_begin only makes the request, which MPI_Start begins as often as it likes. */
+void schedule_keep_next(bool keeps);
+
+#endif

@@ -1,0 +1,273 @@
+/* Cartesian grids of processes, numbered row by row. */
+#include "mpi/front/comm/communicator.h"
+#include "mpi/front/comm/topology.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+struct grid {
+    int count; /* of dimensions */
+    struct dimension {
+        int size, periodic;
+    } dimensions[];
+};
+
+typedef struct grid grid;
+
+static grid *room(int count)
+{
+    grid *g = back_memory(sizeof *g + (size_t)count * sizeof g->dimensions[0]);
+
+    g->count = count;
+    return g;
+}
+
+grid *grid_copy(const grid *g)
+{
+    grid *copy = g == NULL ? NULL : room(g->count);
+
+    if (copy != NULL) {
+        memcpy(copy->dimensions, g->dimensions, (size_t)g->count * sizeof g->dimensions[0]);
+    }
+    return copy;
+}
+
+/* NULL: *code is what the program gets. */
+static const communicator *check(const char *call, MPI_Comm comm, int *code)
+{
+    const communicator *c = communicator_of(comm, call);
+
+    *code = c == NULL ? MPI_ERR_COMM : MPI_SUCCESS;
+    if (c != NULL && c->grid == NULL) {
+        *code = communicator_error(c, MPI_ERR_TOPOLOGY, call);
+        return NULL;
+    }
+    return c;
+}
+
+/* The rank at these coordinates; outside of a dimension that is not periodic: MPI_PROC_NULL. */
+static int rank_at(const grid *g, const int *at)
+{
+    int rank = 0;
+
+    for (int i = 0; i < g->count; i++) {
+        const int size = g->dimensions[i].size;
+
+        if (!g->dimensions[i].periodic && (at[i] < 0 || at[i] >= size)) {
+            return MPI_PROC_NULL;
+        }
+        rank = rank * size + (at[i] % size + size) % size;
+    }
+    return rank;
+}
+
+static void coordinates_of(const grid *g, int rank, int count, int *at)
+{
+    for (int i = g->count - 1; i >= 0; i--) {
+        if (i < count) {
+            at[i] = rank % g->dimensions[i].size;
+        }
+        rank /= g->dimensions[i].size;
+    }
+}
+
+int grid_room(const grid *g)
+{
+    return 2 * g->count;
+}
+
+/* The ranks one step before and behind in a dimension. */
+static void shift(const communicator *c, int dimension, int distance, int *before, int *behind)
+{
+    int *at = back_memory((size_t)c->grid->count * sizeof *at);
+
+    coordinates_of(c->grid, c->rank, c->grid->count, at);
+    at[dimension] += distance;
+    *behind = rank_at(c->grid, at);
+    at[dimension] -= 2 * distance;
+    *before = rank_at(c->grid, at);
+    free(at);
+}
+
+void grid_neighbours(const communicator *c, int *ranks)
+{
+    for (int i = 0; i < c->grid->count; i++) {
+        shift(c, i, 1, &ranks[2 * i], &ranks[2 * i + 1]);
+    }
+}
+
+/* ---------------------------------------------------------------- making one */
+
+/* Of a grid; -1: there are not so many. */
+static int64_t processes_of(const communicator *c, int count, const int *sizes)
+{
+    int64_t total = 1;
+
+    for (int i = 0; i < count && total <= c->size; i++) {
+        total = sizes[i] > 0 ? total * sizes[i] : INT64_MAX;
+    }
+    return count < 0 || total > c->size ? -1 : total;
+}
+
+int MPI_Cart_create(MPI_Comm comm, int count, const int *sizes, const int *periodic, int reorder, MPI_Comm *out)
+{
+    ENTER;
+    communicator *c = communicator_within(comm, "MPI_Cart_create");
+    int64_t total;
+    grid *g;
+    int code;
+
+    (void)reorder;
+    if (c == NULL) {
+        return MPI_ERR_COMM;
+    }
+    if (out == NULL) {
+        return communicator_error(c, MPI_ERR_ARG, __func__);
+    }
+    total = processes_of(c, count, sizes);
+    if (total < 0) {
+        return communicator_error(c, MPI_ERR_DIMS, "MPI_Cart_create");
+    }
+    code = communicator_create("MPI_Cart_create", c, c->rank < total ? (int)total : 0, c->members, out);
+    if (*out != MPI_COMM_NULL) {
+        g = room(count);
+        for (int i = 0; i < count; i++) {
+            g->dimensions[i] = (struct dimension){.size = sizes[i], .periodic = periodic[i] != 0};
+        }
+        communicator_of(*out, "MPI_Cart_create")->grid = g;
+    }
+    return code;
+}
+
+int MPI_Cart_map(MPI_Comm comm, int count, const int *sizes, const int *periodic, int *rank)
+{
+    ENTER;
+    const communicator *c = communicator_within(comm, "MPI_Cart_map");
+    int64_t total;
+
+    (void)periodic;
+    if (c == NULL) {
+        return MPI_ERR_COMM;
+    }
+    total = processes_of(c, count, sizes);
+    if (total < 0) {
+        return communicator_error(c, MPI_ERR_DIMS, "MPI_Cart_map");
+    }
+    *rank = c->rank < total ? c->rank : MPI_UNDEFINED;
+    return MPI_SUCCESS;
+}
+
+/* Those with equal coordinates in the dimensions that go. */
+int MPI_Cart_sub(MPI_Comm comm, const int *stays, MPI_Comm *out)
+{
+    ENTER;
+    int code;
+    const communicator *c = check("MPI_Cart_sub", comm, &code);
+    int color = 0;
+    int key = 0;
+    int place;
+    grid *kept;
+
+    if (c == NULL) {
+        return code;
+    }
+    kept = room(c->grid->count);
+    kept->count = 0;
+    place = c->size;
+    for (int i = 0; i < c->grid->count; i++) {
+        const struct dimension d = c->grid->dimensions[i];
+        int at;
+
+        place /= d.size;
+        at = c->rank / place % d.size;
+        if (stays[i]) {
+            key = key * d.size + at;
+            kept->dimensions[kept->count++] = d;
+        } else {
+            color = color * d.size + at;
+        }
+    }
+    code = MPI_Comm_split(comm, color, key, out);
+    if (code != MPI_SUCCESS) {
+        free(kept);
+        return code;
+    }
+    communicator_of(*out, "MPI_Cart_sub")->grid = kept;
+    return MPI_SUCCESS;
+}
+
+/* ---------------------------------------------------------------- asking one */
+
+int MPI_Cartdim_get(MPI_Comm comm, int *count)
+{
+    ENTER;
+    int code;
+    const communicator *c = check("MPI_Cartdim_get", comm, &code);
+
+    if (c != NULL) {
+        *count = c->grid->count;
+    }
+    return code;
+}
+
+int MPI_Cart_get(MPI_Comm comm, int count, int *sizes, int *periodic, int *at)
+{
+    ENTER;
+    int code;
+    const communicator *c = check("MPI_Cart_get", comm, &code);
+
+    if (c != NULL) {
+        for (int i = 0; i < count && i < c->grid->count; i++) {
+            sizes[i] = c->grid->dimensions[i].size;
+            periodic[i] = c->grid->dimensions[i].periodic;
+        }
+        coordinates_of(c->grid, c->rank, count, at);
+    }
+    return code;
+}
+
+int MPI_Cart_coords(MPI_Comm comm, int rank, int count, int *at)
+{
+    ENTER;
+    int code;
+    const communicator *c = check("MPI_Cart_coords", comm, &code);
+
+    if (c != NULL && (rank < 0 || rank >= c->size)) {
+        return communicator_error(c, MPI_ERR_RANK, "MPI_Cart_coords");
+    }
+    if (c != NULL) {
+        coordinates_of(c->grid, rank, count, at);
+    }
+    return code;
+}
+
+int MPI_Cart_rank(MPI_Comm comm, const int *at, int *rank)
+{
+    ENTER;
+    int code;
+    const communicator *c = check("MPI_Cart_rank", comm, &code);
+
+    if (c != NULL) {
+        *rank = rank_at(c->grid, at);
+        if (*rank == MPI_PROC_NULL) {
+            return communicator_error(c, MPI_ERR_ARG, "MPI_Cart_rank");
+        }
+    }
+    return code;
+}
+
+int MPI_Cart_shift(MPI_Comm comm, int dimension, int distance, int *from, int *to)
+{
+    ENTER;
+    int code;
+    const communicator *c = check("MPI_Cart_shift", comm, &code);
+
+    if (c == NULL) {
+        return code;
+    }
+    if (dimension < 0 || dimension >= c->grid->count) {
+        return communicator_error(c, MPI_ERR_DIMS, "MPI_Cart_shift");
+    }
+    shift(c, dimension, distance, from, to);
+    return MPI_SUCCESS;
+}

@@ -1,0 +1,429 @@
+/* Groups: ordered sets of processes. They are numbers of this layer and not MPI's groups, since a
+ * process may be carried by another rank after a recovery. */
+#include "mpi/front/comm/communicator.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+/* What an MPI_Group points to. */
+typedef struct group {
+    uint32_t magic;
+    int size;
+    uint32_t members[];
+} group;
+
+#define GROUP_MAGIC 0x67727570U
+
+static const group empty = {.magic = GROUP_MAGIC};
+
+static const group *of(MPI_Group handle)
+{
+    return handle == MPI_GROUP_EMPTY ? &empty : (const group *)(const void *)handle;
+}
+
+static bool is_group(MPI_Group handle)
+{
+    return handle != NULL && handle != MPI_GROUP_NULL && of(handle)->magic == GROUP_MAGIC;
+}
+
+static group *room(int size)
+{
+    group *g = back_memory(sizeof *g + (size_t)size * sizeof *g->members);
+
+    g->magic = GROUP_MAGIC;
+    g->size = 0;
+    return g;
+}
+
+static MPI_Group hand_out(group *g)
+{
+    if (g->size == 0) {
+        free(g);
+        return MPI_GROUP_EMPTY;
+    }
+    return (MPI_Group)(void *)g;
+}
+
+static int rank_in(const group *g, uint32_t process)
+{
+    for (int i = 0; i < g->size; i++) {
+        if (g->members[i] == process) {
+            return i;
+        }
+    }
+    return MPI_UNDEFINED;
+}
+
+static int wrong(const char *call, int code)
+{
+    return communicator_error(communicator_of(MPI_COMM_WORLD, call), code, call);
+}
+
+/* Checks the groups of a call, which may be the same one, and the pointer for its result. */
+static int check(const char *call, MPI_Group first, MPI_Group second, const void *result)
+{
+    if (!is_group(first) || !is_group(second)) {
+        return wrong(call, MPI_ERR_GROUP);
+    }
+    return result == NULL ? wrong(call, MPI_ERR_ARG) : MPI_SUCCESS;
+}
+
+static MPI_Group group_of(int size, const uint32_t *members)
+{
+    group *g = room(size);
+
+    g->size = size;
+    memcpy(g->members, members, (size_t)size * sizeof *members);
+    return hand_out(g);
+}
+
+int MPI_Comm_group(MPI_Comm handle, MPI_Group *out)
+{
+    ENTER;
+    const communicator *c = communicator_of(handle, "MPI_Comm_group");
+
+    if (c == NULL) {
+        return MPI_ERR_COMM;
+    }
+    if (out == NULL) {
+        return communicator_error(c, MPI_ERR_ARG, __func__);
+    }
+    *out = group_of(c->size, c->local != NULL ? c->local->members : c->members);
+    return MPI_SUCCESS;
+}
+
+int MPI_Comm_remote_group(MPI_Comm handle, MPI_Group *out)
+{
+    ENTER;
+    const communicator *c = communicator_of(handle, "MPI_Comm_remote_group");
+
+    if (c == NULL) {
+        return MPI_ERR_COMM;
+    }
+    if (out == NULL) {
+        return communicator_error(c, MPI_ERR_ARG, __func__);
+    }
+    if (c->local == NULL) {
+        return communicator_error(c, MPI_ERR_COMM, "MPI_Comm_remote_group");
+    }
+    *out = group_of(c->peers, c->members);
+    return MPI_SUCCESS;
+}
+
+int MPI_Group_free(MPI_Group *handle)
+{
+    ENTER;
+
+    if (handle == NULL || (*handle != MPI_GROUP_NULL && !is_group(*handle))) {
+        return wrong(__func__, MPI_ERR_GROUP);
+    }
+    if (*handle != MPI_GROUP_EMPTY && *handle != MPI_GROUP_NULL) {
+        free((void *)*handle);
+    }
+    *handle = MPI_GROUP_NULL;
+    return MPI_SUCCESS;
+}
+
+int MPI_Group_size(MPI_Group handle, int *size)
+{
+    ENTER;
+    const int code = check(__func__, handle, handle, size);
+
+    if (code != MPI_SUCCESS) {
+        return code;
+    }
+    *size = of(handle)->size;
+    return MPI_SUCCESS;
+}
+
+int MPI_Group_rank(MPI_Group handle, int *rank)
+{
+    ENTER;
+    const int code = check(__func__, handle, handle, rank);
+
+    if (code != MPI_SUCCESS) {
+        return code;
+    }
+    *rank = rank_in(of(handle), back_id());
+    return MPI_SUCCESS;
+}
+
+int MPI_Group_translate_ranks(MPI_Group from, int count, const int *ranks, MPI_Group to, int *out)
+{
+    ENTER;
+    const int code = check(__func__, from, to, count == 0 ? &count : out);
+
+    if (code != MPI_SUCCESS) {
+        return code;
+    }
+    if (count < 0 || (count > 0 && ranks == NULL)) {
+        return wrong(__func__, MPI_ERR_ARG);
+    }
+    for (int i = 0; i < count; i++) {
+        if (ranks[i] != MPI_PROC_NULL && (ranks[i] < 0 || ranks[i] >= of(from)->size)) {
+            return wrong("MPI_Group_translate_ranks", MPI_ERR_RANK);
+        }
+        out[i] = ranks[i] == MPI_PROC_NULL ? MPI_PROC_NULL : rank_in(of(to), of(from)->members[ranks[i]]);
+    }
+    return MPI_SUCCESS;
+}
+
+int MPI_Group_compare(MPI_Group a, MPI_Group b, int *result)
+{
+    ENTER;
+    const group *x = of(a);
+    const group *y = of(b);
+    const int code = check(__func__, a, b, result);
+
+    if (code != MPI_SUCCESS) {
+        return code;
+    }
+    *result = x->size == y->size ? MPI_IDENT : MPI_UNEQUAL;
+    for (int i = 0; i < x->size && *result != MPI_UNEQUAL; i++) {
+        if (rank_in(y, x->members[i]) == MPI_UNDEFINED) {
+            *result = MPI_UNEQUAL;
+        } else if (x->members[i] != y->members[i]) {
+            *result = MPI_SIMILAR;
+        }
+    }
+    return MPI_SUCCESS;
+}
+
+/* ---------------------------------------------------------------- out of one */
+
+int MPI_Group_incl(MPI_Group from, int count, const int *ranks, MPI_Group *out)
+{
+    ENTER;
+    group *g;
+    const int code = check(__func__, from, from, out);
+
+    if (code != MPI_SUCCESS) {
+        return code;
+    }
+    if (count < 0 || (count > 0 && ranks == NULL)) {
+        return wrong(__func__, MPI_ERR_ARG);
+    }
+    g = room(count);
+    for (int i = 0; i < count; i++) {
+        if (ranks[i] < 0 || ranks[i] >= of(from)->size) {
+            free(g);
+            return wrong("MPI_Group_incl", MPI_ERR_RANK);
+        }
+        g->members[g->size++] = of(from)->members[ranks[i]];
+    }
+    *out = hand_out(g);
+    return MPI_SUCCESS;
+}
+
+/* Those of `from` whose rank is not marked. */
+static MPI_Group without(MPI_Group from, const bool *marked)
+{
+    group *g = room(of(from)->size);
+
+    for (int i = 0; i < of(from)->size; i++) {
+        if (!marked[i]) {
+            g->members[g->size++] = of(from)->members[i];
+        }
+    }
+    return hand_out(g);
+}
+
+int MPI_Group_excl(MPI_Group from, int count, const int *ranks, MPI_Group *out)
+{
+    ENTER;
+    bool *marked;
+    int code = check(__func__, from, from, out);
+
+    if (code != MPI_SUCCESS) {
+        return code;
+    }
+    if (count < 0 || (count > 0 && ranks == NULL)) {
+        return wrong(__func__, MPI_ERR_ARG);
+    }
+    marked = calloc((size_t)of(from)->size + 1, sizeof *marked);
+    for (int i = 0; i < count && marked != NULL && code == MPI_SUCCESS; i++) {
+        if (ranks[i] < 0 || ranks[i] >= of(from)->size) {
+            code = MPI_ERR_RANK;
+        } else {
+            marked[ranks[i]] = true;
+        }
+    }
+    code = marked == NULL ? MPI_ERR_NO_MEM : code;
+    if (code == MPI_SUCCESS) {
+        *out = without(from, marked);
+    }
+    free(marked);
+    return code == MPI_SUCCESS ? code : wrong("MPI_Group_excl", code);
+}
+
+/* The ranks of triplets (first, last, stride), in memory that the caller frees; NULL: they are
+ * wrong. */
+static int *ranks_of(int count, int ranges[][3], int size, int *total)
+{
+    int *ranks = malloc(((size_t)size + 1) * sizeof *ranks);
+
+    *total = 0;
+    for (int i = 0; i < count && ranks != NULL; i++) {
+        const int first = ranges[i][0];
+        const int last = ranges[i][1];
+        const int stride = ranges[i][2];
+
+        for (int rank = first; stride > 0 ? rank <= last : rank >= last; rank += stride) {
+            if (stride == 0 || rank < 0 || rank >= size || *total == size) {
+                free(ranks);
+                return NULL;
+            }
+            ranks[(*total)++] = rank;
+        }
+    }
+    return ranks;
+}
+
+int MPI_Group_range_incl(MPI_Group from, int count, int ranges[][3], MPI_Group *out)
+{
+    ENTER;
+    int total;
+    int *ranks = !is_group(from) ? NULL : ranks_of(count, ranges, of(from)->size, &total);
+    int code;
+
+    if (ranks == NULL) {
+        return wrong("MPI_Group_range_incl", !is_group(from) ? MPI_ERR_GROUP : MPI_ERR_RANK);
+    }
+    code = MPI_Group_incl(from, total, ranks, out);
+    free(ranks);
+    return code;
+}
+
+int MPI_Group_range_excl(MPI_Group from, int count, int ranges[][3], MPI_Group *out)
+{
+    ENTER;
+    int total;
+    int *ranks = !is_group(from) ? NULL : ranks_of(count, ranges, of(from)->size, &total);
+    int code;
+
+    if (ranks == NULL) {
+        return wrong("MPI_Group_range_excl", !is_group(from) ? MPI_ERR_GROUP : MPI_ERR_RANK);
+    }
+    code = MPI_Group_excl(from, total, ranks, out);
+    free(ranks);
+    return code;
+}
+
+/* ---------------------------------------------------------------- out of two */
+
+/* Those of a that b has, or has not; then, with `rest`, those of b that a has not. */
+static MPI_Group combine(const group *a, const group *b, bool shared, bool own, bool rest)
+{
+    group *g = room(a->size + b->size);
+
+    for (int i = 0; i < a->size; i++) {
+        if (rank_in(b, a->members[i]) == MPI_UNDEFINED ? own : shared) {
+            g->members[g->size++] = a->members[i];
+        }
+    }
+    for (int i = 0; i < b->size && rest; i++) {
+        if (rank_in(a, b->members[i]) == MPI_UNDEFINED) {
+            g->members[g->size++] = b->members[i];
+        }
+    }
+    return hand_out(g);
+}
+
+int MPI_Group_union(MPI_Group a, MPI_Group b, MPI_Group *out)
+{
+    ENTER;
+    const int code = check(__func__, a, b, out);
+
+    if (code != MPI_SUCCESS) {
+        return code;
+    }
+    *out = combine(of(a), of(b), true, true, true);
+    return MPI_SUCCESS;
+}
+
+int MPI_Group_intersection(MPI_Group a, MPI_Group b, MPI_Group *out)
+{
+    ENTER;
+    const int code = check(__func__, a, b, out);
+
+    if (code != MPI_SUCCESS) {
+        return code;
+    }
+    *out = combine(of(a), of(b), true, false, false);
+    return MPI_SUCCESS;
+}
+
+int MPI_Group_difference(MPI_Group a, MPI_Group b, MPI_Group *out)
+{
+    ENTER;
+    const int code = check(__func__, a, b, out);
+
+    if (code != MPI_SUCCESS) {
+        return code;
+    }
+    *out = combine(of(a), of(b), false, true, false);
+    return MPI_SUCCESS;
+}
+
+/* All of them are in the communicator. */
+static bool is_part(MPI_Group members, const communicator *c)
+{
+    const group *g = of(members);
+
+    for (int i = 0; is_group(members) && i < g->size; i++) {
+        if (c->ranks[g->members[i]] == MPI_UNDEFINED) {
+            return false;
+        }
+    }
+    return is_group(members);
+}
+
+int MPI_Comm_create(MPI_Comm handle, MPI_Group members, MPI_Comm *out)
+{
+    ENTER;
+    communicator *c = communicator_of(handle, "MPI_Comm_create");
+    const group *g = of(members);
+    int rank;
+
+    if (c == NULL) {
+        return MPI_ERR_COMM;
+    }
+    if (out == NULL) {
+        return communicator_error(c, MPI_ERR_ARG, __func__);
+    }
+    if (!is_part(members, c->local != NULL ? c->local : c)) {
+        return communicator_error(c, MPI_ERR_GROUP, "MPI_Comm_create");
+    }
+    if (c->local != NULL) { /* each side knows its own part */
+        rank = rank_in(g, back_id());
+        return MPI_Comm_split(handle, rank == MPI_UNDEFINED ? MPI_UNDEFINED : 0, rank, out);
+    }
+    return communicator_create("MPI_Comm_create", c, rank_in(g, back_id()) == MPI_UNDEFINED ? 0 : g->size, g->members,
+                               out);
+}
+
+int MPI_Comm_create_group(MPI_Comm handle, MPI_Group members, int tag, MPI_Comm *out)
+{
+    ENTER;
+    const communicator *c = communicator_of(handle, "MPI_Comm_create_group");
+    const group *g = of(members);
+    communicator *among;
+    int code = MPI_SUCCESS;
+
+    if (c == NULL) {
+        return MPI_ERR_COMM;
+    }
+    if (out == NULL) {
+        return communicator_error(c, MPI_ERR_ARG, __func__);
+    }
+    if (c->local != NULL || !is_part(members, c)) {
+        return communicator_error(c, c->local != NULL ? MPI_ERR_COMM : MPI_ERR_GROUP, "MPI_Comm_create_group");
+    }
+    *out = MPI_COMM_NULL;
+    if (rank_in(g, back_id()) != MPI_UNDEFINED) {
+        among = communicator_among(c, g->size, g->members, (uint32_t)tag % AMONG_GROUP_TAGS);
+        code = communicator_create("MPI_Comm_create_group", among, g->size, g->members, out);
+        communicator_forget(among);
+    }
+    return code;
+}

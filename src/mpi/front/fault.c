@@ -1,0 +1,238 @@
+/* Error handlers of communicators and files.
+ *
+ * Open MPI's MPI_ERRORS_ARE_FATAL kills all ranks without a word to `cairn run`, which would launch
+ * them again. So every object has a handler of this file in its place, also for the errors that Open
+ * MPI finds itself (in MPI_Type_size, MPI_File_seek, ...). The program never sees that handler. */
+#include "mpi/front/comm/communicator.h"
+#include "mpi/front/types.h"
+
+#include <cairn/status.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+static MPI_Errhandler comm_fatal = MPI_ERRHANDLER_NULL;
+static MPI_Errhandler file_fatal = MPI_ERRHANDLER_NULL;
+static MPI_Comm quiet = MPI_COMM_NULL;
+/* With spares the back needs MPI_ERRORS_RETURN on Open MPI's MPI_COMM_SELF. For the program, errors
+ * on it are fatal until it sets a handler. */
+static bool self_has_default = true;
+
+/* Open MPI exports this for its language bindings. It calls a handler of any language. */
+extern int ompi_errhandler_invoke(MPI_Errhandler handler, void *object, int kind, int code, const char *call);
+
+enum { INVOKE_COMMUNICATOR = 1, INVOKE_FILE = 3 }; /* Open MPI's ompi_errhandler_type_t */
+
+_Noreturn void fault_end(int code, const char *call)
+{
+    char why[MPI_MAX_ERROR_STRING];
+    char text[MPI_MAX_ERROR_STRING + 100];
+    int length = 0;
+
+    /* A callback may return any number, and MPI_Error_string reports those that it does not know. */
+    (void)PMPI_Comm_set_errhandler(MPI_COMM_WORLD, MPI_ERRORS_RETURN);
+    (void)PMPI_Comm_set_errhandler(MPI_COMM_SELF, MPI_ERRORS_RETURN);
+    if (PMPI_Error_string(code, why, &length) != MPI_SUCCESS || length == 0) {
+        (void)snprintf(why, sizeof why, "error code %d", code);
+    }
+    (void)snprintf(text, sizeof text, "%s: %s", call, why);
+    back_stop(back_error_status(code), text);
+}
+
+/* Open MPI passes the name of the call behind the code. */
+_Noreturn static void end_in_handler(int code, va_list more)
+{
+    const char *call = va_arg(more, const char *);
+
+    fault_end(code, call == NULL ? "MPI" : call);
+}
+
+static void handle_comm(MPI_Comm *comm, int *code, ...)
+{
+    va_list more;
+
+    (void)comm;
+    va_start(more, code);
+    end_in_handler(*code, more);
+}
+
+static void handle_file(MPI_File *file, int *code, ...)
+{
+    va_list more;
+
+    (void)file;
+    va_start(more, code);
+    end_in_handler(*code, more);
+}
+
+void fault_begin(void)
+{
+    MPI_Errhandler of_self;
+
+    back_mpi_begin();
+    (void)PMPI_Comm_split(MPI_COMM_SELF, 0, 0, &quiet);
+    back_mpi_end();
+    (void)PMPI_Comm_set_errhandler(quiet, MPI_ERRORS_RETURN);
+    (void)PMPI_Comm_create_errhandler(handle_comm, &comm_fatal);
+    (void)PMPI_File_create_errhandler(handle_file, &file_fatal);
+    (void)PMPI_Comm_set_errhandler(MPI_COMM_WORLD, comm_fatal);
+    (void)PMPI_Comm_get_errhandler(MPI_COMM_SELF, &of_self);
+    if (of_self == MPI_ERRORS_ARE_FATAL) {
+        (void)PMPI_Comm_set_errhandler(MPI_COMM_SELF, comm_fatal);
+    }
+    (void)PMPI_Errhandler_free(&of_self);
+}
+
+MPI_Comm fault_quiet(void)
+{
+    return quiet;
+}
+
+/* Open MPI checks a datatype even when there is nothing to pack. */
+bool fault_is_bad_type(MPI_Datatype type)
+{
+    char nothing;
+
+    return type == MPI_DATATYPE_NULL ||
+           (types_flat(type) == 0 && PMPI_Pack(&nothing, 0, type, &nothing, 0, &(int){0}, quiet) != MPI_SUCCESS);
+}
+
+/* A reference to a handler of communicators. Open MPI counts those to its own handlers, too. */
+static MPI_Errhandler reference_to(MPI_Errhandler handler)
+{
+    (void)PMPI_Comm_set_errhandler(quiet, handler);
+    (void)PMPI_Comm_get_errhandler(quiet, &handler);
+    (void)PMPI_Comm_set_errhandler(quiet, MPI_ERRORS_RETURN);
+    return handler;
+}
+
+/* Exchanges a reference to a handler of this file for what the program has set. */
+static void show_to_program(MPI_Errhandler *handler)
+{
+    if (*handler == comm_fatal || *handler == file_fatal) {
+        (void)PMPI_Errhandler_free(handler);
+        *handler = reference_to(MPI_ERRORS_ARE_FATAL);
+    }
+}
+
+/* ---------------------------------------------------------------- communicators */
+
+/* The caller frees the reference. */
+static MPI_Errhandler handler_of(MPI_Comm comm)
+{
+    MPI_Errhandler handler;
+
+    if (comm == MPI_COMM_SELF && self_has_default) {
+        return reference_to(comm_fatal);
+    }
+    (void)PMPI_Comm_get_errhandler(comm, &handler);
+    return handler;
+}
+
+void fault_inherit(MPI_Comm parent, MPI_Comm child)
+{
+    MPI_Errhandler handler = handler_of(parent);
+
+    (void)PMPI_Comm_set_errhandler(child, handler);
+    (void)PMPI_Errhandler_free(&handler);
+}
+
+/* The handler may not return, so the reference is freed first. The object still has one. */
+static int invoke(MPI_Errhandler handler, void *object, int kind, int code, const char *call)
+{
+    (void)PMPI_Errhandler_free(&(MPI_Errhandler){handler});
+    (void)ompi_errhandler_invoke(handler, object, kind, code, call);
+    return code;
+}
+
+int communicator_error(const communicator *comm, int code, const char *call)
+{
+    MPI_Comm handle = comm->own != MPI_COMM_NULL ? comm->own : MPI_COMM_WORLD;
+
+    return invoke(handler_of(handle), handle, INVOKE_COMMUNICATOR, code, call);
+}
+
+int MPI_Comm_set_errhandler(MPI_Comm handle, MPI_Errhandler handler)
+{
+    ENTER;
+    int code;
+
+    if (communicator_of(handle, "MPI_Comm_set_errhandler") == NULL) {
+        return MPI_ERR_COMM;
+    }
+    code = PMPI_Comm_set_errhandler(handle, handler == MPI_ERRORS_ARE_FATAL ? comm_fatal : handler);
+    if (code == MPI_SUCCESS && handle == MPI_COMM_SELF) {
+        self_has_default = false;
+    }
+    return code;
+}
+
+int MPI_Comm_get_errhandler(MPI_Comm handle, MPI_Errhandler *handler)
+{
+    ENTER;
+    const communicator *comm = communicator_of(handle, "MPI_Comm_get_errhandler");
+
+    if (comm == NULL) {
+        return MPI_ERR_COMM;
+    }
+    if (handler == NULL) {
+        return communicator_error(comm, MPI_ERR_ARG, "MPI_Comm_get_errhandler");
+    }
+    *handler = handler_of(handle);
+    show_to_program(handler);
+    return MPI_SUCCESS;
+}
+
+int MPI_Comm_call_errhandler(MPI_Comm handle, int code)
+{
+    ENTER;
+    const communicator *comm = communicator_of(handle, "MPI_Comm_call_errhandler");
+
+    if (comm == NULL) {
+        return MPI_ERR_COMM;
+    }
+    (void)communicator_error(comm, code, "MPI_Comm_call_errhandler");
+    return MPI_SUCCESS;
+}
+
+/* Names of MPI-1, instead of which mpi.h has messages. */
+#undef MPI_Errhandler_set
+#undef MPI_Errhandler_get
+__attribute__((visibility("default"))) int MPI_Errhandler_set(MPI_Comm handle, MPI_Errhandler handler);
+int MPI_Errhandler_set(MPI_Comm handle, MPI_Errhandler handler)
+{
+    return MPI_Comm_set_errhandler(handle, handler);
+}
+
+__attribute__((visibility("default"))) int MPI_Errhandler_get(MPI_Comm handle, MPI_Errhandler *handler);
+int MPI_Errhandler_get(MPI_Comm handle, MPI_Errhandler *handler)
+{
+    return MPI_Comm_get_errhandler(handle, handler);
+}
+
+/* ---------------------------------------------------------------- files */
+
+int fault_on_file(MPI_File file, int code, const char *call)
+{
+    MPI_Errhandler handler;
+
+    (void)PMPI_File_get_errhandler(file, &handler);
+    return invoke(handler, file, INVOKE_FILE, code, call);
+}
+
+int MPI_File_set_errhandler(MPI_File file, MPI_Errhandler handler)
+{
+    ENTER;
+
+    return PMPI_File_set_errhandler(file, handler == MPI_ERRORS_ARE_FATAL ? file_fatal : handler);
+}
+
+int MPI_File_get_errhandler(MPI_File file, MPI_Errhandler *handler)
+{
+    ENTER;
+    const int code = PMPI_File_get_errhandler(file, handler);
+
+    if (code == MPI_SUCCESS) {
+        show_to_program(handler);
+    }
+    return code;
+}

@@ -1,0 +1,215 @@
+/* What the files of the front share: communicators, requests, and the way of a message.
+ *
+ *     MPI_Send, MPI_Isend ... (point.c)    MPI_Wait, MPI_Test ... (complete.c)
+ *     MPI_Comm_split ... (communicator.c)  MPI_Allreduce ... (collective*.c, by schedule.c)
+ *                                 |
+ *          request.c      message.c: words and matching      message_state.c: snapshots
+ *                                 |
+ *                               back.h
+ *
+ * All of this belongs to the thread that called MPI_Init. */
+#ifndef CAIRN_MPI_FRONT_H
+#define CAIRN_MPI_FRONT_H
+
+#include "mpi/back.h"
+#include "mpi/front/threads.h"
+#include "mpi/match/match.h"
+
+#include <mpi.h>
+
+typedef struct schedule schedule;
+
+typedef struct communicator {
+    struct communicator *next;  /* in its list */
+    MPI_Comm own;               /* the program's handle, where Open MPI keeps the name and the error handler */
+    bool freed;                 /* by the program; requests may still use it */
+    uint32_t context;           /* of the program's messages; those of collectives have the next one */
+    uint32_t calls;             /* collective ones so far */
+    uint32_t first_tag;         /* of collective calls */
+    int size, rank;             /* rank: MPI_UNDEFINED in none that a program has */
+    int peers;                  /* with whom messages are exchanged: */
+    uint32_t *members;          /* [peers]: the process of each rank */
+    int *ranks;                 /* [processes]: the other way */
+    struct communicator *local; /* an intercommunicator's own group. Its peers are the other one */
+    uint32_t calls_at_start;
+    bool of_start;                /* it was made in the program's start */
+    bool is_void;                 /* it was made in a step that is undone */
+    unsigned users;               /* requests, and the program while it has the handle */
+    struct attribute *attributes; /* attribute.c: the newest first */
+    struct grid *grid;            /* grid.c: if it is one */
+    struct graph *graph;          /* graph.c: the same */
+} communicator;
+
+typedef enum request_kind { REQUEST_RECEIVE, REQUEST_SEND, REQUEST_SCHEDULE, REQUEST_GENERAL } request_kind;
+
+/* What an MPI_Request points to. */
+typedef struct request {
+    match_receive receive; /* the core's; first, so that one is the other */
+    match_send answered;   /* a synchronous send's */
+    request_kind kind;
+    bool persistent, active;
+    unsigned round; /* request_round when it began */
+    bool synchronous;
+    bool buffered; /* a send that flow control does not defer */
+    bool deferred; /* a send of the program that it has deferred: it may wait long for its receiver */
+    bool cancelled;
+    unsigned open; /* events that it waits for */
+    communicator *on;
+    uint32_t context;
+    int peer, tag; /* as the program said */
+    void *buffer;
+    size_t count;
+    MPI_Datatype type;
+    size_t flat; /* types_flat of it */
+    bool holds;  /* the type is held */
+    back_sending *sending;
+    void *packed;            /* what is sent, if that is not the buffer */
+    struct general *general; /* general.c */
+    schedule *of;            /* the collective call that this is a part of, or is */
+    struct request *next_free;
+    MPI_Request fortran; /* its stand-in (fortran.c), or NULL */
+    bool nonblocking;    /* it may be complete while the program does not know */
+    bool got;            /* message_state.c has it in a list */
+    struct request *next_got, *before_got;
+    /* its outcome */
+    int source, got_tag, error;
+    size_t bytes;
+} request;
+
+/* ---------------------------------------------------------------- request.c */
+
+/* A request that is not begun yet. */
+request *request_new(request_kind kind, communicator *on, const void *buffer, int count, MPI_Datatype type, int peer,
+                     int tag);
+/* The program gets its handle, and may free the type before it is complete. */
+void request_hand_out(request *r, MPI_Request *handle);
+/* The program knows that it is complete. It is freed, unless it is persistent. */
+void request_end(MPI_Request *handle);
+void request_free(request *r);
+/* MPI_Request_free: one that is under way is completed all the same, and freed then. */
+void request_let_go(MPI_Request *handle);
+/* A send of bytes that are from malloc, and are freed when they have gone. */
+void request_send_away(communicator *on, int to, int tag, void *data, size_t bytes);
+void request_finish_left(void); /* in MPI_Finalize: what such sends borrow */
+/* Begin what it says. Persistent ones may begin again when they are complete. */
+void request_start(request *r);
+/* Is it complete? wait: it is when this returns. */
+bool request_complete(request *r, bool wait);
+/* Does it wait for bytes that a send borrows, and not for a message? */
+bool request_borrows(const request *r);
+/* One round of a wait for something that is no message: other ranks and threads make progress. */
+void request_idle(void);
+/* The process whose message it waits for. */
+uint32_t request_awaits(const request *r);
+/* Counts how often all have gone back. What began in an earlier round is void: nothing comes of it,
+ * and the program is to forget it. */
+extern unsigned request_round;
+bool request_is_void(const request *r);
+/* The program waits for what is void. That is all right while it leaves the step that is undone. */
+extern bool request_leaving;
+void request_refuse(const char *call);
+/* Begin, wait and free. The error of it. */
+int request_do(request *r, MPI_Status *status);
+void request_status(const request *r, MPI_Status *status);
+int request_cancel(request *r); /* an error code */
+
+/* ---------------------------------------------------------------- general.c */
+
+bool general_complete(const struct general *general, bool wait);
+/* MPI_Request_free. A request that is not complete lives until it is. */
+int general_forget(request *req);
+/* These three call the program's callbacks, and return their error codes. */
+int general_query(const struct general *general, MPI_Status *status);
+int general_cancel(const struct general *general);
+int general_release(struct general *general);
+
+/* ---------------------------------------------------------------- message.c */
+
+void message_begin(void); /* in MPI_Init */
+/* All go back: requests, messages and collective calls are void. */
+void message_undone(void);
+/* back_events.restarted: the requests that the start has left open go on from the snapshot. */
+void message_restarted(void);
+/* Take what has come, without waiting for more; true: something had. */
+bool message_look(uint32_t from);
+/* Wait until something comes: from this process, or from any if there are more receives than the
+ * caller's own. */
+void message_wait(uint32_t from, unsigned own);
+
+/* A short message of this context, without a request. false: it needs one. */
+bool message_send_short(const communicator *c, uint32_t context, const void *data, int count, MPI_Datatype type, int to,
+                        int tag);
+/* The same for a blocking send of the program, which may be a long one. */
+bool message_send_now(const communicator *c, const void *data, int count, MPI_Datatype type, int to, int tag);
+bool message_is_short(uint32_t context); /* one with a few bytes and 20 bits of tag is */
+/* A blocking receive of this context. The error of it. */
+int message_receive_now(communicator *c, uint32_t context, void *buffer, int count, MPI_Datatype type, int from,
+                        int tag, MPI_Status *status);
+
+/* Bytes for a receive of another process, or a question to its window. They are the caller's again. */
+void message_answer(const communicator *c, uint32_t to, uint32_t tag, const void *data, size_t bytes);
+
+/* A message that has come before its receive: for probes. */
+typedef struct message message;
+message *message_find(const communicator *c, int source, int tag); /* NULL: none yet */
+void message_claim(message *m);                                    /* for this prober alone */
+unsigned message_claims(void);                                     /* not given to a receive yet */
+void message_describe(const communicator *c, const message *m, MPI_Status *status);
+/* A receive gets this one, which was claimed. */
+void message_give(message *m, request *r);
+
+/* ---------------------------------------------------------------- communicator.c */
+
+void communicator_begin(void); /* in MPI_Init */
+/* Collective, in MPI_Init: do several threads of this process make communicators at once? */
+void communicator_threads(bool many);
+/* MPI_Finalize begins with this, while callbacks can still communicate. */
+void communicator_delete_last_attributes(void);
+void communicator_started(void); /* the program's start is over */
+/* All go back: those that were made behind the start are void, and the others count their calls
+ * from there. */
+void communicator_undone(void);
+/* The program uses what was made in a step that is undone: it ends. */
+void communicator_refuse_void(const communicator *c, const char *call);
+/* NULL, after an error that the program's handler has let pass: there is no such communicator. */
+communicator *communicator_of(MPI_Comm handle, const char *call);
+/* The same for a call that intercommunicators do not have. */
+communicator *communicator_within(MPI_Comm handle, const char *call);
+/* fault.c: calls the error handler of the communicator, and returns the code. */
+int communicator_error(const communicator *comm, int code, const char *call);
+/* fault.c: is it MPI_DATATYPE_NULL, or not committed? */
+bool fault_is_bad_type(MPI_Datatype type);
+/* Does one of them have this context? */
+bool communicator_has(uint32_t context);
+/* A request that used it is gone. */
+void communicator_leave(communicator *c);
+
+/* ---------------------------------------------------------------- window*.c */
+
+bool windows_open(void);
+/* Something was asked, and is not known to be done: there can be no snapshot. */
+bool windows_under_way(void);
+/* All go back: nothing is asked any more, and nobody has a lock. */
+void windows_undone(void);
+/* io/shared.c: the same; who takes a place may have made the file of a shared pointer anew. */
+void files_undone(void);
+/* Is this message a question to a window? Then it is answered. */
+typedef struct window window;
+window *window_with(uint32_t context);
+void window_serve(window *w, uint32_t from, const void *asks);
+
+/* ---------------------------------------------------------------- schedule.c */
+
+void schedule_arrived(schedule *s); /* a message that it waits for */
+bool schedule_complete(schedule *s, bool wait);
+bool schedule_borrows(const schedule *s);
+uint32_t schedule_awaits(schedule *s);
+bool schedule_under_way(void); /* a nonblocking call that the program has not completed, or one of another thread */
+void schedule_undone(void);
+/* MPI_Start of a persistent one, and its end. */
+void schedule_start(schedule *s);
+void schedule_rest(void);
+int schedule_error(const schedule *s);
+void schedule_free(schedule *s);
+
+#endif

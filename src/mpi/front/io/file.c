@@ -1,0 +1,317 @@
+/* Opening and closing files, and what all processes of one say of it. */
+#include "mpi/front/io/file.h"
+
+#include "mpi/front/coll/collective.h"
+#include "mpi/front/coll/schedule.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+static file *files;
+
+int file_error(const file *f, int code)
+{
+    return fault_on_file(f->handle, code, f->call);
+}
+
+file *file_find(MPI_File handle)
+{
+    file *f = files;
+
+    while (f != NULL && f->handle != handle) {
+        f = f->next;
+    }
+    return f;
+}
+
+void files_undone(void)
+{
+    for (file *f = files; f != NULL; f = f->next) {
+        file_shared_undone(f);
+    }
+}
+
+file *file_of(MPI_File handle, const char *call)
+{
+    file *f = file_find(handle);
+
+    if (f != NULL) {
+        communicator_refuse_void(f->all, call);
+        f->call = call;
+        return f;
+    }
+    (void)fault_on_file(MPI_FILE_NULL, MPI_ERR_FILE, call);
+    return NULL;
+}
+
+int file_agree(const file *f, int code)
+{
+    schedule *s = schedule_new(f->all);
+    int worst = 0;
+
+    collective_allreduce(s, &code, &worst, 1, MPI_INT, MPI_MAX);
+    (void)schedule_do(s, f->call);
+    return worst;
+}
+
+/* file_agree after a call of Open MPI's, which has called the handler where it failed. */
+static int share_error(const file *f, int code)
+{
+    const int worst = file_agree(f, code);
+
+    return code != MPI_SUCCESS || worst == MPI_SUCCESS ? code : file_error(f, worst);
+}
+
+void file_tell(const file *f, void *data, int count, MPI_Datatype type)
+{
+    schedule *s = schedule_new(f->all);
+
+    collective_broadcast(s, data, count, type, 0);
+    (void)schedule_do(s, f->call);
+}
+
+/* ---------------------------------------------------------------- opening */
+
+/* Some modes are for all processes together, and not for the file of one. */
+static int open_own(file *f, int left_out, MPI_Info info)
+{
+    const int mode = f->mode & ~(MPI_MODE_DELETE_ON_CLOSE | MPI_MODE_SEQUENTIAL | left_out);
+    int code;
+
+    back_mpi_begin();
+    code = PMPI_File_open(MPI_COMM_SELF, f->name, mode, info, &f->handle);
+    back_mpi_end();
+    if (code != MPI_SUCCESS) {
+        f->handle = MPI_FILE_NULL;
+    }
+    return code;
+}
+
+/* The first process makes the file, and says so to the others. */
+static int open_in_turn(file *f, MPI_Info info)
+{
+    int code = MPI_SUCCESS;
+
+    f->handle = MPI_FILE_NULL;
+    if (f->all->rank == 0) {
+        code = open_own(f, 0, info);
+    }
+    file_tell(f, &code, 1, MPI_INT);
+    if (f->all->rank != 0) {
+        if (code == MPI_SUCCESS) {
+            code = open_own(f, MPI_MODE_CREATE | MPI_MODE_EXCL, info);
+        } else {
+            (void)file_error(f, code);
+        }
+    }
+    return file_agree(f, code);
+}
+
+static void forget(file *f)
+{
+    file **at = &files;
+
+    while (*at != NULL && *at != f) {
+        at = &(*at)->next;
+    }
+    if (*at == f) {
+        *at = f->next;
+    }
+    (void)MPI_Comm_free(&(MPI_Comm){f->all->own});
+    free(f->name);
+    free(f->pointer_name);
+    free(f);
+}
+
+int MPI_File_open(MPI_Comm comm, const char *name, int mode, MPI_Info info, MPI_File *out)
+{
+    ENTER;
+    communicator *c = communicator_within(comm, "MPI_File_open");
+    static uint64_t opened;
+    uint64_t unique = back_run();
+    MPI_Comm all;
+    file *f;
+    int code;
+
+    if (c == NULL) {
+        return MPI_ERR_COMM;
+    }
+    if (name == NULL || out == NULL) {
+        return fault_on_file(MPI_FILE_NULL, MPI_ERR_ARG, __func__);
+    }
+    *out = MPI_FILE_NULL;
+    code = communicator_create(__func__, c, c->size, c->members, &all);
+    if (code != MPI_SUCCESS) {
+        return code;
+    }
+    f = back_memory(sizeof *f);
+    *f = (file){.all = communicator_of(all, __func__), .call = __func__, .mode = mode, .name = strdup(name)};
+    code = open_in_turn(f, info);
+    if (code != MPI_SUCCESS) {
+        if (f->handle != MPI_FILE_NULL) {
+            (void)PMPI_File_close(&f->handle);
+            (void)file_error(f, code);
+        }
+        forget(f);
+        return code;
+    }
+    if (unique == 0) {
+        unique = (uint64_t)time(NULL) << 32 ^ (uint64_t)getpid() << 10;
+    }
+    unique += ((uint64_t)back_id() << 32) + opened++; /* other groups open files, too */
+    file_tell(f, &unique, 1, MPI_UINT64_T);
+    file_shared_begin(f, unique);
+    f->next = files;
+    files = f;
+    *out = f->handle;
+    return MPI_SUCCESS;
+}
+
+static int delete (const file *f)
+{
+    int code = MPI_SUCCESS;
+
+    if (f->all->rank == 0) {
+        code = PMPI_File_delete(f->name, MPI_INFO_NULL);
+    }
+    file_tell(f, &code, 1, MPI_INT);
+    return code;
+}
+
+int MPI_File_close(MPI_File *handle)
+{
+    ENTER;
+    file *f = file_find(*handle);
+    int code;
+
+    if (f == NULL) {
+        return fault_on_file(MPI_FILE_NULL, MPI_ERR_FILE, __func__);
+    }
+    f->call = __func__;
+    back_mpi_begin();
+    code = PMPI_File_close(&f->handle);
+    back_mpi_end();
+    if (!f->all->is_void) { /* else it was opened in a step that is undone, and nobody waits */
+        code = file_agree(f, code);
+    }
+    file_shared_end(f);
+    if ((f->mode & MPI_MODE_DELETE_ON_CLOSE) != 0 && !f->all->is_void) {
+        code = delete (f);
+    }
+    forget(f);
+    *handle = MPI_FILE_NULL;
+    return code;
+}
+
+/* ---------------------------------------------------------------- what is true for all */
+
+int MPI_File_get_group(MPI_File handle, MPI_Group *out)
+{
+    ENTER;
+    const file *f = file_of(handle, __func__);
+
+    return f == NULL ? MPI_ERR_FILE : MPI_Comm_group(f->all->own, out);
+}
+
+int MPI_File_get_amode(MPI_File handle, int *mode)
+{
+    ENTER;
+    const file *f = file_of(handle, __func__);
+
+    if (f == NULL) {
+        return MPI_ERR_FILE;
+    }
+    *mode = f->mode;
+    return MPI_SUCCESS;
+}
+
+/* One process does it when all have come, so that nobody's earlier call comes after. */
+static int resize(const file *f, MPI_Offset size, int (*call)(MPI_File, MPI_Offset))
+{
+    int code = MPI_SUCCESS;
+
+    if (f == NULL) {
+        return MPI_ERR_FILE;
+    }
+    (void)file_agree(f, MPI_SUCCESS);
+    if (f->all->rank == 0) {
+        back_mpi_begin();
+        code = call(f->handle, size);
+        back_mpi_end();
+    }
+    file_tell(f, &code, 1, MPI_INT);
+    return code == MPI_SUCCESS || f->all->rank == 0 ? code : file_error(f, code);
+}
+
+int MPI_File_set_size(MPI_File handle, MPI_Offset size)
+{
+    ENTER;
+
+    return resize(file_of(handle, __func__), size, PMPI_File_set_size);
+}
+
+int MPI_File_preallocate(MPI_File handle, MPI_Offset size)
+{
+    ENTER;
+
+    return resize(file_of(handle, __func__), size, PMPI_File_preallocate);
+}
+
+int MPI_File_sync(MPI_File handle)
+{
+    ENTER;
+    const file *f = file_of(handle, __func__);
+
+    return f == NULL ? MPI_ERR_FILE : share_error(f, PMPI_File_sync(f->handle));
+}
+
+int MPI_File_set_atomicity(MPI_File handle, int flag)
+{
+    ENTER;
+    file *f = file_of(handle, __func__);
+
+    if (f == NULL) {
+        return MPI_ERR_FILE;
+    }
+    f->atomic = flag != 0;
+    return file_agree(f, MPI_SUCCESS);
+}
+
+int MPI_File_get_atomicity(MPI_File handle, int *flag)
+{
+    ENTER;
+    const file *f = file_of(handle, __func__);
+
+    if (f == NULL) {
+        return MPI_ERR_FILE;
+    }
+    *flag = f->atomic;
+    return MPI_SUCCESS;
+}
+
+int MPI_File_set_view(MPI_File handle, MPI_Offset at, MPI_Datatype element, MPI_Datatype type, const char *form,
+                      MPI_Info info)
+{
+    ENTER;
+    file *f = file_of(handle, __func__);
+    int code;
+
+    if (f == NULL) {
+        return MPI_ERR_FILE;
+    }
+    if (at == MPI_DISPLACEMENT_CURRENT && (f->mode & MPI_MODE_SEQUENTIAL) != 0) { /* of the shared pointer */
+        (void)file_agree(f, MPI_SUCCESS);
+        (void)MPI_File_get_position_shared(handle, &at);
+        (void)PMPI_File_get_byte_offset(f->handle, at, &at);
+        file_tell(f, &at, 1, MPI_OFFSET);
+    }
+    back_mpi_begin();
+    code = PMPI_File_set_view(f->handle, at, element, type, form, info);
+    back_mpi_end();
+    code = share_error(f, code);
+    f->view++;
+    f->first = 0;
+    return code;
+}

@@ -1,0 +1,45 @@
+/* MPI's files. Each process opens the file alone, with MPI's own functions, so that views, datatypes
+ * and pointers of its own are MPI's. What all do together is here: opening and closing, sizes, and the
+ * pointer that they share. */
+#ifndef CAIRN_MPI_FILE_H
+#define CAIRN_MPI_FILE_H
+
+#include "mpi/front/comm/communicator.h"
+
+typedef struct file {
+    struct file *next;
+    MPI_File handle;   /* of MPI_COMM_SELF; the program has it, too */
+    communicator *all; /* who has opened it, for this file alone */
+    int mode;          /* as the program said */
+    char *name;
+    const char *call; /* the latest one, for error messages */
+    bool atomic;
+    MPI_Status ahead; /* of a call in two parts, whose first one does it all */
+    /* shared.c: */
+    char *pointer_name; /* of a file that has the shared pointer */
+    int pointer;        /* its descriptor, or -1 */
+    uint64_t view;      /* counts them: each begins with a pointer of its own */
+    MPI_Offset first;   /* where the pointer begins */
+} file;
+
+/* NULL: there is no such file. */
+file *file_find(MPI_File handle);
+/* The file for this call. NULL, after an error that the program's handler has let pass. */
+file *file_of(MPI_File handle, const char *call);
+/* Calls the error handler of the file, and returns the code. */
+int file_error(const file *f, int code);
+/* The worst code of all processes. Nobody returns before all have come. */
+int file_agree(const file *f, int code);
+/* What process 0 of the file has. */
+void file_tell(const file *f, void *data, int count, MPI_Datatype type);
+
+/* In MPI_File_open and MPI_File_close. unique: a number that no other opening has. */
+void file_shared_begin(file *f, uint64_t unique);
+void file_shared_end(file *f);
+void file_shared_undone(file *f); /* all go back: it is opened anew when it is used */
+/* Nobody else reads or writes the pointer, or the file itself if it is atomic, in between. false:
+ * there is no lock. */
+bool file_lock(file *f);
+void file_unlock(file *f);
+
+#endif

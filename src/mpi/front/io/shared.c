@@ -1,0 +1,314 @@
+/* The pointer that all processes of a file share. It is in a small file of its own, under a lock of
+ * the kernel's, since nobody waits then for a process that computes. That file is removed when the
+ * data file is closed.
+ *
+ * It is made beside the data when it is first used. If the data is only read, or its directory cannot
+ * be written, it is made in DIR at once; without DIR, in the working directory. */
+#include "mpi/front/io/file.h"
+
+#include "mpi/front/coll/collective.h"
+#include "rundir/environment.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <libgen.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+typedef struct pointer {
+    uint64_t view; /* whose it is: a later one begins anew */
+    MPI_Offset at; /* in elements of the view */
+} pointer;
+
+/* MPI's names may say before a colon what kind of file system it is. */
+static const char *path_of(const char *name)
+{
+    const char *colon = strchr(name, ':');
+    const char *slash = strchr(name, '/');
+
+    return colon == NULL || colon < name + 2 || (slash != NULL && slash < colon) ? name : colon + 1;
+}
+
+static bool can_write_beside(const char *path)
+{
+    char *copy = strdup(path);
+    const bool can = copy != NULL && faccessat(AT_FDCWD, dirname(copy), W_OK | X_OK, AT_EACCESS) == 0;
+
+    free(copy);
+    return can;
+}
+
+static bool open_pointer(file *f)
+{
+    if (f->pointer < 0) {
+        f->pointer = open(f->pointer_name, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    }
+    return f->pointer >= 0;
+}
+
+void file_shared_begin(file *f, uint64_t unique)
+{
+    const char *dir = getenv(CAIRN_ENV_DIR);
+    const bool has_dir = dir != NULL && dir[0] != '\0';
+    const bool is_elsewhere = (has_dir && (f->mode & MPI_MODE_RDONLY) != 0) ||
+                              file_agree(f, f->all->rank == 0 && !can_write_beside(path_of(f->name))) != 0;
+    const char *stem = !is_elsewhere ? path_of(f->name) : has_dir ? dir : ".";
+    const size_t room = strlen(stem) + 64;
+
+    f->pointer = -1;
+    f->pointer_name = back_memory(room);
+    (void)snprintf(f->pointer_name, room, "%s%s.shared-%016llx", stem, is_elsewhere ? "/mpi-io" : "",
+                   (unsigned long long)unique);
+    if (f->all->rank == 0) {
+        (void)unlink(f->pointer_name); /* of a launch that was killed */
+    }
+    (void)file_agree(f, MPI_SUCCESS);
+    if (is_elsewhere) {
+        (void)open_pointer(f); /* a failure matters only to a program that uses the pointer */
+    }
+    (void)PMPI_File_get_position(f->handle, &f->first); /* the end, if it was opened for appending */
+}
+
+void file_shared_undone(file *f)
+{
+    if (f->pointer >= 0) {
+        (void)close(f->pointer);
+    }
+    f->pointer = -1;
+}
+
+void file_shared_end(file *f)
+{
+    file_shared_undone(f);
+    if (f->all->rank == 0) {
+        (void)unlink(f->pointer_name); /* most files have none */
+    }
+}
+
+static bool lock(int descriptor, short kind)
+{
+    const struct flock whole = {.l_type = kind, .l_whence = SEEK_SET};
+    int code;
+
+    do {
+        code = fcntl(descriptor, F_SETLKW, &whole);
+    } while (code != 0 && errno == EINTR);
+    return code == 0;
+}
+
+bool file_lock(file *f)
+{
+    return open_pointer(f) && lock(f->pointer, F_WRLCK);
+}
+
+void file_unlock(file *f)
+{
+    (void)lock(f->pointer, F_UNLCK);
+}
+
+static bool load(const file *f, pointer *p)
+{
+    const ssize_t got = pread(f->pointer, p, sizeof *p, 0);
+
+    if (got == 0 || (got == sizeof *p && p->view != f->view)) {
+        *p = (pointer){.view = f->view, .at = f->first};
+        return true;
+    }
+    return got == sizeof *p;
+}
+
+static bool store(const file *f, const pointer *p)
+{
+    return pwrite(f->pointer, p, sizeof *p, 0) == sizeof *p;
+}
+
+/* Where the pointer is; then it is moved. false: it cannot be read or written. */
+static bool advance(file *f, MPI_Offset by, MPI_Offset *at)
+{
+    pointer p;
+    bool done = file_lock(f);
+
+    if (done) {
+        done = load(f, &p);
+        if (done) {
+            *at = p.at;
+            p.at += by;
+            done = by == 0 || store(f, &p);
+        }
+        file_unlock(f);
+    }
+    return done;
+}
+
+/* Elements of the view that so much data has. */
+static MPI_Offset elements(const file *f, int count, MPI_Datatype type)
+{
+    MPI_Offset at;
+    MPI_Datatype element;
+    MPI_Datatype view;
+    char form[MPI_MAX_DATAREP_STRING];
+    int integers;
+    int addresses;
+    int types;
+    int combiner;
+    int size;
+    int element_size;
+
+    (void)PMPI_File_get_view(f->handle, &at, &element, &view, form);
+    (void)PMPI_Type_size(type, &size);
+    (void)PMPI_Type_size(element, &element_size);
+    for (int i = 0; i < 2; i++) { /* those that the program has made are ours to free */
+        MPI_Datatype *one = i == 0 ? &element : &view;
+
+        (void)PMPI_Type_get_envelope(*one, &integers, &addresses, &types, &combiner);
+        if (combiner != MPI_COMBINER_NAMED) {
+            (void)PMPI_Type_free(one);
+        }
+    }
+    return element_size == 0 ? 0 : (MPI_Offset)count * size / element_size;
+}
+
+/* ---------------------------------------------------------------- one after the other */
+
+int MPI_File_read_shared(MPI_File handle, void *buffer, int count, MPI_Datatype type, MPI_Status *status)
+{
+    ENTER;
+    file *f = file_of(handle, __func__);
+    MPI_Offset at;
+
+    if (f == NULL) {
+        return MPI_ERR_FILE;
+    }
+    return advance(f, elements(f, count, type), &at) ? MPI_File_read_at(handle, at, buffer, count, type, status)
+                                                     : file_error(f, MPI_ERR_IO);
+}
+
+int MPI_File_write_shared(MPI_File handle, const void *buffer, int count, MPI_Datatype type, MPI_Status *status)
+{
+    ENTER;
+    file *f = file_of(handle, __func__);
+    MPI_Offset at;
+
+    if (f == NULL) {
+        return MPI_ERR_FILE;
+    }
+    return advance(f, elements(f, count, type), &at) ? MPI_File_write_at(handle, at, buffer, count, type, status)
+                                                     : file_error(f, MPI_ERR_IO);
+}
+
+/* ---------------------------------------------------------------- in the order of ranks */
+
+/* Where this process's data begins. */
+static int take_turn(file *f, int count, MPI_Datatype type, MPI_Offset *at)
+{
+    const MPI_Offset mine = elements(f, count, type);
+    MPI_Offset *all = back_memory((size_t)f->all->size * sizeof *all);
+    MPI_Offset total = 0;
+    MPI_Offset before = 0;
+    MPI_Offset answer[2] = {0, MPI_SUCCESS};
+
+    collective_tell(f->all, (const int *)(const void *)&mine, sizeof mine / sizeof(int), (int *)(void *)all);
+    for (int i = 0; i < f->all->size; i++) {
+        before += i < f->all->rank ? all[i] : 0;
+        total += all[i];
+    }
+    free(all);
+    if (f->all->rank == 0 && !advance(f, total, &answer[0])) {
+        answer[1] = MPI_ERR_IO;
+    }
+    file_tell(f, answer, 2, MPI_OFFSET);
+    *at = answer[0] + before;
+    return answer[1] == MPI_SUCCESS ? MPI_SUCCESS : file_error(f, MPI_ERR_IO);
+}
+
+int MPI_File_read_ordered(MPI_File handle, void *buffer, int count, MPI_Datatype type, MPI_Status *status)
+{
+    ENTER;
+    file *f = file_of(handle, __func__);
+    MPI_Offset at;
+    int code;
+
+    if (f == NULL) {
+        return MPI_ERR_FILE;
+    }
+    code = take_turn(f, count, type, &at);
+    return code == MPI_SUCCESS ? MPI_File_read_at(handle, at, buffer, count, type, status) : code;
+}
+
+int MPI_File_write_ordered(MPI_File handle, const void *buffer, int count, MPI_Datatype type, MPI_Status *status)
+{
+    ENTER;
+    file *f = file_of(handle, __func__);
+    MPI_Offset at;
+    int code;
+
+    if (f == NULL) {
+        return MPI_ERR_FILE;
+    }
+    code = take_turn(f, count, type, &at);
+    return code == MPI_SUCCESS ? MPI_File_write_at(handle, at, buffer, count, type, status) : code;
+}
+
+/* ---------------------------------------------------------------- the pointer itself */
+
+int MPI_File_get_position_shared(MPI_File handle, MPI_Offset *at)
+{
+    ENTER;
+    file *f = file_of(handle, __func__);
+
+    if (f == NULL) {
+        return MPI_ERR_FILE;
+    }
+    return advance(f, 0, at) ? MPI_SUCCESS : file_error(f, MPI_ERR_IO);
+}
+
+/* MPI tells by the process's own pointer where the end is. */
+static MPI_Offset end_of(const file *f)
+{
+    MPI_Offset own;
+    MPI_Offset end = 0;
+
+    (void)PMPI_File_get_position(f->handle, &own);
+    (void)PMPI_File_seek(f->handle, 0, MPI_SEEK_END);
+    (void)PMPI_File_get_position(f->handle, &end);
+    (void)PMPI_File_seek(f->handle, own, MPI_SEEK_SET);
+    return end;
+}
+
+static int move_pointer(file *f, MPI_Offset by, int whence)
+{
+    pointer p = {.view = f->view};
+    MPI_Offset now;
+    int code = MPI_ERR_IO;
+
+    if (!advance(f, 0, &now) || !file_lock(f)) {
+        return code;
+    }
+    p.at = by + (whence == MPI_SEEK_CUR ? now : whence == MPI_SEEK_END ? end_of(f) : 0);
+    if (p.at < 0) {
+        code = MPI_ERR_ARG;
+    } else if (store(f, &p)) {
+        code = MPI_SUCCESS;
+    }
+    file_unlock(f);
+    return code;
+}
+
+int MPI_File_seek_shared(MPI_File handle, MPI_Offset by, int whence)
+{
+    ENTER;
+    file *f = file_of(handle, __func__);
+    int code = MPI_SUCCESS;
+
+    if (f == NULL) {
+        return MPI_ERR_FILE;
+    }
+    (void)file_agree(f, MPI_SUCCESS);
+    if (f->all->rank == 0) {
+        code = move_pointer(f, by, whence);
+    }
+    file_tell(f, &code, 1, MPI_INT);
+    return code == MPI_SUCCESS ? code : file_error(f, code);
+}

@@ -1,0 +1,325 @@
+#include "mpi/front/layout.h"
+
+#include "mpi/back.h"
+#include "mpi/front/types.h"
+
+#include <cairn/status.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* The arguments of a datatype's constructor, as MPI_Type_get_contents returns them. */
+typedef struct contents {
+    int combiner;
+    int integer_count, address_count, type_count;
+    int *integers;
+    MPI_Aint *addresses;
+    MPI_Datatype *types;
+} contents;
+
+static layout describe(MPI_Datatype type);
+
+/* ---------------------------------------------------------------- runs */
+
+/* Extends `last` by `run` if that continues it. */
+static bool merge(layout_run *last, const layout_run *run)
+{
+    if (run->count != 1) {
+        return false;
+    }
+    if (last->count == 1 && last->at + last->length == run->at) {
+        last->length += run->length;
+        return true;
+    }
+    if (last->length != run->length || (last->count > 1 && last->at + last->count * last->stride != run->at)) {
+        return false;
+    }
+    if (last->count++ == 1) {
+        last->stride = run->at - last->at;
+    }
+    return true;
+}
+
+static void append(layout *to, layout_run run)
+{
+    const int64_t last_at = run.at + (run.count - 1) * run.stride;
+    const int64_t first = run.at < last_at ? run.at : last_at;
+    const int64_t end = (run.at < last_at ? last_at : run.at) + run.length;
+
+    to->first = to->count == 0 || first < to->first ? first : to->first;
+    to->end = to->count == 0 || end > to->end ? end : to->end;
+    if (run.stride == run.length) {
+        run = (layout_run){.at = run.at, .length = run.length * run.count, .count = 1};
+    }
+    if (to->count > 0 && merge(&to->runs[to->count - 1], &run)) {
+        return;
+    }
+    if (to->count == to->capacity) {
+        layout_run *more = back_memory((2 * to->count + 1) * sizeof *more);
+
+        if (to->count > 0) {
+            memcpy(more, to->runs, to->count * sizeof *more);
+        }
+        free(to->runs);
+        to->runs = more;
+        to->capacity = 2 * to->count + 1;
+    }
+    to->runs[to->count++] = run;
+}
+
+/* Appends `copies` of a part, `stride` bytes apart, from offset `at` on. */
+static void repeat(layout *to, const layout *part, int64_t at, int64_t copies, int64_t stride)
+{
+    if (part->count == 0 || copies <= 0) {
+        return;
+    }
+    to->unit = to->count == 0 || to->unit == part->unit ? part->unit : MPI_DATATYPE_NULL;
+    if (part->count == 1 && part->runs[0].count == 1) {
+        append(to, (layout_run){at + part->runs[0].at, part->runs[0].length, copies, stride});
+        return;
+    }
+    for (int64_t i = 0; i < copies; i++) {
+        for (size_t k = 0; k < part->count; k++) {
+            layout_run run = part->runs[k];
+
+            run.at += at + i * stride;
+            append(to, run);
+        }
+    }
+}
+
+/* ---------------------------------------------------------------- predefined types */
+
+static bool is_predefined(int combiner)
+{
+    return combiner == MPI_COMBINER_NAMED || combiner == MPI_COMBINER_F90_REAL ||
+           combiner == MPI_COMBINER_F90_COMPLEX || combiner == MPI_COMBINER_F90_INTEGER;
+}
+
+static layout describe_predefined(MPI_Datatype type, int combiner)
+{
+    const int64_t size = (int64_t)types_size(type);
+    const int64_t index_size = sizeof(int);
+    layout out = {.unit = type};
+    MPI_Aint first;
+    MPI_Aint length;
+
+    if (combiner != MPI_COMBINER_NAMED) { /* other ranks may not have made this Fortran kind */
+        (void)PMPI_Type_match_size(combiner == MPI_COMBINER_F90_REAL      ? MPI_TYPECLASS_REAL
+                                   : combiner == MPI_COMBINER_F90_COMPLEX ? MPI_TYPECLASS_COMPLEX
+                                                                          : MPI_TYPECLASS_INTEGER,
+                                   (int)size, &out.unit);
+    }
+    (void)PMPI_Type_get_true_extent(type, &first, &length);
+    if (length == size) {
+        append(&out, (layout_run){.length = size, .count = 1});
+    } else { /* a value and an index with padding between them, such as MPI_SHORT_INT */
+        append(&out, (layout_run){.length = size - index_size, .count = 1});
+        append(&out, (layout_run){.at = length - index_size, .length = index_size, .count = 1});
+    }
+    return out;
+}
+
+/* ---------------------------------------------------------------- constructors */
+
+static layout describe_struct(const contents *c)
+{
+    layout out = {0};
+
+    for (int i = 0; i < c->type_count; i++) {
+        layout member = describe(c->types[i]);
+
+        repeat(&out, &member, c->addresses[i], c->integers[1 + i], types_extent(c->types[i]));
+        free(member.runs);
+    }
+    return out;
+}
+
+static layout describe_vector(const contents *c, const layout *part, int64_t extent)
+{
+    layout block = {0};
+    layout out = {0};
+
+    repeat(&block, part, 0, c->integers[1], extent);
+    repeat(&out, &block, 0, c->integers[0],
+           c->combiner == MPI_COMBINER_VECTOR ? c->integers[2] * extent : c->addresses[0]);
+    free(block.runs);
+    return out;
+}
+
+/* The four indexed constructors: one length or one for each block; offsets in elements or bytes. */
+static layout describe_indexed(const contents *c, const layout *part, int64_t extent)
+{
+    const bool one_length = c->combiner == MPI_COMBINER_INDEXED_BLOCK || c->combiner == MPI_COMBINER_HINDEXED_BLOCK;
+    const bool in_bytes = c->combiner == MPI_COMBINER_HINDEXED || c->combiner == MPI_COMBINER_HINDEXED_BLOCK;
+    const int count = c->integers[0];
+    const int *lengths = c->integers + 1;
+    const int *offsets = lengths + (one_length ? 1 : count);
+    layout out = {0};
+
+    for (int i = 0; i < count; i++) {
+        repeat(&out, part, in_bytes ? c->addresses[i] : offsets[i] * extent, lengths[one_length ? 0 : i], extent);
+    }
+    return out;
+}
+
+/* The indices that an array type selects of one dimension: `block` of every `period`. */
+typedef struct dimension {
+    int64_t size, start, block, period;
+} dimension;
+
+static dimension subarray_dimension(const int *integers, int d)
+{
+    const int count = integers[0];
+    const int *sizes = integers + 1;
+
+    return (dimension){.size = sizes[d], .block = sizes[count + d], .start = sizes[2 * count + d], .period = sizes[d]};
+}
+
+static dimension darray_dimension(const int *integers, int d)
+{
+    const int count = integers[2];
+    const int *sizes = integers + 3;
+    const int *distributions = sizes + count;
+    const int *blocks = distributions + count;
+    const int *grid = blocks + count;
+    const int64_t size = sizes[d];
+    int64_t block = blocks[d];
+    int coordinate = integers[1];
+
+    for (int i = count - 1; i > d; i--) { /* the grid of ranks is in C order, whatever the array's is */
+        coordinate /= grid[i];
+    }
+    coordinate %= grid[d];
+    if (distributions[d] == MPI_DISTRIBUTE_NONE || block == MPI_DISTRIBUTE_DFLT_DARG) {
+        block = distributions[d] == MPI_DISTRIBUTE_CYCLIC ? 1 : (size + grid[d] - 1) / grid[d];
+    }
+    return (dimension){.size = size, .start = coordinate * block, .block = block, .period = block * grid[d]};
+}
+
+/* Subarrays and distributed arrays, from the dimension that varies fastest outwards. */
+static layout describe_array(const contents *c, const layout *part, int64_t extent)
+{
+    const bool is_subarray = c->combiner == MPI_COMBINER_SUBARRAY;
+    const int count = c->integers[is_subarray ? 0 : 2];
+    const bool in_c_order = c->integers[c->integer_count - 1] == MPI_ORDER_C;
+    layout out = {0};
+
+    repeat(&out, part, 0, 1, 0);
+    for (int i = 0; i < count; i++) {
+        const int index = in_c_order ? count - 1 - i : i;
+        const dimension d = is_subarray ? subarray_dimension(c->integers, index) : darray_dimension(c->integers, index);
+        layout inner = out;
+
+        out = (layout){0};
+        for (int64_t at = d.start; at < d.size; at += d.period) {
+            repeat(&out, &inner, at * extent, d.block < d.size - at ? d.block : d.size - at, extent);
+        }
+        free(inner.runs);
+        extent *= d.size;
+    }
+    return out;
+}
+
+/* All constructors but MPI_Type_create_struct have one part. */
+static layout describe_derived(const contents *c)
+{
+    const int64_t extent = types_extent(c->types[0]);
+    layout part = describe(c->types[0]);
+    layout out = {0};
+
+    switch (c->combiner) {
+    case MPI_COMBINER_DUP:
+    case MPI_COMBINER_RESIZED:
+        return part;
+    case MPI_COMBINER_CONTIGUOUS:
+        repeat(&out, &part, 0, c->integers[0], extent);
+        break;
+    case MPI_COMBINER_VECTOR:
+    case MPI_COMBINER_HVECTOR:
+        out = describe_vector(c, &part, extent);
+        break;
+    case MPI_COMBINER_INDEXED:
+    case MPI_COMBINER_HINDEXED:
+    case MPI_COMBINER_INDEXED_BLOCK:
+    case MPI_COMBINER_HINDEXED_BLOCK:
+        out = describe_indexed(c, &part, extent);
+        break;
+    case MPI_COMBINER_SUBARRAY:
+    case MPI_COMBINER_DARRAY:
+        out = describe_array(c, &part, extent);
+        break;
+    default:
+        back_stop(CAIRN_EXIT_JOB_USAGE, "one-sided call: libcairnmpi does not know the constructor of this datatype");
+    }
+    free(part.runs);
+    return out;
+}
+
+static contents envelope_of(MPI_Datatype type)
+{
+    contents c = {0};
+
+    (void)PMPI_Type_get_envelope(type, &c.integer_count, &c.address_count, &c.type_count, &c.combiner);
+    return c;
+}
+
+static layout describe(MPI_Datatype type)
+{
+    contents c = envelope_of(type);
+    layout out;
+
+    if (types_size(type) == 0) {
+        return (layout){.unit = MPI_DATATYPE_NULL};
+    }
+    if (is_predefined(c.combiner)) {
+        return describe_predefined(type, c.combiner);
+    }
+    c.integers = back_memory((size_t)c.integer_count * sizeof *c.integers);
+    c.addresses = back_memory((size_t)c.address_count * sizeof *c.addresses);
+    c.types = back_memory((size_t)c.type_count * sizeof(MPI_Datatype));
+    (void)PMPI_Type_get_contents(type, c.integer_count, c.address_count, c.type_count, c.integers, c.addresses,
+                                 c.types);
+    out = c.combiner == MPI_COMBINER_STRUCT ? describe_struct(&c) : describe_derived(&c);
+    for (int i = 0; i < c.type_count; i++) { /* MPI has made new handles for the derived ones */
+        if (!is_predefined(envelope_of(c.types[i]).combiner)) {
+            (void)PMPI_Type_free(&c.types[i]);
+        }
+    }
+    free(c.types);
+    free(c.addresses);
+    free(c.integers);
+    return out;
+}
+
+/* ---------------------------------------------------------------- the cache */
+
+static int forget(MPI_Datatype type, int key, void *value, void *extra)
+{
+    layout *cached = value;
+
+    (void)type;
+    (void)key;
+    (void)extra;
+    free(cached->runs);
+    free(cached);
+    return MPI_SUCCESS;
+}
+
+/* The layout is an attribute of its datatype, so that MPI frees both together. */
+const layout *layout_of(MPI_Datatype type)
+{
+    static int key = MPI_KEYVAL_INVALID;
+    layout *cached = NULL;
+    int found = 0;
+
+    if (key == MPI_KEYVAL_INVALID) {
+        (void)PMPI_Type_create_keyval(MPI_TYPE_NULL_COPY_FN, forget, &key, NULL);
+    }
+    (void)PMPI_Type_get_attr(type, key, (void *)&cached, &found);
+    if (!found) {
+        cached = back_memory(sizeof *cached);
+        *cached = describe(type);
+        (void)PMPI_Type_set_attr(type, key, cached);
+    }
+    return cached;
+}

@@ -1,0 +1,353 @@
+/* MPI's waits and tests. */
+#include "mpi/front/front.h"
+
+#include <stdbool.h>
+#include <stdlib.h>
+
+static request *of(MPI_Request handle)
+{
+    return (request *)(void *)handle;
+}
+
+/* MPI's word for what no call waits for: no request, or a persistent one that is not under way. */
+static bool is_idle(MPI_Request handle)
+{
+    return handle == MPI_REQUEST_NULL || !of(handle)->active || (of(handle)->persistent && request_is_void(of(handle)));
+}
+
+static void set_empty(MPI_Status *status)
+{
+    if (status != MPI_STATUS_IGNORE) {
+        status->MPI_SOURCE = MPI_ANY_SOURCE;
+        status->MPI_TAG = MPI_ANY_TAG;
+        status->_ucount = 0;
+        status->_cancelled = 0;
+    }
+}
+
+static MPI_Status *status_at(MPI_Status *statuses, int at)
+{
+    return statuses == MPI_STATUSES_IGNORE ? MPI_STATUS_IGNORE : &statuses[at];
+}
+
+/* Fills in the status of a complete request, and returns its error. */
+static int outcome_of(const request *r, MPI_Status *status)
+{
+    request_status(r, status);
+    return r->kind == REQUEST_GENERAL ? general_query(r->general, status) : r->error;
+}
+
+/* Ends a complete request and returns its error, which goes to the handler of its communicator unless
+ * `call` is NULL. */
+static int end(MPI_Request *handle, MPI_Status *status, const char *call)
+{
+    const request *r = of(*handle);
+    int error = outcome_of(r, status);
+
+    if (r->kind == REQUEST_GENERAL) {
+        const int released = general_release(r->general);
+
+        error = released == MPI_SUCCESS ? error : released;
+    }
+    if (error != MPI_SUCCESS && call != NULL) {
+        (void)communicator_error(r->on, error, call);
+    }
+    request_end(handle);
+    return error;
+}
+
+/* The same for a call with an array of statuses. The handler is called for its first error only, after
+ * which *result is MPI_ERR_IN_STATUS. */
+static void end_one_of_several(MPI_Request *handle, MPI_Status *status, const char *call, int *result)
+{
+    int error = MPI_SUCCESS;
+
+    if (is_idle(*handle)) {
+        set_empty(status);
+    } else {
+        error = end(handle, status, *result == MPI_SUCCESS ? call : NULL);
+    }
+    if (status != MPI_STATUS_IGNORE) {
+        status->MPI_ERROR = error;
+    }
+    if (error != MPI_SUCCESS) {
+        *result = MPI_ERR_IN_STATUS;
+    }
+}
+
+int MPI_Wait(MPI_Request *handle, MPI_Status *status)
+{
+    ENTER;
+
+    if (is_idle(*handle)) {
+        set_empty(status);
+        return MPI_SUCCESS;
+    }
+    (void)request_complete(of(*handle), true);
+    return end(handle, status, "MPI_Wait");
+}
+
+int MPI_Test(MPI_Request *handle, int *flag, MPI_Status *status)
+{
+    ENTER;
+
+    *flag = 1;
+    if (is_idle(*handle)) {
+        set_empty(status);
+        return MPI_SUCCESS;
+    }
+    *flag = request_complete(of(*handle), false);
+    return *flag ? end(handle, status, "MPI_Test") : MPI_SUCCESS;
+}
+
+int MPI_Request_get_status(MPI_Request handle, int *flag, MPI_Status *status)
+{
+    ENTER;
+
+    *flag = 1;
+    if (is_idle(handle)) {
+        set_empty(status);
+        return MPI_SUCCESS;
+    }
+    *flag = request_complete(of(handle), false);
+    if (*flag) {
+        const int error = outcome_of(of(handle), status);
+
+        if (error != MPI_SUCCESS && of(handle)->kind == REQUEST_GENERAL) {
+            return communicator_error(of(handle)->on, error, "MPI_Request_get_status");
+        }
+    }
+    return MPI_SUCCESS;
+}
+
+/* ---------------------------------------------------------------- all of them */
+
+/* All are complete. */
+static int end_all(int count, MPI_Request *handles, MPI_Status *statuses, const char *call)
+{
+    int result = MPI_SUCCESS;
+
+    for (int i = 0; i < count; i++) {
+        end_one_of_several(&handles[i], status_at(statuses, i), call, &result);
+    }
+    return result;
+}
+
+int MPI_Waitall(int count, MPI_Request *handles, MPI_Status *statuses)
+{
+    ENTER;
+
+    for (int i = 0; i < count; i++) {
+        if (!is_idle(handles[i])) {
+            (void)request_complete(of(handles[i]), true);
+        }
+    }
+    return end_all(count, handles, statuses, "MPI_Waitall");
+}
+
+int MPI_Testall(int count, MPI_Request *handles, int *flag, MPI_Status *statuses)
+{
+    ENTER;
+
+    for (int i = 0; i < count; i++) {
+        if (!is_idle(handles[i]) && !request_complete(of(handles[i]), false)) {
+            *flag = 0;
+            return MPI_SUCCESS;
+        }
+    }
+    *flag = 1;
+    return end_all(count, handles, statuses, "MPI_Testall");
+}
+
+/* ---------------------------------------------------------------- one or some of them */
+
+/* False if it is complete, or will be without a message: a send that borrows its bytes, or a
+ * generalized request. */
+static bool needs_message(const request *r)
+{
+    return !request_is_void(r) && !request_borrows(r) && (r->kind == REQUEST_SCHEDULE || r->open > 0);
+}
+
+/* The first that is complete, from `at` on; count: none. *open counts those that are under way. */
+static int find_complete(int count, const MPI_Request *handles, int at, int *open)
+{
+    for (; at < count; at++) {
+        if (!is_idle(handles[at])) {
+            ++*open;
+            if (!needs_message(of(handles[at])) && request_complete(of(handles[at]), false)) {
+                return at;
+            }
+        }
+    }
+    return count;
+}
+
+/* Takes the messages that have come, on behalf of one request. A program that keeps testing must in
+ * time ask for every sender, whose message a snapshot may hold back. The request is picked at random,
+ * since a fixed order could keep step with a program that tests several arrays in turn. */
+static void take_messages(int count, const MPI_Request *handles)
+{
+    static uint32_t seed;
+
+    seed = seed * 1664525U + 1013904223U;
+    for (int i = 0; i < count; i++) {
+        MPI_Request handle = handles[((seed >> 8) + (uint32_t)i) % (uint32_t)count];
+
+        if (!is_idle(handle) && needs_message(of(handle))) {
+            (void)request_complete(of(handle), false);
+            return;
+        }
+    }
+}
+
+/* No request is complete: wait until that may have changed. */
+static void await_any(int count, const MPI_Request *handles)
+{
+    static uint32_t *senders; /* kept, since a recovery leaves the wait by longjmp */
+    static int capacity;
+    size_t sender_count = 0;
+
+    if (count > capacity) {
+        free(senders);
+        senders = back_memory((size_t)count * sizeof *senders);
+        capacity = count;
+    }
+    for (int i = 0; i < count; i++) {
+        if (is_idle(handles[i])) {
+            continue;
+        }
+        if (!needs_message(of(handles[i]))) {
+            request_idle();
+            return;
+        }
+        senders[sender_count++] = request_awaits(of(handles[i]));
+    }
+    back_await_any_of(senders, sender_count);
+    message_wait(senders[0], 0);
+}
+
+static int test_any(const char *call, int count, MPI_Request *handles, int *index, int *flag, MPI_Status *status)
+{
+    int open = 0;
+    int at = find_complete(count, handles, 0, &open);
+
+    if (at == count) {
+        take_messages(count, handles);
+        at = find_complete(count, handles, 0, &open);
+    }
+    *flag = at < count || open == 0;
+    *index = at < count ? at : MPI_UNDEFINED;
+    if (at < count) {
+        return end(&handles[at], status, call);
+    }
+    if (open == 0) {
+        set_empty(status);
+    }
+    return MPI_SUCCESS;
+}
+
+int MPI_Testany(int count, MPI_Request *handles, int *index, int *flag, MPI_Status *status)
+{
+    ENTER;
+
+    return test_any("MPI_Testany", count, handles, index, flag, status);
+}
+
+int MPI_Waitany(int count, MPI_Request *handles, int *index, MPI_Status *status)
+{
+    ENTER;
+    int flag = 0;
+
+    for (;;) {
+        const int code = test_any("MPI_Waitany", count, handles, index, &flag, status);
+
+        if (flag) {
+            return code;
+        }
+        await_any(count, handles);
+    }
+}
+
+static int test_some(const char *call, int count, MPI_Request *handles, int *done, int *indices, MPI_Status *statuses)
+{
+    int result = MPI_SUCCESS;
+    int open = 0;
+
+    *done = 0;
+    take_messages(count, handles);
+    for (int at = 0; (at = find_complete(count, handles, at, &open)) < count; at++) {
+        end_one_of_several(&handles[at], status_at(statuses, *done), call, &result);
+        indices[(*done)++] = at;
+    }
+    if (open == 0) {
+        *done = MPI_UNDEFINED;
+    }
+    return result;
+}
+
+int MPI_Testsome(int count, MPI_Request *handles, int *done, int *indices, MPI_Status *statuses)
+{
+    ENTER;
+
+    return test_some("MPI_Testsome", count, handles, done, indices, statuses);
+}
+
+int MPI_Waitsome(int count, MPI_Request *handles, int *done, int *indices, MPI_Status *statuses)
+{
+    ENTER;
+
+    for (;;) {
+        const int code = test_some("MPI_Waitsome", count, handles, done, indices, statuses);
+
+        if (*done != 0) {
+            return code;
+        }
+        await_any(count, handles);
+    }
+}
+
+/* ---------------------------------------------------------------- giving up */
+
+static int no_request(const char *call)
+{
+    return communicator_error(communicator_of(MPI_COMM_WORLD, call), MPI_ERR_REQUEST, call);
+}
+
+int MPI_Cancel(MPI_Request *handle)
+{
+    ENTER;
+    int code;
+
+    if (*handle == MPI_REQUEST_NULL) {
+        return no_request("MPI_Cancel");
+    }
+    code = is_idle(*handle) ? MPI_SUCCESS : request_cancel(of(*handle));
+    return code == MPI_SUCCESS ? code : communicator_error(of(*handle)->on, code, "MPI_Cancel");
+}
+
+int MPI_Request_free(MPI_Request *handle)
+{
+    ENTER;
+    request *r = of(*handle);
+
+    if (*handle == MPI_REQUEST_NULL) {
+        return no_request("MPI_Request_free");
+    }
+    if (r->kind == REQUEST_GENERAL) {
+        *handle = MPI_REQUEST_NULL;
+        return general_forget(r);
+    }
+    if (r->kind == REQUEST_SCHEDULE && !is_idle(*handle)) { /* MPI forbids it */
+        (void)request_complete(r, true);
+        request_end(handle); /* a persistent one is left */
+    }
+    if (*handle != MPI_REQUEST_NULL) {
+        r->persistent = false;
+        if (!r->active || request_is_void(r)) {
+            request_end(handle);
+        } else {
+            request_let_go(handle);
+        }
+    }
+    return MPI_SUCCESS;
+}

@@ -1,0 +1,488 @@
+/* The way of a message: its word on the wire, the matching core, and the requests that wait for it.
+ *
+ * A channel carries 32 bits beside the bytes of a message. Most communicators and tags fit there:
+ *
+ *     0, context (11 bits), tag (20 bits)
+ *
+ * Others, synchronous sends and long messages have a head sent before them, a message of its own.
+ * The receiver answers a synchronous send when a receive has got it. It takes a long message
+ * straight into the buffer that it is for.
+ *
+ * A message to a congested receiver is deferred (back.h). It is matched like any other, and its bytes
+ * are fetched when a receive has got it. Heads and answers are never deferred. */
+#include "mpi/front/p2p/message_parts.h"
+#include "mpi/front/types.h"
+
+#include "base/invariant.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define TAG_BITS           20
+#define CONTEXT_BITS       11
+#define WORD_HEAD          0x80000000U /* a wire_head; its message follows */
+#define WORD_BODY          0x80000001U
+#define WORD_ANSWER        0x80000002U /* the number of a synchronous send that is received */
+#define WORD_HEAD_DEFERRED 0x80000003U /* as WORD_HEAD; the message was deferred */
+#define SHORT_BYTES        4096        /* have room in the slot */
+#define LONG_BYTES         32768       /* a copy costs more than a head */
+
+/* The first 16 bytes go in one cache line with their envelope, and are all if nobody waits for an
+ * answer. */
+typedef struct wire_head {
+    uint32_t context, tag;
+    uint64_t bytes;
+    uint64_t answer;
+} wire_head;
+
+match *message_core;
+static _Alignas(16) char slot[SHORT_BYTES];
+static bool chooses;    /* this program has received from MPI_ANY_SOURCE, and is traced */
+static unsigned claims; /* messages of MPI_Mprobe that the program has not received */
+
+/* ---------------------------------------------------------------- sending */
+
+static void send_answer(const match_head *head)
+{
+    if (head->answer != 0) {
+        back_send(head->from, WORD_ANSWER, &head->answer, sizeof head->answer);
+    }
+}
+
+/* The word of the message itself, after its head if it needs one. */
+static uint32_t announce(uint32_t to, uint32_t context, uint32_t tag, uint64_t answer, size_t bytes, bool defers)
+{
+    const wire_head head = {.context = context, .tag = tag, .answer = answer, .bytes = bytes};
+
+    if (answer == 0 && (bytes < LONG_BYTES || defers || back_lends(to, bytes)) && context >> CONTEXT_BITS == 0 &&
+        tag >> TAG_BITS == 0) {
+        return context << TAG_BITS | tag;
+    }
+    back_send(to, defers ? WORD_HEAD_DEFERRED : WORD_HEAD, &head,
+              answer != 0 ? sizeof head : offsetof(wire_head, answer));
+    return WORD_BODY;
+}
+
+void message_start_send(request *r)
+{
+    const uint32_t to = r->on->members[r->peer];
+    const void *data = r->buffer;
+    size_t bytes = r->flat * r->count;
+    uint64_t answer = 0;
+    uint32_t word;
+
+    if (r->flat == 0) {
+        data = r->packed = types_pack(r->buffer, r->count, r->type, &bytes);
+    }
+    if (r->synchronous) {
+        r->answered.to = to;
+        answer = match_send_begins(message_core, &r->answered);
+        r->open++;
+    }
+    const bool defers = !r->buffered && back_is_congested(to, bytes);
+
+    r->deferred = defers && r->of == NULL; /* a collective call may wait while a message is taken in */
+    word = announce(to, r->context, (uint32_t)r->tag, answer, bytes, defers);
+    if (defers || bytes > SHORT_BYTES) {
+        r->sending = defers ? back_send_deferred(to, word, data, bytes) : back_send_begin(to, word, data, bytes);
+        if (r->sending != NULL) {
+            r->open++;
+            return;
+        }
+    } else {
+        back_send(to, word, data, bytes);
+    }
+    free(r->packed);
+    r->packed = NULL;
+}
+
+bool message_is_short(uint32_t context)
+{
+    return context >> CONTEXT_BITS == 0;
+}
+
+bool message_send_short(const communicator *c, uint32_t context, const void *data, int count, MPI_Datatype type, int to,
+                        int tag)
+{
+    const size_t flat = types_flat(type);
+    const size_t bytes = flat * (size_t)count;
+
+    if (to == MPI_PROC_NULL || flat == 0 || bytes > SHORT_BYTES || !message_is_short(context) ||
+        (uint32_t)tag >> TAG_BITS != 0) {
+        return false;
+    }
+    const uint32_t word = context << TAG_BITS | (uint32_t)tag;
+
+    if (back_is_congested(c->members[to], bytes)) {
+        back_sending *sending = back_send_deferred(c->members[to], word, data, bytes);
+
+        (void)back_sent(&sending, true);
+    } else {
+        back_send(c->members[to], word, data, bytes);
+    }
+    return true;
+}
+
+bool message_send_now(const communicator *c, const void *data, int count, MPI_Datatype type, int to, int tag)
+{
+    const size_t flat = types_flat(type);
+    const size_t bytes = flat * (size_t)count;
+
+    if (to == MPI_PROC_NULL || flat == 0 || !message_is_short(c->context) || (uint32_t)tag >> TAG_BITS != 0 ||
+        (bytes > SHORT_BYTES && !back_lends(c->members[to], bytes)) || back_is_congested(c->members[to], bytes)) {
+        return false;
+    }
+    back_send(c->members[to], c->context << TAG_BITS | (uint32_t)tag, data, bytes);
+    return true;
+}
+
+void message_answer(const communicator *c, uint32_t to, uint32_t tag, const void *data, size_t bytes)
+{
+    const uint32_t word = announce(to, c->context, tag, 0, bytes, false);
+
+    back_send(to, word, data, bytes);
+}
+
+/* ---------------------------------------------------------------- receiving */
+
+/* For `cairn trace check --races`. Only what comes after a receive from anybody could have been
+ * there instead, so other programs pay nothing. */
+static void note_match(const match_head *head, bool any_source, bool any_tag)
+{
+    if (any_source || chooses) {
+        chooses = back_note_match(&(back_match){.from = head->from,
+                                                .context = head->context,
+                                                .tag = head->tag,
+                                                .number = head->number,
+                                                .any_source = any_source,
+                                                .any_tag = any_tag});
+    }
+}
+
+static void finish(request *r)
+{
+    r->open--;
+    if (r->of != NULL) {
+        schedule_arrived(r->of);
+    }
+}
+
+/* The bytes of a message for the receive that it is for. data NULL: back_take is to get
+ * those of `waiting`. */
+static void hand_over(request *r, const match_head *head, size_t bytes, const void *data, const back_message *waiting)
+{
+    const size_t room = (r->flat != 0 ? r->flat : types_size(r->type)) * r->count;
+    const size_t taken = bytes < room ? bytes : room;
+    void *aside = NULL;
+
+    if (data == NULL && (r->flat == 0 || bytes > room)) {
+        data = aside = back_memory(bytes);
+        back_take(waiting, aside);
+    }
+    if (data == NULL) {
+        back_take(waiting, r->buffer);
+    } else if (r->flat == 0) {
+        types_unpack(data, taken, r->buffer, r->count, r->type);
+    } else if (taken > 0) {
+        memcpy(r->buffer, data, taken);
+    }
+    free(aside);
+    r->bytes = taken;
+    r->error = bytes > room ? MPI_ERR_TRUNCATE : MPI_SUCCESS;
+    r->source = r->on->ranks[head->from];
+    r->got_tag = (int)head->tag;
+    if (r->nonblocking) {
+        message_got(r);
+    }
+    if (r->of == NULL) {
+        note_match(head, r->peer == MPI_ANY_SOURCE, r->tag == MPI_ANY_TAG);
+    }
+    send_answer(head);
+    finish(r);
+}
+
+void message_keep(const match_head *head, size_t bytes, const void *data, const back_message *waiting)
+{
+    back_deferred *deferred = data == NULL && back_may_defer() ? waiting->deferred : NULL;
+    message *m = back_memory(sizeof *m + (deferred != NULL ? 0 : bytes));
+
+    m->match.head = *head;
+    m->bytes = bytes;
+    m->deferred = deferred;
+    m->buffered = waiting != NULL && deferred == NULL && !back_repeats();
+    if (m->buffered) {
+        back_buffers(head->from, bytes, true);
+    }
+    if (data != NULL) {
+        memcpy(m->data, data, m->bytes);
+    } else if (deferred == NULL) {
+        back_take(waiting, m->data);
+    }
+    match_keep(message_core, &m->match);
+}
+
+void message_answered(uint32_t from, uint64_t answer)
+{
+    match_send *send = match_answered(message_core, from, answer);
+
+    if (send != NULL) {
+        ((request *)(void *)((char *)send - offsetof(request, answered)))->open--;
+    }
+}
+
+/* One-sided calls of another process. data NULL: still in the channel. */
+static void serve(window *w, uint32_t from, const void *data, const back_message *waiting)
+{
+    void *aside = NULL;
+
+    if (data == NULL) {
+        data = aside = back_memory(waiting->bytes);
+        back_take(waiting, aside);
+    }
+    window_serve(w, from, data);
+    free(aside);
+}
+
+static bool is_in_slot(const back_message *m)
+{
+    return m->bytes <= sizeof slot && m->deferred == NULL;
+}
+
+/* Something has come. */
+static void arrived(back_message *m)
+{
+    match_head head = {.from = m->from,
+                       .context = m->word >> TAG_BITS,
+                       .tag = m->word & ((1U << TAG_BITS) - 1),
+                       .number = (uint32_t)m->number};
+    const void *data;
+    match_receive *receive;
+    window *asked;
+    wire_head wire = {0};
+
+    if (m->word == WORD_ANSWER) {
+        uint64_t answer;
+
+        memcpy(&answer, slot, sizeof answer);
+        message_answered(m->from, answer);
+        return;
+    }
+    if (m->word == WORD_HEAD || m->word == WORD_HEAD_DEFERRED) {
+        memcpy(&wire, slot, m->bytes);
+        head = (match_head){.from = m->from,
+                            .context = wire.context,
+                            .tag = wire.tag,
+                            .number = (uint32_t)m->number,
+                            .answer = wire.answer};
+        m->bytes = wire.bytes;
+        if (m->bytes <= sizeof slot || m->word == WORD_HEAD_DEFERRED) {
+            (void)back_receive(m->from, BACK_WAIT, slot, sizeof slot, m);
+        }
+    }
+    data = is_in_slot(m) ? slot : NULL;
+    asked = head.tag == 0 && windows_open() ? window_with(head.context) : NULL;
+    if (asked != NULL) {
+        serve(asked, m->from, data, m);
+        return;
+    }
+    receive = match_arrive(message_core, &head);
+    if (receive != NULL) {
+        hand_over((request *)(void *)receive, &head, m->bytes, data, m);
+    } else {
+        message_keep(&head, m->bytes, data, m);
+    }
+    CAIRN_CHECK_CORE(match_check, message_core);
+}
+
+bool message_look(uint32_t from)
+{
+    back_message m;
+
+    if (!back_receive(from, BACK_LOOK, slot, sizeof slot, &m)) {
+        return false;
+    }
+    threads_found();
+    arrived(&m);
+    return true;
+}
+
+/* Another receive may have to get its message, a collective call to go on, or a window to answer,
+ * before `from` can send. */
+void message_wait(uint32_t from, unsigned own)
+{
+    back_message m;
+
+    const bool alone = match_posted(message_core) <= own && !windows_open();
+
+    if (threads_many) { /* another one may get what this one waits for */
+        if (!message_look(from)) {
+            threads_rest();
+        }
+        return;
+    }
+    (void)back_receive(from, alone ? BACK_WAIT : BACK_WELCOME, slot, sizeof slot, &m);
+    arrived(&m);
+}
+
+static void receive_kept(message *m, request *r)
+{
+    const back_message waiting = {.from = m->match.head.from, .bytes = m->bytes, .deferred = m->deferred};
+
+    if (m->buffered) {
+        back_buffers(waiting.from, m->bytes, false);
+    }
+    hand_over(r, &m->match.head, m->bytes, m->deferred != NULL ? NULL : m->data, &waiting);
+    free(m);
+}
+
+void message_start_receive(request *r)
+{
+    match_message *m;
+
+    r->receive.envelope = (match_envelope){.from = r->peer == MPI_ANY_SOURCE ? MATCH_ANY : r->on->members[r->peer],
+                                           .context = r->context,
+                                           .tag = r->tag == MPI_ANY_TAG ? MATCH_ANY : (uint32_t)r->tag};
+    r->open = 1;
+    m = match_post(message_core, &r->receive);
+    if (m != NULL) {
+        receive_kept((message *)(void *)m, r);
+    }
+}
+
+/* Nothing else can get the next message of this process: no receive that is posted, no window, no
+ * other thread. And nothing that has come is for this one. */
+static bool is_next(const match_envelope *envelope)
+{
+    return !threads_many && envelope->from != MATCH_ANY && match_posted(message_core) == 0 && !windows_open() &&
+           match_probe(message_core, envelope) == NULL;
+}
+
+/* As it nearly always is: the next message is the one. */
+static bool fits(const back_message *m, const match_envelope *envelope, size_t room)
+{
+    const uint32_t tag = m->word & ((1U << TAG_BITS) - 1);
+
+    return m->from == envelope->from && m->word >> TAG_BITS == envelope->context &&
+           (envelope->tag == MATCH_ANY || envelope->tag == tag) && m->bytes <= room;
+}
+
+int message_receive_now(communicator *c, uint32_t context, void *buffer, int count, MPI_Datatype type, int from,
+                        int tag, MPI_Status *status)
+{
+    const match_envelope envelope = {.from = from < 0 ? MATCH_ANY : c->members[from],
+                                     .context = context,
+                                     .tag = tag == MPI_ANY_TAG ? MATCH_ANY : (uint32_t)tag};
+    const size_t flat = types_flat(type);
+    const uint32_t tags = (1U << TAG_BITS) - 1;
+    const bool next = flat != 0 && message_is_short(context) && (envelope.tag == MATCH_ANY || envelope.tag <= tags) &&
+                      is_next(&envelope);
+    const back_target direct = {.word = context << TAG_BITS | (envelope.tag & tags),
+                                .mask = envelope.tag == MATCH_ANY ? ~tags : UINT32_MAX,
+                                .data = buffer,
+                                .room = flat * (size_t)count};
+    back_message m;
+    request *r;
+    int error;
+
+    if (next) {
+        const bool is_here = back_receive_into(envelope.from, &direct, slot, sizeof slot, &m);
+
+        if (is_here || fits(&m, &envelope, direct.room)) {
+            if (!is_here && !is_in_slot(&m)) {
+                back_take(&m, buffer);
+            } else if (!is_here && m.bytes > 0) {
+                memcpy(buffer, slot, m.bytes);
+            }
+            if (status != MPI_STATUS_IGNORE) {
+                status->MPI_SOURCE = from;
+                status->MPI_TAG = (int)(m.word & tags);
+                status->_ucount = m.bytes;
+                status->_cancelled = 0;
+            }
+            if (chooses) {
+                note_match(
+                    &(match_head){
+                        .from = m.from, .context = context, .tag = m.word & tags, .number = (uint32_t)m.number},
+                    false, tag == MPI_ANY_TAG);
+            }
+            return MPI_SUCCESS;
+        }
+    }
+    r = request_new(REQUEST_RECEIVE, c, buffer, count, type, from, tag);
+    r->context = context;
+    request_start(r);
+    if (next) {
+        arrived(&m);
+    }
+    (void)request_complete(r, true);
+    request_status(r, status);
+    error = r->error;
+    request_free(r);
+    return error;
+}
+
+/* ---------------------------------------------------------------- probes */
+
+message *message_find(const communicator *c, int source, int tag)
+{
+    const match_envelope envelope = {.from = source == MPI_ANY_SOURCE ? MATCH_ANY : c->members[source],
+                                     .context = c->context,
+                                     .tag = tag == MPI_ANY_TAG ? MATCH_ANY : (uint32_t)tag};
+    match_message *found = match_probe(message_core, &envelope);
+
+    if (found != NULL && source == MPI_ANY_SOURCE) {
+        note_match(&found->head, true, tag == MPI_ANY_TAG);
+    }
+    return (message *)(void *)found;
+}
+
+void message_claim(message *m)
+{
+    match_take(message_core, &m->match);
+    m->round = request_round;
+    claims++;
+}
+
+unsigned message_claims(void)
+{
+    return claims;
+}
+
+void message_claims_undone(void)
+{
+    claims = 0;
+}
+
+void message_give(message *m, request *r)
+{
+    if (m->round != request_round) {
+        request_refuse("MPI_Mrecv");
+        if (m->deferred != NULL) { /* its sender has gone back too */
+            back_discard(m->deferred);
+            m->deferred = NULL;
+            m->bytes = 0;
+        }
+    }
+    claims--;
+    receive_kept(m, r);
+}
+
+void message_describe(const communicator *c, const message *m, MPI_Status *status)
+{
+    if (status != MPI_STATUS_IGNORE) {
+        status->MPI_SOURCE = c->ranks[m->match.head.from];
+        status->MPI_TAG = (int)m->match.head.tag;
+        status->_ucount = m->bytes;
+        status->_cancelled = 0;
+    }
+}
+
+/* ---------------------------------------------------------------- beginning */
+
+void message_begin(void)
+{
+    const uint32_t count = back_count();
+
+    message_core = match_init(back_memory(match_bytes(count)), count);
+    message_protect();
+}

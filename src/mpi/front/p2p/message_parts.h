@@ -1,0 +1,37 @@
+/* The insides of messages, shared by message.c, message_state.c and request.c. */
+#ifndef CAIRN_MPI_MESSAGE_PARTS_H
+#define CAIRN_MPI_MESSAGE_PARTS_H
+
+#include "mpi/front/front.h"
+
+/* One that came before its receive. */
+struct message {
+    match_message match;     /* the core's; first */
+    unsigned round;          /* request_round, if a program has claimed it */
+    bool buffered;           /* back_buffers was told */
+    back_deferred *deferred; /* NULL: its bytes are in `data` */
+    uint64_t bytes;
+    char data[];
+};
+
+extern match *message_core;
+
+void message_start_send(request *r);
+void message_start_receive(request *r);
+/* There is no receive for it yet. data NULL: back_take is to get the bytes of `waiting`. waiting
+ * NULL: it comes from a snapshot. */
+void message_keep(const match_head *head, size_t bytes, const void *data, const back_message *waiting);
+
+/* A synchronous send needs no answer any more. Nothing happens if it is not known. */
+void message_answered(uint32_t from, uint64_t answer);
+
+void message_claims_undone(void);
+
+/* ---------------------------------------------------------------- message_state.c */
+
+void message_protect(void);
+/* A nonblocking receive has its message, but the program does not know yet; and now it does. */
+void message_got(request *r);
+void message_known(request *r);
+
+#endif

@@ -1,0 +1,186 @@
+/* MPI's probes. A matched probe takes a message out of the core: MPI_Message points to it. */
+#include "mpi/front/front.h"
+
+#include <stdlib.h>
+
+/* What an MPI_Message points to. */
+typedef struct claimed {
+    message *message;
+    communicator *on;
+} claimed;
+
+/* NULL: *code is what the program gets. */
+static communicator *check(const char *call, MPI_Comm comm, int from, int tag, int *code)
+{
+    communicator *c = communicator_of(comm, call);
+
+    *code = MPI_SUCCESS;
+    if (c == NULL) {
+        *code = MPI_ERR_COMM;
+        return NULL;
+    }
+    if (tag < 0 && tag != MPI_ANY_TAG) {
+        *code = MPI_ERR_TAG;
+    } else if ((from < 0 || from >= c->peers) && from != MPI_PROC_NULL && from != MPI_ANY_SOURCE) {
+        *code = MPI_ERR_RANK;
+    }
+    if (*code != MPI_SUCCESS) {
+        *code = communicator_error(c, *code, call);
+        return NULL;
+    }
+    return c;
+}
+
+static void describe_nobody(MPI_Status *status)
+{
+    if (status != MPI_STATUS_IGNORE) {
+        status->MPI_SOURCE = MPI_PROC_NULL;
+        status->MPI_TAG = MPI_ANY_TAG;
+        status->_ucount = 0;
+        status->_cancelled = 0;
+    }
+}
+
+static message *find(const communicator *c, int from, int tag, bool wait)
+{
+    const uint32_t process = from == MPI_ANY_SOURCE ? BACK_ANY : c->members[from];
+    message *m = message_find(c, from, tag);
+
+    while (m == NULL) {
+        if (wait) {
+            message_wait(process, 0);
+        } else if (!message_look(process)) {
+            return NULL;
+        }
+        m = message_find(c, from, tag);
+    }
+    return m;
+}
+
+int MPI_Iprobe(int from, int tag, MPI_Comm comm, int *flag, MPI_Status *status)
+{
+    ENTER;
+    int code;
+    const communicator *c = check("MPI_Iprobe", comm, from, tag, &code);
+    const message *m;
+
+    if (c == NULL) {
+        return code;
+    }
+    *flag = 1;
+    if (from == MPI_PROC_NULL) {
+        describe_nobody(status);
+        return MPI_SUCCESS;
+    }
+    m = find(c, from, tag, false);
+    *flag = m != NULL;
+    if (m != NULL) {
+        message_describe(c, m, status);
+    }
+    return MPI_SUCCESS;
+}
+
+int MPI_Probe(int from, int tag, MPI_Comm comm, MPI_Status *status)
+{
+    ENTER;
+    int code;
+    const communicator *c = check("MPI_Probe", comm, from, tag, &code);
+
+    if (c == NULL) {
+        return code;
+    }
+    if (from == MPI_PROC_NULL) {
+        describe_nobody(status);
+    } else {
+        message_describe(c, find(c, from, tag, true), status);
+    }
+    return MPI_SUCCESS;
+}
+
+static int claim(const char *call, int from, int tag, MPI_Comm comm, bool wait, int *flag, MPI_Message *out,
+                 MPI_Status *status)
+{
+    int code;
+    communicator *c = check(call, comm, from, tag, &code);
+    message *m;
+    claimed *one;
+
+    if (c == NULL) {
+        return code;
+    }
+    *flag = 1;
+    if (from == MPI_PROC_NULL) {
+        *out = MPI_MESSAGE_NO_PROC;
+        describe_nobody(status);
+        return MPI_SUCCESS;
+    }
+    m = find(c, from, tag, wait);
+    *flag = m != NULL;
+    if (m == NULL) {
+        return MPI_SUCCESS;
+    }
+    one = back_memory(sizeof *one);
+    *one = (claimed){.message = m, .on = c};
+    c->users++;
+    message_describe(c, m, status);
+    message_claim(m);
+    *out = (MPI_Message)(void *)one;
+    return MPI_SUCCESS;
+}
+
+int MPI_Improbe(int from, int tag, MPI_Comm comm, int *flag, MPI_Message *out, MPI_Status *status)
+{
+    ENTER;
+
+    return claim("MPI_Improbe", from, tag, comm, false, flag, out, status);
+}
+
+int MPI_Mprobe(int from, int tag, MPI_Comm comm, MPI_Message *out, MPI_Status *status)
+{
+    ENTER;
+    int flag;
+
+    return claim("MPI_Mprobe", from, tag, comm, true, &flag, out, status);
+}
+
+/* A receive that has its message. out: NULL, or where the program gets it. */
+static request *receive(void *buffer, int count, MPI_Datatype type, MPI_Message *from, MPI_Request *out)
+{
+    const bool nobody = *from == MPI_MESSAGE_NO_PROC;
+    claimed *one = nobody ? NULL : (claimed *)(void *)*from;
+    communicator *c = nobody ? communicator_of(MPI_COMM_WORLD, "MPI_Mrecv") : one->on;
+    request *r = request_new(REQUEST_RECEIVE, c, buffer, count, type, MPI_PROC_NULL, 0);
+
+    if (out != NULL) {
+        request_hand_out(r, out);
+    }
+    request_start(r);
+    if (!nobody) {
+        r->open = 1;
+        message_give(one->message, r);
+        communicator_leave(one->on);
+        free(one);
+    }
+    *from = MPI_MESSAGE_NULL;
+    return r;
+}
+
+int MPI_Mrecv(void *buffer, int count, MPI_Datatype type, MPI_Message *from, MPI_Status *status)
+{
+    ENTER;
+    request *r = receive(buffer, count, type, from, NULL);
+    const int code = r->error;
+    const int result = code == MPI_SUCCESS ? code : communicator_error(r->on, code, "MPI_Mrecv");
+
+    request_status(r, status);
+    request_free(r);
+    return result;
+}
+
+int MPI_Imrecv(void *buffer, int count, MPI_Datatype type, MPI_Message *from, MPI_Request *out)
+{
+    ENTER;
+
+    (void)receive(buffer, count, type, from, out);
+    return MPI_SUCCESS;
+}

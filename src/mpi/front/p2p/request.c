@@ -1,0 +1,324 @@
+/* The life of a request: made, begun, complete, used again or freed. */
+#include "mpi/front/p2p/message_parts.h"
+#include "mpi/front/types.h"
+
+#include <cairn/status.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define AWAY_BYTES 65536 /* longer ones are waited for, */
+#define AWAY_MOST  64    /* and one of so many others */
+
+unsigned request_round;
+bool request_leaving;
+
+static request *spare; /* to be used again */
+static request *left;  /* the program has let them go before they were complete */
+
+request *request_new(request_kind kind, communicator *on, const void *buffer, int count, MPI_Datatype type, int peer,
+                     int tag)
+{
+    request *r = spare;
+    MPI_Request fortran = NULL;
+
+    if (r != NULL) {
+        spare = r->next_free;
+        fortran = r->fortran;
+    } else {
+        r = back_memory(sizeof *r);
+    }
+    memset(r, 0, sizeof *r);
+    r->fortran = fortran;
+    r->kind = kind;
+    r->round = request_round;
+    r->on = on;
+    on->users++;
+    r->context = on->context;
+    r->buffer = (void *)(uintptr_t)buffer;
+    r->count = (size_t)count;
+    r->flat = types_flat(type);
+    r->type = type;
+    r->peer = peer;
+    r->tag = tag;
+    r->nonblocking = threads_many; /* another thread may be at a safe point before its call returns */
+    return r;
+}
+
+void request_hand_out(request *r, MPI_Request *handle)
+{
+    if (r->kind == REQUEST_RECEIVE || r->persistent) { /* else it is packed at once */
+        r->type = types_hold(r->type);
+        r->holds = true;
+    }
+    r->nonblocking = true;
+    *handle = (MPI_Request)(void *)r;
+}
+
+void request_end(MPI_Request *handle)
+{
+    request *r = (request *)(void *)*handle;
+
+    if (request_is_void(r) && !r->persistent) {
+        *handle = MPI_REQUEST_NULL; /* parts of it may be in use by MPI, or be gone */
+        return;
+    }
+    message_known(r);
+    if (r->active && r->persistent && r->kind == REQUEST_SCHEDULE) {
+        schedule_rest();
+    }
+    r->active = false;
+    if (!r->persistent) {
+        request_free(r);
+        *handle = MPI_REQUEST_NULL;
+    }
+}
+
+bool request_is_void(const request *r)
+{
+    return r->active && r->round != request_round;
+}
+
+void request_refuse(const char *call)
+{
+    char text[150];
+
+    if (!request_leaving) {
+        (void)snprintf(text, sizeof text, "%s: this was begun before a recovery in place, and is void: begin it anew",
+                       call);
+        back_stop(CAIRN_EXIT_JOB_USAGE, text);
+    }
+}
+
+void request_free(request *r)
+{
+    message_known(r);
+    if (r->holds) {
+        types_drop(r->type);
+    }
+    if (r->kind == REQUEST_SCHEDULE) {
+        schedule_free(r->of);
+    } else if (r->kind == REQUEST_GENERAL) {
+        (void)general_release(r->general);
+        free(r->general);
+    }
+    communicator_leave(r->on);
+    r->next_free = spare;
+    spare = r;
+}
+
+void request_start(request *r)
+{
+    if (r->round != request_round) {
+        r->round = request_round;
+        r->sending = NULL;
+        r->packed = NULL;
+    }
+    r->active = true;
+    r->cancelled = false;
+    r->open = 0;
+    r->error = MPI_SUCCESS;
+    r->source = r->kind == REQUEST_RECEIVE ? MPI_PROC_NULL : MPI_ANY_SOURCE;
+    r->got_tag = MPI_ANY_TAG;
+    r->bytes = 0;
+    if (r->kind == REQUEST_SCHEDULE) {
+        schedule_start(r->of);
+        return;
+    }
+    if (r->peer == MPI_PROC_NULL) {
+        return;
+    }
+    if (r->kind == REQUEST_RECEIVE) {
+        message_start_receive(r);
+    } else {
+        message_start_send(r);
+    }
+}
+
+bool request_borrows(const request *r)
+{
+    return r->kind == REQUEST_GENERAL || (r->kind == REQUEST_SCHEDULE ? schedule_borrows(r->of) : r->sending != NULL);
+}
+
+void request_idle(void)
+{
+    if (!message_look(back_id())) { /* no snapshot holds back what a process sends to itself */
+        threads_rest();
+    }
+}
+
+uint32_t request_awaits(const request *r)
+{
+    if (r->kind == REQUEST_SCHEDULE) {
+        return schedule_awaits(r->of);
+    }
+    return r->kind == REQUEST_RECEIVE ? r->receive.envelope.from : r->answered.to;
+}
+
+/* A send that borrows its bytes. */
+static bool give_back(request *r, bool wait)
+{
+    if (!back_sent(&r->sending, wait)) {
+        return false;
+    }
+    r->open--;
+    free(r->packed);
+    r->packed = NULL;
+    return true;
+}
+
+/* The receiver of a deferred send may itself be waiting for a receive, a window or another thread of
+ * this process, so these are served meanwhile. */
+static bool complete_send(request *r, bool wait)
+{
+    while (r->deferred && (match_posted(message_core) > 0 || threads_many || windows_open())) {
+        if (give_back(r, false)) {
+            return true;
+        }
+        if (!wait) {
+            (void)message_look(back_id());
+            return false;
+        }
+        request_idle();
+    }
+    return give_back(r, wait);
+}
+
+bool request_complete(request *r, bool wait)
+{
+    if (__builtin_expect(r->round != request_round, 0)) {
+        request_refuse("MPI_Wait, or the like");
+        return true;
+    }
+    if (r->kind == REQUEST_SCHEDULE) {
+        if (!schedule_complete(r->of, wait)) {
+            return false;
+        }
+        r->error = schedule_error(r->of);
+        return true;
+    }
+    if (r->kind == REQUEST_GENERAL) {
+        return general_complete(r->general, wait);
+    }
+    while (r->open > 0) {
+        if (r->sending != NULL) {
+            if (!complete_send(r, wait)) {
+                return false;
+            }
+            continue;
+        }
+        if (wait) {
+            message_wait(request_awaits(r), r->kind == REQUEST_RECEIVE);
+        } else if (!message_look(request_awaits(r))) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Those that are complete by now are freed. A long list is gone through only when it has grown by a
+ * sixteenth, or a flood of sends would take quadratic time. */
+static void look_at_left(void)
+{
+    static size_t calls_to_skip;
+    request **at = &left;
+    size_t open = 0;
+
+    if (calls_to_skip > 0) {
+        calls_to_skip--;
+        return;
+    }
+    while (*at != NULL) {
+        request *r = *at;
+
+        if (request_is_void(r)) { /* as in request_end */
+            *at = r->next_free;
+        } else if ((r->sending != NULL && !give_back(r, false)) || r->open > 0) {
+            at = &r->next_free;
+            open++;
+        } else {
+            *at = r->next_free;
+            request_free(r);
+        }
+    }
+    calls_to_skip = open / 16;
+}
+
+void request_let_go(MPI_Request *handle)
+{
+    request *r = (request *)(void *)*handle;
+
+    message_known(r);
+    r->nonblocking = false; /* a message for it is known when it comes */
+    r->next_free = left;
+    left = r;
+    *handle = MPI_REQUEST_NULL;
+    look_at_left();
+}
+
+/* Who waited for each would wait as often for its receiver to get a core. */
+void request_send_away(communicator *on, int to, int tag, void *data, size_t bytes)
+{
+    static unsigned in_a_row;
+    request *r = request_new(REQUEST_SEND, on, data, 0, MPI_BYTE, to, tag);
+    MPI_Request handle = (MPI_Request)(void *)r;
+
+    r->count = bytes;
+    r->packed = data;
+    r->buffered = true;
+    request_start(r);
+    if (r->open > 0 && (bytes > AWAY_BYTES || ++in_a_row % AWAY_MOST == 0)) {
+        (void)request_complete(r, true);
+    }
+    if (r->open == 0) {
+        request_free(r);
+    } else {
+        request_let_go(&handle);
+    }
+}
+
+void request_finish_left(void)
+{
+    for (request *r = left; r != NULL; r = r->next_free) {
+        if (r->kind == REQUEST_SEND && !request_is_void(r)) {
+            (void)request_complete(r, true);
+        }
+    }
+}
+
+int request_do(request *r, MPI_Status *status)
+{
+    int error;
+
+    request_start(r);
+    (void)request_complete(r, true);
+    request_status(r, status);
+    error = r->error;
+    request_free(r);
+    return error;
+}
+
+void request_status(const request *r, MPI_Status *status)
+{
+    if (status != MPI_STATUS_IGNORE) {
+        status->MPI_SOURCE = r->source;
+        status->MPI_TAG = r->got_tag;
+        status->_ucount = r->bytes;
+        status->_cancelled = r->cancelled;
+    }
+}
+
+int request_cancel(request *r)
+{
+    if (request_is_void(r)) {
+        return MPI_SUCCESS;
+    }
+    if (r->kind == REQUEST_GENERAL) {
+        return general_cancel(r->general);
+    }
+    if (r->kind == REQUEST_RECEIVE && r->open > 0 && match_cancel(message_core, &r->receive)) {
+        r->cancelled = true;
+        r->open = 0;
+    }
+    return MPI_SUCCESS;
+}

@@ -1,0 +1,151 @@
+/* MPI's functions for the attributes of windows, in C and Fortran. */
+#include "mpi/front/comm/attribute.h"
+#include "mpi/front/fortran/fortran.h"
+#include "mpi/front/rma/window.h"
+
+#include <string.h>
+
+static int raise_on(const window *win, int code, const char *call)
+{
+    return code == MPI_SUCCESS ? code : window_error(win, code, call);
+}
+
+static int raise_on_world(int code, const char *call)
+{
+    return code == MPI_SUCCESS ? code : communicator_error(communicator_of(MPI_COMM_WORLD, call), code, call);
+}
+
+static int create_key(attribute_callback copy, attribute_callback release, attribute_value extra, int *key)
+{
+    ENTER;
+
+    return raise_on_world(attribute_create_key(true, copy, release, extra, key), "MPI_Win_create_keyval");
+}
+
+static int set(MPI_Win handle, int key, attribute_value value)
+{
+    ENTER;
+    const char *call = "MPI_Win_set_attr";
+    const window *win = window_of(handle, call);
+
+    return win == NULL ? MPI_ERR_WIN
+                       : raise_on(win, attribute_set((attribute_owner){win->all, handle}, key, value), call);
+}
+
+/* A predefined attribute as C and as Fortran see it. false: the key is another one. */
+static bool find_predefined(window *win, int key, void **pointer, MPI_Aint *number)
+{
+    int found = 0;
+
+    switch (key) {
+    case MPI_WIN_BASE:
+        *pointer = win->base;
+        *number = (MPI_Aint)win->base;
+        return true;
+    case MPI_WIN_SIZE:
+        *pointer = &win->size;
+        *number = win->size;
+        return true;
+    case MPI_WIN_DISP_UNIT:
+        *pointer = &win->unit;
+        break;
+    case MPI_WIN_CREATE_FLAVOR:
+        *pointer = &win->flavor;
+        break;
+    case MPI_WIN_MODEL:
+        if (PMPI_Win_get_attr(win->handle, key, (void *)pointer, &found) != MPI_SUCCESS || !found) {
+            return false;
+        }
+        break;
+    default:
+        return false;
+    }
+    *number = *(const int *)*pointer;
+    return true;
+}
+
+static int get(MPI_Win handle, int key, attribute_type type, void *out, int *found)
+{
+    ENTER;
+    const char *call = "MPI_Win_get_attr";
+    window *win = window_of(handle, call);
+    void *pointer;
+    MPI_Aint number;
+
+    if (win == NULL) {
+        return MPI_ERR_WIN;
+    }
+    if (out == NULL || found == NULL) {
+        return window_error(win, MPI_ERR_ARG, call);
+    }
+    if (!find_predefined(win, key, &pointer, &number)) {
+        return raise_on(win, attribute_get((attribute_owner){win->all, handle}, key, type, out, found), call);
+    }
+    if (type == ATTRIBUTE_POINTER) {
+        memcpy(out, (const void *)&pointer, sizeof pointer);
+    } else {
+        *(MPI_Aint *)out = number;
+    }
+    *found = 1;
+    return MPI_SUCCESS;
+}
+
+/* ---------------------------------------------------------------- C */
+
+int MPI_Win_create_keyval(MPI_Win_copy_attr_function *copy, MPI_Win_delete_attr_function *release, int *key,
+                          void *extra)
+{
+    return create_key((attribute_callback)copy, (attribute_callback)release, (attribute_value){.as.pointer = extra},
+                      key);
+}
+
+int MPI_Win_free_keyval(int *key)
+{
+    ENTER;
+
+    return raise_on_world(attribute_free_key(true, key), __func__);
+}
+
+int MPI_Win_set_attr(MPI_Win handle, int key, void *value)
+{
+    return set(handle, key, (attribute_value){.as.pointer = value});
+}
+
+int MPI_Win_get_attr(MPI_Win handle, int key, void *value, int *flag)
+{
+    return get(handle, key, ATTRIBUTE_POINTER, value, flag);
+}
+
+int MPI_Win_delete_attr(MPI_Win handle, int key)
+{
+    ENTER;
+    const window *win = window_of(handle, __func__);
+
+    return win == NULL ? MPI_ERR_WIN
+                       : raise_on(win, attribute_delete((attribute_owner){win->all, handle}, key), __func__);
+}
+
+/* ---------------------------------------------------------------- Fortran */
+
+static void win_create_keyval(attribute_callback copy, attribute_callback release, MPI_Fint *key, const MPI_Aint *extra,
+                              MPI_Fint *error)
+{
+    const attribute_value state = {.type = ATTRIBUTE_ADDRESS, .as.address = *extra};
+
+    fortran_return(create_key(copy, release, state, key), error);
+}
+FORTRAN_EXPORT(win_create_keyval);
+
+static void win_set_attr(const MPI_Fint *win, const MPI_Fint *key, const MPI_Aint *value, MPI_Fint *error)
+{
+    const attribute_value given = {.type = ATTRIBUTE_ADDRESS, .as.address = *value};
+
+    fortran_return(set(PMPI_Win_f2c(*win), *key, given), error);
+}
+FORTRAN_EXPORT(win_set_attr);
+
+static void win_get_attr(const MPI_Fint *win, const MPI_Fint *key, MPI_Aint *value, MPI_Fint *flag, MPI_Fint *error)
+{
+    fortran_return(get(PMPI_Win_f2c(*win), *key, ATTRIBUTE_ADDRESS, value, flag), error);
+}
+FORTRAN_EXPORT(win_get_attr);

@@ -1,0 +1,320 @@
+/* Reading and changing the memory of another rank: the origin's side. */
+#include "mpi/front/rma/window.h"
+#include "mpi/front/types.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+/* An origin is at most so far ahead of a target, which bounds the memory of both. */
+#define UNFLUSHED_BYTES ((size_t)4 << 20)
+#define ORDER_BYTES     256 /* what the bookkeeping of one order counts for */
+
+typedef struct span {
+    const void *buffer;
+    int count;
+    MPI_Datatype type;
+} span;
+
+/* The target's memory, as a call names it. */
+typedef struct target {
+    MPI_Win handle;
+    int rank;
+    MPI_Aint displacement;
+    int count;
+    MPI_Datatype type;
+} target;
+
+typedef struct call {
+    const char *name;
+    const span *data;   /* NULL: nothing is sent */
+    const span *result; /* NULL: nothing comes back */
+    target to;
+    MPI_Op op;
+    const void *expected; /* of MPI_Compare_and_swap; else NULL */
+} call;
+
+static size_t bytes_of(int count, MPI_Datatype type)
+{
+    return (size_t)count * types_size(type);
+}
+
+/* ---------------------------------------------------------------- checks */
+
+/* MPI checks counts, datatypes and the operation, in a call that has no target and moves nothing.
+ * It calls the window's error handler itself. */
+static int check_arguments(const window *w, const call *c)
+{
+    const span *data = c->data;
+    const span *result = c->result;
+    int code = MPI_SUCCESS;
+
+    window_errors_of(c->name);
+    if (data != NULL) {
+        code = PMPI_Put(data->buffer, data->count, data->type, MPI_PROC_NULL, 0, c->to.count, c->to.type, w->handle);
+    }
+    /* Open MPI would refuse to accumulate an empty datatype, which the standard allows. */
+    if (data != NULL && code == MPI_SUCCESS && c->op != MPI_REPLACE && bytes_of(data->count, data->type) > 0) {
+        code = PMPI_Accumulate(data->buffer, data->count, data->type, MPI_PROC_NULL, 0, c->to.count, c->to.type, c->op,
+                               w->handle);
+    }
+    if (result != NULL && code == MPI_SUCCESS) {
+        code = PMPI_Get((void *)(uintptr_t)result->buffer, result->count, result->type, MPI_PROC_NULL, 0, c->to.count,
+                        c->to.type, w->handle);
+    }
+    window_errors_of(NULL);
+    return code;
+}
+
+static int check_target(const window *w, const call *c)
+{
+    const size_t bytes = bytes_of(c->to.count, c->to.type);
+    const int rank = c->to.rank;
+
+    if (rank < 0 || rank >= w->all->size) {
+        return MPI_ERR_RANK;
+    }
+    if (c->to.displacement < 0 && w->flavor != MPI_WIN_FLAVOR_DYNAMIC) {
+        return MPI_ERR_DISP;
+    }
+    if (!w->epochs.fenced && w->peers[rank].lock == LOCK_NONE && !w->peers[rank].started && window_checks_epochs(w)) {
+        return MPI_ERR_RMA_SYNC;
+    }
+    if (c->expected != NULL && types_flat(c->to.type) == 0) {
+        return MPI_ERR_TYPE;
+    }
+    if ((c->data != NULL && bytes_of(c->data->count, c->data->type) > bytes) ||
+        (c->result != NULL && bytes > bytes_of(c->result->count, c->result->type))) {
+        return MPI_ERR_TRUNCATE;
+    }
+    return MPI_SUCCESS;
+}
+
+static bool is_within(const window *w, const target *to, const layout *element)
+{
+    const window_memory *memory = &w->memories[to->rank];
+    const int64_t to_last = (to->count - 1) * (int64_t)types_extent(to->type);
+    int64_t offset;
+
+    if (w->flavor == MPI_WIN_FLAVOR_DYNAMIC) {
+        return true;
+    }
+    return !__builtin_mul_overflow(to->displacement, memory->unit, &offset) &&
+           offset >= -(element->first + (to_last < 0 ? to_last : 0)) &&
+           offset <= memory->size - element->end - (to_last > 0 ? to_last : 0);
+}
+
+/* ---------------------------------------------------------------- the path of all calls */
+
+static order *make_order(const window *w, const call *c, const layout *element)
+{
+    const size_t data_bytes = c->data == NULL ? 0 : bytes_of(c->data->count, c->data->type);
+    const size_t bytes = c->expected != NULL ? 2 * data_bytes : data_bytes;
+    order *o = back_memory(sizeof *o + element->count * sizeof(layout_run) + bytes);
+    layout_run *runs = (layout_run *)(void *)(o + 1);
+    char *data = (char *)(runs + element->count);
+
+    *o = (order){.kind = c->expected != NULL ? ORDER_SWAP : ORDER_ACCESS,
+                 .unit = PMPI_Type_c2f(element->unit),
+                 .op = PMPI_Op_c2f(c->op),
+                 .offset = c->to.displacement * w->memories[c->to.rank].unit,
+                 .elements = (uint32_t)c->to.count,
+                 .extent = types_extent(c->to.type),
+                 .runs = (uint32_t)element->count,
+                 .bytes = bytes};
+    memcpy(runs, element->runs, element->count * sizeof *runs);
+    if (o->runs == 1 && runs->count == 1 && runs->length == o->extent) { /* the elements adjoin */
+        runs->length *= o->elements;
+        o->elements = 1;
+    }
+    if (c->expected != NULL) {
+        memcpy(data, c->expected, data_bytes);
+        data += data_bytes;
+    }
+    if (data_bytes > 0) {
+        types_pack_into(c->data->buffer, (size_t)c->data->count, c->data->type, data);
+    }
+    return o;
+}
+
+/* `later`: NULL, or where the program gets a request if there is a result. */
+static int send_order(window *w, const call *c, MPI_Request *later)
+{
+    const int64_t flat = (int64_t)types_flat(c->to.type);
+    layout_run whole = {.length = flat, .count = 1};
+    const layout plain = {.runs = &whole, .count = 1, .end = flat, .unit = c->to.type};
+    const layout *element = flat != 0 ? &plain : layout_of(c->to.type);
+    window_peer *peer = &w->peers[c->to.rank];
+    request *reply = NULL;
+
+    if (!is_within(w, &c->to, element)) {
+        return MPI_ERR_RMA_RANGE;
+    }
+    if (element->unit == MPI_DATATYPE_NULL && c->op != MPI_REPLACE && c->data != NULL) {
+        return MPI_ERR_TYPE;
+    }
+    if (peer->unflushed > UNFLUSHED_BYTES) {
+        window_flush(w, c->to.rank);
+    }
+    if (c->result != NULL) {
+        reply = window_reply_into(w, c->to.rank, c->result->buffer, c->result->count, c->result->type);
+        if (later != NULL) {
+            *later = (MPI_Request)(void *)reply;
+        }
+    }
+    peer->unflushed += ORDER_BYTES + element->count * sizeof whole + bytes_of(c->to.count, c->to.type);
+    window_send(w, c->to.rank, make_order(w, c, element), reply, later == NULL);
+    return MPI_SUCCESS;
+}
+
+/* `later`: NULL, or where the program gets its request. */
+static int perform(const call *c, MPI_Request *later)
+{
+    window *w = window_of(c->to.handle, c->name);
+    int code = w == NULL ? MPI_ERR_WIN : check_arguments(w, c);
+    MPI_Request handle = MPI_REQUEST_NULL;
+
+    if (code != MPI_SUCCESS) {
+        return code;
+    }
+    if (c->to.rank != MPI_PROC_NULL) {
+        code = check_target(w, c);
+        if (code == MPI_SUCCESS && bytes_of(c->to.count, c->to.type) > 0) {
+            code = send_order(w, c, later != NULL ? &handle : NULL);
+        }
+    }
+    if (code != MPI_SUCCESS) {
+        return window_error(w, code, c->name);
+    }
+    if (later != NULL && handle == MPI_REQUEST_NULL) { /* the data is copied, and nothing is to come */
+        request *complete = window_reply_into(w, MPI_PROC_NULL, NULL, 0, MPI_BYTE);
+
+        request_start(complete);
+        handle = (MPI_Request)(void *)complete;
+    }
+    if (later != NULL) {
+        *later = handle;
+    }
+    return MPI_SUCCESS;
+}
+
+/* Open MPI has the result at once where ranks share memory, and some programs use it without a
+ * flush. They do so after atomic operations, and OpenCoarrays does after MPI_Get under MPI_Win_lock.
+ * Those calls wait for their result; all other reads overlap. */
+static int perform_and_wait(const call *c, bool is_atomic)
+{
+    const int code = perform(c, NULL);
+    const int rank = c->to.rank;
+    window *w = code == MPI_SUCCESS && rank != MPI_PROC_NULL ? window_of(c->to.handle, c->name) : NULL;
+
+    if (w != NULL && (is_atomic || (w->peers[rank].lock != LOCK_NONE && !w->epochs.locked_all &&
+                                    w->flavor == MPI_WIN_FLAVOR_ALLOCATE &&
+                                    w->memories[rank].host == w->memories[w->all->rank].host))) {
+        window_await(w, rank);
+    }
+    return code;
+}
+
+/* ---------------------------------------------------------------- calls */
+
+#define TARGET_PARAMETERS int rank, MPI_Aint displacement, int target_count, MPI_Datatype target_type
+#define TARGET            ((target){handle, rank, displacement, target_count, target_type})
+
+int MPI_Put(const void *buffer, int count, MPI_Datatype type, TARGET_PARAMETERS, MPI_Win handle)
+{
+    ENTER;
+    const span data = {buffer, count, type};
+
+    return perform(&(call){.name = __func__, .data = &data, .to = TARGET, .op = MPI_REPLACE}, NULL);
+}
+
+int MPI_Rput(const void *buffer, int count, MPI_Datatype type, TARGET_PARAMETERS, MPI_Win handle, MPI_Request *later)
+{
+    ENTER;
+    const span data = {buffer, count, type};
+
+    return perform(&(call){.name = __func__, .data = &data, .to = TARGET, .op = MPI_REPLACE}, later);
+}
+
+int MPI_Get(void *buffer, int count, MPI_Datatype type, TARGET_PARAMETERS, MPI_Win handle)
+{
+    ENTER;
+    const span result = {buffer, count, type};
+
+    return perform_and_wait(&(call){.name = __func__, .result = &result, .to = TARGET, .op = MPI_NO_OP}, false);
+}
+
+int MPI_Rget(void *buffer, int count, MPI_Datatype type, TARGET_PARAMETERS, MPI_Win handle, MPI_Request *later)
+{
+    ENTER;
+    const span result = {buffer, count, type};
+
+    return perform(&(call){.name = __func__, .result = &result, .to = TARGET, .op = MPI_NO_OP}, later);
+}
+
+int MPI_Accumulate(const void *buffer, int count, MPI_Datatype type, TARGET_PARAMETERS, MPI_Op op, MPI_Win handle)
+{
+    ENTER;
+    const span data = {buffer, count, type};
+
+    return perform(&(call){.name = __func__, .data = &data, .to = TARGET, .op = op}, NULL);
+}
+
+int MPI_Raccumulate(const void *buffer, int count, MPI_Datatype type, TARGET_PARAMETERS, MPI_Op op, MPI_Win handle,
+                    MPI_Request *later)
+{
+    ENTER;
+    const span data = {buffer, count, type};
+
+    return perform(&(call){.name = __func__, .data = &data, .to = TARGET, .op = op}, later);
+}
+
+/* With MPI_NO_OP the arguments of the origin's data are ignored, and may be invalid. */
+static call fetching(const char *name, const span *data, const span *result, target to, MPI_Op op)
+{
+    return (call){.name = name, .data = op == MPI_NO_OP ? NULL : data, .result = result, .to = to, .op = op};
+}
+
+int MPI_Get_accumulate(const void *buffer, int count, MPI_Datatype type, void *result_buffer, int result_count,
+                       MPI_Datatype result_type, TARGET_PARAMETERS, MPI_Op op, MPI_Win handle)
+{
+    ENTER;
+    const span data = {buffer, count, type};
+    const span result = {result_buffer, result_count, result_type};
+    const call c = fetching(__func__, &data, &result, TARGET, op);
+
+    return perform(&c, NULL);
+}
+
+int MPI_Rget_accumulate(const void *buffer, int count, MPI_Datatype type, void *result_buffer, int result_count,
+                        MPI_Datatype result_type, TARGET_PARAMETERS, MPI_Op op, MPI_Win handle, MPI_Request *later)
+{
+    ENTER;
+    const span data = {buffer, count, type};
+    const span result = {result_buffer, result_count, result_type};
+    const call c = fetching(__func__, &data, &result, TARGET, op);
+
+    return perform(&c, later);
+}
+
+int MPI_Fetch_and_op(const void *buffer, void *result_buffer, MPI_Datatype type, int rank, MPI_Aint displacement,
+                     MPI_Op op, MPI_Win handle)
+{
+    ENTER;
+    const span data = {buffer, 1, type};
+    const span result = {result_buffer, 1, type};
+    const call c = fetching(__func__, &data, &result, (target){handle, rank, displacement, 1, type}, op);
+
+    return perform_and_wait(&c, true);
+}
+
+int MPI_Compare_and_swap(const void *buffer, const void *expected, void *result_buffer, MPI_Datatype type, int rank,
+                         MPI_Aint displacement, MPI_Win handle)
+{
+    ENTER;
+    const span data = {buffer, 1, type};
+    const span result = {result_buffer, 1, type};
+    call c = fetching(__func__, &data, &result, (target){handle, rank, displacement, 1, type}, MPI_REPLACE);
+
+    c.expected = expected;
+    return perform_and_wait(&c, true);
+}

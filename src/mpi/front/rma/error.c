@@ -1,0 +1,68 @@
+/* Error handlers of windows. MPI keeps and calls them, but its own MPI_ERRORS_ARE_FATAL would end
+ * the ranks in a way that `cairn run` takes for a failure to restart from. A handler of this file
+ * stands in for it. */
+#include "mpi/front/rma/window.h"
+
+#include <stdarg.h>
+
+static MPI_Errhandler fatal = MPI_ERRHANDLER_NULL;
+static _Thread_local const char *failing_call;
+
+/* Open MPI passes the name of the call after the code. */
+static void end_run(MPI_Win *handle, int *code, ...)
+{
+    va_list more;
+    const char *call;
+
+    (void)handle;
+    va_start(more, code);
+    call = va_arg(more, const char *);
+    va_end(more);
+    call = failing_call != NULL ? failing_call : call;
+    fault_end(*code, call != NULL ? call : "one-sided call");
+}
+
+void window_errors_are_fatal(MPI_Win handle)
+{
+    if (fatal == MPI_ERRHANDLER_NULL) {
+        (void)PMPI_Win_create_errhandler(end_run, &fatal);
+    }
+    (void)PMPI_Win_set_errhandler(handle, fatal);
+}
+
+void window_errors_of(const char *call)
+{
+    failing_call = call;
+}
+
+int window_error(const window *w, int code, const char *call)
+{
+    window_errors_of(call);
+    (void)PMPI_Win_call_errhandler(w->handle, code);
+    window_errors_of(NULL);
+    return code;
+}
+
+int MPI_Win_set_errhandler(MPI_Win handle, MPI_Errhandler handler)
+{
+    ENTER;
+
+    if (window_of(handle, __func__) == NULL) {
+        return MPI_ERR_WIN;
+    }
+    return PMPI_Win_set_errhandler(handle, handler == MPI_ERRORS_ARE_FATAL ? fatal : handler);
+}
+
+int MPI_Win_get_errhandler(MPI_Win handle, MPI_Errhandler *handler)
+{
+    ENTER;
+    const int code = window_of(handle, __func__) == NULL ? MPI_ERR_WIN : PMPI_Win_get_errhandler(handle, handler);
+
+    if (code == MPI_SUCCESS && *handler == fatal) { /* the program may free it, so MPI must count it */
+        (void)PMPI_Errhandler_free(handler);
+        (void)PMPI_Win_set_errhandler(handle, MPI_ERRORS_ARE_FATAL);
+        (void)PMPI_Win_get_errhandler(handle, handler);
+        window_errors_are_fatal(handle);
+    }
+    return code;
+}

@@ -1,0 +1,113 @@
+/* The progress thread. It carries out the orders of other ranks while the program computes, or
+ * polls its window without a call of MPI. It starts with the first window, and sleeps while there
+ * is none.
+ *
+ * It works only while no thread of the program is in a call of MPI or of Cairn. A safe point is
+ * such a call, so a snapshot never sees half an order, and what arrives behind a marker is held
+ * back from this thread like from any other. */
+#include "mpi/front/coll/schedule.h"
+#include "mpi/front/rma/window.h"
+#include "mpi/front/types.h"
+
+#include <cairn/status.h>
+#include <pthread.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+
+/* One order is usually followed by more, so the pause is short after each, and grows from there. */
+#define PAUSE_MIN_NS 20000L
+#define PAUSE_MAX_NS 2000000L
+
+static pthread_t thread;
+static bool is_started;
+static pthread_mutex_t state_lock = PTHREAD_MUTEX_INITIALIZER;
+static pthread_cond_t state_changed = PTHREAD_COND_INITIALIZER;
+static enum progress_state { PROGRESS_IDLE, PROGRESS_NEEDED, PROGRESS_ENDED } state;
+
+static void set_state(enum progress_state next)
+{
+    (void)pthread_mutex_lock(&state_lock);
+    state = next;
+    (void)pthread_cond_signal(&state_changed);
+    (void)pthread_mutex_unlock(&state_lock);
+}
+
+/* false: the thread is to end. */
+static bool await_need(void)
+{
+    bool is_needed;
+
+    (void)pthread_mutex_lock(&state_lock);
+    while (state == PROGRESS_IDLE) {
+        (void)pthread_cond_wait(&state_changed, &state_lock);
+    }
+    is_needed = state == PROGRESS_NEEDED;
+    (void)pthread_mutex_unlock(&state_lock);
+    return is_needed;
+}
+
+/* A message may advance a nonblocking reduction. If the program has operations of its own, that
+ * must happen in the program's threads. */
+static bool serve(void)
+{
+    bool served;
+
+    if (!threads_background_enter()) {
+        return false;
+    }
+    served = !(types_have_program_ops() && schedule_under_way()) && back_serve_in_background();
+    threads_background_leave();
+    return served;
+}
+
+static void *run(void *unused)
+{
+    struct timespec pause = {0, PAUSE_MAX_NS};
+
+    (void)unused;
+    while (await_need()) {
+        (void)nanosleep(&pause, NULL);
+        pause.tv_nsec = serve() ? PAUSE_MIN_NS : pause.tv_nsec + pause.tv_nsec / 4;
+        pause.tv_nsec = pause.tv_nsec < PAUSE_MAX_NS ? pause.tv_nsec : PAUSE_MAX_NS;
+    }
+    return NULL;
+}
+
+static void start(void)
+{
+    sigset_t all;
+    sigset_t before;
+    char text[150];
+    int error;
+
+    back_serve_with(message_look);
+    threads_background_begins();
+    (void)sigfillset(&all); /* signals are for the program's threads */
+    (void)pthread_sigmask(SIG_SETMASK, &all, &before);
+    error = pthread_create(&thread, NULL, run, NULL);
+    (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
+    if (error != 0) {
+        (void)snprintf(text, sizeof text, "cannot start the thread that serves one-sided calls: %s", strerror(error));
+        back_stop(CAIRN_EXIT_FAILURE, text);
+    }
+    is_started = true;
+}
+
+void progress_needed(bool needed)
+{
+    set_state(needed ? PROGRESS_NEEDED : PROGRESS_IDLE);
+    if (needed && !is_started) {
+        start();
+    }
+}
+
+void progress_end(void)
+{
+    if (is_started) {
+        set_state(PROGRESS_ENDED);
+        (void)pthread_join(thread, NULL);
+        is_started = false;
+    }
+}

@@ -1,0 +1,340 @@
+/* Creating and freeing windows, and their properties. */
+#include "mpi/front/rma/window.h"
+
+#include "mpi/front/coll/collective.h"
+#include "mpi/front/coll/schedule.h"
+#include "mpi/front/comm/attribute.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define ALIGNMENT 64 /* of MPI_Win_allocate: a cache line, and enough for vector instructions */
+
+static window *windows; /* the newest first */
+
+static window *find(MPI_Win handle)
+{
+    window *w = windows;
+
+    while (w != NULL && w->handle != handle) {
+        w = w->next;
+    }
+    return w;
+}
+
+window *window_of(MPI_Win handle, const char *call)
+{
+    window *w = find(handle);
+
+    if (w != NULL) {
+        communicator_refuse_void(w->all, call);
+        return w;
+    }
+    (void)communicator_error(communicator_of(MPI_COMM_WORLD, call), MPI_ERR_WIN, call);
+    return NULL;
+}
+
+window *window_with(uint32_t context)
+{
+    window *w = windows;
+
+    while (w != NULL && w->all->context != context) {
+        w = w->next;
+    }
+    return w;
+}
+
+bool windows_open(void)
+{
+    return windows != NULL;
+}
+
+bool window_checks_epochs(const window *w)
+{
+    return w->flavor == MPI_WIN_FLAVOR_CREATE || w->flavor == MPI_WIN_FLAVOR_DYNAMIC;
+}
+
+static bool has_open_epoch(const window *w)
+{
+    return w->epochs.locks > 0 || w->epochs.started || w->epochs.posted;
+}
+
+static bool has_incomplete_orders(const window *w)
+{
+    for (int i = 0; i < w->all->size; i++) {
+        if (w->peers[i].unconfirmed || w->peers[i].first != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool windows_under_way(void)
+{
+    for (const window *w = windows; w != NULL; w = w->next) {
+        if (w->holders != 0 || w->waiting != NULL || has_open_epoch(w) || has_incomplete_orders(w)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The snapshot may have been taken after a fence that this launch has not called. */
+void windows_restarted(void)
+{
+    for (window *w = windows; w != NULL; w = w->next) {
+        w->epochs.fenced = true;
+    }
+}
+
+void windows_undone(void)
+{
+    for (window *w = windows; w != NULL; w = w->next) {
+        while (w->waiting != NULL) {
+            lock_waiter *first = w->waiting;
+
+            w->waiting = first->next;
+            free(first);
+        }
+        for (window_peer *peer = w->peers; peer < w->peers + w->all->size; peer++) {
+            while (peer->first != NULL) {
+                pending_reply *first = peer->first; /* its request is void, like all that were open */
+
+                peer->first = first->next;
+                free(first);
+            }
+            *peer = (window_peer){0};
+        }
+        w->holders = 0;
+        w->epochs = (window_epochs){0};
+    }
+    windows_restarted();
+}
+
+/* Completes this rank's operations, and serves the other ranks until they have completed theirs. */
+static void quiesce(window *w, const char *call)
+{
+    schedule *s;
+
+    if (!w->all->is_void) {
+        window_flush(w, MPI_ANY_SOURCE);
+        s = schedule_new(w->all);
+        collective_barrier(s);
+        (void)schedule_do(s, call);
+    }
+}
+
+/* Other ranks may still access a window that the program never frees. */
+void windows_finalize(void)
+{
+    ENTER;
+
+    for (window *w = windows; w != NULL; w = w->next) {
+        quiesce(w, "MPI_Finalize");
+    }
+    progress_end();
+}
+
+/* What all flavors have in common. MPI allocates the handle's window, since it cannot create one
+ * over given memory for a single rank. NULL: *code is what the program gets. */
+static window *begin(const char *call, MPI_Comm comm, int flavor, MPI_Aint size, int unit, MPI_Info info, int *code)
+{
+    communicator *c = communicator_within(comm, call);
+    MPI_Comm all;
+    window *w;
+    void *none;
+
+    *code = MPI_ERR_COMM;
+    if (c == NULL) {
+        return NULL;
+    }
+    if (size < 0 || unit < 1) {
+        *code = communicator_error(c, size < 0 ? MPI_ERR_SIZE : MPI_ERR_DISP, call);
+        return NULL;
+    }
+    *code = communicator_create(call, c, c->size, c->members, &all);
+    if (*code != MPI_SUCCESS) {
+        return NULL;
+    }
+    w = back_memory(sizeof *w);
+    *w = (window){.all = communicator_of(all, call), .size = size, .unit = unit, .flavor = flavor};
+    w->memories = back_memory((size_t)c->size * sizeof *w->memories);
+    w->peers = back_memory((size_t)c->size * sizeof *w->peers);
+    memset(w->peers, 0, (size_t)c->size * sizeof *w->peers);
+    back_mpi_begin();
+    (void)PMPI_Win_allocate(0, 1, info, MPI_COMM_SELF, &none, &w->handle);
+    back_mpi_end();
+    window_errors_are_fatal(w->handle);
+    return w;
+}
+
+/* Frees a window that is not in the list. */
+static void destroy(window *w)
+{
+    back_mpi_begin();
+    (void)PMPI_Win_free(&w->handle);
+    back_mpi_end();
+    (void)MPI_Comm_free(&(MPI_Comm){w->all->own});
+    if (w->shared != NULL) {
+        shared_free(w->shared);
+    }
+    free(w->allocated);
+    free(w->memories);
+    free(w->peers);
+    free(w);
+}
+
+static uint64_t hash_of_host(void)
+{
+    char name[MPI_MAX_PROCESSOR_NAME];
+    int length = 0;
+    uint64_t hash = 0;
+
+    (void)PMPI_Get_processor_name(name, &length);
+    for (int i = 0; i < length; i++) {
+        hash = hash * 131 + (unsigned char)name[i];
+    }
+    return hash;
+}
+
+/* No rank gets past the exchange of sizes before all have listed the window, and can serve it. */
+static int hand_out(window *w, MPI_Win *out)
+{
+    const window_memory own = {.size = w->size, .unit = w->unit, .host = hash_of_host()};
+
+    w->next = windows;
+    windows = w;
+    collective_tell(w->all, (const int *)(const void *)&own, sizeof own / sizeof(int), (int *)(void *)w->memories);
+    progress_needed(true);
+    *out = w->handle;
+    return MPI_SUCCESS;
+}
+
+int MPI_Win_create(void *base, MPI_Aint size, int unit, MPI_Info info, MPI_Comm comm, MPI_Win *out)
+{
+    ENTER;
+    int code;
+    window *w = begin("MPI_Win_create", comm, MPI_WIN_FLAVOR_CREATE, size, unit, info, &code);
+
+    if (w == NULL) {
+        return code;
+    }
+    w->base = base;
+    return hand_out(w, out);
+}
+
+int MPI_Win_allocate(MPI_Aint size, int unit, MPI_Info info, MPI_Comm comm, void *base, MPI_Win *out)
+{
+    ENTER;
+    int code;
+    window *w = begin("MPI_Win_allocate", comm, MPI_WIN_FLAVOR_ALLOCATE, size, unit, info, &code);
+
+    if (w == NULL) {
+        return code;
+    }
+    if (posix_memalign(&w->allocated, ALIGNMENT, (size_t)size + 1) != 0) {
+        destroy(w);
+        return communicator_error(communicator_of(comm, __func__), MPI_ERR_NO_MEM, __func__);
+    }
+    w->base = w->allocated;
+    memcpy(base, &w->base, sizeof w->base);
+    return hand_out(w, out);
+}
+
+int MPI_Win_create_dynamic(MPI_Info info, MPI_Comm comm, MPI_Win *out)
+{
+    ENTER;
+    int code;
+    window *w = begin("MPI_Win_create_dynamic", comm, MPI_WIN_FLAVOR_DYNAMIC, 0, 1, info, &code);
+
+    return w == NULL ? code : hand_out(w, out);
+}
+
+int MPI_Win_allocate_shared(MPI_Aint size, int unit, MPI_Info info, MPI_Comm comm, void *base, MPI_Win *out)
+{
+    ENTER;
+    const char *call = "MPI_Win_allocate_shared";
+    char apart[8] = "false";
+    int has = 0;
+    int code;
+    window *w = begin(call, comm, MPI_WIN_FLAVOR_SHARED, size, unit, info, &code);
+
+    if (w == NULL) {
+        return code;
+    }
+    if (info != MPI_INFO_NULL) {
+        (void)PMPI_Info_get(info, "alloc_shared_noncontig", sizeof apart - 1, apart, &has);
+    }
+    w->shared = shared_make(w, has && strcmp(apart, "true") == 0, &w->base);
+    if (w->shared == NULL) {
+        destroy(w);
+        return communicator_error(communicator_of(comm, call), MPI_ERR_RMA_SHARED, call);
+    }
+    memcpy(base, &w->base, sizeof w->base);
+    return hand_out(w, out);
+}
+
+int MPI_Win_free(MPI_Win *handle)
+{
+    ENTER;
+    window *w = find(*handle); /* a void one may be freed */
+    window **at = &windows;
+    int code;
+
+    if (w == NULL) {
+        (void)window_of(*handle, __func__);
+        return MPI_ERR_WIN;
+    }
+    if (has_open_epoch(w) && window_checks_epochs(w)) {
+        return window_error(w, MPI_ERR_RMA_SYNC, __func__);
+    }
+    code = attribute_delete_all((attribute_owner){w->all, w->handle}, false);
+    if (code != MPI_SUCCESS) {
+        return window_error(w, code, __func__);
+    }
+    quiesce(w, __func__);
+    while (*at != w) {
+        at = &(*at)->next;
+    }
+    *at = w->next;
+    progress_needed(windows != NULL);
+    destroy(w);
+    *handle = MPI_WIN_NULL;
+    return MPI_SUCCESS;
+}
+
+/* The displacements of a dynamic window are addresses, so attached memory needs no record. */
+static int check_dynamic(MPI_Win handle, const char *call)
+{
+    const window *w = window_of(handle, call);
+
+    if (w == NULL) {
+        return MPI_ERR_WIN;
+    }
+    return w->flavor == MPI_WIN_FLAVOR_DYNAMIC ? MPI_SUCCESS : window_error(w, MPI_ERR_RMA_FLAVOR, call);
+}
+
+int MPI_Win_attach(MPI_Win handle, void *base, MPI_Aint size)
+{
+    ENTER;
+
+    (void)base;
+    (void)size;
+    return check_dynamic(handle, __func__);
+}
+
+int MPI_Win_detach(MPI_Win handle, const void *base)
+{
+    ENTER;
+
+    (void)base;
+    return check_dynamic(handle, __func__);
+}
+
+int MPI_Win_get_group(MPI_Win handle, MPI_Group *out)
+{
+    ENTER;
+    const window *w = window_of(handle, __func__);
+
+    return w == NULL ? MPI_ERR_WIN : MPI_Comm_group(w->all->own, out);
+}

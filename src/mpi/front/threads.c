@@ -1,0 +1,177 @@
+#include "mpi/front/threads.h"
+
+#include "mpi/back.h"
+
+#include <pthread.h>
+#include <sched.h>
+#include <time.h>
+
+#define YIELDS         200
+#define YIELD_NS       2000000L /* after a longer one it is better to sleep: who wakes up goes first */
+#define NO_YIELDS      2000     /* so many times */
+#define SLEEP_MIN_NS   4000L
+#define SLEEP_DOUBLES  4
+#define ROUNDS_A_SLEEP 16
+
+bool threads_many;
+
+static pthread_mutex_t gate = PTHREAD_MUTEX_INITIALIZER;
+static int wanted;                   /* threads at the gate */
+static _Thread_local unsigned depth; /* the layer's functions call each other */
+static _Thread_local unsigned rests; /* in a row */
+static _Thread_local unsigned no_yields;
+static _Thread_local bool is_counted;
+static unsigned callers;    /* threads that have called */
+static bool has_background; /* the progress thread exists */
+static bool is_background;  /* and has the lock */
+/* A call that began without the lock has not returned, such as the one that creates the first
+ * window. The progress thread stays out until it has. */
+static bool in_unlocked_call;
+
+static void take_gate(void)
+{
+    (void)__atomic_add_fetch(&wanted, 1, __ATOMIC_RELAXED);
+    (void)pthread_mutex_lock(&gate);
+    (void)__atomic_sub_fetch(&wanted, 1, __ATOMIC_RELAXED);
+}
+
+threads_entry threads_enter(void)
+{
+    if (__builtin_expect(!threads_many && !has_background, 1)) {
+        if (__atomic_load_n(&in_unlocked_call, __ATOMIC_RELAXED)) {
+            return THREADS_NESTED;
+        }
+        __atomic_store_n(&in_unlocked_call, true, __ATOMIC_RELAXED);
+        return THREADS_UNLOCKED;
+    }
+    if (depth++ == 0) {
+        take_gate();
+        callers += threads_many && !is_counted;
+        is_counted = true;
+    }
+    return THREADS_LOCKED;
+}
+
+void threads_leave(const threads_entry *entered)
+{
+    if (*entered == THREADS_UNLOCKED) {
+        __atomic_store_n(&in_unlocked_call, false, __ATOMIC_RELEASE);
+    } else if (*entered == THREADS_LOCKED && depth > 0 && --depth == 0) {
+        (void)pthread_mutex_unlock(&gate);
+    }
+}
+
+void threads_alone(bool begins)
+{
+    static threads_entry entered;
+
+    if (begins) {
+        entered = threads_enter();
+    } else {
+        const threads_entry own = entered; /* the next thread may overwrite it */
+
+        threads_leave(&own);
+    }
+}
+
+void threads_background_begins(void)
+{
+    has_background = true;
+}
+
+bool threads_background_enter(void)
+{
+    if (__atomic_load_n(&in_unlocked_call, __ATOMIC_ACQUIRE) || pthread_mutex_trylock(&gate) != 0) {
+        return false;
+    }
+    depth = 1;
+    is_background = true;
+    return true;
+}
+
+void threads_background_leave(void)
+{
+    is_background = false;
+    depth = 0;
+    (void)pthread_mutex_unlock(&gate);
+}
+
+unsigned threads_step_out(void)
+{
+    const unsigned held = depth > 0 && is_background ? 0 : depth; /* as in threads_rest */
+
+    if (held > 0) {
+        depth = 0;
+        (void)pthread_mutex_unlock(&gate);
+    }
+    return held;
+}
+
+void threads_step_in(const unsigned *held)
+{
+    if (*held > 0) {
+        take_gate();
+        depth = *held;
+    }
+}
+
+bool threads_are_one(void)
+{
+    return callers <= 1;
+}
+
+void threads_undone(void)
+{
+    __atomic_store_n(&in_unlocked_call, false, __ATOMIC_RELEASE);
+    if (depth > 0) {
+        depth = 0;
+        (void)pthread_mutex_unlock(&gate);
+    }
+}
+
+void threads_found(void)
+{
+    rests = 0;
+}
+
+static long now_ns(void)
+{
+    struct timespec t;
+
+    (void)clock_gettime(CLOCK_MONOTONIC, &t);
+    return t.tv_sec * 1000000000L + t.tv_nsec;
+}
+
+/* On a busy machine that may take long. */
+static void yield(void)
+{
+    const long begin = now_ns();
+
+    (void)sched_yield();
+    if (now_ns() - begin > YIELD_NS) {
+        no_yields = NO_YIELDS;
+    }
+}
+
+/* Yield, then sleep in longer and longer steps. Who stands at the gate needs a moment to wake up. */
+void threads_rest(void)
+{
+    const unsigned held = depth;
+    const unsigned doubles = rests < YIELDS ? 0 : (rests - YIELDS) / ROUNDS_A_SLEEP;
+    const struct timespec pause = {0, SLEEP_MIN_NS << (doubles < SLEEP_DOUBLES ? doubles : SLEEP_DOUBLES)};
+
+    if (held == 0 || is_background) { /* the progress thread holds the runtime, too */
+        return;
+    }
+    depth = 0;
+    (void)pthread_mutex_unlock(&gate);
+    if (rests++ < YIELDS && no_yields == 0 && __atomic_load_n(&wanted, __ATOMIC_RELAXED) == 0) {
+        yield();
+    } else {
+        no_yields -= no_yields > 0;
+        (void)nanosleep(&pause, NULL);
+    }
+    take_gate();
+    depth = held;
+    back_rested(); /* a yield with the lock held would stop all threads for a time slice */
+}

@@ -1,0 +1,335 @@
+#include "mpi/front/types.h"
+
+#include "mpi/front/comm/communicator.h"
+
+#include <cairn/status.h>
+#include <limits.h>
+#include <stdint.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define KNOWN 256 /* a power of two; MPI has some 70 types with names */
+#define PAIRS 61  /* of a type and an operation; a prime */
+
+#define HELD_LISTS 1021 /* a prime */
+
+typedef struct known_type {
+    MPI_Datatype type;
+    size_t flat;
+} known_type;
+
+/* A type of the program that requests use. */
+typedef struct held_type {
+    struct held_type *next;
+    MPI_Datatype type;
+    size_t users;
+    unsigned frees; /* calls of MPI_Type_free that are put off until it has no users */
+} held_type;
+
+static known_type known[KNOWN];
+static held_type *held[HELD_LISTS];
+static bool has_program_ops;
+
+static bool has_name(MPI_Datatype type)
+{
+    int integers;
+    int addresses;
+    int types;
+    int combiner;
+
+    (void)PMPI_Type_get_envelope(type, &integers, &addresses, &types, &combiner);
+    return combiner == MPI_COMBINER_NAMED;
+}
+
+/* Types with names are never freed, so what is known of them stays true. */
+size_t types_flat(MPI_Datatype type)
+{
+    size_t at = ((uintptr_t)type >> 4) * 31 % KNOWN;
+    MPI_Aint from;
+    MPI_Aint extent;
+    int size;
+
+    while (known[at].type != type && known[at].type != NULL) {
+        at = (at + 1) % KNOWN;
+    }
+    if (known[at].type == type) {
+        return known[at].flat;
+    }
+    if (!has_name(type)) {
+        return 0;
+    }
+    (void)PMPI_Type_size(type, &size);
+    (void)PMPI_Type_get_extent(type, &from, &extent);
+    known[at] = (known_type){.type = type, .flat = from == 0 && extent == size ? (size_t)size : 0};
+    return known[at].flat;
+}
+
+size_t types_size(MPI_Datatype type)
+{
+    size_t flat = types_flat(type);
+    int size;
+
+    if (flat != 0) {
+        return flat;
+    }
+    (void)PMPI_Type_size(type, &size);
+    if (size < 0) { /* MPI_UNDEFINED: it is no int */
+        back_stop(CAIRN_EXIT_JOB_USAGE,
+                  "libcairnmpi has no datatypes of 2 GiB and more: send several of a smaller one");
+    }
+    return (size_t)size;
+}
+
+MPI_Aint types_extent(MPI_Datatype type)
+{
+    MPI_Aint from;
+    MPI_Aint extent = (MPI_Aint)types_flat(type);
+
+    if (extent == 0) {
+        (void)PMPI_Type_get_extent(type, &from, &extent);
+    }
+    return extent;
+}
+
+void *types_at(const void *buffer, ptrdiff_t index, MPI_Datatype type)
+{
+    return (char *)(uintptr_t)buffer + index * types_extent(type);
+}
+
+/* Such a type is not committed, or the like. Its bytes would be those of nobody. */
+static void need(int code)
+{
+    if (code != MPI_SUCCESS) {
+        fault_end(code, "a datatype");
+    }
+}
+
+/* MPI packs at most INT_MAX bytes at once. */
+static size_t at_once(size_t size)
+{
+    return size == 0 || size >= INT_MAX ? 1 : INT_MAX / size;
+}
+
+void types_pack_into(const void *buffer, size_t count, MPI_Datatype type, void *packed)
+{
+    const size_t size = types_size(type);
+    const size_t most = at_once(size);
+
+    if (types_flat(type) != 0 && count > 0) {
+        memcpy(packed, buffer, size * count);
+        return;
+    }
+    for (size_t i = 0; i < count && size > 0; i += most) {
+        int elements = (int)(count - i < most ? count - i : most);
+        int at = 0;
+
+        need(PMPI_Pack(types_at(buffer, (ptrdiff_t)i, type), elements, type, (char *)packed + i * size,
+                       elements * (int)size, &at, MPI_COMM_SELF));
+    }
+}
+
+void *types_pack(const void *buffer, size_t count, MPI_Datatype type, size_t *bytes)
+{
+    void *packed;
+
+    *bytes = types_size(type) * count;
+    packed = back_memory(*bytes);
+    types_pack_into(buffer, count, type, packed);
+    return packed;
+}
+
+/* Only its first bytes came: the others stay as they are. */
+static void unpack_begun(const char *data, size_t bytes, void *element, MPI_Datatype type)
+{
+    size_t size;
+    char *whole = types_pack(element, 1, type, &size);
+    int at = 0;
+
+    memcpy(whole, data, bytes);
+    need(PMPI_Unpack(whole, (int)size, &at, element, 1, type, MPI_COMM_SELF));
+    free(whole);
+}
+
+void types_unpack(const void *data, size_t bytes, void *buffer, size_t count, MPI_Datatype type)
+{
+    const size_t size = types_size(type);
+    const size_t most = at_once(size);
+    const size_t whole = size == 0 ? 0 : bytes / size;
+    const char *from = data;
+
+    for (size_t i = 0; i < whole && i < count; i += most) {
+        int elements = (int)(whole - i < most ? whole - i : most);
+        int length = elements * (int)size;
+        int at = 0;
+
+        need(PMPI_Unpack(from + i * size, length, &at, types_at(buffer, (ptrdiff_t)i, type), elements, type,
+                         MPI_COMM_SELF));
+    }
+    if (whole < count && size != 0 && bytes % size != 0) {
+        unpack_begun(from + whole * size, bytes % size, types_at(buffer, (ptrdiff_t)whole, type), type);
+    }
+}
+
+int types_copy(const void *from, size_t from_count, MPI_Datatype from_type, void *to, size_t to_count,
+               MPI_Datatype to_type)
+{
+    const size_t flat = types_flat(from_type);
+    const size_t room = types_size(to_type) * to_count;
+    size_t bytes = types_size(from_type) * from_count;
+    const int code = bytes > room ? MPI_ERR_TRUNCATE : MPI_SUCCESS;
+    void *packed = NULL;
+
+    if ((from == to && from_type == to_type) || bytes == 0 || room == 0) {
+        return code;
+    }
+    if (flat == 0) {
+        packed = types_pack(from, from_count, from_type, &bytes);
+        from = packed;
+    }
+    bytes = bytes < room ? bytes : room;
+    if (types_flat(to_type) != 0) {
+        memmove(to, from, bytes);
+    } else {
+        types_unpack(from, bytes, to, to_count, to_type);
+    }
+    free(packed);
+    return code;
+}
+
+/* Elements may begin before and end behind their extent. */
+void *types_room(size_t count, MPI_Datatype type)
+{
+    MPI_Aint from;
+    MPI_Aint length;
+
+    if (types_flat(type) != 0) {
+        return back_memory(types_flat(type) * count);
+    }
+    (void)PMPI_Type_get_true_extent(type, &from, &length);
+    length += (MPI_Aint)(count > 0 ? count - 1 : 0) * types_extent(type);
+    return (char *)back_memory((size_t)length) - from;
+}
+
+void types_free(void *room, MPI_Datatype type)
+{
+    MPI_Aint from = 0;
+    MPI_Aint length;
+
+    if (room != NULL) {
+        if (types_flat(type) == 0) {
+            (void)PMPI_Type_get_true_extent(type, &from, &length);
+        }
+        free((char *)room + from);
+    }
+}
+
+/* Where the type is in its list, or the end of that. */
+static held_type **find_held(MPI_Datatype type)
+{
+    held_type **at = &held[(uintptr_t)type / 16 % HELD_LISTS];
+
+    while (*at != NULL && (*at)->type != type) {
+        at = &(*at)->next;
+    }
+    return at;
+}
+
+/* A duplicate would not do. An operation of the program knows a type by its handle, and the
+ * callbacks of its attributes would be called. */
+MPI_Datatype types_hold(MPI_Datatype type)
+{
+    if (types_flat(type) == 0 && !has_name(type)) {
+        held_type **at = find_held(type);
+
+        if (*at == NULL) {
+            *at = back_memory(sizeof **at);
+            **at = (held_type){.type = type};
+        }
+        (*at)->users++;
+    }
+    return type;
+}
+
+void types_drop(MPI_Datatype type)
+{
+    held_type **at = types_flat(type) == 0 ? find_held(type) : NULL;
+    held_type *one = at == NULL ? NULL : *at;
+
+    if (one != NULL && --one->users == 0) {
+        *at = one->next;
+        for (; one->frees > 0; one->frees--) {
+            (void)PMPI_Type_free(&(MPI_Datatype){type});
+        }
+        free(one);
+    }
+}
+
+int MPI_Type_free(MPI_Datatype *type)
+{
+    ENTER;
+    held_type *one = type == NULL ? NULL : *find_held(*type);
+
+    if (one == NULL) {
+        return PMPI_Type_free(type);
+    }
+    one->frees++;
+    *type = MPI_DATATYPE_NULL;
+    return MPI_SUCCESS;
+}
+
+int types_reduce(const void *in, void *inout, size_t count, MPI_Datatype type, MPI_Op op)
+{
+    int code = MPI_SUCCESS;
+
+    for (size_t i = 0; i < count && code == MPI_SUCCESS; i += INT_MAX) {
+        code = PMPI_Reduce_local(types_at(in, (ptrdiff_t)i, type), types_at(inout, (ptrdiff_t)i, type),
+                                 (int)(count - i < INT_MAX ? count - i : INT_MAX), type, op);
+    }
+    return code;
+}
+
+/* MPI looks at both even if there is nothing to reduce. It asks the error handler of MPI_COMM_WORLD
+ * then, or since version 5 that of MPI_COMM_SELF; the program's communicator may have another one. */
+bool types_reducible(MPI_Datatype type, MPI_Op op)
+{
+    static struct {
+        MPI_Datatype type;
+        MPI_Op op;
+    } right[PAIRS]; /* types and operations that are freed leave no wrong pair behind */
+    const size_t at = ((uintptr_t)type * 31 + (uintptr_t)op) / 64 % PAIRS;
+    const MPI_Comm asked[] = {MPI_COMM_WORLD, MPI_COMM_SELF};
+    MPI_Errhandler handlers[2];
+    int code;
+
+    if (right[at].type == type && right[at].op == op) {
+        return true;
+    }
+    for (int i = 0; i < 2; i++) {
+        (void)PMPI_Comm_get_errhandler(asked[i], &handlers[i]);
+        (void)PMPI_Comm_set_errhandler(asked[i], MPI_ERRORS_RETURN);
+    }
+    code = PMPI_Reduce_local(NULL, NULL, 0, type, op);
+    for (int i = 0; i < 2; i++) {
+        (void)PMPI_Comm_set_errhandler(asked[i], handlers[i]);
+        (void)PMPI_Errhandler_free(&handlers[i]);
+    }
+    if (code == MPI_SUCCESS) {
+        right[at].type = type;
+        right[at].op = op;
+        has_program_ops = has_program_ops || PMPI_Op_c2f(op) > PMPI_Op_c2f(MPI_NO_OP); /* MPI's last */
+    }
+    return code == MPI_SUCCESS;
+}
+
+bool types_have_program_ops(void)
+{
+    return has_program_ops;
+}
+
+bool types_commutes(MPI_Op op)
+{
+    int commutes;
+
+    (void)PMPI_Op_commutative(op, &commutes);
+    return commutes != 0;
+}

@@ -1,0 +1,301 @@
+/* The rules of match.h. Posted receives are in a list for each sender, and one for those from
+ * anybody; the order of posting decides between the two. Kept messages are in the list of their
+ * sender, and in one of all. */
+#include "mpi/match/match.h"
+
+#include <string.h>
+
+typedef struct receives {
+    match_receive *first, *last;
+} receives;
+
+typedef struct messages {
+    match_message *first, *last;
+} messages;
+
+typedef struct peer {
+    receives posted;
+    messages kept;
+    match_send *sends; /* in any order */
+} peer;
+
+struct match {
+    uint32_t count;
+    uint32_t open; /* posted receives */
+    uint64_t order;
+    uint64_t answer;
+    receives from_any;
+    messages kept;
+    peer peers[];
+};
+
+size_t match_bytes(uint32_t count)
+{
+    return sizeof(match) + count * sizeof(peer);
+}
+
+match *match_init(void *memory, uint32_t count)
+{
+    match *m = memory;
+
+    memset(m, 0, match_bytes(count));
+    m->count = count;
+    m->answer = 1; /* 0: no answer is needed */
+    return m;
+}
+
+static bool fits(const match_envelope *envelope, const match_head *head)
+{
+    return envelope->context == head->context && (envelope->tag == MATCH_ANY || envelope->tag == head->tag) &&
+           (envelope->from == MATCH_ANY || envelope->from == head->from);
+}
+
+/* ---------------------------------------------------------------- posted receives */
+
+static receives *list_of(match *m, const match_receive *r)
+{
+    return r->envelope.from == MATCH_ANY ? &m->from_any : &m->peers[r->envelope.from].posted;
+}
+
+static void unpost(match *m, match_receive *r)
+{
+    receives *list = list_of(m, r);
+
+    *(r->before != NULL ? &r->before->next : &list->first) = r->next;
+    *(r->next != NULL ? &r->next->before : &list->last) = r->before;
+    r->next = r->before = NULL;
+    r->posted = false;
+    m->open--;
+}
+
+static match_receive *first_fit(const receives *list, const match_head *head)
+{
+    match_receive *r = list->first;
+
+    while (r != NULL && !fits(&r->envelope, head)) {
+        r = r->next;
+    }
+    return r;
+}
+
+match_receive *match_arrive(match *m, const match_head *head)
+{
+    match_receive *one = first_fit(&m->peers[head->from].posted, head);
+    match_receive *any = first_fit(&m->from_any, head);
+
+    if (one == NULL || (any != NULL && any->order < one->order)) {
+        one = any;
+    }
+    if (one != NULL) {
+        unpost(m, one);
+    }
+    return one;
+}
+
+bool match_cancel(match *m, match_receive *receive)
+{
+    if (!receive->posted) {
+        return false;
+    }
+    unpost(m, receive);
+    return true;
+}
+
+/* ---------------------------------------------------------------- kept messages */
+
+void match_keep(match *m, match_message *message)
+{
+    messages *of = &m->peers[message->head.from].kept;
+
+    message->order = ++m->order;
+    message->next = message->next_of = NULL;
+    message->before = m->kept.last;
+    message->before_of = of->last;
+    *(m->kept.last != NULL ? &m->kept.last->next : &m->kept.first) = message;
+    *(of->last != NULL ? &of->last->next_of : &of->first) = message;
+    m->kept.last = of->last = message;
+}
+
+void match_take(match *m, match_message *message)
+{
+    messages *of = &m->peers[message->head.from].kept;
+
+    *(message->before != NULL ? &message->before->next : &m->kept.first) = message->next;
+    *(message->next != NULL ? &message->next->before : &m->kept.last) = message->before;
+    *(message->before_of != NULL ? &message->before_of->next_of : &of->first) = message->next_of;
+    *(message->next_of != NULL ? &message->next_of->before_of : &of->last) = message->before_of;
+    message->next = message->before = message->next_of = message->before_of = NULL;
+}
+
+match_message *match_probe(const match *m, const match_envelope *envelope)
+{
+    match_message *found;
+
+    if (envelope->from == MATCH_ANY) {
+        found = m->kept.first;
+        while (found != NULL && !fits(envelope, &found->head)) {
+            found = found->next;
+        }
+    } else {
+        found = m->peers[envelope->from].kept.first;
+        while (found != NULL && !fits(envelope, &found->head)) {
+            found = found->next_of;
+        }
+    }
+    return found;
+}
+
+match_message *match_post(match *m, match_receive *receive)
+{
+    match_message *found = match_probe(m, &receive->envelope);
+    receives *list;
+
+    receive->order = ++m->order;
+    receive->posted = false;
+    receive->next = receive->before = NULL;
+    if (found != NULL) {
+        match_take(m, found);
+        return found;
+    }
+    list = list_of(m, receive);
+    receive->posted = true;
+    receive->before = list->last;
+    *(list->last != NULL ? &list->last->next : &list->first) = receive;
+    list->last = receive;
+    m->open++;
+    return NULL;
+}
+
+/* ---------------------------------------------------------------- synchronous sends */
+
+uint64_t match_send_begins(match *m, match_send *send)
+{
+    peer *to = &m->peers[send->to];
+
+    send->answer = m->answer++;
+    send->next = to->sends;
+    to->sends = send;
+    return send->answer;
+}
+
+uint64_t match_next_answer(const match *m)
+{
+    return m->answer;
+}
+
+void match_answers_from(match *m, uint64_t least)
+{
+    m->answer = m->answer < least ? least : m->answer;
+}
+
+match_send *match_answered(match *m, uint32_t from, uint64_t answer)
+{
+    match_send **at = &m->peers[from].sends;
+    match_send *found;
+
+    while (*at != NULL && (*at)->answer != answer) {
+        at = &(*at)->next;
+    }
+    found = *at;
+    if (found != NULL) {
+        *at = found->next;
+        found->next = NULL;
+    }
+    return found;
+}
+
+/* ---------------------------------------------------------------- the rest */
+
+match_message *match_first(const match *m)
+{
+    return m->kept.first;
+}
+
+match_receive *match_any_posted(const match *m)
+{
+    match_receive *found = m->from_any.first;
+
+    for (uint32_t i = 0; found == NULL && i < m->count; i++) {
+        found = m->peers[i].posted.first;
+    }
+    return found;
+}
+
+match_send *match_any_send(const match *m)
+{
+    match_send *found = NULL;
+
+    for (uint32_t i = 0; found == NULL && i < m->count; i++) {
+        found = m->peers[i].sends;
+    }
+    return found;
+}
+
+uint32_t match_posted(const match *m)
+{
+    return m->open;
+}
+
+void match_forget(match *m)
+{
+    m->open = 0;
+    m->from_any = (receives){NULL, NULL};
+    m->kept = (messages){NULL, NULL};
+    memset(m->peers, 0, m->count * sizeof *m->peers);
+}
+
+/* Rising, of this sender if `from` is one, and nothing kept that fits. */
+static bool check_posted(const match *m, const receives *list, uint32_t from, uint32_t *open, const char **broken)
+{
+    uint64_t order = 0;
+
+    for (const match_receive *r = list->first; r != NULL; r = r->next) {
+        ++*open;
+        if (match_probe(m, &r->envelope) != NULL) {
+            *broken = "I1: a posted receive fits a kept message";
+            return false;
+        }
+        if (r->order <= order || r->envelope.from != from || !r->posted) {
+            *broken = "I2: posted receives are out of order, or in the wrong list";
+            return false;
+        }
+        order = r->order;
+    }
+    return true;
+}
+
+bool match_check(const match *m, const char **broken)
+{
+    uint64_t order = 0;
+    uint32_t open = 0;
+    int64_t kept = 0;
+
+    if (!check_posted(m, &m->from_any, MATCH_ANY, &open, broken)) {
+        return false;
+    }
+    for (const match_message *k = m->kept.first; k != NULL; k = k->next, kept++) {
+        if (k->order <= order) {
+            *broken = "I2: kept messages are out of order";
+            return false;
+        }
+        order = k->order;
+    }
+    for (uint32_t i = 0; i < m->count; i++) {
+        order = 0;
+        for (const match_message *k = m->peers[i].kept.first; k != NULL; k = k->next_of, kept--) {
+            if (k->order <= order || k->head.from != i) {
+                *broken = "I2: a sender's kept messages are out of order, or another one's";
+                return false;
+            }
+            order = k->order;
+        }
+        if (!check_posted(m, &m->peers[i].posted, i, &open, broken)) {
+            return false;
+        }
+    }
+    if (kept != 0 || open != m->open) {
+        *broken = "I2: a message or a receive is missing in a list";
+        return false;
+    }
+    return true;
+}

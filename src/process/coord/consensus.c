@@ -1,0 +1,263 @@
+/* The runtime's member of the coordination service: the log's thread, messages in frames,
+ * timers. */
+#include "process/coord/consensus_parts.h"
+#include "process/runtime/tracing.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#define BACKLOG_MAX 512u /* frames to a process that does not take them: more are left out */
+#define TICK_US     UINT64_C(1000)
+
+/* ---------------------------------------------------------------- the log's thread */
+
+static cairn_status write_group(void *context, cairn_error *error)
+{
+    return cairn_replica_write(((cairn_process *)context)->consensus->replica, error);
+}
+
+static void host_write(void *context)
+{
+    cairn_process *p = context;
+
+    p->consensus->log_due = true;
+    /* A wait for a message gives the core away many times before it drives, unless something is
+     * due. */
+    atomic_store_explicit(&p->gate.is_due, true, memory_order_relaxed);
+}
+
+static void begin_write(consensus *c)
+{
+    if (c->log_due) {
+        c->log_due = false;
+        cairn_log_thread_write(&c->log, cairn_replica_write_bytes(c->replica));
+    }
+}
+
+cairn_status consensus_start_log(cairn_process *p, cairn_error *error)
+{
+    return cairn_log_thread_start(p, &p->consensus->log, write_group, p, error);
+}
+
+void consensus_end_log(consensus *c)
+{
+    cairn_log_thread_end(&c->log);
+    c->log_due = false;
+}
+
+/* ---------------------------------------------------------------- messages */
+
+/* Which member speaks: a rank may stand in for one that died (stand_in.c), or not know yet which
+ * one it is. Whoever is met behind a member's number takes what is sent to it. */
+static uint64_t signature(uint32_t from, size_t at)
+{
+    return (uint64_t)from << 32 | at;
+}
+
+/* In pieces that fit a frame. To a process that takes none (paused, dead) they are left out: the
+ * protocol takes them for lost. */
+static void host_send(void *context, uint32_t member, const void *data, size_t bytes)
+{
+    cairn_process *p = context;
+    size_t most = cairn_link_frame_max(p->link);
+    uint32_t to = p->consensus->place[member];
+    cairn_outgoing piece = {.kind = CAIRN_KIND_CONSENSUS, .tag = (uint32_t)bytes};
+
+    if (to == p->self || cairn_link_urgent_backlog(p->link, to) > BACKLOG_MAX) {
+        return;
+    }
+    for (size_t at = 0; at < bytes; at += most) {
+        piece.number = signature(p->consensus->self, at);
+        piece.payload = (const char *)data + at;
+        piece.bytes = bytes - at < most ? bytes - at : most;
+        if (cairn_send_frame(p, to, &piece) != CAIRN_OK) {
+            return;
+        }
+    }
+}
+
+/* An empty message. */
+void consensus_say_place(cairn_process *p)
+{
+    const cairn_outgoing frame = {.kind = CAIRN_KIND_CONSENSUS, .number = signature(p->consensus->self, 0)};
+
+    for (uint32_t i = 0; i < p->peers; i++) {
+        if (i != p->self) {
+            (void)cairn_send_frame(p, i, &frame);
+        }
+    }
+}
+
+static bool grow(assembly *a, size_t bytes)
+{
+    char *data;
+
+    if (bytes <= a->room) {
+        return true;
+    }
+    data = realloc(a->data, bytes);
+    if (data == NULL) {
+        return false;
+    }
+    a->data = data;
+    a->room = bytes;
+    return true;
+}
+
+void cairn_consensus_frame(cairn_process *p, const cairn_frame *frame)
+{
+    consensus *c = p->consensus;
+    const cairn_envelope *e = frame->envelope;
+    uint32_t at = (uint32_t)e->sequence;
+    uint32_t from = (uint32_t)(e->sequence >> 32);
+    assembly *a;
+
+    if (c == NULL || c->failed || from >= p->peers || e->tag > CAIRN_REPLICA_MESSAGE_MAX(CONSENSUS_VALUE_MAX) ||
+        at + e->bytes > e->tag) {
+        return;
+    }
+    c->place[from] = frame->from;
+    if (c->replica == NULL || e->tag == 0) {
+        return;
+    }
+    if (e->bytes == e->tag) {
+        consensus_check(p, cairn_replica_message(c->replica, from, frame->payload, (size_t)e->bytes, cairn_now_us()));
+        return;
+    }
+    a = &c->assemblies[frame->from];
+    if (at == 0) {
+        a->bytes = 0;
+        a->total = e->tag;
+    }
+    if (at != a->bytes || e->tag != a->total || !grow(a, a->total)) {
+        a->total = 0; /* a piece is missing: the message is lost */
+        return;
+    }
+    memcpy(a->data + a->bytes, frame->payload, (size_t)e->bytes);
+    a->bytes += (size_t)e->bytes;
+    if (a->bytes == a->total) {
+        a->total = 0;
+        consensus_check(p, cairn_replica_message(c->replica, from, a->data, a->bytes, cairn_now_us()));
+    }
+}
+/* ---------------------------------------------------------------- driving */
+
+/* An image of the replicated state, for the writer: it is in no hurry. */
+typedef struct image_task {
+    cairn_task task;
+    cairn_image image;
+} image_task;
+
+static void write_image(cairn_process *p, cairn_task *task)
+{
+    task->status = cairn_image_write(p->consensus->folder, &((image_task *)(void *)task)->image, &task->error);
+}
+
+static void image_written(cairn_process *p, cairn_task *task)
+{
+    cairn_image *image = &((image_task *)(void *)task)->image;
+
+    if (task->status != CAIRN_OK) {
+        fprintf(stderr, "cairn: process %u: %s\n", p->self, task->error.text);
+    }
+    if (!p->consensus->failed) {
+        consensus_check(p, cairn_replica_imaged(p->consensus->replica, image->slot, task->status, cairn_now_us()));
+    }
+    cairn_image_free(image);
+}
+
+static void host_image(void *context, cairn_image *image)
+{
+    cairn_process *p = context;
+    image_task *t = p->writer.started ? calloc(1, sizeof *t) : NULL;
+
+    if (t == NULL) {
+        (void)cairn_replica_imaged(p->consensus->replica, image->slot, CAIRN_E_NOMEM, cairn_now_us());
+        cairn_image_free(image);
+        return;
+    }
+    t->task = (cairn_task){.work = write_image, .done = image_written};
+    t->image = *image;
+    cairn_writer_post(&p->writer, &t->task);
+}
+
+static void host_say(void *context, const char *line)
+{
+    fprintf(stderr, "cairn: process %u: %s\n", ((cairn_process *)context)->self, line);
+}
+
+static void host_note(void *context, cairn_replica_note what, uint64_t number, uint32_t of)
+{
+    cairn_process *p = context;
+
+    if (what == REPLICA_CHOSEN) {
+        cairn_note(p, TRACE_CHOSEN, 0, 0, number);
+        cairn_note(p, TRACE_VALUE, 0, 0, of);
+    } else if (of < p->count) { /* a spare's number is no process */
+        cairn_note(p, what == REPLICA_STANDS ? TRACE_BALLOT : TRACE_PROMISE, of, 0, number);
+    }
+}
+
+static cairn_status host_image_read(void *context, cairn_image *image, char passed_over[500], cairn_error *error)
+{
+    return cairn_image_read(((cairn_process *)context)->consensus->folder, image, passed_over, error);
+}
+
+/* A short group may be written at once, and its end may bring the next one. */
+static void drive_log(cairn_process *p)
+{
+    consensus *c = p->consensus;
+
+    begin_write(c);
+    while (cairn_log_thread_has_written(&c->log)) {
+        cairn_note_progress(p);
+        consensus_check(p, cairn_replica_written(c->replica, c->log.status, cairn_now_us()));
+        begin_write(c);
+    }
+}
+
+void cairn_consensus_drive(cairn_process *p, double seconds)
+{
+    consensus *c = p->consensus;
+    uint64_t now = (uint64_t)(seconds * 1e6);
+
+    if (c == NULL || c->replica == NULL) {
+        return;
+    }
+    drive_log(p);
+    if (!c->failed && now >= c->next_tick) {
+        c->next_tick = now + TICK_US;
+        consensus_check(p, cairn_replica_tick(c->replica, now));
+        if (!cairn_consensus_leads(p)) {
+            c->leads_since = 0;
+        } else if (c->leads_since == 0) {
+            c->leads_since = now;
+        }
+    }
+    if (c->serves) {
+        cairn_socket_drive(p);
+    }
+    if (p->coords != NULL) {
+        cairn_coord_drive(p);
+    }
+    /* What all that has brought: nothing is left to do when this process sleeps now. */
+    do {
+        drive_log(p);
+        if (c->first != NULL) {
+            consensus_give_deferred(c);
+        }
+    } while (c->log_due);
+}
+
+cairn_replica_host consensus_host(cairn_process *p)
+{
+    return (cairn_replica_host){.context = p,
+                                .send = host_send,
+                                .answer = consensus_answer,
+                                .write = host_write,
+                                .image = host_image,
+                                .image_read = host_image_read,
+                                .say = host_say,
+                                .note = p->trace == NULL ? NULL : host_note};
+}

@@ -1,0 +1,110 @@
+/* What the files of the runtime's member of the coordination service share. A file of service/
+ * calls only those above it.
+ *
+ *   consensus_ask.c      questions and answers
+ *   coord_trace.c        questions and answers, for the trace
+ *   coord.c              a handle's questions, and its session kept alive
+ *   coord_many.c         several questions at a time
+ *   coord_open.c         begin and end of a handle
+ *   coord_wait.c         locks, elections, barriers, watches
+ *   coord_calls.c        keys, transactions, leases
+ *   socket.c             the clients of `cairn kv`
+ *   consensus.c          driving: the log's thread, messages, timers
+ *   consensus_options.c  what the environment says, and opening what is on disk
+ *   consensus_group.c    who votes
+ *   consensus_speak.c    taking a process's place, or that of an acceptor that died
+ *   consensus_join.c     joining, until there is a leader, and leaving
+ *
+ * coord_handle.h has what the files of a handle share. */
+#ifndef CAIRN_PROCESS_CONSENSUS_PARTS_H
+#define CAIRN_PROCESS_CONSENSUS_PARTS_H
+
+#include "coord/replica/group.h"
+#include "process/coord/consensus.h"
+#include "process/runtime/log_thread.h"
+
+#define CONSENSUS_VALUE_MAX (64u << 10)
+#define CONSENSUS_ASKED_MAX 16384
+
+typedef struct question {
+    uint64_t tag; /* 0: free */
+    cairn_asked asked;
+    void *context;
+    uint32_t next_free;
+} question;
+
+/* An answer that may not be given from within the call that asked. */
+typedef struct deferred {
+    struct deferred *next;
+    uint64_t tag;
+    size_t bytes;
+    char data[];
+} deferred;
+
+/* Pieces of a message from one process: they come in order. */
+typedef struct assembly {
+    char *data;
+    size_t room, bytes, total;
+} assembly;
+
+typedef struct consensus {
+    cairn_replica *replica;
+    cairn_disk disk;
+    bool has_disk, failed, asking;
+    bool over;      /* too many acceptors have left: the service has ended */
+    uint32_t left;  /* of them */
+    bool serves;    /* clients of the socket are answered */
+    uint64_t begun; /* the revision at which this launch found the store */
+    cairn_group group;
+    /* The member that this process speaks for: its own number, or that of an acceptor that died. */
+    uint32_t self;
+    uint32_t *place; /* [peers] the peer that speaks for this member, as far as is known here */
+    char folder[CAIRN_GROUP_PATH_BYTES];
+    cairn_log_thread log;
+    bool log_due; /* a group waits; whoever drives has it written */
+    uint64_t next_tick;
+    uint64_t leads_since;     /* 0: does not lead */
+    uint64_t questions_asked; /* high bits of the next tag */
+    question *questions;      /* [CONSENSUS_ASKED_MAX] */
+    uint32_t free_question;
+    deferred *first, **end;
+    cairn_pack pack;
+    cairn_storage storage;
+    assembly *assemblies; /* [count] */
+} consensus;
+
+/* --- consensus.c --- */
+cairn_status consensus_start_log(cairn_process *p, cairn_error *error);
+void consensus_end_log(consensus *c);
+/* To all: which member this process speaks for now. */
+void consensus_say_place(cairn_process *p);
+cairn_replica_host consensus_host(cairn_process *p);
+
+/* --- consensus_options.c --- */
+mp_options consensus_paxos_options(const cairn_process *p, const cairn_group *group);
+/* In survive mode as many deaths as possible leave a majority, also on one host. 0: any number. */
+uint32_t consensus_wanted_acceptors(const cairn_process *p);
+/* For the member that this process speaks for; an acceptor's disk as well. CAIRN_E_BUSY: another
+ * process has that one's log. */
+cairn_status consensus_open_replica(cairn_process *p, cairn_error *error);
+
+/* --- consensus_group.c: collective --- */
+/* The group as it is, or one for this number of processes, with the old one's state. */
+cairn_status consensus_agree_on_group(cairn_process *p, cairn_error *error);
+/* A majority must have kept what it voted for. opened: how this process's replica was opened. */
+cairn_status consensus_count_logs(cairn_process *p, cairn_status opened, cairn_error *error);
+/* All acceptors have a durable log: a missing one is a lost one from now on. */
+cairn_status consensus_form_group(cairn_process *p, cairn_error *error);
+
+/* --- consensus_ask.c --- */
+/* After every call of the replica: when it failed for good this process leaves the service. */
+void consensus_check(cairn_process *p, cairn_status status);
+void consensus_answer(void *context, uint64_t tag, const cairn_response *response);
+void consensus_give_deferred(consensus *c);
+/* Every open question is answered with an error. */
+void consensus_refuse_all(consensus *c);
+/* This process neither votes nor answers any more. The job goes on, without snapshots. Whoever
+ * waits for an answer is told. */
+void consensus_out_of_service(cairn_process *p, const char *why);
+
+#endif

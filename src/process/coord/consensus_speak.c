@@ -1,0 +1,111 @@
+/* Which member of the coordination service this process speaks for, when that changes: it takes the
+ * place of another process, or stands in for an acceptor that died. */
+#include "process/coord/consensus_parts.h"
+
+#include <time.h>
+
+#define PAUSE_NS 5000000L
+
+void cairn_consensus_moved(cairn_process *p, uint32_t member, uint32_t from)
+{
+    consensus *c = p->consensus;
+
+    if (c == NULL) {
+        return;
+    }
+    /* The new carrier may not know of the move yet. It learns of it from what is sent to `member`,
+     * but one who stands in for `member` sends nothing there. That one goes on sending to the
+     * carrier's old number. */
+    const bool stands_in = c->self == member && p->self != member;
+
+    for (uint32_t i = 0; i < p->peers; i++) {
+        if (c->place[i] == from || i == member) {
+            c->place[i] = stands_in ? member : i;
+        }
+    }
+    if (member < p->peers) {
+        c->assemblies[member].total = 0; /* the rest of it was sent to nobody */
+    }
+}
+
+void cairn_consensus_suspend(cairn_process *p)
+{
+    const struct timespec pause = {0, PAUSE_NS};
+    consensus *c = p->consensus;
+
+    while (c->has_disk && p->writer.started &&
+           !cairn_writer_idle(&p->writer)) { /* it may be writing an image of this replica */
+        cairn_writer_drive(&p->writer);
+        (void)nanosleep(&pause, NULL);
+    }
+    consensus_refuse_all(c); /* who asked is told, and asks again */
+    consensus_end_log(c);
+    cairn_replica_close(c->replica);
+    if (c->has_disk) {
+        cairn_disk_close(&c->disk);
+        c->has_disk = false;
+    }
+    c->replica = NULL;
+    c->next_tick = 0;
+    c->leads_since = 0;
+    for (uint32_t i = 0; i < p->peers; i++) {
+        c->assemblies[i].total = 0;
+    }
+}
+
+cairn_status cairn_consensus_resume(cairn_process *p, double seconds, cairn_error *error)
+{
+    consensus *c = p->consensus;
+    const struct timespec pause = {0, PAUSE_NS};
+    double end = cairn_now() + seconds;
+    cairn_status status;
+
+    c->self = p->self;
+    while ((status = consensus_open_replica(p, error)) == CAIRN_E_BUSY && cairn_now() < end) {
+        cairn_drive(p); /* a later recovery may make all this idle: then it is over, too */
+        (void)nanosleep(&pause, NULL);
+    }
+    if (status == CAIRN_OK && c->has_disk) {
+        status = consensus_start_log(p, error);
+    }
+    if (status == CAIRN_OK) {
+        consensus_say_place(p);
+    }
+    return status == CAIRN_OK ? cairn_socket_start(p, error) : status;
+}
+
+cairn_status cairn_consensus_stand_in(cairn_process *p, uint32_t member, cairn_error *error)
+{
+    consensus *c = p->consensus;
+    cairn_disk disk;
+    cairn_status status;
+
+    cairn_group_folder(c->folder, sizeof c->folder, p->dir, &c->group, member);
+    status = cairn_disk_open(&disk, c->folder, error);
+    if (status != CAIRN_OK) {
+        return status; /* another one does already */
+    }
+    cairn_consensus_suspend(p);
+    c->self = member;
+    c->disk = disk;
+    c->has_disk = true;
+    status = consensus_open_replica(p, error);
+    if (status == CAIRN_OK) {
+        status = consensus_start_log(p, error);
+    }
+    if (status == CAIRN_OK) {
+        c->place[member] = p->self;
+        consensus_say_place(p);
+    }
+    return status;
+}
+
+cairn_status cairn_consensus_step_back(cairn_process *p, cairn_error *error)
+{
+    consensus *c = p->consensus;
+
+    cairn_consensus_suspend(p);
+    c->place[c->self] = c->self;
+    c->self = p->self;
+    return consensus_open_replica(p, error);
+}

@@ -1,0 +1,169 @@
+/* When so many acceptors have died at once that the rest is no majority, no view can be chosen, and
+ * nobody takes a place. But the dead ones' logs are on disk, and that is all that an acceptor is:
+ * "Paxos Made Simple" (section 2.5) lets it fail and come back from its stable storage. So a spare
+ * of the same host (or a process that does not vote, if there is no spare) locks the log of one,
+ * and speaks for it until a view says who carries its process, and that rank knows so. Then it
+ * lets go, and that rank goes on from the log.
+ *
+ * Nothing is decided here, and nothing needs to be: the lock says that only one speaks, what the
+ * one before had promised is in the log, and a message of it that comes late is as good as it ever
+ * was. That it has ended is the kernel's word (detector/watch.h), never a suspicion. */
+#include "process/recovery/recover_parts.h"
+
+#include <unistd.h>
+
+#define TURN_SECONDS 0.05 /* spares try one after the other */
+/* Without a leader, where the ends of the others' processes are not seen. */
+#define SILENT_SECONDS 1.0
+#define RELIEF_SECONDS 5.0 /* for the new carrier to say that it knows the view */
+
+/* RC_NONE: none is known to have ended. */
+static uint32_t find_dead(const cairn_process *p, uint32_t *living)
+{
+    const cairn_group *group = cairn_consensus_group(p);
+    uint32_t dead = RC_NONE;
+
+    *living = 0;
+    for (uint32_t i = 0; i < group->acceptor_count; i++) {
+        if (!cairn_detector_ended(p, cairn_consensus_speakers(p)[group->acceptors[i]])) {
+            ++*living;
+        } else if (dead == RC_NONE) {
+            dead = group->acceptors[i];
+        }
+    }
+    return dead;
+}
+
+static bool is_leaderless(cairn_process *p, double now)
+{
+    const mp *core = cairn_consensus_core(p);
+    uint32_t leader = mp_leader(core);
+    double heard = cairn_consensus_leads(p) ? now : leader < p->peers ? (double)mp_heard(core, leader) * 1e-6 : 0.0;
+
+    p->recovery->led_at = heard > p->recovery->led_at ? heard : p->recovery->led_at;
+    return now > p->recovery->led_at + SILENT_SECONDS;
+}
+
+static bool votes(const cairn_process *p, uint32_t process)
+{
+    const cairn_group *group = cairn_consensus_group(p);
+
+    for (uint32_t i = 0; i < group->acceptor_count; i++) {
+        if (group->acceptors[i] == process) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The higher the sooner: spares from the last rank of the launch down, spares that came later,
+ * processes. */
+static uint64_t order_of(const cairn_process *p, uint32_t peer)
+{
+    const recovery *r = p->recovery;
+    uint32_t rank = p->ranks[peer];
+    bool is_launched = rank < r->spawn.first;
+
+    return ((uint64_t)(peer >= p->count) << 33) + ((uint64_t)is_launched << 32) +
+           (is_launched ? rank : p->peers - rank);
+}
+
+/* How many go before this one. */
+static uint32_t turn(const cairn_process *p)
+{
+    const recovery *r = p->recovery;
+    uint32_t before = 0;
+
+    for (uint32_t i = 0; i < p->peers; i++) {
+        uint32_t rank = p->ranks[i];
+        bool can = rank != RC_NONE && rank < r->spawn.next && !r->spawn.unborn[rank] && !cairn_detector_ended(p, i) &&
+                   (i >= p->count || !votes(p, i));
+
+        before += can && i != p->self && order_of(p, i) > order_of(p, p->self);
+    }
+    return before;
+}
+
+/* A process that asks the service itself would see its questions refused. */
+static bool can(const cairn_process *p)
+{
+    return p->self >= p->count ||
+           (!votes(p, p->self) && p->coords == NULL && cairn_is_ready(p, p->self) && !p->finishing);
+}
+
+static void leave(const cairn_error *error)
+{
+    fprintf(stderr, "cairn: a spare cannot vote: %s\n", error->text);
+    _exit(CAIRN_EXIT_AGAIN); /* the others hear nothing of it any more, and find another one */
+}
+
+static void step_back(cairn_process *p)
+{
+    cairn_error error = {CAIRN_OK, ""};
+
+    p->recovery->stands_in = false;
+    if (cairn_consensus_step_back(p, &error) != CAIRN_OK) {
+        leave(&error);
+    }
+}
+
+static bool stands_in_for(cairn_process *p, uint32_t process)
+{
+    return p->recovery != NULL && p->recovery->stands_in && cairn_consensus_member(p) == process;
+}
+
+/* The new carrier may have nobody else to learn this view from, so it is waited for. */
+void stand_in_moved(cairn_process *p, uint32_t process)
+{
+    if (stands_in_for(p, process) && p->recovery->steps_back <= 0.0) {
+        p->recovery->steps_back = cairn_now() + RELIEF_SECONDS;
+    }
+}
+
+void cairn_stand_in_relieved(cairn_process *p, uint32_t process)
+{
+    if (stands_in_for(p, process)) {
+        p->recovery->steps_back = cairn_now();
+    }
+}
+
+void stand_in_drive(cairn_process *p, double now)
+{
+    recovery *r = p->recovery;
+    uint32_t living;
+    uint32_t dead;
+    bool leaderless;
+    cairn_error error = {CAIRN_OK, ""};
+    cairn_status status;
+
+    if (r->taking || cairn_consensus_core(p) == NULL || cairn_consensus_failed(p)) {
+        return;
+    }
+    if (r->stands_in) {
+        if (r->steps_back > 0.0 && now >= r->steps_back) {
+            step_back(p);
+        }
+        return;
+    }
+    r->steps_back = 0.0;
+    if (!can(p)) {
+        return;
+    }
+    leaderless = is_leaderless(p, now);
+    dead = find_dead(p, &living);
+    if (dead == RC_NONE || (living >= px_majority(cairn_consensus_group(p)->acceptor_count) && !leaderless)) {
+        r->needed_since = 0.0;
+        return;
+    }
+    r->needed_since = r->needed_since > 0.0 ? r->needed_since : now;
+    if (now < r->needed_since + TURN_SECONDS * (turn(p) + 1)) {
+        return;
+    }
+    r->needed_since = 0.0;
+    status = cairn_consensus_stand_in(p, dead, &error);
+    if (status == CAIRN_OK) {
+        r->stands_in = true;
+    } else if (status != CAIRN_E_BUSY) {
+        leave(&error);
+    }
+}

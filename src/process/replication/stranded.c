@@ -1,0 +1,98 @@
+/* A table that no copy can serve in this launch. Its view stays as it is (steward.h), so a question
+ * would wait until its deadline. It is refused at once instead, with the reason. */
+#include "process/replication/tables_parts.h"
+
+#include <stdio.h>
+
+/* Why a full member cannot serve; CAIRN_OK: it can, or may come back. */
+static cairn_status hindrance(const table_copy *c, const tb_member *m)
+{
+    cairn_process *p = c->process;
+    char key[SIGN_BYTES];
+    const cairn_question look = {.op = CAIRN_OP_READ, .key = key};
+    cairn_response found;
+    table_sign sign;
+
+    if (m->id >= p->count) {
+        return CAIRN_E_STATE;
+    }
+    if (m->id < TB_REPLICAS_MAX && (p->tables->failures >> m->id & 1) != 0) {
+        return CAIRN_E_FULL;
+    }
+    tables_sign_key(key, c, m->id);
+    if (cairn_consensus_peek(p, &look, &found) == CAIRN_OK && found.kv_count > 0 &&
+        tables_sign_decode(&found.kvs[0], &sign) && sign.generation > m->generation) {
+        return CAIRN_E_CORRUPT;
+    }
+    return CAIRN_OK;
+}
+
+/* Of several reasons the one counts that is easiest to mend. */
+static table_stranding find_stranding(const table_copy *c)
+{
+    table_stranding found = {.status = CAIRN_OK};
+
+    for (uint32_t i = 0; i < c->record.view.count; i++) {
+        const tb_member *m = &c->record.view.members[i];
+
+        if (m->joining) {
+            continue;
+        }
+        const cairn_status status = hindrance(c, m);
+        if (status == CAIRN_OK) {
+            return (table_stranding){.status = CAIRN_OK};
+        }
+        if (found.status == CAIRN_OK || found.status == CAIRN_E_CORRUPT) {
+            found = (table_stranding){.status = status, .process = m->id};
+        }
+    }
+    return found;
+}
+
+void tables_why_stranded(const table_copy *c, char why[STRANDED_BYTES])
+{
+    const uint32_t process = c->stranded.process;
+
+    if (c->stranded.status == CAIRN_E_STATE) {
+        (void)snprintf(why, STRANDED_BYTES, "its newest writes are with process %u: start at least %u processes",
+                       process, process + 1);
+    } else if (c->stranded.status == CAIRN_E_FULL) {
+        (void)snprintf(why, STRANDED_BYTES,
+                       "the disks of its copies are full or have failed: make room, and start the job again");
+    } else {
+        (void)snprintf(why, STRANDED_BYTES,
+                       "all whole copies of it are gone or damaged: put one back, or drop the table");
+    }
+}
+
+bool tables_gets_stranded(table_copy *c)
+{
+    const struct tables *t = c->process->tables;
+    const cairn_status before = c->stranded.status;
+    char why[STRANDED_BYTES];
+
+    if (t->session.caught_up == 0 || t->looked < t->session.caught_up || c->stranded_at == t->changes) {
+        return false; /* the view may be an old one, or nothing has changed */
+    }
+    c->stranded_at = t->changes;
+    c->stranded = find_stranding(c);
+    if (c->stranded.status == CAIRN_OK || c->stranded.status == before) {
+        return false;
+    }
+    if (c->stranded.status == CAIRN_E_CORRUPT) {
+        tables_note_gone(c);
+    }
+    if (c->process->self == 0) {
+        tables_why_stranded(c, why);
+        fprintf(stderr, "cairn: table %s cannot be used: %s\n", c->name, why);
+    }
+    return true;
+}
+
+void tables_note_failure(cairn_process *p, uint32_t process, bool failed)
+{
+    const uint64_t bit = process < TB_REPLICAS_MAX ? UINT64_C(1) << process : 0;
+
+    p->tables->failures = failed ? p->tables->failures | bit : p->tables->failures & ~bit;
+    p->tables->changes++;
+}

@@ -1,0 +1,147 @@
+/* What checkpoint/ does as a whole: beginning, going back, ending. */
+#include "process/snapshot/checkpoint_parts.h"
+
+#include <stdlib.h>
+
+#define COPIED_PER_SECOND 5e8 /* bytes, a careful guess */
+
+cairn_status cairn_checkpoint_new(cairn_process *p)
+{
+    checkpoint *own = calloc(1, sizeof *own);
+
+    p->checkpoint = own;
+    if (own == NULL || (own->reports = calloc(p->count, sizeof *own->reports)) == NULL) {
+        return CAIRN_E_NOMEM;
+    }
+    (void)pthread_mutex_init(&own->reserve.mutex, NULL);
+    if (p->vector != NULL) {
+        own->report_vectors = calloc((size_t)p->count * p->count, sizeof *own->report_vectors);
+        return own->report_vectors == NULL ? CAIRN_E_NOMEM : CAIRN_OK;
+    }
+    return CAIRN_OK;
+}
+
+cairn_status cairn_carry_process(cairn_process *p, uint64_t latest)
+{
+    void *memory = malloc(cl_bytes(p->count));
+    cairn_status status;
+
+    if (memory == NULL) {
+        return CAIRN_E_NOMEM;
+    }
+    cairn_core_begin(p, memory, latest);
+    status = cairn_schedule_start(p, &p->error);
+    if (status == CAIRN_OK) {
+        status = cairn_kills_start(p, &p->error);
+    }
+    if (status == CAIRN_OK) {
+        status = cairn_signals_start(p, &p->error);
+    }
+    return status == CAIRN_OK ? cairn_beat_start(p, &p->error) : status;
+}
+
+void cairn_checkpoint_drive(cairn_process *p)
+{
+    cairn_checkpoint_settle(p); /* what the writer has done */
+    cairn_part_drive(p);
+    cairn_flush_drive(p);
+}
+
+double cairn_checkpoint_patience(const cairn_process *p)
+{
+    return p->is_active ? 4.0 * p->checkpoint->stats.blocked + (double)cairn_array_bytes(p) / COPIED_PER_SECOND : 0.0;
+}
+
+/* ---------------------------------------------------------------- lost processes */
+
+void cairn_checkpoint_lost(cairn_process *p)
+{
+    cairn_core_event(p, CL_LOST, 0); /* releases what was held, too */
+    p->checkpoint->can_snapshot = false;
+}
+
+/* The cut that is under way is kept when it is the one to go back to. */
+static void end_cut(cairn_process *p, uint64_t snapshot)
+{
+    const cut *c = p->checkpoint->cut;
+
+    if (c == NULL) {
+        return;
+    }
+    if (c->head.number == snapshot && !c->writing && !c->dead) {
+        cairn_cut_keep_current(p); /* it was committed, and this process had not heard of it yet */
+        return;
+    }
+    if (c->head.number > snapshot && cairn_commit_newest(p, snapshot) < c->head.number) {
+        p->checkpoint->voided = c->head.number;
+        cairn_part_remove(&p->writer, c->head.number);
+    }
+    cairn_cut_forget(p);
+}
+
+void cairn_checkpoint_rolled_back(cairn_process *p, uint64_t snapshot)
+{
+    checkpoint *own = p->checkpoint;
+
+    cairn_unfreed_open(&own->unfreed); /* the view's carriers wait for the disk */
+    end_cut(p, snapshot);
+    cairn_checkpoint_skip(p, 0);
+    cairn_set_active(p, false);
+    own->at_safepoint = false;
+    own->can_snapshot = false;
+    own->undecided = false;
+    own->stop_begun = false;
+}
+
+void cairn_checkpoint_rest(cairn_process *p, double seconds)
+{
+    atomic_store_explicit(&p->checkpoint->rests_until, cairn_now_us() + (uint64_t)(seconds * 1e6),
+                          memory_order_relaxed);
+}
+
+void cairn_checkpoint_resume(cairn_process *p, uint64_t latest)
+{
+    /* Else it has met an attempt of somebody who has resumed: later than all before. */
+    if (cl_idle(p->checkpoint->core)) {
+        cairn_checkpoint_skip(p, latest);
+    }
+    cairn_part_free(p);
+    cairn_schedule_begin(p);
+    p->checkpoint->recorded_at = p->checkpoint->attempt_began;
+}
+
+/* ---------------------------------------------------------------- leaving */
+
+void cairn_checkpoint_finish(cairn_process *p)
+{
+    cairn_core_event(p, CL_FINISHED, 0);
+}
+
+bool cairn_checkpoint_is_busy(cairn_process *p)
+{
+    const checkpoint *own = p->checkpoint;
+
+    return (cl_attempt(own->core) != 0 && !own->undecided) || cairn_flush_leave(p) ||
+           (p->writer.started && !cairn_writer_idle(&p->writer));
+}
+
+void cairn_checkpoint_free(cairn_process *p)
+{
+    checkpoint *own = p->checkpoint;
+
+    if (!p->stopped) {
+        cairn_local_sweep(p, UINT64_MAX, 0, 0);
+    }
+    cairn_part_free(p);
+    cairn_cuts_free(p);
+    cairn_regions_free(p);
+    free(own->reports);
+    free(own->report_vectors);
+    cairn_commit_forget_chosen(p);
+    free(own->results.items);
+    free(own->core);
+    own->reports = NULL;
+    own->report_vectors = NULL;
+    own->results = (core_results){0};
+    own->core = NULL;
+}

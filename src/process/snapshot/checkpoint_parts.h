@@ -1,0 +1,370 @@
+/* What only the files of checkpoint/ know. A file calls only those above it.
+ *
+ *   protect.c      what the job protects
+ *   absence.c      warnings about a process that comes to no safe point
+ *   results.c      results of what was begun, for core.c
+ *   cut.c          memory for what is recorded
+ *   local.c        parts in a folder on the host of their process
+ *   levels.c       where a snapshot is; committing those that are not in DIR
+ *   record.c       state and channels, copied into a cut
+ *   deadlocked.c   how this process stands in a deadlock, before `cairn run` ends the job
+ *   part.c         this process's part, on its way to where it belongs
+ *   commit.c       committing those in DIR
+ *   flush.c        local ones that are sent on to DIR
+ *   schedule.c     when the next one is due
+ *   core.c         steps the core, with all results, and carries out what it says
+ *   initiate.c     who asks for a snapshot
+ *   signals.c      ... from outside
+ *   safepoint.c    where the job lets it be recorded
+ *   reconcile.c    a new launch: records and log are made to say the same
+ *   open.c         the parts of a committed snapshot
+ *   restore.c      ... back into memory and channels
+ *   choose.c       which one a new launch goes on from
+ *   checkpoint.c   begin, going back, end
+ *
+ * Only core.c and what is below it steps the core. What is above it puts a result into the
+ * queue. */
+#ifndef CAIRN_PROCESS_CHECKPOINT_PARTS_H
+#define CAIRN_PROCESS_CHECKPOINT_PARTS_H
+
+#include "process/membership/membership.h"
+#include "process/snapshot/checkpoint.h"
+#include "snapshot/store/store.h"
+
+struct cairn_region {
+    struct cairn_region *next, *previous; /* in the order of protecting, or of dropping */
+    struct cairn_region *next_in_bucket;
+    bool initial;              /* protected like this when cairn_restore was called, as the next launch will */
+    bool dropped;              /* an initial one that is remembered for its layout only */
+    const cairn_state *stored; /* restore.c: its state in the cut that is being loaded */
+    cairn_process *process;
+    cairn_state state;
+    void *data;
+    cairn_save save;
+    cairn_load load;
+    void *context;
+};
+
+/* protect.c: regions by name, and what is known of them as a whole. */
+typedef struct region_index {
+    cairn_region **buckets;
+    size_t bucket_count, entries; /* with the dropped ones */
+    cairn_region *dropped;        /* initial regions that are no longer protected */
+    size_t count, array_bytes;    /* of the protected ones */
+    bool warned;                  /* that they differ from the initial ones */
+} region_index;
+
+/* absence.c */
+typedef struct absence {
+    uint32_t abandoned;   /* attempts in a row that this process has abandoned for a held message */
+    bool since_abandoned; /* it has come to no safe point since the last of them */
+    double awaited_since; /* a snapshot has been waiting for this process; 0: none does */
+    bool warned;
+} absence;
+
+/* cut.c: cuts that the writer allocates ahead of the first snapshot. */
+typedef struct cut_reserve {
+    pthread_mutex_t mutex; /* held while one is allocated */
+    uint32_t wanted;       /* still to be allocated */
+    cut *ready;
+} cut_reserve;
+
+/* Behind the cl_message of a PART: what the coordinator needs for the commit record. With vector
+ * clocks the vector follows. */
+typedef struct part_report {
+    uint64_t bytes, digest_high, digest_low;
+    uint64_t lamport;
+    double blocked, writer_cpu; /* seconds */
+    double recorded_at;         /* not comparable between hosts */
+} part_report;
+
+/* What the log says of a snapshot in DIR: the value of its key. */
+typedef struct commit_value {
+    cairn_part_seal seal;      /* of its commit record */
+    uint64_t parts_digest;     /* 0: not known, since release 0.1 chose it */
+    char run[CAIRN_RUN_BYTES]; /* "": the same */
+} commit_value;
+
+typedef struct chosen_snapshot {
+    uint64_t number;
+    commit_value value;
+    bool foreign;  /* of another run */
+    bool replaced; /* DIR has another record of this number */
+    char *lost;    /* its record is missing, and why that cannot be written again; or NULL */
+} chosen_snapshot;
+
+/* A commit record on its way into DIR: for the writer. */
+typedef struct commit_task {
+    cairn_task base; /* first */
+    uint64_t attempt;
+    cairn_commit commit; /* with own arrays */
+    cairn_part_seal seal;
+    bool flush; /* of a local snapshot that is sent on to DIR */
+} commit_task;
+
+/* The payload of CONTROL_VOID: the snapshot that this view goes back to. */
+typedef struct void_report {
+    uint64_t view, snapshot;
+} void_report;
+
+typedef struct levels {
+    bool on; /* there are others than shared ones */
+    double interval[CAIRN_LEVELS],
+        next[CAIRN_LEVELS]; /* seconds; of shared ones: checkpoint.interval, .next_snapshot */
+    cairn_level wanted;     /* coordinator: of the next attempt */
+    uint64_t attempt;       /* the newest one of which the level is known */
+    cairn_level of;         /* ... and it is that */
+    /* The newest local one that was committed, as far as is known: its part here stays. */
+    uint64_t local;
+    void_report voided; /* the newest one that was heard of */
+} levels;
+
+/* A local snapshot on its way to DIR. */
+typedef struct flushing {
+    double interval, next; /* seconds; interval < 0: none is */
+    uint64_t number;       /* that is under way here; 0: none */
+    atomic_bool unwanted;
+    cairn_writer copier; /* started with the first one */
+    /* coordinator */
+    commit_task *proposal; /* that is due when all parts are in DIR */
+    bool *there;           /* [count] */
+    bool proposed;
+} flushing;
+
+/* What has become of something that was begun for snapshot `number`. */
+typedef enum result_kind {
+    RESULT_PART,     /* this process's part is where it belongs     */
+    RESULT_COMMIT,   /* the snapshot is committed                   */
+    RESULT_NO_SPACE, /* the part or the record did not fit on the disk */
+    RESULT_FLUSH,    /* a local one is committed in DIR, too        */
+    RESULT_UNDECIDED /* nobody can say whether one was committed    */
+} result_kind;
+
+typedef struct core_result {
+    result_kind kind;
+    uint64_t number;
+    bool done; /* false: it has failed */
+} core_result;
+
+typedef struct core_results {
+    core_result *items;
+    size_t taken, count, room;
+} core_results;
+
+/* deadlocked.c */
+typedef struct deadlocked {
+    double next;     /* look at whether it is asked for */
+    uint64_t serial; /* of the wait that was answered last */
+    cut *cut;        /* that is being filled */
+} deadlocked;
+
+typedef struct checkpoint {
+    cl *core; /* NULL in a spare */
+    core_results results;
+    bool at_safepoint;
+    bool can_snapshot;
+    /* Whether the open attempt counts will be known after a restart only: no more snapshots. */
+    bool undecided;
+    cairn_region *regions; /* the first one's `previous` is the last */
+    region_index index;
+    absence absence;
+    cut *cut;  /* of the attempt that is under way */
+    cut *kept; /* recover: of the newest committed snapshot */
+    cut *free_cuts;
+    cut *abandoned; /* the newest one that is of no use, while the writer still has it */
+    cut_reserve reserve;
+    atomic_uint_least64_t rests_until; /* parts are not written before that: cairn_now_us() */
+    cairn_unfreed unfreed;             /* the part of attempt `voided`, until all go on */
+    uint64_t voided;
+    cairn_snapshot_stats stats;
+    bool restored_once;
+
+    chosen_snapshot *chosen; /* coordinator: the snapshots that the log has chosen, as of the launch */
+    size_t chosen_count;
+    uint64_t before;        /* the largest number that the log had at the launch */
+    uint64_t newest_shared; /* in DIR, and committed or loaded by this launch; 0: none */
+    part_report *reports;   /* coordinator: [count] of the attempt that is under way */
+    uint64_t *report_vectors;
+    uint32_t keep;      /* committed snapshots */
+    uint32_t prunes;    /* posted to the writer, and not done */
+    bool disk_was_full; /* in this launch */
+
+    levels level;
+    flushing flush;
+    deadlocked deadlocked;
+    char local[3072]; /* "": there are no local snapshots */
+
+    double interval; /* seconds; < 0: off */
+    bool interval_auto;
+    double mtbf, next_snapshot, attempt_began;
+    double recorded_at;       /* cairn_now() of the newest recording           */
+    double not_before;        /* after a failed write: no snapshot by itself before */
+    uint32_t failures;        /* attempts in a row that could not be written   */
+    double cost;              /* seconds that the last snapshot took from the job, measured */
+    bool stop_requested;      /* SIGUSR2 */
+    double stop_requested_at; /* what is recorded later is the last snapshot */
+    double stop_heard_at;     /* this process learned that a last snapshot is under way; 0: it has not */
+    bool stop_begun;
+    double term_grace;   /* seconds from SIGTERM to the end */
+    double term_at;      /* SIGTERM came; 0: it did not     */
+    bool restore_missed; /* said that without cairn_restore there are no snapshots */
+} checkpoint;
+
+/* --- protect.c --- */
+cairn_region *cairn_region_find(const cairn_process *p, const char *name); /* NULL: not protected */
+/* A stored state can be loaded into one that is protected like this, on as many processes. */
+bool cairn_same_layout(const cairn_state *a, const cairn_state *b);
+/* Warns, once, if the next launch will not be able to load what is protected now. */
+void cairn_regions_check(cairn_process *p, uint64_t attempt);
+void cairn_regions_free(cairn_process *p);
+
+/* --- absence.c --- */
+/* This process has abandoned the attempt, since it waits for a held message. */
+void cairn_absence_abandoned(cairn_process *p, uint64_t attempt);
+void cairn_absence_drive(cairn_process *p, double now);
+
+/* --- results.c --- */
+void cairn_result_put(cairn_process *p, result_kind kind, uint64_t number, bool done);
+/* The oldest one; false: there is none. */
+bool cairn_result_take(cairn_process *p, core_result *out);
+
+/* --- cut.c --- */
+cut *cairn_cut_new(cairn_process *p, size_t state_count); /* NULL: no memory */
+/* Nobody needs it any more: its memory serves the next one. */
+void cairn_cut_recycle(cairn_process *p, cut *c);
+/* The one that is under way: it is of no use, or it is committed and to be gone back to. */
+void cairn_cut_forget(cairn_process *p);
+void cairn_cut_keep_current(cairn_process *p);
+void cairn_cuts_free(cairn_process *p);
+
+/* Another message; false: no memory. */
+bool cairn_cut_take(cut *c, node *n);
+
+/* --- record.c --- */
+void cairn_record_head(cairn_process *p, cut *c, uint64_t attempt, uint64_t step);
+/* What `save` says now, in memory of its own. The status is that of `save`. */
+cairn_status cairn_region_save(const cairn_region *r, cairn_state *s);
+/* The state of this process and of its in-channels, into a new cut. */
+void cairn_record(cairn_process *p, uint64_t attempt, uint64_t step);
+
+/* --- core.c --- */
+void cairn_core_event(cairn_process *p, cl_event_kind kind, uint64_t step_or_attempt);
+/* In `memory` of cl_bytes. Attempts up to `latest` were made. */
+void cairn_core_begin(cairn_process *p, void *memory, uint64_t latest);
+/* Attempts up to this number were made. */
+void cairn_checkpoint_skip(cairn_process *p, uint64_t number);
+
+/* --- part.c --- */
+/* A cut of which all messages are here goes to where it belongs. */
+void cairn_part_drive(cairn_process *p);
+/* The part of this process goes from DIR, behind what this writer has to do. */
+void cairn_part_remove(cairn_writer *w, uint64_t attempt);
+/* ... and its room is free, also if it was to be kept for a while. */
+void cairn_part_free(cairn_process *p);
+
+/* --- commit.c --- */
+/* Coordinator: all parts of this attempt are in DIR. */
+void cairn_commit_begin(cairn_process *p, uint64_t attempt, uint64_t step);
+/* What does it, by the reports that are there; NULL: no memory. Free it (NULL-safe) or post it to
+ * the writer. */
+commit_task *cairn_commit_task(cairn_process *p, uint64_t attempt, uint64_t step);
+void cairn_commit_task_free(commit_task *t);
+void cairn_commit_prune(cairn_process *p); /* committed snapshots but for the newest */
+/* A snapshot did not fit into DIR: remove the oldest one, if another remains. */
+void cairn_commit_free_space(cairn_process *p, uint64_t failed);
+/* The number follows. */
+#define CAIRN_SNAPSHOT_KEYS "cairn/snapshot/"
+bool cairn_commit_read_value(const cairn_kv *kv, commit_value *value);
+/* Have this record chosen, unless one of this number was; with `replace`, even then. The answer says
+ * whether it was. */
+cairn_status cairn_commit_propose(cairn_process *p, uint64_t number, const commit_value *value, bool replace,
+                                  cairn_asked asked, void *context);
+
+/* --- reconcile.c --- */
+/* Process 0, before a snapshot is chosen to restart from: records and log are made to say the
+ * same. */
+cairn_status cairn_commit_reconcile(cairn_process *p, cairn_error *error);
+/* What the log says of this number (known after reconcile); NULL: nothing. */
+const chosen_snapshot *cairn_commit_chosen(const cairn_process *p, uint64_t number);
+void cairn_commit_forget_chosen(cairn_process *p);
+
+/* --- signals.c --- */
+cairn_status cairn_signals_start(cairn_process *p, cairn_error *error);
+
+/* --- schedule.c --- */
+cairn_status cairn_schedule_start(cairn_process *p, cairn_error *error);
+/* Seconds between two snapshots, from begin to begin; < 0: none by themselves. */
+double cairn_snapshot_period(const cairn_process *p);
+void cairn_snapshot_ended(cairn_process *p, bool committed, bool failed, uint64_t attempt);
+/* Snapshots are taken from now on. */
+void cairn_schedule_begin(cairn_process *p);
+
+/* --- initiate.c --- */
+void cairn_snapshot_begin(cairn_process *p); /* an attempt */
+
+/* --- levels.c --- */
+/* Attempts begin, or begin again after a recovery. */
+void cairn_levels_begin(cairn_process *p, double now);
+/* An attempt has ended: when the next ones that are not in DIR are due. Is one? Then it is
+ * wanted. */
+void cairn_levels_ended(cairn_process *p, uint64_t attempt);
+bool cairn_levels_due(cairn_process *p, double now);
+/* The coordinator records: on which level. */
+void cairn_levels_decide(cairn_process *p, uint64_t attempt);
+bool cairn_levels_known(const cairn_process *p, uint64_t attempt);
+cairn_level cairn_level_of(const cairn_process *p, uint64_t attempt);
+/* Coordinator: all parts of an attempt that is not in DIR are where they belong. */
+void cairn_levels_commit(cairn_process *p, uint64_t attempt, uint64_t step);
+/* A new launch: what the keys of earlier ones say is void; they go. The newest that this run
+ * had. */
+uint64_t cairn_levels_forget(cairn_process *p, const cairn_response *response);
+
+/* --- local.c --- */
+/* What the log says of the newest local snapshot. */
+typedef struct cairn_local_record {
+    uint64_t number, step;
+    char time[32];
+    uint32_t count;
+} cairn_local_record;
+#define CAIRN_LOCAL_BYTES 3400 /* of a path below LOCAL */
+void cairn_local_folder(const cairn_process *p, uint64_t number, char path[CAIRN_LOCAL_BYTES]);
+void cairn_local_part(const cairn_process *p, uint64_t number, char path[CAIRN_LOCAL_BYTES]);
+/* Remove this process's local parts of snapshots below a number but those of these two (0: none).
+ * Where others begin with the next one their folder must stay. */
+void cairn_local_sweep(const cairn_process *p, uint64_t below, uint64_t but, uint64_t and_but);
+/* This process's part of the local snapshot that the log's value speaks of, checked. *record is
+ * filled in as far as the value can be read. CAIRN_E_NOT_FOUND, CAIRN_E_CORRUPT, CAIRN_E_MISMATCH
+ * (another number of processes) ... */
+cairn_status cairn_local_open(cairn_process *p, const char *value, cairn_local_record *record, cairn_part **part);
+
+/* --- flush.c --- */
+/* The intervals are known; attempts begin, or begin again after a recovery, which ends what was
+ * under way. */
+void cairn_flush_begin(cairn_process *p, double now);
+/* Coordinator: the reports are those of this local attempt, which is to be committed; and then it
+ * is. */
+void cairn_flush_prepare(cairn_process *p, uint64_t attempt, uint64_t step);
+void cairn_flush_committed(cairn_process *p, uint64_t attempt);
+void cairn_flush_drive(cairn_process *p); /* results of the copier */
+/* It is committed in DIR; or it is not, and removed, unless nobody can say. */
+void cairn_flush_ended(cairn_process *p, uint64_t number, bool committed);
+void cairn_flush_undecided(cairn_process *p);
+/* The job is done: true as long as something has to be waited for. */
+bool cairn_flush_leave(cairn_process *p);
+
+/* --- restore.c --- */
+/* A snapshot's parts, as far as this process needs them. */
+typedef struct opened {
+    cairn_commit *commit;
+    cairn_part **parts; /* [commit->count]; NULL where this process needs none */
+    bool local;         /* there is no record: the commit is made up */
+} opened;
+/* local: what the log says of a local one; NULL: it is in DIR. Close it, also after an error. */
+cairn_status cairn_snapshot_open(cairn_process *p, uint64_t number, const char *local, opened *o);
+void cairn_snapshot_close(opened *o);
+/* Into state and channels. */
+cairn_status cairn_snapshot_apply(cairn_process *p, const opened *o, cairn_restored *out);
+/* The log's words for the newest local snapshot; NULL: there is none. free() it. */
+char *cairn_local_value(cairn_process *p);
+
+#endif

@@ -1,0 +1,131 @@
+/* Who asks for a snapshot: the clock, signals, the job; and the last one before the job stops. */
+#include "process/snapshot/checkpoint_parts.h"
+
+#define SIGNAL_MERGE_SECONDS 0.5
+#define UNRESTORED_SECONDS   2.0 /* a job that is to stop is given so long to call cairn_restore */
+
+void cairn_snapshot_begin(cairn_process *p)
+{
+    p->checkpoint->attempt_began = cairn_now();
+    cairn_core_event(p, CL_INITIATE, 0);
+}
+
+/* mpirun forwards a signal to all processes: what another one heard of a moment ago is asked for
+ * once. */
+void cairn_snapshot_requested(cairn_process *p)
+{
+    checkpoint *own = p->checkpoint;
+
+    if (own->can_snapshot && !p->finishing &&
+        (cairn_now() - own->recorded_at > SIGNAL_MERGE_SECONDS ||
+         (own->level.on && own->level.of != CAIRN_LEVEL_SHARED))) {
+        own->level.wanted = CAIRN_LEVEL_SHARED;
+        cairn_snapshot_begin(p);
+    }
+}
+
+/* Without cairn_restore there is no last snapshot to wait for: a job that is at work already does
+ * not call it any more. */
+static bool cannot_restore(const cairn_process *p, double now)
+{
+    return !p->checkpoint->restored_once && (p->step != CAIRN_NO_STEP || now - cairn_job_began(p) > UNRESTORED_SECONDS);
+}
+
+/* Why no last snapshot can be taken, however long one waits; NULL: it can. */
+static const char *why_no_last(const cairn_process *p, double now)
+{
+    checkpoint *own = p->checkpoint;
+
+    if (p->gone > 0) {
+        return "a process is lost";
+    }
+    if (!own->restored_once) {
+        return cannot_restore(p, now) ? "the job has not reached cairn_restore yet" : NULL;
+    }
+    if (p->consensus == NULL) {
+        return "there was no room in DIR when the job began";
+    }
+    if (cairn_consensus_over(p)) {
+        return CAIRN_CONSENSUS_OVER_TEXT;
+    }
+    return own->undecided ? "whether the one before it counts will be known after a restart" : NULL;
+}
+
+void cairn_schedule_drive(cairn_process *p, double now)
+{
+    checkpoint *own = p->checkpoint;
+    const char *why;
+
+    cairn_absence_drive(p, now);
+    /* In cairn_init all agree on many things, which takes seconds on a busy machine. A process that
+     * stopped there would leave the others waiting for it. */
+    if (p->self != cairn_coordinator(p) || cairn_job_began(p) <= 0.0) {
+        return;
+    }
+    why = own->stop_requested && !p->stopped && !p->finishing ? why_no_last(p, now) : NULL;
+    if (why != NULL) {
+        fprintf(stderr, "cairn: the job stops without a last snapshot: %s\n", why);
+        cairn_send_control(p, CAIRN_TO_ALL, CONTROL_STOP, 0);
+        cairn_set_stopped(p);
+    }
+    if (!own->can_snapshot || p->finishing || p->stopped || own->undecided) {
+        return;
+    }
+    /* The first try of a last snapshot does not wait for the pause after a failed write. */
+    if (now < own->not_before && (!own->stop_requested || own->stop_requested_at > 0.0)) {
+        return;
+    }
+    /* Other ranks would write beside the snapshot that is being removed, so DIR would need space for
+     * K + 2. A last snapshot is urgent, and waits only where space is known to be short. */
+    if (own->prunes > 0 && (!own->stop_requested || own->disk_was_full)) {
+        return;
+    }
+    if (own->stop_requested && !own->stop_begun) {
+        /* Merged into an attempt that is not recorded yet, or the one after. */
+        own->stop_begun = true;
+        own->stop_requested_at = now;
+        own->level.wanted = CAIRN_LEVEL_SHARED;
+        own->attempt_began = now;
+        own->stop_heard_at = now;
+        cairn_send_control(p, CAIRN_TO_ALL, CONTROL_STOP_REQUEST, 0);
+        cairn_core_event(p, CL_HURRY, 0);
+    } else if (!own->stop_requested && cl_attempt(own->core) == 0 && !p->is_active) {
+        if (cairn_snapshot_period(p) >= 0.0 && now >= own->next_snapshot) {
+            own->level.wanted = CAIRN_LEVEL_SHARED;
+            cairn_snapshot_begin(p);
+        } else if (cairn_levels_due(p, now)) {
+            cairn_snapshot_begin(p);
+        }
+    }
+}
+
+void cairn_stop_requested(cairn_process *p)
+{
+    p->checkpoint->stop_requested = true;
+    p->checkpoint->stop_heard_at = cairn_now();
+}
+
+void cairn_snapshots_undecided(cairn_process *p)
+{
+    p->checkpoint->undecided = true;
+}
+
+cairn_status cairn_snapshot(cairn_process *p)
+{
+    cairn_enter(p);
+    if (!p->checkpoint->can_snapshot) {
+        return cairn_say(p, CAIRN_E_STATE, "cairn_snapshot: %s",
+                         p->dir[0] == '\0' ? "this run has no DIR"
+                         : p->gone > 0     ? "a process is lost"
+                                           : "before cairn_restore");
+    }
+    if (!p->checkpoint->level.on) {
+        cairn_core_event(p, CL_INITIATE, 0);
+    } else if (p->self == COORDINATOR) { /* it is to be in DIR: the coordinator says so */
+        cairn_snapshot_requested(p);
+    } else {
+        cairn_send_control(p, COORDINATOR, CONTROL_SNAPSHOT_REQUEST, 0);
+    }
+    cairn_exit_call(p);
+    return CAIRN_OK;
+}

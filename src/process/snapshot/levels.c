@@ -1,0 +1,364 @@
+/* Snapshots on several levels, each with its own interval; the coordinator says of each attempt,
+ * when it records, on which level it is:
+ *
+ *   shared   parts and record in DIR: what a restart finds wherever its processes are
+ *   local    each part in a folder on the host of its process (local.c): survives all processes,
+ *            but no host; the newest one may be sent on to DIR now and then (flush.c), and then
+ *            counts there too
+ *   memory   each part in its owner's memory and in its partner's (partner.c): survives one of the
+ *            two
+ *
+ * Those that are not in DIR are committed by the log as any other: the keys "cairn/local/RUN" and
+ * "cairn/memory/RUN/LAUNCH" hold the newest one of their level (the value begins with its number).
+ * The second is of this launch, and a new one never goes back to what it says. When all of the job
+ * is lost the newest one in DIR counts, or the newest local one if that is newer and every process
+ * finds its part; neither is shadowed by what was lost. In a recovery in place it is the newest on
+ * any level. A process that cannot have its part of one that is not in DIR says so (CONTROL_VOID),
+ * and the next view goes back to the next older one, on whatever level, and takes the key of the
+ * lost one away in the same transaction. */
+#include "process/snapshot/checkpoint_parts.h"
+#include "rundir/environment.h"
+#include "snapshot/interval.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+cairn_status cairn_levels_start(cairn_process *p, cairn_error *error)
+{
+    checkpoint *own = p->checkpoint;
+    const char *text = getenv(CAIRN_ENV_INTERVAL);
+    const char *copies = getenv(CAIRN_ENV_COPIES);
+    const char *local = getenv(CAIRN_ENV_LOCAL);
+    cairn_intervals intervals;
+
+    if (!cairn_intervals_parse(text == NULL ? "30" : text, &intervals)) {
+        return cairn_fail(error, CAIRN_E_INVALID,
+                          "%s: seconds, auto, off, or shared=...,local=SECONDS,memory=SECONDS,flush=SECONDS, not %s",
+                          CAIRN_ENV_INTERVAL, text);
+    }
+    own->interval = intervals.shared;
+    own->interval_auto = intervals.shared_auto;
+    own->level.interval[CAIRN_LEVEL_LOCAL] = intervals.local;
+    own->level.interval[CAIRN_LEVEL_MEMORY] = intervals.memory;
+    own->flush.interval = intervals.flush;
+    own->level.on = intervals.local >= 0.0 || intervals.memory >= 0.0;
+    if (intervals.memory >= 0.0 && (copies == NULL || strcmp(copies, "none") == 0)) {
+        return cairn_fail(error, CAIRN_E_INVALID, "%s: snapshots in memory need a partner: %s=partner",
+                          CAIRN_ENV_INTERVAL, CAIRN_ENV_COPIES);
+    }
+    if (intervals.local >= 0.0 && (local == NULL || local[0] != '/' || strlen(local) >= sizeof own->local)) {
+        return cairn_fail(error, CAIRN_E_INVALID,
+                          "%s: local snapshots need a folder on each host, by its whole path: %s", CAIRN_ENV_INTERVAL,
+                          CAIRN_ENV_LOCAL);
+    }
+    (void)snprintf(own->local, sizeof own->local, "%s", local == NULL || intervals.local < 0.0 ? "" : local);
+    return CAIRN_OK;
+}
+
+void cairn_levels_begin(cairn_process *p, double now)
+{
+    checkpoint *own = p->checkpoint;
+
+    own->level.attempt = 0;
+    own->level.wanted = CAIRN_LEVEL_SHARED;
+    for (int i = CAIRN_LEVEL_LOCAL; i < CAIRN_LEVELS; i++) {
+        own->level.next[i] = now + own->level.interval[i];
+    }
+}
+
+void cairn_levels_ended(cairn_process *p, uint64_t attempt)
+{
+    checkpoint *own = p->checkpoint;
+
+    /* One on a level serves the levels below it. */
+    for (uint32_t i = cairn_level_of(p, attempt); i < CAIRN_LEVELS; i++) {
+        own->level.next[i] = own->attempt_began + own->level.interval[i];
+    }
+}
+
+bool cairn_levels_due(cairn_process *p, double now)
+{
+    checkpoint *own = p->checkpoint;
+
+    for (int i = CAIRN_LEVEL_LOCAL; i < CAIRN_LEVELS; i++) {
+        if (own->level.interval[i] >= 0.0 && own->level.on && now >= own->level.next[i]) {
+            own->level.wanted = (cairn_level)i;
+            return true;
+        }
+    }
+    return false;
+}
+
+void cairn_levels_decide(cairn_process *p, uint64_t attempt)
+{
+    checkpoint *own = p->checkpoint;
+
+    if (own->level.on && p->self == COORDINATOR) {
+        own->level.attempt = attempt;
+        own->level.of = own->level.wanted;
+        cairn_send_control(p, CAIRN_TO_ALL, CONTROL_LEVEL, attempt << 2 | (uint64_t)own->level.of);
+    }
+}
+
+void cairn_levels_told(cairn_process *p, uint64_t what)
+{
+    checkpoint *own = p->checkpoint;
+
+    if (what >> 2 > own->level.attempt && (what & 3) < CAIRN_LEVELS) {
+        own->level.attempt = what >> 2;
+        own->level.of = (cairn_level)(what & 3);
+    }
+}
+
+bool cairn_levels_on(const cairn_process *p)
+{
+    return p->checkpoint->level.on;
+}
+
+uint64_t cairn_levels_local(const cairn_process *p)
+{
+    return p->checkpoint->level.local;
+}
+
+bool cairn_levels_known(const cairn_process *p, uint64_t attempt)
+{
+    checkpoint *own = p->checkpoint;
+
+    return !own->level.on || own->level.attempt >= attempt;
+}
+
+cairn_level cairn_level_of(const cairn_process *p, uint64_t attempt)
+{
+    checkpoint *own = p->checkpoint;
+
+    return own->level.on && own->level.attempt == attempt ? own->level.of : CAIRN_LEVEL_SHARED;
+}
+
+/* ---------------------------------------------------------------- committing */
+
+uint64_t cairn_levels_key(const cairn_process *p, cairn_level level, char key[CAIRN_LOST_KEY_BYTES], uint64_t *number)
+{
+    cairn_question question = {.op = CAIRN_OP_READ, .key = key};
+    cairn_response response = {0};
+    char text[32] = "";
+
+    if (level == CAIRN_LEVEL_LOCAL) {
+        (void)snprintf(key, CAIRN_LOST_KEY_BYTES, "cairn/local/%s", p->run);
+    } else {
+        (void)snprintf(key, CAIRN_LOST_KEY_BYTES, "cairn/memory/%s/%u", p->run, p->launch);
+    }
+    *number = 0;
+    if (!p->checkpoint->level.on ||
+        cairn_consensus_peek((cairn_process *)(uintptr_t)p, &question, &response) != CAIRN_OK ||
+        response.status != CAIRN_OK || response.kv_count != 1) {
+        return 0;
+    }
+    memcpy(text, response.kvs[0].value, response.kvs[0].bytes < sizeof text ? response.kvs[0].bytes : sizeof text - 1);
+    *number = strtoull(text, NULL, 10);
+    return response.kvs[0].modified;
+}
+
+uint64_t cairn_levels_newest(const cairn_process *p)
+{
+    char key[CAIRN_LOST_KEY_BYTES];
+    uint64_t local;
+    uint64_t memory;
+
+    (void)cairn_levels_key(p, CAIRN_LEVEL_LOCAL, key, &local);
+    (void)cairn_levels_key(p, CAIRN_LEVEL_MEMORY, key, &memory);
+    return local > memory ? local : memory;
+}
+
+uint64_t cairn_levels_below(const cairn_process *p, uint64_t durable, uint64_t number)
+{
+    char key[CAIRN_LOST_KEY_BYTES];
+    uint64_t newest = durable < number ? durable : 0;
+
+    for (int i = CAIRN_LEVEL_LOCAL; i < CAIRN_LEVELS; i++) {
+        uint64_t other;
+
+        (void)cairn_levels_key(p, (cairn_level)i, key, &other);
+        newest = other < number && other > newest ? other : newest;
+    }
+    return newest;
+}
+
+void cairn_levels_viewed(cairn_process *p)
+{
+    checkpoint *own = p->checkpoint;
+    char key[CAIRN_LOST_KEY_BYTES];
+    uint64_t local;
+
+    own->level.attempt = 0;
+    (void)cairn_levels_key(p, CAIRN_LEVEL_LOCAL, key, &local);
+    own->level.local = local; /* who takes a place must not sweep that */
+}
+
+typedef struct choice {
+    cairn_process *process;
+    uint32_t incarnation;
+    uint64_t number;
+} choice;
+
+/* If nobody knows whether it was chosen it is given up: should a view name it, it cannot be had,
+ * and the next view is about an older one. If a view came first, that view ends the attempt. */
+static void chosen(void *context, const cairn_response *response)
+{
+    choice *c = context;
+    cairn_process *p = c->process;
+
+    if (c->incarnation == p->incarnation && response->status != CAIRN_OK) {
+        fprintf(stderr, "cairn: snapshot %" PRIu64 " not committed: %s\n", c->number,
+                cairn_status_text(response->status));
+        cairn_result_put(p, RESULT_COMMIT, c->number, false);
+    } else if (c->incarnation == p->incarnation && response->held) {
+        cairn_result_put(p, RESULT_COMMIT, c->number, true);
+    }
+    free(c);
+}
+
+/* "7 memory"; "7 STEP TIME COUNT" and of each part's checksum 16 digits, by which a part is told
+ * from another one of this number. NULL: no memory. */
+static char *value_of(const cairn_process *p, uint64_t attempt, uint64_t step, size_t *bytes)
+{
+    size_t room = 100 + (size_t)p->count * 17;
+    char *value = malloc(room);
+    time_t now = time(NULL);
+    struct tm utc;
+    char when[32] = "-";
+
+    if (value == NULL) {
+        return NULL;
+    }
+    if (cairn_level_of(p, attempt) == CAIRN_LEVEL_MEMORY) {
+        *bytes = (size_t)snprintf(value, room, "%" PRIu64 " memory", attempt);
+        return value;
+    }
+    if (gmtime_r(&now, &utc) != NULL) {
+        (void)strftime(when, sizeof when, "%Y-%m-%dT%H:%M:%SZ", &utc);
+    }
+    *bytes = (size_t)snprintf(value, room, "%" PRIu64 " %" PRIu64 " %s %" PRIu32, attempt, step, when, p->count);
+    for (uint32_t i = 0; i < p->count; i++) {
+        *bytes += (size_t)snprintf(value + *bytes, room - *bytes, " %016" PRIx64, p->checkpoint->reports[i].digest_low);
+    }
+    return value;
+}
+
+void cairn_levels_commit(cairn_process *p, uint64_t attempt, uint64_t step)
+{
+    char key[CAIRN_LOST_KEY_BYTES];
+    char view[CAIRN_LOST_KEY_BYTES];
+    uint64_t before;
+    cairn_compare unchanged = {.kind = CAIRN_COMPARE_MODIFIED, .key = view, .number = cairn_view_key(p, view)};
+    cairn_do put = {.kind = CAIRN_DO_PUT, .key = key};
+    cairn_question question = {
+        .op = CAIRN_OP_TXN,
+        .flags = CAIRN_REQUEST_REPEAT,
+        .key = "",
+        .txn = {.compares = &unchanged, .compare_count = p->recover ? 1 : 0, .then = &put, .then_count = 1}};
+    uint64_t tag;
+    choice *c = malloc(sizeof *c);
+    char *value = value_of(p, attempt, step, &put.bytes);
+
+    (void)cairn_levels_key(p, cairn_level_of(p, attempt), key, &before);
+    put.value = value;
+    if (c != NULL) {
+        *c = (choice){.process = p, .incarnation = p->incarnation, .number = attempt};
+    }
+    if (c == NULL || value == NULL || cairn_consensus_ask(p, &question, chosen, c, &tag) != CAIRN_OK) {
+        fprintf(stderr, "cairn: snapshot %" PRIu64 " not committed: it cannot be put into the log\n", attempt);
+        free(c);
+        cairn_result_put(p, RESULT_COMMIT, attempt, false);
+    }
+    free(value);
+}
+
+/* ---------------------------------------------------------------- the own part */
+
+void cairn_levels_held(cairn_process *p, uint64_t number, bool held)
+{
+    checkpoint *own = p->checkpoint;
+    cut *c = own->cut;
+
+    if (cairn_level_of(p, number) != CAIRN_LEVEL_MEMORY || c == NULL || c->head.number != number || c->dead) {
+        return;
+    }
+    if (held) {
+        own->reports[p->self] =
+            (part_report){.lamport = c->head.lamport, .blocked = c->blocked, .recorded_at = c->recorded_at};
+    }
+    cairn_result_put(p, RESULT_PART, number, held);
+}
+
+/* ---------------------------------------------------------------- what cannot be had */
+
+static void note_void(cairn_process *p, const void_report *report)
+{
+    levels *level = &p->checkpoint->level;
+
+    if (report->view >= level->voided.view) {
+        level->voided = *report;
+    }
+}
+
+void cairn_levels_void(cairn_process *p, uint64_t view, uint64_t snapshot)
+{
+    void_report report = {.view = view, .snapshot = snapshot};
+
+    note_void(p, &report);
+    cairn_send_control_bytes(p, CAIRN_TO_ALL, CONTROL_VOID, 0, &report, sizeof report);
+}
+
+void cairn_levels_void_told(cairn_process *p, const cairn_frame *frame)
+{
+    void_report report;
+
+    if (frame->envelope->bytes == sizeof report) {
+        memcpy(&report, frame->payload, sizeof report);
+        note_void(p, &report);
+    }
+}
+
+bool cairn_levels_voided(const cairn_process *p, uint64_t view, uint64_t snapshot)
+{
+    const void_report *voided = &p->checkpoint->level.voided;
+
+    return view > 0 && voided->view == view && voided->snapshot == snapshot;
+}
+
+/* ---------------------------------------------------------------- a new launch */
+
+static void forgotten(void *context, const cairn_response *response)
+{
+    (void)context;
+    (void)response;
+}
+
+uint64_t cairn_levels_forget(cairn_process *p, const cairn_response *response)
+{
+    char own[CAIRN_LOST_KEY_BYTES];
+    uint64_t newest = 0;
+    int length = snprintf(own, sizeof own, "cairn/memory/%s/", p->run);
+
+    for (size_t i = 0; i < response->kv_count; i++) {
+        const cairn_kv *kv = &response->kvs[i];
+        char key[CAIRN_LOST_KEY_BYTES];
+        char text[32] = "";
+        cairn_do gone = {.kind = CAIRN_DO_DELETE, .key = key};
+        cairn_question question = {
+            .op = CAIRN_OP_TXN, .flags = CAIRN_REQUEST_REPEAT, .key = "", .txn = {.then = &gone, .then_count = 1}};
+        uint64_t tag;
+        uint64_t number;
+
+        memcpy(text, kv->value, kv->bytes < sizeof text ? kv->bytes : sizeof text - 1);
+        number = strtoull(text, NULL, 10);
+        if (strncmp(kv->key, own, (size_t)length) == 0 && number > newest) {
+            newest = number;
+        }
+        (void)snprintf(key, sizeof key, "%s", kv->key);
+        (void)cairn_consensus_ask(p, &question, forgotten, NULL, &tag);
+    }
+    return newest;
+}

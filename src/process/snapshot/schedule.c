@@ -1,0 +1,186 @@
+/* When snapshots are due, and what follows when an attempt has ended. */
+#include "process/snapshot/checkpoint_parts.h"
+
+#include "base/plain_number.h"
+#include "rundir/environment.h"
+#include "snapshot/interval.h"
+
+#include <float.h>
+#include <stdlib.h>
+
+#define FAILED_PAUSE_SECONDS 1.0 /* doubled with every further failure, up to 64 s */
+#define AUTO_FIRST_SECONDS   1.0 /* the first snapshot of a run measures what one costs */
+
+double cairn_snapshot_period(const cairn_process *p)
+{
+    checkpoint *own = p->checkpoint;
+    static const cairn_interval_limits limits = {.share = 0.1, .shortest = 0.5, .longest = 86400.0};
+
+    if (!own->interval_auto) {
+        return own->interval;
+    }
+    return own->cost <= 0.0 ? AUTO_FIRST_SECONDS : own->cost + cairn_interval_auto(own->cost, own->mtbf, &limits);
+}
+
+/* When the first snapshot would be due, from the begin of the job; < 0: never. */
+static double first_due(const cairn_process *p)
+{
+    checkpoint *own = p->checkpoint;
+    double first = own->interval_auto ? AUTO_FIRST_SECONDS : own->interval;
+
+    for (int i = CAIRN_LEVEL_LOCAL; i < CAIRN_LEVELS; i++) {
+        double seconds = own->level.interval[i];
+
+        first = own->level.on && seconds >= 0.0 && (first < 0.0 || seconds < first) ? seconds : first;
+    }
+    return first;
+}
+
+void cairn_miss_restore(cairn_process *p)
+{
+    checkpoint *own = p->checkpoint;
+    double first;
+
+    if (__builtin_expect(own->restored_once || own->restore_missed || p->self != COORDINATOR || p->dir[0] == '\0', 1)) {
+        return;
+    }
+    first = first_due(p);
+    if (first >= 0.0 && cairn_now() - p->started >= first) {
+        own->restore_missed = true;
+        fprintf(stderr, "cairn: no snapshots are taken, and a restart would begin from the beginning: this job has not "
+                        "called cairn_restore\n");
+    }
+}
+
+void cairn_expect_no_restore(cairn_process *p)
+{
+    p->checkpoint->restore_missed = true;
+}
+
+typedef struct number_task {
+    cairn_task base; /* first */
+    uint64_t number;
+} number_task;
+
+static void write_number(cairn_process *p, cairn_task *base)
+{
+    cairn_store_note_number(p->dir, ((const number_task *)base)->number);
+}
+
+static void note_number(cairn_process *p)
+{
+    number_task *t = p->writer.started ? calloc(1, sizeof *t) : NULL;
+
+    if (t != NULL) {
+        *t = (number_task){.base = {.work = write_number}, .number = cl_latest(p->checkpoint->core)};
+        cairn_writer_post(&p->writer, &t->base);
+    }
+}
+
+void cairn_snapshot_ended(cairn_process *p, bool committed, bool failed, uint64_t attempt)
+{
+    checkpoint *own = p->checkpoint;
+    double now = cairn_now();
+    bool shared = cairn_level_of(p, attempt) == CAIRN_LEVEL_SHARED;
+
+    if (p->self != COORDINATOR) {
+        return;
+    }
+    note_number(p);
+    own->next_snapshot = shared ? own->attempt_began + cairn_snapshot_period(p) : own->next_snapshot;
+    cairn_levels_ended(p, attempt);
+    own->failures = failed ? own->failures + 1 : 0;
+    if (failed && !shared && own->interval >= 0.0) {
+        fprintf(stderr, "cairn: snapshot %llu was not %s: the next one is in DIR\n", (unsigned long long)attempt,
+                cairn_level_of(p, attempt) == CAIRN_LEVEL_LOCAL ? "written on the hosts" : "kept in memory");
+        own->next_snapshot = now;
+    }
+    if (failed) {
+        double pause = FAILED_PAUSE_SECONDS * (double)(1u << (own->failures > 7 ? 6 : own->failures - 1));
+
+        own->not_before = now + pause;
+    }
+    if (!committed) {
+        own->stop_begun = false; /* a last snapshot is tried again */
+        return;
+    }
+    if (!shared) {
+        return;
+    }
+    if (own->stop_begun && own->recorded_at >= own->stop_requested_at) {
+        cairn_send_control(p, CAIRN_TO_ALL, CONTROL_STOP, attempt);
+        cairn_set_stopped(p);
+    }
+    cairn_commit_prune(p);
+}
+
+void cairn_schedule_begin(cairn_process *p)
+{
+    checkpoint *own = p->checkpoint;
+
+    own->can_snapshot = p->consensus != NULL;
+    own->attempt_began = cairn_now();
+    own->next_snapshot = own->attempt_began + (own->interval_auto ? AUTO_FIRST_SECONDS : own->interval);
+    cairn_levels_begin(p, own->attempt_began);
+    cairn_flush_begin(p, own->attempt_began);
+}
+
+/* ---------------------------------------------------------------- for the job */
+
+void cairn_snapshot_get_stats(const cairn_process *p, cairn_snapshot_stats *out)
+{
+    cairn_process *mine = (cairn_process *)(uintptr_t)p;
+
+    cairn_enter(mine);
+    *out = p->checkpoint->stats;
+    cairn_exit_call(mine);
+}
+
+void cairn_checkpoint_say_stats(const cairn_process *p)
+{
+    const checkpoint *own = p->checkpoint;
+    char cost[120] = "";
+
+    if (p->self != COORDINATOR || p->dir[0] == '\0' || getenv(CAIRN_ENV_QUIET) != NULL ||
+        (p->layer != NULL && own->stats.attempts == 0)) { /* an MPI program that names no state */
+        return;
+    }
+    if (own->interval_auto) {
+        (void)snprintf(cost, sizeof cost,
+                       "; the last took %.3g s from the job, for %g s between failures: one every %.3g s", own->cost,
+                       own->mtbf, cairn_snapshot_period(p));
+    }
+    fprintf(stderr, "cairn: snapshots: %llu attempts, %llu committed, %llu abandoned%s\n",
+            (unsigned long long)own->stats.attempts, (unsigned long long)own->stats.committed,
+            (unsigned long long)own->stats.abandoned, cost);
+}
+
+/* ---------------------------------------------------------------- begin */
+
+cairn_status cairn_schedule_start(cairn_process *p, cairn_error *error)
+{
+    checkpoint *own = p->checkpoint;
+    const char *mtbf = getenv(CAIRN_ENV_MTBF);
+    const char *keep = getenv(CAIRN_ENV_KEEP);
+    cairn_status status;
+
+    own->mtbf = 86400.0;
+    if (mtbf != NULL && !cairn_plain_number_in(mtbf, 0.0, DBL_MAX, &own->mtbf)) {
+        return cairn_fail(error, CAIRN_E_INVALID, "%s: not a number of seconds: %s", CAIRN_ENV_MTBF, mtbf);
+    }
+    status = cairn_levels_start(p, error);
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    own->keep = CAIRN_KEEP_DEFAULT;
+    if (keep != NULL) {
+        char *end;
+        long value = strtol(keep, &end, 10);
+
+        if (end == keep || *end != '\0' || value < 1 || value > 1000000) {
+            return cairn_fail(error, CAIRN_E_INVALID, "%s: not a number of snapshots >= 1: %s", CAIRN_ENV_KEEP, keep);
+        }
+        own->keep = (uint32_t)value;
+    }
+    return CAIRN_OK;
+}

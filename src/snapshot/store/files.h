@@ -1,0 +1,37 @@
+/* What the files of the store share beyond store.h. */
+#ifndef CAIRN_SNAPSHOT_STORE_FILES_H
+#define CAIRN_SNAPSHOT_STORE_FILES_H
+
+#include "os/durable.h"
+#include "snapshot/store/store.h"
+
+void cairn_store_record_path(char *path, size_t bytes, const char *dir, uint64_t number);
+
+/* The part at `path` says of itself what the record says of process `process`. */
+cairn_status cairn_store_match(const cairn_commit *commit, uint32_t process, const cairn_part_head *head,
+                               const char *path, cairn_error *error);
+
+/* The seal that the file at `path` carries; the bytes behind it are not read. */
+cairn_status cairn_store_file_seal(const char *path, cairn_sealed_kind kind, cairn_part_seal *seal, cairn_error *error);
+
+/* A part or commit record in this directory was written by a newer Cairn; error (may be NULL) names it. */
+bool cairn_store_holds_newer(const char *path, cairn_error *error);
+
+/* Fill in all of *entry for one snapshot. */
+void cairn_store_examine(const char *dir, uint64_t number, const char *run, cairn_depth depth, cairn_entry *entry);
+
+/* Numbers of the folders of dir/snapshots, newest first; malloc'ed. A missing dir/snapshots has none. */
+cairn_status cairn_store_numbers(const char *dir, uint64_t **numbers, size_t *count, cairn_error *error);
+
+/* Remove a snapshot. *any: something of it was there. A folder with files that are not ours stays, without ours.
+ * CAIRN_E_VERSION: a newer Cairn wrote it, and nothing was removed. */
+cairn_status cairn_store_remove(const char *dir, uint64_t number, bool *any, cairn_error *error);
+
+/* A file beside the commit record of another run's snapshot: the id of the run that has begun with it. */
+#define CAIRN_STORE_ADOPTED "begins"
+bool cairn_store_is_adopted(const char *dir, uint64_t number, const char *run);
+
+/* A name that Cairn gives to a file of a snapshot, whole or temporary. */
+bool cairn_store_is_ours(const char *name);
+
+#endif

@@ -1,0 +1,79 @@
+/* DIR/last-number: the highest snapshot number that was used in DIR. It lies outside DIR/snapshots
+ * and DIR/consensus, so that numbers keep growing when a user removes those.
+ *
+ *   cairn last-number 1\n       the format
+ *   00000000000000000007\n      always 20 digits
+ *
+ * It is overwritten in place, which needs no free space, and is not synced: after a power loss the
+ * directories of the snapshots and the consensus log still have the number. For the same reason a
+ * missing or damaged file is no error. */
+#include "base/format.h"
+#include "snapshot/store/files.h"
+
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#define HEADER "cairn last-number "
+enum { FORMAT = 1, DIGITS = 20, TEXT_BYTES = 64 };
+
+static int open_mark(char path[CAIRN_PATH_BYTES], const char *dir, int flags)
+{
+    (void)snprintf(path, CAIRN_PATH_BYTES, "%s/last-number", dir);
+    return open(path, flags | O_CLOEXEC | O_NONBLOCK, 0666);
+}
+
+static cairn_status read_mark(const char *dir, uint64_t *number, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+    char text[TEXT_BYTES] = "";
+    char *end = text;
+    const int fd = open_mark(path, dir, O_RDONLY);
+    unsigned long format = 0;
+
+    if (fd >= 0 && read(fd, text, sizeof text - 1) > 0 && strncmp(text, HEADER, strlen(HEADER)) == 0) {
+        format = strtoul(text + strlen(HEADER), &end, 10);
+    }
+    if (fd >= 0) {
+        (void)close(fd);
+    }
+    if (format > FORMAT) {
+        return cairn_format_check(path, format, FORMAT, error);
+    }
+    *number = format == FORMAT && *end == '\n' && strspn(end + 1, "0123456789") == DIGITS && end[1] == '0'
+                  ? strtoull(end + 1, NULL, 10)
+                  : 0;
+    return CAIRN_OK;
+}
+
+void cairn_store_note_number(const char *dir, uint64_t number)
+{
+    char path[CAIRN_PATH_BYTES];
+    char text[TEXT_BYTES];
+    const int length = snprintf(text, sizeof text, HEADER "%d\n%0*" PRIu64 "\n", FORMAT, DIGITS, number);
+    const int fd = open_mark(path, dir, O_WRONLY | O_CREAT);
+
+    if (fd >= 0) {
+        (void)cairn_write_at(fd, text, (size_t)length, 0, path, NULL);
+        (void)close(fd);
+    }
+}
+
+cairn_status cairn_store_latest(const char *dir, uint64_t *number, cairn_error *error)
+{
+    uint64_t *numbers = NULL;
+    uint64_t noted = 0;
+    size_t count = 0;
+    cairn_status status = cairn_store_numbers(dir, &numbers, &count, error);
+
+    if (status == CAIRN_OK) {
+        status = read_mark(dir, &noted, error);
+    }
+    if (status == CAIRN_OK) {
+        *number = count > 0 && numbers[0] > noted ? numbers[0] : noted;
+    }
+    free(numbers);
+    return status;
+}

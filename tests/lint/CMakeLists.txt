@@ -1,0 +1,30 @@
+# Checks of the tree's structure. Each script says what it checks.
+if(CAIRN_SANITIZE) # sanitizers add calls of their own
+  return()
+endif()
+find_program(CAIRN_NM nm REQUIRED)
+
+function(cairn_lint name)
+  add_test(NAME lint.${name} COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/${name}.sh ${ARGN} COMMAND_EXPAND_LISTS)
+  set_tests_properties(lint.${name} PROPERTIES TIMEOUT 3600 LABELS lint)
+endfunction()
+
+add_test(NAME lint.report COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/report_test.sh)
+set_tests_properties(lint.report PROPERTIES LABELS lint)
+
+get_property(pure GLOBAL PROPERTY CAIRN_PURE_OBJECTS)
+cairn_lint(core_symbols ${CAIRN_NM} ${pure})
+
+set(modules ${CAIRN_NM} ${PROJECT_BINARY_DIR}/modules.txt ${PROJECT_SOURCE_DIR}/src)
+cairn_lint(layers ${modules})
+
+if(CAIRN_MPI)
+  cairn_lint(layers_upwards ${CMAKE_C_COMPILER} ${modules})
+  cairn_lint(files ${CAIRN_NM} ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR})
+  cairn_lint(loops ${CAIRN_NM} ${PROJECT_BINARY_DIR}
+             base os usage sealed dataset coord client supervisor process serve cli scan)
+  set(includes ${PROJECT_SOURCE_DIR}/include ${PROJECT_SOURCE_DIR}/src ${MPI_C_INCLUDE_DIRS})
+  list(TRANSFORM includes PREPEND -I)
+  cairn_lint(owners ${PROJECT_SOURCE_DIR}/src ${CMAKE_C_COMPILER} ${includes})
+  cairn_lint(recipes ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR})
+endif()

@@ -1,0 +1,27 @@
+#!/bin/sh
+# The pure cores call only each other, mem* and str*. Those of the data set's schedule, of traces,
+# of replicated tables and of transactions also ask for memory.
+# usage: core_symbols.sh NM OBJECT ...
+set -eu
+nm=$1
+shift
+[ $# -gt 0 ] || { echo "core_symbols: no object files" >&2; exit 1; }
+room=$(mktemp -d)
+trap 'rm -rf "$room"' EXIT
+"$nm" "$@" | awk '$2 ~ /^[TDR]$/ { print $3 }' | sort >"$room/own"
+for core in cl_step mp_step cairn_accrual_heard cairn_division_step cairn_ledger_next match_post cairn_past_build; do
+    grep -qx "$core" "$room/own" || { echo "core_symbols: $core is in none of the object files" >&2; exit 1; }
+done
+for object in "$@"; do
+    case $object in
+    */schedule/* | */trace/* | */replication/*) allowed='(mem|str)[a-z]+|malloc|calloc|realloc|free|qsort' ;;
+    *) allowed='(mem|str)[a-z]+' ;;
+    esac
+    "$nm" -u "$object" | awk 'NF { print $NF }' | grep -Ev "^($allowed)\$|^_GLOBAL_OFFSET_TABLE_\$" | sort -u |
+        comm -23 - "$room/own" >"$room/foreign"
+    if [ -s "$room/foreign" ]; then
+        echo "core_symbols: $object calls $(tr '\n' ' ' <"$room/foreign")" >&2
+        exit 1
+    fi
+done
+echo "$# object files call only each other, mem* and str*"

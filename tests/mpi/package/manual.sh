@@ -1,0 +1,270 @@
+#!/usr/bin/env bash
+# timeout: 240
+# wide
+# The manual is true: README.md and the pages under docs/. Its examples run and print what the page
+# shows, its links lead somewhere, its lines fit, what it names of the code is there, and it has the
+# same options as the help texts, which are at most 80 columns wide.
+#
+#   manual.sh [PAGE...]      the examples of these pages only, such as docs/running.md, or running
+#
+# Marks are words behind the language of a fenced block, which no reader sees:
+#   ```sh example            runs as it stands, from the top of a checkout; the blocks of a page share one shell, as a reader's would
+#   ```sh example installed  the same in an empty folder, with Cairn installed
+#   ```c file=pi.c           is that file, where the next example runs
+#   ```text output           is what the example before it prints, whole; a line "..." stands for any lines, "..." at an end for the rest
+#   ```text output varies    the same, but for its numbers
+in_memory=yes
+. "$(dirname "$0")/../common.sh"
+
+export OMPI_ALLOW_RUN_AS_ROOT=1 OMPI_ALLOW_RUN_AS_ROOT_CONFIRM=1 # readers are ordinary users
+cd "$top" || exit 1
+mapfile -t pages < <(ls README.md ARCHITECTURE.md CONTRIBUTING.md CHANGELOG.md slurm/README.md data/README.md docs/*.md docs/*/*.md)
+
+# ------------------------------------------------------------------------------------------------
+# examples
+
+# A page becomes a script, page.sh, which notes in page.at the block that it is at, and the outputs
+# that are expected: page.N.expected.
+script_of() {
+    awk -v base="$2" -v checkout="$3" -v empty="$4" '
+        function quoted(text) { gsub(/\047/, "\047\\\047\047", text); return "\047" text "\047" }
+        /^ *```/ && !inside {
+            inside = 1; kind = ""; indent = match($0, /`/) - 1
+            if ($0 ~ /^ *```sh example/) {
+                kind = "sh"; block = NR; place = / installed/ ? empty : checkout
+                print "at " NR " " quoted(place) > (base ".sh")
+            } else if (match($0, /file=[^ ]+/)) {
+                kind = "file"; file = substr($0, RSTART + 5, RLENGTH - 5)
+                print "cat >" quoted(empty "/" file) " <<\047END OF FILE\047" > (base ".sh")
+            } else if ($0 ~ /^ *```text output/) {
+                kind = "output"; file = base "." block (/ varies/ ? ".varies" : ".exactly")
+                printf "" > file
+            }
+            next
+        }
+        /^ *```/ { if (kind == "file") print "END OF FILE" > (base ".sh"); inside = 0; next }
+        # A busy machine must not come to the kill before there is a snapshot.
+        inside && kind == "sh" && /cairn run .*--kill/ && !/--survive/ { printf "CAIRN_KILL_WAITS=1 " > (base ".sh") }
+        inside && kind == "output" { print substr($0, indent + 1) > file; next }
+        inside && kind != "" { print substr($0, indent + 1) > (base ".sh") }' "$1"
+}
+
+# What a page shows as a pattern of the shell.
+pattern_of() {
+    awk '{ gsub(/[][\\*?]/, "\\\\&") } $0 == "..." { printf "*"; next } { sub(/\.\.\.$/, "*"); printf "\n%s", $0 }' "$1"
+}
+
+# Progress is printed when a run takes long.
+seen() {
+    sed -E '/^cairn: run: +([0-9]+%|step [0-9])/d; s/[[:space:]]+$//' "$1"
+}
+
+without_numbers() {
+    sed -E 's/0x[0-9a-f.p+-]+/N/g; s/[0-9]+([.:T-][0-9]+)*Z?/N/g; s/ +/ /g'
+}
+
+compare() {
+    local page=$1 base=$2 expected got block
+    for expected in "$base".*.exactly "$base".*.varies; do
+        [ -f "$expected" ] || continue
+        block=${expected#"$base".}
+        block=${block%.*}
+        seen "$base.$block.got" >"$room/got"
+        if [[ $expected == *.varies ]]; then
+            without_numbers <"$room/got" >"$room/got.same"
+            without_numbers <"$expected" >"$room/expected.same"
+        else
+            cp "$room/got" "$room/got.same"
+            cp "$expected" "$room/expected.same"
+        fi
+        got=$'\n'$(cat "$room/got.same")
+        # shellcheck disable=SC2053
+        [[ $got == $(pattern_of "$room/expected.same") ]] || show=$room/got \
+            fail "$page:$block: the example prints something else than the page shows"
+    done
+}
+
+install_once() {
+    [ -d "$room/prefix" ] || cmake --install "$build" --prefix "$room/prefix" >"$room/install" 2>&1 ||
+        show=$room/install give_up "cmake --install"
+}
+
+# The script of a page that has examples, in folders of its own.
+prepare() {
+    local page=$1 base=$2 item pkgconfig=
+    mkdir -p "$base/checkout" "$base/empty" "$base/path"
+    script_of "$page" "$base" "$base/checkout" "$base/empty"
+    [ -s "$base.sh" ] || return 0
+    for item in "$top"/* "$top/.ci"; do
+        case ${item##*/} in build | cairn-*) continue ;; esac # what runs of the user's own left there
+        ln -s "$item" "$base/checkout/"
+    done
+    ln -s "$build" "$base/checkout/build"
+    printf '#!/bin/sh\n' >"$base/path/cmake" && chmod +x "$base/path/cmake" # what ./dev would build is built
+    if grep -q '^at .*/empty' "$base.sh"; then
+        install_once
+        pkgconfig=$(find "$room/prefix" -name cairn.pc -printf '%h' -quit)
+    fi
+    cat - "$base.sh" >"$base.page" <<TEXT
+set -e -o pipefail
+export PKG_CONFIG_PATH='$pkgconfig' CMAKE_PREFIX_PATH='$room/prefix'
+at() {
+    echo "\$1" >'$base.at'
+    exec >>'$base'."\$1".got 2>&1
+    cd "\$2"
+    case \$2 in */empty) PATH='$room/prefix/bin:$PATH' ;; *) PATH='$base/path:$PATH' ;; esac
+}
+TEXT
+    echo wait >>"$base.page"
+}
+
+# All examples of the pages, those of three pages at a time, since they wait more than they compute.
+run_examples() {
+    local page base
+    for page in "$@"; do
+        base=${page%.md}
+        prepare "$page" "$room/page-${base//\//-}"
+    done
+    find "$room" -maxdepth 1 -name 'page-*.page' -print0 |
+        xargs -0 -r -P 3 -I '{}' sh -c 'timeout -k 5 "$0" bash "$1" </dev/null 2>"$1.error"; echo $? >"$1.status"' \
+            "$((limit * slowness))" '{}'
+    for page in "$@"; do
+        base=${page%.md}
+        base=$room/page-${base//\//-}
+        [ -f "$base.page" ] || continue
+        [ "$(cat "$base.page.status")" -eq 0 ] || show=$base.$(cat "$base.at").got \
+            fail "$page:$(cat "$base.at"): the example ended with status $(cat "$base.page.status")"
+        compare "$page" "$base"
+    done
+}
+
+if [ $# -gt 0 ]; then
+    asked=()
+    for page in "$@"; do
+        [ -f "$page" ] || page=docs/$page.md
+        [ -f "$page" ] || give_up "there is no $page"
+        asked+=("$page")
+    done
+    run_examples "${asked[@]}"
+    report
+fi
+
+# ------------------------------------------------------------------------------------------------
+# links and lines
+
+# The anchors of a page, as GitHub makes them of its headings.
+anchors_of() {
+    awk '/^ *```/ { inside = !inside } !inside && /^#+ / { sub(/^#+ +/, ""); print tolower($0) }' "$1" |
+        sed -E 's/\[([^]]*)\]\([^)]*\)/\1/g; s/[^[:alnum:] _-]//g; s/ /-/g'
+}
+
+# LINE TARGET of the links of a page, outside of code.
+links_of() {
+    awk '/^ *```/ { inside = !inside } !inside { gsub(/`[^`]*`/, ""); while (match($0, /\]\([^) ]+\)/)) {
+        print NR, substr($0, RSTART + 2, RLENGTH - 3); $0 = substr($0, RSTART + RLENGTH) } }' "$1"
+}
+
+show=
+for page in "${pages[@]}"; do
+    while read -r line target; do
+        case $target in http*) continue ;; esac
+        file=${target%%#*}
+        file=${file:+$(dirname "$page")/$file}
+        file=${file:-$page}
+        if [ ! -e "$file" ]; then
+            fail "$page:$line: there is no $target"
+        elif [[ $target == *'#'* ]] && ! anchors_of "$file" | grep -qxF -- "${target#*#}"; then
+            fail "$page:$line: $file has no heading for #${target#*#}"
+        fi
+        realpath --relative-to=. "$file" >>"$room/linked"
+    done < <(links_of "$page")
+    while IFS= read -r line; do
+        fail "$page:$line: more than 100 columns"
+    done < <(awk '/^<!-- (begin|end) of / { generated = /begin/ } !generated && length > 100 { print FNR }' "$page")
+done
+# Both are read from their first to their last line.
+[ "$(wc -l <README.md)" -le 100 ] || fail "README.md: more than 100 lines"
+[ "$(wc -l <ARCHITECTURE.md)" -le 150 ] || fail "ARCHITECTURE.md: more than 150 lines"
+for page in docs/*.md docs/*/*.md; do
+    grep -qxF "$page" "$room/linked" || fail "$page: no page leads there"
+done
+
+# ------------------------------------------------------------------------------------------------
+# help texts and options
+
+help_of() {
+    run "$@" --help
+    expect_code 0 "$(basename "$1") ${*:2} --help"
+    [ -s "$out" ] || fail "$(basename "$1") ${*:2} --help: no text"
+    awk -v name="$(basename "$1") ${*:2}" 'length > 80 { print name " --help: line " FNR " has " length " columns" }' "$out" >>"$room/wide"
+    cat "$out" >>"$room/help"
+}
+
+options_in() {
+    grep -ohE -- '(^|[^[:alnum:]-])--[a-z][a-z-]*[a-z]' "$@" | grep -oE -- '--.*' | sort -u
+}
+
+help_of "$cairn"
+mapfile -t commands < <(sed -n '/^Commands:/,/^$/s/^  \([a-z]*\) .*/\1/p' "$out")
+for command in "${commands[@]}"; do
+    [[ $command =~ ^(help|version)$ ]] || help_of "$cairn" "$command"
+done
+for job in "$jobs"/*; do
+    [ ! -f "$job" ] || [ ! -x "$job" ] || help_of "$job"
+done
+show=
+while IFS= read -r line; do
+    fail "$line"
+done <"$room/wide"
+
+# What can be run or asked for has its place in the manual.
+for command in "${commands[@]}"; do
+    [[ $command =~ ^(help|version)$ ]] || grep -q "cairn $command" docs/*.md || fail "docs/ do not name cairn $command"
+done
+for job in jobs/*; do
+    name=$(basename "$job" .c)
+    [ ! -f "$jobs/$name" ] || grep -q "^| \`$name\` |" docs/running.md || fail "docs/running.md has no row for $name"
+done
+mapfile -t functions < <(sed -nE 's/.*\.name = "([a-z_]+)".*/\1/p' src/dataset/function/function.c)
+[ "${#functions[@]}" -ge 12 ] || fail "only ${#functions[@]} aggregate functions"
+for function in "${functions[@]}"; do
+    grep -q "\`${function}[(\`]" docs/scan.md || fail "docs/scan.md does not name the aggregate $function"
+done
+
+# Options of others, which the pages name too.
+tr ' ' '\n' >"$room/others" <<'TEXT'
+--block-signal --build --cflags --config --cpus-per-task --data --data-binary --data-urlencode --exclusive --export --gpus-per-node --inject-checksums --install --libs --map-by --mca --mpi --no-kill --nodes --ntasks-per-node --open-mode
+--output --oversubscribe --parallel --requeue --runtime-options --signal --time --unix-socket
+TEXT
+options_in "$room/help" >"$room/offered"
+options_in docs/*.md >"$room/documented"
+for option in $(comm -23 "$room/offered" "$room/documented"); do
+    fail "docs/ do not name $option, which a help text offers"
+done
+run "$cairn" run --help
+for option in $(comm -23 <(options_in "$out") <(options_in docs/running.md)); do
+    [ "$option" = --help ] || fail "docs/running.md does not name $option of cairn run"
+done
+for option in $(options_in README.md docs/*.md slurm/README.md | comm -23 - <(sort -u "$room/offered" "$room/others")); do
+    fail "no help text offers $option, which $(grep -lE -- "$option" README.md docs/*.md slurm/README.md | head -n 1) names"
+done
+
+# ------------------------------------------------------------------------------------------------
+# names of the code
+
+grep -rhoE '(cairn|CAIRN)_[A-Za-z0-9_]+' include src jobs slurm tests packaging CMakeLists.txt | sort -u >"$room/names"
+while IFS= read -r name; do
+    [[ $name == *_NAME ]] || grep -q "^$name" "$room/names" || fail "$(grep -lF -- "$name" "${pages[@]}" | head -n 1): there is no $name"
+done < <(grep -ohE '(cairn|CAIRN)_[A-Za-z][A-Za-z0-9_]*[A-Za-z0-9]' "${pages[@]}" | sort -u)
+while IFS= read -r path; do
+    [[ $path =~ [A-Z]{3} ]] || compgen -G "$path" >/dev/null || fail "$(grep -lF -- "$path" "${pages[@]}" | head -n 1): there is no $path"
+done < <(grep -ohE '`(src|tests|jobs|include|slurm)/[^` ]*`' "${pages[@]}" | tr -d '`' | sort -u)
+while IFS= read -r name; do
+    grep -q "\`$name\`" docs/reference.md || fail "docs/reference.md does not name $name, which the environment may hold"
+done < <(grep -oE '"CAIRN_[A-Z_]+"' src/rundir/environment.h | tr -d '"')
+while IFS= read -r status; do
+    grep -q "^| $status |" docs/reference.md || fail "docs/reference.md does not name the exit status $status"
+done < <(sed -nE 's/^ *CAIRN_EXIT_[A-Z_]+ = ([0-9]+).*/\1/p' include/cairn/status.h)
+
+run_examples "${pages[@]}"
+report

@@ -1,0 +1,62 @@
+#!/usr/bin/env bash
+# timeout: 900
+# wide
+# The sources compile without warnings against glibc 2.28, Linux 4.18 and HDF5 1.10.5 (RHEL 8), and
+# for aarch64. The old headers come from conda-forge, and are kept in ~/.cache/cairn/portable.
+. "$(dirname "$0")/../common.sh"
+cache=${XDG_CACHE_HOME:-$HOME/.cache}/cairn/portable
+err=$room/err show=$room/err
+cd "$top" || exit
+
+# Only these headers are taken from this machine, so that none of its C library's gets in.
+mkdir "$room/include"
+for header in jansson.h jansson_config.h xxhash.h zlib.h zconf.h zstd.h zstd_errors.h liburing.h liburing \
+    microhttpd.h otf2; do
+    [ -e "/usr/include/$header" ] || skip "/usr/include/$header is missing"
+    ln -s "/usr/include/$header" "$room/include"
+done
+mapfile -t flags < <(grep -oE -e ' -W[a-z-]+' CMakeLists.txt | tr -d ' ')
+[ "${#flags[@]}" -ge 8 ] || give_up "the warnings were not found in CMakeLists.txt"
+flags+=(-Werror -fsyntax-only -std=c11 -D_POSIX_C_SOURCE=200809L -D_DEFAULT_SOURCE -D_GNU_SOURCE
+    -DCAIRN_HAVE_URING -DCAIRN_HAVE_SERVE -DCAIRN_HAVE_OTF2
+    '-DCAIRN_LIBEXEC=""' '-DCAIRN_LIBRARY_VERSION="0"' -I include -I src -I jobs -isystem "$room/include")
+for directory in $(mpicc --showme:incdirs); do
+    flags+=(-isystem "$directory")
+done
+
+# compiles WHAT COMPILER ARGUMENTS
+compiles() {
+    echo "- $1"
+    find src jobs -name '*.c' -print0 | xargs -0 -n 50 -P 2 "${@:2}" "${flags[@]}" 2>"$err" || fail "$1"
+}
+
+# from_conda NAME PACKAGE: installs it in $cache/NAME, unless it is there.
+from_conda() {
+    command -v micromamba >/dev/null && mkdir -p "$cache" && (
+        flock 9
+        [ ! -e "$cache/$1.installed" ] || exit 0
+        rm -rf "${cache:?}/$1"
+        timeout 300 micromamba create -y -q -p "$cache/$1" --override-channels -c conda-forge "${@:2}" >"$err" 2>&1 &&
+            touch "$cache/$1.installed"
+    ) 9>"$cache/lock"
+}
+
+if from_conda hdf5-1.10.5 --no-deps 'hdf5=1.10.5=nompi*'; then
+    flags+=(-isystem "$cache/hdf5-1.10.5/include")
+else
+    left_out "HDF5 1.10.5: micromamba could not install it"
+    read -ra hdf5 < <(pkg-config --cflags-only-I hdf5)
+    flags+=("${hdf5[@]/#-I/-isystem}")
+fi
+if [ "$(uname -m)" = x86_64 ] && from_conda glibc-2.28 sysroot_linux-64=2.28; then
+    compiles "glibc 2.28" gcc -nostdinc -isystem "$(gcc -print-file-name=include)" \
+        -isystem "$cache/glibc-2.28/x86_64-conda-linux-gnu/sysroot/usr/include"
+else
+    left_out "glibc 2.28: it needs x86-64, and micromamba to install it"
+fi
+if command -v aarch64-linux-gnu-gcc >/dev/null; then
+    compiles aarch64 aarch64-linux-gnu-gcc
+else
+    left_out "aarch64: aarch64-linux-gnu-gcc is not installed"
+fi
+report

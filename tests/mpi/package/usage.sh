@@ -1,0 +1,104 @@
+#!/usr/bin/env bash
+# The command line of `cairn`: what is mistyped is named, with what may have been meant; processes
+# are counted as mpirun is told them; a job's name means a program in PATH, then one of Cairn's own
+# jobs.
+. "$(dirname "$0")/../common.sh"
+cd "$room" || exit 1
+
+# says STATUS TEXT ARGUMENTS: `cairn ARGUMENTS` ends with this status and says this.
+says() {
+    local status=$1 text=$2
+    shift 2
+    run "$cairn" "$@"
+    expect_code "$status" "cairn $*"
+    grep -Fq -- "$text" "$err" || fail "cairn $*: it does not say: $text"
+    [ "$(grep -c ^ "$err")" -eq 1 ] || fail "cairn $*: not one line"
+}
+
+echo "- commands and options that do not exist"
+run "$cairn" version
+expect_code 0 version
+expect_text "$out" '^cairn [0-9]+\.[0-9]+' version
+says 2 'lsit: no such command; did you mean '"$cairn list?" lsit
+says 2 'versoin: no such command; did you mean '"$cairn version?" versoin
+says 2 "to run it as a job: $cairn run -- /bin/true" /bin/true
+says 2 'frobnicate: no such command (' frobnicate
+says 2 '--intervl: no such option; did you mean --interval?' run --intervl 3 -- true
+says 2 '--s: which one: --start-over, --spares, --survive, --srun-args?' run --s -- true
+says 2 '-dir: no such option; did you mean --dir?' run -dir x -- true
+says 2 "-host: an option of mpirun's" run -host a -- true
+says 2 "--map-by: an option of mpirun's" run --map-by node -- true
+says 2 '--quiet takes no value' run --quiet=1 -- true
+says 2 '-np: how many processes?' run -np
+says 2 '--dir: a value is missing' run --dir
+says 2 '--jsno: no such option; did you mean --json?' list --jsno .
+says 2 '-x: no such option' verify -x .
+says 2 '-k: a value is missing' prune -k
+says 2 '-t: a value is missing' stop -t
+says 2 'gte: no such command; did you mean get?' kv gte key
+says 2 '--clumns: no such option; did you mean --columns?' data import --clumns a table file
+says 2 'check: --rows: an option of import' data check --rows 3 table
+says 2 'import: --jobs 0: must be a number' data import --jobs 0 table file
+run "$jobs/stations" --row 3 --sede 4 -
+expect_code 3 "a job's option that does not exist"
+expect_text "$err" '--sede: unknown option; did you mean --seed\?' "a job's option that does not exist"
+left=$(find "$room" -mindepth 1 -maxdepth 1 ! -name tmp ! -name out ! -name err)
+says 2 "--kill ,,: PROCESS@SECONDS" run --kill ,, -- true
+says 2 "--hostfile /tmp: is a folder" run --hostfile /tmp -- true
+says 2 "--ttl '0': not a number" kv lock name --ttl 0
+says 2 'table: 0 words, where at least 1 are needed' kv table
+says 2 'check-merge: which command?' kv table check-merge '' plain
+says 2 '--trace-size is for --trace' run --trace-size 3 -- true
+says 2 '--srun-args is for --launcher srun' run --srun-args -v -- true
+says 2 '--mpirun-args is for --launcher mpirun' run --launcher srun --mpirun-args -v -- true
+says 2 'prune: --keep is for a DIR, not for --local' prune --local "$room" --keep 1
+says 2 'prune: --quick is for a DIR, not for --local' prune --quick --local "$room"
+[ -z "$left" ] || fail "wrong usage left $left"
+
+echo "- how many processes"
+for given in "-np 2" "-np2" "-np=2" "--np 2" "--np=2" "-n 2" "-n2" "--processes 2"; do
+    # shellcheck disable=SC2086
+    run "$cairn" run --dir "$room/dir" $given -- sh -c 'echo one'
+    expect_code 0 "$given"
+    [ "$(grep -c one "$out")" -eq 2 ] || fail "$given: $(grep -c one "$out") processes"
+done
+
+echo "- a job by its name"
+says 2 "nosuch: not found in PATH, nor in $(readlink -f "$jobs")" run -- nosuch
+says 2 'did you mean heat?' run -- heta
+says 2 "'': the name is empty" run -- ''
+says 2 './nosuch: No such file' run -- ./nosuch
+touch plain
+says 2 './plain: cannot be executed' run -- ./plain
+says 2 'the one in this folder is ./plain' run -- plain
+chmod +x plain
+says 2 './plain: is empty' run -- ./plain
+echo 'echo a script of a shell' >plain
+says 2 './plain: is a text without a first line' run -- ./plain
+printf '#!/bin/sh\r\necho\r\n' >plain
+says 2 './plain: its lines end as on Windows' run -- ./plain
+printf '#! /nowhere/sh -e\necho\n' >plain
+says 2 './plain: there is no program that its first line (#!) names' run -- ./plain
+printf '#!/bin/sh\nprintf "no \\000 end"\n' >plain
+run "$cairn" run --dir "$room/dir" -n 1 -- ./plain
+printf 'no \000 end' | cmp -s - "$out" || show=$out fail "binary output without a newline is changed"
+run "$cairn" run -n 1 -- heat --size 20 --steps 10
+expect_code 0 "cairn run -- heat"
+expect_text "$out" 'checksum' "cairn run -- heat"
+[ -d "$room/cairn-heat" ] || fail "cairn run -- heat: no folder cairn-heat"
+mkdir -p own installed/bin installed/libexec/cairn
+printf '#!/bin/sh\necho my own heat\n' >own/heat
+chmod +x own/heat
+PATH=$room/own:$PATH run "$cairn" run --start-over -n 1 -- heat
+expect_text "$out" 'my own heat' "one in PATH goes first"
+cp "$cairn" installed/bin/cairn && cp own/heat installed/libexec/cairn/heat
+run installed/bin/cairn run -n 1 -- heat
+expect_text "$out" 'my own heat' "an installed job"
+echo "- a kill that nobody obeys, and a file of the user's own"
+mkdir "$room/theirs"
+echo mine >"$room/theirs/stop"
+run "$cairn" run --dir "$room/theirs" -n 1 --kill 0@1 -- true
+expect_code 0 "a program without Cairn"
+expect_text "$err" '--kill did nothing: true does not use Cairn' "a program without Cairn"
+expect_text "$room/theirs/stop" mine "a file of the user's own"
+report

@@ -1,0 +1,86 @@
+#!/usr/bin/env bash
+# timeout: 120
+# A file or a pipe as standard input: process 0 reads it, as with mpirun, and so do each new launch
+# and who takes the place of process 0. A script that reads the same input loses nothing of it.
+# shellcheck disable=SC2016 # other shells expand these words
+in_memory=yes
+# shellcheck source-path=SCRIPTDIR source=common.sh
+. "$(dirname "$0")/../common.sh"
+export CAIRN_SPAWNS=0
+in_place='^cairn: process 0 recovered in place'
+cd "$room" && mkdir work || exit
+
+# fed SCRIPT COMMAND...: SCRIPT starts the command, with the input that it has made of the file $0.
+fed() { run bash -c "$1" "$room/input" "${@:2}"; }
+file='exec "$@" <"$0"'
+# The writer has ended before the command begins.
+pipe='exec < <(cat "$0"); wait $!; exec "$@"'
+
+count=2
+# killed WHAT SCRIPT OPTION...: the processes add up what process 0 has read, and it is killed once.
+killed() {
+    what="process 0 is killed: $1"
+    echo "- $what"
+    fed "$2" "$cairn" run --quiet -n "$count" --dir "$room/dir" --interval 0 "${@:3}" -- "$tools/layer_input" work
+    expect_code 0 "$what"
+    expect_text "$out" "^seven $((700 * count))\$" "$what"
+    [ -e work/killed ] || fail "$what: nobody was killed"
+    [ ! -e dir/status/input ] || fail "$what: a copy of the input is left"
+    rm -rf dir work/killed
+}
+
+echo "7 seven" >input
+killed "a file" "$file"
+expect_deaths 1 "$what"
+killed "a pipe" "$pipe"
+expect_deaths 1 "$what"
+killed "a pipe, and a spare" "$pipe" --spares 1
+expect_text "$err" "$in_place" "$what"
+if [ ${#raw[@]} -eq 0 ]; then # Open MPI 5 cannot spawn
+    count=3 BARE=1 CAIRN_SPAWNS=4 killed "a spawned rank has the command line and the folder" "$file" --spares 0
+    expect_text "$err" "$in_place" "$what"
+    echo "- process 0 is killed: a spawned rank is started by the program's script"
+    CAIRN_SPAWNS=4 run "$cairn" run --quiet -n 2 --dir "$room/dir" --interval 0 --spares 0 -- \
+        sh -c 'cd work && exec "$0" . <../input' "$tools/layer_input"
+    expect_text "$out" '^seven 1400$' "a script"
+    expect_text "$err" "$in_place" "a script"
+    rm -rf dir work/killed
+fi
+EARLY=1 killed "it reads before MPI_Init" "$file" --spares 1
+expect_text "$err" 'has read standard input before MPI_Init' "$what"
+REMOVE=$room/input killed "the spare does not find the file" "$file" --spares 1
+expect_text "$err" 'standard input of that one cannot be read here: all are launched anew' "$what"
+
+printf '%s\n' title "7 seven" >input
+killed "the script has read a line" 'exec <"$0"; read -r; exec "$@"' --spares 1
+expect_text "$err" "$in_place" "$what"
+killed "a file without a name" 'exec <"$0"; rm "$0"; read -r; exec "$@"' --spares 1
+expect_text "$err" "$in_place" "$what"
+
+printf '%s\n' one two three >input
+each=(bash -c 'while read -r line; do echo "$line: $("$@" | tr "\n" " ")"; done' bash)
+for script in "$file" "$pipe"; do
+    echo "- a script that starts a job for each line of a list: $script"
+    fed "$script" "${each[@]}" "$cairn" run --quiet -n 1 --dir "$room/dir" -- cat
+    printf '%s\n' 'one: two three ' 'two: three ' 'three: ' | cmp -s - "$out" || show=$out fail "a list: another output"
+done
+
+echo "- standard input is closed"
+fed 'exec "$@" <&-' "$cairn" run --quiet -n 1 --dir "$room/dir" -- cat
+expect_code 0 "closed input"
+[ ! -s "$out" ] || show=$out fail "closed input: something was read"
+
+# The command itself holds the pipe open.
+mkfifo fifo
+open='exec <>fifo; cat "$0" >&0; "$@" && read -r line && echo "left: $line"'
+what="a pipe that stays open"
+echo "- $what"
+fed "$open" "$cairn" run --quiet -n 1 --dir "$room/dir" -- "$tools/plain_ring" 1
+expect_code 0 "$what"
+expect_text "$err" 'process 0 gets no standard input, since that is a pipe whose writer has not ended' "$what"
+expect_text "$out" '^left: one$' "$what"
+fed "$open" "$cairn" run --quiet -n 1 --dir "$room/dir" -- "$jobs/heat" --size 10 --steps 1
+expect_code 0 "$what, and a job of Cairn's own"
+expect_no_text "$err" 'standard input' "$what, and a job of Cairn's own"
+expect_text "$out" '^left: one$' "$what, and a job of Cairn's own"
+report

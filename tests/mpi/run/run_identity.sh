@@ -1,0 +1,106 @@
+#!/usr/bin/env bash
+# A run knows its standard input and its program, and a finished run is not replaced in silence.
+# shellcheck source-path=SCRIPTDIR source=common.sh
+in_memory=yes
+. "$(dirname "$0")/../common.sh"
+dir=$room/dir
+cp "$tools/layer_signals" "$room/program"
+job=("$room/program" never finalize "$room")
+echo "density 1" >"$room/one"
+echo "density 2" >"$room/two"
+
+# As `run` and `begin`, which give no input: with FILE OPTION..., begin_with FILE OPTION...
+# shellcheck disable=SC2016 # for the inner shell
+with() {
+    run bash -c 'exec "${@:2}" <"$1"' - "$1" "$cairn" run --dir "$dir" -n 1 --interval off "${@:2}" -- "${job[@]}"
+}
+
+# shellcheck disable=SC2016 # for the inner shell
+begin_with() {
+    rm -f "$room"/{hold,go}
+    begin bash -c 'exec "${@:2}" <"$1"' - "$1" "$cairn" run --dir "$dir" -n 1 --interval off --grace "$patience" \
+        "${@:2}" -- "${job[@]}"
+    until_true 30 grep -q '^computing$' "$err" || give_up "it does not run"
+}
+
+stop() {
+    kill -TERM "$pid"
+    finish
+    expect_code 85 "$1"
+}
+
+echo "- other input is refused, and nothing is changed"
+begin_with "$room/one"
+stop "the first launch"
+touch "$room"/{hold,go}
+cp "$dir/run.json" "$room/run.json"
+for input in "$room/two" /dev/null; do
+    with "$input"
+    expect_code 2 "input $input"
+    expect_text "$err" 'standard input.*--start-over.*--other-input' "input $input"
+    cmp -s "$dir/run.json" "$room/run.json" || fail "input $input: run.json has changed"
+done
+
+echo "- the same input from another file resumes; a changed program gives a warning, once"
+cp "$room/one" "$room/copy"
+echo >>"$room/program"
+begin_with "$room/copy"
+expect_text "$err" 'restarted from snapshot' "the same input"
+expect_text "$err" 'warning: .*/program has been rebuilt' "a changed program"
+
+echo "- the input file is overwritten while the job runs, and then a rank fails"
+cat "$room/two" >"$room/copy"
+must_kill "$(ranks_of "$pid")"
+finish
+expect_code 2 "an overwritten input file"
+expect_text "$err" 'not restarted, since the input file has changed' "an overwritten input file"
+
+echo "- --other-input"
+begin_with "$room/two" --other-input
+expect_text "$err" 'restarted from snapshot' "--other-input"
+expect_no_text "$err" 'rebuilt' "the program has not changed again"
+stop "--other-input"
+
+echo "- a run.json of a newer version is refused; one of an earlier version, without checksums, resumes"
+cp "$dir/run.json" "$room/run.json"
+sed -i 's/"format": 1/"format": 2/' "$dir/run.json"
+cp "$dir/run.json" "$room/newer.json"
+with "$room/two" --start-over
+expect_code 66 "a newer run.json"
+expect_text "$err" 'run.json.*newer' "a newer run.json"
+expect_no_text "$err" 'damaged|put a good one back' "a newer run.json"
+cmp -s "$dir/run.json" "$room/newer.json" || fail "a newer run.json has changed"
+tr -d '\n' <"$room/run.json" | sed -E 's/, *"(input|program)": "[0-9a-f]+"//g' >"$dir/run.json"
+touch "$room"/{hold,go}
+with "$room/one"
+expect_code 0 "an earlier run.json"
+expect_text "$err" 'restarted from snapshot' "an earlier run.json"
+
+echo "- a start after a finished run says so, and keeps its last snapshot"
+last=$(committed "$dir")
+with "$room/one" --unless-done 0
+expect_text "$err" 'not begun again' "--unless-done"
+begin_with "$room/two" --keep 1 --unless-done 0 --quiet
+expect_text "$err" "was finished; a new run starts from the beginning. Snapshot $((10#$last)) is kept" "a second run"
+stop "a second run"
+begin_with "$room/two" --keep 1
+stop "a second run, resumed"
+kept=("$dir"/snapshots/*/snapshot.h5)
+[[ ${#kept[@]} = 2 && ${kept[0]} = */$last/* ]] || fail "not the finished run's snapshot and one more: ${kept[*]}"
+
+echo "- --from-finished"
+touch "$room"/{hold,go}
+with "$room/one" --start-over --from-finished
+expect_code 0 "--from-finished"
+expect_text "$err" "restarted from snapshot $((10#$last)) " "--from-finished"
+
+echo "- the same under a plain mpirun"
+CAIRN_DIR=$dir OMPI_ALLOW_RUN_AS_ROOT=1 OMPI_ALLOW_RUN_AS_ROOT_CONFIRM=1 run mpirun "${raw[@]}" -n 1 "${job[@]}"
+expect_code 0 "a plain mpirun"
+expect_text "$err" 'was finished; a new run starts from the beginning' "a plain mpirun"
+expect_text "$dir/run.json" "\"previous\": $((10#$last))\$" "a plain mpirun"
+
+rm -r "$dir"
+with /dev/null --from-finished
+expect_code 66 "--from-finished without a finished run"
+report
