@@ -1,6 +1,9 @@
 #include "cli/options.h"
 
+#include "cli/common.h"
 #include "cli/suggest.h"
+
+#include <assert.h>
 
 cli_options cairn_cli_options(const cairn_usage *usage, int argc, char **argv)
 {
@@ -13,7 +16,7 @@ cli_options cairn_cli_options(const cairn_usage *usage, int argc, char **argv)
     return o;
 }
 
-bool cairn_cli_next(cli_options *o)
+static bool read_option(cli_options *o)
 {
     int index = -1;
 
@@ -32,4 +35,31 @@ bool cairn_cli_next(cli_options *o)
     o->name = index >= 0 ? o->takes.options[index].name : cairn_usage_name(o->usage, o->id);
     o->value = optarg;
     return true;
+}
+
+bool cairn_cli_next(cli_options *o)
+{
+    while (read_option(o)) {
+        const cairn_usage_row *row = cairn_usage_option(o->usage, o->id);
+        cairn_error error;
+
+        if (row->type == USAGE_UNTYPED) {
+            return true;
+        }
+        if (cairn_usage_store(row, o->value, o->settings, &error) != CAIRN_OK) {
+            o->code = cairn_cli_usage_error(o->usage->name, "%s", error.text);
+        }
+    }
+    return false;
+}
+
+int cairn_cli_parse(const cairn_usage *usage, int argc, char **argv, void *settings)
+{
+    cli_options o = cairn_cli_options(usage, argc, argv);
+
+    o.settings = settings;
+    bool untyped = cairn_cli_next(&o);
+    assert(!untyped);
+    (void)untyped;
+    return o.code;
 }

@@ -1,29 +1,28 @@
-/* How a command reads its options: out of the table that --help prints, too.
+/* Reads a command's options by the table that also makes its --help (usage/usage.h).
  *
- *   cli_options o = cairn_cli_options(&cairn_list_takes, argc, argv);
+ * A command whose options are all typed calls cairn_cli_parse. Any other loops over the untyped ones:
+ *
+ *   cli_options o = cairn_cli_options(&usage, argc, argv);
+ *   o.settings = &settings;
  *   while (cairn_cli_next(&o)) {
- *       switch (o.id) {
- *       case 'k':
- *           o.code = take_keep(o.value);
- *           break;
- *       }
+ *       o.code = take_option(o.id, o.value);
  *   }
  *   if (o.code >= 0) {
  *       return o.code;
  *   }
  *
- * Operands begin at argv[optind] then. */
+ * The operands then begin at argv[optind]. */
 #ifndef CAIRN_CLI_OPTIONS_H
 #define CAIRN_CLI_OPTIONS_H
 
 #include "usage/usage.h"
 
 typedef struct cli_options {
-    int id;            /* as the usage table has it */
+    int id;            /* as in the usage table */
     const char *name;  /* without dashes */
-    const char *value; /* NULL: it takes none */
-    /* -1 to go on; else the exit status: --help was followed, or a fault was said. */
-    int code;
+    const char *value; /* NULL: the option has none */
+    int code;          /* -1 to continue, or the exit status after --help or a reported error */
+    void *settings;    /* receives the typed options */
 
     const cairn_usage *usage;
     cairn_getopt takes;
@@ -32,7 +31,9 @@ typedef struct cli_options {
 } cli_options;
 
 cli_options cairn_cli_options(const cairn_usage *usage, int argc, char **argv);
-/* Read the next option. false: there is none, or there is a code. */
+/* Reads up to the next untyped option. Returns false if there is none, or if `code` is set. */
 bool cairn_cli_next(cli_options *o);
+/* Reads all options into `settings`. Returns -1 to continue, or the exit status. */
+int cairn_cli_parse(const cairn_usage *usage, int argc, char **argv, void *settings);
 
 #endif

@@ -1,7 +1,10 @@
 #include "usage/usage.h"
 
 #include <assert.h>
+#include <errno.h>
+#include <stdint.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 static bool is_option(const cairn_usage_row *row)
@@ -9,14 +12,72 @@ static bool is_option(const cairn_usage_row *row)
     return row->kind == USAGE_IS_OPTION || row->kind == USAGE_IS_HELP;
 }
 
-const char *cairn_usage_name(const cairn_usage *usage, int id)
+const cairn_usage_row *cairn_usage_option(const cairn_usage *usage, int id)
 {
     const cairn_usage_row *row = usage->rows;
 
     while (row->kind != USAGE_IS_END && (!is_option(row) || row->id != id)) {
         row++;
     }
-    return row->name;
+    return row;
+}
+
+const char *cairn_usage_name(const cairn_usage *usage, int id)
+{
+    return cairn_usage_option(usage, id)->name;
+}
+
+static cairn_status store_unsigned(const cairn_usage_row *row, const char *value, void *field, cairn_error *error)
+{
+    char *end = NULL;
+
+    errno = 0;
+    uint64_t number = strtoull(value, &end, 10);
+    if (errno != 0 || end == value || *end != '\0' || strchr(value, '-') != NULL || (double)number < row->min ||
+        (double)number > row->max) {
+        return cairn_fail(error, CAIRN_E_INVALID, "--%s %s: must be an integer from %.0f to %.0f", row->name, value,
+                          row->min, row->max);
+    }
+    if (row->size == sizeof number) {
+        *(uint64_t *)field = number;
+    } else {
+        *(uint32_t *)field = (uint32_t)number;
+    }
+    return CAIRN_OK;
+}
+
+static cairn_status store_double(const cairn_usage_row *row, const char *value, double *field, cairn_error *error)
+{
+    char *end = NULL;
+    double number = strtod(value, &end);
+
+    if (end == value || *end != '\0' || !(number >= row->min && number <= row->max)) {
+        return cairn_fail(error, CAIRN_E_INVALID, "--%s %s: must be a number from %.15g to %.15g", row->name, value,
+                          row->min, row->max);
+    }
+    *field = number;
+    return CAIRN_OK;
+}
+
+cairn_status cairn_usage_store(const cairn_usage_row *row, const char *value, void *settings, cairn_error *error)
+{
+    void *field = (char *)settings + row->offset;
+
+    switch (row->type) {
+    case USAGE_TYPE_UNSIGNED:
+        return store_unsigned(row, value, field, error);
+    case USAGE_TYPE_DOUBLE:
+        return store_double(row, value, field, error);
+    case USAGE_TYPE_BOOL:
+        *(bool *)field = true;
+        break;
+    case USAGE_TYPE_STRING:
+        *(const char **)field = value;
+        break;
+    case USAGE_UNTYPED:
+        break;
+    }
+    return CAIRN_OK;
 }
 
 const char *cairn_usage_words(const cairn_usage *usage, const char *name)

@@ -32,6 +32,14 @@ static int print_words(const char *text, int at, int indent)
     return at;
 }
 
+/* Prints `text` with its own line breaks; lines after the first begin at column `indent`. */
+static void print_lines(const char *text, int indent)
+{
+    for (; *text != '\0'; text++) {
+        printf("%c%*s", *text, *text == '\n' ? indent : 0, "");
+    }
+}
+
 /* "  -n, --processes N"; letters: some option of the table has one. */
 static int head_of(const cairn_usage_row *row, bool letters, char *text, size_t bytes)
 {
@@ -111,16 +119,26 @@ static void print_statuses(const cairn_usage_status *statuses)
     printf("\n");
 }
 
+static void print_examples(const cairn_usage_entry *examples)
+{
+    if (examples == NULL) {
+        return;
+    }
+    printf("\n%s:\n", examples[1].name != NULL ? "Examples" : "Example");
+    for (const cairn_usage_entry *example = examples; example->name != NULL; example++) {
+        printf("  ");
+        (void)print_words(example->text, 2, 2);
+        printf("\n    ");
+        print_lines(example->name, 4);
+        printf("\n");
+    }
+}
+
 void cairn_usage_print(const cairn_usage *usage)
 {
     /* Jobs have always written it small, and scripts may look for it. */
     printf("%s: ", usage->job ? "usage" : "Usage");
-    for (const char *at = usage->synopsis; *at != '\0'; at++) {
-        (void)putchar(*at);
-        if (*at == '\n') {
-            printf("%7s", "");
-        }
-    }
+    print_lines(usage->synopsis, 7);
     printf("\n\n");
     (void)print_words(usage->about, 0, 0);
     printf("\n\n");
@@ -130,6 +148,7 @@ void cairn_usage_print(const cairn_usage *usage)
         (void)print_words(usage->notes, 0, 0);
         printf("\n");
     }
+    print_examples(usage->examples);
     printf("\n");
     print_statuses(usage->statuses);
 }

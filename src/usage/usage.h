@@ -14,6 +14,7 @@
 #ifndef CAIRN_USAGE_USAGE_H
 #define CAIRN_USAGE_USAGE_H
 
+#include <cairn/status.h>
 #include <getopt.h>
 #include <stdbool.h>
 #include <stddef.h>
@@ -41,6 +42,15 @@ typedef enum cairn_usage_kind {
     USAGE_IS_TEXT
 } cairn_usage_kind;
 
+/* The type of the field that receives a typed option's value. */
+typedef enum cairn_usage_type {
+    USAGE_UNTYPED, /* the command handles the option itself */
+    USAGE_TYPE_BOOL,
+    USAGE_TYPE_STRING,
+    USAGE_TYPE_UNSIGNED, /* of 4 or 8 bytes */
+    USAGE_TYPE_DOUBLE
+} cairn_usage_type;
+
 typedef struct cairn_usage_row {
     cairn_usage_kind kind;
     const char *name; /* of a long option, without its dashes */
@@ -48,51 +58,46 @@ typedef struct cairn_usage_row {
     int id;           /* what getopt_long returns for both */
     const char *value;
     cairn_usage_value is;
-    const char *words; /* that the value may be, blanks between, or NULL */
-    const char *help;  /* NULL: the row before it says it */
+    const char *words; /* possible values, separated by spaces, or NULL */
+    const char *help;  /* NULL: the row before it has the text */
+    cairn_usage_type type;
+    size_t offset, size; /* of the field in the command's settings */
+    double min, max;
 } cairn_usage_row;
 
-#define USAGE_END                                                                                                      \
-    {                                                                                                                  \
-        .kind = USAGE_IS_END                                                                                           \
-    }
-#define USAGE_FLAG(name, letter, id, help)                                                                             \
-    {                                                                                                                  \
-        USAGE_IS_OPTION, name, letter, id, NULL, USAGE_NOTHING, NULL, help                                             \
-    }
-#define USAGE_HELP(letter)                                                                                             \
-    {                                                                                                                  \
-        USAGE_IS_HELP, "help", letter, 'h', NULL, USAGE_NOTHING, NULL, "this text"                                     \
-    }
-#define USAGE_HEADING(name)                                                                                            \
-    {                                                                                                                  \
-        USAGE_IS_HEADING, name, 0, 0, NULL, USAGE_NOTHING, NULL, NULL                                                  \
-    }
-#define USAGE_PART(name)                                                                                               \
-    {                                                                                                                  \
-        USAGE_IS_PART, name, 0, 0, NULL, USAGE_NOTHING, NULL, NULL                                                     \
-    }
-#define USAGE_COMMAND(name, operands, help)                                                                            \
-    {                                                                                                                  \
-        USAGE_IS_COMMAND, name, 0, 0, operands, USAGE_NOTHING, NULL, help                                              \
-    }
-#define USAGE_TERM(name, help)                                                                                         \
-    {                                                                                                                  \
-        USAGE_IS_TERM, name, 0, 0, NULL, USAGE_NOTHING, NULL, help                                                     \
-    }
-#define USAGE_PARAGRAPH(help)                                                                                          \
-    {                                                                                                                  \
-        USAGE_IS_TEXT, NULL, 0, 0, NULL, USAGE_NOTHING, NULL, help                                                     \
-    }
-#define USAGE_OPTION(name, letter, id, value, is, help)                                                                \
-    {                                                                                                                  \
-        USAGE_IS_OPTION, name, letter, id, value, is, NULL, help                                                       \
-    }
-/* words: values that a shell offers. */
-#define USAGE_CHOICE(name, letter, id, value, words, help)                                                             \
-    {                                                                                                                  \
-        USAGE_IS_OPTION, name, letter, id, value, USAGE_TEXT, words, help                                              \
-    }
+/* clang-format off */
+#define USAGE_ROW(kind_, name_, ...) {.kind = USAGE_IS_##kind_, .name = (name_), __VA_ARGS__}
+#define USAGE_END                    {.kind = USAGE_IS_END}
+#define USAGE_HEADING(name)          USAGE_ROW(HEADING, name, .help = NULL)
+#define USAGE_PART(name)             USAGE_ROW(PART, name, .help = NULL)
+#define USAGE_TERM(name, text)       USAGE_ROW(TERM, name, .help = (text))
+#define USAGE_PARAGRAPH(text)        USAGE_ROW(TEXT, NULL, .help = (text))
+#define USAGE_COMMAND(name, operands, text) \
+    USAGE_ROW(COMMAND, name, .value = (operands), .is = USAGE_NOTHING, .help = (text))
+#define USAGE_HELP(short_) \
+    USAGE_ROW(HELP, "help", .letter = (short_), .id = 'h', .is = USAGE_NOTHING, .help = "show this help")
+
+/* Options that the command handles itself, by their `id`. */
+#define USAGE_OPTION(name, short_, id_, value_, is_, text) \
+    USAGE_ROW(OPTION, name, .letter = (short_), .id = (id_), .value = (value_), .is = (is_), .help = (text))
+#define USAGE_FLAG(name, short_, id_, text) USAGE_OPTION(name, short_, id_, NULL, USAGE_NOTHING, text)
+#define USAGE_CHOICE(name, short_, id_, value_, words_, text) \
+    USAGE_ROW(OPTION, name, .letter = (short_), .id = (id_), .value = (value_), .words = (words_), .help = (text))
+
+/* Typed options: the value is checked and stored in `field` of the struct `settings`. */
+#define USAGE_TYPED(type_, name, short_, settings, field, ...) \
+    USAGE_ROW(OPTION, name, .letter = (short_), .id = (short_) ? (short_) : 0x1000 + (int)offsetof(settings, field), \
+              .type = USAGE_TYPE_##type_, .offset = offsetof(settings, field), \
+              .size = sizeof(((settings *)0)->field), __VA_ARGS__)
+#define USAGE_BOOL(name, short_, settings, field, text) \
+    USAGE_TYPED(BOOL, name, short_, settings, field, .is = USAGE_NOTHING, .help = (text))
+#define USAGE_STRING(name, short_, settings, field, value_, is_, text) \
+    USAGE_TYPED(STRING, name, short_, settings, field, .value = (value_), .is = (is_), .help = (text))
+#define USAGE_UNSIGNED(name, short_, settings, field, value_, min_, max_, text) \
+    USAGE_TYPED(UNSIGNED, name, short_, settings, field, .value = (value_), .min = (min_), .max = (max_), .help = (text))
+#define USAGE_DOUBLE(name, short_, settings, field, value_, min_, max_, text) \
+    USAGE_TYPED(DOUBLE, name, short_, settings, field, .value = (value_), .min = (min_), .max = (max_), .help = (text))
+/* clang-format on */
 
 /* A number of a macro within a text. */
 #define USAGE_NUMBER(macro)  USAGE_NUMBER_(macro)
@@ -119,8 +124,9 @@ typedef struct cairn_usage {
     const char *notes;                  /* behind the options; NULL: none */
     const cairn_usage_status *statuses; /* NULL: none of its own */
     cairn_usage_value operands;
-    /* For the page only. */
-    const cairn_usage_entry *environment, *files, *examples;
+    const cairn_usage_entry *examples; /* a command, and a sentence that says what it does */
+    /* For the man page only. */
+    const cairn_usage_entry *environment, *files;
     const char *see; /* pages, blanks between: "cairn-run mpirun" */
 } cairn_usage;
 
@@ -132,6 +138,11 @@ typedef struct cairn_getopt {
 /* prefix: what the letters begin with, such as "+:". */
 void cairn_usage_getopt(cairn_getopt *arrays, const cairn_usage *usage, const char *prefix);
 
+/* The option that getopt_long returned `id` for; of several with this id the first one. */
+const cairn_usage_row *cairn_usage_option(const cairn_usage *usage, int id);
+/* Stores the value of a typed option in `settings`. On failure, `error` names the option, the value
+ * and what is allowed. */
+cairn_status cairn_usage_store(const cairn_usage_row *row, const char *value, void *settings, cairn_error *error);
 /* The long name of what getopt_long returned; of several with this id the first one. */
 const char *cairn_usage_name(const cairn_usage *usage, int id);
 /* The words of which an option's value is one (USAGE_CHOICE), or NULL. */
