@@ -1,6 +1,6 @@
 #include "base/checksum.h"
+#include "base/fail.h"
 #include "base/xxh3.h"
-#include "os/durable.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,14 +1,13 @@
 #include "base/format.h"
 
-#include "os/durable.h"
+#include "base/fail.h"
+#include "base/limits.h"
+#include "base/parse.h"
 
-#include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
 
 #define LINE_BYTES 64
@@ -24,11 +23,20 @@ cairn_status cairn_format_check(const char *path, uint64_t found, unsigned known
 
 uint64_t cairn_format_after(const char *text, const char *prefix)
 {
-    size_t length = strlen(prefix);
+    uint64_t version = 1;
 
-    return strncmp(text, prefix, length) == 0 && isdigit((unsigned char)text[length]) != 0
-               ? strtoull(text + length, NULL, 10)
-               : 1;
+    if (cairn_take_text(&text, prefix) && *text >= '0' && *text <= '9' && !cairn_take_u64(&text, &version)) {
+        return UINT64_MAX;
+    }
+    return version;
+}
+
+static int open_format(char path[CAIRN_PATH_BYTES], const char *directory, int flags)
+{
+    errno = ENAMETOOLONG;
+    return snprintf(path, CAIRN_PATH_BYTES, "%s/format", directory) < CAIRN_PATH_BYTES
+               ? open(path, flags | O_CLOEXEC, 0666)
+               : -1;
 }
 
 cairn_status cairn_format_check_directory(const char *directory, cairn_directory_format format, cairn_error *error)
@@ -37,8 +45,7 @@ cairn_status cairn_format_check_directory(const char *directory, cairn_directory
     char prefix[LINE_BYTES];
     char line[LINE_BYTES] = "";
 
-    (void)snprintf(path, sizeof path, "%s/format", directory);
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    int fd = open_format(path, directory, O_RDONLY);
     if (fd < 0) {
         return errno == ENOENT || errno == ENOTDIR ? CAIRN_OK : cairn_fail_errno(error, errno, path, "open");
     }
@@ -55,8 +62,7 @@ cairn_status cairn_format_claim_directory(const char *directory, cairn_directory
 {
     char path[CAIRN_PATH_BYTES];
 
-    (void)snprintf(path, sizeof path, "%s/format", directory);
-    int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
+    int fd = open_format(path, directory, O_WRONLY | O_CREAT | O_EXCL);
     if (fd < 0) {
         return cairn_format_check_directory(directory, format, error);
     }

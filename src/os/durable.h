@@ -2,16 +2,11 @@
 #ifndef CAIRN_BASE_DURABLE_H
 #define CAIRN_BASE_DURABLE_H
 
-#include <cairn/status.h>
+#include "base/fail.h"
+#include "base/limits.h"
+
 #include <stddef.h>
 #include <stdint.h>
-
-#define CAIRN_PATH_BYTES 4096
-
-/* ENOSPC, EDQUOT: FULL. EACCES, EPERM, EROFS: ACCESS. ENOENT, ENOTDIR: NOT_FOUND. ENOMEM: NOMEM. All else: IO. */
-cairn_status cairn_errno_status(int error_number);
-/* "path: what: strerror" with the status of errno. */
-cairn_status cairn_fail_errno(cairn_error *error, int error_number, const char *path, const char *what);
 
 /* Make a folder and its missing parents; each new entry is synced into its parent. */
 cairn_status cairn_make_folders(const char *path, cairn_error *error);

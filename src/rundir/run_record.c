@@ -19,46 +19,6 @@
 #define RECORD_FORMAT    1
 #define RECORD_BYTES_MAX ((off_t)64 << 20)
 
-json_t *cairn_json_text(const char *text)
-{
-    json_t *value = json_string(text);
-
-    if (value != NULL) {
-        return value;
-    }
-    value = json_array();
-    for (const char *c = text; value != NULL && *c != '\0'; c++) {
-        if (json_array_append_new(value, json_integer((unsigned char)*c)) != 0) {
-            json_decref(value);
-            value = NULL;
-        }
-    }
-    return value;
-}
-
-char *cairn_json_text_of(const json_t *value)
-{
-    size_t length;
-    char *text;
-
-    if (json_is_string(value)) {
-        length = json_string_length(value);
-        return strlen(json_string_value(value)) == length ? strdup(json_string_value(value)) : NULL;
-    }
-    length = json_is_array(value) ? json_array_size(value) : 0;
-    text = json_is_array(value) ? calloc(length + 1, 1) : NULL;
-    for (size_t i = 0; text != NULL && i < length; i++) {
-        json_int_t byte = json_integer_value(json_array_get(value, i));
-
-        if (byte < 1 || byte > 255) {
-            free(text);
-            return NULL;
-        }
-        text[i] = (char)(unsigned char)byte;
-    }
-    return text;
-}
-
 /* It may be absent. */
 static bool take_digest(const json_t *root, const char *name, char text[CAIRN_DIGEST_TEXT_BYTES])
 {

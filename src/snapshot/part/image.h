@@ -21,6 +21,7 @@
 #ifndef CAIRN_SNAPSHOT_IMAGE_H
 #define CAIRN_SNAPSHOT_IMAGE_H
 
+#include "base/limits.h"
 #include "os/unfreed.h"
 #include "sealed/seal.h"
 
@@ -30,7 +31,6 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define CAIRN_RUN_BYTES 17 /* a run's id: 16 hex digits and the end */
 #define CAIRN_STREAMS   2  /* the job's own messages, and those of collectives */
 
 typedef enum cairn_state_kind {

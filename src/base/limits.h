@@ -1,0 +1,8 @@
+/* Sizes that all modules share. */
+#ifndef CAIRN_BASE_LIMITS_H
+#define CAIRN_BASE_LIMITS_H
+
+#define CAIRN_PATH_BYTES 4096
+#define CAIRN_RUN_BYTES  17 /* the id of a run: 16 hex digits and the terminator */
+
+#endif
