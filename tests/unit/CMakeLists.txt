@@ -17,6 +17,7 @@ foreach(file ${tests})
   set_tests_properties(unit.${short} PROPERTIES TIMEOUT 3600 COST 200 LABELS unit)
 endforeach()
 # These are in no library.
+target_sources(unit_fragment PRIVATE ${PROJECT_SOURCE_DIR}/src/channel/fragment.c)
 target_sources(unit_scale_fit PRIVATE ${PROJECT_SOURCE_DIR}/src/cli/scale/fit.c)
 target_sources(unit_scan_guard PRIVATE ${PROJECT_SOURCE_DIR}/jobs/scan/guard.c)
 target_include_directories(unit_scan_guard PRIVATE ${PROJECT_SOURCE_DIR}/jobs)

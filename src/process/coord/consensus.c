@@ -4,8 +4,6 @@
 #include "process/runtime/tracing.h"
 
 #include <stdlib.h>
-#include <string.h>
-#include <unistd.h>
 
 #define BACKLOG_MAX 512u /* frames to a process that does not take them: more are left out */
 #define TICK_US     UINT64_C(1000)
@@ -48,99 +46,49 @@ void consensus_end_log(consensus *c)
 
 /* ---------------------------------------------------------------- messages */
 
-/* Which member speaks: a rank may stand in for one that died (stand_in.c), or not know yet which
- * one it is. Whoever is met behind a member's number takes what is sent to it. */
-static uint64_t signature(uint32_t from, size_t at)
-{
-    return (uint64_t)from << 32 | at;
-}
-
-/* In pieces that fit a frame. To a process that takes none (paused, dead) they are left out: the
- * protocol takes them for lost. */
+/* A message's origin is a member, not a rank: a rank may stand in for a failed one (stand_in.c), or
+ * not know yet which one it is. Responses go to the peer that last sent in the member's name.
+ *
+ * Nothing is sent to a peer that takes nothing (paused, failed): the protocol tolerates the loss. */
 static void host_send(void *context, uint32_t member, const void *data, size_t bytes)
 {
     cairn_process *p = context;
-    size_t most = cairn_link_frame_max(p->link);
     uint32_t to = p->consensus->place[member];
-    cairn_outgoing piece = {.kind = CAIRN_KIND_CONSENSUS, .tag = (uint32_t)bytes};
 
-    if (to == p->self || cairn_link_urgent_backlog(p->link, to) > BACKLOG_MAX) {
-        return;
-    }
-    for (size_t at = 0; at < bytes; at += most) {
-        piece.number = signature(p->consensus->self, at);
-        piece.payload = (const char *)data + at;
-        piece.bytes = bytes - at < most ? bytes - at : most;
-        if (cairn_send_frame(p, to, &piece) != CAIRN_OK) {
-            return;
-        }
+    if (cairn_link_urgent_backlog(p->link, to) <= BACKLOG_MAX) {
+        (void)cairn_send_fragments(p, to, CAIRN_KIND_CONSENSUS, p->consensus->self, bytes, 0, data, bytes);
     }
 }
 
 /* An empty message. */
 void consensus_say_place(cairn_process *p)
 {
-    const cairn_outgoing frame = {.kind = CAIRN_KIND_CONSENSUS, .number = signature(p->consensus->self, 0)};
+    const cairn_outgoing frame = {.kind = CAIRN_KIND_CONSENSUS,
+                                  .number = cairn_fragment_sequence(p->consensus->self, 0)};
 
-    for (uint32_t i = 0; i < p->peers; i++) {
-        if (i != p->self) {
-            (void)cairn_send_frame(p, i, &frame);
-        }
-    }
-}
-
-static bool grow(assembly *a, size_t bytes)
-{
-    char *data;
-
-    if (bytes <= a->room) {
-        return true;
-    }
-    data = realloc(a->data, bytes);
-    if (data == NULL) {
-        return false;
-    }
-    a->data = data;
-    a->room = bytes;
-    return true;
+    (void)cairn_send_frame(p, CAIRN_TO_ALL, &frame);
 }
 
 void cairn_consensus_frame(cairn_process *p, const cairn_frame *frame)
 {
     consensus *c = p->consensus;
     const cairn_envelope *e = frame->envelope;
-    uint32_t at = (uint32_t)e->sequence;
-    uint32_t from = (uint32_t)(e->sequence >> 32);
-    assembly *a;
+    const uint32_t from = cairn_fragment_origin(e);
 
-    if (c == NULL || c->failed || from >= p->peers || e->tag > CAIRN_REPLICA_MESSAGE_MAX(CONSENSUS_VALUE_MAX) ||
-        at + e->bytes > e->tag) {
+    if (c == NULL || c->failed || from >= p->peers || e->tag > CAIRN_REPLICA_MESSAGE_MAX(CONSENSUS_VALUE_MAX)) {
         return;
     }
     c->place[from] = frame->from;
     if (c->replica == NULL || e->tag == 0) {
         return;
     }
-    if (e->bytes == e->tag) {
-        consensus_check(p, cairn_replica_message(c->replica, from, frame->payload, (size_t)e->bytes, cairn_now_us()));
-        return;
-    }
-    a = &c->assemblies[frame->from];
-    if (at == 0) {
-        a->bytes = 0;
-        a->total = e->tag;
-    }
-    if (at != a->bytes || e->tag != a->total || !grow(a, a->total)) {
-        a->total = 0; /* a piece is missing: the message is lost */
-        return;
-    }
-    memcpy(a->data + a->bytes, frame->payload, (size_t)e->bytes);
-    a->bytes += (size_t)e->bytes;
-    if (a->bytes == a->total) {
-        a->total = 0;
-        consensus_check(p, cairn_replica_message(c->replica, from, a->data, a->bytes, cairn_now_us()));
+    const void *message = cairn_reassemble(&c->assemblies[frame->from], e, frame->payload);
+
+    if (message != NULL) {
+        consensus_check(p, cairn_replica_message(c->replica, from, message, e->tag, cairn_now_us()));
     }
 }
+
 /* ---------------------------------------------------------------- driving */
 
 /* An image of the replicated state, for the writer: it is in no hurry. */

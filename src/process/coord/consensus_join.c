@@ -187,10 +187,7 @@ void cairn_consensus_end(cairn_process *p)
     if (c->has_disk) {
         cairn_disk_close(&c->disk);
     }
-    for (uint32_t i = 0; c->assemblies != NULL && i < p->peers; i++) {
-        free(c->assemblies[i].data);
-    }
-    free(c->assemblies);
+    cairn_reassemblies_free(c->assemblies, p->peers);
     free(c->place);
     free(c->questions);
     free(c->pack.data);

@@ -19,6 +19,7 @@
 #ifndef CAIRN_PROCESS_CONSENSUS_PARTS_H
 #define CAIRN_PROCESS_CONSENSUS_PARTS_H
 
+#include "channel/fragment.h"
 #include "coord/replica/group.h"
 #include "process/coord/consensus.h"
 #include "process/runtime/log_thread.h"
@@ -40,12 +41,6 @@ typedef struct deferred {
     size_t bytes;
     char data[];
 } deferred;
-
-/* Pieces of a message from one process: they come in order. */
-typedef struct assembly {
-    char *data;
-    size_t room, bytes, total;
-} assembly;
 
 typedef struct consensus {
     cairn_replica *replica;
@@ -70,7 +65,7 @@ typedef struct consensus {
     deferred *first, **end;
     cairn_pack pack;
     cairn_storage storage;
-    assembly *assemblies; /* [count] */
+    cairn_reassembly *assemblies; /* [peers] */
 } consensus;
 
 /* --- consensus.c --- */

@@ -157,8 +157,8 @@ static void tell_dropped(cairn_process *p, table_ask *a)
     a->again = cairn_now_us() + TELL_US;
     for (uint32_t to = 0; to < p->count; to++) {
         a->untold += to != p->self && p->tables->ended[to] == 0;
-        tables_send(p, to, SPEECH_DROPPED, a->tag, word, sizeof word);
     }
+    tables_send(p, CAIRN_TO_PROCESSES, SPEECH_DROPPED, a->tag, word, sizeof word);
     if (a->untold == 0) {
         tables_end_drop(p, a);
     }

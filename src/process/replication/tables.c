@@ -416,9 +416,7 @@ static void end_failed(struct tables *t)
     if (!t->told_failure) {
         t->told_failure = true;
         tables_note_failure(t->process, t->process->self, true);
-        for (uint32_t to = 0; to < t->process->count; to++) {
-            tables_send(t->process, to, SPEECH_FAILED, 0, NULL, 0);
-        }
+        tables_send(t->process, CAIRN_TO_PROCESSES, SPEECH_FAILED, 0, NULL, 0);
     }
 }
 
@@ -585,10 +583,9 @@ void cairn_tables_end(cairn_process *p)
     }
     tables_close_log(p);
     for (uint32_t i = 0; i < p->peers; i++) {
-        free(t->assemblies[i].data);
         free(t->said[i].data);
     }
-    free(t->assemblies);
+    cairn_reassemblies_free(t->assemblies, p->peers);
     free(t->said);
     free(t->ended);
     free(t->pack.data);

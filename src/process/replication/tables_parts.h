@@ -17,6 +17,7 @@
 #ifndef CAIRN_PROCESS_TABLES_PARTS_H
 #define CAIRN_PROCESS_TABLES_PARTS_H
 
+#include "channel/fragment.h"
 #include "process/coord/consensus.h"
 #include "process/replication/tables.h"
 #include "process/runtime/log_thread.h"
@@ -159,12 +160,6 @@ typedef struct table_ask {
     size_t room;
 } table_ask;
 
-/* Pieces of a message from one process: they come in order. */
-typedef struct table_assembly {
-    char *data;
-    size_t room, bytes, total;
-} table_assembly;
-
 struct tables {
     cairn_process *process;
     table_copy *copies;
@@ -186,8 +181,8 @@ struct tables {
     uint32_t ask_count, free_ask;
     uint64_t asked, asked_at; /* the last one; microseconds */
     uint32_t open_asks;
-    table_assembly *assemblies; /* [peers] */
-    cairn_pack *said;           /* [peers] what cores said to it, and is not sent yet */
+    cairn_reassembly *assemblies; /* [peers] */
+    cairn_pack *said;             /* [peers] what cores said to it, and is not sent yet */
     bool has_said;
     uint64_t *ended; /* [peers] when the kernel said so; microseconds. 0: it did not */
     cairn_pack pack;
@@ -215,7 +210,7 @@ typedef enum table_speech {
     SPEECH_KNOWS_DROP,
     SPEECH_FAILED
 } table_speech;
-/* number: the table, or the question's tag. */
+/* to: a process, or CAIRN_TO_PROCESSES. number: the table, or the question's tag. */
 void tables_send(cairn_process *p, uint32_t to, table_speech what, uint64_t number, const void *data, size_t bytes);
 /* What a core says, with the next drive at the latest. */
 void tables_say(cairn_process *p, uint32_t to, uint64_t created, const void *data, size_t bytes);

@@ -32,7 +32,9 @@
 #define COORDINATOR   0          /* the process that commits snapshots */
 #define CAIRN_NO_RANK UINT32_MAX /* in cairn_process.ranks: there is no such peer any more */
 #define CAIRN_NO_STEP UINT64_MAX
-#define CAIRN_TO_ALL  UINT32_MAX /* as a receiver: every peer but this one, the spares too */
+/* As receivers of a frame: all other peers, with and without the spares. */
+#define CAIRN_TO_ALL       UINT32_MAX
+#define CAIRN_TO_PROCESSES (UINT32_MAX - 1)
 
 /* Dekker's mutual exclusion, made one-sided. The job's way in and out is plain loads and stores.
  * The driver thread pays for the order of memory with a membarrier system call. */
@@ -298,9 +300,13 @@ typedef struct cairn_outgoing {
     size_t bytes;
     const uint64_t *vector; /* NULL: this process's clock, if it has one */
 } cairn_outgoing;
-/* To one peer. */
+/* To a peer, CAIRN_TO_ALL or CAIRN_TO_PROCESSES. This rank itself and lost peers are skipped. */
 cairn_status cairn_send_frame(cairn_process *p, uint32_t to, const cairn_outgoing *frame);
-/* CAIRN_KIND_CONTROL, to a peer or CAIRN_TO_ALL. */
+/* The bytes from `offset` on of a message of `total` bytes, as fragments (channel/fragment.h). false:
+ * the rest of the message is lost. */
+bool cairn_send_fragments(cairn_process *p, uint32_t to, cairn_kind kind, uint32_t origin, size_t total, size_t offset,
+                          const void *data, size_t bytes);
+/* A frame of CAIRN_KIND_CONTROL. */
 void cairn_send_control(cairn_process *p, uint32_t to, uint32_t what, uint64_t number);
 void cairn_send_control_bytes(cairn_process *p, uint32_t to, uint32_t what, uint64_t number, const void *payload,
                               size_t bytes);
