@@ -67,7 +67,8 @@ set(zstd PkgConfig::CAIRN_ZSTD)
 # The ground floor.
 cairn_module(base LIBCAIRN USES ${xxhash} ${jansson})
 
-cairn_module(os LIBCAIRN USES ${xxhash})
+cairn_module(os LIBCAIRN WITHOUT cpu USES ${xxhash})
+cairn_module(os/cpu USES PkgConfig::CAIRN_HWLOC)
 
 cairn_module(rundir LIBCAIRN USES ${jansson})
 

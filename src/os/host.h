@@ -1,0 +1,18 @@
+/* The identity of this host, and random bytes. */
+#ifndef CAIRN_OS_HOST_H
+#define CAIRN_OS_HOST_H
+
+#include <cairn/status.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#define CAIRN_HOST_NAME_BYTES 65 /* Linux's limit, and the NUL */
+
+/* Writes the host name, or "" if it is unknown, and returns `name`. */
+const char *cairn_host_name(char name[static CAIRN_HOST_NAME_BYTES]);
+/* The hardware threads on which this process may run, at least 1. os/cpu/cores.h counts cores. */
+uint32_t cairn_host_threads(void);
+/* Fills `data` from the kernel's generator. It is good for ids and for secrets. `error` may be NULL. */
+cairn_status cairn_random(void *data, size_t bytes, cairn_error *error);
+
+#endif

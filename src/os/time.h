@@ -1,0 +1,58 @@
+/* Clocks, sleeping and timestamps. The clocks are inline, because the message path reads them. */
+#ifndef CAIRN_OS_TIME_H
+#define CAIRN_OS_TIME_H
+
+#include <stdint.h>
+#include <time.h>
+
+/* Nanoseconds of any clock, such as CLOCK_THREAD_CPUTIME_ID or CLOCK_MONOTONIC_COARSE. */
+static inline uint64_t cairn_clock_ns(clockid_t clock)
+{
+    struct timespec now = {0};
+
+    (void)clock_gettime(clock, &now);
+    return (uint64_t)now.tv_sec * 1000000000 + (uint64_t)now.tv_nsec;
+}
+
+static inline double cairn_clock_seconds(clockid_t clock)
+{
+    struct timespec now = {0};
+
+    (void)clock_gettime(clock, &now);
+    return (double)now.tv_sec + (double)now.tv_nsec * 1e-9;
+}
+
+/* Seconds since boot, for timeouts and durations. All processes of a host have the same clock. */
+static inline double cairn_monotonic(void)
+{
+    return cairn_clock_seconds(CLOCK_MONOTONIC);
+}
+
+static inline uint64_t cairn_monotonic_ns(void)
+{
+    return cairn_clock_ns(CLOCK_MONOTONIC);
+}
+
+/* Time since 1970. It may jump. */
+static inline uint64_t cairn_wall_ns(void)
+{
+    return cairn_clock_ns(CLOCK_REALTIME);
+}
+
+static inline uint64_t cairn_wall_ms(void)
+{
+    return cairn_wall_ns() / 1000000;
+}
+
+/* A duration, or a time for pthread_cond_timedwait. Negative values and NaN become 0. */
+struct timespec cairn_timespec(double seconds);
+/* A signal with a handler ends the sleep early. */
+void cairn_sleep(double seconds);
+/* The timeout for poll(2) that ends at this value of cairn_monotonic: rounded up, and never negative. */
+int cairn_ms_until(double deadline);
+
+/* Writes "2024-05-17T09:30:00Z", or "" for a time that has no such form, and returns `text`. */
+#define CAIRN_TIMESTAMP_BYTES 21
+const char *cairn_timestamp(char text[static CAIRN_TIMESTAMP_BYTES], time_t when);
+
+#endif
