@@ -1,10 +1,11 @@
 #include "usage/usage.h"
 
+#include "base/parse.h"
+#include "base/text.h"
+
 #include <assert.h>
-#include <errno.h>
 #include <stdint.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 static bool is_option(const cairn_usage_row *row)
@@ -27,14 +28,18 @@ const char *cairn_usage_name(const cairn_usage *usage, int id)
     return cairn_usage_option(usage, id)->name;
 }
 
+/* Integers may be written as reals too, such as 1e3. */
 static cairn_status store_unsigned(const cairn_usage_row *row, const char *value, void *field, cairn_error *error)
 {
-    char *end = NULL;
+    uint64_t number = 0;
+    double real = 0;
+    bool valid = cairn_parse_u64(value, 0, UINT64_MAX, &number);
 
-    errno = 0;
-    uint64_t number = strtoull(value, &end, 10);
-    if (errno != 0 || end == value || *end != '\0' || strchr(value, '-') != NULL || (double)number < row->min ||
-        (double)number > row->max) {
+    if (!valid && cairn_parse_real(value, 0, 0x1p53, &real)) {
+        number = (uint64_t)real;
+        valid = (double)number == real;
+    }
+    if (!valid || (double)number < row->min || (double)number > row->max) {
         return cairn_fail(error, CAIRN_E_INVALID, "--%s %s: must be an integer from %.0f to %.0f", row->name, value,
                           row->min, row->max);
     }
@@ -46,17 +51,22 @@ static cairn_status store_unsigned(const cairn_usage_row *row, const char *value
     return CAIRN_OK;
 }
 
-static cairn_status store_double(const cairn_usage_row *row, const char *value, double *field, cairn_error *error)
+static cairn_status check_word(const cairn_usage_row *row, const char *value, cairn_error *error)
 {
-    char *end = NULL;
-    double number = strtod(value, &end);
+    char choices[200] = "";
 
-    if (end == value || *end != '\0' || !(number >= row->min && number <= row->max)) {
-        return cairn_fail(error, CAIRN_E_INVALID, "--%s %s: must be a number from %.15g to %.15g", row->name, value,
-                          row->min, row->max);
+    for (const char *word = row->words; *word != '\0'; word += strspn(word, " ")) {
+        size_t length = strcspn(word, " ");
+        const char *separator = word[length] == '\0' ? " or " : ", ";
+
+        if (length == strlen(value) && strncmp(word, value, length) == 0) {
+            return CAIRN_OK;
+        }
+        (void)cairn_text_append(choices, sizeof choices, "%s%.*s", word == row->words ? "" : separator, (int)length,
+                                word);
+        word += length;
     }
-    *field = number;
-    return CAIRN_OK;
+    return cairn_fail(error, CAIRN_E_INVALID, "--%s %s: must be %s", row->name, value, choices);
 }
 
 cairn_status cairn_usage_store(const cairn_usage_row *row, const char *value, void *settings, cairn_error *error)
@@ -67,13 +77,17 @@ cairn_status cairn_usage_store(const cairn_usage_row *row, const char *value, vo
     case USAGE_TYPE_UNSIGNED:
         return store_unsigned(row, value, field, error);
     case USAGE_TYPE_DOUBLE:
-        return store_double(row, value, field, error);
+        if (!cairn_parse_real(value, row->min, row->max, field)) {
+            return cairn_fail(error, CAIRN_E_INVALID, "--%s %s: must be a number from %.15g to %.15g", row->name, value,
+                              row->min, row->max);
+        }
+        break;
     case USAGE_TYPE_BOOL:
         *(bool *)field = true;
         break;
     case USAGE_TYPE_STRING:
         *(const char **)field = value;
-        break;
+        return row->words != NULL ? check_word(row, value, error) : CAIRN_OK;
     case USAGE_UNTYPED:
         break;
     }

@@ -93,8 +93,11 @@ typedef struct cairn_usage_row {
     USAGE_TYPED(BOOL, name, short_, settings, field, .is = USAGE_NOTHING, .help = (text))
 #define USAGE_STRING(name, short_, settings, field, value_, is_, text) \
     USAGE_TYPED(STRING, name, short_, settings, field, .value = (value_), .is = (is_), .help = (text))
+#define USAGE_WORD(name, short_, settings, field, value_, words_, text) /* a string, one of `words` */ \
+    USAGE_TYPED(STRING, name, short_, settings, field, .value = (value_), .words = (words_), .help = (text))
 #define USAGE_UNSIGNED(name, short_, settings, field, value_, min_, max_, text) \
-    USAGE_TYPED(UNSIGNED, name, short_, settings, field, .value = (value_), .min = (min_), .max = (max_), .help = (text))
+    USAGE_TYPED(UNSIGNED, name, short_, settings, field, .value = (value_), .min = (min_), .max = (max_), \
+                .help = (text))
 #define USAGE_DOUBLE(name, short_, settings, field, value_, min_, max_, text) \
     USAGE_TYPED(DOUBLE, name, short_, settings, field, .value = (value_), .min = (min_), .max = (max_), .help = (text))
 /* clang-format on */
