@@ -161,10 +161,10 @@ cairn_status cairn_get_table(const cairn_sealed_reader *reader, hid_t parent, co
                              uint64_t rows, uint64_t columns, uint64_t **values, cairn_error *error);
 
 /* Names of the links of a group, in the order of names: hard links only, at most `most`. Free
- * with cairn_names_free. */
+ * with cairn_h5_names_free. */
 cairn_status cairn_group_names(const cairn_sealed_reader *reader, hid_t parent, const char *group, uint64_t most,
                                char ***names, size_t *count, cairn_error *error);
-void cairn_names_free(char **names, size_t count);
+void cairn_h5_names_free(char **names, size_t count);
 /* A group below parent that is a hard link. Negative with error set when there is none. */
 hid_t cairn_group_open(const cairn_sealed_reader *reader, hid_t parent, const char *name, cairn_error *error);
 

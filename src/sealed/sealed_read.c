@@ -427,7 +427,7 @@ cairn_status cairn_group_names(const cairn_sealed_reader *reader, hid_t parent, 
                  : list.full      ? cairn_fail(error, CAIRN_E_CORRUPT, "%s: %s: too many entries", reader->path, group)
                  : list.no_memory ? cairn_fail(error, CAIRN_E_NOMEM, "%s: no memory", reader->path)
                                   : cairn_h5_fail(error, CAIRN_E_CORRUPT, reader->path, group);
-        cairn_names_free(list.names, (size_t)list.count);
+        cairn_h5_names_free(list.names, (size_t)list.count);
         return status;
     }
     *names = list.names;
@@ -435,7 +435,7 @@ cairn_status cairn_group_names(const cairn_sealed_reader *reader, hid_t parent, 
     return CAIRN_OK;
 }
 
-void cairn_names_free(char **names, size_t count)
+void cairn_h5_names_free(char **names, size_t count)
 {
     for (size_t i = 0; names != NULL && i < count; i++) {
         free(names[i]);

@@ -181,7 +181,7 @@ static cairn_status get_states(cairn_part *part, bool check, cairn_error *error)
         status = get_state(part, group, names[i], check, &part->states[i], &part->inputs[i], error);
         part->state_count++;
     }
-    cairn_names_free(names, count);
+    cairn_h5_names_free(names, count);
     (void)H5Gclose(group);
     return status;
 }
@@ -347,7 +347,7 @@ static cairn_status get_in_flight(cairn_part *part, hid_t channels, cairn_error 
     for (size_t i = 0; i < count && status == CAIRN_OK; i++) {
         status = get_channel(part, in, names[i], error);
     }
-    cairn_names_free(names, count);
+    cairn_h5_names_free(names, count);
     (void)H5Gclose(in);
     return status;
 }
