@@ -1,11 +1,7 @@
 #include "base/invariant.h"
 
-#include "rundir/environment.h"
-
 #include <stdarg.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
 
 #ifdef NDEBUG
@@ -13,13 +9,6 @@ bool cairn_cores_are_checked = false;
 #else
 bool cairn_cores_are_checked = true;
 #endif
-
-void cairn_choose_checks(void)
-{
-    const char *wanted = getenv(CAIRN_ENV_CHECK);
-
-    cairn_cores_are_checked = cairn_cores_are_checked || (wanted != NULL && strcmp(wanted, "1") == 0);
-}
 
 void cairn_broken(const char *format, ...)
 {

@@ -7,6 +7,11 @@
 #include <cairn/status.h>
 #include <stdarg.h>
 
+static inline bool cairn_starts_with(const char *text, const char *prefix)
+{
+    return strncmp(text, prefix, strlen(prefix)) == 0;
+}
+
 /* The ending of a regular noun: printf("%zu row%s", rows, cairn_plural(rows)). */
 static inline const char *cairn_plural(uint64_t count)
 {

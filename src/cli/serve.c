@@ -3,7 +3,7 @@
 #include "cli/cli.h"
 #include "cli/common.h"
 #include "cli/options.h"
-#include "rundir/stop.h"
+#include "rundir/stop_request.h"
 #include "supervisor/run.h"
 
 #include <errno.h>
@@ -79,7 +79,7 @@ const cairn_usage cairn_serve_takes = {
 
 static cairn_status stop(const char *dir, cairn_error *error)
 {
-    return cairn_stop_ask(dir, CAIRN_STOP_FOR_GOOD, error);
+    return cairn_stop_write(dir, CAIRN_STOP_FOR_GOOD, error);
 }
 
 /* That of this very Cairn, wherever it is installed. */

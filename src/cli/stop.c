@@ -1,12 +1,12 @@
 /* cairn stop: have the run of a folder take a last snapshot and end for good. */
-#include "rundir/stop.h"
+#include "rundir/stop_request.h"
 #include "cli/cli.h"
 #include "cli/common.h"
 #include "cli/options.h"
 #include "cli/remote.h"
 #include "os/paste.h"
 
-#include "os/lock.h"
+#include "rundir/state.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -112,18 +112,19 @@ static int wait_for_end(const char *dir, double timeout)
 {
     const struct timespec pause = {.tv_nsec = (long)(POLL_SECONDS * 1e9)};
     double began = now();
-    char holder[160], by[128];
+    cairn_rundir_holder holder;
+    char by[128];
     cairn_error error = {0};
 
-    while (cairn_run_holds_dir(dir, true, holder)) {
+    while (cairn_rundir_is_held(dir, true, &holder)) {
         if (now() - began > timeout) {
             fprintf(stderr, "cairn: stop: %s: still running after %g s (%s); the request stays\n", dir, timeout,
-                    holder);
+                    holder.text);
             return CAIRN_EXIT_AGAIN;
         }
         /* A run that was just starting may have taken it for an old one; and one that is done removes it. */
-        if (cairn_stop_asked(dir, by, sizeof by) != CAIRN_STOP_FOR_GOOD &&
-            cairn_stop_ask(dir, CAIRN_STOP_FOR_GOOD, &error) != CAIRN_OK) {
+        if (cairn_stop_read(dir, by, sizeof by) != CAIRN_STOP_FOR_GOOD &&
+            cairn_stop_write(dir, CAIRN_STOP_FOR_GOOD, &error) != CAIRN_OK) {
             return cairn_cli_fail("stop", &error);
         }
         (void)nanosleep(&pause, NULL);
@@ -134,16 +135,16 @@ static int wait_for_end(const char *dir, double timeout)
 static int stop(const char *dir, double timeout)
 {
     cairn_run_record *record = NULL;
-    char holder[160];
+    cairn_rundir_holder holder;
     cairn_error error = {0};
-    cairn_status status = cairn_stop_ask(dir, CAIRN_STOP_FOR_GOOD, &error);
+    cairn_status status = cairn_stop_write(dir, CAIRN_STOP_FOR_GOOD, &error);
 
     if (status != CAIRN_OK) {
         return cairn_cli_fail("stop", &error);
     }
-    if (cairn_run_holds_dir(dir, true, holder)) {
+    if (cairn_rundir_is_held(dir, true, &holder)) {
         if (timeout <= 0) {
-            printf("%s: told to stop (%s)\n", dir, holder);
+            printf("%s: told to stop (%s)\n", dir, holder.text);
             return CAIRN_EXIT_OK;
         }
         return wait_for_end(dir, timeout);
@@ -169,7 +170,7 @@ static int withdraw(const char *dir)
 {
     char by[128];
 
-    if (cairn_stop_asked(dir, by, sizeof by) != CAIRN_STOP_FOR_GOOD) {
+    if (cairn_stop_read(dir, by, sizeof by) != CAIRN_STOP_FOR_GOOD) {
         printf("%s: there was no request to stop\n", dir);
         return CAIRN_EXIT_OK;
     }

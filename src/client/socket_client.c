@@ -2,7 +2,7 @@
 
 #include "client/socket_remote.h"
 #include "os/durable.h"
-#include "os/lock.h"
+#include "rundir/state.h"
 
 #include <ctype.h>
 #include <dirent.h>
@@ -543,14 +543,14 @@ static bool wait_once(cairn_client *c, double until, struct pollfd *others, size
 /* A job that holds DIR and is being restarted answers soon. */
 static bool a_run_is_on(cairn_client *c)
 {
-    char holder[CAIRN_LOCK_TEXT_BYTES];
+    cairn_rundir_holder holder;
 
     if (c->remote) {
         return !c->final;
     }
-    bool held = cairn_run_holds_dir(c->dir, false, holder);
-    if (held && !c->reached && holder[0] != '\0') {
-        (void)snprintf(c->trouble, sizeof c->trouble, "held by %.100s, but no rank listens on this host", holder);
+    bool held = cairn_rundir_is_held(c->dir, false, &holder);
+    if (held && !c->reached && holder.text[0] != '\0') {
+        (void)snprintf(c->trouble, sizeof c->trouble, "held by %.100s, but no rank listens on this host", holder.text);
     }
     return held;
 }

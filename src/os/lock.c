@@ -467,18 +467,3 @@ cairn_status cairn_lock_probe(const char *path, double patience, char *holder, s
     (void)close(fd);
     return status;
 }
-
-bool cairn_run_holds_dir(const char *dir, bool wait, char holder[CAIRN_LOCK_TEXT_BYTES])
-{
-    const struct timespec pause = {.tv_nsec = 100000000};
-    char path[CAIRN_PATH_BYTES];
-    char unused[CAIRN_LOCK_TEXT_BYTES];
-    char *text = holder == NULL ? unused : holder;
-    cairn_status status;
-
-    (void)snprintf(path, sizeof path, "%s/lock", dir);
-    while ((status = cairn_lock_probe(path, CAIRN_LOCK_DIR_PATIENCE, text, sizeof unused)) == CAIRN_E_AGAIN && wait) {
-        (void)nanosleep(&pause, NULL);
-    }
-    return status != CAIRN_OK;
-}

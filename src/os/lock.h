@@ -42,9 +42,4 @@ cairn_status cairn_lock_probe(const char *path, double patience, char *holder, s
 /* The text of PATH: "process PID on HOST". */
 #define CAIRN_LOCK_TEXT_BYTES 160
 
-/* The one answer to "does a run hold DIR", on this host or another. The lease of another host must
- * be watched for up to CAIRN_LOCK_DIR_PATIENCE seconds. With `wait` this call does that; without,
- * DIR counts as held until a later call finds the lease expired. `holder` may be NULL. */
-bool cairn_run_holds_dir(const char *dir, bool wait, char holder[CAIRN_LOCK_TEXT_BYTES]);
-
 #endif

@@ -1,11 +1,13 @@
 /* What `cairn run` tells the processes of a job, and a user may set for a plain mpirun: the names
  * and forms of the environment variables, in one place. docs/reference.md says the same.
  *
- * DIR holds: run.json (snapshot/store/store.h), snapshots/, status/ (rundir/beat.h), log/ (mpirun.log: what
+ * DIR holds: run.json (snapshot/store/store.h), snapshots/, status/ (rundir/heartbeat.h), log/ (mpirun.log: what
  * was kept off the screen), consensus/ (process/coord/consensus.h), trace/ (trace/file.h), spill/
  * (of the job scan: jobs/scan/spill.c). */
 #ifndef CAIRN_BASE_ENVIRONMENT_H
 #define CAIRN_BASE_ENVIRONMENT_H
+
+#include "rundir/config.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -58,14 +60,5 @@
 
 /* In DIR/status: a function that the program has called, and libcairnmpi does not have. */
 #define CAIRN_STATUS_LACKS "lacks"
-
-#define CAIRN_KEEP_DEFAULT         2
-#define CAIRN_WAIT_TIMEOUT_DEFAULT 600.0
-
-/* What CAIRN_COPIES and --copies say, if it is not "none": "partner" (*group_size is 0), "xor" or
- * "xor=PROCESSES": groups of about so many. false: none of these. */
-#define CAIRN_COPIES_GROUP     4
-#define CAIRN_COPIES_GROUP_MAX 16
-bool cairn_copies_kind(const char *text, uint32_t *group_size);
 
 #endif

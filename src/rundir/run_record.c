@@ -1,12 +1,10 @@
-/* DIR/run.json. {"format":1,"run":"0123456789abcdef","finished":false,"launches":1,"arguments":["scan",...]}
- * and, if there are snapshots on the hosts, "local":"/their/folder".
- * Since 0.2.0 there may also be "input" and "program" (checksums) and "previous" (a snapshot's number).
- * JSON holds Unicode only; an argument that is none is a list of its bytes instead of a text. */
+#include "rundir/run_record.h"
+
 #include "base/checksum.h"
 #include "base/format.h"
 #include "base/json.h"
 #include "os/durable.h"
-#include "snapshot/store/files.h"
+#include "rundir/paths.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -125,7 +123,7 @@ cairn_status cairn_run_record_read(const char *dir, cairn_run_record **out, cair
     cairn_status status;
 
     *out = NULL;
-    (void)snprintf(path, sizeof path, "%s/run.json", dir);
+    (void)cairn_rundir_path(path, dir, RUNDIR_RECORD, NULL);
     status = load(path, &text, &bytes, error);
     if (status != CAIRN_OK) {
         goto out;
@@ -159,7 +157,7 @@ cairn_status cairn_run_record_write(const char *dir, const cairn_run_record *rec
     bool good = arguments != NULL;
     cairn_status status;
 
-    (void)snprintf(path, sizeof path, "%s/run.json", dir);
+    (void)cairn_rundir_path(path, dir, RUNDIR_RECORD, NULL);
     for (uint32_t i = 0; i < record->argument_count && good; i++) {
         good = json_array_append_new(arguments, cairn_json_text(record->arguments[i])) == 0;
     }
@@ -195,29 +193,4 @@ void cairn_run_record_free(cairn_run_record *record)
     free(record->arguments);
     free(record->local);
     free(record);
-}
-
-uint64_t cairn_run_record_previous(const char *dir, const cairn_run_record *old)
-{
-    cairn_entry *entries = NULL;
-    size_t count = 0;
-    uint64_t newest = 0;
-
-    if (old->finished && cairn_store_list(dir, old->run, CAIRN_DEPTH_SEALS, &entries, &count, NULL) == CAIRN_OK) {
-        for (size_t i = 0; i < count && newest == 0; i++) {
-            newest = entries[i].use == CAIRN_USE_YES ? entries[i].number : 0;
-        }
-        cairn_store_list_free(entries, count);
-    }
-    return newest == 0 && old->previous > 0 && cairn_store_stands(dir, old->previous) ? old->previous : newest;
-}
-
-cairn_status cairn_store_adopt_here(const char *dir, const char *run, uint64_t number, cairn_error *error)
-{
-    char snapshot[CAIRN_PATH_BYTES];
-    char path[CAIRN_PATH_BYTES];
-
-    cairn_store_snapshot_path(snapshot, sizeof snapshot, dir, number);
-    (void)snprintf(path, sizeof path, "%.4000s/" CAIRN_STORE_ADOPTED, snapshot);
-    return cairn_replace_file(path, run, strlen(run), error);
 }

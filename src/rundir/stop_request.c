@@ -1,7 +1,7 @@
 /* DIR/stop, see stop.h. An empty one counts, since that is easily made by hand; a file of that name
  * with anything else in it is somebody's own, and is left alone. */
 #include "os/durable.h"
-#include "rundir/stop.h"
+#include "rundir/stop_request.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -17,7 +17,7 @@ static void path_of(char path[CAIRN_PATH_BYTES], const char *dir)
     (void)snprintf(path, CAIRN_PATH_BYTES, "%s/stop", dir);
 }
 
-cairn_status cairn_stop_ask(const char *dir, cairn_stop_kind kind, cairn_error *error)
+cairn_status cairn_stop_write(const char *dir, cairn_stop_kind kind, cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES], text[256], host[65] = "", when[32] = "";
     time_t now = time(NULL);
@@ -33,7 +33,7 @@ cairn_status cairn_stop_ask(const char *dir, cairn_stop_kind kind, cairn_error *
     return cairn_replace_file(path, text, (size_t)length, error);
 }
 
-cairn_stop_kind cairn_stop_asked(const char *dir, char *by, size_t bytes)
+cairn_stop_kind cairn_stop_read(const char *dir, char *by, size_t bytes)
 {
     char path[CAIRN_PATH_BYTES], text[256] = "", kind[8] = "", host[65] = "?";
     long pid = 0;
@@ -62,5 +62,5 @@ bool cairn_stop_clear(const char *dir)
     char path[CAIRN_PATH_BYTES], by[128];
 
     path_of(path, dir);
-    return cairn_stop_asked(dir, by, sizeof by) == CAIRN_STOP_NONE || unlink(path) == 0 || errno == ENOENT;
+    return cairn_stop_read(dir, by, sizeof by) == CAIRN_STOP_NONE || unlink(path) == 0 || errno == ENOENT;
 }

@@ -53,7 +53,7 @@ static bool describe(cairn_run *run, double now, double *fraction, char *text, s
 
     *fraction = -1;
     for (uint32_t i = 0; i < launch->count; i++) {
-        const cairn_beat *beat = &launch->beats[i];
+        const cairn_heartbeat *beat = &launch->beats[i];
         if (launch->seen[i] && beat->total > 0) {
             *fraction = fmax(*fraction, (double)beat->done / (double)beat->total);
         }

@@ -1,5 +1,5 @@
 /* What a run has cost, for --costs: its response time, its throughput, and the number and size of
- * its messages. The processes say what they have sent with their signs of life (rundir/beat.h), so
+ * its messages. The processes say what they have sent with their signs of life (rundir/heartbeat.h), so
  * what one has sent before it was killed counts as well. */
 #include "cli/common.h"
 #include "supervisor/run.h"
@@ -9,7 +9,7 @@
 
 #define MICROSECONDS 1e6
 
-void cairn_run_costs_add(cairn_run *run, const cairn_beat *last)
+void cairn_run_costs_add(cairn_run *run, const cairn_heartbeat *last)
 {
     run->costs.messages += last->messages;
     run->costs.bytes += last->bytes;
@@ -24,7 +24,7 @@ void cairn_run_costs_launch(cairn_run *run)
     run->costs.work = 0;
     run->costs.counted = run->costs.counted || launch->seen_count > 0;
     for (uint32_t i = 0; i < launch->count; i++) {
-        const cairn_beat *beat = &launch->beats[i];
+        const cairn_heartbeat *beat = &launch->beats[i];
 
         if (launch->seen[i]) {
             cairn_run_costs_add(run, beat);

@@ -1,6 +1,6 @@
 /* The last lines of `cairn run`, and its exit status. */
 #include "os/paste.h"
-#include "rundir/stop.h"
+#include "rundir/stop_request.h"
 #include "supervisor/run.h"
 
 static void command_again(const cairn_run *run, char *text, size_t bytes)

@@ -7,7 +7,7 @@
  * --take-over: the holder may be this Slurm job's own earlier start, on a host that was cut off, or
  * somebody by hand: it is asked to make room. Another Slurm job is not: it would hand itself in
  * again, and then ask for room in its turn. It is only waited for, since it may be about to end. */
-#include "rundir/stop.h"
+#include "rundir/stop_request.h"
 #include "supervisor/run.h"
 
 #include <errno.h>
@@ -104,8 +104,8 @@ static void ask_to_yield(cairn_run *run, const holder *other)
 
     cairn_run_say(run, "another `cairn run` is at work in %s (%s): it is asked to stop; waiting for %.0f s",
                   run->options.dir, other->who, run->options.take_over);
-    if (cairn_stop_asked(run->options.dir, by, sizeof by) == CAIRN_STOP_NONE &&
-        cairn_stop_ask(run->options.dir, CAIRN_STOP_YIELD, &error) != CAIRN_OK) {
+    if (cairn_stop_read(run->options.dir, by, sizeof by) == CAIRN_STOP_NONE &&
+        cairn_stop_write(run->options.dir, CAIRN_STOP_YIELD, &error) != CAIRN_OK) {
         cairn_run_say(run, "%s", error.text);
     }
 }

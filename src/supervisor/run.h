@@ -6,7 +6,7 @@
 
 #include "base/checksum.h"
 #include "os/lock.h"
-#include "rundir/beat.h"
+#include "rundir/heartbeat.h"
 #include "rundir/blocked.h"
 #include "rundir/run_request.h"
 #include "snapshot/store/store.h"
@@ -211,7 +211,7 @@ typedef struct cairn_run_launch {
     double started;
     bool ended;
     int status; /* of waitpid */
-    cairn_beat *beats;
+    cairn_heartbeat *beats;
     bool *seen;
     uint32_t seen_count;
     cairn_run_joining *joining; /* of monitor/joining.c */
@@ -487,7 +487,7 @@ int32_t cairn_run_spokesman(const cairn_run *run);
 
 /* --- costs.c --- */
 /* What a process had sent whose place another one has taken. */
-void cairn_run_costs_add(cairn_run *run, const cairn_beat *last);
+void cairn_run_costs_add(cairn_run *run, const cairn_heartbeat *last);
 /* The launch has ended. */
 void cairn_run_costs_launch(cairn_run *run);
 /* Say all of it, and write DIR/costs.json, if that was asked for. */

@@ -1,6 +1,6 @@
 /* os/lock.h on a file system whose flock does not exclude other hosts: both are made up here, in
  * place of the C library's functions. */
-#include "os/lock.h"
+#include "rundir/state.h"
 #include "os/lock_reach.h"
 #include "support/snapshots.h"
 #include "support/unit.h"
@@ -77,20 +77,20 @@ static void held_by_another_host(void)
     cairn_lock *first;
     cairn_lock *second = NULL;
     cairn_error error = {0};
-    char holder[CAIRN_LOCK_TEXT_BYTES];
+    cairn_rundir_holder holder;
 
     begin();
     first = take("a", CAIRN_OK);
     CU_ASSERT_EQUAL(take_at_last("b", &second, &error), CAIRN_E_BUSY);
     CU_ASSERT_PTR_NOT_NULL(strstr(error.text, " on a"));
-    CU_ASSERT_TRUE(cairn_run_holds_dir(folder, true, holder));
-    CU_ASSERT_PTR_NOT_NULL(strstr(holder, " on a"));
+    CU_ASSERT_TRUE(cairn_rundir_is_held(folder, true, &holder));
+    CU_ASSERT_PTR_NOT_NULL(strstr(holder.text, " on a"));
     CU_ASSERT_FALSE(cairn_lock_is_lost(first));
     cairn_lock_release(first);
     second = take("b", CAIRN_OK); /* at once */
     cairn_lock_release(second);
     CU_ASSERT_NOT_EQUAL(access(lease, F_OK), 0);
-    CU_ASSERT_FALSE(cairn_run_holds_dir(folder, false, NULL));
+    CU_ASSERT_FALSE(cairn_rundir_is_held(folder, false, NULL));
     sample_remove(folder);
 }
 

@@ -50,7 +50,7 @@ static unsigned lines_of(cairn_run *run, uint64_t from, uint64_t to)
 static void progress_becomes_rare(void)
 {
     static cairn_run run; /* large */
-    cairn_beat beats[COUNT] = {{.step = UINT64_MAX}, {.step = UINT64_MAX, .total = DAYS * DAY}};
+    cairn_heartbeat beats[COUNT] = {{.step = UINT64_MAX}, {.step = UINT64_MAX, .total = DAYS * DAY}};
     bool seen[COUNT] = {true, true};
 
     run.started = 1;
@@ -67,10 +67,10 @@ static void progress_becomes_rare(void)
 }
 
 /* The job has 1000 steps of a second each, and resumes at step 600 after it has reported `first`. */
-static void check_resumed(cairn_beat first)
+static void check_resumed(cairn_heartbeat first)
 {
     static cairn_run run; /* large */
-    cairn_beat beats[COUNT] = {{.step = UINT64_MAX}, first};
+    cairn_heartbeat beats[COUNT] = {{.step = UINT64_MAX}, first};
     bool seen[COUNT] = {true, true};
 
     memset(&run, 0, sizeof run);
@@ -91,8 +91,8 @@ static void check_resumed(cairn_beat first)
 
 static void time_left_after_a_restart(void)
 {
-    check_resumed((cairn_beat){.step = 600});                       /* a safe point before the first cairn_progress */
-    check_resumed((cairn_beat){.step = UINT64_MAX, .total = 1000}); /* 0 %, before cairn_restore */
+    check_resumed((cairn_heartbeat){.step = 600});                       /* a safe point before the first cairn_progress */
+    check_resumed((cairn_heartbeat){.step = UINT64_MAX, .total = 1000}); /* 0 %, before cairn_restore */
 }
 
 UNIT_MAIN("run_bar", {"progress becomes rare", progress_becomes_rare},

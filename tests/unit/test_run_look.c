@@ -27,12 +27,12 @@ static bool in_place;
 static cairn_run_waits look(const last_word words[COUNT])
 {
     static cairn_run run; /* large */
-    cairn_beat beats[COUNT] = {0};
+    cairn_heartbeat beats[COUNT] = {0};
     bool seen[COUNT] = {true, true, true};
     int32_t who;
 
     for (int i = 0; i < COUNT; i++) {
-        beats[i] = (cairn_beat){.pid = words[i].pid,
+        beats[i] = (cairn_heartbeat){.pid = words[i].pid,
                                 .phase = words[i].phase,
                                 .exit = words[i].exit,
                                 .vote = words[i].vote,

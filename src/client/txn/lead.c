@@ -7,6 +7,7 @@
  * Costs are counted as in the paper. There a vote of Paxos Commit goes from the participant to F + 1
  * acceptors, which write all votes at once, and one of them is the leader's own. Here this command only
  * carries the votes to the job's store. */
+#include "rundir/config.h"
 #include "cli/kv/txn.h"
 
 #include "base/invariant.h"

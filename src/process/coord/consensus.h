@@ -9,7 +9,7 @@
 #include "coord/replica/group.h"
 #include "coord/replica/replica.h"
 #include "process/runtime/runtime.h"
-#include "rundir/beat.h"
+#include "rundir/heartbeat.h"
 
 /* Join the service: in cairn_init, collective, after DIR is known. Returns when this process knows
  * of a leader and has applied what was chosen before. */

@@ -1,4 +1,5 @@
-/* Signs of life: what `cairn run` and whoever looks at DIR see of this process (rundir/beat.h). */
+/* Signs of life: what `cairn run` and whoever looks at DIR see of this process (rundir/heartbeat.h). */
+#include "rundir/paths.h"
 #include "process/membership/membership_parts.h"
 
 #include "os/durable.h"
@@ -24,7 +25,7 @@ static bool exits_midway;
 /* It stays noted, since a program may remove its handlers before it leaves. */
 static void note_early(cairn_process *p, bool program_thread)
 {
-    cairn_beat *beat = &p->membership->beat;
+    cairn_heartbeat *beat = &p->membership->beat;
 
     if (p->stopped && p->error.status == CAIRN_E_STOPPED) {
         beat->early = CAIRN_EARLY_TOLD;
@@ -36,7 +37,6 @@ static void note_early(cairn_process *p, bool program_thread)
 void cairn_beat_now(cairn_process *p, cairn_phase phase, int exit_status)
 {
     membership *own = p->membership;
-    char path[4096];
 
     if (!own->has_beat) {
         return;
@@ -55,8 +55,7 @@ void cairn_beat_now(cairn_process *p, cairn_phase phase, int exit_status)
     note_early(p, phase == CAIRN_PHASE_FINISHED || exit_status >= 0);
     /* NOLINTNEXTLINE(bugprone-suspicious-memory-comparison): see memcpy below */
     if (memcmp(&own->beat, &own->beat_written, sizeof own->beat) != 0) {
-        cairn_beat_path(path, sizeof path, p->dir, p->self);
-        if (cairn_beat_write(path, &own->beat) == CAIRN_OK) {
+        if (cairn_heartbeat_write(p->dir, p->self, &own->beat) == CAIRN_OK) {
             /* With the bytes between its members. */
             memcpy(&own->beat_written, &own->beat, sizeof own->beat);
         }
@@ -122,7 +121,7 @@ cairn_status cairn_beat_start(cairn_process *p, cairn_error *error)
     if (gethostname(own->beat.host, sizeof own->beat.host - 1) != 0) {
         (void)snprintf(own->beat.host, sizeof own->beat.host, "unknown");
     }
-    cairn_beat_path(path, sizeof path, p->dir, p->self);
+    (void)cairn_rundir_numbered(path, p->dir, RUNDIR_HEARTBEAT, p->self, NULL);
     cairn_folder_of(folder, sizeof folder, path);
     if (cairn_make_folders(folder, error) != CAIRN_OK) {
         return error->status;

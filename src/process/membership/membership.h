@@ -4,7 +4,7 @@
 #define CAIRN_PROCESS_MEMBERSHIP_H
 
 #include "process/runtime/runtime.h"
-#include "rundir/beat.h"
+#include "rundir/heartbeat.h"
 
 /* --- membership.c --- */
 cairn_status cairn_membership_start(cairn_process *p); /* the link is open */

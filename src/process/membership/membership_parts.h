@@ -51,7 +51,7 @@ typedef struct membership {
     uint64_t tick;                   /* of the coordination service, likewise */
     bool asking;                     /* a process was proposed to be lost */
 
-    cairn_beat beat, beat_written;
+    cairn_heartbeat beat, beat_written;
     bool has_beat;
     double beat_at;
     double job_began; /* when cairn_init was left */

@@ -23,14 +23,13 @@
  * is left alone. */
 static void end_predecessor(const cairn_process *p)
 {
-    char path[4096];
+    char path[64];
     char own[1024] = "";
     char its[1024] = "";
-    cairn_beat beat;
+    cairn_heartbeat beat;
     cairn_pid_handle handle;
 
-    cairn_beat_path(path, sizeof path, p->dir, p->self);
-    if (cairn_beat_read(path, p->launch, &beat) != CAIRN_OK || !cairn_beat_is_near(&beat) ||
+    if (cairn_heartbeat_read(p->dir, p->self, p->launch, &beat) != CAIRN_OK || !cairn_heartbeat_is_near(&beat) ||
         beat.pid == (int64_t)getpid()) {
         return;
     }

@@ -1,9 +1,10 @@
+#include "rundir/paths.h"
 #include "serve/jobs/folder.h"
 
 #include "base/checksum.h"
 #include "base/json.h"
-#include "os/lock.h"
-#include "rundir/beat.h"
+#include "rundir/state.h"
+#include "rundir/heartbeat.h"
 
 #include <fcntl.h>
 #include <inttypes.h>
@@ -80,7 +81,7 @@ static bool has_keeper(const char *folder)
 
 bool serve_folder_runs(const char *folder)
 {
-    return has_keeper(folder) || cairn_run_holds_dir(folder, false, NULL);
+    return has_keeper(folder) || cairn_rundir_is_held(folder, false, NULL);
 }
 
 /* The exit status that launch.c has left there; -1: none. */
@@ -106,13 +107,13 @@ static bool is_ready(const char *path, serve_folder *folder)
 
     for (;; count++) {
         char file[CAIRN_PATH_BYTES];
-        cairn_beat beat;
+        cairn_heartbeat beat;
 
-        cairn_beat_path(file, sizeof file, path, count);
+        (void)cairn_rundir_numbered(file, path, RUNDIR_HEARTBEAT, count, NULL);
         if (access(file, F_OK) != 0) {
             return count > 0;
         }
-        if (cairn_beat_read(file, folder->record->launches - 1, &beat) != CAIRN_OK ||
+        if (cairn_heartbeat_read(path, count, folder->record->launches - 1, &beat) != CAIRN_OK ||
             beat.phase == CAIRN_PHASE_STARTING) {
             return false;
         }
@@ -204,14 +205,14 @@ json_t *serve_folder_processes(const char *path, const cairn_run_record *record)
 
     for (uint32_t process = 0;; process++) {
         char file[CAIRN_PATH_BYTES];
-        cairn_beat beat;
+        cairn_heartbeat beat;
         json_t *one;
 
-        cairn_beat_path(file, sizeof file, path, process);
+        (void)cairn_rundir_numbered(file, path, RUNDIR_HEARTBEAT, process, NULL);
         if (access(file, F_OK) != 0) {
             return all;
         }
-        if (cairn_beat_read(file, record->launches - 1, &beat) != CAIRN_OK) {
+        if (cairn_heartbeat_read(path, process, record->launches - 1, &beat) != CAIRN_OK) {
             continue;
         }
         one = json_pack("{s:i, s:s, s:s, s:o, s:o, s:o, s:o, s:o, s:i}", "process", (int)process, "host", beat.host,

@@ -7,7 +7,8 @@
  *   begun-*  the same of a POST with an Idempotency-Key that has the job go on
  *   exit     the exit status
  *   format   "cairn job 1": the version of these files, and of `ready` and `slot` */
-#include "rundir/beat.h"
+#include "rundir/paths.h"
+#include "rundir/heartbeat.h"
 #include "serve/jobs/folder.h"
 #include "serve/jobs/process.h"
 #include "serve/jobs/start.h"
@@ -216,7 +217,7 @@ bool serve_launch_again(serve_request *r, char *folder)
     for (size_t i = 0; i < sizeof of_the_last / sizeof of_the_last[0]; i++) {
         (void)unlink(serve_folder_file(path, folder, of_the_last[i]));
     }
-    cairn_beat_path(path, sizeof path, folder, 0); /* else the job would seem to be ready */
+    (void)cairn_rundir_numbered(path, folder, RUNDIR_HEARTBEAT, 0, NULL); /* else the job would seem to be ready */
     (void)unlink(path);
     bool launched = launch(r, mark_of(r, mark), folder, keeper, options, count);
     (void)close(keeper);

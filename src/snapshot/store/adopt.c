@@ -129,3 +129,28 @@ cairn_status cairn_store_adopt(const char *dir, const char *run, const char *fro
     cairn_run_record_free(record);
     return status;
 }
+
+uint64_t cairn_run_record_previous(const char *dir, const cairn_run_record *old)
+{
+    cairn_entry *entries = NULL;
+    size_t count = 0;
+    uint64_t newest = 0;
+
+    if (old->finished && cairn_store_list(dir, old->run, CAIRN_DEPTH_SEALS, &entries, &count, NULL) == CAIRN_OK) {
+        for (size_t i = 0; i < count && newest == 0; i++) {
+            newest = entries[i].use == CAIRN_USE_YES ? entries[i].number : 0;
+        }
+        cairn_store_list_free(entries, count);
+    }
+    return newest == 0 && old->previous > 0 && cairn_store_stands(dir, old->previous) ? old->previous : newest;
+}
+
+cairn_status cairn_store_adopt_here(const char *dir, const char *run, uint64_t number, cairn_error *error)
+{
+    char snapshot[CAIRN_PATH_BYTES];
+    char path[CAIRN_PATH_BYTES];
+
+    cairn_store_snapshot_path(snapshot, sizeof snapshot, dir, number);
+    (void)snprintf(path, sizeof path, "%.4000s/" CAIRN_STORE_ADOPTED, snapshot);
+    return cairn_replace_file(path, run, strlen(run), error);
+}

@@ -13,6 +13,7 @@
 #ifndef CAIRN_SNAPSHOT_STORE_H
 #define CAIRN_SNAPSHOT_STORE_H
 
+#include "rundir/run_record.h"
 #include "snapshot/part/image.h"
 
 #include <stdio.h>
@@ -168,26 +169,10 @@ typedef struct cairn_space {
 } cairn_space;
 cairn_status cairn_store_free_space(const char *dir, cairn_space *space, cairn_error *error);
 
-/* DIR/run.json: what `cairn run` (or the first process under plain mpirun) notes of a run. */
-typedef struct cairn_run_record {
-    char run[CAIRN_RUN_BYTES];
-    bool finished;
-    uint32_t launches; /* so far */
-    uint32_t argument_count;
-    char **arguments;            /* owned; the job's command line */
-    char *local;                 /* owned; the folder on each host for local snapshots; NULL: there are none */
-    char input[33], program[33]; /* XXH3-128 in hex of standard input and of the program; "": not known */
-    uint64_t previous; /* the last snapshot of the finished run before this one, which is not pruned; 0: none */
-} cairn_run_record;
-/* CAIRN_E_NOT_FOUND when there is none; CAIRN_E_CORRUPT names the fault. Free with cairn_run_record_free. */
-cairn_status cairn_run_record_read(const char *dir, cairn_run_record **out, cairn_error *error);
 /* For a new run in dir after the run `old`: the snapshot to keep (old's newest if it finished, else the one that old
  * kept); 0: none. */
 uint64_t cairn_run_record_previous(const char *dir, const cairn_run_record *old);
 /* Make snapshot `number` of an earlier run in dir the one that `run` begins with. */
 cairn_status cairn_store_adopt_here(const char *dir, const char *run, uint64_t number, cairn_error *error);
-/* Durably, by rename. Makes dir. */
-cairn_status cairn_run_record_write(const char *dir, const cairn_run_record *record, cairn_error *error);
-void cairn_run_record_free(cairn_run_record *record);
 
 #endif

@@ -1,17 +1,14 @@
-/* The signs of life of a launch's processes (rundir/beat.h): how far they are, and who stands
+/* The signs of life of a launch's processes (rundir/heartbeat.h): how far they are, and who stands
  * still. */
 #include "supervisor/run.h"
 
 void cairn_run_read_beats(cairn_run *run)
 {
     cairn_run_launch *launch = &run->launch;
-    char path[PATH_MAX];
-
     for (uint32_t i = 0; i < launch->count; i++) {
-        cairn_beat beat, *last = &launch->beats[i];
+        cairn_heartbeat beat, *last = &launch->beats[i];
 
-        cairn_beat_path(path, sizeof path, run->options.dir, i);
-        if (cairn_beat_read(path, launch->number, &beat) != CAIRN_OK) {
+        if (cairn_heartbeat_read(run->options.dir, i, launch->number, &beat) != CAIRN_OK) {
             continue;
         }
         if (!launch->seen[i] || beat.activity != last->activity || beat.done != last->done || beat.step != last->step ||
@@ -61,7 +58,7 @@ void cairn_run_describe_hang(cairn_run *run, double seconds)
         lowest = launch->beats[i].step + 1 < lowest ? launch->beats[i].step + 1 : lowest;
     }
     for (uint32_t i = 0; i < launch->count; i++) {
-        const cairn_beat *beat = &launch->beats[i];
+        const cairn_heartbeat *beat = &launch->beats[i];
         if (beat->step + 1 != lowest || behind++ >= 3) {
             continue;
         }

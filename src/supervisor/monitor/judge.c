@@ -46,7 +46,7 @@ static void describe_signal(int32_t process, int signal, char *text, size_t byte
 /* It left no exit status, nor had it said before that all is well. */
 static bool has_vanished(const cairn_run_launch *launch, uint32_t process)
 {
-    return launch->seen[process] && launch->beats[process].exit < 0 && !cairn_beat_succeeded(&launch->beats[process]);
+    return launch->seen[process] && launch->beats[process].exit < 0 && !cairn_heartbeat_succeeded(&launch->beats[process]);
 }
 
 /* "process 1", "processes 1 and 3", "processes 1, 2, 5 and 9 more" of those that vanished. */
@@ -161,15 +161,7 @@ static int silent_signal(const cairn_run_filter *said, int status)
 /* No process can write its first sign of life, and so none can leave its exit status there. */
 static bool is_full(const cairn_run *run)
 {
-    const cairn_beat nothing = {0};
-    char path[PATH_MAX];
-
-    if (!cairn_run_path(run, path, sizeof path, "status/probe")) {
-        return false;
-    }
-    const cairn_status status = cairn_beat_write(path, &nothing);
-    (void)unlink(path);
-    return status == CAIRN_E_FULL;
+    return cairn_heartbeat_probe(run->options.dir) == CAIRN_E_FULL;
 }
 
 static cairn_run_verdict judge_silent(const cairn_run *run, int status, int *code, char *text, size_t bytes)
@@ -242,7 +234,7 @@ static cairn_run_verdict judge_success(const cairn_run *run, int *code, char *te
         return judge_deserter(run, code, text, bytes);
     }
     for (uint32_t i = 0; i < launch->count; i++) {
-        const cairn_beat *beat = &launch->beats[i];
+        const cairn_heartbeat *beat = &launch->beats[i];
         if (launch->seen[i] && beat->exit < 0 && beat->phase != CAIRN_PHASE_FINISHED) {
             describe_vanished(&launch->filter, i, text, bytes);
             return CAIRN_RUN_RESTART;
@@ -257,7 +249,7 @@ bool cairn_run_has_left(const cairn_run *run)
     const cairn_run_launch *launch = &run->launch;
 
     for (uint32_t i = 0; i < launch->count; i++) {
-        const cairn_beat *beat = &launch->beats[i];
+        const cairn_heartbeat *beat = &launch->beats[i];
         if (!launch->seen[i] || (beat->phase != CAIRN_PHASE_FINISHING && beat->phase != CAIRN_PHASE_FINISHED)) {
             return false;
         }
@@ -284,7 +276,7 @@ static cairn_run_verdict judge_death(const cairn_run *run, int signal, int *code
         return judge_exit(run, failed, launch->beats[failed].exit, code, text, bytes);
     }
     for (uint32_t i = 0; i < launch->count; i++) {
-        silent += !cairn_beat_succeeded(&launch->beats[i]);
+        silent += !cairn_heartbeat_succeeded(&launch->beats[i]);
     }
     if (silent == 0) {
         *code = 0;
@@ -395,7 +387,7 @@ static bool judge_survivors(const cairn_run *run, cairn_run_verdict *verdict, in
     }
     for (uint32_t i = 0; i < launch->count; i++) {
         succeeded = succeeded || (launch->seen[i] && launch->beats[i].phase == CAIRN_PHASE_FINISHED &&
-                                  cairn_beat_succeeded(&launch->beats[i]));
+                                  cairn_heartbeat_succeeded(&launch->beats[i]));
     }
     if (!succeeded) {
         *code = CAIRN_EXIT_FAILURE;
@@ -463,7 +455,7 @@ static bool may_have_left_early(const cairn_run *run)
     bool short_of_total = false;
 
     for (uint32_t i = 0; i < launch->count; i++) {
-        const cairn_beat *beat = &launch->beats[i];
+        const cairn_heartbeat *beat = &launch->beats[i];
 
         if (!launch->seen[i]) {
             continue;

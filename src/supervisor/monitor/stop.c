@@ -5,7 +5,7 @@
  * was said, and counts for such a one: it is one when Slurm has restarted it, or when the batch
  * script says so (--obey-stop, slurm/cairn.sh compares times). Any other start was meant, and
  * clears it. */
-#include "rundir/stop.h"
+#include "rundir/stop_request.h"
 #include "supervisor/run.h"
 
 #include <stdlib.h>
@@ -21,7 +21,7 @@ bool cairn_run_stop_at_start(cairn_run *run)
 {
     char by[128];
 
-    switch (cairn_stop_asked(run->options.dir, by, sizeof by)) {
+    switch (cairn_stop_read(run->options.dir, by, sizeof by)) {
     case CAIRN_STOP_NONE:
         return false;
     case CAIRN_STOP_FOR_GOOD:
@@ -79,7 +79,7 @@ void cairn_run_stop_look(cairn_run *run, double now)
     char by[128], who[256];
     cairn_stop_kind kind;
 
-    if (run->stop.is != CAIRN_RUN_GO || (kind = cairn_stop_asked(run->options.dir, by, sizeof by)) == CAIRN_STOP_NONE) {
+    if (run->stop.is != CAIRN_RUN_GO || (kind = cairn_stop_read(run->options.dir, by, sizeof by)) == CAIRN_STOP_NONE) {
         return;
     }
     cairn_run_stop_want(run, now);

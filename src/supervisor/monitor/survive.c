@@ -29,13 +29,13 @@ static tally count(const cairn_run_launch *launch)
     tally sum = {.first = -1};
 
     for (uint32_t i = 0; i < launch->count; i++) {
-        const cairn_beat *beat = &launch->beats[i];
+        const cairn_heartbeat *beat = &launch->beats[i];
         bool finished = beat->phase == CAIRN_PHASE_FINISHED;
 
         if (!launch->seen[i]) {
             continue;
         }
-        bool dead = beat->exit < 0 && cairn_beat_is_near(beat) && cairn_run_is_dead(beat->pid);
+        bool dead = beat->exit < 0 && cairn_heartbeat_is_near(beat) && cairn_run_is_dead(beat->pid);
         sum.known = beat->lost > sum.known ? beat->lost : sum.known;
         sum.dead += dead;
         sum.failed += !finished && beat->exit >= 0;
@@ -104,7 +104,7 @@ int32_t cairn_run_spokesman(const cairn_run *run)
     int32_t found = -1;
 
     for (uint32_t i = 0; i < launch->count; i++) {
-        const cairn_beat *beat = &launch->beats[i];
+        const cairn_heartbeat *beat = &launch->beats[i];
         if (!launch->seen[i]) {
             continue;
         }

@@ -220,8 +220,8 @@ static void look_for_orphans(cairn_run *run, double now)
     int32_t dead = -1;
 
     for (uint32_t i = 0; i < launch->count && dead < 0; i++) {
-        const cairn_beat *beat = &launch->beats[i];
-        if (launch->seen[i] && beat->exit < 0 && beat->phase != CAIRN_PHASE_FINISHED && cairn_beat_is_near(beat) &&
+        const cairn_heartbeat *beat = &launch->beats[i];
+        if (launch->seen[i] && beat->exit < 0 && beat->phase != CAIRN_PHASE_FINISHED && cairn_heartbeat_is_near(beat) &&
             cairn_run_is_dead(beat->pid)) {
             dead = (int32_t)i;
         }

@@ -261,7 +261,7 @@ while IFS= read -r path; do
 done < <(grep -ohE '`(src|tests|jobs|include|slurm)/[^` ]*`' "${pages[@]}" | tr -d '`' | sort -u)
 while IFS= read -r name; do
     grep -q "\`$name\`" docs/reference.md || fail "docs/reference.md does not name $name, which the environment may hold"
-done < <(grep -oE '"CAIRN_[A-Z_]+"' src/rundir/environment.h | tr -d '"')
+done < <(grep -E '^(SETTING|INTERNAL)' src/rundir/config.def | grep -oE '"CAIRN_[A-Z_]+"' | tr -d '"')
 while IFS= read -r status; do
     grep -q "^| $status |" docs/reference.md || fail "docs/reference.md does not name the exit status $status"
 done < <(sed -nE 's/^ *CAIRN_EXIT_[A-Z_]+ = ([0-9]+).*/\1/p' include/cairn/status.h)

@@ -12,7 +12,7 @@
  *   forks       has a child that ends by exit(3): the sign of life stays that of a living process
  *   locale      the same as said without a crash, in the locale of the environment, which must have
  *               a decimal comma */
-#include "rundir/beat.h"
+#include "rundir/heartbeat.h"
 #include "support/program.h"
 
 #include <locale.h>
@@ -66,8 +66,7 @@ static bool has_enough(uint64_t step)
 
 static cairn_status outlive_child(const cairn_process *p)
 {
-    char path[4200];
-    cairn_beat beat;
+    cairn_heartbeat beat;
     pid_t child = fork();
 
     if (child == 0) {
@@ -76,8 +75,7 @@ static cairn_status outlive_child(const cairn_process *p)
     if (child < 0 || waitpid(child, NULL, 0) != child) {
         return CAIRN_E_IO;
     }
-    cairn_beat_path(path, sizeof path, getenv("CAIRN_DIR"), cairn_id(p));
-    while (cairn_beat_read(path, 0, &beat) != CAIRN_OK) { /* one is just being written */
+    while (cairn_heartbeat_read(getenv("CAIRN_DIR"), cairn_id(p), 0, &beat) != CAIRN_OK) { /* one is just being written */
     }
     return beat.exit < 0 ? CAIRN_OK : CAIRN_E_BUG;
 }

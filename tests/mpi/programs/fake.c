@@ -6,7 +6,7 @@
  * An action is taken in the first launch only, unless --always. A request to stop ends all with 85.
  */
 #include "os/place.h"
-#include "rundir/beat.h"
+#include "rundir/heartbeat.h"
 #include "rundir/environment.h"
 #include "rundir/run_request.h"
 
@@ -18,8 +18,9 @@
 #include <time.h>
 #include <unistd.h>
 
-static cairn_beat beat;
-static char beat_path[4096]; /* "": there is no DIR */
+static cairn_heartbeat beat;
+static const char *beat_dir; /* NULL: there is no DIR */
+static uint32_t beat_process;
 static bool quiet;
 
 static bool is_to_stop(void)
@@ -33,7 +34,7 @@ static bool is_to_stop(void)
 static void tell(void)
 {
     beat.activity++;
-    if (beat_path[0] != '\0' && cairn_beat_write(beat_path, &beat) != CAIRN_OK) {
+    if (beat_dir != NULL && cairn_heartbeat_write(beat_dir, beat_process, &beat) != CAIRN_OK) {
         _exit(74);
     }
 }
@@ -97,7 +98,8 @@ static void join(int process)
     if (dir == NULL) {
         return;
     }
-    cairn_beat_path(beat_path, sizeof beat_path, dir, (uint32_t)process);
+    beat_dir = dir;
+    beat_process = (uint32_t)process;
     (void)gethostname(beat.host, sizeof beat.host - 1);
     beat.pid = getpid();
     beat.place = cairn_place();

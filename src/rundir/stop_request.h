@@ -15,9 +15,9 @@
 
 typedef enum cairn_stop_kind { CAIRN_STOP_NONE, CAIRN_STOP_FOR_GOOD, CAIRN_STOP_YIELD } cairn_stop_kind;
 
-cairn_status cairn_stop_ask(const char *dir, cairn_stop_kind kind, cairn_error *error);
+cairn_status cairn_stop_write(const char *dir, cairn_stop_kind kind, cairn_error *error);
 /* by: "process 12 on stone", or "somebody". */
-cairn_stop_kind cairn_stop_asked(const char *dir, char *by, size_t bytes);
+cairn_stop_kind cairn_stop_read(const char *dir, char *by, size_t bytes);
 /* Take it back. False: it is there and stays. */
 bool cairn_stop_clear(const char *dir);
 

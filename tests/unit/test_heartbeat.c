@@ -1,10 +1,11 @@
+#include "rundir/paths.h"
 #include "os/place.h"
-#include "rundir/beat.h"
+#include "rundir/heartbeat.h"
 #include "support/snapshots.h"
 #include "support/unit.h"
 
 static char folder[PATH_ROOM];
-static char path[PATH_ROOM];
+static char path[CAIRN_PATH_BYTES];
 
 static void begin(void)
 {
@@ -13,11 +14,11 @@ static void begin(void)
     sample_folder(folder);
     (void)snprintf(status, sizeof status, "%s/status", folder);
     (void)mkdir(status, 0777);
-    cairn_beat_path(path, sizeof path, folder, 3);
+    CU_ASSERT_EQUAL(cairn_rundir_numbered(path, folder, RUNDIR_HEARTBEAT, 3, NULL), CAIRN_OK);
     CU_ASSERT_PTR_NOT_NULL(strstr(path, "/status/process-000003"));
 }
 
-static const cairn_beat full = {.launch = UINT32_MAX,
+static const cairn_heartbeat full = {.launch = UINT32_MAX,
                                 .pid = INT64_MAX,
                                 .host = "a-host-with-a-name-of-sixty-four-characters-that-nobody-ever-has",
                                 .place = UINT64_MAX,
@@ -39,7 +40,7 @@ static const cairn_beat full = {.launch = UINT32_MAX,
                                 .early = CAIRN_EARLY_TOLD,
                                 .exit = 255};
 
-static bool same(const cairn_beat *a, const cairn_beat *b)
+static bool same(const cairn_heartbeat *a, const cairn_heartbeat *b)
 {
     return a->launch == b->launch && a->pid == b->pid && strcmp(a->host, b->host) == 0 && a->phase == b->phase &&
            a->activity == b->activity && a->step == b->step && a->done == b->done && a->total == b->total &&
@@ -51,7 +52,7 @@ static bool same(const cairn_beat *a, const cairn_beat *b)
 
 static void round_trip(void)
 {
-    cairn_beat beats[3] = {
+    cairn_heartbeat beats[3] = {
         full,
         {.launch = 0,
          .pid = 1,
@@ -66,30 +67,30 @@ static void round_trip(void)
 
     begin();
     for (int i = 0; i < 3; i++) {
-        cairn_beat back;
+        cairn_heartbeat back;
 
-        CU_ASSERT_EQUAL(cairn_beat_write(path, &beats[i]), CAIRN_OK);
+        CU_ASSERT_EQUAL(cairn_heartbeat_write(folder, 3, &beats[i]), CAIRN_OK);
         CU_ASSERT_EQUAL(stat(path, &found), 0);
-        CU_ASSERT_EQUAL(found.st_size, CAIRN_BEAT_BYTES); /* in place, of one length */
-        CU_ASSERT_EQUAL_FATAL(cairn_beat_read(path, beats[i].launch, &back), CAIRN_OK);
+        CU_ASSERT_EQUAL(found.st_size, CAIRN_HEARTBEAT_BYTES); /* in place, of one length */
+        CU_ASSERT_EQUAL_FATAL(cairn_heartbeat_read(folder, 3, beats[i].launch, &back), CAIRN_OK);
         CU_ASSERT_TRUE(same(&back, &beats[i]));
-        CU_ASSERT_EQUAL(cairn_beat_read(path, beats[i].launch + 1, &back), CAIRN_E_NOT_FOUND);
+        CU_ASSERT_EQUAL(cairn_heartbeat_read(folder, 3, beats[i].launch + 1, &back), CAIRN_E_NOT_FOUND);
     }
     sample_remove(folder);
 }
 
 static void odd_host_stays_one_word(void)
 {
-    cairn_beat beat = {.launch = 1, .pid = 5, .host = "two words\n", .step = 1, .exit = -1};
-    cairn_beat back;
+    cairn_heartbeat beat = {.launch = 1, .pid = 5, .host = "two words\n", .step = 1, .exit = -1};
+    cairn_heartbeat back;
 
     begin();
-    CU_ASSERT_EQUAL(cairn_beat_write(path, &beat), CAIRN_OK);
-    CU_ASSERT_EQUAL(cairn_beat_read(path, 1, &back), CAIRN_OK);
+    CU_ASSERT_EQUAL(cairn_heartbeat_write(folder, 3, &beat), CAIRN_OK);
+    CU_ASSERT_EQUAL(cairn_heartbeat_read(folder, 3, 1, &back), CAIRN_OK);
     CU_ASSERT_STRING_EQUAL(back.host, "two?words?");
     beat.host[0] = '\0';
-    CU_ASSERT_EQUAL(cairn_beat_write(path, &beat), CAIRN_OK);
-    CU_ASSERT_EQUAL(cairn_beat_read(path, 1, &back), CAIRN_OK);
+    CU_ASSERT_EQUAL(cairn_heartbeat_write(folder, 3, &beat), CAIRN_OK);
+    CU_ASSERT_EQUAL(cairn_heartbeat_read(folder, 3, 1, &back), CAIRN_OK);
     CU_ASSERT_STRING_EQUAL(back.host, "-");
     sample_remove(folder);
 }
@@ -112,21 +113,21 @@ static void torn_and_wrong_lines(void)
                                            {"lost 4", "lost 5"},
                                            {"held 1", "held -"},
                                            {"exit ", "exit x"}};
-    cairn_beat back;
-    char line[CAIRN_BEAT_BYTES];
+    cairn_heartbeat back;
+    char line[CAIRN_HEARTBEAT_BYTES];
     int fd;
 
     begin();
-    CU_ASSERT_EQUAL(cairn_beat_write(path, &full), CAIRN_OK);
+    CU_ASSERT_EQUAL(cairn_heartbeat_write(folder, 3, &full), CAIRN_OK);
     fd = open(path, O_RDONLY);
-    CU_ASSERT_EQUAL(pread(fd, line, sizeof line, 0), CAIRN_BEAT_BYTES);
+    CU_ASSERT_EQUAL(pread(fd, line, sizeof line, 0), CAIRN_HEARTBEAT_BYTES);
     (void)close(fd);
     for (size_t length = 0; length < sizeof line; length++) {
         sample_save(path, line, length);
-        CU_ASSERT_EQUAL(cairn_beat_read(path, full.launch, &back), CAIRN_E_NOT_FOUND);
+        CU_ASSERT_EQUAL(cairn_heartbeat_read(folder, 3, full.launch, &back), CAIRN_E_NOT_FOUND);
     }
     for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++) {
-        char changed[CAIRN_BEAT_BYTES];
+        char changed[CAIRN_HEARTBEAT_BYTES];
         char *at;
 
         memcpy(changed, line, sizeof line);
@@ -134,10 +135,10 @@ static void torn_and_wrong_lines(void)
         CU_ASSERT_PTR_NOT_NULL_FATAL(at);
         memcpy(at, wrong[i][1], strlen(wrong[i][1]));
         sample_save(path, changed, sizeof changed);
-        CU_ASSERT_EQUAL(cairn_beat_read(path, full.launch, &back), CAIRN_E_NOT_FOUND);
+        CU_ASSERT_EQUAL(cairn_heartbeat_read(folder, 3, full.launch, &back), CAIRN_E_NOT_FOUND);
     }
     (void)unlink(path);
-    CU_ASSERT_EQUAL(cairn_beat_read(path, full.launch, &back), CAIRN_E_NOT_FOUND);
+    CU_ASSERT_EQUAL(cairn_heartbeat_read(folder, 3, full.launch, &back), CAIRN_E_NOT_FOUND);
     sample_remove(folder);
 }
 
@@ -169,21 +170,21 @@ static void older_formats(void)
 
     begin();
     for (size_t i = 0; i < sizeof lines / sizeof lines[0]; i++) {
-        char line[CAIRN_BEAT_BYTES];
-        cairn_beat back;
+        char line[CAIRN_HEARTBEAT_BYTES];
+        cairn_heartbeat back;
 
         memset(line, ' ', sizeof line);
         memcpy(line, lines[i].text, strlen(lines[i].text));
         line[lines[i].bytes - 1] = '\n';
         sample_save(path, line, lines[i].bytes);
-        CU_ASSERT_EQUAL_FATAL(cairn_beat_read(path, 4, &back), CAIRN_OK);
+        CU_ASSERT_EQUAL_FATAL(cairn_heartbeat_read(folder, 3, 4, &back), CAIRN_OK);
         CU_ASSERT_EQUAL(back.pid, 77);
         CU_ASSERT_EQUAL(back.phase, CAIRN_PHASE_FINISHED);
         CU_ASSERT_EQUAL(back.result, lines[i].result);
         CU_ASSERT_EQUAL(back.messages, 0);
         CU_ASSERT_EQUAL(back.rank, -1);
-        CU_ASSERT_FALSE(cairn_beat_is_near(&back));
-        CU_ASSERT_FALSE(cairn_beat_succeeded(&back));
+        CU_ASSERT_FALSE(cairn_heartbeat_is_near(&back));
+        CU_ASSERT_FALSE(cairn_heartbeat_succeeded(&back));
     }
     sample_remove(folder);
 }
@@ -197,22 +198,22 @@ static void who_succeeded(void)
                  {0, 75, true},   {1, -1, false}, {-1, 75, false}, {73, 73, false}};
 
     for (size_t i = 0; i < sizeof words / sizeof words[0]; i++) {
-        cairn_beat beat = {.result = words[i].result, .exit = words[i].exit};
+        cairn_heartbeat beat = {.result = words[i].result, .exit = words[i].exit};
 
-        CU_ASSERT_EQUAL(cairn_beat_succeeded(&beat), words[i].succeeded);
+        CU_ASSERT_EQUAL(cairn_heartbeat_succeeded(&beat), words[i].succeeded);
     }
 }
 
 /* A process of another container, of the same host name and with an id that is somebody's here, is not taken for that. */
 static void only_near_ones_have_ids_here(void)
 {
-    cairn_beat beat = {.pid = getpid(), .place = cairn_place()};
+    cairn_heartbeat beat = {.pid = getpid(), .place = cairn_place()};
 
-    CU_ASSERT_TRUE(cairn_beat_is_near(&beat));
+    CU_ASSERT_TRUE(cairn_heartbeat_is_near(&beat));
     beat.place++;
-    CU_ASSERT_FALSE(cairn_beat_is_near(&beat));
+    CU_ASSERT_FALSE(cairn_heartbeat_is_near(&beat));
 }
 
-UNIT_MAIN("beat", {"round trip", round_trip}, {"odd host", odd_host_stays_one_word},
+UNIT_MAIN("heartbeat", {"round trip", round_trip}, {"odd host", odd_host_stays_one_word},
           {"torn and wrong lines", torn_and_wrong_lines}, {"older formats", older_formats},
           {"who succeeded", who_succeeded}, {"near ones", only_near_ones_have_ids_here})

@@ -1,0 +1,33 @@
+/* RUNDIR_RECORD: the run that uses DIR. `cairn run` writes it, or rank 0 under a plain mpirun.
+ *
+ *   {"format":1, "run":"0123456789abcdef", "finished":false, "launches":1, "arguments":["scan",...]}
+ *
+ * The members "local", "input", "program" and "previous" are optional. A string that is not UTF-8
+ * is stored as the array of its bytes. */
+#ifndef CAIRN_RUNDIR_RUN_RECORD_H
+#define CAIRN_RUNDIR_RUN_RECORD_H
+
+#include "base/limits.h"
+
+#include <cairn/status.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+typedef struct cairn_run_record {
+    char run[CAIRN_RUN_BYTES];
+    bool finished;
+    uint32_t launches; /* so far */
+    uint32_t argument_count;
+    char **arguments;            /* owned; the job's command line */
+    char *local;                 /* owned; the directory on each host for local snapshots, or NULL */
+    char input[33], program[33]; /* XXH3-128 in hex of standard input and of the program; "": unknown */
+    uint64_t previous;           /* the last snapshot of the previous, finished run, which is kept; 0: none */
+} cairn_run_record;
+
+/* CAIRN_E_NOT_FOUND: there is none. CAIRN_E_CORRUPT names the fault. */
+cairn_status cairn_run_record_read(const char *dir, cairn_run_record **out, cairn_error *error);
+/* Creates `dir` if necessary, and replaces the record durably. */
+cairn_status cairn_run_record_write(const char *dir, const cairn_run_record *record, cairn_error *error);
+void cairn_run_record_free(cairn_run_record *record);
+
+#endif
