@@ -6,13 +6,13 @@ channel_round() {
 }
 
 bench_channel() {
-    section "Cairn's channels" 'Two ranks on one host. The baseline is the same exchange by MPI_Send and
-        MPI_Recv, in a process without Cairn that has MPI_THREAD_SINGLE.'
+    section "Cairn's channels" 'Two ranks on one host. The baseline is the same exchange with MPI_Send and MPI_Recv,
+        without Cairn and with MPI_THREAD_SINGLE.'
     measure channel_round cairn raw
     row 'round trip of 8 B' s '<=1.2' 'cairn:8 B' 'raw:8 B'
     row 'round trip of 64 KiB' s '<=1.03' 'cairn:64 KiB' 'raw:64 KiB'
     row 'round trip of 4 MiB' s '<=1.03' 'cairn:4 MiB' 'raw:4 MiB'
-    row 'messages of 8 B, 64 at a time' /s '>=0.7' cairn:rate raw:rate
+    row 'message rate, 8 B, 64 in flight' /s '>=0.7' cairn:rate raw:rate
 }
 
 # Runs the command in ${program[@]} on $ranks ranks, over libcairnmpi (cairn) or not (plain).
@@ -73,8 +73,9 @@ between_round() {
 
 bench_mpi() {
     local ranks=2
-    section 'MPI programs over libcairnmpi' 'The baseline is the same binary on Open MPI alone. For HPL
-        and LAMMPS the figure is the time that they report for their main loop.'
+    section 'MPI programs with libcairnmpi' 'The baseline is the same binary on Open MPI alone. The CoMD-like loop
+        is molecular dynamics, and the HPCG-like loop conjugate gradients. For HPL and LAMMPS the figure is the main
+        loop time that they report.'
     measure_program "$build/bin/mpi_calls" pingpong
     program_row '<=1.25' 'round trip of 8 B'
     program_row '<=1.05' 'round trip of 64 KiB'
@@ -92,5 +93,5 @@ bench_mpi() {
         lammps_row
     done
     measure between_round cairn raw
-    row "Open MPI's own Allreduce inside \`cairn_mpi_begin\`, 4 ranks" s none cairn:time raw:time
+    row "native Allreduce after \`cairn_mpi_begin\`, 4 ranks" s none cairn:time raw:time
 }

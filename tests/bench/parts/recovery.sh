@@ -47,10 +47,10 @@ restart_round() {
 }
 
 bench_restart() {
-    section 'Relaunch' 'The baseline is the start of an MPI program without Cairn, from the call of mpirun
-        until its first barrier returns.'
+    section 'Relaunch' 'The baseline is the startup of an MPI program without Cairn, from calling mpirun until its
+        first barrier returns.'
     measure restart_round cairn plain
-    row 'from a kill until computing again, 2 x 1 MiB' s '<=1.5' cairn:time plain:time
+    row 'from a kill until computing again, 2 ranks x 1 MiB' s '<=1.5' cairn:time plain:time
 }
 
 recover_round() {
@@ -79,19 +79,19 @@ spares_round() {
 }
 
 bench_recover() {
-    section 'Recovery in place' 'From the kill of one of 4 ranks with 64 MiB each until all compute again. The
-        baseline is a relaunch by cairn run. In the last two rows nothing fails, and the baseline is the
-        same run without spares.'
+    section 'In-place recovery' 'Time from killing one of 4 ranks, with 64 MiB each, until all compute again. The
+        baseline is a relaunch by cairn run. In the last two rows nothing fails, and the baseline is the same run
+        without spares.'
     measure recover_round spare relaunch spawn partner xor mpi-spare mpi-relaunch
-    row 'on a spare' s '<=0.2' spare:time relaunch:time
-    row 'on a spare, in seconds' s '<=0.5' spare:time
-    row 'by spawning a rank' s none spawn:time relaunch:time
-    row 'by spawning a rank, in seconds' s '<=1' spawn:time
-    row "on a spare, from a partner's memory" s none partner:time relaunch:time
-    row 'on a spare, from parity' s none xor:time relaunch:time
-    row 'an MPI program, on a spare' s none mpi-spare:time mpi-relaunch:time
-    row 'an MPI program, on a spare, in seconds' s '<=0.5' mpi-spare:time
+    row 'replaced by a spare' s '<=0.2' spare:time relaunch:time
+    row 'replaced by a spare, absolute' s '<=0.5' spare:time
+    row 'replaced by a spawned process' s none spawn:time relaunch:time
+    row 'replaced by a spawned process, absolute' s '<=1' spawn:time
+    row "spare, state from a partner's memory" s none partner:time relaunch:time
+    row 'spare, state from XOR parity' s none xor:time relaunch:time
+    row 'spare, MPI program with libcairnmpi' s none mpi-spare:time mpi-relaunch:time
+    row 'spare, MPI program with libcairnmpi, absolute' s '<=0.5' mpi-spare:time
     measure spares_round with without
-    row 'the steps of heat with a spare, 2 ranks' s '<=1.01' with:time without:time
-    row 'round trip of 8 B with a spare' s '<=1.03' 'with:8 B' 'without:8 B'
+    row 'main loop of heat with an idle spare, 2 ranks' s '<=1.01' with:time without:time
+    row 'round trip of 8 B with an idle spare' s '<=1.03' 'with:8 B' 'without:8 B'
 }

@@ -81,18 +81,18 @@ text_rows() {
     sync
     measure large_round 1 2 undisturbed killed slowed
     rm -r "$work/large"
-    row '1 GiB of text, 2 ranks against 1' B/s '>=1.9' 2:time 1:time
-    row '4 ranks, one killed half way, against 1.3 runs and a launch' s '<=1' killed:time undisturbed:allowed
-    row '4 ranks, one ten times as slow, against none slow' s '<=1.25' slowed:time undisturbed:time
+    row '1 GiB of text, 2 ranks vs. 1' B/s '>=1.9' 2:time 1:time
+    row '4 ranks, one killed halfway, vs. 1.3 x run time + launch time' s '<=1' killed:time undisturbed:allowed
+    row '4 ranks, one slowed tenfold, vs. none slowed' s '<=1.25' slowed:time undisturbed:time
     measure text_round 1 loop read
     row '256 MiB of text, 1 rank' B/s '>=1e9' 1:time
-    row 'the same, against a C loop without any check' B/s '>=1' 1:time loop:time
-    row 'the same, against reading the file' B/s none 1:time read:time
+    row 'the same, vs. a special-purpose C loop without validation' B/s '>=1' 1:time loop:time
+    row 'the same, vs. only reading the file' B/s none 1:time read:time
     cold=yes measure text_round read 1 ahead threads 2
-    row 'from the disk, 1 rank, against reading the file' B/s none 1:time read:time
-    row 'from the disk, 2 ranks, against reading the file' B/s none 2:time read:time
-    row 'from the disk, 8 blocks in flight against 1' B/s none ahead:time 1:time
-    row 'from the disk, in flight by io_uring against threads' B/s none ahead:time threads:time
+    row 'cold, 1 rank, vs. only reading the file' B/s none 1:time read:time
+    row 'cold, 2 ranks, vs. only reading the file' B/s none 2:time read:time
+    row 'cold, 8 blocks of read-ahead vs. none' B/s none ahead:time 1:time
+    row 'cold, read-ahead by io_uring vs. threads' B/s none ahead:time threads:time
 }
 
 import_round() {
@@ -112,23 +112,23 @@ cpu_round() {
 imported_row() {
     local query=("${@:3}")
     measure cpu_round imported "$2"
-    row "CPU time, imported against text: $1" s '<=0.667' imported:cpu "$2:cpu"
+    row "CPU time, data set vs. text: $1" s '<=0.667' imported:cpu "$2:cpu"
 }
 
 import_rows() {
     local bytes
     measure import_round 1 2
-    row 'import of text, 2 threads against 1' B/s none 2:time 1:time
+    row 'import of text, 2 threads vs. 1' B/s none 2:time 1:time
     quietly "$cairn" data import "$work/imported" "$work/text"
     bytes=$(($(sed -nE 's/.*: ([0-9]+) rows in .*/\1/p' "$work/out") * 8))
     measure column_round
     row 'sum, min and max of an imported f64 column' B/s '>=1e10' busy
-    imported_row 'by station' text "${by_station[@]}"
+    imported_row 'group by a string' text "${by_station[@]}"
     rm -r "$work/imported"
     quietly "$cairn" data import "$work/imported" "$work/flights"
-    imported_row 'a condition, by two strings' flights --where 'delay > 60' --group-by origin,destination \
+    imported_row 'filter, group by two strings' flights --where 'delay > 60' --group-by origin,destination \
         --agg 'count,mean(delay)'
-    imported_row 'by an integer' flights --group-by distance --agg 'count,mean(delay)'
+    imported_row 'group by an integer' flights --group-by distance --agg 'count,mean(delay)'
     rm -r "$work/imported"
 }
 
@@ -148,13 +148,13 @@ duckdb_round() {
 duckdb_rows() {
     local input
     [ -d "$build/duckdb/node_modules/@duckdb/node-api" ] ||
-        { not_measured 'against DuckDB' 'run tests/mpi/scan/duckdb.sh first' && return; }
+        { not_measured 'vs. DuckDB' 'run tests/mpi/scan/duckdb.sh first' && return; }
     mkdir "$work/quoted"
     sed -E '2,$ s/^([^,]*),([^,]*,[^,]*),([^,]*),(.*)/"\1",\2,"\3","\4"/' "$work/flights/all.csv" \
         >"$work/quoted/all.csv"
     for input in "$work/flights" "$work/quoted"; do
         measure duckdb_round scan duckdb
-        row "${input##*/}.csv on one core, against DuckDB" s '<=0.25' scan:time duckdb:time
+        row "${input##*/}.csv on one core, vs. DuckDB" s '<=0.25' scan:time duckdb:time
     done
 }
 
@@ -168,8 +168,8 @@ groups_round() {
 
 bench_scan() {
     local copy
-    section 'Scanning data sets' 'Files are in the page cache unless a row says otherwise. Each row names its
-        baseline.'
+    section 'Queries with scan' 'Files are in the page cache, except in the "cold" rows. A row names its baseline
+        after "vs.".'
     quietly "$build/jobs/stations" --bytes $text_bytes "$work/text"
     mkdir "$work/flights"
     {
@@ -182,7 +182,7 @@ bench_scan() {
     awk 'BEGIN { print "user,amount"; for (i = 0; i < 2.4e6; i++) printf "u%d,%d\n", i * 7368787 % 2e6, i % 1000 }' \
         >"$work/groups.csv"
     measure groups_round
-    row '2 million groups with `--memory 200M`, peak of a rank' B '<=200e6' peak
-    row '2 million groups with `--memory 200M`, 2 ranks' s none time
+    row '2 million groups with `--memory 200M`, peak memory per rank' B '<=200e6' peak
+    row '2 million groups with `--memory 200M`, time on 2 ranks' s none time
     rm -rf "$work"/{text,flights,quoted,groups.csv}
 }

@@ -9,9 +9,9 @@ snapshot_round() {
 snapshot_rows() {
     local ranks=$1 mib=$2 pairs=$rounds
     rounds=1 measure snapshot_round # the program takes the turns itself
-    row "$ranks x $mib MiB, until committed" B/s '>=0.9' snapshot write
-    row "$ranks x $mib MiB, pause of the job" s '<=1.2' pause memcpy
-    row "$ranks x $mib MiB, the copy within that pause" s none copy memcpy
+    row "$ranks x $mib MiB, write rate until committed" B/s '>=0.9' snapshot write
+    row "$ranks x $mib MiB, time the job is paused" s '<=1.2' pause memcpy
+    row "$ranks x $mib MiB, copying during that pause" s none copy memcpy
 }
 
 after_round() {
@@ -19,18 +19,18 @@ after_round() {
 }
 
 bench_snapshot() {
-    section 'Taking a snapshot' 'The baseline of a commit is the same bytes by write, fsync, rename and
-        fsync of the directory. The baseline of a pause is a memcpy of the state into warm memory.'
+    section 'Taking a snapshot' 'Sizes are ranks x state per rank. The baseline of the write rate is write, fsync,
+        rename and fsync of the directory. The baseline of the pause is a memcpy of the state into warm memory.'
     snapshot_rows 4 64
     snapshot_rows 2 1024
     measure after_round
-    row 'computing after a snapshot, against before' s '<=1.05' after before
+    row 'compute time after a snapshot vs. before' s '<=1.05' after before
 }
 
 # The goals are for 128 MiB of state every 10 s. A quarter of it every 2.5 s writes as many bytes a
 # second, pays the fixed costs four times as often, and allows seven rounds in a few minutes.
 heat=("$build/jobs/heat" --size 2048)
-heat_text='The job heat on 2 ranks, with 32 MiB of state and a snapshot every 2.5 s, for about 5.5 s. The
+heat_text='The job heat runs on 2 ranks for about 5.5 s, with 32 MiB of state and a snapshot every 2.5 s. The
     baseline is the same run without snapshots.'
 
 heat_steps() {
@@ -51,19 +51,19 @@ heat_round() {
 
 bench_heat() {
     local steps
-    section 'A job with snapshots' "$heat_text"
+    section 'Overhead of snapshots' "$heat_text"
     steps=$(heat_steps)
     measure heat_round disk none
-    row 'snapshots in DIR' s '<=1.03' disk:time none:time
+    row 'run time, snapshots in DIR' s '<=1.03' disk:time none:time
 }
 
 bench_partner() {
     local steps
-    section 'A job with copies in memory' "$heat_text"
+    section 'Overhead of a spare with partner copies' "$heat_text"
     steps=$(heat_steps)
     measure heat_round partner none memory
-    row 'a spare, snapshots in DIR and at a partner' s '<=1.03' partner:time none:time
-    row 'a spare, snapshots at a partner only' s '<=1.03' memory:time none:time
+    row 'run time, snapshots in DIR and in memory' s '<=1.03' partner:time none:time
+    row 'run time, snapshots in memory only' s '<=1.03' memory:time none:time
 }
 
 bank_round() {
@@ -71,7 +71,8 @@ bank_round() {
 }
 
 bench_events() {
-    section 'A job of events' 'The job bank on 2 ranks. The baseline is the same run without snapshots.'
+    section 'Snapshots of an event-driven job' 'The job bank runs on 2 ranks. The baseline is the same run without
+        snapshots.'
     measure bank_round 0 off
-    row '4 million transfers, snapshots back to back' s none 0:time off:time
+    row 'run time of 4 million transfers, continuous snapshots' s none 0:time off:time
 }

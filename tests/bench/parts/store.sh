@@ -23,21 +23,22 @@ coord_round() {
 
 bench_coord() {
     local ranks
-    section 'The replicated store' 'Three ranks, durable values of 256 bytes. The baseline of one client is
-        three processes that each write 4 KiB and call fdatasync at once. Paxos needs 2(n-1) messages a put.'
+    section 'The store' 'Three ranks, durable values of 256 bytes. The baseline of puts is three processes that
+        concurrently write 4 KiB and call fdatasync; that of messages is the 2(n-1) of Paxos. The failover rows set
+        CAIRN_ELECTION=0.12, as the job coord does; the default is 0.4.'
     measure coord_round rates 3 5 failover
     row 'puts, 1 client' /s '>=0.8' 'rates:put 1' rates:fdatasync
-    row 'puts, 1 client, a second' /s '>=4000' 'rates:put 1'
-    row 'puts, 256 at once' /s '>=50000' 'rates:put 256'
+    row 'puts, 1 client, absolute' /s '>=4000' 'rates:put 1'
+    row 'puts, 256 in flight' /s '>=50000' 'rates:put 256'
     row 'linearizable reads, 1 client' /s '>=15000' 'rates:read 1'
-    row 'linearizable reads, 256 at once' /s '>=80000' 'rates:read 256'
+    row 'linearizable reads, 256 in flight' /s '>=80000' 'rates:read 256'
     for ranks in 3 5; do
-        row "messages a put, 1 client, $ranks ranks" '' '<=1.01' "$ranks:messages 1" "$ranks:paxos 1"
-        row "messages a put, 256 at once, $ranks ranks" '' '<=1' "$ranks:messages 256" "$ranks:paxos 256"
-        row "bytes a put, 256 at once against 1, $ranks ranks" B none "$ranks:bytes 256" "$ranks:bytes 1"
+        row "messages per put, 1 client, $ranks ranks" '' '<=1.01' "$ranks:messages 1" "$ranks:paxos 1"
+        row "messages per put, 256 in flight, $ranks ranks" '' '<=1' "$ranks:messages 256" "$ranks:paxos 256"
+        row "bytes per put, 256 in flight vs. 1, $ranks ranks" B none "$ranks:bytes 256" "$ranks:bytes 1"
     done
-    row 'pause of writes when the leader is killed' s none failover:gap
-    worst=yes row 'the longest of these pauses' s '<=0.25' failover:gap
+    row 'failover: write pause when the leader is killed' s none failover:gap
+    worst=yes row 'failover: longest write pause' s '<=0.25' failover:gap
 }
 
 modes_round() {
@@ -51,16 +52,15 @@ mode_row() {
 
 bench_modes() {
     local mode
-    section 'Replicated tables' 'Three ranks, durable values of 256 bytes. Eager puts wait for three disks,
-        lazy ones for one, and the store for the faster two. The baseline of reads is a look-up in a local
-        hash table.'
+    section 'Replicated tables' 'Three ranks, durable values of 256 bytes. Eager puts wait for three disks, lazy
+        puts for one, and the store for the faster two. The baseline of reads is a lookup in a local hash table.'
     measure modes_round one reads
     for mode in eager-primary eager-any; do
-        mode_row 'puts, 1 client, against fdatasync by all' '>=0.77' one put 'sync all'
-        mode_row 'puts, 1 client, against the store' '>=1' one put store
+        mode_row 'puts, 1 client, vs. fdatasync on 3 ranks' '>=0.77' one put 'sync all'
+        mode_row 'puts, 1 client, vs. the store' '>=1' one put store
     done
     for mode in lazy-primary lazy-any; do
-        mode_row 'puts, 1 client, against fdatasync by one' '>=0.83' one put 'sync one'
+        mode_row 'puts, 1 client, vs. fdatasync on 1 rank' '>=0.83' one put 'sync one'
     done
     mode=eager-any mode_row 'strong reads' '>=0.5' reads strong look-up
     for mode in {eager,lazy}-{primary,any}; do
@@ -68,10 +68,10 @@ bench_modes() {
     done
     measure modes_round many # last: the disk stays busy with these bytes for a while
     for mode in eager-primary eager-any; do
-        mode_row 'puts, 256 at once, against the store' '>=1' many put store
+        mode_row 'puts, 256 in flight, vs. the store' '>=1' many put store
     done
     for mode in lazy-primary lazy-any; do
-        mode_row 'puts, 256 at once, against the store' '>=2' many put store
+        mode_row 'puts, 256 in flight, vs. the store' '>=2' many put store
     done
 }
 
@@ -81,13 +81,14 @@ failover_round() {
 
 bench_failover() {
     local mode
-    section 'Failover of tables' "The longest pause between two acknowledged puts when rank 0 is killed. It is
-        the table's primary and the store's leader. The baseline is the pause of the store."
+    section 'Table failover' "The longest pause between two acknowledged puts when rank 0, the table's primary and
+        the store's leader, is killed. The baseline is the store's pause. All rows set CAIRN_ELECTION=0.12; the
+        default is 0.4."
     measure failover_round {eager,lazy}-{primary,any}
     for mode in {eager,lazy}-{primary,any}; do
         row "$mode" s '<=1.5' "$mode:table" "$mode:store"
     done
-    row 'lazy-any, in seconds' s '<=0.05' lazy-any:table
+    row 'lazy-any, absolute' s '<=0.05' lazy-any:table
 }
 
 # The job coord on 3 ranks in $service, until stop_service.
@@ -116,7 +117,7 @@ locks_round() {
 }
 
 bench_locks() {
-    section 'Transactions' 'A put to a key that a killed coordinator has locked.'
+    section 'Transactions' 'Time for a put to a key that a killed coordinator left locked.'
     start_service --survive
     quietly "$cairn" kv --dir "$service" table create a --eager --primary
     quietly "$cairn" kv --dir "$service" table create b --eager --primary

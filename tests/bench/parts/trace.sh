@@ -27,13 +27,13 @@ hooks_round() {
 tracing_off_rows() {
     if command -v valgrind >/dev/null; then
         rounds=1 measure instructions_round traceable untraced
-        row 'instructions of a message, tracing off' '' '<=1.03' traceable:count untraced:count
+        row 'instructions per message, tracing off' '' '<=1.03' traceable:count untraced:count
     else
-        not_measured 'instructions of a message, tracing off' 'no valgrind'
+        not_measured 'instructions per message, tracing off' 'no valgrind'
     fi
     measure hooks_round traceable untraced
     row 'round trip of 8 B, tracing off' s '<=1.03' 'traceable:8 B' 'untraced:8 B'
-    row 'the steps of heat, tracing off' s '<=1.02' traceable:time untraced:time
+    row 'main loop of heat, tracing off' s '<=1.02' traceable:time untraced:time
 }
 
 traced_program_round() {
@@ -73,17 +73,17 @@ diagram_rows() {
         quietly "$cairn" trace draw --output "$work/$name.html" "$work/$name"
     done
     measure diagram_round few many
-    row 'the diagram of 100,000 events is drawn in Chromium' s '<=1' few:drawn
-    row 'the diagram of 10 million events is drawn' s '<=5' many:drawn
-    row 'frames while it is moved, 100,000 events' /s '>=30' few:frames
-    row 'frames while it is moved, 10 million events' /s '>=30' many:frames
+    row 'drawing the diagram in Chromium, 100,000 events' s '<=1' few:drawn
+    row 'drawing the diagram, 10 million events' s '<=5' many:drawn
+    row 'frame rate while panning, 100,000 events' /s '>=30' few:frames
+    row 'frame rate while panning, 10 million events' /s '>=30' many:frames
 }
 
 bench_trace() {
     local -A events=([few]=100000 [many]=10000000 [vectors]=1000000)
-    section 'Tracing' 'The baseline of "traced" is the same without a trace, and for MPI programs Open MPI alone.
-        The baseline of "tracing off" is a runtime built without the code for it. The large traces are
-        synthetic, of 16 ranks.'
+    section 'Tracing' 'The baseline of "traced" is the same run untraced or, for MPI programs, Open MPI alone. The
+        baseline of "tracing off" is Cairn built without tracing code. The large traces are synthetic, with 16
+        ranks.'
     rounds=1 measure alternating_round message heat
     row 'round trip of 8 B, traced' s '<=1.10' message:traced message:untraced
     row 'a step of heat, traced' s '<=1.02' heat:traced heat:untraced
@@ -97,8 +97,8 @@ bench_trace() {
     quietly "$build/bin/bench_history" "$work/many" "${events[many]}" 16
     quietly "$build/bin/bench_history" "$work/vectors" "${events[vectors]}" 16 vectors
     measure check_round many vectors
-    row 'an event on disk' B '<=24' many:bytes
-    row '`cairn trace check`, events a CPU second' /s '>=5e6' many:cpu
+    row 'file size per event' B '<=24' many:bytes
+    row '`cairn trace check`, events per CPU second' /s '>=5e6' many:cpu
     row 'the same with vector clocks' /s '>=1e6' vectors:cpu
     diagram_rows
 }
