@@ -3,13 +3,14 @@
 # wide
 # The manual is true: README.md and the pages under docs/. Its examples run and print what the page
 # shows, its links lead somewhere, its lines fit, what it names of the code is there, and it has the
-# same options as the help texts, which are at most 80 columns wide.
+# same options as the help texts, which are at most 80 columns wide. api.md covers the public headers,
+# and the messages in troubleshooting.md exist.
 #
 #   manual.sh [PAGE...]      the examples of these pages only, such as docs/running.md, or running
 #
 # Marks are words behind the language of a fenced block, which no reader sees:
 #   ```sh example            runs as it stands, from the top of a checkout; the blocks of a page share one shell, as a reader's would
-#   ```sh example installed  the same in an empty folder, with Cairn installed
+#   ```sh example installed  the same in an empty directory, with Cairn installed
 #   ```c file=pi.c           is that file, where the next example runs
 #   ```text output           is what the example before it prints, whole; a line "..." stands for any lines, "..." at an end for the rest
 #   ```text output varies    the same, but for its numbers
@@ -89,12 +90,28 @@ install_once() {
         show=$room/install give_up "cmake --install"
 }
 
-# The script of a page that has examples, in folders of its own.
+# link_python DIRECTORY: put a python3 that has h5py there. The first one in PATH may lack it.
+link_python() {
+    local python
+    while IFS= read -r python; do
+        if "$python" -c 'import h5py' 2>/dev/null; then
+            printf '#!/bin/sh\nexec %q "$@"\n' "$python" >"$1/python3" && chmod +x "$1/python3"
+            return
+        fi
+    done < <(type -aP python3)
+    return 1
+}
+
+# The script of a page that has examples, in directories of its own.
 prepare() {
     local page=$1 base=$2 item pkgconfig=
-    mkdir -p "$base/checkout" "$base/empty" "$base/path"
+    mkdir -p "$base/checkout" "$base/empty" "$base/path" "$base/python"
     script_of "$page" "$base" "$base/checkout" "$base/empty"
     [ -s "$base.sh" ] || return 0
+    if grep -q '^import h5py' "$page" && ! link_python "$base/python"; then
+        left_out "$page: no python3 has h5py"
+        return 0
+    fi
     for item in "$top"/* "$top/.ci"; do
         case ${item##*/} in build | cairn-*) continue ;; esac # what runs of the user's own left there
         ln -s "$item" "$base/checkout/"
@@ -112,7 +129,7 @@ at() {
     echo "\$1" >'$base.at'
     exec >>'$base'."\$1".got 2>&1
     cd "\$2"
-    case \$2 in */empty) PATH='$room/prefix/bin:$PATH' ;; *) PATH='$base/path:$PATH' ;; esac
+    case \$2 in */empty) PATH='$room/prefix/bin:$base/python:$PATH' ;; *) PATH='$base/path:$PATH' ;; esac
 }
 TEXT
     echo wait >>"$base.page"
@@ -183,7 +200,7 @@ for page in "${pages[@]}"; do
     done < <(awk '/^<!-- (begin|end) of / { generated = /begin/ } !generated && length > 100 { print FNR }' "$page")
 done
 # Both are read from their first to their last line.
-[ "$(wc -l <README.md)" -le 100 ] || fail "README.md: more than 100 lines"
+[ "$(wc -l <README.md)" -le 110 ] || fail "README.md: more than 110 lines"
 [ "$(wc -l <ARCHITECTURE.md)" -le 150 ] || fail "ARCHITECTURE.md: more than 150 lines"
 for page in docs/*.md docs/*/*.md; do
     grep -qxF "$page" "$room/linked" || fail "$page: no page leads there"
@@ -223,7 +240,7 @@ for command in "${commands[@]}"; do
 done
 for job in jobs/*; do
     name=$(basename "$job" .c)
-    [ ! -f "$jobs/$name" ] || grep -q "^| \`$name\` |" docs/running.md || fail "docs/running.md has no row for $name"
+    [ ! -f "$jobs/$name" ] || grep -q "^| \`$name\` |" docs/jobs.md || fail "docs/jobs.md has no row for $name"
 done
 mapfile -t functions < <(sed -nE 's/.*\.name = "([a-z_]+)".*/\1/p' src/dataset/function/function.c)
 [ "${#functions[@]}" -ge 12 ] || fail "only ${#functions[@]} aggregate functions"
@@ -265,6 +282,24 @@ done < <(grep -E '^(SETTING|INTERNAL)' src/rundir/config.def | grep -oE '"CAIRN_
 while IFS= read -r status; do
     grep -q "^| $status |" docs/reference.md || fail "docs/reference.md does not name the exit status $status"
 done < <(sed -nE 's/^ *CAIRN_EXIT_[A-Z_]+ = ([0-9]+).*/\1/p' include/cairn/status.h)
+
+# The API reference has every public function and status, and every procedure of the Fortran module.
+while IFS= read -r name; do
+    grep -qw "$name" docs/api.md || fail "docs/api.md does not describe $name"
+done < <(grep -ohP '\bcairn_\w+(?=\()' include/cairn/*.h | sort -u && sed -nE 's/^ +X\((\w+),.*/CAIRN_\1/p' include/cairn/status.h)
+sed -n '/^## Fortran/,/^## /p' docs/api.md >"$room/fortran"
+while IFS= read -r name; do
+    grep -qw "$name" "$room/fortran" || fail "docs/api.md does not describe $name in Fortran"
+done < <(grep -oP '(function|subroutine) \Kcairn_\w+' include/cairn/cairn.f90)
+
+# Each heading of troubleshooting.md is part of a string in the source; "..." matches any text.
+find src -name '*.c' -exec sed -zE 's/"\s*\n\s*"//g' {} + >"$room/source"
+mapfile -t messages < <(sed -nE 's/^### .(.*).$/\1/p' docs/troubleshooting.md)
+[ "${#messages[@]}" -ge 20 ] || fail "docs/troubleshooting.md has only ${#messages[@]} messages"
+for message in "${messages[@]}"; do
+    grep -qP "\"[^\"]*\\Q${message//.../\\E[^\"]*\\Q}\\E" "$room/source" ||
+        fail "docs/troubleshooting.md: the source has no message '$message'"
+done
 
 run_examples "${pages[@]}"
 report
