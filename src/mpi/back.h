@@ -1,145 +1,166 @@
-/* The seam of libcairnmpi. Above it is the front, which a program links: matching, communicators,
- * datatypes, requests and collectives. Below it is the back: Cairn's channels. The front knows
- * nothing of Cairn's runtime, and the back nothing of MPI's calls. Only numbers and bytes pass, and
- * of the front's memory nothing is kept but what a send borrows. So the two could be two processes
- * that share memory.
+/* The interface between the two halves of libcairnmpi.
  *
- * An error below ends the program, with a message and a status of cairn/status.h: a call that
- * returns has succeeded. When a process died and all go back, a call does not return either: the
- * program goes on elsewhere (longjmp), and back_events.undone has been called before. */
+ * The front (mpi/front) has MPI's functions: matching, communicators, requests, collective calls,
+ * windows and files. It leaves datatypes, attributes and file access to Open MPI, on MPI_COMM_SELF.
+ * A back carries bytes between ranks, and decides about snapshots and recovery. mpi/back does so
+ * with Cairn's channels; tests/mpi/libcairnmpi/loopback.c is the smallest back.
+ *
+ * The front calls only the functions below, and a back calls the front only through back_events.
+ * Only numbers and bytes cross, and no pointer is kept after a call unless its comment says so. A
+ * back can therefore do its work in another process.
+ *
+ * - Ranks are those of MPI_COMM_WORLD. Each ordered pair has a reliable FIFO channel, and each rank
+ *   has one to itself.
+ * - The front makes one call at a time, but not always from the same thread.
+ * - A call that returns has succeeded. After an error the back ends the job. After the failure of
+ *   a rank it may leave any call that sends or receives by longjmp or an exception.
+ * - The setup phase lasts from MPI_Init until back_events.setup_ended. A replacement rank replays
+ *   it alone: it receives what its predecessor did, and what it sends is dropped. */
 #ifndef CAIRN_MPI_BACK_H
 #define CAIRN_MPI_BACK_H
 
-#include <cairn/snapshot.h>
+#include <cairn/status.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#define BACK_ANY UINT32_MAX /* as `from` */
+#define BACK_ANY UINT32_MAX /* any sender */
 
-/* A message whose bytes flow control has left with its sender. */
-typedef struct node back_deferred;
+/* Each back defines these for itself. */
+typedef struct back_sending back_sending;   /* a send that still reads the caller's buffer */
+typedef struct back_deferred back_deferred; /* a message whose bytes flow control left with its sender */
+typedef struct back_sink back_sink;         /* the front's state on its way into a snapshot */
 
-/* What is known of a message besides its bytes. */
-typedef struct back_message {
-    uint32_t from; /* process */
-    uint32_t word; /* as given to the send; the front's */
-    uint64_t bytes;
-    uint64_t number; /* in its channel, from 1 */
-    /* Not NULL: it has left its channel without its bytes, however short. back_take gets them, at
-     * once or after other messages. */
-    back_deferred *deferred;
-} back_message;
+/* ---------------------------------------------------------------- the job */
 
-/* Which message a receive or a probe of the program has got. */
-typedef struct back_match {
-    uint32_t from, context, tag, number;
-    bool any_source, any_tag; /* what was asked for */
-} back_match;
-
-typedef enum back_patience {
-    BACK_WAIT,    /* until a message of `from` comes */
-    BACK_WELCOME, /* the same, but one of another process may come first */
-    BACK_LOOK     /* do not wait; whose it is does not matter, but `from` is who is waited for */
-} back_patience;
-
-typedef struct cairn_request back_sending; /* a send that still borrows its bytes */
-
-/* Who calls MPI_Init_thread, by an address of his code. A job that is written for Cairn does not
- * get any further: this layer was put before it by mistake. */
-void back_begins_for(const void *caller);
-/* Join the job, instead of MPI_Init, and leave it, instead of MPI_Finalize. Collective. */
-void back_begin(int *argc, char ***argv, bool threads); /* threads: MPI's functions are called by several at once */
-bool back_has_threads(void);
-void back_end(void);
-uint32_t back_id(void);
-uint32_t back_count(void);
-/* Is this one that takes a place, and repeats the start of the process before, alone? */
-bool back_repeats(void);
-uint64_t back_run(void); /* no other run has this number; 0: it has none */
-
-/* What the front is told. */
+/* The front's callbacks. A back that saves the whole process, or nothing, needs only `poll`. */
 typedef struct back_events {
-    void (*started)(void); /* the program's start is over: what was made so far stays */
-    /* A new launch has loaded a snapshot. The messages that its start has sent are dropped. */
+    /* Receives one message of any rank with BACK_POLL, and handles it. false: there was none. */
+    bool (*poll)(uint32_t from);
+    /* The communicators and windows that exist now outlast a rollback. */
+    void (*setup_ended)(void);
+    /* A relaunch has loaded a snapshot, and dropped the messages of its own setup phase. */
     void (*restarted)(void);
-    /* All go back, or are about to: what is open is void. The state of a snapshot is loaded after
-     * that. It may be said more than once. */
-    void (*undone)(void);
-    /* From here on, or no more, is one thread alone to call the front: it passes a safe point. */
-    void (*alone)(bool begins);
-    /* Has no other thread called the front? Only then can a program go on in place. */
-    bool (*has_one_thread)(void);
+    /* All requests are invalid, and `load` will follow. It may be called more than once, and is
+     * called before the back leaves a call without returning. */
+    void (*rolled_back)(void);
+    /* Keeps the program's other threads out of the front during a safe point or a recovery. */
+    void (*exclusive)(bool begins);
+    /* Whether only one thread has called MPI, as a rollback in place requires. */
+    bool (*is_single_threaded)(void);
+    /* The messages that have left their channels but not reached the program. `save` writes them
+     * with back_write; if it fails, there is no snapshot at this safe point. */
+    cairn_status (*save)(back_sink *sink);
+    cairn_status (*load)(const void *data, size_t bytes);
 } back_events;
-void back_listen(const back_events *events);
 
-/* Returns when the bytes are the caller's again, which needs no receive. */
-void back_send(uint32_t to, uint32_t word, const void *data, size_t bytes);
-/* Begin to send; complete it with back_sent, which sets *sending to NULL. NULL: it is complete. */
-back_sending *back_send_begin(uint32_t to, uint32_t word, const void *data, size_t bytes);
-bool back_sent(back_sending **sending, bool wait);
+/* Initialises Open MPI and joins the job. Collective. `threads` asks Open MPI for
+ * MPI_THREAD_MULTIPLE. `caller` is the return address of MPI_Init_thread. `events` is kept. */
+void back_init(int *argc, char ***argv, bool threads, const void *caller, const back_events *events);
+/* Leaves the job and finalises Open MPI. Collective. */
+void back_finalize(void);
+/* Ends all ranks with this exit status, after one line on standard error unless `format` is NULL.
+ * It may be called before back_init and after back_finalize. */
+_Noreturn void back_abort(int exit_status, const char *format, ...) CAIRN_PRINTF(2, 3);
+/* Comes before back_abort if the program calls an MPI function that the front lacks. */
+void back_report_missing(const char *function);
 
-/* Flow control. Does `to` buffer as much as it should of messages of this length? Then defer the
- * next one: that send is complete when the receiver has room, or has asked for it. */
-bool back_is_congested(uint32_t to, size_t bytes);
-back_sending *back_send_deferred(uint32_t to, uint32_t word, const void *data, size_t bytes);
-/* The front begins, or ceases, to buffer a message for which the program has no receive yet. */
-void back_buffers(uint32_t from, size_t bytes, bool begins);
-/* May back_take of a deferred message be put off? */
-bool back_may_defer(void);
-/* Its bytes, if they have arrived, as they have at a safe point; else NULL. */
-const void *back_deferred_bytes(const back_deferred *deferred);
-/* Instead of back_take, when its channel has been emptied. */
-void back_discard(back_deferred *deferred);
+uint32_t back_rank(void);
+uint32_t back_size(void);
+bool back_is_replaying(void); /* the setup phase */
+uint64_t back_run_id(void);   /* the same in all launches of a run; 0: there is none */
+/* A directory for temporary files that all ranks can write to, or NULL. */
+const char *back_scratch_directory(void);
 
-/* Is so long a message left in this process's memory until its receiver has a buffer for it? */
-bool back_lends(uint32_t to, size_t bytes);
-
-/* Take the next message of a channel, if it has at most `room` bytes. A longer one stays where it
- * is, and message->bytes says how long it is: take it with back_take. false: none is there. */
-bool back_receive(uint32_t from, back_patience patience, void *data, size_t room, back_message *message);
-void back_take(const back_message *message, void *data);
-/* The caller has given the core away itself, so the next BACK_LOOK that finds nothing does not. */
-void back_rested(void);
-/* The next back_receive waits for one of these processes, which may be BACK_ANY. It reads the list. */
-void back_await_any_of(const uint32_t *senders, size_t count);
-/* back_receive with BACK_WAIT. A message that has these bits of its word may go into a buffer of its
- * own; true: it has. */
-typedef struct back_target {
-    uint32_t word, mask;
-    void *data;
-    size_t room;
-} back_target;
-bool back_receive_into(uint32_t from, const back_target *target, void *data, size_t room, back_message *message);
-
-/* Serving one-sided calls: taking messages that no call of the program waits for. `look` takes one
- * message of any process, with back_receive and BACK_LOOK, and says whether there was one. */
-void back_serve_with(bool (*look)(uint32_t from));
-/* Looks until nothing is left, or a limit is reached. true: there was a message. */
-bool back_serve(void);
-/* The same in a thread that is not the program's. It does nothing while the program is in a call of
- * Cairn. It always returns: the program's next call learns of an error or a rollback. */
-bool back_serve_in_background(void);
-
-/* The front's own state in a snapshot, as cairn_protect_callbacks has it. */
-void back_protect(const char *name, cairn_save save, cairn_load load);
-
-/* Between these two, calls of MPI's own that may move messages. */
+/* These two enclose the front's calls of Open MPI that may drive its progress engine. */
 void back_mpi_begin(void);
 void back_mpi_end(void);
 
-/* If the job is traced, the call is an event of its own there. */
-void back_note(const char *call);
-/* The same for a match. false: there is no trace. */
-bool back_note_match(const back_match *match);
+cairn_status back_write(back_sink *sink, const void *data, size_t bytes);
 
-/* malloc, or the end of the job. */
-void *back_memory(size_t bytes);
-/* The program calls a function that the layer does not have: `cairn run` may do without the layer. */
-void back_lacks(const char *name);
-/* The exit status after an error of MPI: its class, as with Open MPI alone. */
-int back_error_status(int code);
-/* End the whole job: a line on standard error (NULL: none), and this exit status. */
-_Noreturn void back_stop(int exit_status, const char *why);
+/* ---------------------------------------------------------------- sending */
+
+/* Sends the bytes and a word of the front's. Returns when the buffer may be reused, which does not
+ * depend on a receive. */
+void back_send(uint32_t to, uint32_t word, const void *data, size_t bytes);
+/* The same without waiting. Returns NULL if the send is complete; otherwise `data` is kept. */
+back_sending *back_send_begin(uint32_t to, uint32_t word, const void *data, size_t bytes);
+/* Tests or waits. Once the send is complete, sets *sending to NULL and returns true. */
+bool back_send_complete(back_sending **sending, bool wait);
+/* Whether a message of this size stays in the sender's memory until the receiver has a buffer. */
+bool back_is_zero_copy(uint32_t to, size_t bytes);
+
+/* ---------------------------------------------------------------- receiving */
+
+typedef struct back_message {
+    uint32_t from;
+    uint32_t word;
+    uint64_t bytes;
+    uint64_t number;         /* in its channel, from 1 */
+    back_deferred *deferred; /* not NULL: it has left its channel without its bytes, however few */
+} back_message;
+
+typedef enum back_wait {
+    BACK_WAIT,     /* waits for a message of `from` */
+    BACK_WAIT_ANY, /* waits for `from`, but returns a message of any rank that comes first */
+    BACK_POLL      /* returns a message of any rank if there is one; `from` is the one that is needed */
+} back_wait;
+
+/* Describes the next message, and copies it to `data` if it fits and is not deferred. One that does
+ * not fit stays first in its channel. false: BACK_POLL has found none. */
+bool back_receive(uint32_t from, back_wait wait, void *data, size_t capacity, back_message *message);
+/* Copies a message that back_receive has not copied, or else the next one of message->from, whose
+ * size the front knows. */
+void back_fetch(const back_message *message, void *data);
+
+typedef struct back_target {
+    uint32_t word, mask;
+    void *data;
+    size_t capacity;
+} back_target;
+
+/* back_receive with BACK_WAIT. If the message's word equals the target's under the mask, and it fits,
+ * the back may copy it to the target instead, and then returns true. */
+bool back_receive_into(uint32_t from, const back_target *target, void *data, size_t capacity, back_message *message);
+
+/* Calls back_events.poll until nothing is left, or up to a limit, so that one-sided calls of other
+ * ranks are served. Returns whether there was a message. */
+bool back_serve(void);
+/* The same for the front's progress thread. It does nothing while the program is in a call of Cairn,
+ * and always returns: the program's next call learns of an error or a rollback. */
+bool back_serve_in_background(void);
+
+/* ---------------------------------------------------------------- flow control */
+
+/* Whether `to` buffers enough messages of this size. A back without flow control returns false, and
+ * then never has a deferred message. */
+bool back_is_congested(uint32_t to, size_t bytes);
+/* back_send_begin to a congested rank. It is complete once that rank has capacity or fetches it. */
+back_sending *back_send_deferred(uint32_t to, uint32_t word, const void *data, size_t bytes);
+/* The front begins, or ceases, to buffer a message for which the program has no receive yet. */
+void back_count_buffered(uint32_t from, size_t bytes, bool begins);
+/* Whether back_fetch of a deferred message may come after other receives. */
+bool back_may_defer(void);
+/* The message's bytes, or NULL if they have not arrived. At a safe point they have. */
+const void *back_deferred_bytes(const back_deferred *deferred);
+/* Replaces back_fetch after a rollback or a restart. */
+void back_discard(back_deferred *deferred);
+
+/* ---------------------------------------------------------------- hints, which a back may ignore */
+
+/* The next back_receive waits for any of these ranks, or BACK_ANY. The list is kept until then. */
+void back_await_any_of(const uint32_t *senders, size_t count);
+/* The front has yielded the core, so the next BACK_POLL that finds nothing need not. */
+void back_yielded(void);
+
+/* Which message a receive or a probe of the program has matched. */
+typedef struct back_match {
+    uint32_t from, context, tag, number;
+    bool any_source, any_tag; /* the wildcards that it used */
+} back_match;
+
+/* Add an event to the trace. false: the job is not traced. */
+void back_trace_call(const char *function);
+bool back_trace_match(const back_match *match);
 
 #endif

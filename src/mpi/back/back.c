@@ -1,6 +1,7 @@
 /* The back of libcairnmpi over Cairn's channels, in the same process. */
 #include "mpi/back/parts.h"
 
+#include "base/parse.h"
 #include "channel/link.h"
 #include "process/membership/membership.h"
 #include "process/runtime/gate.h"
@@ -13,6 +14,7 @@
 #include <mpi.h>
 #include <sched.h>
 #include <setjmp.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
@@ -35,6 +37,10 @@
 /* In the number of a message that the start has noted: back_serve has taken it. */
 #define NUMBER_SERVED (UINT64_C(1) << 63)
 
+struct back_deferred {
+    node message;
+};
+
 static cairn_process *process;
 static const back_events *front;
 static const flow_window *windows;
@@ -44,8 +50,7 @@ static unsigned misses;         /* in a row */
 static double missed_at;        /* the first of them */
 static const uint32_t *awaited; /* back_await_any_of */
 static size_t awaited_count;
-static bool has_rested; /* since the last look */
-static bool (*serve_one)(uint32_t from);
+static bool has_rested;         /* since the last look */
 static bool is_serving;         /* in back_serve */
 static jmp_buf *background_end; /* in back_serve_in_background; else NULL */
 
@@ -68,44 +73,24 @@ static void check(cairn_status status, const char *what)
         }
         is_serving = false;
         if (status == CAIRN_E_ROLLBACK) {
-            return_to_program(process);
+            return_to_program(process, front);
             what = "this program has no way back (cairn_mpi_restore)";
         }
         exit(cairn_leave(process, status, what)); /* it returns after a stop on request alone */
     }
 }
 
-static void started(void)
+static void setup_ended(void)
 {
-    while (back_repeats() && serve_one != NULL && back_serve()) { /* what the progress thread has left */
+    while (back_is_replaying() && back_serve()) { /* what the progress thread has left */
     }
     start_end();
-    front->started();
-}
-
-static void restarted(void)
-{
-    front->restarted();
-}
-
-static void undone(void)
-{
-    front->undone();
-}
-
-bool back_has_one_thread(void)
-{
-    return front->has_one_thread();
-}
-
-static void alone(bool begins)
-{
-    front->alone(begins);
+    front->setup_ended();
 }
 
 static void go_back(void)
 {
-    return_to_program(process);
+    return_to_program(process, front);
 }
 
 static void left(void)
@@ -113,38 +98,49 @@ static void left(void)
     start_at = START_LEFT;
 }
 
-void back_listen(const back_events *events)
+static cairn_status save(void *context, cairn_sink *sink)
 {
-    static const cairn_layer layer = {
-        .started = started, .restarted = restarted, .left = left, .undone = undone, .go_back = go_back, .alone = alone};
-
-    front = events;
-    process->layer = &layer;
+    (void)context;
+    return front->save((back_sink *)(void *)sink);
 }
 
-bool back_has_threads(void)
+cairn_status back_write(back_sink *sink, const void *data, size_t bytes)
 {
-    int level;
-
-    return PMPI_Query_thread(&level) == MPI_SUCCESS && level == MPI_THREAD_MULTIPLE;
+    return cairn_sink_write((cairn_sink *)(void *)sink, data, bytes);
 }
 
-void back_begin(int *argc, char ***argv, bool threads)
+static cairn_status load(void *context, const void *data, size_t bytes, uint32_t old_process, uint32_t old_count)
 {
-    cairn_status status;
+    (void)context;
+    (void)old_process;
+    (void)old_count;
+    return front->load(data, bytes);
+}
 
+void back_init(int *argc, char ***argv, bool threads, const void *caller, const back_events *events)
+{
+    static cairn_layer layer = {.started = setup_ended, .left = left, .go_back = go_back};
+
+    libraries_load();
+    refuse_preloaded_job(caller);
     cairn_link_threads = threads ? MPI_THREAD_MULTIPLE : MPI_THREAD_SERIALIZED;
-    status = cairn_init(&process, argc, argv);
+    const cairn_status status = cairn_init(&process, argc, argv);
 
     if (status != CAIRN_OK) {
         exit(cairn_exit_code(status));
     }
+    front = events;
+    layer.restarted = events->restarted;
+    layer.undone = events->rolled_back;
+    layer.alone = events->exclusive;
     deadline = process->deadline;
     windows = cairn_flow_begin(process);
     start_begin(process);
+    check(cairn_protect_callbacks(process, "mpi.messages", save, load, NULL, 0, NULL), "MPI_Init");
+    process->layer = &layer;
 }
 
-void back_end(void)
+void back_finalize(void)
 {
     check(cairn_finalize(process), "MPI_Finalize");
     start_forget();
@@ -158,37 +154,41 @@ cairn_process *cairn_mpi_process(void)
     if (process == NULL && PMPI_Initialized(&begun) == MPI_SUCCESS && begun) {
         (void)PMPI_Finalized(&begun);
         if (!begun) {
-            back_stop(CAIRN_EXIT_FAILURE,
-                      "cairn_mpi_process: this program's MPI_Init is not that of libcairnmpi, which "
-                      "must be linked before MPI");
+            back_abort(CAIRN_EXIT_FAILURE,
+                       "cairn_mpi_process: this program's MPI_Init is not that of libcairnmpi, which "
+                       "must be linked before MPI");
         }
     }
     return process;
 }
 
-uint32_t back_id(void)
+uint32_t back_rank(void)
 {
     return cairn_id(process);
 }
 
-uint32_t back_count(void)
+uint32_t back_size(void)
 {
     return cairn_count(process);
 }
 
-bool back_repeats(void)
+bool back_is_replaying(void)
 {
     return start_at == START_REPEATED;
 }
 
-uint64_t back_run(void)
+uint64_t back_run_id(void)
 {
-    return strtoull(process->run, NULL, 16);
+    const char *text = process->run;
+    uint64_t id = 0;
+
+    (void)cairn_take_hex(&text, &id);
+    return id;
 }
 
-void back_protect(const char *name, cairn_save save, cairn_load load)
+const char *back_scratch_directory(void)
 {
-    check(cairn_protect_callbacks(process, name, save, load, NULL, 0, NULL), "MPI_Init");
+    return process->dir[0] != '\0' ? process->dir : NULL;
 }
 
 void back_mpi_begin(void)
@@ -201,14 +201,14 @@ void back_mpi_end(void)
     cairn_mpi_end(process);
 }
 
-void back_note(const char *call)
+void back_trace_call(const char *call)
 {
     if (process->trace != NULL) {
         cairn_event_labelled(process, call);
     }
 }
 
-bool back_note_match(const back_match *m)
+bool back_trace_match(const back_match *m)
 {
     if (process->trace == NULL) {
         return false;
@@ -221,9 +221,15 @@ bool back_note_match(const back_match *m)
     return true;
 }
 
-void back_stop(int exit_status, const char *why)
+void back_abort(int exit_status, const char *format, ...)
 {
-    if (why != NULL) {
+    if (format != NULL) {
+        char why[1000]; /* one write, so that the lines of several ranks do not mix */
+        va_list arguments;
+
+        va_start(arguments, format);
+        (void)vsnprintf(why, sizeof why, format, arguments);
+        va_end(arguments);
         if (process != NULL) {
             fprintf(stderr, "cairn: process %u: %s\n", cairn_id(process), why);
         } else {
@@ -236,16 +242,6 @@ void back_stop(int exit_status, const char *why)
         cairn_end_all(process, exit_status);
     }
     exit(exit_status);
-}
-
-void *back_memory(size_t bytes)
-{
-    void *got = malloc(bytes + 1); /* NULL is for failures only */
-
-    if (got == NULL) {
-        back_stop(CAIRN_EXIT_FAILURE, "out of memory");
-    }
-    return got;
 }
 
 /* ---------------------------------------------------------------- messages */
@@ -269,7 +265,7 @@ void back_send(uint32_t to, uint32_t word, const void *data, size_t bytes)
 
 back_sending *back_send_begin(uint32_t to, uint32_t word, const void *data, size_t bytes)
 {
-    back_sending *sending = NULL;
+    cairn_request *request = NULL;
 
     if (is_starting()) {
         start_sent(to, word, data, bytes);
@@ -277,14 +273,16 @@ back_sending *back_send_begin(uint32_t to, uint32_t word, const void *data, size
             return NULL;
         }
     }
-    check(cairn_isend(process, to, word, data, bytes, &sending), "sending");
-    return sending;
+    check(cairn_isend(process, to, word, data, bytes, &request), "sending");
+    return (back_sending *)(void *)request;
 }
 
-bool back_sent(back_sending **sending, bool wait)
+bool back_send_complete(back_sending **sending, bool wait)
 {
-    cairn_status status = wait ? cairn_wait(process, sending, NULL) : cairn_test(process, sending, NULL);
+    cairn_request *request = (cairn_request *)(void *)*sending;
+    const cairn_status status = wait ? cairn_wait(process, &request, NULL) : cairn_test(process, &request, NULL);
 
+    *sending = (back_sending *)(void *)request;
     if (status == CAIRN_E_AGAIN) {
         return false;
     }
@@ -305,26 +303,26 @@ bool back_is_congested(uint32_t to, size_t bytes)
 
 back_sending *back_send_deferred(uint32_t to, uint32_t word, const void *data, size_t bytes)
 {
-    back_sending *sending = NULL;
+    cairn_request *request = NULL;
 
-    check(cairn_flow_defer(process, to, word, data, bytes, &sending), "sending");
-    return sending;
+    check(cairn_flow_defer(process, to, word, data, bytes, &request), "sending");
+    return (back_sending *)(void *)request;
 }
 
-void back_buffers(uint32_t from, size_t bytes, bool begins)
+void back_count_buffered(uint32_t from, size_t bytes, bool begins)
 {
     cairn_flow_buffers(process, from, bytes, begins);
 }
 
 const void *back_deferred_bytes(const back_deferred *deferred)
 {
-    return deferred->transfer == NULL ? deferred->payload : NULL;
+    return deferred->message.transfer == NULL ? deferred->message.payload : NULL;
 }
 
 void back_discard(back_deferred *deferred)
 {
-    deferred->next = discarded;
-    discarded = deferred;
+    deferred->message.next = discarded;
+    discarded = &deferred->message;
 }
 
 static back_deferred *detach(uint32_t from)
@@ -336,14 +334,14 @@ static back_deferred *detach(uint32_t from)
         discarded = n->next;
         cairn_node_release(process, n);
     }
-    back_deferred *deferred = cairn_flow_detach(process, from);
+    back_deferred *deferred = (back_deferred *)(void *)cairn_flow_detach(process, from);
 
     cairn_exit_call(process);
     return deferred;
 }
 
 /* In the start all processes send the same, wherever they are. */
-bool back_lends(uint32_t to, size_t bytes)
+bool back_is_zero_copy(uint32_t to, size_t bytes)
 {
     return !is_starting() && cairn_link_lends(process->link, to, bytes);
 }
@@ -394,11 +392,11 @@ static void stop_holding(uint32_t from, double since)
     cairn_exit_call(process);
 }
 
-static bool look(void *data, size_t room, back_message *out)
+static bool look(void *data, size_t capacity, back_message *out)
 {
     cairn_message message;
 
-    return got(cairn_try_recv(process, CAIRN_ANY, data, room, &message), &message, out);
+    return got(cairn_try_recv(process, CAIRN_ANY, data, capacity, &message), &message, out);
 }
 
 /* Has this program looked in vain for so long that a snapshot may hold back what it looks for? One
@@ -431,7 +429,7 @@ static void missed(uint32_t from)
     }
 }
 
-void back_rested(void)
+void back_yielded(void)
 {
     has_rested = true;
 }
@@ -462,20 +460,17 @@ static void rest(unsigned round)
 
 _Noreturn static void give_up(uint32_t from)
 {
-    char text[100];
-
-    (void)snprintf(text, sizeof text, "receiving: no message from process %u within %.3g s", from, deadline);
-    back_stop(CAIRN_EXIT_AGAIN, text);
+    back_abort(CAIRN_EXIT_AGAIN, "receiving: no message from process %u within %.3g s", from, deadline);
 }
 
 /* A wait for anybody would give up attempts at snapshots whenever one process is slow. So this
  * looks at all channels, and waits for `from` and the first `others` of `awaited` alone. */
-static void welcome(uint32_t from, size_t others, void *data, size_t room, back_message *out)
+static void welcome(uint32_t from, size_t others, void *data, size_t capacity, back_message *out)
 {
     double began = 0;
     double let_go_at = HELD_SECONDS;
 
-    for (unsigned round = 0; !look(data, room, out); round++) {
+    for (unsigned round = 0; !look(data, capacity, out); round++) {
         rest(round);
         if (round == CLOCK_ROUNDS) {
             began = now();
@@ -500,17 +495,17 @@ static void welcome(uint32_t from, size_t others, void *data, size_t room, back_
 void back_await_any_of(const uint32_t *senders, size_t count)
 {
     awaited = senders;
-    awaited_count = back_repeats() ? 0 : count;
+    awaited_count = back_is_replaying() ? 0 : count;
 }
 
-static bool receive(uint32_t from, back_patience patience, void *data, size_t room, back_message *out)
+static bool receive(uint32_t from, back_wait wait, void *data, size_t capacity, back_message *out)
 {
     const size_t others = awaited_count;
     cairn_message message;
 
     awaited_count = 0;
-    if (patience == BACK_LOOK) {
-        if (look(data, room, out)) {
+    if (wait == BACK_POLL) {
+        if (look(data, capacity, out)) {
             return true;
         }
         if (!is_serving) {
@@ -518,11 +513,11 @@ static bool receive(uint32_t from, back_patience patience, void *data, size_t ro
         }
         return false;
     }
-    if ((patience == BACK_WELCOME || others > 1) && from != BACK_ANY) {
-        welcome(from, others, data, room, out);
+    if ((wait == BACK_WAIT_ANY || others > 1) && from != BACK_ANY) {
+        welcome(from, others, data, capacity, out);
         return true;
     }
-    return got(cairn_recv(process, from, data, room, &message), &message, out);
+    return got(cairn_recv(process, from, data, capacity, &message), &message, out);
 }
 
 static void note_received(const back_message *message, const void *data)
@@ -536,52 +531,53 @@ static void note_received(const back_message *message, const void *data)
 
 /* A replacement rank serves only what was served the first time. Any other message must wait for
  * the call that took it then: the program may not have filled its window before. */
-static bool receive_again(back_patience patience, void *data, size_t room, back_message *out)
+static bool receive_again(back_wait wait, void *data, size_t capacity, back_message *out)
 {
-    if (is_serving && patience == BACK_LOOK && (start_next() == NULL || (start_next()->number & NUMBER_SERVED) == 0)) {
+    if (is_serving && wait == BACK_POLL && (start_next() == NULL || (start_next()->number & NUMBER_SERVED) == 0)) {
         return false;
     }
-    if (!start_receive(patience, data, room, out)) {
+    if (!start_receive(wait, data, capacity, out)) {
         return false;
     }
     out->number &= ~NUMBER_SERVED;
     return true;
 }
 
-bool back_receive(uint32_t from, back_patience patience, void *data, size_t room, back_message *out)
+bool back_receive(uint32_t from, back_wait wait, void *data, size_t capacity, back_message *out)
 {
     if (start_at >= START_REPEATED) {
-        return receive_again(patience, data, room, out);
+        return receive_again(wait, data, capacity, out);
     }
-    if (!receive(from, patience, data, room, out)) {
+    if (!receive(from, wait, data, capacity, out)) {
         return false;
     }
-    if (is_starting() && out->bytes <= room && out->deferred == NULL) {
+    if (is_starting() && out->bytes <= capacity && out->deferred == NULL) {
         note_received(out, data);
     }
     return true;
 }
 
-bool back_receive_into(uint32_t from, const back_target *target, void *data, size_t room, back_message *out)
+bool back_receive_into(uint32_t from, const back_target *target, void *data, size_t capacity, back_message *out)
 {
-    cairn_wanted wanted = {.tag = target->word, .mask = target->mask, .data = target->data, .capacity = target->room};
+    cairn_wanted wanted = {
+        .tag = target->word, .mask = target->mask, .data = target->data, .capacity = target->capacity};
     cairn_message message;
 
     if (is_starting()) {
-        (void)back_receive(from, BACK_WAIT, data, room, out);
+        (void)back_receive(from, BACK_WAIT, data, capacity, out);
         return false;
     }
-    (void)got(cairn_recv_wanted(process, from, &wanted, data, room, &message), &message, out);
+    (void)got(cairn_recv_wanted(process, from, &wanted, data, capacity, &message), &message, out);
     return wanted.placed;
 }
 
-void back_take(const back_message *message, void *data)
+void back_fetch(const back_message *message, void *data)
 {
     if (start_at == START_REPEATED) {
         start_take(data);
         return;
     }
-    check(message->deferred != NULL ? cairn_flow_fetch(process, message->deferred, data)
+    check(message->deferred != NULL ? cairn_flow_fetch(process, &message->deferred->message, data)
                                     : cairn_recv(process, message->from, data, message->bytes, NULL),
           "receiving");
     if (is_starting()) {
@@ -590,11 +586,6 @@ void back_take(const back_message *message, void *data)
 }
 
 /* ---------------------------------------------------------------- serving one-sided calls */
-
-void back_serve_with(bool (*look_once)(uint32_t from))
-{
-    serve_one = look_once;
-}
 
 /* A program that polls its window may be waiting for a put that a snapshot holds back, and then never
  * reaches its safe point. From outside it looks like one that computes. So the attempt is abandoned
@@ -611,7 +602,7 @@ static void release_held(void)
     } else if (now() - since > limit) {
         stop_holding(BACK_ANY, since);
         since = 0;
-        limit *= serve_one(BACK_ANY) ? 2 : 1;
+        limit *= front->poll(BACK_ANY) ? 2 : 1;
     }
 }
 
@@ -621,7 +612,7 @@ bool back_serve(void)
     int served = 0;
 
     is_serving = true;
-    while (served < SERVE_MOST && serve_one(BACK_ANY)) {
+    while (served < SERVE_MOST && front->poll(BACK_ANY)) {
         served++;
     }
     if (served == 0 && !is_starting()) {
@@ -634,7 +625,7 @@ bool back_serve(void)
 /* A replacement rank repeats its start while the runtime still says CAIRN_E_ROLLBACK. */
 static bool is_running(void)
 {
-    return (process->fatal == CAIRN_OK || back_repeats()) && !process->stopped && !process->finishing;
+    return (process->fatal == CAIRN_OK || back_is_replaying()) && !process->stopped && !process->finishing;
 }
 
 bool back_serve_in_background(void)

@@ -12,7 +12,7 @@
  * of threads. There they are loaded with RTLD_LOCAL, and bound to their own symbols. The loader
  * then still offers them to a later dlopen that asks for the same soname. */
 #include "mpi/back/parts.h"
-#include "mpi/front/fortran/relocations.h"
+#include "mpi/relocations.h"
 
 #include <dlfcn.h>
 #include <errno.h>

@@ -5,8 +5,6 @@
 #include "mpi/back.h"
 #include "process/runtime/runtime.h"
 
-bool back_has_one_thread(void); /* back_events.has_one_thread */
-
 /* ---------------------------------------------------------------- libraries.c */
 
 /* Loads HDF5 and Cairn's other libraries once, or ends the process. It runs as a constructor, but
@@ -17,6 +15,8 @@ void libraries_load(void);
 
 /* The layer was put before a program that does not know Cairn, and has no state to go back to. */
 bool is_preloaded(void);
+/* Ends the job if libcairnmpi is preloaded and `caller`, an address of code, is in a libcairn. */
+void refuse_preloaded_job(const void *caller);
 
 /* ---------------------------------------------------------------- start.c */
 
@@ -35,14 +35,14 @@ void start_forget(void);
 /* While it is noted: */
 void start_sent(uint32_t to, uint32_t word, const void *data, size_t bytes); /* while it is repeated, too */
 void start_received(const back_message *message, const void *data);
-/* While it is repeated: the next message, as back_receive has it, and as back_take. */
-bool start_receive(back_patience patience, void *data, size_t room, back_message *message);
+/* While it is repeated: the next message, as back_receive has it, and as back_fetch. */
+bool start_receive(back_wait wait, void *data, size_t capacity, back_message *message);
 void start_take(void *data);
 const back_message *start_next(void); /* without taking it; NULL: none is left */
 
 /* ---------------------------------------------------------------- return.c */
 
 /* A process died: to where this program goes on, if there is a place. Otherwise it returns. */
-void return_to_program(cairn_process *process);
+void return_to_program(cairn_process *process, const back_events *front);
 
 #endif

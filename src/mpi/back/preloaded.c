@@ -73,7 +73,7 @@ static int look_at(struct dl_phdr_info *file, size_t size, void *into)
     return 1;
 }
 
-void back_lacks(const char *name)
+void back_report_missing(const char *name)
 {
     const char *dir = getenv(CAIRN_ENV_DIR);
     char path[4096];
@@ -89,16 +89,10 @@ void back_lacks(const char *name)
     }
 }
 
-int back_error_status(int code)
-{
-    return code > 0 && code < CAIRN_EXIT_DAMAGED ? code : CAIRN_EXIT_FAILURE;
-}
-
-void back_begins_for(const void *caller)
+void refuse_preloaded_job(const void *caller)
 {
     search s = {.caller = (uintptr_t)caller, .layer = (uintptr_t)look_at};
 
-    libraries_load();
     if (!is_preloaded()) {
         return;
     }
@@ -110,6 +104,6 @@ void back_begins_for(const void *caller)
         (void)sleep(1);
         exit(CAIRN_EXIT_JOB_USAGE);
     }
-    back_stop(CAIRN_EXIT_JOB_USAGE, "this job uses Cairn itself, and --mpi has put libcairnmpi before it: "
-                                    "start it without --mpi");
+    back_abort(CAIRN_EXIT_JOB_USAGE, "this job uses Cairn itself, and --mpi has put libcairnmpi before it: "
+                                     "start it without --mpi");
 }

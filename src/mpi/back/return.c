@@ -88,15 +88,15 @@ void cairn_mpi_unwind(cairn_mpi_unwinder leave, void *context)
     unwinder_context = context;
 }
 
-void return_to_program(cairn_process *process)
+void return_to_program(cairn_process *process, const back_events *front)
 {
-    if (!back_has_one_thread()) { /* others are in the middle of something else */
+    if (!front->is_single_threaded()) { /* others are in the middle of something else */
         fprintf(stderr, "cairn: process %u: several threads have called MPI, so all are launched anew\n",
                 process->self);
         return;
     }
     if (unwinder != NULL) {
-        process->layer->undone();
+        front->rolled_back();
         unwinder(unwinder_context);
         fprintf(stderr, "cairn: process %u: the function of cairn_mpi_unwind has returned\n", process->self);
         return;

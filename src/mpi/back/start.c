@@ -115,10 +115,7 @@ void start_sent(uint32_t to, uint32_t word, const void *data, size_t bytes)
 
 _Noreturn static void refuse(const char *why)
 {
-    char text[300];
-
-    (void)snprintf(text, sizeof text, "it cannot take the place of the one before: %s: all are launched anew", why);
-    back_stop(CAIRN_EXIT_AGAIN, text);
+    back_abort(CAIRN_EXIT_AGAIN, "it cannot take the place of the one before: %s: all are launched anew", why);
 }
 
 static void get(void *data, size_t bytes)
@@ -128,11 +125,11 @@ static void get(void *data, size_t bytes)
     }
 }
 
-bool start_receive(back_patience patience, void *data, size_t room, back_message *message)
+bool start_receive(back_wait wait, void *data, size_t capacity, back_message *message)
 {
     refuse_when_left();
     if (is_last()) {
-        if (patience != BACK_LOOK) {
+        if (wait != BACK_POLL) {
             refuse("before cairn_restore this program waits for a message that it did not get the first time");
         }
         if (missed_at <= 0) {
@@ -143,7 +140,7 @@ bool start_receive(back_patience patience, void *data, size_t room, back_message
         return false;
     }
     *message = next;
-    if (next.bytes <= room) {
+    if (next.bytes <= capacity) {
         start_take(data);
     }
     return true;
@@ -260,8 +257,10 @@ void start_begin(cairn_process *p)
     process = p;
     (void)snprintf(path, sizeof path, "%s/status/start-%06u", p->dir, p->self);
     (void)snprintf(unfinished, sizeof unfinished, "%s.part", path);
-    to_each = back_memory(p->count * sizeof *to_each);
-    memset(to_each, 0, p->count * sizeof *to_each);
+    to_each = calloc(p->count, sizeof *to_each);
+    if (to_each == NULL) {
+        back_abort(CAIRN_EXIT_FAILURE, "out of memory");
+    }
     if (p->fatal == CAIRN_E_ROLLBACK) {
         begin_to_repeat();
     } else {

@@ -6,7 +6,7 @@
 static enum { BEFORE, DURING, AFTER } time_of_life;
 static int level; /* of threads */
 
-static void undone(void)
+static void rolled_back(void)
 {
     message_undone();
     communicator_undone();
@@ -23,26 +23,26 @@ static void restarted(void)
 
 int MPI_Init_thread(int *argc, char ***argv, int required, int *provided)
 {
-    static const back_events events = {.started = communicator_started,
+    static const back_events events = {.poll = message_look,
+                                       .setup_ended = communicator_started,
                                        .restarted = restarted,
-                                       .undone = undone,
-                                       .alone = threads_alone,
-                                       .has_one_thread = threads_are_one};
+                                       .rolled_back = rolled_back,
+                                       .exclusive = threads_alone,
+                                       .is_single_threaded = threads_are_one,
+                                       .save = message_save,
+                                       .load = message_load};
+    int available = MPI_THREAD_SINGLE;
 
     if (time_of_life != BEFORE) {
-        back_stop(CAIRN_EXIT_FAILURE, "MPI_Init: it was called before");
+        back_abort(CAIRN_EXIT_FAILURE, "MPI_Init: it was called before");
     }
-    back_begins_for(__builtin_return_address(0));
     fortran_redirect(); /* for what was loaded since the program began */
-    back_begin(argc, argv, required == MPI_THREAD_MULTIPLE);
+    back_init(argc, argv, required == MPI_THREAD_MULTIPLE, __builtin_return_address(0), &events);
     communicator_begin();
     message_begin();
-    back_listen(&events);
     time_of_life = DURING;
-    level = required;
-    if (level == MPI_THREAD_MULTIPLE && !back_has_threads()) {
-        level = MPI_THREAD_SERIALIZED;
-    }
+    (void)PMPI_Query_thread(&available);
+    level = required == MPI_THREAD_MULTIPLE && available != MPI_THREAD_MULTIPLE ? MPI_THREAD_SERIALIZED : required;
     threads_many = level == MPI_THREAD_MULTIPLE;
     communicator_threads(threads_many);
     *provided = level;
@@ -61,7 +61,7 @@ int MPI_Finalize(void)
     communicator_delete_last_attributes();
     windows_finalize();
     request_finish_left();
-    back_end();
+    back_finalize();
     time_of_life = AFTER;
     return MPI_SUCCESS;
 }
@@ -87,5 +87,5 @@ int MPI_Query_thread(int *provided)
 int MPI_Abort(MPI_Comm comm, int code)
 {
     (void)comm;
-    back_stop(code, NULL);
+    back_abort(code, NULL);
 }

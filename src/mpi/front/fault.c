@@ -6,7 +6,6 @@
 #include "mpi/front/comm/communicator.h"
 #include "mpi/front/types.h"
 
-#include <cairn/status.h>
 #include <stdarg.h>
 #include <stdio.h>
 
@@ -25,7 +24,6 @@ enum { INVOKE_COMMUNICATOR = 1, INVOKE_FILE = 3 }; /* Open MPI's ompi_errhandler
 _Noreturn void fault_end(int code, const char *call)
 {
     char why[MPI_MAX_ERROR_STRING];
-    char text[MPI_MAX_ERROR_STRING + 100];
     int length = 0;
 
     /* A callback may return any number, and MPI_Error_string reports those that it does not know. */
@@ -34,8 +32,8 @@ _Noreturn void fault_end(int code, const char *call)
     if (PMPI_Error_string(code, why, &length) != MPI_SUCCESS || length == 0) {
         (void)snprintf(why, sizeof why, "error code %d", code);
     }
-    (void)snprintf(text, sizeof text, "%s: %s", call, why);
-    back_stop(back_error_status(code), text);
+    /* The exit status is the error class, as with Open MPI alone, unless Cairn uses that status. */
+    back_abort(code > 0 && code < CAIRN_EXIT_DAMAGED ? code : CAIRN_EXIT_FAILURE, "%s: %s", call, why);
 }
 
 /* Open MPI passes the name of the call behind the code. */

@@ -12,6 +12,7 @@
 #define CAIRN_MPI_FRONT_H
 
 #include "mpi/back.h"
+#include "mpi/front/memory.h"
 #include "mpi/front/threads.h"
 #include "mpi/match/match.h"
 
@@ -130,6 +131,8 @@ void message_begin(void); /* in MPI_Init */
 void message_undone(void);
 /* back_events.restarted: the requests that the start has left open go on from the snapshot. */
 void message_restarted(void);
+cairn_status message_save(back_sink *sink);
+cairn_status message_load(const void *data, size_t bytes);
 /* Take what has come, without waiting for more; true: something had. */
 bool message_look(uint32_t from);
 /* Wait until something comes: from this process, or from any if there are more receives than the

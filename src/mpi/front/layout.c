@@ -1,9 +1,8 @@
 #include "mpi/front/layout.h"
 
-#include "mpi/back.h"
+#include "mpi/front/memory.h"
 #include "mpi/front/types.h"
 
-#include <cairn/status.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -53,16 +52,7 @@ static void append(layout *to, layout_run run)
     if (to->count > 0 && merge(&to->runs[to->count - 1], &run)) {
         return;
     }
-    if (to->count == to->capacity) {
-        layout_run *more = back_memory((2 * to->count + 1) * sizeof *more);
-
-        if (to->count > 0) {
-            memcpy(more, to->runs, to->count * sizeof *more);
-        }
-        free(to->runs);
-        to->runs = more;
-        to->capacity = 2 * to->count + 1;
-    }
+    memory_require(CAIRN_RESERVE(to->runs, to->capacity, to->count + 1));
     to->runs[to->count++] = run;
 }
 
@@ -249,7 +239,7 @@ static layout describe_derived(const contents *c)
         out = describe_array(c, &part, extent);
         break;
     default:
-        back_stop(CAIRN_EXIT_JOB_USAGE, "one-sided call: libcairnmpi does not know the constructor of this datatype");
+        back_abort(CAIRN_EXIT_JOB_USAGE, "one-sided call: libcairnmpi does not know the constructor of this datatype");
     }
     free(part.runs);
     return out;
@@ -274,9 +264,9 @@ static layout describe(MPI_Datatype type)
     if (is_predefined(c.combiner)) {
         return describe_predefined(type, c.combiner);
     }
-    c.integers = back_memory((size_t)c.integer_count * sizeof *c.integers);
-    c.addresses = back_memory((size_t)c.address_count * sizeof *c.addresses);
-    c.types = back_memory((size_t)c.type_count * sizeof(MPI_Datatype));
+    c.integers = memory_alloc((size_t)c.integer_count * sizeof *c.integers);
+    c.addresses = memory_alloc((size_t)c.address_count * sizeof *c.addresses);
+    c.types = memory_alloc((size_t)c.type_count * sizeof(MPI_Datatype));
     (void)PMPI_Type_get_contents(type, c.integer_count, c.address_count, c.type_count, c.integers, c.addresses,
                                  c.types);
     out = c.combiner == MPI_COMBINER_STRUCT ? describe_struct(&c) : describe_derived(&c);
@@ -317,7 +307,7 @@ const layout *layout_of(MPI_Datatype type)
     }
     (void)PMPI_Type_get_attr(type, key, (void *)&cached, &found);
     if (!found) {
-        cached = back_memory(sizeof *cached);
+        cached = memory_alloc(sizeof *cached);
         *cached = describe(type);
         (void)PMPI_Type_set_attr(type, key, cached);
     }

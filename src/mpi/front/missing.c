@@ -7,9 +7,6 @@
  * list. */
 #include "mpi/back.h"
 
-#include <cairn/status.h>
-#include <stdio.h>
-
 /* Without their MPI_. */
 // clang-format off
 #define MISSING(X) \
@@ -30,11 +27,8 @@
 
 _Noreturn static void stop(const char *name)
 {
-    char text[100];
-
-    back_lacks(name);
-    (void)snprintf(text, sizeof text, "%s: libcairnmpi does not have this function", name);
-    back_stop(CAIRN_EXIT_JOB_USAGE, text);
+    back_report_missing(name);
+    back_abort(CAIRN_EXIT_JOB_USAGE, "%s: libcairnmpi does not have this function", name);
 }
 
 /* `cairn run --mpi` tells by the section that a function is missing. */

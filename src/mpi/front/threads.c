@@ -173,5 +173,5 @@ void threads_rest(void)
     }
     take_gate();
     depth = held;
-    back_rested(); /* a yield with the lock held would stop all threads for a time slice */
+    back_yielded(); /* a yield with the lock held would stop all threads for a time slice */
 }

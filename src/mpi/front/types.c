@@ -2,7 +2,6 @@
 
 #include "mpi/front/comm/communicator.h"
 
-#include <cairn/status.h>
 #include <limits.h>
 #include <stdint.h>
 #include <stdlib.h>
@@ -74,8 +73,8 @@ size_t types_size(MPI_Datatype type)
     }
     (void)PMPI_Type_size(type, &size);
     if (size < 0) { /* MPI_UNDEFINED: it is no int */
-        back_stop(CAIRN_EXIT_JOB_USAGE,
-                  "libcairnmpi has no datatypes of 2 GiB and more: send several of a smaller one");
+        back_abort(CAIRN_EXIT_JOB_USAGE,
+                   "libcairnmpi has no datatypes of 2 GiB and more: send several of a smaller one");
     }
     return (size_t)size;
 }
@@ -133,7 +132,7 @@ void *types_pack(const void *buffer, size_t count, MPI_Datatype type, size_t *by
     void *packed;
 
     *bytes = types_size(type) * count;
-    packed = back_memory(*bytes);
+    packed = memory_alloc(*bytes);
     types_pack_into(buffer, count, type, packed);
     return packed;
 }
@@ -203,11 +202,11 @@ void *types_room(size_t count, MPI_Datatype type)
     MPI_Aint length;
 
     if (types_flat(type) != 0) {
-        return back_memory(types_flat(type) * count);
+        return memory_alloc(types_flat(type) * count);
     }
     (void)PMPI_Type_get_true_extent(type, &from, &length);
     length += (MPI_Aint)(count > 0 ? count - 1 : 0) * types_extent(type);
-    return (char *)back_memory((size_t)length) - from;
+    return (char *)memory_alloc((size_t)length) - from;
 }
 
 void types_free(void *room, MPI_Datatype type)
@@ -242,7 +241,7 @@ MPI_Datatype types_hold(MPI_Datatype type)
         held_type **at = find_held(type);
 
         if (*at == NULL) {
-            *at = back_memory(sizeof **at);
+            *at = memory_alloc(sizeof **at);
             **at = (held_type){.type = type};
         }
         (*at)->users++;

@@ -14,7 +14,7 @@ schedule *collective_begin(const char *call, MPI_Comm comm, int count, int root,
 
     *code = c == NULL ? MPI_ERR_COMM : count < 0 ? MPI_ERR_COUNT : !is_root(c, root) ? MPI_ERR_ROOT : 0;
     if (*code == MPI_SUCCESS) {
-        back_note(call);
+        back_trace_call(call);
         return schedule_new(c);
     }
     if (c != NULL) {

@@ -86,7 +86,7 @@ bool collective_allreduce_now(const char *call, const void *in, void *out, int c
     if (n.bytes == 0 || n.bytes > MOST_BYTES) {
         return false;
     }
-    back_note(call);
+    back_trace_call(call);
     n.tag = (int)schedule_next_tag(c);
     memcpy(n.sum, in == MPI_IN_PLACE ? out : in, n.bytes);
     double_up(&n, out);

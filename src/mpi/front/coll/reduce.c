@@ -7,7 +7,6 @@
 #include "mpi/front/coll/schedule.h"
 #include "mpi/front/types.h"
 
-#include <cairn/status.h>
 #include <limits.h>
 
 #define PART_BYTES 8192 /* operands with less for each process are not divided */
@@ -253,8 +252,8 @@ int collective_places(const communicator *c, const int *counts, int count, int *
         places[i] = (int)total;
         total += counts == NULL ? count : counts[i];
         if (total > INT_MAX) {
-            back_stop(CAIRN_EXIT_JOB_USAGE,
-                      "libcairnmpi has no MPI_Reduce_scatter of 2^31 elements and more altogether");
+            back_abort(CAIRN_EXIT_JOB_USAGE,
+                       "libcairnmpi has no MPI_Reduce_scatter of 2^31 elements and more altogether");
         }
     }
     return (int)total;

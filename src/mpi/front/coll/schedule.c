@@ -31,7 +31,7 @@ struct schedule {
     communicator *now; /* schedule_on */
     uint32_t tag;
     step *steps;
-    unsigned count, room;
+    uint32_t count, capacity;
     unsigned at;    /* the next one to begin */
     unsigned first; /* whose request is not freed */
     unsigned look;  /* no receive before this one is open */
@@ -50,16 +50,6 @@ static unsigned begun;  /* nonblocking calls that are not complete */
 static MPI_Op *dropped; /* operations that the program has freed meanwhile */
 static unsigned dropped_count;
 
-static void *grow(void *memory, size_t bytes)
-{
-    void *got = realloc(memory, bytes);
-
-    if (got == NULL) {
-        back_stop(CAIRN_EXIT_FAILURE, "out of memory");
-    }
-    return got;
-}
-
 /* ---------------------------------------------------------------- making one */
 
 uint32_t schedule_next_tag(communicator *on)
@@ -71,17 +61,16 @@ schedule *schedule_new(communicator *on)
 {
     schedule *s = spare;
     step *steps;
-    unsigned room;
+    uint32_t capacity;
 
     if (s != NULL) {
         spare = s->next_free;
     } else {
-        s = grow(NULL, sizeof *s);
-        memset(s, 0, sizeof *s);
+        s = memory_zeroed(sizeof *s);
     }
     steps = s->steps;
-    room = s->room;
-    *s = (schedule){.on = on, .now = on, .steps = steps, .room = room, .tag = schedule_next_tag(on)};
+    capacity = s->capacity;
+    *s = (schedule){.on = on, .now = on, .steps = steps, .capacity = capacity, .tag = schedule_next_tag(on)};
     on->users++;
     return s;
 }
@@ -103,10 +92,7 @@ void schedule_across(schedule *s)
 
 static step *add(schedule *s, step_kind kind)
 {
-    if (s->count == s->room) {
-        s->room = s->room == 0 ? 16 : 2 * s->room;
-        s->steps = grow(s->steps, s->room * sizeof *s->steps);
-    }
+    memory_require(CAIRN_RESERVE(s->steps, s->capacity, s->count + 1));
     s->steps[s->count] = (step){.kind = kind, .type = MPI_BYTE, .to_type = MPI_BYTE, .on = s->now};
     return &s->steps[s->count++];
 }
@@ -162,7 +148,7 @@ void schedule_then(schedule *s)
 
 void *schedule_room(schedule *s, int count, MPI_Datatype type)
 {
-    memory_of *m = grow(NULL, sizeof *m);
+    memory_of *m = memory_alloc(sizeof *m);
 
     *m = (memory_of){.next = s->memory, .data = types_room((size_t)count, type), .type = type};
     s->memory = m;
@@ -421,7 +407,7 @@ int MPI_Op_free(MPI_Op *op)
     if (begun + kept == 0) {
         return PMPI_Op_free(op);
     }
-    dropped = grow(dropped, (dropped_count + 1) * sizeof(MPI_Op));
+    memory_require(CAIRN_RESIZE(dropped, dropped_count + 1));
     dropped[dropped_count++] = *op;
     *op = MPI_OP_NULL;
     return MPI_SUCCESS;

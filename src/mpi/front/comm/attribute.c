@@ -32,7 +32,7 @@ static keyval *keyvals;
 static void register_key(bool for_windows, attribute_callback copy, attribute_callback release, attribute_value extra,
                          int key)
 {
-    keyval *entry = back_memory(sizeof *entry);
+    keyval *entry = memory_alloc(sizeof *entry);
 
     *entry = (keyval){.next = keyvals,
                       .key = key,
@@ -205,7 +205,7 @@ static void remove_attribute(communicator *comm, int key)
 /* Takes over one of the users of `entry`. */
 static void add_attribute(communicator *comm, keyval *entry, attribute_value value)
 {
-    attribute *added = back_memory(sizeof *added);
+    attribute *added = memory_alloc(sizeof *added);
 
     *added = (attribute){.older = comm->attributes, .keyval = entry, .value = value};
     comm->attributes = added;
@@ -287,7 +287,7 @@ int attribute_copy_all(communicator *from, communicator *copy)
     for (const attribute *one = from->attributes; one != NULL; one = one->older) {
         count++;
     }
-    keys = back_memory(count * sizeof *keys);
+    keys = memory_alloc(count * sizeof *keys);
     count = 0;
     for (const attribute *one = from->attributes; one != NULL; one = one->older) {
         keys[count++] = one->keyval->key;

@@ -13,8 +13,6 @@
 #include "mpi/front/coll/schedule.h"
 #include "mpi/front/comm/attribute.h"
 
-#include <cairn/status.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -33,11 +31,6 @@ static size_t taken_words;
 static uint32_t late; /* numbers of this process's share that are used up */
 static uint32_t late_at_start;
 static bool late_alone; /* there are no others: see agree_on_number */
-
-static void *memory(size_t bytes)
-{
-    return memset(back_memory(bytes), 0, bytes);
-}
 
 /* The local group of an intercommunicator has no handle, and is listed by its own address. */
 static communicator **list_of(const void *key)
@@ -63,16 +56,7 @@ static communicator *next_after(const communicator *c)
 
 static uint64_t *block_at(size_t first_word)
 {
-    if (first_word == taken_words) {
-        uint64_t *more = memory((taken_words + BLOCK_WORDS) * sizeof *more);
-
-        if (taken_words > 0) {
-            memcpy(more, taken, taken_words * sizeof *more);
-        }
-        free(taken);
-        taken = more;
-        taken_words += BLOCK_WORDS;
-    }
+    memory_require(CAIRN_RESERVE_ZEROED(taken, taken_words, first_word + BLOCK_WORDS));
     return taken + first_word;
 }
 
@@ -88,12 +72,12 @@ static void mark_number(uint32_t number, bool is_taken)
 
 static communicator *add(MPI_Comm own, uint32_t number, int size, const uint32_t *members)
 {
-    const uint32_t processes = back_count();
-    communicator *c = memory(sizeof *c);
+    const uint32_t processes = back_size();
+    communicator *c = memory_zeroed(sizeof *c);
 
     *c = (communicator){.own = own, .context = 2 * number, .size = size, .peers = size, .users = 1};
-    c->members = memory((size_t)size * sizeof *c->members);
-    c->ranks = memory(processes * sizeof *c->ranks);
+    c->members = memory_zeroed((size_t)size * sizeof *c->members);
+    c->ranks = memory_zeroed(processes * sizeof *c->ranks);
     for (uint32_t i = 0; i < processes; i++) {
         c->ranks[i] = MPI_UNDEFINED;
     }
@@ -101,7 +85,7 @@ static communicator *add(MPI_Comm own, uint32_t number, int size, const uint32_t
         c->members[i] = members[i];
         c->ranks[members[i]] = i;
     }
-    c->rank = c->ranks[back_id()];
+    c->rank = c->ranks[back_rank()];
     mark_number(number, true);
     c->next = *list_with(c);
     *list_with(c) = c;
@@ -110,9 +94,9 @@ static communicator *add(MPI_Comm own, uint32_t number, int size, const uint32_t
 
 void communicator_begin(void)
 {
-    const uint32_t self = back_id();
-    const uint32_t count = back_count();
-    uint32_t *everybody = memory(count * sizeof *everybody);
+    const uint32_t self = back_rank();
+    const uint32_t count = back_size();
+    uint32_t *everybody = memory_zeroed(count * sizeof *everybody);
 
     for (uint32_t i = 0; i < count; i++) {
         everybody[i] = i;
@@ -144,12 +128,9 @@ static communicator *find(MPI_Comm handle)
 
 void communicator_refuse_void(const communicator *c, const char *call)
 {
-    char text[150];
-
     if (c->is_void) {
-        (void)snprintf(text, sizeof text, "%s: what this is for was made in a step that a recovery in place has undone",
-                       call);
-        back_stop(CAIRN_EXIT_JOB_USAGE, text);
+        back_abort(CAIRN_EXIT_JOB_USAGE, "%s: what this is for was made in a step that a recovery in place has undone",
+                   call);
     }
 }
 
@@ -167,10 +148,7 @@ communicator *communicator_of(MPI_Comm handle, const char *call)
         return c;
     }
     if (world == NULL) {
-        char text[100];
-
-        (void)snprintf(text, sizeof text, "%s: before MPI_Init or after MPI_Finalize", call);
-        back_stop(CAIRN_EXIT_FAILURE, text);
+        back_abort(CAIRN_EXIT_FAILURE, "%s: before MPI_Init or after MPI_Finalize", call);
     }
     (void)communicator_error(world, MPI_ERR_COMM, call);
     return NULL;
@@ -252,12 +230,12 @@ void communicator_leave(communicator *c)
 /* One that is never used again. */
 static uint32_t late_number(void)
 {
-    const uint32_t share = LATE_NUMBERS / back_count();
+    const uint32_t share = LATE_NUMBERS / back_size();
 
     if (late == share) {
-        back_stop(CAIRN_EXIT_FAILURE, "too many communicators in this launch");
+        back_abort(CAIRN_EXIT_FAILURE, "too many communicators in this launch");
     }
-    return BLOCK + back_id() * share + late++;
+    return BLOCK + back_rank() * share + late++;
 }
 
 void communicator_threads(bool many)
@@ -358,20 +336,20 @@ communicator *communicator_numbered_later(const communicator *c, schedule *s)
 
 communicator *communicator_among(const communicator *parent, int size, const uint32_t *members, uint32_t tag)
 {
-    communicator *among = memory(sizeof *among);
+    communicator *among = memory_zeroed(sizeof *among);
 
     among->own = parent->own;
     among->context = parent->context;
     among->first_tag = SCHEDULE_TAGS * (1 + tag);
     among->size = among->peers = size;
     among->users = 2; /* it is in no list */
-    among->members = memory((size_t)size * sizeof *members);
-    among->ranks = memory(back_count() * sizeof *among->ranks);
+    among->members = memory_zeroed((size_t)size * sizeof *members);
+    among->ranks = memory_zeroed(back_size() * sizeof *among->ranks);
     for (int i = 0; i < size; i++) {
         among->members[i] = members[i];
         among->ranks[members[i]] = i;
     }
-    among->rank = among->ranks[back_id()];
+    among->rank = among->ranks[back_rank()];
     return among;
 }
 

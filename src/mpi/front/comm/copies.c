@@ -124,8 +124,8 @@ static int by_key(const void *a, const void *b)
 static side choose(const communicator *all, int first, int last, const int *told, int color)
 {
     const size_t most = (size_t)(last - first);
-    place *places = back_memory(most * sizeof *places);
-    side chosen = {.members = back_memory(most * sizeof *chosen.members)};
+    place *places = memory_alloc(most * sizeof *places);
+    side chosen = {.members = memory_alloc(most * sizeof *chosen.members)};
 
     for (int i = first; i < last && color != MPI_UNDEFINED; i++) {
         if (told[2 * i] == color) {
@@ -161,7 +161,7 @@ int MPI_Comm_split(MPI_Comm handle, int color, int key, MPI_Comm *out)
         return communicator_error(c, MPI_ERR_ARG, "MPI_Comm_split");
     }
     e = ask(c);
-    told = back_memory(2 * (size_t)e.all->size * sizeof *told);
+    told = memory_alloc(2 * (size_t)e.all->size * sizeof *told);
     collective_tell(e.all, mine, 2, told);
     own = choose(e.all, e.first, e.last, told, color);
     if (c->local == NULL) {

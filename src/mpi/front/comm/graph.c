@@ -21,9 +21,8 @@ typedef struct graph {
 static graph *room(bool distributed, int first_count, int second_count)
 {
     const size_t total = (size_t)first_count + (size_t)second_count;
-    graph *g = back_memory(sizeof *g + 2 * total * sizeof g->numbers[0]);
+    graph *g = memory_zeroed(sizeof *g + 2 * total * sizeof g->numbers[0]);
 
-    memset(g, 0, sizeof *g + 2 * total * sizeof g->numbers[0]);
     g->distributed = distributed;
     g->first_count = first_count;
     g->second_count = second_count;
@@ -308,7 +307,7 @@ typedef struct edge {
 /* Everybody's edges, in memory that the caller frees. */
 static edge *gather_edges(communicator *c, const edge *mine, int count, int *total)
 {
-    int *counts = back_memory(2 * (size_t)c->size * sizeof *counts);
+    int *counts = memory_alloc(2 * (size_t)c->size * sizeof *counts);
     int *places = counts + c->size;
     const int integers = 3 * count;
     edge *all;
@@ -320,7 +319,7 @@ static edge *gather_edges(communicator *c, const edge *mine, int count, int *tot
         places[i] = *total;
         *total += counts[i];
     }
-    all = back_memory((size_t)*total * sizeof(int));
+    all = memory_alloc((size_t)*total * sizeof(int));
     s = schedule_new(c);
     collective_allgather(s, mine, integers, MPI_INT,
                          &(pieces){.buffer = all, .type = MPI_INT, .counts = counts, .places = places});
@@ -380,7 +379,7 @@ int MPI_Dist_graph_create(MPI_Comm comm, int count, const int *sources, const in
     if (!are_ranks(c, count, sources) || !are_ranks(c, total, destinations)) {
         return communicator_error(c, MPI_ERR_ARG, call);
     }
-    mine = back_memory((size_t)total * sizeof *mine);
+    mine = memory_alloc((size_t)total * sizeof *mine);
     for (int i = 0; i < count; i++) {
         for (int k = 0; k < degrees[i]; k++, at++) {
             mine[at] = (edge){.from = sources[i], .to = destinations[at], .weight = weighted ? weights[at] : 1};

@@ -16,7 +16,7 @@ typedef struct grid grid;
 
 static grid *room(int count)
 {
-    grid *g = back_memory(sizeof *g + (size_t)count * sizeof g->dimensions[0]);
+    grid *g = memory_alloc(sizeof *g + (size_t)count * sizeof g->dimensions[0]);
 
     g->count = count;
     return g;
@@ -79,7 +79,7 @@ int grid_room(const grid *g)
 /* The ranks one step before and behind in a dimension. */
 static void shift(const communicator *c, int dimension, int distance, int *before, int *behind)
 {
-    int *at = back_memory((size_t)c->grid->count * sizeof *at);
+    int *at = memory_alloc((size_t)c->grid->count * sizeof *at);
 
     coordinates_of(c->grid, c->rank, c->grid->count, at);
     at[dimension] += distance;

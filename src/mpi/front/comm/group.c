@@ -28,7 +28,7 @@ static bool is_group(MPI_Group handle)
 
 static group *room(int size)
 {
-    group *g = back_memory(sizeof *g + (size_t)size * sizeof *g->members);
+    group *g = memory_alloc(sizeof *g + (size_t)size * sizeof *g->members);
 
     g->magic = GROUP_MAGIC;
     g->size = 0;
@@ -144,7 +144,7 @@ int MPI_Group_rank(MPI_Group handle, int *rank)
     if (code != MPI_SUCCESS) {
         return code;
     }
-    *rank = rank_in(of(handle), back_id());
+    *rank = rank_in(of(handle), back_rank());
     return MPI_SUCCESS;
 }
 
@@ -395,10 +395,10 @@ int MPI_Comm_create(MPI_Comm handle, MPI_Group members, MPI_Comm *out)
         return communicator_error(c, MPI_ERR_GROUP, "MPI_Comm_create");
     }
     if (c->local != NULL) { /* each side knows its own part */
-        rank = rank_in(g, back_id());
+        rank = rank_in(g, back_rank());
         return MPI_Comm_split(handle, rank == MPI_UNDEFINED ? MPI_UNDEFINED : 0, rank, out);
     }
-    return communicator_create("MPI_Comm_create", c, rank_in(g, back_id()) == MPI_UNDEFINED ? 0 : g->size, g->members,
+    return communicator_create("MPI_Comm_create", c, rank_in(g, back_rank()) == MPI_UNDEFINED ? 0 : g->size, g->members,
                                out);
 }
 
@@ -420,7 +420,7 @@ int MPI_Comm_create_group(MPI_Comm handle, MPI_Group members, int tag, MPI_Comm 
         return communicator_error(c, c->local != NULL ? MPI_ERR_COMM : MPI_ERR_GROUP, "MPI_Comm_create_group");
     }
     *out = MPI_COMM_NULL;
-    if (rank_in(g, back_id()) != MPI_UNDEFINED) {
+    if (rank_in(g, back_rank()) != MPI_UNDEFINED) {
         among = communicator_among(c, g->size, g->members, (uint32_t)tag % AMONG_GROUP_TAGS);
         code = communicator_create("MPI_Comm_create_group", among, g->size, g->members, out);
         communicator_forget(among);

@@ -12,7 +12,7 @@ static communicator *both(const communicator *parent, const side *mine, const si
     const bool before = mine->members[0] < theirs->members[0];
     const side *one = before ? mine : theirs;
     const side *two = before ? theirs : mine;
-    uint32_t *members = back_memory((size_t)(one->size + two->size) * sizeof *members);
+    uint32_t *members = memory_alloc((size_t)(one->size + two->size) * sizeof *members);
     communicator *all;
 
     memcpy(members, one->members, (size_t)one->size * sizeof *members);
@@ -89,7 +89,7 @@ int MPI_Intercomm_create(MPI_Comm local, int leader, MPI_Comm peers, int remote_
         told[1] = (uint32_t)tag;
     }
     give_to_all(c, told, 2, leader);
-    theirs = (side){.size = (int)told[0], .members = back_memory(told[0] * sizeof *theirs.members)};
+    theirs = (side){.size = (int)told[0], .members = memory_alloc(told[0] * sizeof *theirs.members)};
     if (with != NULL) {
         swap_with_leader(with, remote_leader, tag, c->members, c->size, theirs.members, theirs.size);
     }
@@ -141,8 +141,8 @@ int MPI_Intercomm_merge(MPI_Comm handle, int high, MPI_Comm *out)
         return communicator_error(c, MPI_ERR_ARG, __func__);
     }
     all = inter_both(c, &first);
-    told = back_memory((size_t)all->size * sizeof *told);
-    members = back_memory((size_t)all->size * sizeof *members);
+    told = memory_alloc((size_t)all->size * sizeof *told);
+    members = memory_alloc((size_t)all->size * sizeof *members);
     high = high != 0;
     collective_tell(all, &high, 1, told);
     split = first == 0 ? c->size : c->peers;

@@ -119,14 +119,14 @@ static void locate(int type, location *own)
     if (type >= OMPI_COMM_TYPE_HWTHREAD && type <= OMPI_COMM_TYPE_NUMA) {
         const int domain = domain_of_rank(type);
 
-        own->domain = domain == NO_DOMAIN ? -1 - (int)back_id() : domain;
+        own->domain = domain == NO_DOMAIN ? -1 - (int)back_rank() : domain;
     }
 }
 
 /* The first rank of `all` that has this rank's location. Collective. */
 static int first_neighbour(communicator *all, int type)
 {
-    location *locations = back_memory((size_t)all->size * sizeof *locations);
+    location *locations = memory_alloc((size_t)all->size * sizeof *locations);
     location own;
     int first = 0;
 

@@ -34,7 +34,7 @@ static void *buffer_of(void *fortran)
 
 static MPI_Datatype *types_of(const MPI_Fint *fortran, int count)
 {
-    MPI_Datatype *types = back_memory((size_t)count * sizeof(MPI_Datatype));
+    MPI_Datatype *types = memory_alloc((size_t)count * sizeof(MPI_Datatype));
 
     for (int i = 0; i < count; i++) {
         types[i] = MPI_Type_f2c(fortran[i]);

@@ -10,29 +10,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Room for one more of `size` bytes, in steps. */
-static void *grown(void *items, int count, size_t size)
-{
-    const int step = 64;
-    void *more;
-
-    if (count % step != 0) {
-        return items;
-    }
-    more = back_memory((size_t)(count + step) * size);
-    if (count > 0) {
-        memcpy(more, items, (size_t)count * size);
-    }
-    free(items);
-    return more;
-}
-
 /* ---------------------------------------------------------------- messages */
 
 #define MESSAGE_FIRST 16 /* below are MPI's own constants */
 
 static MPI_Message *messages;
 static int message_count;
+static size_t message_capacity;
 
 /* A handle that is done with may come again, and has its number again. */
 MPI_Fint MPI_Message_c2f(MPI_Message probed)
@@ -47,7 +31,7 @@ MPI_Fint MPI_Message_c2f(MPI_Message probed)
             return MESSAGE_FIRST + i - 1;
         }
     }
-    messages = grown(messages, message_count, sizeof(MPI_Message));
+    memory_require(CAIRN_RESERVE(messages, message_capacity, (size_t)message_count + 1));
     messages[message_count] = probed;
     return MESSAGE_FIRST + message_count++;
 }
@@ -68,6 +52,7 @@ typedef struct group_pair {
 
 static group_pair *groups;
 static int group_count;
+static size_t group_capacity;
 
 static MPI_Group stand_in_of(MPI_Group own)
 {
@@ -86,7 +71,7 @@ static MPI_Group stand_in_of(MPI_Group own)
     (void)PMPI_Comm_group(MPI_COMM_SELF, &self);
     (void)PMPI_Group_incl(self, 1, &first, &made);
     (void)PMPI_Group_free(&self);
-    groups = grown(groups, group_count, sizeof *groups);
+    memory_require(CAIRN_RESERVE(groups, group_capacity, (size_t)group_count + 1));
     groups[group_count++] = (group_pair){.own = own, .stand_in = made};
     return made;
 }
@@ -157,23 +142,12 @@ static int group_range_excl(MPI_Group of, int count, int ranges[][3], MPI_Group 
 /* The memory of a request is used again and again, and keeps its stand-in. */
 static struct {
     request **by_number;
-    MPI_Fint room;
+    size_t capacity;
 } requests;
 
 static void enter(MPI_Fint number, request *r)
 {
-    if (number >= requests.room) {
-        const MPI_Fint room = 2 * number + 64;
-        request **more = back_memory((size_t)room * sizeof(request *));
-
-        memset(more, 0, (size_t)room * sizeof(request *));
-        if (requests.room > 0) {
-            memcpy(more, requests.by_number, (size_t)requests.room * sizeof(request *));
-        }
-        free(requests.by_number);
-        requests.by_number = more;
-        requests.room = room;
-    }
+    memory_require(CAIRN_RESERVE_ZEROED(requests.by_number, requests.capacity, (size_t)number + 1));
     requests.by_number[number] = r;
 }
 
@@ -197,7 +171,7 @@ MPI_Fint MPI_Request_c2f(MPI_Request handle)
 MPI_Request MPI_Request_f2c(MPI_Fint number)
 {
     ENTER;
-    request *r = number < 0 || number >= requests.room ? NULL : requests.by_number[number];
+    request *r = number < 0 || (size_t)number >= requests.capacity ? NULL : requests.by_number[number];
 
     return r == NULL ? PMPI_Request_f2c(number) : (MPI_Request)(void *)r;
 }

@@ -5,7 +5,7 @@
  * left to it. */
 #include "mpi/front/fortran/fortran.h"
 
-#include "mpi/front/fortran/relocations.h"
+#include "mpi/relocations.h"
 
 #include <dlfcn.h>
 #include <stdbool.h>

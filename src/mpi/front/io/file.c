@@ -130,7 +130,7 @@ int MPI_File_open(MPI_Comm comm, const char *name, int mode, MPI_Info info, MPI_
     ENTER;
     communicator *c = communicator_within(comm, "MPI_File_open");
     static uint64_t opened;
-    uint64_t unique = back_run();
+    uint64_t unique = back_run_id();
     MPI_Comm all;
     file *f;
     int code;
@@ -146,7 +146,7 @@ int MPI_File_open(MPI_Comm comm, const char *name, int mode, MPI_Info info, MPI_
     if (code != MPI_SUCCESS) {
         return code;
     }
-    f = back_memory(sizeof *f);
+    f = memory_alloc(sizeof *f);
     *f = (file){.all = communicator_of(all, __func__), .call = __func__, .mode = mode, .name = strdup(name)};
     code = open_in_turn(f, info);
     if (code != MPI_SUCCESS) {
@@ -160,7 +160,7 @@ int MPI_File_open(MPI_Comm comm, const char *name, int mode, MPI_Info info, MPI_
     if (unique == 0) {
         unique = (uint64_t)time(NULL) << 32 ^ (uint64_t)getpid() << 10;
     }
-    unique += ((uint64_t)back_id() << 32) + opened++; /* other groups open files, too */
+    unique += ((uint64_t)back_rank() << 32) + opened++; /* other groups open files, too */
     file_tell(f, &unique, 1, MPI_UINT64_T);
     file_shared_begin(f, unique);
     f->next = files;

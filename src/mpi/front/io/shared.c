@@ -7,7 +7,6 @@
 #include "mpi/front/io/file.h"
 
 #include "mpi/front/coll/collective.h"
-#include "rundir/environment.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -50,15 +49,15 @@ static bool open_pointer(file *f)
 
 void file_shared_begin(file *f, uint64_t unique)
 {
-    const char *dir = getenv(CAIRN_ENV_DIR);
-    const bool has_dir = dir != NULL && dir[0] != '\0';
+    const char *dir = back_scratch_directory();
+    const bool has_dir = dir != NULL;
     const bool is_elsewhere = (has_dir && (f->mode & MPI_MODE_RDONLY) != 0) ||
                               file_agree(f, f->all->rank == 0 && !can_write_beside(path_of(f->name))) != 0;
     const char *stem = !is_elsewhere ? path_of(f->name) : has_dir ? dir : ".";
     const size_t room = strlen(stem) + 64;
 
     f->pointer = -1;
-    f->pointer_name = back_memory(room);
+    f->pointer_name = memory_alloc(room);
     (void)snprintf(f->pointer_name, room, "%s%s.shared-%016llx", stem, is_elsewhere ? "/mpi-io" : "",
                    (unsigned long long)unique);
     if (f->all->rank == 0) {
@@ -204,7 +203,7 @@ int MPI_File_write_shared(MPI_File handle, const void *buffer, int count, MPI_Da
 static int take_turn(file *f, int count, MPI_Datatype type, MPI_Offset *at)
 {
     const MPI_Offset mine = elements(f, count, type);
-    MPI_Offset *all = back_memory((size_t)f->all->size * sizeof *all);
+    MPI_Offset *all = memory_alloc((size_t)f->all->size * sizeof *all);
     MPI_Offset total = 0;
     MPI_Offset before = 0;
     MPI_Offset answer[2] = {0, MPI_SUCCESS};

@@ -209,7 +209,7 @@ static void await_any(int count, const MPI_Request *handles)
 
     if (count > capacity) {
         free(senders);
-        senders = back_memory((size_t)count * sizeof *senders);
+        senders = memory_alloc((size_t)count * sizeof *senders);
         capacity = count;
     }
     for (int i = 0; i < count; i++) {

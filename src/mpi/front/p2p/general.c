@@ -23,7 +23,7 @@ static MPI_Request start(struct general general)
     request *req = request_new(REQUEST_GENERAL, communicator_of(MPI_COMM_WORLD, "MPI_Grequest_start"), NULL, 0,
                                MPI_BYTE, MPI_PROC_NULL, 0);
 
-    req->general = back_memory(sizeof *req->general);
+    req->general = memory_alloc(sizeof *req->general);
     *req->general = general;
     req->active = true;
     req->source = MPI_ANY_SOURCE;
@@ -88,7 +88,7 @@ static bool is_complete(const struct general *general)
 bool general_complete(const struct general *general, bool wait)
 {
     if (!wait && !is_complete(general)) {
-        (void)message_look(back_id());
+        (void)message_look(back_rank());
     }
     while (wait && !is_complete(general)) {
         request_idle();

@@ -54,7 +54,7 @@ static uint32_t announce(uint32_t to, uint32_t context, uint32_t tag, uint64_t a
 {
     const wire_head head = {.context = context, .tag = tag, .answer = answer, .bytes = bytes};
 
-    if (answer == 0 && (bytes < LONG_BYTES || defers || back_lends(to, bytes)) && context >> CONTEXT_BITS == 0 &&
+    if (answer == 0 && (bytes < LONG_BYTES || defers || back_is_zero_copy(to, bytes)) && context >> CONTEXT_BITS == 0 &&
         tag >> TAG_BITS == 0) {
         return context << TAG_BITS | tag;
     }
@@ -116,7 +116,7 @@ bool message_send_short(const communicator *c, uint32_t context, const void *dat
     if (back_is_congested(c->members[to], bytes)) {
         back_sending *sending = back_send_deferred(c->members[to], word, data, bytes);
 
-        (void)back_sent(&sending, true);
+        (void)back_send_complete(&sending, true);
     } else {
         back_send(c->members[to], word, data, bytes);
     }
@@ -129,7 +129,8 @@ bool message_send_now(const communicator *c, const void *data, int count, MPI_Da
     const size_t bytes = flat * (size_t)count;
 
     if (to == MPI_PROC_NULL || flat == 0 || !message_is_short(c->context) || (uint32_t)tag >> TAG_BITS != 0 ||
-        (bytes > SHORT_BYTES && !back_lends(c->members[to], bytes)) || back_is_congested(c->members[to], bytes)) {
+        (bytes > SHORT_BYTES && !back_is_zero_copy(c->members[to], bytes)) ||
+        back_is_congested(c->members[to], bytes)) {
         return false;
     }
     back_send(c->members[to], c->context << TAG_BITS | (uint32_t)tag, data, bytes);
@@ -150,12 +151,12 @@ void message_answer(const communicator *c, uint32_t to, uint32_t tag, const void
 static void note_match(const match_head *head, bool any_source, bool any_tag)
 {
     if (any_source || chooses) {
-        chooses = back_note_match(&(back_match){.from = head->from,
-                                                .context = head->context,
-                                                .tag = head->tag,
-                                                .number = head->number,
-                                                .any_source = any_source,
-                                                .any_tag = any_tag});
+        chooses = back_trace_match(&(back_match){.from = head->from,
+                                                 .context = head->context,
+                                                 .tag = head->tag,
+                                                 .number = head->number,
+                                                 .any_source = any_source,
+                                                 .any_tag = any_tag});
     }
 }
 
@@ -167,7 +168,7 @@ static void finish(request *r)
     }
 }
 
-/* The bytes of a message for the receive that it is for. data NULL: back_take is to get
+/* The bytes of a message for the receive that it is for. data NULL: back_fetch is to get
  * those of `waiting`. */
 static void hand_over(request *r, const match_head *head, size_t bytes, const void *data, const back_message *waiting)
 {
@@ -176,11 +177,11 @@ static void hand_over(request *r, const match_head *head, size_t bytes, const vo
     void *aside = NULL;
 
     if (data == NULL && (r->flat == 0 || bytes > room)) {
-        data = aside = back_memory(bytes);
-        back_take(waiting, aside);
+        data = aside = memory_alloc(bytes);
+        back_fetch(waiting, aside);
     }
     if (data == NULL) {
-        back_take(waiting, r->buffer);
+        back_fetch(waiting, r->buffer);
     } else if (r->flat == 0) {
         types_unpack(data, taken, r->buffer, r->count, r->type);
     } else if (taken > 0) {
@@ -204,19 +205,19 @@ static void hand_over(request *r, const match_head *head, size_t bytes, const vo
 void message_keep(const match_head *head, size_t bytes, const void *data, const back_message *waiting)
 {
     back_deferred *deferred = data == NULL && back_may_defer() ? waiting->deferred : NULL;
-    message *m = back_memory(sizeof *m + (deferred != NULL ? 0 : bytes));
+    message *m = memory_alloc(sizeof *m + (deferred != NULL ? 0 : bytes));
 
     m->match.head = *head;
     m->bytes = bytes;
     m->deferred = deferred;
-    m->buffered = waiting != NULL && deferred == NULL && !back_repeats();
+    m->buffered = waiting != NULL && deferred == NULL && !back_is_replaying();
     if (m->buffered) {
-        back_buffers(head->from, bytes, true);
+        back_count_buffered(head->from, bytes, true);
     }
     if (data != NULL) {
         memcpy(m->data, data, m->bytes);
     } else if (deferred == NULL) {
-        back_take(waiting, m->data);
+        back_fetch(waiting, m->data);
     }
     match_keep(message_core, &m->match);
 }
@@ -236,8 +237,8 @@ static void serve(window *w, uint32_t from, const void *data, const back_message
     void *aside = NULL;
 
     if (data == NULL) {
-        data = aside = back_memory(waiting->bytes);
-        back_take(waiting, aside);
+        data = aside = memory_alloc(waiting->bytes);
+        back_fetch(waiting, aside);
     }
     window_serve(w, from, data);
     free(aside);
@@ -298,7 +299,7 @@ bool message_look(uint32_t from)
 {
     back_message m;
 
-    if (!back_receive(from, BACK_LOOK, slot, sizeof slot, &m)) {
+    if (!back_receive(from, BACK_POLL, slot, sizeof slot, &m)) {
         return false;
     }
     threads_found();
@@ -320,7 +321,7 @@ void message_wait(uint32_t from, unsigned own)
         }
         return;
     }
-    (void)back_receive(from, alone ? BACK_WAIT : BACK_WELCOME, slot, sizeof slot, &m);
+    (void)back_receive(from, alone ? BACK_WAIT : BACK_WAIT_ANY, slot, sizeof slot, &m);
     arrived(&m);
 }
 
@@ -329,7 +330,7 @@ static void receive_kept(message *m, request *r)
     const back_message waiting = {.from = m->match.head.from, .bytes = m->bytes, .deferred = m->deferred};
 
     if (m->buffered) {
-        back_buffers(waiting.from, m->bytes, false);
+        back_count_buffered(waiting.from, m->bytes, false);
     }
     hand_over(r, &m->match.head, m->bytes, m->deferred != NULL ? NULL : m->data, &waiting);
     free(m);
@@ -379,7 +380,7 @@ int message_receive_now(communicator *c, uint32_t context, void *buffer, int cou
     const back_target direct = {.word = context << TAG_BITS | (envelope.tag & tags),
                                 .mask = envelope.tag == MATCH_ANY ? ~tags : UINT32_MAX,
                                 .data = buffer,
-                                .room = flat * (size_t)count};
+                                .capacity = flat * (size_t)count};
     back_message m;
     request *r;
     int error;
@@ -387,9 +388,9 @@ int message_receive_now(communicator *c, uint32_t context, void *buffer, int cou
     if (next) {
         const bool is_here = back_receive_into(envelope.from, &direct, slot, sizeof slot, &m);
 
-        if (is_here || fits(&m, &envelope, direct.room)) {
+        if (is_here || fits(&m, &envelope, direct.capacity)) {
             if (!is_here && !is_in_slot(&m)) {
-                back_take(&m, buffer);
+                back_fetch(&m, buffer);
             } else if (!is_here && m.bytes > 0) {
                 memcpy(buffer, slot, m.bytes);
             }
@@ -481,8 +482,7 @@ void message_describe(const communicator *c, const message *m, MPI_Status *statu
 
 void message_begin(void)
 {
-    const uint32_t count = back_count();
+    const uint32_t count = back_size();
 
-    message_core = match_init(back_memory(match_bytes(count)), count);
-    message_protect();
+    message_core = match_init(memory_alloc(match_bytes(count)), count);
 }

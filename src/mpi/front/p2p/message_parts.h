@@ -8,7 +8,7 @@
 struct message {
     match_message match;     /* the core's; first */
     unsigned round;          /* request_round, if a program has claimed it */
-    bool buffered;           /* back_buffers was told */
+    bool buffered;           /* back_count_buffered was told */
     back_deferred *deferred; /* NULL: its bytes are in `data` */
     uint64_t bytes;
     char data[];
@@ -18,7 +18,7 @@ extern match *message_core;
 
 void message_start_send(request *r);
 void message_start_receive(request *r);
-/* There is no receive for it yet. data NULL: back_take is to get the bytes of `waiting`. waiting
+/* There is no receive for it yet. data NULL: back_fetch is to get the bytes of `waiting`. waiting
  * NULL: it comes from a snapshot. */
 void message_keep(const match_head *head, size_t bytes, const void *data, const back_message *waiting);
 
@@ -29,7 +29,6 @@ void message_claims_undone(void);
 
 /* ---------------------------------------------------------------- message_state.c */
 
-void message_protect(void);
 /* A nonblocking receive has its message, but the program does not know yet; and now it does. */
 void message_got(request *r);
 void message_known(request *r);

@@ -7,7 +7,6 @@
 #include "mpi/front/p2p/message_parts.h"
 #include "mpi/front/types.h"
 
-#include <cairn/status.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -39,16 +38,16 @@ void message_known(request *r)
     }
 }
 
-static cairn_status save_one(cairn_sink *sink, const match_head *head, const void *data, size_t bytes)
+static cairn_status save_one(back_sink *sink, const match_head *head, const void *data, size_t bytes)
 {
     const kept_head kept = {.head = *head, .bytes = bytes};
-    cairn_status status = cairn_sink_write(sink, &kept, sizeof kept);
+    cairn_status status = back_write(sink, &kept, sizeof kept);
 
-    return status != CAIRN_OK ? status : cairn_sink_write(sink, data, bytes);
+    return status != CAIRN_OK ? status : back_write(sink, data, bytes);
 }
 
 /* Its bytes are in the program's buffer, which nobody may change before MPI_Wait. */
-static cairn_status save_got(cairn_sink *sink, const request *r)
+static cairn_status save_got(back_sink *sink, const request *r)
 {
     const match_head head = {
         .from = r->on->members[r->source], .context = r->context, .tag = (uint32_t)r->got_tag, .answer = 0};
@@ -65,20 +64,19 @@ static cairn_status save_got(cairn_sink *sink, const request *r)
     return status;
 }
 
-static cairn_status save(void *context, cairn_sink *sink)
+cairn_status message_save(back_sink *sink)
 {
     const uint64_t next_answer = match_next_answer(message_core);
     cairn_status status;
 
-    (void)context;
     if (schedule_under_way() || message_claims() > 0 || windows_under_way()) {
-        fprintf(stderr, "cairn: process %u: no snapshot: %s is open at a safe point\n", back_id(),
+        fprintf(stderr, "cairn: process %u: no snapshot: %s is open at a safe point\n", back_rank(),
                 schedule_under_way()   ? "a nonblocking collective call"
                 : message_claims() > 0 ? "a message of MPI_Mprobe"
                                        : "a one-sided call, or a lock for it,");
         return CAIRN_E_STATE;
     }
-    status = cairn_sink_write(sink, &next_answer, sizeof next_answer);
+    status = back_write(sink, &next_answer, sizeof next_answer);
     for (const request *r = got; r != NULL && status == CAIRN_OK; r = r->next_got) {
         status = save_got(sink, r);
     }
@@ -119,16 +117,13 @@ void message_undone(void)
     schedule_undone();
 }
 
-static cairn_status load(void *context, const void *data, size_t bytes, uint32_t old_process, uint32_t old_count)
+cairn_status message_load(const void *data, size_t bytes)
 {
     const char *at = data;
     const char *end = at + bytes;
     uint64_t next_answer;
     kept_head kept;
 
-    (void)context;
-    (void)old_process;
-    (void)old_count;
     request_leaving = false;
     forget_kept();
     if (bytes < sizeof next_answer) {
@@ -143,7 +138,7 @@ static cairn_status load(void *context, const void *data, size_t bytes, uint32_t
         }
         memcpy(&kept, at, sizeof kept);
         at += sizeof kept;
-        if (kept.bytes > (size_t)(end - at) || kept.head.from >= back_count()) {
+        if (kept.bytes > (size_t)(end - at) || kept.head.from >= back_size()) {
             return CAIRN_E_CORRUPT;
         }
         if (!communicator_has(kept.head.context)) {
@@ -167,10 +162,7 @@ static int by_order(const void *a, const void *b)
 
 _Noreturn static void refuse_open(const char *what)
 {
-    char text[150];
-
-    (void)snprintf(text, sizeof text, "cairn_restore: %s is open: complete it before the state is restored", what);
-    back_stop(CAIRN_EXIT_JOB_USAGE, text);
+    back_abort(CAIRN_EXIT_JOB_USAGE, "cairn_restore: %s is open: complete it before the state is restored", what);
 }
 
 /* Each gives up what it has got in this launch, and begins again in its turn. */
@@ -183,7 +175,7 @@ static void receive_again(void)
     for (const request *r = got; r != NULL; r = r->next_got) {
         count++;
     }
-    open = back_memory(count * sizeof(request *));
+    open = memory_alloc(count * sizeof(request *));
     for (count = 0; got != NULL; message_known(got)) {
         open[count++] = got;
     }
@@ -212,9 +204,4 @@ void message_restarted(void)
         message_answered(send->to, send->answer);
     }
     receive_again();
-}
-
-void message_protect(void)
-{
-    back_protect("mpi.messages", save, load);
 }

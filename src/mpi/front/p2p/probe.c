@@ -119,7 +119,7 @@ static int claim(const char *call, int from, int tag, MPI_Comm comm, bool wait, 
     if (m == NULL) {
         return MPI_SUCCESS;
     }
-    one = back_memory(sizeof *one);
+    one = memory_alloc(sizeof *one);
     *one = (claimed){.message = m, .on = c};
     c->users++;
     message_describe(c, m, status);

@@ -2,8 +2,6 @@
 #include "mpi/front/p2p/message_parts.h"
 #include "mpi/front/types.h"
 
-#include <cairn/status.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -26,7 +24,7 @@ request *request_new(request_kind kind, communicator *on, const void *buffer, in
         spare = r->next_free;
         fortran = r->fortran;
     } else {
-        r = back_memory(sizeof *r);
+        r = memory_alloc(sizeof *r);
     }
     memset(r, 0, sizeof *r);
     r->fortran = fortran;
@@ -81,12 +79,9 @@ bool request_is_void(const request *r)
 
 void request_refuse(const char *call)
 {
-    char text[150];
-
     if (!request_leaving) {
-        (void)snprintf(text, sizeof text, "%s: this was begun before a recovery in place, and is void: begin it anew",
-                       call);
-        back_stop(CAIRN_EXIT_JOB_USAGE, text);
+        back_abort(CAIRN_EXIT_JOB_USAGE, "%s: this was begun before a recovery in place, and is void: begin it anew",
+                   call);
     }
 }
 
@@ -142,7 +137,7 @@ bool request_borrows(const request *r)
 
 void request_idle(void)
 {
-    if (!message_look(back_id())) { /* no snapshot holds back what a process sends to itself */
+    if (!message_look(back_rank())) { /* no snapshot holds back what a process sends to itself */
         threads_rest();
     }
 }
@@ -158,7 +153,7 @@ uint32_t request_awaits(const request *r)
 /* A send that borrows its bytes. */
 static bool give_back(request *r, bool wait)
 {
-    if (!back_sent(&r->sending, wait)) {
+    if (!back_send_complete(&r->sending, wait)) {
         return false;
     }
     r->open--;
@@ -176,7 +171,7 @@ static bool complete_send(request *r, bool wait)
             return true;
         }
         if (!wait) {
-            (void)message_look(back_id());
+            (void)message_look(back_rank());
             return false;
         }
         request_idle();

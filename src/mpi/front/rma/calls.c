@@ -109,7 +109,7 @@ static order *make_order(const window *w, const call *c, const layout *element)
 {
     const size_t data_bytes = c->data == NULL ? 0 : bytes_of(c->data->count, c->data->type);
     const size_t bytes = c->expected != NULL ? 2 * data_bytes : data_bytes;
-    order *o = back_memory(sizeof *o + element->count * sizeof(layout_run) + bytes);
+    order *o = memory_alloc(sizeof *o + element->count * sizeof(layout_run) + bytes);
     layout_run *runs = (layout_run *)(void *)(o + 1);
     char *data = (char *)(runs + element->count);
 

@@ -35,7 +35,7 @@ static void collect(window_peer *peer)
 
 static void list(window_peer *peer, request *reply)
 {
-    pending_reply *pending = back_memory(sizeof *pending);
+    pending_reply *pending = memory_alloc(sizeof *pending);
 
     *pending = (pending_reply){.receive = reply};
     *(peer->first == NULL ? &peer->first : &peer->last->next) = pending;
@@ -63,7 +63,7 @@ void window_send(window *w, int rank, order *o, request *reply, bool is_listed)
 
 void window_tell(window *w, int rank, order_kind kind, bool is_confirmed)
 {
-    order *o = back_memory(sizeof *o);
+    order *o = memory_alloc(sizeof *o);
 
     *o = (order){.kind = kind};
     window_send(w, rank, o, is_confirmed ? window_reply_into(w, rank, NULL, 0, MPI_BYTE) : NULL, true);

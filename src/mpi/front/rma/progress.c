@@ -9,10 +9,8 @@
 #include "mpi/front/rma/window.h"
 #include "mpi/front/types.h"
 
-#include <cairn/status.h>
 #include <pthread.h>
 #include <signal.h>
-#include <stdio.h>
 #include <string.h>
 #include <time.h>
 
@@ -79,18 +77,15 @@ static void start(void)
 {
     sigset_t all;
     sigset_t before;
-    char text[150];
     int error;
 
-    back_serve_with(message_look);
     threads_background_begins();
     (void)sigfillset(&all); /* signals are for the program's threads */
     (void)pthread_sigmask(SIG_SETMASK, &all, &before);
     error = pthread_create(&thread, NULL, run, NULL);
     (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
     if (error != 0) {
-        (void)snprintf(text, sizeof text, "cannot start the thread that serves one-sided calls: %s", strerror(error));
-        back_stop(CAIRN_EXIT_FAILURE, text);
+        back_abort(CAIRN_EXIT_FAILURE, "cannot start the thread that serves one-sided calls: %s", strerror(error));
     }
     is_started = true;
 }

@@ -33,7 +33,7 @@ static void lock(window *w, uint32_t from, const order *o)
     while (*last != NULL) {
         last = &(*last)->next;
     }
-    *last = back_memory(sizeof **last);
+    *last = memory_alloc(sizeof **last);
     **last = (lock_waiter){.from = from, .reply = o->reply, .exclusive = o->kind == ORDER_LOCK_EXCLUSIVE};
     grant(w);
 }
@@ -89,7 +89,7 @@ static void copy(const region *r, char *packed, size_t bytes, bool is_load)
 /* The first `bytes` of a region, packed, in memory that the caller frees. */
 static char *load(const region *r, size_t bytes)
 {
-    char *packed = back_memory(bytes);
+    char *packed = memory_alloc(bytes);
 
     copy(r, packed, bytes, true);
     return packed;

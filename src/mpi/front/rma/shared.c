@@ -5,7 +5,6 @@
 #include "mpi/front/coll/collective.h"
 #include "mpi/front/coll/schedule.h"
 
-#include <cairn/status.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -91,12 +90,12 @@ static char *address_of(const struct shared_memory *s, const segment *one)
 struct shared_memory *shared_make(const window *w, bool apart, char **own)
 {
     communicator *all = w->all;
-    struct shared_memory *s = back_memory(sizeof *s + (size_t)all->size * sizeof *s->segments);
+    struct shared_memory *s = memory_alloc(sizeof *s + (size_t)all->size * sizeof *s->segments);
     const segment mine = {.size = (uint64_t)w->size, .unit = (uint64_t)w->unit};
 
-    if (back_repeats()) {
-        back_stop(CAIRN_EXIT_AGAIN,
-                  "MPI_Win_allocate_shared: the memory of the process before is not to be had: all are launched anew");
+    if (back_is_replaying()) {
+        back_abort(CAIRN_EXIT_AGAIN,
+                   "MPI_Win_allocate_shared: the memory of the process before is not to be had: all are launched anew");
     }
     collective_tell(all, (const int *)(const void *)&mine, sizeof mine / sizeof(int), (int *)(void *)s->segments);
     s->count = all->size;

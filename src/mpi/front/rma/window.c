@@ -156,11 +156,10 @@ static window *begin(const char *call, MPI_Comm comm, int flavor, MPI_Aint size,
     if (*code != MPI_SUCCESS) {
         return NULL;
     }
-    w = back_memory(sizeof *w);
+    w = memory_alloc(sizeof *w);
     *w = (window){.all = communicator_of(all, call), .size = size, .unit = unit, .flavor = flavor};
-    w->memories = back_memory((size_t)c->size * sizeof *w->memories);
-    w->peers = back_memory((size_t)c->size * sizeof *w->peers);
-    memset(w->peers, 0, (size_t)c->size * sizeof *w->peers);
+    w->memories = memory_alloc((size_t)c->size * sizeof *w->memories);
+    w->peers = memory_zeroed((size_t)c->size * sizeof *w->peers);
     back_mpi_begin();
     (void)PMPI_Win_allocate(0, 1, info, MPI_COMM_SELF, &none, &w->handle);
     back_mpi_end();

@@ -1,4 +1,4 @@
-#include "mpi/front/fortran/relocations.h"
+#include "mpi/relocations.h"
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,0 +1,29 @@
+/* Memory for the front. MPI programs do not check for MPI_ERR_NO_MEM, so a failure ends the job. */
+#ifndef CAIRN_MPI_MEMORY_H
+#define CAIRN_MPI_MEMORY_H
+
+#include "base/array.h"
+#include "mpi/back.h"
+
+static inline void memory_require(bool is_allocated)
+{
+    if (!is_allocated) {
+        back_abort(CAIRN_EXIT_FAILURE, "out of memory");
+    }
+}
+
+/* Never NULL, even for 0 bytes. */
+static inline void *memory_alloc(size_t bytes)
+{
+    void *block = malloc(bytes + 1);
+
+    memory_require(block != NULL);
+    return block;
+}
+
+static inline void *memory_zeroed(size_t bytes)
+{
+    return memset(memory_alloc(bytes), 0, bytes);
+}
+
+#endif
