@@ -16,7 +16,7 @@ function(cairn_module directory)
   add_library(${name} OBJECT ${files})
   target_link_libraries(${name} PRIVATE cairn_flags ${arg_USES})
   # A shared library exports only what include/cairn declares (cairn/api.h). Link-time optimisation
-  # would keep package/HideNames.cmake from hiding the other names in the static one.
+  # would keep package/PrefixSymbols.cmake from hiding the other names in the static one.
   target_compile_options(${name} PRIVATE -fno-lto)
   set_target_properties(${name} PROPERTIES C_VISIBILITY_PRESET hidden INTERPROCEDURAL_OPTIMIZATION OFF
                         EXCLUDE_FROM_ALL ON)

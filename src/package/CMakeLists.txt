@@ -60,10 +60,7 @@ if(type STREQUAL "STATIC_LIBRARY")
                     \"\$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}/${CMAKE_INSTALL_LIBDIR}/$<TARGET_FILE_NAME:cairn>\")
   endif()" COMPONENT development)
 endif()
-set(modules libxxhash jansson zlib libzstd)
-if(uring)
-  list(APPEND modules liburing)
-endif()
+set(modules libxxhash jansson libzstd)
 
 configure_package_config_file(CairnConfig.cmake.in CairnConfig.cmake INSTALL_DESTINATION ${package_dir})
 # A project that asks for an earlier release works with this one.

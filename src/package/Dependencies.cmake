@@ -49,10 +49,8 @@ cairn_optional(URING "reading ahead by io_uring instead of threads" liburing>=2.
 cairn_optional(MICROHTTPD "cairn serve" libmicrohttpd>=0.9.71)
 cairn_optional(OTF2 "cairn trace export to OTF2" otf2)
 set(uring)
-set(uring_libraries)
 if(CAIRN_URING_FOUND)
   set(uring PkgConfig::CAIRN_URING)
-  set(uring_libraries ${CAIRN_URING_LINK_LIBRARIES})
 endif()
 set(CMAKE_REQUIRED_LIBRARIES PkgConfig::CAIRN_XXHASH)
 check_symbol_exists(XXH3_128bits_dispatch xxh_x86dispatch.h CAIRN_HAVE_XXH_DISPATCH) # base/xxh3.h

@@ -1,12 +1,12 @@
 # libcairnmpi loads the libraries that it needs for itself at run time, hidden from the program;
 # src/mpi/back/libraries.c says why and how.
 #
-# cairn_link_privately(TARGET LOADER file OBJECTS ... DEPENDS ... LIBRARIES ...)
-#   Makes TARGET of OBJECTS. Their references to the shared LIBRARIES become weak and get the prefix
-#   cairn_private_, and the source file LOADER gets the paths. Static LIBRARIES are linked in, with
-#   their symbols hidden.
-function(cairn_link_privately target)
-  cmake_parse_arguments(PARSE_ARGV 1 arg "" LOADER "OBJECTS;DEPENDS;LIBRARIES")
+# cairn_private_libraries(TARGET LOADER file RENAMES variable LIBRARIES ...)
+#   The source file LOADER gets the paths of the shared LIBRARIES. RENAMES is set to a file for
+#   `objcopy --redefine-syms`, which gives their symbols the prefix cairn_private_. Static LIBRARIES
+#   are linked into TARGET, with their symbols hidden.
+function(cairn_private_libraries target)
+  cmake_parse_arguments(PARSE_ARGV 1 arg "" "LOADER;RENAMES" LIBRARIES)
   set(paths "")
   set(renames "")
   list(REMOVE_DUPLICATES arg_LIBRARIES)
@@ -33,15 +33,10 @@ function(cairn_link_privately target)
   endforeach()
   set_property(SOURCE ${arg_LOADER} APPEND PROPERTY COMPILE_DEFINITIONS "CAIRN_PRIVATE_LIBRARIES=${paths}")
 
-  set(base ${CMAKE_CURRENT_BINARY_DIR}/${target}_private)
+  set(file ${CMAKE_CURRENT_BINARY_DIR}/${target}_private.names)
   list(REMOVE_DUPLICATES renames)
   list(JOIN renames "\n" renames)
-  file(CONFIGURE OUTPUT ${base}.names CONTENT "${renames}\n")
-  add_custom_command(OUTPUT ${base}.o VERBATIM COMMAND_EXPAND_LISTS
-    COMMAND ${CMAKE_LINKER} -r -o ${base}.o ${arg_OBJECTS}
-    COMMAND ${CMAKE_OBJCOPY} --redefine-syms=${base}.names --wildcard --weaken-symbol=cairn_private_* ${base}.o
-    DEPENDS ${arg_DEPENDS} ${arg_OBJECTS} ${base}.names
-    COMMENT "Combining the objects of ${target}")
-  target_sources(${target} PRIVATE ${base}.o)
+  file(CONFIGURE OUTPUT ${file} CONTENT "${renames}\n")
+  set(${arg_RENAMES} ${file} PARENT_SCOPE)
   target_link_options(${target} PRIVATE LINKER:--exclude-libs,ALL)
 endfunction()

@@ -42,6 +42,17 @@ foreach(name calls lacks ring)
   set_target_properties(plain_${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests)
 endforeach()
 
+# The front of libcairnmpi over another back, for front.sh. It must link without the rest of Cairn.
+add_library(ground_floor STATIC $<TARGET_OBJECTS:cairn_base> $<TARGET_OBJECTS:cairn_os>)
+set_target_properties(ground_floor PROPERTIES LINKER_LANGUAGE C)
+add_library(loopback_mpi MODULE libcairnmpi/loopback.c $<TARGET_OBJECTS:cairn_mpi_front> $<TARGET_OBJECTS:cairn_mpi_match>
+            $<TARGET_OBJECTS:cairn_mpi>)
+target_link_libraries(loopback_mpi PRIVATE ground_floor cairn_flags MPI::MPI_C Threads::Threads m rt ${CMAKE_DL_LIBS})
+if(NOT CAIRN_SANITIZE) # clang leaves the sanitizers' functions to the program
+  target_link_options(loopback_mpi PRIVATE LINKER:--no-undefined)
+endif()
+set_target_properties(loopback_mpi PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests)
+
 # The job bank with a bug in the snapshot core, for guard.sh.
 set(core ${PROJECT_SOURCE_DIR}/src/snapshot/chandy_lamport.c)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${core})

@@ -36,15 +36,6 @@ grep -Evx "$(IFS='|' && echo "${families[*]}")" "$room/refused" >"$room/unnamed"
 
 [ "$(grep -c '/\* + \*/' "$top/docs/mpi-programs.md")" -eq 12 ] || fail "the manual's example does not take 12 lines"
 
-echo "- the back alone knows Cairn, and calls nothing of the layer"
-objects=$build/src/CMakeFiles/cairn_mpi.dir/mpi
-for object in "$objects"/*.o; do
-    case $object in
-    */back*.c.o) nm "$object" | grep ' U MPI_' ;;
-    *) nm "$object" | grep ' U cairn_' | grep -Ev ' cairn_(sink_write|broken|cores_are_checked)$' ;;
-    esac && fail "$(basename "$object") calls these"
-done
-
 echo "- the same as with Open MPI alone"
 export CALLS_ROOM=$room
 run mpirun --oversubscribe "${raw[@]}" -n 8 "$tools/plain_calls"

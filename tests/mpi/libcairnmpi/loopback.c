@@ -1,0 +1,174 @@
+/* A second back for the front of libcairnmpi (mpi/back.h): one rank, whose only channel is a list
+ * in memory. It has no snapshots, no trace and no flow control. At the end it prints how many
+ * messages it has carried. */
+#include "mpi/back.h"
+
+#include <mpi.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+typedef struct queued {
+    struct queued *next;
+    back_message message;
+    char data[];
+} queued;
+
+static const back_events *front;
+static queued *first;
+static queued **end = &first;
+static uint64_t sent;
+
+/* ---------------------------------------------------------------- the job */
+
+void back_init(int *argc, char ***argv, bool threads, const void *caller, const back_events *events)
+{
+    int provided;
+
+    (void)caller;
+    front = events;
+    if (PMPI_Init_thread(argc, argv, threads ? MPI_THREAD_MULTIPLE : MPI_THREAD_SERIALIZED, &provided) != MPI_SUCCESS) {
+        back_abort(CAIRN_EXIT_FAILURE, "Open MPI does not start");
+    }
+}
+
+void back_finalize(void)
+{
+    (void)PMPI_Finalize();
+    fprintf(stderr, "loopback: %llu messages\n", (unsigned long long)sent);
+}
+
+void back_abort(int exit_status, const char *format, ...)
+{
+    if (format != NULL) {
+        va_list arguments;
+
+        va_start(arguments, format);
+        (void)fputs("loopback: ", stderr);
+        (void)vfprintf(stderr, format, arguments);
+        (void)fputc('\n', stderr);
+        va_end(arguments);
+    }
+    exit(exit_status);
+}
+
+void back_report_missing(const char *function)
+{
+    fprintf(stderr, "loopback: missing %s\n", function);
+}
+
+uint32_t back_rank(void)
+{
+    return 0;
+}
+
+uint32_t back_size(void)
+{
+    return 1;
+}
+
+/* ---------------------------------------------------------------- messages */
+
+void back_send(uint32_t to, uint32_t word, const void *data, size_t bytes)
+{
+    queued *one = malloc(sizeof *one + bytes);
+
+    if (to != 0 || one == NULL) {
+        back_abort(CAIRN_EXIT_FAILURE, "cannot send %zu bytes to rank %u", bytes, to);
+    }
+    *one = (queued){.message = {.word = word, .bytes = bytes, .number = ++sent}};
+    if (bytes > 0) {
+        memcpy(one->data, data, bytes);
+    }
+    *end = one;
+    end = &one->next;
+}
+
+back_sending *back_send_begin(uint32_t to, uint32_t word, const void *data, size_t bytes)
+{
+    back_send(to, word, data, bytes);
+    return NULL;
+}
+
+void back_fetch(const back_message *message, void *data)
+{
+    queued *one = first;
+
+    if (one == NULL || one->message.bytes != message->bytes) {
+        back_abort(CAIRN_EXIT_FAILURE, "the front fetches a message that is not first in the channel");
+    }
+    if (message->bytes > 0) {
+        memcpy(data, one->data, message->bytes);
+    }
+    first = one->next;
+    end = first == NULL ? &first : end;
+    free(one);
+}
+
+bool back_receive(uint32_t from, back_wait wait, void *data, size_t capacity, back_message *message)
+{
+    if (first == NULL) {
+        if (wait != BACK_POLL) {
+            back_abort(CAIRN_EXIT_FAILURE, "deadlock: nothing will come from rank %u", from);
+        }
+        return false;
+    }
+    *message = first->message;
+    if (message->bytes <= capacity) {
+        back_fetch(message, data);
+    }
+    return true;
+}
+
+bool back_receive_into(uint32_t from, const back_target *target, void *data, size_t capacity, back_message *message)
+{
+    const bool is_wanted = first != NULL && ((first->message.word ^ target->word) & target->mask) == 0 &&
+                           first->message.bytes <= target->capacity;
+
+    (void)back_receive(from, BACK_WAIT, is_wanted ? target->data : data, is_wanted ? target->capacity : capacity,
+                       message);
+    return is_wanted;
+}
+
+bool back_serve(void)
+{
+    const bool has_message = first != NULL;
+
+    while (front->poll(BACK_ANY)) {
+    }
+    return has_message;
+}
+
+bool back_serve_in_background(void)
+{
+    return back_serve();
+}
+
+/* ---------------------------------------------------------------- what this back does without */
+
+#pragma GCC diagnostic ignored "-Wunused-parameter"
+// NOLINTBEGIN(misc-unused-parameters)
+// clang-format off
+bool back_is_replaying(void) { return false; }
+uint64_t back_run_id(void) { return 0; }
+const char *back_scratch_directory(void) { return NULL; }
+void back_mpi_begin(void) {}
+void back_mpi_end(void) {}
+bool back_is_zero_copy(uint32_t to, size_t bytes) { return false; }
+bool back_is_congested(uint32_t to, size_t bytes) { return false; }
+bool back_may_defer(void) { return false; }
+void back_count_buffered(uint32_t from, size_t bytes, bool begins) {}
+void back_await_any_of(const uint32_t *senders, size_t count) {}
+void back_yielded(void) {}
+void back_trace_call(const char *function) {}
+bool back_trace_match(const back_match *match) { return false; }
+
+/* By back.h, the front has no reason to call these. */
+cairn_status back_write(back_sink *sink, const void *data, size_t bytes) { abort(); }
+bool back_send_complete(back_sending **sending, bool wait) { abort(); }
+back_sending *back_send_deferred(uint32_t to, uint32_t word, const void *data, size_t bytes) { abort(); }
+const void *back_deferred_bytes(const back_deferred *deferred) { abort(); }
+void back_discard(back_deferred *deferred) { abort(); }
+// clang-format on
+// NOLINTEND(misc-unused-parameters)
