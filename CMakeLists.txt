@@ -7,7 +7,7 @@ foreach(part MAJOR MINOR PATCH)
   set(version_${part} ${CMAKE_MATCH_1})
 endforeach()
 project(Cairn VERSION ${version_MAJOR}.${version_MINOR}.${version_PATCH} LANGUAGES C
-        DESCRIPTION "MPI jobs that survive")
+        DESCRIPTION "checkpoint/restart for MPI")
 
 include(GNUInstallDirs)
 include(CheckSymbolExists)

@@ -1,4 +1,5 @@
 #include "cli/common.h"
+#include "base/parse.h"
 #include "cli/options.h"
 
 #include <errno.h>
@@ -13,19 +14,6 @@ int cairn_cli_fail(const char *command, const cairn_error *error)
 {
     fprintf(stderr, "cairn: %s: %s\n", command, error->text);
     return cairn_exit_code(error->status);
-}
-
-void cairn_cli_human(char text[16], uint64_t bytes)
-{
-    static const char *const units[] = {"B", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB"};
-    double value = (double)bytes;
-    unsigned unit = 0;
-
-    while (value >= 1024 && unit < 6) {
-        value /= 1024;
-        unit++;
-    }
-    (void)snprintf(text, 16, unit == 0 ? "%.0f %s" : "%.1f %s", value, units[unit]);
 }
 
 void cairn_cli_step(char text[24], uint64_t step)
@@ -52,29 +40,18 @@ int cairn_cli_print_json(const char *command, json_t *value)
     return CAIRN_EXIT_OK;
 }
 
-bool cairn_cli_number(const char *text, uint64_t most, uint64_t *number)
+bool cairn_cli_number(const char *text, uint64_t max, uint64_t *number)
 {
-    char *end = NULL;
-
-    if (text[0] < '0' || text[0] > '9') {
-        return false;
-    }
-    errno = 0;
-    *number = strtoull(text, &end, 10);
-    return errno == 0 && *end == '\0' && *number >= 1 && *number <= most;
+    return cairn_take_u64(&text, number) && *text == '\0' && *number >= 1 && *number <= max;
 }
 
 /* A DIR, also if it is called "snapshots" or has a number for a name. */
 static bool is_dir(const char *real)
 {
-    char path[CAIRN_PATH_BYTES + 16];
+    char path[CAIRN_PATH_BYTES];
 
-    (void)snprintf(path, sizeof path, "%s/run.json", real);
-    if (access(path, F_OK) == 0) {
-        return true;
-    }
-    (void)snprintf(path, sizeof path, "%s/snapshots", real);
-    return access(path, F_OK) == 0;
+    return access(cairn_path_join(path, real, "run.json"), F_OK) == 0 ||
+           access(cairn_path_join(path, real, "snapshots"), F_OK) == 0;
 }
 
 static bool is_snapshots_folder(const char *real)
@@ -84,7 +61,7 @@ static bool is_snapshots_folder(const char *real)
     return slash != NULL && strcmp(slash, "/snapshots") == 0 && !is_dir(real);
 }
 
-bool cairn_cli_locate(const char *argument, char dir[CAIRN_PATH_BYTES], uint64_t *number)
+static bool locate(const char *argument, char dir[CAIRN_PATH_BYTES], uint64_t *number)
 {
     char *real = realpath(argument, NULL);
     struct stat found;
@@ -120,6 +97,23 @@ bool cairn_cli_locate(const char *argument, char dir[CAIRN_PATH_BYTES], uint64_t
     return good;
 }
 
+bool cairn_cli_locate(const char *command, const char *argument, char dir[CAIRN_PATH_BYTES], uint64_t *number)
+{
+    uint64_t found = 0;
+
+    if (locate(argument, dir, &found) && (number != NULL || found == 0)) {
+        if (number != NULL) {
+            *number = found;
+        }
+        return true;
+    }
+    fprintf(stderr, "cairn: %s: %s: %s\n", command, argument,
+            access(argument, F_OK) != 0 ? strerror(errno)
+            : number != NULL            ? "not a run directory or a snapshot"
+                                        : "not a run directory");
+    return false;
+}
+
 cairn_status cairn_cli_run_record(const char *dir, cairn_run_record **record, cairn_error *error)
 {
     cairn_status status = cairn_run_record_read(dir, record, error);
@@ -127,29 +121,22 @@ cairn_status cairn_cli_run_record(const char *dir, cairn_run_record **record, ca
     return status == CAIRN_E_NOT_FOUND ? CAIRN_OK : status;
 }
 
-int cairn_cli_which(const cairn_usage *usage, int argc, char **argv, char dir[CAIRN_PATH_BYTES], uint64_t *number,
-                    bool *json)
+int cairn_cli_which(const cairn_usage *usage, int argc, char **argv, cli_snapshot *which)
 {
-    const char *command = usage->name;
-    cli_options o = cairn_cli_options(usage, argc, argv);
+    *which = (cli_snapshot){.json = false};
+    int code = cairn_cli_parse(usage, argc, argv, which);
 
-    *json = false;
-    *number = 0;
-    while (cairn_cli_next(&o)) {
-        *json = true; /* there is no other one */
-    }
-    if (o.code >= 0) {
-        return o.code;
+    if (code >= 0) {
+        return code;
     }
     if (argc - optind != 1 && argc - optind != 2) {
-        return cairn_cli_usage_error(command, "one DIR or snapshot is needed, or a DIR and a number");
+        return cairn_cli_usage_error(usage->name, "expected a DIR, a snapshot's directory, or a DIR and a number");
     }
-    if (!cairn_cli_locate(argv[optind], dir, number)) {
-        fprintf(stderr, "cairn: %s: %s: not a snapshot, and not a folder with snapshots\n", command, argv[optind]);
+    if (!cairn_cli_locate(usage->name, argv[optind], which->dir, &which->number)) {
         return CAIRN_EXIT_FAILURE;
     }
-    if (argc - optind == 2 && (*number != 0 || !cairn_cli_number(argv[optind + 1], UINT64_MAX, number))) {
-        return cairn_cli_usage_error(command, "%s: no number of a snapshot", argv[optind + 1]);
+    if (argc - optind == 2 && (which->number != 0 || !cairn_cli_number(argv[optind + 1], UINT64_MAX, &which->number))) {
+        return cairn_cli_usage_error(usage->name, "%s: not a snapshot number", argv[optind + 1]);
     }
     return -1;
 }

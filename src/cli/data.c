@@ -1,4 +1,5 @@
 /* cairn data: tables in shards, made of text once and scanned many times. */
+#include "base/array.h"
 #include "cli/cli.h"
 #include "cli/common.h"
 #include "cli/options.h"
@@ -12,58 +13,62 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define JOBS_MAX 4096
+typedef struct data_options {
+    bool quiet, forget;
+    cairn_plan_options read;
+    cairn_import_options how;
+} data_options;
 
 static const cairn_usage_row option_rows[] = {
     USAGE_HELP('h'),
     USAGE_PART("import"),
     USAGE_OPTION("delimiter", 'd', 'd', "C", USAGE_TEXT,
-                 "the byte between fields, 'tab', or 'spaces'; found in the first file if not given"),
-    USAGE_OPTION("columns", 'c', 'c', "A,B", USAGE_TEXT,
-                 "the files have no header row, and these are the names of their columns"),
+                 "field separator: one byte, 'tab' or 'spaces' (default: detected in the first file)"),
+    USAGE_STRING("columns", 'c', data_options, read.columns, "A,B", USAGE_TEXT,
+                 "column names, for files without a header row"),
     CAIRN_TEXT_ROWS('T'),
-    USAGE_OPTION("rows", 'r', 'r', "N", USAGE_TEXT,
-                 "rows of a shard; 1048576 if not given, fewer when they need more than 256 MiB"),
-    USAGE_OPTION("jobs", 'j', 'j', "N", USAGE_TEXT,
-                 "threads; as many as there are cores for it if not given. The table is the same"),
+    USAGE_UNSIGNED("rows", 'r', data_options, how.rows, "N", 1, 0x1p40,
+                   "rows per shard (default 1048576, or as many as fit in 256 MiB)"),
+    USAGE_UNSIGNED("jobs", 'j', data_options, how.jobs, "N", 1, 4096,
+                   "number of threads (default: one per core); does not affect the result"),
     USAGE_PART("check"),
-    USAGE_FLAG("quiet", 'q', 'q', "name only what is not as it was written"),
+    USAGE_BOOL("quiet", 'q', data_options, quiet, "list only damaged shards"),
     USAGE_PART("place"),
-    USAGE_PARAGRAPH("Write down where shards of the table lie as well, each REPLICA a folder on one host, or without "
-                    "HOST on all; a scan reads on its own host what is there. Without replicas: list them."),
-    USAGE_FLAG("forget", 'f', 'f', "these replicas are none any more"),
+    USAGE_PARAGRAPH(
+        "Register directories that hold copies of the shards. A REPLICA is a directory on HOST, or on every "
+        "host if HOST is omitted; scan prefers the copies on its own host. Without REPLICA, list them."),
+    USAGE_BOOL("forget", 'f', data_options, forget, "unregister these replicas"),
     USAGE_END,
 };
 
 static const cairn_usage_status statuses[] = {
-    {CAIRN_EXIT_OK, "done, or whole"},
+    {CAIRN_EXIT_OK, "done, or intact"},
     {CAIRN_EXIT_DAMAGED, "damage was found"},
-    {CAIRN_EXIT_FAILURE, "there is no such file or table"},
-    {CAIRN_EXIT_JOB_USAGE, "the input cannot become a table, or a newer Cairn wrote the table"},
-    {CAIRN_EXIT_USAGE, "wrong usage"},
-    {CAIRN_EXIT_CANNOT_WRITE, "no permission, or a full disk"},
-    {CAIRN_EXIT_IO, "cannot read or write"},
-    {CAIRN_EXIT_AGAIN, "another import is at work in FOLDER"},
+    {CAIRN_EXIT_FAILURE, "no such file or data set"},
+    {CAIRN_EXIT_JOB_USAGE, "invalid input, or the data set has a newer format"},
+    {CAIRN_EXIT_USAGE, "usage error"},
+    {CAIRN_EXIT_CANNOT_WRITE, "permission denied, or the disk is full"},
+    {CAIRN_EXIT_IO, "I/O error"},
+    {CAIRN_EXIT_AGAIN, "another import is writing to DATASET"},
     {0, NULL},
 };
 
 static const cairn_usage_entry examples[] = {
-    {"cairn data import table 'flights/*.csv'\ncairn run -n 4 -- scan --group-by origin table",
-     "Make a table of files, and ask it a question:"},
+    {"cairn data import flights 'csv/*.csv'\ncairn run -n 4 -- scan --group-by origin flights",
+     "Import CSV files, and query the data set:"},
     {NULL, NULL},
 };
 
 const cairn_usage cairn_data_takes = {
     .name = "data",
-    .summary = "turn CSV files into tables of columns, and check these",
-    .synopsis = "cairn data import [OPTIONS] FOLDER PATH...\n"
-                "cairn data check [OPTIONS] FOLDER | SHARD...\n"
-                "cairn data place [OPTIONS] FOLDER [[HOST:]REPLICA...]",
-    .about = "Turn CSV or TSV files (also .gz and .zst), folders and patterns of them into a table of columns in "
-             "FOLDER: shards in HDF5, with checksums, and " CAIRN_CATALOGUE_NAME
-             ", which names them. The scan job answers from FOLDER as from the files it was made of, but reads only "
-             "the columns that it is asked for, numbers as they lie. check reads every byte of a table, or of single "
-             "shards.",
+    .summary = "import CSV files into a columnar data set, and check it",
+    .synopsis = "cairn data import [OPTIONS] DATASET PATH...\n"
+                "cairn data check [OPTIONS] DATASET | SHARD...\n"
+                "cairn data place [OPTIONS] DATASET [[HOST:]REPLICA...]",
+    .about = "import converts CSV or TSV files (also .gz and .zst), directories or patterns into a columnar data set. "
+             "DATASET is a directory of HDF5 shards with checksums, listed in " CAIRN_CATALOGUE_NAME
+             ". scan gives the same results for it as for the files, but reads only the columns that a query needs, "
+             "and parses no text.\ncheck reads every byte of a data set, or of single shards.",
     .rows = option_rows,
     .statuses = statuses,
     .operands = USAGE_FILE,
@@ -82,7 +87,7 @@ static void print_import(const cairn_import *import, const char *folder)
     for (uint32_t i = 0; i < c->shard_count; i++) {
         bytes += c->shards[i].seal.bytes;
     }
-    cairn_cli_human(text, bytes);
+    cairn_format_bytes(text, bytes);
     for (uint32_t i = 0; i < c->column_count; i++) {
         const cairn_import_column *column = &import->columns[i];
 
@@ -96,18 +101,20 @@ static void print_import(const cairn_import *import, const char *folder)
         printf("%s%s\n", column->why[0] != '\0' ? ": " : "", column->why);
     }
     if (import->few > 0) {
-        printf("%" PRIu64 " rows had fewer fields than the header: those are missing\n", import->few);
+        printf("%" PRIu64 " row%s had fewer fields than the header: those are missing\n", import->few,
+               cairn_plural(import->few));
     }
     if (import->behind > 0) {
         fprintf(stderr,
                 "cairn: data import: warning: %" PRIu64
-                " fields have text behind their closing quote; the first: %s; --quotes none takes quotes as text\n",
-                import->behind, import->first_behind);
+                " %s text after the closing quote; the first: %s; --quotes none takes quotes as text\n",
+                import->behind, cairn_plural_of(import->behind, "field has", "fields have"), import->first_behind);
     }
-    printf("%s: %" PRIu64 " rows in %" PRIu32 " shards, %s\n", folder, c->rows, c->shard_count, text);
+    printf("%s: %" PRIu64 " row%s in %" PRIu32 " shard%s, %s\n", folder, c->rows, cairn_plural(c->rows), c->shard_count,
+           cairn_plural(c->shard_count), text);
 }
 
-/* Bad input is the user's to mend. */
+/* Bad input is the user's to fix. */
 static int exit_code(const cairn_error *error)
 {
     return error->status == CAIRN_E_INVALID || error->status == CAIRN_E_MISMATCH || error->status == CAIRN_E_VERSION
@@ -145,13 +152,13 @@ static int import(const char *folder, char *const *paths, size_t count, const ca
     if (status == CAIRN_OK) {
         print_import(&result, folder);
         if (result.comments > 0 && result.comments < result.rows - result.rows / 4 && !options->text.comment_said) {
-            fprintf(stderr,
-                    "cairn: data import: warning: %" PRIu64
-                    " rows begin with # and were read as data: --comment '#' leaves them out\n",
-                    result.comments);
+            fprintf(stderr, "cairn: data import: warning: %" PRIu64 " %s read as data: --comment '#' skips such rows\n",
+                    result.comments,
+                    cairn_plural_of(result.comments, "row begins with # and was", "rows begin with # and were"));
         }
         if (options->columns == NULL && (empty = cairn_plan_empty(&plan, &first)) > 0) {
-            printf("%" PRIu32 " files were empty, without a header row; the first: %s\n", empty, first);
+            printf("%" PRIu32 " %s empty, without a header row; the first: %s\n", empty,
+                   cairn_plural_of(empty, "file was", "files were"), first);
         }
     } else {
         error.status = status;
@@ -185,7 +192,7 @@ static void check_shard(checked *c, const char *path, const cairn_catalogue_shar
     if (status == CAIRN_OK) {
         c->rows += rows;
         if (!c->quiet) {
-            printf("%s: whole, %" PRIu64 " rows\n", path, rows);
+            printf("%s: whole, %" PRIu64 " row%s\n", path, rows, cairn_plural(rows));
         }
     } else if (status == CAIRN_E_CORRUPT || status == CAIRN_E_NOT_FOUND) {
         c->damaged = true;
@@ -203,8 +210,7 @@ static bool find_shard(const cairn_catalogue *table, const char *folder, const c
 {
     bool here = true;
 
-    (void)snprintf(path, CAIRN_PATH_BYTES, "%s/%s", folder, file);
-    if (access(path, F_OK) == 0) {
+    if (access(cairn_path_join(path, folder, file), F_OK) == 0) {
         return true;
     }
     for (uint32_t i = 0; i < table->place_count; i++) {
@@ -213,8 +219,7 @@ static bool find_shard(const cairn_catalogue *table, const char *folder, const c
 
         if (cairn_place_parse(table->places[i], &place) == CAIRN_PLACE_FAR) {
             here = false;
-        } else if ((size_t)snprintf(other, sizeof other, "%s/%s", place, file) < sizeof other &&
-                   access(other, F_OK) == 0) {
+        } else if (access(cairn_path_join(other, place, file), F_OK) == 0) {
             (void)memcpy(path, other, sizeof other);
             return true;
         }
@@ -226,12 +231,8 @@ static cairn_status check_table(checked *c, const char *folder, cairn_error *err
 {
     cairn_catalogue catalogue;
     char path[CAIRN_PATH_BYTES];
-    cairn_status status;
+    cairn_status status = cairn_catalogue_read(&catalogue, cairn_path_join(path, folder, CAIRN_CATALOGUE_NAME), error);
 
-    if ((size_t)snprintf(path, sizeof path, "%s/" CAIRN_CATALOGUE_NAME, folder) >= sizeof path) {
-        return cairn_fail(error, CAIRN_E_INVALID, "%.100s: the path is too long", folder);
-    }
-    status = cairn_catalogue_read(&catalogue, path, error);
     for (uint32_t i = 0; status == CAIRN_OK && i < catalogue.shard_count; i++) {
         if (find_shard(&catalogue, folder, catalogue.shards[i].file, path)) {
             check_shard(c, path, &catalogue.shards[i]);
@@ -262,10 +263,10 @@ static int check(char *const *paths, size_t count, bool quiet)
         return exit_code(&error);
     }
     if (!c.damaged && c.unreadable == CAIRN_OK) {
-        printf("whole: %" PRIu64 " rows\n", c.rows);
+        printf("whole: %" PRIu64 " row%s\n", c.rows, cairn_plural(c.rows));
     }
     if (c.elsewhere > 0) {
-        printf("not looked at: %" PRIu32 " shards, which are not on this host\n", c.elsewhere);
+        printf("not checked: %" PRIu32 " shard%s on other hosts\n", c.elsewhere, cairn_plural(c.elsewhere));
     }
     return c.damaged                  ? CAIRN_EXIT_DAMAGED
            : c.unreadable == CAIRN_OK ? CAIRN_EXIT_OK
@@ -282,7 +283,7 @@ static uint32_t count_shards(const cairn_catalogue *c, const char *folder)
     struct stat about;
 
     for (uint32_t i = 0; i < c->shard_count; i++) {
-        (void)snprintf(path, sizeof path, "%s/%s", folder, c->shards[i].file);
+        (void)cairn_path_join(path, folder, c->shards[i].file);
         count +=
             stat(path, &about) == 0 && S_ISREG(about.st_mode) && (uint64_t)about.st_size == c->shards[i].seal.bytes;
     }
@@ -296,7 +297,8 @@ static void print_place(const cairn_catalogue *c, const char *replica)
     if (cairn_place_parse(replica, &folder) == CAIRN_PLACE_FAR) {
         printf("%s\n", replica);
     } else {
-        printf("%s: %" PRIu32 " of %" PRIu32 " shards\n", replica, count_shards(c, folder), c->shard_count);
+        printf("%s: %" PRIu32 " of %" PRIu32 " shard%s\n", replica, count_shards(c, folder), c->shard_count,
+               cairn_plural(c->shard_count));
     }
 }
 
@@ -315,7 +317,7 @@ static cairn_status forget_place(cairn_catalogue *c, const char *replica, cairn_
     uint32_t at = find_place(c, replica);
 
     if (at == c->place_count) {
-        return cairn_fail(error, CAIRN_E_INVALID, "%s: is no replica of this table", replica);
+        return cairn_fail(error, CAIRN_E_INVALID, "%s: not a replica of this data set", replica);
     }
     free(c->places[at]);
     c->places[at] = c->places[--c->place_count];
@@ -326,13 +328,12 @@ static cairn_status add_place(cairn_catalogue *c, const char *replica, cairn_err
 {
     const char *folder;
     cairn_place_is is = cairn_place_parse(replica, &folder);
-    char **more;
 
     if (folder[0] != '/') {
-        return cairn_fail(error, CAIRN_E_INVALID, "%s: the folder of a replica begins with a /", replica);
+        return cairn_fail(error, CAIRN_E_INVALID, "%s: the directory of a replica must be an absolute path", replica);
     }
     if (is != CAIRN_PLACE_FAR && count_shards(c, folder) == 0) {
-        return cairn_fail(error, CAIRN_E_INVALID, "%s: no shard of this table is there", replica);
+        return cairn_fail(error, CAIRN_E_INVALID, "%s: holds no shard of this data set", replica);
     }
     if (find_place(c, replica) < c->place_count) {
         return CAIRN_OK;
@@ -340,9 +341,8 @@ static cairn_status add_place(cairn_catalogue *c, const char *replica, cairn_err
     if (c->place_count == CAIRN_REPLICAS_MAX) {
         return cairn_fail(error, CAIRN_E_INVALID, "%s: more than %d replicas", replica, CAIRN_REPLICAS_MAX);
     }
-    more = realloc(c->places, (c->place_count + (size_t)1) * sizeof *more);
-    if (more == NULL || (c->places = more, more[c->place_count] = strdup(replica)) == NULL) {
-        return cairn_fail(error, CAIRN_E_NOMEM, "%s: no memory", replica);
+    if (!CAIRN_RESIZE(c->places, c->place_count + (size_t)1) || (c->places[c->place_count] = strdup(replica)) == NULL) {
+        return cairn_fail(error, CAIRN_E_NOMEM, "%s: out of memory", replica);
     }
     c->place_count++;
     return CAIRN_OK;
@@ -353,9 +353,7 @@ static int place(const char *folder, char *const *replicas, size_t count, bool f
     cairn_catalogue catalogue = {0};
     cairn_error error = {CAIRN_OK, ""};
     char path[CAIRN_PATH_BYTES];
-    cairn_status status = (size_t)snprintf(path, sizeof path, "%s/" CAIRN_CATALOGUE_NAME, folder) < sizeof path
-                              ? cairn_catalogue_read(&catalogue, path, &error)
-                              : cairn_fail(&error, CAIRN_E_INVALID, "%.100s: the path is too long", folder);
+    cairn_status status = cairn_catalogue_read(&catalogue, cairn_path_join(path, folder, CAIRN_CATALOGUE_NAME), &error);
 
     for (size_t i = 0; i < count && status == CAIRN_OK; i++) {
         status = forget ? forget_place(&catalogue, replicas[i], &error) : add_place(&catalogue, replicas[i], &error);
@@ -374,58 +372,28 @@ static int place(const char *folder, char *const *replicas, size_t count, bool f
     return CAIRN_EXIT_OK;
 }
 
-typedef struct data_options {
-    bool quiet, forget;
-    cairn_plan_options read;
-    cairn_import_options how;
-} data_options;
-
-/* name: of the long option. NULL: it is taken; else what its value must be. */
-static const char *take_option(data_options *o, int option, const char *name, const char *value)
+/* Returns NULL, or what is wrong with the value. */
+static const char *take_option(data_options *o, const cli_options *given)
 {
-    uint64_t jobs = 0;
-
-    switch (option) {
-    case 'd':
-        o->read.delimiter = cairn_delimiter_option(&o->read.text, value);
-        return o->read.delimiter != '\0' ? NULL : "must be one byte, tab or spaces";
-    case 'c':
-        o->read.columns = value;
-        return NULL;
-    case 'T':
-        return cairn_text_option(&o->read.text, name, value);
-    case 'r':
-        return cairn_cli_number(value, UINT64_C(1) << 40, &o->how.rows) ? NULL : "must be a number from 1 up";
-    case 'j':
-        if (!cairn_cli_number(value, JOBS_MAX, &jobs)) {
-            return "must be a number from 1 to " USAGE_NUMBER(JOBS_MAX);
-        }
-        o->how.jobs = (uint32_t)jobs;
-        return NULL;
-    case 'q':
-        o->quiet = true;
-        return NULL;
-    default:
-        o->forget = true;
-        return NULL;
+    if (given->id == 'T') {
+        return cairn_text_option(&o->read.text, given->name, given->value);
     }
+    o->read.delimiter = cairn_delimiter_option(&o->read.text, given->value);
+    return o->read.delimiter != '\0' ? NULL : "must be one byte, tab or spaces";
 }
 
-/* what: the first operand. -1 to go on, else the exit code. */
-static int parse(data_options *o, const char *what, int argc, char **argv)
+/* Returns -1 to continue, or the exit status. */
+static int parse(data_options *o, int argc, char **argv)
 {
     cli_options given = cairn_cli_options(&cairn_data_takes, argc, argv);
 
+    given.settings = o;
+    given.part = argv[0];
     while (cairn_cli_next(&given)) {
-        const char *part = cairn_usage_part(&cairn_data_takes, given.name);
-        const char *wrong;
+        const char *wrong = take_option(o, &given);
 
-        if (part != NULL && strcmp(part, what) != 0) {
-            return cairn_cli_usage_error("data", "%s: --%s: an option of %s", what, given.name, part);
-        }
-        wrong = take_option(o, given.id, given.name, given.value);
         if (wrong != NULL) {
-            return cairn_cli_usage_error("data", "%s: --%s %s: %s", what, given.name, given.value, wrong);
+            return cairn_cli_usage_error("data", "%s: --%s %s: %s", argv[0], given.name, given.value, wrong);
         }
     }
     return given.code;
@@ -439,25 +407,19 @@ int cairn_cli_data(int argc, char **argv)
     data_options o = {0};
     int code;
 
-    if (strcmp(what, "--help") == 0 || strcmp(what, "-h") == 0) {
-        return cairn_usage_help(&cairn_data_takes, NULL);
-    }
-    if (strncmp(what, "--help=", 7) == 0) {
-        return cairn_usage_help(&cairn_data_takes, what + 7);
-    }
     if (!imports && !checks && !places) {
-        return cairn_cli_usage_error("data", "import, check or place is needed first, not '%s'", what);
+        return cairn_cli_no_subcommand(&cairn_data_takes, what, "import, check or place");
     }
     argc--;
     argv++;
-    code = parse(&o, what, argc, argv);
+    code = parse(&o, argc, argv);
     if (code >= 0) {
         return code;
     }
     if (argc - optind < (imports ? 2 : 1)) {
-        return cairn_cli_usage_error("data", imports  ? "import needs FOLDER and what to convert"
-                                             : checks ? "check needs a folder or shards"
-                                                      : "place needs the folder of a table");
+        return cairn_cli_usage_error("data", imports  ? "import needs DATASET and the files to convert"
+                                             : checks ? "check needs DATASET or shards"
+                                                      : "place needs DATASET");
     }
     argv += optind;
     argc -= optind;

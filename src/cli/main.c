@@ -1,4 +1,6 @@
 /* The `cairn` command: finds the subcommand. What each does is in a file of its own. */
+#include "base/array.h"
+#include "base/text.h"
 #include "cli/cli.h"
 #include "os/paste.h"
 
@@ -23,48 +25,55 @@ static const struct command {
 #endif
 };
 
-#define COMMAND_COUNT (sizeof commands / sizeof commands[0])
+#define COMMAND_COUNT CAIRN_COUNT_OF(commands)
 
 static const cairn_usage_row before[] = {USAGE_HEADING("Commands")};
 static const cairn_usage_row behind[] = {
-    USAGE_COMMAND("help", NULL, "help on a command: cairn help COMMAND"),
-    USAGE_COMMAND("version", NULL, "the version, also --version"),
+    USAGE_COMMAND("help", NULL, "show the help of a command"),
+    USAGE_COMMAND("version", NULL, "print the version"),
     USAGE_HEADING("Options"),
     USAGE_HELP('h'),
-    USAGE_FLAG("version", 'V', 'V', "the version"),
+    USAGE_FLAG("version", 'V', 'V', "print the version"),
     USAGE_END,
 };
 
 static const cairn_usage_status statuses[] = {
     {CAIRN_EXIT_OK, "success"},
     {CAIRN_EXIT_FAILURE, "failure"},
-    {CAIRN_EXIT_USAGE, "wrong usage"},
-    {-1, "the help of a command names its others"},
+    {CAIRN_EXIT_USAGE, "usage error"},
+    {-1, "each command's help lists its other codes"},
     {0, NULL},
+};
+
+static const cairn_usage_entry examples[] = {
+    {"cairn run -n 4 --interval 60 -- ./solver input.dat",
+     "Run on 4 ranks with a checkpoint every minute; the same command resumes:"},
+    {NULL, NULL},
 };
 
 static int help(const char *form)
 {
-    cairn_usage_row rows[sizeof before / sizeof *before + COMMAND_COUNT + sizeof behind / sizeof *behind];
+    cairn_usage_row rows[CAIRN_COUNT_OF(before) + COMMAND_COUNT + CAIRN_COUNT_OF(behind)];
     char pages[300] = "";
-    size_t count = sizeof before / sizeof *before, used = 0;
+    size_t count = CAIRN_COUNT_OF(before);
 
     memcpy(rows, before, sizeof before);
     for (size_t i = 0; i < COMMAND_COUNT; i++) {
         const cairn_usage *takes = commands[i].takes;
 
         rows[count++] = (cairn_usage_row)USAGE_COMMAND(takes->name, NULL, takes->summary);
-        used += (size_t)snprintf(pages + used, sizeof pages - used, "%scairn-%s", i > 0 ? " " : "", takes->name);
+        (void)cairn_text_append(pages, sizeof pages, "%scairn-%s", i > 0 ? " " : "", takes->name);
     }
     memcpy(rows + count, behind, sizeof behind);
     const cairn_usage all = {
-        .summary = "MPI jobs that survive",
+        .summary = "checkpoint/restart for MPI",
         .synopsis = "cairn COMMAND [OPTIONS] ...",
-        .about = "MPI jobs that survive: run them, and look at their snapshots.",
+        .about = "Checkpoint/restart for MPI: run jobs that resume after a failure, and inspect their snapshots.",
         .rows = rows,
         .notes = "Results go to stdout, progress and errors to stderr.",
         .statuses = statuses,
         .operands = USAGE_NOTHING,
+        .examples = examples,
         .environment = cairn_usage_environment,
         .see = pages,
     };
@@ -85,12 +94,12 @@ static void say_unknown(const char *name)
     }
     const char *near = cairn_usage_nearest(name, names, COMMAND_COUNT + 2);
     if (near != NULL) {
-        fprintf(stderr, "cairn: %s: no such command; did you mean %s %s? (%s --help lists them)\n", name,
-                cairn_cli_self(), near, cairn_cli_self());
+        fprintf(stderr, "cairn: %s: no such command; did you mean %s %s? (see %s --help)\n", name, cairn_cli_self(),
+                near, cairn_cli_self());
     } else if (strchr(name, '/') != NULL && access(name, X_OK) == 0) {
         fprintf(stderr, "cairn: %s: no such command; to run it as a job: %s run -- %s\n", name, cairn_cli_self(), name);
     } else {
-        fprintf(stderr, "cairn: %s: no such command (%s --help lists them)\n", name, cairn_cli_self());
+        fprintf(stderr, "cairn: %s: no such command (see %s --help)\n", name, cairn_cli_self());
     }
 }
 
@@ -126,11 +135,11 @@ int main(int argc, char **argv)
 {
 
     if (argc < 2) {
-        fprintf(stderr, "cairn: no command: one of ");
+        fprintf(stderr, "cairn: no command: expected one of ");
         for (size_t i = 0; i < COMMAND_COUNT; i++) {
             fprintf(stderr, "%s%s", i > 0 ? ", " : "", commands[i].takes->name);
         }
-        fprintf(stderr, " is needed (%s --help says more)\n", cairn_cli_self());
+        fprintf(stderr, " (see %s --help)\n", cairn_cli_self());
         return CAIRN_EXIT_USAGE;
     }
     if (strcmp(argv[1], "--version") == 0 || strcmp(argv[1], "-V") == 0 || strcmp(argv[1], "version") == 0) {
@@ -150,7 +159,7 @@ int main(int argc, char **argv)
         return run_command(argv[2], 2, help_argv);
     }
     if (argv[1][0] == '-') {
-        fprintf(stderr, "cairn: %s: no such option (%s --help says more)\n", argv[1], cairn_cli_self());
+        fprintf(stderr, "cairn: %s: no such option (see %s --help)\n", argv[1], cairn_cli_self());
         return CAIRN_EXIT_USAGE;
     }
     return run_command(argv[1], argc - 1, argv + 1);

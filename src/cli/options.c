@@ -1,9 +1,11 @@
 #include "cli/options.h"
+#include "base/parse.h"
 
 #include "cli/common.h"
 #include "cli/suggest.h"
 
 #include <assert.h>
+#include <string.h>
 
 cli_options cairn_cli_options(const cairn_usage *usage, int argc, char **argv)
 {
@@ -41,8 +43,13 @@ bool cairn_cli_next(cli_options *o)
 {
     while (read_option(o)) {
         const cairn_usage_row *row = cairn_usage_option(o->usage, o->id);
+        const char *part = o->part != NULL ? cairn_usage_part(o->usage, o->name) : NULL;
         cairn_error error;
 
+        if (part != NULL && strcmp(part, o->part) != 0) {
+            o->code = cairn_cli_usage_error(o->usage->name, "%s: --%s: an option of %s", o->part, o->name, part);
+            return false;
+        }
         if (row->type == USAGE_UNTYPED) {
             return true;
         }
@@ -62,4 +69,17 @@ int cairn_cli_parse(const cairn_usage *usage, int argc, char **argv, void *setti
     assert(!untyped);
     (void)untyped;
     return o.code;
+}
+
+int cairn_cli_no_subcommand(const cairn_usage *usage, const char *word, const char *expected)
+{
+    const char *form = word;
+
+    if (strcmp(word, "--help") == 0 || strcmp(word, "-h") == 0) {
+        return cairn_usage_help(usage, NULL);
+    }
+    if (cairn_take_text(&form, "--help=")) {
+        return cairn_usage_help(usage, form);
+    }
+    return cairn_cli_usage_error(usage->name, "expected %s first, not '%s'", expected, word);
 }

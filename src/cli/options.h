@@ -23,6 +23,7 @@ typedef struct cli_options {
     const char *value; /* NULL: the option has none */
     int code;          /* -1 to continue, or the exit status after --help or a reported error */
     void *settings;    /* receives the typed options */
+    const char *part;  /* the subcommand, if the table has options for single ones (USAGE_PART) */
 
     const cairn_usage *usage;
     cairn_getopt takes;
@@ -35,5 +36,7 @@ cli_options cairn_cli_options(const cairn_usage *usage, int argc, char **argv);
 bool cairn_cli_next(cli_options *o);
 /* Reads all options into `settings`. Returns -1 to continue, or the exit status. */
 int cairn_cli_parse(const cairn_usage *usage, int argc, char **argv, void *settings);
+/* Handles a first operand that names no subcommand: it is --help, or an error. Returns the exit status. */
+int cairn_cli_no_subcommand(const cairn_usage *usage, const char *word, const char *expected);
 
 #endif

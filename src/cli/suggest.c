@@ -14,7 +14,7 @@ int cairn_cli_usage_error(const char *command, const char *format, ...)
     va_start(arguments, format);
     (void)vfprintf(stderr, format, arguments);
     va_end(arguments);
-    fprintf(stderr, " (%s %s --help says more)\n", cairn_cli_self(), command);
+    fprintf(stderr, " (see %s %s --help)\n", cairn_cli_self(), command);
     return CAIRN_EXIT_USAGE;
 }
 
@@ -30,7 +30,7 @@ int cairn_cli_no_such_option(const char *command, const struct option *options, 
         }
     }
     if (strncmp(word, "--", 2) == 0 && strchr(fits, ',') != NULL) {
-        return cairn_cli_usage_error(command, "%s: which one: %s?", word, fits);
+        return cairn_cli_usage_error(command, "%s: ambiguous; it could be %s", word, fits);
     }
     const char *near = cairn_usage_near_option(options, word);
     if (near != NULL) {

@@ -1,6 +1,8 @@
 /* One run of the job under `cairn run`, in a folder of its own for each number of processes. */
+#include "base/array.h"
 #include "cli/common.h"
 #include "cli/scale/scale.h"
+#include "os/child.h"
 #include "trace/file.h"
 
 #include <errno.h>
@@ -8,8 +10,6 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/prctl.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #define TAIL_BYTES 2000
@@ -33,7 +33,7 @@ static bool is_list(const char *text, size_t length)
 }
 
 /* "{100:200:400}" stands for one of its numbers: of the first, second or third number of processes.
- * NULL: no memory, or the list has another length (*wrong). */
+ * NULL: out of memory, or the list has another length (*wrong). */
 static char *fill_in(const char *argument, uint32_t at, uint32_t count, bool *wrong)
 {
     const char *open = strchr(argument, '{');
@@ -65,7 +65,7 @@ static char *fill_in(const char *argument, uint32_t at, uint32_t count, bool *wr
 typedef struct command {
     char **all; /* NULL terminated */
     char **own; /* of `all`: what fill_in made */
-    char number[16], dir[PATH_MAX + 16];
+    char number[16], dir[CAIRN_PATH_BYTES];
 } command;
 
 static void free_command(command *c)
@@ -94,13 +94,13 @@ static bool make_command(command *c, const scale_options *o, uint32_t at, bool t
         extra++;
     }
     (void)snprintf(c->number, sizeof c->number, "%u", o->counts[at]);
-    (void)snprintf(c->dir, sizeof c->dir, "%s/%u", o->dir, o->counts[at]);
+    (void)cairn_path_format(c->dir, NULL, "%s/%u", o->dir, o->counts[at]);
     c->own = NULL;
-    c->all = calloc(sizeof always / sizeof always[0] + extra + o->job_count + 8, sizeof *c->all);
+    c->all = calloc(CAIRN_COUNT_OF(always) + extra + o->job_count + 8, sizeof *c->all);
     if (c->all == NULL) {
         return false;
     }
-    for (size_t i = 0; i < sizeof always / sizeof always[0]; i++) {
+    for (size_t i = 0; i < CAIRN_COUNT_OF(always); i++) {
         used = add(c, used, always[i]);
     }
     used = add(c, used, "-n");
@@ -119,7 +119,7 @@ static bool make_command(command *c, const scale_options *o, uint32_t at, bool t
         c->all[used] = fill_in(o->job[i], at, o->count, &wrong);
         if (c->all[used] == NULL) {
             fprintf(stderr,
-                    wrong ? "cairn: scale: %s: there are %u numbers of processes, and as many are needed here\n"
+                    wrong ? "cairn: scale: %s: needs %u values, one for each rank count\n"
                           : "cairn: scale: %s: out of memory (%u)\n",
                     o->job[i], o->count);
             return false;
@@ -129,18 +129,6 @@ static bool make_command(command *c, const scale_options *o, uint32_t at, bool t
 }
 
 /* ---------------------------------------------------------------- running */
-
-static void become(const command *c, int output)
-{
-    int null = open("/dev/null", O_RDONLY | O_CLOEXEC);
-
-    (void)prctl(PR_SET_PDEATHSIG, SIGTERM);
-    (void)dup2(null, STDIN_FILENO);
-    (void)dup2(output, STDOUT_FILENO);
-    (void)dup2(output, STDERR_FILENO);
-    (void)execv("/proc/self/exe", c->all);
-    _exit(127);
-}
 
 /* What a run said that has failed. */
 static void print_tail(int output)
@@ -156,27 +144,16 @@ static void print_tail(int output)
     }
 }
 
-static int wait_for(pid_t child)
-{
-    int status;
-
-    running = (sig_atomic_t)child;
-    while (waitpid(child, &status, 0) < 0 && errno == EINTR) {
-    }
-    running = 0;
-    return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
-}
-
 static int run_command(const scale_options *o, const command *c, uint32_t processes)
 {
-    char path[PATH_MAX + 32];
+    char path[CAIRN_PATH_BYTES];
     const struct sigaction passing = {.sa_handler = pass_on};
     cairn_error error;
 
     if (cairn_make_folders(o->dir, &error) != CAIRN_OK) {
         return cairn_cli_fail("scale", &error);
     }
-    (void)snprintf(path, sizeof path, "%s/output-%u", o->dir, processes);
+    (void)cairn_path_format(path, NULL, "%s/output-%u", o->dir, processes);
     int output = open(path, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
     if (output < 0) {
         (void)cairn_fail_errno(&error, errno, path, "cannot be written");
@@ -184,15 +161,22 @@ static int run_command(const scale_options *o, const command *c, uint32_t proces
     }
     (void)sigaction(SIGINT, &passing, NULL);
     (void)sigaction(SIGTERM, &passing, NULL);
-    (void)fflush(NULL);
-    pid_t child = fork();
-    if (child == 0) {
-        become(c, output);
+    const cairn_child child = {.program = "/proc/self/exe",
+                               .argv = (const char *const *)c->all,
+                               .fds = {{0, CAIRN_CHILD_NULL}, {1, output}, {2, output}},
+                               .death_signal = SIGTERM};
+    pid_t pid = 0;
+
+    if (cairn_child_start(&child, &pid, &error) != CAIRN_OK) {
+        (void)close(output);
+        return cairn_cli_fail("scale", &error);
     }
-    int code = child < 0 ? CAIRN_EXIT_FAILURE : wait_for(child);
+    running = (sig_atomic_t)pid;
+    int code = cairn_child_wait(pid);
+    running = 0;
     if (code != CAIRN_EXIT_OK) {
         print_tail(output);
-        fprintf(stderr, "cairn: scale: the run on %u process%s ended with status %d; all that it said: %s\n", processes,
+        fprintf(stderr, "cairn: scale: the run on %u process%s ended with status %d; its output is in %s\n", processes,
                 processes == 1 ? "" : "es", code, path);
     }
     (void)close(output);
@@ -210,10 +194,10 @@ static double number_or(const json_t *object, const char *name, double other)
 
 static int take_costs(scale_point *p, const char *dir)
 {
-    char path[PATH_MAX + 32];
+    char path[CAIRN_PATH_BYTES];
     json_error_t fault;
 
-    (void)snprintf(path, sizeof path, "%s/costs.json", dir);
+    (void)cairn_path_join(path, dir, "costs.json");
     json_t *costs = json_load_file(path, 0, &fault);
     double response = number_or(costs, "response", -1);
     double took = number_or(costs, "took", -1);

@@ -1,5 +1,6 @@
 /* cairn scale: a job on more and more processes, and what its times say. */
 #include "cli/scale/scale.h"
+#include "base/parse.h"
 #include "cli/cli.h"
 #include "cli/common.h"
 #include "cli/options.h"
@@ -10,48 +11,47 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { OPTION_WEAK = 256, OPTION_DIR, OPTION_RUN_ARGS, OPTION_NO_TRACE, OPTION_QUIET };
+enum { OPTION_RUN_ARGS = 256 };
 
 static const cairn_usage_row option_rows[] = {
-    USAGE_OPTION("processes", 'n', 'n', "N,N,...", USAGE_TEXT, "numbers of processes, such as 1,2,4,8"),
-    USAGE_FLAG("weak", 0, OPTION_WEAK,
-               "the problem grows with the processes: fit Gustafson's law, and not Amdahl's. The job's arguments say "
-               "how it grows: `{100:200:400}` stands for its first number in runs on the first number of processes, "
-               "and so on"),
-    USAGE_OPTION("repeat", 'r', 'r', "R", USAGE_TEXT, "runs on each number of processes (default 3)"),
-    USAGE_FLAG("no-trace", 0, OPTION_NO_TRACE, "leave out the traced run of each, which shows what limits the job"),
-    USAGE_OPTION("dir", 0, OPTION_DIR, "DIR", USAGE_FOLDER,
-                 "where the runs are: DIR/N and DIR/output-N (default: ./cairn-scale)"),
+    USAGE_OPTION("processes", 'n', 'n', "N,N,...", USAGE_TEXT, "increasing rank counts, such as 1,2,4,8"),
+    USAGE_BOOL("weak", 0, scale_options, weak,
+               "weak scaling: fit Gustafson's law instead of Amdahl's. An argument of the job such as `{100:200:400}` "
+               "is replaced by its first number for the first rank count, and so on"),
+    USAGE_UNSIGNED("repeat", 'r', scale_options, repeat, "R", 1, SCALE_REPEAT_MAX, "runs per rank count (default 3)"),
+    USAGE_BOOL("no-trace", 0, scale_options, no_trace, "skip the traced runs, which show what limits the speed-up"),
+    USAGE_STRING("dir", 0, scale_options, dir, "DIR", USAGE_FOLDER,
+                 "keep the runs in DIR/N and their output in DIR/output-N (default: ./cairn-scale)"),
     USAGE_OPTION("run-args", 0, OPTION_RUN_ARGS, "ARGS", USAGE_TEXT,
-                 "more options of `cairn run`, such as --run-args '--hostfile hosts'"),
-    USAGE_OPTION("output", 'o', 'o', "FILE", USAGE_FILE, "draw the measured speed-ups and both laws: an SVG"),
-    USAGE_FLAG("json", 'j', 'j', "print a JSON object"),
-    USAGE_FLAG("quiet", 0, OPTION_QUIET, "no line for each run"),
+                 "further options for `cairn run`, such as --run-args '--hostfile hosts'"),
+    USAGE_STRING("output", 'o', scale_options, output, "FILE", USAGE_FILE, "plot the speed-ups and both laws as SVG"),
+    USAGE_BOOL("json", 'j', scale_options, json, "print a JSON object"),
+    USAGE_BOOL("quiet", 0, scale_options, quiet, "do not report each run"),
     USAGE_HELP('h'),
     USAGE_END,
 };
 
 static const cairn_usage_status statuses[] = {
     {CAIRN_EXIT_OK, "done"},
-    {CAIRN_EXIT_FAILURE, "measured, but too few runs had a core for each process: there is nothing to fit"},
-    {CAIRN_EXIT_USAGE, "wrong usage"},
+    {CAIRN_EXIT_FAILURE, "measured, but too few rank counts had a core per rank to fit a law"},
+    {CAIRN_EXIT_USAGE, "usage error"},
     {CAIRN_EXIT_STOPPED, "stopped"},
     {-1, "otherwise that of the run that failed"},
     {0, NULL},
 };
 
 static const cairn_usage_entry examples[] = {
-    {"cairn scale -n 1,2,4,8 -o heat.svg -- heat --steps 500", "How fast does it get?"},
-    {"cairn scale --weak -n 1,2,4 -- farm --tasks {1000:2000:4000}", "And if the problem grows?"},
+    {"cairn scale -n 1,2,4,8 -o heat.svg -- heat --steps 500", "Strong scaling, with a plot:"},
+    {"cairn scale --weak -n 1,2,4 -- farm --tasks {1000:2000:4000}", "Weak scaling:"},
     {NULL, NULL},
 };
 
 const cairn_usage cairn_scale_takes = {
     .name = "scale",
-    .summary = "speed-up of a job on more processes, and what limits it",
+    .summary = "measure the speed-up of a job, and what limits it",
     .synopsis = "cairn scale -n N,N,... [OPTIONS] -- JOB [ARGS]",
-    .about = "Run a job on each number of processes, several times in turn. Print the medians, the speed-ups, and the "
-             "serial part by the laws of Amdahl, Gustafson, and Karp and Flatt.\n"
+    .about = "Run a job several times at each rank count. Print the median times, the speed-ups, and the serial "
+             "fraction by the laws of Amdahl, Gustafson, and Karp and Flatt.\n"
              "The time of a run is that between cairn_init and cairn_finalize, or MPI_Init and MPI_Finalize.",
     .rows = option_rows,
     .statuses = statuses,
@@ -67,60 +67,29 @@ static int take_counts(scale_options *o, const char *text)
     const char *at = text;
 
     for (o->count = 0; o->count < SCALE_POINTS_MAX; at++) {
-        char *end;
-        unsigned long number = strtoul(at, &end, 10);
-        bool rises = o->count == 0 || number > o->counts[o->count - 1];
+        uint32_t number = 0;
 
-        if (*at < '0' || *at > '9' || number < 1 || number > 1000000 || !rises || (*end != ',' && *end != '\0')) {
+        if (!cairn_take_u32(&at, &number) || number <= (o->count > 0 ? o->counts[o->count - 1] : 0) ||
+            number > 1000000 || (*at != ',' && *at != '\0')) {
             break;
         }
-        o->counts[o->count++] = (uint32_t)number;
-        at = end;
-        if (*end == '\0') {
-            return o->count > 1 ? -1
-                                : cairn_cli_usage_error("scale",
-                                                        "-n %s: one number shows no speed-up; two are needed at "
-                                                        "least, such as 1,%s",
-                                                        text, number > 1 ? text : "2");
+        o->counts[o->count++] = number;
+        if (*at == '\0') {
+            return o->count > 1
+                       ? -1
+                       : cairn_cli_usage_error("scale",
+                                               "-n %s: one number shows no speed-up; give at least two, such as 1,%s",
+                                               text, number > 1 ? text : "2");
         }
     }
-    return cairn_cli_usage_error("scale", "-n %s: rising numbers of processes are needed, such as 1,2,4", text);
+    return cairn_cli_usage_error("scale", "-n %s: must be increasing rank counts, such as 1,2,4", text);
 }
 
-static int take_option(scale_options *o, int option, const char *value)
+static int take_run_args(scale_options *o, const char *value)
 {
-    uint64_t number;
-
-    switch (option) {
-    case 'n':
-        return take_counts(o, value);
-    case 'r':
-        if (!cairn_cli_number(value, SCALE_REPEAT_MAX, &number)) {
-            return cairn_cli_usage_error("scale", "--repeat %s: a number from 1 to %d is needed", value,
-                                         SCALE_REPEAT_MAX);
-        }
-        o->repeat = (uint32_t)number;
-        return -1;
-    case OPTION_DIR:
-        if (value[0] == '\0' || strlen(value) > sizeof o->dir - 256) {
-            return cairn_cli_usage_error("scale", "--dir '%s': a folder is needed", value);
-        }
-        (void)snprintf(o->dir, sizeof o->dir, "%s", value);
-        return -1;
-    case OPTION_RUN_ARGS:
-        free(o->run_args);
-        o->run_args = cairn_cli_words(value);
-        return o->run_args != NULL ? -1 : cairn_cli_usage_error("scale", "--run-args %s: a quote is not closed", value);
-    case 'o':
-        o->output = value;
-        return -1;
-    default:
-        o->weak = o->weak || option == OPTION_WEAK;
-        o->json = o->json || option == 'j';
-        o->quiet = o->quiet || option == OPTION_QUIET;
-        o->no_trace = o->no_trace || option == OPTION_NO_TRACE;
-        return -1;
-    }
+    free(o->run_args);
+    o->run_args = cairn_cli_words(value);
+    return o->run_args != NULL ? -1 : cairn_cli_usage_error("scale", "--run-args %s: a quote is not closed", value);
 }
 
 static int parse(scale_options *o, int argc, char **argv)
@@ -128,16 +97,20 @@ static int parse(scale_options *o, int argc, char **argv)
     cli_options given = cairn_cli_options(&cairn_scale_takes, argc, argv);
 
     *o = (scale_options){.repeat = 3, .dir = "cairn-scale"};
+    given.settings = o;
     while (cairn_cli_next(&given)) {
-        given.code = take_option(o, given.id, given.value);
+        given.code = given.id == 'n' ? take_counts(o, given.value) : take_run_args(o, given.value);
     }
     if (given.code >= 0) {
         return given.code;
     }
+    if (o->dir[0] == '\0') {
+        return cairn_cli_usage_error("scale", "--dir '': must name a directory");
+    }
     o->job = argv + optind;
     o->job_count = (size_t)(argc - optind);
-    return o->count == 0       ? cairn_cli_usage_error("scale", "on how many processes? -n 1,2,4 is needed")
-           : o->job_count == 0 ? cairn_cli_usage_error("scale", "which job? cairn scale -n 1,2,4 -- JOB [ARGS]")
+    return o->count == 0       ? cairn_cli_usage_error("scale", "-n is required, such as -n 1,2,4")
+           : o->job_count == 0 ? cairn_cli_usage_error("scale", "no job given: cairn scale -n 1,2,4 -- JOB [ARGS]")
                                : -1;
 }
 

@@ -4,7 +4,7 @@
  *   run.c   one run of the job, by `cairn run`, and what it has cost
  *   say.c   the table, what limits the job, JSON
  *   draw.c  the speed-ups and both laws as an SVG
- *   scale.c       the command line, and the sweep */
+ *   scale.c the command line, and the sweep */
 #ifndef CAIRN_CLI_SCALE_H
 #define CAIRN_CLI_SCALE_H
 
@@ -12,7 +12,6 @@
 #include "trace/analysis/limits.h"
 
 #include <cairn/status.h>
-#include <limits.h>
 #include <stdio.h>
 
 #define SCALE_POINTS_MAX 64
@@ -23,8 +22,7 @@ typedef struct scale_options {
     uint32_t count;
     uint32_t repeat;
     bool weak, json, quiet, no_trace;
-    const char *output;
-    char dir[PATH_MAX];
+    const char *output, *dir;
     char **run_args; /* of `cairn run`, NULL terminated; NULL: none */
     char **job;      /* NULL terminated */
     size_t job_count;

@@ -9,53 +9,61 @@
 #include <stdlib.h>
 #include <string.h>
 
+typedef struct list_options {
+    bool quick, json;
+    const char *url;
+} list_options;
+
 static const cairn_usage_row option_rows[] = {
-    USAGE_FLAG("quick", 'q', 'q',
-               "check only the commit records and the seals of the parts, not every byte: fast, but a part with damage "
-               "inside is taken for whole"),
-    USAGE_FLAG("json", 'j', 'j', "print a JSON array"),
-    USAGE_OPTION(
-        "url", 0, 'u', "URL", USAGE_TEXT,
-        "instead of DIR: of the `cairn serve` that serves it, which checks as --quick does; CAIRN_TOKEN has the "
-        "token"),
+    USAGE_BOOL("quick", 'q', list_options, quick,
+               "check only commit records and checksum headers; faster, but misses damage inside a file"),
+    USAGE_BOOL("json", 'j', list_options, json, "print a JSON array"),
+    USAGE_STRING("url", 0, list_options, url, "URL", USAGE_TEXT,
+                 "query `cairn serve` at URL instead of reading DIR; implies --quick. The bearer token is taken from "
+                 "CAIRN_TOKEN"),
     USAGE_HELP('h'),
     USAGE_HEADING("Columns"),
-    USAGE_TERM("NUMBER", "of the snapshot; * marks the one that a restart would use"),
-    USAGE_TERM("COMMITTED", "when, in UTC"),
-    USAGE_TERM("STEP", "of the cut; - if its processes count none"),
-    USAGE_TERM("PROCESSES", "that took it"),
-    USAGE_TERM("BYTES", "of its files"),
-    USAGE_TERM("MESSAGES", "in flight in the cut (- with --quick)"),
-    USAGE_TERM("USE", "yes, or no and why"),
+    USAGE_TERM("NUMBER", "* marks the snapshot that a restart would use"),
+    USAGE_TERM("COMMITTED", "time of the commit, in UTC"),
+    USAGE_TERM("STEP", "step of the main loop; - if the program counts none"),
+    USAGE_TERM("PROCESSES", "number of ranks"),
+    USAGE_TERM("BYTES", "total size of the files"),
+    USAGE_TERM("MESSAGES", "messages in flight (- with --quick)"),
+    USAGE_TERM("USE", "yes if the snapshot is usable, or no and the reason"),
     USAGE_END,
 };
 
+static const cairn_usage_entry examples[] = {
+    {"cairn list cairn-heat", "Find the snapshot from which a stopped run of heat would resume:"},
+    {NULL, NULL},
+};
+
 static const cairn_usage_status statuses[] = {
-    {CAIRN_EXIT_OK, "listed, also when nothing can be used"},
-    {CAIRN_EXIT_FAILURE, "DIR is not there"},
-    {CAIRN_EXIT_USAGE, "wrong usage"},
-    {CAIRN_EXIT_CANNOT_WRITE, "no permission"},
-    {CAIRN_EXIT_IO, "cannot read"},
+    {CAIRN_EXIT_OK, "listed, even if no snapshot is usable"},
+    {CAIRN_EXIT_FAILURE, "DIR does not exist"},
+    {CAIRN_EXIT_USAGE, "usage error"},
+    {CAIRN_EXIT_CANNOT_WRITE, "permission denied"},
+    {CAIRN_EXIT_IO, "I/O error"},
     {0, NULL},
 };
 
 const cairn_usage cairn_list_takes = {
     .name = "list",
-    .summary = "list the snapshots of DIR and say which a restart would use",
+    .summary = "list snapshots, and show which a restart would use",
     .synopsis = "cairn list [OPTIONS] DIR",
-    .about = "List the snapshots in DIR/snapshots, newest first, and say for each whether a restart would use it.",
+    .about = "List the snapshots in DIR/snapshots, newest first, and check whether each is usable.",
     .rows = option_rows,
-    .notes = "The run is that of DIR/run.json; without that file snapshots of any run count. If the run takes "
-             "snapshots in a folder of each host (cairn run --local), the parts that are on this host follow. In JSON "
-             "they are of \"level\" local, and whether they are usable is null: it is in the job's log.",
+    .notes = "Only snapshots of the run in DIR/run.json are usable; without that file, those of any run are. With "
+             "node-local snapshots (cairn run --local), the files on this host are listed too. In JSON their \"level\" "
+             "is local and \"usable\" is null, because only the job's consensus log knows whether they are committed.",
     .statuses = statuses,
     .operands = USAGE_FOLDER,
+    .examples = examples,
     .see = "cairn-show cairn-verify cairn-prune cairn-run",
 };
 
-static const char local_rule[] =
-    "a restart on the same hosts goes on from the newest one, if it is newer than those in "
-    "DIR, the job's log has it as committed, and all parts are still there";
+static const char local_rule[] = "a restart on the same hosts uses the newest one if it is newer than those in DIR, "
+                                 "is committed in the consensus log, and has all its files";
 
 /* Messages in flight in the cut; the parts were checked just before. -1: cannot be told. */
 static int64_t count_messages(const char *dir, const cairn_entry *entry)
@@ -107,7 +115,7 @@ static void print_table(const row *rows, size_t count)
         if (rows[i].messages >= 0) {
             (void)snprintf(messages, sizeof messages, "%" PRId64, rows[i].messages);
         }
-        cairn_cli_human(bytes, entry->bytes);
+        cairn_format_bytes(bytes, entry->bytes);
         printf("%c %06" PRIu64 "   %-21s %12s %9s %11s %9s  %s%s\n", rows[i].restart ? '*' : ' ', entry->number,
                entry->commit != NULL ? entry->commit->committed : "-", step, processes, bytes, messages,
                entry->use == CAIRN_USE_YES ? "yes" : "no: ", entry->why);
@@ -149,7 +157,7 @@ static void print_local(const hosted *h)
         if (entry->count != 0) {
             cairn_cli_step(step, entry->step);
         }
-        cairn_cli_human(bytes, entry->bytes);
+        cairn_format_bytes(bytes, entry->bytes);
         printf("  %06" PRIu64 "   step %s, %s: %zu of %" PRIu32 " parts, of processes", entry->number, step, bytes,
                entry->piece_count, entry->count);
         for (size_t k = 0; k < entry->piece_count; k++) {
@@ -189,7 +197,7 @@ static int print_rows(const row *rows, size_t count, const hosted *h, const char
     if (!json) {
         if (count == 0) {
             fprintf(stderr, "cairn: list: %s: no snapshots yet%s\n", dir,
-                    has_run ? "" : ", and no run.json: no run was at work here");
+                    has_run ? "" : ", and no run.json: no job has run in this directory");
         } else {
             print_table(rows, count);
         }
@@ -244,7 +252,7 @@ static int list_remote(const char *url, bool json)
     row *rows = calloc(all.count + 1, sizeof *rows);
 
     if (rows == NULL) {
-        fprintf(stderr, "cairn: list: no memory\n");
+        fprintf(stderr, "cairn: list: out of memory\n");
         code = CAIRN_EXIT_FAILURE;
     } else if (code == CAIRN_EXIT_OK) {
         for (size_t i = 0; i < all.count; i++) {
@@ -272,7 +280,7 @@ static int list(const char *dir, cairn_depth depth, bool json)
     cairn_status status = cairn_cli_run_record(dir, &record, &error);
 
     if (status == CAIRN_E_CORRUPT || status == CAIRN_E_VERSION) {
-        fprintf(stderr, "cairn: list: %s; so snapshots of any run are shown as usable\n", error.text);
+        fprintf(stderr, "cairn: list: %s; snapshots of any run are shown as usable\n", error.text);
     } else if (status != CAIRN_OK) {
         return cairn_cli_fail("list", &error);
     }
@@ -282,7 +290,7 @@ static int list(const char *dir, cairn_depth depth, bool json)
     }
     rows = calloc(count + 1, sizeof *rows);
     if (rows == NULL) {
-        (void)cairn_fail(&error, CAIRN_E_NOMEM, "no memory");
+        (void)cairn_fail(&error, CAIRN_E_NOMEM, "out of memory");
         code = cairn_cli_fail("list", &error);
         goto out;
     }
@@ -296,7 +304,7 @@ static int list(const char *dir, cairn_depth depth, bool json)
         fprintf(
             stderr,
             "cairn: list: %s/run.json is missing: snapshots of any run are shown as usable, and `cairn run` refuses "
-            "to go on from them until it is back\n",
+            "to resume from them until the file is restored\n",
             dir);
     }
     find_local(record, depth, &here);
@@ -311,38 +319,20 @@ out:
 
 int cairn_cli_list(int argc, char **argv)
 {
-    cli_options o = cairn_cli_options(&cairn_list_takes, argc, argv);
-    cairn_depth depth = CAIRN_DEPTH_FULL;
+    list_options options = {0};
     char dir[CAIRN_PATH_BYTES];
-    uint64_t number = 0;
-    bool json = false;
-    const char *url = NULL;
+    int code = cairn_cli_parse(&cairn_list_takes, argc, argv, &options);
 
-    while (cairn_cli_next(&o)) {
-        switch (o.id) {
-        case 'q':
-            depth = CAIRN_DEPTH_SEALS;
-            break;
-        case 'j':
-            json = true;
-            break;
-        case 'u':
-            url = o.value;
-            break;
-        }
+    if (code >= 0) {
+        return code;
     }
-    if (o.code >= 0) {
-        return o.code;
+    if (argc - optind != (options.url == NULL ? 1 : 0)) {
+        return cairn_cli_usage_error("list", "expected one DIR, or --url URL");
     }
-    if (url != NULL && argc == optind) {
-        return list_remote(url, json);
+    if (options.url != NULL) {
+        return list_remote(options.url, options.json);
     }
-    if (url != NULL || argc - optind != 1) {
-        return cairn_cli_usage_error("list", "one DIR is needed, or --url URL");
-    }
-    if (!cairn_cli_locate(argv[optind], dir, &number) || number != 0) {
-        fprintf(stderr, "cairn: list: %s: not a folder with snapshots of a run\n", argv[optind]);
-        return CAIRN_EXIT_FAILURE;
-    }
-    return list(dir, depth, json);
+    return cairn_cli_locate("list", argv[optind], dir, NULL)
+               ? list(dir, options.quick ? CAIRN_DEPTH_SEALS : CAIRN_DEPTH_FULL, options.json)
+               : CAIRN_EXIT_FAILURE;
 }

@@ -10,40 +10,52 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+typedef struct prune_options {
+    uint32_t keep; /* 0: not given */
+    const char *local;
+    bool quick, json;
+} prune_options;
+
 static const cairn_usage_row option_rows[] = {
-    USAGE_OPTION("keep", 'k', 'k', "K", USAGE_TEXT,
-                 "how many usable ones to keep (default " USAGE_NUMBER(CAIRN_KEEP_DEFAULT) ", at least 1)"),
-    USAGE_OPTION("local", 'l', 'l', "FOLDER", USAGE_FOLDER,
-                 "remove from this folder of this host, such as /dev/shm, what jobs of yours have left there that have "
-                 "no process on this host: local snapshots of any run (one that is not done goes on from its newest "
-                 "snapshot in DIR), and the shared memory of Open MPI's processes that were killed. For the end of a "
-                 "batch job, see slurm/epilog.sh"),
-    USAGE_FLAG("quick", 'q', 'q', "check only commit records and seals, not every byte of those that are kept"),
-    USAGE_FLAG("json", 'j', 'j',
+    USAGE_UNSIGNED("keep", 'k', prune_options, keep, "K", 1, UINT32_MAX,
+                   "number of usable snapshots to keep (default " USAGE_NUMBER(CAIRN_KEEP_DEFAULT) ")"),
+    USAGE_STRING("local", 'l', prune_options, local, "DIRECTORY", USAGE_FOLDER,
+                 "clean up a directory of this host, such as /dev/shm, after your jobs that have no process here: "
+                 "remove their local snapshots, and the shared memory of killed Open MPI ranks. An unfinished run "
+                 "then resumes from its newest snapshot in DIR. See slurm/epilog.sh"),
+    USAGE_BOOL("quick", 'q', prune_options, quick,
+               "check only commit records and checksum headers of the snapshots that are kept"),
+    USAGE_BOOL("json", 'j', prune_options, json,
                "print a JSON object: {\"removed\": [NUMBER, ...], \"local\": {\"files\": N, \"bytes\": N}}"),
     USAGE_HELP('h'),
     USAGE_END,
 };
 
+static const cairn_usage_entry examples[] = {
+    {"cairn prune --keep 1 cairn-heat", "Keep only the newest snapshot of a stopped run:"},
+    {NULL, NULL},
+};
+
 static const cairn_usage_status statuses[] = {
-    {CAIRN_EXIT_OK, "pruned, also when there was nothing to remove"},
-    {CAIRN_EXIT_FAILURE, "DIR or FOLDER is not there"},
-    {CAIRN_EXIT_USAGE, "wrong usage"},
-    {CAIRN_EXIT_NO_SNAPSHOT, "DIR/run.json is damaged or of a newer Cairn (nothing is removed then)"},
-    {CAIRN_EXIT_CANNOT_WRITE, "no permission"},
-    {CAIRN_EXIT_IO, "cannot read or remove"},
+    {CAIRN_EXIT_OK, "done, even if there was nothing to remove"},
+    {CAIRN_EXIT_FAILURE, "the directory does not exist"},
+    {CAIRN_EXIT_USAGE, "usage error"},
+    {CAIRN_EXIT_NO_SNAPSHOT, "DIR/run.json is damaged or has a newer format, and nothing was removed"},
+    {CAIRN_EXIT_CANNOT_WRITE, "permission denied"},
+    {CAIRN_EXIT_IO, "I/O error"},
     {0, NULL},
 };
 
 const cairn_usage cairn_prune_takes = {
     .name = "prune",
     .summary = "remove old snapshots",
-    .synopsis = "cairn prune [OPTIONS] DIR\ncairn prune --local FOLDER",
-    .about = "Keep the newest usable snapshots of DIR's run and remove what is older, and with it damaged and "
-             "uncommitted ones older than the newest usable one. While none is whole, nothing is removed: the only "
-             "good one always stays. A run that has finished is pruned in the same way. Local snapshots of the run on "
-             "this host go as well, if they are older, or the run is done. Only files that Cairn wrote are removed. "
-             "Not for the DIR of a job that is running: it prunes by itself.",
+    .synopsis = "cairn prune [OPTIONS] DIR\ncairn prune --local DIRECTORY",
+    .about = "Keep the newest usable snapshots of the run in DIR, and remove the older ones. Damaged and uncommitted "
+             "snapshots are removed if a newer one is usable; if none is usable, nothing is removed. Local snapshots "
+             "on this host are removed if they are older than those in DIR, or if the run has finished. Only files "
+             "that Cairn wrote are removed.\n"
+             "A running job prunes its own snapshots; do not use this command on its DIR.",
+    .examples = examples,
     .rows = option_rows,
     .statuses = statuses,
     .operands = USAGE_FOLDER,
@@ -107,8 +119,8 @@ static int print_freed(const uint64_t *removed, size_t count, const cairn_local_
         printf("removed %06" PRIu64 "\n", removed[i]);
     }
     if (freed->files > 0) {
-        cairn_cli_human(size, freed->bytes);
-        printf("removed %" PRIu64 " file%s of this host (%s)\n", freed->files, freed->files == 1 ? "" : "s", size);
+        cairn_format_bytes(size, freed->bytes);
+        printf("removed %" PRIu64 " file%s of this host (%s)\n", freed->files, cairn_plural(freed->files), size);
     }
     return CAIRN_EXIT_OK;
 }
@@ -157,49 +169,25 @@ static int prune_host(const char *local, bool json)
 
 int cairn_cli_prune(int argc, char **argv)
 {
-    cli_options o = cairn_cli_options(&cairn_prune_takes, argc, argv);
-    cairn_depth depth = CAIRN_DEPTH_FULL;
+    prune_options options = {0};
     char dir[CAIRN_PATH_BYTES];
-    uint64_t keep = CAIRN_KEEP_DEFAULT;
-    uint64_t number = 0;
-    const char *local = NULL, *of_dir = NULL; /* an option that only DIR has */
-    bool json = false;
+    int code = cairn_cli_parse(&cairn_prune_takes, argc, argv, &options);
 
-    while (cairn_cli_next(&o)) {
-        switch (o.id) {
-        case 'k':
-            of_dir = "--keep";
-            if (!cairn_cli_number(o.value, UINT32_MAX, &keep)) {
-                return cairn_cli_usage_error("prune", "--keep %s: a number from 1 up is needed", o.value);
-            }
-            break;
-        case 'l':
-            local = o.value;
-            break;
-        case 'q':
-            of_dir = "--quick";
-            depth = CAIRN_DEPTH_SEALS;
-            break;
-        case 'j':
-            json = true;
-            break;
-        }
+    if (code >= 0) {
+        return code;
     }
-    if (o.code >= 0) {
-        return o.code;
+    if (options.local != NULL && (options.keep > 0 || options.quick)) {
+        return cairn_cli_usage_error("prune", "%s is for a DIR, not for --local", options.quick ? "--quick" : "--keep");
     }
-    if (local != NULL && of_dir != NULL) {
-        return cairn_cli_usage_error("prune", "%s is for a DIR, not for --local", of_dir);
+    if (argc - optind != (options.local == NULL ? 1 : 0)) {
+        return cairn_cli_usage_error("prune", "expected one DIR, or --local DIRECTORY");
     }
-    if (local != NULL && argc == optind) {
-        return prune_host(local, json);
+    if (options.local != NULL) {
+        return prune_host(options.local, options.json);
     }
-    if (argc - optind != 1 || local != NULL) {
-        return cairn_cli_usage_error("prune", "one DIR is needed, or --local FOLDER");
-    }
-    if (!cairn_cli_locate(argv[optind], dir, &number) || number != 0) {
-        fprintf(stderr, "cairn: prune: %s: not a folder with snapshots of a run\n", argv[optind]);
+    if (!cairn_cli_locate("prune", argv[optind], dir, NULL)) {
         return CAIRN_EXIT_FAILURE;
     }
-    return prune(dir, (uint32_t)keep, depth, json);
+    return prune(dir, options.keep > 0 ? options.keep : CAIRN_KEEP_DEFAULT,
+                 options.quick ? CAIRN_DEPTH_SEALS : CAIRN_DEPTH_FULL, options.json);
 }

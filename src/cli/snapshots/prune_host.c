@@ -1,17 +1,14 @@
-/* cairn prune --local FOLDER: what jobs left in a folder of this host, such as /dev/shm, that no
- * process of this host has to do with any more. There are two kinds:
+/* cairn prune --local: removes what ended jobs have left in a directory of this host, such as /dev/shm.
  *
- *   cairn-RUN/              local snapshots (snapshot/store/local.c): of jobs that were cancelled,
- *                           or went on elsewhere
- *   vader_segment.*,
- *   sm_segment.*            the memory that Open MPI's ranks of a host share, 4.x and 5.x: of ranks
- *                           that were killed */
+ *   cairn-RUN/        local snapshots (snapshot/store/local.c) of runs that were cancelled or moved
+ *   vader_segment.*   shared memory of killed ranks of Open MPI 4
+ *   sm_segment.*      the same of Open MPI 5 */
+#include "base/parse.h"
 #include "cli/common.h"
 #include "cli/snapshots/prune.h"
+#include "os/proc.h"
 #include "supervisor/run.h"
 
-#include <dirent.h>
-#include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
@@ -19,122 +16,82 @@
 #include <time.h>
 #include <unistd.h>
 
-#define RUN_PREFIX     "cairn-"
 #define RUN_DIGITS     16
-#define SEGMENTS_MAX   4096
-#define SETTLE_SECONDS 2 /* between making a segment and mapping it */
-
-typedef struct segments {
-    char (*names)[256];
-    bool *used;
-    size_t count;
-} segments;
-
-static bool is_run(const char *name)
-{
-    size_t prefix = sizeof RUN_PREFIX - 1;
-
-    return strncmp(name, RUN_PREFIX, prefix) == 0 && strlen(name) == prefix + RUN_DIGITS &&
-           strspn(name + prefix, "0123456789abcdef") == RUN_DIGITS;
-}
+#define SETTLE_SECONDS 2 /* between the creation of a segment and its mapping */
 
 static bool is_segment(const char *name)
 {
-    return strncmp(name, "vader_segment.", 14) == 0 || strncmp(name, "sm_segment.", 11) == 0;
+    return cairn_take_text(&name, "vader_segment.") || cairn_take_text(&name, "sm_segment.");
 }
 
-/* Ours, and not of this moment. */
-static bool may_go(int folder, const char *name, mode_t kind)
+static bool is_own(int directory, const char *name, mode_t kind, struct stat *info)
 {
-    struct stat found;
-
-    return fstatat(folder, name, &found, AT_SYMLINK_NOFOLLOW) == 0 && (found.st_mode & S_IFMT) == kind &&
-           found.st_uid == geteuid() && (kind == S_IFDIR || time(NULL) - found.st_ctime >= SETTLE_SECONDS);
+    return fstatat(directory, name, info, AT_SYMLINK_NOFOLLOW) == 0 && (info->st_mode & S_IFMT) == kind &&
+           info->st_uid == geteuid();
 }
 
-/* Mark the segments that this process has mapped. */
-static void look_into(const char *process, segments *left)
+/* Empties the name of each segment that some process has mapped. */
+static void drop_mapped(cairn_names *segments)
 {
-    char path[300], *line = NULL;
-    size_t room = 0;
+    CAIRN_PROC_EACH(pid) {
+        char *maps = cairn_proc_read(pid, "maps", NULL);
 
-    (void)snprintf(path, sizeof path, "/proc/%s/maps", process);
-    FILE *maps = fopen(path, "re");
-    while (maps != NULL && getline(&line, &room, maps) > 0) {
-        char *name = strrchr(line, '/');
-        if (name == NULL || !is_segment(name + 1)) {
-            continue;
+        for (size_t i = 0; maps != NULL && i < segments->count; i++) {
+            const size_t length = strlen(segments->names[i]);
+            const char *at = maps;
+
+            /* A name ends its line, or is followed by " (deleted)". */
+            while (length > 0 && (at = strstr(at, segments->names[i])) != NULL && strchr(" \n", at[length]) == NULL) {
+                at++;
+            }
+            if (at != NULL) {
+                segments->names[i][0] = '\0';
+            }
         }
-        name[strcspn(name, " \n")] = '\0'; /* "... (deleted)" */
-        for (size_t i = 0; i < left->count; i++) {
-            left->used[i] = left->used[i] || strcmp(left->names[i], name + 1) == 0;
-        }
-    }
-    free(line);
-    if (maps != NULL) {
-        (void)fclose(maps);
+        free(maps);
     }
 }
 
-static void prune_segments(int folder, segments *left, cairn_local_freed *freed)
+static cairn_status prune_segments(const char *local, int directory, cairn_local_freed *freed, cairn_error *error)
 {
-    DIR *proc = left->count > 0 ? opendir("/proc") : NULL;
-    struct dirent *one;
-    struct stat found;
+    const time_t now = time(NULL);
+    cairn_names segments = {0};
+    cairn_status status = cairn_dir_list(local, is_segment, &segments, error);
+    struct stat info;
 
-    if (proc == NULL) {
-        return;
-    }
-    while ((one = readdir(proc)) != NULL) {
-        if (one->d_name[0] >= '0' && one->d_name[0] <= '9') {
-            look_into(one->d_name, left);
+    /* Without /proc, a segment in use cannot be told from an abandoned one. */
+    if (segments.count > 0 && cairn_proc_has_mapped(getpid(), "")) {
+        drop_mapped(&segments);
+        for (size_t i = 0; i < segments.count; i++) {
+            if (is_own(directory, segments.names[i], S_IFREG, &info) && now - info.st_ctime >= SETTLE_SECONDS &&
+                unlinkat(directory, segments.names[i], 0) == 0) {
+                freed->files++;
+                freed->bytes += (uint64_t)info.st_size;
+            }
         }
     }
-    (void)closedir(proc);
-    for (size_t i = 0; i < left->count; i++) {
-        if (!left->used[i] && fstatat(folder, left->names[i], &found, AT_SYMLINK_NOFOLLOW) == 0 &&
-            unlinkat(folder, left->names[i], 0) == 0) {
-            freed->files++;
-            freed->bytes += (uint64_t)found.st_size;
-        }
-    }
-}
-
-static cairn_status prune_folder(DIR *folder, const char *local, segments *left, cairn_local_freed *freed,
-                                 cairn_error *error)
-{
-    struct dirent *one;
-    cairn_status status = CAIRN_OK;
-
-    while (status == CAIRN_OK && (one = readdir(folder)) != NULL) {
-        const char *run = one->d_name + sizeof RUN_PREFIX - 1;
-        if (is_run(one->d_name) && may_go(dirfd(folder), one->d_name, S_IFDIR) && !cairn_run_lives_here(run)) {
-            status = cairn_store_prune_local(local, run, UINT64_MAX, freed, error);
-        } else if (is_segment(one->d_name) && left->count < SEGMENTS_MAX &&
-                   may_go(dirfd(folder), one->d_name, S_IFREG)) {
-            (void)snprintf(left->names[left->count++], sizeof *left->names, "%s", one->d_name);
-        }
-    }
-    if (status == CAIRN_OK) {
-        prune_segments(dirfd(folder), left, freed);
-    }
+    cairn_names_free(&segments);
     return status;
 }
 
 cairn_status cairn_prune_host(const char *local, cairn_local_freed *freed, cairn_error *error)
 {
-    DIR *folder = opendir(local);
+    cairn_dir dir = cairn_dir_open(local);
+    cairn_status status = dir.error != 0 ? cairn_fail_errno(error, dir.error, local, "open") : CAIRN_OK;
+    struct stat info;
 
-    if (folder == NULL) {
-        return cairn_fail_errno(error, errno, local, "open");
+    while (status == CAIRN_OK && cairn_dir_next(&dir)) {
+        const char *run = dir.name;
+
+        if (cairn_take_text(&run, "cairn-") && strlen(run) == RUN_DIGITS &&
+            strspn(run, "0123456789abcdef") == RUN_DIGITS && is_own(dir.fd, dir.name, S_IFDIR, &info) &&
+            !cairn_run_lives_here(run)) {
+            status = cairn_store_prune_local(local, run, UINT64_MAX, freed, error);
+        }
     }
-    segments left = {.names = calloc(SEGMENTS_MAX, sizeof *left.names),
-                     .used = calloc(SEGMENTS_MAX, sizeof *left.used)};
-    cairn_status status = left.names == NULL || left.used == NULL
-                              ? cairn_fail(error, CAIRN_E_NOMEM, "%s: no memory", local)
-                              : prune_folder(folder, local, &left, freed, error);
-    (void)closedir(folder);
-    free(left.names);
-    free(left.used);
+    if (status == CAIRN_OK) {
+        status = prune_segments(local, dir.fd, freed, error);
+    }
+    cairn_dir_close(&dir);
     return status;
 }

@@ -9,32 +9,38 @@
 #include <string.h>
 
 static const cairn_usage_row option_rows[] = {
-    USAGE_FLAG("json", 'j', 'j', "print a JSON object"),
+    USAGE_BOOL("json", 'j', cli_snapshot, json, "print a JSON object"),
     USAGE_HELP('h'),
     USAGE_END,
 };
 
 static const cairn_usage_status statuses[] = {
     {CAIRN_EXIT_OK, "shown"},
-    {CAIRN_EXIT_DAMAGED, "shown as far as it is whole"},
-    {CAIRN_EXIT_NO_SNAPSHOT, "the commit record is damaged, or a newer Cairn wrote the snapshot"},
+    {CAIRN_EXIT_DAMAGED, "a file is damaged, and the rest was shown"},
+    {CAIRN_EXIT_NO_SNAPSHOT, "the commit record is damaged, or has a newer format"},
     {CAIRN_EXIT_FAILURE, "no such snapshot, or it is not committed"},
-    {CAIRN_EXIT_USAGE, "wrong usage"},
-    {CAIRN_EXIT_CANNOT_WRITE, "no permission"},
-    {CAIRN_EXIT_IO, "cannot read"},
+    {CAIRN_EXIT_USAGE, "usage error"},
+    {CAIRN_EXIT_CANNOT_WRITE, "permission denied"},
+    {CAIRN_EXIT_IO, "I/O error"},
     {0, NULL},
+};
+
+static const cairn_usage_entry examples[] = {
+    {"cairn show cairn-heat 7", "Show the names and shapes of the arrays in snapshot 7:"},
+    {NULL, NULL},
 };
 
 const cairn_usage cairn_show_takes = {
     .name = "show",
-    .summary = "show what is in a snapshot",
+    .summary = "show the contents of a snapshot",
     .synopsis = "cairn show [OPTIONS] DIR [NUMBER] | DIR/snapshots/NUMBER | DIR/deadlock",
-    .about = "Show a snapshot (DIR alone: its newest committed one): the commit record and, for every process, its "
-             "clock, the states with kind, type and shape, and the messages in flight by channel. Every byte is "
-             "checked on the way. DIR/deadlock is how the processes stood in a deadlock, which is no snapshot.",
+    .about = "Show a snapshot, by default the newest committed one: its commit record and, for each rank, the clock, "
+             "the protected state with types and shapes, and the messages in flight. All checksums are verified.\n"
+             "DIR/deadlock holds the state of the ranks in a deadlock. It can be shown, but is not a snapshot.",
     .rows = option_rows,
     .statuses = statuses,
     .operands = USAGE_FOLDER,
+    .examples = examples,
     .see = "cairn-list cairn-verify",
 };
 
@@ -149,20 +155,18 @@ static cairn_status newest(const char *dir, uint64_t *number, cairn_error *error
 
 int cairn_cli_show(int argc, char **argv)
 {
-    char dir[CAIRN_PATH_BYTES];
-    uint64_t number = 0;
-    bool json = false;
+    cli_snapshot which;
     cairn_error error;
-    int code = cairn_cli_which(&cairn_show_takes, argc, argv, dir, &number, &json);
+    int code = cairn_cli_which(&cairn_show_takes, argc, argv, &which);
 
     if (code >= 0) {
         return code;
     }
-    if (number == 0 && cairn_show_is_deadlock(dir)) {
-        return cairn_show_deadlock(dir, json);
+    if (which.number == 0 && cairn_show_is_deadlock(which.dir)) {
+        return cairn_show_deadlock(which.dir, which.json);
     }
-    if (number == 0 && newest(dir, &number, &error) != CAIRN_OK) {
+    if (which.number == 0 && newest(which.dir, &which.number, &error) != CAIRN_OK) {
         return cairn_cli_fail("show", &error);
     }
-    return show(dir, number, json);
+    return show(which.dir, which.number, which.json);
 }

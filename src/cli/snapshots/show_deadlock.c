@@ -2,32 +2,24 @@
 #include "cli/cli.h"
 #include "cli/common.h"
 #include "cli/snapshots/show.h"
+#include "os/dir.h"
 
-#include <dirent.h>
+#include <fnmatch.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 
-static int is_process(const struct dirent *item)
+static bool is_rank_file(const char *name)
 {
-    size_t length = strlen(item->d_name);
-
-    return strncmp(item->d_name, "process-", 8) == 0 && length > 3 && strcmp(item->d_name + length - 3, ".h5") == 0;
+    return fnmatch("process-*.h5", name, 0) == 0;
 }
 
 bool cairn_show_is_deadlock(const char *folder)
 {
-    DIR *dir = opendir(folder);
-    const struct dirent *item;
-    bool found = false;
-
-    while (dir != NULL && !found && (item = readdir(dir)) != NULL) {
-        found = is_process(item) != 0;
+    CAIRN_DIR_EACH(entry, folder) {
+        if (is_rank_file(entry.name)) {
+            return true;
+        }
     }
-    if (dir != NULL) {
-        closedir(dir);
-    }
-    return found;
+    return false;
 }
 
 /* Returns the exit code for this one. */
@@ -38,11 +30,7 @@ static int show_one(const char *folder, const char *name, json_t *parts, bool js
     uint64_t bytes;
     cairn_error error;
 
-    if ((size_t)snprintf(path, sizeof path, "%s/%s", folder, name) >= sizeof path) {
-        (void)cairn_fail(&error, CAIRN_E_INVALID, "%.100s: path too long", folder);
-        return cairn_cli_fail("show", &error);
-    }
-    if (cairn_part_open_deadlock(&part, path, &bytes, &error) != CAIRN_OK) {
+    if (cairn_part_open_deadlock(&part, cairn_path_join(path, folder, name), &bytes, &error) != CAIRN_OK) {
         return cairn_cli_fail("show", &error);
     }
     if (json) {
@@ -56,21 +44,24 @@ static int show_one(const char *folder, const char *name, json_t *parts, bool js
 
 int cairn_show_deadlock(const char *folder, bool json)
 {
-    struct dirent **items = NULL;
-    int count = scandir(folder, &items, is_process, alphasort);
+    cairn_names files;
+    cairn_error error;
+
+    if (cairn_dir_list(folder, is_rank_file, &files, &error) != CAIRN_OK) {
+        return cairn_cli_fail("show", &error);
+    }
     json_t *parts = json_array();
     int code = CAIRN_EXIT_OK;
 
     if (!json) {
-        printf("a deadlock, in the middle of a step: to look into, not to go on from\n");
+        printf("the ranks in a deadlock, in the middle of a step; a run cannot resume from this state\n");
     }
-    for (int i = 0; i < count; i++) {
-        int this_code = show_one(folder, items[i]->d_name, parts, json);
+    for (size_t i = 0; i < files.count; i++) {
+        int this_code = show_one(folder, files.names[i], parts, json);
 
         code = code == CAIRN_EXIT_OK ? this_code : code;
-        free(items[i]);
     }
-    free(items);
+    cairn_names_free(&files);
     if (json) {
         int printed = cairn_cli_print_json("show", json_pack("{s:b, s:O}", "deadlock", 1, "parts", parts));
 

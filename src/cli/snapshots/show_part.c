@@ -69,7 +69,7 @@ static void print_state(cairn_part *part, const cairn_state *state)
     char bytes[16];
 
     shape_text(shape, sizeof shape, state->rank, state->shape);
-    cairn_cli_human(bytes, state->bytes);
+    cairn_format_bytes(bytes, state->bytes);
     printf("  state %s: %s %s %s, %s", state->name, kind_texts[state->kind], cairn_type_text(state->type), shape,
            bytes);
     if (state->kind == CAIRN_STATE_SLAB) {
@@ -80,7 +80,7 @@ static void print_state(cairn_part *part, const cairn_state *state)
         shape_text(offset, sizeof offset, state->rank, state->offset);
         printf(", at %s of %s", offset, global);
     }
-    printf("%s", state->flags & CAIRN_REDIVIDE ? ", can be divided anew" : "");
+    printf("%s", state->flags & CAIRN_REDIVIDE ? ", can be redistributed" : "");
     if (cairn_part_get_head(part)->waits != NULL) {
         print_values(part, state);
     }
@@ -108,7 +108,7 @@ void cairn_show_print_part(cairn_part *part, uint64_t file_bytes)
     size_t end;
 
     cairn_cli_step(step, head->step);
-    cairn_cli_human(bytes, file_bytes);
+    cairn_format_bytes(bytes, file_bytes);
     printf("process %" PRIu32 ": step %s, Lamport clock %" PRIu64 ", %s\n", head->process, step, head->lamport, bytes);
     if (head->waits != NULL) {
         printf("  %s\n", head->waits);
@@ -126,9 +126,9 @@ void cairn_show_print_part(cairn_part *part, uint64_t file_bytes)
         uint64_t in_flight = 0;
 
         end = count_channel(part, at, &in_flight);
-        cairn_cli_human(bytes, in_flight);
-        printf("  channel from %" PRIu32 ": %zu messages in flight, %s\n", cairn_part_message(part, at)->from, end - at,
-               bytes);
+        cairn_format_bytes(bytes, in_flight);
+        printf("  channel from %" PRIu32 ": %zu message%s in flight, %s\n", cairn_part_message(part, at)->from,
+               end - at, cairn_plural(end - at), bytes);
     }
 }
 

@@ -9,31 +9,37 @@
 #include <unistd.h>
 
 static const cairn_usage_row option_rows[] = {
-    USAGE_FLAG("json", 'j', 'j', "print a JSON array: number, committed, whole, files, bytes, faults"),
+    USAGE_BOOL("json", 'j', cli_snapshot, json, "print a JSON array: number, committed, whole, files, bytes, faults"),
     USAGE_HELP('h'),
     USAGE_END,
 };
 
 static const cairn_usage_status statuses[] = {
-    {CAIRN_EXIT_OK, "all that is committed is whole"},
+    {CAIRN_EXIT_OK, "all committed snapshots are intact"},
     {CAIRN_EXIT_DAMAGED, "damage was found"},
-    {CAIRN_EXIT_NO_SNAPSHOT, "a newer Cairn wrote a snapshot"},
+    {CAIRN_EXIT_NO_SNAPSHOT, "a snapshot has a newer format"},
     {CAIRN_EXIT_FAILURE, "there is no snapshot"},
-    {CAIRN_EXIT_USAGE, "wrong usage"},
-    {CAIRN_EXIT_CANNOT_WRITE, "no permission"},
-    {CAIRN_EXIT_IO, "cannot read"},
+    {CAIRN_EXIT_USAGE, "usage error"},
+    {CAIRN_EXIT_CANNOT_WRITE, "permission denied"},
+    {CAIRN_EXIT_IO, "I/O error"},
     {0, NULL},
+};
+
+static const cairn_usage_entry examples[] = {
+    {"cairn verify cairn-heat", "Check a run directory after copying it to another machine:"},
+    {NULL, NULL},
 };
 
 const cairn_usage cairn_verify_takes = {
     .name = "verify",
-    .summary = "check every byte of snapshots",
+    .summary = "check the checksums of snapshots",
     .synopsis = "cairn verify [OPTIONS] DIR | DIR/snapshots/NUMBER | DIR NUMBER",
-    .about = "Read every byte of the snapshots of DIR, or of one, and name each file that is not as it was written. A "
-             "snapshot that was never committed is told, but is no damage.",
+    .about = "Read every byte of the snapshots in DIR, or of one of them, and name each damaged or missing file. An "
+             "uncommitted snapshot is reported, but does not count as damage.",
     .rows = option_rows,
     .statuses = statuses,
     .operands = USAGE_FOLDER,
+    .examples = examples,
     .see = "cairn-list cairn-show",
 };
 
@@ -122,7 +128,7 @@ static void print_verdict(const verdict *found)
         printf("%06" PRIu64 "  not committed\n", found->number);
         return;
     }
-    cairn_cli_human(bytes, found->bytes);
+    cairn_format_bytes(bytes, found->bytes);
     if (json_array_size(found->faults) == 0) {
         printf("%06" PRIu64 "  whole: %" PRIu32 " files, %s in its parts\n", found->number, found->files, bytes);
         return;
@@ -179,31 +185,29 @@ static int verify(const char *dir, const uint64_t *numbers, size_t count, bool j
 
 int cairn_cli_verify(int argc, char **argv)
 {
-    char dir[CAIRN_PATH_BYTES];
-    uint64_t number = 0;
+    cli_snapshot which;
     uint64_t *numbers = NULL;
     size_t count = 0;
-    bool json = false;
     cairn_error error;
-    int code = cairn_cli_which(&cairn_verify_takes, argc, argv, dir, &number, &json);
+    int code = cairn_cli_which(&cairn_verify_takes, argc, argv, &which);
 
     if (code >= 0) {
         return code;
     }
-    if (number != 0) {
+    if (which.number != 0) {
         char path[CAIRN_PATH_BYTES];
 
-        cairn_store_snapshot_path(path, sizeof path, dir, number);
+        cairn_store_snapshot_path(path, sizeof path, which.dir, which.number);
         if (access(path, F_OK) != 0) {
             fprintf(stderr, "cairn: verify: %s: no such snapshot\n", path);
             return CAIRN_EXIT_FAILURE;
         }
-        return verify(dir, &number, 1, json);
+        return verify(which.dir, &which.number, 1, which.json);
     }
-    if (cairn_store_numbers(dir, &numbers, &count, &error) != CAIRN_OK) {
+    if (cairn_store_numbers(which.dir, &numbers, &count, &error) != CAIRN_OK) {
         return cairn_cli_fail("verify", &error);
     }
-    code = verify(dir, numbers, count, json);
+    code = verify(which.dir, numbers, count, which.json);
     free(numbers);
     return code;
 }

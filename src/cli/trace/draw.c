@@ -63,7 +63,7 @@ int cairn_trace_cli_draw(const char *dir, const cairn_trace_set *set, const cair
     cairn_error error;
 
     if (ends_with_one_of(o->output, others)) {
-        return cairn_cli_usage_error("trace", "draw: %s: only an SVG or a page (.html) can be made", o->output);
+        return cairn_cli_usage_error("trace", "draw: %s: only SVG and HTML can be written", o->output);
     }
     /* What the file has already stays, if there is nothing to draw. */
     if ((!page && cairn_trace_find_drawn(h, window, &error) != CAIRN_OK) || open_output(o, &out, &error) != CAIRN_OK) {
@@ -123,7 +123,7 @@ int cairn_trace_cli_export(const char *dir, const cairn_trace_set *set, const ca
                                      o->format == NULL ? "" : ", not ", o->format == NULL ? "" : o->format);
     }
     if (format->folder && o->output == NULL) {
-        return cairn_cli_usage_error("trace", "export: %s is a folder, which --output names", format->name);
+        return cairn_cli_usage_error("trace", "export: %s writes a directory; name it with --output", format->name);
     }
     if (find_exported(&e, &error) != CAIRN_OK) {
         return cairn_cli_fail("trace", &error);

@@ -57,7 +57,7 @@ static void tell_race(void *context, const cairn_race *race)
                                                         : "they are concurrent");
 }
 
-/* false: no memory. */
+/* false: out of memory. */
 static bool look_for_races(const cairn_trace_set *set, const cairn_past *h, bool all, cairn_races *races)
 {
     telling t = {.set = set, .h = h};
@@ -144,7 +144,7 @@ static void tell_gap(const cairn_past *h)
     }
     printf("gaps: clocks do not show them: %s and %s are %" PRIu64 " apart with nothing between, and %s and %s with "
            "%" PRIu64 " event%s\n",
-           names[0], names[1], gap.apart, names[2], names[3], gap.between, gap.between == 1 ? "" : "s");
+           names[0], names[1], gap.apart, names[2], names[3], gap.between, cairn_plural(gap.between));
 }
 
 int cairn_trace_cli_check(const char *dir, const cairn_trace_set *set, const cairn_past *h, const trace_options *o)
@@ -171,13 +171,14 @@ int cairn_trace_cli_check(const char *dir, const cairn_trace_set *set, const cai
         printf("... and %" PRIu64 " more\n", t.told - VIOLATIONS_SHOWN);
     }
     tell_open(set, h, found.open);
-    printf("%s: %" PRIu64 " events of %" PRIu32 " processes\n", dir, h->events, h->count);
+    printf("%s: %" PRIu64 " event%s of %" PRIu32 " %s\n", dir, h->events, cairn_plural(h->events), h->count,
+           cairn_plural_of(h->count, "process", "processes"));
     if (dropped > 0) {
         printf("older ones: %" PRIu64 " were overwritten\n", dropped);
     }
     if (cut_off > 0) {
         printf("cut off: %" PRIu32 " trace%s, by a kill or a full disk: the last events may be missing there\n",
-               cut_off, cut_off == 1 ? "" : "s");
+               cut_off, cairn_plural(cut_off));
     }
     printf("messages: %" PRIu64 " received, %" PRIu64 " on their way\n", found.messages, found.open);
     printf("clocks: %" PRIu64 " compared\n", found.clocks);
@@ -185,10 +186,11 @@ int cairn_trace_cli_check(const char *dir, const cairn_trace_set *set, const cai
     if (found.vectors > 0) {
         printf("vectors: %" PRIu64 " compared\n", found.vectors);
     }
-    printf("snapshots: %" PRIu64 " cuts, crossed by %" PRIu64 " messages\n", found.snapshots, found.crossing);
+    printf("snapshots: %" PRIu64 " cut%s, crossed by %" PRIu64 " message%s\n", found.snapshots,
+           cairn_plural(found.snapshots), found.crossing, cairn_plural(found.crossing));
     tell_races(&races, o->races, whole);
     if (found.slots > 0) {
-        printf("consensus: %" PRIu64 " slots chosen\n", found.slots);
+        printf("consensus: %" PRIu64 " slot%s chosen\n", found.slots, cairn_plural(found.slots));
     }
     printf("broken rules: %" PRIu64 "\n", found.violations);
     return found.violations == 0 ? CAIRN_EXIT_OK : CAIRN_EXIT_DAMAGED;
@@ -221,7 +223,7 @@ static void print_path(const cairn_trace_set *set, const cairn_past *h, const ui
     if (messages == 0) {
         printf("%s is before %s, in the same process\n", from, to);
     } else {
-        printf("%s is before %s, by %zu message%s:\n", from, to, messages, messages == 1 ? "" : "s");
+        printf("%s is before %s, by %zu message%s:\n", from, to, messages, cairn_plural(messages));
     }
     for (size_t i = 0; i < length; i++) {
         print_event(set, h, path[i]);
@@ -295,7 +297,7 @@ static bool is_traced(const cairn_past *h, uint64_t process)
     return line < h->line_count;
 }
 
-/* One object a line. false: no memory. */
+/* One object a line. false: out of memory. */
 static bool print_json(const cairn_trace_set *set, const cairn_past *h, uint64_t id)
 {
     uint32_t line = cairn_past_line(h, id);

@@ -1,10 +1,11 @@
 /* cairn trace: what happened in a run that was traced. */
+#include "base/array.h"
+#include "base/parse.h"
 #include "cli/cli.h"
 #include "cli/common.h"
 #include "cli/options.h"
 #include "cli/trace/parts.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,61 +13,62 @@
 static const cairn_usage_row option_rows[] = {
     USAGE_HEADING("Commands"),
     USAGE_COMMAND("check", "DIR", "pair sends with receives, and verify their order, the clocks and the snapshots"),
-    USAGE_COMMAND("why", "DIR EVENT EVENT", "which of the two was before the other, and by which messages"),
-    USAGE_COMMAND("list", "DIR", "all events, in the order of their clocks"),
-    USAGE_COMMAND("draw", "DIR", "the space-time diagram, an SVG or a page for the browser"),
-    USAGE_COMMAND("export", "DIR", "all events in the format of another tool"),
+    USAGE_COMMAND("why", "DIR EVENT EVENT", "show which event happened before the other, and through which messages"),
+    USAGE_COMMAND("list", "DIR", "list all events in the order of their Lamport clocks"),
+    USAGE_COMMAND("draw", "DIR", "draw the space-time diagram, as SVG or interactive HTML"),
+    USAGE_COMMAND("export", "DIR", "write the events in the format of another tool"),
 
     USAGE_HEADING("Options"),
-    USAGE_OPTION("process", 'p', 'p', "P", USAGE_TEXT, "list: only what process P did"),
-    USAGE_FLAG("json", 'j', 'j', "list: a JSON object a line"),
+    USAGE_OPTION("process", 'p', 'p', "P", USAGE_TEXT, "list: only the events of rank P"),
+    USAGE_FLAG("json", 'j', 'j', "list: print one JSON object per line"),
     USAGE_FLAG("races", 'r', 'r',
-               "check: look also for receives from anybody that could have taken another message, and for reads of "
-               "keys that could have found another value"),
+               "check: also report wildcard receives that could have matched another message, and reads of keys that "
+               "could have returned another value"),
     USAGE_CHOICE("format", 0, 'F', "FORMAT", "chrome dot html otf2 shiviz",
-                 "export: chrome (also for Perfetto), dot (Graphviz), html (the page of draw), otf2 (Vampir, ViTE), "
+                 "export: chrome (also for Perfetto), dot (Graphviz), html (as draw), otf2 (Vampir, ViTE), "
                  "or shiviz"),
     USAGE_OPTION("output", 'o', 'o', "FILE", USAGE_FILE,
-                 "draw, export: into this file (default: standard output). draw makes a page for the browser, which "
-                 "has all events, if its name ends with .html. export makes a folder for otf2"),
-    USAGE_OPTION("from", 'f', 'f', "CLOCK", USAGE_TEXT,
-                 "draw, export: from this Lamport clock on (default: an SVG has the last " USAGE_NUMBER(
-                     CLOCKS_DRAWN) " clocks)"),
-    USAGE_OPTION("to", 't', 't', "CLOCK", USAGE_TEXT, "draw, export: up to this one"),
+                 "draw, export: output file (default: standard output). If it ends with .html, draw writes an "
+                 "interactive page with all events. For otf2 it is a directory"),
+    USAGE_OPTION(
+        "from", 'f', 'f', "CLOCK", USAGE_TEXT,
+        "draw, export: first Lamport clock (default: an SVG has the last " USAGE_NUMBER(CLOCKS_DRAWN) " clocks)"),
+    USAGE_OPTION("to", 't', 't', "CLOCK", USAGE_TEXT, "draw, export: last Lamport clock"),
     USAGE_HELP('h'),
     USAGE_END,
 };
 
 static const cairn_usage_status statuses[] = {
-    {CAIRN_EXIT_OK, "done; all rules are kept"},
-    {CAIRN_EXIT_DAMAGED, "check found a rule that is broken, or a trace is damaged"},
+    {CAIRN_EXIT_OK, "done, and check found no violation"},
+    {CAIRN_EXIT_DAMAGED, "check found a violation, or a trace is damaged"},
     {CAIRN_EXIT_FAILURE, "there is no trace, or nothing to draw"},
-    {CAIRN_EXIT_USAGE, "wrong usage"},
-    {CAIRN_EXIT_CANNOT_WRITE, "no permission, or a full disk"},
-    {CAIRN_EXIT_IO, "cannot read or write"},
+    {CAIRN_EXIT_USAGE, "usage error"},
+    {CAIRN_EXIT_CANNOT_WRITE, "permission denied, or the disk is full"},
+    {CAIRN_EXIT_IO, "I/O error"},
     {0, NULL},
 };
 
 static const cairn_usage_entry files[] = {
-    {"DIR/trace/PROCESS.INCARNATION.h5", "the events of one process, until it was killed or went back"},
+    {"DIR/trace/PROCESS.INCARNATION.h5", "the events of one rank, until it failed or rolled back"},
     {NULL, NULL},
 };
 
 static const cairn_usage_entry examples[] = {
-    {"cairn run -n 3 --trace -- bank\ncairn trace draw -o bank.svg cairn-bank", "Trace a job, and see its end:"},
+    {"cairn run -n 3 --trace -- bank\ncairn trace draw -o bank.svg cairn-bank",
+     "Trace a job, and draw its last events:"},
     {NULL, NULL},
 };
 
 const cairn_usage cairn_trace_takes = {
     .name = "trace",
-    .summary = "what happened in a run: check, explain and draw it",
+    .summary = "check, explain and draw the trace of a run",
     .synopsis = "cairn trace check [--races] DIR\n"
                 "cairn trace why DIR EVENT EVENT\n"
                 "cairn trace list [OPTIONS] DIR\n"
                 "cairn trace draw [OPTIONS] DIR\n"
                 "cairn trace export --format FORMAT [OPTIONS] DIR",
-    .about = "Look at what `cairn run --trace` wrote into DIR.\n"
-             "An EVENT is PROCESS:NUMBER, as list prints it: 2:17 is the 17th of process 2, and 2.1:17 that of its "
+    .about = "Analyse the events that `cairn run --trace` recorded in DIR.\n"
+             "An EVENT is PROCESS:NUMBER, as list prints it: 2:17 is the 17th event of rank 2, and 2.1:17 that of its "
              "incarnation 1, after a recovery.",
     .rows = option_rows,
     .statuses = statuses,
@@ -92,16 +94,7 @@ static const struct action {
     {"export", 1, "export needs DIR", "Foft", cairn_trace_cli_export},
 };
 
-#define ACTION_COUNT (sizeof actions / sizeof actions[0])
-
-static bool take_clock(const char *text, uint64_t *clock)
-{
-    char *end;
-
-    errno = 0;
-    *clock = strtoull(text, &end, 10);
-    return text[0] >= '0' && text[0] <= '9' && *end == '\0' && errno == 0;
-}
+#define ACTION_COUNT CAIRN_COUNT_OF(actions)
 
 static int parse(trace_options *o, const struct action *action, int argc, char **argv)
 {
@@ -115,8 +108,8 @@ static int parse(trace_options *o, const struct action *action, int argc, char *
         if (strchr(action->options, option) == NULL) {
             return cairn_cli_usage_error("trace", "%s: --%s is for another command", action->name, given.name);
         }
-        if (strchr("ojFr", option) == NULL && !take_clock(given.value, &number)) {
-            return cairn_cli_usage_error("trace", "%s: --%s %s: a number from 0 is needed", action->name, given.name,
+        if (strchr("ojFr", option) == NULL && !cairn_parse_u64(given.value, 0, UINT64_MAX, &number)) {
+            return cairn_cli_usage_error("trace", "%s: --%s %s: must be an integer from 0", action->name, given.name,
                                          given.value);
         }
         o->json = o->json || option == 'j';
@@ -165,17 +158,11 @@ int cairn_cli_trace(int argc, char **argv)
     trace_options options;
     int code;
 
-    if (strcmp(what, "--help") == 0 || strcmp(what, "-h") == 0) {
-        return cairn_usage_help(&cairn_trace_takes, NULL);
-    }
-    if (strncmp(what, "--help=", 7) == 0) {
-        return cairn_usage_help(&cairn_trace_takes, what + 7);
-    }
     for (size_t i = 0; i < ACTION_COUNT; i++) {
         action = strcmp(what, actions[i].name) == 0 ? &actions[i] : action;
     }
     if (action == NULL) {
-        return cairn_cli_usage_error("trace", "check, why, list, draw or export is needed first, not '%s'", what);
+        return cairn_cli_no_subcommand(&cairn_trace_takes, what, "check, why, list, draw or export");
     }
     code = parse(&options, action, argc - 1, argv + 1);
     if (code >= 0) {
