@@ -2,7 +2,7 @@
  *
  * The store of cairn/coord.h writes everything through consensus. A table has copies in the
  * processes, and its mode says when a write is answered (eager: all copies have it on disk; lazy:
- * one has it) and who takes it (one primary copy, or any). docs/coordination.md says what each
+ * one has it) and who takes it (one primary copy, or any). docs/consistency.md says what each
  * costs, survives and loses.
  *
  * A handle belongs to the job's own thread. Its calls drive the process and wait for at most the
@@ -50,7 +50,7 @@ CAIRN_MUST_CHECK cairn_status cairn_table_create(cairn_process *process, const c
                                                  cairn_table_merge merge, uint32_t copies);
 /* A table of CAIRN_TABLE_LAZY_ANY whose siblings are merged by a command of a shell, in the processes that
  * have a copy: it gets the names of two files, each with a value, and prints the value that takes the
- * place of both. docs/consistency.md says what such a command must keep to. Until it has run, or while
+ * place of both. docs/replicated-tables.md has the rules for such a command. Until it has run, or while
  * it fails, a reader gets siblings. It has 1 to 1024 bytes. */
 CAIRN_MUST_CHECK cairn_status cairn_table_create_merged(cairn_process *process, const char *name, const char *command,
                                                         uint32_t copies);

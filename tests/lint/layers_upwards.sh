@@ -23,7 +23,9 @@ clock recovery/recovery.h recovery
 sealed snapshot/store/store.h snapshot
 dataset/table dataset/read/reader.h dataset_read
 usage cli/cli.h command
-process/runtime mpi/front/front.h mpi
+process/runtime mpi/front/front.h mpi_front
+process/runtime mpi/back.h mpi
+mpi/back mpi/front/front.h mpi_front
 process/runtime process/hooks.h process
 process/coord process/hooks.h process
 process/replication process/hooks.h process
