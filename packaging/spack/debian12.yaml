@@ -2,8 +2,10 @@
 # to use it. zlib-api is a name that zlib and others provide: Spack would prefer to build another.
 packages:
   cmake: {buildable: false, externals: [{spec: cmake@3.25.1, prefix: /usr}]}
+  curl: {buildable: false, externals: [{spec: curl@7.88.1, prefix: /usr}]}
   gmake: {buildable: false, externals: [{spec: gmake@4.3, prefix: /usr}]}
   hdf5: {buildable: false, externals: [{spec: hdf5@1.10.8~mpi, prefix: /usr}]}
+  hwloc: {buildable: false, externals: [{spec: hwloc@2.9.0, prefix: /usr}]}
   jansson: {buildable: false, externals: [{spec: jansson@2.14, prefix: /usr}]}
   libmicrohttpd: {buildable: false, externals: [{spec: libmicrohttpd@0.9.75, prefix: /usr}]}
   liburing: {buildable: false, externals: [{spec: liburing@2.3, prefix: /usr}]}

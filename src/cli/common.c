@@ -1,3 +1,4 @@
+#include "rundir/paths.h"
 #include "cli/common.h"
 #include "base/parse.h"
 #include "cli/options.h"
@@ -48,17 +49,12 @@ bool cairn_cli_number(const char *text, uint64_t max, uint64_t *number)
 /* A DIR, also if it is called "snapshots" or has a number for a name. */
 static bool is_dir(const char *real)
 {
-    char path[CAIRN_PATH_BYTES];
-
-    return access(cairn_path_join(path, real, "run.json"), F_OK) == 0 ||
-           access(cairn_path_join(path, real, "snapshots"), F_OK) == 0;
+    return cairn_rundir_has(real, RUNDIR_RECORD) || cairn_rundir_has(real, RUNDIR_SNAPSHOTS);
 }
 
 static bool is_snapshots_folder(const char *real)
 {
-    const char *slash = strrchr(real, '/');
-
-    return slash != NULL && strcmp(slash, "/snapshots") == 0 && !is_dir(real);
+    return cairn_rundir_match(cairn_path_base(real), RUNDIR_SNAPSHOTS, NULL) && !is_dir(real);
 }
 
 static bool locate(const char *argument, char dir[CAIRN_PATH_BYTES], uint64_t *number)
@@ -78,7 +74,7 @@ static bool locate(const char *argument, char dir[CAIRN_PATH_BYTES], uint64_t *n
         if (slash != NULL && !is_dir(real) && cairn_cli_number(slash + 1, UINT64_MAX, number)) {
             *slash = '\0';
             slash = strrchr(real, '/');
-            if (slash != NULL && strcmp(slash, "/snapshots") == 0) {
+            if (slash != NULL && cairn_rundir_match(slash + 1, RUNDIR_SNAPSHOTS, NULL)) {
                 *slash = '\0';
                 (void)snprintf(dir, CAIRN_PATH_BYTES, "%s", real[0] != '\0' ? real : "/");
             } else {

@@ -1,4 +1,5 @@
 /* One run of the job under `cairn run`, in a folder of its own for each number of processes. */
+#include "rundir/paths.h"
 #include "base/array.h"
 #include "cli/common.h"
 #include "cli/scale/scale.h"
@@ -197,7 +198,7 @@ static int take_costs(scale_point *p, const char *dir)
     char path[CAIRN_PATH_BYTES];
     json_error_t fault;
 
-    (void)cairn_path_join(path, dir, "costs.json");
+    (void)cairn_rundir_path(path, dir, RUNDIR_COSTS, NULL);
     json_t *costs = json_load_file(path, 0, &fault);
     double response = number_or(costs, "response", -1);
     double took = number_or(costs, "took", -1);

@@ -1,15 +1,15 @@
 /* cairn show DIR/deadlock: how the processes stood in a deadlock (supervisor/monitor/deadlock_states.c). */
+#include "rundir/paths.h"
 #include "cli/cli.h"
 #include "cli/common.h"
 #include "cli/snapshots/show.h"
 #include "os/dir.h"
 
-#include <fnmatch.h>
 #include <stdio.h>
 
 static bool is_rank_file(const char *name)
 {
-    return fnmatch("process-*.h5", name, 0) == 0;
+    return cairn_rundir_match(name, RUNDIR_PART, NULL);
 }
 
 bool cairn_show_is_deadlock(const char *folder)

@@ -8,8 +8,8 @@ except ImportError:
 
 
 class Cairn(CMakePackage):
-    """Cairn takes snapshots of a whole MPI job while it runs. When a process, a node or the whole
-    job dies, the job goes on from the newest snapshot, with the same answer."""
+    """Checkpoint/restart for MPI. When a rank, a host or the whole job fails, the job resumes from
+    its newest snapshot and gives the same answer."""
 
     license("Apache-2.0")
 
@@ -18,6 +18,7 @@ class Cairn(CMakePackage):
     variant("shared", default=False, description="Build a shared libcairn")
     variant("uring", default=True, description="Read ahead by io_uring")
     variant("serve", default=True, description="Build cairn serve")
+    variant("curl", default=True, description="Reach a job over HTTP with --url")
     variant("otf2", default=False, description="Export traces to OTF2")
 
     depends_on("c", type="build")
@@ -28,10 +29,12 @@ class Cairn(CMakePackage):
     depends_on("hdf5@1.10.5:")
     depends_on("xxhash@0.8:")
     depends_on("jansson")
+    depends_on("hwloc")
     depends_on("zlib-api")
     depends_on("zstd")
     depends_on("liburing@2.2:", when="+uring")
     depends_on("libmicrohttpd@0.9.71:", when="+serve")
+    depends_on("curl", when="+curl")
     depends_on("otf2@3.0:", when="+otf2")
 
     def cmake_args(self):
@@ -40,5 +43,6 @@ class Cairn(CMakePackage):
             self.define_from_variant("BUILD_SHARED_LIBS", "shared"),
             self.define_from_variant("CAIRN_WITH_URING", "uring"),
             self.define_from_variant("CAIRN_WITH_MICROHTTPD", "serve"),
+            self.define_from_variant("CAIRN_WITH_CURL", "curl"),
             self.define_from_variant("CAIRN_WITH_OTF2", "otf2"),
         ]

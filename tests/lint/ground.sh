@@ -1,0 +1,60 @@
+#!/bin/sh
+# Each basic mechanism has one home: src/base, src/os or src/rundir. This finds code elsewhere in
+# src/ and jobs/ that does the same by hand, and directories of src/ with more than 30 files.
+# usage: ground.sh SOURCE_DIR
+set -eu
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+cd "$1"
+
+call() {
+    echo "(^|[^[:alnum:]_>.])($1)[(]"
+}
+names=$(sed -nE 's/^(ENTRY|TRANSIENT)\([A-Z_]+, "([a-z.-]+).*/\2/p' src/rundir/paths.def | sort -u | paste -s -d '|')
+
+# Columns: the rule, its home, what to use instead, a sample that breaks it, and the pattern.
+cat >"$work/rules" <<RULES
+children;os;os/child.h;pid = fork();$(call 'v?fork|posix_spawnp?|popen|system|exec[lv]p?e?')
+directories;os;os/dir.h;d = opendir(path);$(call '(fd)?opendir|scandir|n?ftw')
+locks;os;os/lock.h or os/file.h;flock(fd, LOCK_EX);$(call flock)
+clocks;os;os/time.h;clock_gettime(id, &now);$(call 'clock_gettime|gettimeofday|nanosleep|u?sleep')
+host;os;os/host.h;gethostname(name, 64);$(call 'gethostname|getrandom')
+proc;os;os/proc.h;f("/proc/%d/stat");"/proc(/%|")
+arrays;base;base/array.h or base/pack.h;p = realloc(p, n);$(call 'realloc|reallocarray')
+numbers;base;base/parse.h;n = strtoul(text, NULL, 10);$(call 'strto(u?ll?|[uf]|u?imax|l?d)(_l)?|ato([ifl]|ll)|sscanf')
+variables;rundir;rundir/config.h;getenv("CAIRN_DIR");"CAIRN_[A-Z_]+(=[^ ]*)?"
+paths;rundir;rundir/paths.h;f("%s/run.json", dir);("%[.0-9*]*s/|path_join[(].*, ")($names)([/"%]|$)
+RULES
+
+# Columns: the rule, a file that may break it, and why.
+cat >"$work/exceptions" <<'EXCEPTIONS'
+EXCEPTIONS
+
+# The code, without comments, as FILE:LINE:TEXT.
+find src jobs -name '*.[ch]' ! -path 'jobs/examples/*' -exec awk '
+    FNR == 1 { comment = 0 }
+    comment && !sub(/^.*\*\//, "") { next }
+    { gsub(/(^| )\/\*([^*]|\*+[^*\/])*\*+\//, ""); comment = sub(/(^| )\/\*.*/, ""); print FILENAME ":" FNR ":" $0 }
+' {} + >"$work/code"
+
+status=0
+fail() {
+    echo "ground: $*" >&2
+    status=1
+}
+while IFS=';' read -r rule home instead sample pattern; do
+    echo "$sample" | grep -qE "$pattern" || fail "the rule '$rule' does not find its sample"
+    grep -E "$pattern" "$work/code" | grep -v "^src/$home/" | cut -d: -f1,2 >"$work/found" || true
+    sed -n "s/^$rule  *\([^ ]*\) .*/\1:/p" "$work/exceptions" >"$work/allowed"
+    grep -vFf "$work/allowed" "$work/found" >"$work/broken" || true
+    while read -r place; do
+        fail "$place: use $instead ($rule)"
+    done <"$work/broken"
+    while read -r file; do
+        grep -qF "$file" "$work/found" || fail "$file needs no exception from the rule '$rule'"
+    done <"$work/allowed"
+done <"$work/rules"
+
+find src -type f | sed 's,/[^/]*$,,' | sort | uniq -c | awk '$1 > 30 { print $2 " has " $1 " files" }' >"$work/large"
+[ ! -s "$work/large" ] || fail "$(cat "$work/large")"
+exit $status
