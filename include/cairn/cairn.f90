@@ -1,5 +1,5 @@
 ! What a Fortran program that links libcairnmpi calls to survive. It keeps its MPI calls.
-! docs/mpi-programs.md shows how. `include "cairn/cairn.f90"` is the first line of the program.
+! docs/fortran.md shows how. `include "cairn/cairn.f90"` is the first line of the program.
 !
 ! Texts end with c_null_char, data is passed by c_loc and has the attribute target. What each
 ! function promises stands in process.h and snapshot.h beside this file.

@@ -293,7 +293,7 @@ while IFS= read -r name; do
 done < <(grep -oP '(function|subroutine) \Kcairn_\w+' include/cairn/cairn.f90)
 
 # Each heading of troubleshooting.md is part of a string in the source; "..." matches any text.
-find src -name '*.c' -exec sed -zE 's/"\s*\n\s*"//g' {} + >"$room/source"
+find src -name '*.c' -exec sed -zE 's/"\s+(PRI\w+\s+)?"//g' {} + >"$room/source"
 mapfile -t messages < <(sed -nE 's/^### .(.*).$/\1/p' docs/troubleshooting.md)
 [ "${#messages[@]}" -ge 20 ] || fail "docs/troubleshooting.md has only ${#messages[@]} messages"
 for message in "${messages[@]}"; do
