@@ -6,7 +6,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 /* An eager message of Open MPI's shared memory and TCP transports, less their own headers. */
 #define SLOT_BYTES 4000
@@ -212,7 +211,7 @@ cairn_status cairn_link_open(cairn_link **out, int *argc, char ***argv, const ca
     if (status == CAIRN_OK) {
         *out = link;
     } else if (status == CAIRN_E_STATE && launched.rank > 0) {
-        (void)nanosleep(&(struct timespec){.tv_sec = 1}, NULL); /* all have the same to say: the first one does */
+        cairn_sleep(1); /* all have the same to say: the first one does */
     }
     return status;
 }
@@ -243,7 +242,6 @@ static void close_ring(cairn_link *link, ring *r)
 
 void cairn_link_close(cairn_link *link)
 {
-    const struct timespec pause = {0, 1000000};
     bool owns_mpi;
 
     if (link == NULL) {
@@ -251,7 +249,7 @@ void cairn_link_close(cairn_link *link)
     }
     for (int i = 0; link->crowded && i < CLOSE_ROUNDS; i++) {
         link_fill_lanes(link);
-        (void)nanosleep(&pause, NULL);
+        cairn_sleep(CLOSE_PAUSE_SECONDS);
     }
     for (uint32_t i = 0; i < link->count; i++) {
         link_post_last(link, &link->outlets[i], false);

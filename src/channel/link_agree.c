@@ -1,10 +1,9 @@
 /* What all processes agree on, by MPI's collectives. A wait for it ends when somebody has ended. */
 #include "channel/link_parts.h"
 
-#include <time.h>
-
 #define ENDED_ROUNDS  64 /* of an agreement, between two looks whether somebody has ended */
 #define ENDED_SECONDS 0.5
+#define PAUSE_SECONDS 20e-6
 
 void cairn_link_set_idle(cairn_link *link, void (*idle)(void *context), void *context)
 {
@@ -20,8 +19,7 @@ void cairn_link_set_ended(cairn_link *link, uint32_t (*ended)(void *context), vo
 
 static cairn_status finish(cairn_link *link, MPI_Request *request, double seconds, const char *what, cairn_error *error)
 {
-    struct timespec pause = {0, 20000};
-    double end = MPI_Wtime() + seconds;
+    double end = cairn_monotonic() + seconds;
     uint32_t ended = UINT32_MAX;
     int done = 0;
 
@@ -32,20 +30,20 @@ static cairn_status finish(cairn_link *link, MPI_Request *request, double second
         if (done) {
             return CAIRN_OK;
         }
-        if (MPI_Wtime() > end && ended != UINT32_MAX) {
+        if (cairn_monotonic() > end && ended != UINT32_MAX) {
             return cairn_fail(error, CAIRN_E_PEER, "rank %u has ended: %s", ended, what);
         }
-        if (MPI_Wtime() > end) {
+        if (cairn_monotonic() > end) {
             return cairn_fail(error, CAIRN_E_TIMEOUT, "waited %.0f s for all processes: %s", seconds, what);
         }
         if (link->ended != NULL && ended == UINT32_MAX && rounds % ENDED_ROUNDS == 0 &&
-            (ended = link->ended(link->ended_context)) != UINT32_MAX && MPI_Wtime() + ENDED_SECONDS < end) {
-            end = MPI_Wtime() + ENDED_SECONDS; /* it may have done its share before */
+            (ended = link->ended(link->ended_context)) != UINT32_MAX && cairn_monotonic() + ENDED_SECONDS < end) {
+            end = cairn_monotonic() + ENDED_SECONDS; /* it may have done its share before */
         }
         if (link->idle != NULL) {
             link->idle(link->idle_context);
         }
-        nanosleep(&pause, NULL);
+        cairn_sleep(PAUSE_SECONDS);
     }
 }
 

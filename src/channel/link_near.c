@@ -17,7 +17,6 @@
 #include <sys/random.h>
 #include <sys/stat.h>
 #include <sys/uio.h>
-#include <time.h>
 #include <unistd.h>
 
 #define HEAD_BYTES 4096U /* its key, and from RESTS_AT on whether its owner sleeps */
@@ -37,7 +36,7 @@ typedef struct card {
     uint64_t key_at;
     uint32_t peer;
     int pid, file;
-    int64_t seen; /* when its key was read last */
+    uint64_t seen; /* when its key was read last */
 } card;
 
 typedef struct piece {
@@ -128,14 +127,6 @@ static _Atomic uint32_t *rests_at(const piece *p)
     return (_Atomic uint32_t *)(void *)((char *)p->memory + RESTS_AT);
 }
 
-static int64_t now_ns(void)
-{
-    struct timespec t;
-
-    (void)clock_gettime(CLOCK_MONOTONIC, &t);
-    return (int64_t)t.tv_sec * 1000000000 + t.tv_nsec;
-}
-
 static bool read_there(const card *other, uint64_t address, void *data, size_t bytes)
 {
     const struct iovec here = {data, bytes};
@@ -149,7 +140,7 @@ static bool read_there(const card *other, uint64_t address, void *data, size_t b
  * out in turn. So its key is read now and then. */
 static bool is_same(card *other)
 {
-    const int64_t now = now_ns();
+    const uint64_t now = cairn_monotonic_ns();
     uint64_t key = 0;
 
     if (now - other->seen < SEEN_NS) {

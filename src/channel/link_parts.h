@@ -4,6 +4,7 @@
 
 #include "channel/lane.h"
 #include "channel/link.h"
+#include "os/time.h"
 
 #include <mpi.h>
 
@@ -96,7 +97,9 @@ struct cairn_link {
     MPI_Request complete;      /* what Open MPI hands out for a send that was done at once; else never handed out */
 };
 
-#define CLOSE_ROUNDS 3000 /* of a millisecond, for what was said last to go out */
+/* How long the last frames are given to go out. */
+#define CLOSE_ROUNDS        3000
+#define CLOSE_PAUSE_SECONDS 1e-3
 
 static inline char *link_slot(const cairn_link *link, const ring *r, uint32_t index)
 {

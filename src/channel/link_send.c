@@ -3,7 +3,6 @@
 
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 /* A process that is paused takes nothing, and what MPI keeps for it fills what MPI has room for in
  * all: with shared memory 512 fragments, and then this process can send to nobody
@@ -146,8 +145,6 @@ void link_post_last(cairn_link *link, outlet *o, bool newest)
  * it: such a buffer stays MPI's. */
 void link_send_last(cairn_link *link)
 {
-    const struct timespec pause = {0, 1000000};
-
     for (int i = 0; link->busy_sends != NULL; i++) {
         send_buffer **at = &link->busy_sends;
 
@@ -166,7 +163,7 @@ void link_send_last(cairn_link *link)
             }
         }
         if (link->busy_sends != NULL) {
-            (void)nanosleep(&pause, NULL);
+            cairn_sleep(CLOSE_PAUSE_SECONDS);
         }
     }
 }

@@ -13,7 +13,7 @@ static void drive(cairn_process *p)
 
     cairn_checkpoint_drive(p);
     if (p->consensus != NULL) {
-        now = cairn_now(); /* once for all below */
+        now = cairn_monotonic(); /* once for all below */
         cairn_socket_gather(p, true);
         cairn_consensus_drive(p, now);
         cairn_socket_gather(p, false);
@@ -35,7 +35,7 @@ static void drive(cairn_process *p)
 
 static void timers(cairn_process *p)
 {
-    double now = cairn_now();
+    double now = cairn_monotonic();
 
     cairn_signals_drive(p, now);
     cairn_kills_drive(p, now);

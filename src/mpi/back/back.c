@@ -17,7 +17,6 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <time.h>
 
 #define HELD_SECONDS    0.01   /* who looks in vain for so long may wait for what is held back */
 #define DENSE_SECONDS   0.0002 /* between two looks of a program that does nothing else */
@@ -55,14 +54,6 @@ static bool is_serving;         /* in back_serve */
 static jmp_buf *background_end; /* in back_serve_in_background; else NULL */
 
 /* ---------------------------------------------------------------- the job */
-
-static double now(void)
-{
-    struct timespec t;
-
-    (void)clock_gettime(CLOCK_MONOTONIC, &t);
-    return (double)t.tv_sec + (double)t.tv_nsec * 1e-9;
-}
 
 static void check(cairn_status status, const char *what)
 {
@@ -414,14 +405,14 @@ static void missed(uint32_t from)
 
     cairn_flow_polls(process, from);
     if (misses++ == 0) {
-        missed_at = now();
+        missed_at = cairn_monotonic();
     }
     if (misses > YIELD_MISSES) {
-        if (!has_rested && now() - returned_at < POLLING_SECONDS) {
+        if (!has_rested && cairn_monotonic() - returned_at < POLLING_SECONDS) {
             (void)sched_yield();
         }
         has_rested = false;
-        returned_at = now();
+        returned_at = cairn_monotonic();
         if (may_be_held(returned_at - missed_at)) {
             misses = 0;
             stop_holding(from, missed_at);
@@ -446,10 +437,10 @@ static void rest(unsigned round)
         return;
     }
     if (round < spins + YIELD_ROUNDS && no_yields == 0) {
-        const double before = now();
+        const double before = cairn_monotonic();
 
         (void)sched_yield();
-        no_yields = now() - before > YIELD_SECONDS ? NO_YIELDS : 0;
+        no_yields = cairn_monotonic() - before > YIELD_SECONDS ? NO_YIELDS : 0;
         return;
     }
     no_yields -= no_yields > 0;
@@ -473,8 +464,8 @@ static void welcome(uint32_t from, size_t others, void *data, size_t capacity, b
     for (unsigned round = 0; !look(data, capacity, out); round++) {
         rest(round);
         if (round == CLOCK_ROUNDS) {
-            began = now();
-        } else if (round > CLOCK_ROUNDS && now() - began > let_go_at) {
+            began = cairn_monotonic();
+        } else if (round > CLOCK_ROUNDS && cairn_monotonic() - began > let_go_at) {
             if (let_go_at > deadline) {
                 give_up(from);
             }
@@ -597,9 +588,9 @@ static void release_held(void)
     static uint64_t step;
 
     if (!process->is_active || step != process->step || since <= 0) {
-        since = process->is_active ? now() : 0;
+        since = process->is_active ? cairn_monotonic() : 0;
         step = process->step;
-    } else if (now() - since > limit) {
+    } else if (cairn_monotonic() - since > limit) {
         stop_holding(BACK_ANY, since);
         since = 0;
         limit *= front->poll(BACK_ANY) ? 2 : 1;

@@ -101,7 +101,7 @@ void refuse_preloaded_job(const void *caller)
         return;
     }
     if (cairn_launched_read().rank > 0) { /* the first one speaks for all */
-        (void)sleep(1);
+        cairn_sleep(1);
         exit(CAIRN_EXIT_JOB_USAGE);
     }
     back_abort(CAIRN_EXIT_JOB_USAGE, "this job uses Cairn itself, and --mpi has put libcairnmpi before it: "

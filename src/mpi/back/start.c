@@ -133,8 +133,8 @@ bool start_receive(back_wait wait, void *data, size_t capacity, back_message *me
             refuse("before cairn_restore this program waits for a message that it did not get the first time");
         }
         if (missed_at <= 0) {
-            missed_at = cairn_now();
-        } else if (cairn_now() - missed_at > LOOK_SECONDS) {
+            missed_at = cairn_monotonic();
+        } else if (cairn_monotonic() - missed_at > LOOK_SECONDS) {
             refuse("before cairn_restore this program looks for a message that it did not get the first time");
         }
         return false;

@@ -1,15 +1,15 @@
 #include "mpi/front/threads.h"
 
 #include "mpi/back.h"
+#include "os/time.h"
 
 #include <pthread.h>
 #include <sched.h>
-#include <time.h>
 
 #define YIELDS         200
-#define YIELD_NS       2000000L /* after a longer one it is better to sleep: who wakes up goes first */
-#define NO_YIELDS      2000     /* so many times */
-#define SLEEP_MIN_NS   4000L
+#define YIELD_SECONDS  2e-3 /* after a longer one it is better to sleep: who wakes up goes first */
+#define NO_YIELDS      2000 /* so many times */
+#define SLEEP_SECONDS  4e-6 /* the first one */
 #define SLEEP_DOUBLES  4
 #define ROUNDS_A_SLEEP 16
 
@@ -134,21 +134,13 @@ void threads_found(void)
     rests = 0;
 }
 
-static long now_ns(void)
-{
-    struct timespec t;
-
-    (void)clock_gettime(CLOCK_MONOTONIC, &t);
-    return t.tv_sec * 1000000000L + t.tv_nsec;
-}
-
 /* On a busy machine that may take long. */
 static void yield(void)
 {
-    const long begin = now_ns();
+    const double begin = cairn_monotonic();
 
     (void)sched_yield();
-    if (now_ns() - begin > YIELD_NS) {
+    if (cairn_monotonic() - begin > YIELD_SECONDS) {
         no_yields = NO_YIELDS;
     }
 }
@@ -158,7 +150,6 @@ void threads_rest(void)
 {
     const unsigned held = depth;
     const unsigned doubles = rests < YIELDS ? 0 : (rests - YIELDS) / ROUNDS_A_SLEEP;
-    const struct timespec pause = {0, SLEEP_MIN_NS << (doubles < SLEEP_DOUBLES ? doubles : SLEEP_DOUBLES)};
 
     if (held == 0 || is_background) { /* the progress thread holds the runtime, too */
         return;
@@ -169,7 +160,7 @@ void threads_rest(void)
         yield();
     } else {
         no_yields -= no_yields > 0;
-        (void)nanosleep(&pause, NULL);
+        cairn_sleep(SLEEP_SECONDS * (1U << (doubles < SLEEP_DOUBLES ? doubles : SLEEP_DOUBLES)));
     }
     take_gate();
     depth = held;

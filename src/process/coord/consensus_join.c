@@ -9,9 +9,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
-#define LOCK_PAUSE_NS 5000000L
+#define LOCK_PAUSE_SECONDS 0.005
 
 typedef struct first_read {
     bool answered;
@@ -62,12 +61,11 @@ static void drive_idle(void *context)
 /* The log's holder of the launch before may have died on another host a moment ago. */
 static cairn_status open_patiently(cairn_process *p, cairn_error *error)
 {
-    const struct timespec pause = {0, LOCK_PAUSE_NS};
-    double end = cairn_now() + 3.0 * CAIRN_LOCK_LOG_PATIENCE;
+    double end = cairn_monotonic() + 3.0 * CAIRN_LOCK_LOG_PATIENCE;
     cairn_status status;
 
-    while ((status = consensus_open_replica(p, error)) == CAIRN_E_BUSY && cairn_now() < end) {
-        (void)nanosleep(&pause, NULL);
+    while ((status = consensus_open_replica(p, error)) == CAIRN_E_BUSY && cairn_monotonic() < end) {
+        cairn_sleep(LOCK_PAUSE_SECONDS);
     }
     return status;
 }

@@ -2,9 +2,7 @@
  * place of another process, or stands in for an acceptor that died. */
 #include "process/coord/consensus_parts.h"
 
-#include <time.h>
-
-#define PAUSE_NS 5000000L
+#define PAUSE_SECONDS 0.005
 
 void cairn_consensus_moved(cairn_process *p, uint32_t member, uint32_t from)
 {
@@ -30,13 +28,12 @@ void cairn_consensus_moved(cairn_process *p, uint32_t member, uint32_t from)
 
 void cairn_consensus_suspend(cairn_process *p)
 {
-    const struct timespec pause = {0, PAUSE_NS};
     consensus *c = p->consensus;
 
     while (c->has_disk && p->writer.started &&
            !cairn_writer_idle(&p->writer)) { /* it may be writing an image of this replica */
         cairn_writer_drive(&p->writer);
-        (void)nanosleep(&pause, NULL);
+        cairn_sleep(PAUSE_SECONDS);
     }
     consensus_refuse_all(c); /* who asked is told, and asks again */
     consensus_end_log(c);
@@ -56,14 +53,13 @@ void cairn_consensus_suspend(cairn_process *p)
 cairn_status cairn_consensus_resume(cairn_process *p, double seconds, cairn_error *error)
 {
     consensus *c = p->consensus;
-    const struct timespec pause = {0, PAUSE_NS};
-    double end = cairn_now() + seconds;
+    double end = cairn_monotonic() + seconds;
     cairn_status status;
 
     c->self = p->self;
-    while ((status = consensus_open_replica(p, error)) == CAIRN_E_BUSY && cairn_now() < end) {
+    while ((status = consensus_open_replica(p, error)) == CAIRN_E_BUSY && cairn_monotonic() < end) {
         cairn_drive(p); /* a later recovery may make all this idle: then it is over, too */
-        (void)nanosleep(&pause, NULL);
+        cairn_sleep(PAUSE_SECONDS);
     }
     if (status == CAIRN_OK && c->has_disk) {
         status = consensus_start_log(p, error);

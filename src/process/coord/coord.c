@@ -197,7 +197,7 @@ static cairn_status await_oldest(cairn_coord *c)
     while (status == CAIRN_OK && c->open[1].first != NULL &&
            c->sequence - c->open[1].first->sequence >= CAIRN_REMEMBERED_MAX / 2) {
         if (w.since <= 0.0) {
-            w.since = cairn_now();
+            w.since = cairn_monotonic();
             w.deadline = w.since + c->deadline;
         }
         status = cairn_pause(c->process, &w);
@@ -253,7 +253,7 @@ void coord_give_up(coord_question *q)
 /* For whom the answer may have to wait. */
 static waiting waiting_for(const cairn_process *p, const cairn_question *request)
 {
-    waiting w = {.since = cairn_now(), .lock = request->key};
+    waiting w = {.since = cairn_monotonic(), .lock = request->key};
 
     if (request->op == CAIRN_OP_LOCK || request->op == CAIRN_OP_SEMAPHORE) {
         w.by = BLOCKED_BY_LOCK;
@@ -294,7 +294,7 @@ static cairn_status wait_for(coord_question *q, double seconds, bool even_stoppe
         }
         status = cairn_pause(q->coord->process, &w);
         if (status == CAIRN_E_STOPPED && even_stopped) {
-            status = cairn_now() > w.deadline ? CAIRN_E_TIMEOUT : CAIRN_OK;
+            status = cairn_monotonic() > w.deadline ? CAIRN_E_TIMEOUT : CAIRN_OK;
             (void)sched_yield();
         }
     }
@@ -304,7 +304,7 @@ static cairn_status wait_for(coord_question *q, double seconds, bool even_stoppe
 /* "Not found" may mean the session: ask. */
 static bool has_ended(cairn_coord *c)
 {
-    waiting w = {.since = cairn_now()};
+    waiting w = {.since = cairn_monotonic()};
 
     w.deadline = w.since + c->deadline;
     c->alive_at = 0.0;
@@ -422,12 +422,12 @@ static void on_alive(void *context, const cairn_response *r)
 
     c->alive_open = false;
     c->ended = c->ended || r->status == CAIRN_E_NOT_FOUND;
-    c->alive_at = cairn_now() + (r->status == CAIRN_OK ? c->shortest / 3.0 : ALIVE_AGAIN_SECONDS);
+    c->alive_at = cairn_monotonic() + (r->status == CAIRN_OK ? c->shortest / 3.0 : ALIVE_AGAIN_SECONDS);
 }
 
 void coord_shorten(cairn_coord *c, double ttl)
 {
-    double at = cairn_now() + ttl / 3.0;
+    double at = cairn_monotonic() + ttl / 3.0;
 
     c->shortest = ttl < c->shortest ? ttl : c->shortest;
     c->alive_at = at < c->alive_at ? at : c->alive_at;
@@ -435,7 +435,7 @@ void coord_shorten(cairn_coord *c, double ttl)
 
 void cairn_coord_drive(cairn_process *p)
 {
-    double now = p->coords != NULL ? cairn_now() : 0.0;
+    double now = p->coords != NULL ? cairn_monotonic() : 0.0;
 
     for (cairn_coord *c = p->coords; c != NULL; c = c->next) {
         cairn_question request = {.op = CAIRN_OP_KEEPALIVE, .session = c->session};

@@ -150,7 +150,7 @@ cairn_status cairn_coord_begin_get(cairn_coord *c, const char *key, cairn_answer
 
 static cairn_status flush(cairn_coord *c, size_t left)
 {
-    waiting w = {.since = cairn_now()};
+    waiting w = {.since = cairn_monotonic()};
     cairn_status status = CAIRN_OK;
 
     w.deadline = w.since + c->deadline;
@@ -161,7 +161,7 @@ static cairn_status flush(cairn_coord *c, size_t left)
         status = cairn_pause(c->process, &w);
         tell(c);
         if (c->pending < before) { /* it goes on: the deadline is for silence */
-            w = (waiting){.since = cairn_now()};
+            w = (waiting){.since = cairn_monotonic()};
             w.deadline = w.since + c->deadline;
         }
     }

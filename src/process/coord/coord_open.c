@@ -40,7 +40,7 @@ static void free_handle(cairn_coord *c)
 static cairn_status open_session(cairn_coord *c)
 {
     cairn_question request = {.op = CAIRN_OP_OPEN, .ttl = c->ttl};
-    double until = cairn_now() + c->deadline;
+    double until = cairn_monotonic() + c->deadline;
     coord_question *q = NULL;
     cairn_status status;
 
@@ -48,11 +48,11 @@ static cairn_status open_session(cairn_coord *c)
         return coord_fail(c, CAIRN_E_IO, "cairn_coord_open: no random numbers");
     }
     do {
-        status = coord_call(c, &request, until - cairn_now(), "cairn_coord_open", &q);
-    } while (status == CAIRN_E_PEER && cairn_now() < until);
+        status = coord_call(c, &request, until - cairn_monotonic(), "cairn_coord_open", &q);
+    } while (status == CAIRN_E_PEER && cairn_monotonic() < until);
     if (status == CAIRN_OK) {
         c->session = q->number;
-        c->alive_at = cairn_now() + c->shortest / 3.0;
+        c->alive_at = cairn_monotonic() + c->shortest / 3.0;
     }
     return status;
 }
@@ -114,7 +114,7 @@ cairn_status cairn_coord_close(cairn_coord *c)
     p = c->process;
     coord_end_pending(c);
     cairn_enter(p);
-    c->alive_at = cairn_now() + c->ttl; /* no more of these */
+    c->alive_at = cairn_monotonic() + c->ttl; /* no more of these */
     status =
         c->ended || p->fatal != CAIRN_OK ? p->fatal : coord_call(c, &request, c->deadline, "cairn_coord_close", &q);
     status = status == CAIRN_E_NOT_FOUND ? CAIRN_OK : status; /* was asked twice */

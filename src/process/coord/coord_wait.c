@@ -280,7 +280,8 @@ static cairn_status fetch(cairn_watch *w)
 cairn_status cairn_watch_next(cairn_watch *w, double seconds, cairn_change *change)
 {
     cairn_coord *c = w->coord;
-    waiting pause = {.since = cairn_now(), .by = BLOCKED_BY_KEY, .lock = w->key, .seen = w->from - 1, .patient = true};
+    waiting pause = {
+        .since = cairn_monotonic(), .by = BLOCKED_BY_KEY, .lock = w->key, .seen = w->from - 1, .patient = true};
     cairn_status status = coord_enter(c);
 
     pause.deadline = pause.since + coord_seconds(c, seconds);
@@ -293,7 +294,7 @@ cairn_status cairn_watch_next(cairn_watch *w, double seconds, cairn_change *chan
             pause.seen = w->from - 1;
         } else if (cairn_consensus_over(c->process)) {
             status = coord_fail(c, CAIRN_E_FULL, "%s: " CAIRN_CONSENSUS_OVER_TEXT, w->key);
-        } else if (cairn_now() >= pause.deadline) {
+        } else if (cairn_monotonic() >= pause.deadline) {
             status = CAIRN_E_TIMEOUT;
         } else {
             status = cairn_pause(c->process, &pause);

@@ -135,7 +135,7 @@ static cairn_status outcome(cairn_table *t, const tb_answer *answer, const char 
 cairn_status handle_call(cairn_table *t, tb_question *question, const char *what)
 {
     cairn_process *p = t->process;
-    waiting w = {.since = cairn_now()};
+    waiting w = {.since = cairn_monotonic()};
     cairn_status status;
 
     handle_free_pending(t->answer);

@@ -155,7 +155,7 @@ cairn_status cairn_table_flush(cairn_table *t, size_t left)
         tell(t);
     }
     if (t->open > left) {
-        w.since = cairn_now();
+        w.since = cairn_monotonic();
         w.deadline = w.since + 2.0 * p->deadline + 1.0; /* each is answered before */
     }
     while (status == CAIRN_OK && t->open > left) {

@@ -10,7 +10,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 /* The log is at least this long when it is time for another image. Then its files are used again, and
  * new ones cost twice the bytes. */
@@ -66,12 +65,11 @@ cairn_status tables_open_log(cairn_process *p)
 /* Nobody waits for it, but who begins again with it need not ask for it. The cores are not told. */
 static void write_rest(cairn_process *p)
 {
-    const struct timespec moment = {.tv_nsec = 100000};
     table_log *l = &p->tables->log;
     cairn_error error;
 
     while (l->writing && !cairn_log_thread_has_written(&l->thread)) {
-        (void)nanosleep(&moment, NULL);
+        cairn_sleep(1e-4);
     }
     if (l->writing) {
         redo_written(l->redo);

@@ -17,7 +17,7 @@ cairn_process *cairn_process_new(const cairn_hooks *hooks)
     }
     own->wake_fd = -1;
     own->process.hooks = hooks;
-    own->process.started = cairn_now();
+    own->process.started = cairn_monotonic();
     own->process.step = CAIRN_NO_STEP;
     own->process.deadline = CAIRN_WAIT_TIMEOUT_DEFAULT;
     /* The driver thread stays out until the end of cairn_init. */

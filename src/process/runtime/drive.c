@@ -52,10 +52,10 @@ static long next_sleep(uint32_t slept)
 
 static void give_core_away(runtime *own)
 {
-    double begin = cairn_now();
+    double begin = cairn_monotonic();
 
     sched_yield();
-    if (cairn_now() - begin > YIELD_SECONDS) {
+    if (cairn_monotonic() - begin > YIELD_SECONDS) {
         own->no_yields = NO_YIELDS;
     }
 }
@@ -79,7 +79,7 @@ cairn_status cairn_pause(cairn_process *p, waiting *w)
     runtime *own = runtime_of(p);
 
     if (cairn_is_traced(p) && p->waits_since <= 0.0) {
-        p->waits_since = cairn_now();
+        p->waits_since = cairn_monotonic();
         p->has_waited = true;
         cairn_trace_forget_clock(p->trace);
     }
@@ -112,9 +112,9 @@ cairn_status cairn_pause(cairn_process *p, waiting *w)
         return CAIRN_OK;
     }
     if (w->since <= 0.0) {
-        w->since = cairn_now();
+        w->since = cairn_monotonic();
         w->deadline = w->since + p->deadline;
-    } else if ((w->passes & 15) == 0 && cairn_now() > w->deadline) {
+    } else if ((w->passes & 15) == 0 && cairn_monotonic() > w->deadline) {
         return CAIRN_E_TIMEOUT;
     }
     if (is_busy) { /* the caller looks at what has come, before the core is given away */

@@ -3,7 +3,6 @@
 #include <linux/membarrier.h>
 #include <sched.h>
 #include <sys/syscall.h>
-#include <time.h>
 #include <unistd.h>
 
 /* The values of cairn_gate.wanted. A borrower's calls write to cairn_gate.inside, and may overwrite
@@ -17,11 +16,9 @@ static _Thread_local bool is_borrower;
  * a fence. The pause outlasts any store that it has made without one. */
 static void order_memory(cairn_gate *gate)
 {
-    const struct timespec pause = {.tv_nsec = 10000000};
-
     if (!gate->fence && syscall(SYS_membarrier, MEMBARRIER_CMD_PRIVATE_EXPEDITED, 0, 0) != 0) {
         __atomic_store_n(&gate->fence, true, __ATOMIC_SEQ_CST);
-        (void)nanosleep(&pause, NULL);
+        cairn_sleep(0.01);
     }
     atomic_thread_fence(memory_order_seq_cst);
 }

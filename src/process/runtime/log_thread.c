@@ -40,11 +40,11 @@ static void set_urgent(bool urgent)
 
 static void write_group(cairn_log_thread *l)
 {
-    double begin = cairn_now();
+    double begin = cairn_monotonic();
     double seconds;
 
     l->status = l->write(l->context, &l->error);
-    seconds = cairn_now() - begin;
+    seconds = cairn_monotonic() - begin;
     l->slow_writes = l->slow_writes << 1 | (seconds >= SLOW_SECONDS);
     if (seconds >= STUCK_SECONDS) {
         l->slow_writes |= (1U << SLOW_WRITES) - 1;

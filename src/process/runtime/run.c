@@ -10,7 +10,6 @@
 #include <string.h>
 #include <sys/random.h>
 #include <sys/stat.h>
-#include <time.h>
 #include <unistd.h>
 
 typedef struct run_facts {
@@ -38,13 +37,12 @@ static cairn_status lock_dir(cairn_process *p, cairn_error *error)
 {
     runtime *own = runtime_of(p);
 
-    const struct timespec pause = {.tv_nsec = 200000000};
     char path[4096];
     cairn_status status;
 
     (void)snprintf(path, sizeof path, "%s/lock", p->dir);
     while ((status = cairn_lock_take(&own->dir_lock, path, CAIRN_LOCK_DIR_PATIENCE, error)) == CAIRN_E_AGAIN) {
-        (void)nanosleep(&pause, NULL); /* whether its holder lives is known after a while */
+        cairn_sleep(0.2); /* whether its holder lives is known after a while */
     }
     return status == CAIRN_E_BUSY ? cairn_fail(error, CAIRN_E_STATE, "%s: another run is at work here", p->dir)
                                   : status;

@@ -19,6 +19,7 @@
 
 #include "base/registers.h"
 #include "channel/link.h"
+#include "os/time.h"
 #include "process/runtime/control.h"
 #include "process/runtime/hooks.h"
 #include "process/runtime/writer.h"
@@ -72,7 +73,7 @@ struct cairn_process {
         char job[128];
         char **arguments;
         uint32_t argument_count;
-        double started;  /* cairn_now() when this process joined */
+        double started;  /* cairn_monotonic() when this process joined */
         double deadline; /* seconds that a call waits           */
         bool survive;    /* the others go on when a process dies */
         bool recover;    /* ... and a spare takes its place      */
@@ -171,10 +172,13 @@ void cairn_look_at_run(cairn_process *p); /* the same when DIR/run.json has chan
 
 /* ---------------------------------------------------------------- in and out */
 
-double cairn_now(void); /* seconds, monotonic */
+static inline double cairn_now(void)
+{
+    return cairn_monotonic();
+}
 static inline uint64_t cairn_now_us(void)
 {
-    return (uint64_t)(cairn_now() * 1e6);
+    return (uint64_t)(cairn_monotonic() * 1e6);
 }
 void cairn_enter_slowly(cairn_process *p);
 

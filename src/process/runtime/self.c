@@ -9,14 +9,6 @@
 #include <stdarg.h>
 #include <string.h>
 
-double cairn_now(void)
-{
-    struct timespec t;
-
-    clock_gettime(CLOCK_MONOTONIC, &t);
-    return (double)t.tv_sec + (double)t.tv_nsec * 1e-9;
-}
-
 /* The wait that was written down (standstill.c) is over. */
 void cairn_standstill_end(cairn_process *p)
 {
@@ -139,7 +131,7 @@ void cairn_set_incarnation(cairn_process *p, uint32_t incarnation)
 
 void cairn_set_started(cairn_process *p)
 {
-    p->started = cairn_now();
+    p->started = cairn_monotonic();
 }
 
 uint32_t cairn_id(const cairn_process *p)

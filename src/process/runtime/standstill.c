@@ -101,7 +101,7 @@ void cairn_standstill_look(cairn_process *p, const waiting *w)
     char path[BLOCKED_PATH_BYTES];
 
     if (p->stands_still || w->by == BLOCKED_NOT || p->self >= p->count ||
-        w->deadline - w->since < 0.999 * s->patience || cairn_now() - w->since < MOMENT) {
+        w->deadline - w->since < 0.999 * s->patience || cairn_monotonic() - w->since < MOMENT) {
         return;
     }
     if (w->lock != NULL) {

@@ -53,10 +53,10 @@ static inline void cairn_note_clock(cairn_process *p)
     }
 }
 
-/* This process has waited since then (cairn_now), and goes on. */
+/* This process has waited since then (cairn_monotonic), and goes on. */
 static inline void cairn_note_wait(cairn_process *p, double since)
 {
-    double microseconds = 1e6 * (cairn_now() - since);
+    double microseconds = 1e6 * (cairn_monotonic() - since);
 
     cairn_note(p, TRACE_WAIT, 0, 0, microseconds < UINT32_MAX ? (uint64_t)microseconds : UINT32_MAX);
 }

@@ -3,15 +3,6 @@
 
 #include <signal.h>
 #include <stdlib.h>
-#include <time.h>
-
-static double thread_cpu(void)
-{
-    struct timespec t;
-
-    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &t);
-    return (double)t.tv_sec + (double)t.tv_nsec * 1e-9;
-}
 
 /* Results keep the order of the tasks. */
 static void add_result(cairn_writer *w, cairn_task *t)
@@ -45,9 +36,9 @@ static void *writer_main(void *argument)
         }
         w->busy = true;
         pthread_mutex_unlock(&w->mutex);
-        begin = thread_cpu();
+        begin = cairn_clock_seconds(CLOCK_THREAD_CPUTIME_ID);
         t->work(w->process, t);
-        t->cpu = thread_cpu() - begin;
+        t->cpu = cairn_clock_seconds(CLOCK_THREAD_CPUTIME_ID) - begin;
         pthread_mutex_lock(&w->mutex);
         w->busy = false;
         add_result(w, t);

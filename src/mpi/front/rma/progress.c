@@ -8,15 +8,15 @@
 #include "mpi/front/coll/schedule.h"
 #include "mpi/front/rma/window.h"
 #include "mpi/front/types.h"
+#include "os/time.h"
 
 #include <pthread.h>
 #include <signal.h>
 #include <string.h>
-#include <time.h>
 
 /* One order is usually followed by more, so the pause is short after each, and grows from there. */
-#define PAUSE_MIN_NS 20000L
-#define PAUSE_MAX_NS 2000000L
+#define PAUSE_MIN_SECONDS 20e-6
+#define PAUSE_MAX_SECONDS 2e-3
 
 static pthread_t thread;
 static bool is_started;
@@ -62,13 +62,13 @@ static bool serve(void)
 
 static void *run(void *unused)
 {
-    struct timespec pause = {0, PAUSE_MAX_NS};
+    double pause = PAUSE_MAX_SECONDS;
 
     (void)unused;
     while (await_need()) {
-        (void)nanosleep(&pause, NULL);
-        pause.tv_nsec = serve() ? PAUSE_MIN_NS : pause.tv_nsec + pause.tv_nsec / 4;
-        pause.tv_nsec = pause.tv_nsec < PAUSE_MAX_NS ? pause.tv_nsec : PAUSE_MAX_NS;
+        cairn_sleep(pause);
+        pause = serve() ? PAUSE_MIN_SECONDS : 1.25 * pause;
+        pause = pause < PAUSE_MAX_SECONDS ? pause : PAUSE_MAX_SECONDS;
     }
     return NULL;
 }

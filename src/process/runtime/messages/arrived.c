@@ -168,7 +168,7 @@ void cairn_unblock_held(cairn_process *p, uint32_t from, uint32_t stream, const 
     if (!p->is_active || !holds(p, from, stream)) {
         return;
     }
-    if (from != CAIRN_ANY || (w->since > 0.0 && cairn_now() - w->since > HELD_ANY_SECONDS)) {
+    if (from != CAIRN_ANY || (w->since > 0.0 && cairn_monotonic() - w->since > HELD_ANY_SECONDS)) {
         p->hooks->waits_for_held(p);
     }
 }

@@ -260,11 +260,11 @@ void cairn_flow_waits(cairn_process *p, enum flow_wait how, uint32_t awaited)
     flow *f = &runtime_of(p)->flow;
 
     note_activity(p);
-    f->waits_since = f->waits_since > 0.0 ? f->waits_since : cairn_now();
+    f->waits_since = f->waits_since > 0.0 ? f->waits_since : cairn_monotonic();
     if (!f->has_tokens || (how != FLOW_SENDS && may_end_wait(p, awaited))) {
         return;
     }
-    const double waited = cairn_now() - f->waits_since;
+    const double waited = cairn_monotonic() - f->waits_since;
 
     f->has_tokens = false;
     for (flow_token *token = f->tokens; token < f->tokens + p->count; token++) {
@@ -280,7 +280,7 @@ void cairn_flow_send_waits(cairn_process *p, cairn_request *r)
 {
     flow *f = &runtime_of(p)->flow;
     flow_window *w = flow_window_of(p, r->peer, r->capacity);
-    const double now = cairn_now();
+    const double now = cairn_monotonic();
 
     r->waits_since = r->waits_since > 0.0 ? r->waits_since : now;
     const double waited = now - r->waits_since;
