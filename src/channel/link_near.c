@@ -6,6 +6,7 @@
  * other's memory exchange their frames through MPI. */
 #include "channel/link_parts.h"
 
+#include "os/host.h"
 #include "rundir/environment.h"
 
 #include <errno.h>
@@ -14,7 +15,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
-#include <sys/random.h>
 #include <sys/stat.h>
 #include <sys/uio.h>
 #include <unistd.h>
@@ -80,7 +80,7 @@ static void make_own(card *own, piece *p, size_t bytes)
     uint64_t key = 0;
 
     own->file = memfd_create("cairn", MFD_CLOEXEC);
-    if (own->file < 0 || ftruncate(own->file, (off_t)bytes) != 0 || getrandom(&key, sizeof key, 0) != sizeof key) {
+    if (own->file < 0 || ftruncate(own->file, (off_t)bytes) != 0 || cairn_random(&key, sizeof key, NULL) != CAIRN_OK) {
         return;
     }
     p->memory = mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_SHARED, own->file, 0);

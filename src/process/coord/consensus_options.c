@@ -1,12 +1,12 @@
 /* What the environment says of the coordination service, and how its replica is opened. */
 #include "process/coord/consensus_parts.h"
 
+#include "os/host.h"
 #include "rundir/environment.h"
 #include "rundir/environment_number.h"
 
 #include <stdlib.h>
 #include <string.h>
-#include <sys/random.h>
 #include <unistd.h>
 
 #define WINDOW           256
@@ -88,9 +88,9 @@ cairn_status consensus_open_replica(cairn_process *p, cairn_error *error)
     for (uint32_t i = 0; i < c->group.acceptor_count; i++) {
         acceptor = acceptor || c->group.acceptors[i] == c->self;
     }
-    if (getrandom(&options.new_storage, sizeof options.new_storage, 0) != (ssize_t)sizeof options.new_storage ||
-        getrandom(&c->questions_asked, sizeof c->questions_asked, 0) != (ssize_t)sizeof c->questions_asked) {
-        return cairn_fail(error, CAIRN_E_IO, "getrandom failed");
+    if (cairn_random(&options.new_storage, sizeof options.new_storage, error) != CAIRN_OK ||
+        cairn_random(&c->questions_asked, sizeof c->questions_asked, error) != CAIRN_OK) {
+        return error->status;
     }
     options.new_storage |= 1;
     c->questions_asked >>= 16;

@@ -1,8 +1,9 @@
 /* Begin and end of a handle and its session. */
 #include "process/coord/coord_handle.h"
 
+#include "os/host.h"
+
 #include <stdlib.h>
-#include <sys/random.h>
 
 #define TTL_SECONDS 5.0
 
@@ -44,7 +45,7 @@ static cairn_status open_session(cairn_coord *c)
     coord_question *q = NULL;
     cairn_status status;
 
-    if (getrandom(&request.nonce, sizeof request.nonce, 0) != (ssize_t)sizeof request.nonce) {
+    if (cairn_random(&request.nonce, sizeof request.nonce, NULL) != CAIRN_OK) {
         return coord_fail(c, CAIRN_E_IO, "cairn_coord_open: no random numbers");
     }
     do {

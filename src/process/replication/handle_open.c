@@ -2,10 +2,10 @@
 #include "process/replication/handle.h"
 
 #include "base/registers.h"
+#include "os/host.h"
 
 #include <stdlib.h>
 #include <string.h>
-#include <sys/random.h>
 
 static cairn_table *new_table(cairn_process *p, const char *name)
 {
@@ -33,7 +33,7 @@ cairn_status cairn_table_open(cairn_process *p, const char *name, cairn_table **
                          TB_NAME_MAX);
     }
     t = new_table(p, name);
-    if (t == NULL || getrandom(&t->client, sizeof t->client, 0) != (ssize_t)sizeof t->client) {
+    if (t == NULL || cairn_random(&t->client, sizeof t->client, NULL) != CAIRN_OK) {
         free(t);
         return cairn_say(p, CAIRN_E_NOMEM, "cairn_table_open");
     }

@@ -7,10 +7,11 @@
  * out of a view does so on the condition that its sign is gone (views.c). */
 #include "process/replication/tables_parts.h"
 
+#include "os/host.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/random.h>
 
 #define LEASE_SECONDS 3.0
 #define LEASE_US      UINT64_C(2900000) /* clocks may run at rates that differ by a hundredth */
@@ -68,7 +69,7 @@ void tables_drive_session(cairn_process *p, uint64_t now)
     }
     if (s->id == 0) {
         question = (cairn_question){.op = CAIRN_OP_OPEN, .ttl = LEASE_SECONDS, .nonce = s->nonce};
-        if (s->nonce == 0 && getrandom(&question.nonce, sizeof question.nonce, 0) != (ssize_t)sizeof question.nonce) {
+        if (s->nonce == 0 && cairn_random(&question.nonce, sizeof question.nonce, NULL) != CAIRN_OK) {
             s->again = now + AGAIN_US;
             return;
         }

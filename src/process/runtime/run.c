@@ -2,13 +2,13 @@
 #include "process/runtime/runtime_parts.h"
 
 #include "os/durable.h"
+#include "os/host.h"
 #include "os/lock.h"
 #include "rundir/environment.h"
 #include "snapshot/store/store.h"
 
 #include <stdlib.h>
 #include <string.h>
-#include <sys/random.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -24,8 +24,8 @@ static cairn_status new_run_id(char run[CAIRN_RUN_BYTES], cairn_error *error)
 {
     uint64_t id;
 
-    if (getrandom(&id, sizeof id, 0) != (ssize_t)sizeof id) {
-        return cairn_fail(error, CAIRN_E_IO, "getrandom failed");
+    if (cairn_random(&id, sizeof id, error) != CAIRN_OK) {
+        return error->status;
     }
     (void)snprintf(run, CAIRN_RUN_BYTES, "%016llx", (unsigned long long)id);
     return CAIRN_OK;
