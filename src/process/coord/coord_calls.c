@@ -1,6 +1,8 @@
 /* Keys, transactions, leases. */
 #include "process/coord/coord_handle.h"
 
+#include "base/array.h"
+
 #include <stdlib.h>
 #include <string.h>
 
@@ -61,15 +63,8 @@ static cairn_status add_page(cairn_coord *c, const coord_question *q, size_t *co
 {
     size_t needed = *count + q->kv_count;
 
-    if (needed > c->range_room) {
-        size_t room = needed * 2;
-        cairn_kv *range = realloc(c->range, room * sizeof *range);
-
-        if (range == NULL) {
-            return coord_fail(c, CAIRN_E_NOMEM, "%zu keys", needed);
-        }
-        c->range = range;
-        c->range_room = room;
+    if (!CAIRN_RESERVE(c->range, c->range_capacity, needed)) {
+        return coord_fail(c, CAIRN_E_NOMEM, "%zu keys", needed);
     }
     if (q->kv_count > 0) {
         memcpy(c->range + *count, q->kvs, q->kv_count * sizeof *q->kvs);

@@ -69,7 +69,7 @@ struct cairn_coord {
     bool telling;
     coord_question *current; /* what the last call's pointers point into */
     cairn_kv *range;         /* of the last cairn_coord_range */
-    size_t range_room;
+    size_t range_capacity;
     recorder *recorder; /* NULL: nothing is recorded */
     cairn_error error;
 };

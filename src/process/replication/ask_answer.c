@@ -2,6 +2,8 @@
  * who asked, or the question is put off, or sent to a process that knows more. */
 #include "process/replication/tables_parts.h"
 
+#include "base/array.h"
+
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -50,15 +52,8 @@ table_ask *tables_ask_new(struct tables *t)
     table_ask *a;
 
     if (at == NO_FREE || t->ask_count == 0) {
-        table_ask **asks =
-            t->ask_count == TABLE_ASKS_MAX ? NULL : realloc((void *)t->asks, (t->ask_count + 1) * sizeof(table_ask *));
-
-        if (asks == NULL) {
-            return NULL;
-        }
-        t->asks = asks;
-        asks[t->ask_count] = calloc(1, sizeof **asks);
-        if (asks[t->ask_count] == NULL) {
+        if (t->ask_count == TABLE_ASKS_MAX || !CAIRN_RESIZE(t->asks, t->ask_count + 1) ||
+            (t->asks[t->ask_count] = calloc(1, sizeof *a)) == NULL) {
             return NULL;
         }
         at = t->ask_count++;

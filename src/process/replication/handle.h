@@ -41,7 +41,7 @@ struct cairn_table {
     pending *answer;
     tb_values values;
     cairn_cell *cells;
-    size_t cell_room;
+    size_t cell_capacity;
     cairn_pack texts; /* of the cells: values and keys */
     cairn_pack context;
     cairn_status direct_status;

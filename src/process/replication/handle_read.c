@@ -1,6 +1,8 @@
 /* Reads of a job's handle: by a function call if the copy here can answer at once, else by a question. */
 #include "process/replication/handle.h"
 
+#include "base/array.h"
+
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,17 +12,6 @@
 static cairn_status out_of_memory(cairn_table *t)
 {
     return handle_fail(t, CAIRN_E_NOMEM, "table %s: out of memory", t->name);
-}
-
-static bool make_room(cairn_table *t, size_t cells)
-{
-    cairn_cell *room = cells <= t->cell_room ? t->cells : realloc(t->cells, cells * sizeof *room);
-
-    if (cells > t->cell_room && room != NULL) {
-        t->cells = room;
-        t->cell_room = cells;
-    }
-    return cells <= t->cell_room;
 }
 
 /* The values of an answer as cells, in one piece of memory: each value, and its key with a NUL. */
@@ -34,7 +25,7 @@ static cairn_status make_cells(cairn_table *t, const tb_value *values, size_t co
     }
     t->texts.bytes = 0;
     at = (char *)cairn_pack_room(&t->texts, bytes);
-    if (at == NULL || !make_room(t, count)) {
+    if (at == NULL || !CAIRN_RESERVE(t->cells, t->cell_capacity, count)) {
         t->texts.failed = false;
         return out_of_memory(t);
     }

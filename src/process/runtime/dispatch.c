@@ -1,6 +1,7 @@
 /* Taking frames in: what they are, whether they count, and where they go. */
 #include "process/runtime/runtime_parts.h"
 
+#include "base/array.h"
 #include "recovery/partner/copies.h"
 
 #include <stdlib.h>
@@ -38,16 +39,9 @@ static void add_incoming(cairn_process *p, node *n)
 {
     runtime *own = runtime_of(p);
 
-    if (own->incoming_count == own->incoming_capacity) {
-        size_t capacity = own->incoming_capacity == 0 ? 16 : own->incoming_capacity * 2;
-        node **list = realloc((void *)own->incoming, capacity * sizeof(node *));
-
-        if (list == NULL) {
-            cairn_set_fatal(p, CAIRN_E_NOMEM, "messages from process %u", n->from);
-            return;
-        }
-        own->incoming = list;
-        own->incoming_capacity = capacity;
+    if (!CAIRN_RESERVE(own->incoming, own->incoming_capacity, own->incoming_count + 1)) {
+        cairn_set_fatal(p, CAIRN_E_NOMEM, "messages from process %u", n->from);
+        return;
     }
     n->references++;
     own->incoming[own->incoming_count++] = n;
