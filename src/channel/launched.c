@@ -1,17 +1,17 @@
 #include "channel/launched.h"
 
-#include "rundir/environment.h"
+#include "base/parse.h"
+#include "rundir/config.h"
 
 #include <stdlib.h>
 
 /* 0: it is not there, or no number. */
 static uint32_t number_in(const char *name)
 {
-    const char *text = getenv(name);
-    char *end = NULL;
-    unsigned long number = text == NULL ? 0 : strtoul(text, &end, 10);
+    uint32_t number = 0;
 
-    return text == NULL || end == text || *end != '\0' || number > UINT32_MAX ? 0 : (uint32_t)number;
+    (void)cairn_parse_u32(getenv(name), 0, UINT32_MAX, &number);
+    return number;
 }
 
 /* mpirun's word comes before Slurm's: its daemons are tasks of a step of their own, and what they
@@ -25,9 +25,9 @@ cairn_launched cairn_launched_read(void)
         launched.rank = number_in("SLURM_PROCID");
         launched.by_srun = launched.count > 0;
     }
-    if (number_in(CAIRN_ENV_RANKS) > 0) {
-        launched.count = number_in(CAIRN_ENV_RANKS);
-    }
+    const uint32_t ranks = (uint32_t)cairn_config_number(CONFIG_RANKS, 0);
+
+    launched.count = ranks > 0 ? ranks : launched.count;
     return launched;
 }
 

@@ -1,6 +1,7 @@
 /* Ranks that come later: MPI_Comm_spawn by one, MPI_Comm_connect by the others. */
 #include "channel/link_parts.h"
 
+#include "base/parse.h"
 #include "os/place.h"
 
 #include <stdlib.h>
@@ -108,7 +109,7 @@ bool cairn_link_spawns(void)
     int length = 0;
 
     return MPI_Get_library_version(version, &length) == MPI_SUCCESS && strncmp(version, name, sizeof name - 1) == 0 &&
-           strtol(version + sizeof name - 1, NULL, 10) < 5;
+           cairn_leading_u64(version + sizeof name - 1, 0) < 5;
 }
 
 const void *cairn_link_facts(const cairn_link *link, size_t *bytes)

@@ -7,7 +7,7 @@
 #include "channel/link_parts.h"
 
 #include "os/host.h"
-#include "rundir/environment.h"
+#include "rundir/config.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -65,13 +65,6 @@ static lane_shape shape_for(const cairn_link *link, int count)
         shape.bodies *= 2;
     }
     return shape;
-}
-
-static bool is_wanted(void)
-{
-    const char *wanted = getenv(CAIRN_ENV_SHARED_MEMORY);
-
-    return wanted == NULL || strcmp(wanted, "0") != 0;
 }
 
 /* own->key stays 0 if there is no memory. */
@@ -212,7 +205,7 @@ static void join(cairn_link *link, MPI_Comm host, int self, char *can, char *the
     const size_t bytes = HEAD_BYTES + (size_t)near->count * lane_bytes(shape);
     card own = {.peer = link->self, .pid = (int)getpid(), .file = -1};
 
-    if (is_wanted()) {
+    if (!cairn_config_equals(CONFIG_SHARED_MEMORY, "0")) {
         make_own(&own, &near->pieces[self], bytes);
         near->key = own.key;
         own.key_at = (uint64_t)(uintptr_t)&near->key;

@@ -9,7 +9,7 @@
 #include "os/request_signals.h"
 #include "process/runtime/standstill.h"
 #include "process/runtime/tracing.h"
-#include "rundir/environment.h"
+#include "rundir/config.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -17,12 +17,15 @@
 
 /* ---------------------------------------------------------------- joining */
 
-static bool wants_vectors(bool *bad)
+static cairn_status check_clock(cairn_error *error)
 {
-    const char *clock = getenv(CAIRN_ENV_CLOCK);
+    const char *clock = cairn_config_text(CONFIG_CLOCK);
 
-    *bad = clock != NULL && strcmp(clock, "lamport") != 0 && strcmp(clock, "vector") != 0;
-    return clock != NULL && strcmp(clock, "vector") == 0;
+    if (clock != NULL && strcmp(clock, "lamport") != 0 && strcmp(clock, "vector") != 0) {
+        return cairn_fail(error, CAIRN_E_INVALID, "%s: lamport or vector, not %s", cairn_config_name(CONFIG_CLOCK),
+                          clock);
+    }
+    return CAIRN_OK;
 }
 
 /* What each room has from the begin on. */
@@ -108,28 +111,17 @@ static cairn_status join(cairn_process *p, bool vectors, const int *argc, char *
     return status;
 }
 
-/* Of the launch's ranks so many carry no process at first. A text that is no number counts as none,
- * and is refused later, when there is somebody to tell. */
-static uint32_t count_spares(bool *bad)
-{
-    const char *text = getenv(CAIRN_ENV_SPARES);
-    char *end = NULL;
-    unsigned long spares = text == NULL ? 0 : strtoul(text, &end, 10);
-
-    *bad = text != NULL && (end == text || *end != '\0' || spares > 1000000);
-    return *bad ? 0 : (uint32_t)spares;
-}
-
 cairn_status cairn_init(cairn_process **out, int *argc, char ***argv)
 {
     cairn_process *p = cairn_process_new(&cairn_hook_table);
-    bool bad_clock;
-    bool bad_spares;
-    bool vectors = wants_vectors(&bad_clock);
-    uint32_t spares = count_spares(&bad_spares);
-    bool in_place = getenv(CAIRN_ENV_SPARES) != NULL;
-    cairn_link_options options = {
-        .vectors = vectors, .in_place = in_place, .spares = spares, .later = in_place ? cairn_spawn_places() : 0};
+    /* Invalid values are refused below, when there are ranks to agree with. */
+    bool vectors = cairn_config_equals(CONFIG_CLOCK, "vector");
+    double spares = cairn_config_number(CONFIG_SPARES, 0);
+    bool in_place = cairn_config_is_set(CONFIG_SPARES);
+    cairn_link_options options = {.vectors = vectors,
+                                  .in_place = in_place,
+                                  .spares = (uint32_t)spares,
+                                  .later = in_place ? cairn_spawn_places() : 0};
     size_t facts;
     bool spawned;
     uint64_t worst;
@@ -141,7 +133,7 @@ cairn_status cairn_init(cairn_process **out, int *argc, char ***argv)
         return CAIRN_E_NOMEM;
     }
     cairn_choose_checks();
-    if (getenv(CAIRN_ENV_RUN) != NULL) { /* a request that arrives while MPI starts must not end the rank */
+    if (cairn_config_is_set(CONFIG_RUN)) { /* a request that arrives while MPI starts must not end the rank */
         cairn_signals_claim(false);
     }
     status = cairn_process_meet(p, argc, argv, &options);
@@ -150,15 +142,13 @@ cairn_status cairn_init(cairn_process **out, int *argc, char ***argv)
         cairn_link_abort(NULL, cairn_exit_code(status));
     }
     spawned = cairn_link_facts(p->link, &facts) != NULL;
-    status = bad_spares  ? cairn_fail(&p->error, CAIRN_E_INVALID, "%s: not a number of spares: %s", CAIRN_ENV_SPARES,
-                                      getenv(CAIRN_ENV_SPARES))
-             : bad_clock ? cairn_fail(&p->error, CAIRN_E_INVALID, "%s: lamport or vector, not %s", CAIRN_ENV_CLOCK,
-                                      getenv(CAIRN_ENV_CLOCK))
-                         : cairn_process_read_environment(p);
+    status = cairn_config_read(CONFIG_SPARES, &spares, &p->error);
+    status = status == CAIRN_OK ? check_clock(&p->error) : status;
+    status = status == CAIRN_OK ? cairn_process_read_environment(p) : status;
     if (status == CAIRN_OK) {
         status = cairn_membership_start(p);
     }
-    if (status == CAIRN_OK && !spawned && (in_place || getenv(CAIRN_ENV_SURVIVE) != NULL)) {
+    if (status == CAIRN_OK && !spawned && (in_place || cairn_config_is_set(CONFIG_SURVIVE))) {
         status = cairn_births_watch(p, &p->error);
     }
     if (status == CAIRN_OK) {

@@ -5,7 +5,7 @@
 #include "mpi/back/parts.h"
 
 #include "channel/launched.h"
-#include "rundir/environment.h"
+#include "rundir/config.h"
 
 #include <link.h>
 #include <stdio.h>
@@ -53,8 +53,8 @@ static bool holds_cairn(const struct dl_phdr_info *file)
         const ElfW(Phdr) *segment = &file->dlpi_phdr[i];
 
         if (segment->p_type == PT_LOAD && (segment->p_flags & (PF_R | PF_W)) == PF_R &&
-            memmem((const void *)(file->dlpi_addr + segment->p_vaddr), segment->p_filesz, CAIRN_ENV_LAUNCH,
-                   sizeof CAIRN_ENV_LAUNCH) != NULL) {
+            memmem((const void *)(file->dlpi_addr + segment->p_vaddr), segment->p_filesz, CAIRN_CONFIG_MARKER,
+                   sizeof CAIRN_CONFIG_MARKER) != NULL) {
             return true;
         }
     }
@@ -75,7 +75,7 @@ static int look_at(struct dl_phdr_info *file, size_t size, void *into)
 
 void back_report_missing(const char *name)
 {
-    const char *dir = getenv(CAIRN_ENV_DIR);
+    const char *dir = cairn_config_text(CONFIG_DIR);
     char path[4096];
     FILE *file = NULL;
 

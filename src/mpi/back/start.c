@@ -14,8 +14,9 @@
 #include "mpi/back/parts.h"
 
 #include "base/checksum.h"
+#include "base/parse.h"
 #include "process/snapshot/checkpoint.h"
-#include "rundir/environment.h"
+#include "rundir/config.h"
 
 #include <cairn/status.h>
 #include <errno.h>
@@ -173,10 +174,11 @@ static void hide_output(void)
 /* "OFFSET:INODE:PATH", of supervisor/launcher/input.c. -1: that file is not there, as on another host. */
 static int open_input(const char *name)
 {
-    char *rest;
-    const long long from = strtoll(name, &rest, 10);
-    const unsigned long long inode = *rest == ':' ? strtoull(rest + 1, &rest, 10) : 0;
-    const int input = *rest == ':' ? open(rest + 1, O_RDONLY | O_CLOEXEC) : -1;
+    int64_t from = 0;
+    uint64_t inode = 0;
+    const bool is_valid = cairn_take_i64(&name, &from) && cairn_take_text(&name, ":") &&
+                          cairn_take_u64(&name, &inode) && cairn_take_text(&name, ":");
+    const int input = is_valid ? open(name, O_RDONLY | O_CLOEXEC) : -1;
     struct stat status;
 
     if (input >= 0 && (fstat(input, &status) != 0 || status.st_ino != inode || lseek(input, from, SEEK_SET) < 0)) {
@@ -189,7 +191,7 @@ static int open_input(const char *name)
 /* mpirun has given it to the process before. */
 static void take_input(void)
 {
-    const char *name = getenv(CAIRN_ENV_INPUT);
+    const char *name = cairn_config_text(CONFIG_INPUT);
     struct stat own; /* a script before the program may have given it a file */
 
     if (name == NULL || process->self != 0 || (fstat(STDIN_FILENO, &own) == 0 && S_ISREG(own.st_mode))) {
@@ -267,7 +269,7 @@ void start_begin(cairn_process *p)
         begin_to_note();
     }
     /* A spare has found its input empty when it came here. */
-    if (start_at == START_NOTED && p->self == 0 && getenv(CAIRN_ENV_INPUT) != NULL && __fbufsize(stdin) > 0) {
+    if (start_at == START_NOTED && p->self == 0 && cairn_config_is_set(CONFIG_INPUT) && __fbufsize(stdin) > 0) {
         fprintf(stderr,
                 "cairn: process 0 has read standard input before MPI_Init: if it dies, all are launched anew\n");
         stop_noting();

@@ -4,7 +4,7 @@
 #include "os/durable.h"
 #include "os/lock.h"
 #include "replication/redo/redo.h"
-#include "rundir/environment_number.h"
+#include "rundir/config.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -107,7 +107,7 @@ cairn_status cairn_consensus_start(cairn_process *p, cairn_error *error)
     if (p->dir[0] == '\0') {
         return CAIRN_OK;
     }
-    if (cairn_environment_check_numbers(error) != CAIRN_OK) {
+    if (cairn_config_check(error) != CAIRN_OK) {
         return CAIRN_E_INVALID;
     }
     status = make_room(p, error);

@@ -2,8 +2,7 @@
 #include "process/coord/consensus_parts.h"
 
 #include "os/host.h"
-#include "rundir/environment.h"
-#include "rundir/environment_number.h"
+#include "rundir/config.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -21,7 +20,7 @@ static uint64_t election_us(const cairn_process *p)
 {
     double usual = p->recover ? ELECTION_RECOVER : ELECTION_DEFAULT;
 
-    return (uint64_t)(cairn_environment_number(CAIRN_ENV_ELECTION, usual) * 1e6);
+    return (uint64_t)(cairn_config_number(CONFIG_ELECTION, usual) * 1e6);
 }
 
 uint64_t cairn_consensus_heartbeat_us(const cairn_process *p)
@@ -32,7 +31,7 @@ uint64_t cairn_consensus_heartbeat_us(const cairn_process *p)
 mp_options consensus_paxos_options(const cairn_process *p, const cairn_group *group)
 {
     uint64_t election = election_us(p);
-    bool leases = cairn_environment_number(CAIRN_ENV_LEASES, 0.0) > 0.0;
+    bool leases = cairn_config_number(CONFIG_LEASES, 0.0) > 0.0;
     mp_options o = {.self = p->consensus->self,
                     .count = group->count,
                     .acceptor_count = group->acceptor_count,
@@ -54,18 +53,18 @@ mp_options consensus_paxos_options(const cairn_process *p, const cairn_group *gr
 /* Longer segments are for logs that are busy. */
 static uint64_t segment_bytes(void)
 {
-    return (uint64_t)cairn_environment_number(CAIRN_ENV_LOG_SEGMENT, (double)SEGMENT_BYTES) / 512 * 512;
+    return (uint64_t)cairn_config_number(CONFIG_LOG_SEGMENT, (double)SEGMENT_BYTES) / 512 * 512;
 }
 
 /* 0: the replica's default. */
 static uint64_t image_after(void)
 {
-    return (uint64_t)cairn_environment_number(CAIRN_ENV_IMAGE_AFTER, 0.0);
+    return (uint64_t)cairn_config_number(CONFIG_IMAGE_AFTER, 0.0);
 }
 
 uint32_t consensus_wanted_acceptors(const cairn_process *p)
 {
-    uint32_t wanted = (uint32_t)cairn_environment_number(CAIRN_ENV_ACCEPTORS, 0.0);
+    uint32_t wanted = (uint32_t)cairn_config_number(CONFIG_ACCEPTORS, 0.0);
 
     if (wanted == 0 && p->survive) {
         return p->count >= 7 ? 7 : p->count >= 5 ? 5 : p->count >= 3 ? 3 : 1;

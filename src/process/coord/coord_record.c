@@ -2,7 +2,7 @@
 #include "process/coord/coord_record.h"
 
 #include "os/durable.h"
-#include "rundir/environment.h"
+#include "rundir/config.h"
 
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -20,7 +20,7 @@ struct recorder {
 cairn_status recorder_open(cairn_process *p, recorder **out, cairn_error *error)
 {
     static atomic_uint_fast64_t handles;
-    const char *path = getenv(CAIRN_ENV_RECORD);
+    const char *path = cairn_config_text(CONFIG_RECORD);
 
     if (path == NULL || path[0] == '\0') {
         *out = NULL;
@@ -30,7 +30,7 @@ cairn_status recorder_open(cairn_process *p, recorder **out, cairn_error *error)
     recorder *r = calloc(1, sizeof *r + bytes);
 
     if (r == NULL) {
-        return cairn_fail(error, CAIRN_E_NOMEM, CAIRN_ENV_RECORD ": out of memory");
+        return cairn_fail(error, CAIRN_E_NOMEM, "%s: out of memory", path);
     }
     if (record_check_format(path, error) != CAIRN_OK) {
         free(r);
@@ -40,7 +40,7 @@ cairn_status recorder_open(cairn_process *p, recorder **out, cairn_error *error)
 
     if (fault != 0) {
         free(r);
-        cairn_status status = cairn_fail_errno(error, fault, path, CAIRN_ENV_RECORD " cannot be opened");
+        cairn_status status = cairn_fail_errno(error, fault, path, "CAIRN_RECORD cannot be opened");
 
         /* To a job "not found" is about a key. */
         error->status = status == CAIRN_E_NOT_FOUND ? CAIRN_E_IO : status;
@@ -109,7 +109,7 @@ cairn_status recorder_append(recorder *r, struct json_t *line)
     if (fault == 0) {
         return CAIRN_OK;
     }
-    cairn_status status = cairn_fail_errno(&error, fault, r->path, CAIRN_ENV_RECORD " cannot be written");
+    cairn_status status = cairn_fail_errno(&error, fault, r->path, "CAIRN_RECORD cannot be written");
 
     cairn_set_fatal(r->process, status, "%s", error.text);
     return r->process->fatal;

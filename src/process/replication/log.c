@@ -4,8 +4,7 @@
  * processes on the same disk, and for one of them a client may wait. */
 #include "process/replication/tables_parts.h"
 
-#include "rundir/environment.h"
-#include "rundir/environment_number.h"
+#include "rundir/config.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -21,7 +20,7 @@
 
 static uint64_t image_after(void)
 {
-    return (uint64_t)cairn_environment_number(CAIRN_ENV_IMAGE_AFTER, (double)IMAGE_AFTER);
+    return (uint64_t)cairn_config_number(CONFIG_IMAGE_AFTER, (double)IMAGE_AFTER);
 }
 
 static cairn_status write_group(void *context, cairn_error *error)

@@ -1,8 +1,8 @@
 /* Driving the copies: what the consensus store says of tables, opening what is on disk, time. */
 #include "process/replication/tables_parts.h"
 
-#include "base/plain_number.h"
-#include "rundir/environment.h"
+#include "base/parse.h"
+#include "rundir/config.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -106,8 +106,7 @@ static cairn_status load(table_copy *c, const redo_table *found)
 /* A lazy table that ships less often is also asked less often what it lacks. */
 static void set_pace(tb_options *options, tb_mode mode)
 {
-    const char *text = getenv(CAIRN_ENV_SHIP);
-    double seconds = text == NULL ? 0.0 : cairn_plain_number(text, NULL);
+    const double seconds = cairn_leading_real(cairn_config_text(CONFIG_SHIP), 0.0);
 
     if (seconds > 0.0 && (mode == TB_PRIMARY_LAZY || mode == TB_ANY_LAZY)) {
         options->ship = (uint64_t)(seconds * 1e6);

@@ -3,6 +3,8 @@
  * is left out has no sign, and no lease. */
 #include "process/replication/tables_parts.h"
 
+#include "base/parse.h"
+
 #include <stdlib.h>
 #include <string.h>
 
@@ -40,7 +42,7 @@ static bool read_signs(table_copy *c, signs *s)
         return false;
     }
     for (size_t i = 0; i < found.kv_count; i++) {
-        uint32_t id = (uint32_t)strtoul(found.kvs[i].key + strlen(prefix), NULL, 10);
+        uint32_t id = (uint32_t)cairn_leading_u64(found.kvs[i].key + strlen(prefix), 0);
         table_sign sign;
 
         if (id < TB_REPLICAS_MAX && s->count < TB_REPLICAS_MAX && tables_sign_decode(&found.kvs[i], &sign)) {

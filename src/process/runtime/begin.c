@@ -1,10 +1,9 @@
 /* Begin and end of a cairn_process: its peers, what the environment says, its channels. */
 #include "process/runtime/runtime_parts.h"
 
-#include "base/plain_number.h"
-#include "rundir/environment.h"
+#include "os/path.h"
+#include "rundir/config.h"
 
-#include <float.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -39,43 +38,34 @@ cairn_status cairn_process_meet(cairn_process *p, int *argc, char ***argv, const
 
 cairn_status cairn_process_read_environment(cairn_process *p)
 {
-    const char *dir = getenv(CAIRN_ENV_DIR);
-    const char *launch = getenv(CAIRN_ENV_LAUNCH);
-    const char *timeout = getenv(CAIRN_ENV_WAIT_TIMEOUT);
-    const char *survive = getenv(CAIRN_ENV_SURVIVE);
-    const char *copies = getenv(CAIRN_ENV_COPIES);
+    const char *dir = cairn_config_text(CONFIG_DIR);
 
-    if (timeout != NULL && !cairn_plain_number_in(timeout, DBL_MIN, DBL_MAX, &p->deadline)) {
-        return cairn_fail(&p->error, CAIRN_E_INVALID, "%s: not a number of seconds > 0: %s", CAIRN_ENV_WAIT_TIMEOUT,
-                          timeout);
+    if (cairn_config_read(CONFIG_WAIT_TIMEOUT, &p->deadline, &p->error) != CAIRN_OK) {
+        return CAIRN_E_INVALID;
     }
-    if (launch != NULL) {
-        p->incarnation = (uint32_t)strtoul(launch, NULL, 10);
-    }
-    p->recover = getenv(CAIRN_ENV_SPARES) != NULL;
+    p->incarnation = (uint32_t)cairn_config_number(CONFIG_LAUNCH, p->incarnation);
+    p->recover = cairn_config_is_set(CONFIG_SPARES);
     if (p->recover && (dir == NULL || dir[0] == '\0')) {
-        return cairn_fail(&p->error, CAIRN_E_INVALID, "%s: without %s there is nothing to go back to", CAIRN_ENV_SPARES,
-                          CAIRN_ENV_DIR);
+        return cairn_fail(&p->error, CAIRN_E_INVALID, "%s: without %s there is nothing to go back to",
+                          cairn_config_name(CONFIG_SPARES), cairn_config_name(CONFIG_DIR));
     }
-    if (!p->recover && copies != NULL && strcmp(copies, "none") != 0) {
-        return cairn_fail(&p->error, CAIRN_E_INVALID, "%s: without %s nobody is replaced in place", CAIRN_ENV_COPIES,
-                          CAIRN_ENV_SPARES);
+    if (!p->recover && cairn_config_is_set(CONFIG_COPIES) && !cairn_config_equals(CONFIG_COPIES, "none")) {
+        return cairn_fail(&p->error, CAIRN_E_INVALID, "%s: without %s nobody is replaced in place",
+                          cairn_config_name(CONFIG_COPIES), cairn_config_name(CONFIG_SPARES));
     }
     if (dir != NULL && dir[0] != '\0') {
         if (strlen(dir) >= sizeof p->dir) {
-            return cairn_fail(&p->error, CAIRN_E_INVALID, "%s: longer than %zu bytes", CAIRN_ENV_DIR,
+            return cairn_fail(&p->error, CAIRN_E_INVALID, "%s: longer than %zu bytes", cairn_config_name(CONFIG_DIR),
                               sizeof p->dir - 1);
         }
         (void)snprintf(p->dir, sizeof p->dir, "%s", dir);
-        p->survive = p->recover || (survive != NULL && survive[0] != '\0' && strcmp(survive, "0") != 0);
+        p->survive = p->recover || cairn_config_flag(CONFIG_SURVIVE);
     }
     return CAIRN_OK;
 }
 
 static cairn_status copy_arguments(cairn_process *p, const int *argc, char ***argv)
 {
-    const char *name;
-
     p->argument_count = argc == NULL || *argc < 0 ? 0 : (uint32_t)*argc;
     p->arguments = calloc(p->argument_count + 1, sizeof *p->arguments);
     if (p->arguments == NULL) {
@@ -87,9 +77,7 @@ static cairn_status copy_arguments(cairn_process *p, const int *argc, char ***ar
             return CAIRN_E_NOMEM;
         }
     }
-    name = p->argument_count == 0 ? "job" : strrchr(p->arguments[0], '/');
-    name = name == NULL ? p->arguments[0] : name;
-    (void)snprintf(p->job, sizeof p->job, "%s", name[0] == '/' ? name + 1 : name);
+    (void)snprintf(p->job, sizeof p->job, "%s", p->argument_count == 0 ? "job" : cairn_path_base(p->arguments[0]));
     return CAIRN_OK;
 }
 

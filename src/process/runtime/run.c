@@ -4,7 +4,7 @@
 #include "os/durable.h"
 #include "os/host.h"
 #include "os/lock.h"
-#include "rundir/environment.h"
+#include "rundir/config.h"
 #include "snapshot/store/store.h"
 
 #include <stdlib.h>
@@ -88,7 +88,7 @@ static cairn_status keep_record(cairn_process *p, cairn_error *error)
     if (status == CAIRN_OK) {
         (void)snprintf(p->run, sizeof p->run, "%s", record.run);
         own->own_record = true;
-        record.local = getenv(CAIRN_ENV_LOCAL);
+        record.local = (char *)(uintptr_t)cairn_config_text(CONFIG_LOCAL);
         status = cairn_run_record_write(p->dir, &record, error);
     }
     return status;
@@ -96,7 +96,7 @@ static cairn_status keep_record(cairn_process *p, cairn_error *error)
 
 static cairn_status find_run(cairn_process *p, uint64_t *latest)
 {
-    const char *run = getenv(CAIRN_ENV_RUN);
+    const char *run = cairn_config_text(CONFIG_RUN);
     char path[4096];
     cairn_status status;
 

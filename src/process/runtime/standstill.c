@@ -1,7 +1,7 @@
 #include "process/runtime/standstill.h"
 
 #include "process/runtime/runtime_parts.h"
-#include "rundir/environment.h"
+#include "rundir/config.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -21,7 +21,7 @@ struct standstill {
 
 cairn_status cairn_standstill_open(cairn_process *p)
 {
-    const char *wanted = getenv(CAIRN_ENV_WATCH);
+    const char *wanted = cairn_config_text(CONFIG_WATCH);
     struct standstill *s;
 
     if (wanted == NULL || wanted[0] == '\0' || p->dir[0] == '\0') {
@@ -29,7 +29,7 @@ cairn_status cairn_standstill_open(cairn_process *p)
     }
     if (strcmp(wanted, "deadlock") != 0 && strcmp(wanted, "deadlock,keys") != 0) {
         return cairn_fail(&p->error, CAIRN_E_INVALID, "%s: deadlock or deadlock,keys can be watched for, not %s",
-                          CAIRN_ENV_WATCH, wanted);
+                          cairn_config_name(CONFIG_WATCH), wanted);
     }
     s = calloc(1, sizeof *s);
     if (s != NULL) {

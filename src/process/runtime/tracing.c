@@ -1,10 +1,6 @@
 #include "process/runtime/tracing.h"
 
-#include "base/plain_number.h"
-#include "rundir/environment.h"
-
-#include <stdlib.h>
-#include <string.h>
+#include "rundir/config.h"
 
 #define MIB 1048576.0
 
@@ -28,21 +24,18 @@ void cairn_tracing_leaves(cairn_process *p)
 
 cairn_status cairn_tracing_start(cairn_process *p)
 {
-    const char *wanted = getenv(CAIRN_ENV_TRACE);
-    const char *size = getenv(CAIRN_ENV_TRACE_SIZE);
     double mib = TRACE_MIB_DEFAULT;
     cairn_status status;
 
-    if (wanted == NULL || wanted[0] == '\0' || strcmp(wanted, "0") == 0) {
+    if (!cairn_config_flag(CONFIG_TRACE)) {
         return CAIRN_OK;
     }
     if (p->dir[0] == '\0') {
-        return cairn_fail(&p->error, CAIRN_E_INVALID, "%s: without %s there is no place for a trace", CAIRN_ENV_TRACE,
-                          CAIRN_ENV_DIR);
+        return cairn_fail(&p->error, CAIRN_E_INVALID, "%s: without %s there is no place for a trace",
+                          cairn_config_name(CONFIG_TRACE), cairn_config_name(CONFIG_DIR));
     }
-    if (size != NULL && !cairn_plain_number_in(size, 1.0, TRACE_MIB_MAX, &mib)) {
-        return cairn_fail(&p->error, CAIRN_E_INVALID, "%s: not a number of MiB from 1 to %d: %s", CAIRN_ENV_TRACE_SIZE,
-                          TRACE_MIB_MAX, size);
+    if (cairn_config_read(CONFIG_TRACE_SIZE, &mib, &p->error) != CAIRN_OK) {
+        return CAIRN_E_INVALID;
     }
     cairn_trace_options options = {.dir = p->dir,
                                    .run = p->run,

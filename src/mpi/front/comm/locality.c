@@ -2,8 +2,10 @@
  *
  * Ranks share a socket, a cache or a core if each of them may run only on CPUs of that one. A rank
  * that may run on several is alone. The kernel describes the CPUs in /sys. */
+#include "base/parse.h"
 #include "mpi/front/coll/collective.h"
 #include "mpi/front/comm/communicator.h"
+#include "os/file.h"
 
 #include <sched.h>
 #include <stdio.h>
@@ -30,17 +32,9 @@ static int read_number(int cpu, const char *name)
 {
     char path[128];
     char text[32];
-    FILE *file;
-    bool has_text;
 
     (void)snprintf(path, sizeof path, CPU_DIRECTORY "/cpu%d/%s", cpu, name);
-    file = fopen(path, "re");
-    if (file == NULL) {
-        return NO_DOMAIN;
-    }
-    has_text = fgets(text, sizeof text, file) != NULL;
-    (void)fclose(file);
-    return has_text ? (int)strtol(text, NULL, 10) : NO_DOMAIN;
+    return cairn_file_read_line(path, text, sizeof text) ? (int)cairn_leading_i64(text, NO_DOMAIN) : NO_DOMAIN;
 }
 
 static int cache_of(int cpu, int level)

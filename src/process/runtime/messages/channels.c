@@ -2,6 +2,8 @@
  * once. */
 #include "process/runtime/runtime_parts.h"
 
+#include "base/parse.h"
+
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -261,11 +263,9 @@ cairn_status cairn_say_gone(cairn_process *p, uint32_t peer, const char *what)
 
 static bool has_own_core(const cairn_process *p)
 {
-    const char *local = getenv("OMPI_COMM_WORLD_LOCAL_SIZE");
-    long here = local == NULL ? (long)p->count : strtol(local, NULL, 10);
+    const int64_t here = cairn_leading_i64(getenv("OMPI_COMM_WORLD_LOCAL_SIZE"), p->count);
 
-    here = here > (long)p->count ? (long)p->count : here; /* spares sleep */
-    return here <= sysconf(_SC_NPROCESSORS_ONLN);
+    return (here < p->count ? here : p->count) <= sysconf(_SC_NPROCESSORS_ONLN); /* spares sleep */
 }
 
 cairn_status cairn_channels_open(cairn_process *p, bool vectors)
