@@ -6,6 +6,7 @@
 
 #include "channel/launched.h"
 #include "rundir/config.h"
+#include "rundir/paths.h"
 
 #include <link.h>
 #include <stdio.h>
@@ -76,11 +77,10 @@ static int look_at(struct dl_phdr_info *file, size_t size, void *into)
 void back_report_missing(const char *name)
 {
     const char *dir = cairn_config_text(CONFIG_DIR);
-    char path[4096];
+    char path[CAIRN_PATH_BYTES];
     FILE *file = NULL;
 
-    if (is_preloaded() && dir != NULL &&
-        snprintf(path, sizeof path, "%s/status/" CAIRN_STATUS_LACKS, dir) < (int)sizeof path) {
+    if (is_preloaded() && dir != NULL && cairn_rundir_path(path, dir, RUNDIR_LACKS, NULL) == CAIRN_OK) {
         file = fopen(path, "we");
     }
     if (file != NULL) {

@@ -17,6 +17,7 @@
 #include "base/parse.h"
 #include "process/snapshot/checkpoint.h"
 #include "rundir/config.h"
+#include "rundir/paths.h"
 
 #include <cairn/status.h>
 #include <errno.h>
@@ -43,8 +44,8 @@ typedef struct sent {
 start_phase start_at = START_OVER;
 static const cairn_process *process;
 static FILE *file;
-static char path[4096];
-static char unfinished[4096 + 8];
+static char path[CAIRN_PATH_BYTES];
+static char unfinished[CAIRN_PATH_BYTES];
 static sent *to_each;
 static uint64_t noted;    /* bytes */
 static back_message next; /* repeated: what comes next */
@@ -257,8 +258,8 @@ void start_begin(cairn_process *p)
         return;
     }
     process = p;
-    (void)snprintf(path, sizeof path, "%s/status/start-%06u", p->dir, p->self);
-    (void)snprintf(unfinished, sizeof unfinished, "%s.part", path);
+    (void)cairn_rundir_numbered(path, p->dir, RUNDIR_START, p->self, NULL);
+    (void)cairn_path_format(unfinished, NULL, "%s.part", path);
     to_each = calloc(p->count, sizeof *to_each);
     if (to_each == NULL) {
         back_abort(CAIRN_EXIT_FAILURE, "out of memory");

@@ -5,6 +5,7 @@
 #include "os/lock.h"
 #include "replication/redo/redo.h"
 #include "rundir/config.h"
+#include "rundir/paths.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -75,7 +76,7 @@ static cairn_status open_logs(cairn_process *p, cairn_error *error)
 {
     char replicas[CAIRN_PATH_BYTES];
 
-    (void)snprintf(replicas, sizeof replicas, "%.4000s/tables/copy-%06u", p->dir, p->self);
+    (void)cairn_rundir_numbered(replicas, p->dir, RUNDIR_REPLICA, p->self, NULL);
     return redo_check_format(replicas, error) == CAIRN_E_VERSION ? CAIRN_E_VERSION : open_patiently(p, error);
 }
 

@@ -5,6 +5,7 @@
 #include "process/replication/tables_parts.h"
 
 #include "rundir/config.h"
+#include "rundir/paths.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -43,7 +44,7 @@ cairn_status tables_open_log(cairn_process *p)
     cairn_status status;
 
     l->image_after = image_after();
-    (void)snprintf(l->folder, sizeof l->folder, "%s/tables/copy-%06u", p->dir, p->self);
+    (void)cairn_rundir_numbered(l->folder, p->dir, RUNDIR_REPLICA, p->self, NULL);
     status = redo_open(&l->redo, l->folder, p->self, false, said, &error);
     if (said[0] != '\0') {
         fprintf(stderr, "cairn: process %u: %s\n", p->self, said);

@@ -107,7 +107,7 @@ typedef struct table_copy {
 
 typedef struct table_log {
     redo *redo;
-    char folder[3400];
+    char folder[CAIRN_PATH_BYTES];
     cairn_log_thread thread;
     bool due, writing; /* due: something was appended that somebody waits for */
     bool decides;      /* see tables_log_decides */

@@ -5,6 +5,7 @@
 #include "os/host.h"
 #include "os/lock.h"
 #include "rundir/config.h"
+#include "rundir/paths.h"
 #include "snapshot/store/store.h"
 
 #include <stdlib.h>
@@ -36,11 +37,10 @@ static cairn_status new_run_id(char run[CAIRN_RUN_BYTES], cairn_error *error)
 static cairn_status lock_dir(cairn_process *p, cairn_error *error)
 {
     runtime *own = runtime_of(p);
-
-    char path[4096];
+    char path[CAIRN_PATH_BYTES];
     cairn_status status;
 
-    (void)snprintf(path, sizeof path, "%s/lock", p->dir);
+    (void)cairn_rundir_path(path, p->dir, RUNDIR_LOCK, NULL);
     while ((status = cairn_lock_take(&own->dir_lock, path, CAIRN_LOCK_DIR_PATIENCE, error)) == CAIRN_E_AGAIN) {
         cairn_sleep(0.2); /* whether its holder lives is known after a while */
     }
@@ -97,10 +97,10 @@ static cairn_status keep_record(cairn_process *p, cairn_error *error)
 static cairn_status find_run(cairn_process *p, uint64_t *latest)
 {
     const char *run = cairn_config_text(CONFIG_RUN);
-    char path[4096];
+    char path[CAIRN_PATH_BYTES];
     cairn_status status;
 
-    (void)snprintf(path, sizeof path, "%s/snapshots", p->dir);
+    (void)cairn_rundir_path(path, p->dir, RUNDIR_SNAPSHOTS, NULL);
     status = cairn_make_folders(path, &p->error);
     if (status == CAIRN_OK) {
         status = cairn_store_latest(p->dir, latest, &p->error);
@@ -193,10 +193,10 @@ void cairn_end_if_superseded(const cairn_process *p)
 void cairn_look_at_run(cairn_process *p)
 {
     runtime *own = runtime_of(p);
-    char path[4096];
+    char path[CAIRN_PATH_BYTES];
     struct stat now;
 
-    (void)snprintf(path, sizeof path, "%.3000s/run.json", p->dir);
+    (void)cairn_rundir_path(path, p->dir, RUNDIR_RECORD, NULL);
     if (p->dir[0] != '\0' && p->run[0] != '\0' && stat(path, &now) == 0 &&
         (now.st_ino != own->record_inode || now.st_mtim.tv_sec != own->record_changed.tv_sec ||
          now.st_mtim.tv_nsec != own->record_changed.tv_nsec)) {

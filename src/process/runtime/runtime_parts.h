@@ -34,8 +34,6 @@
 #include <sys/types.h>
 #include <time.h>
 
-#define BLOCKED_PATH_BYTES 3200 /* of cairn_blocked_path */
-
 typedef struct queue {
     node *first;
     node **end;

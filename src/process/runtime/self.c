@@ -4,6 +4,7 @@
 
 #include "process/runtime/standstill.h"
 #include "process/runtime/tracing.h"
+#include "rundir/paths.h"
 #include <cairn/clock.h>
 
 #include <stdarg.h>
@@ -12,10 +13,10 @@
 /* The wait that was written down (standstill.c) is over. */
 void cairn_standstill_end(cairn_process *p)
 {
-    char path[BLOCKED_PATH_BYTES];
+    char path[CAIRN_PATH_BYTES];
 
     p->stands_still = false;
-    cairn_blocked_path(path, sizeof path, p->dir, p->self);
+    (void)cairn_rundir_numbered(path, p->dir, RUNDIR_BLOCKED, p->self, NULL);
     cairn_blocked_clear(path);
 }
 

@@ -2,6 +2,7 @@
 
 #include "process/runtime/runtime_parts.h"
 #include "rundir/config.h"
+#include "rundir/paths.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -98,7 +99,7 @@ void cairn_standstill_look(cairn_process *p, const waiting *w)
                        .met = s->met,
                        .wrote = s->wrote,
                        .seen = w->seen};
-    char path[BLOCKED_PATH_BYTES];
+    char path[CAIRN_PATH_BYTES];
 
     if (p->stands_still || w->by == BLOCKED_NOT || p->self >= p->count ||
         w->deadline - w->since < 0.999 * s->patience || cairn_monotonic() - w->since < MOMENT) {
@@ -114,7 +115,7 @@ void cairn_standstill_look(cairn_process *p, const waiting *w)
     b.held_count = s->held_count;
     memcpy(b.held, s->held, sizeof b.held);
     cairn_channels_get_counts(p, s->counts.sent, s->counts.consumed);
-    cairn_blocked_path(path, sizeof path, p->dir, p->self);
+    (void)cairn_rundir_numbered(path, p->dir, RUNDIR_BLOCKED, p->self, NULL);
     p->stands_still = true; /* also if only a part of it was written */
     s->written = b;
     (void)cairn_blocked_write(path, &b, &s->counts);
@@ -128,12 +129,12 @@ const cairn_blocked *cairn_standstill_wait(const cairn_process *p)
 void cairn_standstill_state(cairn_process *p, uint64_t serial, cairn_blocked_state state, cairn_status why)
 {
     struct standstill *s = p->standstill;
-    char path[BLOCKED_PATH_BYTES];
+    char path[CAIRN_PATH_BYTES];
 
     if (cairn_standstill_wait(p) != NULL && s->written.serial == serial) {
         s->written.state = (uint32_t)state;
         s->written.why = (uint32_t)why;
-        cairn_blocked_path(path, sizeof path, p->dir, p->self);
+        (void)cairn_rundir_numbered(path, p->dir, RUNDIR_BLOCKED, p->self, NULL);
         (void)cairn_blocked_write(path, &s->written, &s->counts);
     }
 }
