@@ -421,7 +421,7 @@ static cairn_status audit_cut(const char *dir, const cairn_commit *commit, holdi
         cairn_part *part = NULL;
         char path[4096];
 
-        cairn_store_part_path(path, sizeof path, dir, commit->number, i);
+        cairn_store_part_path(path, dir, commit->number, i);
         status = cairn_part_open(&part, path, &commit->parts[i], error);
         if (status == CAIRN_OK) {
             status = audit_part(part, i, commit->count, ledger, held, error);

@@ -29,6 +29,15 @@
  * false on failure. */
 #define CAIRN_RESIZE(items, count) cairn_array_resize((void *)&(items), (count), CAIRN_ELEMENT_BYTES(items))
 
+/* For qsort. */
+static inline int cairn_descending_u64(const void *left, const void *right)
+{
+    const uint64_t a = *(const uint64_t *)left;
+    const uint64_t b = *(const uint64_t *)right;
+
+    return (a < b) - (a > b);
+}
+
 /* The rest is the implementation. `items` is the address of a pointer of any type. */
 
 #define CAIRN_ELEMENT_BYTES(items) sizeof(__typeof__((items)[0]))

@@ -2,6 +2,8 @@
 
 #include "base/pack.h"
 #include "os/durable.h"
+#include "os/file.h"
+#include "rundir/paths.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -51,7 +53,7 @@ struct cairn_server {
     int folder_fd, listen_fd, own_fd;
     cairn_server_news *tell;
     void *context;
-    char name[CAIRN_SOCKET_NAME_BYTES];
+    char name[CAIRN_RUNDIR_NAME_BYTES];
     atomic_bool stop, news;
     cairn_server_frame *frames, **frames_end; /* under mutex */
     size_t queued;                            /* under mutex: bytes of frames */
@@ -518,13 +520,9 @@ static cairn_status listen_at(cairn_server *s, const char *folder, cairn_error *
 
 static void free_server(cairn_server *s)
 {
-    const int fds[] = {s->listen_fd, s->folder_fd, s->own_fd};
-
-    for (size_t i = 0; i < sizeof fds / sizeof fds[0]; i++) {
-        if (fds[i] >= 0) {
-            close(fds[i]);
-        }
-    }
+    cairn_close(&s->listen_fd);
+    cairn_close(&s->folder_fd);
+    cairn_close(&s->own_fd);
     while (s->frames != NULL) {
         cairn_server_frame *next = s->frames->next;
 
@@ -563,7 +561,7 @@ cairn_status cairn_server_start(cairn_server **out, const char *folder, uint32_t
         s->clients[i].fd = -1;
     }
     (void)pthread_mutex_init(&s->mutex, NULL);
-    cairn_socket_name(s->name, process);
+    (void)cairn_rundir_name(s->name, RUNDIR_SOCKET, process);
     s->own_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     status = s->own_fd < 0 ? cairn_fail_errno(error, errno, folder, "eventfd") : listen_at(s, folder, error);
     if (status != CAIRN_OK) {

@@ -1,9 +1,11 @@
 #include "rundir/paths.h"
 
 #include "base/array.h"
+#include "base/fail.h"
 #include "base/parse.h"
 #include "os/dir.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <unistd.h>
@@ -79,6 +81,35 @@ bool cairn_rundir_match(const char *name, cairn_rundir_entry entry, uint64_t *nu
         *number = found;
     }
     return true;
+}
+
+cairn_status cairn_rundir_list(const char *parent, cairn_rundir_entry entry, uint64_t **numbers, size_t *count,
+                               cairn_error *error)
+{
+    cairn_dir dir = cairn_dir_open(parent);
+    size_t capacity = 0;
+    uint64_t number;
+
+    *numbers = NULL;
+    *count = 0;
+    while (dir.error == 0 && cairn_dir_next(&dir)) {
+        if (!CAIRN_RESERVE(*numbers, capacity, *count + 1)) {
+            dir.error = ENOMEM;
+        } else if (cairn_rundir_match(dir.name, entry, &number)) {
+            (*numbers)[(*count)++] = number;
+        }
+    }
+    cairn_dir_close(&dir);
+    if (dir.error != 0 && dir.error != ENOENT) {
+        free(*numbers);
+        *numbers = NULL;
+        *count = 0;
+        return cairn_fail_errno(error, dir.error, parent, "read the directory");
+    }
+    if (*count > 1) {
+        qsort(*numbers, *count, sizeof **numbers, cairn_descending_u64);
+    }
+    return CAIRN_OK;
 }
 
 bool cairn_rundir_has(const char *dir, cairn_rundir_entry entry)

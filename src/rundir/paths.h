@@ -36,6 +36,10 @@ const char *cairn_rundir_name(char name[CAIRN_RUNDIR_NAME_BYTES], cairn_rundir_e
 /* The reverse: whether cairn_rundir_name writes exactly `name` for some number. `number` may be NULL. */
 bool cairn_rundir_match(const char *name, cairn_rundir_entry entry, uint64_t *number);
 
+/* Lists the numbers of the entries of this kind in `parent`, highest first; the caller frees them.
+ * A missing directory has none. */
+cairn_status cairn_rundir_list(const char *parent, cairn_rundir_entry entry, uint64_t **numbers, size_t *count,
+                               cairn_error *error);
 /* Whether an entry without a number exists. */
 bool cairn_rundir_has(const char *dir, cairn_rundir_entry entry);
 /* Removes the transient files of DIR/status. */

@@ -35,8 +35,8 @@ static void prepare(void)
     (void)H5dont_atexit(); /* HDF5 1.10 keeps a damaged file that it failed to open, and complains of it at the end */
     sample_folder(folder);
     (void)atexit(remove_folder);
-    cairn_store_part_path(part_path, sizeof part_path, folder, 7, 1);
-    cairn_store_snapshot_path(record_path, sizeof record_path, folder, 7);
+    cairn_store_part_path(part_path, folder, 7, 1);
+    cairn_store_snapshot_path(record_path, folder, 7);
     if (cairn_make_folders(record_path, &error) != CAIRN_OK) {
         fprintf(stderr, "%s\n", error.text);
         exit(2);

@@ -177,7 +177,7 @@ static inline cairn_status sample_part(const char *dir, const char *run, uint64_
     }
     memset(bytes, (int)(number + process), sizeof bytes);
     (void)snprintf(head.run, sizeof head.run, "%s", run);
-    cairn_store_snapshot_path(path, sizeof path, dir, number);
+    cairn_store_snapshot_path(path, dir, number);
     return cairn_part_write(path, &head, states, 3, messages, 3, seal, error);
 }
 

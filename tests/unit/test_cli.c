@@ -142,14 +142,14 @@ static void list_local(cairn_run_record *record)
     CU_ASSERT_EQUAL(cairn_run_record_write(dir, record, &error), CAIRN_OK);
     CU_ASSERT_EQUAL(run("list", dir, NULL, NULL), 0);
     CU_ASSERT_TRUE(!has(out, "on this host"));
-    cairn_store_local_root(path, sizeof path, local, SAMPLE_RUN);
+    cairn_store_local_root(path, local, SAMPLE_RUN);
     CU_ASSERT_EQUAL(mkdir(path, 0777), 0);
     (void)snprintf(copy, sizeof copy, "%.4000s/000009", path);
     CU_ASSERT_EQUAL(mkdir(copy, 0777), 0);
     for (uint32_t i = 0; i < 3; i += 2) {
         CU_ASSERT_EQUAL(sample_part(local, SAMPLE_RUN, 9, i, 3, &seal, &error), CAIRN_OK);
-        cairn_store_part_path(path, sizeof path, local, 9, i);
-        cairn_store_local_part(copy, sizeof copy, local, SAMPLE_RUN, 9, i);
+        cairn_store_part_path(path, local, 9, i);
+        cairn_store_local_part(copy, local, SAMPLE_RUN, 9, i);
         CU_ASSERT_EQUAL(cairn_part_copy(path, "/nonexistent/nor/that", i, &(cairn_part_seal){0}, NULL, &error),
                         CAIRN_E_CORRUPT); /* another seal */
         sample_copy(path, copy);
@@ -194,7 +194,7 @@ static void list_marks_what_a_restart_uses(void)
     CU_ASSERT_EQUAL(cairn_run_record_write(dir, &record, &error), CAIRN_OK);
     CU_ASSERT_EQUAL(run("list", dir, NULL, NULL), 0);
     CU_ASSERT_STRING_EQUAL(err, "");
-    cairn_store_part_path(path, sizeof path, dir, 4, 1);
+    cairn_store_part_path(path, dir, 4, 1);
     sample_flip(path, 0.6);
     CU_ASSERT_EQUAL(run("list", dir, NULL, NULL), 0);
     CU_ASSERT_TRUE(has(out, "* 000003") && has(out, "  000002") && has(out, "  000004"));
@@ -231,7 +231,7 @@ static void show_tells_what_is_in_it(void)
 
     begin();
     sample_snapshot(dir, SAMPLE_RUN, 7, 2);
-    cairn_store_snapshot_path(path, sizeof path, dir, 7);
+    cairn_store_snapshot_path(path, dir, 7);
     CU_ASSERT_EQUAL(run("show", path, NULL, NULL), 0);
     CU_ASSERT_TRUE(has(out, "snapshot 000007") && has(out, "process 1: step 70, Lamport clock 701") &&
                    has(out, "state field: slab f64 [6][5]") && has(out, "at [6][0] of [12][5]") &&
@@ -247,11 +247,11 @@ static void show_tells_what_is_in_it(void)
     json_decref(object);
     CU_ASSERT_EQUAL(run("show", dir, "8", NULL), 1);
     CU_ASSERT_TRUE(has(err, "000008"));
-    cairn_store_part_path(path, sizeof path, dir, 7, 0);
+    cairn_store_part_path(path, dir, 7, 0);
     sample_flip(path, 0.4);
     CU_ASSERT_EQUAL(run("show", dir, NULL, NULL), 65);
     CU_ASSERT_TRUE(has(out, "process 0: damaged") && has(out, "process 1: step") && has(err, "process-000000.h5"));
-    cairn_store_snapshot_path(path, sizeof path, dir, 7);
+    cairn_store_snapshot_path(path, dir, 7);
     (void)strcat(path, "/snapshot.h5");
     sample_flip(path, 0.4);
     CU_ASSERT_EQUAL(run("show", dir, NULL, NULL), 66);
@@ -273,16 +273,16 @@ static void verify_names_every_fault(void)
     CU_ASSERT_EQUAL(run("verify", dir, NULL, NULL), 0);
     CU_ASSERT_TRUE(has(out, "000003  not committed") && has(out, "000002  whole") &&
                    has(out, "000001  whole: 4 files"));
-    cairn_store_part_path(path, sizeof path, dir, 1, 0);
+    cairn_store_part_path(path, dir, 1, 0);
     sample_flip(path, 0.9);
-    cairn_store_part_path(path, sizeof path, dir, 1, 2);
+    cairn_store_part_path(path, dir, 1, 2);
     CU_ASSERT_EQUAL(unlink(path), 0);
     CU_ASSERT_EQUAL(run("verify", dir, NULL, NULL), 65);
     CU_ASSERT_TRUE(has(out, "process-000000.h5: checksum") && has(out, "process-000002.h5") &&
                    has(out, "000002  whole"));
     CU_ASSERT_EQUAL(run("verify", "--json", dir, NULL), 65);
     CU_ASSERT_EQUAL(run("verify", dir, "2", NULL), 0);
-    cairn_store_snapshot_path(path, sizeof path, dir, 1);
+    cairn_store_snapshot_path(path, dir, 1);
     CU_ASSERT_EQUAL(run("verify", path, NULL, NULL), 65);
     CU_ASSERT_EQUAL(run("verify", dir, "9", NULL), 1);
     end();
@@ -312,7 +312,7 @@ static void prune_removes_and_says_so(void)
     (void)snprintf(path, sizeof path, "%.4000s/run.json", dir);
     sample_save(path, "{", 1);
     CU_ASSERT_EQUAL(run("prune", "--keep", "1", dir), 66); /* whose snapshots would they be? */
-    cairn_store_snapshot_path(path, sizeof path, dir, 5);
+    cairn_store_snapshot_path(path, dir, 5);
     CU_ASSERT_TRUE(sample_exists(path));
     end();
 }
@@ -372,7 +372,7 @@ static void h5dump_shows_the_global_array(void)
 
     begin();
     sample_snapshot(dir, SAMPLE_RUN, 7, 4);
-    cairn_store_snapshot_path(path, sizeof path, dir, 7);
+    cairn_store_snapshot_path(path, dir, 7);
     (void)strcat(path, "/snapshot.h5");
     status = run_program(arguments);
     if (status == 127) {

@@ -19,7 +19,7 @@ static void begin(void)
 {
     sample_folder(dir);
     sample_snapshot(dir, SAMPLE_RUN, 7, 3);
-    cairn_store_part_path(part_path, sizeof part_path, dir, 7, 1);
+    cairn_store_part_path(part_path, dir, 7, 1);
     (void)snprintf(record_path, sizeof record_path, "%.4000s/snapshots/000007/snapshot.h5", dir);
 }
 
@@ -174,7 +174,7 @@ static void missing_swapped_and_foreign_parts(void)
 
     begin();
     (void)snprintf(saved, sizeof saved, "%.4000s/saved", dir);
-    cairn_store_part_path(other, sizeof other, dir, 7, 2);
+    cairn_store_part_path(other, dir, 7, 2);
     CU_ASSERT_EQUAL(use_of(CAIRN_DEPTH_FULL, why), CAIRN_USE_YES);
 
     CU_ASSERT_EQUAL(rename(part_path, saved), 0); /* missing */
@@ -197,9 +197,9 @@ static void missing_swapped_and_foreign_parts(void)
     CU_ASSERT_EQUAL(use_of(CAIRN_DEPTH_FULL, why), CAIRN_USE_YES);
 
     CU_ASSERT_EQUAL(sample_part(dir, SAMPLE_RUN, 8, 1, 3, NULL, &error), CAIRN_OK); /* of another snapshot */
-    cairn_store_part_path(other, sizeof other, dir, 8, 1);
+    cairn_store_part_path(other, dir, 8, 1);
     CU_ASSERT_EQUAL(rename(other, part_path), 0);
-    cairn_store_snapshot_path(other, sizeof other, dir, 8);
+    cairn_store_snapshot_path(other, dir, 8);
     CU_ASSERT_EQUAL(rmdir(other), 0);
     CU_ASSERT_EQUAL(use_of(CAIRN_DEPTH_SEALS, why), CAIRN_USE_DAMAGED);
     CU_ASSERT_EQUAL(use_of(CAIRN_DEPTH_FULL, why), CAIRN_USE_DAMAGED);
@@ -323,7 +323,7 @@ static void no_permission(void)
     char folder[PATH_ROOM];
 
     begin();
-    cairn_store_snapshot_path(folder, sizeof folder, dir, 7);
+    cairn_store_snapshot_path(folder, dir, 7);
     CU_ASSERT_EQUAL(chmod(part_path, 0), 0);
     CU_ASSERT_EQUAL(chmod(folder, 0555), 0);
     (void)snprintf(folder, sizeof folder, "%.4000s/snapshots", dir);
@@ -332,7 +332,7 @@ static void no_permission(void)
     CU_ASSERT_EQUAL(in_child(check_no_permission), 0);
     CU_ASSERT_EQUAL(chmod(dir, 0755), 0);
     CU_ASSERT_EQUAL(chmod(folder, 0755), 0);
-    cairn_store_snapshot_path(folder, sizeof folder, dir, 7);
+    cairn_store_snapshot_path(folder, dir, 7);
     CU_ASSERT_EQUAL(chmod(folder, 0755), 0);
     end();
 }

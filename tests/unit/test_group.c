@@ -183,10 +183,10 @@ static void folder_names(void)
     cairn_group group = {.epoch = 12};
     char path[CAIRN_GROUP_PATH_BYTES];
 
-    cairn_group_folder(path, sizeof path, "/a/b", &group, 7);
+    cairn_group_folder(path, "/a/b", &group, 7);
     CU_ASSERT_STRING_EQUAL(path, "/a/b/consensus/group-000012/acceptor-000007");
     group.epoch = UINT32_MAX;
-    cairn_group_folder(path, sizeof path, "d", &group, 65534);
+    cairn_group_folder(path, "d", &group, 65534);
     CU_ASSERT_STRING_EQUAL(path, "d/consensus/group-4294967295/acceptor-065534");
 }
 
@@ -342,7 +342,7 @@ static void empty_folder(uint32_t process)
 {
     char path[CAIRN_GROUP_PATH_BYTES];
 
-    cairn_group_folder(path, sizeof path, dir, &before, process);
+    cairn_group_folder(path, dir, &before, process);
     sample_remove(path);
 }
 
@@ -353,7 +353,7 @@ static void damage_log(uint32_t process)
     size_t bytes = 0;
     char *data;
 
-    cairn_group_folder(path, sizeof path, dir, &before, process);
+    cairn_group_folder(path, dir, &before, process);
     (void)strcat(path, "/log-0000000000000001");
     data = sample_load(path, &bytes);
     CU_ASSERT_PTR_NOT_NULL_FATAL(data);
@@ -366,7 +366,7 @@ static bool was_set_aside(uint32_t process)
 {
     char path[CAIRN_GROUP_PATH_BYTES + 64];
 
-    cairn_group_folder(path, sizeof path, dir, &before, process);
+    cairn_group_folder(path, dir, &before, process);
     (void)strcat(path, "/log-0000000000000001.damaged");
     return sample_exists(path);
 }
@@ -399,7 +399,7 @@ static void refused(uint32_t lost)
     (void)snprintf(text, sizeof text, "consensus: %u of 3 acceptors have lost their logs", lost);
     CU_ASSERT_PTR_NOT_NULL(strstr(error.text, text));
     CU_ASSERT_PTR_NOT_NULL(strstr(error.text, dir));
-    cairn_group_folder(path, sizeof path, dir, &fresh, fresh.acceptors[0]);
+    cairn_group_folder(path, dir, &fresh, fresh.acceptors[0]);
     CU_ASSERT_FALSE(sample_exists(path));
 }
 

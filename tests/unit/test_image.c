@@ -492,7 +492,7 @@ static void copied_as_it_is(void)
 
     begin();
     CU_ASSERT_EQUAL(sample_part(folder, SAMPLE_RUN, 3, 1, 2, &seal, &error), CAIRN_OK);
-    cairn_store_part_path(source, sizeof source, folder, 3, 1);
+    cairn_store_part_path(source, folder, 3, 1);
     (void)snprintf(to, sizeof to, "%s/a/b", folder);
     (void)snprintf(copy, sizeof copy, "%s/process-000001.h5", to);
     (void)snprintf(temporary, sizeof temporary, "%s.tmp", copy);

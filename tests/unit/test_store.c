@@ -22,7 +22,7 @@ static void end(void)
 
 static void record_path(char path[PATH_ROOM], uint64_t number)
 {
-    cairn_store_snapshot_path(path, PATH_ROOM, dir, number);
+    cairn_store_snapshot_path(path, dir, number);
     (void)strcat(path, "/snapshot.h5");
 }
 
@@ -45,7 +45,7 @@ static void commit_round_trip(void)
     for (uint32_t i = 0; i < 3; i++) {
         cairn_part *part = NULL;
 
-        cairn_store_part_path(path, sizeof path, dir, 7, i);
+        cairn_store_part_path(path, dir, 7, i);
         CU_ASSERT_EQUAL(cairn_part_open(&part, path, &back->parts[i], &error), CAIRN_OK);
         cairn_part_close(part);
     }
@@ -65,8 +65,8 @@ static void record_of_another_number(void)
 
     begin();
     sample_snapshot(dir, SAMPLE_RUN, 7, 1);
-    cairn_store_snapshot_path(from, sizeof from, dir, 7);
-    cairn_store_snapshot_path(to, sizeof to, dir, 9);
+    cairn_store_snapshot_path(from, dir, 7);
+    cairn_store_snapshot_path(to, dir, 9);
     CU_ASSERT_EQUAL(rename(from, to), 0);
     CU_ASSERT_EQUAL(cairn_store_read(dir, 9, &back, &error), CAIRN_E_CORRUPT);
     CU_ASSERT_PTR_NOT_NULL(strstr(error.text, "000007"));
@@ -98,7 +98,7 @@ static void commit_refused_unless_parts_fit(void)
     CU_ASSERT_TRUE(sample_exists(path));
     (void)strcat(path, ".tmp");
     CU_ASSERT_FALSE(sample_exists(path));
-    cairn_store_part_path(path, sizeof path, dir, 7, 2);
+    cairn_store_part_path(path, dir, 7, 2);
     CU_ASSERT_EQUAL(unlink(path), 0);
     CU_ASSERT_EQUAL(sample_commit(dir, SAMPLE_RUN, 7, 3, seals, &error), CAIRN_E_NOT_FOUND);
     end();
@@ -115,7 +115,7 @@ static cairn_status commit_slabs(const uint64_t (*boxes)[4], const uint64_t *row
         .job = "slabs", .run = SAMPLE_RUN, .number = 1, .count = count, .parts = seals, .lamport = lamport};
     char path[PATH_ROOM];
 
-    cairn_store_snapshot_path(path, sizeof path, dir, 1);
+    cairn_store_snapshot_path(path, dir, 1);
     for (uint32_t i = 0; i < count; i++) {
         cairn_part_head head = {.job = "slabs",
                                 .run = SAMPLE_RUN,
@@ -188,7 +188,7 @@ static void slabs_must_tile(void)
     read_virtual(record, &whole);
     CU_ASSERT_TRUE(whole);
     (void)snprintf(moved, sizeof moved, "%.4000s/moved", dir); /* the folder is moved as a whole */
-    cairn_store_snapshot_path(record, sizeof record, dir, 1);
+    cairn_store_snapshot_path(record, dir, 1);
     CU_ASSERT_EQUAL(rename(record, moved), 0);
     (void)strcat(moved, "/snapshot.h5");
     whole = false;
@@ -215,13 +215,13 @@ static void list_orders_and_tells(void)
     sample_snapshot(dir, SAMPLE_RUN, 999999, 2);
     sample_snapshot(dir, SAMPLE_RUN, 1000000, 1);
     CU_ASSERT_EQUAL(sample_part(dir, SAMPLE_RUN, 1000002, 0, 2, &seal, &error), CAIRN_OK); /* not committed */
-    cairn_store_snapshot_path(path, sizeof path, dir, 1000003);
+    cairn_store_snapshot_path(path, dir, 1000003);
     CU_ASSERT_EQUAL(mkdir(path, 0777), 0); /* an empty folder */
     (void)snprintf(path, sizeof path, "%.4000s/snapshots/notes", dir);
     CU_ASSERT_EQUAL(mkdir(path, 0777), 0); /* somebody's */
     (void)snprintf(path, sizeof path, "%.4000s/snapshots/0000004", dir);
     CU_ASSERT_EQUAL(mkdir(path, 0777), 0); /* not how Cairn writes 4 */
-    cairn_store_part_path(path, sizeof path, dir, 999999, 1);
+    cairn_store_part_path(path, dir, 999999, 1);
     sample_flip(path, 0.5);
     for (int depth = CAIRN_DEPTH_SEALS; depth <= CAIRN_DEPTH_FULL; depth++) {
         static const uint64_t numbers[] = {1000003, 1000002, 1000000, 999999, 3};
@@ -264,7 +264,7 @@ static void prune_case(const char *given, uint32_t keep, const char *left)
         uint64_t number = (uint64_t)(c[0] - '0');
 
         given_count++;
-        cairn_store_snapshot_path(path, sizeof path, dir, number);
+        cairn_store_snapshot_path(path, dir, number);
         if (c[1] == 'e') {
             CU_ASSERT_EQUAL(cairn_make_folders(path, &error), CAIRN_OK);
             continue;
@@ -274,7 +274,7 @@ static void prune_case(const char *given, uint32_t keep, const char *left)
             (void)strcat(path, "/snapshot.h5");
             CU_ASSERT_EQUAL(unlink(path), 0);
         } else if (c[1] == 'd' || c[1] == 'r') {
-            cairn_store_part_path(path, sizeof path, dir, number, 1);
+            cairn_store_part_path(path, dir, number, 1);
             sample_flip(path, 0.7);
             CU_ASSERT_TRUE(c[1] == 'd' || unlink(path) == 0);
         }
@@ -282,7 +282,7 @@ static void prune_case(const char *given, uint32_t keep, const char *left)
     CU_ASSERT_EQUAL(cairn_store_prune(dir, SAMPLE_RUN, keep, CAIRN_DEPTH_FULL, &removed, &removed_count, &error),
                     CAIRN_OK);
     for (uint64_t number = 1; number < 10; number++) {
-        cairn_store_snapshot_path(path, sizeof path, dir, number);
+        cairn_store_snapshot_path(path, dir, number);
         if (sample_exists(path)) {
             char digit[2] = {(char)('0' + number), '\0'};
 
@@ -337,10 +337,10 @@ static void prune_leaves_foreign_files(void)
     begin();
     sample_snapshot(dir, SAMPLE_RUN, 1, 1);
     sample_snapshot(dir, SAMPLE_RUN, 2, 1);
-    cairn_store_snapshot_path(path, sizeof path, dir, 1);
+    cairn_store_snapshot_path(path, dir, 1);
     (void)strcat(path, "/process-notes.h5");
     sample_save(path, "mine", 4);
-    cairn_store_part_path(part, sizeof part, dir, 1, 0);
+    cairn_store_part_path(part, dir, 1, 0);
     (void)snprintf(temporary, sizeof temporary, "%.4000s.tmp", part);
     sample_save(temporary, "half", 4); /* of a crash while writing: ours */
     CU_ASSERT_EQUAL(cairn_store_prune(dir, SAMPLE_RUN, 1, CAIRN_DEPTH_FULL, NULL, NULL, &error), CAIRN_OK);
@@ -366,13 +366,13 @@ static void crash_at_every_stage(void)
         begin();
         sample_snapshot(dir, SAMPLE_RUN, 1, 2);
         if (stage < 6) { /* committing */
-            cairn_store_snapshot_path(path, sizeof path, dir, 2);
+            cairn_store_snapshot_path(path, dir, 2);
             CU_ASSERT_EQUAL(mkdir(path, 0777), 0);
             for (uint32_t i = 0; i < 2 && stage >= 2 + (int)i; i++) {
                 CU_ASSERT_EQUAL(sample_part(dir, SAMPLE_RUN, 2, i, 2, &seals[i], &error), CAIRN_OK);
             }
             if (stage == 1) { /* half a part, under its temporary name */
-                cairn_store_part_path(path, sizeof path, dir, 2, 0);
+                cairn_store_part_path(path, dir, 2, 0);
                 (void)strcat(path, ".tmp");
                 sample_save(path, "half", 4);
             }
@@ -389,7 +389,7 @@ static void crash_at_every_stage(void)
             record_path(path, 1);
             CU_ASSERT_EQUAL(unlink(path), 0);
             for (uint32_t i = 0; i < 2 && stage == 7; i++) {
-                cairn_store_part_path(path, sizeof path, dir, 1, i);
+                cairn_store_part_path(path, dir, 1, i);
                 CU_ASSERT_EQUAL(unlink(path), 0);
             }
         }
@@ -521,7 +521,7 @@ static void free_space_spares_what_is_needed(void)
     for (uint64_t number = 1; number <= 3; number++) {
         sample_snapshot(dir, SAMPLE_RUN, number, 1);
     }
-    cairn_store_part_path(path, sizeof path, dir, 3, 0);
+    cairn_store_part_path(path, dir, 3, 0);
     sample_flip(path, 0.7);
     CU_ASSERT_EQUAL(sample_part(dir, SAMPLE_RUN, 4, 0, 2, &seal, &error), CAIRN_OK); /* left by a crash */
     CU_ASSERT_EQUAL(sample_part(dir, SAMPLE_RUN, 6, 0, 2, &seal, &error), CAIRN_OK); /* the next attempt */
@@ -532,7 +532,7 @@ static void free_space_spares_what_is_needed(void)
         CU_ASSERT(space.removed == removed[i] && space.freed == (i < 3) && space.kept == 2);
     }
     for (uint64_t number = 1; number <= 6; number++) {
-        cairn_store_part_path(path, sizeof path, dir, number, 0);
+        cairn_store_part_path(path, dir, number, 0);
         CU_ASSERT_EQUAL(sample_exists(path), number == 2 || number == 6);
     }
     end();

@@ -60,7 +60,7 @@ static void damaged_one_is_passed_over(void)
     write_run(old, SAMPLE_RUN);
     sample_snapshot(old, SAMPLE_RUN, 6, 2);
     sample_snapshot(old, SAMPLE_RUN, 7, 2);
-    cairn_store_part_path(path, sizeof path, old, 7, 1);
+    cairn_store_part_path(path, old, 7, 1);
     CU_ASSERT_EQUAL(truncate(path, 100), 0);
     CU_ASSERT_EQUAL(cairn_store_adopt(fresh, OTHER_RUN, old, NULL), CAIRN_OK);
     CU_ASSERT_EQUAL(use_of(OTHER_RUN, &number), CAIRN_USE_YES);

@@ -32,7 +32,7 @@ static cairn_status write_part(uint32_t process, cairn_part_seal *seal, cairn_er
         received[0] += planted == SWAPPED;
         received[2] -= planted == SWAPPED;
     }
-    cairn_store_snapshot_path(path, sizeof path, dir, 8);
+    cairn_store_snapshot_path(path, dir, 8);
     return cairn_part_write(path, &head, NULL, 0, messages, process == 1 && planted == LOST ? 2 : 3, seal, error);
 }
 

@@ -21,13 +21,13 @@ static void end(void)
 
 static void record_path(char path[PATH_ROOM], uint64_t number)
 {
-    cairn_store_snapshot_path(path, PATH_ROOM, dir, number);
+    cairn_store_snapshot_path(path, dir, number);
     (void)strcat(path, "/snapshot.h5");
 }
 
 static void proposed_path(char path[PATH_ROOM], uint64_t number)
 {
-    cairn_store_snapshot_path(path, PATH_ROOM, dir, number);
+    cairn_store_snapshot_path(path, dir, number);
     (void)strcat(path, "/snapshot.h5.proposed");
 }
 
@@ -207,7 +207,7 @@ static void proposed_is_not_committed(void)
                     CAIRN_OK);
     CU_ASSERT_TRUE(removed_count == 2 && removed[0] == 3 && removed[1] == 1);
     free(removed);
-    cairn_store_snapshot_path(path, sizeof path, dir, 3);
+    cairn_store_snapshot_path(path, dir, 3);
     CU_ASSERT_FALSE(sample_exists(path)); /* the folder too: all of it was Cairn's */
     CU_ASSERT_EQUAL(cairn_store_list(dir, SAMPLE_RUN, CAIRN_DEPTH_FULL, &entries, &count, &error), CAIRN_OK);
     CU_ASSERT_TRUE(count == 2 && entries[0].number == 4 && entries[1].number == 2);
@@ -237,7 +237,7 @@ static void propose_refused(void)
     CU_ASSERT_FALSE(sample_exists(path));
     CU_ASSERT_FALSE(cairn_store_is_proposed(dir, 7));
     CU_ASSERT_TRUE(cairn_store_has_committed(dir)); /* all parts are there, and the record may be lost */
-    cairn_store_part_path(path, sizeof path, dir, 7, 1);
+    cairn_store_part_path(path, dir, 7, 1);
     CU_ASSERT_EQUAL(unlink(path), 0);
     CU_ASSERT_FALSE(cairn_store_has_committed(dir));
     end();

@@ -74,7 +74,7 @@ static int64_t count_messages(const char *dir, const cairn_entry *entry)
         char path[CAIRN_PATH_BYTES];
         cairn_part *part = NULL;
 
-        cairn_store_part_path(path, sizeof path, dir, entry->number, i);
+        cairn_store_part_path(path, dir, entry->number, i);
         if (cairn_part_open_depth(&part, path, &entry->commit->parts[i], CAIRN_PART_SEAL, NULL) != CAIRN_OK) {
             return -1;
         }
@@ -222,7 +222,7 @@ static void find_local(const cairn_run_record *record, cairn_depth depth, hosted
     if (record == NULL || record->local == NULL || record->finished) {
         return;
     }
-    cairn_store_local_root(h->folder, sizeof h->folder, record->local, record->run);
+    cairn_store_local_root(h->folder, record->local, record->run);
     if (cairn_store_list_local(record->local, record->run, depth, &h->entries, &h->count, &error) != CAIRN_OK) {
         fprintf(stderr, "cairn: list: %s\n", error.text);
     }

@@ -79,7 +79,7 @@ static int show_part(const char *dir, const cairn_commit *commit, uint32_t proce
     cairn_part *part = NULL;
     cairn_error error;
 
-    cairn_store_part_path(path, sizeof path, dir, commit->number, process);
+    cairn_store_part_path(path, dir, commit->number, process);
     if (cairn_part_open(&part, path, &commit->parts[process], &error) != CAIRN_OK) {
         if (json) {
             (void)json_array_append_new(parts, json_pack("{s:I, s:b, s:o}", "process", (json_int_t)process, "whole", 0,
@@ -108,7 +108,7 @@ static int show(const char *dir, uint64_t number, bool json)
     cairn_error error;
     int code = CAIRN_EXIT_OK;
 
-    cairn_store_snapshot_path(path, sizeof path, dir, number);
+    cairn_store_snapshot_path(path, dir, number);
     if (cairn_store_read(dir, number, &commit, &error) != CAIRN_OK) {
         json_decref(parts);
         if (error.status == CAIRN_E_NOT_FOUND) {

@@ -70,7 +70,7 @@ static void verify_part(const char *dir, const cairn_commit *commit, uint32_t pr
     cairn_error error;
     cairn_status status;
 
-    cairn_store_part_path(path, sizeof path, dir, commit->number, process);
+    cairn_store_part_path(path, dir, commit->number, process);
     status = cairn_part_open(&part, path, &commit->parts[process], &error);
     if (status == CAIRN_OK) {
         status = cairn_store_match(commit, process, cairn_part_get_head(part), path, &error);
@@ -91,7 +91,7 @@ static void verify_snapshot(const char *dir, uint64_t number, verdict *found)
     cairn_error error;
     cairn_status status = cairn_store_read(dir, number, &commit, &error);
 
-    cairn_store_snapshot_path(path, sizeof path, dir, number);
+    cairn_store_snapshot_path(path, dir, number);
     if (status == CAIRN_E_NOT_FOUND && cairn_store_holds_newer(path, &error)) {
         *found = (verdict){.number = number, .committed = true, .faults = json_array()};
         add_fault(found, &error);
@@ -197,7 +197,7 @@ int cairn_cli_verify(int argc, char **argv)
     if (which.number != 0) {
         char path[CAIRN_PATH_BYTES];
 
-        cairn_store_snapshot_path(path, sizeof path, which.dir, which.number);
+        cairn_store_snapshot_path(path, which.dir, which.number);
         if (access(path, F_OK) != 0) {
             fprintf(stderr, "cairn: verify: %s: no such snapshot\n", path);
             return CAIRN_EXIT_FAILURE;

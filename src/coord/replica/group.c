@@ -1,12 +1,12 @@
 #include "coord/replica/group.h"
 
 #include "base/format.h"
+#include "os/dir.h"
 #include "os/durable.h"
+#include "os/path.h"
+#include "rundir/paths.h"
 
-#include <dirent.h>
 #include <errno.h>
-#include <ftw.h>
-#include <inttypes.h>
 #include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -15,15 +15,10 @@
 
 #define FORMAT 1
 
-static void record_path(char *path, size_t bytes, const char *dir)
+void cairn_group_folder(char path[CAIRN_PATH_BYTES], const char *dir, const cairn_group *group, uint32_t acceptor)
 {
-    (void)snprintf(path, bytes, "%.3900s/consensus/group.json", dir);
-}
-
-void cairn_group_folder(char *path, size_t bytes, const char *dir, const cairn_group *group, uint32_t acceptor)
-{
-    (void)snprintf(path, bytes, "%.3900s/consensus/group-%06" PRIu32 "/acceptor-%06" PRIu32, dir, group->epoch,
-                   acceptor);
+    (void)cairn_rundir_numbered(path, dir, RUNDIR_GROUP, group->epoch, NULL);
+    (void)cairn_rundir_child(path, path, RUNDIR_ACCEPTOR, acceptor, NULL);
 }
 
 /* ---------------------------------------------------------------- the record */
@@ -65,15 +60,15 @@ static bool take_group(const json_t *root, cairn_group *group)
 
 cairn_status cairn_group_read(const char *dir, cairn_group *group, cairn_error *error)
 {
-    char path[CAIRN_GROUP_PATH_BYTES];
+    char path[CAIRN_PATH_BYTES];
     json_error_t why;
     FILE *file;
     json_t *root;
     bool good;
 
     *group = (cairn_group){0};
-    record_path(path, sizeof path, dir);
-    file = fopen(path, "r");
+    (void)cairn_rundir_path(path, dir, RUNDIR_GROUP_RECORD, NULL);
+    file = fopen(path, "re");
     if (file == NULL) {
         return cairn_fail_errno(error, errno, path, "open");
     }
@@ -92,26 +87,21 @@ cairn_status cairn_group_read(const char *dir, cairn_group *group, cairn_error *
 
 bool cairn_group_has_logs(const char *dir)
 {
-    char path[CAIRN_GROUP_PATH_BYTES];
-    const struct dirent *entry;
-    bool found = false;
-    DIR *folder;
+    char path[CAIRN_PATH_BYTES];
 
-    (void)snprintf(path, sizeof path, "%.3900s/consensus", dir);
-    folder = opendir(path);
-    while (folder != NULL && !found && (entry = readdir(folder)) != NULL) {
-        found = strncmp(entry->d_name, "group-", 6) == 0;
+    (void)cairn_rundir_path(path, dir, RUNDIR_CONSENSUS, NULL);
+    CAIRN_DIR_EACH(entry, path) {
+        if (cairn_rundir_match(entry.name, RUNDIR_GROUP, NULL)) {
+            return true;
+        }
     }
-    if (folder != NULL) {
-        (void)closedir(folder);
-    }
-    return found;
+    return false;
 }
 
 cairn_status cairn_group_write(const char *dir, const cairn_group *group, cairn_error *error)
 {
-    char path[CAIRN_GROUP_PATH_BYTES];
-    char folder[CAIRN_GROUP_PATH_BYTES];
+    char path[CAIRN_PATH_BYTES];
+    char folder[CAIRN_PATH_BYTES];
     json_t *acceptors = json_array();
     json_t *root;
     char *text;
@@ -125,11 +115,10 @@ cairn_status cairn_group_write(const char *dir, const cairn_group *group, cairn_
     text = root == NULL ? NULL : json_dumps(root, JSON_INDENT(2) | JSON_PRESERVE_ORDER);
     json_decref(root);
     if (text == NULL) {
-        return cairn_fail(error, CAIRN_E_NOMEM, "%s: consensus/group.json", dir);
+        return cairn_fail(error, CAIRN_E_NOMEM, "%s: no memory for the record of the acceptors", dir);
     }
-    record_path(path, sizeof path, dir);
-    cairn_folder_of(folder, sizeof folder, path);
-    status = cairn_make_folders(folder, error);
+    (void)cairn_rundir_path(path, dir, RUNDIR_GROUP_RECORD, NULL);
+    status = cairn_make_folders(cairn_path_parent(folder, path), error);
     if (status == CAIRN_OK) {
         status = cairn_replace_file(path, text, strlen(text), error);
     }
@@ -137,25 +126,16 @@ cairn_status cairn_group_write(const char *dir, const cairn_group *group, cairn_
     return status;
 }
 
-static int remove_entry(const char *path, const struct stat *found, int kind, struct FTW *at)
-{
-    (void)found;
-    (void)kind;
-    (void)at;
-    (void)remove(path);
-    return 0;
-}
-
 void cairn_group_remove_older(const char *dir, const cairn_group *group)
 {
     for (uint32_t epoch = group->epoch; epoch > 1; epoch--) {
-        char path[CAIRN_GROUP_PATH_BYTES];
+        char path[CAIRN_PATH_BYTES];
 
-        (void)snprintf(path, sizeof path, "%.3900s/consensus/group-%06" PRIu32, dir, epoch - 1);
+        (void)cairn_rundir_numbered(path, dir, RUNDIR_GROUP, epoch - 1, NULL);
         if (access(path, F_OK) != 0) {
             return; /* the ones before were removed with it */
         }
-        (void)nftw(path, remove_entry, 8, FTW_DEPTH | FTW_PHYS);
+        (void)cairn_remove_tree(path, NULL);
     }
 }
 

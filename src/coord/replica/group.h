@@ -9,6 +9,7 @@
 #ifndef CAIRN_COORD_GROUP_H
 #define CAIRN_COORD_GROUP_H
 
+#include "base/limits.h"
 #include "paxos/multi.h"
 
 #include <cairn/status.h>
@@ -21,9 +22,10 @@ typedef struct cairn_group {
     bool formed;
 } cairn_group;
 
-#define CAIRN_GROUP_PATH_BYTES 4096
+#define CAIRN_GROUP_PATH_BYTES CAIRN_PATH_BYTES
 
-void cairn_group_folder(char *path, size_t bytes, const char *dir, const cairn_group *group, uint32_t acceptor);
+/* RUNDIR_ACCEPTOR. */
+void cairn_group_folder(char path[CAIRN_PATH_BYTES], const char *dir, const cairn_group *group, uint32_t acceptor);
 /* CAIRN_E_NOT_FOUND: there is none. CAIRN_E_CORRUPT names what is wrong. */
 cairn_status cairn_group_read(const char *dir, cairn_group *group, cairn_error *error);
 /* There is a folder of some group. */

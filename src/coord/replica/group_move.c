@@ -32,7 +32,7 @@ typedef struct member {
     cairn_replica *replica;
     bool write_wanted, imaged;
     uint64_t image_slot;
-    char folder[CAIRN_GROUP_PATH_BYTES];
+    char folder[CAIRN_PATH_BYTES];
 } member;
 
 struct mover {
@@ -109,7 +109,7 @@ static cairn_status open_member(member *m, const char *dir, const cairn_group *o
     o.paxos.first = false;
     o.paxos.seed = m->process;
     o.image_after = UINT64_MAX;
-    cairn_group_folder(m->folder, sizeof m->folder, dir, old, m->process);
+    cairn_group_folder(m->folder, dir, old, m->process);
     /* Its holder may have died on another host a moment ago. */
     for (int i = 0; (status = cairn_disk_open(&m->disk, m->folder, error)) == CAIRN_E_BUSY && i < BUSY_TRIES; i++) {
         (void)nanosleep(&pause, NULL);
@@ -191,9 +191,9 @@ static cairn_status write_images(const char *dir, const cairn_group *fresh, cair
     image.state = pack.data;
     image.bytes = pack.bytes;
     for (uint32_t i = 0; i < fresh->acceptor_count && status == CAIRN_OK; i++) {
-        char folder[CAIRN_GROUP_PATH_BYTES];
+        char folder[CAIRN_PATH_BYTES];
 
-        cairn_group_folder(folder, sizeof folder, dir, fresh, fresh->acceptors[i]);
+        cairn_group_folder(folder, dir, fresh, fresh->acceptors[i]);
         status = cairn_make_folders(folder, error);
         if (status == CAIRN_OK) {
             status = cairn_image_write(folder, &image, error);

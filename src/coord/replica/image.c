@@ -1,99 +1,59 @@
 /* Images: written beside the older ones, and read back from the newest that is whole. */
 #include "coord/replica/image.h"
 
+#include "base/array.h"
 #include "base/format.h"
+#include "base/parse.h"
 #include "coord/replica/image_keys.h"
+#include "os/dir.h"
+#include "os/path.h"
 
-#include <ctype.h>
-#include <dirent.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <unistd.h>
 
-enum { FORMAT = 1, NAME_LENGTH = 6 + 16 + 3, ADMIT_COLUMNS = 4 };
+enum { FORMAT = 1, ADMIT_COLUMNS = 4 };
 
-/* "image-" 16 hex digits ".h5" */
-static bool parse_name(const char *name, uint64_t *slot)
+/* Whether the name is "image-", 16 hex digits and `suffix`. */
+static bool parse_name(const char *name, const char *suffix, uint64_t *slot)
 {
-    if (strlen(name) != NAME_LENGTH || strncmp(name, "image-", 6) != 0 || strcmp(name + 22, ".h5") != 0) {
-        return false;
-    }
-    for (size_t i = 6; i < 22; i++) {
-        if (!isdigit((unsigned char)name[i]) && !(name[i] >= 'a' && name[i] <= 'f')) {
-            return false;
-        }
-    }
-    *slot = strtoull(name + 6, NULL, 16);
-    return true;
-}
-
-static bool is_leftover(const char *name)
-{
-    char whole[NAME_LENGTH + 1];
-    uint64_t slot;
-
-    if (strlen(name) != NAME_LENGTH + 4 || strcmp(name + NAME_LENGTH, ".tmp") != 0) {
-        return false;
-    }
-    memcpy(whole, name, NAME_LENGTH);
-    whole[NAME_LENGTH] = '\0';
-    return parse_name(whole, &slot);
+    return cairn_take_text(&name, "image-") && strspn(name, "0123456789abcdef") == 16 && cairn_take_hex(&name, slot) &&
+           strcmp(name, suffix) == 0;
 }
 
 static cairn_status path_of(char path[CAIRN_PATH_BYTES], const char *folder, uint64_t slot, cairn_error *error)
 {
-    if (snprintf(path, CAIRN_PATH_BYTES, "%s/image-%016" PRIx64 ".h5", folder, slot) >= CAIRN_PATH_BYTES) {
-        return cairn_fail(error, CAIRN_E_INVALID, "%.100s: path too long", folder);
-    }
-    return CAIRN_OK;
-}
-
-static int newest_first(const void *a, const void *b)
-{
-    uint64_t left = *(const uint64_t *)a, right = *(const uint64_t *)b;
-
-    return (left < right) - (left > right);
+    return cairn_path_format(path, error, "%s/image-%016" PRIx64 ".h5", folder, slot);
 }
 
 /* The slots of the folder's images, newest first; what a writer left unfinished is removed if `sweep`. */
 static cairn_status list_images(const char *folder, uint64_t **slots, size_t *count, bool sweep, cairn_error *error)
 {
-    DIR *stream = opendir(folder);
-    const struct dirent *entry;
-    size_t room = 0;
+    cairn_dir entry = cairn_dir_open(folder);
+    size_t capacity = 0;
+    uint64_t slot;
 
     *slots = NULL;
     *count = 0;
-    if (stream == NULL) {
-        return cairn_fail_errno(error, errno, folder, "open the folder");
+    while (entry.error == 0 && cairn_dir_next(&entry)) {
+        if (sweep && parse_name(entry.name, ".h5.tmp", &slot)) {
+            (void)unlinkat(entry.fd, entry.name, 0);
+        } else if (!CAIRN_RESERVE(*slots, capacity, *count + 1)) {
+            entry.error = ENOMEM;
+        } else if (parse_name(entry.name, ".h5", &slot)) {
+            (*slots)[(*count)++] = slot;
+        }
     }
-    while ((entry = readdir(stream)) != NULL) {
-        uint64_t slot;
-
-        if (sweep && is_leftover(entry->d_name)) {
-            (void)unlinkat(dirfd(stream), entry->d_name, 0);
-        }
-        if (!parse_name(entry->d_name, &slot)) {
-            continue;
-        }
-        if (*count == room) {
-            uint64_t *more = realloc(*slots, (room * 2 + 8) * sizeof *more);
-
-            if (more == NULL) {
-                free(*slots);
-                *slots = NULL;
-                (void)closedir(stream);
-                return cairn_fail(error, CAIRN_E_NOMEM, "%s: no memory", folder);
-            }
-            *slots = more;
-            room = room * 2 + 8;
-        }
-        (*slots)[(*count)++] = slot;
+    cairn_dir_close(&entry);
+    if (entry.error != 0) {
+        free(*slots);
+        *slots = NULL;
+        *count = 0;
+        return cairn_fail_errno(error, entry.error, folder, "read the directory");
     }
-    (void)closedir(stream);
     if (*count > 1) {
-        qsort(*slots, *count, sizeof **slots, newest_first);
+        qsort(*slots, *count, sizeof **slots, cairn_descending_u64);
     }
     return CAIRN_OK;
 }

@@ -94,7 +94,7 @@ cairn_status consensus_open_replica(cairn_process *p, cairn_error *error)
     options.new_storage |= 1;
     c->questions_asked >>= 16;
     if (acceptor && !c->has_disk) {
-        cairn_group_folder(c->folder, sizeof c->folder, p->dir, &c->group, c->self);
+        cairn_group_folder(c->folder, p->dir, &c->group, c->self);
         status = cairn_disk_open(&c->disk, c->folder, error);
         c->has_disk = status == CAIRN_OK;
     }

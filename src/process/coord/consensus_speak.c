@@ -76,7 +76,7 @@ cairn_status cairn_consensus_stand_in(cairn_process *p, uint32_t member, cairn_e
     cairn_disk disk;
     cairn_status status;
 
-    cairn_group_folder(c->folder, sizeof c->folder, p->dir, &c->group, member);
+    cairn_group_folder(c->folder, p->dir, &c->group, member);
     status = cairn_disk_open(&disk, c->folder, error);
     if (status != CAIRN_OK) {
         return status; /* another one does already */

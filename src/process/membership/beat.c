@@ -1,12 +1,13 @@
 /* Signs of life: what `cairn run` and whoever looks at DIR see of this process (rundir/heartbeat.h). */
-#include "rundir/paths.h"
 #include "process/membership/membership_parts.h"
 
 #include "os/durable.h"
+#include "os/path.h"
 #include "os/place.h"
 #include "os/request_signals.h"
 #include "process/coord/consensus.h"
 #include "process/membership/result.h"
+#include "rundir/paths.h"
 
 #include <errno.h>
 #include <math.h>
@@ -105,8 +106,8 @@ void cairn_beat_at_exit(void)
 cairn_status cairn_beat_start(cairn_process *p, cairn_error *error)
 {
     membership *own = p->membership;
-    char path[4096];
-    char folder[4096];
+    char path[CAIRN_PATH_BYTES];
+    char folder[CAIRN_PATH_BYTES];
 
     if (p->dir[0] == '\0') {
         return CAIRN_OK;
@@ -122,8 +123,7 @@ cairn_status cairn_beat_start(cairn_process *p, cairn_error *error)
         (void)snprintf(own->beat.host, sizeof own->beat.host, "unknown");
     }
     (void)cairn_rundir_numbered(path, p->dir, RUNDIR_HEARTBEAT, p->self, NULL);
-    cairn_folder_of(folder, sizeof folder, path);
-    if (cairn_make_folders(folder, error) != CAIRN_OK) {
+    if (cairn_make_folders(cairn_path_parent(folder, path), error) != CAIRN_OK) {
         return error->status;
     }
     own->has_beat = true;

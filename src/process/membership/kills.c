@@ -4,6 +4,7 @@
 
 #include "base/plain_number.h"
 #include "rundir/environment.h"
+#include "rundir/paths.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -21,10 +22,10 @@
 
 static void kill_self(cairn_process *p, kill_order *order)
 {
-    char path[4096];
+    char path[CAIRN_PATH_BYTES];
     int fd;
 
-    (void)snprintf(path, sizeof path, "%.3000s/status/killed-%u", p->dir, order->index);
+    (void)cairn_rundir_numbered(path, p->dir, RUNDIR_KILLED, order->index, NULL);
     fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
     order->done = true;
     if (fd < 0 && errno == EEXIST) {

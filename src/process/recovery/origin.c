@@ -6,6 +6,7 @@
 #include "process/recovery/origin.h"
 
 #include "rundir/environment.h"
+#include "rundir/paths.h"
 
 #include <limits.h>
 #include <stdbool.h>
@@ -96,7 +97,7 @@ const cairn_origin *cairn_origin_get(const char *dir)
         return NULL;
     }
     if (launched.words == NULL && getenv(CAIRN_ENV_LAUNCH) != NULL) {
-        (void)snprintf(path, sizeof path, "%.4000s/status/command", dir);
+        (void)cairn_rundir_path(path, dir, RUNDIR_COMMAND, NULL);
         launched = (cairn_origin){.folder = folder != NULL ? folder : own.folder, .words = words_of(path)};
     }
     return launched.words == NULL || is_this_program(launched.words[0]) ? &own : &launched;

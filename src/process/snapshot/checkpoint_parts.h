@@ -326,9 +326,7 @@ typedef struct cairn_local_record {
     char time[32];
     uint32_t count;
 } cairn_local_record;
-#define CAIRN_LOCAL_BYTES 3400 /* of a path below LOCAL */
-void cairn_local_folder(const cairn_process *p, uint64_t number, char path[CAIRN_LOCAL_BYTES]);
-void cairn_local_part(const cairn_process *p, uint64_t number, char path[CAIRN_LOCAL_BYTES]);
+void cairn_local_part(const cairn_process *p, uint64_t number, char path[CAIRN_PATH_BYTES]);
 /* Remove this process's local parts of snapshots below a number but those of these two (0: none).
  * Where others begin with the next one their folder must stay. */
 void cairn_local_sweep(const cairn_process *p, uint64_t below, uint64_t but, uint64_t and_but);

@@ -13,6 +13,7 @@
 #include "process/snapshot/checkpoint_parts.h"
 
 #include "os/durable.h"
+#include "rundir/paths.h"
 #include "rundir/run_request.h"
 
 #include <fcntl.h>
@@ -119,11 +120,11 @@ static void write_state(cairn_process *p, cairn_task *base)
     state_task *t = (state_task *)base;
     const cut *c = t->cut;
     cairn_in_flight *messages = cairn_cut_messages(c);
-    char path[4096];
+    char path[CAIRN_PATH_BYTES];
     cairn_part_seal seal;
 
     cairn_end_if_superseded(p);
-    (void)snprintf(path, sizeof path, "%s/deadlock", p->dir);
+    (void)cairn_rundir_path(path, p->dir, RUNDIR_DEADLOCK, NULL);
     base->status = messages == NULL ? CAIRN_E_NOMEM
                                     : cairn_part_write(path, &c->head, c->states, c->state_count, messages,
                                                        c->node_count, &seal, &base->error);

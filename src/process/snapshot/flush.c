@@ -180,12 +180,12 @@ typedef struct copy_task {
 static void copy_part(cairn_process *p, cairn_task *base)
 {
     const copy_task *t = (const copy_task *)base;
-    char source[CAIRN_LOCAL_BYTES];
-    char folder[4096];
+    char source[CAIRN_PATH_BYTES];
+    char folder[CAIRN_PATH_BYTES];
 
     cairn_end_if_superseded(p);
     cairn_local_part(p, t->number, source);
-    cairn_store_snapshot_path(folder, sizeof folder, p->dir, t->number);
+    cairn_store_snapshot_path(folder, p->dir, t->number);
     base->status = cairn_part_copy(source, folder, p->self, &t->seal, &p->checkpoint->flush.unwanted, &base->error);
 }
 

@@ -2,44 +2,36 @@
  * as in DIR (image.h), without a record beside it: what binds the parts is the value in the log
  * (levels.c). A process keeps at most three, the committed one, the one that is being written and
  * one that is on its way to DIR (flush.c); when the job is done they go. */
+#include "os/dir.h"
 #include "os/durable.h"
+#include "os/path.h"
 #include "process/snapshot/checkpoint_parts.h"
+#include "rundir/paths.h"
 #include "sealed/seal.h"
 
-#include <dirent.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-void cairn_local_folder(const cairn_process *p, uint64_t number, char path[CAIRN_LOCAL_BYTES])
+void cairn_local_part(const cairn_process *p, uint64_t number, char path[CAIRN_PATH_BYTES])
 {
-    (void)snprintf(path, CAIRN_LOCAL_BYTES, "%s/cairn-%s/%06" PRIu64, p->checkpoint->local, p->run, number);
-}
-
-void cairn_local_part(const cairn_process *p, uint64_t number, char path[CAIRN_LOCAL_BYTES])
-{
-    cairn_store_local_part(path, CAIRN_LOCAL_BYTES, p->checkpoint->local, p->run, number, p->self);
+    cairn_store_local_part(path, p->checkpoint->local, p->run, number, p->self);
 }
 
 void cairn_local_sweep(const cairn_process *p, uint64_t below, uint64_t but, uint64_t and_but)
 {
     checkpoint *own = p->checkpoint;
-    char root[CAIRN_LOCAL_BYTES];
-    char path[CAIRN_LOCAL_BYTES];
-    struct dirent *entry;
-    DIR *folder;
+    char root[CAIRN_PATH_BYTES];
+    char path[CAIRN_PATH_BYTES];
+    uint64_t number;
 
     if (own->local[0] == '\0') {
         return;
     }
-    cairn_store_local_root(root, sizeof root, own->local, p->run);
-    folder = opendir(root);
-    while (folder != NULL && (entry = readdir(folder)) != NULL) {
-        char *end;
-        uint64_t number = strtoull(entry->d_name, &end, 10);
-
-        if (entry->d_name[0] < '0' || entry->d_name[0] > '9' || *end != '\0' || number >= below || number == but ||
+    CAIRN_DIR_EACH(entry, cairn_store_local_root(root, own->local, p->run)) {
+        if (!cairn_rundir_match(entry.name, RUNDIR_SNAPSHOT, &number) || number >= below || number == but ||
             number == and_but) {
             continue;
         }
@@ -48,14 +40,9 @@ void cairn_local_sweep(const cairn_process *p, uint64_t below, uint64_t but, uin
             continue;
         }
         (void)unlink(path);
-        /* Of who was killed at it. */
-        (void)snprintf(path + strlen(path), sizeof path - strlen(path), ".tmp");
+        (void)cairn_path_format(path, NULL, "%s.tmp", path); /* of a rank that was killed while writing */
         (void)unlink(path);
-        cairn_local_folder(p, number, path);
-        (void)rmdir(path); /* by whoever is the last */
-    }
-    if (folder != NULL) {
-        (void)closedir(folder);
+        (void)unlinkat(entry.fd, entry.name, AT_REMOVEDIR); /* succeeds for the last rank of this host */
     }
     (void)rmdir(root);
 }
@@ -82,7 +69,7 @@ static bool read_value(const cairn_process *p, const char *text, cairn_local_rec
 
 cairn_status cairn_local_open(cairn_process *p, const char *value, cairn_local_record *record, cairn_part **part)
 {
-    char path[CAIRN_LOCAL_BYTES];
+    char path[CAIRN_PATH_BYTES];
     cairn_part_seal seal;
     uint64_t check = 0;
     int fd;

@@ -34,12 +34,12 @@ static cairn_status open_shared(cairn_process *p, uint64_t number, opened *o)
         return cairn_fail(&p->error, CAIRN_E_NOMEM, "%u parts", o->commit->count);
     }
     for (uint32_t i = 0; status == CAIRN_OK && i < o->commit->count; i++) {
-        char path[4096];
+        char path[CAIRN_PATH_BYTES];
 
         if (o->commit->count == p->count && i != p->self) {
             continue;
         }
-        cairn_store_part_path(path, sizeof path, p->dir, number, i);
+        cairn_store_part_path(path, p->dir, number, i);
         status = cairn_part_open_depth(&o->parts[i], path, &o->commit->parts[i], CAIRN_PART_FILE, &p->error);
         if (status == CAIRN_OK) {
             const cairn_part_head *h = cairn_part_get_head(o->parts[i]);

@@ -28,7 +28,7 @@ typedef struct part_task {
 static void write_part(cairn_process *p, cairn_task *base)
 {
     part_task *t = (part_task *)base;
-    char path[4096];
+    char path[CAIRN_PATH_BYTES];
     cut *c = t->cut;
     cairn_in_flight *messages = cairn_cut_messages(c);
 
@@ -39,9 +39,9 @@ static void write_part(cairn_process *p, cairn_task *base)
     }
     if (t->local) {
         cairn_local_sweep(p, c->head.number, t->stay, t->stay_too);
-        cairn_local_folder(p, c->head.number, path);
+        cairn_store_local_snapshot(path, p->checkpoint->local, p->run, c->head.number);
     } else {
-        cairn_store_snapshot_path(path, sizeof path, p->dir, c->head.number);
+        cairn_store_snapshot_path(path, p->dir, c->head.number);
     }
     base->status =
         cairn_part_write(path, &c->head, c->states, c->state_count, messages, c->node_count, &t->seal, &base->error);
@@ -136,14 +136,14 @@ typedef struct remove_task {
 static void remove_part(cairn_process *p, cairn_task *base)
 {
     uint64_t attempt = ((const remove_task *)base)->attempt;
-    char path[4096];
+    char path[CAIRN_PATH_BYTES];
     int fd;
 
-    cairn_store_part_path(path, sizeof path, p->dir, attempt, p->self);
+    cairn_store_part_path(path, p->dir, attempt, p->self);
     fd = open(path, O_RDONLY | O_CLOEXEC);
     (void)unlink(path);
     cairn_unfreed_take(&p->checkpoint->unfreed, fd);
-    cairn_store_snapshot_path(path, sizeof path, p->dir, attempt);
+    cairn_store_snapshot_path(path, p->dir, attempt);
     (void)rmdir(path); /* by whoever is the last */
 }
 

@@ -202,7 +202,7 @@ static cairn_status take_over(cairn_process *p, waited *w, cairn_error *error)
  * A snapshot whose directory is gone was pruned, or moved away by the user. */
 static cairn_status settle_record(cairn_process *p, chosen_snapshot *one, waited *w, cairn_error *error)
 {
-    char path[4096];
+    char path[CAIRN_PATH_BYTES];
     cairn_error why = {CAIRN_OK, ""};
     cairn_status status = cairn_store_confirm(p->dir, one->number, &one->value.seal, &why);
 
@@ -214,7 +214,7 @@ static cairn_status settle_record(cairn_process *p, chosen_snapshot *one, waited
         one->replaced = true;
         return CAIRN_OK;
     }
-    cairn_store_snapshot_path(path, sizeof path, p->dir, one->number);
+    cairn_store_snapshot_path(path, p->dir, one->number);
     if (one->foreign || access(path, F_OK) != 0) {
         return CAIRN_OK;
     }

@@ -1,6 +1,9 @@
 /* A part from one folder to another, as it is. */
 #include "base/xxh3.h"
 #include "os/durable.h"
+#include "os/file.h"
+#include "os/path.h"
+#include "rundir/paths.h"
 #include "sealed/seal.h"
 #include "snapshot/part/image.h"
 
@@ -88,9 +91,9 @@ cairn_status cairn_part_copy(const char *source, const char *dir, uint32_t proce
     unsigned made = 0;
     cairn_status status;
 
-    if ((size_t)snprintf(c.path, sizeof c.path, "%s/process-%06u.h5", dir, process) >= sizeof c.path ||
-        (size_t)snprintf(c.temporary, sizeof c.temporary, "%s.tmp", c.path) >= sizeof c.temporary) {
-        return cairn_fail(error, CAIRN_E_INVALID, "%.100s: path too long", dir);
+    if (cairn_rundir_child(c.path, dir, RUNDIR_PART, process, error) != CAIRN_OK ||
+        cairn_path_format(c.temporary, error, "%s.tmp", c.path) != CAIRN_OK) {
+        return CAIRN_E_INVALID;
     }
     status = cairn_seal_open(&c.from, source, error);
     if (status != CAIRN_OK) {
@@ -115,9 +118,7 @@ cairn_status cairn_part_copy(const char *source, const char *dir, uint32_t proce
                                (status = cairn_sync_above(dir, made, error)) != CAIRN_OK)) {
         (void)unlink(c.path);
     }
-    if (c.to >= 0) {
-        (void)close(c.to);
-    }
+    cairn_close(&c.to);
     (void)close(c.from);
     return status;
 }

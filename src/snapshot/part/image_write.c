@@ -1,4 +1,5 @@
 /* Writing a process's part: image.h has the format. */
+#include "rundir/paths.h"
 #include "sealed/sealed.h"
 #include "snapshot/part/image.h"
 
@@ -309,10 +310,9 @@ cairn_status cairn_part_write(const char *dir, const cairn_part_head *head, cons
     cairn_sealed_writer *writer = malloc(sizeof *writer);
     unsigned made = 0;
     cairn_quiet quiet = cairn_quiet_begin();
-    cairn_status status = CAIRN_E_BUG;
+    cairn_status status = cairn_rundir_child(path, dir, RUNDIR_PART, head->process, error);
 
-    if ((size_t)snprintf(path, sizeof path, "%s/process-%06" PRIu32 ".h5", dir, head->process) >= sizeof path) {
-        status = cairn_fail(error, CAIRN_E_INVALID, "%.100s: path too long", dir);
+    if (status != CAIRN_OK) {
         goto out;
     }
     if (writer == NULL) {

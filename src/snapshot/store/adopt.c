@@ -2,7 +2,11 @@
  * copied, and the other run may remove its own. */
 #include "snapshot/store/files.h"
 
-#include <dirent.h>
+#include "os/dir.h"
+#include "os/file.h"
+#include "os/path.h"
+#include "rundir/paths.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -13,53 +17,35 @@
 
 #define TRIES 5 /* the other run may remove a snapshot while it is looked at; then it has a newer one */
 
-static void note_path(char path[CAIRN_PATH_BYTES], const char *dir, uint64_t number)
-{
-    char folder[CAIRN_PATH_BYTES];
-
-    cairn_store_snapshot_path(folder, sizeof folder, dir, number);
-    (void)snprintf(path, CAIRN_PATH_BYTES, "%.4000s/" CAIRN_STORE_ADOPTED, folder);
-}
-
 bool cairn_store_is_adopted(const char *dir, uint64_t number, const char *run)
 {
     char path[CAIRN_PATH_BYTES];
-    char by[CAIRN_RUN_BYTES] = "";
+    char by[CAIRN_RUN_BYTES];
 
-    note_path(path, dir, number);
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
-    bool ours = fd >= 0 && read(fd, by, sizeof by - 1) == (ssize_t)sizeof by - 1 && strcmp(by, run) == 0;
-
-    if (fd >= 0) {
-        (void)close(fd);
-    }
-    return ours;
+    return cairn_file_read_start(cairn_store_file_path(path, dir, number, RUNDIR_ADOPTED), by, sizeof by) ==
+               sizeof by - 1 &&
+           strcmp(by, run) == 0;
 }
 
-/* Second names for all files of a snapshot, in a hurry: the other run may be removing it. */
-static cairn_status give_names(const char *here, const char *there, cairn_error *error)
+/* Makes hard links to all files of a snapshot, quickly: the other run may be removing it. */
+static cairn_status link_files(const char *here, const char *there, cairn_error *error)
 {
-    DIR *folder = opendir(there);
-    struct dirent *entry;
-    cairn_status status = CAIRN_OK;
+    char path[CAIRN_PATH_BYTES];
+    cairn_dir entry = cairn_dir_open(there);
+    cairn_status status =
+        entry.error == 0 ? CAIRN_OK : cairn_fail_errno(error, entry.error, there, "read the directory");
 
-    if (folder == NULL) {
-        return cairn_fail_errno(error, errno, there, "open the folder");
+    if (status == CAIRN_OK && mkdir(here, 0777) != 0 && errno != EEXIST) {
+        status = cairn_fail_errno(error, errno, here, "create the directory");
     }
-    if (mkdir(here, 0777) != 0 && errno != EEXIST) {
-        status = cairn_fail_errno(error, errno, here, "make the folder");
-    }
-    while (status == CAIRN_OK && (entry = readdir(folder)) != NULL) {
-        char from[CAIRN_PATH_BYTES];
-        char to[CAIRN_PATH_BYTES];
-
-        (void)snprintf(from, sizeof from, "%.3800s/%.255s", there, entry->d_name);
-        (void)snprintf(to, sizeof to, "%.3800s/%.255s", here, entry->d_name);
-        if (cairn_store_is_ours(entry->d_name) && link(from, to) != 0 && errno != ENOENT) {
-            status = cairn_fail_errno(error, errno, from, "give a second name");
+    while (status == CAIRN_OK && cairn_dir_next(&entry)) {
+        if (cairn_store_is_ours(entry.name) &&
+            linkat(entry.fd, entry.name, AT_FDCWD, cairn_path_join(path, here, entry.name), 0) != 0 &&
+            errno != ENOENT) {
+            status = cairn_fail_errno(error, errno, path, "create a hard link");
         }
     }
-    (void)closedir(folder);
+    cairn_dir_close(&entry);
     return status;
 }
 
@@ -73,14 +59,13 @@ static cairn_status adopt(const char *dir, const char *run, const char *from, co
     cairn_entry entry = {.use = CAIRN_USE_UNCOMMITTED};
     bool any;
 
-    cairn_store_snapshot_path(here, sizeof here, dir, number);
-    cairn_store_snapshot_path(there, sizeof there, from, number);
-    cairn_status status = give_names(here, there, error);
+    cairn_store_snapshot_path(here, dir, number);
+    cairn_store_snapshot_path(there, from, number);
+    cairn_status status = link_files(here, there, error);
     if (status == CAIRN_OK) {
-        note_path(there, dir, number);
         cairn_store_examine(dir, number, from_run, CAIRN_DEPTH_SEALS, &entry);
         cairn_store_free(entry.commit);
-        status = entry.use == CAIRN_USE_YES ? cairn_replace_file(there, run, strlen(run), error)
+        status = entry.use == CAIRN_USE_YES ? cairn_store_adopt_here(dir, run, number, error)
                                             : cairn_fail(error, CAIRN_E_NOT_FOUND, "%s: %s", here, entry.why);
     }
     if (status == CAIRN_E_NOT_FOUND) {
@@ -115,7 +100,7 @@ cairn_status cairn_store_adopt(const char *dir, const char *run, const char *fro
     if (status != CAIRN_OK) {
         return status;
     }
-    (void)snprintf(snapshots, sizeof snapshots, "%.4000s/snapshots", dir);
+    (void)cairn_rundir_path(snapshots, dir, RUNDIR_SNAPSHOTS, NULL);
     status = cairn_make_folders(snapshots, error);
     if (status == CAIRN_OK) {
         status = CAIRN_E_NOT_FOUND;
@@ -147,10 +132,7 @@ uint64_t cairn_run_record_previous(const char *dir, const cairn_run_record *old)
 
 cairn_status cairn_store_adopt_here(const char *dir, const char *run, uint64_t number, cairn_error *error)
 {
-    char snapshot[CAIRN_PATH_BYTES];
     char path[CAIRN_PATH_BYTES];
 
-    cairn_store_snapshot_path(snapshot, sizeof snapshot, dir, number);
-    (void)snprintf(path, sizeof path, "%.4000s/" CAIRN_STORE_ADOPTED, snapshot);
-    return cairn_replace_file(path, run, strlen(run), error);
+    return cairn_replace_file(cairn_store_file_path(path, dir, number, RUNDIR_ADOPTED), run, strlen(run), error);
 }

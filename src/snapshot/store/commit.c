@@ -1,5 +1,7 @@
 /* Writing the commit record: the parts are compared with their seals, every global array must be tiled exactly by their
  * slabs, and links and virtual datasets let any HDF5 tool see the snapshot as one file. */
+#include "os/path.h"
+#include "rundir/paths.h"
 #include "snapshot/part/image_part.h"
 #include "snapshot/store/cut.h"
 #include "snapshot/store/files.h"
@@ -46,7 +48,7 @@ static cairn_status take_part(const char *dir, const cairn_commit *commit, uint3
     cairn_part *part = NULL;
     cairn_status status;
 
-    cairn_store_part_path(path, sizeof path, dir, commit->number, process);
+    cairn_store_part_path(path, dir, commit->number, process);
     status = cairn_part_open_depth(&part, path, &commit->parts[process], CAIRN_PART_SEAL, error);
     if (status == CAIRN_OK) {
         status = cairn_store_match(commit, process, cairn_part_get_head(part), path, error);
@@ -136,7 +138,7 @@ static cairn_status check_tiling(const slab *slabs, size_t count, const char *sn
 
 static bool map_slab(hid_t list, hid_t space, const slab *one)
 {
-    char file[32];
+    char file[CAIRN_RUNDIR_NAME_BYTES];
     char dataset[CAIRN_NAME_MAX + 16];
     hsize_t start[CAIRN_DIMENSIONS_MAX];
     hsize_t count[CAIRN_DIMENSIONS_MAX];
@@ -147,7 +149,7 @@ static bool map_slab(hid_t list, hid_t space, const slab *one)
         start[i] = one->state.offset[i];
         count[i] = one->state.shape[i];
     }
-    (void)snprintf(file, sizeof file, "process-%06" PRIu32 ".h5", one->process);
+    (void)cairn_rundir_name(file, RUNDIR_PART, one->process);
     (void)snprintf(dataset, sizeof dataset, "/state/%s", one->state.name);
     source = H5Screate_simple((int)one->state.rank, count, NULL);
     done = source >= 0 && H5Sselect_hyperslab(space, H5S_SELECT_SET, start, NULL, count, NULL) >= 0 &&
@@ -215,11 +217,11 @@ static cairn_status put_links(cairn_sealed_writer *writer, uint32_t count, cairn
 {
     for (uint32_t i = 0; i < count; i++) {
         char name[32];
-        char file[40];
+        char file[CAIRN_RUNDIR_NAME_BYTES];
 
         (void)snprintf(name, sizeof name, "process-%06" PRIu32, i);
-        (void)snprintf(file, sizeof file, "%s.h5", name);
-        if (H5Lcreate_external(file, "/", writer->file, name, H5P_DEFAULT, H5P_DEFAULT) < 0) {
+        if (H5Lcreate_external(cairn_rundir_name(file, RUNDIR_PART, i), "/", writer->file, name, H5P_DEFAULT,
+                               H5P_DEFAULT) < 0) {
             return cairn_h5_fail(error, CAIRN_E_IO, writer->temporary, name);
         }
     }
@@ -357,14 +359,6 @@ static cairn_status put_record(cairn_sealed_writer *writer, const cairn_commit *
     return put_arrays(writer, list, error);
 }
 
-static void proposed_path(char *path, size_t bytes, const char *dir, uint64_t number)
-{
-    char record[CAIRN_PATH_BYTES];
-
-    cairn_store_record_path(record, sizeof record, dir, number);
-    (void)snprintf(path, bytes, "%.4000s.proposed", record);
-}
-
 cairn_status cairn_store_propose(const char *dir, const cairn_commit *commit, cairn_part_seal *seal, cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
@@ -387,7 +381,7 @@ cairn_status cairn_store_propose(const char *dir, const cairn_commit *commit, ca
     if (list.count > 1) {
         qsort(list.slabs, list.count, sizeof *list.slabs, by_place);
     }
-    proposed_path(path, sizeof path, dir, commit->number);
+    cairn_store_file_path(path, dir, commit->number, RUNDIR_PROPOSED);
     status = cairn_sealed_begin(writer, path, error);
     if (status != CAIRN_OK) {
         goto out;
@@ -410,7 +404,7 @@ bool cairn_store_is_proposed(const char *dir, uint64_t number)
 {
     char path[CAIRN_PATH_BYTES];
 
-    proposed_path(path, sizeof path, dir, number);
+    cairn_store_file_path(path, dir, number, RUNDIR_PROPOSED);
     return access(path, F_OK) == 0;
 }
 
@@ -423,7 +417,7 @@ cairn_status cairn_store_seal(const char *dir, uint64_t number, cairn_part_seal 
 {
     char path[CAIRN_PATH_BYTES];
 
-    cairn_store_record_path(path, sizeof path, dir, number);
+    cairn_store_file_path(path, dir, number, RUNDIR_COMMIT);
     return seal_of(path, seal, error);
 }
 
@@ -436,17 +430,16 @@ cairn_status cairn_store_confirm(const char *dir, uint64_t number, const cairn_p
 {
     char record[CAIRN_PATH_BYTES];
     char proposed[CAIRN_PATH_BYTES];
-    char folder[CAIRN_PATH_BYTES];
     cairn_part_seal found;
     cairn_status there;
     cairn_status status;
 
-    cairn_store_record_path(record, sizeof record, dir, number);
+    cairn_store_file_path(record, dir, number, RUNDIR_COMMIT);
     there = seal_of(record, &found, error);
     if (there == CAIRN_E_VERSION || (there == CAIRN_OK && same_seal(&found, seal))) {
         return there;
     }
-    proposed_path(proposed, sizeof proposed, dir, number);
+    cairn_store_file_path(proposed, dir, number, RUNDIR_PROPOSED);
     status = seal_of(proposed, &found, error);
     if (status == CAIRN_OK && !same_seal(&found, seal)) {
         status = cairn_fail(error, CAIRN_E_CORRUPT, "%s: is not the record that was chosen", proposed);
@@ -458,11 +451,7 @@ cairn_status cairn_store_confirm(const char *dir, uint64_t number, const cairn_p
     if (status == CAIRN_OK && rename(proposed, record) != 0) {
         status = cairn_fail_errno(error, errno, record, "rename into place");
     }
-    if (status == CAIRN_OK) {
-        cairn_folder_of(folder, sizeof folder, record);
-        status = cairn_sync_folder(folder, error);
-    }
-    return status;
+    return status == CAIRN_OK ? cairn_sync_folder(cairn_path_parent(record, record), error) : status;
 }
 
 cairn_status cairn_store_commit(const char *dir, const cairn_commit *commit, cairn_error *error)

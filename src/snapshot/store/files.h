@@ -3,9 +3,12 @@
 #define CAIRN_SNAPSHOT_STORE_FILES_H
 
 #include "os/durable.h"
+#include "rundir/paths.h"
 #include "snapshot/store/store.h"
 
-void cairn_store_record_path(char *path, size_t bytes, const char *dir, uint64_t number);
+/* The path of a snapshot's RUNDIR_COMMIT, RUNDIR_PROPOSED or RUNDIR_ADOPTED. Returns `path`. */
+const char *cairn_store_file_path(char path[CAIRN_PATH_BYTES], const char *dir, uint64_t number,
+                                  cairn_rundir_entry file);
 
 /* The part at `path` says of itself what the record says of process `process`. */
 cairn_status cairn_store_match(const cairn_commit *commit, uint32_t process, const cairn_part_head *head,
@@ -27,11 +30,12 @@ cairn_status cairn_store_numbers(const char *dir, uint64_t **numbers, size_t *co
  * CAIRN_E_VERSION: a newer Cairn wrote it, and nothing was removed. */
 cairn_status cairn_store_remove(const char *dir, uint64_t number, bool *any, cairn_error *error);
 
-/* A file beside the commit record of another run's snapshot: the id of the run that has begun with it. */
-#define CAIRN_STORE_ADOPTED "begins"
+/* Whether `run` began with this snapshot of another run (RUNDIR_ADOPTED). */
 bool cairn_store_is_adopted(const char *dir, uint64_t number, const char *run);
 
-/* A name that Cairn gives to a file of a snapshot, whole or temporary. */
+/* Whether this is the name of such a file, or of its temporary file. */
+bool cairn_store_is_named(const char *name, cairn_rundir_entry file);
+/* The same for any file of a snapshot. */
 bool cairn_store_is_ours(const char *name);
 
 #endif

@@ -1,141 +1,96 @@
-/* What lies of a run in a folder of this host: LOCAL/cairn-RUN/000007/process-000003.h5. Whether such a snapshot counts only the
- * log can say, and the parts of other hosts nobody sees from here. */
-#include "os/durable.h"
+/* The parts of a run on this host: LOCAL/cairn-RUN/000007/process-000003.h5. Only the consensus log
+ * says whether such a snapshot is committed, and the parts on other hosts are not visible here. */
+#include "os/dir.h"
+#include "os/path.h"
+#include "rundir/paths.h"
 #include "sealed/seal.h"
 #include "snapshot/store/files.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-void cairn_store_local_root(char *path, size_t bytes, const char *local, const char *run)
+const char *cairn_store_local_root(char path[CAIRN_PATH_BYTES], const char *local, const char *run)
 {
-    (void)snprintf(path, bytes, "%s/cairn-%s", local, run);
+    (void)cairn_path_format(path, NULL, "%s/cairn-%s", local, run);
+    return path;
 }
 
-void cairn_store_local_part(char *path, size_t bytes, const char *local, const char *run, uint64_t number,
-                            uint32_t process)
+const char *cairn_store_local_snapshot(char path[CAIRN_PATH_BYTES], const char *local, const char *run, uint64_t number)
 {
-    (void)snprintf(path, bytes, "%s/cairn-%s/%06" PRIu64 "/process-%06" PRIu32 ".h5", local, run, number, process);
+    (void)cairn_rundir_child(path, cairn_store_local_root(path, local, run), RUNDIR_SNAPSHOT, number, NULL);
+    return path;
 }
 
-/* "000007", and "process-000003.h5" between what is before and behind the digits. */
-static bool number_in(const char *name, const char *before, const char *behind, uint64_t *number)
+const char *cairn_store_local_part(char path[CAIRN_PATH_BYTES], const char *local, const char *run, uint64_t number,
+                                   uint32_t process)
 {
-    size_t length = strlen(before);
-    char *end;
-
-    if (strncmp(name, before, length) != 0 || name[length] < '0' || name[length] > '9') {
-        return false;
-    }
-    errno = 0;
-    *number = strtoull(name + length, &end, 10);
-    return errno == 0 && strcmp(end, behind) == 0;
+    (void)cairn_rundir_child(path, cairn_store_local_snapshot(path, local, run, number), RUNDIR_PART, process, NULL);
+    return path;
 }
 
-static int by_process(const void *left, const void *right)
-{
-    const cairn_local_piece *a = left;
-    const cairn_local_piece *b = right;
-
-    return (a->process > b->process) - (a->process < b->process);
-}
-
-static int newest_first(const void *left, const void *right)
-{
-    const cairn_local_entry *a = left;
-    const cairn_local_entry *b = right;
-
-    return (a->number < b->number) - (a->number > b->number);
-}
-
-static cairn_status check(const char *path, const char *run, const cairn_local_entry *entry, uint32_t process,
-                          cairn_depth depth, uint64_t *step, uint32_t *count, cairn_error *error)
+/* Checks a part. The first intact one gives the entry its step and count. */
+static cairn_status check(const char *path, const char *run, cairn_local_entry *entry, uint32_t process,
+                          cairn_depth depth, cairn_error *error)
 {
     cairn_part *part = NULL;
-    const cairn_part_head *head;
     cairn_status status =
         cairn_part_open_depth(&part, path, NULL, depth == CAIRN_DEPTH_FULL ? CAIRN_PART_ALL : CAIRN_PART_SEAL, error);
 
     if (status != CAIRN_OK) {
         return status;
     }
-    head = cairn_part_get_head(part);
+    const cairn_part_head *head = cairn_part_get_head(part);
     if (head->process != process || head->number != entry->number || strcmp(head->run, run) != 0) {
         status = cairn_fail(error, CAIRN_E_CORRUPT, "%s: is the part of another process, snapshot or run", path);
     } else if (entry->count != 0 && (head->count != entry->count || head->step != entry->step)) {
         status = cairn_fail(error, CAIRN_E_CORRUPT, "%s: is of another cut than the parts beside it", path);
+    } else {
+        entry->step = head->step;
+        entry->count = head->count;
     }
-    *step = head->step;
-    *count = head->count;
     cairn_part_close(part);
     return status;
 }
 
-/* One part of the entry. What is wrong with it stands in it. */
-static cairn_status take_part(const char *local, const char *run, cairn_local_entry *entry, uint32_t process,
-                              cairn_depth depth, cairn_error *error)
+/* Adds a part to the entry, with its fault if it has one, unless a rank has just removed it. */
+static void add_part(const char *path, const char *run, cairn_local_entry *entry, uint32_t process, cairn_depth depth)
 {
-    char path[CAIRN_PATH_BYTES];
-    cairn_local_piece *more = realloc(entry->pieces, (entry->piece_count + 1) * sizeof *more);
-    cairn_local_piece *piece;
     cairn_error why = {CAIRN_OK, ""};
     struct stat found;
-    uint64_t step = 0;
-    uint32_t count = 0;
 
-    if (more == NULL) {
-        return cairn_fail(error, CAIRN_E_NOMEM, "%s: no memory", local);
-    }
-    entry->pieces = more;
-    piece = &more[entry->piece_count];
-    *piece = (cairn_local_piece){.process = process};
-    cairn_store_local_part(path, sizeof path, local, run, entry->number, process);
-    if (stat(path, &found) != 0) {
-        return CAIRN_OK; /* swept a moment ago */
-    }
-    if (check(path, run, entry, process, depth, &step, &count, &why) != CAIRN_OK) {
-        if (access(path, F_OK) != 0) {
-            return CAIRN_OK;
-        }
+    if (stat(path, &found) == 0 &&
+        (check(path, run, entry, process, depth, &why) == CAIRN_OK || access(path, F_OK) == 0)) {
+        cairn_local_piece *piece = &entry->pieces[entry->piece_count++];
+
+        piece->process = process;
         (void)snprintf(piece->why, sizeof piece->why, "%.*s", (int)sizeof piece->why - 1, why.text);
-    } else {
-        entry->step = step;
-        entry->count = count;
+        entry->bytes += (uint64_t)found.st_size;
     }
-    entry->bytes += (uint64_t)found.st_size;
-    entry->piece_count++;
-    return CAIRN_OK;
 }
 
-static cairn_status look_into(const char *local, const char *run, cairn_local_entry *entry, cairn_depth depth,
+static cairn_status add_parts(const char *local, const char *run, cairn_local_entry *entry, cairn_depth depth,
                               cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
-    struct dirent *one;
-    uint64_t process;
-    cairn_status status = CAIRN_OK;
-    DIR *folder;
+    uint64_t *processes;
+    size_t count;
+    cairn_status status = cairn_rundir_list(cairn_store_local_snapshot(path, local, run, entry->number), RUNDIR_PART,
+                                            &processes, &count, error);
 
-    (void)snprintf(path, sizeof path, "%s/cairn-%s/%06" PRIu64, local, run, entry->number);
-    folder = opendir(path);
-    if (folder == NULL) {
-        return errno == ENOENT ? CAIRN_OK : cairn_fail_errno(error, errno, path, "open");
+    entry->pieces = calloc(count + 1, sizeof *entry->pieces);
+    if (entry->pieces == NULL) {
+        status = cairn_fail(error, CAIRN_E_NOMEM, "%s: no memory", path);
     }
-    while (status == CAIRN_OK && (one = readdir(folder)) != NULL) {
-        if (number_in(one->d_name, "process-", ".h5", &process) && process < UINT32_MAX) {
-            status = take_part(local, run, entry, (uint32_t)process, depth, error);
-        }
+    for (size_t i = count; entry->pieces != NULL && i > 0 && processes[i - 1] < UINT32_MAX; i--) {
+        const uint32_t process = (uint32_t)processes[i - 1];
+
+        add_part(cairn_store_local_part(path, local, run, entry->number, process), run, entry, process, depth);
     }
-    (void)closedir(folder);
-    if (entry->piece_count > 1) {
-        qsort(entry->pieces, entry->piece_count, sizeof *entry->pieces, by_process);
-    }
+    free(processes);
     return status;
 }
 
@@ -143,42 +98,27 @@ cairn_status cairn_store_list_local(const char *local, const char *run, cairn_de
                                     size_t *count, cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
-    struct dirent *one;
-    uint64_t number;
-    cairn_status status = CAIRN_OK;
-    DIR *folder;
+    uint64_t *numbers;
+    size_t found;
+    cairn_status status =
+        cairn_rundir_list(cairn_store_local_root(path, local, run), RUNDIR_SNAPSHOT, &numbers, &found, error);
 
-    *entries = NULL;
     *count = 0;
-    cairn_store_local_root(path, sizeof path, local, run);
-    folder = opendir(path);
-    if (folder == NULL) {
-        return errno == ENOENT ? CAIRN_OK : cairn_fail_errno(error, errno, path, "open");
+    *entries = found == 0 ? NULL : calloc(found, sizeof **entries);
+    if (found > 0 && *entries == NULL) {
+        status = cairn_fail(error, CAIRN_E_NOMEM, "%s: no memory", path);
     }
-    while (status == CAIRN_OK && (one = readdir(folder)) != NULL) {
-        cairn_local_entry *more;
+    for (size_t i = 0; *entries != NULL && i < found && status == CAIRN_OK; i++) {
+        cairn_local_entry entry = {.number = numbers[i]};
 
-        if (!number_in(one->d_name, "", "", &number)) {
-            continue;
-        }
-        more = realloc(*entries, (*count + 1) * sizeof *more);
-        if (more == NULL) {
-            status = cairn_fail(error, CAIRN_E_NOMEM, "%s: no memory", path);
-            break;
-        }
-        *entries = more;
-        more[*count] = (cairn_local_entry){.number = number, .step = 0};
-        (*count)++;
-        status = look_into(local, run, &more[*count - 1], depth, error);
-        if (status == CAIRN_OK && more[*count - 1].piece_count == 0) {
-            (*count)--;
-            free(more[*count].pieces);
+        status = add_parts(local, run, &entry, depth, error);
+        if (entry.piece_count > 0) {
+            (*entries)[(*count)++] = entry;
+        } else {
+            free(entry.pieces);
         }
     }
-    (void)closedir(folder);
-    if (*count > 1) {
-        qsort(*entries, *count, sizeof **entries, newest_first);
-    }
+    free(numbers);
     if (status != CAIRN_OK) {
         cairn_store_list_local_free(*entries, *count);
         *entries = NULL;
@@ -195,42 +135,27 @@ void cairn_store_list_local_free(cairn_local_entry *entries, size_t count)
     free(entries);
 }
 
-/* A part of this snapshot, or one that was being written by who was killed. */
-static bool is_part(const char *name)
+static cairn_status remove_parts(const char *path, cairn_local_freed *freed, cairn_error *error)
 {
-    uint64_t process;
-
-    return number_in(name, "process-", ".h5", &process) || number_in(name, "process-", ".h5.tmp", &process);
-}
-
-static cairn_status empty(const char *path, cairn_local_freed *freed, cairn_error *error)
-{
-    struct dirent *one;
+    cairn_dir entry = cairn_dir_open(path);
     struct stat found;
-    cairn_status status = CAIRN_OK;
-    DIR *folder;
 
-    if (cairn_store_holds_newer(path, NULL)) {
-        return CAIRN_OK;
-    }
-    folder = opendir(path);
-    if (folder == NULL) {
-        return errno == ENOENT ? CAIRN_OK : cairn_fail_errno(error, errno, path, "open");
-    }
-    while (status == CAIRN_OK && (one = readdir(folder)) != NULL) {
-        if (!is_part(one->d_name) || fstatat(dirfd(folder), one->d_name, &found, AT_SYMLINK_NOFOLLOW) != 0) {
+    while (entry.error == 0 && cairn_dir_next(&entry)) {
+        if (!cairn_store_is_named(entry.name, RUNDIR_PART) ||
+            fstatat(entry.fd, entry.name, &found, AT_SYMLINK_NOFOLLOW) != 0) {
             continue;
         }
-        if (unlinkat(dirfd(folder), one->d_name, 0) == 0) {
+        if (unlinkat(entry.fd, entry.name, 0) == 0) {
             freed->files++;
             freed->bytes += (uint64_t)found.st_size;
         } else if (errno != ENOENT) {
-            status = cairn_fail_errno(error, errno, path, "remove its files");
+            entry.error = errno;
         }
     }
-    (void)closedir(folder);
-    (void)rmdir(path); /* unless there is something that is not ours */
-    return status;
+    cairn_dir_close(&entry);
+    (void)rmdir(path); /* unless it holds other files */
+    return entry.error == 0 || entry.error == ENOENT ? CAIRN_OK
+                                                     : cairn_fail_errno(error, entry.error, path, "remove its files");
 }
 
 cairn_status cairn_store_prune_local(const char *local, const char *run, uint64_t below, cairn_local_freed *freed,
@@ -238,23 +163,18 @@ cairn_status cairn_store_prune_local(const char *local, const char *run, uint64_
 {
     char root[CAIRN_PATH_BYTES];
     char path[CAIRN_PATH_BYTES];
-    struct dirent *one;
-    uint64_t number;
-    cairn_status status = CAIRN_OK;
-    DIR *folder;
+    uint64_t *numbers;
+    size_t count;
+    cairn_status status =
+        cairn_rundir_list(cairn_store_local_root(root, local, run), RUNDIR_SNAPSHOT, &numbers, &count, error);
 
-    cairn_store_local_root(root, sizeof root, local, run);
-    folder = opendir(root);
-    if (folder == NULL) {
-        return errno == ENOENT ? CAIRN_OK : cairn_fail_errno(error, errno, root, "open");
-    }
-    while (status == CAIRN_OK && (one = readdir(folder)) != NULL) {
-        if (number_in(one->d_name, "", "", &number) && number < below &&
-            snprintf(path, sizeof path, "%s/%s", root, one->d_name) < (int)sizeof path) {
-            status = empty(path, freed, error);
+    for (size_t i = 0; i < count && status == CAIRN_OK; i++) {
+        if (numbers[i] < below &&
+            !cairn_store_holds_newer(cairn_store_local_snapshot(path, local, run, numbers[i]), NULL)) {
+            status = remove_parts(path, freed, error);
         }
     }
-    (void)closedir(folder);
+    free(numbers);
     (void)rmdir(root);
     return status;
 }

@@ -8,6 +8,7 @@
  * directories of the snapshots and the consensus log still have the number. For the same reason a
  * missing or damaged file is no error. */
 #include "base/format.h"
+#include "rundir/paths.h"
 #include "snapshot/store/files.h"
 
 #include <fcntl.h>
@@ -21,7 +22,7 @@ enum { FORMAT = 1, DIGITS = 20, TEXT_BYTES = 64 };
 
 static int open_mark(char path[CAIRN_PATH_BYTES], const char *dir, int flags)
 {
-    (void)snprintf(path, CAIRN_PATH_BYTES, "%s/last-number", dir);
+    (void)cairn_rundir_path(path, dir, RUNDIR_LAST_NUMBER, NULL);
     return open(path, flags | O_CLOEXEC | O_NONBLOCK, 0666);
 }
 

@@ -3,9 +3,11 @@
  * the next prune ends it. */
 #include "snapshot/store/files.h"
 
-#include <dirent.h>
+#include "os/dir.h"
+#include "os/path.h"
+#include "rundir/paths.h"
+
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -27,53 +29,38 @@ static cairn_status remove_name(int folder, const char *path, const char *name, 
     return cairn_fail_errno(error, why, path, what);
 }
 
-static cairn_status empty_folder(DIR *folder, const char *path, bool *any, cairn_error *error)
-{
-    struct dirent *entry;
-    cairn_status status = CAIRN_OK;
-
-    while (status == CAIRN_OK && (entry = readdir(folder)) != NULL) {
-        if (cairn_store_is_ours(entry->d_name)) {
-            status = remove_name(dirfd(folder), path, entry->d_name, any, error);
-        }
-    }
-    return status;
-}
-
 cairn_status cairn_store_remove(const char *dir, uint64_t number, bool *any, cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
-    char parent[CAIRN_PATH_BYTES];
-    cairn_status status;
-    DIR *folder;
+    char record[CAIRN_RUNDIR_NAME_BYTES];
 
     *any = false;
-    cairn_store_snapshot_path(path, sizeof path, dir, number);
-    if (cairn_store_holds_newer(path, error)) {
+    if (cairn_store_holds_newer(cairn_store_snapshot_path(path, dir, number), error)) {
         return CAIRN_E_VERSION;
     }
-    folder = opendir(path);
-    if (folder == NULL) {
-        return errno == ENOENT ? CAIRN_OK : cairn_fail_errno(error, errno, path, "open the folder");
+    cairn_dir entry = cairn_dir_open(path);
+    if (entry.error != 0) {
+        return entry.error == ENOENT ? CAIRN_OK : cairn_fail_errno(error, entry.error, path, "read the directory");
     }
-    status = remove_name(dirfd(folder), path, "snapshot.h5", any, error);
+    cairn_status status = remove_name(entry.fd, path, cairn_rundir_name(record, RUNDIR_COMMIT, 0), any, error);
     if (status == CAIRN_OK && *any) {
         status = cairn_sync_folder(path, error);
     }
-    if (status == CAIRN_OK) {
-        status = empty_folder(folder, path, any, error);
+    while (status == CAIRN_OK && cairn_dir_next(&entry)) {
+        if (cairn_store_is_ours(entry.name)) {
+            status = remove_name(entry.fd, path, entry.name, any, error);
+        }
     }
-    (void)closedir(folder);
+    cairn_dir_close(&entry);
     if (status != CAIRN_OK) {
         return status;
     }
     if (rmdir(path) == 0) {
         *any = true;
     } else if (errno != ENOTEMPTY && errno != EEXIST && errno != ENOENT) {
-        return cairn_fail_errno(error, errno, path, "remove the folder");
+        return cairn_fail_errno(error, errno, path, "remove the directory");
     }
-    cairn_folder_of(parent, sizeof parent, path);
-    return cairn_sync_folder(parent, error);
+    return cairn_sync_folder(cairn_path_parent(path, path), error);
 }
 
 /* May this one go, given how many usable ones are newer? What cannot be judged stays until `keep` newer ones can be

@@ -76,7 +76,7 @@ static cairn_status read_parts(const char *dir, rebuilt *record, cairn_error *er
         char path[CAIRN_PATH_BYTES];
         cairn_part *part = NULL;
 
-        cairn_store_part_path(path, sizeof path, dir, record->commit.number, i);
+        cairn_store_part_path(path, dir, record->commit.number, i);
         status = cairn_part_open_depth(&part, path, NULL, CAIRN_PART_SEAL, error);
         if (status == CAIRN_OK) {
             status = add_part(record, i, part, path, error);
@@ -90,7 +90,7 @@ static cairn_status check(const char *dir, const rebuilt *record, const cairn_re
 {
     char path[CAIRN_PATH_BYTES];
 
-    cairn_store_snapshot_path(path, sizeof path, dir, request->number);
+    cairn_store_snapshot_path(path, dir, request->number);
     if (strcmp(record->commit.run, request->run) != 0 && !cairn_store_is_adopted(dir, request->number, request->run)) {
         return cairn_fail(error, CAIRN_E_MISMATCH, "%s: of another run (%s)", path, record->commit.run);
     }

@@ -174,7 +174,7 @@ cairn_status cairn_store_read(const char *dir, uint64_t number, cairn_commit **o
     cairn_status status = CAIRN_E_BUG;
 
     *out = NULL;
-    cairn_store_record_path(path, sizeof path, dir, number);
+    cairn_store_file_path(path, dir, number, RUNDIR_COMMIT);
     if (owned == NULL) {
         cairn_quiet_end(quiet);
         return cairn_fail(error, CAIRN_E_NOMEM, "%s: no memory", path);

@@ -1,8 +1,10 @@
 /* Which snapshots there are and which a restart can use. Nothing here changes a file. */
+#include "os/dir.h"
+#include "os/path.h"
+#include "rundir/paths.h"
 #include "sealed/seal.h"
 #include "snapshot/store/files.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -14,19 +16,22 @@
 
 const char *const cairn_use_names[] = {"yes", "uncommitted", "damaged", "other run", "newer format", "unreadable"};
 
-void cairn_store_snapshot_path(char *path, size_t bytes, const char *dir, uint64_t number)
+const char *cairn_store_file_path(char path[CAIRN_PATH_BYTES], const char *dir, uint64_t number,
+                                  cairn_rundir_entry file)
 {
-    (void)snprintf(path, bytes, "%s/snapshots/%06" PRIu64, dir, number);
+    (void)cairn_rundir_numbered(path, dir, file, number, NULL);
+    return path;
 }
 
-void cairn_store_part_path(char *path, size_t bytes, const char *dir, uint64_t number, uint32_t process)
+const char *cairn_store_snapshot_path(char path[CAIRN_PATH_BYTES], const char *dir, uint64_t number)
 {
-    (void)snprintf(path, bytes, "%s/snapshots/%06" PRIu64 "/process-%06" PRIu32 ".h5", dir, number, process);
+    return cairn_store_file_path(path, dir, number, RUNDIR_SNAPSHOT);
 }
 
-void cairn_store_record_path(char *path, size_t bytes, const char *dir, uint64_t number)
+const char *cairn_store_part_path(char path[CAIRN_PATH_BYTES], const char *dir, uint64_t number, uint32_t process)
 {
-    (void)snprintf(path, bytes, "%s/snapshots/%06" PRIu64 "/snapshot.h5", dir, number);
+    (void)cairn_rundir_child(path, cairn_store_snapshot_path(path, dir, number), RUNDIR_PART, process, NULL);
+    return path;
 }
 
 cairn_status cairn_store_match(const cairn_commit *commit, uint32_t process, const cairn_part_head *head,
@@ -50,102 +55,30 @@ cairn_status cairn_store_match(const cairn_commit *commit, uint32_t process, con
     return CAIRN_OK;
 }
 
-/* "000007" is 7, and there is one way to write it. */
-static bool parse_number(const char *name, uint64_t *number)
-{
-    char again[32];
-
-    if (name[0] < '0' || name[0] > '9') {
-        return false;
-    }
-    errno = 0;
-    *number = strtoull(name, NULL, 10);
-    (void)snprintf(again, sizeof again, "%06" PRIu64, *number);
-    return errno == 0 && *number > 0 && strcmp(again, name) == 0;
-}
-
-static int newest_first(const void *left, const void *right)
-{
-    uint64_t a = *(const uint64_t *)left;
-    uint64_t b = *(const uint64_t *)right;
-
-    return (a < b) - (a > b);
-}
-
 cairn_status cairn_store_numbers(const char *dir, uint64_t **numbers, size_t *count, cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
-    uint64_t *found = NULL;
-    size_t filled = 0;
-    size_t room = 0;
-    struct dirent *entry;
-    cairn_status status = CAIRN_OK;
-    DIR *folder;
 
-    *numbers = NULL;
-    *count = 0;
-    if ((size_t)snprintf(path, sizeof path, "%s/snapshots", dir) >= sizeof path) {
-        return cairn_fail(error, CAIRN_E_INVALID, "%.100s: path too long", dir);
-    }
-    folder = opendir(path);
-    if (folder == NULL) {
-        return errno == ENOENT ? CAIRN_OK : cairn_fail_errno(error, errno, path, "open the folder");
-    }
-    for (errno = 0; (entry = readdir(folder)) != NULL; errno = 0) {
-        uint64_t number;
+    (void)cairn_rundir_path(path, dir, RUNDIR_SNAPSHOTS, NULL);
+    const cairn_status status = cairn_rundir_list(path, RUNDIR_SNAPSHOT, numbers, count, error);
+    *count -= *count > 0 && (*numbers)[*count - 1] == 0; /* snapshots are numbered from 1 */
+    return status;
+}
 
-        if (!parse_number(entry->d_name, &number)) {
-            continue;
-        }
-        if (filled == room) {
-            uint64_t *more = realloc(found, (room = room * 2 + 16) * sizeof *more);
+bool cairn_store_is_named(const char *name, cairn_rundir_entry file)
+{
+    char stem[CAIRN_RUNDIR_NAME_BYTES];
+    const char *dot = strrchr(name, '.');
+    const size_t length = dot != NULL && strcmp(dot, ".tmp") == 0 ? (size_t)(dot - name) : strlen(name);
 
-            if (more == NULL) {
-                status = cairn_fail(error, CAIRN_E_NOMEM, "%s: no memory", path);
-                break;
-            }
-            found = more;
-        }
-        found[filled++] = number;
-    }
-    if (entry == NULL && errno != 0) {
-        status = cairn_fail_errno(error, errno, path, "read the folder");
-    }
-    (void)closedir(folder);
-    if (status != CAIRN_OK) {
-        free(found);
-        return status;
-    }
-    if (filled > 1) {
-        qsort(found, filled, sizeof *found, newest_first);
-    }
-    *numbers = found;
-    *count = filled;
-    return CAIRN_OK;
+    return snprintf(stem, sizeof stem, "%.*s", (int)length, name) < (int)sizeof stem &&
+           cairn_rundir_match(stem, file, NULL);
 }
 
 bool cairn_store_is_ours(const char *name)
 {
-    char stem[64];
-    size_t length = strlen(name);
-    char *end = NULL;
-
-    if (length >= sizeof stem) {
-        return false;
-    }
-    memcpy(stem, name, length + 1);
-    if (length > 4 && strcmp(stem + length - 4, ".tmp") == 0) {
-        stem[length - 4] = '\0';
-    }
-    if (strcmp(stem, "snapshot.h5") == 0 || strcmp(stem, "snapshot.h5.proposed") == 0 ||
-        strcmp(stem, CAIRN_STORE_ADOPTED) == 0) {
-        return true;
-    }
-    if (strncmp(stem, "process-", 8) != 0 || strspn(stem + 8, "0123456789") < 6) {
-        return false;
-    }
-    (void)strtoul(stem + 8, &end, 10);
-    return strcmp(end, ".h5") == 0;
+    return cairn_store_is_named(name, RUNDIR_PART) || cairn_store_is_named(name, RUNDIR_COMMIT) ||
+           cairn_store_is_named(name, RUNDIR_PROPOSED) || cairn_store_is_named(name, RUNDIR_ADOPTED);
 }
 
 cairn_status cairn_store_file_seal(const char *path, cairn_sealed_kind kind, cairn_part_seal *seal, cairn_error *error)
@@ -162,43 +95,34 @@ cairn_status cairn_store_file_seal(const char *path, cairn_sealed_kind kind, cai
 
 bool cairn_store_holds_newer(const char *path, cairn_error *error)
 {
-    struct dirent *entry;
-    DIR *folder = opendir(path);
-    bool newer = false;
+    char file[CAIRN_PATH_BYTES];
 
-    while (folder != NULL && !newer && (entry = readdir(folder)) != NULL) {
-        char file[CAIRN_PATH_BYTES];
+    CAIRN_DIR_EACH(entry, path) {
+        const cairn_sealed_kind kind =
+            cairn_store_is_named(entry.name, RUNDIR_PART) ? CAIRN_SEALED_PART : CAIRN_SEALED_SNAPSHOT;
 
-        (void)snprintf(file, sizeof file, "%.3800s/%.255s", path, entry->d_name);
-        newer = cairn_store_is_ours(entry->d_name) &&
-                cairn_seal_is_newer(file, entry->d_name[0] == 'p' ? CAIRN_SEALED_PART : CAIRN_SEALED_SNAPSHOT, error);
+        if (cairn_store_is_ours(entry.name) &&
+            cairn_seal_is_newer(cairn_path_join(file, path, entry.name), kind, error)) {
+            return true;
+        }
     }
-    if (folder != NULL) {
-        (void)closedir(folder);
-    }
-    return newer;
+    return false;
 }
 
 /* CAIRN_E_NOT_FOUND when the folder is gone. */
 static cairn_status count_bytes(const char *path, uint64_t *bytes, cairn_error *error)
 {
-    struct dirent *entry;
-    DIR *folder = opendir(path);
+    cairn_dir entry = cairn_dir_open(path);
+    struct stat found;
 
     *bytes = 0;
-    if (folder == NULL) {
-        return cairn_fail_errno(error, errno, path, "open the folder");
-    }
-    while ((entry = readdir(folder)) != NULL) {
-        struct stat found;
-
-        if (cairn_store_is_ours(entry->d_name) &&
-            fstatat(dirfd(folder), entry->d_name, &found, AT_SYMLINK_NOFOLLOW) == 0) {
+    while (cairn_dir_next(&entry)) {
+        if (cairn_store_is_ours(entry.name) && fstatat(entry.fd, entry.name, &found, AT_SYMLINK_NOFOLLOW) == 0) {
             *bytes += (uint64_t)found.st_size;
         }
     }
-    (void)closedir(folder);
-    return CAIRN_OK;
+    cairn_dir_close(&entry);
+    return entry.error == 0 ? CAIRN_OK : cairn_fail_errno(error, entry.error, path, "read the directory");
 }
 
 static cairn_status check_seal(const char *path, const cairn_part_seal *expected, cairn_error *error)
@@ -221,7 +145,7 @@ static cairn_status check_part(const char *dir, const cairn_commit *commit, uint
     cairn_part *part = NULL;
     cairn_status status;
 
-    cairn_store_part_path(path, sizeof path, dir, commit->number, process);
+    cairn_store_part_path(path, dir, commit->number, process);
     if (depth == CAIRN_DEPTH_SEALS) {
         status = check_seal(path, &commit->parts[process], error);
     } else {
@@ -275,14 +199,14 @@ static bool has_all_parts(const char *dir, uint64_t number, const char *run)
     cairn_part_seal seal;
     bool all;
 
-    cairn_store_part_path(path, sizeof path, dir, number, 0);
+    cairn_store_part_path(path, dir, number, 0);
     if (cairn_part_open_depth(&part, path, NULL, CAIRN_PART_SEAL, NULL) != CAIRN_OK) {
         return false;
     }
     head = cairn_part_get_head(part);
     all = run == NULL || strcmp(run, head->run) == 0 || cairn_store_is_adopted(dir, number, run);
     for (uint32_t i = 1; all && i < head->count; i++) {
-        cairn_store_part_path(path, sizeof path, dir, number, i);
+        cairn_store_part_path(path, dir, number, i);
         all = cairn_store_file_seal(path, CAIRN_SEALED_PART, &seal, NULL) == CAIRN_OK;
     }
     cairn_part_close(part);
@@ -311,7 +235,7 @@ void cairn_store_examine(const char *dir, uint64_t number, const char *run, cair
     cairn_status status;
 
     *entry = (cairn_entry){.number = number, .use = CAIRN_USE_YES};
-    cairn_store_snapshot_path(path, sizeof path, dir, number);
+    cairn_store_snapshot_path(path, dir, number);
     status = count_bytes(path, &entry->bytes, &error);
     if (status != CAIRN_OK && status != CAIRN_E_NOT_FOUND) {
         say(entry, CAIRN_USE_UNREADABLE, error.text);

@@ -70,9 +70,9 @@ void cairn_store_free(cairn_commit *commit); /* NULL-safe */
  * damage. */
 bool cairn_store_stands(const char *dir, uint64_t number);
 
-/* The paths. */
-void cairn_store_snapshot_path(char *path, size_t bytes, const char *dir, uint64_t number);
-void cairn_store_part_path(char *path, size_t bytes, const char *dir, uint64_t number, uint32_t process);
+/* RUNDIR_SNAPSHOT and RUNDIR_PART. Both return `path`. */
+const char *cairn_store_snapshot_path(char path[CAIRN_PATH_BYTES], const char *dir, uint64_t number);
+const char *cairn_store_part_path(char path[CAIRN_PATH_BYTES], const char *dir, uint64_t number, uint32_t process);
 
 typedef enum cairn_use {
     CAIRN_USE_YES,         /* committed, of this run, whole (as far as was checked)   */
@@ -130,9 +130,12 @@ typedef struct cairn_local_freed {
 } cairn_local_freed;
 cairn_status cairn_store_prune_local(const char *local, const char *run, uint64_t below, cairn_local_freed *freed,
                                      cairn_error *error);
-void cairn_store_local_root(char *path, size_t bytes, const char *local, const char *run);
-void cairn_store_local_part(char *path, size_t bytes, const char *local, const char *run, uint64_t number,
-                            uint32_t process);
+/* LOCAL/cairn-RUN, which is laid out as RUNDIR_SNAPSHOTS is, a snapshot in it, and a part of that. */
+const char *cairn_store_local_root(char path[CAIRN_PATH_BYTES], const char *local, const char *run);
+const char *cairn_store_local_snapshot(char path[CAIRN_PATH_BYTES], const char *local, const char *run,
+                                       uint64_t number);
+const char *cairn_store_local_part(char path[CAIRN_PATH_BYTES], const char *local, const char *run, uint64_t number,
+                                   uint32_t process);
 
 /* dir holds a commit record, whole or not, or one that may have been chosen: something that a fresh start would
  * forget. */
