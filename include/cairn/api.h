@@ -1,5 +1,5 @@
-/* What stands between these two words in a header has C's names, in C++ as well, and is visible in a shared libcairn.
- * Nothing else of the library is. */
+/* Declarations between CAIRN_API_BEGIN and CAIRN_API_END have C linkage, and are the only symbols
+ * that a shared libcairn exports. */
 #ifndef CAIRN_API_H
 #define CAIRN_API_H
 

@@ -1,8 +1,8 @@
-! What a Fortran program that links libcairnmpi calls to survive. It keeps its MPI calls.
-! docs/fortran.md shows how. `include "cairn/cairn.f90"` is the first line of the program.
+! Checkpointing for Fortran programs that link libcairnmpi; docs/fortran.md has an example.
+! Put `include "cairn/cairn.f90"` before the program.
 !
-! Texts end with c_null_char, data is passed by c_loc and has the attribute target. What each
-! function promises stands in process.h and snapshot.h beside this file.
+! Strings end with c_null_char. Data has the target attribute, and is passed with c_loc. The
+! functions are described in process.h, snapshot.h and mpi.h.
 module cairn
     use, intrinsic :: iso_c_binding
     implicit none
@@ -17,7 +17,7 @@ module cairn
             import :: c_ptr
         end function
 
-        ! The shape is in the order of C: neighbours in memory differ in the last dimension.
+        ! The shape is in C order: [ny, nx] for a(nx, ny).
         integer(c_int) function cairn_protect_array(process, name, kind, rank, shape, data, region) bind(c)
             import :: c_ptr, c_char, c_int, c_int32_t, c_int64_t
             type(c_ptr), value :: process, data, region
@@ -41,7 +41,7 @@ module cairn
             type(c_ptr), value :: process, restored
         end function
 
-        ! Calls `loop`, a subroutine with bind(c) and no arguments, by c_funloc: see mpi.h.
+        ! `loop` is the c_funloc of a bind(c) subroutine without arguments.
         integer(c_int) function cairn_mpi_loop(process, loop) bind(c)
             import :: c_ptr, c_funptr, c_int
             type(c_ptr), value :: process

@@ -1,17 +1,14 @@
-/* Everything the author of a job includes.
+/* The whole interface of libcairn; docs/api.md is an overview.
  *
- * A job is an ordinary MPI program that calls cairn_init instead of MPI_Init, sends and
- * receives on channels, names its state with cairn_protect_*, and passes a safe point now
- * and then. Cairn takes snapshots of the whole job while it runs (Chandy and Lamport), and
- * brings it back to the newest committed snapshot after a failure.
+ * A job calls cairn_init instead of MPI_Init, communicates over channels, registers its state with
+ * cairn_protect_*, and passes safe points. Cairn checkpoints the running job (Chandy and Lamport),
+ * and restores the newest committed snapshot after a failure.
  *
- * Conventions, said once:
- *  - Functions return CAIRN_OK or another cairn_status; outputs are untouched on error.
- *  - A cairn_process belongs to the thread that called cairn_init: only that thread calls.
- *  - A process is one of 0..N-1 (cairn_id, cairn_count). "Collective" means: every process calls.
- *  - Every wait has a deadline (cairn_set_deadline) and ends with CAIRN_E_TIMEOUT, and
- *    cairn_error_text says what was waited for.
- */
+ *  - Functions return a cairn_status, and leave their outputs unchanged on error.
+ *  - Use a cairn_process only in the thread that called cairn_init.
+ *  - A process is one of the ranks 0..N-1. Every rank must call a "collective" function.
+ *  - A blocking call fails with CAIRN_E_TIMEOUT after the timeout of cairn_set_deadline, and
+ *    cairn_error_text then names what it waited for. */
 #ifndef CAIRN_CAIRN_H
 #define CAIRN_CAIRN_H
 

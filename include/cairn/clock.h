@@ -33,11 +33,11 @@ static inline uint64_t cairn_lamport_receive(uint64_t clock, uint64_t timestamp)
     return (clock > timestamp ? clock : timestamp) + 1;
 }
 
-/* Lamport's total order "=>": by clock, then by process id. Never CAIRN_CONCURRENT; EQUAL only for
- * the same event. Says what may have come before, not what did. */
+/* Lamport's total order "=>": by clock, then by rank. Never CAIRN_CONCURRENT, and CAIRN_EQUAL only
+ * for the same event. CAIRN_BEFORE does not imply that a happened before b. */
 cairn_order cairn_lamport_compare(uint64_t clock_a, uint32_t process_a, uint64_t clock_b, uint32_t process_b);
 
-/* vector: count entries, entry i counts the events of process i that are known; self < count. */
+/* vector has `count` entries; entry i counts the known events of rank i. self < count. */
 void cairn_vector_local(uint64_t *vector, size_t count, size_t self);
 /* Merge the timestamp of a received message, then count the receive itself. */
 void cairn_vector_receive(uint64_t *vector, const uint64_t *timestamp, size_t count, size_t self);

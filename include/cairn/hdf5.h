@@ -6,11 +6,11 @@
 
 CAIRN_API_BEGIN
 
-/* Cairn writes snapshots with HDF5 in a thread of its own. An HDF5 that was not built with
- * --enable-threadsafe (Debian's serial one was; most others, and all parallel ones, were not) is
- * for one thread at a time: then a job puts its own calls of HDF5 between these two. With an HDF5
- * for threads they do nothing. They may be nested. Not collective. Keep it short, and call nothing
- * else of Cairn in between: a snapshot that is being written waits for the end. */
+/* Cairn writes snapshots with HDF5 in a background thread. Unless HDF5 was built with
+ * --enable-threadsafe (Debian's serial build is; most others and all parallel builds are not), put
+ * your own HDF5 calls between these two functions. They may be nested, are not collective, and do
+ * nothing with a thread-safe HDF5. Keep the section short, since it delays a snapshot that is being
+ * written, and call no other Cairn function in it. */
 void cairn_hdf5_begin(void);
 void cairn_hdf5_end(void);
 

@@ -1,19 +1,18 @@
-/* For programs that keep their MPI calls and link libcairnmpi: the way to Cairn's own functions.
+/* Checkpointing for programs that keep their MPI calls and link libcairnmpi.
  *
- * MPI_Init joins the job, so there is no cairn_init. What process.h and snapshot.h have is called
- * with this handle: cairn_protect_*, cairn_safepoint.
+ * MPI_Init joins the job, so do not call cairn_init. Pass the handle from cairn_mpi_process to the
+ * functions of process.h and snapshot.h, such as cairn_protect_* and cairn_safepoint.
  *
- * Recovery in place (`cairn run --spares S`). When a process dies, a spare takes its place, and all
- * go back to the newest snapshot. The others notice it in any MPI call and at safe points, in the
- * middle of a step. A program says how it gets from there to the top of its loop, in one of these
- * ways:
+ * With `cairn run --spares S`, a spare replaces a failed rank, and all ranks roll back to the
+ * newest snapshot. They may learn of the failure in any MPI call or safe point. Control then
+ * returns to the top of the main loop in one of these ways:
  *
- *   cairn_mpi_restore   in place of cairn_restore: it returns once more (C)
- *   cairn_mpi_loop      calls a function of the program once more (Fortran)
+ *   cairn_mpi_restore   replaces cairn_restore, and returns again (C)
+ *   cairn_mpi_loop      calls a function of the program again (Fortran)
  *   cairn::rollback     is thrown, and the program calls cairn_recover (C++)
- *   cairn_mpi_unwind    the same by a function of the program's own
+ *   cairn_mpi_unwind    the same, through a function of the program
  *
- * Otherwise a death in an MPI call is a new launch. docs/mpi-programs.md has the rules. */
+ * A program that uses none of them is relaunched. docs/mpi-recovery.md has the rules. */
 #ifndef CAIRN_MPI_H
 #define CAIRN_MPI_H
 
@@ -24,33 +23,32 @@
 
 CAIRN_API_BEGIN
 
-/* The process that MPI_Init made of this program. NULL: before MPI_Init or after MPI_Finalize. */
+/* The handle of this rank, or NULL before MPI_Init and after MPI_Finalize. */
 cairn_process *cairn_mpi_process(void);
 
-/* cairn_restore, which after a death returns once more, on all processes, with the state of the
- * newest snapshot: the program goes on from here as after a restart.
+/* Like cairn_restore, but after a failure it returns again on all ranks, with the state of the
+ * newest snapshot.
  *
  *     status = cairn_mpi_restore(process, NULL);
  *
- * It comes by longjmp out of the call that noticed the death. So the function that calls this must
- * not return before MPI_Finalize, and its local variables that have changed since are lost, unless
- * they are protected or volatile. Nothing is communicated between cairn_mpi_restore and the loop
- * that is not to be done again. */
+ * It returns by longjmp from the call that detected the failure. The calling function must
+ * therefore not return before MPI_Finalize, and its local variables that have changed since are
+ * indeterminate, unless they are protected or volatile. Do not communicate between this call and
+ * the loop, unless all ranks should repeat that after a failure. */
 #define cairn_mpi_restore(process, restored)                                                                           \
     (cairn_mpi_restore_first((process), (restored)), (void)setjmp(*cairn_mpi_place()), cairn_mpi_restore_status())
 
-/* The same for Fortran: calls `loop` when the state is restored, and once more after each death, and
- * returns when `loop` does. After a status other than CAIRN_OK it was not called. */
+/* The same for Fortran: restores the state and calls `loop`, again after each failure, until `loop`
+ * returns. If the restore fails, `loop` is not called. */
 CAIRN_MUST_CHECK cairn_status cairn_mpi_loop(cairn_process *process, void (*loop)(void));
 
-/* Called where a death is noticed. It leaves that call, by longjmp or an exception, and the program
- * then calls cairn_recover; it must not return. What is complete by then, or given back, needs no
- * other process: MPI_Wait and MPI_Request_free of requests that were open, MPI_Comm_free. NULL:
- * nobody is called. */
+/* `leave` is called where a failure is detected, and must not return: it leaves by longjmp or an
+ * exception, and the program then calls cairn_recover. Meanwhile MPI_Comm_free, and MPI_Wait and
+ * MPI_Request_free on pending requests, complete locally. NULL unregisters it. */
 typedef void (*cairn_mpi_unwinder)(void *context);
 void cairn_mpi_unwind(cairn_mpi_unwinder leave, void *context);
 
-/* Parts of cairn_mpi_restore. */
+/* Helpers of cairn_mpi_restore; do not call them directly. */
 cairn_status cairn_mpi_restore_first(cairn_process *process, cairn_restored *restored);
 jmp_buf *cairn_mpi_place(void);
 CAIRN_MUST_CHECK cairn_status cairn_mpi_restore_status(void);
@@ -63,7 +61,7 @@ CAIRN_API_END
 namespace cairn
 {
 
-/* A process died: leave the step, call cairn_recover, and go on at the top of the loop. */
+/* A rank has failed: leave the step, call cairn_recover, and continue at the top of the loop. */
 class rollback : public std::exception
 {
   public:
@@ -73,7 +71,7 @@ class rollback : public std::exception
     }
 };
 
-/* MPI calls and safe points throw it from now on. */
+/* Make MPI calls and safe points throw cairn::rollback. */
 inline void throw_rollbacks()
 {
     cairn_mpi_unwind([](void *) { throw rollback(); }, nullptr);

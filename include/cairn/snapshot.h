@@ -1,11 +1,11 @@
-/* Protected state, snapshots, restart.
+/* Protected state, snapshots and restart.
  *
- * Order in a job: cairn_init; allocate and cairn_protect_* everything that a restart needs;
- * cairn_restore; then the loop with cairn_safepoint, or cairn_serve.
+ * A job calls cairn_init, registers its state with cairn_protect_*, calls cairn_restore, and then
+ * runs its loop with cairn_safepoint, or cairn_serve.
  *
- * Protected memory is read at safe points only, by the calling thread (copied aside; a writer thread makes
- * the copy durable while the job goes on), and written by cairn_restore. It must stay valid until
- * cairn_finalize or until it is moved or dropped. */
+ * Protected memory is read only at safe points, where the calling thread copies it; a background
+ * thread writes the copy. cairn_restore overwrites it. It must stay valid until cairn_finalize, or
+ * until it is moved or dropped. */
 #ifndef CAIRN_SNAPSHOT_H
 #define CAIRN_SNAPSHOT_H
 
@@ -20,30 +20,31 @@ CAIRN_API_BEGIN
 
 typedef struct cairn_region cairn_region;
 
-/* An array of this process: rank dimensions (0 = one scalar), row-major, contiguous. Each process has its own;
- * such state can only be restored on the same number of processes. */
+/* An array private to this process, contiguous and row-major, with `rank` dimensions (0: a scalar).
+ * It can be restored only on the same number of processes. */
 CAIRN_MUST_CHECK cairn_status cairn_protect_array(cairn_process *process, const char *name, cairn_type type,
                                                   uint32_t rank, const uint64_t *shape, void *data,
                                                   cairn_region **region);
 
-/* A value that is the same on every process at every safe point of one cut, such as the step. Restored on any
- * number of processes. */
+/* A value that is the same on every process at the safe points of a cut, such as the step. It can
+ * be restored on any number of processes. */
 CAIRN_MUST_CHECK cairn_status cairn_protect_replicated(cairn_process *process, const char *name, cairn_type type,
                                                        uint32_t rank, const uint64_t *shape, void *data,
                                                        cairn_region **region);
 
-/* This process's slab of a global array: data holds `shape` elements, row-major and contiguous, which lie at
- * `offset` in an array of `global_shape` (rank entries each). Slabs of all processes must tile the whole array.
- * Restored on any number of processes: each names the slab that it wants. */
+/* This process's block of a global array: data is contiguous and row-major with `shape`, and lies
+ * at `offset` in an array of `global_shape` (`rank` entries each). The slabs must tile the array.
+ * It can be restored on any number of processes, each of which names the slab that it wants. */
 CAIRN_MUST_CHECK cairn_status cairn_protect_slab(cairn_process *process, const char *name, cairn_type type,
                                                  uint32_t rank, const uint64_t *global_shape, const uint64_t *offset,
                                                  const uint64_t *shape, void *data, cairn_region **region);
 
-/* A structure that is no array. save is called at a safe point and writes bytes into the sink. load gets the
- * bytes that save of process old_process (of old_count) wrote.
- * CAIRN_REDIVIDE: the state can be divided anew; on another number of processes load is called for each old
- * process j with j % cairn_count == cairn_id, so zero, one or several times, and must merge. Without it, load is
- * called once, and only the same number of processes can restart. */
+/* Any other structure. save is called at a safe point, and writes bytes to the sink. load receives
+ * the bytes that save wrote on rank old_process of old_count.
+ *
+ * Without CAIRN_REDIVIDE, load is called once, and a restart needs the same number of ranks. With
+ * it, load is called for each old rank j with j % cairn_count == cairn_id (zero, one or several
+ * times), and must merge the data. */
 typedef struct cairn_sink cairn_sink;
 CAIRN_MUST_CHECK cairn_status cairn_sink_write(cairn_sink *sink, const void *data, size_t bytes);
 typedef cairn_status (*cairn_save)(void *context, cairn_sink *sink);
@@ -54,24 +55,24 @@ CAIRN_MUST_CHECK cairn_status cairn_protect_callbacks(cairn_process *process, co
                                                       cairn_load load, void *context, unsigned flags,
                                                       cairn_region **region);
 
-/* The region's data lies elsewhere from now on (two buffers that swap); same type and shape. */
+/* Give the region a new address with the same type and shape, such as after swapping buffers. */
 void cairn_region_move(cairn_region *region, void *data);
-/* The region is no longer part of the state. A restart can load only snapshots of what is protected when cairn_restore
- * is called: a warning is printed at the first snapshot that has other names, types or shapes. */
+/* Stop protecting the region. A restart can load only snapshots of what is protected when
+ * cairn_restore is called: the first snapshot with other names, types or shapes prints a
+ * warning. */
 void cairn_region_drop(cairn_region *region);
 
-/* Load the state of the snapshot that this launch continues from, if there is one. Collective; once, after
- * everything is protected.
+/* Load the newest committed and intact snapshot of this run, if there is one. Collective; call it
+ * once, after protecting everything. A damaged snapshot is skipped with a warning.
  *
- * Takes the newest committed snapshot of this run whose every part is whole; if one is damaged says so on stderr and
- * takes the one before. Messages that were in flight in the cut are in their channels again when
- * the number of processes is the same. On another number all state must be slabs, replicated or CAIRN_REDIVIDE;
- * messages in flight are then dropped if a CAIRN_REDIVIDE region exists (the job derives the work that is left
- * from the state), and refuse the restart otherwise.
+ * On the same number of ranks, the messages that were in flight are back in their channels. On a
+ * different number, all state must be slabs, replicated or CAIRN_REDIVIDE. Messages in flight are
+ * then dropped if a CAIRN_REDIVIDE region exists, and otherwise make the restart fail.
  *
- * out  may be NULL; out->restored says whether there was one.
- * CAIRN_E_CORRUPT   snapshots exist, none is whole (never a silent fresh start)
- * CAIRN_E_MISMATCH  the snapshot does not fit what is protected; the text names the state */
+ * out may be NULL; out->restored is false if there was no snapshot.
+ * CAIRN_E_CORRUPT: snapshots exist, but none is intact.
+ * CAIRN_E_MISMATCH: the snapshot does not match the protected state; the error text names the
+ * state. */
 typedef struct cairn_restored {
     bool restored;
     uint64_t number;    /* of the snapshot                       */
@@ -80,39 +81,37 @@ typedef struct cairn_restored {
 } cairn_restored;
 CAIRN_MUST_CHECK cairn_status cairn_restore(cairn_process *process, cairn_restored *out);
 
-/* Recovery in place (`cairn run --spares S`): when a process dies, a spare rank takes its place and all go back to the
- * newest committed snapshot, without a new launch. From then on every call that waits, cairn_safepoint and cairn_serve
- * return CAIRN_E_ROLLBACK until the job calls this: it loads that snapshot's state into what is protected (from this
- * process's memory where it is still there), puts the messages that were in flight into their channels again, and returns
- * when all processes have done so. Then the job goes on as after cairn_restore: at the top of its loop, at the step that
- * the state says, or with cairn_serve.
+/* In-place recovery (`cairn run --spares S`): a spare replaces a failed rank, and all ranks roll
+ * back to the newest committed snapshot. After the failure, cairn_safepoint, cairn_serve and every
+ * blocking call return CAIRN_E_ROLLBACK until the job calls this function. It reloads the protected
+ * state (from memory if possible) and the messages in flight, and returns when all ranks have done
+ * so. Continue as after cairn_restore.
  *
- * All requests of cairn_isend and cairn_irecv are void: forget them. `load` callbacks are called on a structure
- * that may have content: it is to be replaced. The process that takes the place comes out of cairn_init, and must
- * cairn_restore before it communicates. A job that does not call this ends with exit status 75, and is launched anew
- * by `cairn run`, as is one whose process dies when there is no spare or no committed snapshot, or while others are in
- * cairn_finalize.
+ * All cairn_isend and cairn_irecv requests become invalid. A `load` callback must replace the
+ * contents of its structure. The replacement starts by returning from cairn_init, and must call
+ * cairn_restore before it communicates. A job that does not call this function exits with status 75
+ * and is relaunched. So is one that has no spare or no committed snapshot, or whose other ranks are
+ * already in cairn_finalize.
  *
- * Collective among all processes. A death during it makes it begin again: it never returns CAIRN_E_ROLLBACK.
- * out  may be NULL.
- * CAIRN_E_STATE    nothing was rolled back
- * CAIRN_E_CORRUPT, CAIRN_E_MISMATCH, CAIRN_E_NOMEM   as of cairn_restore */
+ * Collective. It handles further failures itself, and never returns CAIRN_E_ROLLBACK. out may be
+ * NULL. CAIRN_E_STATE: no rollback is pending. CAIRN_E_CORRUPT, CAIRN_E_MISMATCH and CAIRN_E_NOMEM:
+ * as in cairn_restore. */
 CAIRN_MUST_CHECK cairn_status cairn_recover(cairn_process *process, cairn_restored *out);
 
-/* Ask for a snapshot soon. Not collective: any process may, several at once. Returns at once; the state is recorded
- * at coming safe points. CAIRN_E_STATE: this run has no DIR. */
+/* Request a snapshot at the coming safe points, and return immediately. Any rank may call it, even
+ * several at once. CAIRN_E_STATE: this run has no DIR. */
 cairn_status cairn_snapshot(cairn_process *process);
 
 typedef struct cairn_snapshot_stats {
-    uint64_t attempts;  /* that this process took part in                                      */
-    uint64_t committed; /* of them                                                             */
-    uint64_t abandoned; /* because a job waited for a held message, the job ended, or a write failed */
-    uint64_t failed;    /* of the abandoned: a write failed                                    */
-    uint64_t last;      /* number of the newest committed one this launch knows of, 0 = none    */
-    uint64_t bytes;     /* of this process's part of the last one                               */
-    double blocked;     /* seconds that recording kept this process from computing, the last one */
+    uint64_t attempts;  /* snapshots that this rank took part in */
+    uint64_t committed; /* attempts that were committed */
+    uint64_t abandoned; /* a rank waited for a held message, the job ended, or a write failed */
+    uint64_t failed;    /* abandoned because a write failed */
+    uint64_t last;      /* the newest committed snapshot known to this launch; 0: none */
+    uint64_t bytes;     /* this rank's share of the last snapshot */
+    double blocked;     /* seconds for which the last snapshot blocked this rank */
     double blocked_total;
-    double latency; /* seconds from recording to committed, the last one                    */
+    double latency; /* seconds from recording to commit, for the last snapshot */
 } cairn_snapshot_stats;
 void cairn_snapshot_get_stats(const cairn_process *process, cairn_snapshot_stats *out);
 

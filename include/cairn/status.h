@@ -1,4 +1,4 @@
-/* Outcomes: one list makes the codes, their names and their texts. Values are only appended. */
+/* Status codes. One list defines the codes, names and texts; add new ones only at the end. */
 #ifndef CAIRN_STATUS_H
 #define CAIRN_STATUS_H
 
@@ -43,7 +43,7 @@ typedef enum cairn_status {
 #define CAIRN_PRINTF(format_at, first_at)
 #endif
 
-/* A status with its story: "snapshots/000007/process-000002.h5: checksum does not match". */
+/* A status and its message: "snapshots/000007/process-000002.h5: checksum does not match". */
 typedef struct cairn_error {
     cairn_status status;
     char text[500];
@@ -63,16 +63,16 @@ cairn_status cairn_wrap(cairn_error *error, cairn_status status, const char *for
 enum {
     CAIRN_EXIT_OK = 0,
     CAIRN_EXIT_FAILURE = 1,
-    CAIRN_EXIT_USAGE = 2,         /* the cairn command was called wrongly */
-    CAIRN_EXIT_JOB_USAGE = 3,     /* a job was called wrongly or its input is bad: never restarted */
+    CAIRN_EXIT_USAGE = 2,         /* usage error of the cairn command */
+    CAIRN_EXIT_JOB_USAGE = 3,     /* usage error or bad input in a job; never restarted */
     CAIRN_EXIT_DAMAGED = 65,      /* cairn verify found damage */
     CAIRN_EXIT_NO_SNAPSHOT = 66,  /* snapshots exist but none of them can be used */
     CAIRN_EXIT_GAVE_UP = 69,      /* still failing after the allowed number of restarts; kv: no job is running */
-    CAIRN_EXIT_CANNOT_WRITE = 73, /* DIR cannot be made or written, or is full */
+    CAIRN_EXIT_CANNOT_WRITE = 73, /* DIR cannot be created or written, or is full */
     CAIRN_EXIT_IO = 74,           /* reading or writing failed */
-    CAIRN_EXIT_AGAIN = 75,        /* a peer was lost, a deadline passed, or too busy: once more may help */
-    CAIRN_EXIT_STOPPED = 85,      /* stopped on request; run the same command to go on */
-    CAIRN_EXIT_DEADLOCK = 86      /* cairn run --watch deadlock has found one */
+    CAIRN_EXIT_AGAIN = 75,        /* temporary failure: a lost peer, a timeout, or overload */
+    CAIRN_EXIT_STOPPED = 85,      /* stopped on request; the same command resumes */
+    CAIRN_EXIT_DEADLOCK = 86      /* cairn run --watch deadlock found a deadlock */
 };
 
 int cairn_exit_code(cairn_status status);
