@@ -235,8 +235,8 @@ static void show_tells_what_is_in_it(void)
     CU_ASSERT_EQUAL(run("show", path, NULL, NULL), 0);
     CU_ASSERT_TRUE(has(out, "snapshot 000007") && has(out, "process 1: step 70, Lamport clock 701") &&
                    has(out, "state field: slab f64 [6][5]") && has(out, "at [6][0] of [12][5]") &&
-                   has(out, "state table: bytes u8 [100], 100 B, can be divided anew") &&
-                   has(out, "channel from 1: 1 messages in flight, 3 B"));
+                   has(out, "state table: bytes u8 [100], 100 B, can be redistributed") &&
+                   has(out, "channel from 1: 1 message in flight, 3 B"));
     CU_ASSERT_EQUAL(run("show", "--json", dir, "7"), 0);
     object = json_loads(out, 0, NULL);
     part = json_array_get(json_object_get(object, "parts"), 1);

@@ -143,6 +143,59 @@ static void other_forms_are_refused(void)
     free(text);
 }
 
-UNIT_MAIN("usage", {"getopt takes each option once", getopt_takes_each_once}, {"near names", near_names},
+typedef struct settings {
+    bool quiet;
+    const char *clock;
+    uint32_t ranks, after;
+    uint64_t rows;
+    double seconds;
+} settings;
+
+static const cairn_usage_row typed[] = {
+    USAGE_BOOL("quiet", 0, settings, quiet, ""),
+    USAGE_WORD("clock", 0, settings, clock, "KIND", "none lamport vector", ""),
+    USAGE_UNSIGNED("ranks", 'n', settings, ranks, "N", 1, 1000, ""),
+    USAGE_UNSIGNED("rows", 0, settings, rows, "N", 0, 0x1p40, ""),
+    USAGE_DOUBLE("seconds", 0, settings, seconds, "S", 0.5, 60, ""),
+};
+
+static void typed_options_are_stored(void)
+{
+    static const char *const values[] = {NULL, "vector", "1e2", "1099511627776", "0.5"};
+    settings stored = {.after = 7};
+
+    for (size_t i = 0; i < sizeof values / sizeof *values; i++) {
+        CU_ASSERT_EQUAL(cairn_usage_store(&typed[i], values[i], &stored, NULL), CAIRN_OK);
+    }
+    CU_ASSERT_TRUE(stored.quiet && stored.clock == values[1] && stored.ranks == 100 && stored.after == 7);
+    CU_ASSERT_TRUE(stored.rows == UINT64_C(1) << 40 && stored.seconds == 0.5);
+}
+
+static void typed_options_are_checked(void)
+{
+    static const struct {
+        size_t row;
+        const char *value, *message;
+    } cases[] = {
+        {1, "lamp", "--clock lamp: must be none, lamport or vector"},
+        {2, "0", "--ranks 0: must be an integer from 1 to 1000"},
+        {2, "2.5", "--ranks 2.5: must be an integer from 1 to 1000"},
+        {2, "4294967297", "--ranks 4294967297: must be an integer from 1 to 1000"},
+        {3, "-1", "--rows -1: must be an integer from 0 to 1099511627776"},
+        {3, "", "--rows : must be an integer from 0 to 1099511627776"},
+        {4, "nan", "--seconds nan: must be a number from 0.5 to 60"},
+    };
+    settings stored = {0};
+    cairn_error error;
+
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        CU_ASSERT_EQUAL(cairn_usage_store(&typed[cases[i].row], cases[i].value, &stored, &error), CAIRN_E_INVALID);
+        CU_ASSERT_STRING_EQUAL(error.text, cases[i].message);
+    }
+}
+
+UNIT_MAIN("usage", {"typed options are stored", typed_options_are_stored},
+          {"typed options are checked", typed_options_are_checked},
+          {"getopt takes each option once", getopt_takes_each_once}, {"near names", near_names},
           {"help fits into 80 columns", help_fits}, {"a page is escaped", page_is_escaped},
           {"a shell knows values", shell_knows_values}, {"other forms are refused", other_forms_are_refused})

@@ -42,7 +42,7 @@ static const cairn_usage_status statuses[] = {
 
 static const cairn_usage_entry examples[] = {
     {"cairn scale -n 1,2,4,8 -o heat.svg -- heat --steps 500", "Strong scaling, with a plot:"},
-    {"cairn scale --weak -n 1,2,4 -- farm --tasks {1000:2000:4000}", "Weak scaling:"},
+    {"cairn scale --weak -n 1,2,4 -- heat --size {1000:1414:2000}", "Weak scaling:"},
     {NULL, NULL},
 };
 

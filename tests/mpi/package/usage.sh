@@ -24,7 +24,7 @@ says 2 'versoin: no such command; did you mean '"$cairn version?" versoin
 says 2 "to run it as a job: $cairn run -- /bin/true" /bin/true
 says 2 'frobnicate: no such command (' frobnicate
 says 2 '--intervl: no such option; did you mean --interval?' run --intervl 3 -- true
-says 2 '--s: which one: --start-over, --spares, --survive, --srun-args?' run --s -- true
+says 2 '--s: ambiguous; it could be --start-over, --spares, --survive, --srun-args' run --s -- true
 says 2 '-dir: no such option; did you mean --dir?' run -dir x -- true
 says 2 "-host: an option of mpirun's" run -host a -- true
 says 2 "--map-by: an option of mpirun's" run --map-by node -- true
@@ -38,7 +38,7 @@ says 2 '-t: a value is missing' stop -t
 says 2 'gte: no such command; did you mean get?' kv gte key
 says 2 '--clumns: no such option; did you mean --columns?' data import --clumns a table file
 says 2 'check: --rows: an option of import' data check --rows 3 table
-says 2 'import: --jobs 0: must be a number' data import --jobs 0 table file
+says 2 '--jobs 0: must be an integer from 1 to 4096' data import --jobs 0 table file
 run "$jobs/stations" --row 3 --sede 4 -
 expect_code 3 "a job's option that does not exist"
 expect_text "$err" '--sede: unknown option; did you mean --seed\?' "a job's option that does not exist"

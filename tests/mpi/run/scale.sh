@@ -68,9 +68,9 @@ refuse() { # refuse PATTERN ARGS...
     expect_text "$err" "^cairn: scale: $pattern" "scale $*"
 }
 refuse '-n 4: one number shows no speed-up' -n 4 -- heat
-refuse '-n 2,1: rising numbers' -n 2,1 -- heat
-refuse 'on how many processes' -- heat
-refuse 'which job' -n 1,2
+refuse '-n 2,1: must be increasing' -n 2,1 -- heat
+refuse '-n is required' -- heat
+refuse 'no job given' -n 1,2
 refuse '--repeat 0: ' -n 1,2 --repeat 0 -- heat
-refuse '\{1:2:3\}: there are 2 numbers of processes' -n 1,2 -- heat --steps '{1:2:3}'
+refuse '\{1:2:3\}: needs 2 values' -n 1,2 -- heat --steps '{1:2:3}'
 report

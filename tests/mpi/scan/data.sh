@@ -335,7 +335,7 @@ refused 3 'endless.csv: row 2, column b: this row does not end within 256 MiB, t
 rm "$room/endless.csv"
 refused 3 "shard-000001.h5: is HDF5 already$" "$room/none" "$room/other/shard-000001.h5"
 refused 1 'gone.csv: No such file' "$room/none" "$room/gone.csv"
-refused 2 'import needs FOLDER' "$room/none"
+refused 2 'import needs DATASET' "$room/none"
 run "$cairn" data import "$room/types" "$room/types.csv"
 expect_code 3 "a table that is there"
 expect_text "$err" "types: there is a table already$" "a table that is there"
