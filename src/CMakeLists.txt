@@ -120,6 +120,10 @@ endif()
 
 # A job seen from outside.
 cairn_module(client USES ${jansson})
+if(CAIRN_CURL_FOUND)
+  target_compile_definitions(cairn_client PRIVATE CAIRN_HAVE_CURL)
+  target_include_directories(cairn_client SYSTEM PRIVATE ${CAIRN_CURL_INCLUDE_DIRS})
+endif()
 
 cairn_module(supervisor USES ${jansson})
 # Where the jobs and libcairnmpi are installed, relative to the command.

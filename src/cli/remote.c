@@ -1,139 +1,126 @@
 #include "cli/remote.h"
 
-#include "cli/common.h"
-#include "client/socket_remote.h"
+#include "base/parse.h"
+#include "client/remote.h"
+#include "os/time.h"
 
-#include <inttypes.h>
+#include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
-#define PAUSE_NS 200000000
+#define POLL_SECONDS 0.2
 
-/* Ask for `part` of the job whose folder is served, or of the one that the URL names: "http://HOST:PORT/v1/jobs/ID".
- * NULL: it was said why, and *code is the exit status. */
-static json_t *ask(const char *command, const char *url, const char *method, const char *part, int *code)
+/* Returns the exit status. After a failure, which it reports, *body is NULL. */
+static int request(const char *command, const char *url, const char *method, const char *resource, json_t **body)
 {
-    static const char jobs[] = "/v1/jobs/";
-    const char *job = strstr(url, jobs);
-    cairn_pack answer = {0};
-    char trouble[400] = "";
-    char server[800];
-    char path[200];
+    cairn_error error;
 
-    (void)snprintf(server, sizeof server, "%.*s", job == NULL ? (int)strlen(url) : (int)(job - url), url);
-    job = job == NULL ? "current" : job + strlen(jobs);
-    (void)snprintf(path, sizeof path, "/jobs/%.*s%s", (int)strcspn(job, "/"), job, part);
-    unsigned status = cairn_remote_ask(server, method, path, &answer, trouble, sizeof trouble);
-    json_t *value = status == 0 ? NULL : json_loads((const char *)answer.data, 0, NULL);
-    const char *detail = json_string_value(json_object_get(value, "detail"));
-
-    *code = CAIRN_EXIT_OK;
-    if (status >= 300 || value == NULL) {
-        fprintf(stderr, "cairn: %s: %s: %s\n", command, url,
-                status == 0      ? trouble
-                : detail != NULL ? detail
-                                 : "no `cairn serve` answers there");
-        *code = status == 0 ? CAIRN_EXIT_GAVE_UP : CAIRN_EXIT_FAILURE;
-        json_decref(value);
-        value = NULL;
+    if (cairn_remote_request(url, method, resource, body, &error) == CAIRN_OK) {
+        return CAIRN_EXIT_OK;
     }
-    free(answer.data);
-    return value;
+    fprintf(stderr, "cairn: %s: %s: %s\n", command, url, error.text);
+    return error.status == CAIRN_E_INVALID ? CAIRN_EXIT_FAILURE : CAIRN_EXIT_GAVE_UP;
 }
 
-static const char *text_of(const json_t *row, const char *name)
+static const char *text_of(const json_t *object, const char *name, const char *fallback)
 {
-    const char *text = json_string_value(json_object_get(row, name));
+    const char *text = json_string_value(json_object_get(object, name));
 
-    return text == NULL ? "-" : text;
+    return text == NULL ? fallback : text;
 }
 
-static uint64_t number_of(const json_t *row, const char *name)
+static uint64_t number_of(const json_t *object, const char *name)
 {
-    const json_t *value = json_object_get(row, name);
+    const json_t *value = json_object_get(object, name);
 
-    return json_is_integer(value)  ? (uint64_t)json_integer_value(value)
-           : json_is_string(value) ? strtoull(json_string_value(value), NULL, 10)
-                                   : UINT64_MAX;
+    return json_is_integer(value) ? (uint64_t)json_integer_value(value)
+                                  : cairn_leading_u64(json_string_value(value), UINT64_MAX);
+}
+
+typedef enum job_state { JOB_RUNNING, JOB_FINISHED, JOB_STOPPED } job_state;
+
+static int request_state(const char *command, const char *url, job_state *state)
+{
+    json_t *job;
+    const int code = request(command, url, "GET", "", &job);
+    const char *name = text_of(job, "state", "");
+
+    *state = strcmp(name, "running") == 0 || strcmp(name, "starting") == 0 ? JOB_RUNNING
+             : strcmp(name, "finished") == 0                               ? JOB_FINISHED
+                                                                           : JOB_STOPPED;
+    json_decref(job);
+    return code;
 }
 
 static void read_snapshot(const json_t *row, cairn_entry *entry, cairn_commit *commit)
 {
-    const char *why = json_string_value(json_object_get(row, "why"));
-
     *entry = (cairn_entry){.number = number_of(row, "number"), .bytes = number_of(row, "bytes")};
-    while (entry->use < CAIRN_USE_UNREADABLE && strcmp(cairn_use_names[entry->use], text_of(row, "usable")) != 0) {
+    while (entry->use < CAIRN_USE_UNREADABLE && strcmp(cairn_use_names[entry->use], text_of(row, "usable", "")) != 0) {
         entry->use++;
     }
-    (void)snprintf(entry->why, sizeof entry->why, "%s", why == NULL ? "" : why);
+    (void)snprintf(entry->why, sizeof entry->why, "%s", text_of(row, "why", ""));
     if (json_object_get(row, "committed") != NULL) {
         *commit = (cairn_commit){.count = (uint32_t)number_of(row, "processes"),
                                  .incarnation = (uint32_t)number_of(row, "incarnation"),
                                  .step = number_of(row, "step")};
-        (void)snprintf(commit->committed, sizeof commit->committed, "%s", text_of(row, "committed"));
-        (void)snprintf(commit->job, sizeof commit->job, "%s", text_of(row, "job"));
-        (void)snprintf(commit->run, sizeof commit->run, "%s", text_of(row, "run"));
+        (void)snprintf(commit->committed, sizeof commit->committed, "%s", text_of(row, "committed", "-"));
+        (void)snprintf(commit->job, sizeof commit->job, "%s", text_of(row, "job", "-"));
+        (void)snprintf(commit->run, sizeof commit->run, "%s", text_of(row, "run", "-"));
         entry->commit = commit;
     }
 }
 
 int cairn_cli_snapshots_remote(const char *url, cli_remote_snapshots *out)
 {
-    int code = 0;
-    json_t *job = ask("list", url, "GET", "", &code);
-    json_t *answer = job == NULL ? NULL : ask("list", url, "GET", "/snapshots", &code);
-    const json_t *rows = json_object_get(answer, "snapshots");
+    json_t *body = NULL;
+    job_state state;
+    int code = request_state("list", url, &state);
 
-    *out = (cli_remote_snapshots){.finished = strcmp(text_of(job, "state"), "finished") == 0};
-    out->entries = calloc(json_array_size(rows) + 1, sizeof *out->entries);
-    out->commits = calloc(json_array_size(rows) + 1, sizeof *out->commits);
+    code = code == CAIRN_EXIT_OK ? request("list", url, "GET", "/snapshots", &body) : code;
+    const json_t *rows = json_object_get(body, "snapshots");
+
+    *out = (cli_remote_snapshots){.finished = state == JOB_FINISHED,
+                                  .entries = calloc(json_array_size(rows) + 1, sizeof *out->entries),
+                                  .commits = calloc(json_array_size(rows) + 1, sizeof *out->commits)};
     if (out->entries == NULL || out->commits == NULL) {
-        fprintf(stderr, "cairn: list: no memory\n");
+        fprintf(stderr, "cairn: list: out of memory\n");
         code = CAIRN_EXIT_FAILURE;
     }
     for (; code == CAIRN_EXIT_OK && out->count < json_array_size(rows); out->count++) {
         read_snapshot(json_array_get(rows, out->count), &out->entries[out->count], &out->commits[out->count]);
     }
-    json_decref(answer);
-    json_decref(job);
+    json_decref(body);
     return code;
 }
 
 int cairn_cli_stop_remote(const char *url, double timeout)
 {
-    const struct timespec pause = {.tv_nsec = PAUSE_NS};
-    int code = 0;
-    json_t *answer = ask("stop", url, "GET", "", &code);
+    json_t *body;
+    job_state state;
+    int code = request_state("stop", url, &state);
 
-    if (answer == NULL) {
+    if (code != CAIRN_EXIT_OK) {
         return code;
     }
-    bool done = strcmp(text_of(answer, "state"), "finished") == 0;
-    json_decref(answer);
-    if (done) {
+    if (state == JOB_FINISHED) {
         printf("%s: nothing to stop: the run is done\n", url);
         return CAIRN_EXIT_OK;
     }
-    answer = ask("stop", url, "DELETE", "", &code);
-    bool runs = answer != NULL;
+    code = request("stop", url, "DELETE", "", &body);
+    json_decref(body);
+    const double deadline = cairn_monotonic() + timeout;
 
-    for (uint64_t looks = 0; runs && (double)looks * PAUSE_NS * 1e-9 < timeout; looks++) {
-        const char *state;
-
-        json_decref(answer);
-        (void)nanosleep(&pause, NULL);
-        answer = ask("stop", url, "GET", "", &code);
-        state = text_of(answer, "state");
-        runs = answer != NULL && (strcmp(state, "running") == 0 || strcmp(state, "starting") == 0);
+    for (state = JOB_RUNNING; code == CAIRN_EXIT_OK && state == JOB_RUNNING && cairn_monotonic() < deadline;) {
+        cairn_sleep(POLL_SECONDS);
+        code = request_state("stop", url, &state);
     }
-    if (answer != NULL && runs && timeout > 0) {
-        fprintf(stderr, "cairn: stop: %s: still running after %g s; the request stays\n", url, timeout);
-        code = CAIRN_EXIT_AGAIN;
-    } else if (answer != NULL) {
-        printf("%s: %s\n", url, runs ? "told to stop" : "stopped");
+    if (code == CAIRN_EXIT_OK && state == JOB_RUNNING && timeout > 0) {
+        fprintf(stderr, "cairn: stop: %s: still running after %g s; the request to stop remains\n", url, timeout);
+        return CAIRN_EXIT_AGAIN;
     }
-    json_decref(answer);
+    if (code == CAIRN_EXIT_OK) {
+        printf("%s: %s\n", url, state == JOB_RUNNING ? "told to stop" : "stopped");
+    }
     return code;
 }

@@ -1,7 +1,7 @@
 /* cairn kv: sessions, and questions that are asked until they are answered. */
 #include "cli/kv/kv.h"
 
-#include "client/socket_remote.h"
+#include "client/remote.h"
 
 #include <math.h>
 #include <stdio.h>
@@ -52,7 +52,7 @@ int kv_no_answer(kv *k, cairn_status status, const char *what)
     const char *trouble = cairn_client_trouble(k->client);
     const char *dir = k->options->dir;
 
-    if (status == CAIRN_E_NOT_FOUND && cairn_remote_is_url(dir)) {
+    if (status == CAIRN_E_NOT_FOUND && cairn_is_url(dir)) {
         fprintf(stderr, "cairn: kv: %s: %s\n", dir, trouble);
         return CAIRN_EXIT_GAVE_UP;
     }

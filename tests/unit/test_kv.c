@@ -352,7 +352,7 @@ static void kv_says_what_it_waited_for(void)
         atomic_store(&service.modes[i], STAND_IN_SILENT);
     }
     CU_ASSERT_EQUAL(run("get", "k", "--timeout", "0.9", NULL), 75);
-    CU_ASSERT_TRUE(has(err, "k: no answer within 0.9 s; process ") && has(err, "does not answer"));
+    CU_ASSERT_TRUE(has(err, "k: no answer within 0.9 s; rank ") && has(err, "does not respond"));
     for (int i = 0; i < STAND_IN_PROCESSES; i++) {
         atomic_store(&service.modes[i], STAND_IN_LEFT);
     }

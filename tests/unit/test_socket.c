@@ -1,7 +1,9 @@
 /* The two ends of the coordination service's sockets: frames that are none, clients that do not read, ask too much or
  * vanish, names that are too long. */
-#include "client/socket_client.h"
+#include "client/connection.h"
+#include "coord/socket.h"
 #include "coord/socket_server.h"
+#include "os/time.h"
 #include "support/snapshots.h"
 #include "support/unit.h"
 
@@ -325,7 +327,7 @@ static void socket_in_a_deep_folder(void)
     char deep[PATH_ROOM];
     cairn_error error = {.text = ""};
     cairn_server *there = NULL;
-    cairn_client *client = NULL;
+    cairn_connection *client = NULL;
     cairn_question request = {.op = CAIRN_OP_STATUS};
     cairn_response response = {.text = ""};
     cairn_pack pack = {0};
@@ -335,10 +337,10 @@ static void socket_in_a_deep_folder(void)
     (void)snprintf(deep, sizeof deep, "%.200s/%0120d/%0120d", dir, 1, 2);
     CU_ASSERT_EQUAL_FATAL(cairn_make_folders(deep, &error), CAIRN_OK);
     CU_ASSERT_EQUAL_FATAL(cairn_server_start(&there, deep, 3, on_news, NULL, &error), CAIRN_OK);
-    CU_ASSERT_EQUAL_FATAL(cairn_client_open(&client, deep, &error), CAIRN_OK);
-    CU_ASSERT_EQUAL(cairn_client_ask(client, 2, &request, false), CAIRN_OK);
+    CU_ASSERT_EQUAL_FATAL(cairn_connection_open(&client, deep, 4, false, &error), CAIRN_OK);
+    CU_ASSERT_EQUAL(cairn_connection_submit(client, 2, &request, false), CAIRN_OK);
     /* Connects, sends, and gets no answer in no time. */
-    CU_ASSERT_EQUAL(cairn_client_wait(client, 0.0, NULL, 0, &slot, &response), CAIRN_E_TIMEOUT);
+    CU_ASSERT_EQUAL(cairn_connection_wait(client, 0.0, NULL, 0, &slot, &response), CAIRN_E_TIMEOUT);
     cairn_server_end(server);
     server = there;
     cairn_server_frame *frame = take();
@@ -351,9 +353,9 @@ static void socket_in_a_deep_folder(void)
     cairn_server_answer(server, frame->client, frame->id, pack.data, pack.bytes, true);
     free(pack.data);
     CU_ASSERT_EQUAL(free_frames(frame), 1);
-    CU_ASSERT_EQUAL(cairn_client_wait(client, cairn_client_now() + 10.0, NULL, 0, &slot, &response), CAIRN_OK);
+    CU_ASSERT_EQUAL(cairn_connection_wait(client, cairn_monotonic() + 10.0, NULL, 0, &slot, &response), CAIRN_OK);
     CU_ASSERT_TRUE(slot == 2 && response.number == 77);
-    cairn_client_close(client);
+    cairn_connection_close(client);
     end();
 }
 
@@ -366,19 +368,19 @@ static void socket_in_a_set(void)
     const cairn_response answer = {.text = "", .number = 5};
     struct epoll_event event = {.data.ptr = NULL};
     cairn_response response;
-    cairn_client *client = NULL;
+    cairn_connection *client = NULL;
     cairn_pack pack = {0};
     unsigned slot = 0;
     unsigned answers = 0;
     int set = epoll_create1(EPOLL_CLOEXEC);
 
     begin();
-    CU_ASSERT_EQUAL_FATAL(cairn_client_open_wide(&client, dir, IN_SET, true, NULL), CAIRN_OK);
-    cairn_client_join(client, set, &pack);
+    CU_ASSERT_EQUAL_FATAL(cairn_connection_open(&client, dir, IN_SET, true, NULL), CAIRN_OK);
+    cairn_connection_attach(client, set, &pack);
     for (unsigned i = 0; i < IN_SET; i++) {
-        CU_ASSERT_EQUAL(cairn_client_ask(client, i, &question, true), CAIRN_OK);
+        CU_ASSERT_EQUAL(cairn_connection_submit(client, i, &question, true), CAIRN_OK);
     }
-    CU_ASSERT_EQUAL(cairn_client_turn(client, &slot, &response), CAIRN_E_AGAIN);
+    CU_ASSERT_EQUAL(cairn_connection_progress(client, &slot, &response), CAIRN_E_AGAIN);
     cairn_response_encode(&pack, &answer);
     while (answers < IN_SET) {
         for (cairn_server_frame *frame = cairn_server_take(server), *next; frame != NULL; frame = next) {
@@ -388,18 +390,18 @@ static void socket_in_a_set(void)
         }
         if (epoll_wait(set, &event, 1, 10) == 1) {
             CU_ASSERT_PTR_EQUAL(event.data.ptr, &pack);
-            cairn_client_has_events(client);
+            cairn_connection_notify(client);
         }
-        while (cairn_client_turn(client, &slot, &response) == CAIRN_OK) {
+        while (cairn_connection_progress(client, &slot, &response) == CAIRN_OK) {
             answers += response.number == 5;
         }
     }
     cairn_server_end(server);
     server = NULL;
     CU_ASSERT_EQUAL(epoll_wait(set, &event, 1, -1), 1);
-    cairn_client_has_events(client);
-    CU_ASSERT_EQUAL(cairn_client_turn(client, &slot, &response), CAIRN_E_NOT_FOUND);
-    cairn_client_close(client);
+    cairn_connection_notify(client);
+    CU_ASSERT_EQUAL(cairn_connection_progress(client, &slot, &response), CAIRN_E_NOT_FOUND);
+    cairn_connection_close(client);
     free(pack.data);
     close(set);
     end();
@@ -413,7 +415,7 @@ static void socket_seeks_the_leader(void)
     const cairn_question question = {.op = CAIRN_OP_READ, .key = "a"};
     struct epoll_event event = {.data.ptr = NULL};
     cairn_server *both[2] = {NULL, NULL};
-    cairn_client *client = NULL;
+    cairn_connection *client = NULL;
     cairn_response response = {.number = 0};
     cairn_status status = CAIRN_E_AGAIN;
     cairn_error error;
@@ -424,11 +426,11 @@ static void socket_seeks_the_leader(void)
     begin();
     both[0] = server;
     CU_ASSERT_EQUAL_FATAL(cairn_server_start(&both[1], dir, 5, on_news, NULL, &error), CAIRN_OK);
-    CU_ASSERT_EQUAL_FATAL(cairn_client_open_wide(&client, dir, 4, true, NULL), CAIRN_OK);
-    cairn_client_join(client, set, &event);
-    cairn_client_seek_leader(client);
-    CU_ASSERT_EQUAL(cairn_client_ask(client, 1, &question, false), CAIRN_OK);
-    while ((status = cairn_client_turn(client, &slot, &response)) == CAIRN_E_AGAIN) {
+    CU_ASSERT_EQUAL_FATAL(cairn_connection_open(&client, dir, 4, true, NULL), CAIRN_OK);
+    cairn_connection_attach(client, set, &event);
+    cairn_connection_prefer_leader(client);
+    CU_ASSERT_EQUAL(cairn_connection_submit(client, 1, &question, false), CAIRN_OK);
+    while ((status = cairn_connection_progress(client, &slot, &response)) == CAIRN_E_AGAIN) {
         for (int i = 0; i < 2; i++) {
             for (cairn_server_frame *frame = cairn_server_take(both[i]), *next; frame != NULL; frame = next) {
                 bool wants = frame->what == CAIRN_SERVER_ASKED && (frame->id == 0 || i == leader);
@@ -446,11 +448,11 @@ static void socket_seeks_the_leader(void)
             }
         }
         if (epoll_wait(set, &event, 1, 10) == 1) {
-            cairn_client_has_events(client);
+            cairn_connection_notify(client);
         }
     }
     CU_ASSERT_TRUE(status == CAIRN_OK && slot == 1 && response.number == 7);
-    cairn_client_close(client);
+    cairn_connection_close(client);
     cairn_server_end(both[1]);
     close(set);
     end();

@@ -2,7 +2,7 @@
 #include "cli/kv/kv.h"
 #include "cli/cli.h"
 #include "cli/options.h"
-#include "client/socket_remote.h"
+#include "client/remote.h"
 #include "rundir/environment.h"
 
 #include <errno.h>
@@ -121,7 +121,7 @@ static const cairn_usage_status statuses[] = {
 
 static const cairn_usage_entry environment[] = {
     {CAIRN_ENV_DIR, "DIR, unless `--dir` names one"},
-    {CAIRN_ENV_TOKEN, "for `--url`: a token of the server, with the right `write`"},
+    {"CAIRN_TOKEN", "for `--url`: a token of the server, with the right `write`"},
     {"CAIRN_LOCK_TOKEN", "for the command that `lock`, `semaphore` and `elect` run: the token"},
     {NULL, NULL},
 };
@@ -248,7 +248,7 @@ static int take_option(kv_options *o, int option, char *given, size_t room)
         o->dir = optarg;
         break;
     case 'u':
-        if (!cairn_remote_is_url(optarg)) {
+        if (!cairn_is_url(optarg)) {
             return cairn_cli_usage_error("kv", "--url %s: http://HOST:PORT is needed", optarg);
         }
         o->dir = optarg;
@@ -462,7 +462,7 @@ static int check(const kv_options *o, const struct command *command, const char 
     if (code >= 0) {
         return code;
     }
-    if ((command->run == kv_txn || command->run == kv_transactions) && o->dir != NULL && cairn_remote_is_url(o->dir)) {
+    if ((command->run == kv_txn || command->run == kv_transactions) && o->dir != NULL && cairn_is_url(o->dir)) {
         return cairn_cli_usage_error("kv", "%s: --dir is needed, not --url: its log is in DIR", command->name);
     }
     for (int i = 0; i < o->word_count && i < 1 && command->run != kv_txn; i++) {

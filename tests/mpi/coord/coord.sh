@@ -184,7 +184,7 @@ others=("$(pid_of 0)" "$(pid_of 2)")
 kill -STOP "${others[@]}"
 run "${kv[@]}" get counter --timeout 2.5
 expect_code 75 "a minority"
-expect_text "$err" 'counter: no answer within 2.5 s; process [0-2] ' "a minority"
+expect_text "$err" 'counter: no answer within 2.5 s; rank [0-2] ' "a minority"
 [ ! -s "$out" ] || fail "a minority answered: $(cat "$out")"
 run "${kv[@]}" put minority 1 --timeout 1 --record "$room/history"
 expect_code 75 "a put in a minority"
