@@ -3,7 +3,7 @@
 #include "process/membership/membership_parts.h"
 
 #include "base/plain_number.h"
-#include "rundir/environment.h"
+#include "rundir/config.h"
 #include "rundir/paths.h"
 
 #include <errno.h>
@@ -62,10 +62,9 @@ void cairn_kills_again(cairn_process *p)
 cairn_status cairn_kills_start(cairn_process *p, cairn_error *error)
 {
     membership *own = p->membership;
-    const char *text = getenv(CAIRN_ENV_KILL);
-    const char *waits = getenv(CAIRN_ENV_KILL_WAITS);
+    const char *text = cairn_config_text(CONFIG_KILL);
 
-    own->kills_wait = waits != NULL && strcmp(waits, "1") == 0;
+    own->kills_wait = cairn_config_equals(CONFIG_KILL_WAITS, "1");
     while (text != NULL && *text != '\0') {
         kill_order order = {.seconds = -1.0, .fraction = -1.0};
         unsigned index;
@@ -77,8 +76,8 @@ cairn_status cairn_kills_start(cairn_process *p, cairn_error *error)
 
         if (sscanf(text, "%u:%u@%n", &index, &process, &length) != 2 || length == 0 ||
             !((value = cairn_plain_number(text + length, &end)) >= 0.0) || end == text + length) {
-            return cairn_fail(error, CAIRN_E_INVALID, "%s: not K:PROC@SECONDS or K:PROC@PERCENT%%: %s", CAIRN_ENV_KILL,
-                              text);
+            return cairn_fail(error, CAIRN_E_INVALID, "%s: not K:PROC@SECONDS or K:PROC@PERCENT%%: %s",
+                              cairn_config_name(CONFIG_KILL), text);
         }
         text = end;
         order.index = index;
@@ -92,7 +91,7 @@ cairn_status cairn_kills_start(cairn_process *p, cairn_error *error)
         text += *text == ',' ? 1 : 0;
         grown = realloc(own->kills, (own->kill_count + 1) * sizeof *grown);
         if (grown == NULL) {
-            return cairn_fail(error, CAIRN_E_NOMEM, "%s", CAIRN_ENV_KILL);
+            return cairn_fail(error, CAIRN_E_NOMEM, "%s", cairn_config_name(CONFIG_KILL));
         }
         own->kills = grown;
         own->kills[own->kill_count++] = order;

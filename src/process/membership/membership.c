@@ -1,8 +1,7 @@
 /* Who is ready, who has left, and which view holds. */
 #include "process/membership/membership_parts.h"
 
-#include "base/plain_number.h"
-#include "rundir/environment.h"
+#include "rundir/config.h"
 
 #include <ctype.h>
 #include <stdlib.h>
@@ -109,15 +108,6 @@ void cairn_set_view_revision(cairn_process *p, uint64_t revision)
 
 /* ---------------------------------------------------------------- begin and end */
 
-/* Seconds of silence after which a process is lost; 0: detector/accrual.h finds out. */
-static double lost_after(void)
-{
-    const char *text = getenv(CAIRN_ENV_LOST_AFTER);
-    double seconds = text == NULL ? 0.0 : cairn_plain_number(text, NULL);
-
-    return seconds >= 0.05 && seconds <= 86400.0 ? seconds : 0.0;
-}
-
 /* "FIRST-LAST". */
 static bool parse_ports(const char *text, cairn_tether_options *sockets)
 {
@@ -133,13 +123,13 @@ static bool parse_ports(const char *text, cairn_tether_options *sockets)
 
 static cairn_status read_sockets(cairn_process *p, cairn_tether_options *sockets)
 {
-    const char *ports = getenv(CAIRN_ENV_LIVENESS_PORTS);
+    const char *ports = cairn_config_text(CONFIG_LIVENESS_PORTS);
 
-    sockets->interface = getenv(CAIRN_ENV_LIVENESS_INTERFACE);
+    sockets->interface = cairn_config_text(CONFIG_LIVENESS_INTERFACE);
     sockets->loopback = cairn_link_is_one_host(p->link);
     if (ports != NULL && !parse_ports(ports, sockets)) {
         return cairn_fail(&p->error, CAIRN_E_INVALID, "%s: not a range of ports such as 50000-50099: %s",
-                          CAIRN_ENV_LIVENESS_PORTS, ports);
+                          cairn_config_name(CONFIG_LIVENESS_PORTS), ports);
     }
     return CAIRN_OK;
 }
@@ -152,7 +142,7 @@ cairn_status cairn_membership_start(cairn_process *p)
     if (own == NULL) {
         return CAIRN_E_NOMEM;
     }
-    own->lost_after = lost_after();
+    own->lost_after = cairn_config_number(CONFIG_LOST_AFTER, 0.0); /* 0: detector/accrual.h decides */
     own->lost = calloc(p->peers, sizeof *own->lost);
     own->left = calloc(p->peers, sizeof *own->left);
     own->ready = calloc(p->peers, sizeof *own->ready);

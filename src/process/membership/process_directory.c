@@ -4,7 +4,7 @@
 #include "detector/watch.h"
 #include "os/place.h"
 #include "process/coord/consensus.h"
-#include "rundir/environment.h"
+#include "rundir/config.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -52,12 +52,18 @@ static void attend(const process_directory *d, int fd)
     (void)epoll_ctl(d->sight, EPOLL_CTL_ADD, fd, &event);
 }
 
-static const char *why_not_listening(int error)
+static void warn_no_sockets(const cairn_process *p, int error)
 {
+    char why[200] = "";
+
     if (error == ENODEV) {
-        return "the interface has no IPv4 address (" CAIRN_ENV_LIVENESS_INTERFACE ")";
+        (void)snprintf(why, sizeof why, "the interface has no IPv4 address (%s)",
+                       cairn_config_name(CONFIG_LIVENESS_INTERFACE));
+    } else if (error == EADDRINUSE) {
+        (void)snprintf(why, sizeof why, "no port is free (%s)", cairn_config_name(CONFIG_LIVENESS_PORTS));
     }
-    return error == EADDRINUSE ? "no port is free (" CAIRN_ENV_LIVENESS_PORTS ")" : strerror(error);
+    fprintf(stderr, "cairn: process %u has no liveness sockets, and may be taken for failed when it is slow: %s\n",
+            p->self, why[0] != '\0' ? why : strerror(error));
 }
 
 process_directory *directory_new(const cairn_process *p, const cairn_tether_options *sockets)
@@ -71,8 +77,7 @@ process_directory *directory_new(const cairn_process *p, const cairn_tether_opti
         return NULL;
     }
     if (cairn_tether_open(&d->tether, p->peers, sockets) != CAIRN_OK) {
-        fprintf(stderr, "cairn: process %u has no liveness sockets, and may be taken for failed when it is slow: %s\n",
-                p->self, why_not_listening(errno));
+        warn_no_sockets(p, errno);
         d->tether = NULL;
     }
     d->sight = epoll_create1(EPOLL_CLOEXEC);

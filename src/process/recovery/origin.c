@@ -5,7 +5,7 @@
  * the same script: `cairn run` leaves the command of the launch in DIR/status/command. */
 #include "process/recovery/origin.h"
 
-#include "rundir/environment.h"
+#include "rundir/config.h"
 #include "rundir/paths.h"
 
 #include <limits.h>
@@ -96,7 +96,7 @@ const cairn_origin *cairn_origin_get(const char *dir)
     if (own.words == NULL || own.folder == NULL) {
         return NULL;
     }
-    if (launched.words == NULL && getenv(CAIRN_ENV_LAUNCH) != NULL) {
+    if (launched.words == NULL && cairn_config_is_set(CONFIG_LAUNCH)) {
         (void)cairn_rundir_path(path, dir, RUNDIR_COMMAND, NULL);
         launched = (cairn_origin){.folder = folder != NULL ? folder : own.folder, .words = words_of(path)};
     }
@@ -105,7 +105,7 @@ const cairn_origin *cairn_origin_get(const char *dir)
 
 __attribute__((constructor)) static void note_origin(void)
 {
-    if (getenv(CAIRN_ENV_SPARES) != NULL) {
+    if (cairn_config_is_set(CONFIG_SPARES)) {
         note_own();
     }
 }

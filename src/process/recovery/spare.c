@@ -4,7 +4,7 @@
 #include "os/lock.h"
 #include "os/pid_handle.h"
 #include "os/request_signals.h"
-#include "rundir/environment.h"
+#include "rundir/config.h"
 
 #include <signal.h>
 #include <stdlib.h>
@@ -87,7 +87,7 @@ cairn_status cairn_spare_wait(cairn_process *p)
     uint64_t revision = 0;
 
     cairn_driver_doze(p, true);
-    cairn_signals_claim(getenv(CAIRN_ENV_TERM) != NULL); /* mpirun and Slurm signal spares too */
+    cairn_signals_claim(cairn_config_is_set(CONFIG_TERM)); /* mpirun and Slurm signal spares too */
     while (!p->recovery->taking) {
         cairn_drive(p);
         if (p->fatal != CAIRN_OK) {

@@ -13,8 +13,8 @@
  * one more, the *anchor*: the launch's last rank, a spare that is given a process only if none can
  * be spawned. It spawns the others, and stands in for acceptors (stand_in.c). */
 #include "process/recovery/recover_parts.h"
-#include "rundir/environment.h"
-#include "rundir/environment_number.h"
+
+#include "rundir/config.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -24,16 +24,16 @@
 
 uint32_t cairn_spawn_places(void)
 {
-    return cairn_link_spawns() ? (uint32_t)cairn_environment_number(CAIRN_ENV_SPAWNS, PLACES_DEFAULT) : 0;
+    return cairn_link_spawns() ? (uint32_t)cairn_config_number(CONFIG_SPAWNS, PLACES_DEFAULT) : 0;
 }
 
 cairn_status spawn_start(cairn_process *p)
 {
     spawning *s = &p->recovery->spawn;
-    const char *anchor = getenv(CAIRN_ENV_ANCHOR);
+    const bool anchor = cairn_config_is_set(CONFIG_ANCHOR) && !cairn_config_equals(CONFIG_ANCHOR, "0");
 
     s->first = s->next = p->peers - cairn_spawn_places();
-    s->anchor = anchor != NULL && strcmp(anchor, "0") != 0 && s->first > p->count ? s->first - 1 : RC_NONE;
+    s->anchor = anchor && s->first > p->count ? s->first - 1 : RC_NONE;
     s->orders_to = RC_NONE;
     s->invited = RC_NONE;
     s->unborn = calloc(p->peers, sizeof *s->unborn);

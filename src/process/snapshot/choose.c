@@ -1,7 +1,7 @@
 /* Coming back in a new launch: which snapshot, and is all of it whole? */
 #include "process/snapshot/checkpoint_parts.h"
 
-#include "rundir/environment.h"
+#include "rundir/config.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -103,12 +103,12 @@ static cairn_status refuse_newer(cairn_process *p, uint64_t number)
     return cairn_fail(
         &p->error, CAIRN_E_VERSION,
         "%s: snapshot %llu was written by a newer Cairn: resume with that version, or begin a new run: %s", p->dir,
-        (unsigned long long)number, getenv(CAIRN_ENV_RUN) != NULL ? "--start-over" : "use another directory");
+        (unsigned long long)number, cairn_config_is_set(CONFIG_RUN) ? "--start-over" : "use another directory");
 }
 
 static void say_restarted(const cairn_process *p, const opened *o)
 {
-    const char *reason = getenv(CAIRN_ENV_REASON);
+    const char *reason = cairn_config_text(CONFIG_REASON);
     char step[48] = "";
 
     if (p->self != COORDINATOR) {
@@ -267,7 +267,8 @@ static cairn_status restore(cairn_process *p, cairn_restored *out, bool *any_com
     if (c.refused > 0) {
         return cairn_fail(&p->error, CAIRN_E_CORRUPT,
                           "%s: no snapshot of %u can be used; nothing was started over; to begin a new run: %s", p->dir,
-                          c.refused, getenv(CAIRN_ENV_RUN) != NULL ? "--start-over" : "move the folder snapshots away");
+                          c.refused,
+                          cairn_config_is_set(CONFIG_RUN) ? "--start-over" : "move the folder snapshots away");
     }
     return CAIRN_OK;
 }
@@ -297,7 +298,7 @@ cairn_status cairn_restore_newest(cairn_process *p, cairn_restored *out)
     if (out->restored) {
         cairn_set_newest(p, out->number);
     } else if (p->incarnation > 0 && p->self == COORDINATOR && own->regions != NULL) {
-        const char *reason = getenv(CAIRN_ENV_REASON);
+        const char *reason = cairn_config_text(CONFIG_REASON);
 
         fprintf(stderr, "cairn: no snapshot %s: starting from the beginning%s%s\n",
                 any_committed ? "is left" : "was committed yet", reason == NULL || *reason == '\0' ? "" : ": ",

@@ -17,7 +17,7 @@
  * and the next view goes back to the next older one, on whatever level, and takes the key of the
  * lost one away in the same transaction. */
 #include "process/snapshot/checkpoint_parts.h"
-#include "rundir/environment.h"
+#include "rundir/config.h"
 #include "snapshot/interval.h"
 
 #include <inttypes.h>
@@ -28,15 +28,15 @@
 cairn_status cairn_levels_start(cairn_process *p, cairn_error *error)
 {
     checkpoint *own = p->checkpoint;
-    const char *text = getenv(CAIRN_ENV_INTERVAL);
-    const char *copies = getenv(CAIRN_ENV_COPIES);
-    const char *local = getenv(CAIRN_ENV_LOCAL);
+    const char *text = cairn_config_text(CONFIG_INTERVAL);
+    const char *copies = cairn_config_text(CONFIG_COPIES);
+    const char *local = cairn_config_text(CONFIG_LOCAL);
     cairn_intervals intervals;
 
     if (!cairn_intervals_parse(text == NULL ? "30" : text, &intervals)) {
         return cairn_fail(error, CAIRN_E_INVALID,
                           "%s: seconds, auto, off, or shared=...,local=SECONDS,memory=SECONDS,flush=SECONDS, not %s",
-                          CAIRN_ENV_INTERVAL, text);
+                          cairn_config_name(CONFIG_INTERVAL), text);
     }
     own->interval = intervals.shared;
     own->interval_auto = intervals.shared_auto;
@@ -46,12 +46,12 @@ cairn_status cairn_levels_start(cairn_process *p, cairn_error *error)
     own->level.on = intervals.local >= 0.0 || intervals.memory >= 0.0;
     if (intervals.memory >= 0.0 && (copies == NULL || strcmp(copies, "none") == 0)) {
         return cairn_fail(error, CAIRN_E_INVALID, "%s: snapshots in memory need a partner: %s=partner",
-                          CAIRN_ENV_INTERVAL, CAIRN_ENV_COPIES);
+                          cairn_config_name(CONFIG_INTERVAL), cairn_config_name(CONFIG_COPIES));
     }
     if (intervals.local >= 0.0 && (local == NULL || local[0] != '/' || strlen(local) >= sizeof own->local)) {
         return cairn_fail(error, CAIRN_E_INVALID,
-                          "%s: local snapshots need a folder on each host, by its whole path: %s", CAIRN_ENV_INTERVAL,
-                          CAIRN_ENV_LOCAL);
+                          "%s: local snapshots need a folder on each host, by its whole path: %s",
+                          cairn_config_name(CONFIG_INTERVAL), cairn_config_name(CONFIG_LOCAL));
     }
     (void)snprintf(own->local, sizeof own->local, "%s", local == NULL || intervals.local < 0.0 ? "" : local);
     return CAIRN_OK;

@@ -1,11 +1,9 @@
 /* When snapshots are due, and what follows when an attempt has ended. */
 #include "process/snapshot/checkpoint_parts.h"
 
-#include "base/plain_number.h"
-#include "rundir/environment.h"
+#include "rundir/config.h"
 #include "snapshot/interval.h"
 
-#include <float.h>
 #include <stdlib.h>
 
 #define FAILED_PAUSE_SECONDS 1.0 /* doubled with every further failure, up to 64 s */
@@ -141,7 +139,7 @@ void cairn_checkpoint_say_stats(const cairn_process *p)
     const checkpoint *own = p->checkpoint;
     char cost[120] = "";
 
-    if (p->self != COORDINATOR || p->dir[0] == '\0' || getenv(CAIRN_ENV_QUIET) != NULL ||
+    if (p->self != COORDINATOR || p->dir[0] == '\0' || cairn_config_is_set(CONFIG_QUIET) ||
         (p->layer != NULL && own->stats.attempts == 0)) { /* an MPI program that names no state */
         return;
     }
@@ -160,27 +158,13 @@ void cairn_checkpoint_say_stats(const cairn_process *p)
 cairn_status cairn_schedule_start(cairn_process *p, cairn_error *error)
 {
     checkpoint *own = p->checkpoint;
-    const char *mtbf = getenv(CAIRN_ENV_MTBF);
-    const char *keep = getenv(CAIRN_ENV_KEEP);
-    cairn_status status;
+    double keep = CAIRN_KEEP_DEFAULT;
 
     own->mtbf = 86400.0;
-    if (mtbf != NULL && !cairn_plain_number_in(mtbf, 0.0, DBL_MAX, &own->mtbf)) {
-        return cairn_fail(error, CAIRN_E_INVALID, "%s: not a number of seconds: %s", CAIRN_ENV_MTBF, mtbf);
+    if (cairn_config_read(CONFIG_MTBF, &own->mtbf, error) != CAIRN_OK ||
+        cairn_config_read(CONFIG_KEEP, &keep, error) != CAIRN_OK) {
+        return CAIRN_E_INVALID;
     }
-    status = cairn_levels_start(p, error);
-    if (status != CAIRN_OK) {
-        return status;
-    }
-    own->keep = CAIRN_KEEP_DEFAULT;
-    if (keep != NULL) {
-        char *end;
-        long value = strtol(keep, &end, 10);
-
-        if (end == keep || *end != '\0' || value < 1 || value > 1000000) {
-            return cairn_fail(error, CAIRN_E_INVALID, "%s: not a number of snapshots >= 1: %s", CAIRN_ENV_KEEP, keep);
-        }
-        own->keep = (uint32_t)value;
-    }
-    return CAIRN_OK;
+    own->keep = (uint32_t)keep;
+    return cairn_levels_start(p, error);
 }

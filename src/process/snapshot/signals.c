@@ -3,12 +3,10 @@
 #include "process/snapshot/signals.h"
 #include "process/snapshot/checkpoint_parts.h"
 
-#include "base/plain_number.h"
 #include "os/request_signals.h"
-#include "rundir/environment.h"
+#include "rundir/config.h"
 #include "rundir/run_request.h"
 
-#include <float.h>
 #include <math.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -26,7 +24,7 @@ static double next_poll;
 
 __attribute__((constructor)) static void announce(void)
 {
-    if (getenv(CAIRN_ENV_RUN) != NULL) {
+    if (cairn_config_is_set(CONFIG_RUN)) {
         cairn_run_request_announce();
     }
 }
@@ -111,16 +109,15 @@ void cairn_signals_drive(cairn_process *p, double now)
 
 cairn_status cairn_signals_start(cairn_process *p, cairn_error *error)
 {
-    const char *term = getenv(CAIRN_ENV_TERM);
     cairn_run_request request;
 
-    if (term != NULL && !cairn_plain_number_in(term, 0.0, DBL_MAX, &p->checkpoint->term_grace)) {
-        return cairn_fail(error, CAIRN_E_INVALID, "%s: not a number of seconds: %s", CAIRN_ENV_TERM, term);
+    if (cairn_config_read(CONFIG_TERM, &p->checkpoint->term_grace, error) != CAIRN_OK) {
+        return CAIRN_E_INVALID;
     }
     if (p->dir[0] == '\0') {
         return CAIRN_OK;
     }
-    cairn_signals_claim(term != NULL);
+    cairn_signals_claim(cairn_config_is_set(CONFIG_TERM));
     /* A replacement does not repeat the snapshots that its predecessor was asked for. */
     if (p->self == COORDINATOR && cairn_run_request_read(p->dir, p->launch, &request) == CAIRN_OK) {
         snapshots_served = request.snapshots;

@@ -5,7 +5,7 @@
 #include "os/place.h"
 #include "process/recovery/partner/parts.h"
 #include "process/recovery/recover_parts.h"
-#include "rundir/environment.h"
+#include "rundir/config.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -126,7 +126,7 @@ static copies *new_copies(const cairn_process *p, uint32_t group_size)
 
 cairn_status cairn_copies_start(cairn_process *p)
 {
-    const char *text = getenv(CAIRN_ENV_COPIES);
+    const char *text = cairn_config_text(CONFIG_COPIES);
     pc_event grouped = {.kind = PC_GROUPED};
     copies *c;
     uint32_t size;
@@ -136,10 +136,11 @@ cairn_status cairn_copies_start(cairn_process *p)
     }
     if (!cairn_copies_kind(text, &size)) {
         return cairn_fail(&p->error, CAIRN_E_INVALID, "%s: partner, xor, xor=PROCESSES (2 to %d) or none, not %s",
-                          CAIRN_ENV_COPIES, PC_GROUP_MAX, text);
+                          cairn_config_name(CONFIG_COPIES), PC_GROUP_MAX, text);
     }
     if (p->count == 1) {
-        return cairn_fail(&p->error, CAIRN_E_INVALID, "%s: one process has no partner", CAIRN_ENV_COPIES);
+        return cairn_fail(&p->error, CAIRN_E_INVALID, "%s: one process has no partner",
+                          cairn_config_name(CONFIG_COPIES));
     }
     p->copies = c = new_copies(p, size);
     if (c == NULL || c->host == NULL || c->sources == NULL || c->held == NULL || c->offered == NULL) {
