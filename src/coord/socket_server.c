@@ -1,5 +1,6 @@
 #include "coord/socket_server.h"
 
+#include "base/array.h"
 #include "base/pack.h"
 #include "os/durable.h"
 #include "os/file.h"
@@ -77,27 +78,12 @@ static void wake(int fd)
 
 static bool make_room(buffer *b, size_t bytes)
 {
-    size_t room = b->room;
-    uint8_t *data;
-
     if (b->at > 0 && (b->at == b->bytes || b->bytes + bytes > b->room)) {
         memmove(b->data, b->data + b->at, b->bytes - b->at);
         b->bytes -= b->at;
         b->at = 0;
     }
-    if (b->bytes + bytes <= b->room) {
-        return true;
-    }
-    while (room < b->bytes + bytes) {
-        room = room == 0 ? 4096 : room * 2;
-    }
-    data = realloc(b->data, room);
-    if (data == NULL) {
-        return false;
-    }
-    b->data = data;
-    b->room = room;
-    return true;
+    return CAIRN_RESERVE(b->data, b->room, b->bytes + bytes);
 }
 
 static void free_buffer(buffer *b)

@@ -1,6 +1,8 @@
 /* Requests: from here to the leader and into the log, and their answers back. */
 #include "coord/replica/core.h"
 
+#include "base/array.h"
+
 /* ---------------------------------------------------------------- the table of local requests, and the queues */
 
 static size_t place_of(uint64_t tag)
@@ -177,16 +179,9 @@ static void note_waiter(cairn_replica *r, uint32_t origin, uint64_t tag, const c
             return;
         }
     }
-    if (r->ask.waiter_count == r->ask.waiter_room) {
-        size_t room = r->ask.waiter_room * 2 + 16;
-        waiter *grown = realloc(r->ask.waiters, room * sizeof *grown);
-
-        if (grown == NULL) {
-            (void)replica_fail(r, CAIRN_E_NOMEM, "those who wait for locks");
-            return;
-        }
-        r->ask.waiters = grown;
-        r->ask.waiter_room = room;
+    if (!CAIRN_RESERVE(r->ask.waiters, r->ask.waiter_room, r->ask.waiter_count + 1)) {
+        (void)replica_fail(r, CAIRN_E_NOMEM, "the waiters for locks");
+        return;
     }
     r->ask.waiters[r->ask.waiter_count++] =
         (waiter){.session = command->session, .sequence = command->sequence, .tag = tag, .origin = origin};

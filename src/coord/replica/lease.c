@@ -3,6 +3,8 @@
  * alive. */
 #include "coord/replica/core.h"
 
+#include "base/array.h"
+
 #define CHECK_EVERY UINT64_C(20000) /* microseconds */
 
 static lease_clock *find(cairn_replica *r, uint64_t id)
@@ -32,16 +34,9 @@ static void add(void *context, const cairn_lease_view *lease)
 {
     cairn_replica *r = context;
 
-    if (r->lease.count == r->lease.room) {
-        size_t room = r->lease.room * 2 + 64;
-        lease_clock *grown = realloc(r->lease.clocks, room * sizeof *grown);
-
-        if (grown == NULL) {
-            (void)replica_fail(r, CAIRN_E_NOMEM, "leases");
-            return;
-        }
-        r->lease.clocks = grown;
-        r->lease.room = room;
+    if (!CAIRN_RESERVE(r->lease.clocks, r->lease.room, r->lease.count + 1)) {
+        (void)replica_fail(r, CAIRN_E_NOMEM, "leases");
+        return;
     }
     r->lease.clocks[r->lease.count++] = (lease_clock){.id = lease->id, .deadline = deadline(r, lease->ttl)};
 }

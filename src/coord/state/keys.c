@@ -1,4 +1,5 @@
 /* The table of keys, and their records. */
+#include "base/array.h"
 #include "base/checksum.h"
 #include "coord/state/parts.h"
 
@@ -153,19 +154,9 @@ cairn_key_entry *cairn_keys_next(const cairn_keys *keys, cairn_cursor *cursor)
 /* A new block at this place; NULL: no memory. */
 static cairn_key_block *insert_block(cairn_keys *keys, size_t at)
 {
-    cairn_key_block *block = malloc(sizeof *block);
+    cairn_key_block *block =
+        CAIRN_RESERVE(keys->blocks, keys->block_room, keys->block_count + 1) ? malloc(sizeof *block) : NULL;
 
-    if (block != NULL && keys->block_count == keys->block_room) {
-        size_t room = keys->block_room * 2 + 16;
-        cairn_key_block **blocks = realloc(keys->blocks, room * sizeof(cairn_key_block *));
-
-        if (blocks == NULL) {
-            free(block);
-            return NULL;
-        }
-        keys->blocks = blocks;
-        keys->block_room = room;
-    }
     if (block != NULL) {
         memmove(&keys->blocks[at + 1], &keys->blocks[at], (keys->block_count - at) * sizeof(cairn_key_block *));
         keys->blocks[at] = block;

@@ -1,6 +1,8 @@
 /* Leases, sessions, and the answers that sessions are remembered to have had. */
 #include "coord/state/parts.h"
 
+#include "base/array.h"
+
 static size_t place_of(const cairn_leases *leases, uint64_t id)
 {
     size_t low = 0, high = leases->count;
@@ -33,19 +35,9 @@ cairn_lease_entry *cairn_leases_session(const cairn_leases *leases, uint64_t id)
 
 cairn_lease_entry *cairn_leases_add(cairn_leases *leases, uint64_t id, uint64_t session, double ttl)
 {
-    cairn_lease_entry *lease = calloc(1, sizeof *lease);
+    cairn_lease_entry *lease =
+        CAIRN_RESERVE(leases->slots, leases->room, leases->count + 1) ? calloc(1, sizeof *lease) : NULL;
 
-    if (lease != NULL && leases->count == leases->room) {
-        size_t room = leases->room * 2 + 16;
-        struct cairn_lease_slot *slots = realloc(leases->slots, room * sizeof *slots);
-
-        if (slots == NULL) {
-            free(lease);
-            return NULL;
-        }
-        leases->slots = slots;
-        leases->room = room;
-    }
     if (lease != NULL) {
         lease->id = id;
         lease->session = session;

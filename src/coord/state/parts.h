@@ -22,6 +22,7 @@
 #ifndef CAIRN_COORD_STATE_PARTS_H
 #define CAIRN_COORD_STATE_PARTS_H
 
+#include "base/array.h"
 #include "coord/state/state.h"
 
 typedef struct cairn_record {
@@ -204,8 +205,15 @@ void cairn_state_begin(cairn_state_machine *state);
 #define CAIRN_SAVED_HEAD_2 "cairn state 2\n" /* there are semaphores or conditions */
 enum { CAIRN_SAVED_PUT = 0, CAIRN_SAVED_DELETED = 1, CAIRN_SAVED_CURRENT = 2 };
 
-/* Room for one more of `size` bytes in an array that grows; NULL and state->failed: no memory. */
-void *cairn_state_more(cairn_state_machine *state, void *array, size_t *room, size_t count, size_t size);
+/* Makes space for one more element. Without memory it sets state->failed and is false. */
+#define STATE_RESERVE(state, items, capacity, count)                                                                   \
+    (CAIRN_RESERVE(items, capacity, (count) + 1) || cairn_state_out_of_memory(state))
+static inline bool cairn_state_out_of_memory(cairn_state_machine *state)
+{
+    state->failed = true;
+    return false;
+}
+
 /* A text that lives until the next call. */
 const char *cairn_state_say(cairn_state_machine *state, const char *format, ...) CAIRN_PRINTF(2, 3);
 cairn_response cairn_state_refusal(cairn_status status, const char *text);

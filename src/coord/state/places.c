@@ -1,6 +1,8 @@
 /* Where sessions wait: who holds, who waits, and in which order. */
 #include "coord/state/parts.h"
 
+#include "base/array.h"
+
 #include <stdio.h>
 
 static size_t place_of(const cairn_places *places, const char *name)
@@ -40,20 +42,10 @@ static void free_place(cairn_place *place)
 
 cairn_place *cairn_places_add(cairn_places *places, const char *name)
 {
-    cairn_place *place = calloc(1, sizeof *place);
+    cairn_place *place =
+        CAIRN_RESERVE(places->places, places->room, places->count + 1) ? calloc(1, sizeof *place) : NULL;
     size_t at = place_of(places, name);
 
-    if (place != NULL && places->count == places->room) {
-        size_t room = places->room * 2 + 8;
-        cairn_place **more = realloc(places->places, room * sizeof(cairn_place *));
-
-        if (more == NULL) {
-            free(place);
-            return NULL;
-        }
-        places->places = more;
-        places->room = room;
-    }
     if (place == NULL || (place->name = strdup(name)) == NULL) {
         free(place);
         return NULL;
@@ -86,15 +78,8 @@ bool cairn_place_wait(cairn_place *place, uint64_t session, uint64_t sequence, c
 {
     void *copy = NULL;
 
-    if (place->count == place->room) {
-        size_t room = place->room * 2 + 4;
-        cairn_waiter *waiters = realloc(place->waiters, room * sizeof *waiters);
-
-        if (waiters == NULL) {
-            return false;
-        }
-        place->waiters = waiters;
-        place->room = room;
+    if (!CAIRN_RESERVE(place->waiters, place->room, place->count + 1)) {
+        return false;
     }
     if (bytes > 0) {
         copy = malloc(bytes);

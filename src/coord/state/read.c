@@ -16,19 +16,15 @@ static cairn_response read_range(cairn_state_machine *state, const cairn_questio
 
     while ((entry = cairn_keys_next(&state->keys, &cursor)) != NULL &&
            strncmp(entry->record->key, request->key, length) == 0) {
-        cairn_kv *kvs;
-
-        bytes += entry->record->length + entry->record->bytes + sizeof *kvs;
+        bytes += entry->record->length + entry->record->bytes + sizeof(cairn_kv);
         if (state->kv_count == limit || (state->kv_count > 0 && bytes > CAIRN_ANSWER_BYTES)) {
             response.more = true;
             break;
         }
-        kvs = cairn_state_more(state, state->kvs, &state->kv_room, state->kv_count, sizeof *kvs);
-        if (kvs == NULL) {
+        if (!STATE_RESERVE(state, state->kvs, state->kv_room, state->kv_count)) {
             break;
         }
-        state->kvs = kvs;
-        kvs[state->kv_count++] = cairn_record_kv(entry->record);
+        state->kvs[state->kv_count++] = cairn_record_kv(entry->record);
     }
     response.kvs = state->kvs;
     response.kv_count = state->kv_count;
@@ -38,18 +34,15 @@ static cairn_response read_range(cairn_state_machine *state, const cairn_questio
 static cairn_response read_key(cairn_state_machine *state, const cairn_question *request)
 {
     const cairn_key_entry *entry = cairn_keys_find(&state->keys, request->key, strlen(request->key));
-    cairn_kv *kvs;
 
     if (entry == NULL) {
         return cairn_state_refusal(CAIRN_E_NOT_FOUND, cairn_state_say(state, "there is no key %s", request->key));
     }
-    kvs = cairn_state_more(state, state->kvs, &state->kv_room, 0, sizeof *kvs);
-    if (kvs == NULL) {
+    if (!STATE_RESERVE(state, state->kvs, state->kv_room, state->kv_count)) {
         return cairn_state_refusal(CAIRN_E_NOMEM, "no memory");
     }
-    state->kvs = kvs;
-    kvs[state->kv_count++] = cairn_record_kv(entry->record);
-    return (cairn_response){.status = CAIRN_OK, .text = "", .kvs = kvs, .kv_count = 1};
+    state->kvs[state->kv_count++] = cairn_record_kv(entry->record);
+    return (cairn_response){.status = CAIRN_OK, .text = "", .kvs = state->kvs, .kv_count = 1};
 }
 
 cairn_status cairn_state_read(cairn_state_machine *state, const cairn_question *request, cairn_response *response)
@@ -68,14 +61,10 @@ static bool is_wanted(const cairn_record *record, const cairn_question *request,
 
 static bool add_change(cairn_state_machine *state, const cairn_record *record)
 {
-    cairn_change *changes =
-        cairn_state_more(state, state->changes, &state->change_room, state->change_count, sizeof *changes);
-
-    if (changes == NULL) {
+    if (!STATE_RESERVE(state, state->changes, state->change_room, state->change_count)) {
         return false;
     }
-    state->changes = changes;
-    changes[state->change_count++] = (cairn_change){record->deleted, cairn_record_kv(record)};
+    state->changes[state->change_count++] = (cairn_change){record->deleted, cairn_record_kv(record)};
     return true;
 }
 

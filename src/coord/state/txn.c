@@ -115,22 +115,13 @@ static bool check_branch(cairn_state_machine *state, const cairn_lease_entry *se
 static void get(cairn_state_machine *state, const char *key)
 {
     const cairn_key_entry *entry = cairn_keys_find(&state->keys, key, strlen(key));
-    cairn_kv *kvs = cairn_state_more(state, state->kvs, &state->kv_room, state->kv_count, sizeof *kvs);
 
-    if (kvs == NULL) {
+    if (!STATE_RESERVE(state, state->kvs, state->kv_room, state->kv_count)) {
         return;
     }
-    state->kvs = kvs;
-    kvs[state->kv_count++] = entry == NULL ? (cairn_kv){0} : cairn_record_kv(entry->record);
-    if (entry != NULL) {
-        cairn_record **kept =
-            cairn_state_more(state, state->kept, &state->kept_room, state->kept_count, sizeof(cairn_record *));
-
-        if (kept == NULL) {
-            return;
-        }
-        state->kept = kept;
-        kept[state->kept_count++] = cairn_record_keep(entry->record);
+    state->kvs[state->kv_count++] = entry == NULL ? (cairn_kv){0} : cairn_record_kv(entry->record);
+    if (entry != NULL && STATE_RESERVE(state, state->kept, state->kept_room, state->kept_count)) {
+        state->kept[state->kept_count++] = cairn_record_keep(entry->record);
     }
 }
 
@@ -146,12 +137,9 @@ static void delete_prefix(cairn_state_machine *state, const cairn_lease_entry *s
         bool stays = served && strncmp(entry->record->key, CAIRN_SERVE_KEYS, strlen(CAIRN_SERVE_KEYS)) == 0;
 
         if (!stays && may_write(session, entry->record->key)) {
-            cairn_key_entry **more = cairn_state_more(state, doomed, &room, count, sizeof(cairn_key_entry *));
-
-            if (more == NULL) {
+            if (!STATE_RESERVE(state, doomed, room, count)) {
                 break;
             }
-            doomed = more;
             doomed[count++] = entry;
         }
     }

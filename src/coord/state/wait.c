@@ -7,13 +7,10 @@ void cairn_wait_complete(cairn_state_machine *state, cairn_place *place, size_t 
 {
     const cairn_waiter *waiter = &place->waiters[index];
     cairn_lease_entry *session = cairn_leases_session(&state->leases, waiter->session);
-    cairn_completion *more = cairn_state_more(state, state->completions, &state->completion_room,
-                                              state->completion_count, sizeof *state->completions);
 
-    if (more == NULL) {
+    if (!STATE_RESERVE(state, state->completions, state->completion_room, state->completion_count)) {
         return;
     }
-    state->completions = more;
     state->completions[state->completion_count++] = (cairn_completion){waiter->session, waiter->sequence, response};
     session->waits--;
     cairn_place_leave(place, index);

@@ -2,6 +2,7 @@
  * come so far. */
 #include "process/membership/membership_parts.h"
 
+#include "base/array.h"
 #include "base/plain_number.h"
 #include "rundir/config.h"
 #include "rundir/paths.h"
@@ -72,7 +73,6 @@ cairn_status cairn_kills_start(cairn_process *p, cairn_error *error)
         double value;
         int length = 0;
         char *end = NULL;
-        kill_order *grown;
 
         if (sscanf(text, "%u:%u@%n", &index, &process, &length) != 2 || length == 0 ||
             !((value = cairn_plain_number(text + length, &end)) >= 0.0) || end == text + length) {
@@ -89,11 +89,9 @@ cairn_status cairn_kills_start(cairn_process *p, cairn_error *error)
             order.seconds = value;
         }
         text += *text == ',' ? 1 : 0;
-        grown = realloc(own->kills, (own->kill_count + 1) * sizeof *grown);
-        if (grown == NULL) {
+        if (!CAIRN_RESIZE(own->kills, own->kill_count + 1)) {
             return cairn_fail(error, CAIRN_E_NOMEM, "%s", cairn_config_name(CONFIG_KILL));
         }
-        own->kills = grown;
         own->kills[own->kill_count++] = order;
     }
     return CAIRN_OK;

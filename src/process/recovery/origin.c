@@ -5,76 +5,54 @@
  * the same script: `cairn run` leaves the command of the launch in DIR/status/command. */
 #include "process/recovery/origin.h"
 
+#include "base/array.h"
+#include "os/file.h"
+#include "os/proc.h"
 #include "rundir/config.h"
 #include "rundir/paths.h"
 
-#include <limits.h>
 #include <stdbool.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 static cairn_origin own, launched;
 
-static void free_words(char **words, size_t count)
-{
-    for (size_t i = 0; i < count; i++) {
-        free(words[i]);
-    }
-    free((void *)words);
-}
-
-/* Each is ended by a NUL. NULL: they cannot be read. */
-static char **read_words(FILE *file)
+/* Splits `text`, whose words each end with a NUL, into a list that ends with NULL and keeps the
+ * text. Returns NULL if there is no word or no memory. */
+static char **split_words(char *text, size_t bytes)
 {
     char **words = NULL;
     size_t count = 0;
+    size_t capacity = 0;
 
-    for (;;) {
-        char **more = (char **)realloc((void *)words, (count + 1) * sizeof *words);
-        size_t room = 0;
-
-        if (more == NULL) {
+    for (size_t at = 0; text != NULL && at < bytes; at += strlen(text + at) + 1) {
+        if (!CAIRN_RESERVE_ZEROED(words, capacity, count + 2)) {
+            free((void *)words);
+            words = NULL;
             break;
         }
-        words = more;
-        words[count] = NULL;
-        if (getdelim(&words[count], &room, '\0', file) < 0) {
-            free(words[count]);
-            words[count] = NULL;
-            if (feof(file) && count > 0) {
-                return words;
-            }
-            break;
-        }
-        count++;
+        words[count++] = text + at;
     }
-    free_words(words, count);
-    return NULL;
-}
-
-static char **words_of(const char *path)
-{
-    FILE *file = fopen(path, "re");
-    char **words = file == NULL ? NULL : read_words(file);
-
-    if (file != NULL) {
-        (void)fclose(file);
+    if (words == NULL) {
+        free(text);
     }
     return words;
 }
 
 static void note_own(void)
 {
-    char *program = own.words == NULL ? realpath("/proc/self/exe", NULL) : NULL;
+    static char program[CAIRN_PATH_BYTES];
+    char *text = NULL;
+    size_t bytes = 0;
 
     own.folder = own.folder == NULL ? getcwd(NULL, 0) : own.folder;
-    if (program != NULL && (own.words = words_of("/proc/self/cmdline")) != NULL) {
-        free(own.words[0]);
+    if (own.words == NULL && cairn_proc_program(0, program)) {
+        (void)cairn_file_read("/proc/self/cmdline", SIZE_MAX, &text, &bytes, NULL);
+        own.words = split_words(text, bytes);
+    }
+    if (own.words != NULL) {
         own.words[0] = program;
-    } else {
-        free(program);
     }
 }
 
@@ -90,7 +68,9 @@ static bool is_this_program(const char *path)
 const cairn_origin *cairn_origin_get(const char *dir)
 {
     const char *folder = getenv("OMPI_MCA_initial_wdir"); /* the script may have left it */
-    char path[PATH_MAX];
+    char path[CAIRN_PATH_BYTES];
+    char *text = NULL;
+    size_t bytes = 0;
 
     note_own();
     if (own.words == NULL || own.folder == NULL) {
@@ -98,7 +78,8 @@ const cairn_origin *cairn_origin_get(const char *dir)
     }
     if (launched.words == NULL && cairn_config_is_set(CONFIG_LAUNCH)) {
         (void)cairn_rundir_path(path, dir, RUNDIR_COMMAND, NULL);
-        launched = (cairn_origin){.folder = folder != NULL ? folder : own.folder, .words = words_of(path)};
+        (void)cairn_file_read(path, SIZE_MAX, &text, &bytes, NULL);
+        launched = (cairn_origin){.folder = folder != NULL ? folder : own.folder, .words = split_words(text, bytes)};
     }
     return launched.words == NULL || is_this_program(launched.words[0]) ? &own : &launched;
 }

@@ -3,6 +3,7 @@
  * However slow the writer is, a process holds one copy of its state, and with recovery in place a
  * second one of the newest committed snapshot. So a new cut is allocated only when the writer
  * neither is about to deliver one nor holds the pages of an abandoned one. */
+#include "base/array.h"
 #include "process/runtime/tracing.h"
 #include "process/snapshot/checkpoint_parts.h"
 
@@ -92,15 +93,8 @@ void cairn_cut_discard(cairn_process *p, cut *c)
 
 bool cairn_cut_take(cut *c, node *n)
 {
-    if (c->node_count == c->node_capacity) {
-        size_t capacity = c->node_capacity == 0 ? 64 : c->node_capacity * 2;
-        node **nodes = realloc(c->nodes, capacity * sizeof(node *));
-
-        if (nodes == NULL) {
-            return false;
-        }
-        c->nodes = nodes;
-        c->node_capacity = capacity;
+    if (!CAIRN_RESERVE(c->nodes, c->node_capacity, c->node_count + 1)) {
+        return false;
     }
     n->references++;
     c->nodes[c->node_count++] = n;

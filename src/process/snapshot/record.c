@@ -2,6 +2,7 @@
 #include "process/runtime/tracing.h"
 #include "process/snapshot/checkpoint_parts.h"
 
+#include "base/array.h"
 #include "os/buffered.h"
 
 #include <stdio.h>
@@ -15,15 +16,8 @@ struct cairn_sink {
 
 cairn_status cairn_sink_write(cairn_sink *sink, const void *data, size_t bytes)
 {
-    if (bytes > sink->capacity - sink->bytes) {
-        size_t capacity = sink->capacity * 2 + bytes + 256;
-        char *grown = realloc(sink->data, capacity);
-
-        if (grown == NULL) {
-            return CAIRN_E_NOMEM;
-        }
-        sink->data = grown;
-        sink->capacity = capacity;
+    if (bytes > SIZE_MAX - sink->bytes || !CAIRN_RESERVE(sink->data, sink->capacity, sink->bytes + bytes)) {
+        return CAIRN_E_NOMEM;
     }
     if (bytes != 0) {
         memcpy(sink->data + sink->bytes, data, bytes);

@@ -1,24 +1,17 @@
 /* Results of what was begun for a snapshot: whoever has one puts it here, and core.c takes them. */
 #include "process/snapshot/checkpoint_parts.h"
 
-#include <stdlib.h>
+#include "base/array.h"
 
-#define ROOM 16 /* at first: there are rarely two */
+#include <stdlib.h>
 
 void cairn_result_put(cairn_process *p, result_kind kind, uint64_t number, bool done)
 {
     core_results *all = &p->checkpoint->results;
 
-    if (all->count == all->room) {
-        size_t room = all->room == 0 ? ROOM : all->room * 2;
-        core_result *items = realloc(all->items, room * sizeof *items);
-
-        if (items == NULL) {
-            cairn_set_fatal(p, CAIRN_E_NOMEM, "the result of snapshot %llu", (unsigned long long)number);
-            return;
-        }
-        all->items = items;
-        all->room = room;
+    if (!CAIRN_RESERVE(all->items, all->room, all->count + 1)) {
+        cairn_set_fatal(p, CAIRN_E_NOMEM, "the result of snapshot %llu", (unsigned long long)number);
+        return;
     }
     all->items[all->count++] = (core_result){.kind = kind, .number = number, .done = done};
 }

@@ -1,5 +1,6 @@
 /* Reading a process's part without trust. After cairn_part_open HDF5 is done with the file: heads, messages and the
  * places of all states are in memory, and elements are read from the descriptor. */
+#include "base/array.h"
 #include "base/format.h"
 #include "snapshot/part/image_part.h"
 
@@ -203,16 +204,8 @@ static bool parse_sender(const char *name, uint32_t count, uint32_t *sender)
 
 static cairn_status more_messages(cairn_part *part, uint64_t count, cairn_error *error)
 {
-    cairn_in_flight *more = realloc(part->messages, (part->message_count + (size_t)count + 1) * sizeof *more);
-    void **payloads = realloc(part->payloads, (part->payload_count + 2) * sizeof *payloads);
-
-    if (more != NULL) {
-        part->messages = more;
-    }
-    if (payloads != NULL) {
-        part->payloads = payloads;
-    }
-    return more != NULL && payloads != NULL
+    return CAIRN_RESIZE(part->messages, part->message_count + (size_t)count + 1) &&
+                   CAIRN_RESIZE(part->payloads, part->payload_count + 2)
                ? CAIRN_OK
                : cairn_fail(error, CAIRN_E_NOMEM, "%s: no memory for %" PRIu64 " messages", part->path, count);
 }

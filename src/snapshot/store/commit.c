@@ -1,5 +1,6 @@
 /* Writing the commit record: the parts are compared with their seals, every global array must be tiled exactly by their
  * slabs, and links and virtual datasets let any HDF5 tool see the snapshot as one file. */
+#include "base/array.h"
 #include "os/path.h"
 #include "rundir/paths.h"
 #include "snapshot/part/image_part.h"
@@ -27,15 +28,8 @@ typedef struct slab_list {
 
 static cairn_status add_slab(slab_list *list, uint32_t process, const cairn_state *state, cairn_error *error)
 {
-    if (list->count == list->room) {
-        size_t room = list->room > 0 ? list->room * 2 : 64;
-        slab *more = realloc(list->slabs, room * sizeof *more);
-
-        if (more == NULL) {
-            return cairn_fail(error, CAIRN_E_NOMEM, "commit: no memory for %zu slabs", room);
-        }
-        list->slabs = more;
-        list->room = room;
+    if (!CAIRN_RESERVE(list->slabs, list->room, list->count + 1)) {
+        return cairn_fail(error, CAIRN_E_NOMEM, "commit: no memory for %zu slabs", list->count + 1);
     }
     list->slabs[list->count++] = (slab){process, *state};
     return CAIRN_OK;

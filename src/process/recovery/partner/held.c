@@ -2,6 +2,8 @@
  * In a group each piece is added, by exclusive or, to a cell of the holder's parity. */
 #include "process/recovery/partner/parts.h"
 
+#include "base/array.h"
+
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -67,21 +69,13 @@ static bool grow_parity(held_copy *h, uint32_t cells)
     uint32_t before = (uint32_t)(h->capacity / PIECE_BYTES);
     size_t bytes = cells * PIECE_BYTES;
     void *data;
-    void *more;
 
     if (cells <= before) {
         return true;
     }
-    more = realloc(h->in, cells * sizeof *h->in);
-    if (more == NULL) {
+    if (!CAIRN_RESIZE(h->in, cells) || !CAIRN_RESIZE(h->digests, (size_t)cells * PC_GROUP_MAX)) {
         return false;
     }
-    h->in = more;
-    more = realloc(h->digests, (size_t)cells * PC_GROUP_MAX * sizeof *h->digests);
-    if (more == NULL) {
-        return false;
-    }
-    h->digests = more;
     data = h->data == NULL ? mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0)
                            : mremap(h->data, h->capacity, bytes, MREMAP_MAYMOVE);
     if (data == MAP_FAILED) {
