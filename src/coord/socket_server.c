@@ -4,6 +4,7 @@
 #include "base/pack.h"
 #include "os/durable.h"
 #include "os/file.h"
+#include "os/time.h"
 #include "rundir/paths.h"
 
 #include <errno.h>
@@ -15,7 +16,6 @@
 #include <sys/eventfd.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
-#include <time.h>
 #include <unistd.h>
 
 #define CLIENT_MAX  256
@@ -259,9 +259,7 @@ static void accept_client(cairn_server *s)
     client *c = fd < 0 || !is_ours(fd) ? NULL : find_place(s);
 
     if (fd < 0 && errno != EAGAIN && errno != EINTR && errno != ECONNABORTED) {
-        struct timespec pause = {.tv_nsec = 10000000};
-
-        (void)nanosleep(&pause, NULL); /* no descriptors are left: whoever knocks is still there after a while */
+        cairn_sleep(0.01); /* no descriptor is free; the connection waits in the backlog */
     }
 
     if (c == NULL) {

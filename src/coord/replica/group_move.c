@@ -5,11 +5,11 @@
 
 #include "os/durable.h"
 #include "os/lock.h"
+#include "os/time.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #define TICK_US    UINT64_C(1000)
 #define TICKS_MAX  600000                                        /* ten minutes of made-up time */
@@ -96,7 +96,6 @@ static cairn_status open_member(member *m, const char *dir, const cairn_group *o
                                .image = no_image,
                                .image_read = read_image,
                                .say = say};
-    const struct timespec pause = {.tv_nsec = 50000000};
     cairn_replica_options o = {
         .paxos = *options, .disk = &m->disk, .new_storage = 1 + m->process, .formed = old->formed};
     cairn_status status;
@@ -112,7 +111,7 @@ static cairn_status open_member(member *m, const char *dir, const cairn_group *o
     cairn_group_folder(m->folder, dir, old, m->process);
     /* Its holder may have died on another host a moment ago. */
     for (int i = 0; (status = cairn_disk_open(&m->disk, m->folder, error)) == CAIRN_E_BUSY && i < BUSY_TRIES; i++) {
-        (void)nanosleep(&pause, NULL);
+        cairn_sleep(0.05);
     }
     if (status == CAIRN_OK) {
         m->open = true;

@@ -6,6 +6,7 @@
  *
  * A process that was only slow is lost all the same, and ends when it reads its own name: what
  * matters is that all agree. */
+#include "os/time.h"
 #include "process/coord/consensus.h"
 #include "process/membership/membership_parts.h"
 #include "process/runtime/tracing.h"
@@ -83,7 +84,7 @@ void cairn_agree_on_lost(cairn_process *p)
         return; /* within the same millisecond: without asking the clock */
     }
     own->tick = cairn_consensus_tick(p);
-    now = cairn_now();
+    now = cairn_monotonic();
     if (!cairn_detector_is_due(p, now)) {
         return;
     }

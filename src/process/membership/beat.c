@@ -2,9 +2,11 @@
 #include "process/membership/membership_parts.h"
 
 #include "os/durable.h"
+#include "os/host.h"
 #include "os/path.h"
 #include "os/place.h"
 #include "os/request_signals.h"
+#include "os/time.h"
 #include "process/coord/consensus.h"
 #include "process/membership/result.h"
 #include "rundir/paths.h"
@@ -48,7 +50,7 @@ void cairn_beat_now(cairn_process *p, cairn_phase phase, int exit_status)
     own->beat.messages = p->sent;
     own->beat.bytes = p->sent_bytes;
     if (phase == CAIRN_PHASE_FINISHING && own->beat.took == 0) {
-        own->beat.took = (uint64_t)fmax(1.0, 1e6 * (cairn_now() - own->job_began));
+        own->beat.took = (uint64_t)fmax(1.0, 1e6 * (cairn_monotonic() - own->job_began));
     }
     own->beat.vote =
         phase == CAIRN_PHASE_RUNNING || phase == CAIRN_PHASE_FINISHING ? cairn_consensus_vote(p) : CAIRN_VOTE_UNKNOWN;
@@ -75,7 +77,7 @@ void cairn_beat_drive(cairn_process *p, double now)
     }
     cairn_look_at_run(p);
     cairn_beat_now(p, p->finishing && !p->stopped ? CAIRN_PHASE_FINISHING : CAIRN_PHASE_RUNNING, -1);
-    pause = BEAT_SHARE * (cairn_now() - now);
+    pause = BEAT_SHARE * (cairn_monotonic() - now);
     own->beat_at = now + fmin(fmax(pause, BEAT_SECONDS), BEAT_SECONDS_MAX);
 }
 
@@ -119,7 +121,7 @@ cairn_status cairn_beat_start(cairn_process *p, cairn_error *error)
     /* mpirun makes what it starts the leader of a process group. */
     own->beat.wrapper = getpgrp() == getpid() ? 0 : getpgrp();
     own->beat.rank = (int32_t)p->ranks[p->self];
-    if (gethostname(own->beat.host, sizeof own->beat.host - 1) != 0) {
+    if (cairn_host_name(own->beat.host)[0] == '\0') {
         (void)snprintf(own->beat.host, sizeof own->beat.host, "unknown");
     }
     (void)cairn_rundir_numbered(path, p->dir, RUNDIR_HEARTBEAT, p->self, NULL);
@@ -139,7 +141,7 @@ cairn_status cairn_beat_start(cairn_process *p, cairn_error *error)
 
 void cairn_beat_job_begins(cairn_process *p)
 {
-    p->membership->job_began = cairn_now();
+    p->membership->job_began = cairn_monotonic();
 }
 
 double cairn_job_began(const cairn_process *p)

@@ -5,13 +5,12 @@
  * Heartbeats are answered by the thread that drives, which may block on a file or wait for a core.
  * So a silent process is probed (tether.h), and its silence counts from its last excuse on. */
 #include "base/invariant.h"
-#include "base/plain_number.h"
 #include "detector/accrual.h"
+#include "os/time.h"
 #include "process/coord/consensus.h"
 #include "process/membership/membership_parts.h"
 #include "process/membership/process_directory.h"
 #include "process/replication/tables.h"
-#include "rundir/environment.h"
 
 #include <stdlib.h>
 
@@ -385,7 +384,7 @@ void cairn_detector_told(cairn_process *p, uint64_t number)
 
     if (cairn_consensus_core(p) != NULL && who < p->peers && who != p->self && p->ranks[who] == (uint32_t)number &&
         (d = detector(p)) != NULL) {
-        end(p, d, who, cairn_now());
+        end(p, d, who, cairn_monotonic());
     }
 }
 

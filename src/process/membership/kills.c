@@ -4,6 +4,7 @@
 
 #include "base/array.h"
 #include "base/plain_number.h"
+#include "os/time.h"
 #include "rundir/config.h"
 #include "rundir/paths.h"
 
@@ -13,7 +14,6 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
 /* While a kill waits for a snapshot: */
@@ -127,20 +127,19 @@ static bool kill_due(cairn_process *p)
  * is due meanwhile. `step` is the step's share of the work that was left when the wait began. */
 static void hold_back(cairn_process *p, double step)
 {
-    const struct timespec moment = {.tv_nsec = 2000000};
     membership *own = p->membership;
-    const double now = cairn_now();
+    const double now = cairn_monotonic();
     const double slowed = own->held_at > 0.0 ? HELD_TIMES * (now - own->held_at) : 0.0;
     const double until = now + fmin(fmax(slowed, HELD_SECONDS * step), PAUSE_SECONDS);
     bool waits = true;
 
-    while (waits && cairn_now() < until) {
-        (void)nanosleep(&moment, NULL);
+    while (waits && cairn_monotonic() < until) {
+        cairn_sleep(0.002);
         cairn_enter(p);
         waits = kill_due(p);
         cairn_exit_call(p);
     }
-    own->held_at = cairn_now();
+    own->held_at = cairn_monotonic();
 }
 
 void cairn_progress(cairn_process *p, uint64_t done, uint64_t total)

@@ -1,16 +1,16 @@
 /* When a process dies and the others go on: what is dropped, what ends, who is told. That a process
  * is lost is not decided here. */
+#include "os/time.h"
 #include "process/coord/consensus.h"
 #include "process/membership/membership_parts.h"
 #include "process/runtime/messages/channels.h"
 #include "process/runtime/tracing.h"
 
 #include <stdlib.h>
-#include <time.h>
 #include <unistd.h>
 
-#define END_ROUNDS   20
-#define END_PAUSE_NS 1000000L
+#define END_ROUNDS        20
+#define END_PAUSE_SECONDS 0.001
 
 bool cairn_may_lose(const cairn_process *p, uint32_t who)
 {
@@ -60,7 +60,6 @@ uint32_t cairn_coordinator(const cairn_process *p)
 /* `cairn run` ends the ranks that this does not reach. */
 static void end_others(cairn_process *p, int code)
 {
-    const struct timespec pause = {0, END_PAUSE_NS};
     cairn_frame frame;
 
     cairn_send_control(p, CAIRN_TO_ALL, CONTROL_END, (uint64_t)code);
@@ -68,7 +67,7 @@ static void end_others(cairn_process *p, int code)
         if (cairn_link_poll_any(p->link, &frame)) {
             cairn_link_consume(p->link, &frame);
         }
-        (void)nanosleep(&pause, NULL);
+        cairn_sleep(END_PAUSE_SECONDS);
     }
 }
 

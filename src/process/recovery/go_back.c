@@ -2,14 +2,14 @@
  * launch begins. */
 #include "process/recovery/recover_parts.h"
 
+#include "os/time.h"
 #include "process/recovery/partner/partner.h"
 #include "process/runtime/tracing.h"
 
 #include <stdlib.h>
-#include <time.h>
 
-#define NAME_SECONDS 2.0 /* for the snapshot's record to be here */
-#define PAUSE_NS     2000000L
+#define NAME_SECONDS  2.0 /* for the snapshot's record to be here */
+#define PAUSE_SECONDS 0.002
 
 /* What is left of what was on its way. */
 static cairn_status clear_channels(cairn_process *p)
@@ -53,7 +53,6 @@ static cairn_status cannot(cairn_process *p, uint64_t number)
  * file: it counts, but whoever committed it may have died before its record got its name. */
 static cairn_status load(cairn_process *p, uint64_t number, cairn_restored *out)
 {
-    const struct timespec pause = {0, PAUSE_NS};
     const cut *copy = cairn_cut_kept(p);
     double end;
     cairn_status status;
@@ -67,8 +66,8 @@ static cairn_status load(cairn_process *p, uint64_t number, cairn_restored *out)
         return status == CAIRN_OK ? cairn_restore_cut(p, copy, out) : status;
     }
     cairn_copies_from(p, number, CAIRN_FROM_FILE);
-    end = cairn_now() + NAME_SECONDS;
-    while ((status = cairn_restore_part(p, number, out)) == CAIRN_E_NOT_FOUND && cairn_now() < end) {
+    end = cairn_monotonic() + NAME_SECONDS;
+    while ((status = cairn_restore_part(p, number, out)) == CAIRN_E_NOT_FOUND && cairn_monotonic() < end) {
         if (cairn_levels_newest(p) == number) {
             return cairn_restore_local(p, number, out) == CAIRN_OK ? CAIRN_OK : cannot(p, number);
         }
@@ -77,7 +76,7 @@ static cairn_status load(cairn_process *p, uint64_t number, cairn_restored *out)
         if (p->fatal != CAIRN_OK) {
             return p->fatal; /* another view, perhaps */
         }
-        (void)nanosleep(&pause, NULL);
+        cairn_sleep(PAUSE_SECONDS);
     }
     if (status == CAIRN_OK && p->copies != NULL) {
         fprintf(stderr,

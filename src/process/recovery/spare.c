@@ -3,6 +3,7 @@
 
 #include "os/lock.h"
 #include "os/pid_handle.h"
+#include "os/proc.h"
 #include "os/request_signals.h"
 #include "rundir/config.h"
 
@@ -23,22 +24,19 @@
  * is left alone. */
 static void end_predecessor(const cairn_process *p)
 {
-    char path[64];
-    char own[1024] = "";
-    char its[1024] = "";
+    char own[CAIRN_PATH_BYTES];
+    char its[CAIRN_PATH_BYTES];
     cairn_heartbeat beat;
     cairn_pid_handle handle;
 
     if (cairn_heartbeat_read(p->dir, p->self, p->launch, &beat) != CAIRN_OK || !cairn_heartbeat_is_near(&beat) ||
-        beat.pid == (int64_t)getpid()) {
+        beat.pid == 0 || beat.pid == (int64_t)getpid()) {
         return;
     }
     if (!cairn_pid_open(&handle, beat.pid)) {
         return;
     }
-    (void)snprintf(path, sizeof path, "/proc/%lld/exe", (long long)beat.pid);
-    if (readlink(path, its, sizeof its - 1) > 0 && readlink("/proc/self/exe", own, sizeof own - 1) > 0 &&
-        strcmp(own, its) == 0) {
+    if (cairn_proc_program(beat.pid, its) && cairn_proc_program(0, own) && strcmp(own, its) == 0) {
         (void)cairn_pid_signal(&handle, SIGKILL);
     }
     cairn_pid_close(&handle);

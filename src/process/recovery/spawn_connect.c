@@ -1,5 +1,6 @@
 /* A rank that is to spawn another does so, and hands out its ports. The others connect. */
 #include "base/pack.h"
+#include "os/time.h"
 #include "process/recovery/origin.h"
 #include "process/recovery/recover_parts.h"
 
@@ -74,14 +75,14 @@ static void invite(cairn_process *p)
             cairn_link_invite(p->link, s->place, s->turn);
             cairn_send_control_bytes(p, peer, CONTROL_PORT, 0, &offer, sizeof offer);
             s->invited = s->others[s->turn];
-            s->invited_at = cairn_now();
+            s->invited_at = cairn_monotonic();
             return;
         }
     }
     s->invites = false;
     cairn_link_invite(p->link, s->place, CAIRN_LINK_NO_MORE);
     say_connected(p, s->place);
-    s->whole[s->place] = cairn_now();
+    s->whole[s->place] = cairn_monotonic();
 }
 
 /* The parent, until all have connected. */
@@ -95,7 +96,7 @@ static void drive_invitations(cairn_process *p)
         invite(p);
     } else if (peer == RC_NONE || cairn_detector_ended(p, peer)) {
         give_up(p);
-    } else if (cairn_now() > s->invited_at + CONNECT_SECONDS) {
+    } else if (cairn_monotonic() > s->invited_at + CONNECT_SECONDS) {
         if (peer >= p->count && s->invited >= s->first) { /* a spare that hangs is none */
             cairn_send_control(p, CAIRN_TO_ALL, CONTROL_UNBORN, s->invited);
             spawn_forget(p, s->invited);
@@ -187,7 +188,7 @@ void spawn_drive(cairn_process *p)
 static void told_to_spawn(cairn_process *p, uint32_t place, uint32_t rank, const cairn_frame *frame)
 {
     spawning *s = &p->recovery->spawn;
-    double now = cairn_now();
+    double now = cairn_monotonic();
 
     if (place < s->first || place >= p->peers || frame->envelope->bytes != p->peers) {
         return;
@@ -228,7 +229,7 @@ void cairn_spawn_told(cairn_process *p, const cairn_frame *frame)
         r->spawn.connected[(size_t)e->sequence * p->peers + from] = 1;
         r->spawn.connected[(size_t)from * p->peers + e->sequence] = 1;
         if (from == r->spawn.parents[e->sequence]) {
-            r->spawn.whole[e->sequence] = cairn_now();
+            r->spawn.whole[e->sequence] = cairn_monotonic();
         }
     }
 }

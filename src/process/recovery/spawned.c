@@ -1,6 +1,7 @@
 /* A rank that was spawned learns from its parent what the others know. */
 #include "base/invariant.h"
 #include "base/pack.h"
+#include "os/time.h"
 #include "process/recovery/recover_parts.h"
 
 #include <string.h>
@@ -87,7 +88,7 @@ cairn_status cairn_spawned_join(cairn_process *p)
         uint32_t parent = r->spawn.parents[i];
 
         if (parent < p->peers && r->spawn.connected[(size_t)i * p->peers + parent]) {
-            r->spawn.whole[i] = cairn_now();
+            r->spawn.whole[i] = cairn_monotonic();
         }
     }
     return cairn_consensus_join(p, &group, speakers, begun, &p->error);

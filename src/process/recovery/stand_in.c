@@ -10,6 +10,8 @@
  * was. That it has ended is the kernel's word (detector/watch.h), never a suspicion. */
 #include "process/recovery/recover_parts.h"
 
+#include "os/time.h"
+
 #include <unistd.h>
 
 #define TURN_SECONDS 0.05 /* spares try one after the other */
@@ -116,14 +118,14 @@ static bool stands_in_for(cairn_process *p, uint32_t process)
 void stand_in_moved(cairn_process *p, uint32_t process)
 {
     if (stands_in_for(p, process) && p->recovery->steps_back <= 0.0) {
-        p->recovery->steps_back = cairn_now() + RELIEF_SECONDS;
+        p->recovery->steps_back = cairn_monotonic() + RELIEF_SECONDS;
     }
 }
 
 void cairn_stand_in_relieved(cairn_process *p, uint32_t process)
 {
     if (stands_in_for(p, process)) {
-        p->recovery->steps_back = cairn_now();
+        p->recovery->steps_back = cairn_monotonic();
     }
 }
 

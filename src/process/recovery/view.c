@@ -8,6 +8,7 @@
 #include "process/recovery/recover_parts.h"
 
 #include "base/invariant.h"
+#include "os/time.h"
 #include "process/membership/result.h"
 #include "process/recovery/partner/partner.h"
 #include "process/runtime/tracing.h"
@@ -221,7 +222,7 @@ static void say_recovered(cairn_process *p)
     }
     if (r->heard > 0.0) {
         (void)snprintf(when, sizeof when, ", noticed after %.2f s, %.2f s in all", r->noticed - r->heard,
-                       cairn_now() - r->heard);
+                       cairn_monotonic() - r->heard);
     }
     cairn_copies_sources(p, r->resumed, sources, sizeof sources);
     fprintf(stderr, "cairn: %s recovered in place on %s from snapshot %llu%s%s\n", who,
@@ -248,7 +249,7 @@ static void end_later(cairn_process *p, rc_reason reason)
     bool spawns = reason == RC_NO_SPARE && spawn_is_possible(p);
 
     r->end_reason = reason;
-    r->end_at = cairn_now() + (spawns ? SPARE_SECONDS : DOUBT_SECONDS);
+    r->end_at = cairn_monotonic() + (spawns ? SPARE_SECONDS : DOUBT_SECONDS);
 }
 
 void recovery_act(cairn_process *p, const rc_event *event)

@@ -172,10 +172,6 @@ void cairn_look_at_run(cairn_process *p); /* the same when DIR/run.json has chan
 
 /* ---------------------------------------------------------------- in and out */
 
-static inline double cairn_now(void)
-{
-    return cairn_monotonic();
-}
 static inline uint64_t cairn_now_us(void)
 {
     return (uint64_t)(cairn_monotonic() * 1e6);

@@ -197,7 +197,7 @@ typedef struct checkpoint {
     double interval; /* seconds; < 0: off */
     bool interval_auto;
     double mtbf, next_snapshot, attempt_began;
-    double recorded_at;       /* cairn_now() of the newest recording           */
+    double recorded_at;       /* cairn_monotonic() of the newest recording           */
     double not_before;        /* after a failed write: no snapshot by itself before */
     uint32_t failures;        /* attempts in a row that could not be written   */
     double cost;              /* seconds that the last snapshot took from the job, measured */

@@ -1,6 +1,7 @@
 /* Coming back in a new launch: which snapshot, and is all of it whole? */
 #include "process/snapshot/checkpoint_parts.h"
 
+#include "os/time.h"
 #include "rundir/config.h"
 
 #include <stdlib.h>
@@ -131,7 +132,7 @@ static void say_restarted(const cairn_process *p, const opened *o)
 static cairn_status drop_messages_of_start(cairn_process *p)
 {
     static const char what[] = "the messages that were sent before cairn_restore";
-    const double end = cairn_now() + p->deadline;
+    const double end = cairn_monotonic() + p->deadline;
     uint64_t *balances = calloc(p->peers, sizeof *balances);
     uint64_t on_their_way = 1;
     cairn_status status = balances == NULL ? cairn_fail(&p->error, CAIRN_E_NOMEM, "%s", what) : CAIRN_OK;
@@ -143,7 +144,7 @@ static cairn_status drop_messages_of_start(cairn_process *p)
         for (uint32_t i = 0; i < p->count; i++) {
             on_their_way += balances[i];
         }
-        if (status == CAIRN_OK && on_their_way != 0 && cairn_now() > end) {
+        if (status == CAIRN_OK && on_their_way != 0 && cairn_monotonic() > end) {
             status = cairn_fail(&p->error, CAIRN_E_TIMEOUT, "waited %.3g s for %s", p->deadline, what);
         }
     }

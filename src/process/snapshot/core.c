@@ -4,6 +4,7 @@
 #include "process/snapshot/checkpoint_parts.h"
 
 #include "base/invariant.h"
+#include "os/time.h"
 #include "process/runtime/tracing.h"
 
 #include <string.h>
@@ -74,7 +75,7 @@ static void note_end(cairn_process *p, const cl_output *out)
         cairn_set_newest(p, out->attempt);
         cairn_note(p, TRACE_COMMIT, 0, 0, out->attempt);
         if (own->cut != NULL && own->cut->head.number == out->attempt) {
-            own->stats.latency = cairn_now() - own->cut->recorded_at;
+            own->stats.latency = cairn_monotonic() - own->cut->recorded_at;
             if (p->recover && !own->cut->writing && !own->cut->dead) {
                 cairn_cut_keep_current(p);
             } else {

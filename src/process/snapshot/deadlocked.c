@@ -13,6 +13,7 @@
 #include "process/snapshot/checkpoint_parts.h"
 
 #include "os/durable.h"
+#include "os/file.h"
 #include "rundir/paths.h"
 #include "rundir/run_request.h"
 
@@ -97,9 +98,7 @@ static bool record_states(cairn_process *p, state_task *t, bool safe)
             leave_out(t, r->state.name);
         }
     }
-    if (memory >= 0) {
-        (void)close(memory);
-    }
+    cairn_close(&memory);
     return c->arena_bytes >= bytes;
 }
 

@@ -12,6 +12,8 @@
  * DIR. */
 #include "process/snapshot/checkpoint_parts.h"
 
+#include "os/time.h"
+
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -68,7 +70,7 @@ void cairn_flush_prepare(cairn_process *p, uint64_t attempt, uint64_t step)
 {
     checkpoint *own = p->checkpoint;
 
-    if (own->flush.interval < 0.0 || own->flush.number != 0 || p->finishing || cairn_now() < own->flush.next) {
+    if (own->flush.interval < 0.0 || own->flush.number != 0 || p->finishing || cairn_monotonic() < own->flush.next) {
         return;
     }
     drop(p); /* what was prepared for one that was not committed */
@@ -90,7 +92,7 @@ void cairn_flush_committed(cairn_process *p, uint64_t attempt)
     if (p->self != COORDINATOR || t == NULL || own->flush.number != 0 || t->attempt != attempt) {
         return;
     }
-    own->flush.next = cairn_now() + own->flush.interval;
+    own->flush.next = cairn_monotonic() + own->flush.interval;
     for (uint32_t i = 0; i < p->count && own->flush.proposal == t; i++) {
         const cairn_part_seal *seal = &t->commit.parts[i];
 

@@ -1,12 +1,14 @@
 /* Who asks for a snapshot: the clock, signals, the job; and the last one before the job stops. */
 #include "process/snapshot/checkpoint_parts.h"
 
+#include "os/time.h"
+
 #define SIGNAL_MERGE_SECONDS 0.5
 #define UNRESTORED_SECONDS   2.0 /* a job that is to stop is given so long to call cairn_restore */
 
 void cairn_snapshot_begin(cairn_process *p)
 {
-    p->checkpoint->attempt_began = cairn_now();
+    p->checkpoint->attempt_began = cairn_monotonic();
     cairn_core_event(p, CL_INITIATE, 0);
 }
 
@@ -17,7 +19,7 @@ void cairn_snapshot_requested(cairn_process *p)
     checkpoint *own = p->checkpoint;
 
     if (own->can_snapshot && !p->finishing &&
-        (cairn_now() - own->recorded_at > SIGNAL_MERGE_SECONDS ||
+        (cairn_monotonic() - own->recorded_at > SIGNAL_MERGE_SECONDS ||
          (own->level.on && own->level.of != CAIRN_LEVEL_SHARED))) {
         own->level.wanted = CAIRN_LEVEL_SHARED;
         cairn_snapshot_begin(p);
@@ -102,7 +104,7 @@ void cairn_schedule_drive(cairn_process *p, double now)
 void cairn_stop_requested(cairn_process *p)
 {
     p->checkpoint->stop_requested = true;
-    p->checkpoint->stop_heard_at = cairn_now();
+    p->checkpoint->stop_heard_at = cairn_monotonic();
 }
 
 void cairn_snapshots_undecided(cairn_process *p)

@@ -16,6 +16,8 @@
  * any level. A process that cannot have its part of one that is not in DIR says so (CONTROL_VOID),
  * and the next view goes back to the next older one, on whatever level, and takes the key of the
  * lost one away in the same transaction. */
+#include "base/text.h"
+#include "os/time.h"
 #include "process/snapshot/checkpoint_parts.h"
 #include "rundir/config.h"
 #include "snapshot/interval.h"
@@ -219,29 +221,21 @@ static void chosen(void *context, const cairn_response *response)
     free(c);
 }
 
-/* "7 memory"; "7 STEP TIME COUNT" and of each part's checksum 16 digits, by which a part is told
- * from another one of this number. NULL: no memory. */
-static char *value_of(const cairn_process *p, uint64_t attempt, uint64_t step, size_t *bytes)
+/* "7 memory"; or "7 STEP TIME COUNT" and 16 digits of each part's checksum, which tell the part from
+ * another one of this number. */
+static cairn_pack value_of(const cairn_process *p, uint64_t attempt, uint64_t step)
 {
-    size_t room = 100 + (size_t)p->count * 17;
-    char *value = malloc(room);
-    time_t now = time(NULL);
-    struct tm utc;
-    char when[32] = "-";
+    char now[CAIRN_TIMESTAMP_BYTES];
+    cairn_pack value = {0};
 
-    if (value == NULL) {
-        return NULL;
-    }
     if (cairn_level_of(p, attempt) == CAIRN_LEVEL_MEMORY) {
-        *bytes = (size_t)snprintf(value, room, "%" PRIu64 " memory", attempt);
+        cairn_pack_printf(&value, "%" PRIu64 " memory", attempt);
         return value;
     }
-    if (gmtime_r(&now, &utc) != NULL) {
-        (void)strftime(when, sizeof when, "%Y-%m-%dT%H:%M:%SZ", &utc);
-    }
-    *bytes = (size_t)snprintf(value, room, "%" PRIu64 " %" PRIu64 " %s %" PRIu32, attempt, step, when, p->count);
+    cairn_pack_printf(&value, "%" PRIu64 " %" PRIu64 " %s %" PRIu32, attempt, step, cairn_timestamp(now, time(NULL)),
+                      p->count);
     for (uint32_t i = 0; i < p->count; i++) {
-        *bytes += (size_t)snprintf(value + *bytes, room - *bytes, " %016" PRIx64, p->checkpoint->reports[i].digest_low);
+        cairn_pack_printf(&value, " %016" PRIx64, p->checkpoint->reports[i].digest_low);
     }
     return value;
 }
@@ -252,7 +246,8 @@ void cairn_levels_commit(cairn_process *p, uint64_t attempt, uint64_t step)
     char view[CAIRN_LOST_KEY_BYTES];
     uint64_t before;
     cairn_compare unchanged = {.kind = CAIRN_COMPARE_MODIFIED, .key = view, .number = cairn_view_key(p, view)};
-    cairn_do put = {.kind = CAIRN_DO_PUT, .key = key};
+    const cairn_pack value = value_of(p, attempt, step);
+    cairn_do put = {.kind = CAIRN_DO_PUT, .key = key, .value = (const char *)value.data, .bytes = value.bytes};
     cairn_question question = {
         .op = CAIRN_OP_TXN,
         .flags = CAIRN_REQUEST_REPEAT,
@@ -260,19 +255,17 @@ void cairn_levels_commit(cairn_process *p, uint64_t attempt, uint64_t step)
         .txn = {.compares = &unchanged, .compare_count = p->recover ? 1 : 0, .then = &put, .then_count = 1}};
     uint64_t tag;
     choice *c = malloc(sizeof *c);
-    char *value = value_of(p, attempt, step, &put.bytes);
 
     (void)cairn_levels_key(p, cairn_level_of(p, attempt), key, &before);
-    put.value = value;
     if (c != NULL) {
         *c = (choice){.process = p, .incarnation = p->incarnation, .number = attempt};
     }
-    if (c == NULL || value == NULL || cairn_consensus_ask(p, &question, chosen, c, &tag) != CAIRN_OK) {
+    if (c == NULL || !cairn_pack_ok(&value) || cairn_consensus_ask(p, &question, chosen, c, &tag) != CAIRN_OK) {
         fprintf(stderr, "cairn: snapshot %" PRIu64 " not committed: it cannot be put into the log\n", attempt);
         free(c);
         cairn_result_put(p, RESULT_COMMIT, attempt, false);
     }
-    free(value);
+    free(value.data);
 }
 
 /* ---------------------------------------------------------------- the own part */

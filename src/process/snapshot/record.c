@@ -4,6 +4,7 @@
 
 #include "base/array.h"
 #include "os/buffered.h"
+#include "os/time.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -114,7 +115,7 @@ void cairn_record_head(cairn_process *p, cut *c, uint64_t attempt, uint64_t step
 void cairn_record(cairn_process *p, uint64_t attempt, uint64_t step)
 {
     checkpoint *own = p->checkpoint;
-    double begin = cairn_now();
+    double begin = cairn_monotonic();
     cut *c = cairn_cut_new(p, own->index.count);
 
     own->cut = c;
@@ -131,7 +132,7 @@ void cairn_record(cairn_process *p, uint64_t attempt, uint64_t step)
     cairn_channels_visit(p, cairn_cut_add); /* the beginning of the state of every in-channel */
     c->recorded_at = begin;
     own->recorded_at = begin;
-    c->blocked = cairn_now() - begin;
+    c->blocked = cairn_monotonic() - begin;
     own->stats.blocked = c->blocked;
     own->stats.blocked_total += c->blocked;
     cairn_levels_decide(p, attempt);

@@ -1,4 +1,5 @@
 /* Safe points of loop-style jobs, and the event loop of event-style ones. */
+#include "os/time.h"
 #include "process/runtime/messages/flow.h"
 #include "process/snapshot/checkpoint_parts.h"
 
@@ -45,8 +46,8 @@ static cairn_status await_stop(cairn_process *p)
 
     while (status == CAIRN_OK && cl_latest(own->core) == attempt && own->stats.abandoned == abandoned) {
         if (cl_attempt(own->core) == attempt && !own->undecided && all_have_recorded(p)) {
-            limit = cairn_now() + OTHERS_SECONDS;
-        } else if (cairn_now() > limit) {
+            limit = cairn_monotonic() + OTHERS_SECONDS;
+        } else if (cairn_monotonic() > limit) {
             break;
         }
         status = cairn_pause(p, &w);
@@ -67,14 +68,14 @@ static cairn_status pass(cairn_process *p, uint64_t step)
     arrive(p, step);
     while (cl_must_stay(own->core) && status == CAIRN_OK) {
         if (begin <= 0.0) {
-            begin = cairn_now();
+            begin = cairn_monotonic();
             before = own->stats.blocked_total;
         }
         status = cairn_pause(p, &w);
     }
     if (begin > 0.0) {
         /* Recording meanwhile has counted itself. */
-        own->stats.blocked_total = before + cairn_now() - begin;
+        own->stats.blocked_total = before + cairn_monotonic() - begin;
     }
     if (status == CAIRN_OK || status == CAIRN_E_STOPPED) {
         depart(p);

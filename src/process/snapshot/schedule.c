@@ -1,6 +1,7 @@
 /* When snapshots are due, and what follows when an attempt has ended. */
 #include "process/snapshot/checkpoint_parts.h"
 
+#include "os/time.h"
 #include "rundir/config.h"
 #include "snapshot/interval.h"
 
@@ -43,7 +44,7 @@ void cairn_miss_restore(cairn_process *p)
         return;
     }
     first = first_due(p);
-    if (first >= 0.0 && cairn_now() - p->started >= first) {
+    if (first >= 0.0 && cairn_monotonic() - p->started >= first) {
         own->restore_missed = true;
         fprintf(stderr, "cairn: no snapshots are taken, and a restart would begin from the beginning: this job has not "
                         "called cairn_restore\n");
@@ -78,7 +79,7 @@ static void note_number(cairn_process *p)
 void cairn_snapshot_ended(cairn_process *p, bool committed, bool failed, uint64_t attempt)
 {
     checkpoint *own = p->checkpoint;
-    double now = cairn_now();
+    double now = cairn_monotonic();
     bool shared = cairn_level_of(p, attempt) == CAIRN_LEVEL_SHARED;
 
     if (p->self != COORDINATOR) {
@@ -117,7 +118,7 @@ void cairn_schedule_begin(cairn_process *p)
     checkpoint *own = p->checkpoint;
 
     own->can_snapshot = p->consensus != NULL;
-    own->attempt_began = cairn_now();
+    own->attempt_began = cairn_monotonic();
     own->next_snapshot = own->attempt_began + (own->interval_auto ? AUTO_FIRST_SECONDS : own->interval);
     cairn_levels_begin(p, own->attempt_began);
     cairn_flush_begin(p, own->attempt_began);

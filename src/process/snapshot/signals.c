@@ -4,6 +4,7 @@
 #include "process/snapshot/checkpoint_parts.h"
 
 #include "os/request_signals.h"
+#include "os/time.h"
 #include "rundir/config.h"
 #include "rundir/run_request.h"
 
@@ -65,7 +66,7 @@ static void poll_requests(cairn_process *p, double now)
         return;
     }
     const cairn_status status = cairn_run_request_read(p->dir, p->launch, &request);
-    next_poll = now + fmin(fmax(POLL_SHARE * (cairn_now() - now), POLL_SECONDS), POLL_SECONDS_MAX);
+    next_poll = now + fmin(fmax(POLL_SHARE * (cairn_monotonic() - now), POLL_SECONDS), POLL_SECONDS_MAX);
     if (status != CAIRN_OK) {
         return;
     }

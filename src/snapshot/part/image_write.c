@@ -1,4 +1,5 @@
 /* Writing a process's part: image.h has the format. */
+#include "os/time.h"
 #include "rundir/paths.h"
 #include "sealed/sealed.h"
 #include "snapshot/part/image.h"
@@ -17,14 +18,9 @@ static const char *const kind_texts[] = {"array", "replicated", "slab", "bytes"}
 static cairn_status put_head(cairn_sealed_writer *writer, const cairn_part_head *head, cairn_error *error)
 {
     hid_t root = writer->file;
-    char written[32];
-    time_t now = time(NULL);
-    struct tm utc;
-    cairn_status status = CAIRN_E_BUG;
+    char written[CAIRN_TIMESTAMP_BYTES];
+    cairn_status status;
 
-    if (gmtime_r(&now, &utc) == NULL || strftime(written, sizeof written, "%Y-%m-%dT%H:%M:%SZ", &utc) == 0) {
-        return cairn_fail(error, CAIRN_E_BUG, "%s: no time of day", writer->temporary);
-    }
     if ((status = cairn_put_u32(writer, root, "format", CAIRN_FORMAT, error)) != CAIRN_OK ||
         (status = cairn_put_text(writer, root, "job", head->job, error)) != CAIRN_OK ||
         (status = cairn_put_text(writer, root, "run", head->run, error)) != CAIRN_OK ||
@@ -34,7 +30,7 @@ static cairn_status put_head(cairn_sealed_writer *writer, const cairn_part_head 
         (status = cairn_put_u32(writer, root, "incarnation", head->incarnation, error)) != CAIRN_OK ||
         (status = cairn_put_u64(writer, root, "step", head->step, error)) != CAIRN_OK ||
         (status = cairn_put_u64(writer, root, "lamport", head->lamport, error)) != CAIRN_OK ||
-        (status = cairn_put_text(writer, root, "written", written, error)) != CAIRN_OK) {
+        (status = cairn_put_text(writer, root, "written", cairn_timestamp(written, time(NULL)), error)) != CAIRN_OK) {
         return status;
     }
     if (head->waits != NULL &&

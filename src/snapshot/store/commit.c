@@ -2,6 +2,7 @@
  * slabs, and links and virtual datasets let any HDF5 tool see the snapshot as one file. */
 #include "base/array.h"
 #include "os/path.h"
+#include "os/time.h"
 #include "rundir/paths.h"
 #include "snapshot/part/image_part.h"
 #include "snapshot/store/cut.h"
@@ -225,14 +226,9 @@ static cairn_status put_links(cairn_sealed_writer *writer, uint32_t count, cairn
 static cairn_status put_record_head(cairn_sealed_writer *writer, const cairn_commit *commit, cairn_error *error)
 {
     hid_t root = writer->file;
-    char committed[32];
-    time_t now = time(NULL);
-    struct tm utc;
+    char now[CAIRN_TIMESTAMP_BYTES];
     cairn_status status;
 
-    if (gmtime_r(&now, &utc) == NULL || strftime(committed, sizeof committed, "%Y-%m-%dT%H:%M:%SZ", &utc) == 0) {
-        return cairn_fail(error, CAIRN_E_BUG, "%s: no time of day", writer->temporary);
-    }
     if ((status = cairn_put_u32(writer, root, "format", CAIRN_FORMAT, error)) != CAIRN_OK ||
         (status = cairn_put_text(writer, root, "job", commit->job, error)) != CAIRN_OK ||
         (status = cairn_put_text(writer, root, "run", commit->run, error)) != CAIRN_OK ||
@@ -242,8 +238,8 @@ static cairn_status put_record_head(cairn_sealed_writer *writer, const cairn_com
         (status = cairn_put_u64(writer, root, "step", commit->step, error)) != CAIRN_OK) {
         return status;
     }
-    return cairn_put_text(writer, root, "committed", commit->committed[0] != '\0' ? commit->committed : committed,
-                          error);
+    return cairn_put_text(writer, root, "committed",
+                          commit->committed[0] != '\0' ? commit->committed : cairn_timestamp(now, time(NULL)), error);
 }
 
 /* A list of texts as one dataset: each as long as the longest, ended by zeros. */

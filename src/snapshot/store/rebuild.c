@@ -1,5 +1,6 @@
 /* Writing a lost commit record again. All that a record says, but for the command line and the
  * time, is also in the parts. */
+#include "os/time.h"
 #include "snapshot/store/cut.h"
 #include "snapshot/store/files.h"
 
@@ -108,16 +109,13 @@ cairn_status cairn_store_rebuild(const char *dir, cairn_rebuild *request, cairn_
     rebuilt record = {.commit = {.number = request->number,
                                  .argument_count = request->argument_count,
                                  .arguments = request->arguments}};
-    struct tm utc;
     cairn_status status = read_parts(dir, &record, error);
 
     if (status == CAIRN_OK) {
         status = check(dir, &record, request, error);
     }
-    if (status == CAIRN_OK && gmtime_r(&record.written, &utc) != NULL) {
-        (void)strftime(record.commit.committed, sizeof record.commit.committed, "%Y-%m-%dT%H:%M:%SZ", &utc);
-    }
     if (status == CAIRN_OK) {
+        (void)cairn_timestamp(record.commit.committed, record.written);
         status = cairn_store_propose(dir, &record.commit, &request->seal, error);
     }
     if (status == CAIRN_OK) {
