@@ -6,8 +6,9 @@
  *
  * A process that was only slow is lost all the same, and ends when it reads its own name: what
  * matters is that all agree. */
+#include "base/parse.h"
 #include "os/time.h"
-#include "process/coord/consensus.h"
+#include "process/coord/keys.h"
 #include "process/membership/membership_parts.h"
 #include "process/runtime/tracing.h"
 
@@ -32,15 +33,12 @@ void cairn_lost_key(const cairn_process *p, uint32_t id, char key[CAIRN_LOST_KEY
 static void read_lost(cairn_process *p)
 {
     char prefix[PREFIX_BYTES];
-    cairn_question asked = {.op = CAIRN_OP_READ, .flags = CAIRN_REQUEST_PREFIX, .key = prefix};
-    cairn_response response = {0};
+    const cairn_kv *kvs;
 
     prefix_of(p, prefix);
-    if (cairn_consensus_peek(p, &asked, &response) != CAIRN_OK || response.status != CAIRN_OK) {
-        return;
-    }
-    for (size_t i = 0; i < response.kv_count; i++) {
-        cairn_lose(p, (uint32_t)strtoul(response.kvs[i].key + strlen(prefix), NULL, 10));
+    const size_t count = cairn_peek_prefix(p, prefix, &kvs);
+    for (size_t i = 0; i < count; i++) {
+        cairn_lose(p, (uint32_t)cairn_leading_u64(kvs[i].key + strlen(prefix), 0));
     }
 }
 
@@ -53,17 +51,13 @@ static void on_answer(void *context, const cairn_response *response)
 static void propose(cairn_process *p, uint32_t who)
 {
     char key[CAIRN_LOST_KEY_BYTES];
-    uint64_t tag;
     cairn_compare missing = {.kind = CAIRN_COMPARE_MODIFIED, .key = key};
     cairn_do put = {.kind = CAIRN_DO_PUT, .key = key, .value = ""};
-    cairn_question asked = {.op = CAIRN_OP_TXN,
-                            .flags = CAIRN_REQUEST_REPEAT,
-                            .key = "",
-                            .txn = {.compares = &missing, .compare_count = 1, .then = &put, .then_count = 1}};
+    const cairn_txn txn = {.compares = &missing, .compare_count = 1, .then = &put, .then_count = 1};
 
     cairn_note(p, TRACE_SUSPICION, who, 0, 0);
     cairn_lost_key(p, who, key);
-    p->membership->asking = cairn_consensus_ask(p, &asked, on_answer, p, &tag) == CAIRN_OK;
+    p->membership->asking = cairn_submit_txn(p, &txn, on_answer, p) == CAIRN_OK;
 }
 
 void cairn_agree_on_lost(cairn_process *p)

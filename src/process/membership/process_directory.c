@@ -1,9 +1,10 @@
 /* Who is where: said through the replicated state, watched through the kernel. */
 #include "process/membership/process_directory.h"
 
+#include "base/parse.h"
 #include "detector/watch.h"
 #include "os/place.h"
-#include "process/coord/consensus.h"
+#include "process/coord/keys.h"
 #include "rundir/config.h"
 
 #include <errno.h>
@@ -129,10 +130,10 @@ static void on_told(void *context, const cairn_response *response)
     d->told = response->status == CAIRN_OK; /* else it is said again */
 }
 
-/* "RUN LAUNCH RANK ", and room for more. */
-static int write_head(const cairn_process *p, char value[VALUE_BYTES])
+/* Writes "RUN LAUNCH RANK ", with which the values of a peer begin, and returns its length. */
+static int write_head(const cairn_process *p, uint32_t id, char value[VALUE_BYTES])
 {
-    return snprintf(value, VALUE_BYTES, "%s %" PRIu32 " %" PRIu32 " ", p->run, p->launch, p->ranks[p->self]);
+    return snprintf(value, VALUE_BYTES, "%s %" PRIu32 " %" PRIu32 " ", p->run, p->launch, p->ranks[id]);
 }
 
 void directory_announce(cairn_process *p, const process_directory *d)
@@ -155,13 +156,10 @@ static void tell(cairn_process *p, process_directory *d)
     char values[2][VALUE_BYTES];
     cairn_do puts[2];
     uint64_t begun;
-    uint64_t tag;
-    cairn_question question = {
-        .op = CAIRN_OP_TXN, .flags = CAIRN_REQUEST_REPEAT, .key = "", .txn = {.then = puts, .then_count = 0}};
     uint32_t count = 0;
 
     if (cairn_pidwatch_begun(getpid(), &begun) == CAIRN_OK) {
-        int used = write_head(p, values[count]);
+        int used = write_head(p, p->self, values[count]);
 
         (void)snprintf(keys[count], sizeof keys[0], "%s%" PRIu32, d->prefix, p->self);
         (void)snprintf(values[count] + used, VALUE_BYTES - (size_t)used, "%ld %" PRIu64, (long)getpid(), begun);
@@ -171,7 +169,7 @@ static void tell(cairn_process *p, process_directory *d)
         directory_announce(p, d);
     }
     if (d->tether != NULL) {
-        int used = write_head(p, values[count]);
+        int used = write_head(p, p->self, values[count]);
 
         (void)snprintf(keys[count], sizeof keys[0], REACH "%" PRIu32, p->self);
         (void)snprintf(values[count] + used, VALUE_BYTES - (size_t)used, "%s", cairn_tether_name(d->tether));
@@ -180,35 +178,25 @@ static void tell(cairn_process *p, process_directory *d)
     for (uint32_t i = 0; i < count; i++) {
         puts[i] = (cairn_do){.kind = CAIRN_DO_PUT, .key = keys[i], .value = values[i], .bytes = strlen(values[i])};
     }
-    question.txn.then_count = count;
     if (count == 0) {
         d->told = true; /* nobody can watch this process */
         return;
     }
-    d->telling = cairn_consensus_ask(p, &question, on_told, d, &tag) == CAIRN_OK;
+    d->telling = cairn_submit_txn(p, &(cairn_txn){.then = puts, .then_count = count}, on_told, d) == CAIRN_OK;
 }
 
 /* What follows the head, in text; NULL: it is not of this launch, or not of the rank that is this
  * peer now. */
 static const char *parse_head(const cairn_process *p, const cairn_kv *kv, uint32_t id, char text[VALUE_BYTES])
 {
-    char run[CAIRN_RUN_BYTES];
-    uint32_t launch;
-    uint32_t rank;
-    int end = 0;
+    const size_t length = (size_t)write_head(p, id, text);
 
-    if (kv->bytes >= VALUE_BYTES) {
+    if (kv == NULL || kv->bytes >= VALUE_BYTES || kv->bytes < length || memcmp(kv->value, text, length) != 0) {
         return NULL;
     }
     memcpy(text, kv->value, kv->bytes);
     text[kv->bytes] = '\0';
-    (void)snprintf(run, sizeof run, "%.*s", (int)strcspn(text, " "), text);
-    if (strcmp(run, p->run) != 0 ||
-        sscanf(text + strlen(run), " %" SCNu32 " %" SCNu32 " %n", &launch, &rank, &end) != 2 || end == 0 ||
-        launch != p->launch || rank != p->ranks[id]) {
-        return NULL;
-    }
-    return text + strlen(run) + end;
+    return text + length;
 }
 
 static bool parse(const cairn_process *p, const cairn_kv *kv, uint32_t id, int64_t *pid, uint64_t *begun)
@@ -216,7 +204,7 @@ static bool parse(const cairn_process *p, const cairn_kv *kv, uint32_t id, int64
     char text[VALUE_BYTES];
     const char *rest = parse_head(p, kv, id, text);
 
-    return rest != NULL && sscanf(rest, "%" SCNd64 " %" SCNu64, pid, begun) == 2;
+    return cairn_take_i64(&rest, pid) && cairn_take_text(&rest, " ") && cairn_take_u64(&rest, begun);
 }
 
 static directory_event watch(process_directory *d, uint32_t id, int64_t pid, uint64_t begun)
@@ -277,18 +265,15 @@ static directory_event hear(const cairn_process *p, process_directory *d, uint32
 /* One neighbour that was not met before. */
 static directory_event meet(cairn_process *p, process_directory *d, uint32_t *who)
 {
-    cairn_question question = {.op = CAIRN_OP_READ, .flags = CAIRN_REQUEST_PREFIX, .key = d->prefix};
-    cairn_response response = {0};
+    const cairn_kv *kvs;
+    const size_t count = cairn_peek_prefix(p, d->prefix, &kvs);
 
-    if (cairn_consensus_peek(p, &question, &response) != CAIRN_OK || response.status != CAIRN_OK) {
-        return DIRECTORY_NOTHING;
-    }
-    for (size_t i = 0; i < response.kv_count; i++) {
-        uint32_t id = (uint32_t)strtoul(response.kvs[i].key + strlen(d->prefix), NULL, 10);
+    for (size_t i = 0; i < count; i++) {
+        uint32_t id = (uint32_t)cairn_leading_u64(kvs[i].key + strlen(d->prefix), 0);
         int64_t pid;
         uint64_t begun;
 
-        if (id >= p->peers || id == p->self || d->peer[id].met || !parse(p, &response.kvs[i], id, &pid, &begun)) {
+        if (id >= p->peers || id == p->self || d->peer[id].met || !parse(p, &kvs[i], id, &pid, &begun)) {
             continue;
         }
         directory_event event = watch(d, id, pid, begun);
@@ -311,16 +296,12 @@ static void meet_far(cairn_process *p, process_directory *d)
         char key[KEY_BYTES];
         char text[VALUE_BYTES];
         const char *name;
-        cairn_question question = {.op = CAIRN_OP_READ, .key = key};
-        cairn_response response = {0};
 
         if (d->peer[id].ended) {
             continue;
         }
         (void)snprintf(key, sizeof key, REACH "%" PRIu32, id);
-        if (!cairn_tether_met(d->tether, id) && cairn_consensus_peek(p, &question, &response) == CAIRN_OK &&
-            response.status == CAIRN_OK && response.kv_count == 1 &&
-            (name = parse_head(p, &response.kvs[0], id, text)) != NULL) {
+        if (!cairn_tether_met(d->tether, id) && (name = parse_head(p, cairn_peek_key(p, key), id, text)) != NULL) {
             (void)cairn_tether_meet(d->tether, id, name);
         }
         if (cairn_tether_met(d->tether, id) && !cairn_pidwatch_has(d->watch, id) && held < HELD) {

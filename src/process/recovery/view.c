@@ -8,7 +8,9 @@
 #include "process/recovery/recover_parts.h"
 
 #include "base/invariant.h"
+#include "base/text.h"
 #include "os/time.h"
+#include "process/coord/keys.h"
 #include "process/membership/result.h"
 #include "process/recovery/partner/partner.h"
 #include "process/runtime/tracing.h"
@@ -37,24 +39,20 @@ void recovery_read_view(cairn_process *p)
 {
     recovery *r = p->recovery;
     char key[CAIRN_LOST_KEY_BYTES];
-    uint64_t revision;
-    cairn_question question = {.op = CAIRN_OP_READ, .key = key};
-    cairn_response response = {0};
+    const uint64_t revision = cairn_view_key(p, key);
+    const cairn_kv *kv = cairn_peek_key(p, key);
     rc_event event = {.kind = RC_CHOSEN, .view = &r->seen};
 
-    revision = cairn_view_key(p, key);
-    if (cairn_consensus_peek(p, &question, &response) != CAIRN_OK || response.status != CAIRN_OK ||
-        response.kv_count != 1 || response.kvs[0].modified <= revision) {
+    if (kv == NULL || kv->modified <= revision) {
         return;
     }
-    if (response.kvs[0].bytes != recovery_value_bytes(p) ||
-        !rc_view_get((const uint8_t *)response.kvs[0].value, rc_view_bytes(p->count, p->peers), p->count, p->peers,
-                     &r->seen)) {
+    if (kv->bytes != recovery_value_bytes(p) ||
+        !rc_view_get((const uint8_t *)kv->value, rc_view_bytes(p->count, p->peers), p->count, p->peers, &r->seen)) {
         cairn_set_fatal(p, CAIRN_E_BUG, "the key %s holds no view of %u processes", key, p->count);
         return;
     }
-    cairn_set_view_revision(p, response.kvs[0].modified);
-    r->speaks = proposer_of(p, response.kvs[0].value) == p->ranks[p->self];
+    cairn_set_view_revision(p, kv->modified);
+    r->speaks = proposer_of(p, kv->value) == p->ranks[p->self];
     recovery_act(p, &event);
     recovery_watch(p);
 }
@@ -76,7 +74,6 @@ static void propose(cairn_process *p)
     uint64_t newest = cairn_commit_newest(p, r->before);
     uint64_t back_to = rc_current(r->core)->snapshot;
     bool voided = recovery_is_voided(p) && rc_proposal(r->core)->snapshot < back_to;
-    uint64_t tag;
     /* No view may miss a snapshot. The one before it may be removed already, and a later attempt
      * could get its number. A new leader may not have applied the last commit yet. */
     cairn_compare unchanged[4] = {
@@ -91,26 +88,22 @@ static void propose(cairn_process *p)
     char gone[CAIRN_LOST_KEY_BYTES];
     cairn_do then[2] = {
         {.kind = CAIRN_DO_PUT, .key = key, .value = (const char *)r->bytes, .bytes = recovery_value_bytes(p)}};
-    cairn_question question = {.op = CAIRN_OP_TXN,
-                               .flags = CAIRN_REQUEST_REPEAT,
-                               .key = "",
-                               .txn = {.compares = unchanged, .then = then, .then_count = 1}};
+    cairn_txn txn = {.compares = unchanged, .compare_count = cairn_levels_on(p) ? 4 : 2, .then = then, .then_count = 1};
 
     if (newest > rc_proposal(r->core)->snapshot && !voided) {
         r->answered = true; /* it has learned of that one meanwhile: once more */
         return;
     }
-    question.txn.compare_count = cairn_levels_on(p) ? 4 : 2;
     for (uint32_t i = CAIRN_LEVEL_LOCAL; voided && i < CAIRN_LEVELS; i++) {
         (void)cairn_levels_key(p, (cairn_level)i, gone, &number);
         if (number == back_to) {
-            then[question.txn.then_count++] = (cairn_do){.kind = CAIRN_DO_DELETE, .key = gone};
+            then[txn.then_count++] = (cairn_do){.kind = CAIRN_DO_DELETE, .key = gone};
             break;
         }
     }
     rc_view_put(r->bytes, rc_proposal(r->core), p->count, p->peers);
     memcpy(r->bytes + rc_view_bytes(p->count, p->peers), &p->ranks[p->self], sizeof p->ranks[p->self]);
-    r->answered = cairn_consensus_ask(p, &question, on_answer, r, &tag) != CAIRN_OK;
+    r->answered = cairn_submit_txn(p, &txn, on_answer, r) != CAIRN_OK;
 }
 
 /* ---------------------------------------------------------------- a new view */
@@ -188,20 +181,16 @@ static uint32_t name_moved(const cairn_process *p, char *text, size_t bytes)
     const rc_view *view = rc_current(r->core);
     uint32_t total = 0;
     uint32_t named = 0;
-    size_t used;
 
     for (uint32_t k = 0; k < p->count; k++) {
         total += view->carrier[k] != r->resumed[k];
     }
-    used = (size_t)snprintf(text, bytes, total == 1 ? "process" : "processes");
-    for (uint32_t k = 0; k < p->count && used < bytes; k++) {
+    (void)snprintf(text, bytes, "%s", cairn_plural_of(total, "process", "processes"));
+    for (uint32_t k = 0; k < p->count; k++) {
         if (view->carrier[k] != r->resumed[k]) {
-            named++;
-            used += (size_t)snprintf(text + used, bytes - used, "%s %u",
-                                     named == 1       ? ""
-                                     : named == total ? " and"
-                                                      : ",",
-                                     k);
+            const char *separator = ++named == total ? " and" : ",";
+
+            (void)cairn_text_append(text, bytes, "%s %u", named == 1 ? "" : separator, k);
         }
     }
     return total;

@@ -13,6 +13,9 @@
  * compares it, so none is chosen that misses a snapshot (recover/view.c). */
 #include "process/snapshot/checkpoint_parts.h"
 
+#include "base/parse.h"
+#include "process/coord/keys.h"
+
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -210,15 +213,9 @@ static void chosen(void *context, const cairn_response *response)
 
 uint64_t cairn_commit_key(cairn_process *p, char key[CAIRN_LOST_KEY_BYTES])
 {
-    cairn_question question = {.op = CAIRN_OP_READ, .key = key};
-    cairn_response response = {0};
-
     (void)snprintf(key, CAIRN_LOST_KEY_BYTES, "cairn/shared/%s/%u", p->run, p->launch);
-    if (cairn_consensus_peek(p, &question, &response) != CAIRN_OK || response.status != CAIRN_OK ||
-        response.kv_count != 1) {
-        return 0;
-    }
-    return response.kvs[0].modified;
+    const cairn_kv *kv = cairn_peek_key(p, key);
+    return kv == NULL ? 0 : kv->modified;
 }
 
 cairn_status cairn_commit_propose(cairn_process *p, uint64_t number, const commit_value *value, bool replace,
@@ -236,22 +233,17 @@ cairn_status cairn_commit_propose(cairn_process *p, uint64_t number, const commi
     cairn_do puts[2] = {{.kind = CAIRN_DO_PUT, .key = key, .value = text, .bytes = bytes},
                         {.kind = CAIRN_DO_PUT, .key = latest, .value = ""}};
     cairn_do get = {.kind = CAIRN_DO_GET, .key = key};
-    cairn_question request = {.op = CAIRN_OP_TXN,
-                              .flags = CAIRN_REQUEST_REPEAT,
-                              .key = "",
-                              .txn = {.compares = compares,
-                                      .compare_count = replace      ? 0
-                                                       : p->recover ? 2
-                                                                    : 1,
-                                      .then = puts,
-                                      .then_count = p->recover ? 2 : 1,
-                                      .otherwise = &get,
-                                      .otherwise_count = 1}};
-    uint64_t tag;
+    const size_t count = p->recover ? 2 : 1;
+    const cairn_txn txn = {.compares = compares,
+                           .compare_count = replace ? 0 : count,
+                           .then = puts,
+                           .then_count = count,
+                           .otherwise = &get,
+                           .otherwise_count = 1};
 
     key_of(key, number);
     (void)cairn_commit_key(p, latest);
-    return cairn_consensus_ask(p, &request, asked, context, &tag);
+    return cairn_submit_txn(p, &txn, asked, context);
 }
 
 static void note_cost(cairn_process *p)
@@ -315,23 +307,13 @@ static void record_named(cairn_process *p, cairn_task *base)
     ended(p, t->attempt, t->flush, true);
 }
 
-static void forgotten(void *context, const cairn_response *response)
-{
-    (void)context;
-    (void)response;
-}
-
 /* A key too many does no harm, so nobody waits for this. */
 static void forget_key(cairn_process *p, uint64_t number)
 {
     char key[64];
-    cairn_do gone = {.kind = CAIRN_DO_DELETE, .key = key};
-    cairn_question request = {
-        .op = CAIRN_OP_TXN, .flags = CAIRN_REQUEST_REPEAT, .key = "", .txn = {.then = &gone, .then_count = 1}};
-    uint64_t tag;
 
     key_of(key, number);
-    (void)cairn_consensus_ask(p, &request, forgotten, NULL, &tag);
+    cairn_forget_key(p, key);
 }
 
 typedef struct prune_task {
@@ -432,16 +414,12 @@ void cairn_commit_free_space(cairn_process *p, uint64_t failed)
 
 uint64_t cairn_commit_newest_durable(cairn_process *p, uint64_t before)
 {
-    cairn_question question = {
-        .op = CAIRN_OP_READ, .flags = CAIRN_REQUEST_PREFIX, .key = CAIRN_SNAPSHOT_KEYS, .number = CAIRN_RANGE_MAX};
-    cairn_response response = {0};
+    const cairn_kv *kvs;
+    const size_t count = cairn_peek_prefix(p, CAIRN_SNAPSHOT_KEYS, &kvs);
     uint64_t newest = 0;
 
-    if (cairn_consensus_peek(p, &question, &response) != CAIRN_OK || response.status != CAIRN_OK) {
-        return 0;
-    }
-    for (size_t i = 0; i < response.kv_count; i++) {
-        uint64_t number = strtoull(response.kvs[i].key + strlen(CAIRN_SNAPSHOT_KEYS), NULL, 10);
+    for (size_t i = 0; i < count; i++) {
+        const uint64_t number = cairn_leading_u64(kvs[i].key + strlen(CAIRN_SNAPSHOT_KEYS), 0);
 
         newest = number > before && number > newest ? number : newest;
     }
@@ -459,13 +437,11 @@ uint64_t cairn_commit_newest(cairn_process *p, uint64_t before)
 cairn_status cairn_commit_name(cairn_process *p, uint64_t number, cairn_error *error)
 {
     char key[64];
-    cairn_question question = {.op = CAIRN_OP_READ, .key = key};
-    cairn_response response = {0};
     commit_value value;
 
     key_of(key, number);
-    if (cairn_consensus_peek(p, &question, &response) != CAIRN_OK || response.status != CAIRN_OK ||
-        response.kv_count != 1 || !cairn_commit_read_value(&response.kvs[0], &value)) {
+    const cairn_kv *kv = cairn_peek_key(p, key);
+    if (kv == NULL || !cairn_commit_read_value(kv, &value)) {
         return CAIRN_E_NOT_FOUND; /* not here yet, or pruned */
     }
     return cairn_store_confirm(p->dir, number, &value.seal, error);

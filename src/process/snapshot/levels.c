@@ -16,8 +16,10 @@
  * any level. A process that cannot have its part of one that is not in DIR says so (CONTROL_VOID),
  * and the next view goes back to the next older one, on whatever level, and takes the key of the
  * lost one away in the same transaction. */
+#include "base/parse.h"
 #include "base/text.h"
 #include "os/time.h"
+#include "process/coord/keys.h"
 #include "process/snapshot/checkpoint_parts.h"
 #include "rundir/config.h"
 #include "snapshot/interval.h"
@@ -140,26 +142,25 @@ cairn_level cairn_level_of(const cairn_process *p, uint64_t attempt)
 
 /* ---------------------------------------------------------------- committing */
 
-uint64_t cairn_levels_key(const cairn_process *p, cairn_level level, char key[CAIRN_LOST_KEY_BYTES], uint64_t *number)
+/* The number with which a value begins. */
+static uint64_t number_of(const cairn_kv *kv)
 {
-    cairn_question question = {.op = CAIRN_OP_READ, .key = key};
-    cairn_response response = {0};
     char text[32] = "";
 
+    memcpy(text, kv->value, kv->bytes < sizeof text ? kv->bytes : sizeof text - 1);
+    return cairn_leading_u64(text, 0);
+}
+
+uint64_t cairn_levels_key(const cairn_process *p, cairn_level level, char key[CAIRN_LOST_KEY_BYTES], uint64_t *number)
+{
     if (level == CAIRN_LEVEL_LOCAL) {
         (void)snprintf(key, CAIRN_LOST_KEY_BYTES, "cairn/local/%s", p->run);
     } else {
         (void)snprintf(key, CAIRN_LOST_KEY_BYTES, "cairn/memory/%s/%u", p->run, p->launch);
     }
-    *number = 0;
-    if (!p->checkpoint->level.on ||
-        cairn_consensus_peek((cairn_process *)(uintptr_t)p, &question, &response) != CAIRN_OK ||
-        response.status != CAIRN_OK || response.kv_count != 1) {
-        return 0;
-    }
-    memcpy(text, response.kvs[0].value, response.kvs[0].bytes < sizeof text ? response.kvs[0].bytes : sizeof text - 1);
-    *number = strtoull(text, NULL, 10);
-    return response.kvs[0].modified;
+    const cairn_kv *kv = p->checkpoint->level.on ? cairn_peek_key((cairn_process *)(uintptr_t)p, key) : NULL;
+    *number = kv == NULL ? 0 : number_of(kv);
+    return kv == NULL ? 0 : kv->modified;
 }
 
 uint64_t cairn_levels_newest(const cairn_process *p)
@@ -248,19 +249,14 @@ void cairn_levels_commit(cairn_process *p, uint64_t attempt, uint64_t step)
     cairn_compare unchanged = {.kind = CAIRN_COMPARE_MODIFIED, .key = view, .number = cairn_view_key(p, view)};
     const cairn_pack value = value_of(p, attempt, step);
     cairn_do put = {.kind = CAIRN_DO_PUT, .key = key, .value = (const char *)value.data, .bytes = value.bytes};
-    cairn_question question = {
-        .op = CAIRN_OP_TXN,
-        .flags = CAIRN_REQUEST_REPEAT,
-        .key = "",
-        .txn = {.compares = &unchanged, .compare_count = p->recover ? 1 : 0, .then = &put, .then_count = 1}};
-    uint64_t tag;
+    const cairn_txn txn = {.compares = &unchanged, .compare_count = p->recover ? 1 : 0, .then = &put, .then_count = 1};
     choice *c = malloc(sizeof *c);
 
     (void)cairn_levels_key(p, cairn_level_of(p, attempt), key, &before);
     if (c != NULL) {
         *c = (choice){.process = p, .incarnation = p->incarnation, .number = attempt};
     }
-    if (c == NULL || !cairn_pack_ok(&value) || cairn_consensus_ask(p, &question, chosen, c, &tag) != CAIRN_OK) {
+    if (c == NULL || !cairn_pack_ok(&value) || cairn_submit_txn(p, &txn, chosen, c) != CAIRN_OK) {
         fprintf(stderr, "cairn: snapshot %" PRIu64 " not committed: it cannot be put into the log\n", attempt);
         free(c);
         cairn_result_put(p, RESULT_COMMIT, attempt, false);
@@ -323,35 +319,21 @@ bool cairn_levels_voided(const cairn_process *p, uint64_t view, uint64_t snapsho
 
 /* ---------------------------------------------------------------- a new launch */
 
-static void forgotten(void *context, const cairn_response *response)
-{
-    (void)context;
-    (void)response;
-}
-
 uint64_t cairn_levels_forget(cairn_process *p, const cairn_response *response)
 {
     char own[CAIRN_LOST_KEY_BYTES];
     uint64_t newest = 0;
-    int length = snprintf(own, sizeof own, "cairn/memory/%s/", p->run);
 
+    (void)snprintf(own, sizeof own, "cairn/memory/%s/", p->run);
     for (size_t i = 0; i < response->kv_count; i++) {
         const cairn_kv *kv = &response->kvs[i];
         char key[CAIRN_LOST_KEY_BYTES];
-        char text[32] = "";
-        cairn_do gone = {.kind = CAIRN_DO_DELETE, .key = key};
-        cairn_question question = {
-            .op = CAIRN_OP_TXN, .flags = CAIRN_REQUEST_REPEAT, .key = "", .txn = {.then = &gone, .then_count = 1}};
-        uint64_t tag;
-        uint64_t number;
 
-        memcpy(text, kv->value, kv->bytes < sizeof text ? kv->bytes : sizeof text - 1);
-        number = strtoull(text, NULL, 10);
-        if (strncmp(kv->key, own, (size_t)length) == 0 && number > newest) {
-            newest = number;
+        if (cairn_starts_with(kv->key, own) && number_of(kv) > newest) {
+            newest = number_of(kv);
         }
         (void)snprintf(key, sizeof key, "%s", kv->key);
-        (void)cairn_consensus_ask(p, &question, forgotten, NULL, &tag);
+        cairn_forget_key(p, key);
     }
     return newest;
 }

@@ -1,6 +1,8 @@
 /* Opening the parts of a committed snapshot. */
 #include "process/snapshot/checkpoint_parts.h"
 
+#include "process/coord/keys.h"
+
 #include <stdlib.h>
 #include <string.h>
 
@@ -58,20 +60,10 @@ char *cairn_local_value(cairn_process *p)
 {
     char key[CAIRN_LOST_KEY_BYTES];
     uint64_t number;
-    cairn_question question = {.op = CAIRN_OP_READ, .key = key};
-    cairn_response response = {0};
-    char *value;
+    const bool exists = p->checkpoint->local[0] != '\0' && cairn_levels_key(p, CAIRN_LEVEL_LOCAL, key, &number) != 0;
+    const cairn_kv *kv = exists ? cairn_peek_key(p, key) : NULL;
 
-    if (p->checkpoint->local[0] == '\0' || cairn_levels_key(p, CAIRN_LEVEL_LOCAL, key, &number) == 0 ||
-        cairn_consensus_peek(p, &question, &response) != CAIRN_OK || response.kv_count != 1) {
-        return NULL;
-    }
-    value = malloc(response.kvs[0].bytes + 1);
-    if (value != NULL) {
-        memcpy(value, response.kvs[0].value, response.kvs[0].bytes);
-        value[response.kvs[0].bytes] = '\0';
-    }
-    return value;
+    return kv == NULL ? NULL : strndup(kv->value, kv->bytes);
 }
 
 /* What there is of a snapshot whose parts have no record beside them: this process's own. o->commit

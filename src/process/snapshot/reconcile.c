@@ -8,6 +8,9 @@
  * another seal, so it is committed like any other: proposed, chosen, and then named. */
 #include "process/snapshot/checkpoint_parts.h"
 
+#include "base/parse.h"
+#include "process/coord/keys.h"
+
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -58,7 +61,7 @@ static void on_snapshots(void *context, const cairn_response *response)
         chosen_snapshot *one = &own->chosen[own->chosen_count];
 
         if (cairn_commit_read_value(&response->kvs[i], &one->value)) {
-            one->number = strtoull(response->kvs[i].key + strlen(CAIRN_SNAPSHOT_KEYS), NULL, 10);
+            one->number = cairn_leading_u64(response->kvs[i].key + strlen(CAIRN_SNAPSHOT_KEYS), 0);
             one->foreign = one->value.run[0] != '\0' ? strcmp(one->value.run, p->run) != 0 : !w->same_run;
             own->chosen_count++;
         }
@@ -173,12 +176,9 @@ static cairn_status take_over_one(cairn_process *p, const cairn_entry *entry, bo
 static cairn_status take_over(cairn_process *p, waited *w, cairn_error *error)
 {
     cairn_do put = {.kind = CAIRN_DO_PUT, .key = "cairn/run", .value = p->run, .bytes = strlen(p->run)};
-    cairn_question request = {
-        .op = CAIRN_OP_TXN, .flags = CAIRN_REQUEST_REPEAT, .key = "", .txn = {.then = &put, .then_count = 1}};
     cairn_entry *entries = NULL;
     size_t count = 0;
     bool any_usable = false;
-    uint64_t tag;
     cairn_status status = cairn_store_list(p->dir, p->run, CAIRN_DEPTH_SEALS, &entries, &count, error);
 
     for (size_t i = 0; i < count; i++) {
@@ -193,7 +193,7 @@ static cairn_status take_over(cairn_process *p, waited *w, cairn_error *error)
     }
     if (status == CAIRN_OK) {
         w->left++;
-        status = cairn_consensus_ask(p, &request, on_done, w, &tag);
+        status = cairn_submit_txn(p, &(cairn_txn){.then = &put, .then_count = 1}, on_done, w);
     }
     return status == CAIRN_OK ? wait_for(p, w, error) : status;
 }

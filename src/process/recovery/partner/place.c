@@ -2,6 +2,8 @@
  *
  * Groups stay as they are for a launch. The key "cairn/groups/RUN/LAUNCH" has the group of each
  * process. Process 0 proposes it when the hosts of all are known. */
+#include "base/parse.h"
+#include "process/coord/keys.h"
 #include "process/recovery/partner/parts.h"
 #include "process/recovery/recover_parts.h"
 #include "recovery/partner/placement.h"
@@ -19,19 +21,13 @@ static bool take_groups(cairn_process *p, const cairn_kv *kv)
 {
     copies *c = p->copies;
     pc_event event = {.kind = PC_GROUPED, .group = c->group};
-    char *text = calloc(1, kv->bytes + 1);
+    char *text = strndup(kv->value, kv->bytes);
     uint32_t *group = calloc(p->count, sizeof *group);
     uint32_t known = 0;
-    char *at = text;
+    const char *at = text;
 
-    if (text != NULL && group != NULL) {
-        memcpy(text, kv->value, kv->bytes);
-        for (char *end; known < p->count; known++, at = end) {
-            group[known] = (uint32_t)strtoul(at, &end, 10);
-            if (end == at) {
-                break;
-            }
-        }
+    while (group != NULL && known < p->count && cairn_take_spaces(&at) && cairn_take_u32(&at, &group[known])) {
+        known++;
     }
     c->members = 0;
     for (uint32_t i = 0; known == p->count && i < p->count; i++) {
@@ -51,12 +47,10 @@ static bool take_groups(cairn_process *p, const cairn_kv *kv)
 bool place_read_groups(cairn_process *p)
 {
     char key[CAIRN_LOST_KEY_BYTES];
-    cairn_question question = {.op = CAIRN_OP_READ, .key = key};
-    cairn_response response = {0};
 
     groups_key(p, key);
-    return cairn_consensus_peek(p, &question, &response) == CAIRN_OK && response.status == CAIRN_OK &&
-           response.kv_count == 1 && take_groups(p, &response.kvs[0]);
+    const cairn_kv *kv = cairn_peek_key(p, key);
+    return kv != NULL && take_groups(p, kv);
 }
 
 static void on_proposed(void *context, const cairn_response *response)
@@ -77,11 +71,7 @@ static void propose_groups(cairn_process *p, const uint64_t *host)
     char *text = malloc(capacity);
     cairn_compare none = {.kind = CAIRN_COMPARE_CREATED, .key = key, .number = 0};
     cairn_do put = {.kind = CAIRN_DO_PUT, .key = key, .value = text};
-    cairn_question question = {.op = CAIRN_OP_TXN,
-                               .flags = CAIRN_REQUEST_REPEAT,
-                               .key = "",
-                               .txn = {.compares = &none, .compare_count = 1, .then = &put, .then_count = 1}};
-    uint64_t tag;
+    const cairn_txn txn = {.compares = &none, .compare_count = 1, .then = &put, .then_count = 1};
 
     if (group != NULL && text != NULL) {
         groups_key(p, key);
@@ -89,7 +79,7 @@ static void propose_groups(cairn_process *p, const uint64_t *host)
         for (uint32_t i = 0; i < p->count; i++) {
             put.bytes += (size_t)snprintf(text + put.bytes, capacity - put.bytes, "%u ", group[i]);
         }
-        c->proposed = cairn_consensus_ask(p, &question, on_proposed, p, &tag) == CAIRN_OK;
+        c->proposed = cairn_submit_txn(p, &txn, on_proposed, p) == CAIRN_OK;
     }
     free(group);
     free(text);
