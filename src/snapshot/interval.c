@@ -1,7 +1,7 @@
 /* Young's and Daly's intervals; interval.h says what is what. Pure: no clock, no state. */
 #include "snapshot/interval.h"
 
-#include "base/plain_number.h"
+#include "base/parse.h"
 
 #include <math.h>
 #include <stdlib.h>
@@ -75,35 +75,16 @@ double cairn_interval_expected_time(double work, double interval, double cost, d
 
 /* ---------------------------------------------------------------- as text */
 
-static bool take_seconds(const char *text, size_t length, double *seconds)
+static bool take_seconds(const char **at, double *seconds)
 {
-    char copy[64];
-
-    if (length == 0 || length >= sizeof copy) {
-        return false;
-    }
-    memcpy(copy, text, length);
-    copy[length] = '\0';
-    return cairn_plain_number_in(copy, 0.0, 1e9, seconds);
+    return cairn_take_real(at, seconds) && *seconds >= 0.0 && *seconds <= 1e9;
 }
 
-static bool is_word(const char *text, size_t length, const char *word)
+static bool take_shared(const char **at, cairn_intervals *out)
 {
-    return strlen(word) == length && memcmp(text, word, length) == 0;
-}
-
-static bool take_shared(const char *text, size_t length, cairn_intervals *out)
-{
-    out->shared_auto = is_word(text, length, "auto");
-    if (out->shared_auto) {
-        out->shared = 0.0;
-        return true;
-    }
-    if (is_word(text, length, "off")) {
-        out->shared = -1.0;
-        return true;
-    }
-    return take_seconds(text, length, &out->shared);
+    out->shared_auto = cairn_take_text(at, "auto");
+    out->shared = out->shared_auto ? 0.0 : -1.0;
+    return out->shared_auto || cairn_take_text(at, "off") || take_seconds(at, &out->shared);
 }
 
 bool cairn_intervals_parse(const char *text, cairn_intervals *out)
@@ -112,31 +93,27 @@ bool cairn_intervals_parse(const char *text, cairn_intervals *out)
 
     *out = (cairn_intervals){.shared = 30.0, .local = -1.0, .memory = -1.0, .flush = -1.0};
     if (strchr(text, '=') == NULL) {
-        return take_shared(text, strlen(text), out);
+        return take_shared(&text, out) && *text == '\0';
     }
-    for (;;) {
-        size_t length = strcspn(text, ",");
+    do {
         bool good = false;
 
-        if (length >= 7 && memcmp(text, "shared=", 7) == 0 && !shared) {
+        if (cairn_take_text(&text, "shared=")) {
+            good = !shared && take_shared(&text, out);
             shared = true;
-            good = take_shared(text + 7, length - 7, out);
-        } else if (length >= 6 && memcmp(text, "local=", 6) == 0 && out->local < 0.0) {
-            good = take_seconds(text + 6, length - 6, &out->local);
-        } else if (length >= 7 && memcmp(text, "memory=", 7) == 0 && out->memory < 0.0) {
-            good = take_seconds(text + 7, length - 7, &out->memory);
-        } else if (length >= 6 && memcmp(text, "flush=", 6) == 0 && out->flush < 0.0) {
-            good = take_seconds(text + 6, length - 6, &out->flush);
+        } else if (cairn_take_text(&text, "local=")) {
+            good = out->local < 0.0 && take_seconds(&text, &out->local);
+        } else if (cairn_take_text(&text, "memory=")) {
+            good = out->memory < 0.0 && take_seconds(&text, &out->memory);
+        } else if (cairn_take_text(&text, "flush=")) {
+            good = out->flush < 0.0 && take_seconds(&text, &out->flush);
         }
         if (!good) {
             return false;
         }
-        if (text[length] == '\0') {
-            if (out->flush >= 0.0 && !shared) {
-                out->shared = -1.0;
-            }
-            return out->flush < 0.0 || out->local >= 0.0;
-        }
-        text += length + 1;
+    } while (cairn_take_text(&text, ","));
+    if (out->flush >= 0.0 && !shared) {
+        out->shared = -1.0;
     }
+    return *text == '\0' && (out->flush < 0.0 || out->local >= 0.0);
 }

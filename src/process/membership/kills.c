@@ -3,7 +3,7 @@
 #include "process/membership/membership_parts.h"
 
 #include "base/array.h"
-#include "base/plain_number.h"
+#include "base/parse.h"
 #include "os/time.h"
 #include "rundir/config.h"
 #include "rundir/paths.h"
@@ -68,27 +68,21 @@ cairn_status cairn_kills_start(cairn_process *p, cairn_error *error)
     own->kills_wait = cairn_config_equals(CONFIG_KILL_WAITS, "1");
     while (text != NULL && *text != '\0') {
         kill_order order = {.seconds = -1.0, .fraction = -1.0};
-        unsigned index;
-        unsigned process;
+        const char *given = text;
         double value;
-        int length = 0;
-        char *end = NULL;
 
-        if (sscanf(text, "%u:%u@%n", &index, &process, &length) != 2 || length == 0 ||
-            !((value = cairn_plain_number(text + length, &end)) >= 0.0) || end == text + length) {
+        if (!cairn_take_u32(&text, &order.index) || !cairn_take_text(&text, ":") ||
+            !cairn_take_u32(&text, &order.process) || !cairn_take_text(&text, "@") || !cairn_take_real(&text, &value) ||
+            !(value >= 0.0)) {
             return cairn_fail(error, CAIRN_E_INVALID, "%s: not K:PROC@SECONDS or K:PROC@PERCENT%%: %s",
-                              cairn_config_name(CONFIG_KILL), text);
+                              cairn_config_name(CONFIG_KILL), given);
         }
-        text = end;
-        order.index = index;
-        order.process = process;
-        if (*text == '%') {
+        if (cairn_take_text(&text, "%")) {
             order.fraction = value / 100.0;
-            text++;
         } else {
             order.seconds = value;
         }
-        text += *text == ',' ? 1 : 0;
+        (void)cairn_take_text(&text, ",");
         if (!CAIRN_RESIZE(own->kills, own->kill_count + 1)) {
             return cairn_fail(error, CAIRN_E_NOMEM, "%s", cairn_config_name(CONFIG_KILL));
         }

@@ -1,9 +1,9 @@
 /* Who is ready, who has left, and which view holds. */
 #include "process/membership/membership_parts.h"
 
+#include "base/parse.h"
 #include "rundir/config.h"
 
-#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -111,14 +111,13 @@ void cairn_set_view_revision(cairn_process *p, uint64_t revision)
 /* "FIRST-LAST". */
 static bool parse_ports(const char *text, cairn_tether_options *sockets)
 {
-    char *end = NULL;
-    const unsigned long first = isdigit((unsigned char)text[0]) ? strtoul(text, &end, 10) : 0;
-    const unsigned long last =
-        first > 0 && end[0] == '-' && isdigit((unsigned char)end[1]) ? strtoul(end + 1, &end, 10) : 0;
+    uint32_t first = 0;
+    uint32_t last = 0;
+    const bool is_range = cairn_take_u32(&text, &first) && cairn_take_text(&text, "-") && cairn_take_u32(&text, &last);
 
     sockets->first_port = (uint16_t)first;
     sockets->last_port = (uint16_t)last;
-    return last > 0 && *end == '\0' && first <= last && last <= UINT16_MAX;
+    return is_range && *text == '\0' && first > 0 && first <= last && last <= UINT16_MAX;
 }
 
 static cairn_status read_sockets(cairn_process *p, cairn_tether_options *sockets)

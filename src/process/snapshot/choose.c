@@ -1,6 +1,7 @@
 /* Coming back in a new launch: which snapshot, and is all of it whole? */
 #include "process/snapshot/checkpoint_parts.h"
 
+#include "base/parse.h"
 #include "os/time.h"
 #include "rundir/config.h"
 
@@ -228,7 +229,7 @@ static cairn_status restore(cairn_process *p, cairn_restored *out, bool *any_com
     if (p->self == COORDINATOR) {
         list_candidates(p, &c);
         value = cairn_local_value(p);
-        c.local = value == NULL ? 0 : strtoull(value, NULL, 10);
+        c.local = cairn_leading_u64(value, 0);
         c.local_bytes = value == NULL ? 0 : strlen(value);
     }
     status = cairn_link_broadcast(p->link, &c, sizeof c, p->deadline, "choosing a snapshot", &p->error);

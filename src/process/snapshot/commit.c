@@ -39,18 +39,21 @@ static size_t value_text(char text[VALUE_BYTES], const commit_value *value)
 bool cairn_commit_read_value(const cairn_kv *kv, commit_value *value)
 {
     char text[VALUE_BYTES] = "";
-    char *end;
+    const char *at = text;
 
     if (kv->bytes >= sizeof text) {
         return false;
     }
     memcpy(text, kv->value, kv->bytes);
-    *value = (commit_value){.seal.bytes = strtoull(text, &end, 10)};
-    if (*end != ' ' || !cairn_digest_parse(end + 1, &value->seal.digest)) {
+    *value = (commit_value){0};
+    if (!cairn_take_u64(&at, &value->seal.bytes) || !cairn_take_text(&at, " ") ||
+        !cairn_digest_parse(at, &value->seal.digest)) {
         return false;
     }
-    value->parts_digest = strtoull(end + CAIRN_DIGEST_TEXT_BYTES, &end, 16);
-    (void)snprintf(value->run, sizeof value->run, "%.16s", *end == ' ' ? end + 1 : "");
+    at += CAIRN_DIGEST_TEXT_BYTES - 1;
+    if (cairn_take_text(&at, " ") && cairn_take_hex(&at, &value->parts_digest) && cairn_take_text(&at, " ")) {
+        (void)snprintf(value->run, sizeof value->run, "%.16s", at);
+    }
     return true;
 }
 

@@ -2,6 +2,7 @@
  * as in DIR (image.h), without a record beside it: what binds the parts is the value in the log
  * (levels.c). A process keeps at most three, the committed one, the one that is being written and
  * one that is on its way to DIR (flush.c); when the job is done they go. */
+#include "base/parse.h"
 #include "os/dir.h"
 #include "os/durable.h"
 #include "os/path.h"
@@ -47,24 +48,27 @@ void cairn_local_sweep(const cairn_process *p, uint64_t below, uint64_t but, uin
     (void)rmdir(root);
 }
 
-/* The word of this process in "7 STEP TIME COUNT CHECK CHECK ...". */
-static bool read_value(const cairn_process *p, const char *text, cairn_local_record *record, uint64_t *check)
+/* Parses "7 STEP TIME COUNT CHECK CHECK ...". *check is that of this process. */
+static bool read_value(const cairn_process *p, const char *at, cairn_local_record *record, uint64_t *check)
 {
-    int end = 0;
-    char word[17];
+    enum { CHECK_BYTES = 17 };
 
-    if (sscanf(text, "%" SCNu64 " %" SCNu64 " %31s %" SCNu32 "%n", &record->number, &record->step, record->time,
-               &record->count, &end) != 4 ||
-        strlen(text) != (size_t)end + (size_t)record->count * 17) {
+    if (!cairn_take_u64(&at, &record->number) || !cairn_take_text(&at, " ") || !cairn_take_u64(&at, &record->step) ||
+        !cairn_take_text(&at, " ")) {
+        return false;
+    }
+    const size_t length = strcspn(at, " ");
+    (void)snprintf(record->time, sizeof record->time, "%.*s", (int)length, at);
+    at += length;
+    if (!cairn_take_text(&at, " ") || !cairn_take_u32(&at, &record->count) ||
+        strlen(at) != (size_t)record->count * CHECK_BYTES) {
         return false;
     }
     if (record->count != p->count) {
         return true;
     }
-    memcpy(word, text + end + (size_t)p->self * 17 + 1, 16);
-    word[16] = '\0';
-    *check = strtoull(word, NULL, 16);
-    return true;
+    at += (size_t)p->self * CHECK_BYTES;
+    return cairn_take_text(&at, " ") && cairn_take_hex(&at, check);
 }
 
 cairn_status cairn_local_open(cairn_process *p, const char *value, cairn_local_record *record, cairn_part **part)

@@ -2,6 +2,7 @@
  * places of all states are in memory, and elements are read from the descriptor. */
 #include "base/array.h"
 #include "base/format.h"
+#include "base/parse.h"
 #include "snapshot/part/image_part.h"
 
 #include <inttypes.h>
@@ -191,13 +192,10 @@ static cairn_status get_states(cairn_part *part, bool check, cairn_error *error)
 static bool parse_sender(const char *name, uint32_t count, uint32_t *sender)
 {
     char again[16];
-    char *end = NULL;
-    unsigned long value = name[0] >= '0' && name[0] <= '9' ? strtoul(name, &end, 10) : UINT32_MAX;
 
-    if (value >= count) {
+    if (!cairn_parse_u32(name, 0, UINT32_MAX, sender) || *sender >= count) {
         return false;
     }
-    *sender = (uint32_t)value;
     (void)snprintf(again, sizeof again, "%04" PRIu32, *sender);
     return strcmp(again, name) == 0;
 }

@@ -8,6 +8,8 @@
  * directories of the snapshots and the consensus log still have the number. For the same reason a
  * missing or damaged file is no error. */
 #include "base/format.h"
+#include "base/parse.h"
+#include "os/file.h"
 #include "rundir/paths.h"
 #include "snapshot/store/files.h"
 
@@ -30,23 +32,17 @@ static cairn_status read_mark(const char *dir, uint64_t *number, cairn_error *er
 {
     char path[CAIRN_PATH_BYTES];
     char text[TEXT_BYTES] = "";
-    char *end = text;
-    const int fd = open_mark(path, dir, O_RDONLY);
-    unsigned long format = 0;
+    const char *at = text;
+    int fd = open_mark(path, dir, O_RDONLY);
+    uint64_t format = 0;
 
-    if (fd >= 0 && read(fd, text, sizeof text - 1) > 0 && strncmp(text, HEADER, strlen(HEADER)) == 0) {
-        format = strtoul(text + strlen(HEADER), &end, 10);
+    if (fd >= 0 && read(fd, text, sizeof text - 1) > 0 && cairn_take_text(&at, HEADER) &&
+        cairn_take_u64(&at, &format) && format == FORMAT && cairn_take_text(&at, "\n0") &&
+        strspn(at, "0123456789") == DIGITS - 1) {
+        (void)cairn_take_u64(&at, number);
     }
-    if (fd >= 0) {
-        (void)close(fd);
-    }
-    if (format > FORMAT) {
-        return cairn_format_check(path, format, FORMAT, error);
-    }
-    *number = format == FORMAT && *end == '\n' && strspn(end + 1, "0123456789") == DIGITS && end[1] == '0'
-                  ? strtoull(end + 1, NULL, 10)
-                  : 0;
-    return CAIRN_OK;
+    cairn_close(&fd);
+    return cairn_format_check(path, format, FORMAT, error);
 }
 
 void cairn_store_note_number(const char *dir, uint64_t number)
