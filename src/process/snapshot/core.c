@@ -41,10 +41,8 @@ static void send_snapshot(cairn_process *p, uint32_t to, const uint64_t *vector,
 {
     const cairn_outgoing frame = {.kind = CAIRN_KIND_SNAPSHOT, .payload = payload, .bytes = bytes, .vector = vector};
 
-    for (uint32_t i = 0; i < p->count; i++) {
-        if (i != p->self && (to == CAIRN_TO_ALL || to == i) && cairn_send_frame(p, i, &frame) != CAIRN_OK) {
-            cairn_set_fatal(p, CAIRN_E_MPI, "sending a snapshot message to process %u", i);
-        }
+    if (cairn_send_frame(p, to == CAIRN_TO_ALL ? CAIRN_TO_PROCESSES : to, &frame) != CAIRN_OK) {
+        cairn_set_fatal(p, CAIRN_E_MPI, "sending a message of the snapshot protocol");
     }
 }
 

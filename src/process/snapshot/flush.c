@@ -105,15 +105,9 @@ typedef enum flush_result { FLUSH_FAILED, FLUSH_COPIED, FLUSH_NO_SPACE } flush_r
 
 static void give_up(cairn_process *p, uint64_t number)
 {
-    uint32_t count = p->count;
-
     drop(p);
     cairn_part_remove(&p->checkpoint->flush.copier, number);
-    for (uint32_t i = 0; i < count; i++) {
-        if (i != p->self) {
-            order(p, i, &(flush_order){.number = number});
-        }
-    }
+    order(p, CAIRN_TO_PROCESSES, &(flush_order){.number = number});
 }
 
 void cairn_flush_reported(cairn_process *p, uint32_t from, uint64_t what)

@@ -46,11 +46,7 @@ static void send_note(cairn_process *p, uint32_t to, const copy_note *note)
     const cairn_outgoing frame = {
         .kind = CAIRN_KIND_COPY, .tag = note->message.kind, .payload = note, .bytes = sizeof *note};
 
-    for (uint32_t i = 0; i < p->count; i++) {
-        if (i != p->self && (to == PC_ALL || to == i)) {
-            (void)cairn_send_frame(p, i, &frame);
-        }
-    }
+    (void)cairn_send_frame(p, to == PC_ALL ? CAIRN_TO_PROCESSES : to, &frame);
 }
 
 static void send_small(cairn_process *p, const pc_send *s)
