@@ -1,6 +1,8 @@
 /* Lines to others and from them in one epoll; questions are sockets of their own, looked at when asked again. */
 #include "detector/tether.h"
 
+#include "os/host.h"
+
 #include <arpa/inet.h>
 #include <errno.h>
 #include <ifaddrs.h>
@@ -15,7 +17,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
-#include <sys/random.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -188,7 +189,7 @@ static bool listen_here(cairn_tether *t, const cairn_tether_options *o)
     const uint32_t count = o->interface == NULL && o->loopback ? 1 : find_addresses(o->interface, addresses);
 
     if (count == 0 || (t->epoll = epoll_create1(EPOLL_CLOEXEC)) < 0 ||
-        getrandom(&t->token, sizeof t->token, 0) != sizeof t->token) {
+        cairn_random(&t->token, sizeof t->token, NULL) != CAIRN_OK) {
         return false;
     }
     const uint16_t port = bind_free_port(t, o->interface != NULL || o->loopback ? addresses[0] : any, o);

@@ -1,32 +1,19 @@
 /* One pidfd a peer, all in one epoll. Peers without one are polled in /proc, in turn. */
 #include "detector/watch.h"
 
-#include <dirent.h>
+#include "os/proc.h"
+
 #include <errno.h>
-#include <fcntl.h>
-#include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 #include <sys/epoll.h>
 #include <sys/syscall.h>
 #include <unistd.h>
-
-#define BEGUN_FIELD   22 /* of /proc/PID/stat, from 1 */
-#define NAME_FIELD    2  /* in brackets; it may hold blanks and brackets of its own */
-#define THREADS_FIELD 20
-#define STAT_BYTES    1024
 
 typedef struct watched {
     int64_t pid; /* 0: not watched */
     uint64_t begun;
     int fd; /* < 0: polled */
 } watched;
-
-/* Fields of /proc/PID/stat. */
-typedef struct process_stat {
-    char state;
-    uint64_t threads, begun;
-} process_stat;
 
 struct cairn_pidwatch {
     int epoll;
@@ -65,47 +52,14 @@ void cairn_pidwatch_close(cairn_pidwatch *w)
     free(w);
 }
 
-/* Of a process, or a thread. CAIRN_E_NOT_FOUND: there is none; CAIRN_E_IO: unknown. */
-static cairn_status read_stat(int64_t pid, int64_t thread, process_stat *out)
-{
-    char path[80];
-    char text[STAT_BYTES];
-    const char *at;
-
-    (void)snprintf(path, sizeof path, "/proc/%lld/task/%lld/stat", (long long)pid, (long long)thread);
-    const int fd = (int)TEMP_FAILURE_RETRY(open(path, O_RDONLY | O_CLOEXEC));
-    const ssize_t got = fd < 0 ? -1 : TEMP_FAILURE_RETRY(read(fd, text, sizeof text - 1));
-    const int error = errno;
-
-    if (fd >= 0) {
-        (void)close(fd);
-    }
-    if (got < 0) {
-        return error == ENOENT || error == ESRCH ? CAIRN_E_NOT_FOUND : CAIRN_E_IO;
-    }
-    text[got] = '\0';
-    *out = (process_stat){0};
-    at = strrchr(text, ')');
-    for (int field = NAME_FIELD + 1; at != NULL && (at = strchr(at + 1, ' ')) != NULL; field++) {
-        if (field == NAME_FIELD + 1) {
-            out->state = at[1];
-        } else if (field == THREADS_FIELD) {
-            out->threads = strtoull(at, NULL, 10);
-        } else if (field == BEGUN_FIELD) {
-            out->begun = strtoull(at, NULL, 10);
-        }
-    }
-    return out->begun > 0 ? CAIRN_OK : CAIRN_E_IO;
-}
-
 cairn_status cairn_pidwatch_begun(int64_t pid, uint64_t *begun)
 {
-    process_stat stat;
+    cairn_proc_stat stat;
 
-    if (pid <= 0 || read_stat(pid, pid, &stat) != CAIRN_OK) {
+    if (pid <= 0 || cairn_proc_read_stat(pid, pid, &stat) != CAIRN_OK) {
         return CAIRN_E_NOT_FOUND;
     }
-    *begun = stat.begun;
+    *begun = stat.started;
     return CAIRN_OK;
 }
 
@@ -130,7 +84,7 @@ static bool has_proc(void)
 cairn_status cairn_pidwatch_add(cairn_pidwatch *w, uint32_t peer, int64_t pid, uint64_t begun)
 {
     struct epoll_event event = {.events = EPOLLIN, .data = {.u32 = peer}};
-    process_stat stat;
+    cairn_proc_stat stat;
 
     if (peer >= w->peers || pid <= 0 || (pid_t)pid != pid || begun == 0) {
         return CAIRN_E_INVALID;
@@ -138,9 +92,9 @@ cairn_status cairn_pidwatch_add(cairn_pidwatch *w, uint32_t peer, int64_t pid, u
     cairn_pidwatch_drop(w, peer);
     const int fd = open_pidfd(pid);
     /* Only now: what has the id when its pidfd is open keeps it for as long as /proc shows this beginning. */
-    cairn_status status = read_stat(pid, pid, &stat);
+    cairn_status status = cairn_proc_read_stat(pid, pid, &stat);
 
-    if (status != CAIRN_OK || stat.begun != begun) {
+    if (status != CAIRN_OK || stat.started != begun) {
         status = status != CAIRN_E_IO && has_proc() ? CAIRN_E_NOT_FOUND : CAIRN_E_STATE;
     } else if (fd >= 0 && epoll_ctl(w->epoll, EPOLL_CTL_ADD, fd, &event) != 0) {
         status = CAIRN_E_IO;
@@ -188,16 +142,15 @@ bool cairn_pidwatch_has(const cairn_pidwatch *w, uint32_t peer)
     return peer < w->peers && w->peer[peer].pid != 0;
 }
 
-/* A zombie with more than one thread has lost only its first thread. */
 static bool has_ended(const watched *one)
 {
-    process_stat stat;
-    const cairn_status status = read_stat(one->pid, one->pid, &stat);
+    cairn_proc_stat stat;
+    const cairn_status status = cairn_proc_read_stat(one->pid, one->pid, &stat);
 
     if (status != CAIRN_OK) {
         return status == CAIRN_E_NOT_FOUND;
     }
-    return stat.begun != one->begun || ((stat.state == 'Z' || stat.state == 'X') && stat.threads <= 1);
+    return stat.started != one->begun || stat.ended;
 }
 
 /* Polls the next peer that has no pidfd. */
@@ -223,25 +176,20 @@ uint32_t cairn_pidwatch_poll(cairn_pidwatch *w)
 
 bool cairn_pidwatch_is_busy(const cairn_pidwatch *w, uint32_t peer)
 {
-    char path[64];
     bool busy = false;
 
     if (!cairn_pidwatch_has(w, peer)) {
         return false;
     }
-    (void)snprintf(path, sizeof path, "/proc/%lld/task", (long long)w->peer[peer].pid);
-    DIR *threads = opendir(path);
+    cairn_dir threads = cairn_proc_threads(w->peer[peer].pid);
 
-    if (threads == NULL) {
-        return false;
-    }
-    for (const struct dirent *entry; !busy && (entry = readdir(threads)) != NULL;) {
-        process_stat stat;
+    for (pid_t thread; !busy && (thread = cairn_proc_next(&threads)) > 0;) {
+        cairn_proc_stat stat;
 
-        busy = read_stat(w->peer[peer].pid, strtoll(entry->d_name, NULL, 10), &stat) == CAIRN_OK &&
+        busy = cairn_proc_read_stat(w->peer[peer].pid, thread, &stat) == CAIRN_OK &&
                (stat.state == 'R' || stat.state == 'D');
     }
-    (void)closedir(threads);
+    cairn_dir_close(&threads);
     return busy;
 }
 

@@ -1,5 +1,7 @@
 #include "os/host.h"
 
+#include "os/file.h"
+
 #include <errno.h>
 #include <sched.h>
 #include <stdbool.h>
@@ -13,6 +15,11 @@ const char *cairn_host_name(char name[static CAIRN_HOST_NAME_BYTES])
         name[0] = '\0';
     }
     return name;
+}
+
+void cairn_host_boot_id(char *id, size_t capacity)
+{
+    (void)cairn_file_read_line("/proc/sys/kernel/random/boot_id", id, capacity);
 }
 
 uint32_t cairn_host_threads(void)

@@ -10,6 +10,8 @@
 
 /* Writes the host name, or "" if it is unknown, and returns `name`. */
 const char *cairn_host_name(char name[static CAIRN_HOST_NAME_BYTES]);
+/* The kernel's id of this boot, or "". Monotonic clocks compare only between processes with the same one. */
+void cairn_host_boot_id(char *id, size_t capacity);
 /* The hardware threads on which this process may run, at least 1. os/cpu/cores.h counts cores. */
 uint32_t cairn_host_threads(void);
 /* Fills `data` from the kernel's generator. It is good for ids and for secrets. `error` may be NULL. */

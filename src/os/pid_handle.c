@@ -1,11 +1,10 @@
 #include "os/pid_handle.h"
 
+#include "os/file.h"
+#include "os/proc.h"
+
 #include <errno.h>
-#include <fcntl.h>
 #include <signal.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -17,46 +16,14 @@
 #define SYS_pidfd_open 434
 #endif
 
-/* Fields of /proc/PID/stat, as numbered in proc(5). */
-enum { FIELD_STATE = 3, FIELD_THREADS = 20, FIELD_STARTED = 22 };
-
-typedef struct proc_stat {
-    char state;
-    uint64_t threads, started;
-} proc_stat;
-
-static bool read_stat(int pid, proc_stat *out)
+static bool read_stat(int pid, cairn_proc_stat *stat)
 {
-    char path[64];
-    char text[1024];
-
-    (void)snprintf(path, sizeof path, "/proc/%d/stat", pid);
-    const int fd = open(path, O_RDONLY | O_CLOEXEC);
-    if (fd < 0) {
-        return false;
-    }
-    const ssize_t got = read(fd, text, sizeof text - 1);
-    (void)close(fd);
-    text[got > 0 ? got : 0] = '\0';
-
-    const char *at = strrchr(text, ')'); /* the name may contain spaces and parentheses */
-    for (int field = FIELD_STATE; at != NULL && (at = strchr(at, ' ')) != NULL; field++) {
-        at++;
-        if (field == FIELD_STATE) {
-            out->state = *at;
-        } else if (field == FIELD_THREADS) {
-            out->threads = strtoull(at, NULL, 10);
-        } else if (field == FIELD_STARTED) {
-            out->started = strtoull(at, NULL, 10);
-            return true;
-        }
-    }
-    return false;
+    return cairn_proc_read_stat(pid, pid, stat) == CAIRN_OK;
 }
 
 bool cairn_pid_open(cairn_pid_handle *handle, int64_t pid)
 {
-    proc_stat now = {0};
+    cairn_proc_stat now;
 
     if (pid <= 0 || pid > INT32_MAX) {
         return false;
@@ -72,7 +39,7 @@ bool cairn_pid_open(cairn_pid_handle *handle, int64_t pid)
 
 bool cairn_pid_signal(const cairn_pid_handle *handle, int number)
 {
-    proc_stat now = {0};
+    cairn_proc_stat now;
 
     if (handle->fd >= 0) {
         const bool sent = syscall(SYS_pidfd_send_signal, handle->fd, number, NULL, 0) == 0;
@@ -85,16 +52,12 @@ bool cairn_pid_signal(const cairn_pid_handle *handle, int number)
 
 bool cairn_pid_has_ended(const cairn_pid_handle *handle)
 {
-    proc_stat now = {0};
+    cairn_proc_stat now;
 
-    return !read_stat(handle->pid, &now) || now.started != handle->started ||
-           ((now.state == 'Z' || now.state == 'X') && now.threads <= 1);
+    return !read_stat(handle->pid, &now) || now.started != handle->started || now.ended;
 }
 
 void cairn_pid_close(cairn_pid_handle *handle)
 {
-    if (handle->fd >= 0) {
-        (void)close(handle->fd);
-    }
-    handle->fd = -1;
+    cairn_close(&handle->fd);
 }

@@ -1,6 +1,7 @@
 #include "os/place.h"
 
-#include <stdio.h>
+#include "os/host.h"
+
 #include <string.h>
 #include <unistd.h>
 
@@ -14,19 +15,13 @@ static uint64_t mix(uint64_t hash, const char *text, size_t bytes)
 
 uint64_t cairn_place_host(void)
 {
-    char text[256] = "";
-    uint64_t host = UINT64_C(0xcbf29ce484222325);
-    FILE *boot;
+    char name[CAIRN_HOST_NAME_BYTES];
+    char boot[64];
 
-    if (gethostname(text, sizeof text - 1) == 0) {
-        host = mix(host, text, strlen(text));
-    }
-    boot = fopen("/proc/sys/kernel/random/boot_id", "re");
-    if (boot != NULL) {
-        host = mix(host, text, fread(text, 1, sizeof text, boot));
-        (void)fclose(boot);
-    }
-    return host;
+    cairn_host_name(name);
+    cairn_host_boot_id(boot, sizeof boot);
+    const uint64_t host = mix(mix(UINT64_C(0xcbf29ce484222325), name, strlen(name)), boot, strlen(boot));
+    return mix(host, "\n", boot[0] != '\0'); /* the value is stored in leases: the id counts with its newline */
 }
 
 uint64_t cairn_place(void)

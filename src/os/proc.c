@@ -1,7 +1,9 @@
 #include "os/proc.h"
 
 #include "base/parse.h"
+#include "os/dir.h"
 #include "os/file.h"
+#include "os/path.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -55,6 +57,7 @@ cairn_status cairn_proc_read_stat(int64_t pid, int64_t thread, cairn_proc_stat *
             stat->threads = cairn_leading_u64(at, 0);
         } else if (field == FIELD_STARTED) {
             stat->started = cairn_leading_u64(at, 0);
+            stat->ended = (stat->state == 'Z' || stat->state == 'X') && stat->threads <= 1;
             return CAIRN_OK;
         }
     }
@@ -65,8 +68,7 @@ bool cairn_proc_has_ended(int64_t pid)
 {
     cairn_proc_stat stat;
 
-    return cairn_proc_read_stat(pid, pid, &stat) == CAIRN_E_NOT_FOUND ||
-           ((stat.state == 'Z' || stat.state == 'X') && stat.threads <= 1);
+    return cairn_proc_read_stat(pid, pid, &stat) == CAIRN_E_NOT_FOUND || stat.ended;
 }
 
 char *cairn_proc_read(int64_t pid, const char *file, size_t *bytes)

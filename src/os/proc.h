@@ -22,6 +22,7 @@ cairn_dir cairn_proc_threads(int64_t pid);
 
 typedef struct cairn_proc_stat {
     char state; /* as in proc(5): R, S, D, T, Z, ... */
+    bool ended; /* a zombie whose threads have all ended */
     uint64_t threads;
     uint64_t started; /* clock ticks since boot; tells a process from a later one with its pid */
 } cairn_proc_stat;

@@ -2,25 +2,17 @@
 
 #include "dataset/import/import_parts.h"
 #include "os/durable.h"
+#include "os/host.h"
 
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
-#include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
 #include <unistd.h>
-
-static uint32_t cores(void)
-{
-    cpu_set_t set;
-    int count = sched_getaffinity(0, sizeof set, &set) == 0 ? CPU_COUNT(&set) : (int)sysconf(_SC_NPROCESSORS_ONLN);
-
-    return count > 0 ? (uint32_t)count : 1;
-}
 
 static cairn_status check_names(const cairn_columns *columns, cairn_error *error)
 {
@@ -178,7 +170,7 @@ cairn_status cairn_import_run(cairn_import *import, const cairn_plan *plan, cons
     import_job job = {.import = import,
                       .plan = plan,
                       .folder = folder,
-                      .jobs = options->jobs > 0 ? options->jobs : cores(),
+                      .jobs = options->jobs > 0 ? options->jobs : cairn_host_threads(),
                       .rows = options->rows > 0 ? options->rows : CAIRN_IMPORT_ROWS,
                       .bytes = options->bytes > 0 ? options->bytes : CAIRN_IMPORT_BYTES};
     char catalogue[CAIRN_PATH_BYTES];

@@ -3,6 +3,7 @@
 
 #include "dataset/table/shard.h"
 #include "os/durable.h"
+#include "os/host.h"
 #include "sealed/seal.h"
 
 #include <errno.h>
@@ -39,10 +40,10 @@ const char *plan_name_of(const char *path)
 /* n1 is n1.cluster. */
 static bool is_this_host(const char *name, size_t bytes)
 {
-    char own[256] = "";
+    char own[CAIRN_HOST_NAME_BYTES];
     const char *dot = memchr(name, '.', bytes);
 
-    if (gethostname(own, sizeof own - 1) != 0) {
+    if (cairn_host_name(own)[0] == '\0') {
         return false;
     }
     if (strlen(own) == bytes && memcmp(own, name, bytes) == 0) {

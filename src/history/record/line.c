@@ -2,7 +2,10 @@
 #include "history/record/record.h"
 
 #include "base/json.h"
+#include "base/text.h"
 #include "history/record/cut.h"
+#include "os/host.h"
+#include "os/proc.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -19,45 +22,18 @@ uint64_t record_now(void)
     return (uint64_t)t.tv_sec * 1000000000 + (uint64_t)t.tv_nsec;
 }
 
-/* When a process was started, in ticks: process ids come again. */
-static unsigned long long start_of(pid_t pid)
-{
-    enum { FIELDS = 20 }; /* between the name and the time */
-    char path[64];
-    char line[1024] = "";
-    unsigned long long start = 0;
-
-    (void)snprintf(path, sizeof path, "/proc/%lld/stat", (long long)pid);
-    FILE *file = fopen(path, "re");
-    if (file != NULL) {
-        const char *at = fgets(line, sizeof line, file) == NULL ? NULL : strrchr(line, ')');
-
-        for (int i = 0; i < FIELDS && at != NULL; i++) {
-            at = strchr(at + 1, ' ');
-        }
-        start = at == NULL ? 0 : strtoull(at, NULL, 10);
-        (void)fclose(file);
-    }
-    return start;
-}
-
 void record_name_client(record_client *client, pid_t pid, uint64_t handle)
 {
-    char host[256] = "";
-    char suffix[24] = "";
-    FILE *file = fopen("/proc/sys/kernel/random/boot_id", "re");
+    char host[CAIRN_HOST_NAME_BYTES];
+    cairn_proc_stat stat; /* with the start time, a reused pid is another client */
 
-    client->clock[0] = '\0';
-    if (file != NULL) {
-        (void)(fgets(client->clock, sizeof client->clock, file) == NULL);
-        client->clock[strcspn(client->clock, "\n")] = '\0';
-        (void)fclose(file);
-    }
+    cairn_host_boot_id(client->clock, sizeof client->clock);
+    (void)cairn_proc_read_stat(pid, pid, &stat);
+    (void)snprintf(client->name, sizeof client->name, "%s/%lld/%llu", cairn_host_name(host), (long long)pid,
+                   (unsigned long long)stat.started);
     if (handle != 0) {
-        (void)snprintf(suffix, sizeof suffix, "/%llu", (unsigned long long)handle);
+        (void)cairn_text_append(client->name, sizeof client->name, "/%llu", (unsigned long long)handle);
     }
-    (void)gethostname(host, sizeof host - 1);
-    (void)snprintf(client->name, sizeof client->name, "%s/%lld/%llu%s", host, (long long)pid, start_of(pid), suffix);
 }
 
 json_t *record_line(const record_client *client, uint64_t begin)

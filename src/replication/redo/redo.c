@@ -2,11 +2,11 @@
 #include "replication/redo/parts.h"
 
 #include "base/format.h"
+#include "os/host.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/random.h>
 #include <sys/stat.h>
 
 #define SEGMENT_BYTES ((uint64_t)4 << 20) /* to begin one takes four syncs */
@@ -146,8 +146,8 @@ static cairn_status begin(redo *log, cairn_error *error)
     const cairn_log_options options = {.segment_bytes = SEGMENT_BYTES, .value_max = PIECE_MAX, .owner = log->owner};
     uint64_t storage;
 
-    if (getrandom(&storage, sizeof storage, 0) != (ssize_t)sizeof storage) {
-        return cairn_fail(error, CAIRN_E_IO, "getrandom failed");
+    if (cairn_random(&storage, sizeof storage, error) != CAIRN_OK) {
+        return CAIRN_E_IO;
     }
     redo_forget_found(log);
     log->slot = 0;
