@@ -1,22 +1,22 @@
 #include "replication/merger/merge_command.h"
 
-#include <dirent.h>
+#include "base/text.h"
+#include "os/child.h"
+#include "os/file.h"
+#include "os/time.h"
+
 #include <errno.h>
 #include <fcntl.h>
-#include <math.h>
 #include <poll.h>
 #include <signal.h>
-#include <spawn.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/mman.h>
-#include <sys/wait.h>
-#include <time.h>
 #include <unistd.h>
 
 /* Descriptors of the command: 7 and 8 are the values. Its shell writes its status to 9, because a job
  * may take the exit statuses of all its children, or ignore SIGCHLD. */
-enum { VALUE_FD = 7, STATUS_FD = 9, LAST_FD = STATUS_FD };
+enum { VALUE_FD = 7, STATUS_FD = 9 };
 #define FIRST_FILE      "/dev/fd/7"
 #define SECOND_FILE     "/dev/fd/8"
 #define SCRIPT          "( %s \"$@\"\n) 9>&-\necho $? >&9\n"
@@ -34,14 +34,6 @@ typedef struct run {
     size_t code_bytes;
 } run;
 
-static double now(void)
-{
-    struct timespec time;
-
-    (void)clock_gettime(CLOCK_MONOTONIC, &time);
-    return (double)time.tv_sec + (double)time.tv_nsec * 1e-9;
-}
-
 /* ---------------------------------------------------------------- files and pipes */
 
 /* A file in memory, which nothing has to remove. */
@@ -49,14 +41,8 @@ static int value_file(cairn_merge_value value)
 {
     int fd = memfd_create("value", MFD_CLOEXEC);
 
-    for (size_t at = 0; fd >= 0 && at < value.bytes;) {
-        ssize_t written = write(fd, (const char *)value.data + at, value.bytes - at);
-
-        if (written <= 0) {
-            (void)close(fd);
-            return -1;
-        }
-        at += (size_t)written;
+    if (fd >= 0 && !cairn_write_all(fd, value.data, value.bytes)) {
+        cairn_close(&fd);
     }
     return fd;
 }
@@ -66,8 +52,7 @@ static int complaint_file(void)
     int fd = memfd_create("complaint", MFD_CLOEXEC | MFD_ALLOW_SEALING);
 
     if (fd >= 0 && (ftruncate(fd, COMPLAINT_BYTES) != 0 || fcntl(fd, F_ADD_SEALS, F_SEAL_GROW) != 0)) {
-        (void)close(fd);
-        return -1;
+        cairn_close(&fd);
     }
     return fd;
 }
@@ -81,121 +66,42 @@ static bool open_all(run *r, cairn_merge_value a, cairn_merge_value b)
            fcntl(r->status[0], F_SETFL, O_NONBLOCK) == 0;
 }
 
-static void close_one(int *fd)
-{
-    if (*fd >= 0) {
-        (void)close(*fd);
-    }
-    *fd = -1;
-}
-
 static void close_all(run *r)
 {
     int *const fds[] = {&r->values[0], &r->values[1], &r->output[0], &r->output[1],
                         &r->status[0], &r->status[1], &r->complaint};
 
     for (size_t i = 0; i < sizeof fds / sizeof fds[0]; i++) {
-        close_one(fds[i]);
+        cairn_close(fds[i]);
     }
 }
 
 /* ---------------------------------------------------------------- the command */
 
-/* posix_spawn puts descriptors in their places one after the other: none of ours may be in the place
- * of another one. */
-static bool move_away(int *fd)
-{
-    int moved = *fd > LAST_FD ? *fd : fcntl(*fd, F_DUPFD_CLOEXEC, LAST_FD + 1);
-
-    if (moved >= 0 && moved != *fd) {
-        (void)close(*fd);
-        *fd = moved;
-    }
-    return moved >= 0;
-}
-
-/* Connections of the job must not stay open when its process dies before the command does.
- * posix_spawn_file_actions_addclosefrom_np would need glibc 2.34. */
-static int close_others(posix_spawn_file_actions_t *files)
-{
-    DIR *open_files = opendir("/dev/fd");
-    int failed = 0;
-
-    if (open_files == NULL) {
-        return errno;
-    }
-    for (const struct dirent *entry; failed == 0 && (entry = readdir(open_files)) != NULL;) {
-        const int fd = (int)strtol(entry->d_name, NULL, 10);
-
-        if (fd > STDERR_FILENO && (fd < VALUE_FD || fd > LAST_FD)) {
-            failed = posix_spawn_file_actions_addclose(files, fd);
-        }
-    }
-    (void)closedir(open_files);
-    return failed == EBADF ? 0 : failed; /* the rest lie above a limit that was lowered */
-}
-
-static int add_files(posix_spawn_file_actions_t *files, const run *r)
-{
-    int failed = posix_spawn_file_actions_addopen(files, 0, "/dev/null", O_RDONLY, 0);
-
-    failed = failed == 0 ? posix_spawn_file_actions_adddup2(files, r->output[1], 1) : failed;
-    failed = failed == 0 ? posix_spawn_file_actions_adddup2(files, r->complaint, 2) : failed;
-    failed = failed == 0 ? posix_spawn_file_actions_adddup2(files, r->values[0], VALUE_FD) : failed;
-    failed = failed == 0 ? posix_spawn_file_actions_adddup2(files, r->values[1], VALUE_FD + 1) : failed;
-    failed = failed == 0 ? posix_spawn_file_actions_adddup2(files, r->status[1], STATUS_FD) : failed;
-    return failed == 0 ? close_others(files) : failed;
-}
-
-static int spawn(run *r, char *script)
-{
-    char name[] = "merge";
-    char shell[] = "sh";
-    char dash_c[] = "-c";
-    char first[] = FIRST_FILE;
-    char second[] = SECOND_FILE;
-    char *const arguments[] = {shell, dash_c, script, name, first, second, NULL};
-    posix_spawn_file_actions_t files;
-    posix_spawnattr_t attributes;
-    sigset_t none;
-    sigset_t all;
-    int failed;
-
-    (void)sigemptyset(&none);
-    (void)sigfillset(&all);
-    (void)posix_spawnattr_init(&attributes);
-    (void)posix_spawnattr_setsigmask(&attributes, &none);
-    (void)posix_spawnattr_setsigdefault(&attributes, &all);
-    (void)posix_spawnattr_setpgroup(&attributes, 0);
-    (void)posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF | POSIX_SPAWN_SETPGROUP);
-    (void)posix_spawn_file_actions_init(&files);
-    failed = add_files(&files, r);
-    failed = failed == 0 ? posix_spawn(&r->shell, "/bin/sh", &files, &attributes, arguments, environ) : failed;
-    (void)posix_spawn_file_actions_destroy(&files);
-    (void)posix_spawnattr_destroy(&attributes);
-    if (failed != 0) {
-        r->shell = 0;
-    }
-    return failed;
-}
-
 static cairn_status start(run *r, const char *command, cairn_error *error)
 {
-    size_t room = strlen(command) + sizeof SCRIPT;
-    char *script = malloc(room);
-    int failed;
+    cairn_pack script = {0};
 
-    errno = ENOMEM;
-    if (script != NULL && move_away(&r->values[0]) && move_away(&r->values[1]) && move_away(&r->output[1]) &&
-        move_away(&r->status[1]) && move_away(&r->complaint)) {
-        (void)snprintf(script, room, SCRIPT, command);
-        failed = spawn(r, script);
-    } else {
-        failed = errno; /* no memory, or too many open files */
-    }
-    free(script);
-    close_one(&r->output[1]);
-    close_one(&r->status[1]);
+    cairn_pack_printf(&script, SCRIPT, command);
+    const char *text = cairn_pack_string(&script);
+    const cairn_child shell = {
+        .program = "/bin/sh",
+        .argv = CAIRN_ARGV("sh", "-c", text, "merge", FIRST_FILE, SECOND_FILE),
+        .fds = {{0, CAIRN_CHILD_NULL},
+                {1, r->output[1]},
+                {2, r->complaint},
+                {VALUE_FD, r->values[0]},
+                {VALUE_FD + 1, r->values[1]},
+                {STATUS_FD, r->status[1]}},
+        .close_others = true, /* the job's connections must close if the rank dies before the command */
+        .new_group = true,
+        .default_signals = true,
+    };
+    const int failed = text == NULL ? ENOMEM : cairn_child_start(&shell, &r->shell, NULL) == CAIRN_OK ? 0 : errno;
+
+    free(script.data);
+    cairn_close(&r->output[1]);
+    cairn_close(&r->status[1]);
     return failed == 0 ? CAIRN_OK : cairn_fail(error, CAIRN_E_IO, "a shell cannot be started: %s", strerror(failed));
 }
 
@@ -234,12 +140,11 @@ static cairn_status listen(run *r, size_t most, cairn_pack *out, cairn_error *er
     while (!said) {
         struct pollfd polls[] = {{.fd = ended ? -1 : r->output[0], .events = POLLIN},
                                  {.fd = r->status[0], .events = POLLIN}};
-        double left = r->until - now();
 
-        if (left <= 0) {
+        if (cairn_monotonic() >= r->until) {
             return cairn_fail(error, CAIRN_E_TIMEOUT, "it took too long");
         }
-        if (poll(polls, 2, (int)fmin(ceil(left * 1000.0), 60000.0)) < 0 && errno != EINTR) {
+        if (poll(polls, 2, cairn_ms_until(r->until)) < 0 && errno != EINTR) {
             return cairn_fail(error, CAIRN_E_IO, "poll: %s", strerror(errno));
         }
         said = polls[1].revents != 0 && take_status(r);
@@ -278,8 +183,7 @@ static void end(run *r)
 {
     if (r->shell > 0) {
         (void)kill(-r->shell, SIGKILL); /* what it left in the background, too */
-        while (waitpid(r->shell, NULL, 0) < 0 && errno == EINTR) {
-        }
+        (void)cairn_child_wait(r->shell);
     }
     close_all(r);
 }
@@ -294,7 +198,7 @@ cairn_status cairn_merge_run(const char *command, cairn_merge_value a, cairn_mer
     if (!open_all(&r, a, b)) {
         status = cairn_fail(error, CAIRN_E_IO, "files for a merge: %s", strerror(errno));
     } else {
-        r.until = now() + seconds;
+        r.until = cairn_monotonic() + seconds;
         status = start(&r, command, error);
     }
     status = status == CAIRN_OK ? listen(&r, most, out, error) : status;
