@@ -1,5 +1,7 @@
 #include "os/buffered.h"
 
+#include "os/time.h"
+
 #include <dirent.h>
 #include <fcntl.h>
 #include <pthread.h>
@@ -100,7 +102,8 @@ static void *inquire_size(void *descriptor)
  * output list has come to a safe point. So a thread inquires, and is left behind if that takes
  * long. It flushes the unit when the statement ends. The caller waits otherwise, since libgfortran's
  * search for a file is not safe against internal I/O in another thread. */
-enum { INQUIRY_NS = 250000000, LEFT_BEHIND_MAX = 16 };
+#define INQUIRY_SECONDS 0.25
+enum { LEFT_BEHIND_MAX = 16 };
 static struct {
     pthread_t thread;
     int fd;
@@ -123,15 +126,13 @@ static bool is_still_inquired(int fd)
 
 static void flush_unit_of(int fd)
 {
-    struct timespec until;
+
     pthread_t thread;
 
     if (is_still_inquired(fd) || pthread_create(&thread, NULL, inquire_size, (void *)(intptr_t)fd) != 0) {
         return;
     }
-    (void)clock_gettime(CLOCK_REALTIME, &until);
-    until.tv_sec += (until.tv_nsec + INQUIRY_NS) / 1000000000;
-    until.tv_nsec = (until.tv_nsec + INQUIRY_NS) % 1000000000;
+    const struct timespec until = cairn_timespec(cairn_clock_seconds(CLOCK_REALTIME) + INQUIRY_SECONDS);
     if (pthread_timedjoin_np(thread, NULL, &until) == 0) {
         return;
     }

@@ -7,6 +7,7 @@
  * too, so HDF5 is never asked for anything that would take the file beyond it. */
 #include "base/xxh3.h"
 #include "os/durable.h"
+#include "os/time.h"
 #include "sealed/sealed.h"
 
 #include <errno.h>
@@ -16,7 +17,6 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/resource.h>
-#include <time.h>
 #include <unistd.h>
 
 #define LASTING_BYTES   ((size_t)1 << 18) /* elements that are not read back for the checksum */
@@ -27,7 +27,7 @@
 #define PACED_BYTES     ((uint64_t)4 << 20)
 #define SLACK_BYTES     ((uint64_t)8 << 10) /* see check_size */
 #define SLACK_MAX_BYTES ((uint64_t)256 << 10)
-#define PAUSE_NS        2000000L
+#define PAUSE_SECONDS   0.002
 
 /* Format 1.8 and up: every piece of metadata has a checksum, and an attribute may be long. No
  * locks: some parallel file systems have none, and nobody else writes under this name. */
@@ -346,20 +346,14 @@ static bool is_unwanted(const cairn_sealed_writer *writer)
 
 static bool rests(const cairn_sealed_writer *writer)
 {
-    struct timespec now;
-
-    if (writer->rests_until == NULL || is_unwanted(writer)) {
-        return false;
-    }
-    (void)clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000 <
-           atomic_load_explicit(writer->rests_until, memory_order_relaxed);
+    return writer->rests_until != NULL && !is_unwanted(writer) &&
+           cairn_monotonic_ns() / 1000 < atomic_load_explicit(writer->rests_until, memory_order_relaxed);
 }
 
 static cairn_status write_elements(cairn_sealed_writer *writer, cairn_output *output, const char *at, size_t bytes,
                                    cairn_error *error)
 {
-    const struct timespec pause = {0, PAUSE_NS};
+
     cairn_status status = CAIRN_OK;
 
     while (bytes > 0 && status == CAIRN_OK) {
@@ -367,7 +361,7 @@ static cairn_status write_elements(cairn_sealed_writer *writer, cairn_output *ou
 
         piece = bytes < piece ? bytes : piece;
         while (rests(writer)) {
-            (void)nanosleep(&pause, NULL);
+            cairn_sleep(PAUSE_SECONDS);
         }
         if (is_unwanted(writer)) {
             return cairn_fail(error, CAIRN_E_STOPPED, "%s: not wanted any more", writer->temporary);

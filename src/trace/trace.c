@@ -6,6 +6,7 @@
  * whenever the file is written to. */
 #include "trace/trace.h"
 #include "os/durable.h"
+#include "os/time.h"
 #include "trace/file.h"
 #include "trace/packed.h"
 
@@ -21,7 +22,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#define PAUSE_NS 100000000 /* between two looks of the thread */
+#define FLUSH_SECONDS 0.1
 
 struct cairn_trace {
     /* Whoever puts events. */
@@ -47,16 +48,6 @@ struct cairn_trace {
     char folder[CAIRN_PATH_BYTES];
     char path[CAIRN_PATH_BYTES + 32];
 };
-
-/* ---------------------------------------------------------------- time */
-
-static uint64_t nanoseconds(clockid_t clock)
-{
-    struct timespec at;
-
-    (void)clock_gettime(clock, &at);
-    return (uint64_t)at.tv_sec * 1000000000 + (uint64_t)at.tv_nsec;
-}
 
 /* ---------------------------------------------------------------- writing; with the mutex */
 
@@ -117,7 +108,7 @@ static void flush(cairn_trace *t)
         sum_pieces(t, end);
         t->state.written = end;
         t->state.steps = cairn_trace_steps();
-        t->state.time = nanoseconds(CLOCK_REALTIME);
+        t->state.time = cairn_wall_ns();
         if (status == CAIRN_OK) {
             status = write_state(t, &error);
         }
@@ -134,12 +125,8 @@ static void *flush_always(void *context)
 
     (void)pthread_mutex_lock(&t->mutex);
     while (!t->stop) {
-        struct timespec until;
+        const struct timespec until = cairn_timespec(cairn_monotonic() + FLUSH_SECONDS);
 
-        (void)clock_gettime(CLOCK_MONOTONIC, &until);
-        until.tv_nsec += PAUSE_NS;
-        until.tv_sec += until.tv_nsec / 1000000000;
-        until.tv_nsec %= 1000000000;
         (void)pthread_cond_timedwait(&t->wake, &t->mutex, &until);
         flush(t);
     }
@@ -154,7 +141,7 @@ static void next_piece(cairn_trace *t)
 {
     uint64_t at = atomic_load_explicit(&t->head, memory_order_relaxed);
     uint64_t begin = (at + t->piece_bytes - 1) & ~(t->piece_bytes - 1);
-    cairn_trace_piece head = {.first = t->events, .steps = cairn_trace_steps(), .time = nanoseconds(CLOCK_REALTIME)};
+    cairn_trace_piece head = {.first = t->events, .steps = cairn_trace_steps(), .time = cairn_wall_ns()};
 
     memset(t->ring + (at & (t->ring_bytes - 1)), 0, begin - at);
     (void)pthread_mutex_lock(&t->mutex);

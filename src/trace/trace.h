@@ -9,10 +9,10 @@
 #ifndef CAIRN_TRACE_TRACE_H
 #define CAIRN_TRACE_TRACE_H
 
+#include "os/time.h"
 #include "trace/event.h"
 
 #include <cairn/status.h>
-#include <time.h>
 
 #define TRACE_MIB_DEFAULT 16 /* of one file */
 #define TRACE_MIB_MAX     1048576
@@ -62,10 +62,7 @@ static inline uint64_t cairn_trace_steps(void)
 #if defined(__x86_64__)
     return __builtin_ia32_rdtsc() >> TRACE_STEP_SHIFT;
 #else
-    struct timespec at;
-
-    (void)clock_gettime(CLOCK_MONOTONIC, &at);
-    return ((uint64_t)at.tv_sec * 1000000000 + (uint64_t)at.tv_nsec) >> TRACE_STEP_SHIFT;
+    return cairn_monotonic_ns() >> TRACE_STEP_SHIFT;
 #endif
 }
 

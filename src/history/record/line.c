@@ -6,20 +6,17 @@
 #include "history/record/cut.h"
 #include "os/host.h"
 #include "os/proc.h"
+#include "os/time.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
 /* Nanoseconds since this host was started: all its processes have the same clock. */
 uint64_t record_now(void)
 {
-    struct timespec t;
-
-    (void)clock_gettime(CLOCK_MONOTONIC, &t);
-    return (uint64_t)t.tv_sec * 1000000000 + (uint64_t)t.tv_nsec;
+    return cairn_monotonic_ns();
 }
 
 void record_name_client(record_client *client, pid_t pid, uint64_t handle)
