@@ -1,6 +1,8 @@
 /* What process 0 does: it hands out tasks and takes answers, and works when nobody asks. */
 #include "farm.h"
 
+#include "base/array.h"
+
 #include <stdlib.h>
 #include <string.h>
 
@@ -21,15 +23,8 @@ static void count_answer(farm *f, const answer *found)
 
 cairn_status farm_add(tasks *t, uint64_t task)
 {
-    if (t->count == t->room) {
-        uint64_t room = t->room * 2 + 16;
-        uint64_t *all = realloc(t->all, room * sizeof *all);
-
-        if (all == NULL) {
-            return CAIRN_E_NOMEM;
-        }
-        t->all = all;
-        t->room = room;
+    if (!CAIRN_RESERVE(t->all, t->room, t->count + 1)) {
+        return CAIRN_E_NOMEM;
     }
     t->all[t->count++] = task;
     return CAIRN_OK;

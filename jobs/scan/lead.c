@@ -1,6 +1,8 @@
 /* Process 0: who reads what (dataset/schedule/division.h), and how the answer is put together. */
 #include "protocol.h"
 
+#include "base/array.h"
+
 #include <time.h>
 
 static cairn_status send_all(scan *s, uint32_t tag, uint32_t a, uint32_t b)
@@ -59,13 +61,10 @@ static void drop_hedged(scan *s, uint32_t block)
 
 static cairn_status keep_hedged(scan_lead *lead, uint32_t block, uint32_t by, scan_hedged *read)
 {
-    scan_hedged *more = realloc(lead->hedged, (lead->hedged_count + 1) * sizeof *more);
-
-    if (more == NULL) {
+    if (!CAIRN_RESIZE(lead->hedged, lead->hedged_count + 1)) {
         return CAIRN_E_NOMEM;
     }
-    lead->hedged = more;
-    more[lead->hedged_count++] = (scan_hedged){block, by, read->groups, read->runs};
+    lead->hedged[lead->hedged_count++] = (scan_hedged){block, by, read->groups, read->runs};
     *read = (scan_hedged){.block = block};
     return CAIRN_OK;
 }

@@ -1,16 +1,12 @@
 /* What this process has read. */
 #include "scan.h"
 
+#include "base/array.h"
+
 cairn_status scan_note_read(scan *s, scan_read read)
 {
-    if (s->reads.count == s->reads.room) {
-        size_t room = s->reads.room * 2 + 64;
-        scan_read *reads = realloc(s->reads.items, room * sizeof *reads);
-        if (reads == NULL) {
-            return CAIRN_E_NOMEM;
-        }
-        s->reads.items = reads;
-        s->reads.room = room;
+    if (!CAIRN_RESERVE(s->reads.items, s->reads.room, s->reads.count + 1)) {
+        return CAIRN_E_NOMEM;
     }
     s->reads.items[s->reads.count++] = read;
     return CAIRN_OK;

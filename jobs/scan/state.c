@@ -10,6 +10,7 @@
  * Format 9 of version 0.1 is laid out alike, but its fingerprint is without the rules of the plan. */
 #include "past.h"
 
+#include "base/array.h"
 #include "base/checksum.h"
 
 enum { MAGIC = 0x41435343 }; /* "CSCA" */
@@ -168,11 +169,10 @@ cairn_status scan_load(void *context, const void *data, size_t bytes, uint32_t o
     if (!belongs(s, old_process, old_count)) {
         scan_forget_blobs(s);
     }
-    scan_blob *blobs = realloc(s->blobs, (s->blob_count + 1) * sizeof *blobs);
-    if (blobs == NULL) {
+    if (!CAIRN_RESIZE(s->blobs, s->blob_count + 1)) {
         return CAIRN_E_NOMEM;
     }
-    s->blobs = blobs;
+    scan_blob *blobs = s->blobs;
     blobs[s->blob_count] = (scan_blob){malloc(bytes + 1), bytes, old_process, old_count};
     if (blobs[s->blob_count].data == NULL) {
         return CAIRN_E_NOMEM;

@@ -1,6 +1,8 @@
 /* Operations are taken in, and answers are put together. */
 #include "history/parts.h"
 
+#include "base/array.h"
+
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -38,10 +40,8 @@ static bool add_list(history *h, history_list from, piece *to)
     *to = (piece){(uint32_t)h->member_count, from.elements == NULL ? 0 : (uint32_t)from.count};
     h->has_lists = h->has_lists || from.elements != NULL;
     for (size_t i = 0; from.elements != NULL && i < from.count; i++) {
-        uint32_t *more = history_more(h->members, h->member_count, &h->member_room, sizeof *more);
-
-        h->members = more == NULL ? h->members : more;
-        if (more == NULL || !names_number(&h->elements, from.elements[i], &h->members[h->member_count])) {
+        if (!CAIRN_RESERVE(h->members, h->member_room, h->member_count + 1) ||
+            !names_number(&h->elements, from.elements[i], &h->members[h->member_count])) {
             return false;
         }
         h->member_count++;
@@ -49,15 +49,14 @@ static bool add_list(history *h, history_list from, piece *to)
     return true;
 }
 
-static bool keep_access(access **list, size_t *count, size_t *room, const access *one)
+static bool keep_access(access **list, size_t *count, uint32_t *room, const access *one)
 {
-    access *more = history_more(*list, *count, room, sizeof *more);
+    access *added = CAIRN_APPEND(*list, *count, *room);
 
-    if (more != NULL) {
-        *list = more;
-        more[(*count)++] = *one;
+    if (added != NULL) {
+        *added = *one;
     }
-    return more != NULL;
+    return added != NULL;
 }
 
 static bool add_access(history *h, uint32_t number, const history_op *op, const history_access *from)
@@ -92,12 +91,10 @@ static bool add_access(history *h, uint32_t number, const history_op *op, const 
 
 bool history_add(history *h, const history_op *op)
 {
-    action *more = history_more(h->actions, h->action_count, &h->action_room, sizeof *more);
     action one = {.line = op->line, .begin = op->begin, .end = op->end, .revision = op->revision, .beside = op->beside};
 
-    h->actions = more == NULL ? h->actions : more;
-    if (more == NULL || !names_number(&h->clients, op->client, &one.client) ||
-        !names_number(&h->clocks, op->clock, &one.clock)) {
+    if (!CAIRN_RESERVE(h->actions, h->action_room, h->action_count + 1) ||
+        !names_number(&h->clients, op->client, &one.client) || !names_number(&h->clocks, op->clock, &one.clock)) {
         return false;
     }
     bool undated = false;

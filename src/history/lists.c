@@ -11,6 +11,7 @@
  *
  * What was appended and never found comes behind the longest list. An operation of unknown outcome
  * counts as done if one of its elements was found. */
+#include "base/array.h"
 #include "history/cycles.h"
 #include "history/parts.h"
 
@@ -36,7 +37,8 @@ typedef struct inference {
     element *elements;
     bool *done; /* by action */
     edge *edges;
-    size_t edge_count, edge_room;
+    size_t edge_count;
+    uint32_t edge_room;
     uint32_t nodes;        /* actions, and then those that stand for others and for ends */
     bool incomplete;       /* some key is no such list */
     const access *doubled; /* it appends an element that is not unique */
@@ -200,13 +202,10 @@ static void judge_key(inference *n)
 
 static void depend(inference *n, uint32_t from, uint32_t to, uint32_t kind)
 {
-    edge *more = history_more(n->edges, n->edge_count, &n->edge_room, sizeof *more);
-
-    if (more == NULL) {
+    if (!CAIRN_RESERVE(n->edges, n->edge_room, n->edge_count + 1)) {
         n->answer->verdict = HISTORY_NO_MEMORY;
         return;
     }
-    n->edges = more;
     if (from != to) {
         n->edges[n->edge_count++] = (edge){from, to, n->key, kind};
     }

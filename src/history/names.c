@@ -1,22 +1,10 @@
-/* Numbers for texts, and arrays that grow. */
+/* Numbers for texts. */
 #include "history/parts.h"
+
+#include "base/array.h"
 
 #include <stdlib.h>
 #include <string.h>
-
-void *history_more(void *array, size_t count, size_t *room, size_t size)
-{
-    if (count < *room) {
-        return array;
-    }
-    size_t wanted = *room * 2 + 64;
-    void *more = wanted > UINT32_MAX ? NULL : realloc(array, wanted * size);
-
-    if (more != NULL) {
-        *room = wanted;
-    }
-    return more;
-}
 
 /* Fowler, Noll, Vo. */
 static size_t hash_of(const char *text)
@@ -65,10 +53,8 @@ bool names_number(names *list, const char *text, uint32_t *number)
     size_t at = place_of(list, text);
 
     if (list->table[at] == 0) {
-        char **texts = history_more((void *)list->texts, list->count, &list->room, sizeof *texts);
-        char *copy = texts == NULL ? NULL : strdup(text);
+        char *copy = CAIRN_RESERVE(list->texts, list->room, list->count + 1) ? strdup(text) : NULL;
 
-        list->texts = texts == NULL ? list->texts : texts;
         if (copy == NULL) {
             return false;
         }

@@ -12,7 +12,8 @@
 typedef struct names {
     char **texts;
     uint32_t *table; /* number + 1 */
-    size_t count, room, table_room;
+    size_t count, table_room;
+    uint32_t room;
     uint64_t text_bytes;
 } names;
 
@@ -69,9 +70,9 @@ typedef struct subject {
 struct history {
     names keys, clients, clocks, tables, elements;
     uint32_t *members; /* of all lists */
-    size_t member_count, member_room;
+    size_t member_count;
     access *aborted; /* appends that were given up; by key, once it is ready */
-    size_t aborted_count, aborted_room;
+    size_t aborted_count;
     bool has_lists;
     uint64_t search_bytes; /* 0: LINEAR_BYTES */
     subject *subjects;     /* by key */
@@ -81,8 +82,9 @@ struct history {
     access *accesses;  /* by key, once it is ready */
     version *versions; /* by key and revision */
     uint64_t *lines;   /* for an answer */
-    size_t action_count, action_room, access_count, access_room, version_count;
-    size_t replaced_count; /* lines that only said that something was begun */
+    size_t action_count, access_count, version_count;
+    uint32_t member_room, aborted_room, action_room, access_room; /* indexes have 32 bits */
+    size_t replaced_count;                                        /* lines that only said that something was begun */
     bool ready;
     uint64_t undated;    /* the first such line; 0: none */
     history_answer flaw; /* of the revisions: no model that trusts them is kept */
@@ -92,8 +94,6 @@ struct history {
 /* names.c */
 bool names_number(names *list, const char *text, uint32_t *number); /* false: no memory */
 void names_free(names *list);
-/* Room for one more than `count`; NULL: no memory, and the old array stays. */
-void *history_more(void *array, size_t count, size_t *room, size_t size);
 
 /* versions.c: numbers and order all that the models look at. false: no memory. */
 bool history_prepare(history *h);

@@ -5,6 +5,7 @@
  * it says so in a line of hundreds of letters. So it never meets a full disk: what it writes goes
  * to memory, and from there to the file at the end. The limit on file sizes holds for that memory
  * too, so HDF5 is never asked for anything that would take the file beyond it. */
+#include "base/array.h"
 #include "base/xxh3.h"
 #include "os/durable.h"
 #include "os/time.h"
@@ -273,13 +274,11 @@ static cairn_status remember(const cairn_sealed_writer *writer, cairn_extent **l
                              cairn_error *error)
 {
     const bool is_full = (*count & (*count - 1)) == 0; /* its capacity is a power of two */
-    cairn_extent *more = is_full ? realloc(*list, (*count == 0 ? 1 : *count * 2) * sizeof *more) : *list;
 
-    if (more == NULL) {
+    if (is_full && !CAIRN_RESIZE(*list, *count == 0 ? 1 : *count * 2)) {
         return cairn_fail(error, CAIRN_E_NOMEM, "%s: no memory", writer->temporary);
     }
-    *list = more;
-    more[(*count)++] = one;
+    (*list)[(*count)++] = one;
     return CAIRN_OK;
 }
 

@@ -1,5 +1,7 @@
 #include "trace/packed.h"
 
+#include "base/array.h"
+
 #include <stdlib.h>
 
 #define EVENTS_FIRST 4096 /* there is room for */
@@ -110,21 +112,12 @@ static cairn_trace_event read_event(cairn_trace_packer *k, reader *r)
 static bool make_room(cairn_trace_unpacked *all, const cairn_trace_packer *k)
 {
     uint64_t room = all->room == 0 ? EVENTS_FIRST : all->room + all->room / 2;
-    void *events = realloc(all->events, (size_t)room * sizeof *all->events);
 
-    if (events != NULL) {
-        all->events = events;
+    if (!CAIRN_RESIZE(all->events, room) || (k->vector != NULL && !CAIRN_RESIZE(all->vectors, room * k->processes))) {
+        return false;
     }
-    if (k->vector != NULL) {
-        void *vectors = realloc(all->vectors, (size_t)room * k->processes * sizeof *all->vectors);
-
-        if (vectors == NULL) {
-            return false;
-        }
-        all->vectors = vectors;
-    }
-    all->room = events != NULL ? room : all->room;
-    return events != NULL;
+    all->room = room;
+    return true;
 }
 
 /* Steps become nanoseconds, between two moments of which both are known. */

@@ -1,5 +1,6 @@
 /* The traces of a run, read back. What was there before a kill is there; anything that no trace has
  * is an error. */
+#include "base/array.h"
 #include "sealed/sealed.h"
 #include "trace/file.h"
 
@@ -22,20 +23,12 @@ static void free_line(cairn_trace_line *line, void *labels)
 /* false: no memory. */
 static bool add(cairn_trace_set *set, const cairn_trace_line *line, cairn_trace_label_text *of)
 {
-    cairn_trace_line *lines = realloc(set->lines, (set->line_count + 1) * sizeof *lines);
     uint32_t at = set->line_count;
 
-    if (lines != NULL) {
-        set->lines = lines;
-    }
-    void *labels = realloc(set->labels, (set->line_count + 1) * sizeof(cairn_trace_label_text *));
-
-    if (labels != NULL) {
-        set->labels = labels;
-    }
-    if (lines == NULL || labels == NULL) {
+    if (!CAIRN_RESIZE(set->lines, at + (size_t)1) || !CAIRN_RESIZE(set->labels, at + (size_t)1)) {
         return false;
     }
+    cairn_trace_line *lines = set->lines;
     for (; at > 0 && (lines[at - 1].process > line->process ||
                       (lines[at - 1].process == line->process && lines[at - 1].incarnation > line->incarnation));
          at--) {

@@ -1,6 +1,7 @@
 /* The table of partial aggregates: see groups.h. */
 #include "dataset/aggregate/groups.h"
 
+#include "base/array.h"
 #include "base/checksum.h"
 
 #include <math.h>
@@ -128,11 +129,9 @@ cairn_status cairn_groups_reserve(cairn_groups *groups, uint32_t more)
 {
     while (groups->room - groups->count < more) {
         uint32_t room = groups->room == 0 ? 256 : groups->room * 2;
-        char *entries = room > groups->room ? realloc(groups->entries, room * groups->stride) : NULL;
-        if (entries == NULL) {
+        if (room <= groups->room || !CAIRN_RESIZE(groups->entries, room * groups->stride)) {
             return CAIRN_E_NOMEM;
         }
-        groups->entries = entries;
         groups->room = room;
     }
     return CAIRN_OK;
@@ -145,11 +144,9 @@ static bool room_for_one(cairn_groups *groups, size_t key_bytes)
     }
     if (groups->key_bytes + key_bytes + CAIRN_CSV_SLACK > groups->key_room) {
         size_t room = (groups->key_bytes + key_bytes + CAIRN_CSV_SLACK) * 2;
-        char *keys = realloc(groups->keys, room);
-        if (keys == NULL) {
+        if (!CAIRN_RESIZE(groups->keys, room)) {
             return false;
         }
-        groups->keys = keys;
         groups->key_room = room;
     }
     return true;

@@ -1,4 +1,5 @@
 /* Lists of runs: see run.h. */
+#include "base/array.h"
 #include "dataset/aggregate/run.h"
 #include "os/durable.h"
 
@@ -20,15 +21,9 @@ void cairn_runs_free(cairn_runs *runs)
 
 cairn_status cairn_runs_add(cairn_runs *runs, cairn_run run)
 {
-    if (runs->count == runs->room) {
-        uint32_t room = runs->room * 2 + 8;
-        cairn_run *more = realloc(runs->run, room * sizeof *more);
-        if (more == NULL) {
-            free(run.path);
-            return CAIRN_E_NOMEM;
-        }
-        runs->run = more;
-        runs->room = room;
+    if (!CAIRN_RESERVE(runs->run, runs->room, runs->count + (size_t)1)) {
+        free(run.path);
+        return CAIRN_E_NOMEM;
     }
     runs->run[runs->count++] = run;
     return CAIRN_OK;

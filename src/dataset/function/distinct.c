@@ -1,6 +1,8 @@
 /* HyperLogLog: see distinct.h. */
 #include "dataset/function/distinct.h"
 
+#include "base/array.h"
+
 #include <math.h>
 
 enum {
@@ -63,11 +65,9 @@ static cairn_status add_entry(cairn_distinct *set, uint32_t entry)
     }
     if (set->count == set->room) {
         uint32_t room = set->room == 0 ? 8 : set->room * 2;
-        uint32_t *list = realloc(set->list, room * sizeof *list);
-        if (list == NULL) {
+        if (!CAIRN_RESIZE(set->list, room)) {
             return CAIRN_E_NOMEM;
         }
-        set->list = list;
         set->room = room;
     }
     memmove(set->list + low + 1, set->list + low, (set->count - low) * sizeof *set->list);

@@ -1,6 +1,7 @@
 /* Counts of values, and the largest of them: see mode.h. */
 #include "dataset/function/mode.h"
 
+#include "base/array.h"
 #include "base/checksum.h"
 #include "dataset/function/text_range.h"
 
@@ -84,11 +85,9 @@ static cairn_status append(cairn_mode *mode, uint32_t slot, cairn_field text)
 
     if (need > mode->room) {
         uint32_t room = need * 2 > CAIRN_MODE_BYTES ? CAIRN_MODE_BYTES : need * 2;
-        char *entries = realloc(mode->entries, room);
-        if (entries == NULL) {
+        if (!CAIRN_RESIZE(mode->entries, room)) {
             return CAIRN_E_NOMEM;
         }
-        mode->entries = entries;
         mode->room = room;
     }
     char *head = mode->entries + mode->bytes;

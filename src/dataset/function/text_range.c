@@ -1,6 +1,8 @@
 /* The first and the last text: see text_range.h. */
 #include "dataset/function/text_range.h"
 
+#include "base/array.h"
+
 static cairn_field field_of(const cairn_text_end *end)
 {
     return (cairn_field){end->text, end->bytes};
@@ -9,11 +11,9 @@ static cairn_field field_of(const cairn_text_end *end)
 static cairn_status keep(cairn_text_end *end, cairn_field text)
 {
     if (text.bytes > end->room) {
-        char *more = text.bytes > UINT32_MAX ? NULL : realloc(end->text, text.bytes);
-        if (more == NULL) {
+        if (text.bytes > UINT32_MAX || !CAIRN_RESIZE(end->text, text.bytes)) {
             return CAIRN_E_NOMEM;
         }
-        end->text = more;
         end->room = (uint32_t)text.bytes;
     }
     memcpy(end->text, text.text, text.bytes);

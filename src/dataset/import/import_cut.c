@@ -4,6 +4,8 @@
  * before the piece with which they would be too many. */
 #include "dataset/import/import_parts.h"
 
+#include "base/array.h"
+
 #include <stdlib.h>
 
 typedef struct cutting {
@@ -15,15 +17,8 @@ typedef struct cutting {
 
 static cairn_status cut(cutting *c, uint64_t row, uint64_t piece)
 {
-    if (c->count == c->room) {
-        uint64_t room = 2 * c->room + 16;
-        import_cut *more = realloc(c->cuts, room * sizeof *more);
-
-        if (more == NULL) {
-            return CAIRN_E_NOMEM;
-        }
-        c->cuts = more;
-        c->room = room;
+    if (!CAIRN_RESERVE(c->cuts, c->room, c->count + 1)) {
+        return CAIRN_E_NOMEM;
     }
     c->cuts[c->count++] = (import_cut){row, piece};
     return CAIRN_OK;

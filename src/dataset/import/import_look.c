@@ -2,6 +2,7 @@
  *
  * Each worker looks at the pieces that it takes. What it finds does not depend on their order. So
  * the sum of all is the same however the pieces were divided. */
+#include "base/array.h"
 #include "dataset/import/import_parts.h"
 #include "dataset/import/import_value.h"
 #include "dataset/import/import_vectors.h"
@@ -221,15 +222,11 @@ static bool make_room(looking *l, uint64_t pieces)
     if (pieces <= l->room) {
         return true;
     }
-    import_piece *more = realloc(job->pieces, room * sizeof *more);
-    job->pieces = more == NULL ? job->pieces : more;
-    uint64_t *texts = realloc(job->texts, room * columns * sizeof *texts);
-    job->texts = texts == NULL ? job->texts : texts;
-    if (more == NULL || texts == NULL) {
+    if (!CAIRN_RESIZE(job->pieces, room) || !CAIRN_RESIZE(job->texts, room * columns)) {
         return false;
     }
-    memset(more + l->room, 0, (room - l->room) * sizeof *more);
-    memset(texts + l->room * columns, 0, (room - l->room) * columns * sizeof *texts);
+    memset(job->pieces + l->room, 0, (room - l->room) * sizeof *job->pieces);
+    memset(job->texts + l->room * columns, 0, (room - l->room) * columns * sizeof *job->texts);
     l->room = room;
     return true;
 }

@@ -1,4 +1,5 @@
 /* The text of all files, in pieces of whole rows: see rows.h. */
+#include "base/array.h"
 #include "dataset/import/rows.h"
 #include "dataset/read/reader.h"
 #include "os/durable.h"
@@ -81,12 +82,9 @@ static cairn_status make_room(cairn_piece *piece, size_t bytes, const char *path
 {
     if (bytes + 2 * CAIRN_CSV_SLACK > piece->room) {
         size_t room = bytes + 2 * CAIRN_CSV_SLACK;
-        char *text = realloc(piece->text, 2 * room);
-
-        if (text == NULL) {
+        if (!CAIRN_RESIZE(piece->text, 2 * room)) {
             return cairn_fail(error, CAIRN_E_NOMEM, "%s: no memory for its rows", path);
         }
-        piece->text = text;
         piece->room = room;
     }
     return CAIRN_OK;
@@ -198,14 +196,8 @@ static cairn_status find_end(cairn_pieces *p, cairn_piece *piece, bool final, si
 
 static cairn_status keep_rest(cairn_pieces *p, const char *rest, size_t bytes, cairn_error *error)
 {
-    if (bytes > p->rest_room) {
-        char *more = realloc(p->rest, bytes);
-
-        if (more == NULL) {
-            return cairn_fail(error, CAIRN_E_NOMEM, "%s: no memory for its rows", p->path);
-        }
-        p->rest = more;
-        p->rest_room = bytes;
+    if (!CAIRN_RESERVE(p->rest, p->rest_room, bytes)) {
+        return cairn_fail(error, CAIRN_E_NOMEM, "%s: no memory for its rows", p->path);
     }
     memcpy(p->rest, rest, bytes);
     p->rest_bytes = bytes;

@@ -2,24 +2,23 @@
  * has to ask HDF5 again. Shards of as many rows are alike, and share one layout. */
 #include "dataset/plan/plan_parts.h"
 
+#include "base/array.h"
+
 #include <stdlib.h>
 
 static cairn_status keep(cairn_plan *plan, cairn_hdf5_raw *column, uint32_t count)
 {
     const cairn_plan_layout *last = plan->layout_count == 0 ? NULL : &plan->layouts[plan->layout_count - 1];
-    cairn_plan_layout *more;
 
     if (last != NULL && last->count == count && memcmp(last->column, column, count * sizeof *column) == 0) {
         free(column);
         return CAIRN_OK;
     }
-    more = realloc(plan->layouts, (plan->layout_count + (size_t)1) * sizeof *more);
-    if (more == NULL) {
+    if (!CAIRN_RESIZE(plan->layouts, plan->layout_count + (size_t)1)) {
         free(column);
         return CAIRN_E_NOMEM;
     }
-    plan->layouts = more;
-    more[plan->layout_count++] = (cairn_plan_layout){count, column};
+    plan->layouts[plan->layout_count++] = (cairn_plan_layout){count, column};
     return CAIRN_OK;
 }
 

@@ -1,4 +1,5 @@
 /* The first bytes of all files are read, wherever they are. */
+#include "base/array.h"
 #include "dataset/number/number.h"
 #include "dataset/plan/plan_parts.h"
 #include "dataset/table/date.h"
@@ -14,12 +15,9 @@
 static cairn_status make_room(plan_sampled *s, size_t bytes, const char *path, cairn_error *error)
 {
     if (bytes > s->room) {
-        char *more = realloc(s->bytes, bytes + CAIRN_CSV_SLACK);
-
-        if (more == NULL) {
+        if (!CAIRN_RESIZE(s->bytes, bytes + CAIRN_CSV_SLACK)) {
             return cairn_fail(error, CAIRN_E_NOMEM, "%s: sample", path);
         }
-        s->bytes = more;
         s->room = bytes;
     }
     return CAIRN_OK;

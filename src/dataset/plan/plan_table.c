@@ -1,4 +1,5 @@
 /* What a plan is made of, and tables of shards, of which a catalogue says what they are. */
+#include "base/array.h"
 #include "dataset/plan/plan_parts.h"
 #include "dataset/table/catalogue.h"
 
@@ -7,25 +8,17 @@
 
 cairn_status plan_add_path(cairn_plan *plan, const char *path)
 {
-    cairn_plan_file *files = realloc(plan->files, (plan->file_count + (size_t)1) * sizeof *files);
+    char *copy = CAIRN_RESIZE(plan->files, plan->file_count + (size_t)1) ? strdup(path) : NULL;
 
-    if (files == NULL) {
+    if (copy == NULL) {
         return CAIRN_E_NOMEM;
     }
-    plan->files = files;
-    memset(&files[plan->file_count], 0, sizeof *files);
-    files[plan->file_count].path = strdup(path);
-    if (files[plan->file_count].path == NULL) {
-        return CAIRN_E_NOMEM;
-    }
-    plan->file_count++;
+    plan->files[plan->file_count++] = (cairn_plan_file){.path = copy};
     return CAIRN_OK;
 }
 
 cairn_status plan_add_replica(cairn_plan *plan, const char *replica, cairn_error *error)
 {
-    char **more;
-
     if (strlen(replica) > PATH_BYTES_MAX / 2) {
         return cairn_fail(error, CAIRN_E_INVALID, "%.100s...: the path is too long", replica);
     }
@@ -37,16 +30,11 @@ cairn_status plan_add_replica(cairn_plan *plan, const char *replica, cairn_error
     if (plan->replica_count == CAIRN_REPLICAS_MAX) {
         return cairn_fail(error, CAIRN_E_INVALID, "more than %d replicas", CAIRN_REPLICAS_MAX);
     }
-    more = realloc(plan->replica, (plan->replica_count + (size_t)1) * sizeof *more);
-    if (more == NULL) {
+    char *copy = CAIRN_RESIZE(plan->replica, plan->replica_count + (size_t)1) ? strdup(replica) : NULL;
+    if (copy == NULL) {
         return CAIRN_E_NOMEM;
     }
-    plan->replica = more;
-    more[plan->replica_count] = strdup(replica);
-    if (more[plan->replica_count] == NULL) {
-        return CAIRN_E_NOMEM;
-    }
-    plan->replica_count++;
+    plan->replica[plan->replica_count++] = copy;
     return CAIRN_OK;
 }
 

@@ -1,5 +1,6 @@
 /* What the first bytes of a text say: how it is written (dialect.h), where its header is, and
  * what is in its columns. */
+#include "base/array.h"
 #include "dataset/plan/plan_parts.h"
 #include "dataset/query/expr.h"
 #include "dataset/table/dialect/dialect.h"
@@ -303,15 +304,12 @@ static cairn_status name_rows(cairn_plan *plan, const cairn_plan_file *file, cai
     if (columns->count == CAIRN_COLUMNS_MAX || !has_names) {
         return CAIRN_OK;
     }
-    char **names = realloc(columns->name, (columns->count + (size_t)1) * sizeof *names);
-    char *first = strdup(name);
-    columns->name = names == NULL ? columns->name : names;
-    if (names == NULL || first == NULL) {
-        free(first);
+    char *first = CAIRN_RESIZE(columns->name, columns->count + (size_t)1) ? strdup(name) : NULL;
+    if (first == NULL) {
         return CAIRN_E_NOMEM;
     }
-    memmove(names + 1, names, columns->count * sizeof *names);
-    names[0] = first;
+    memmove(columns->name + 1, columns->name, columns->count * sizeof *columns->name);
+    columns->name[0] = first;
     columns->count++;
     plan_say(plan, PLAN_NAMES,
              "%s: its header has one name fewer than its rows have fields, as R writes it: the first "

@@ -1,6 +1,8 @@
 /* The groups of rows in hand: see batch.h. */
 #include "dataset/read/batch.h"
 
+#include "base/array.h"
+
 #include <stdlib.h>
 
 /* Of a query that selects: rows are in the order of these. */
@@ -24,12 +26,10 @@ bool reader_make_key_room(row_work *work, size_t bytes)
     size_t need = bytes + CAIRN_CSV_SLACK;
 
     if (need > work->key_room) {
-        char *key = need > UINT32_MAX ? NULL : realloc(work->key, need * 2);
-        if (key == NULL) {
+        if (need > UINT32_MAX || !CAIRN_RESIZE(work->key, need * 2)) {
             return false;
         }
-        memset(key, 0, need * 2);
-        work->key = key;
+        memset(work->key, 0, need * 2);
         work->key_room = need * 2;
     }
     return true;

@@ -2,6 +2,8 @@
  * read ahead. Others are streams of their text, which only go on (source.h). */
 #include "dataset/read/reader_parts.h"
 
+#include "base/array.h"
+
 #include <errno.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -11,12 +13,10 @@ static bool make_room(text_window *window, size_t bytes)
     size_t room = bytes + CAIRN_CSV_SLACK;
 
     if (room > window->room) {
-        char *text = realloc(window->text, room);
-        if (text == NULL) {
+        if (!CAIRN_RESIZE(window->text, room)) {
             return false;
         }
-        memset(text + window->room, 0, room - window->room);
-        window->text = text;
+        memset(window->text + window->room, 0, room - window->room);
         window->room = room;
     }
     return true;

@@ -2,6 +2,7 @@
  * whole. */
 #include "dataset/table/recode.h"
 
+#include "base/array.h"
 #include "dataset/table/kinds.h"
 
 #include <errno.h>
@@ -108,17 +109,7 @@ size_t cairn_utf8_bytes(const char *text, size_t bytes)
 
 static bool has_room(buffer *b, size_t more)
 {
-    if (b->bytes + more > b->room) {
-        size_t room = 2 * (b->bytes + more) + 64;
-        char *data = realloc(b->data, room);
-
-        if (data == NULL) {
-            return false;
-        }
-        b->data = data;
-        b->room = room;
-    }
-    return true;
+    return CAIRN_RESERVE(b->data, b->room, b->bytes + more);
 }
 
 static bool append(buffer *b, const char *data, size_t bytes)

@@ -7,6 +7,7 @@
  * uses the cache: the kernel throws away what it has of the bytes that are written. */
 #include "paxos/log/disk.h"
 
+#include "base/array.h"
 #include "os/durable.h"
 #include "os/lock.h"
 
@@ -71,15 +72,8 @@ static cairn_status path_of(const posix_disk *disk, char path[CAIRN_PATH_BYTES],
 
 static bool keep(posix_disk *disk, const char *name, int fd)
 {
-    if (disk->count == disk->room) {
-        size_t room = disk->room * 2 + 16;
-        kept *larger = realloc(disk->files, room * sizeof *larger);
-
-        if (larger == NULL) {
-            return false;
-        }
-        disk->files = larger;
-        disk->room = room;
+    if (!CAIRN_RESERVE(disk->files, disk->room, disk->count + 1)) {
+        return false;
     }
     (void)snprintf(disk->files[disk->count].name, NAME_BYTES, "%s", name);
     disk->files[disk->count].direct = NOT_OPEN;

@@ -30,6 +30,8 @@
  * half minute or so (until the kernel has written the mark back), if the disk loses them as well. */
 #include "paxos/log/parts.h"
 
+#include "base/array.h"
+
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -49,36 +51,16 @@ cairn_status log_options_check(cairn_log_options *out, const cairn_log_options *
     return CAIRN_OK;
 }
 
-/* Room for `count` elements, at least doubled so that adding one at a time is cheap. NULL: no memory; *data is kept. */
-static void *grow(void *data, size_t *room, size_t count, size_t element)
-{
-    size_t wanted = count > *room * 2 ? count : *room * 2;
-    void *larger;
-
-    if (count <= *room) {
-        return data;
-    }
-    larger = wanted <= SIZE_MAX / 2 / element ? realloc(data, wanted * element) : NULL;
-    *room = larger != NULL ? wanted : *room;
-    return larger;
-}
-
 bool log_segments_reserve(cairn_log *log, size_t count)
 {
-    void *larger = grow(log->segments, &log->segment_room, count, sizeof *log->segments);
-
-    log->segments = larger != NULL ? larger : log->segments;
-    return larger != NULL || count == 0;
+    return CAIRN_RESERVE(log->segments, log->segment_room, count);
 }
 
 bool log_spare_add(log_writer *writer, uint64_t segment)
 {
-    void *larger = grow(writer->spares, &writer->spare_room, writer->spare_count + 1, sizeof *writer->spares);
-
-    if (larger == NULL) {
+    if (!CAIRN_RESERVE(writer->spares, writer->spare_room, writer->spare_count + 1)) {
         return false;
     }
-    writer->spares = larger;
     writer->spares[writer->spare_count++] = segment;
     return true;
 }
@@ -107,20 +89,11 @@ static bool reserve(cairn_log *log, size_t bytes)
     log_batch *batch = &log->gather;
     size_t pending = batch->count + log->writing.count + 1;
     size_t used = batch->bytes > 0 ? batch->bytes : LOG_HEADER_BYTES;
-    size_t before = batch->room;
-    void *data = grow(batch->data, &batch->room, used + bytes + LOG_SECTOR, 1);
-    void *entries;
 
-    if (data == NULL) {
+    if (!CAIRN_RESERVE_ZEROED(batch->data, batch->room, used + bytes + LOG_SECTOR) ||
+        !CAIRN_RESERVE(batch->entries, batch->entry_room, batch->count + 1)) {
         return false;
     }
-    batch->data = data;
-    memset(batch->data + before, 0, batch->room - before);
-    entries = grow(batch->entries, &batch->entry_room, batch->count + 1, sizeof *batch->entries);
-    if (entries == NULL) {
-        return false;
-    }
-    batch->entries = entries;
     batch->bytes = used;
     /* Each record begins at most one segment. */
     return log_index_reserve(&log->index, log->index.count + pending) &&
@@ -174,17 +147,14 @@ static void choose_repeats(cairn_log *log)
     most = most < log->options.segment_bytes / 4 ? most : log->options.segment_bytes / 4;
     for (size_t i = 0; i < log->index.room; i++) {
         const log_place *place = &log->index.places[i];
-        void *larger;
 
         if (place->slot <= log->trim) { /* or empty */
             continue;
         }
         bytes += LOG_RECORD_BYTES + place->bytes;
-        larger = bytes <= most ? grow(w->repeats, &w->repeat_room, w->repeat_count + 1, sizeof *w->repeats) : NULL;
-        if (larger == NULL) {
+        if (bytes > most || !CAIRN_RESERVE(w->repeats, w->repeat_room, w->repeat_count + 1)) {
             return;
         }
-        w->repeats = larger;
         w->repeats[w->repeat_count++] = *place;
     }
     if (w->repeat_count > 0) {

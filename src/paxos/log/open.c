@@ -9,6 +9,7 @@
  * builds on it, and before the mark says so. */
 #include "paxos/log/parts.h"
 
+#include "base/array.h"
 #include "base/format.h"
 #include "base/pack.h"
 
@@ -58,16 +59,9 @@ static void take_file(void *argument, const char *name, uint64_t bytes)
     if (!log_name_parse(name, &number)) {
         return;
     }
-    if (o->count == o->room) {
-        size_t room = o->room * 2 + 16;
-        file *larger = realloc(o->files, room * sizeof *larger);
-
-        if (larger == NULL) {
-            o->no_memory = true;
-            return;
-        }
-        o->files = larger;
-        o->room = room;
+    if (!CAIRN_RESERVE(o->files, o->room, o->count + 1)) {
+        o->no_memory = true;
+        return;
     }
     o->files[o->count++] = (file){.number = number, .bytes = bytes};
 }

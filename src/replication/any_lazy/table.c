@@ -1,4 +1,5 @@
 /* The table that any member writes to, and the writes that are kept for members that lack them. */
+#include "base/array.h"
 #include "replication/any_lazy/parts.h"
 #include "replication/common/limits.h"
 
@@ -55,16 +56,8 @@ al_kept *al_kept_of(al_table *t, const tb_dot *dot)
     if (i == t->have.count && !tb_vector_raise(&t->have, &(tb_dot){dot->id, dot->generation, 0})) {
         return NULL;
     }
-    if (t->kept_room < t->have.count) {
-        uint32_t room = t->have.count * 2;
-        al_kept *kept = realloc(t->kept, room * sizeof(al_kept));
-
-        if (kept == NULL) {
-            return NULL;
-        }
-        memset(kept + t->kept_room, 0, (room - t->kept_room) * sizeof(al_kept));
-        t->kept = kept;
-        t->kept_room = room;
+    if (!CAIRN_RESERVE_ZEROED(t->kept, t->kept_room, t->have.count)) {
+        return NULL;
     }
     return &t->kept[i];
 }

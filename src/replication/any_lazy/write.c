@@ -1,6 +1,8 @@
 /* What clients write to a table that any member writes to. */
 #include "replication/any_lazy/parts.h"
 
+#include "base/array.h"
+
 enum { SIBLINGS_MOST = 32, MEMBERS_MOST = 1024, CONTEXT_MOST = 4096 };
 
 static const char *cannot_write(const tb_replica *r, const tb_request *request)
@@ -39,16 +41,9 @@ typedef struct replaced {
 
 static void replace_one(replaced *x, tb_dot dot)
 {
-    if (x->dots.count == x->dots.room) {
-        uint32_t room = x->dots.room * 2 + 4;
-        tb_dot *dots = realloc(x->dots.dots, room * sizeof(tb_dot));
-
-        if (dots == NULL) {
-            x->good = false;
-            return;
-        }
-        x->dots.dots = dots;
-        x->dots.room = room;
+    if (!CAIRN_RESERVE(x->dots.dots, x->dots.room, x->dots.count + 1)) {
+        x->good = false;
+        return;
     }
     x->dots.dots[x->dots.count++] = dot;
 }
@@ -164,15 +159,8 @@ static bool note_ahead(const tb_replica *r, al_entry *entry, const replaced *x, 
         }
     }
     entry->ahead_count = kept;
-    if (kept == entry->ahead_room) {
-        uint32_t room = kept * 2 + 2;
-        uint64_t *ahead = realloc(entry->ahead, room * sizeof(uint64_t));
-
-        if (ahead == NULL) {
-            return false;
-        }
-        entry->ahead = ahead;
-        entry->ahead_room = room;
+    if (!CAIRN_RESERVE(entry->ahead, entry->ahead_room, kept + 1)) {
+        return false;
     }
     entry->ahead[entry->ahead_count++] = number;
     return true;

@@ -1,5 +1,7 @@
 #include "replication/common/bytes.h"
 
+#include "base/array.h"
+
 #include <stdlib.h>
 #include <string.h>
 
@@ -293,22 +295,6 @@ void tb_answer_encode(cairn_pack *pack, const tb_answer *answer)
     put_token(pack, &answer->token);
 }
 
-static bool make_room(tb_values *values, size_t count)
-{
-    tb_value *list;
-
-    if (count <= values->room) {
-        return true;
-    }
-    list = realloc(values->list, count * sizeof *list);
-    if (list == NULL) {
-        return false;
-    }
-    values->list = list;
-    values->room = count;
-    return true;
-}
-
 bool tb_answer_decode(const void *data, size_t bytes, tb_answer *answer, tb_values *values)
 {
     enum { VALUE_LEAST = 20 }; /* bytes of an empty one */
@@ -321,7 +307,8 @@ bool tb_answer_decode(const void *data, size_t bytes, tb_answer *answer, tb_valu
     answer->elsewhere = cairn_unpack_u32(&from);
     answer->value_count = cairn_unpack_u32(&from);
     if (!known || from.bad || length == 0 || answer->text[length - 1] != '\0' ||
-        answer->value_count > cairn_unpack_left(&from) / VALUE_LEAST || !make_room(values, answer->value_count)) {
+        answer->value_count > cairn_unpack_left(&from) / VALUE_LEAST ||
+        !CAIRN_RESERVE(values->list, values->room, answer->value_count)) {
         return false;
     }
     for (uint32_t i = 0; i < answer->value_count; i++) {

@@ -1,6 +1,7 @@
 /* Merge rules of tables that any replica writes to. */
 #include "replication/common/merge.h"
 
+#include "base/array.h"
 #include "replication/common/map.h"
 
 /* --- vectors --- */
@@ -45,15 +46,8 @@ bool tb_vector_raise(tb_vector *v, const tb_dot *dot)
         entry->number = dot->number > entry->number ? dot->number : entry->number;
         return true;
     }
-    if (v->count == v->room) {
-        uint32_t room = v->room * 2 + 4;
-        tb_dot *dots = realloc(v->dots, room * sizeof(tb_dot));
-
-        if (dots == NULL) {
-            return false;
-        }
-        v->dots = dots;
-        v->room = room;
+    if (!CAIRN_RESERVE(v->dots, v->room, v->count + 1)) {
+        return false;
     }
     v->dots[v->count++] = *dot;
     return true;
@@ -142,12 +136,9 @@ static bool put_in(tb_cell *cell, const tb_part *part)
 
     if (cell->count == cell->room) {
         uint32_t room = cell->room == 0 ? 1 : cell->room * 2;
-        tb_part *parts = realloc(cell->parts, room * sizeof(tb_part));
-
-        if (parts == NULL) {
+        if (!CAIRN_RESIZE(cell->parts, room)) {
             return false;
         }
-        cell->parts = parts;
         cell->room = room;
     }
     copy.data = malloc(part->bytes + 1);

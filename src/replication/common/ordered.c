@@ -1,5 +1,6 @@
 /* The table that an ordered log of writes makes. */
 #include "replication/common/ordered.h"
+#include "base/array.h"
 #include "replication/common/limits.h"
 
 #include <stdlib.h>
@@ -140,12 +141,9 @@ static bool put(tb_ordered *table, const char *key, size_t key_bytes, const void
     }
     table->locks += cell->number == 0 && is_lock(key, key_bytes);
     if (cell->value == NULL || cell->bytes != bytes) {
-        char *room = realloc(cell->value, bytes + 1);
-
-        if (room == NULL) {
+        if (!CAIRN_RESIZE(cell->value, bytes + 1)) {
             return false;
         }
-        cell->value = room;
         cell->bytes = bytes;
     }
     if (bytes > 0) {

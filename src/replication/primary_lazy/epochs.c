@@ -2,19 +2,12 @@
  * have the same ones. */
 #include "replication/primary_lazy/parts.h"
 
-enum { EPOCHS_FIRST = 8 };
+#include "base/array.h"
 
 bool pl_begin_epoch(pl_order *o, uint64_t epoch, uint64_t number)
 {
-    if (o->epoch_count == o->epoch_room) {
-        uint32_t room = o->epoch_room == 0 ? EPOCHS_FIRST : o->epoch_room * 2;
-        pl_epoch *epochs = realloc(o->epochs, room * sizeof(pl_epoch));
-
-        if (epochs == NULL) {
-            return false;
-        }
-        o->epochs = epochs;
-        o->epoch_room = room;
+    if (!CAIRN_RESERVE(o->epochs, o->epoch_room, o->epoch_count + 1)) {
+        return false;
     }
     o->epochs[o->epoch_count++] = (pl_epoch){epoch, number};
     return true;

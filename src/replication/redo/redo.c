@@ -1,6 +1,7 @@
 /* Opening a log, and what is found in it. */
 #include "replication/redo/parts.h"
 
+#include "base/array.h"
 #include "base/format.h"
 #include "os/host.h"
 
@@ -17,20 +18,16 @@ static const cairn_directory_format FORMAT = {"redo", 1};
 
 redo_table *redo_find(redo *log, uint64_t created, bool make)
 {
-    redo_table *tables;
-
     for (size_t i = 0; i < log->table_count; i++) {
         if (log->tables[i].created == created) {
             return &log->tables[i];
         }
     }
-    tables = make ? realloc(log->tables, (log->table_count + 1) * sizeof *tables) : NULL;
-    if (tables == NULL) {
+    if (!make || !CAIRN_RESIZE(log->tables, log->table_count + 1)) {
         return NULL;
     }
-    log->tables = tables;
-    tables[log->table_count] = (redo_table){.created = created};
-    return &tables[log->table_count++];
+    log->tables[log->table_count] = (redo_table){.created = created};
+    return &log->tables[log->table_count++];
 }
 
 static cairn_status take_table(redo *log, uint64_t created, cairn_unpack *from)

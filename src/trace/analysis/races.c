@@ -3,6 +3,8 @@
  * what it learns next is known. */
 #include "trace/analysis/races_parts.h"
 
+#include "base/array.h"
+
 #include <stdlib.h>
 #include <string.h>
 
@@ -131,13 +133,11 @@ static void keep(racing *r, uint32_t process, uint64_t id)
     }
     if (r->kept == NULL || r->kept_count == r->kept_room) {
         size_t room = r->kept_room * 2 + 1024;
-        uint32_t *more = room >= NOBODY ? NULL : realloc(r->kept, room * r->count * sizeof *more);
 
-        if (more == NULL) {
+        if (room >= NOBODY || !CAIRN_RESIZE(r->kept, room * r->count)) {
             r->failed = true;
             return;
         }
-        r->kept = more;
         r->kept_room = room;
     }
     memcpy(r->kept + r->kept_count * r->count, row(r, process), r->count * sizeof *r->kept);

@@ -17,6 +17,8 @@
  * may be negative are doubled, and turned over if they are. All is deflated, and put into the page
  * as Base64, in pieces. */
 #include "trace/export/page.h"
+#include "base/array.h"
+#include "base/base64.h"
 #include "trace/packed.h"
 
 #include <inttypes.h>
@@ -25,6 +27,7 @@
 #include <zlib.h>
 
 #define PIECE       (3 << 20) /* bytes of an element: a multiple of 3 */
+#define SLICE       (3 << 10) /* bytes that are encoded at a time */
 #define BUFFER      65536
 #define NUMBER_MOST 10 /* bytes */
 #define STREAMS     2
@@ -57,20 +60,16 @@ typedef struct packing {
 
 static void put_piece(packing *p)
 {
-    static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+    char text[CAIRN_BASE64_LENGTH(SLICE)];
 
     if (p->packed_count == 0) {
         return;
     }
     (void)fputs("<script type=\"text/plain\" class=\"data\">", p->out);
-    for (size_t i = 0; i < p->packed_count; i += 3) {
-        size_t left = p->packed_count - i;
-        uint32_t three = (uint32_t)p->packed[i] << 16 | (left > 1 ? (uint32_t)p->packed[i + 1] << 8 : 0) |
-                         (left > 2 ? p->packed[i + 2] : 0);
-        const char four[4] = {digits[three >> 18], digits[three >> 12 & 63], left > 1 ? digits[three >> 6 & 63] : '=',
-                              left > 2 ? digits[three & 63] : '='};
+    for (size_t i = 0; i < p->packed_count; i += SLICE) {
+        const size_t left = p->packed_count - i;
 
-        (void)fwrite(four, 1, sizeof four, p->out);
+        (void)fwrite(text, 1, cairn_base64_encode(text, p->packed + i, left < SLICE ? left : SLICE), p->out);
     }
     (void)fputs("</script>\n", p->out);
     p->packed_count = 0;
@@ -105,16 +104,9 @@ static void put_byte(packing *p, uint8_t byte)
 
 static void put_large(packing *p, uint64_t number)
 {
-    if (p->large_count + NUMBER_MOST > p->large_room) {
-        size_t room = 2 * p->large_room + BUFFER;
-        uint8_t *more = realloc(p->large, room);
-
-        if (more == NULL) {
-            p->no_memory = true;
-            return;
-        }
-        p->large = more;
-        p->large_room = room;
+    if (!CAIRN_RESERVE(p->large, p->large_room, p->large_count + NUMBER_MOST)) {
+        p->no_memory = true;
+        return;
     }
     p->large_count = (size_t)(cairn_trace_pack_number(p->large + p->large_count, number) - p->large);
 }

@@ -1,6 +1,7 @@
 /* How datasets become columns. */
 #include "dataset/table/hdf5/columns.h"
 
+#include "base/array.h"
 #include "dataset/table/csv.h"
 #include "dataset/table/shard.h"
 
@@ -225,15 +226,14 @@ static hid_t wrap(hid_t type, const member *m)
 static cairn_status add_column(hdf5_table *t, const source *s, hid_t type, const char *name, const member *m,
                                cairn_error *error)
 {
-    hdf5_column *more = realloc(t->column, (t->count + (size_t)1) * sizeof *more);
+
     hdf5_column *c;
     cairn_status status = CAIRN_OK;
 
-    if (more == NULL) {
+    if (!CAIRN_RESIZE(t->column, t->count + (size_t)1)) {
         return CAIRN_E_NOMEM;
     }
-    t->column = more;
-    c = &more[t->count++];
+    c = &t->column[t->count++];
     *c = (hdf5_column){.dataset = s->dataset,
                        .memory = H5I_INVALID_HID,
                        .width = 1,
@@ -374,13 +374,11 @@ cairn_status hdf5_add_to_grid(hdf5_table *t, hid_t dataset, const char *name, co
 
 cairn_status hdf5_add_index(hdf5_table *t, const char *name, const hdf5_axes *axes)
 {
-    hdf5_column *more = realloc(t->column, (t->count + (size_t)1) * sizeof *more);
 
-    if (more == NULL) {
+    if (!CAIRN_RESIZE(t->column, t->count + (size_t)1)) {
         return CAIRN_E_NOMEM;
     }
-    t->column = more;
-    hdf5_column *c = &more[t->count++];
+    hdf5_column *c = &t->column[t->count++];
 
     *c = (hdf5_column){.name = strdup(name),
                        .dataset = H5I_INVALID_HID,

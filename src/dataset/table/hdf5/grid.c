@@ -7,6 +7,8 @@
  * scales they are named dim0, dim1, ..., and only datasets of the same shape belong together. */
 #include "dataset/table/hdf5/columns.h"
 
+#include "base/array.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -120,14 +122,13 @@ static herr_t take_variable(hid_t group, const char *name, const H5L_info_t *lin
     if (dataset < 0) {
         return 0;
     }
-    variable *more = realloc(all->item, (all->count + 1) * sizeof *more);
+    const bool grown = CAIRN_RESIZE(all->item, all->count + 1);
 
-    if (more != NULL) {
-        all->item = more;
-        more[all->count++] = (variable){
+    if (grown) {
+        all->item[all->count++] = (variable){
             .name = strdup(name), .dimensions = dimensions_of(dataset), .is_bare = hdf5_is_bare_dimension(dataset)};
     }
-    all->no_memory = more == NULL || more[all->count - 1].name == NULL;
+    all->no_memory = !grown || all->item[all->count - 1].name == NULL;
     (void)H5Dclose(dataset);
     return all->no_memory ? -1 : 0;
 }

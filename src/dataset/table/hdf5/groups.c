@@ -1,6 +1,7 @@
 /* Which datasets of a group are the columns of a table, and how many rows it has. */
 #include "dataset/table/hdf5/columns.h"
 
+#include "base/array.h"
 #include "dataset/table/csv.h"
 #include "dataset/table/shard.h"
 
@@ -56,7 +57,6 @@ static herr_t visit(hid_t group, const char *name, const H5L_info_t *link, void 
     shape is = type == H5I_DATASET                                                         ? shape_of(object)
                : type == H5I_GROUP && t->is_shard && strcmp(name, CAIRN_SHARD_CHECKS) != 0 ? LONG
                                                                                            : NO_COLUMN;
-    listed *more;
 
     if (link->type == H5L_TYPE_HARD && object < 0) { /* it is damaged, and may be a column */
         w->status = cairn_h5_fail(w->error, CAIRN_E_INVALID, t->path, name);
@@ -72,13 +72,10 @@ static herr_t visit(hid_t group, const char *name, const H5L_info_t *link, void 
         w->status = hdf5_refuse(t, name, "there are too many columns", w->error);
         return -1;
     }
-    more = realloc(w->found, (w->count + 1) * sizeof *more);
-    if (more == NULL || (more[w->count] = (listed){strdup(name), is}).name == NULL) {
-        w->found = more == NULL ? w->found : more;
+    if (!CAIRN_RESIZE(w->found, w->count + 1) || (w->found[w->count] = (listed){strdup(name), is}).name == NULL) {
         w->status = CAIRN_E_NOMEM;
         return -1;
     }
-    w->found = more;
     w->count++;
     w->columns += is != FLAT;
     return 0;

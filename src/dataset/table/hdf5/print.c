@@ -1,4 +1,5 @@
 /* Elements of HDF5 columns as text: fields, parted and quoted as CSV is. */
+#include "base/array.h"
 #include "dataset/number/number.h"
 #include "dataset/table/csv.h"
 #include "dataset/table/hdf5/columns.h"
@@ -10,16 +11,9 @@
 
 static void put(hdf5_lines *l, const char *text, size_t bytes)
 {
-    if (l->bytes + bytes > l->room) {
-        size_t room = (l->bytes + bytes) * 2 + 4096;
-        char *more = realloc(l->text, room);
-
-        if (more == NULL) {
-            l->failed = true;
-            return;
-        }
-        l->text = more;
-        l->room = room;
+    if (!CAIRN_RESERVE(l->text, l->room, l->bytes + bytes)) {
+        l->failed = true;
+        return;
     }
     memcpy(l->text + l->bytes, text, bytes);
     l->bytes += bytes;
