@@ -1,4 +1,4 @@
-/* Operations as lines of JSON. What a line must have is in docs/coordination.md. */
+/* Operations as lines of JSON. What a line must have is in docs/histories.md. */
 #include "base/format.h"
 #include "history/parts.h"
 #include "history/record/cut.h"
