@@ -15,11 +15,12 @@
  * take half of it, all together. */
 #include "scan.h"
 
+#include "os/dir.h"
 #include "os/durable.h"
 #include "os/memory.h"
 #include "rundir/environment.h"
+#include "rundir/paths.h"
 
-#include <dirent.h>
 #include <unistd.h>
 
 enum { TABLE_SHARE = 6, APART_SHARE = 12, PART_SHARE = 2 };
@@ -54,7 +55,7 @@ void scan_spill_begin(scan *s, bool anew)
     const char *dir = getenv(CAIRN_ENV_DIR);
 
     if (s->spill.folder == NULL && dir != NULL && *dir != '\0' &&
-        snprintf(s->spill_folder, sizeof s->spill_folder, "%s/spill", dir) < (int)sizeof s->spill_folder) {
+        cairn_rundir_path(s->spill_folder, dir, RUNDIR_SPILL, NULL) == CAIRN_OK) {
         s->spill.folder = s->spill_folder;
     }
     scan_spill_name(s, "");
@@ -88,18 +89,15 @@ cairn_status scan_spill_leave_room(scan *s, cairn_error *error)
 
 void scan_spill_remove(const scan *s)
 {
-    DIR *folder = s->spill.folder == NULL ? NULL : opendir(s->spill.folder);
-    const struct dirent *entry;
-
-    while (folder != NULL && (entry = readdir(folder)) != NULL) {
-        if (strstr(entry->d_name, ".run") != NULL) {
-            (void)unlinkat(dirfd(folder), entry->d_name, 0);
+    if (s->spill.folder == NULL) {
+        return;
+    }
+    CAIRN_DIR_EACH(entry, s->spill.folder) {
+        if (strstr(entry.name, ".run") != NULL) {
+            (void)unlinkat(entry.fd, entry.name, 0);
         }
     }
-    if (folder != NULL) {
-        (void)closedir(folder);
-        (void)rmdir(s->spill.folder);
-    }
+    (void)rmdir(s->spill.folder);
 }
 
 void scan_drop_runs(const scan *s, cairn_runs *runs)

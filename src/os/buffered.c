@@ -1,8 +1,9 @@
 #include "os/buffered.h"
 
+#include "base/parse.h"
+#include "os/dir.h"
 #include "os/time.h"
 
-#include <dirent.h>
 #include <fcntl.h>
 #include <pthread.h>
 #include <signal.h>
@@ -155,25 +156,19 @@ static bool is_output_file(int fd)
 
 static void flush_gfortran(void)
 {
-    DIR *descriptors = opendir("/proc/self/fd");
-    const struct dirent *entry;
     sigset_t all;
     sigset_t old;
 
-    if (descriptors == NULL) {
-        return;
-    }
     (void)sigfillset(&all); /* signals are for the program's own threads */
     (void)pthread_sigmask(SIG_SETMASK, &all, &old);
-    while ((entry = readdir(descriptors)) != NULL) {
-        const int fd = (int)strtol(entry->d_name, NULL, 10);
+    CAIRN_DIR_EACH(entry, "/proc/self/fd") {
+        const int fd = (int)cairn_leading_i64(entry.name, -1);
 
-        if (entry->d_name[0] != '.' && is_output_file(fd)) {
+        if (is_output_file(fd)) {
             flush_unit_of(fd);
         }
     }
     (void)pthread_sigmask(SIG_SETMASK, &old, NULL);
-    (void)closedir(descriptors);
 }
 
 void cairn_flush_buffered_output(void)

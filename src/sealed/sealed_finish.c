@@ -3,6 +3,7 @@
  * Invariant: under its final name the file is whole and durable, or it is not there. */
 #include "base/xxh3.h"
 #include "os/durable.h"
+#include "os/path.h"
 #include "sealed/sealed.h"
 
 #include <errno.h>
@@ -177,7 +178,7 @@ cairn_status cairn_sealed_finish(cairn_sealed_writer *writer, cairn_sealed_kind 
     }
     if (status == CAIRN_OK) {
         writer->temporary[0] = '\0';
-        cairn_folder_of(folder, sizeof folder, writer->path);
+        (void)cairn_path_parent(folder, writer->path);
         status = cairn_sync_folder(folder, error);
         if (status != CAIRN_OK) {
             (void)unlink(writer->path);

@@ -8,6 +8,7 @@
 #include "base/array.h"
 #include "base/xxh3.h"
 #include "os/durable.h"
+#include "os/path.h"
 #include "os/time.h"
 #include "sealed/sealed.h"
 
@@ -139,9 +140,9 @@ static cairn_status begin(cairn_sealed_writer *writer, const char *path, bool or
     writer->file = H5I_INVALID_HID;
     writer->fd = -1;
     writer->metadata = -1;
-    if ((size_t)snprintf(writer->path, sizeof writer->path, "%s", path) >= sizeof writer->path ||
-        (size_t)snprintf(writer->temporary, sizeof writer->temporary, "%s.tmp", path) >= sizeof writer->temporary) {
-        return cairn_fail(error, CAIRN_E_INVALID, "%.100s: path too long", path);
+    if (cairn_path_format(writer->path, error, "%s", path) != CAIRN_OK ||
+        cairn_path_format(writer->temporary, error, "%s.tmp", path) != CAIRN_OK) {
+        return CAIRN_E_INVALID;
     }
     status = create_file(writer, ordered, error);
     if (status != CAIRN_OK) {

@@ -1,5 +1,6 @@
 /* The HDF5 frame of a trace. */
 #include "base/checksum.h"
+#include "os/path.h"
 #include "sealed/sealed.h"
 #include "trace/file.h"
 
@@ -129,12 +130,12 @@ static bool fill(cairn_trace_frame *frame, hid_t file, uint64_t piece_bytes)
  * from then on. */
 static hid_t create(const cairn_trace_frame *frame, const char *folder, cairn_error *error)
 {
-    char path[CAIRN_PATH_BYTES + 32];
+    char path[CAIRN_PATH_BYTES];
     hid_t access = H5Pcreate(H5P_FILE_ACCESS);
     hid_t file = -1;
     void *handle = NULL;
 
-    (void)snprintf(path, sizeof path, "%s/frame-XXXXXX", folder);
+    (void)cairn_path_join(path, folder, "frame-XXXXXX");
     int fd = mkstemp(path);
     if (fd < 0) {
         (void)cairn_fail_errno(error, errno, folder, "a file cannot be made there");

@@ -1,12 +1,13 @@
 /* The traces of a run, read back. What was there before a kill is there; anything that no trace has
  * is an error. */
 #include "base/array.h"
+#include "os/dir.h"
+#include "os/path.h"
+#include "rundir/paths.h"
 #include "sealed/sealed.h"
 #include "trace/file.h"
 
-#include <dirent.h>
 #include <errno.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -61,29 +62,23 @@ static cairn_status read_file(cairn_trace_set *set, const char *path, const char
 
 cairn_status cairn_trace_read(cairn_trace_set *set, const char *dir, const char *run, cairn_error *error)
 {
-    char folder[CAIRN_PATH_BYTES + 8];
-    const struct dirent *entry;
-    cairn_status status = CAIRN_OK;
-    DIR *all;
+    char folder[CAIRN_PATH_BYTES];
+    cairn_status status = cairn_rundir_path(folder, dir, RUNDIR_TRACE, error);
+    cairn_dir all = cairn_dir_open(folder);
 
     memset(set, 0, sizeof *set);
-    (void)snprintf(folder, sizeof folder, "%s/trace", dir);
-    all = opendir(folder);
-    if (all == NULL && errno != ENOENT) {
-        return cairn_fail_errno(error, errno, folder, "cannot be read");
-    }
-    while (all != NULL && status == CAIRN_OK && (entry = readdir(all)) != NULL) {
-        char path[sizeof folder + 256];
+    while (status == CAIRN_OK && cairn_dir_next(&all)) {
+        char path[CAIRN_PATH_BYTES];
         uint32_t process;
         uint32_t incarnation;
 
-        if (cairn_trace_name_read(entry->d_name, &process, &incarnation)) {
-            (void)snprintf(path, sizeof path, "%s/%s", folder, entry->d_name);
-            status = read_file(set, path, run, process, incarnation, error);
+        if (cairn_trace_name_read(all.name, &process, &incarnation)) {
+            status = read_file(set, cairn_path_join(path, folder, all.name), run, process, incarnation, error);
         }
     }
-    if (all != NULL) {
-        (void)closedir(all);
+    cairn_dir_close(&all);
+    if (status == CAIRN_OK && all.error != 0 && all.error != ENOENT) {
+        status = cairn_fail_errno(error, all.error, folder, "cannot be read");
     }
     if (status == CAIRN_OK && set->line_count == 0) {
         status = cairn_fail(error, CAIRN_E_NOT_FOUND, "%s: no trace of its run (cairn run --trace makes one)", dir);

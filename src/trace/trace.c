@@ -5,12 +5,14 @@
  * counter, which costs a third of asking the kernel. Both clocks are read where a piece begins, and
  * whenever the file is written to. */
 #include "trace/trace.h"
+#include "os/dir.h"
 #include "os/durable.h"
+#include "os/path.h"
 #include "os/time.h"
+#include "rundir/paths.h"
 #include "trace/file.h"
 #include "trace/packed.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <pthread.h>
@@ -46,7 +48,7 @@ struct cairn_trace {
     cairn_trace_label_text labels[TRACE_LABELS];
     uint32_t label_count, labels_written;
     char folder[CAIRN_PATH_BYTES];
-    char path[CAIRN_PATH_BYTES + 32];
+    char path[CAIRN_PATH_BYTES];
 };
 
 /* ---------------------------------------------------------------- writing; with the mutex */
@@ -266,24 +268,19 @@ static bool start_thread(cairn_trace *t)
  * all, so that every process gets the same result from a few reads. */
 static cairn_status check_old(const cairn_trace *t, cairn_error *error)
 {
-    DIR *directory = opendir(t->folder);
-    const struct dirent *entry;
-    cairn_status status = CAIRN_OK;
-
-    while (directory != NULL && status == CAIRN_OK && (entry = readdir(directory)) != NULL) {
-        char path[sizeof t->path + 256];
+    CAIRN_DIR_EACH(entry, t->folder) {
+        char path[CAIRN_PATH_BYTES];
         uint32_t process;
         uint32_t incarnation;
+        const bool is_first = cairn_trace_name_read(entry.name, &process, &incarnation) && process == 0;
+        const cairn_status status =
+            is_first ? cairn_trace_check_version(cairn_path_join(path, t->folder, entry.name), error) : CAIRN_OK;
 
-        if (cairn_trace_name_read(entry->d_name, &process, &incarnation) && process == 0) {
-            (void)snprintf(path, sizeof path, "%s/%s", t->folder, entry->d_name);
-            status = cairn_trace_check_version(path, error);
+        if (status != CAIRN_OK) {
+            return status;
         }
     }
-    if (directory != NULL) {
-        (void)closedir(directory);
-    }
-    return status;
+    return CAIRN_OK;
 }
 
 cairn_status cairn_trace_open(cairn_trace **out, const cairn_trace_options *o, cairn_error *error)
@@ -302,7 +299,7 @@ cairn_status cairn_trace_open(cairn_trace **out, const cairn_trace_options *o, c
     }
     t->fd = -1;
     t->frame.memory = -1;
-    (void)snprintf(t->folder, sizeof t->folder, "%s/trace", o->dir);
+    (void)cairn_rundir_path(t->folder, o->dir, RUNDIR_TRACE, NULL);
     status = make_ring(t, o) ? check_old(t, error) : cairn_fail(error, CAIRN_E_NOMEM, "a trace");
     if (status == CAIRN_OK) {
         status = cairn_make_folders(t->folder, error);
@@ -326,23 +323,15 @@ cairn_status cairn_trace_open(cairn_trace **out, const cairn_trace_options *o, c
  * incarnation of a run, later those that are too old. */
 static void remove_old(const cairn_trace *t, uint32_t process, uint32_t incarnation)
 {
-    DIR *folder = opendir(t->folder);
-    const struct dirent *entry;
-
-    while (folder != NULL && (entry = readdir(folder)) != NULL) {
-        char path[sizeof t->path + 256];
+    CAIRN_DIR_EACH(entry, t->folder) {
         uint32_t of;
         uint32_t in;
 
-        if (cairn_trace_name_read(entry->d_name, &of, &in) &&
+        if (cairn_trace_name_read(entry.name, &of, &in) &&
             (of == process || (process == 0 && incarnation == 0 && of >= t->packer.processes)) &&
             (incarnation == 0 || in + TRACE_INCARNATIONS <= incarnation)) {
-            (void)snprintf(path, sizeof path, "%s/%s", t->folder, entry->d_name);
-            (void)unlink(path);
+            (void)unlinkat(entry.fd, entry.name, 0);
         }
-    }
-    if (folder != NULL) {
-        (void)closedir(folder);
     }
 }
 
@@ -374,7 +363,7 @@ cairn_status cairn_trace_begin(cairn_trace *t, uint32_t process, uint32_t incarn
     (void)pthread_mutex_lock(&t->mutex);
     end_file(t);
     remove_old(t, process, incarnation);
-    (void)snprintf(t->path, sizeof t->path, "%s/%" PRIu32 ".%" PRIu32 ".h5", t->folder, process, incarnation);
+    (void)cairn_path_format(t->path, NULL, "%s/%" PRIu32 ".%" PRIu32 ".h5", t->folder, process, incarnation);
     t->written = 0;
     t->events = 0;
     t->limit = 0; /* the first event begins a piece */

@@ -2,6 +2,7 @@
  * Method: small trees that stand for /proc and /sys. */
 #include "os/durable.h"
 #include "os/memory.h"
+#include "os/path.h"
 #include "support/unit.h"
 
 #include <ftw.h>
@@ -17,7 +18,7 @@ static void put(const char *name, const char *text)
     cairn_error error;
 
     (void)snprintf(path, sizeof path, "%s/%s", root, name);
-    cairn_folder_of(parent, sizeof parent, path);
+    (void)cairn_path_parent(parent, path);
     CU_ASSERT_FATAL(cairn_make_folders(parent, &error) == CAIRN_OK);
     CU_ASSERT_FATAL(cairn_replace_file(path, text, strlen(text), &error) == CAIRN_OK);
 }

@@ -2,6 +2,7 @@
 #include "base/array.h"
 #include "dataset/aggregate/run.h"
 #include "os/durable.h"
+#include "os/path.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -78,7 +79,7 @@ cairn_status cairn_runs_sync(cairn_runs *runs, cairn_error *error)
         if (fd >= 0) {
             (void)close(fd);
         }
-        cairn_folder_of(folder, sizeof folder, run->path);
+        (void)cairn_path_parent(folder, run->path);
         if (status == CAIRN_OK && strcmp(folder, synced) != 0) {
             status = cairn_sync_folder(folder, error);
             memcpy(synced, folder, sizeof synced);

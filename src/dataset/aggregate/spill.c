@@ -2,11 +2,11 @@
 #include "dataset/aggregate/spill.h"
 
 #include "os/durable.h"
+#include "os/path.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -15,8 +15,7 @@ static cairn_status temporary_file(int *fd, char *path, cairn_error *error)
 {
     const char *folder = getenv("TMPDIR");
 
-    (void)snprintf(path, CAIRN_PATH_BYTES, "%s/cairn-spill-XXXXXX",
-                   folder == NULL || *folder == '\0' ? "/tmp" : folder);
+    (void)cairn_path_join(path, folder == NULL || *folder == '\0' ? "/tmp" : folder, "cairn-spill-XXXXXX");
     *fd = mkostemp(path, O_CLOEXEC);
     return *fd >= 0 ? CAIRN_OK : cairn_fail_errno(error, errno, path, "cannot be made, to hold groups");
 }
@@ -34,10 +33,9 @@ static cairn_status new_file(cairn_spill *spill, int *fd, char *path, cairn_erro
         spill->made = true;
     }
     do {
-        int length =
-            snprintf(path, CAIRN_PATH_BYTES, "%s/%s-%" PRIu64 ".run", spill->folder, spill->stem, spill->next++);
-        if (length >= CAIRN_PATH_BYTES) {
-            return cairn_fail(error, CAIRN_E_INVALID, "%s: the name is too long", spill->folder);
+        if (cairn_path_format(path, error, "%s/%s-%" PRIu64 ".run", spill->folder, spill->stem, spill->next++) !=
+            CAIRN_OK) {
+            return CAIRN_E_INVALID;
         }
         *fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
     } while (*fd < 0 && errno == EEXIST); /* of a process that died in this one's place */

@@ -1,14 +1,16 @@
 #include "dataset/import/import.h"
 
+#include "base/parse.h"
 #include "dataset/import/import_parts.h"
+#include "os/dir.h"
 #include "os/durable.h"
+#include "os/file.h"
 #include "os/host.h"
+#include "os/path.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
@@ -37,47 +39,34 @@ static cairn_status check_files(const cairn_plan *plan, cairn_error *error)
 
 /* ---------------------------------------------------------------- the folder */
 
-static int is_shard(const struct dirent *entry)
+static bool is_shard(const char *at)
 {
-    const char *at = entry->d_name;
-
-    if (strncmp(at, "shard-", 6) != 0) {
-        return 0;
+    if (!cairn_take_text(&at, "shard-")) {
+        return false;
     }
-    at += 6 + strspn(at + 6, "0123456789");
+    at += strspn(at, "0123456789");
     return strcmp(at, ".h5") == 0 || strcmp(at, ".h5.tmp") == 0;
 }
 
 static void remove_shards(const char *folder)
 {
-    struct dirent **entries = NULL;
-    int count = scandir(folder, &entries, is_shard, NULL);
-    char path[CAIRN_PATH_BYTES];
-
-    for (int i = 0; i < count; i++) {
-        if ((size_t)snprintf(path, sizeof path, "%s/%s", folder, entries[i]->d_name) < sizeof path) {
-            (void)unlink(path);
+    CAIRN_DIR_EACH(entry, folder) {
+        if (is_shard(entry.name)) {
+            (void)unlinkat(entry.fd, entry.name, 0);
         }
-        free(entries[i]);
     }
-    free(entries);
 }
 
 /* Nobody's shards are written over, nor removed later on. */
 static cairn_status check_no_shards(const char *folder, cairn_error *error)
 {
-    struct dirent **entries = NULL;
-    int count = scandir(folder, &entries, is_shard, NULL);
-    cairn_status status =
-        count <= 0 ? CAIRN_OK
-                   : cairn_fail(error, CAIRN_E_INVALID, "%s/%s: is in the way of a table, and no catalogue names it",
-                                folder, entries[0]->d_name);
-
-    for (int i = 0; i < count; i++) {
-        free(entries[i]);
+    CAIRN_DIR_EACH(entry, folder) {
+        if (is_shard(entry.name)) {
+            return cairn_fail(error, CAIRN_E_INVALID, "%s/%s: is in the way of a table, and no catalogue names it",
+                              folder, entry.name);
+        }
     }
-    free(entries);
-    return status;
+    return CAIRN_OK;
 }
 
 /* One import a folder. Where a folder cannot be locked there is no such protection. */
@@ -87,7 +76,7 @@ static cairn_status lock(const char *folder, int *fd, cairn_error *error)
     if (*fd < 0) {
         return cairn_fail_errno(error, errno, folder, "open");
     }
-    return flock(*fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK
+    return !cairn_flock(*fd, LOCK_EX | LOCK_NB) && errno == EWOULDBLOCK
                ? cairn_fail(error, CAIRN_E_BUSY, "%s: another import is at work here", folder)
                : CAIRN_OK;
 }
@@ -181,8 +170,8 @@ cairn_status cairn_import_run(cairn_import *import, const cairn_plan *plan, cons
     if (import->columns == NULL) {
         return CAIRN_E_NOMEM;
     }
-    if ((size_t)snprintf(catalogue, sizeof catalogue, "%s/" CAIRN_CATALOGUE_NAME, folder) >= sizeof catalogue) {
-        return cairn_fail(error, CAIRN_E_INVALID, "%.100s: the path is too long", folder);
+    if (cairn_path_format(catalogue, error, "%s/" CAIRN_CATALOGUE_NAME, folder) != CAIRN_OK) {
+        return CAIRN_E_INVALID;
     }
     status = check_files(plan, error);
     if (status == CAIRN_OK) {

@@ -11,6 +11,7 @@
 #include "dataset/import/import_value.h"
 #include "dataset/import/import_vectors.h"
 #include "os/durable.h"
+#include "os/path.h"
 
 #include <math.h>
 #include <pthread.h>
@@ -94,8 +95,8 @@ static cairn_status write_shard(filling *f, buffer *b, cairn_error *error)
     bool alone = !cairn_shard_is_for_threads();
     char path[CAIRN_PATH_BYTES];
 
-    if ((size_t)snprintf(path, sizeof path, "%s/%s", job->folder, shard->file) >= sizeof path) {
-        return cairn_fail(error, CAIRN_E_INVALID, "%.100s: the path is too long", job->folder);
+    if (cairn_path_format(path, error, "%s/%s", job->folder, shard->file) != CAIRN_OK) {
+        return CAIRN_E_INVALID;
     }
     take_texts(f, b, shard->rows);
     if (alone) {

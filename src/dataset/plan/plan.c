@@ -1,17 +1,17 @@
 /* Making plans: see plan.h for how files are cut. */
 #include "dataset/plan/plan_parts.h"
 #include "dataset/table/shard.h"
+#include "os/dir.h"
+#include "os/path.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <glob.h>
-#include <stdio.h>
 #include <strings.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-static int is_data_name(const char *name)
+static bool is_data_name(const char *name)
 {
     static const char *const endings[] = {".csv", ".tsv", ".txt", ".h5", ".hdf5"};
     size_t length = strlen(name);
@@ -19,42 +19,33 @@ static int is_data_name(const char *name)
     length -= plan_ends_with(name, length, ".gz") ? 3 : plan_ends_with(name, length, ".zst") ? 4 : 0;
     for (size_t i = 0; i < sizeof endings / sizeof endings[0]; i++) {
         if (name[0] != '.' && plan_ends_with(name, length, endings[i])) {
-            return 1;
+            return true;
         }
     }
-    return 0;
-}
-
-static int is_data_file(const struct dirent *entry)
-{
-    return is_data_name(entry->d_name);
+    return false;
 }
 
 /* Somebody's data, but nothing that is read here: archives, spreadsheets, and texts with an
  * ending that says little. */
-static int is_other_data(const struct dirent *entry)
+static bool is_other_data(const char *name)
 {
     static const char *const endings[] = {".bz2", ".xz",  ".zip",     ".7z",      ".lz4",   ".lzma", ".z",   ".xlsx",
                                           ".xls", ".ods", ".parquet", ".feather", ".arrow", ".tab",  ".psv", ".dat",
                                           ".he5", ".nc",  ".nc4",     ".h4",      ".mat",   ".hdf"};
-    size_t length = strlen(entry->d_name);
+    size_t length = strlen(name);
 
     for (size_t i = 0; i < sizeof endings / sizeof endings[0]; i++) {
-        if (entry->d_name[0] != '.' && plan_ends_with(entry->d_name, length, endings[i])) {
-            return is_data_file(entry) == 0;
+        if (name[0] != '.' && plan_ends_with(name, length, endings[i])) {
+            return !is_data_name(name);
         }
     }
-    return 0;
-}
-
-static int by_name(const struct dirent **a, const struct dirent **b)
-{
-    return strcmp((*a)->d_name, (*b)->d_name);
+    return false;
 }
 
 static int by_name_of_path(const void *a, const void *b)
 {
-    return strcmp(plan_name_of(((const cairn_plan_file *)a)->path), plan_name_of(((const cairn_plan_file *)b)->path));
+    return strcmp(cairn_path_base(((const cairn_plan_file *)a)->path),
+                  cairn_path_base(((const cairn_plan_file *)b)->path));
 }
 
 /* With replicas: what they have and the folder has not. A folder that cannot be read has
@@ -66,24 +57,21 @@ static cairn_status add_missing(cairn_plan *plan, const char *folder, uint32_t f
 
     for (uint32_t i = 0; i < plan->replica_count; i++) {
         const char *place = plan_folder_here(plan, i);
-        struct dirent **entries = NULL;
-        int count = place == NULL ? 0 : scandir(place, &entries, is_data_file, by_name);
+        cairn_names files = {0};
 
-        for (int k = 0; k < count; k++) {
+        if (place != NULL) {
+            (void)cairn_dir_list(place, is_data_name, &files, NULL);
+        }
+        for (size_t k = 0; k < files.count && status == CAIRN_OK; k++) {
             bool known = false;
             for (uint32_t f = first; f < plan->file_count && !known; f++) {
-                known = strcmp(plan_name_of(plan->files[f].path), entries[k]->d_name) == 0;
+                known = strcmp(cairn_path_base(plan->files[f].path), files.names[k]) == 0;
             }
-            int length = snprintf(path, sizeof path, "%s%s%s", folder, folder[strlen(folder) - 1] == '/' ? "" : "/",
-                                  entries[k]->d_name);
-            if (status == CAIRN_OK && !known) {
-                status = length >= (int)sizeof path
-                             ? cairn_fail(error, CAIRN_E_INVALID, "%s: the path is too long", folder)
-                             : plan_add_path(plan, path);
+            if (!known && (status = plan_join(path, folder, files.names[k], error)) == CAIRN_OK) {
+                status = plan_add_path(plan, path);
             }
-            free(entries[k]);
         }
-        free(entries);
+        cairn_names_free(&files);
     }
     qsort(plan->files + first, plan->file_count - first, sizeof *plan->files, by_name_of_path);
     return status;
@@ -93,105 +81,77 @@ static cairn_status add_missing(cairn_plan *plan, const char *folder, uint32_t f
 static bool has_data_files(const char *folder, int depth)
 {
     char path[PATH_BYTES_MAX];
-    DIR *open = opendir(folder);
-    struct dirent *entry;
-    struct stat about;
-    bool has = false;
 
-    while (open != NULL && !has && (entry = readdir(open)) != NULL) {
-        has = is_data_file(entry) != 0;
-        if (!has && depth > 0 && entry->d_name[0] != '.' &&
-            snprintf(path, sizeof path, "%s/%s", folder, entry->d_name) < (int)sizeof path && stat(path, &about) == 0 &&
-            S_ISDIR(about.st_mode)) {
-            has = has_data_files(path, depth - 1);
+    CAIRN_DIR_EACH(entry, folder) {
+        if (is_data_name(entry.name) || (depth > 0 && entry.name[0] != '.' &&
+                                         has_data_files(cairn_path_join(path, folder, entry.name), depth - 1))) {
+            return true;
         }
     }
-    if (open != NULL) {
-        (void)closedir(open);
-    }
-    return has;
+    return false;
 }
 
 static void say_which_folders(cairn_plan *plan, const char *folder)
 {
     char path[PATH_BYTES_MAX];
-    struct dirent **entries = NULL;
-    int count = scandir(folder, &entries, NULL, by_name);
-    struct stat about;
+    cairn_names all;
 
-    for (int i = 0; i < count; i++) {
-        if (plan->remarks[PLAN_SUBFOLDER] == NULL && entries[i]->d_name[0] != '.' &&
-            snprintf(path, sizeof path, "%s/%s", folder, entries[i]->d_name) < (int)sizeof path &&
-            stat(path, &about) == 0 && S_ISDIR(about.st_mode) && has_data_files(path, 1)) {
+    (void)cairn_dir_list(folder, NULL, &all, NULL);
+    for (size_t i = 0; i < all.count && plan->remarks[PLAN_SUBFOLDER] == NULL; i++) {
+        if (all.names[i][0] != '.' && has_data_files(cairn_path_join(path, folder, all.names[i]), 1)) {
             plan_say(plan, PLAN_SUBFOLDER,
                      "%s: folders in it are not read, such as %s: name them as well, or all files by a pattern", folder,
-                     entries[i]->d_name);
+                     all.names[i]);
         }
-        free(entries[i]);
     }
-    free(entries);
+    cairn_names_free(&all);
 }
 
 static void say_what_is_left_out(cairn_plan *plan, const char *folder)
 {
-    struct dirent **entries = NULL;
-    int count = scandir(folder, &entries, is_other_data, by_name);
+    cairn_names others;
 
     say_which_folders(plan, folder);
-    if (count > 0) {
+    (void)cairn_dir_list(folder, is_other_data, &others, NULL);
+    if (others.count > 0) {
         plan_say(
             plan, PLAN_FOLDER,
-            "%s: %d file%s left out, such as %s: of a folder .csv, .tsv, .txt and .h5 are read, others by their names",
-            folder, count, count == 1 ? " is" : "s are", entries[0]->d_name);
+            "%s: %zu file%s left out, such as %s: of a folder .csv, .tsv, .txt and .h5 are read, others by their names",
+            folder, others.count, others.count == 1 ? " is" : "s are", others.names[0]);
     }
-    while (count-- > 0) {
-        free(entries[count]);
-    }
-    free(entries);
+    cairn_names_free(&others);
 }
 
 static cairn_status add_folder(cairn_plan *plan, const char *folder, cairn_error *error)
 {
-    struct dirent **entries = NULL;
-    int count = scandir(folder, &entries, is_data_file, by_name);
-    cairn_status status = CAIRN_OK;
+    cairn_names files;
+    const int gone = cairn_dir_list(folder, is_data_name, &files, NULL) == CAIRN_OK ? 0 : errno;
+    const uint32_t before = plan->file_count;
     char path[PATH_BYTES_MAX];
     struct stat about;
-
-    if (count < 0 && plan->replica_count == 0) {
-        return cairn_fail(error, plan_status_of_errno(), "%s: %s", folder, strerror(errno));
-    }
-    uint32_t before = plan->file_count;
     bool taken = false;
 
-    status = plan_add_table(plan, folder, &taken, error);
+    if (gone != 0 && plan->replica_count == 0) {
+        return cairn_fail(error, cairn_errno_status(gone), "%s: %s", folder, strerror(gone));
+    }
+    cairn_status status = plan_add_table(plan, folder, &taken, error);
     if (status != CAIRN_OK || taken) {
-        while (count-- > 0) {
-            free(entries[count]);
-        }
-        free(entries);
+        cairn_names_free(&files);
         return status;
     }
-    int gone = count < 0 ? errno : 0;
-    for (int i = 0; i < count; i++) {
-        int length = snprintf(path, sizeof path, "%s%s%s", folder, folder[strlen(folder) - 1] == '/' ? "" : "/",
-                              entries[i]->d_name);
-        if (status == CAIRN_OK && length >= (int)sizeof path) {
-            status = cairn_fail(error, CAIRN_E_INVALID, "%s: the path is too long", folder);
-        }
+    for (size_t i = 0; i < files.count && status == CAIRN_OK; i++) {
+        status = plan_join(path, folder, files.names[i], error);
         if (status == CAIRN_OK && (stat(path, &about) != 0 || S_ISREG(about.st_mode))) {
             status = plan_add_path(plan, path); /* a file that cannot be looked at is named later */
         }
-        free(entries[i]);
     }
-    free(entries);
+    cairn_names_free(&files);
     say_what_is_left_out(plan, folder);
     if (status == CAIRN_OK && plan->replica_count > 0) {
         status = add_missing(plan, folder, before, error);
     }
     if (status == CAIRN_OK && plan->file_count == before && gone != 0) {
-        errno = gone;
-        status = cairn_fail(error, plan_status_of_errno(), "%s: %s, and no replica has a file of it", folder,
+        status = cairn_fail(error, cairn_errno_status(gone), "%s: %s, and no replica has a file of it", folder,
                             strerror(gone));
     } else if (status == CAIRN_OK && plan->file_count == before &&
                (plan->remarks[PLAN_FOLDER] != NULL || plan->remarks[PLAN_SUBFOLDER] != NULL)) {
@@ -218,9 +178,10 @@ static cairn_status add_pattern(cairn_plan *plan, const char *pattern, cairn_err
     struct stat about;
 
     if (code != 0) {
-        return code == GLOB_NOSPACE   ? CAIRN_E_NOMEM
-               : code == GLOB_NOMATCH ? cairn_fail(error, CAIRN_E_NOT_FOUND, "%s: no file of such a name", pattern)
-                                      : cairn_fail(error, plan_status_of_errno(), "%s: %s", pattern, strerror(errno));
+        return code == GLOB_NOSPACE ? CAIRN_E_NOMEM
+               : code == GLOB_NOMATCH
+                   ? cairn_fail(error, CAIRN_E_NOT_FOUND, "%s: no file of such a name", pattern)
+                   : cairn_fail(error, cairn_errno_status(errno), "%s: %s", pattern, strerror(errno));
     }
     for (size_t i = 0; i < found.gl_pathc && status == CAIRN_OK; i++) {
         bool folder = stat(found.gl_pathv[i], &about) == 0 && S_ISDIR(about.st_mode);
@@ -245,7 +206,7 @@ static cairn_status check_names(const cairn_plan *plan, char *const *paths, size
     }
     for (uint32_t i = 0; i < plan->file_count && plan->replica_count > 0; i++) {
         for (uint32_t k = 0; k < i; k++) {
-            if (strcmp(plan_name_of(plan->files[i].path), plan_name_of(plan->files[k].path)) == 0) {
+            if (strcmp(cairn_path_base(plan->files[i].path), cairn_path_base(plan->files[k].path)) == 0) {
                 return cairn_fail(error, CAIRN_E_INVALID, "%s and %s: replicas cannot tell files of one name apart",
                                   plan->files[k].path, plan->files[i].path);
             }
@@ -260,15 +221,14 @@ static bool is_replicated_folder(const cairn_plan *plan, const char *path)
     struct stat about;
     char place[PATH_BYTES_MAX];
 
-    for (uint32_t i = 0; plan_name_of(path)[0] != '\0' && i < plan->replica_count; i++) {
+    for (uint32_t i = 0; cairn_path_base(path)[0] != '\0' && i < plan->replica_count; i++) {
         const char *folder = plan_folder_here(plan, i);
 
-        (void)snprintf(place, sizeof place, "%s/%s", folder == NULL ? "" : folder, plan_name_of(path));
-        if (folder != NULL && stat(place, &about) == 0) {
+        if (folder != NULL && stat(cairn_path_join(place, folder, cairn_path_base(path)), &about) == 0) {
             return false;
         }
     }
-    return strpbrk(path, "*?[") == NULL && is_data_name(plan_name_of(path)) == 0;
+    return strpbrk(path, "*?[") == NULL && !is_data_name(cairn_path_base(path));
 }
 
 static cairn_status take_replicas(cairn_plan *plan, const cairn_plan_options *options, cairn_error *error)

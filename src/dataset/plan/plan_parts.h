@@ -11,15 +11,16 @@
 #ifndef CAIRN_DATASET_PLAN_PLAN_PARTS_H
 #define CAIRN_DATASET_PLAN_PLAN_PARTS_H
 
+#include "base/fail.h"
 #include "dataset/plan/plan.h"
 #include "dataset/table/dialect/dialect.h"
+#include "os/path.h"
 
 enum { PATH_BYTES_MAX = CAIRN_PLAN_PATH_BYTES };
 #define PLAN_SAMPLE_MAX ((size_t)64 << 20) /* for a row that is longer than CAIRN_SAMPLE_BYTES */
 
-cairn_status plan_status_of_errno(void);
-/* The name behind the last slash. */
-const char *plan_name_of(const char *path);
+/* As cairn_path_join, but adds no second slash: the path is shown, and stored in snapshots. */
+cairn_status plan_join(char path[PATH_BYTES_MAX], const char *folder, const char *name, cairn_error *error);
 /* The folder of a replica; NULL: it is on another host. */
 const char *plan_folder_here(const cairn_plan *plan, uint32_t replica);
 /* The place of a file to go by while the plan is made. piece: CAIRN_SAMPLE_BYTES. */

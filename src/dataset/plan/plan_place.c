@@ -4,37 +4,19 @@
 #include "dataset/table/shard.h"
 #include "os/durable.h"
 #include "os/host.h"
+#include "os/path.h"
 #include "sealed/seal.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 enum { END_BYTES = 1 << 16 };
 
-cairn_status plan_status_of_errno(void)
+cairn_status plan_join(char path[PATH_BYTES_MAX], const char *folder, const char *name, cairn_error *error)
 {
-    switch (errno) {
-    case ENOENT:
-    case ENOTDIR:
-        return CAIRN_E_NOT_FOUND;
-    case EACCES:
-    case EPERM:
-        return CAIRN_E_ACCESS;
-    case ENOMEM:
-        return CAIRN_E_NOMEM;
-    default:
-        return CAIRN_E_IO;
-    }
-}
-
-const char *plan_name_of(const char *path)
-{
-    const char *slash = strrchr(path, '/');
-
-    return slash == NULL ? path : slash + 1;
+    return cairn_path_format(path, error, "%s%s%s", folder, folder[strlen(folder) - 1] == '/' ? "" : "/", name);
 }
 
 /* n1 is n1.cluster. */
@@ -102,12 +84,12 @@ void cairn_plan_place(const cairn_plan *plan, uint32_t file, uint32_t place, cha
     const char *own = plan->files[file].path;
 
     if (place == 0) {
-        (void)snprintf(path, PATH_BYTES_MAX, "%s", own);
+        (void)cairn_path_format(path, NULL, "%s", own);
     } else {
         const char *folder;
 
         (void)cairn_place_parse(plan->replica[place - 1], &folder);
-        (void)snprintf(path, PATH_BYTES_MAX, "%s/%s", folder, plan_name_of(own));
+        (void)cairn_path_join(path, folder, cairn_path_base(own));
     }
 }
 
@@ -201,7 +183,7 @@ static cairn_status measure(const cairn_plan *plan, uint32_t index, uint32_t pla
     }
     fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0 || fstat(fd, &about) != 0 || !S_ISREG(about.st_mode)) {
-        status = cairn_fail(error, fd < 0 ? plan_status_of_errno() : CAIRN_E_INVALID, "%s: %s", path,
+        status = cairn_fail(error, fd < 0 ? cairn_errno_status(errno) : CAIRN_E_INVALID, "%s: %s", path,
                             fd < 0 ? strerror(errno) : "is no file");
     } else {
         p->bytes[place] = (uint64_t)about.st_size;

@@ -4,6 +4,7 @@
 #include "dataset/plan/plan_parts.h"
 #include "dataset/table/date.h"
 #include "dataset/table/shard.h"
+#include "os/path.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -32,7 +33,7 @@ static cairn_status read_head(int fd, const char *path, char *to, size_t room, s
             continue;
         }
         if (got <= 0) {
-            return cairn_fail(error, got < 0 ? plan_status_of_errno() : CAIRN_E_IO, "%s: %s", path,
+            return cairn_fail(error, got < 0 ? cairn_errno_status(errno) : CAIRN_E_IO, "%s: %s", path,
                               got < 0 ? strerror(errno) : "became shorter while it was read");
         }
         *bytes += (size_t)got;
@@ -105,7 +106,7 @@ static cairn_status look_at_place(cairn_plan *plan, cairn_plan_file *file, const
     int fd = open(path, O_RDONLY | O_CLOEXEC);
 
     if (fd < 0 || fstat(fd, &about) != 0) {
-        status = cairn_fail(error, plan_status_of_errno(), "%s: %s", path, strerror(errno));
+        status = cairn_fail(error, cairn_errno_status(errno), "%s: %s", path, strerror(errno));
         goto out;
     }
     if (!S_ISREG(about.st_mode)) {
@@ -185,9 +186,9 @@ static bool may_be_far(const cairn_plan *plan, const cairn_plan_file *file)
 
 static bool same_folder(const char *a, const char *b)
 {
-    size_t length = (size_t)(plan_name_of(a) - a);
+    size_t length = (size_t)(cairn_path_base(a) - a);
 
-    return length == (size_t)(plan_name_of(b) - b) && memcmp(a, b, length) == 0;
+    return length == (size_t)(cairn_path_base(b) - b) && memcmp(a, b, length) == 0;
 }
 
 /* What there is to know of shards without seeing them. So it does not matter who makes the plan,

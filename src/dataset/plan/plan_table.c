@@ -2,6 +2,7 @@
 #include "base/array.h"
 #include "dataset/plan/plan_parts.h"
 #include "dataset/table/catalogue.h"
+#include "os/path.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -53,8 +54,7 @@ static cairn_status find_catalogue(const cairn_plan *plan, const char *folder, c
         if (place == NULL) {
             continue;
         }
-        (void)snprintf(path, sizeof path, "%s/" CAIRN_CATALOGUE_NAME, place);
-        status = cairn_catalogue_read(catalogue, path, error);
+        status = cairn_catalogue_read(catalogue, cairn_path_join(path, place, CAIRN_CATALOGUE_NAME), error);
         if (status == CAIRN_OK || status == CAIRN_E_MISMATCH || status == CAIRN_E_VERSION || status == CAIRN_E_NOMEM) {
             return status;
         }
@@ -79,11 +79,9 @@ cairn_status plan_add_table(cairn_plan *plan, const char *folder, bool *taken, c
     }
     for (uint32_t i = 0; i < catalogue.shard_count && status == CAIRN_OK; i++) {
         const cairn_catalogue_shard *shard = &catalogue.shards[i];
-        int length =
-            snprintf(path, sizeof path, "%s%s%s", folder, folder[strlen(folder) - 1] == '/' ? "" : "/", shard->file);
 
-        status = length >= (int)sizeof path ? cairn_fail(error, CAIRN_E_INVALID, "%s: the path is too long", folder)
-                                            : plan_add_path(plan, path);
+        status = plan_join(path, folder, shard->file, error);
+        status = status == CAIRN_OK ? plan_add_path(plan, path) : status;
         if (status == CAIRN_OK) {
             cairn_plan_file *file = &plan->files[plan->file_count - 1];
             file->sealed = true;
@@ -101,7 +99,7 @@ cairn_status plan_ask_table(const cairn_plan *plan, const char *shard, char **he
 {
     cairn_catalogue catalogue = {0};
     char folder[PATH_BYTES_MAX];
-    int length = (int)(plan_name_of(shard) - shard);
+    int length = (int)(cairn_path_base(shard) - shard);
 
     (void)snprintf(folder, sizeof folder, "%.*s", length == 0 ? 1 : length, length == 0 ? "." : shard);
     cairn_status status = find_catalogue(plan, folder, &catalogue, error);

@@ -4,6 +4,7 @@
 #include "dataset/plan/plan_parts.h"
 #include "dataset/query/expr.h"
 #include "dataset/table/dialect/dialect.h"
+#include "os/path.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -92,7 +93,7 @@ static char favoured_by_name(const char *path)
         const char *ending;
         char delimiter;
     } known[] = {{".tsv", '\t'}, {".tab", '\t'}, {".psv", '|'}};
-    const char *name = plan_name_of(path);
+    const char *name = cairn_path_base(path);
     size_t bytes = strlen(name);
 
     bytes -= plan_ends_with(name, bytes, ".gz") ? 3 : plan_ends_with(name, bytes, ".zst") ? 4 : 0;

@@ -8,10 +8,11 @@
 #include "paxos/log/disk.h"
 
 #include "base/array.h"
+#include "os/dir.h"
 #include "os/durable.h"
 #include "os/lock.h"
+#include "os/path.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
@@ -157,33 +158,25 @@ static cairn_status posix_list(void *context, void (*each)(void *argument, const
                                void *argument, cairn_error *error)
 {
     const posix_disk *disk = context;
-    DIR *folder = opendir(disk->folder);
-    cairn_status status = CAIRN_OK;
-    struct dirent *entry;
+    cairn_dir dir = cairn_dir_open(disk->folder);
 
-    if (folder == NULL) {
-        return errno == ENOENT ? CAIRN_OK : cairn_fail_errno(error, errno, disk->folder, "open the folder");
-    }
-    for (errno = 0; (entry = readdir(folder)) != NULL; errno = 0) {
+    while (dir.error == 0 && cairn_dir_next(&dir)) {
         char path[CAIRN_PATH_BYTES];
         struct stat found;
 
-        if (path_of(disk, path, entry->d_name, NULL) != CAIRN_OK) {
+        if (path_of(disk, path, dir.name, NULL) != CAIRN_OK) {
             continue;
         }
-        if (fstatat(dirfd(folder), entry->d_name, &found, AT_SYMLINK_NOFOLLOW) != 0) {
-            if (errno != ENOENT) { /* an image that was just renamed */
-                break;
-            }
+        if (fstatat(dir.fd, dir.name, &found, AT_SYMLINK_NOFOLLOW) != 0) {
+            dir.error = errno == ENOENT ? 0 : errno; /* ENOENT: an image that was just renamed */
         } else if (S_ISREG(found.st_mode)) {
-            each(argument, entry->d_name, (uint64_t)found.st_size);
+            each(argument, dir.name, (uint64_t)found.st_size);
         }
     }
-    if (errno != 0) {
-        status = cairn_fail_errno(error, errno, disk->folder, "list the folder");
-    }
-    (void)closedir(folder);
-    return status;
+    cairn_dir_close(&dir);
+    return dir.error == 0 || dir.error == ENOENT
+               ? CAIRN_OK
+               : cairn_fail_errno(error, dir.error, disk->folder, "read the directory");
 }
 
 /* Past the page cache, which would copy them now and have to drop them at each later write.
@@ -229,15 +222,15 @@ static cairn_status posix_create(void *context, const char *name, uint64_t bytes
 {
     posix_disk *disk = context;
     char path[CAIRN_PATH_BYTES];
-    char making[CAIRN_PATH_BYTES + sizeof MAKING_NAME];
+    char making[CAIRN_PATH_BYTES];
     cairn_status status = path_of(disk, path, name, error);
     int fd;
 
     if (status != CAIRN_OK) {
         return status;
     }
-    (void)snprintf(making, sizeof making, "%s/%s", disk->folder, MAKING_NAME);
-    fd = open(making, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0666);
+    fd = open(cairn_path_join(making, disk->folder, MAKING_NAME), O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW,
+              0666);
     if (fd < 0) {
         return cairn_fail_errno(error, errno, path, "create");
     }
@@ -344,9 +337,7 @@ static int persist_direct(posix_disk *disk, const char *name, const char *path, 
         return ENOTSUP;
     }
     memcpy(disk->buffer, data, bytes);
-    do {
-        written = pwritev2(fd, &(struct iovec){disk->buffer, bytes}, 1, (off_t)offset, RWF_DSYNC);
-    } while (written < 0 && errno == EINTR);
+    written = TEMP_FAILURE_RETRY(pwritev2(fd, &(struct iovec){disk->buffer, bytes}, 1, (off_t)offset, RWF_DSYNC));
     if (written >= 0) { /* the other way says why a write is short */
         return written == (ssize_t)bytes ? 0 : ENOTSUP;
     }
@@ -431,19 +422,17 @@ static cairn_status posix_remove(void *context, const char *name, cairn_error *e
 
 static cairn_status take_lock(posix_disk *disk, cairn_error *error)
 {
-    char path[CAIRN_PATH_BYTES + sizeof MAKING_NAME];
-    cairn_status status;
+    char path[CAIRN_PATH_BYTES];
+    const cairn_status status =
+        cairn_lock_take(&disk->lock, cairn_path_join(path, disk->folder, LOCK_NAME), CAIRN_LOCK_LOG_PATIENCE, error);
 
-    (void)snprintf(path, sizeof path, "%s/%s", disk->folder, LOCK_NAME);
-    status = cairn_lock_take(&disk->lock, path, CAIRN_LOCK_LOG_PATIENCE, error);
     if (status == CAIRN_E_BUSY || status == CAIRN_E_AGAIN) {
         return cairn_fail(error, CAIRN_E_BUSY, "%s: in use by another process", disk->folder);
     }
     if (status != CAIRN_OK) {
         return status;
     }
-    (void)snprintf(path, sizeof path, "%s/%s", disk->folder, MAKING_NAME);
-    (void)unlink(path); /* left by a crash */
+    (void)unlink(cairn_path_join(path, disk->folder, MAKING_NAME)); /* left by a crash */
     return CAIRN_OK;
 }
 

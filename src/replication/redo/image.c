@@ -4,6 +4,7 @@
 #include "base/checksum.h"
 #include "base/format.h"
 #include "os/durable.h"
+#include "os/path.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -20,7 +21,7 @@ enum { MAGIC_BYTES = 8, DIGEST_BYTES = 16, HEAD_BYTES = MAGIC_BYTES + DIGEST_BYT
 
 static void path_of(char path[CAIRN_PATH_BYTES], const char *folder)
 {
-    (void)snprintf(path, CAIRN_PATH_BYTES, "%.4000s/image", folder);
+    (void)cairn_path_join(path, folder, "image");
 }
 
 void redo_image_begin(redo *log, redo_image *image)
@@ -171,10 +172,10 @@ cairn_status redo_image_read(redo *log, const char *folder, cairn_error *error)
 cairn_status redo_image_set_aside(const char *folder, cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
-    char aside[CAIRN_PATH_BYTES + 16];
+    char aside[CAIRN_PATH_BYTES];
 
     path_of(path, folder);
-    (void)snprintf(aside, sizeof aside, "%s.damaged", path);
+    (void)cairn_path_format(aside, NULL, "%s.damaged", path);
     if (rename(path, aside) != 0 && errno != ENOENT) {
         return cairn_fail_errno(error, errno, path, "rename");
     }

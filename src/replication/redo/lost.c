@@ -2,25 +2,24 @@
 
 #include "base/format.h"
 #include "base/json.h"
+#include "os/dir.h"
 #include "os/durable.h"
+#include "os/path.h"
+#include "rundir/paths.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#define WRITES "process-"
-#define NOTES  "notes-"
-
 static const cairn_directory_format FORMAT = {"losses", 1};
 
 static void folder_of(char path[CAIRN_PATH_BYTES], const char *dir, const char *table)
 {
-    (void)snprintf(path, CAIRN_PATH_BYTES, "%.3500s/tables/lost/%.200s", dir, table);
+    (void)cairn_rundir_path(path, dir, RUNDIR_LOST, NULL);
+    (void)cairn_path_join(path, path, table);
 }
 
 static void put_number(json_t *object, const char *name, uint64_t value)
@@ -88,14 +87,14 @@ static cairn_status append(const char *path, const char *text, cairn_error *erro
     return written == (ssize_t)bytes ? CAIRN_OK : cairn_fail_errno(error, failed, path, "write");
 }
 
-static void path_of(char path[CAIRN_PATH_BYTES], const redo_whose *whose, const char *kind)
+static void path_of(char path[CAIRN_PATH_BYTES], const redo_whose *whose, cairn_rundir_entry kind)
 {
-    (void)snprintf(path, CAIRN_PATH_BYTES, "%.3500s/tables/lost/%.200s/%.10s%06" PRIu32, whose->dir, whose->table, kind,
-                   whose->process);
+    folder_of(path, whose->dir, whose->table);
+    (void)cairn_rundir_child(path, path, kind, whose->process, NULL);
 }
 
 /* Frees the line. */
-static cairn_status add_line(const redo_whose *whose, const char *kind, json_t *line, cairn_error *error)
+static cairn_status add_line(const redo_whose *whose, cairn_rundir_entry kind, json_t *line, cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
     bool named = json_object_set_new(line, "table", json_integer((json_int_t)whose->created)) == 0;
@@ -121,15 +120,15 @@ static cairn_status add_line(const redo_whose *whose, const char *kind, json_t *
 
 cairn_status redo_note_lost(const redo_whose *whose, const tb_loss *loss, cairn_error *error)
 {
-    return add_line(whose, WRITES, redo_loss_json(loss), error);
+    return add_line(whose, RUNDIR_LOST_WRITES, redo_loss_json(loss), error);
 }
 
 cairn_status redo_note(const redo_whose *whose, json_t *note, cairn_error *error)
 {
-    return add_line(whose, NOTES, note, error);
+    return add_line(whose, RUNDIR_LOST_NOTES, note, error);
 }
 
-static cairn_status sync_file(const redo_whose *whose, const char *kind, cairn_error *error)
+static cairn_status sync_file(const redo_whose *whose, cairn_rundir_entry kind, cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
     cairn_status status;
@@ -148,10 +147,10 @@ static cairn_status sync_file(const redo_whose *whose, const char *kind, cairn_e
 cairn_status redo_sync_lost(const redo_whose *whose, cairn_error *error)
 {
     char folder[CAIRN_PATH_BYTES];
-    cairn_status status = sync_file(whose, WRITES, error);
+    cairn_status status = sync_file(whose, RUNDIR_LOST_WRITES, error);
 
     folder_of(folder, whose->dir, whose->table);
-    status = status == CAIRN_OK ? sync_file(whose, NOTES, error) : status;
+    status = status == CAIRN_OK ? sync_file(whose, RUNDIR_LOST_NOTES, error) : status;
     return status == CAIRN_OK ? cairn_sync_folder(folder, error) : status;
 }
 
@@ -190,32 +189,27 @@ static cairn_status read_file(const char *path, json_t *list, cairn_error *error
     return status;
 }
 
-static cairn_status read_files(const char *dir, const char *table, const char *kind, uint32_t process, json_t **out,
-                               cairn_error *error)
+static cairn_status read_files(const char *dir, const char *table, cairn_rundir_entry kind, uint32_t process,
+                               json_t **out, cairn_error *error)
 {
     char folder[CAIRN_PATH_BYTES];
     json_t *list = json_array();
     cairn_status status = list == NULL ? cairn_fail(error, CAIRN_E_NOMEM, "out of memory") : CAIRN_OK;
-    struct dirent *entry;
-    DIR *files;
 
     folder_of(folder, dir, table);
     status = status == CAIRN_OK ? cairn_format_check_directory(folder, FORMAT, error) : status;
-    files = opendir(folder);
-    if (status == CAIRN_OK && files == NULL && errno != ENOENT) {
-        status = cairn_fail_errno(error, errno, folder, "open");
-    }
-    while (status == CAIRN_OK && files != NULL && (entry = readdir(files)) != NULL) {
-        char path[CAIRN_PATH_BYTES + 260];
+    cairn_dir files = cairn_dir_open(folder);
+    while (status == CAIRN_OK && cairn_dir_next(&files)) {
+        char path[CAIRN_PATH_BYTES];
+        uint64_t writer;
 
-        if (strncmp(entry->d_name, kind, strlen(kind)) == 0 &&
-            (process == TB_NOBODY || strtoul(entry->d_name + strlen(kind), NULL, 10) == process)) {
-            (void)snprintf(path, sizeof path, "%s/%s", folder, entry->d_name);
-            status = read_file(path, list, error);
+        if (cairn_rundir_match(files.name, kind, &writer) && (process == TB_NOBODY || writer == process)) {
+            status = read_file(cairn_path_join(path, folder, files.name), list, error);
         }
     }
-    if (files != NULL) {
-        (void)closedir(files);
+    cairn_dir_close(&files);
+    if (status == CAIRN_OK && files.error != 0 && files.error != ENOENT) {
+        status = cairn_fail_errno(error, files.error, folder, "open");
     }
     if (status != CAIRN_OK) {
         json_decref(list);
@@ -251,7 +245,7 @@ static void find_tables(const json_t *notes, uint64_t *oldest, uint64_t *newest)
 cairn_status redo_read_notes(const char *dir, const char *table, json_t **out, uint64_t *created, cairn_error *error)
 {
     json_t *notes = NULL;
-    cairn_status status = read_files(dir, table, NOTES, TB_NOBODY, &notes, error);
+    cairn_status status = read_files(dir, table, RUNDIR_LOST_NOTES, TB_NOBODY, &notes, error);
     uint64_t oldest;
 
     if (status != CAIRN_OK) {
@@ -285,11 +279,11 @@ cairn_status redo_read_lost(const char *dir, const char *table, uint32_t process
     json_t *all = NULL;
     json_t *list = json_array();
     json_t *known = json_object(); /* lines */
-    cairn_status status = read_files(dir, table, NOTES, TB_NOBODY, &notes, error);
+    cairn_status status = read_files(dir, table, RUNDIR_LOST_NOTES, TB_NOBODY, &notes, error);
     uint64_t oldest;
     uint64_t newest;
 
-    status = status == CAIRN_OK ? read_files(dir, table, WRITES, process, &all, error) : status;
+    status = status == CAIRN_OK ? read_files(dir, table, RUNDIR_LOST_WRITES, process, &all, error) : status;
     find_tables(notes, &oldest, &newest);
     for (size_t i = 0; i < json_array_size(all) && status == CAIRN_OK; i++) {
         json_t *line = json_array_get(all, i);
