@@ -7,6 +7,8 @@
  * plausible, not measured. */
 #include "options.h"
 
+#include "os/file.h"
+
 #include <fcntl.h>
 #include <math.h>
 #include <sys/stat.h>
@@ -534,19 +536,6 @@ static size_t make_row(const generator *g, uint64_t i, char *at)
     return (size_t)(out - at);
 }
 
-static bool write_all(int fd, const char *data, size_t bytes)
-{
-    while (bytes > 0) {
-        ssize_t done = write(fd, data, bytes);
-        if (done < 0 && errno != EINTR) {
-            return false;
-        }
-        data += done > 0 ? done : 0;
-        bytes -= done > 0 ? (size_t)done : 0;
-    }
-    return true;
-}
-
 /* Rows from *row on until one of the bounds (counted over all files) is reached. */
 static bool write_file(const generator *g, int fd, uint64_t *row, uint64_t rows_end, uint64_t *bytes,
                        uint64_t bytes_end)
@@ -564,13 +553,13 @@ static bool write_file(const generator *g, int fd, uint64_t *row, uint64_t rows_
         used += length;
         ++*row;
         if (used >= BUFFER) {
-            if (!write_all(fd, buffer, used)) {
+            if (!cairn_write_all(fd, buffer, used)) {
                 return false;
             }
             used = 0;
         }
     }
-    return write_all(fd, buffer, used);
+    return cairn_write_all(fd, buffer, used);
 }
 
 static int generate(const generator *g)

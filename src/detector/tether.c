@@ -1,6 +1,7 @@
 /* Lines to others and from them in one epoll; questions are sockets of their own, looked at when asked again. */
 #include "detector/tether.h"
 
+#include "base/parse.h"
 #include "os/host.h"
 
 #include <arpa/inet.h>
@@ -341,14 +342,15 @@ static void untie(peer *p, line_state next)
 
 static bool parse(peer *p, const char *name)
 {
-    unsigned port;
-    int end = 0;
+    const char *at = name;
+    uint32_t port;
 
-    if (sscanf(name, "%5u %16" SCNx64 " %n", &port, &p->token, &end) != 2 || end == 0 || port == 0 || port > 65535) {
+    if (!cairn_take_u32(&at, &port) || port == 0 || port > 65535 || !cairn_take_spaces(&at) ||
+        !cairn_take_hex(&at, &p->token) || !cairn_take_spaces(&at)) {
         return false;
     }
     p->port = (uint16_t)port;
-    for (const char *at = name + end; p->address_count < ADDRESSES_MAX;) {
+    while (p->address_count < ADDRESSES_MAX) {
         char text[INET_ADDRSTRLEN];
         size_t length = strcspn(at, ",");
 

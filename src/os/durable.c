@@ -1,8 +1,10 @@
 #include "os/durable.h"
 
+#include "os/file.h"
+#include "os/path.h"
+
 #include <errno.h>
 #include <fcntl.h>
-#include <limits.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -27,11 +29,11 @@ cairn_status cairn_sync_folder(const char *path, cairn_error *error)
     int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
     if (fd < 0) {
-        return cairn_fail_errno(error, errno, path, "open to sync the folder");
+        return cairn_fail_errno(error, errno, path, "open the directory to sync it");
     }
-    /* EINVAL: a file system that cannot sync folders; there is nothing more that we could do. */
+    /* EINVAL: a file system that cannot sync directories. */
     if (fsync(fd) != 0 && errno != EINVAL) {
-        status = cairn_fail_errno(error, errno, path, "sync the folder");
+        status = cairn_fail_errno(error, errno, path, "sync the directory");
     }
     (void)close(fd);
     return status;
@@ -48,9 +50,9 @@ static cairn_status make_folder(const char *path, unsigned *made, cairn_error *e
     }
     why = errno;
     if (stat(path, &found) == 0) {
-        return S_ISDIR(found.st_mode) ? CAIRN_OK : cairn_fail(error, CAIRN_E_IO, "%s: not a folder", path);
+        return S_ISDIR(found.st_mode) ? CAIRN_OK : cairn_fail(error, CAIRN_E_IO, "%s: not a directory", path);
     }
-    return cairn_fail_errno(error, why, path, "make the folder");
+    return cairn_fail_errno(error, why, path, "create the directory");
 }
 
 cairn_status cairn_make_folders_unsynced(const char *path, unsigned *made, cairn_error *error)
@@ -79,18 +81,14 @@ cairn_status cairn_make_folders_unsynced(const char *path, unsigned *made, cairn
 
 cairn_status cairn_sync_above(const char *path, unsigned made, cairn_error *error)
 {
-    char folder[CAIRN_PATH_BYTES];
-    char above[CAIRN_PATH_BYTES];
-    cairn_status status = CAIRN_OK;
-    size_t length = (size_t)snprintf(folder, sizeof folder, "%s", path);
+    char directory[CAIRN_PATH_BYTES];
+    cairn_status status = cairn_path_format(directory, error, "%s", path);
 
     for (; made > 0 && status == CAIRN_OK; made--) {
-        while (length > 1 && folder[length - 1] == '/') {
-            folder[--length] = '\0';
+        for (size_t length = strlen(directory); length > 1 && directory[length - 1] == '/';) {
+            directory[--length] = '\0';
         }
-        cairn_folder_of(above, sizeof above, folder);
-        status = cairn_sync_folder(above, error);
-        length = (size_t)snprintf(folder, sizeof folder, "%s", above);
+        status = cairn_sync_folder(cairn_path_parent(directory, directory), error);
     }
     return status;
 }
@@ -109,11 +107,8 @@ cairn_status cairn_write_at(int fd, const void *data, size_t bytes, uint64_t off
     const char *at = data;
 
     while (bytes > 0) {
-        ssize_t written = pwrite(fd, at, bytes < INT_MAX ? bytes : (size_t)1 << 30, (off_t)offset);
+        const ssize_t written = TEMP_FAILURE_RETRY(pwrite(fd, at, bytes, (off_t)offset));
 
-        if (written < 0 && errno == EINTR) {
-            continue;
-        }
         if (written <= 0) {
             return cairn_fail_errno(error, written < 0 ? errno : ENOSPC, path, "write");
         }
@@ -126,37 +121,24 @@ cairn_status cairn_write_at(int fd, const void *data, size_t bytes, uint64_t off
 
 cairn_status cairn_read_at(int fd, void *data, size_t bytes, uint64_t offset, const char *path, cairn_error *error)
 {
-    char *at = data;
+    const ssize_t got = cairn_pread_all(fd, data, bytes, offset);
 
-    while (bytes > 0) {
-        ssize_t got = pread(fd, at, bytes < INT_MAX ? bytes : (size_t)1 << 30, (off_t)offset);
-
-        if (got < 0 && errno == EINTR) {
-            continue;
-        }
-        if (got < 0) {
-            return cairn_fail_errno(error, errno, path, "read");
-        }
-        if (got == 0) {
-            return cairn_fail(error, CAIRN_E_CORRUPT, "%s: ends at byte %llu, too early", path,
-                              (unsigned long long)offset);
-        }
-        at += got;
-        bytes -= (size_t)got;
-        offset += (uint64_t)got;
+    if (got < 0) {
+        return cairn_fail_errno(error, errno, path, "read");
     }
-    return CAIRN_OK;
+    return (size_t)got == bytes ? CAIRN_OK
+                                : cairn_fail(error, CAIRN_E_CORRUPT, "%s: ends at byte %llu, too early", path,
+                                             (unsigned long long)offset + (size_t)got);
 }
 
 cairn_status cairn_replace_file(const char *path, const void *data, size_t bytes, cairn_error *error)
 {
     char temporary[CAIRN_PATH_BYTES];
-    char folder[CAIRN_PATH_BYTES];
     cairn_status status = CAIRN_E_BUG;
     int fd = -1;
 
-    if ((size_t)snprintf(temporary, sizeof temporary, "%s.tmp", path) >= sizeof temporary) {
-        return cairn_fail(error, CAIRN_E_INVALID, "%.100s: path too long", path);
+    if (cairn_path_format(temporary, error, "%s.tmp", path) != CAIRN_OK) {
+        return CAIRN_E_INVALID;
     }
     fd = open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0666);
     if (fd < 0) {
@@ -176,6 +158,5 @@ cairn_status cairn_replace_file(const char *path, const void *data, size_t bytes
         (void)unlink(temporary);
         return status;
     }
-    cairn_folder_of(folder, sizeof folder, path);
-    return cairn_sync_folder(folder, error);
+    return cairn_sync_folder(cairn_path_parent(temporary, path), error);
 }

@@ -25,6 +25,19 @@ ssize_t cairn_read_all(int fd, void *data, size_t bytes)
     return (ssize_t)done;
 }
 
+ssize_t cairn_pread_all(int fd, void *data, size_t bytes, uint64_t offset)
+{
+    size_t done = 0;
+
+    for (ssize_t got = 1; done < bytes && got > 0; done += (size_t)got) {
+        got = TEMP_FAILURE_RETRY(pread(fd, (char *)data + done, bytes - done, (off_t)(offset + done)));
+        if (got < 0) {
+            return -1;
+        }
+    }
+    return (ssize_t)done;
+}
+
 bool cairn_write_all(int fd, const void *data, size_t bytes)
 {
     for (size_t done = 0; done < bytes;) {

@@ -6,6 +6,7 @@
 #include <cairn/status.h>
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 #include <sys/types.h>
 
 /* Reads a whole file into memory that the caller frees, and appends a NUL. `bytes` may be NULL.
@@ -22,6 +23,8 @@ bool cairn_file_read_line(const char *path, char *line, size_t capacity);
 
 /* Reads until the buffer is full or the input ends. Returns the number of bytes, or -1 with errno set. */
 ssize_t cairn_read_all(int fd, void *data, size_t bytes);
+/* The same at an offset, without moving the position. */
+ssize_t cairn_pread_all(int fd, void *data, size_t bytes, uint64_t offset);
 /* Waits even if the descriptor is non-blocking. Returns false with errno set. */
 bool cairn_write_all(int fd, const void *data, size_t bytes);
 /* Closes *fd unless it is negative, and sets it to -1. Keeps errno. */

@@ -1,9 +1,14 @@
 #include "os/lock.h"
 
 #include "base/checksum.h"
+#include "base/parse.h"
 #include "os/durable.h"
+#include "os/file.h"
+#include "os/host.h"
 #include "os/lock_reach.h"
+#include "os/path.h"
 #include "os/place.h"
+#include "os/time.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -14,18 +19,18 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
-#include <sys/random.h>
 #include <time.h>
 #include <unistd.h>
 
-#define LEASE_BYTES 256 /* one line, blank padded */
-#define RENEWALS    8   /* while somebody else is patient */
+#define LEASE_BYTES   256 /* one line, padded with spaces */
+#define RENEWALS      8   /* of a lease within one timeout */
+#define CLAIM_SECONDS 0.3
 
 struct cairn_lock {
     int fd;
     char path[CAIRN_PATH_BYTES]; /* of the lease; "": none is needed */
     char text[CAIRN_LOCK_TEXT_BYTES];
-    double patience;
+    double timeout;
     pthread_t thread;
     bool renews;
     pthread_mutex_t mutex; /* guards what follows */
@@ -40,47 +45,34 @@ typedef struct lease {
     char holder[CAIRN_LOCK_TEXT_BYTES];
 } lease;
 
-/* What was seen of a lease of another host, and since when it stands still. */
-typedef struct sight {
+/* The last state of another host's lease that this process has read, and since when it is unchanged. */
+typedef struct observation {
     char path[CAIRN_PATH_BYTES];
     uint64_t id, count;
     double since;
-    bool moved;
-    struct sight *next;
-} sight;
+    bool changed;
+    struct observation *next;
+} observation;
 
-static pthread_mutex_t sights_mutex = PTHREAD_MUTEX_INITIALIZER;
-static sight *sights;
-
-static double now(void)
-{
-    struct timespec t;
-
-    (void)clock_gettime(CLOCK_MONOTONIC, &t);
-    return (double)t.tv_sec + (double)t.tv_nsec * 1e-9;
-}
+static pthread_mutex_t observations_mutex = PTHREAD_MUTEX_INITIALIZER;
+static observation *observations;
 
 /* ---------------------------------------------------------------- the lease */
 
 static cairn_status read_lease(const char *path, lease *out)
 {
-    char line[LEASE_BYTES + 1] = "";
-    ssize_t got;
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
-    int at = 0;
+    char line[LEASE_BYTES + 1];
+    const ssize_t got = cairn_file_read_start(path, line, sizeof line);
+    const char *at = line;
 
     *out = (lease){0};
-    if (fd < 0) {
+    if (got < 0) {
         return cairn_errno_status(errno);
     }
-    got = pread(fd, line, LEASE_BYTES, 0);
-    (void)close(fd);
-    if (got < 0) {
-        return CAIRN_E_IO;
-    }
-    if (got == LEASE_BYTES && sscanf(line, "cairn-lease 1 id %" SCNx64 " host %" SCNx64 " count %" SCNu64 " %n",
-                                     &out->id, &out->host, &out->count, &at) == 3) {
-        (void)snprintf(out->holder, sizeof out->holder, "%.*s", (int)strcspn(line + at, "\n"), line + at);
+    if (got == LEASE_BYTES && cairn_take_text(&at, "cairn-lease 1 id ") && cairn_take_hex(&at, &out->id) &&
+        cairn_take_text(&at, " host ") && cairn_take_hex(&at, &out->host) && cairn_take_text(&at, " count ") &&
+        cairn_take_u64(&at, &out->count) && cairn_take_spaces(&at)) {
+        (void)snprintf(out->holder, sizeof out->holder, "%.*s", (int)strcspn(at, "\n"), at);
         for (size_t end = strlen(out->holder); end > 0 && out->holder[end - 1] == ' ';) {
             out->holder[--end] = '\0';
         }
@@ -90,8 +82,8 @@ static cairn_status read_lease(const char *path, lease *out)
     return CAIRN_OK;
 }
 
-/* In place, and closed each time: other hosts see it when they open it after that. how: O_EXCL,
- * O_CREAT, or 0 */
+/* Overwrites the file in place and closes it, so that other hosts see the change at their next open.
+ * `how` has O_CREAT, O_EXCL or neither. */
 static cairn_status write_lease(const cairn_lock *lock, int how)
 {
     char line[LEASE_BYTES + 1];
@@ -109,18 +101,18 @@ static cairn_status write_lease(const cairn_lock *lock, int how)
     return close(fd) != 0 && status == CAIRN_OK ? cairn_errno_status(errno) : status;
 }
 
-/* With the mutex held. A file system that does not answer is no reason to give up. */
+/* Needs the mutex. An I/O error does not lose the lock: the next renewal tries again. */
 static void renew(cairn_lock *lock)
 {
-    lease there;
-    cairn_status status = read_lease(lock->path, &there);
+    lease found;
+    cairn_status status = read_lease(lock->path, &found);
 
-    if (status == CAIRN_E_NOT_FOUND || (status == CAIRN_OK && there.id != lock->id)) {
+    if (status == CAIRN_E_NOT_FOUND || (status == CAIRN_OK && found.id != lock->id)) {
         lock->lost = true;
     } else if (status == CAIRN_OK) {
         lock->count++;
         if (write_lease(lock, 0) == CAIRN_OK) {
-            lock->renewed = now();
+            lock->renewed = cairn_monotonic();
         }
     }
 }
@@ -128,12 +120,11 @@ static void renew(cairn_lock *lock)
 static void *renewing(void *argument)
 {
     cairn_lock *lock = argument;
-    double period = lock->patience / RENEWALS;
+    double period = lock->timeout / RENEWALS;
 
     (void)pthread_mutex_lock(&lock->mutex);
     while (!lock->ends && !lock->lost) {
-        double until = now() + period;
-        struct timespec at = {.tv_sec = (time_t)until, .tv_nsec = (long)((until - (double)(time_t)until) * 1e9)};
+        const struct timespec at = cairn_timespec(cairn_monotonic() + period);
 
         if (pthread_cond_timedwait(&lock->ended, &lock->mutex, &at) == ETIMEDOUT && !lock->ends) {
             renew(lock);
@@ -149,7 +140,7 @@ static cairn_status start_renewing(cairn_lock *lock)
     sigset_t old;
     int failed;
 
-    lock->renewed = now();
+    lock->renewed = cairn_monotonic();
     (void)sigfillset(&all);
     (void)pthread_sigmask(SIG_SETMASK, &all, &old);
     failed = pthread_create(&lock->thread, NULL, renewing, lock);
@@ -158,12 +149,12 @@ static cairn_status start_renewing(cairn_lock *lock)
     return failed == 0 ? CAIRN_OK : CAIRN_E_NOMEM;
 }
 
-/* ---------------------------------------------------------------- watching another one's */
+/* ---------------------------------------------------------------- leases of other hosts */
 
-/* Returns the link to the sight of this path, or the end of the list. Needs sights_mutex. */
-static sight **find_sight(const char *path)
+/* Returns the link to the observation of this path, or the end of the list. Needs observations_mutex. */
+static observation **find_observation(const char *path)
 {
-    sight **link = &sights;
+    observation **link = &observations;
 
     while (*link != NULL && strcmp((*link)->path, path) != 0) {
         link = &(*link)->next;
@@ -171,10 +162,10 @@ static sight **find_sight(const char *path)
     return link;
 }
 
-/* Returns NULL without memory. Needs sights_mutex. */
-static sight *sight_of(const char *path)
+/* Returns NULL without memory. Needs observations_mutex. */
+static observation *observation_of(const char *path)
 {
-    sight **link = find_sight(path);
+    observation **link = find_observation(path);
 
     if (*link == NULL && (*link = calloc(1, sizeof **link)) != NULL) {
         (void)snprintf((*link)->path, sizeof(*link)->path, "%s", path);
@@ -182,75 +173,75 @@ static sight *sight_of(const char *path)
     return *link;
 }
 
-static void forget_sight(const char *path)
+static void forget_observation(const char *path)
 {
-    (void)pthread_mutex_lock(&sights_mutex);
-    sight **link = find_sight(path);
-    sight *found = *link;
+    (void)pthread_mutex_lock(&observations_mutex);
+    observation **link = find_observation(path);
+    observation *found = *link;
     if (found != NULL) {
         *link = found->next;
         free(found);
     }
-    (void)pthread_mutex_unlock(&sights_mutex);
+    (void)pthread_mutex_unlock(&observations_mutex);
 }
 
-/* CAIRN_OK: it has stood still for long enough. */
-static cairn_status watch(const char *path, const lease *there, double patience)
+/* CAIRN_OK: the lease has expired. CAIRN_E_BUSY: it was seen to change. CAIRN_E_AGAIN: neither yet. */
+static cairn_status watch(const char *path, const lease *found, double timeout)
 {
     cairn_status status = CAIRN_E_AGAIN;
-    sight *s;
+    observation *s;
 
-    (void)pthread_mutex_lock(&sights_mutex);
-    s = sight_of(path);
+    (void)pthread_mutex_lock(&observations_mutex);
+    s = observation_of(path);
     if (s == NULL) {
         status = CAIRN_E_BUSY;
-    } else if (s->since <= 0.0 || s->id != there->id || s->count != there->count) {
-        s->moved = s->since > 0.0;
-        s->id = there->id;
-        s->count = there->count;
-        s->since = now();
-        status = s->moved ? CAIRN_E_BUSY : CAIRN_E_AGAIN;
-    } else if (now() - s->since >= patience) {
+    } else if (s->since <= 0.0 || s->id != found->id || s->count != found->count) {
+        s->changed = s->since > 0.0;
+        s->id = found->id;
+        s->count = found->count;
+        s->since = cairn_monotonic();
+        status = s->changed ? CAIRN_E_BUSY : CAIRN_E_AGAIN;
+    } else if (cairn_monotonic() - s->since >= timeout) {
         status = CAIRN_OK;
     } else {
-        status = s->moved ? CAIRN_E_BUSY : CAIRN_E_AGAIN;
+        status = s->changed ? CAIRN_E_BUSY : CAIRN_E_AGAIN;
     }
-    (void)pthread_mutex_unlock(&sights_mutex);
+    (void)pthread_mutex_unlock(&observations_mutex);
     return status;
 }
 
-/* Two who find a void lease at the same time both write theirs, and the last one counts: so it is
- * looked at again, when whoever had found it void as well has long written. */
+/* Two processes may find the same lease expired. Both write theirs, and the last write wins. So the
+ * lease is read again after a pause in which the other one has written. */
 static cairn_status claim(cairn_lock *lock)
 {
-    const struct timespec pause = {.tv_nsec = 300000000};
-    lease there;
+
+    lease found;
     cairn_status status = write_lease(lock, O_CREAT);
 
     if (status == CAIRN_OK) {
-        (void)nanosleep(&pause, NULL);
-        status = read_lease(lock->path, &there);
+        cairn_sleep(CLAIM_SECONDS);
+        status = read_lease(lock->path, &found);
     }
-    return status == CAIRN_OK && there.id != lock->id ? CAIRN_E_BUSY : status;
+    return status == CAIRN_OK && found.id != lock->id ? CAIRN_E_BUSY : status;
 }
 
-/* With the flock held: nobody else of this host has it. */
-static cairn_status take_lease(cairn_lock *lock, lease *there)
+/* Needs the flock, which excludes the other processes of this host. */
+static cairn_status take_lease(cairn_lock *lock, lease *found)
 {
     cairn_status status = write_lease(lock, O_CREAT | O_EXCL);
 
     if (status != CAIRN_E_BUSY) {
         return status;
     }
-    status = read_lease(lock->path, there);
+    status = read_lease(lock->path, found);
     if (status == CAIRN_E_NOT_FOUND) {
-        return CAIRN_E_AGAIN; /* it was just given up */
+        return CAIRN_E_AGAIN; /* it has just been released */
     }
-    if (status == CAIRN_OK && there->host == lock->host) {
+    if (status == CAIRN_OK && found->host == lock->host) {
         return write_lease(lock, O_CREAT); /* its holder is dead, as the flock was free */
     }
     if (status == CAIRN_OK) {
-        status = watch(lock->path, there, lock->patience);
+        status = watch(lock->path, found, lock->timeout);
     }
     return status == CAIRN_OK ? claim(lock) : status;
 }
@@ -267,35 +258,33 @@ static void read_holder(int fd, char *holder, size_t bytes)
 
 static void free_lock(cairn_lock *lock)
 {
-    if (lock->fd >= 0) {
-        (void)close(lock->fd); /* and unlocks */
-    }
+    cairn_close(&lock->fd); /* which unlocks */
     (void)pthread_cond_destroy(&lock->ended);
     (void)pthread_mutex_destroy(&lock->mutex);
     free(lock);
 }
 
-static cairn_lock *new_lock(const char *path, double patience, cairn_error *error)
+static cairn_lock *new_lock(const char *path, double timeout, cairn_error *error)
 {
     cairn_lock *lock = calloc(1, sizeof *lock);
-    char host[65] = "";
+    char host[CAIRN_HOST_NAME_BYTES];
     pthread_condattr_t steady;
 
-    if (lock == NULL || getrandom(&lock->id, sizeof lock->id, 0) != (ssize_t)sizeof lock->id) {
+    if (lock == NULL || cairn_random(&lock->id, sizeof lock->id, NULL) != CAIRN_OK) {
         free(lock);
         (void)cairn_fail(error, CAIRN_E_NOMEM, "%s: no memory to lock it", path);
         return NULL;
     }
     lock->fd = -1;
-    lock->patience = patience;
+    lock->timeout = timeout;
     lock->host = cairn_place_host();
     (void)pthread_mutex_init(&lock->mutex, NULL);
     (void)pthread_condattr_init(&steady);
     (void)pthread_condattr_setclock(&steady, CLOCK_MONOTONIC);
     (void)pthread_cond_init(&lock->ended, &steady);
     (void)pthread_condattr_destroy(&steady);
-    (void)gethostname(host, sizeof host - 1);
-    (void)snprintf(lock->text, sizeof lock->text, "process %ld on %s", (long)getpid(), host);
+
+    (void)snprintf(lock->text, sizeof lock->text, "process %ld on %s", (long)getpid(), cairn_host_name(host));
     return lock;
 }
 
@@ -303,20 +292,17 @@ static cairn_status take_flock(const cairn_lock *lock, const char *path, cairn_e
 {
     char holder[CAIRN_LOCK_TEXT_BYTES];
 
-    while (flock(lock->fd, LOCK_EX | LOCK_NB) != 0) {
-        if (errno == EWOULDBLOCK) {
-            read_holder(lock->fd, holder, sizeof holder);
-            return cairn_fail(error, CAIRN_E_BUSY, "%s: held by %s", path,
-                              holder[0] != '\0' ? holder : "another process");
-        }
-        if (errno != EINTR) {
-            return cairn_fail_errno(error, errno, path, "lock");
-        }
+    if (cairn_flock(lock->fd, LOCK_EX | LOCK_NB)) {
+        return CAIRN_OK;
     }
-    return CAIRN_OK;
+    if (errno != EWOULDBLOCK) {
+        return cairn_fail_errno(error, errno, path, "lock");
+    }
+    read_holder(lock->fd, holder, sizeof holder);
+    return cairn_fail(error, CAIRN_E_BUSY, "%s: held by %s", path, holder[0] != '\0' ? holder : "another process");
 }
 
-static cairn_status say_holder(const cairn_lock *lock, const char *path, cairn_error *error)
+static cairn_status write_holder(const cairn_lock *lock, const char *path, cairn_error *error)
 {
     int length = (int)strlen(lock->text);
 
@@ -327,27 +313,27 @@ static cairn_status say_holder(const cairn_lock *lock, const char *path, cairn_e
     return CAIRN_OK;
 }
 
-/* With the flock of the file. */
+/* Needs the flock of `file`. */
 static cairn_status join(cairn_lock *lock, int file, const char *path, cairn_error *error)
 {
-    lease there = {0};
+    lease found = {0};
     cairn_status status;
 
     if (cairn_lock_reaches_hosts(file)) {
         return CAIRN_OK;
     }
-    if ((size_t)snprintf(lock->path, sizeof lock->path, "%s.lease", path) >= sizeof lock->path) {
-        return cairn_fail(error, CAIRN_E_INVALID, "%.100s: path too long", path);
+    if (cairn_path_format(lock->path, error, "%s.lease", path) != CAIRN_OK) {
+        return CAIRN_E_INVALID;
     }
-    status = take_lease(lock, &there);
+    status = take_lease(lock, &found);
     if (status == CAIRN_E_BUSY || status == CAIRN_E_AGAIN) {
         return cairn_fail(error, status, "%s: %s %s", path, status == CAIRN_E_BUSY ? "held by" : "may be held by",
-                          there.holder[0] != '\0' ? there.holder : "a process of another host");
+                          found.holder[0] != '\0' ? found.holder : "a process of another host");
     }
     if (status != CAIRN_OK) {
         return cairn_fail(error, status, "%s: %s", lock->path, cairn_status_text(status));
     }
-    forget_sight(lock->path);
+    forget_observation(lock->path);
     return start_renewing(lock);
 }
 
@@ -363,33 +349,32 @@ static cairn_status take(cairn_lock *lock, const char *path, cairn_error *error)
     if (status == CAIRN_OK) {
         status = join(lock, lock->fd, path, error);
     }
-    return status == CAIRN_OK ? say_holder(lock, path, error) : status;
+    return status == CAIRN_OK ? write_holder(lock, path, error) : status;
 }
 
-cairn_status cairn_lock_take(cairn_lock **out, const char *path, double patience, cairn_error *error)
+/* Returns the lock in *out if `status` is CAIRN_OK, and else releases it. */
+static cairn_status hand_over(cairn_lock **out, cairn_lock *lock, cairn_status status)
 {
-    cairn_lock *lock = new_lock(path, patience, error);
-    cairn_status status = lock == NULL ? CAIRN_E_NOMEM : take(lock, path, error);
-
-    if (status != CAIRN_OK) {
+    if (status == CAIRN_OK) {
+        *out = lock;
+    } else {
         cairn_lock_release(lock);
-        return status;
     }
-    *out = lock;
-    return CAIRN_OK;
+    return status;
 }
 
-cairn_status cairn_lock_join(cairn_lock **out, int file, const char *path, double patience, cairn_error *error)
+cairn_status cairn_lock_take(cairn_lock **out, const char *path, double timeout, cairn_error *error)
 {
-    cairn_lock *lock = new_lock(path, patience, error);
-    cairn_status status = lock == NULL ? CAIRN_E_NOMEM : join(lock, file, path, error);
+    cairn_lock *lock = new_lock(path, timeout, error);
 
-    if (status != CAIRN_OK) {
-        cairn_lock_release(lock);
-        return status;
-    }
-    *out = lock;
-    return CAIRN_OK;
+    return hand_over(out, lock, lock == NULL ? CAIRN_E_NOMEM : take(lock, path, error));
+}
+
+cairn_status cairn_lock_join(cairn_lock **out, int file, const char *path, double timeout, cairn_error *error)
+{
+    cairn_lock *lock = new_lock(path, timeout, error);
+
+    return hand_over(out, lock, lock == NULL ? CAIRN_E_NOMEM : join(lock, file, path, error));
 }
 
 bool cairn_lock_is_lost(cairn_lock *lock)
@@ -400,7 +385,7 @@ bool cairn_lock_is_lost(cairn_lock *lock)
         return false;
     }
     (void)pthread_mutex_lock(&lock->mutex);
-    if (!lock->lost && now() - lock->renewed > lock->patience / 2.0) {
+    if (!lock->lost && cairn_monotonic() - lock->renewed > lock->timeout / 2.0) {
         renew(lock); /* this process was paused, or its thread is waiting for the file system */
     }
     lost = lock->lost;
@@ -410,7 +395,7 @@ bool cairn_lock_is_lost(cairn_lock *lock)
 
 void cairn_lock_release(cairn_lock *lock)
 {
-    lease there;
+    lease found;
 
     if (lock == NULL) {
         return;
@@ -421,35 +406,35 @@ void cairn_lock_release(cairn_lock *lock)
         (void)pthread_cond_signal(&lock->ended);
         (void)pthread_mutex_unlock(&lock->mutex);
         (void)pthread_join(lock->thread, NULL);
-        if (!lock->lost && read_lease(lock->path, &there) == CAIRN_OK && there.id == lock->id) {
+        if (!lock->lost && read_lease(lock->path, &found) == CAIRN_OK && found.id == lock->id) {
             (void)unlink(lock->path);
         }
     }
     free_lock(lock);
 }
 
-/* Looks at the lease of a lock whose flock is free on this host. The result is that of watch. */
-static cairn_status probe_lease(int file, const char *path, double patience, char *holder, size_t bytes)
+/* Checks the lease of a lock whose flock is free on this host. The result is that of watch. */
+static cairn_status probe_lease(int file, const char *path, double timeout, char *holder, size_t bytes)
 {
     char name[CAIRN_PATH_BYTES];
-    lease there;
+    lease found;
     cairn_status status;
 
-    if ((size_t)snprintf(name, sizeof name, "%s.lease", path) >= sizeof name) {
+    if (cairn_path_format(name, NULL, "%s.lease", path) != CAIRN_OK) {
         return CAIRN_OK;
     }
-    status = read_lease(name, &there);
+    status = read_lease(name, &found);
     if (status == CAIRN_E_NOT_FOUND || cairn_lock_reaches_hosts(file) ||
-        (status == CAIRN_OK && there.host == cairn_place_host())) {
-        forget_sight(name);
+        (status == CAIRN_OK && found.host == cairn_place_host())) {
+        forget_observation(name);
         return CAIRN_OK;
     }
-    (void)snprintf(holder, bytes, "%s", there.holder);
+    (void)snprintf(holder, bytes, "%s", found.holder);
     /* A lease that cannot be read may be alive. */
-    return status == CAIRN_OK ? watch(name, &there, patience) : CAIRN_E_BUSY;
+    return status == CAIRN_OK ? watch(name, &found, timeout) : CAIRN_E_BUSY;
 }
 
-cairn_status cairn_lock_probe(const char *path, double patience, char *holder, size_t bytes)
+cairn_status cairn_lock_probe(const char *path, double timeout, char *holder, size_t bytes)
 {
     cairn_status status = CAIRN_E_BUSY;
     int fd = open(path, O_RDONLY | O_CLOEXEC);
@@ -462,7 +447,7 @@ cairn_status cairn_lock_probe(const char *path, double patience, char *holder, s
         read_holder(fd, holder, bytes);
     } else {
         (void)flock(fd, LOCK_UN); /* a probe must not delay a process that wants the lock */
-        status = probe_lease(fd, path, patience, holder, bytes);
+        status = probe_lease(fd, path, timeout, holder, bytes);
     }
     (void)close(fd);
     return status;

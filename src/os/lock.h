@@ -1,15 +1,13 @@
-/* One holder at a time, on whatever host: flock on a file; and where that may not exclude other
- * hosts, a lease beside it.
+/* A lock that excludes processes on all hosts: flock on a file PATH, and a lease where that is not enough.
  *
- * flock excludes the processes of one host everywhere, and those of others on most shared file
- * systems: not on BeeGFS as it comes, on Lustre with localflock, on NFS with local_lock. There
- * whoever holds PATH also keeps PATH.lease, a line that names him and counts on. Somebody else who
- * gets the flock, and finds a lease of another host, watches it: it counts on, and the lock is
- * held; or it stands still for `patience` seconds by the watcher's own clock, and is void. No two
- * clocks are compared. A holder that was paused for longer than that finds another one's lease, and
- * has lost the lock.
+ * flock excludes other hosts on most shared file systems, but not on BeeGFS by default, on Lustre
+ * with localflock, or on NFS with local_lock. There the holder also keeps PATH.lease, a line with its
+ * id and a counter that it increments. A process that gets the flock and finds another host's lease
+ * watches it. If the counter changes, the lock is held. If it stays the same for `timeout` seconds
+ * by the watcher's own clock, the lease has expired; clocks are never compared. A holder that was
+ * paused for longer finds another lease in the file, and has lost the lock.
  *
- * What a process has watched counts when it tries again, so that nobody has to block. */
+ * A process remembers what it has watched from one attempt to the next, so no call blocks for that. */
 #ifndef CAIRN_BASE_LOCK_H
 #define CAIRN_BASE_LOCK_H
 
@@ -19,23 +17,22 @@
 
 typedef struct cairn_lock cairn_lock;
 
-/* CAIRN_E_BUSY   somebody holds it; the text says who, if he has said so
- * CAIRN_E_AGAIN  it was held by somebody on another host, and whether he lives is not known yet:
- *                try again, at least twice a second
- * patience: the same for all who use this path. */
-cairn_status cairn_lock_take(cairn_lock **out, const char *path, double patience, cairn_error *error);
-/* For who has the flock of `file`, which is PATH, by himself: the lease that goes with it, if one
- * is needed. The same answers. Releasing it leaves the flock alone. */
-cairn_status cairn_lock_join(cairn_lock **out, int file, const char *path, double patience, cairn_error *error);
-/* Another one has taken it over. Asks the file system only if the lease was not renewed of late. */
+/* CAIRN_E_BUSY   the lock is held; the error names the holder if that is known
+ * CAIRN_E_AGAIN  a process on another host held it and may still be alive: retry at least twice a second
+ * All users of a path must give the same timeout. */
+cairn_status cairn_lock_take(cairn_lock **out, const char *path, double timeout, cairn_error *error);
+/* For a caller that holds the flock of `file`, which is PATH: takes the lease if one is needed.
+ * Returns as cairn_lock_take. Releasing the result leaves the flock alone. */
+cairn_status cairn_lock_join(cairn_lock **out, int file, const char *path, double timeout, cairn_error *error);
+/* Whether another process has taken the lock over. Reads the lease only if its renewal is overdue. */
 bool cairn_lock_is_lost(cairn_lock *lock);
 /* Safe with NULL. */
 void cairn_lock_release(cairn_lock *lock);
-/* Looks without taking or waiting. CAIRN_OK: the lock is free; otherwise as cairn_lock_take.
+/* Checks the lock without taking or waiting. CAIRN_OK: the lock is free; otherwise as cairn_lock_take.
  * `holder` gets the holder's description of itself, or "". */
-cairn_status cairn_lock_probe(const char *path, double patience, char *holder, size_t bytes);
+cairn_status cairn_lock_probe(const char *path, double timeout, char *holder, size_t bytes);
 
-/* For DIR/lock, and for the logs of acceptors, whose places others are to take soon. */
+/* Timeouts of DIR/lock, and of the logs of acceptors, which must be replaced quickly. */
 #define CAIRN_LOCK_DIR_PATIENCE 16.0
 #define CAIRN_LOCK_LOG_PATIENCE 4.0
 

@@ -1,10 +1,11 @@
 #include "os/memory.h"
 
-#include "os/durable.h"
+#include "base/parse.h"
+#include "os/file.h"
+#include "os/path.h"
 
 #include <stdbool.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 /* How the two versions of control groups call the same things. */
@@ -22,29 +23,22 @@ static const kind v2 = {"/sys/fs/cgroup", "memory.max", "memory.current", {"acti
 /* The number behind a name, or with NULL at the beginning. false: there is none, or "max". */
 static bool read_number(const char *path, const char *name, uint64_t *number)
 {
-    FILE *file = fopen(path, "re");
-    size_t length = name == NULL ? 0 : strlen(name);
-    char line[256];
-    bool found = false;
+    char text[8192];
+    const char *at = text;
 
-    while (file != NULL && !found && fgets(line, sizeof line, file) != NULL) {
-        if (length == 0 || (strncmp(line, name, length) == 0 && strchr(": ", line[length]) != NULL)) {
-            char *end, *from = line + length + (length > 0);
-            *number = strtoull(from, &end, 10);
-            found = end != from;
-        }
+    (void)cairn_file_read_start(path, text, sizeof text);
+    while (name != NULL && at != NULL && !(cairn_take_text(&at, name) && (cairn_take_text(&at, ":") || *at == ' '))) {
+        at = strchr(at, '\n');
+        at = at == NULL ? NULL : at + 1;
     }
-    if (file != NULL) {
-        (void)fclose(file);
-    }
-    return found;
+    return cairn_take_spaces(&at) && cairn_take_u64(&at, number);
 }
 
 static bool read_of_group(const char *group, const char *file, const char *name, uint64_t *number)
 {
     char path[CAIRN_PATH_BYTES];
 
-    return snprintf(path, sizeof path, "%s/%s", group, file) < (int)sizeof path && read_number(path, name, number);
+    return read_number(cairn_path_join(path, group, file), name, number);
 }
 
 static uint64_t left_in(const char *group, const kind *k, uint64_t most)
@@ -68,7 +62,7 @@ static uint64_t left_above(const char *root, const kind *k, const char *path, ui
     char group[CAIRN_PATH_BYTES];
     size_t top = strlen(root) + strlen(k->mount);
 
-    if (snprintf(group, sizeof group, "%s%s%s", root, k->mount, path) >= (int)sizeof group) {
+    if (cairn_path_format(group, NULL, "%s%s%s", root, k->mount, path) != CAIRN_OK) {
         return most;
     }
     for (char *slash = group + strlen(group); slash != NULL && slash >= group + top; slash = strrchr(group, '/')) {
@@ -91,13 +85,11 @@ uint64_t cairn_memory_available(const char *root)
     char path[CAIRN_PATH_BYTES], line[CAIRN_PATH_BYTES];
     uint64_t left = 0;
 
-    if (snprintf(path, sizeof path, "%s/proc/meminfo", root) >= (int)sizeof path ||
-        !read_number(path, "MemAvailable", &left)) {
+    if (!read_of_group(root, "proc/meminfo", "MemAvailable", &left)) {
         return 0;
     }
     left *= 1024;
-    (void)snprintf(path, sizeof path, "%s/proc/self/cgroup", root);
-    FILE *file = fopen(path, "re");
+    FILE *file = fopen(cairn_path_join(path, root, "proc/self/cgroup"), "re");
     while (file != NULL && fgets(line, sizeof line, file) != NULL) {
         char *controllers = strchr(line, ':'), *group = controllers == NULL ? NULL : strchr(controllers + 1, ':');
         if (group != NULL) {

@@ -1,5 +1,6 @@
 #include "sealed/seal.h"
 #include "base/format.h"
+#include "base/parse.h"
 #include "base/xxh3.h"
 #include "os/durable.h"
 
@@ -72,8 +73,7 @@ static cairn_status parse(const char block[CAIRN_SEAL_BYTES], const char *path, 
     char again[CAIRN_SEAL_BYTES];
     char prefix[32];
     const char *at;
-    char *end = NULL;
-    unsigned long version;
+    uint64_t version = 0;
     int length = snprintf(prefix, sizeof prefix, "cairn %s ", kind_texts[kind]);
 
     memcpy(text, block, CAIRN_SEAL_BYTES);
@@ -89,19 +89,16 @@ static cairn_status parse(const char block[CAIRN_SEAL_BYTES], const char *path, 
                           text);
     }
     at = text + length;
-    version = strtoul(at, &end, 10);
-    if (version == 0 || *end != '\n') {
+    if (!cairn_take_u64(&at, &version) || version == 0 || !cairn_take_text(&at, "\n")) {
         return cairn_fail(error, CAIRN_E_CORRUPT, "%s: its seal names no format", path);
     }
     if (version != CAIRN_FORMAT) {
         return cairn_format_check(path, version, CAIRN_FORMAT, error);
     }
-    at = end + 1;
-    if (strncmp(at, "bytes ", 6) != 0) {
+    if (!cairn_take_text(&at, "bytes ") || !cairn_take_u64(&at, &seal->bytes)) {
         return cairn_fail(error, CAIRN_E_CORRUPT, "%s: its seal tells no size", path);
     }
-    seal->bytes = strtoull(at + 6, &end, 10);
-    if (strncmp(end, "\nxxh3 ", 6) != 0 || !cairn_digest_parse(end + 6, &seal->digest)) {
+    if (!cairn_take_text(&at, "\nxxh3 ") || !cairn_digest_parse(at, &seal->digest)) {
         return cairn_fail(error, CAIRN_E_CORRUPT, "%s: its seal tells no checksum", path);
     }
     cairn_seal_make(again, kind, *seal);

@@ -1,6 +1,8 @@
 /* What writing and reading sealed files share: quiet HDF5, its errors as ours, its types. */
 #include "sealed/sealed.h"
 
+#include "base/parse.h"
+
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -80,7 +82,7 @@ static herr_t listen(unsigned index, const H5E_error2_t *entry, void *context)
         (void)snprintf(story->words, sizeof story->words, "%s", entry->desc);
     }
     if (number != NULL && story->error_number == 0) {
-        story->error_number = atoi(number + strlen("errno = "));
+        story->error_number = (int)cairn_leading_i64(number + strlen("errno = "), 0);
     }
     return 0;
 }

@@ -1,5 +1,6 @@
 /* The HDF5 frame of a trace. */
 #include "base/checksum.h"
+#include "base/parse.h"
 #include "os/path.h"
 #include "sealed/sealed.h"
 #include "trace/file.h"
@@ -232,8 +233,9 @@ cairn_status cairn_trace_frame_copy(const cairn_trace_frame *frame, const char *
 bool cairn_trace_name_read(const char *name, uint32_t *process, uint32_t *incarnation)
 {
     char again[32];
+    const char *at = name;
 
-    if (sscanf(name, "%" SCNu32 ".%" SCNu32, process, incarnation) != 2) { // NOLINT(cert-err34-c): see the next line
+    if (!cairn_take_u32(&at, process) || !cairn_take_text(&at, ".") || !cairn_take_u32(&at, incarnation)) {
         return false;
     }
     (void)snprintf(again, sizeof again, "%" PRIu32 ".%" PRIu32 ".h5", *process, *incarnation);

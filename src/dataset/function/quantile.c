@@ -1,6 +1,8 @@
 /* Buckets of doubles: see quantile.h. */
 #include "dataset/function/quantile.h"
 
+#include "base/parse.h"
+
 #include <math.h>
 #include <stdio.h>
 
@@ -36,7 +38,7 @@ static double shortest_between(double from, double to)
 
     for (int places = 0; places < 17; places++) {
         (void)snprintf(text, sizeof text, "%.*e", places, from + (to - from) / 2);
-        double near = strtod(text, NULL);
+        double near = cairn_leading_real(text, NAN);
         if (near >= from && near < to) {
             return near;
         }

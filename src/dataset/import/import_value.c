@@ -1,5 +1,7 @@
 #include "dataset/import/import_value.h"
 
+#include "base/parse.h"
+
 #include <math.h>
 #include <stdlib.h>
 
@@ -60,7 +62,7 @@ static bool read_digits(const char *text, size_t bytes, char digits[DIGITS], siz
     for (size_t i = 0; i < bytes; i++) {
         if (text[i] == 'e' || text[i] == 'E') {
             /* A delimiter follows, or the end of the buffer. */
-            shift += strtol(text + i + 1, NULL, 10);
+            shift += cairn_leading_i64(text + i + 1, INT32_MIN);
             break;
         }
         behind = behind || text[i] == '.';

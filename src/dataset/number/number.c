@@ -1,8 +1,9 @@
 /* Numbers as text: see number.h for what is exact. */
 #include "dataset/number/number.h"
 
+#include "base/parse.h"
+
 #include <float.h>
-#include <locale.h>
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -128,22 +129,18 @@ bool cairn_decimal_round(const cairn_decimal *number, double *value)
     return true;
 }
 
-/* strtod without the locale of the caller: the point is made what the locale wants. */
+/* Converts a text that has no terminator. */
 static bool to_wide(const char *text, size_t bytes, double *wide)
 {
-    char small[128], *copy = bytes < sizeof small ? small : malloc(bytes + 1), *stop = NULL;
+    char small[128], *copy = bytes < sizeof small ? small : malloc(bytes + 1);
 
     if (copy == NULL) {
         return false;
     }
     memcpy(copy, text, bytes);
     copy[bytes] = '\0';
-    char *point = strchr(copy, '.');
-    if (point != NULL) {
-        *point = localeconv()->decimal_point[0];
-    }
-    *wide = strtod(copy, &stop);
-    bool whole = stop == copy + bytes;
+    const char *stop = copy;
+    bool whole = cairn_take_real(&stop, wide) && stop == copy + bytes;
     if (copy != small) {
         free(copy);
     }
@@ -350,7 +347,7 @@ void cairn_double_print(double value, char text[CAIRN_NUMBER_TEXT])
     /* What 15 digits say they say shortest without the zeros at their end; of a subnormal number
      * that is not so. */
     (void)snprintf(exact, sizeof exact, "%.*e", DBL_DIG - 1, value);
-    if (strtod(exact, NULL) == value && fabs(value) >= DBL_MIN) {
+    if (cairn_leading_real(exact, NAN) == value && fabs(value) >= DBL_MIN) {
         const char *digits = exact + (value < 0);
 
         for (precision = DBL_DIG; precision > 1 && digits[precision] == '0'; precision--) {
@@ -358,13 +355,13 @@ void cairn_double_print(double value, char text[CAIRN_NUMBER_TEXT])
     } else {
         for (precision = fabs(value) >= DBL_MIN ? DBL_DIG + 1 : 1; precision < 17; precision++) {
             (void)snprintf(exact, sizeof exact, "%.*e", precision - 1, value);
-            if (strtod(exact, NULL) == value) {
+            if (cairn_leading_real(exact, NAN) == value) {
                 break;
             }
         }
     }
     (void)snprintf(exact, sizeof exact, "%.*e", precision - 1, value);
-    int exponent = atoi(strchr(exact, 'e') + 1);
+    int exponent = (int)cairn_leading_i64(strchr(exact, 'e') + 1, 0);
     if (exponent < -5 || exponent >= 15) {
         (void)snprintf(text, CAIRN_NUMBER_TEXT, "%s", exact);
     } else {
@@ -386,7 +383,7 @@ static double round_to_digits(double value, int first, int digits)
                            : nearbyint(value / power[-places]) * power[-places];
     }
     (void)snprintf(text, sizeof text, "%.*e", digits - 1, value);
-    return strtod(text, NULL);
+    return cairn_leading_real(text, NAN);
 }
 
 double cairn_double_widen(double value, int bits)

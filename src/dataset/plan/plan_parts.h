@@ -21,6 +21,8 @@ enum { PATH_BYTES_MAX = CAIRN_PLAN_PATH_BYTES };
 
 /* As cairn_path_join, but adds no second slash: the path is shown, and stored in snapshots. */
 cairn_status plan_join(char path[PATH_BYTES_MAX], const char *folder, const char *name, cairn_error *error);
+/* Reads exactly these bytes while the plan is made. */
+cairn_status plan_read_sample(int fd, void *to, size_t bytes, uint64_t offset, const char *path, cairn_error *error);
 /* The folder of a replica; NULL: it is on another host. */
 const char *plan_folder_here(const cairn_plan *plan, uint32_t replica);
 /* The place of a file to go by while the plan is made. piece: CAIRN_SAMPLE_BYTES. */

@@ -3,6 +3,7 @@
 
 #include "dataset/table/shard.h"
 #include "os/durable.h"
+#include "os/file.h"
 #include "os/host.h"
 #include "os/path.h"
 #include "sealed/seal.h"
@@ -101,6 +102,15 @@ cairn_status cairn_plan_read(int fd, void *to, size_t bytes, uint64_t offset, co
                                      : status;
 }
 
+cairn_status plan_read_sample(int fd, void *to, size_t bytes, uint64_t offset, const char *path, cairn_error *error)
+{
+    const ssize_t got = cairn_pread_all(fd, to, bytes, offset);
+
+    return got == (ssize_t)bytes ? CAIRN_OK
+                                 : cairn_fail(error, got < 0 ? cairn_errno_status(errno) : CAIRN_E_IO, "%s: %s", path,
+                                              got < 0 ? strerror(errno) : "became shorter while it was read");
+}
+
 static cairn_status digest_ends(int fd, uint64_t bytes, const char *path, cairn_digest *ends, cairn_error *error)
 {
     size_t one = bytes < END_BYTES ? (size_t)bytes : (size_t)END_BYTES;
@@ -108,15 +118,7 @@ static cairn_status digest_ends(int fd, uint64_t bytes, const char *path, cairn_
     cairn_status status = both == NULL ? cairn_fail(error, CAIRN_E_NOMEM, "%s: sample", path) : CAIRN_OK;
 
     for (int end = 0; end < 2 && status == CAIRN_OK; end++) {
-        uint64_t from = end == 0 ? 0 : bytes - one;
-        for (size_t at = 0; at < one && status == CAIRN_OK;) {
-            ssize_t got = pread(fd, both + (size_t)end * one + at, one - at, (off_t)(from + at));
-            if (got <= 0 && !(got < 0 && errno == EINTR)) {
-                status = cairn_fail(error, CAIRN_E_IO, "%s: %s", path,
-                                    got < 0 ? strerror(errno) : "became shorter while it was read");
-            }
-            at += got > 0 ? (size_t)got : 0;
-        }
+        status = plan_read_sample(fd, both + (size_t)end * one, one, end == 0 ? 0 : bytes - one, path, error);
     }
     if (status == CAIRN_OK) {
         *ends = cairn_digest_of(both, 2 * one);

@@ -24,23 +24,6 @@ static cairn_status make_room(plan_sampled *s, size_t bytes, const char *path, c
     return CAIRN_OK;
 }
 
-static cairn_status read_head(int fd, const char *path, char *to, size_t room, size_t *bytes, cairn_error *error)
-{
-    *bytes = 0;
-    while (*bytes < room) {
-        ssize_t got = pread(fd, to + *bytes, room - *bytes, (off_t)*bytes);
-        if (got < 0 && errno == EINTR) {
-            continue;
-        }
-        if (got <= 0) {
-            return cairn_fail(error, got < 0 ? cairn_errno_status(errno) : CAIRN_E_IO, "%s: %s", path,
-                              got < 0 ? strerror(errno) : "became shorter while it was read");
-        }
-        *bytes += (size_t)got;
-    }
-    return CAIRN_OK;
-}
-
 /* The first bytes of the text of a compressed file, in place of those of the file. */
 static cairn_status unpack_sample(cairn_plan *plan, cairn_plan_file *file, const char *path, int fd, plan_sampled *s,
                                   size_t room, size_t *bytes, cairn_error *error)
@@ -74,7 +57,8 @@ static cairn_status look_at_head(cairn_plan *plan, cairn_plan_file *file, const 
 
     *enough = true;
     if (status == CAIRN_OK) {
-        status = read_head(fd, path, s->bytes, room < file->bytes ? room : (size_t)file->bytes, &bytes, error);
+        bytes = room < file->bytes ? room : (size_t)file->bytes;
+        status = plan_read_sample(fd, s->bytes, bytes, 0, path, error);
     }
     if (status != CAIRN_OK) {
         return status;

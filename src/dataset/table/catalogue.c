@@ -1,5 +1,6 @@
 #include "dataset/table/catalogue.h"
 
+#include "base/format.h"
 #include "base/json.h"
 #include "os/durable.h"
 
@@ -157,14 +158,12 @@ cairn_status cairn_catalogue_read(cairn_catalogue *catalogue, const char *path, 
     }
     format = json_string_value(json_object_get(root, "format"));
     unfinished = format != NULL && strcmp(format, UNFINISHED) == 0;
-    unsigned long version =
-        format != NULL && strncmp(format, KIND, strlen(KIND)) == 0 ? strtoul(format + strlen(KIND), NULL, 10) : 0;
+    const uint64_t version = cairn_format_after(format, KIND);
 
     good = !unfinished && take(catalogue, root);
     json_decref(root);
     if (version > VERSION) {
-        return cairn_fail(error, CAIRN_E_VERSION, "%s: written by a newer Cairn (format %lu; this one reads up to %d)",
-                          path, version, VERSION);
+        return cairn_format_check(path, version, VERSION, error);
     }
     if (unfinished) {
         return cairn_fail(error, CAIRN_E_MISMATCH,

@@ -129,11 +129,8 @@ void cairn_compressed_close(cairn_compressed *p)
 
 static cairn_status refill(cairn_compressed *p, int fd, const char *path, cairn_error *error)
 {
-    ssize_t got;
+    const ssize_t got = TEMP_FAILURE_RETRY(pread(fd, p->input, sizeof p->input, (off_t)p->taken));
 
-    do {
-        got = pread(fd, p->input, sizeof p->input, (off_t)p->taken);
-    } while (got < 0 && errno == EINTR);
     if (got < 0) {
         return cairn_fail(error, CAIRN_E_IO, "%s: %s", path, strerror(errno));
     }

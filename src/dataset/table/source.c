@@ -1,5 +1,7 @@
 #include "dataset/table/source.h"
 
+#include "os/file.h"
+
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -57,21 +59,12 @@ static cairn_status read_file(cairn_source *s, int fd, const char *path, char *t
     if (s->compressed != NULL) {
         return cairn_compressed_read(s->compressed, fd, path, to, room, got, error);
     }
-    while (*got < room) {
-        ssize_t some = pread(fd, to + *got, room - *got, (off_t)s->taken);
-
-        if (some < 0 && errno == EINTR) {
-            continue;
-        }
-        if (some < 0) {
-            return cairn_fail(error, CAIRN_E_IO, "%s: %s", path, strerror(errno));
-        }
-        if (some == 0) {
-            break;
-        }
-        *got += (size_t)some;
-        s->taken += (uint64_t)some;
+    const ssize_t some = cairn_pread_all(fd, to, room, s->taken);
+    if (some < 0) {
+        return cairn_fail(error, CAIRN_E_IO, "%s: %s", path, strerror(errno));
     }
+    *got = (size_t)some;
+    s->taken += (uint64_t)some;
     return CAIRN_OK;
 }
 

@@ -3,6 +3,7 @@
 
 #include "base/format.h"
 #include "history/record/cut.h"
+#include "os/file.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -18,13 +19,10 @@ cairn_status record_check_format(const char *path, cairn_error *error)
     static const char member[] = "\"format\":";
     char head[4096] = "";
     struct stat there;
-    int file = stat(path, &there) == 0 && S_ISREG(there.st_mode) ? open(path, O_RDONLY | O_CLOEXEC) : -1;
 
-    if (file >= 0) {
-        (void)!read(file, head, sizeof head - 1);
-        (void)close(file);
+    if (stat(path, &there) == 0 && S_ISREG(there.st_mode)) {
+        (void)cairn_file_read_line(path, head, sizeof head);
     }
-    head[strcspn(head, "\n")] = '\0';
     const char *found = strstr(head, member); /* within a string the quotes would be escaped */
     return cairn_format_check(path, found == NULL ? 1 : cairn_format_after(found, member), HISTORY_FORMAT, error);
 }
@@ -44,20 +42,6 @@ int record_open(const char *path, int *file)
     return 0;
 }
 
-static int write_all(int file, const char *text, size_t bytes)
-{
-    for (size_t done = 0; done < bytes;) {
-        ssize_t count = write(file, text + done, bytes - done);
-
-        if (count > 0) {
-            done += (size_t)count;
-        } else if (count == 0 || errno != EINTR) {
-            return count == 0 ? ENOSPC : errno;
-        }
-    }
-    return 0;
-}
-
 /* SIGKILL can end a write in the middle. The next line must not become a part of that one. */
 static bool is_cut(int file, const struct stat *now)
 {
@@ -74,9 +58,10 @@ static int append_locked(int file, const char *text, size_t bytes)
     if (fstat(file, &before) != 0) {
         return errno;
     }
-    int fault = is_cut(file, &before) ? write_all(file, HISTORY_CUT, sizeof HISTORY_CUT - 1) : 0;
+    const bool written = (!is_cut(file, &before) || cairn_write_all(file, HISTORY_CUT, sizeof HISTORY_CUT - 1)) &&
+                         cairn_write_all(file, text, bytes);
+    const int fault = written ? 0 : errno;
 
-    fault = fault == 0 ? write_all(file, text, bytes) : fault;
     if (fault != 0 && S_ISREG(before.st_mode)) {
         (void)(ftruncate(file, before.st_size) != 0);
     }
@@ -94,11 +79,8 @@ int record_append(int file, json_t *line)
         return ENOMEM;
     }
     text[bytes] = '\n'; /* in place of the end */
-    do {
-        fault = flock(file, LOCK_EX) == 0 ? 0 : errno;
-    } while (fault == EINTR);
-    fault = fault == 0 ? append_locked(file, text, bytes + 1) : fault;
-    (void)flock(file, LOCK_UN);
+    fault = cairn_flock(file, LOCK_EX) ? append_locked(file, text, bytes + 1) : errno;
+    (void)cairn_flock(file, LOCK_UN);
     free(text);
     return fault;
 }

@@ -2,10 +2,9 @@
 #include "paxos/log/parts.h"
 
 #include "base/pack.h"
+#include "base/parse.h"
 #include "base/xxh3.h"
 
-#include <inttypes.h>
-#include <stdio.h>
 #include <string.h>
 
 static const uint8_t magic[8] = {'C', 'A', 'I', 'R', 'N', 'L', 'G', '1'};
@@ -51,8 +50,10 @@ void log_name(char name[LOG_NAME_BYTES], uint64_t segment)
 bool log_name_parse(const char *name, uint64_t *segment)
 {
     char again[LOG_NAME_BYTES];
+    const char *at = name;
 
-    if (sscanf(name, "log-%16" SCNx64, segment) != 1 || *segment == 0 || *segment >= LOG_NUMBER_MOST) {
+    if (!cairn_take_text(&at, "log-") || !cairn_take_hex(&at, segment) || *segment == 0 ||
+        *segment >= LOG_NUMBER_MOST) {
         return false;
     }
     log_name(again, *segment);

@@ -4,6 +4,7 @@
 #include "base/json.h"
 #include "os/dir.h"
 #include "os/durable.h"
+#include "os/file.h"
 #include "os/path.h"
 #include "rundir/paths.h"
 
@@ -77,14 +78,10 @@ static bool cut_torn_line(int fd)
 static cairn_status append(const char *path, const char *text, cairn_error *error)
 {
     int fd = open(path, O_RDWR | O_APPEND | O_CREAT | O_CLOEXEC, 0666);
-    size_t bytes = strlen(text);
-    ssize_t written = fd < 0 || !cut_torn_line(fd) ? -1 : write(fd, text, bytes);
-    int failed = written < 0 ? errno : ENOSPC;
+    const bool written = fd >= 0 && cut_torn_line(fd) && cairn_write_all(fd, text, strlen(text));
 
-    if (fd >= 0) {
-        (void)close(fd);
-    }
-    return written == (ssize_t)bytes ? CAIRN_OK : cairn_fail_errno(error, failed, path, "write");
+    cairn_close(&fd);
+    return written ? CAIRN_OK : cairn_fail_errno(error, errno, path, "write");
 }
 
 static void path_of(char path[CAIRN_PATH_BYTES], const redo_whose *whose, cairn_rundir_entry kind)

@@ -1,5 +1,7 @@
 #include "trace/export/text.h"
 
+#include "base/parse.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -21,13 +23,9 @@ void cairn_trace_name(const cairn_past *h, uint64_t id, char name[TRACE_NAME_BYT
 /* Digits up to `end`, which is left behind. */
 static bool take_number(const char **at, char end, uint64_t most, uint64_t *number)
 {
-    char *rest;
+    const char *rest = *at;
 
-    if (**at < '0' || **at > '9') {
-        return false;
-    }
-    *number = strtoull(*at, &rest, 10);
-    if (*rest != end || *number > most) {
+    if (!cairn_take_u64(&rest, number) || *rest != end || *number > most) {
         return false;
     }
     *at = end == '\0' ? rest : rest + 1;

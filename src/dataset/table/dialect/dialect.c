@@ -1,5 +1,6 @@
 #include "dataset/table/dialect/parts.h"
 
+#include "base/parse.h"
 #include "dataset/number/number.h"
 
 #include <stdlib.h>
@@ -85,7 +86,7 @@ const char *cairn_text_option(cairn_text_options *o, const char *name, const cha
         size_t digits = strspn(value, "0123456789");
 
         o->skip_said = true;
-        o->skip = (uint32_t)strtoul(value, NULL, 10);
+        o->skip = (uint32_t)cairn_leading_u64(value, 0);
         return digits > 0 && digits < 7 && value[digits] == '\0' ? NULL : "must be a number of lines, below a million";
     }
     if (strcmp(name, "quotes") != 0) {
