@@ -3,6 +3,7 @@
 
 #include "base/parse.h"
 #include "os/host.h"
+#include "os/thread.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -232,13 +233,7 @@ static void *answer_probes(void *argument)
 
 static bool start_thread(cairn_tether *t)
 {
-    sigset_t all;
-    sigset_t old;
-
-    sigfillset(&all);
-    pthread_sigmask(SIG_SETMASK, &all, &old);
-    const int failed = pthread_create(&t->thread, NULL, answer_probes, t);
-    pthread_sigmask(SIG_SETMASK, &old, NULL);
+    const int failed = cairn_thread_start(&t->thread, answer_probes, t);
     errno = failed;
     t->has_thread = failed == 0;
     return t->has_thread;

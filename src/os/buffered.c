@@ -2,11 +2,11 @@
 
 #include "base/parse.h"
 #include "os/dir.h"
+#include "os/thread.h"
 #include "os/time.h"
 
 #include <fcntl.h>
 #include <pthread.h>
-#include <signal.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -127,10 +127,9 @@ static bool is_still_inquired(int fd)
 
 static void flush_unit_of(int fd)
 {
-
     pthread_t thread;
 
-    if (is_still_inquired(fd) || pthread_create(&thread, NULL, inquire_size, (void *)(intptr_t)fd) != 0) {
+    if (is_still_inquired(fd) || cairn_thread_start(&thread, inquire_size, (void *)(intptr_t)fd) != 0) {
         return;
     }
     const struct timespec until = cairn_timespec(cairn_clock_seconds(CLOCK_REALTIME) + INQUIRY_SECONDS);
@@ -156,11 +155,6 @@ static bool is_output_file(int fd)
 
 static void flush_gfortran(void)
 {
-    sigset_t all;
-    sigset_t old;
-
-    (void)sigfillset(&all); /* signals are for the program's own threads */
-    (void)pthread_sigmask(SIG_SETMASK, &all, &old);
     CAIRN_DIR_EACH(entry, "/proc/self/fd") {
         const int fd = (int)cairn_leading_i64(entry.name, -1);
 
@@ -168,7 +162,6 @@ static void flush_gfortran(void)
             flush_unit_of(fd);
         }
     }
-    (void)pthread_sigmask(SIG_SETMASK, &old, NULL);
 }
 
 void cairn_flush_buffered_output(void)

@@ -8,13 +8,13 @@
 #include "os/lock_reach.h"
 #include "os/path.h"
 #include "os/place.h"
+#include "os/thread.h"
 #include "os/time.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
 #include <pthread.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -136,17 +136,9 @@ static void *renewing(void *argument)
 
 static cairn_status start_renewing(cairn_lock *lock)
 {
-    sigset_t all;
-    sigset_t old;
-    int failed;
-
     lock->renewed = cairn_monotonic();
-    (void)sigfillset(&all);
-    (void)pthread_sigmask(SIG_SETMASK, &all, &old);
-    failed = pthread_create(&lock->thread, NULL, renewing, lock);
-    (void)pthread_sigmask(SIG_SETMASK, &old, NULL);
-    lock->renews = failed == 0;
-    return failed == 0 ? CAIRN_OK : CAIRN_E_NOMEM;
+    lock->renews = cairn_thread_start(&lock->thread, renewing, lock) == 0;
+    return lock->renews ? CAIRN_OK : CAIRN_E_NOMEM;
 }
 
 /* ---------------------------------------------------------------- leases of other hosts */
@@ -214,7 +206,6 @@ static cairn_status watch(const char *path, const lease *found, double timeout)
  * lease is read again after a pause in which the other one has written. */
 static cairn_status claim(cairn_lock *lock)
 {
-
     lease found;
     cairn_status status = write_lease(lock, O_CREAT);
 
@@ -268,7 +259,6 @@ static cairn_lock *new_lock(const char *path, double timeout, cairn_error *error
 {
     cairn_lock *lock = calloc(1, sizeof *lock);
     char host[CAIRN_HOST_NAME_BYTES];
-    pthread_condattr_t steady;
 
     if (lock == NULL || cairn_random(&lock->id, sizeof lock->id, NULL) != CAIRN_OK) {
         free(lock);
@@ -279,10 +269,7 @@ static cairn_lock *new_lock(const char *path, double timeout, cairn_error *error
     lock->timeout = timeout;
     lock->host = cairn_place_host();
     (void)pthread_mutex_init(&lock->mutex, NULL);
-    (void)pthread_condattr_init(&steady);
-    (void)pthread_condattr_setclock(&steady, CLOCK_MONOTONIC);
-    (void)pthread_cond_init(&lock->ended, &steady);
-    (void)pthread_condattr_destroy(&steady);
+    cairn_condition_init(&lock->ended);
 
     (void)snprintf(lock->text, sizeof lock->text, "process %ld on %s", (long)getpid(), cairn_host_name(host));
     return lock;

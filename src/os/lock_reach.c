@@ -1,5 +1,7 @@
 #include "os/lock_reach.h"
 
+#include "base/parse.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -64,15 +66,17 @@ static void read_options(dev_t device, char *options, size_t bytes)
     FILE *mounts = fopen("/proc/self/mountinfo", "re");
     char *line = NULL;
     size_t room = 0;
-    unsigned major_number;
-    unsigned minor_number;
+    char wanted[32];
 
     options[0] = '\0';
+    (void)snprintf(wanted, sizeof wanted, " %u:%u ", major(device), minor(device));
     while (mounts != NULL && getline(&line, &room, mounts) > 0) {
         const char *last = strrchr(line, ' ');
+        const char *at = line;
+        uint64_t id; /* of the mount, and of its parent */
 
-        if (sscanf(line, "%*d %*d %u:%u", &major_number, &minor_number) == 2 && major_number == major(device) &&
-            minor_number == minor(device) && last != NULL) {
+        if (cairn_take_u64(&at, &id) && cairn_take_spaces(&at) && cairn_take_u64(&at, &id) &&
+            cairn_take_text(&at, wanted)) {
             (void)snprintf(options, bytes, "%.*s", (int)strcspn(last + 1, "\n"), last + 1);
         }
     }

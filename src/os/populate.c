@@ -1,8 +1,9 @@
 /* One thread, a large page at a time, so that it ends soon after it is told to. */
 #include "os/populate.h"
 
+#include "os/thread.h"
+
 #include <pthread.h>
-#include <signal.h>
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -40,8 +41,6 @@ cairn_populate *cairn_populate_begin(void *data, size_t bytes)
     char *first = (char *)data + (HUGE_BYTES - (uintptr_t)data % HUGE_BYTES) % HUGE_BYTES;
     char *end = (char *)data + bytes - ((uintptr_t)data + bytes) % HUGE_BYTES;
     cairn_populate *c;
-    sigset_t all;
-    sigset_t old;
     int failed;
 
     if (bytes < HUGE_BYTES || end <= first) {
@@ -53,11 +52,7 @@ cairn_populate *cairn_populate_begin(void *data, size_t bytes)
     }
     c->first = first;
     c->end = end;
-    /* Signals are for the job's own thread. */
-    sigfillset(&all);
-    pthread_sigmask(SIG_SETMASK, &all, &old);
-    failed = pthread_create(&c->thread, NULL, main_of, c);
-    pthread_sigmask(SIG_SETMASK, &old, NULL);
+    failed = cairn_thread_start(&c->thread, main_of, c);
     if (failed != 0) {
         free(c);
         return NULL;

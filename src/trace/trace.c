@@ -8,6 +8,7 @@
 #include "os/dir.h"
 #include "os/durable.h"
 #include "os/path.h"
+#include "os/thread.h"
 #include "os/time.h"
 #include "rundir/paths.h"
 #include "trace/file.h"
@@ -16,7 +17,6 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <pthread.h>
-#include <signal.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -248,19 +248,9 @@ static bool make_ring(cairn_trace *t, const cairn_trace_options *o)
 
 static bool start_thread(cairn_trace *t)
 {
-    pthread_condattr_t attributes;
-    sigset_t all;
-    sigset_t old;
-
     (void)pthread_mutex_init(&t->mutex, NULL);
-    (void)pthread_condattr_init(&attributes);
-    (void)pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC);
-    (void)pthread_cond_init(&t->wake, &attributes);
-    (void)pthread_condattr_destroy(&attributes);
-    (void)sigfillset(&all);
-    (void)pthread_sigmask(SIG_SETMASK, &all, &old);
-    t->started = pthread_create(&t->thread, NULL, flush_always, t) == 0;
-    (void)pthread_sigmask(SIG_SETMASK, &old, NULL);
+    cairn_condition_init(&t->wake);
+    t->started = cairn_thread_start(&t->thread, flush_always, t) == 0;
     return t->started;
 }
 

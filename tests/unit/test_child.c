@@ -1,6 +1,7 @@
 /* os/child.h and os/proc.h, with real processes. */
 #include "os/child.h"
 #include "os/file.h"
+#include "os/path.h"
 #include "os/proc.h"
 #include "support/unit.h"
 
@@ -158,6 +159,7 @@ static int status_after_sigterm(cairn_child child)
 static void signals(void)
 {
     sigset_t term;
+    sigset_t blocked;
 
     CU_ASSERT(sigemptyset(&term) == 0 && sigaddset(&term, SIGTERM) == 0 && sigprocmask(SIG_BLOCK, &term, NULL) == 0);
     CU_ASSERT_EQUAL(status_after_sigterm((cairn_child){0}), 128 + SIGTERM);
@@ -166,8 +168,8 @@ static void signals(void)
     CU_ASSERT_EQUAL(status_after_sigterm((cairn_child){0}), 0);
     CU_ASSERT_EQUAL(status_after_sigterm((cairn_child){.default_signals = true}), 128 + SIGTERM);
     CU_ASSERT(signal(SIGTERM, SIG_DFL) == SIG_IGN);
-    CU_ASSERT(sigprocmask(SIG_UNBLOCK, &term, &term) == 0 && sigismember(&term, SIGTERM));
-    CU_ASSERT(!sigismember(&term, SIGINT));
+    CU_ASSERT(sigprocmask(SIG_UNBLOCK, &term, &blocked) == 0 && sigismember(&blocked, SIGTERM));
+    CU_ASSERT(!sigismember(&blocked, SIGINT));
 }
 
 static void *start_two_and_end(void *pids)

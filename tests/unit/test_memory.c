@@ -14,7 +14,7 @@ static char root[] = "/tmp/cairn-unit-memory-XXXXXX";
 
 static void put(const char *name, const char *text)
 {
-    char path[600], parent[600];
+    char path[600], parent[CAIRN_PATH_BYTES];
     cairn_error error;
 
     (void)snprintf(path, sizeof path, "%s/%s", root, name);

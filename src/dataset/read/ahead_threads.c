@@ -2,10 +2,11 @@
  * piece by piece, so that who takes does not wait for the whole block. */
 #include "dataset/read/ahead_parts.h"
 
+#include "os/thread.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
-#include <signal.h>
 #include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
@@ -93,26 +94,21 @@ static void *main_of(void *argument)
 cairn_status ahead_threads_open(ahead_threads **out, uint32_t depth)
 {
     ahead_threads *ahead = calloc(1, sizeof *ahead);
-    sigset_t all, old;
 
     *out = NULL;
     if (ahead == NULL || pthread_mutex_init(&ahead->mutex, NULL) != 0) {
         free(ahead);
         return CAIRN_E_NOMEM;
     }
-    /* Signals are for the job's own thread. */
-    (void)sigfillset(&all);
-    (void)pthread_sigmask(SIG_SETMASK, &all, &old);
     for (bool made = true; made && ahead->depth < depth && ahead->depth < CAIRN_AHEAD_MAX;) {
         slot *s = &ahead->slots[ahead->depth];
         s->of = ahead;
         s->fd = -1;
         (void)pthread_cond_init(&s->wanted, NULL);
         (void)pthread_cond_init(&s->moved, NULL);
-        made = pthread_create(&s->thread, NULL, main_of, s) == 0;
+        made = cairn_thread_start(&s->thread, main_of, s) == 0;
         ahead->depth += made;
     }
-    (void)pthread_sigmask(SIG_SETMASK, &old, NULL);
     if (ahead->depth < depth) {
         ahead_threads_close(ahead);
         return CAIRN_E_NOMEM;

@@ -1,0 +1,13 @@
+/* Threads that work in the background of a program. */
+#ifndef CAIRN_OS_THREAD_H
+#define CAIRN_OS_THREAD_H
+
+#include <pthread.h>
+
+/* pthread_create with all signals blocked in the new thread, so that they reach the program's own
+ * threads. Returns 0 or an errno. */
+int cairn_thread_start(pthread_t *thread, void *(*run)(void *), void *argument);
+/* Initialises a condition whose timed waits take cairn_timespec(cairn_monotonic() + seconds). */
+void cairn_condition_init(pthread_cond_t *condition);
+
+#endif
