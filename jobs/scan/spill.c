@@ -17,7 +17,7 @@
 
 #include "os/dir.h"
 #include "os/durable.h"
-#include "os/memory.h"
+#include "os/memory/available.h"
 #include "rundir/environment.h"
 #include "rundir/paths.h"
 

@@ -2,7 +2,7 @@
 #include "channel/link_parts.h"
 
 #include "base/parse.h"
-#include "os/place.h"
+#include "os/host.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 /* Creating directories and writing files so that they survive a crash. */
-#ifndef CAIRN_BASE_DURABLE_H
-#define CAIRN_BASE_DURABLE_H
+#ifndef CAIRN_OS_DURABLE_H
+#define CAIRN_OS_DURABLE_H
 
 #include "base/fail.h"
 #include "base/limits.h"

@@ -12,6 +12,11 @@
 const char *cairn_host_name(char name[static CAIRN_HOST_NAME_BYTES]);
 /* The kernel's id of this boot, or "". Monotonic clocks compare only between processes with the same one. */
 void cairn_host_boot_id(char *id, size_t capacity);
+/* An id of this host, from its name and boot id. The name alone is not enough: containers on different
+ * hosts may share one. Processes with the same id fail together when the host does. */
+uint64_t cairn_place_host(void);
+/* The same with the pid namespace: a pid means the same to processes with the same id. Never 0. */
+uint64_t cairn_place(void);
 /* The hardware threads on which this process may run, at least 1. os/cpu/cores.h counts cores. */
 uint32_t cairn_host_threads(void);
 /* Fills `data` from the kernel's generator. It is good for ids and for secrets. `error` may be NULL. */

@@ -7,7 +7,6 @@
 #include "os/host.h"
 #include "os/lock_reach.h"
 #include "os/path.h"
-#include "os/place.h"
 #include "os/thread.h"
 #include "os/time.h"
 

@@ -8,8 +8,8 @@
  * paused for longer finds another lease in the file, and has lost the lock.
  *
  * A process remembers what it has watched from one attempt to the next, so no call blocks for that. */
-#ifndef CAIRN_BASE_LOCK_H
-#define CAIRN_BASE_LOCK_H
+#ifndef CAIRN_OS_LOCK_H
+#define CAIRN_OS_LOCK_H
 
 #include <cairn/status.h>
 #include <stdbool.h>

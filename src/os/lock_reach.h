@@ -1,6 +1,6 @@
 /* Which file systems' flock excludes processes of other hosts. */
-#ifndef CAIRN_BASE_LOCK_REACH_H
-#define CAIRN_BASE_LOCK_REACH_H
+#ifndef CAIRN_OS_LOCK_REACH_H
+#define CAIRN_OS_LOCK_REACH_H
 
 #include <stdbool.h>
 

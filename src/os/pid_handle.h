@@ -3,8 +3,8 @@
  *
  * The handle is a pidfd (Linux 5.3). Where the kernel or a seccomp profile has none, it is the pid
  * and the start time of the process, which is compared again immediately before kill(2). */
-#ifndef CAIRN_BASE_PID_HANDLE_H
-#define CAIRN_BASE_PID_HANDLE_H
+#ifndef CAIRN_OS_PID_HANDLE_H
+#define CAIRN_OS_PID_HANDLE_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -6,7 +6,7 @@
 #include "process/replication/tables.h"
 
 #include "base/invariant.h"
-#include "os/request_signals.h"
+#include "os/rank/request_signals.h"
 #include "process/runtime/standstill.h"
 #include "process/runtime/tracing.h"
 #include "rundir/config.h"

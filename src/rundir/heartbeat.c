@@ -3,7 +3,7 @@
 #include "base/array.h"
 #include "base/parse.h"
 #include "os/durable.h"
-#include "os/place.h"
+#include "os/host.h"
 #include "rundir/paths.h"
 
 #include <errno.h>

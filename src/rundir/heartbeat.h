@@ -46,7 +46,7 @@ typedef struct cairn_heartbeat {
     uint32_t launch;
     int64_t pid;
     char host[65];
-    uint64_t place; /* where the pid is valid (os/place.h); 0: unknown */
+    uint64_t place; /* where the pid is valid (os/host.h); 0: unknown */
     cairn_phase phase;
     uint64_t activity;    /* grows with every message and safe point */
     uint64_t step;        /* of the last safe point; UINT64_MAX: none */

@@ -9,9 +9,9 @@
 #define CAIRN_SEALED_SEALED_H
 
 #include "os/durable.h"
-#include "os/unfreed.h"
 #include "sealed/hdf5_lock.h"
 #include "sealed/seal.h"
+#include "sealed/unfreed.h"
 
 #include <cairn/collective.h>
 #include <cairn/snapshot.h>

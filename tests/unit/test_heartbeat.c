@@ -1,6 +1,6 @@
-#include "rundir/paths.h"
-#include "os/place.h"
+#include "os/host.h"
 #include "rundir/heartbeat.h"
+#include "rundir/paths.h"
 #include "support/snapshots.h"
 #include "support/unit.h"
 
@@ -19,26 +19,26 @@ static void begin(void)
 }
 
 static const cairn_heartbeat full = {.launch = UINT32_MAX,
-                                .pid = INT64_MAX,
-                                .host = "a-host-with-a-name-of-sixty-four-characters-that-nobody-ever-has",
-                                .place = UINT64_MAX,
-                                .phase = CAIRN_PHASE_FINISHING,
-                                .activity = UINT64_MAX,
-                                .step = UINT64_MAX - 1,
-                                .done = UINT64_MAX,
-                                .total = UINT64_MAX,
-                                .attempt = UINT64_MAX,
-                                .lost = UINT32_MAX,
-                                .held = UINT64_MAX,
-                                .vote = CAIRN_VOTE_LEARNS,
-                                .result = 73,
-                                .messages = UINT64_MAX,
-                                .bytes = UINT64_MAX,
-                                .took = UINT64_MAX,
-                                .rank = INT32_MAX,
-                                .wrapper = INT32_MAX,
-                                .early = CAIRN_EARLY_TOLD,
-                                .exit = 255};
+                                     .pid = INT64_MAX,
+                                     .host = "a-host-with-a-name-of-sixty-four-characters-that-nobody-ever-has",
+                                     .place = UINT64_MAX,
+                                     .phase = CAIRN_PHASE_FINISHING,
+                                     .activity = UINT64_MAX,
+                                     .step = UINT64_MAX - 1,
+                                     .done = UINT64_MAX,
+                                     .total = UINT64_MAX,
+                                     .attempt = UINT64_MAX,
+                                     .lost = UINT32_MAX,
+                                     .held = UINT64_MAX,
+                                     .vote = CAIRN_VOTE_LEARNS,
+                                     .result = 73,
+                                     .messages = UINT64_MAX,
+                                     .bytes = UINT64_MAX,
+                                     .took = UINT64_MAX,
+                                     .rank = INT32_MAX,
+                                     .wrapper = INT32_MAX,
+                                     .early = CAIRN_EARLY_TOLD,
+                                     .exit = 255};
 
 static bool same(const cairn_heartbeat *a, const cairn_heartbeat *b)
 {

@@ -1,7 +1,7 @@
 /* Goal: a process knows what it may take, on a bare host and under the limits of either version of control groups.
  * Method: small trees that stand for /proc and /sys. */
 #include "os/durable.h"
-#include "os/memory.h"
+#include "os/memory/available.h"
 #include "os/path.h"
 #include "support/unit.h"
 

@@ -1,5 +1,5 @@
 /* Recovery in place and survive mode: what `cairn run` waits for, by the last words of the processes, on this host and another one. */
-#include "os/place.h"
+#include "os/host.h"
 #include "supervisor/run.h"
 #include "support/unit.h"
 
@@ -33,10 +33,10 @@ static cairn_run_waits look(const last_word words[COUNT])
 
     for (int i = 0; i < COUNT; i++) {
         beats[i] = (cairn_heartbeat){.pid = words[i].pid,
-                                .phase = words[i].phase,
-                                .exit = words[i].exit,
-                                .vote = words[i].vote,
-                                .host = "elsewhere"};
+                                     .phase = words[i].phase,
+                                     .exit = words[i].exit,
+                                     .vote = words[i].vote,
+                                     .host = "elsewhere"};
         if (words[i].here) {
             beats[i].place = cairn_place();
         }

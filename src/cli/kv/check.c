@@ -2,7 +2,7 @@
 #include "cli/kv/kv.h"
 #include "history/history.h"
 #include "history/record/cut.h"
-#include "os/memory.h"
+#include "os/memory/available.h"
 
 #include <errno.h>
 #include <inttypes.h>

@@ -12,7 +12,7 @@
 #include "dataset/read/ahead.h"
 #include "dataset/read/reader.h"
 #include "dataset/table/hdf5/text.h"
-#include "os/mapped.h"
+#include "os/memory/mapped.h"
 
 enum {
     OPEN_MAX = 8,

@@ -5,7 +5,7 @@
 
 #include "dataset/table/foreign.h"
 #include "dataset/table/hdf5/text.h"
-#include "os/memory.h"
+#include "os/memory/available.h"
 
 #include <errno.h>
 #include <stdbool.h>

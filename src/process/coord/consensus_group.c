@@ -1,7 +1,7 @@
 /* Who votes: all processes agree on the group, and on whether enough of it is left. */
 #include "process/coord/consensus_parts.h"
 
-#include "os/place.h"
+#include "os/host.h"
 #include "snapshot/store/store.h"
 
 #include <stdlib.h>

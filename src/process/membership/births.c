@@ -3,7 +3,7 @@
  * the replicated state the ranks tell each other by MPI who they are, and each watches those of its
  * host. */
 #include "detector/watch.h"
-#include "os/place.h"
+#include "os/host.h"
 #include "process/membership/membership_parts.h"
 
 #include <stdlib.h>

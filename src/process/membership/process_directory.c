@@ -3,7 +3,7 @@
 
 #include "base/parse.h"
 #include "detector/watch.h"
-#include "os/place.h"
+#include "os/host.h"
 #include "process/coord/keys.h"
 #include "rundir/config.h"
 

@@ -4,7 +4,7 @@
 #include "os/lock.h"
 #include "os/pid_handle.h"
 #include "os/proc.h"
-#include "os/request_signals.h"
+#include "os/rank/request_signals.h"
 #include "rundir/config.h"
 
 #include <signal.h>

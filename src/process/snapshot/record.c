@@ -3,7 +3,7 @@
 #include "process/snapshot/checkpoint_parts.h"
 
 #include "base/array.h"
-#include "os/buffered.h"
+#include "os/rank/buffered.h"
 #include "os/time.h"
 
 #include <stdio.h>

@@ -1,7 +1,7 @@
 /* Putting the state of a snapshot back into protected memory and channels. */
 #include "process/snapshot/checkpoint_parts.h"
 
-#include "os/populate.h"
+#include "os/memory/populate.h"
 
 #include <stdlib.h>
 #include <string.h>

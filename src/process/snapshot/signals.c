@@ -1,9 +1,9 @@
 /* Requests from outside for a snapshot or a stop: from `cairn run` through a file
- * (rundir/run_request.h), and from anybody by a signal (os/request_signals.h). */
+ * (rundir/run_request.h), and from anybody by a signal (os/rank/request_signals.h). */
 #include "process/snapshot/signals.h"
 #include "process/snapshot/checkpoint_parts.h"
 
-#include "os/request_signals.h"
+#include "os/rank/request_signals.h"
 #include "os/time.h"
 #include "rundir/config.h"
 #include "rundir/run_request.h"

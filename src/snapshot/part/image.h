@@ -22,8 +22,8 @@
 #define CAIRN_SNAPSHOT_IMAGE_H
 
 #include "base/limits.h"
-#include "os/unfreed.h"
 #include "sealed/seal.h"
+#include "sealed/unfreed.h"
 
 #include <cairn/collective.h>
 #include <cairn/snapshot.h>
@@ -31,7 +31,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define CAIRN_STREAMS   2  /* the job's own messages, and those of collectives */
+#define CAIRN_STREAMS 2 /* the job's own messages, and those of collectives */
 
 typedef enum cairn_state_kind {
     CAIRN_STATE_ARRAY,

@@ -5,9 +5,9 @@
  *   ACTION: exit:CODE  abort:CODE  signal:NUMBER  hang  quiet (ends without a last sign of life)  rules (prints dashes)
  * An action is taken in the first launch only, unless --always. A request to stop ends all with 85.
  */
-#include "os/place.h"
-#include "rundir/heartbeat.h"
+#include "os/host.h"
 #include "rundir/environment.h"
+#include "rundir/heartbeat.h"
 #include "rundir/run_request.h"
 
 #include <mpi.h>

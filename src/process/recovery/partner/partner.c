@@ -2,7 +2,7 @@
  * the runtime tells of snapshots and views. parts.h says what the other files do. */
 #include "process/recovery/partner/partner.h"
 
-#include "os/place.h"
+#include "os/host.h"
 #include "process/recovery/partner/parts.h"
 #include "process/recovery/recover_parts.h"
 #include "rundir/config.h"

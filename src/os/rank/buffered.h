@@ -1,6 +1,6 @@
 /* Output that the program has written, and that its language runtime still holds. */
-#ifndef CAIRN_BASE_BUFFERED_H
-#define CAIRN_BASE_BUFFERED_H
+#ifndef CAIRN_OS_BUFFERED_H
+#define CAIRN_OS_BUFFERED_H
 
 /* Hands the buffers of stdio streams and of gfortran's units to the kernel. Neither a thread that
  * waits for input nor an unfinished Fortran I/O statement blocks it. One thread calls it at a time.

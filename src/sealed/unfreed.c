@@ -1,4 +1,4 @@
-#include "os/unfreed.h"
+#include "sealed/unfreed.h"
 
 #include <unistd.h>
 

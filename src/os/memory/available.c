@@ -1,4 +1,4 @@
-#include "os/memory.h"
+#include "os/memory/available.h"
 
 #include "base/parse.h"
 #include "os/file.h"

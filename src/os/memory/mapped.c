@@ -1,6 +1,6 @@
 /* The signal's handler knows the mappings by a table of a few places, which it reads without a lock: a mapping is in it before
  * anybody reads from it, and until nobody does. */
-#include "os/mapped.h"
+#include "os/memory/mapped.h"
 
 #include <errno.h>
 #include <pthread.h>

@@ -1,4 +1,4 @@
-#include "os/request_signals.h"
+#include "os/rank/request_signals.h"
 
 #include <signal.h>
 #include <stdatomic.h>

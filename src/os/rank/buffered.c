@@ -1,4 +1,4 @@
-#include "os/buffered.h"
+#include "os/rank/buffered.h"
 
 #include "base/parse.h"
 #include "os/dir.h"

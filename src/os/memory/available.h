@@ -1,6 +1,6 @@
 /* How much memory a process may still take before the kernel ends somebody for it. */
-#ifndef CAIRN_BASE_MEMORY_H
-#define CAIRN_BASE_MEMORY_H
+#ifndef CAIRN_OS_MEMORY_H
+#define CAIRN_OS_MEMORY_H
 
 #include <stdint.h>
 

@@ -4,8 +4,8 @@
  * Cairn catches a signal only if it has its default action. A handler that the program installs,
  * earlier or later, stays the program's, and so does a signal that it ignores. `cairn run` needs
  * none of these signals (run_request.h). */
-#ifndef CAIRN_BASE_REQUEST_SIGNALS_H
-#define CAIRN_BASE_REQUEST_SIGNALS_H
+#ifndef CAIRN_OS_REQUEST_SIGNALS_H
+#define CAIRN_OS_REQUEST_SIGNALS_H
 
 #include <stdbool.h>
 

@@ -2,8 +2,8 @@
  * file keeps the disk busy, above all where the file system trims what is free, and others may be
  * waiting for the disk. The kernel frees the room when the last descriptor is closed, at the latest
  * when the process ends. So nothing is left behind. */
-#ifndef CAIRN_BASE_UNFREED_H
-#define CAIRN_BASE_UNFREED_H
+#ifndef CAIRN_SEALED_UNFREED_H
+#define CAIRN_SEALED_UNFREED_H
 
 #include <stdatomic.h>
 

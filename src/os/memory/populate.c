@@ -1,5 +1,5 @@
 /* One thread, a large page at a time, so that it ends soon after it is told to. */
-#include "os/populate.h"
+#include "os/memory/populate.h"
 
 #include "os/thread.h"
 

@@ -3,8 +3,8 @@
  * virtual machines above all. The contents stay as they are.
  *
  * It is only help: where there is no thread for it, or the kernel cannot do it (before Linux 5.14), nothing happens. */
-#ifndef CAIRN_BASE_POPULATE_H
-#define CAIRN_BASE_POPULATE_H
+#ifndef CAIRN_OS_POPULATE_H
+#define CAIRN_OS_POPULATE_H
 
 #include <stddef.h>
 

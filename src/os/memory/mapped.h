@@ -6,8 +6,8 @@
  * the bytes asks afterwards whether they were there, and uses it only then. A SIGBUS from elsewhere goes to who took it before.
  *
  * It pays where the kernel holds a file in large pages; else setting up small ones costs as much as the copy. */
-#ifndef CAIRN_BASE_MAPPED_H
-#define CAIRN_BASE_MAPPED_H
+#ifndef CAIRN_OS_MAPPED_H
+#define CAIRN_OS_MAPPED_H
 
 #include <stdbool.h>
 #include <stdint.h>
