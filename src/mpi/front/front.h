@@ -1,13 +1,13 @@
 /* What the files of the front share: communicators, requests, and the way of a message.
  *
- *     MPI_Send, MPI_Isend ... (point.c)    MPI_Wait, MPI_Test ... (complete.c)
- *     MPI_Comm_split ... (communicator.c)  MPI_Allreduce ... (collective*.c, by schedule.c)
+ *     p2p/   MPI_Send, MPI_Wait, MPI_Probe      comm/  communicators, groups, topologies, attributes
+ *     coll/  collective calls, as schedules     rma/   windows        io/  files
  *                                 |
- *          request.c      message.c: words and matching      message_state.c: snapshots
+ *     p2p/request.c     p2p/message.c: words and matching     p2p/message_state.c: snapshots
  *                                 |
- *                               back.h
+ *                            mpi/back.h
  *
- * All of this belongs to the thread that called MPI_Init. */
+ * One thread at a time is in the front (threads.h). */
 #ifndef CAIRN_MPI_FRONT_H
 #define CAIRN_MPI_FRONT_H
 

@@ -1,7 +1,5 @@
-/* MPI's collective calls that move data. Each comes twice: MPI_Bcast carries out the schedule that
- * MPI_Ibcast begins. */
-#include "mpi/front/coll/collective.h"
-#include "mpi/front/coll/schedule.h"
+/* MPI's collective calls that move data. */
+#include "mpi/front/coll/define.h"
 
 static bool is_root(const communicator *c, int root)
 {
@@ -60,7 +58,7 @@ static schedule *begin_mutual(const char *call, MPI_Comm comm, int count, const 
     return begin_rooted(call, comm, count, lacks_in_type ? in_type : out_type, UNUSED_TYPE, 0, code);
 }
 
-static schedule *barrier(const char *call, MPI_Comm comm, int *code)
+COLLECTIVE(MPI_Barrier, MPI_Ibarrier, MPIX_Barrier_init, (MPI_Comm comm), (comm))
 {
     schedule *s = collective_begin(call, comm, 0, 0, code);
 
@@ -70,25 +68,8 @@ static schedule *barrier(const char *call, MPI_Comm comm, int *code)
     return s;
 }
 
-int MPI_Barrier(MPI_Comm comm)
-{
-    ENTER;
-    int code;
-    schedule *s = barrier("MPI_Barrier", comm, &code);
-
-    return s == NULL ? code : schedule_do(s, "MPI_Barrier");
-}
-
-int MPI_Ibarrier(MPI_Comm comm, MPI_Request *handle)
-{
-    ENTER;
-    int code;
-    schedule *s = barrier("MPI_Ibarrier", comm, &code);
-
-    return s == NULL ? code : schedule_begin(s, handle);
-}
-
-static schedule *bcast(const char *call, void *buffer, int count, MPI_Datatype type, int root, MPI_Comm comm, int *code)
+COLLECTIVE(MPI_Bcast, MPI_Ibcast, MPIX_Bcast_init,
+           (void *buffer, int count, MPI_Datatype type, int root, MPI_Comm comm), (buffer, count, type, root, comm))
 {
     schedule *s = begin_rooted(call, comm, count, type, type, root, code);
 
@@ -98,26 +79,10 @@ static schedule *bcast(const char *call, void *buffer, int count, MPI_Datatype t
     return s;
 }
 
-int MPI_Bcast(void *buffer, int count, MPI_Datatype type, int root, MPI_Comm comm)
-{
-    ENTER;
-    int code;
-    schedule *s = bcast("MPI_Bcast", buffer, count, type, root, comm, &code);
-
-    return s == NULL ? code : schedule_do(s, "MPI_Bcast");
-}
-
-int MPI_Ibcast(void *buffer, int count, MPI_Datatype type, int root, MPI_Comm comm, MPI_Request *handle)
-{
-    ENTER;
-    int code;
-    schedule *s = bcast("MPI_Ibcast", buffer, count, type, root, comm, &code);
-
-    return s == NULL ? code : schedule_begin(s, handle);
-}
-
-static schedule *gather(const char *call, const void *in, int in_count, MPI_Datatype in_type, void *out, int out_count,
-                        MPI_Datatype out_type, int root, MPI_Comm comm, int *code)
+COLLECTIVE(MPI_Gather, MPI_Igather, MPIX_Gather_init,
+           (const void *in, int in_count, MPI_Datatype in_type, void *out, int out_count, MPI_Datatype out_type,
+            int root, MPI_Comm comm),
+           (in, in_count, in_type, out, out_count, out_type, root, comm))
 {
     schedule *s = begin_rooted(call, comm, in == MPI_IN_PLACE ? 0 : in_count,
                                in == MPI_IN_PLACE ? UNUSED_TYPE : in_type, out_type, root, code);
@@ -129,29 +94,10 @@ static schedule *gather(const char *call, const void *in, int in_count, MPI_Data
     return s;
 }
 
-int MPI_Gather(const void *in, int in_count, MPI_Datatype in_type, void *out, int out_count, MPI_Datatype out_type,
-               int root, MPI_Comm comm)
-{
-    ENTER;
-    int code;
-    schedule *s = gather("MPI_Gather", in, in_count, in_type, out, out_count, out_type, root, comm, &code);
-
-    return s == NULL ? code : schedule_do(s, "MPI_Gather");
-}
-
-int MPI_Igather(const void *in, int in_count, MPI_Datatype in_type, void *out, int out_count, MPI_Datatype out_type,
-                int root, MPI_Comm comm, MPI_Request *handle)
-{
-    ENTER;
-    int code;
-    schedule *s = gather("MPI_Igather", in, in_count, in_type, out, out_count, out_type, root, comm, &code);
-
-    return s == NULL ? code : schedule_begin(s, handle);
-}
-
-static schedule *gatherv(const char *call, const void *in, int in_count, MPI_Datatype in_type, void *out,
-                         const int *counts, const int *places, MPI_Datatype out_type, int root, MPI_Comm comm,
-                         int *code)
+COLLECTIVE(MPI_Gatherv, MPI_Igatherv, MPIX_Gatherv_init,
+           (const void *in, int in_count, MPI_Datatype in_type, void *out, const int *counts, const int *places,
+            MPI_Datatype out_type, int root, MPI_Comm comm),
+           (in, in_count, in_type, out, counts, places, out_type, root, comm))
 {
     schedule *s = begin_rooted(call, comm, in == MPI_IN_PLACE ? 0 : in_count,
                                in == MPI_IN_PLACE ? UNUSED_TYPE : in_type, out_type, root, code);
@@ -163,28 +109,10 @@ static schedule *gatherv(const char *call, const void *in, int in_count, MPI_Dat
     return s == NULL ? NULL : schedule_checked(s, call, code);
 }
 
-int MPI_Gatherv(const void *in, int in_count, MPI_Datatype in_type, void *out, const int *counts, const int *places,
-                MPI_Datatype out_type, int root, MPI_Comm comm)
-{
-    ENTER;
-    int code;
-    schedule *s = gatherv("MPI_Gatherv", in, in_count, in_type, out, counts, places, out_type, root, comm, &code);
-
-    return s == NULL ? code : schedule_do(s, "MPI_Gatherv");
-}
-
-int MPI_Igatherv(const void *in, int in_count, MPI_Datatype in_type, void *out, const int *counts, const int *places,
-                 MPI_Datatype out_type, int root, MPI_Comm comm, MPI_Request *handle)
-{
-    ENTER;
-    int code;
-    schedule *s = gatherv("MPI_Igatherv", in, in_count, in_type, out, counts, places, out_type, root, comm, &code);
-
-    return s == NULL ? code : schedule_begin(s, handle);
-}
-
-static schedule *scatter(const char *call, const void *in, int in_count, MPI_Datatype in_type, void *out, int out_count,
-                         MPI_Datatype out_type, int root, MPI_Comm comm, int *code)
+COLLECTIVE(MPI_Scatter, MPI_Iscatter, MPIX_Scatter_init,
+           (const void *in, int in_count, MPI_Datatype in_type, void *out, int out_count, MPI_Datatype out_type,
+            int root, MPI_Comm comm),
+           (in, in_count, in_type, out, out_count, out_type, root, comm))
 {
     schedule *s = begin_rooted(call, comm, out == MPI_IN_PLACE ? 0 : out_count,
                                out == MPI_IN_PLACE ? UNUSED_TYPE : out_type, in_type, root, code);
@@ -196,28 +124,10 @@ static schedule *scatter(const char *call, const void *in, int in_count, MPI_Dat
     return s;
 }
 
-int MPI_Scatter(const void *in, int in_count, MPI_Datatype in_type, void *out, int out_count, MPI_Datatype out_type,
-                int root, MPI_Comm comm)
-{
-    ENTER;
-    int code;
-    schedule *s = scatter("MPI_Scatter", in, in_count, in_type, out, out_count, out_type, root, comm, &code);
-
-    return s == NULL ? code : schedule_do(s, "MPI_Scatter");
-}
-
-int MPI_Iscatter(const void *in, int in_count, MPI_Datatype in_type, void *out, int out_count, MPI_Datatype out_type,
-                 int root, MPI_Comm comm, MPI_Request *handle)
-{
-    ENTER;
-    int code;
-    schedule *s = scatter("MPI_Iscatter", in, in_count, in_type, out, out_count, out_type, root, comm, &code);
-
-    return s == NULL ? code : schedule_begin(s, handle);
-}
-
-static schedule *scatterv(const char *call, const void *in, const int *counts, const int *places, MPI_Datatype in_type,
-                          void *out, int out_count, MPI_Datatype out_type, int root, MPI_Comm comm, int *code)
+COLLECTIVE(MPI_Scatterv, MPI_Iscatterv, MPIX_Scatterv_init,
+           (const void *in, const int *counts, const int *places, MPI_Datatype in_type, void *out, int out_count,
+            MPI_Datatype out_type, int root, MPI_Comm comm),
+           (in, counts, places, in_type, out, out_count, out_type, root, comm))
 {
     schedule *s = begin_rooted(call, comm, out == MPI_IN_PLACE ? 0 : out_count,
                                out == MPI_IN_PLACE ? UNUSED_TYPE : out_type, in_type, root, code);
@@ -230,28 +140,10 @@ static schedule *scatterv(const char *call, const void *in, const int *counts, c
     return s == NULL ? NULL : schedule_checked(s, call, code);
 }
 
-int MPI_Scatterv(const void *in, const int *counts, const int *places, MPI_Datatype in_type, void *out, int out_count,
-                 MPI_Datatype out_type, int root, MPI_Comm comm)
-{
-    ENTER;
-    int code;
-    schedule *s = scatterv("MPI_Scatterv", in, counts, places, in_type, out, out_count, out_type, root, comm, &code);
-
-    return s == NULL ? code : schedule_do(s, "MPI_Scatterv");
-}
-
-int MPI_Iscatterv(const void *in, const int *counts, const int *places, MPI_Datatype in_type, void *out, int out_count,
-                  MPI_Datatype out_type, int root, MPI_Comm comm, MPI_Request *handle)
-{
-    ENTER;
-    int code;
-    schedule *s = scatterv("MPI_Iscatterv", in, counts, places, in_type, out, out_count, out_type, root, comm, &code);
-
-    return s == NULL ? code : schedule_begin(s, handle);
-}
-
-static schedule *allgather(const char *call, const void *in, int in_count, MPI_Datatype in_type, void *out,
-                           int out_count, MPI_Datatype out_type, MPI_Comm comm, int *code)
+COLLECTIVE(MPI_Allgather, MPI_Iallgather, MPIX_Allgather_init,
+           (const void *in, int in_count, MPI_Datatype in_type, void *out, int out_count, MPI_Datatype out_type,
+            MPI_Comm comm),
+           (in, in_count, in_type, out, out_count, out_type, comm))
 {
     schedule *s = begin_mutual(call, comm, out_count, in, in_type, out_type, code);
 
@@ -261,28 +153,10 @@ static schedule *allgather(const char *call, const void *in, int in_count, MPI_D
     return s;
 }
 
-int MPI_Allgather(const void *in, int in_count, MPI_Datatype in_type, void *out, int out_count, MPI_Datatype out_type,
-                  MPI_Comm comm)
-{
-    ENTER;
-    int code;
-    schedule *s = allgather("MPI_Allgather", in, in_count, in_type, out, out_count, out_type, comm, &code);
-
-    return s == NULL ? code : schedule_do(s, "MPI_Allgather");
-}
-
-int MPI_Iallgather(const void *in, int in_count, MPI_Datatype in_type, void *out, int out_count, MPI_Datatype out_type,
-                   MPI_Comm comm, MPI_Request *handle)
-{
-    ENTER;
-    int code;
-    schedule *s = allgather("MPI_Iallgather", in, in_count, in_type, out, out_count, out_type, comm, &code);
-
-    return s == NULL ? code : schedule_begin(s, handle);
-}
-
-static schedule *allgatherv(const char *call, const void *in, int in_count, MPI_Datatype in_type, void *out,
-                            const int *counts, const int *places, MPI_Datatype out_type, MPI_Comm comm, int *code)
+COLLECTIVE(MPI_Allgatherv, MPI_Iallgatherv, MPIX_Allgatherv_init,
+           (const void *in, int in_count, MPI_Datatype in_type, void *out, const int *counts, const int *places,
+            MPI_Datatype out_type, MPI_Comm comm),
+           (in, in_count, in_type, out, counts, places, out_type, comm))
 {
     schedule *s = begin_mutual(call, comm, 0, in, in_type, out_type, code);
 
@@ -293,28 +167,10 @@ static schedule *allgatherv(const char *call, const void *in, int in_count, MPI_
     return s == NULL ? NULL : schedule_checked(s, call, code);
 }
 
-int MPI_Allgatherv(const void *in, int in_count, MPI_Datatype in_type, void *out, const int *counts, const int *places,
-                   MPI_Datatype out_type, MPI_Comm comm)
-{
-    ENTER;
-    int code;
-    schedule *s = allgatherv("MPI_Allgatherv", in, in_count, in_type, out, counts, places, out_type, comm, &code);
-
-    return s == NULL ? code : schedule_do(s, "MPI_Allgatherv");
-}
-
-int MPI_Iallgatherv(const void *in, int in_count, MPI_Datatype in_type, void *out, const int *counts, const int *places,
-                    MPI_Datatype out_type, MPI_Comm comm, MPI_Request *handle)
-{
-    ENTER;
-    int code;
-    schedule *s = allgatherv("MPI_Iallgatherv", in, in_count, in_type, out, counts, places, out_type, comm, &code);
-
-    return s == NULL ? code : schedule_begin(s, handle);
-}
-
-static schedule *alltoall(const char *call, const void *in, int in_count, MPI_Datatype in_type, void *out,
-                          int out_count, MPI_Datatype out_type, MPI_Comm comm, int *code)
+COLLECTIVE(MPI_Alltoall, MPI_Ialltoall, MPIX_Alltoall_init,
+           (const void *in, int in_count, MPI_Datatype in_type, void *out, int out_count, MPI_Datatype out_type,
+            MPI_Comm comm),
+           (in, in_count, in_type, out, out_count, out_type, comm))
 {
     schedule *s = begin_mutual(call, comm, out_count, in, in_type, out_type, code);
 
@@ -325,29 +181,10 @@ static schedule *alltoall(const char *call, const void *in, int in_count, MPI_Da
     return s;
 }
 
-int MPI_Alltoall(const void *in, int in_count, MPI_Datatype in_type, void *out, int out_count, MPI_Datatype out_type,
-                 MPI_Comm comm)
-{
-    ENTER;
-    int code;
-    schedule *s = alltoall("MPI_Alltoall", in, in_count, in_type, out, out_count, out_type, comm, &code);
-
-    return s == NULL ? code : schedule_do(s, "MPI_Alltoall");
-}
-
-int MPI_Ialltoall(const void *in, int in_count, MPI_Datatype in_type, void *out, int out_count, MPI_Datatype out_type,
-                  MPI_Comm comm, MPI_Request *handle)
-{
-    ENTER;
-    int code;
-    schedule *s = alltoall("MPI_Ialltoall", in, in_count, in_type, out, out_count, out_type, comm, &code);
-
-    return s == NULL ? code : schedule_begin(s, handle);
-}
-
-static schedule *alltoallv(const char *call, const void *in, const int *in_counts, const int *in_places,
-                           MPI_Datatype in_type, void *out, const int *out_counts, const int *out_places,
-                           MPI_Datatype out_type, MPI_Comm comm, int *code)
+COLLECTIVE(MPI_Alltoallv, MPI_Ialltoallv, MPIX_Alltoallv_init,
+           (const void *in, const int *in_counts, const int *in_places, MPI_Datatype in_type, void *out,
+            const int *out_counts, const int *out_places, MPI_Datatype out_type, MPI_Comm comm),
+           (in, in_counts, in_places, in_type, out, out_counts, out_places, out_type, comm))
 {
     schedule *s = begin_mutual(call, comm, 0, in, in_type, out_type, code);
 
@@ -359,32 +196,10 @@ static schedule *alltoallv(const char *call, const void *in, const int *in_count
     return s == NULL ? NULL : schedule_checked(s, call, code);
 }
 
-int MPI_Alltoallv(const void *in, const int *in_counts, const int *in_places, MPI_Datatype in_type, void *out,
-                  const int *out_counts, const int *out_places, MPI_Datatype out_type, MPI_Comm comm)
-{
-    ENTER;
-    int code;
-    schedule *s = alltoallv("MPI_Alltoallv", in, in_counts, in_places, in_type, out, out_counts, out_places, out_type,
-                            comm, &code);
-
-    return s == NULL ? code : schedule_do(s, "MPI_Alltoallv");
-}
-
-int MPI_Ialltoallv(const void *in, const int *in_counts, const int *in_places, MPI_Datatype in_type, void *out,
-                   const int *out_counts, const int *out_places, MPI_Datatype out_type, MPI_Comm comm,
-                   MPI_Request *handle)
-{
-    ENTER;
-    int code;
-    schedule *s = alltoallv("MPI_Ialltoallv", in, in_counts, in_places, in_type, out, out_counts, out_places, out_type,
-                            comm, &code);
-
-    return s == NULL ? code : schedule_begin(s, handle);
-}
-
-static schedule *alltoallw(const char *call, const void *in, const int *in_counts, const int *in_places,
-                           const MPI_Datatype *in_types, void *out, const int *out_counts, const int *out_places,
-                           const MPI_Datatype *out_types, MPI_Comm comm, int *code)
+COLLECTIVE(MPI_Alltoallw, MPI_Ialltoallw, MPIX_Alltoallw_init,
+           (const void *in, const int *in_counts, const int *in_places, const MPI_Datatype *in_types, void *out,
+            const int *out_counts, const int *out_places, const MPI_Datatype *out_types, MPI_Comm comm),
+           (in, in_counts, in_places, in_types, out, out_counts, out_places, out_types, comm))
 {
     schedule *s = collective_begin(call, comm, 0, 0, code);
 
@@ -394,27 +209,4 @@ static schedule *alltoallw(const char *call, const void *in, const int *in_count
             &(pieces){.buffer = out, .types = out_types, .counts = out_counts, .places = out_places});
     }
     return s == NULL ? NULL : schedule_checked(s, call, code);
-}
-
-int MPI_Alltoallw(const void *in, const int *in_counts, const int *in_places, const MPI_Datatype *in_types, void *out,
-                  const int *out_counts, const int *out_places, const MPI_Datatype *out_types, MPI_Comm comm)
-{
-    ENTER;
-    int code;
-    schedule *s = alltoallw("MPI_Alltoallw", in, in_counts, in_places, in_types, out, out_counts, out_places, out_types,
-                            comm, &code);
-
-    return s == NULL ? code : schedule_do(s, "MPI_Alltoallw");
-}
-
-int MPI_Ialltoallw(const void *in, const int *in_counts, const int *in_places, const MPI_Datatype *in_types, void *out,
-                   const int *out_counts, const int *out_places, const MPI_Datatype *out_types, MPI_Comm comm,
-                   MPI_Request *handle)
-{
-    ENTER;
-    int code;
-    schedule *s = alltoallw("MPI_Ialltoallw", in, in_counts, in_places, in_types, out, out_counts, out_places,
-                            out_types, comm, &code);
-
-    return s == NULL ? code : schedule_begin(s, handle);
 }

@@ -1,6 +1,5 @@
-/* MPI's neighbourhood collective calls, in pairs as in calls.c. */
-#include "mpi/front/coll/collective.h"
-#include "mpi/front/coll/schedule.h"
+/* MPI's neighbourhood collective calls. */
+#include "mpi/front/coll/define.h"
 
 /* The schedule, or NULL after an error: there are no neighbours, or an argument is bad. */
 static schedule *checked(const char *call, schedule *s, bool has_neighbours, int *code)
@@ -13,188 +12,70 @@ static schedule *checked(const char *call, schedule *s, bool has_neighbours, int
     return schedule_checked(s, call, code);
 }
 
-static schedule *allgather(const char *call, const void *in, int in_count, MPI_Datatype in_type, void *out,
-                           int out_count, MPI_Datatype out_type, MPI_Comm comm, int *code)
+static schedule *allgather(const char *call, MPI_Comm comm, const void *in, int count, MPI_Datatype type,
+                           const pieces *out, int *code)
 {
-    schedule *s = collective_begin(call, comm, in_count, 0, code);
+    schedule *s = collective_begin(call, comm, count, 0, code);
 
-    return s == NULL
-               ? NULL
-               : checked(call, s,
-                         collective_neighbours_same(s, in, in_count, in_type,
-                                                    &(pieces){.buffer = out, .type = out_type, .count = out_count}),
-                         code);
+    return s == NULL ? NULL : checked(call, s, collective_neighbours_same(s, in, count, type, out), code);
 }
 
-int MPI_Neighbor_allgather(const void *in, int in_count, MPI_Datatype in_type, void *out, int out_count,
-                           MPI_Datatype out_type, MPI_Comm comm)
+static schedule *alltoall(const char *call, MPI_Comm comm, const pieces *in, const pieces *out, int *code)
 {
-    ENTER;
-    int code;
-    schedule *s = allgather("MPI_Neighbor_allgather", in, in_count, in_type, out, out_count, out_type, comm, &code);
+    schedule *s = collective_begin(call, comm, in->count, 0, code);
 
-    return s == NULL ? code : schedule_do(s, "MPI_Neighbor_allgather");
+    return s == NULL ? NULL : checked(call, s, collective_neighbours(s, in, out), code);
 }
 
-int MPI_Ineighbor_allgather(const void *in, int in_count, MPI_Datatype in_type, void *out, int out_count,
-                            MPI_Datatype out_type, MPI_Comm comm, MPI_Request *handle)
+COLLECTIVE(MPI_Neighbor_allgather, MPI_Ineighbor_allgather, MPIX_Neighbor_allgather_init,
+           (const void *in, int in_count, MPI_Datatype in_type, void *out, int out_count, MPI_Datatype out_type,
+            MPI_Comm comm),
+           (in, in_count, in_type, out, out_count, out_type, comm))
 {
-    ENTER;
-    int code;
-    schedule *s = allgather("MPI_Ineighbor_allgather", in, in_count, in_type, out, out_count, out_type, comm, &code);
+    const pieces received = {.buffer = out, .type = out_type, .count = out_count};
 
-    return s == NULL ? code : schedule_begin(s, handle);
+    return allgather(call, comm, in, in_count, in_type, &received, code);
 }
 
-static schedule *allgatherv(const char *call, const void *in, int in_count, MPI_Datatype in_type, void *out,
-                            const int *counts, const int *places, MPI_Datatype out_type, MPI_Comm comm, int *code)
+COLLECTIVE(MPI_Neighbor_allgatherv, MPI_Ineighbor_allgatherv, MPIX_Neighbor_allgatherv_init,
+           (const void *in, int in_count, MPI_Datatype in_type, void *out, const int *counts, const int *places,
+            MPI_Datatype out_type, MPI_Comm comm),
+           (in, in_count, in_type, out, counts, places, out_type, comm))
 {
-    schedule *s = collective_begin(call, comm, in_count, 0, code);
+    const pieces received = {.buffer = out, .type = out_type, .counts = counts, .places = places};
 
-    return s == NULL ? NULL
-                     : checked(call, s,
-                               collective_neighbours_same(
-                                   s, in, in_count, in_type,
-                                   &(pieces){.buffer = out, .type = out_type, .counts = counts, .places = places}),
-                               code);
+    return allgather(call, comm, in, in_count, in_type, &received, code);
 }
 
-int MPI_Neighbor_allgatherv(const void *in, int in_count, MPI_Datatype in_type, void *out, const int *counts,
-                            const int *places, MPI_Datatype out_type, MPI_Comm comm)
+COLLECTIVE(MPI_Neighbor_alltoall, MPI_Ineighbor_alltoall, MPIX_Neighbor_alltoall_init,
+           (const void *in, int in_count, MPI_Datatype in_type, void *out, int out_count, MPI_Datatype out_type,
+            MPI_Comm comm),
+           (in, in_count, in_type, out, out_count, out_type, comm))
 {
-    ENTER;
-    int code;
-    schedule *s =
-        allgatherv("MPI_Neighbor_allgatherv", in, in_count, in_type, out, counts, places, out_type, comm, &code);
+    const pieces sent = {.buffer = (void *)(uintptr_t)in, .type = in_type, .count = in_count};
+    const pieces received = {.buffer = out, .type = out_type, .count = out_count};
 
-    return s == NULL ? code : schedule_do(s, "MPI_Neighbor_allgatherv");
+    return alltoall(call, comm, &sent, &received, code);
 }
 
-int MPI_Ineighbor_allgatherv(const void *in, int in_count, MPI_Datatype in_type, void *out, const int *counts,
-                             const int *places, MPI_Datatype out_type, MPI_Comm comm, MPI_Request *handle)
+COLLECTIVE(MPI_Neighbor_alltoallv, MPI_Ineighbor_alltoallv, MPIX_Neighbor_alltoallv_init,
+           (const void *in, const int *in_counts, const int *in_places, MPI_Datatype in_type, void *out,
+            const int *out_counts, const int *out_places, MPI_Datatype out_type, MPI_Comm comm),
+           (in, in_counts, in_places, in_type, out, out_counts, out_places, out_type, comm))
 {
-    ENTER;
-    int code;
-    schedule *s =
-        allgatherv("MPI_Ineighbor_allgatherv", in, in_count, in_type, out, counts, places, out_type, comm, &code);
+    const pieces sent = {.buffer = (void *)(uintptr_t)in, .type = in_type, .counts = in_counts, .places = in_places};
+    const pieces received = {.buffer = out, .type = out_type, .counts = out_counts, .places = out_places};
 
-    return s == NULL ? code : schedule_begin(s, handle);
+    return alltoall(call, comm, &sent, &received, code);
 }
 
-static schedule *alltoall(const char *call, const void *in, int in_count, MPI_Datatype in_type, void *out,
-                          int out_count, MPI_Datatype out_type, MPI_Comm comm, int *code)
+COLLECTIVE(MPI_Neighbor_alltoallw, MPI_Ineighbor_alltoallw, MPIX_Neighbor_alltoallw_init,
+           (const void *in, const int *in_counts, const MPI_Aint *in_places, const MPI_Datatype *in_types, void *out,
+            const int *out_counts, const MPI_Aint *out_places, const MPI_Datatype *out_types, MPI_Comm comm),
+           (in, in_counts, in_places, in_types, out, out_counts, out_places, out_types, comm))
 {
-    schedule *s = collective_begin(call, comm, in_count, 0, code);
+    const pieces sent = {.buffer = (void *)(uintptr_t)in, .types = in_types, .counts = in_counts, .offsets = in_places};
+    const pieces received = {.buffer = out, .types = out_types, .counts = out_counts, .offsets = out_places};
 
-    return s == NULL ? NULL
-                     : checked(call, s,
-                               collective_neighbours(
-                                   s, &(pieces){.buffer = (void *)(uintptr_t)in, .type = in_type, .count = in_count},
-                                   &(pieces){.buffer = out, .type = out_type, .count = out_count}),
-                               code);
-}
-
-int MPI_Neighbor_alltoall(const void *in, int in_count, MPI_Datatype in_type, void *out, int out_count,
-                          MPI_Datatype out_type, MPI_Comm comm)
-{
-    ENTER;
-    int code;
-    schedule *s = alltoall("MPI_Neighbor_alltoall", in, in_count, in_type, out, out_count, out_type, comm, &code);
-
-    return s == NULL ? code : schedule_do(s, "MPI_Neighbor_alltoall");
-}
-
-int MPI_Ineighbor_alltoall(const void *in, int in_count, MPI_Datatype in_type, void *out, int out_count,
-                           MPI_Datatype out_type, MPI_Comm comm, MPI_Request *handle)
-{
-    ENTER;
-    int code;
-    schedule *s = alltoall("MPI_Ineighbor_alltoall", in, in_count, in_type, out, out_count, out_type, comm, &code);
-
-    return s == NULL ? code : schedule_begin(s, handle);
-}
-
-static schedule *alltoallv(const char *call, const void *in, const int *in_counts, const int *in_places,
-                           MPI_Datatype in_type, void *out, const int *out_counts, const int *out_places,
-                           MPI_Datatype out_type, MPI_Comm comm, int *code)
-{
-    schedule *s = collective_begin(call, comm, 0, 0, code);
-
-    return s == NULL
-               ? NULL
-               : checked(call, s,
-                         collective_neighbours(
-                             s,
-                             &(pieces){.buffer = (void *)(uintptr_t)in,
-                                       .type = in_type,
-                                       .counts = in_counts,
-                                       .places = in_places},
-                             &(pieces){.buffer = out, .type = out_type, .counts = out_counts, .places = out_places}),
-                         code);
-}
-
-int MPI_Neighbor_alltoallv(const void *in, const int *in_counts, const int *in_places, MPI_Datatype in_type, void *out,
-                           const int *out_counts, const int *out_places, MPI_Datatype out_type, MPI_Comm comm)
-{
-    ENTER;
-    int code;
-    schedule *s = alltoallv("MPI_Neighbor_alltoallv", in, in_counts, in_places, in_type, out, out_counts, out_places,
-                            out_type, comm, &code);
-
-    return s == NULL ? code : schedule_do(s, "MPI_Neighbor_alltoallv");
-}
-
-int MPI_Ineighbor_alltoallv(const void *in, const int *in_counts, const int *in_places, MPI_Datatype in_type, void *out,
-                            const int *out_counts, const int *out_places, MPI_Datatype out_type, MPI_Comm comm,
-                            MPI_Request *handle)
-{
-    ENTER;
-    int code;
-    schedule *s = alltoallv("MPI_Ineighbor_alltoallv", in, in_counts, in_places, in_type, out, out_counts, out_places,
-                            out_type, comm, &code);
-
-    return s == NULL ? code : schedule_begin(s, handle);
-}
-
-static schedule *alltoallw(const char *call, const void *in, const int *in_counts, const MPI_Aint *in_places,
-                           const MPI_Datatype *in_types, void *out, const int *out_counts, const MPI_Aint *out_places,
-                           const MPI_Datatype *out_types, MPI_Comm comm, int *code)
-{
-    schedule *s = collective_begin(call, comm, 0, 0, code);
-
-    return s == NULL
-               ? NULL
-               : checked(call, s,
-                         collective_neighbours(
-                             s,
-                             &(pieces){.buffer = (void *)(uintptr_t)in,
-                                       .types = in_types,
-                                       .counts = in_counts,
-                                       .offsets = in_places},
-                             &(pieces){.buffer = out, .types = out_types, .counts = out_counts, .offsets = out_places}),
-                         code);
-}
-
-int MPI_Neighbor_alltoallw(const void *in, const int *in_counts, const MPI_Aint *in_places,
-                           const MPI_Datatype *in_types, void *out, const int *out_counts, const MPI_Aint *out_places,
-                           const MPI_Datatype *out_types, MPI_Comm comm)
-{
-    ENTER;
-    int code;
-    schedule *s = alltoallw("MPI_Neighbor_alltoallw", in, in_counts, in_places, in_types, out, out_counts, out_places,
-                            out_types, comm, &code);
-
-    return s == NULL ? code : schedule_do(s, "MPI_Neighbor_alltoallw");
-}
-
-int MPI_Ineighbor_alltoallw(const void *in, const int *in_counts, const MPI_Aint *in_places,
-                            const MPI_Datatype *in_types, void *out, const int *out_counts, const MPI_Aint *out_places,
-                            const MPI_Datatype *out_types, MPI_Comm comm, MPI_Request *handle)
-{
-    ENTER;
-    int code;
-    schedule *s = alltoallw("MPI_Ineighbor_alltoallw", in, in_counts, in_places, in_types, out, out_counts, out_places,
-                            out_types, comm, &code);
-
-    return s == NULL ? code : schedule_begin(s, handle);
+    return alltoall(call, comm, &sent, &received, code);
 }

@@ -1,6 +1,5 @@
-/* MPI's collective calls that compute, in pairs as in calls.c. */
-#include "mpi/front/coll/collective.h"
-#include "mpi/front/coll/schedule.h"
+/* MPI's collective calls that compute. */
+#include "mpi/front/coll/define.h"
 #include "mpi/front/types.h"
 
 /* Else some processes would get an error, and some none: those that have nothing to add up. */
@@ -17,8 +16,9 @@ static bool is_right(const char *call, MPI_Datatype type, MPI_Op op, MPI_Comm co
     return false;
 }
 
-static schedule *reduce(const char *call, const void *in, void *out, int count, MPI_Datatype type, MPI_Op op, int root,
-                        MPI_Comm comm, int *code)
+COLLECTIVE(MPI_Reduce, MPI_Ireduce, MPIX_Reduce_init,
+           (const void *in, void *out, int count, MPI_Datatype type, MPI_Op op, int root, MPI_Comm comm),
+           (in, out, count, type, op, root, comm))
 {
     schedule *s = (root == MPI_PROC_NULL || is_right(call, type, op, comm, code))
                       ? collective_begin(call, comm, count, root, code)
@@ -30,27 +30,9 @@ static schedule *reduce(const char *call, const void *in, void *out, int count, 
     return s;
 }
 
-int MPI_Reduce(const void *in, void *out, int count, MPI_Datatype type, MPI_Op op, int root, MPI_Comm comm)
-{
-    ENTER;
-    int code;
-    schedule *s = reduce("MPI_Reduce", in, out, count, type, op, root, comm, &code);
-
-    return s == NULL ? code : schedule_do(s, "MPI_Reduce");
-}
-
-int MPI_Ireduce(const void *in, void *out, int count, MPI_Datatype type, MPI_Op op, int root, MPI_Comm comm,
-                MPI_Request *handle)
-{
-    ENTER;
-    int code;
-    schedule *s = reduce("MPI_Ireduce", in, out, count, type, op, root, comm, &code);
-
-    return s == NULL ? code : schedule_begin(s, handle);
-}
-
-static schedule *allreduce(const char *call, const void *in, void *out, int count, MPI_Datatype type, MPI_Op op,
-                           MPI_Comm comm, int *code)
+COLLECTIVE_NONBLOCKING(MPI_Allreduce, MPI_Iallreduce, MPIX_Allreduce_init,
+                       (const void *in, void *out, int count, MPI_Datatype type, MPI_Op op, MPI_Comm comm),
+                       (in, out, count, type, op, comm))
 {
     schedule *s = is_right(call, type, op, comm, code) ? collective_begin(call, comm, count, 0, code) : NULL;
 
@@ -71,22 +53,13 @@ int MPI_Allreduce(const void *in, void *out, int count, MPI_Datatype type, MPI_O
         collective_allreduce_now("MPI_Allreduce", in, out, count, type, op, c, &code)) {
         return code;
     }
-    s = allreduce("MPI_Allreduce", in, out, count, type, op, comm, &code);
+    s = schedule_of_MPI_Allreduce("MPI_Allreduce", &code, in, out, count, type, op, comm);
     return s == NULL ? code : schedule_do(s, "MPI_Allreduce");
 }
 
-int MPI_Iallreduce(const void *in, void *out, int count, MPI_Datatype type, MPI_Op op, MPI_Comm comm,
-                   MPI_Request *handle)
-{
-    ENTER;
-    int code;
-    schedule *s = allreduce("MPI_Iallreduce", in, out, count, type, op, comm, &code);
-
-    return s == NULL ? code : schedule_begin(s, handle);
-}
-
-static schedule *scan(const char *call, const void *in, void *out, int count, MPI_Datatype type, MPI_Op op,
-                      MPI_Comm comm, int *code)
+COLLECTIVE(MPI_Scan, MPI_Iscan, MPIX_Scan_init,
+           (const void *in, void *out, int count, MPI_Datatype type, MPI_Op op, MPI_Comm comm),
+           (in, out, count, type, op, comm))
 {
     schedule *s = is_right(call, type, op, comm, code) ? collective_begin_within(call, comm, count, code) : NULL;
 
@@ -96,26 +69,9 @@ static schedule *scan(const char *call, const void *in, void *out, int count, MP
     return s;
 }
 
-int MPI_Scan(const void *in, void *out, int count, MPI_Datatype type, MPI_Op op, MPI_Comm comm)
-{
-    ENTER;
-    int code;
-    schedule *s = scan("MPI_Scan", in, out, count, type, op, comm, &code);
-
-    return s == NULL ? code : schedule_do(s, "MPI_Scan");
-}
-
-int MPI_Iscan(const void *in, void *out, int count, MPI_Datatype type, MPI_Op op, MPI_Comm comm, MPI_Request *handle)
-{
-    ENTER;
-    int code;
-    schedule *s = scan("MPI_Iscan", in, out, count, type, op, comm, &code);
-
-    return s == NULL ? code : schedule_begin(s, handle);
-}
-
-static schedule *exscan(const char *call, const void *in, void *out, int count, MPI_Datatype type, MPI_Op op,
-                        MPI_Comm comm, int *code)
+COLLECTIVE(MPI_Exscan, MPI_Iexscan, MPIX_Exscan_init,
+           (const void *in, void *out, int count, MPI_Datatype type, MPI_Op op, MPI_Comm comm),
+           (in, out, count, type, op, comm))
 {
     schedule *s = is_right(call, type, op, comm, code) ? collective_begin_within(call, comm, count, code) : NULL;
 
@@ -125,26 +81,9 @@ static schedule *exscan(const char *call, const void *in, void *out, int count, 
     return s;
 }
 
-int MPI_Exscan(const void *in, void *out, int count, MPI_Datatype type, MPI_Op op, MPI_Comm comm)
-{
-    ENTER;
-    int code;
-    schedule *s = exscan("MPI_Exscan", in, out, count, type, op, comm, &code);
-
-    return s == NULL ? code : schedule_do(s, "MPI_Exscan");
-}
-
-int MPI_Iexscan(const void *in, void *out, int count, MPI_Datatype type, MPI_Op op, MPI_Comm comm, MPI_Request *handle)
-{
-    ENTER;
-    int code;
-    schedule *s = exscan("MPI_Iexscan", in, out, count, type, op, comm, &code);
-
-    return s == NULL ? code : schedule_begin(s, handle);
-}
-
-static schedule *reduce_scatter(const char *call, const void *in, void *out, const int *counts, MPI_Datatype type,
-                                MPI_Op op, MPI_Comm comm, int *code)
+COLLECTIVE(MPI_Reduce_scatter, MPI_Ireduce_scatter, MPIX_Reduce_scatter_init,
+           (const void *in, void *out, const int *counts, MPI_Datatype type, MPI_Op op, MPI_Comm comm),
+           (in, out, counts, type, op, comm))
 {
     schedule *s = is_right(call, type, op, comm, code) ? collective_begin(call, comm, 0, 0, code) : NULL;
 
@@ -154,27 +93,9 @@ static schedule *reduce_scatter(const char *call, const void *in, void *out, con
     return s;
 }
 
-int MPI_Reduce_scatter(const void *in, void *out, const int *counts, MPI_Datatype type, MPI_Op op, MPI_Comm comm)
-{
-    ENTER;
-    int code;
-    schedule *s = reduce_scatter("MPI_Reduce_scatter", in, out, counts, type, op, comm, &code);
-
-    return s == NULL ? code : schedule_do(s, "MPI_Reduce_scatter");
-}
-
-int MPI_Ireduce_scatter(const void *in, void *out, const int *counts, MPI_Datatype type, MPI_Op op, MPI_Comm comm,
-                        MPI_Request *handle)
-{
-    ENTER;
-    int code;
-    schedule *s = reduce_scatter("MPI_Ireduce_scatter", in, out, counts, type, op, comm, &code);
-
-    return s == NULL ? code : schedule_begin(s, handle);
-}
-
-static schedule *reduce_scatter_block(const char *call, const void *in, void *out, int count, MPI_Datatype type,
-                                      MPI_Op op, MPI_Comm comm, int *code)
+COLLECTIVE(MPI_Reduce_scatter_block, MPI_Ireduce_scatter_block, MPIX_Reduce_scatter_block_init,
+           (const void *in, void *out, int count, MPI_Datatype type, MPI_Op op, MPI_Comm comm),
+           (in, out, count, type, op, comm))
 {
     schedule *s = is_right(call, type, op, comm, code) ? collective_begin(call, comm, count, 0, code) : NULL;
 
@@ -182,23 +103,4 @@ static schedule *reduce_scatter_block(const char *call, const void *in, void *ou
         collective_reduce_scatter(s, in, out, NULL, count, type, op);
     }
     return s;
-}
-
-int MPI_Reduce_scatter_block(const void *in, void *out, int count, MPI_Datatype type, MPI_Op op, MPI_Comm comm)
-{
-    ENTER;
-    int code;
-    schedule *s = reduce_scatter_block("MPI_Reduce_scatter_block", in, out, count, type, op, comm, &code);
-
-    return s == NULL ? code : schedule_do(s, "MPI_Reduce_scatter_block");
-}
-
-int MPI_Ireduce_scatter_block(const void *in, void *out, int count, MPI_Datatype type, MPI_Op op, MPI_Comm comm,
-                              MPI_Request *handle)
-{
-    ENTER;
-    int code;
-    schedule *s = reduce_scatter_block("MPI_Ireduce_scatter_block", in, out, count, type, op, comm, &code);
-
-    return s == NULL ? code : schedule_begin(s, handle);
 }

@@ -43,9 +43,8 @@ struct schedule {
 };
 
 static schedule *spare;
-static unsigned doing; /* blocking calls */
-static unsigned kept;  /* those that can be started again */
-static bool keeps_next;
+static unsigned doing;  /* blocking calls */
+static unsigned kept;   /* those that can be started again */
 static unsigned begun;  /* nonblocking calls that are not complete */
 static MPI_Op *dropped; /* operations that the program has freed meanwhile */
 static unsigned dropped_count;
@@ -293,7 +292,6 @@ static void drop_operations(void)
 void schedule_undone(void)
 {
     begun = doing = 0;
-    keeps_next = false;
     if (kept == 0) {
         drop_operations();
     }
@@ -352,7 +350,7 @@ static void hold(schedule *s)
     s->holds = true;
 }
 
-int schedule_begin(schedule *s, MPI_Request *out)
+static request *hand_out(schedule *s, bool is_persistent, MPI_Request *out)
 {
     request *r = request_new(REQUEST_SCHEDULE, s->on, NULL, 0, MPI_BYTE, 0, 0);
 
@@ -360,21 +358,24 @@ int schedule_begin(schedule *s, MPI_Request *out)
     r->of = s;
     r->source = MPI_ANY_SOURCE;
     r->got_tag = MPI_ANY_TAG;
-    r->persistent = s->kept = keeps_next;
+    r->persistent = s->kept = is_persistent;
     request_hand_out(r, out);
-    if (s->kept) {
-        kept++;
-        return MPI_SUCCESS;
-    }
+    return r;
+}
+
+int schedule_begin(schedule *s, MPI_Request *out)
+{
+    hand_out(s, false, out)->active = true;
     begun++;
-    r->active = true;
     advance(s);
     return MPI_SUCCESS;
 }
 
-void schedule_keep_next(bool keeps)
+int schedule_keep(schedule *s, MPI_Request *out)
 {
-    keeps_next = keeps;
+    (void)hand_out(s, true, out);
+    kept++;
+    return MPI_SUCCESS;
 }
 
 void schedule_start(schedule *s)

@@ -38,7 +38,7 @@ schedule *schedule_checked(schedule *s, const char *call, int *code);
 int schedule_do(schedule *s, const char *call);
 /* Begin it: the request completes it. */
 int schedule_begin(schedule *s, MPI_Request *out);
-/* From now on schedule_begin only makes the request, which MPI_Start begins as often as it likes. */
-void schedule_keep_next(bool keeps);
+/* Make a persistent request, which MPI_Start begins as often as the program likes. */
+int schedule_keep(schedule *s, MPI_Request *out);
 
 #endif

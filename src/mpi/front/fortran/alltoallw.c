@@ -93,7 +93,7 @@ void mpi_ialltoallw_(BOTH, MPI_Fint *later, MPI_Fint *error)
 }
 ALIAS("mpi_ialltoallw_") void ompi_ialltoallw_f(BOTH, MPI_Fint *later, MPI_Fint *error);
 
-/* persistent.c; not every Open MPI declares it. */
+/* coll/define.h; not every Open MPI declares it. */
 int MPI_Alltoallw_init(const void *in, const int *in_counts, const int *in_places, const MPI_Datatype *in_types,
                        void *out, const int *out_counts, const int *out_places, const MPI_Datatype *out_types,
                        MPI_Comm comm, MPI_Info info, MPI_Request *later);
