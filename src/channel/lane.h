@@ -85,8 +85,9 @@ static inline bool lane_has_room(const lane_end *w, uint32_t end, bool last)
 
 /* A frame: its envelope, and two pieces of what follows. false: there is no room until the reader
  * has taken something. */
-static inline bool lane_put(lane_end *w, const cairn_envelope *envelope, const void *first, size_t first_bytes,
-                            const void *second, size_t second_bytes, bool last)
+static inline __attribute__((always_inline)) bool lane_put(lane_end *w, const cairn_envelope *envelope,
+                                                           const void *first, size_t first_bytes, const void *second,
+                                                           size_t second_bytes, bool last)
 {
     lane_line *line = &w->lane->lines[w->frames & (w->shape.lines - 1)];
     const uint32_t room = lane_room(first_bytes + second_bytes);

@@ -31,7 +31,7 @@ static size_t rest_of(const cairn_link *link, const cairn_envelope *e)
     return link->vector_bytes + link_bytes_within(e);
 }
 
-static bool poll_lane(const cairn_link *link, uint32_t from, cairn_frame *frame)
+static inline __attribute__((always_inline)) bool poll_lane(const cairn_link *link, uint32_t from, cairn_frame *frame)
 {
     const lane_end *reader = &link->rings[from].lane;
     const lane_line *line = lane_look(reader);

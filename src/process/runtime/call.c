@@ -1,24 +1,19 @@
 /* How a call about messages begins, and how it ends in vain. */
 #include "process/runtime/messages/transmit.h"
 
-cairn_status cairn_enter_call(cairn_process *p, uint32_t peer, bool any, const void *data, size_t bytes,
-                              const char *call)
+cairn_status cairn_refuse_call(cairn_process *p, uint32_t peer, bool any, size_t bytes, const char *call)
 {
-    cairn_enter(p);
-    if (__builtin_expect(p->fatal != CAIRN_OK, 0)) {
+    if (p->fatal != CAIRN_OK) {
         cairn_exit_call(p);
         return p->fatal;
     }
-    if (__builtin_expect(p->stopped, 0)) {
+    if (p->stopped) {
         return cairn_say(p, CAIRN_E_STOPPED, "%s: this run was stopped on request", call);
     }
-    if (__builtin_expect(peer >= p->count && !(any && peer == CAIRN_ANY), 0)) {
+    if (peer >= p->count && !(any && peer == CAIRN_ANY)) {
         return cairn_say(p, CAIRN_E_RANGE, "%s: process %u of %u does not exist", call, peer, p->count);
     }
-    if (__builtin_expect(data == NULL && bytes > 0, 0)) {
-        return cairn_say(p, CAIRN_E_INVALID, "%s: no buffer for %zu bytes", call, bytes);
-    }
-    return CAIRN_OK;
+    return cairn_say(p, CAIRN_E_INVALID, "%s: no buffer for %zu bytes", call, bytes);
 }
 
 cairn_status cairn_complain(cairn_process *p, cairn_status status, uint32_t from, const char *what)

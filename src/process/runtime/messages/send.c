@@ -2,7 +2,8 @@
 #include "process/runtime/messages/transmit.h"
 #include "process/runtime/tracing.h"
 
-static void fill_envelope(cairn_process *p, cairn_envelope *e, uint32_t stream, uint32_t to, uint32_t tag, size_t bytes)
+static inline __attribute__((always_inline)) void fill_envelope(cairn_process *p, cairn_envelope *e, uint32_t stream,
+                                                                uint32_t to, uint32_t tag, size_t bytes)
 {
     runtime *own = runtime_of(p);
 

@@ -8,10 +8,23 @@
 #define TRANSFER_SPINS  100 /* a long payload on its way is asked for alone so often */
 
 /* --- call.c --- */
+/* Leaves a call that cairn_enter_call does not let in, with the reason. */
+cairn_status cairn_refuse_call(cairn_process *p, uint32_t peer, bool any, size_t bytes, const char *call);
+
 /* Every public call comes through here first. It holds the gate when this returns CAIRN_OK.
  * any: peer may be CAIRN_ANY. */
-cairn_status cairn_enter_call(cairn_process *p, uint32_t peer, bool any, const void *data, size_t bytes,
-                              const char *call);
+static inline cairn_status cairn_enter_call(cairn_process *p, uint32_t peer, bool any, const void *data, size_t bytes,
+                                            const char *call)
+{
+    cairn_enter(p);
+    if (__builtin_expect(p->fatal != CAIRN_OK || p->stopped || (peer >= p->count && !(any && peer == CAIRN_ANY)) ||
+                             (data == NULL && bytes > 0),
+                         0)) {
+        return cairn_refuse_call(p, peer, any, bytes, call);
+    }
+    return CAIRN_OK;
+}
+
 /* Leave the call that waited for a message of `from` in vain. */
 cairn_status cairn_complain(cairn_process *p, cairn_status status, uint32_t from, const char *what);
 
