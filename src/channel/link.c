@@ -63,9 +63,9 @@ static cairn_status begin_mpi(cairn_link *link, int *argc, char ***argv, cairn_e
     }
     if (provided < (initialized ? MPI_THREAD_MULTIPLE : MPI_THREAD_SERIALIZED)) {
         return cairn_fail(error, CAIRN_E_STATE,
-                          initialized ? "this job has begun MPI itself, and must ask for MPI_THREAD_MULTIPLE then "
-                                        "(MPI_Init_thread), or leave it to cairn_init"
-                                      : "this MPI gives no MPI_THREAD_SERIALIZED");
+                          initialized ? "a job that initialises MPI itself must ask for MPI_THREAD_MULTIPLE "
+                                        "(MPI_Init_thread); otherwise let cairn_init initialise it"
+                                      : "this MPI does not provide MPI_THREAD_SERIALIZED");
     }
     if (MPI_Comm_dup(MPI_COMM_WORLD, &link->comm) != MPI_SUCCESS) {
         return cairn_fail(error, CAIRN_E_MPI, "MPI_Comm_dup failed");
@@ -201,11 +201,10 @@ cairn_status cairn_link_open(cairn_link **out, int *argc, char ***argv, const ca
                                          : link_open_later(link, parent, error);
     }
     if (status == CAIRN_OK && !link->owns_mpi && options->spares > 0 && link->self == 0 && parent == MPI_COMM_NULL) {
-        fprintf(
-            stderr,
-            "cairn: this job has begun MPI itself, and MPI_COMM_WORLD has the %u spares in it: a collective call on "
-            "it waits for ever\n",
-            options->spares);
+        fprintf(stderr,
+                "cairn: this job initialises MPI itself, and MPI_COMM_WORLD includes the spares (%u): a collective "
+                "call on it will hang\n",
+                options->spares);
     }
     cairn_link_yield(link, false);
     if (status == CAIRN_OK) {

@@ -80,7 +80,7 @@ cairn_status link_open_later(cairn_link *link, MPI_Comm parent, cairn_error *err
     link->facts_bytes = (size_t)b.facts;
     if (peer_of == NULL || link->facts == NULL) {
         free(peer_of);
-        return cairn_fail(error, CAIRN_E_NOMEM, "what the parent tells");
+        return cairn_fail(error, CAIRN_E_NOMEM, "the settings of a spawned rank");
     }
     MPI_Recv(peer_of, (int)(b.peers * sizeof *peer_of), MPI_BYTE, 0, TAG_PEERS, parent, MPI_STATUS_IGNORE);
     MPI_Recv(link->facts, (int)b.facts, MPI_BYTE, 0, TAG_FACTS, parent, MPI_STATUS_IGNORE);

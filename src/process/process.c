@@ -181,7 +181,7 @@ cairn_status cairn_init(cairn_process **out, int *argc, char ***argv)
     cairn_births_done(p);
     cairn_link_part(p->link);
     if (p->self >= p->count && cairn_spare_wait(p) != CAIRN_OK) {
-        fprintf(stderr, "cairn: process %u cannot be taken over: %s\n", p->self, p->error.text);
+        fprintf(stderr, "cairn: process %u cannot be replaced: %s\n", p->self, p->error.text);
         cairn_end_all(p, CAIRN_EXIT_AGAIN);
     }
     cairn_beat_job_begins(p);
@@ -237,8 +237,8 @@ static cairn_status quiesce(cairn_process *p)
     }
     if (status == CAIRN_E_TIMEOUT) {
         (void)cairn_others_have_left(p, &came);
-        (void)cairn_fail(&p->error, status, "cairn_finalize: %u of %u processes came within %.3g s", came, p->count,
-                         p->deadline);
+        (void)cairn_fail(&p->error, status, "cairn_finalize: only %u of %u processes called it within %.3g s", came,
+                         p->count, p->deadline);
     } else if (status == CAIRN_OK && p->survive) {
         /* One that dies between its LEAVING to this process and to the next must not be waited for
          * there. */

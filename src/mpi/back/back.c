@@ -65,7 +65,7 @@ static void check(cairn_status status, const char *what)
         is_serving = false;
         if (status == CAIRN_E_ROLLBACK) {
             return_to_program(process, front);
-            what = "this program has no way back (cairn_mpi_restore)";
+            what = "this program cannot roll back in place (it needs cairn_mpi_restore)";
         }
         exit(cairn_leave(process, status, what)); /* it returns after a stop on request alone */
     }

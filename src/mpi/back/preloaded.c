@@ -104,6 +104,6 @@ void refuse_preloaded_job(const void *caller)
         cairn_sleep(1);
         exit(CAIRN_EXIT_JOB_USAGE);
     }
-    back_abort(CAIRN_EXIT_JOB_USAGE, "this job uses Cairn itself, and --mpi has put libcairnmpi before it: "
-                                     "start it without --mpi");
+    back_abort(CAIRN_EXIT_JOB_USAGE,
+               "this job uses Cairn itself, but --mpi has preloaded libcairnmpi: start it without --mpi");
 }

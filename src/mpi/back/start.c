@@ -82,7 +82,7 @@ static void stop_noting(void)
 
 static void give_up_noting(void)
 {
-    fprintf(stderr, "cairn: process %u: %s: %s: if it dies, all are launched anew\n", process->self, unfinished,
+    fprintf(stderr, "cairn: process %u: %s: %s: if this rank fails, the job is relaunched\n", process->self, unfinished,
             strerror(errno));
     stop_noting();
 }
@@ -117,13 +117,13 @@ void start_sent(uint32_t to, uint32_t word, const void *data, size_t bytes)
 
 _Noreturn static void refuse(const char *why)
 {
-    back_abort(CAIRN_EXIT_AGAIN, "it cannot take the place of the one before: %s: all are launched anew", why);
+    back_abort(CAIRN_EXIT_AGAIN, "cannot replace the failed rank: %s: the job is relaunched", why);
 }
 
 static void get(void *data, size_t bytes)
 {
     if (bytes > 0 && fread(data, bytes, 1, file) != 1) {
-        refuse("what that one received before cairn_restore cannot be read");
+        refuse("the messages that it received before cairn_restore cannot be read");
     }
 }
 
@@ -137,7 +137,7 @@ bool start_receive(back_wait wait, void *data, size_t capacity, back_message *me
         if (missed_at <= 0) {
             missed_at = cairn_monotonic();
         } else if (cairn_monotonic() - missed_at > LOOK_SECONDS) {
-            refuse("before cairn_restore this program looks for a message that it did not get the first time");
+            refuse("before cairn_restore this program polls for a message that it did not get the first time");
         }
         return false;
     }
@@ -201,7 +201,7 @@ static void take_input(void)
     const int input = open_input(name);
 
     if (input < 0 || dup2(input, STDIN_FILENO) < 0) {
-        refuse("the standard input of that one cannot be read here");
+        refuse("its standard input cannot be read on this host");
     }
     (void)close(input);
 }
@@ -237,11 +237,11 @@ static void begin_to_repeat(void)
     start_at = START_REPEATED;
     file = fopen(path, "re");
     if (file == NULL) {
-        refuse("what that one received before cairn_restore was not kept");
+        refuse("the messages that it received before cairn_restore were not recorded");
     }
     get(&h, sizeof h);
     if (h.magic != MAGIC || h.launch != process->launch || h.count != process->count) {
-        refuse("what that one received before cairn_restore was not kept");
+        refuse("the messages that it received before cairn_restore were not recorded");
     }
     get(&next, sizeof next);
     hide_output();
@@ -271,8 +271,9 @@ void start_begin(cairn_process *p)
     }
     /* A spare has found its input empty when it came here. */
     if (start_at == START_NOTED && p->self == 0 && cairn_config_is_set(CONFIG_INPUT) && __fbufsize(stdin) > 0) {
-        fprintf(stderr,
-                "cairn: process 0 has read standard input before MPI_Init: if it dies, all are launched anew\n");
+        fprintf(
+            stderr,
+            "cairn: process 0 has read standard input before MPI_Init: if this rank fails, the job is relaunched\n");
         stop_noting();
     }
 }
@@ -326,8 +327,8 @@ void start_end(void)
 {
     if (noted > NOTED_MAX) {
         fprintf(stderr,
-                "cairn: process %u: it received more than 1 GiB before cairn_restore: if it dies, all are launched "
-                "anew\n",
+                "cairn: process %u received more than 1 GiB before cairn_restore: if this rank fails, the job is "
+                "relaunched\n",
                 process->self);
         noted = 0;
     }

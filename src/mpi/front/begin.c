@@ -34,7 +34,7 @@ int MPI_Init_thread(int *argc, char ***argv, int required, int *provided)
     int available = MPI_THREAD_SINGLE;
 
     if (time_of_life != BEFORE) {
-        back_abort(CAIRN_EXIT_FAILURE, "MPI_Init: it was called before");
+        back_abort(CAIRN_EXIT_FAILURE, "MPI_Init: called more than once");
     }
     fortran_redirect(); /* for what was loaded since the program began */
     back_init(argc, argv, required == MPI_THREAD_MULTIPLE, __builtin_return_address(0), &events);

@@ -74,7 +74,7 @@ size_t types_size(MPI_Datatype type)
     (void)PMPI_Type_size(type, &size);
     if (size < 0) { /* MPI_UNDEFINED: it is no int */
         back_abort(CAIRN_EXIT_JOB_USAGE,
-                   "libcairnmpi has no datatypes of 2 GiB and more: send several of a smaller one");
+                   "libcairnmpi does not support datatypes of 2 GiB or more: send several elements of a smaller one");
     }
     return (size_t)size;
 }

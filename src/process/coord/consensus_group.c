@@ -2,6 +2,7 @@
 #include "process/coord/consensus_parts.h"
 
 #include "os/host.h"
+#include "rundir/paths.h"
 #include "snapshot/store/store.h"
 
 #include <stdlib.h>
@@ -17,15 +18,18 @@ typedef struct group_facts {
 static cairn_status begin_group(cairn_process *p, const cairn_group *group, cairn_error *error)
 {
     if (cairn_group_has_logs(p->dir)) {
-        return cairn_fail(error, CAIRN_E_CORRUPT,
-                          "%s/consensus/group.json is missing, but there are logs: what was agreed on is not known; "
-                          "nothing was started over",
-                          p->dir);
+        char record[CAIRN_PATH_BYTES];
+
+        (void)cairn_rundir_path(record, p->dir, RUNDIR_GROUP_RECORD, NULL);
+        return cairn_fail(
+            error, CAIRN_E_CORRUPT,
+            "%s is missing, but the consensus logs exist: it is unknown what was committed, so nothing was changed",
+            record);
     }
     if (p->incarnation > 0 || cairn_store_has_committed(p->dir)) {
         fprintf(stderr,
-                "cairn: %s/consensus is not there: a new one is begun; what was agreed on before is not known, and "
-                "snapshots with a whole record are taken over\n",
+                "cairn: %s/consensus is missing, and is created again: the key-value store starts empty, and snapshots "
+                "with an intact commit record count as committed\n",
                 p->dir);
     }
     return cairn_group_write(p->dir, group, error);
@@ -116,8 +120,8 @@ cairn_status consensus_count_logs(cairn_process *p, cairn_status opened, cairn_e
     if (voters < px_majority(g->acceptor_count)) {
         return cairn_fail(
             error, CAIRN_E_CORRUPT,
-            "%s/consensus: %u of %u acceptors have lost their logs: what was agreed on is not known; "
-            "nothing was started over (without %s/consensus snapshots with a whole record are taken over)",
+            "%s/consensus: %u of %u acceptors have lost their logs: it is unknown what was committed, so nothing was "
+            "changed (move %s/consensus away to resume from the snapshots with an intact commit record)",
             p->dir, g->acceptor_count - voters, g->acceptor_count, p->dir);
     }
     return CAIRN_OK;

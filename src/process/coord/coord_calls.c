@@ -123,7 +123,7 @@ cairn_status cairn_coord_range(cairn_coord *c, const char *prefix, size_t limit,
         status = read_pages(c, prefix, limit, &got, &further);
     }
     if (status == CAIRN_E_AGAIN) {
-        status = coord_fail(c, CAIRN_E_BUSY, "%s: too many changes while so many keys were read", prefix);
+        status = coord_fail(c, CAIRN_E_BUSY, "%s: the store changed too often while the keys were read", prefix);
     }
     if (status == CAIRN_OK) {
         *out = c->range;
@@ -159,7 +159,8 @@ static bool ops_are_good(cairn_coord *c, const cairn_do *ops, size_t count)
 static bool txn_is_good(cairn_coord *c, const cairn_txn *txn)
 {
     if (txn->compare_count > CAIRN_TXN_MAX || txn->then_count > CAIRN_TXN_MAX || txn->otherwise_count > CAIRN_TXN_MAX) {
-        (void)coord_fail(c, CAIRN_E_INVALID, "a transaction has at most %d comparisons, and operations of a branch",
+        (void)coord_fail(c, CAIRN_E_INVALID,
+                         "a transaction has at most %d comparisons, and as many operations in each branch",
                          CAIRN_TXN_MAX);
         return false;
     }
@@ -168,7 +169,7 @@ static bool txn_is_good(cairn_coord *c, const cairn_txn *txn)
 
         if (compare->kind < CAIRN_COMPARE_MODIFIED || compare->kind > CAIRN_COMPARE_LEASE || compare->sign < -1 ||
             compare->sign > 2 || compare->bytes > CAIRN_VALUE_MAX) {
-            (void)coord_fail(c, CAIRN_E_INVALID, "comparison %zu is of no known kind or sign, or too long", i);
+            (void)coord_fail(c, CAIRN_E_INVALID, "comparison %zu has an unknown kind or operator, or is too long", i);
             return false;
         }
         if (!coord_key_is_good(c, compare->key, false)) {

@@ -181,7 +181,7 @@ cairn_status cairn_coord_flush(cairn_coord *c, size_t left)
     cairn_status status = coord_enter(c);
 
     if (status == CAIRN_OK && c->telling) {
-        status = coord_fail(c, CAIRN_E_STATE, "cairn_coord_flush: not possible in an answer");
+        status = coord_fail(c, CAIRN_E_STATE, "cairn_coord_flush: must not be called from a callback");
     }
     return coord_leave(c, status == CAIRN_OK ? flush(c, left) : status);
 }

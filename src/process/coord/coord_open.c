@@ -110,7 +110,7 @@ cairn_status cairn_coord_close(cairn_coord *c)
         return CAIRN_OK;
     }
     if (c->telling) {
-        return coord_fail(c, CAIRN_E_STATE, "cairn_coord_close: not possible in an answer");
+        return coord_fail(c, CAIRN_E_STATE, "cairn_coord_close: must not be called from a callback");
     }
     p = c->process;
     coord_end_pending(c);

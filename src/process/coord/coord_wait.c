@@ -83,7 +83,7 @@ static cairn_status release(cairn_coord *c, const char *room, const char *name, 
     cairn_status status = coord_enter(c);
 
     if (status == CAIRN_OK && token == 0) {
-        status = coord_fail(c, CAIRN_E_INVALID, "%s %s: 0 is no token", room, name);
+        status = coord_fail(c, CAIRN_E_INVALID, "%s %s: 0 is not a fencing token", room, name);
     }
     if (status == CAIRN_OK) {
         status = coord_place_key(c, key, room, name);
@@ -121,7 +121,7 @@ cairn_status cairn_coord_acquire(cairn_coord *c, const char *name, uint32_t perm
         .op = CAIRN_OP_SEMAPHORE, .number = permits, .flags = seconds == 0.0 ? CAIRN_REQUEST_TRY : 0};
 
     if (permits == 0 || permits > CAIRN_PERMITS_MAX) {
-        return coord_fail(c, CAIRN_E_INVALID, "semaphore %s: of %u permits, where 1 to %d are possible",
+        return coord_fail(c, CAIRN_E_INVALID, "semaphore %s: the number of permits is %u, but must be from 1 to %d",
                           name == NULL ? "" : name, permits, CAIRN_PERMITS_MAX);
     }
     return acquire(c, "semaphore", name, request, seconds, token);
@@ -171,8 +171,8 @@ cairn_status cairn_coord_await(cairn_coord *c, const char *name, const char *con
         cairn_standstill_holds(c->process, key, true);
     } else if (status == CAIRN_E_TIMEOUT || status == CAIRN_E_STOPPED) {
         if (status == CAIRN_E_TIMEOUT) {
-            (void)coord_fail(c, status, "monitor %s: nobody has notified of `%s` and left within %.3g s", name,
-                             condition, coord_seconds(c, seconds));
+            (void)coord_fail(c, status, "monitor %s: no session has notified `%s` and left the monitor within %.3g s",
+                             name, condition, coord_seconds(c, seconds));
         }
         give_up(c, CAIRN_OP_UNLOCK, key, &late);
     }
@@ -201,7 +201,7 @@ cairn_status cairn_coord_barrier(cairn_coord *c, const char *name, uint32_t coun
         status = CAIRN_E_INVALID;
     }
     if (status == CAIRN_OK && count == 0) {
-        status = coord_fail(c, CAIRN_E_INVALID, "barrier %s: of 0 sessions", name);
+        status = coord_fail(c, CAIRN_E_INVALID, "barrier %s: the number of sessions must be at least 1", name);
     }
     if (status != CAIRN_OK) {
         return coord_leave(c, status);
@@ -209,7 +209,7 @@ cairn_status cairn_coord_barrier(cairn_coord *c, const char *name, uint32_t coun
     status = coord_call(c, &request, coord_seconds(c, seconds), name, &q);
     if (status == CAIRN_E_TIMEOUT || status == CAIRN_E_STOPPED) {
         if (status == CAIRN_E_TIMEOUT) {
-            (void)coord_fail(c, status, "barrier %s: %u sessions were not here together within %.3g s", name, count,
+            (void)coord_fail(c, status, "barrier %s: fewer than %u sessions arrived within %.3g s", name, count,
                              coord_seconds(c, seconds));
         }
         give_up(c, CAIRN_OP_BARRIER, name, &late);

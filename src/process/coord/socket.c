@@ -209,7 +209,7 @@ static void ask_table(cairn_process *p, question *q, const cairn_question *reque
     /* It may be answered, and q be gone, when this returns. */
     status = p->hooks->ask_table(p, request->value, request->bytes, on_table_answer, q, &q->tag);
     if (status != CAIRN_OK) {
-        refuse(p->sockets, q, status, status == CAIRN_E_INVALID ? "no question about a table" : "");
+        refuse(p->sockets, q, status, status == CAIRN_E_INVALID ? "not a valid table request" : "");
         drop(p->sockets, q);
     }
 }
@@ -352,7 +352,7 @@ cairn_status cairn_socket_start(cairn_process *p, cairn_error *error)
     status = cairn_server_start(&p->sockets->server, p->dir, p->self, on_news, p, &why);
     if (status != CAIRN_OK) {
         /* Not every file system can hold a socket, and the job does not need it. */
-        fprintf(stderr, "cairn: process %u: %s; `cairn kv` cannot ask this process\n", p->self, why.text);
+        fprintf(stderr, "cairn: process %u: %s; `cairn kv` cannot connect to this process\n", p->self, why.text);
         free(p->sockets);
         p->sockets = NULL;
     }

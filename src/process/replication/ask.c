@@ -11,7 +11,7 @@ static const tb_answer not_yet = {
     .status = CAIRN_E_AGAIN, .text = "the table is being created or changed", .elsewhere = TB_NOBODY};
 static const tb_answer has_failed = {
     .status = CAIRN_E_AGAIN,
-    .text = "the disk of this process's copy is full or has failed, and no other process has one",
+    .text = "the disk of this process's replica is full or has failed, and no other process has a replica",
     .elsewhere = TB_NOBODY};
 
 /* ---------------------------------------------------------------- trying */
@@ -76,7 +76,7 @@ static void refuse_stranded(cairn_process *p, table_ask *a, const table_copy *c)
 
     tables_why_stranded(c, why);
     tables_refuse(p, a, c->stranded.status, "table %s cannot be used: %s%s", c->name, why,
-                  a->writes && a->tries > 1 ? "; this may be written or not" : "");
+                  a->writes && a->tries > 1 ? "; the write may or may not have taken effect" : "");
 }
 
 static void attempt(cairn_process *p, table_ask *a, tb_question *question)
@@ -118,7 +118,7 @@ static void attempt_again(cairn_process *p, table_ask *a)
     if (tb_question_decode(a->data, a->bytes, &question, &p->tables->parts)) {
         attempt(p, a, &question);
     } else {
-        tables_refuse(p, a, CAIRN_E_INVALID, "no question about a table");
+        tables_refuse(p, a, CAIRN_E_INVALID, "not a valid table request");
     }
 }
 
@@ -235,7 +235,7 @@ static void end_late(cairn_process *p, table_ask *a)
 
     take_back(p, a);
     tables_refuse(p, a, in_doubt ? CAIRN_E_PEER : CAIRN_E_AGAIN, "%s%s", a->why[0] != '\0' ? a->why : "no answer yet",
-                  in_doubt ? "; it may be written or not" : "");
+                  in_doubt ? "; the write may or may not have taken effect" : "");
 }
 
 void tables_drive_asks(cairn_process *p, uint64_t now)

@@ -90,9 +90,9 @@ static cairn_status begin(cairn_table *t, const char *key, tb_question *question
             cairn_drive(t->process);
             tell(t);
         }
-        status = t->open < PENDING_MAX
-                     ? CAIRN_OK
-                     : handle_fail(t, CAIRN_E_BUSY, "table %s: %d are under way", t->name, PENDING_MAX);
+        status = t->open < PENDING_MAX ? CAIRN_OK
+                                       : handle_fail(t, CAIRN_E_BUSY, "table %s: %d requests are already in progress",
+                                                     t->name, PENDING_MAX);
     }
     if (status == CAIRN_OK) {
         q = handle_new_pending(t);
@@ -149,7 +149,7 @@ cairn_status cairn_table_flush(cairn_table *t, size_t left)
     cairn_status status = handle_enter(t);
 
     if (status == CAIRN_OK && t->telling) {
-        status = handle_fail(t, CAIRN_E_STATE, "table %s: no flush in an answer", t->name);
+        status = handle_fail(t, CAIRN_E_STATE, "table %s: a callback must not flush", t->name);
     }
     if (status == CAIRN_OK) {
         tell(t);
@@ -163,7 +163,8 @@ cairn_status cairn_table_flush(cairn_table *t, size_t left)
         tell(t);
     }
     if (status != CAIRN_OK && t->error.text[0] == '\0') {
-        (void)handle_fail(t, status, "table %s: %zu are not answered: %s", t->name, t->open, cairn_status_text(status));
+        (void)handle_fail(t, status, "table %s: requests without a response (%zu): %s", t->name, t->open,
+                          cairn_status_text(status));
     }
     return handle_leave(t, status);
 }

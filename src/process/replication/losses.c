@@ -148,10 +148,10 @@ static void say_left_out(const table_copy *c)
         }
         if (!redo_note_is(last_note(notes, id), REDO_SHIPPED)) {
             fprintf(stderr,
-                    "cairn: table %s: the copy of process %u is left out, and may have writes that it had not shipped: "
-                    "%s\n",
+                    "cairn: table %s: the replica of process %u is excluded, and may have writes that it had not "
+                    "shipped: %s\n",
                     c->name, id,
-                    c->record.mode == TB_ANY_LAZY ? "they come back with that process" : "`cairn kv lost` names them");
+                    c->record.mode == TB_ANY_LAZY ? "they come back with that process" : "`cairn kv lost` lists them");
         }
     }
     json_decref(notes);

@@ -58,10 +58,10 @@ void tables_why_stranded(const table_copy *c, char why[STRANDED_BYTES])
                        process, process + 1);
     } else if (c->stranded.status == CAIRN_E_FULL) {
         (void)snprintf(why, STRANDED_BYTES,
-                       "the disks of its copies are full or have failed: make room, and start the job again");
+                       "the disks of its replicas are full or have failed: free some space, and start the job again");
     } else {
         (void)snprintf(why, STRANDED_BYTES,
-                       "all whole copies of it are gone or damaged: put one back, or drop the table");
+                       "all of its complete replicas are missing or damaged: restore one, or drop the table");
     }
 }
 

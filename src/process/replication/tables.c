@@ -221,7 +221,8 @@ static void bear(cairn_process *p, bool lost)
         tables_fail(p, "out of memory");
     }
     if (lost) {
-        fprintf(stderr, "cairn: process %u: its copies of tables are lost: it asks the others for theirs\n", p->self);
+        fprintf(stderr, "cairn: process %u has lost its replicas of tables, and fetches them from the others\n",
+                p->self);
     }
 }
 

@@ -46,11 +46,11 @@ cairn_status cairn_process_read_environment(cairn_process *p)
     p->incarnation = (uint32_t)cairn_config_number(CONFIG_LAUNCH, p->incarnation);
     p->recover = cairn_config_is_set(CONFIG_SPARES);
     if (p->recover && (dir == NULL || dir[0] == '\0')) {
-        return cairn_fail(&p->error, CAIRN_E_INVALID, "%s: without %s there is nothing to go back to",
+        return cairn_fail(&p->error, CAIRN_E_INVALID, "%s needs %s, for the snapshots to roll back to",
                           cairn_config_name(CONFIG_SPARES), cairn_config_name(CONFIG_DIR));
     }
     if (!p->recover && cairn_config_is_set(CONFIG_COPIES) && !cairn_config_equals(CONFIG_COPIES, "none")) {
-        return cairn_fail(&p->error, CAIRN_E_INVALID, "%s: without %s nobody is replaced in place",
+        return cairn_fail(&p->error, CAIRN_E_INVALID, "%s needs %s, because only a recovery in place uses the copies",
                           cairn_config_name(CONFIG_COPIES), cairn_config_name(CONFIG_SPARES));
     }
     if (dir != NULL && dir[0] != '\0') {

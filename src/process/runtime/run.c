@@ -44,7 +44,7 @@ static cairn_status lock_dir(cairn_process *p, cairn_error *error)
     while ((status = cairn_lock_take(&own->dir_lock, path, CAIRN_LOCK_DIR_PATIENCE, error)) == CAIRN_E_AGAIN) {
         cairn_sleep(0.2); /* whether its holder lives is known after a while */
     }
-    return status == CAIRN_E_BUSY ? cairn_fail(error, CAIRN_E_STATE, "%s: another run is at work here", p->dir)
+    return status == CAIRN_E_BUSY ? cairn_fail(error, CAIRN_E_STATE, "%s: another run is using this directory", p->dir)
                                   : status;
 }
 
@@ -65,8 +65,8 @@ static cairn_status keep_record(cairn_process *p, cairn_error *error)
     }
     if (status == CAIRN_E_NOT_FOUND && cairn_store_has_committed(p->dir)) {
         return cairn_fail(error, CAIRN_E_CORRUPT,
-                          "%s/run.json is missing, but there are committed snapshots: put it back, or move the folder "
-                          "snapshots away to begin a new run",
+                          "%s/run.json is missing, but there are committed snapshots: put it back, or move the "
+                          "directory `snapshots` away to start a new run",
                           p->dir);
     }
     if (old != NULL && !old->finished) {
@@ -183,7 +183,7 @@ void cairn_end_if_superseded(const cairn_process *p)
         return;
     }
     if (strcmp(record->run, p->run) != 0 || record->launches > p->launch + 1) {
-        fprintf(stderr, "cairn: process %u: launch %u of %s is over, another one has begun: this process ends\n",
+        fprintf(stderr, "cairn: process %u: launch %u of %s was superseded by a later one: this process exits\n",
                 p->self, p->launch, p->dir);
         _exit(CAIRN_EXIT_AGAIN); /* its sign of life is another one's by now */
     }

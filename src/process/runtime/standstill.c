@@ -29,7 +29,7 @@ cairn_status cairn_standstill_open(cairn_process *p)
         return CAIRN_OK;
     }
     if (strcmp(wanted, "deadlock") != 0 && strcmp(wanted, "deadlock,keys") != 0) {
-        return cairn_fail(&p->error, CAIRN_E_INVALID, "%s: deadlock or deadlock,keys can be watched for, not %s",
+        return cairn_fail(&p->error, CAIRN_E_INVALID, "%s: must be `deadlock` or `deadlock,keys`, not %s",
                           cairn_config_name(CONFIG_WATCH), wanted);
     }
     s = calloc(1, sizeof *s);

@@ -31,7 +31,7 @@ cairn_status cairn_tracing_start(cairn_process *p)
         return CAIRN_OK;
     }
     if (p->dir[0] == '\0') {
-        return cairn_fail(&p->error, CAIRN_E_INVALID, "%s: without %s there is no place for a trace",
+        return cairn_fail(&p->error, CAIRN_E_INVALID, "%s needs %s, where the trace is written",
                           cairn_config_name(CONFIG_TRACE), cairn_config_name(CONFIG_DIR));
     }
     if (cairn_config_read(CONFIG_TRACE_SIZE, &mib, &p->error) != CAIRN_OK) {

@@ -174,7 +174,7 @@ until_true 20 has_left_out accounts || fail "the one that was killed is not left
 until_true 20 has_left_out metrics || fail "the same of a lazy table: $(view metrics)"
 kv put coord/stop now >"$room/number"
 finish
-[ "$(grep -c 'table broken: siblings stay' "$err")" -le 3 ] || fail "a process says again and again that a program fails"
+[ "$(grep -c 'table broken: siblings are not merged' "$err")" -le 3 ] || fail "a process says again and again that a program fails"
 
 # --- dropped, and created again ---
 
@@ -224,7 +224,7 @@ echo "  $(cat "$room/why")"
 # A busy process may answer too late for this.
 says_full() {
     "$cairn" kv --timeout 1 --table full get 0 2>"$room/why"
-    [ $? -eq 73 ] && grep -q 'the disks of its copies are full' "$room/why"
+    [ $? -eq 73 ] && grep -q 'the disks of its replicas are full' "$room/why"
 }
 if small_disk 6M; then
     export CAIRN_DIR=$room/F
@@ -238,7 +238,7 @@ if small_disk 6M; then
         count=$((count + 1))
     done
     [ $count -lt 200 ] || fail "6 MB hold $count values of 32 KiB"
-    expect_text "$err" 'has no copies of tables any more: .*No space left on device' "a full disk"
+    expect_text "$err" 'no longer holds replicas of tables: .*No space left on device' "a full disk"
     until_true 10 says_full || show=$room/why fail "nobody says that the disk is full"
     kv put coord/stop now >"$room/number"
     finish

@@ -53,8 +53,8 @@ ends_with 1 'all whole copies' lost ep
 start 2
 for table in "${!modes[@]}"; do
     is_said "$table"
-    ends_with 66 'gone or damaged' --table "$table" put a new
-    ends_with 66 'gone or damaged' --table "$table" get a --level weak
+    ends_with 66 'missing or damaged' --table "$table" put a new
+    ends_with 66 'missing or damaged' --table "$table" get a --level weak
     ends_with 1 'all whole copies' lost "$table"
 done
 kv table drop ep || fail "drop"
@@ -105,7 +105,7 @@ if small_disk 40M; then
         kv --table ep put "$count" - <"$room/value" >"$room/number" 2>"$room/why" || break
     done
     grep -q 'are full or have failed' "$room/why" || show=$room/why fail "the put that met the full disks"
-    ends_with 73 'make room' --table ep get a
+    ends_with 73 'free some space' --table ep get a
     stop
     rm "$room/small/filling"
     start 3

@@ -58,7 +58,7 @@ expect_text "$err" '^cairn: process 0: MPI_Comm_spawn: libcairnmpi does not have
 
 run mpirun --oversubscribe "${raw[@]}" -n 1 "$tools/layer_calls" long
 expect_code 3 "a datatype of 4 GiB"
-expect_text "$err" '^cairn: process 0: libcairnmpi has no datatypes of 2 GiB and more' "a datatype of 4 GiB"
+expect_text "$err" '^cairn: process 0: libcairnmpi does not support datatypes of 2 GiB or more' "a datatype of 4 GiB"
 
 echo "- an error of MPI has the same exit status"
 for program in plain_calls layer_calls; do

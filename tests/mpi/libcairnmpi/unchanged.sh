@@ -116,7 +116,7 @@ launch 0 --mpi=auto -- sh -c 'echo one'
 expect_text "$err" 'sh runs without libcairnmpi: nothing shows that it uses MPI' "$what"
 
 launch 3 --mpi=yes -- sh -c "exec $jobs/heat --steps 10"
-expect_text "$err" '^cairn: this job uses Cairn itself, and --mpi has put libcairnmpi before it' "$what"
+expect_text "$err" '^cairn: this job uses Cairn itself, but --mpi has preloaded libcairnmpi' "$what"
 
 launch 7 --mpi=yes -- "$ring" 20 . exit
 launch 0 --mpi=auto -- "$ring" 20 . abort

@@ -151,7 +151,7 @@ echo "- without DIR there is nothing to go back to"
 run env -u CAIRN_DIR CAIRN_SPARES=1 OMPI_ALLOW_RUN_AS_ROOT=1 OMPI_ALLOW_RUN_AS_ROOT_CONFIRM=1 \
     mpirun --oversubscribe -n 2 "$jobs/heat" --size 50 --steps 1
 [ "$code" -ne 0 ] || fail "spares without DIR"
-expect_text "$err" 'CAIRN_SPARES: without CAIRN_DIR there is nothing to go back to' "spares without DIR"
+expect_text "$err" 'CAIRN_SPARES needs CAIRN_DIR, for the snapshots to roll back to' "spares without DIR"
 
 echo "- $trials random kills each"
 export LINGER_TIMES=5 # till the end

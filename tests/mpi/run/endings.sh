@@ -80,5 +80,5 @@ expect_no_text "$err" '; restart ' "MPI_Init before cairn_init"
 echo "- it has begun MPI itself, with threads, and there are spares: a warning at once"
 ends own-threads --spares 1
 expect_code 0 "its own MPI beside spares"
-expect_text "$err" 'MPI_COMM_WORLD has the 2 spares in it' "its own MPI beside spares"
+expect_text "$err" 'MPI_COMM_WORLD includes the spares \(2\)' "its own MPI beside spares"
 report

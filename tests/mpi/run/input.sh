@@ -49,7 +49,7 @@ fi
 EARLY=1 killed "it reads before MPI_Init" "$file" --spares 1
 expect_text "$err" 'has read standard input before MPI_Init' "$what"
 REMOVE=$room/input killed "the spare does not find the file" "$file" --spares 1
-expect_text "$err" 'standard input of that one cannot be read here: all are launched anew' "$what"
+expect_text "$err" 'its standard input cannot be read on this host: the job is relaunched' "$what"
 
 printf '%s\n' title "7 seven" >input
 killed "the script has read a line" 'exec <"$0"; read -r; exec "$@"' --spares 1

@@ -24,7 +24,7 @@ first=$pid
 # shellcheck disable=SC2046
 run mpirun --oversubscribe -n 2 $(on_host second) "$tools/program_endings" steps
 [ "$code" -ne 0 ] || fail "two runs are at work in one DIR"
-expect_text "$err" 'another run is at work here' "the second run"
+expect_text "$err" 'another run is using this directory' "the second run"
 # shellcheck disable=SC2046
 run $(on_host second) "$cairn" run --quiet -n 2 --dir "$dir" -- "$tools/program_endings" steps
 expect_code 2 "cairn run beside it"

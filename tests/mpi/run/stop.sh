@@ -137,7 +137,7 @@ until_true 30 has_committed "$dir" || fail "superseded: no snapshot"
 sed -i 's/"launches": *1/"launches": 2/' "$dir/run.json"
 finish
 [ "$code" -ne 0 ] || fail "superseded: it came to its end"
-expect_text "$err" 'process [01]: launch 0 of .* is over, another one has begun: this process ends' "superseded"
+expect_text "$err" 'process [01]: launch 0 of .* was superseded by a later one: this process exits' "superseded"
 rm -rf "$dir"
 
 echo "- one run makes room for another"

@@ -253,7 +253,7 @@ int collective_places(const communicator *c, const int *counts, int count, int *
         total += counts == NULL ? count : counts[i];
         if (total > INT_MAX) {
             back_abort(CAIRN_EXIT_JOB_USAGE,
-                       "libcairnmpi has no MPI_Reduce_scatter of 2^31 elements and more altogether");
+                       "libcairnmpi does not support MPI_Reduce_scatter of 2^31 or more elements in total");
         }
     }
     return (int)total;

@@ -129,7 +129,9 @@ static communicator *find(MPI_Comm handle)
 void communicator_refuse_void(const communicator *c, const char *call)
 {
     if (c->is_void) {
-        back_abort(CAIRN_EXIT_JOB_USAGE, "%s: what this is for was made in a step that a recovery in place has undone",
+        back_abort(CAIRN_EXIT_JOB_USAGE,
+                   "%s: the communicator, window or file is invalid: it was created after cairn_restore, and a "
+                   "recovery in place has rolled that back",
                    call);
     }
 }
@@ -148,7 +150,7 @@ communicator *communicator_of(MPI_Comm handle, const char *call)
         return c;
     }
     if (world == NULL) {
-        back_abort(CAIRN_EXIT_FAILURE, "%s: before MPI_Init or after MPI_Finalize", call);
+        back_abort(CAIRN_EXIT_FAILURE, "%s: called before MPI_Init or after MPI_Finalize", call);
     }
     (void)communicator_error(world, MPI_ERR_COMM, call);
     return NULL;

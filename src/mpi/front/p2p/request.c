@@ -80,7 +80,8 @@ bool request_is_void(const request *r)
 void request_refuse(const char *call)
 {
     if (!request_leaving) {
-        back_abort(CAIRN_EXIT_JOB_USAGE, "%s: this was begun before a recovery in place, and is void: begin it anew",
+        back_abort(CAIRN_EXIT_JOB_USAGE,
+                   "%s: the request is invalid, because it was started before a recovery in place: start it again",
                    call);
     }
 }
@@ -182,7 +183,7 @@ static bool complete_send(request *r, bool wait)
 bool request_complete(request *r, bool wait)
 {
     if (__builtin_expect(r->round != request_round, 0)) {
-        request_refuse("MPI_Wait, or the like");
+        request_refuse("MPI_Wait or a similar call");
         return true;
     }
     if (r->kind == REQUEST_SCHEDULE) {

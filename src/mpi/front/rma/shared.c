@@ -94,8 +94,9 @@ struct shared_memory *shared_make(const window *w, bool apart, char **own)
     const segment mine = {.size = (uint64_t)w->size, .unit = (uint64_t)w->unit};
 
     if (back_is_replaying()) {
-        back_abort(CAIRN_EXIT_AGAIN,
-                   "MPI_Win_allocate_shared: the memory of the process before is not to be had: all are launched anew");
+        back_abort(
+            CAIRN_EXIT_AGAIN,
+            "MPI_Win_allocate_shared: a replacement rank cannot get the failed rank's memory: the job is relaunched");
     }
     collective_tell(all, (const int *)(const void *)&mine, sizeof mine / sizeof(int), (int *)(void *)s->segments);
     s->count = all->size;

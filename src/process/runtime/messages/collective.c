@@ -18,8 +18,8 @@ static cairn_status receive(cairn_process *p, uint32_t from, uint32_t tag, void 
 
     if (status == CAIRN_OK && (m.tag != tag || m.bytes != bytes)) {
         cairn_enter(p);
-        return cairn_say(p, CAIRN_E_INVALID, "%s: process %u is in another collective, or with another size", what,
-                         from);
+        return cairn_say(p, CAIRN_E_INVALID, "%s: process %u is in another collective call, or has passed another size",
+                         what, from);
     }
     return status;
 }

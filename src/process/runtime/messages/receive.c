@@ -110,8 +110,8 @@ static cairn_status say_truncated(cairn_process *p, const node *n, size_t capaci
         cairn_exit_call(p);
         return CAIRN_E_TRUNCATED;
     }
-    return cairn_say(p, CAIRN_E_TRUNCATED, "%s: a message of %llu bytes from process %u, a buffer of %zu", what,
-                     (unsigned long long)n->bytes, n->from, capacity);
+    return cairn_say(p, CAIRN_E_TRUNCATED, "%s: a message of %llu bytes from process %u does not fit a buffer of %zu",
+                     what, (unsigned long long)n->bytes, n->from, capacity);
 }
 
 cairn_status cairn_receive_stream(cairn_process *p, uint32_t stream, uint32_t from, void *data, size_t capacity,

@@ -165,7 +165,7 @@ static cairn_status complete_receive(cairn_process *p, cairn_request *r, cairn_m
         status = CAIRN_E_TRUNCATED;
         p->error.status = status;
         (void)snprintf(p->error.text, sizeof p->error.text,
-                       "cairn_irecv: a message of %llu bytes from process %u, a buffer of %zu",
+                       "cairn_irecv: a message of %llu bytes from process %u does not fit a buffer of %zu",
                        (unsigned long long)n->bytes, n->from, r->capacity);
         /* Back to the front of its box, for a receive with more room. */
         queue *box = &own->channels[n->from].box[0];
