@@ -28,6 +28,7 @@ RULES
 
 # Columns: the rule, a file that may break it, and why.
 cat >"$work/exceptions" <<'EXCEPTIONS'
+proc src/channel/link_near.c opens another rank's memfd, which has no other name
 EXCEPTIONS
 
 # The code, without comments, as FILE:LINE:TEXT.

@@ -54,7 +54,7 @@ typedef struct consensus {
     /* The member that this process speaks for: its own number, or that of an acceptor that died. */
     uint32_t self;
     uint32_t *place; /* [peers] the peer that speaks for this member, as far as is known here */
-    char folder[CAIRN_GROUP_PATH_BYTES];
+    char folder[CAIRN_PATH_BYTES];
     cairn_log_thread log;
     bool log_due; /* a group waits; whoever drives has it written */
     uint64_t next_tick;

@@ -63,10 +63,10 @@ void recorder_close(recorder *r)
 
 uint64_t recorder_begin(recorder *r)
 {
-    uint64_t now = record_now();
+    uint64_t now = cairn_monotonic_ns();
 
     while (now == r->begun) {
-        now = record_now();
+        now = cairn_monotonic_ns();
     }
     r->begun = now;
     return now;

@@ -1,11 +1,11 @@
 /* The thread that drives while the job computes. */
+#include "os/thread.h"
 #include "process/runtime/gate.h"
 #include "process/runtime/runtime_parts.h"
 
 #include <errno.h>
 #include <linux/membarrier.h>
 #include <poll.h>
-#include <signal.h>
 #include <string.h>
 #include <sys/eventfd.h>
 #include <sys/prctl.h>
@@ -57,8 +57,6 @@ static void *driver_main(void *argument)
 bool cairn_driver_start(cairn_process *p, cairn_error *error)
 {
     runtime *own = runtime_of(p);
-    sigset_t all;
-    sigset_t old;
     int failed;
 
     /* Of the job's thread: see cairn_pause. */
@@ -69,11 +67,7 @@ bool cairn_driver_start(cairn_process *p, cairn_error *error)
         cairn_fail(error, CAIRN_E_IO, "eventfd: %s", strerror(errno));
         return false;
     }
-    /* Signals are for the job's own thread. */
-    sigfillset(&all);
-    pthread_sigmask(SIG_SETMASK, &all, &old);
-    failed = pthread_create(&own->driver, NULL, driver_main, p);
-    pthread_sigmask(SIG_SETMASK, &old, NULL);
+    failed = cairn_thread_start(&own->driver, driver_main, p);
     if (failed != 0) {
         cairn_fail(error, CAIRN_E_NOMEM, "driver thread: %s", strerror(failed));
         return false;

@@ -1,9 +1,9 @@
 #include "process/runtime/log_thread.h"
 
+#include "os/thread.h"
 #include "process/runtime/runtime.h"
 
 #include <sched.h>
-#include <signal.h>
 #include <string.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -80,8 +80,6 @@ static void *log_main(void *argument)
 cairn_status cairn_log_thread_start(cairn_process *p, cairn_log_thread *l, cairn_log_write_group write, void *context,
                                     cairn_error *error)
 {
-    sigset_t all;
-    sigset_t old;
     int failed;
 
     l->process = p;
@@ -89,10 +87,7 @@ cairn_status cairn_log_thread_start(cairn_process *p, cairn_log_thread *l, cairn
     l->context = context;
     pthread_mutex_init(&l->mutex, NULL);
     pthread_cond_init(&l->wake, NULL);
-    sigfillset(&all);
-    pthread_sigmask(SIG_SETMASK, &all, &old);
-    failed = pthread_create(&l->thread, NULL, log_main, l);
-    pthread_sigmask(SIG_SETMASK, &old, NULL);
+    failed = cairn_thread_start(&l->thread, log_main, l);
     l->started = failed == 0;
     return failed == 0 ? CAIRN_OK : cairn_fail(error, CAIRN_E_NOMEM, "a log's thread: %s", strerror(failed));
 }

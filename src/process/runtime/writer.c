@@ -1,7 +1,8 @@
 /* The thread that makes things durable. */
 #include "process/runtime/runtime.h"
 
-#include <signal.h>
+#include "os/thread.h"
+
 #include <stdlib.h>
 
 /* Results keep the order of the tasks. */
@@ -50,20 +51,12 @@ static void *writer_main(void *argument)
 
 cairn_status cairn_writer_start(cairn_process *p, cairn_writer *w)
 {
-    sigset_t all;
-    sigset_t old;
-    int failed;
-
     pthread_mutex_init(&w->mutex, NULL);
     pthread_cond_init(&w->wake, NULL);
     w->process = p;
     w->queue_end = &w->queue;
-    sigfillset(&all);
-    pthread_sigmask(SIG_SETMASK, &all, &old);
-    failed = pthread_create(&w->thread, NULL, writer_main, w);
-    pthread_sigmask(SIG_SETMASK, &old, NULL);
-    w->started = failed == 0;
-    return failed == 0 ? CAIRN_OK : CAIRN_E_NOMEM;
+    w->started = cairn_thread_start(&w->thread, writer_main, w) == 0;
+    return w->started ? CAIRN_OK : CAIRN_E_NOMEM;
 }
 
 void cairn_writer_end(cairn_writer *w)

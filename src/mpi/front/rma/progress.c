@@ -8,10 +8,10 @@
 #include "mpi/front/coll/schedule.h"
 #include "mpi/front/rma/window.h"
 #include "mpi/front/types.h"
+#include "os/thread.h"
 #include "os/time.h"
 
 #include <pthread.h>
-#include <signal.h>
 #include <string.h>
 
 /* One order is usually followed by more, so the pause is short after each, and grows from there. */
@@ -75,15 +75,10 @@ static void *run(void *unused)
 
 static void start(void)
 {
-    sigset_t all;
-    sigset_t before;
     int error;
 
     threads_background_begins();
-    (void)sigfillset(&all); /* signals are for the program's threads */
-    (void)pthread_sigmask(SIG_SETMASK, &all, &before);
-    error = pthread_create(&thread, NULL, run, NULL);
-    (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
+    error = cairn_thread_start(&thread, run, NULL);
     if (error != 0) {
         back_abort(CAIRN_EXIT_FAILURE, "cannot start the thread that serves one-sided calls: %s", strerror(error));
     }
