@@ -124,8 +124,6 @@ static void say(table_copy *c, const table_sign *sign)
     cairn_process *p = c->process;
     char key[SIGN_BYTES];
     cairn_pack pack = {0};
-    cairn_question look = {.op = CAIRN_OP_READ, .key = key};
-    cairn_response found;
     char record[sizeof TB_RECORDS + TB_NAME_MAX];
     cairn_compare compares[] = {{.kind = CAIRN_COMPARE_MODIFIED, .key = key},
                                 {.kind = CAIRN_COMPARE_CREATED, .key = record, .number = c->created}};
@@ -136,9 +134,9 @@ static void say(table_copy *c, const table_sign *sign)
 
     (void)snprintf(record, sizeof record, TB_RECORDS "%s", c->name); /* the table is still there */
     tables_sign_key(key, c, p->self);
-    if (cairn_consensus_peek(p, &look, &found) == CAIRN_OK && found.kv_count > 0) {
-        compares[0].number = found.kvs[0].modified;
-    }
+    const cairn_kv *old = cairn_peek_key(p, key);
+
+    compares[0].number = old != NULL ? old->modified : 0;
     cairn_pack_u32(&pack, sign->generation);
     cairn_pack_u32(&pack, sign->incarnation);
     cairn_pack_u64(&pack, sign->epoch);
@@ -182,19 +180,20 @@ void tables_drive_sign(table_copy *c, uint64_t now)
 
 /* ---------------------------------------------------------------- who has ended */
 
-static void on_closed(void *context, const cairn_response *response)
+/* If this fails, the session expires. */
+static bool close_session(cairn_process *p, uint64_t session)
 {
-    (void)context;
-    (void)response; /* else it ends by itself */
+    const cairn_question close = {.op = CAIRN_OP_CLOSE, .session = session, .sequence = 1};
+    uint64_t tag;
+
+    return cairn_consensus_ask(p, &close, cairn_ignore_response, NULL, &tag) == CAIRN_OK;
 }
 
 void tables_end_session(cairn_process *p)
 {
     table_session *s = &p->tables->session;
-    const cairn_question close = {.op = CAIRN_OP_CLOSE, .session = s->id, .sequence = 1};
-    uint64_t tag;
 
-    if (s->id != 0 && cairn_consensus_ask(p, &close, on_closed, NULL, &tag) == CAIRN_OK) {
+    if (s->id != 0 && close_session(p, s->id)) {
         s->id = 0;
     }
 }
@@ -204,17 +203,13 @@ void tables_close_session_of(cairn_process *p, uint32_t process)
 {
     for (table_copy *c = p->tables->copies; c != NULL; c = c->next) {
         char key[SIGN_BYTES];
-        cairn_question look = {.op = CAIRN_OP_READ, .key = key};
-        cairn_response found;
         table_sign sign;
 
         tables_sign_key(key, c, process);
-        if (cairn_consensus_peek(p, &look, &found) == CAIRN_OK && found.kv_count > 0 &&
-            tables_sign_decode(&found.kvs[0], &sign) && sign.incarnation == p->incarnation) {
-            cairn_question close = {.op = CAIRN_OP_CLOSE, .session = found.kvs[0].lease, .sequence = 1};
-            uint64_t tag;
+        const cairn_kv *found = cairn_peek_key(p, key);
 
-            (void)cairn_consensus_ask(p, &close, on_closed, NULL, &tag);
+        if (found != NULL && tables_sign_decode(found, &sign) && sign.incarnation == p->incarnation) {
+            (void)close_session(p, found->lease);
             return;
         }
     }

@@ -9,8 +9,6 @@ static cairn_status hindrance(const table_copy *c, const tb_member *m)
 {
     cairn_process *p = c->process;
     char key[SIGN_BYTES];
-    const cairn_question look = {.op = CAIRN_OP_READ, .key = key};
-    cairn_response found;
     table_sign sign;
 
     if (m->id >= p->count) {
@@ -20,8 +18,9 @@ static cairn_status hindrance(const table_copy *c, const tb_member *m)
         return CAIRN_E_FULL;
     }
     tables_sign_key(key, c, m->id);
-    if (cairn_consensus_peek(p, &look, &found) == CAIRN_OK && found.kv_count > 0 &&
-        tables_sign_decode(&found.kvs[0], &sign) && sign.generation > m->generation) {
+    const cairn_kv *found = cairn_peek_key(p, key);
+
+    if (found != NULL && tables_sign_decode(found, &sign) && sign.generation > m->generation) {
         return CAIRN_E_CORRUPT;
     }
     return CAIRN_OK;

@@ -156,11 +156,8 @@ static void open_copy(table_copy *c)
 
 static bool had_disk(cairn_process *p, char key[64])
 {
-    cairn_question question = {.op = CAIRN_OP_READ, .key = key};
-    cairn_response found;
-
     (void)snprintf(key, 64, TABLE_DISKS "%06u", p->self);
-    return cairn_consensus_peek(p, &question, &found) == CAIRN_OK && found.kv_count > 0;
+    return cairn_peek_key(p, key) != NULL;
 }
 
 static void on_disk_noted(void *context, const cairn_response *response)

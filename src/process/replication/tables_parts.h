@@ -18,7 +18,7 @@
 #define CAIRN_PROCESS_TABLES_PARTS_H
 
 #include "channel/fragment.h"
-#include "process/coord/consensus.h"
+#include "process/coord/keys.h"
 #include "process/replication/tables.h"
 #include "process/runtime/log_thread.h"
 #include "replication/common/map.h"
