@@ -13,10 +13,10 @@ typedef enum cairn_kind {
     CAIRN_KIND_COLLECTIVE, /* a message of a collective: stream 1 of the channel                      */
     CAIRN_KIND_SNAPSHOT,   /* payload: cl_message, for PART followed by a part_report                 */
     CAIRN_KIND_CONTROL,    /* between runtimes; tag says what, see enum control in process/runtime/control.h */
-    CAIRN_KIND_CONSENSUS,  /* a piece of a replica's message: tag bytes in all; sequence: process/coord/consensus.c */
-    CAIRN_KIND_COPY, /* of copies of parts in memory: process/recovery/partner/partner.c; tag: pc_kind                */
-    CAIRN_KIND_TABLE, /* a piece of a message between copies of tables: process/replication/frames.c           */
-    CAIRN_KIND_FLOW   /* credit, and deferred payloads: process/runtime/messages/flow.c */
+    CAIRN_KIND_CONSENSUS,  /* a fragment (fragment.h) between replicas of the coordination service */
+    CAIRN_KIND_COPY,       /* of copies of parts in memory: process/recovery/partner; tag: pc_kind */
+    CAIRN_KIND_TABLE,      /* a fragment between replicas of tables */
+    CAIRN_KIND_FLOW        /* credit, and deferred payloads: process/runtime/messages/flow.c */
 } cairn_kind;
 
 enum {

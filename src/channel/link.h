@@ -1,5 +1,5 @@
-/* Links: MPI point-to-point, cut down to what channels need. This file's .c and src/process are the only ones that
- * know MPI.
+/* Links: MPI point-to-point, cut down to what channels need. Only the files link*.c of libcairn call
+ * MPI. In libcairnmpi their calls go to PMPI_* (package/Libraries.cmake).
  *
  * A frame is an envelope with a payload short enough for one eager MPI message: it arrives whole or not at all, even
  * when its sender dies. Frames of one sender arrive in order, but for those of the consensus, which may overtake others.

@@ -1,4 +1,4 @@
-/* The one table of hooks: what each room is told by those below it (runtime/hooks.h). */
+/* The one table of hooks: what each module is told by those below it (runtime/hooks.h). */
 #ifndef CAIRN_PROCESS_HOOK_TABLE_H
 #define CAIRN_PROCESS_HOOK_TABLE_H
 

@@ -28,8 +28,8 @@ static cairn_status check_clock(cairn_error *error)
     return CAIRN_OK;
 }
 
-/* What each room has from the begin on. */
-static cairn_status open_rooms(cairn_process *p, bool vectors, const int *argc, char ***argv)
+/* What each module has from the begin on. */
+static cairn_status open_modules(cairn_process *p, bool vectors, const int *argc, char ***argv)
 {
     cairn_status status = cairn_process_open(p, vectors, argc, argv);
 
@@ -39,7 +39,7 @@ static cairn_status open_rooms(cairn_process *p, bool vectors, const int *argc, 
 /* The same for a rank that was started while the job ran: all is agreed on already. */
 static cairn_status join_later(cairn_process *p, bool vectors, const int *argc, char ***argv)
 {
-    cairn_status status = open_rooms(p, vectors, argc, argv);
+    cairn_status status = open_modules(p, vectors, argc, argv);
 
     if (status == CAIRN_OK && !cairn_driver_start(p, &p->error)) {
         status = p->error.status;
@@ -78,7 +78,7 @@ static cairn_status join(cairn_process *p, bool vectors, const int *argc, char *
 {
     bool spare = p->self >= p->count;
     uint64_t latest = 0;
-    cairn_status status = open_rooms(p, vectors, argc, argv);
+    cairn_status status = open_modules(p, vectors, argc, argv);
 
     if (status == CAIRN_OK) {
         status = cairn_open_run(p, &latest);

@@ -77,7 +77,7 @@ double cairn_consensus_silent(const cairn_process *p, uint32_t process);
 
 void cairn_consensus_stats(const cairn_process *p, cairn_replica_stats *out);
 
-/* For the rooms that watch and replace processes. */
+/* For the modules that watch and replace processes. */
 uint64_t cairn_consensus_heartbeat_us(const cairn_process *p); /* of a leader; each is answered */
 /* NULL: this process has no replica (now). */
 const mp *cairn_consensus_core(const cairn_process *p);

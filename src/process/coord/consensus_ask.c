@@ -363,7 +363,7 @@ void cairn_consensus_stats(const cairn_process *p, cairn_replica_stats *out)
     }
 }
 
-/* ---------------------------------------------------------------- for the rooms above */
+/* ---------------------------------------------------------------- for the modules above */
 
 const mp *cairn_consensus_core(const cairn_process *p)
 {

@@ -15,7 +15,7 @@ typedef struct question {
     uint64_t client, id;
     uint64_t tag;
     bool asked; /* an answer is to come */
-    bool table; /* it is about one: tables/ answers it */
+    bool table; /* it is about one: replication/ answers it */
     bool watch, told;
     bool prefix;
     uint64_t from;

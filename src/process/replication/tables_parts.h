@@ -1,4 +1,4 @@
-/* What the files of this room share. A file calls only those above it.
+/* What the files of this module share. A file calls only those above it.
  *
  *   fail.c        giving up the copies of this process
  *   frames.c      messages between copies

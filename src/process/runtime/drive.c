@@ -1,4 +1,4 @@
-/* Driving: taking in what has come, and letting the rooms do what is due. Waiting is driving. */
+/* Driving: taking in what has come, and letting the modules do what is due. Waiting is driving. */
 #include "process/runtime/runtime_parts.h"
 #include "process/runtime/tracing.h"
 

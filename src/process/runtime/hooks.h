@@ -1,4 +1,4 @@
-/* What a room tells those above it, which it does not call. hooks.c beside process.c has the one
+/* What a module tells those above it, which it does not call. hooks.c beside process.c has the one
  * table. The caller holds the gate (cairn_enter). */
 #ifndef CAIRN_PROCESS_HOOKS_H
 #define CAIRN_PROCESS_HOOKS_H
@@ -15,7 +15,7 @@ struct tb_answer;
 
 typedef struct cairn_hooks {
     /* --- from runtime/ --- */
-    /* Frames were taken in: each room does what is due. As often as anything is driven. */
+    /* Frames were taken in: each module does what is due. As often as anything is driven. */
     void (*drive)(cairn_process *p);
     /* Every few milliseconds. */
     void (*timers)(cairn_process *p);
@@ -30,7 +30,7 @@ typedef struct cairn_hooks {
     /* The job waits for a message that is held. */
     void (*waits_for_held)(cairn_process *p);
 
-    /* --- from service/ --- */
+    /* --- from coord/ --- */
     /* A client of the socket asks about a table: as cairn_tables_ask and cairn_tables_forget. */
     cairn_status (*ask_table)(cairn_process *p, const void *question, size_t bytes,
                               void (*answered)(void *context, const struct tb_answer *answer), void *context,
@@ -47,7 +47,7 @@ typedef struct cairn_hooks {
     /* A process is ready, perhaps this one. */
     void (*ready)(cairn_process *p, uint32_t who, const ready_report *report);
 
-    /* --- from checkpoint/ --- */
+    /* --- from snapshot/ --- */
     /* This process's part is whole. Its memory stays as it is until `released`. false: nobody can
      * copy it. */
     bool (*recorded)(cairn_process *p, const struct cut *c);

@@ -1,19 +1,18 @@
-/* What every room of src/process builds on: who this process is, entering and leaving its calls,
- * driving, waiting.
+/* The base of all modules of src/process: this rank's identity and state, entering and leaving
+ * Cairn's calls, progress ("driving") and waiting.
  *
- * The rooms are, the lowest first: runtime/, service/, tables/, membership/, checkpoint/, recover/;
- * process.c joins and leaves with all of them. A room calls those below it. What it has to tell
- * those above it goes through the hooks (hooks.h).
+ * The modules are, lowest first: runtime, coord, replication, membership, snapshot, recovery.
+ * process.c joins and leaves the job with all of them. A module calls those below it, and reaches
+ * those above it through hooks.h.
  *
- * Who drives. The job's thread drives links, cores and timers while it is inside a Cairn call.
- * While it computes, the driver thread does so every few milliseconds. They never do so at once
- * (cairn_gate): the job's thread holds the gate from cairn_enter to cairn_exit_call, the driver
- * thread while it drives. Whatever hangs on a cairn_process is for the holder only, except the
- * atomics.
+ * The job's thread drives links, cores and timers while it is inside a Cairn call. While it
+ * computes, the driver thread does so every few milliseconds. The gate (cairn_gate) keeps them
+ * apart: the job's thread holds it from cairn_enter to cairn_exit_call, the driver thread while it
+ * drives. Only the holder may use a cairn_process, except for its atomics.
  *
- * The way of a message in: link -> dispatch.c (incarnation, sequence) -> snapshot core (held? in
- * the cut?) -> the channel's box -> clock -> job. Out: clock -> envelope -> link. The short cut in
- * receive.c skips empty stations, never the order. */
+ * A message comes in by link -> dispatch.c (incarnation, sequence) -> snapshot core (held? in the
+ * cut?) -> the channel's box -> clock -> job, and goes out by clock -> envelope -> link. The short
+ * cut in messages/receive.c skips empty stations, but keeps the order. */
 #ifndef CAIRN_PROCESS_RUNTIME_H
 #define CAIRN_PROCESS_RUNTIME_H
 
@@ -46,7 +45,7 @@ typedef struct cairn_gate {
     atomic_bool is_due; /* timers are to be looked at */
 } cairn_gate;
 
-/* Only the files of runtime/ write to what is marked so; the rooms above read it, and have the
+/* Only the files of runtime/ write to what is marked so; the modules above read it, and have the
  * functions of "how this process stands" to change it. lint.owners compiles them with const for
  * this word. */
 #ifndef CAIRN_OWNED
@@ -103,18 +102,18 @@ struct cairn_process {
     };
 
     cairn_error error;        /* the story of what failed last, by whoever found it */
-    cairn_writer writer;      /* for all rooms */
+    cairn_writer writer;      /* for all modules */
     const cairn_layer *layer; /* src/mpi; NULL: none */
 
-    /* The rooms. What is in these structs only the room itself knows. */
-    struct consensus *consensus;   /* service/: NULL without DIR */
-    struct cairn_sockets *sockets; /* service/: NULL: none   */
-    struct cairn_coord *coords;    /* service/: open handles */
-    struct tables *tables;         /* tables/: NULL: nobody has looked for any yet */
+    /* The modules. What is in these structs only the module itself knows. */
+    struct consensus *consensus;   /* coord/: NULL without DIR */
+    struct cairn_sockets *sockets; /* coord/: NULL: none   */
+    struct cairn_coord *coords;    /* coord/: open handles */
+    struct tables *tables;         /* replication/: NULL: nobody has looked for any yet */
     struct membership *membership; /* membership/            */
-    struct checkpoint *checkpoint; /* checkpoint/            */
-    struct recovery *recovery;     /* recover/: NULL without spares */
-    struct copies *copies;         /* recover/: NULL: no copies in memory */
+    struct checkpoint *checkpoint; /* snapshot/            */
+    struct recovery *recovery;     /* recovery/: NULL without spares */
+    struct copies *copies;         /* recovery/: NULL: no copies in memory */
 };
 
 /* ---------------------------------------------------------------- begin and end */
@@ -218,7 +217,7 @@ cairn_status cairn_say(cairn_process *p, cairn_status status, const char *format
 
 /* ---------------------------------------------------------------- driving and waiting */
 
-/* Take in what has come, carry on transfers, let the rooms do what is due. */
+/* Take in what has come, carry on transfers, let the modules do what is due. */
 void cairn_drive(cairn_process *p);
 /* Frames of this peer only, as far as they are here. */
 void cairn_drive_from(cairn_process *p, uint32_t peer);

@@ -1,29 +1,5 @@
-/* What only the files of runtime/ know. A file calls only those above it.
- *
- *   gate.c         the gate, for threads other than that of the job
- *   self.c         who this process is, how it stands, its clocks
- *   wake.c         what wakes the driver thread
- *   writer.c       the thread that makes things durable
- *   tracing.c      what the trace is told
- *   frames.c       to other runtimes
- *   run.c          DIR and the run
- *   flow.c         flow control for libcairnmpi
- *   channels.c     messages in memory
- *   dispatch.c     taking frames in
- *   standstill.c   a wait that lasts, for `cairn run --watch deadlock`
- *   drive.c        driving and waiting
- *   log_thread.c   writing a log in groups, in a thread of its own
- *   driver.c       the thread that drives while the job computes
- *   call.c         how a call about messages begins, and how it ends in vain
- *   send.c         sending
- *   arrived.c      which message is next, and taking it out of its channel
- *   receive.c      receiving and probing; the short cut
- *   fetch.c        receiving what flow control has deferred
- *   requests.c     the same, begun now and completed later
- *   collective.c   among all processes
- *   begin.c        begin and end of a cairn_process
- *
- * What the rooms above call is in runtime.h and channels.h. */
+/* Internals of runtime/ and of runtime/messages/ (the job's messages, flow control, collectives).
+ * The modules above use runtime.h and messages/channels.h instead. */
 #ifndef CAIRN_PROCESS_RUNTIME_PARTS_H
 #define CAIRN_PROCESS_RUNTIME_PARTS_H
 
@@ -99,7 +75,7 @@ typedef struct pending_recv {
 } pending_recv;
 
 typedef struct runtime {
-    cairn_process process; /* first: what the rooms above know of this */
+    cairn_process process; /* first: what the modules above know of this */
 
     channel *channels;    /* [count] */
     uint32_t turn;        /* receive-any begins with this one                */

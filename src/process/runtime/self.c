@@ -1,4 +1,4 @@
-/* Who this process is and how it stands: what the rooms above read in cairn_process, and change by
+/* Who this process is and how it stands: what the modules above read in cairn_process, and change by
  * these functions only; and the way in and out. */
 #include "process/runtime/runtime_parts.h"
 

@@ -9,7 +9,7 @@
 #include <stdatomic.h>
 #include <stdbool.h>
 
-/* The first member of whatever a room has to be done. */
+/* The first member of whatever a module has to be done. */
 typedef struct cairn_task {
     struct cairn_task *next;
     /* In the thread. */

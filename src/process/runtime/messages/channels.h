@@ -1,4 +1,4 @@
-/* Channels as the rooms above see them: messages in memory, and what a snapshot and a recovery do
+/* Channels as the modules above see them: messages in memory, and what a snapshot and a recovery do
  * to all of them. The caller holds the gate (cairn_enter). */
 #ifndef CAIRN_PROCESS_CHANNELS_H
 #define CAIRN_PROCESS_CHANNELS_H
