@@ -18,22 +18,22 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define HELD_SECONDS    0.01   /* who looks in vain for so long may wait for what is held back */
-#define DENSE_SECONDS   0.0002 /* between two looks of a program that does nothing else */
-#define SPARSE_SECONDS  0.5    /* HELD_SECONDS of a program that does */
-#define POLLING_SECONDS 2e-5   /* a program that looks again so soon gives the core away */
-#define GLANCE_SECONDS  1e-6
+#define HELD_SECONDS    0.01   /* polling in vain for so long may be for a message that a snapshot holds back */
+#define DENSE_SECONDS   0.0002 /* between two polls of a program that does nothing else */
+#define SPARSE_SECONDS  0.5    /* HELD_SECONDS for a program that computes between its polls */
+#define POLLING_SECONDS 2e-5   /* a program that polls again so soon yields the core */
+#define GLANCE_SECONDS  1e-6   /* the two timeouts of let_go */
 #define ANYBODY_SECONDS 0.008
-#define YIELD_MISSES    20 /* who looks again and again must not keep others from the core */
-#define CLOCK_ROUNDS    64 /* a wait looks at the time after so many */
+#define YIELD_MISSES    20 /* empty polls in a row before the first yield */
+#define CLOCK_ROUNDS    64 /* rounds of a wait before it reads the clock */
 #define YIELD_ROUNDS    200
-#define YIELD_SECONDS   0.002 /* a slow one */
-#define NO_YIELDS       2000  /* rounds after that */
+#define YIELD_SECONDS   0.002 /* a slow yield */
+#define NO_YIELDS       2000  /* rounds that sleep instead, after a slow yield */
 #define SLEEP_MIN_NS    16000L
 #define SLEEP_STEPS     4
-#define SERVE_MOST      256 /* messages at once: the program may be waiting to make a call */
+#define SERVE_MAX       256 /* messages at once: the program may be waiting to make a call */
 #define POLL_SECONDS    2.0 /* see release_held */
-/* In the number of a message that the start has noted: back_serve has taken it. */
+/* Set in the number of a recorded message that back_serve has taken. */
 #define NUMBER_SERVED (UINT64_C(1) << 63)
 
 struct back_deferred {
@@ -49,7 +49,7 @@ static unsigned misses;         /* in a row */
 static double missed_at;        /* the first of them */
 static const uint32_t *awaited; /* back_await_any_of */
 static size_t awaited_count;
-static bool has_rested;         /* since the last look */
+static bool has_yielded;        /* since the last poll */
 static bool is_serving;         /* in back_serve */
 static jmp_buf *background_end; /* in back_serve_in_background; else NULL */
 
@@ -75,7 +75,7 @@ static void setup_ended(void)
 {
     while (back_is_replaying() && back_serve()) { /* what the progress thread has left */
     }
-    start_end();
+    setup_end();
     front->setup_ended();
 }
 
@@ -86,7 +86,7 @@ static void go_back(void)
 
 static void left(void)
 {
-    start_at = START_LEFT;
+    setup_state = SETUP_FINALIZED;
 }
 
 static cairn_status save(void *context, cairn_sink *sink)
@@ -126,7 +126,7 @@ void back_init(int *argc, char ***argv, bool threads, const void *caller, const 
     layer.alone = events->exclusive;
     deadline = process->deadline;
     windows = cairn_flow_begin(process);
-    start_begin(process);
+    setup_begin(process);
     check(cairn_protect_callbacks(process, "mpi.messages", save, load, NULL, 0, NULL), "MPI_Init");
     process->layer = &layer;
 }
@@ -134,7 +134,7 @@ void back_init(int *argc, char ***argv, bool threads, const void *caller, const 
 void back_finalize(void)
 {
     check(cairn_finalize(process), "MPI_Finalize");
-    start_forget();
+    setup_remove_record();
     process = NULL;
 }
 
@@ -165,7 +165,7 @@ uint32_t back_size(void)
 
 bool back_is_replaying(void)
 {
-    return start_at == START_REPEATED;
+    return setup_state == SETUP_REPLAYING;
 }
 
 uint64_t back_run_id(void)
@@ -237,17 +237,16 @@ void back_abort(int exit_status, const char *format, ...)
 
 /* ---------------------------------------------------------------- messages */
 
-/* Behind the start all messages go their way. */
-static bool is_starting(void)
+static bool is_in_setup(void)
 {
-    return __builtin_expect(start_at != START_OVER, 0);
+    return __builtin_expect(setup_state != SETUP_OVER, 0);
 }
 
 void back_send(uint32_t to, uint32_t word, const void *data, size_t bytes)
 {
-    if (is_starting()) {
-        start_sent(to, word, data, bytes);
-        if (start_at == START_REPEATED) {
+    if (is_in_setup()) {
+        setup_count_send(to, word, data, bytes);
+        if (setup_state == SETUP_REPLAYING) {
             return;
         }
     }
@@ -258,9 +257,9 @@ back_sending *back_send_begin(uint32_t to, uint32_t word, const void *data, size
 {
     cairn_request *request = NULL;
 
-    if (is_starting()) {
-        start_sent(to, word, data, bytes);
-        if (start_at == START_REPEATED) {
+    if (is_in_setup()) {
+        setup_count_send(to, word, data, bytes);
+        if (setup_state == SETUP_REPLAYING) {
             return NULL;
         }
     }
@@ -281,10 +280,10 @@ bool back_send_complete(back_sending **sending, bool wait)
     return true;
 }
 
-/* What the start sends and receives is noted and repeated in the order of its channels. */
+/* The setup phase is recorded and replayed in the order of its channels. */
 bool back_may_defer(void)
 {
-    return !is_starting();
+    return !is_in_setup();
 }
 
 bool back_is_congested(uint32_t to, size_t bytes)
@@ -331,10 +330,10 @@ static back_deferred *detach(uint32_t from)
     return deferred;
 }
 
-/* In the start all processes send the same, wherever they are. */
+/* A replay must send the same messages, whatever host it is on. */
 bool back_is_zero_copy(uint32_t to, size_t bytes)
 {
-    return !is_starting() && cairn_link_lends(process->link, to, bytes);
+    return !is_in_setup() && cairn_link_lends(process->link, to, bytes);
 }
 
 static void describe(const cairn_message *from, back_message *to)
@@ -359,7 +358,7 @@ static bool got(cairn_status status, const cairn_message *message, back_message 
     return true;
 }
 
-/* A wait, unlike a look, gives up the attempt at a snapshot that holds back what is waited for.
+/* A wait, unlike a poll, gives up the attempt at a snapshot that holds back what is waited for.
  * This is the shortest one; for a message of anybody the runtime takes a moment before it does
  * so. */
 static void let_go(uint32_t from)
@@ -375,7 +374,7 @@ static void let_go(uint32_t from)
     }
 }
 
-/* The same without a wait, for a program that has been looking for a message since then. */
+/* The same without a wait, for a program that has been polling for a message since then. */
 static void stop_holding(uint32_t from, double since)
 {
     cairn_enter(process);
@@ -383,22 +382,22 @@ static void stop_holding(uint32_t from, double since)
     cairn_exit_call(process);
 }
 
-static bool look(void *data, size_t capacity, back_message *out)
+static bool poll_channels(void *data, size_t capacity, back_message *out)
 {
     cairn_message message;
 
     return got(cairn_try_recv(process, CAIRN_ANY, data, capacity, &message), &message, out);
 }
 
-/* Has this program looked in vain for so long that a snapshot may hold back what it looks for? One
- * that computes between its looks is given more time, since a wait would cost it some. */
+/* Has this program polled in vain for so long that a snapshot may hold back what it polls for? One
+ * that computes between its polls is given more time, since a wait would cost it some. */
 static bool may_be_held(double elapsed)
 {
     return elapsed > HELD_SECONDS && (elapsed < misses * DENSE_SECONDS || elapsed > SPARSE_SECONDS);
 }
 
 /* Nothing was there, for a program that may call MPI_Test in a loop. One that computes between its
- * looks keeps the core: on a busy machine each yield would cost it a time slice. */
+ * polls keeps the core: on a busy machine each yield would cost it a time slice. */
 static void missed(uint32_t from)
 {
     static double returned_at;
@@ -408,10 +407,10 @@ static void missed(uint32_t from)
         missed_at = cairn_monotonic();
     }
     if (misses > YIELD_MISSES) {
-        if (!has_rested && cairn_monotonic() - returned_at < POLLING_SECONDS) {
+        if (!has_yielded && cairn_monotonic() - returned_at < POLLING_SECONDS) {
             (void)sched_yield();
         }
-        has_rested = false;
+        has_yielded = false;
         returned_at = cairn_monotonic();
         if (may_be_held(returned_at - missed_at)) {
             misses = 0;
@@ -422,7 +421,7 @@ static void missed(uint32_t from)
 
 void back_yielded(void)
 {
-    has_rested = true;
+    has_yielded = true;
 }
 
 /* Spin, then yield, then sleep in longer and longer steps, which a message from this host ends. On a
@@ -455,13 +454,13 @@ _Noreturn static void give_up(uint32_t from)
 }
 
 /* A wait for anybody would give up attempts at snapshots whenever one process is slow. So this
- * looks at all channels, and waits for `from` and the first `others` of `awaited` alone. */
-static void welcome(uint32_t from, size_t others, void *data, size_t capacity, back_message *out)
+ * polls all channels, and waits for `from` and the first `others` of `awaited` alone. */
+static void wait_for_any(uint32_t from, size_t others, void *data, size_t capacity, back_message *out)
 {
     double began = 0;
     double let_go_at = HELD_SECONDS;
 
-    for (unsigned round = 0; !look(data, capacity, out); round++) {
+    for (unsigned round = 0; !poll_channels(data, capacity, out); round++) {
         rest(round);
         if (round == CLOCK_ROUNDS) {
             began = cairn_monotonic();
@@ -496,7 +495,7 @@ static bool receive(uint32_t from, back_wait wait, void *data, size_t capacity, 
 
     awaited_count = 0;
     if (wait == BACK_POLL) {
-        if (look(data, capacity, out)) {
+        if (poll_channels(data, capacity, out)) {
             return true;
         }
         if (!is_serving) {
@@ -505,29 +504,30 @@ static bool receive(uint32_t from, back_wait wait, void *data, size_t capacity, 
         return false;
     }
     if ((wait == BACK_WAIT_ANY || others > 1) && from != BACK_ANY) {
-        welcome(from, others, data, capacity, out);
+        wait_for_any(from, others, data, capacity, out);
         return true;
     }
     return got(cairn_recv(process, from, data, capacity, &message), &message, out);
 }
 
-static void note_received(const back_message *message, const void *data)
+static void record_received(const back_message *message, const void *data)
 {
     back_message noted = *message;
 
     noted.deferred = NULL;
     noted.number |= is_serving ? NUMBER_SERVED : 0;
-    start_received(&noted, data);
+    setup_record(&noted, data);
 }
 
 /* A replacement rank serves only what was served the first time. Any other message must wait for
  * the call that took it then: the program may not have filled its window before. */
-static bool receive_again(back_wait wait, void *data, size_t capacity, back_message *out)
+static bool replay(back_wait wait, void *data, size_t capacity, back_message *out)
 {
-    if (is_serving && wait == BACK_POLL && (start_next() == NULL || (start_next()->number & NUMBER_SERVED) == 0)) {
+    if (is_serving && wait == BACK_POLL &&
+        (setup_replay_next() == NULL || (setup_replay_next()->number & NUMBER_SERVED) == 0)) {
         return false;
     }
-    if (!start_receive(wait, data, capacity, out)) {
+    if (!setup_replay(wait, data, capacity, out)) {
         return false;
     }
     out->number &= ~NUMBER_SERVED;
@@ -536,14 +536,14 @@ static bool receive_again(back_wait wait, void *data, size_t capacity, back_mess
 
 bool back_receive(uint32_t from, back_wait wait, void *data, size_t capacity, back_message *out)
 {
-    if (start_at >= START_REPEATED) {
-        return receive_again(wait, data, capacity, out);
+    if (setup_state >= SETUP_REPLAYING) {
+        return replay(wait, data, capacity, out);
     }
     if (!receive(from, wait, data, capacity, out)) {
         return false;
     }
-    if (is_starting() && out->bytes <= capacity && out->deferred == NULL) {
-        note_received(out, data);
+    if (is_in_setup() && out->bytes <= capacity && out->deferred == NULL) {
+        record_received(out, data);
     }
     return true;
 }
@@ -554,7 +554,7 @@ bool back_receive_into(uint32_t from, const back_target *target, void *data, siz
         .tag = target->word, .mask = target->mask, .data = target->data, .capacity = target->capacity};
     cairn_message message;
 
-    if (is_starting()) {
+    if (is_in_setup()) {
         (void)back_receive(from, BACK_WAIT, data, capacity, out);
         return false;
     }
@@ -564,15 +564,15 @@ bool back_receive_into(uint32_t from, const back_target *target, void *data, siz
 
 void back_fetch(const back_message *message, void *data)
 {
-    if (start_at == START_REPEATED) {
-        start_take(data);
+    if (setup_state == SETUP_REPLAYING) {
+        setup_replay_fetch(data);
         return;
     }
     check(message->deferred != NULL ? cairn_flow_fetch(process, &message->deferred->message, data)
                                     : cairn_recv(process, message->from, data, message->bytes, NULL),
           "receiving");
-    if (is_starting()) {
-        note_received(message, data);
+    if (is_in_setup()) {
+        record_received(message, data);
     }
 }
 
@@ -603,17 +603,17 @@ bool back_serve(void)
     int served = 0;
 
     is_serving = true;
-    while (served < SERVE_MOST && front->poll(BACK_ANY)) {
+    while (served < SERVE_MAX && front->poll(BACK_ANY)) {
         served++;
     }
-    if (served == 0 && !is_starting()) {
+    if (served == 0 && !is_in_setup()) {
         release_held();
     }
     is_serving = was_serving;
     return served > 0;
 }
 
-/* A replacement rank repeats its start while the runtime still says CAIRN_E_ROLLBACK. */
+/* A replacement rank replays its setup phase while the runtime still returns CAIRN_E_ROLLBACK. */
 static bool is_running(void)
 {
     return (process->fatal == CAIRN_OK || back_is_replaying()) && !process->stopped && !process->finishing;

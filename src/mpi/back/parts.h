@@ -13,36 +13,34 @@ void libraries_load(void);
 
 /* ---------------------------------------------------------------- preloaded.c */
 
-/* The layer was put before a program that does not know Cairn, and has no state to go back to. */
+/* Whether libcairnmpi was preloaded into a program that does not know Cairn, and so has no state. */
 bool is_preloaded(void);
 /* Ends the job if libcairnmpi is preloaded and `caller`, an address of code, is in a libcairn. */
 void refuse_preloaded_job(const void *caller);
 
-/* ---------------------------------------------------------------- start.c */
+/* ---------------------------------------------------------------- setup.c */
 
-/* Where this process is: in its start, which it notes, or which it repeats without the others; or
- * behind it. START_LEFT: it has left the job, and messages do not go any more. */
-typedef enum start_phase { START_OVER, START_NOTED, START_REPEATED, START_LEFT } start_phase;
-extern start_phase start_at;
+/* SETUP_OVER is also the state of a setup phase that is not recorded. */
+typedef enum setup_mode { SETUP_OVER, SETUP_RECORDING, SETUP_REPLAYING, SETUP_FINALIZED } setup_mode;
+extern setup_mode setup_state;
 
-/* In MPI_Init. */
-void start_begin(cairn_process *process);
-/* cairn_restore is called. Does not return if the start was another one than the first time. */
-void start_end(void);
-/* Nobody will take this place. */
-void start_forget(void);
+void setup_begin(cairn_process *process); /* in MPI_Init */
+/* In cairn_restore. Ends the launch if a replay has differed from the record. */
+void setup_end(void);
+void setup_remove_record(void); /* in MPI_Finalize */
 
-/* While it is noted: */
-void start_sent(uint32_t to, uint32_t word, const void *data, size_t bytes); /* while it is repeated, too */
-void start_received(const back_message *message, const void *data);
-/* While it is repeated: the next message, as back_receive has it, and as back_fetch. */
-bool start_receive(back_wait wait, void *data, size_t capacity, back_message *message);
-void start_take(void *data);
-const back_message *start_next(void); /* without taking it; NULL: none is left */
+/* While recording or replaying. */
+void setup_count_send(uint32_t to, uint32_t word, const void *data, size_t bytes);
+/* While recording. */
+void setup_record(const back_message *message, const void *data);
+/* While replaying: back_receive, back_fetch, and the message that comes next, or NULL. */
+bool setup_replay(back_wait wait, void *data, size_t capacity, back_message *message);
+void setup_replay_fetch(void *data);
+const back_message *setup_replay_next(void);
 
 /* ---------------------------------------------------------------- return.c */
 
-/* A process died: to where this program goes on, if there is a place. Otherwise it returns. */
+/* After the failure of a rank: jumps or unwinds to where the program resumes. Returns if it cannot. */
 void return_to_program(cairn_process *process, const back_events *front);
 
 #endif

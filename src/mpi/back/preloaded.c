@@ -1,7 +1,7 @@
-/* The layer before a program that does not know it (`cairn run --mpi`).
+/* libcairnmpi preloaded into a program that does not know it (`cairn run --mpi`).
  *
- * With --mpi=yes `cairn run` cannot see what a script starts. If that is a job of Cairn's own, the
- * job would join through the layer, which has joined itself, and both would wait for each other. */
+ * With --mpi=yes `cairn run` cannot see what a script starts. A job with its own libcairn would call
+ * the front's MPI_Init_thread, which joins the job too, and the two would wait for each other. */
 #include "mpi/back/parts.h"
 
 #include "channel/launched.h"
@@ -62,7 +62,7 @@ static bool holds_cairn(const struct dl_phdr_info *file)
     return false;
 }
 
-static int look_at(struct dl_phdr_info *file, size_t size, void *into)
+static int visit(struct dl_phdr_info *file, size_t size, void *into)
 {
     search *s = into;
 
@@ -91,12 +91,12 @@ void back_report_missing(const char *name)
 
 void refuse_preloaded_job(const void *caller)
 {
-    search s = {.caller = (uintptr_t)caller, .layer = (uintptr_t)look_at};
+    search s = {.caller = (uintptr_t)caller, .layer = (uintptr_t)visit};
 
     if (!is_preloaded()) {
         return;
     }
-    (void)dl_iterate_phdr(look_at, &s);
+    (void)dl_iterate_phdr(visit, &s);
     if (!s.is_cairn) {
         return;
     }

@@ -1,5 +1,5 @@
-/* Where a program goes on after a death. It is noticed in any MPI call and at safe points, in the
- * middle of whatever the program does. The program has said how it gets out of there:
+/* Where a program resumes after the failure of a rank. Any MPI call or safe point may notice the
+ * failure, in the middle of the program's work. The program has chosen how to leave that call:
  *
  *   cairn_mpi_restore   its state is loaded here, and longjmp brings it back to that line
  *   cairn_mpi_unwind    a function of its own leaves the call, and the program calls cairn_recover
@@ -38,7 +38,7 @@ typedef struct search {
 } search;
 
 /* What is known of a frame tells where the one before it ends. */
-static _Unwind_Reason_Code look_at(struct _Unwind_Context *context, void *into)
+static _Unwind_Reason_Code visit(struct _Unwind_Context *context, void *into)
 {
     search *s = into;
 
@@ -56,7 +56,7 @@ static bool is_under_way(const call *one)
 {
     search s = {.wanted = *one};
 
-    (void)_Unwind_Backtrace(look_at, &s);
+    (void)_Unwind_Backtrace(visit, &s);
     return s.found;
 }
 
@@ -66,7 +66,7 @@ cairn_status cairn_mpi_restore_first(cairn_process *process, cairn_restored *res
 
     place.status = cairn_restore(process, restored);
     place.restored = restored;
-    (void)_Unwind_Backtrace(look_at, &caller);
+    (void)_Unwind_Backtrace(visit, &caller);
     place.of = caller.wanted;
     place.is_set = place.status == CAIRN_OK && caller.found;
     return place.status;

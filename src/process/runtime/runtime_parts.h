@@ -1,4 +1,28 @@
-/* Internals of runtime/ and of runtime/messages/ (the job's messages, flow control, collectives).
+/* What only the files of runtime/ know. A file calls only those above it; + marks messages/.
+ *
+ *   gate.c         the gate, for threads other than that of the job
+ *   self.c         who this process is, how it stands, its clocks
+ *   wake.c         what wakes the driver thread
+ *   writer.c       the thread that makes things durable
+ *   tracing.c      what the trace is told
+ * + frames.c       to other runtimes: one, all, or in fragments
+ *   run.c          DIR and the run
+ * + flow.c         flow control for libcairnmpi
+ * + channels.c     messages in memory
+ *   dispatch.c     taking frames in
+ *   standstill.c   a wait that lasts, for `cairn run --watch deadlock`
+ *   drive.c        driving and waiting
+ *   log_thread.c   writing a log in groups, in a thread of its own
+ *   driver.c       the thread that drives while the job computes
+ *   call.c         how a call about messages begins, and how it ends in vain
+ * + send.c         sending
+ * + arrived.c      which message is next, and taking it out of its channel
+ * + receive.c      receiving and probing; the short cut
+ * + fetch.c        receiving what flow control has deferred
+ * + requests.c     the same, begun now and completed later
+ * + collective.c   among all processes
+ *   begin.c        begin and end of a cairn_process
+ *
  * The modules above use runtime.h and messages/channels.h instead. */
 #ifndef CAIRN_PROCESS_RUNTIME_PARTS_H
 #define CAIRN_PROCESS_RUNTIME_PARTS_H

@@ -1,16 +1,14 @@
-/* The start of a program, from MPI_Init to cairn_restore, for whoever takes a place.
+/* Records the setup phase of a program, from MPI_Init to cairn_restore, and replays it.
  *
- * With spares each process notes what it receives there, in a file of DIR. A rank that takes its
- * place runs the program from the beginning, and alone: it receives what is noted, in the same
- * order, and what it sends goes nowhere. So communicators and all else that the start makes are as
- * in the process before.
+ * With spares each rank records what it receives in that phase, in a file of DIR. Its replacement
+ * runs the program from the beginning, alone: it receives the recorded messages in the same order,
+ * and what it sends is dropped. It thus gets the communicators and all else that the failed rank had.
  *
- * That holds if the start does the same again. Whether it does is seen by what it sends: a sum over
- * the digests of all messages to each process is noted as well. A program that polls may have sent
- * them in another order.
+ * That holds if the setup phase is deterministic. As a check, the record also has a sum of the digests
+ * of all messages to each rank. It is a sum because a program that polls may send in another order.
  *
- * The file:  head; for each message: back_message, bytes; the last one, whose `from` is BACK_ANY;
- *            sent[processes] */
+ * The file:  head; for each message: back_message, bytes; a last one, whose `from` is BACK_ANY;
+ *            sent[ranks] */
 #include "mpi/back/parts.h"
 
 #include "base/checksum.h"
@@ -30,8 +28,8 @@
 #include <unistd.h>
 
 #define MAGIC        UINT64_C(0x3174726174736d63) /* "cmstart1" */
-#define NOTED_MAX    (UINT64_C(1) << 30)          /* bytes; more may be a program that never calls cairn_restore */
-#define LOOK_SECONDS 10.0 /* of a program that looks for a message that did not come the first time */
+#define RECORD_MAX   (UINT64_C(1) << 30)          /* bytes; more may be a program that never calls cairn_restore */
+#define POLL_TIMEOUT 10.0                         /* seconds of polling for a message that is not in the record */
 
 typedef struct head {
     uint64_t magic, launch, count;
@@ -41,15 +39,15 @@ typedef struct sent {
     uint64_t messages, sum;
 } sent;
 
-start_phase start_at = START_OVER;
+setup_mode setup_state = SETUP_OVER;
 static const cairn_process *process;
 static FILE *file;
 static char path[CAIRN_PATH_BYTES];
 static char unfinished[CAIRN_PATH_BYTES];
 static sent *to_each;
-static uint64_t noted;    /* bytes */
-static back_message next; /* repeated: what comes next */
-static double missed_at;  /* repeated: since when the program looks for more in vain; 0: it does not */
+static uint64_t recorded; /* bytes */
+static back_message next; /* replay: the next message */
+static double missed_at;  /* replay: when polling past the end of the record began, or 0 */
 static int standard_output = -1;
 
 static bool is_last(void)
@@ -58,62 +56,62 @@ static bool is_last(void)
 }
 
 /* Only a callback of an attribute can get here, while MPI ends. */
-static void refuse_when_left(void)
+static void refuse_after_finalize(void)
 {
-    if (start_at == START_LEFT) {
+    if (setup_state == SETUP_FINALIZED) {
         fprintf(stderr, "cairn: MPI is called after the job has ended, for example by the delete callback of a "
                         "datatype attribute\n");
         exit(CAIRN_EXIT_JOB_USAGE);
     }
 }
 
-/* ---------------------------------------------------------------- noted */
+/* ---------------------------------------------------------------- recording */
 
-/* The program goes on; only its place cannot be taken. */
-static void stop_noting(void)
+/* The program continues, but this rank cannot be replaced in place. */
+static void stop_recording(void)
 {
     if (file != NULL) {
         (void)fclose(file);
         file = NULL;
     }
     (void)unlink(unfinished);
-    start_at = START_OVER;
+    setup_state = SETUP_OVER;
 }
 
-static void give_up_noting(void)
+static void fail_recording(void)
 {
     fprintf(stderr, "cairn: process %u: %s: %s: if this rank fails, the job is relaunched\n", process->self, unfinished,
             strerror(errno));
-    stop_noting();
+    stop_recording();
 }
 
 static void put(const void *data, size_t bytes)
 {
-    noted += bytes;
-    if (start_at == START_NOTED && noted > NOTED_MAX) {
-        stop_noting();
+    recorded += bytes;
+    if (setup_state == SETUP_RECORDING && recorded > RECORD_MAX) {
+        stop_recording();
     }
-    if (start_at == START_NOTED && bytes > 0 && fwrite(data, bytes, 1, file) != 1) {
-        give_up_noting();
+    if (setup_state == SETUP_RECORDING && bytes > 0 && fwrite(data, bytes, 1, file) != 1) {
+        fail_recording();
     }
 }
 
-void start_received(const back_message *message, const void *data)
+void setup_record(const back_message *message, const void *data)
 {
     put(message, sizeof *message);
     put(data, (size_t)message->bytes);
 }
 
-void start_sent(uint32_t to, uint32_t word, const void *data, size_t bytes)
+void setup_count_send(uint32_t to, uint32_t word, const void *data, size_t bytes)
 {
     const cairn_digest digest = cairn_digest_of(data, bytes);
 
-    refuse_when_left();
+    refuse_after_finalize();
     to_each[to].messages++;
     to_each[to].sum += (digest.low ^ word) * UINT64_C(0x9e3779b97f4a7c15) + digest.high;
 }
 
-/* ---------------------------------------------------------------- repeated */
+/* ---------------------------------------------------------------- replay */
 
 _Noreturn static void refuse(const char *why)
 {
@@ -127,39 +125,39 @@ static void get(void *data, size_t bytes)
     }
 }
 
-bool start_receive(back_wait wait, void *data, size_t capacity, back_message *message)
+bool setup_replay(back_wait wait, void *data, size_t capacity, back_message *message)
 {
-    refuse_when_left();
+    refuse_after_finalize();
     if (is_last()) {
         if (wait != BACK_POLL) {
             refuse("before cairn_restore this program waits for a message that it did not get the first time");
         }
         if (missed_at <= 0) {
             missed_at = cairn_monotonic();
-        } else if (cairn_monotonic() - missed_at > LOOK_SECONDS) {
+        } else if (cairn_monotonic() - missed_at > POLL_TIMEOUT) {
             refuse("before cairn_restore this program polls for a message that it did not get the first time");
         }
         return false;
     }
     *message = next;
     if (next.bytes <= capacity) {
-        start_take(data);
+        setup_replay_fetch(data);
     }
     return true;
 }
 
-const back_message *start_next(void)
+const back_message *setup_replay_next(void)
 {
     return is_last() ? NULL : &next;
 }
 
-void start_take(void *data)
+void setup_replay_fetch(void *data)
 {
     get(data, (size_t)next.bytes);
     get(&next, sizeof next);
 }
 
-/* What it prints has been printed. */
+/* The failed rank has printed the output of the setup phase already. */
 static void hide_output(void)
 {
     const int nowhere = open("/dev/null", O_WRONLY | O_CLOEXEC);
@@ -189,7 +187,7 @@ static int open_input(const char *name)
     return input;
 }
 
-/* mpirun has given it to the process before. */
+/* mpirun has given standard input to the failed rank. */
 static void take_input(void)
 {
     const char *name = cairn_config_text(CONFIG_INPUT);
@@ -217,24 +215,24 @@ static void show_output(void)
 
 /* ---------------------------------------------------------------- begin and end */
 
-static void begin_to_note(void)
+static void begin_recording(void)
 {
     const head h = {.magic = MAGIC, .launch = process->launch, .count = process->count};
 
     (void)unlink(path);
-    start_at = START_NOTED;
+    setup_state = SETUP_RECORDING;
     file = fopen(unfinished, "we");
     if (file == NULL) {
-        give_up_noting();
+        fail_recording();
     }
     put(&h, sizeof h);
 }
 
-static void begin_to_repeat(void)
+static void begin_replay(void)
 {
     head h;
 
-    start_at = START_REPEATED;
+    setup_state = SETUP_REPLAYING;
     file = fopen(path, "re");
     if (file == NULL) {
         refuse("the messages that it received before cairn_restore were not recorded");
@@ -248,7 +246,7 @@ static void begin_to_repeat(void)
     take_input();
 }
 
-void start_begin(cairn_process *p)
+void setup_begin(cairn_process *p)
 {
     if (is_preloaded()) {
         cairn_expect_no_restore(p);
@@ -265,36 +263,36 @@ void start_begin(cairn_process *p)
         back_abort(CAIRN_EXIT_FAILURE, "out of memory");
     }
     if (p->fatal == CAIRN_E_ROLLBACK) {
-        begin_to_repeat();
+        begin_replay();
     } else {
-        begin_to_note();
+        begin_recording();
     }
     /* A spare has found its input empty when it came here. */
-    if (start_at == START_NOTED && p->self == 0 && cairn_config_is_set(CONFIG_INPUT) && __fbufsize(stdin) > 0) {
+    if (setup_state == SETUP_RECORDING && p->self == 0 && cairn_config_is_set(CONFIG_INPUT) && __fbufsize(stdin) > 0) {
         fprintf(
             stderr,
             "cairn: process 0 has read standard input before MPI_Init: if this rank fails, the job is relaunched\n");
-        stop_noting();
+        stop_recording();
     }
 }
 
-static void end_noting(void)
+static void end_recording(void)
 {
     const back_message last = {.from = BACK_ANY};
 
     put(&last, sizeof last);
     put(to_each, process->count * sizeof *to_each);
-    if (start_at == START_NOTED) {
+    if (setup_state == SETUP_RECORDING) {
         FILE *whole = file;
 
         file = NULL;
         if (fclose(whole) != 0 || rename(unfinished, path) != 0) {
-            give_up_noting();
+            fail_recording();
         }
     }
 }
 
-static void end_repeating(void)
+static void end_replay(void)
 {
     char text[120];
 
@@ -316,28 +314,28 @@ static void end_repeating(void)
     show_output();
 }
 
-void start_forget(void)
+void setup_remove_record(void)
 {
     if (path[0] != '\0') {
         (void)unlink(path);
     }
 }
 
-void start_end(void)
+void setup_end(void)
 {
-    if (noted > NOTED_MAX) {
+    if (recorded > RECORD_MAX) {
         fprintf(stderr,
                 "cairn: process %u received more than 1 GiB before cairn_restore: if this rank fails, the job is "
                 "relaunched\n",
                 process->self);
-        noted = 0;
+        recorded = 0;
     }
-    if (start_at == START_NOTED) {
-        end_noting();
-    } else if (start_at == START_REPEATED) {
-        end_repeating();
+    if (setup_state == SETUP_RECORDING) {
+        end_recording();
+    } else if (setup_state == SETUP_REPLAYING) {
+        end_replay();
     }
-    start_at = START_OVER;
+    setup_state = SETUP_OVER;
     free(to_each);
     to_each = NULL;
 }
