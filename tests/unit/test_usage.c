@@ -4,6 +4,7 @@
 #include "usage/usage.h"
 
 #include <cairn/status.h>
+#include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
