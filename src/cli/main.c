@@ -2,7 +2,7 @@
 #include "base/array.h"
 #include "base/text.h"
 #include "cli/cli.h"
-#include "os/paste.h"
+#include "os/shell.h"
 
 #include <cairn/status.h>
 #include <cairn/version.h>
@@ -94,12 +94,13 @@ static void say_unknown(const char *name)
     }
     const char *near = cairn_usage_nearest(name, names, COMMAND_COUNT + 2);
     if (near != NULL) {
-        fprintf(stderr, "cairn: %s: no such command; did you mean %s %s? (see %s --help)\n", name, cairn_cli_self(),
-                near, cairn_cli_self());
+        fprintf(stderr, "cairn: %s: no such command; did you mean %s %s? (see %s --help)\n", name, cairn_program_name(),
+                near, cairn_program_name());
     } else if (strchr(name, '/') != NULL && access(name, X_OK) == 0) {
-        fprintf(stderr, "cairn: %s: no such command; to run it as a job: %s run -- %s\n", name, cairn_cli_self(), name);
+        fprintf(stderr, "cairn: %s: no such command; to run it as a job: %s run -- %s\n", name, cairn_program_name(),
+                name);
     } else {
-        fprintf(stderr, "cairn: %s: no such command (see %s --help)\n", name, cairn_cli_self());
+        fprintf(stderr, "cairn: %s: no such command (see %s --help)\n", name, cairn_program_name());
     }
 }
 
@@ -139,7 +140,7 @@ int main(int argc, char **argv)
         for (size_t i = 0; i < COMMAND_COUNT; i++) {
             fprintf(stderr, "%s%s", i > 0 ? ", " : "", commands[i].takes->name);
         }
-        fprintf(stderr, " (see %s --help)\n", cairn_cli_self());
+        fprintf(stderr, " (see %s --help)\n", cairn_program_name());
         return CAIRN_EXIT_USAGE;
     }
     if (strcmp(argv[1], "--version") == 0 || strcmp(argv[1], "-V") == 0 || strcmp(argv[1], "version") == 0) {
@@ -159,7 +160,7 @@ int main(int argc, char **argv)
         return run_command(argv[2], 2, help_argv);
     }
     if (argv[1][0] == '-') {
-        fprintf(stderr, "cairn: %s: no such option (see %s --help)\n", argv[1], cairn_cli_self());
+        fprintf(stderr, "cairn: %s: no such option (see %s --help)\n", argv[1], cairn_program_name());
         return CAIRN_EXIT_USAGE;
     }
     return run_command(argv[1], argc - 1, argv + 1);

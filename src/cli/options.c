@@ -50,7 +50,7 @@ bool cairn_cli_next(cli_options *o)
             o->code = cairn_cli_usage_error(o->usage->name, "%s: --%s: an option of %s", o->part, o->name, part);
             return false;
         }
-        if (row->type == USAGE_UNTYPED) {
+        if (row->type == USAGE_UNTYPED || o->settings == NULL) {
             return true;
         }
         if (cairn_usage_store(row, o->value, o->settings, &error) != CAIRN_OK) {

@@ -22,7 +22,7 @@ typedef struct cli_options {
     const char *name;  /* without dashes */
     const char *value; /* NULL: the option has none */
     int code;          /* -1 to continue, or the exit status after --help or a reported error */
-    void *settings;    /* receives the typed options */
+    void *settings;    /* receives the typed options; NULL: they are returned too */
     const char *part;  /* the subcommand, if the table has options for single ones (USAGE_PART) */
 
     const cairn_usage *usage;

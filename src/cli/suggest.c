@@ -1,6 +1,6 @@
 #include "cli/suggest.h"
 #include "cli/common.h"
-#include "os/paste.h"
+#include "os/shell.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -14,7 +14,7 @@ int cairn_cli_usage_error(const char *command, const char *format, ...)
     va_start(arguments, format);
     (void)vfprintf(stderr, format, arguments);
     va_end(arguments);
-    fprintf(stderr, " (see %s %s --help)\n", cairn_cli_self(), command);
+    fprintf(stderr, " (see %s %s --help)\n", cairn_program_name(), command);
     return CAIRN_EXIT_USAGE;
 }
 

@@ -4,7 +4,7 @@
 #include "cli/cli.h"
 #include "cli/common.h"
 #include "cli/options.h"
-#include "os/paste.h"
+#include "os/shell.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -88,7 +88,7 @@ static int take_counts(scale_options *o, const char *text)
 static int take_run_args(scale_options *o, const char *value)
 {
     free(o->run_args);
-    o->run_args = cairn_cli_words(value);
+    o->run_args = cairn_shell_split(value);
     return o->run_args != NULL ? -1 : cairn_cli_usage_error("scale", "--run-args %s: a quote is not closed", value);
 }
 

@@ -34,7 +34,7 @@ class Cairn(CMakePackage):
     depends_on("zstd")
     depends_on("liburing@2.2:", when="+uring")
     depends_on("libmicrohttpd@0.9.71:", when="+serve")
-    depends_on("curl", when="+curl")
+    depends_on("curl@7.61:", when="+curl")
     depends_on("otf2@3.0:", when="+otf2")
 
     def cmake_args(self):
