@@ -253,7 +253,7 @@ must_kill() {
 
 # How often the job of $err has got over a death: by a new launch, in place, or without the one that died.
 got_over() {
-    grep -cE '; restart [0-9]+ of |recovered in place|is lost; the others go on' "$err"
+    grep -cE '; restart [0-9]+ of |recovered in place|is lost; the others continue' "$err"
 }
 
 # expect_deaths COUNT WHAT: `cairn run --kill` has killed, and the job has got over it so often; COUNT+: at least.

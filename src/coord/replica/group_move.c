@@ -241,14 +241,14 @@ cairn_status cairn_group_move(const char *dir, const cairn_group *old, const cai
     }
     if (status == CAIRN_OK && voters < px_majority(old->acceptor_count)) {
         status = cairn_fail(error, CAIRN_E_CORRUPT,
-                            "%s/consensus: %u of %u acceptors have lost their logs: what was agreed on is not known",
+                            "%s/consensus: %u of %u acceptors have lost their logs: the committed state is unknown",
                             dir, old->acceptor_count - voters, old->acceptor_count);
     }
     for (uint64_t tick = 2; status == CAIRN_OK && done == NULL; tick++) {
         status = one_round(all, tick * TICK_US, error);
         done = finished(all);
         if (status == CAIRN_OK && done == NULL && tick > TICKS_MAX) {
-            status = cairn_fail(error, CAIRN_E_TIMEOUT, "%s/consensus: its acceptors elect no leader", dir);
+            status = cairn_fail(error, CAIRN_E_TIMEOUT, "%s/consensus: its acceptors cannot elect a leader", dir);
         }
     }
     if (status == CAIRN_OK) {

@@ -99,7 +99,7 @@ static void end_launch(cairn_process *p, uint32_t who)
 {
     cairn_set_fatal(p, CAIRN_E_PEER, "process %u is lost", who);
     if (cairn_consensus_leads(p)) {
-        fprintf(stderr, "cairn: process %u is lost, and this job cannot go on without it\n", who);
+        fprintf(stderr, "cairn: process %u is lost, and this job cannot continue without it\n", who);
         cairn_end_all(p, CAIRN_EXIT_AGAIN);
     }
 }
@@ -126,7 +126,7 @@ static void lose(cairn_process *p, uint32_t who)
     if (own->on_lost == NULL) {
         end_launch(p, who);
     } else if (cairn_consensus_leads(p)) {
-        fprintf(stderr, "cairn: process %u is lost; the others go on%s\n", who,
+        fprintf(stderr, "cairn: process %u is lost; the others continue%s\n", who,
                 p->gone == 1 && p->dir[0] != '\0' ? "; no more snapshots in this launch" : "");
     }
 }

@@ -63,7 +63,7 @@ static void warn_no_sockets(const cairn_process *p, int error)
     } else if (error == EADDRINUSE) {
         (void)snprintf(why, sizeof why, "no port is free (%s)", cairn_config_name(CONFIG_LIVENESS_PORTS));
     }
-    fprintf(stderr, "cairn: process %u has no liveness sockets, and may be taken for failed when it is slow: %s\n",
+    fprintf(stderr, "cairn: process %u has no liveness sockets, and may be declared lost when it is only slow: %s\n",
             p->self, why[0] != '\0' ? why : strerror(error));
 }
 

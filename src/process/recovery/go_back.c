@@ -20,7 +20,8 @@ static cairn_status clear_channels(cairn_process *p)
     while ((status = cairn_channels_clear(p)) == CAIRN_E_AGAIN) {
         status = cairn_pause(p, &w);
         if (status == CAIRN_E_TIMEOUT) {
-            return cairn_fail(&p->error, status, "cairn_recover: a send was not taken within %.3g s", p->deadline);
+            return cairn_fail(&p->error, status, "cairn_recover: a pending send did not complete within %.3g s",
+                              p->deadline);
         }
         if (status != CAIRN_OK && status != CAIRN_E_STOPPED) {
             return status;
@@ -36,14 +37,16 @@ static cairn_status cannot(cairn_process *p, uint64_t number)
     waiting w = {0};
     cairn_status status = CAIRN_OK;
 
-    fprintf(stderr, "cairn: process %u: its part of snapshot %llu was not in DIR and is lost: all go back further\n",
-            p->self, (unsigned long long)number);
+    fprintf(
+        stderr,
+        "cairn: process %u: its part of snapshot %llu was not in DIR and is lost: rolling back to an older snapshot\n",
+        p->self, (unsigned long long)number);
     cairn_levels_void(p, rc_current(p->recovery->core)->number, number);
     while (status == CAIRN_OK) {
         status = cairn_pause(p, &w);
     }
     if (status == CAIRN_E_TIMEOUT) {
-        return cairn_fail(&p->error, status, "cairn_recover: there was no older snapshot to go back to within %.3g s",
+        return cairn_fail(&p->error, status, "cairn_recover: there was no older snapshot to roll back to within %.3g s",
                           p->deadline);
     }
     return status;
@@ -80,7 +83,7 @@ static cairn_status load(cairn_process *p, uint64_t number, cairn_restored *out)
     }
     if (status == CAIRN_OK && p->copies != NULL) {
         fprintf(stderr,
-                "cairn: process %u: no copy of its part of snapshot %llu is in anybody's memory; it was read from its "
+                "cairn: process %u: no copy of its part of snapshot %llu is in memory; it was read from its "
                 "file\n",
                 p->self, (unsigned long long)number);
     }
@@ -96,7 +99,7 @@ static cairn_status wait_for_all(cairn_process *p)
         status = cairn_pause(p, &w);
     }
     if (status == CAIRN_E_TIMEOUT) {
-        return cairn_fail(&p->error, status, "cairn_recover: not all processes had their state back within %.3g s",
+        return cairn_fail(&p->error, status, "cairn_recover: not all processes restored their state within %.3g s",
                           p->deadline);
     }
     return status;

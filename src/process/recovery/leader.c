@@ -29,8 +29,8 @@ static void on_heard(void *context, const cairn_response *response)
         return;
     }
     fprintf(stderr, "cairn: process %u is lost, and %s\n", who,
-            r->end_reason == RC_NO_SPARE ? "there is no spare left to carry it"
-                                         : "no snapshot is committed to go back to");
+            r->end_reason == RC_NO_SPARE ? "there is no spare left to replace it"
+                                         : "no snapshot is committed to roll back to");
     cairn_end_all(p, CAIRN_EXIT_AGAIN);
 }
 
@@ -68,7 +68,7 @@ static void go_further_back(cairn_process *p)
     event.older = event.older == 0 ? p->recovery->begun_from : event.older;
     event.older = cairn_levels_below(p, event.older, event.number);
     if (event.older == 0) {
-        fprintf(stderr, "cairn: snapshot %llu is lost, and there is no older one to go back to\n",
+        fprintf(stderr, "cairn: snapshot %llu is lost, and there is no older one to roll back to\n",
                 (unsigned long long)event.number);
         cairn_end_all(p, CAIRN_EXIT_AGAIN);
     }

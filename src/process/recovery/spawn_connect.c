@@ -150,7 +150,7 @@ static void spawn_one(cairn_process *p)
     if (status == CAIRN_OK) {
         invite(p);
     } else {
-        fprintf(stderr, "cairn: process %u: no rank could be started to be a spare: %s\n", p->self, error.text);
+        fprintf(stderr, "cairn: process %u: no spare rank could be spawned: %s\n", p->self, error.text);
         give_up(p);
     }
     free(peer_of);

@@ -140,7 +140,7 @@ void spawn_consider(cairn_process *p, double now)
     }
     if (idle < lost + ahead(p) && spawn_is_possible(p) && now >= s->until) {
         if (!is_settled(p, now)) { /* who was to start it has ended, or hangs in Open MPI */
-            fprintf(stderr, "cairn: a rank that was to be started has not come: another one is started\n");
+            fprintf(stderr, "cairn: a spawned rank has not connected in time: spawning another one\n");
         }
         order(p, now);
     }

@@ -34,7 +34,7 @@ cairn_status cairn_spawned_join(cairn_process *p)
     }
     before = cairn_unpack_u64(&u);
     if (u.bad) {
-        return cairn_fail(&p->error, CAIRN_E_BUG, "what the parent told is cut off");
+        return cairn_fail(&p->error, CAIRN_E_BUG, "the parent rank's message is truncated");
     }
     status = cairn_recovery_start(p, before);
     if (status != CAIRN_OK) {
@@ -45,7 +45,7 @@ cairn_status cairn_spawned_join(cairn_process *p)
     cairn_set_view_revision(p, cairn_unpack_u64(&u));
     at = cairn_unpack_bytes(&u, rc_view_bytes(p->count, p->peers));
     if (at == NULL || !rc_view_get(at, rc_view_bytes(p->count, p->peers), p->count, p->peers, &r->seen)) {
-        return cairn_fail(&p->error, CAIRN_E_BUG, "the parent told no view");
+        return cairn_fail(&p->error, CAIRN_E_BUG, "the parent rank's message has no view");
     }
     event.view = &r->seen;
     rc_step(r->core, &event, &out);
@@ -73,7 +73,7 @@ cairn_status cairn_spawned_join(cairn_process *p)
     speakers = cairn_unpack_bytes(&u, p->peers * sizeof(uint32_t));
     const uint64_t begun = cairn_unpack_u64(&u);
     if (u.bad) {
-        return cairn_fail(&p->error, CAIRN_E_BUG, "what the parent told is cut off");
+        return cairn_fail(&p->error, CAIRN_E_BUG, "the parent rank's message is truncated");
     }
     memcpy(r->spawn.connected, at, (size_t)p->peers * p->peers);
     memcpy(r->spawn.unborn, unborn, p->peers);

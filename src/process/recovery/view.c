@@ -153,7 +153,7 @@ static void install(cairn_process *p)
 
     if (p->finishing) {
         /* Its part of the answer is out already; what the lost one would have said is not. */
-        fprintf(stderr, "cairn: a process was lost while others were leaving\n");
+        fprintf(stderr, "cairn: a process was lost while others were exiting\n");
         cairn_end_all(p, CAIRN_EXIT_AGAIN);
     }
     cairn_say_result(p, -1);
@@ -169,7 +169,7 @@ static void install(cairn_process *p)
         return;
     }
     cairn_checkpoint_rolled_back(p, view->snapshot);
-    cairn_set_fatal(p, CAIRN_E_ROLLBACK, "a process was lost: all go back to snapshot %llu",
+    cairn_set_fatal(p, CAIRN_E_ROLLBACK, "a process was lost: all roll back to snapshot %llu",
                     (unsigned long long)view->snapshot);
 }
 

@@ -2,6 +2,7 @@
 #include "process/snapshot/checkpoint_parts.h"
 
 #include "base/parse.h"
+#include "base/text.h"
 #include "os/time.h"
 #include "rundir/config.h"
 
@@ -18,6 +19,7 @@ typedef struct candidates {
     uint64_t local;        /* number of the newest local one */
     uint64_t local_bytes;  /* of what the log says of it */
     uint64_t missing;      /* this run's newest committed one, if it is no longer in DIR; 0: it is */
+    bool undecided;        /* DIR has an uncommitted one that `cairn run` could not judge */
 } candidates;
 
 static bool may_be_of_this_run(const cairn_process *p, const cairn_entry *e)
@@ -48,7 +50,8 @@ static void consider(cairn_process *p, const cairn_entry *e, candidates *c)
     }
     if (e->use == CAIRN_USE_YES && p->consensus != NULL && (chosen == NULL || chosen->replaced)) {
         c->refused++;
-        fprintf(stderr, "cairn: snapshot %llu not used: the processes never chose it\n", (unsigned long long)e->number);
+        fprintf(stderr, "cairn: snapshot %llu not used: the consensus log has no commit of it\n",
+                (unsigned long long)e->number);
     } else if (e->use == CAIRN_USE_YES) {
         if (c->count < sizeof c->numbers / sizeof c->numbers[0]) {
             c->numbers[c->count++] = e->number;
@@ -89,6 +92,7 @@ static void list_candidates(cairn_process *p, candidates *c)
     }
     for (size_t i = 0; i < count; i++) {
         consider(p, &entries[i], c);
+        c->undecided = c->undecided || entries[i].undecided;
         newest = newest == 0 && cairn_commit_chosen(p, entries[i].number) != NULL ? entries[i].number : newest;
     }
     cairn_store_list_free(entries, count);
@@ -108,10 +112,11 @@ static cairn_status refuse_newer(cairn_process *p, uint64_t number)
         (unsigned long long)number, cairn_config_is_set(CONFIG_RUN) ? "--start-over" : "use another directory");
 }
 
+/* `cairn run` has reported the cause. */
 static void say_restarted(const cairn_process *p, const opened *o)
 {
-    const char *reason = cairn_config_text(CONFIG_REASON);
     char step[48] = "";
+    char counts[80] = "";
 
     if (p->self != COORDINATOR) {
         return;
@@ -119,13 +124,12 @@ static void say_restarted(const cairn_process *p, const opened *o)
     if (o->commit->step != CL_NO_STEP) {
         (void)snprintf(step, sizeof step, "step %llu, ", (unsigned long long)o->commit->step);
     }
-    fprintf(stderr, "cairn: restarted from snapshot %llu (%staken %s)", (unsigned long long)o->commit->number, step,
-            o->commit->committed);
     if (o->commit->count != p->count) {
-        fprintf(stderr, " of %u processes on %u", o->commit->count, p->count);
+        (void)snprintf(counts, sizeof counts, " of %u %s on %u", o->commit->count,
+                       cairn_plural_of(o->commit->count, "process", "processes"), p->count);
     }
-    fprintf(stderr, "%s%s%s\n", o->local ? " from the hosts of its processes" : "",
-            reason == NULL || *reason == '\0' ? "" : ": ", reason == NULL ? "" : reason);
+    fprintf(stderr, "cairn: restarted from snapshot %llu (%staken %s)%s%s\n", (unsigned long long)o->commit->number,
+            step, o->commit->committed, counts, o->local ? " from node-local storage" : "");
 }
 
 /* What the job has sent before cairn_restore it has sent in the first launch, too. The snapshot has
@@ -191,7 +195,8 @@ static cairn_status try_snapshot(cairn_process *p, uint64_t number, const char *
     }
     if (status == CAIRN_OK && worst != (uint64_t)CAIRN_OK) {
         return cairn_fail(&p->error, *final ? (cairn_status)worst : CAIRN_E_CORRUPT,
-                          "snapshot %llu cannot be used by another process", (unsigned long long)number);
+                          "snapshot %llu cannot be loaded: another process has reported why",
+                          (unsigned long long)number);
     }
     return status;
 }
@@ -219,58 +224,47 @@ static cairn_status try_local(cairn_process *p, const candidates *c, char *value
     return status;
 }
 
-static cairn_status restore(cairn_process *p, cairn_restored *out, bool *any_committed)
+/* The coordinator passes the candidates, and the log's value for the local one. */
+static cairn_status restore(cairn_process *p, candidates *c, char *value, cairn_restored *out)
 {
-    char *value = NULL;
-    candidates c = {0};
-    cairn_status status;
     bool final = false;
+    cairn_status status = cairn_link_broadcast(p->link, c, sizeof *c, p->deadline, "choosing a snapshot", &p->error);
 
-    if (p->self == COORDINATOR) {
-        list_candidates(p, &c);
-        value = cairn_local_value(p);
-        c.local = cairn_leading_u64(value, 0);
-        c.local_bytes = value == NULL ? 0 : strlen(value);
-    }
-    status = cairn_link_broadcast(p->link, &c, sizeof c, p->deadline, "choosing a snapshot", &p->error);
     if (status != CAIRN_OK) {
         return status;
     }
-    if (c.status != (uint64_t)CAIRN_OK) {
+    if (c->status != (uint64_t)CAIRN_OK) {
         if (p->self != COORDINATOR || p->error.text[0] == '\0') {
-            (void)cairn_fail(&p->error, (cairn_status)c.status, "%s: the snapshots cannot be listed", p->dir);
+            (void)cairn_fail(&p->error, (cairn_status)c->status, "%s: the snapshots cannot be listed", p->dir);
         }
-        return (cairn_status)c.status;
+        return (cairn_status)c->status;
     }
-    if (c.newer_format != 0) {
-        free(value);
-        return refuse_newer(p, c.newer_format);
+    if (c->newer_format != 0) {
+        return refuse_newer(p, c->newer_format);
     }
-    *any_committed = c.missing != 0 || c.local != 0;
-    p->checkpoint->before = c.latest > c.local ? c.latest : c.local;
-    if (c.latest > cairn_checkpoint_latest(p)) {
-        cairn_checkpoint_skip(p, c.latest);
+    p->checkpoint->before = c->latest > c->local ? c->latest : c->local;
+    if (c->latest > cairn_checkpoint_latest(p)) {
+        cairn_checkpoint_skip(p, c->latest);
     }
-    if (c.local != 0) {
-        status = try_local(p, &c, value, out, &final);
-        free(value);
+    if (c->local != 0) {
+        status = try_local(p, c, value, out, &final);
         if (status == CAIRN_OK || final) {
             return status;
         }
     }
-    for (uint32_t i = 0; i < c.count; i++) {
-        status = try_snapshot(p, c.numbers[i], NULL, out, &final);
-        p->checkpoint->newest_shared = status == CAIRN_OK ? c.numbers[i] : 0;
+    for (uint32_t i = 0; i < c->count; i++) {
+        status = try_snapshot(p, c->numbers[i], NULL, out, &final);
+        p->checkpoint->newest_shared = status == CAIRN_OK ? c->numbers[i] : 0;
         if (status == CAIRN_OK || final) {
             return status;
         }
-        c.refused++;
+        c->refused++;
     }
-    if (c.refused > 0) {
+    if (c->refused > 0) {
         return cairn_fail(&p->error, CAIRN_E_CORRUPT,
-                          "%s: no snapshot of %u can be used; nothing was started over; to begin a new run: %s", p->dir,
-                          c.refused,
-                          cairn_config_is_set(CONFIG_RUN) ? "--start-over" : "move the folder snapshots away");
+                          "%s: no snapshot of %u can be used, so the job was not started; to begin a new run: %s",
+                          p->dir, c->refused,
+                          cairn_config_is_set(CONFIG_RUN) ? "--start-over" : "move the directory `snapshots` away");
     }
     return CAIRN_OK;
 }
@@ -291,20 +285,28 @@ bool cairn_restore_begins(cairn_process *p)
 cairn_status cairn_restore_newest(cairn_process *p, cairn_restored *out)
 {
     checkpoint *own = p->checkpoint;
-    bool any_committed = false;
-    cairn_status status = restore(p, out, &any_committed);
+    candidates c = {0};
+    char *value = NULL;
 
+    if (p->self == COORDINATOR) {
+        list_candidates(p, &c);
+        value = cairn_local_value(p);
+        c.local = cairn_leading_u64(value, 0);
+        c.local_bytes = value == NULL ? 0 : strlen(value);
+    }
+    const cairn_status status = restore(p, &c, value, out);
+    const bool any_committed = c.missing != 0 || c.local != 0;
+    free(value);
     if (status != CAIRN_OK) {
         return status;
     }
     if (out->restored) {
         cairn_set_newest(p, out->number);
-    } else if (p->incarnation > 0 && p->self == COORDINATOR && own->regions != NULL) {
-        const char *reason = cairn_config_text(CONFIG_REASON);
-
-        fprintf(stderr, "cairn: no snapshot %s: starting from the beginning%s%s\n",
-                any_committed ? "is left" : "was committed yet", reason == NULL || *reason == '\0' ? "" : ": ",
-                reason == NULL ? "" : reason);
+    } else if (p->incarnation > 0 && p->self == COORDINATOR && own->regions != NULL &&
+               (any_committed || c.undecided || !cairn_config_is_set(CONFIG_RUN))) {
+        /* If DIR has no snapshot at all, `cairn run` has reported that. */
+        fprintf(stderr, "cairn: no snapshot %s: starting from the beginning\n",
+                any_committed ? "is left" : "was committed yet");
     }
     cairn_schedule_begin(p);
     if (p->recover && own->interval >= 0.0 && !(out->restored && out->old_count == p->count)) {

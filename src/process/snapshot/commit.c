@@ -164,7 +164,9 @@ static void confirm(cairn_process *p, const choice *c)
     commit_task *t = calloc(1, sizeof *t);
 
     if (t == NULL) {
-        fprintf(stderr, "cairn: snapshot %" PRIu64 " is committed; no memory to give its record its name\n", c->number);
+        fprintf(stderr,
+                "cairn: snapshot %" PRIu64 " is committed, but its commit record was not renamed: out of memory\n",
+                c->number);
         ended(p, c->number, c->flush, true);
         return;
     }
@@ -180,7 +182,8 @@ static void confirm(cairn_process *p, const choice *c)
 static void undecided(cairn_process *p, uint64_t number, const char *why)
 {
     fprintf(stderr,
-            "cairn: whether snapshot %" PRIu64 " counts will be known after a restart (%s); no more snapshots in this "
+            "cairn: whether snapshot %" PRIu64
+            " is committed will be known after a restart (%s); no more snapshots in this "
             "launch\n",
             number, why);
     p->checkpoint->undecided = true;
@@ -207,7 +210,8 @@ static void chosen(void *context, const cairn_response *response)
                 cairn_digest_equal(other.seal.digest, c->seal.digest))) {
         confirm(p, c); /* chosen now, or by the same proposal that was sent twice */
     } else if (is_taken && c->incarnation == p->incarnation) {
-        fprintf(stderr, "cairn: snapshot %" PRIu64 " not committed: another one of this number was chosen before\n",
+        fprintf(stderr,
+                "cairn: snapshot %" PRIu64 " not committed: another snapshot with this number was chosen before\n",
                 c->number);
         ended(p, c->number, c->flush, false);
     }
@@ -298,7 +302,7 @@ static void record_named(cairn_process *p, cairn_task *base)
     const commit_task *t = (const commit_task *)base;
 
     if (base->status != CAIRN_OK) {
-        fprintf(stderr, "cairn: snapshot %" PRIu64 " is committed, but its record has not got its name: %s\n",
+        fprintf(stderr, "cairn: snapshot %" PRIu64 " is committed, but its commit record was not renamed: %s\n",
                 t->attempt, base->error.text);
     }
     if (!t->flush) {

@@ -20,7 +20,7 @@
 
 static void say(const cairn_process *p, uint64_t number, const char *why)
 {
-    fprintf(stderr, "cairn: process %" PRIu32 ": snapshot %" PRIu64 " not sent on to %s: %s\n", p->self, number, p->dir,
+    fprintf(stderr, "cairn: process %" PRIu32 ": snapshot %" PRIu64 " not copied to %s: %s\n", p->self, number, p->dir,
             why);
 }
 

@@ -45,12 +45,12 @@ static const char *why_no_last(const cairn_process *p, double now)
         return cannot_restore(p, now) ? "the job has not reached cairn_restore yet" : NULL;
     }
     if (p->consensus == NULL) {
-        return "there was no room in DIR when the job began";
+        return "DIR was full when the job began";
     }
     if (cairn_consensus_over(p)) {
         return CAIRN_CONSENSUS_OVER_TEXT;
     }
-    return own->undecided ? "whether the one before it counts will be known after a restart" : NULL;
+    return own->undecided ? "whether the previous snapshot is committed will be known after a restart" : NULL;
 }
 
 void cairn_schedule_drive(cairn_process *p, double now)
@@ -117,7 +117,7 @@ cairn_status cairn_snapshot(cairn_process *p)
     cairn_enter(p);
     if (!p->checkpoint->can_snapshot) {
         return cairn_say(p, CAIRN_E_STATE, "cairn_snapshot: %s",
-                         p->dir[0] == '\0' ? "this run has no DIR"
+                         p->dir[0] == '\0' ? "this run has no directory for snapshots"
                          : p->gone > 0     ? "a process is lost"
                                            : "before cairn_restore");
     }

@@ -54,7 +54,7 @@ cairn_status cairn_levels_start(cairn_process *p, cairn_error *error)
     }
     if (intervals.local >= 0.0 && (local == NULL || local[0] != '/' || strlen(local) >= sizeof own->local)) {
         return cairn_fail(error, CAIRN_E_INVALID,
-                          "%s: local snapshots need a folder on each host, by its whole path: %s",
+                          "%s: local snapshots need the absolute path of a directory on each host in %s",
                           cairn_config_name(CONFIG_INTERVAL), cairn_config_name(CONFIG_LOCAL));
     }
     (void)snprintf(own->local, sizeof own->local, "%s", local == NULL || intervals.local < 0.0 ? "" : local);
@@ -257,7 +257,8 @@ void cairn_levels_commit(cairn_process *p, uint64_t attempt, uint64_t step)
         *c = (choice){.process = p, .incarnation = p->incarnation, .number = attempt};
     }
     if (c == NULL || !cairn_pack_ok(&value) || cairn_submit_txn(p, &txn, chosen, c) != CAIRN_OK) {
-        fprintf(stderr, "cairn: snapshot %" PRIu64 " not committed: it cannot be put into the log\n", attempt);
+        fprintf(stderr, "cairn: snapshot %" PRIu64 " not committed: it cannot be written to the consensus log\n",
+                attempt);
         free(c);
         cairn_result_put(p, RESULT_COMMIT, attempt, false);
     }

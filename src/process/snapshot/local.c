@@ -81,11 +81,11 @@ cairn_status cairn_local_open(cairn_process *p, const char *value, cairn_local_r
 
     *part = NULL;
     if (!read_value(p, value, record, &check)) {
-        return cairn_fail(&p->error, CAIRN_E_CORRUPT, "what the log says of the local snapshot is no such value");
+        return cairn_fail(&p->error, CAIRN_E_CORRUPT, "the consensus log's entry for the local snapshot is invalid");
     }
     if (record->count != p->count) {
-        return cairn_fail(&p->error, CAIRN_E_MISMATCH, "it is on the disks of the hosts of %" PRIu32 " processes",
-                          record->count);
+        return cairn_fail(&p->error, CAIRN_E_MISMATCH,
+                          "it is node-local, and needs the same %" PRIu32 " processes that wrote it", record->count);
     }
     cairn_local_part(p, record->number, path);
     status = cairn_seal_open(&fd, path, &p->error);
@@ -95,7 +95,7 @@ cairn_status cairn_local_open(cairn_process *p, const char *value, cairn_local_r
     status = cairn_seal_read(fd, path, CAIRN_SEALED_PART, &seal, &p->error);
     (void)close(fd);
     if (status == CAIRN_OK && seal.digest.low != check) {
-        status = cairn_fail(&p->error, CAIRN_E_CORRUPT, "%s: is another part than the one that was committed", path);
+        status = cairn_fail(&p->error, CAIRN_E_CORRUPT, "%s: is not the file that was committed", path);
     }
     if (status == CAIRN_OK) {
         status = cairn_part_open(part, path, &seal, &p->error);

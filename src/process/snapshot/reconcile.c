@@ -80,7 +80,8 @@ static void on_memory(void *context, const cairn_response *response)
         newest = p->checkpoint->chosen[i].number >= newest ? 0 : newest;
     }
     if (newest > cairn_levels_newest(p)) {
-        fprintf(stderr, "cairn: snapshot %" PRIu64 " was in memory only, and is lost with the launch before\n", newest);
+        fprintf(stderr, "cairn: snapshot %" PRIu64 " was in memory only, and was lost when the previous launch ended\n",
+                newest);
     }
     answered(w, response);
 }
@@ -94,7 +95,8 @@ static cairn_status wait_for(cairn_process *p, waited *w, cairn_error *error)
         status = cairn_pause(p, &pause);
     }
     if (status == CAIRN_E_TIMEOUT) {
-        return cairn_fail(error, status, "waited %.3g s for the log to say which snapshots count", p->deadline);
+        return cairn_fail(error, status, "waited %.3g s for the list of committed snapshots from the consensus log",
+                          p->deadline);
     }
     if (status == CAIRN_OK && w->status != CAIRN_OK) {
         status = cairn_fail(error, w->status, "%s", w->error.text);

@@ -42,7 +42,7 @@ static cairn_status load_own(cairn_process *p, cairn_region *r, const opened *o)
     cairn_status status;
 
     if (s == NULL) {
-        return misfit(p, r->state.name, "the snapshot has none of that name");
+        return misfit(p, r->state.name, "the snapshot has no state of that name");
     }
     if (r->state.kind == CAIRN_STATE_BYTES) {
         return s->kind != CAIRN_STATE_BYTES ? misfit(p, s->name, "is of another kind in the snapshot")
@@ -98,7 +98,7 @@ static cairn_status load_divided(cairn_process *p, cairn_region *r, const opened
     }
     if (r->state.kind == CAIRN_STATE_ARRAY || (r->state.flags & CAIRN_REDIVIDE) == 0) {
         (void)cairn_fail(&p->error, CAIRN_E_MISMATCH,
-                         "state %s belongs to one process each: this snapshot restarts on %u processes, not on %u",
+                         "state %s is per process, so this snapshot restarts only on %u processes, not on %u",
                          r->state.name, o->commit->count, p->count);
         return CAIRN_E_MISMATCH;
     }
@@ -106,7 +106,7 @@ static cairn_status load_divided(cairn_process *p, cairn_region *r, const opened
         const cairn_state *s = cairn_part_find(o->parts[i], r->state.name);
 
         status = s == NULL || s->kind != CAIRN_STATE_BYTES
-                     ? misfit(p, r->state.name, "the snapshot has none of that name and kind")
+                     ? misfit(p, r->state.name, "the snapshot has no state of that name and kind")
                      : load_bytes(p, r, o->parts[i], s, i, o->commit->count);
     }
     return status;
@@ -241,7 +241,7 @@ static cairn_status load_copy(cairn_process *p, cairn_region *r, const cut *c)
     cairn_status status = CAIRN_OK;
 
     if (s == NULL) {
-        return misfit(p, r->state.name, "the snapshot has none of that name");
+        return misfit(p, r->state.name, "the snapshot has no state of that name");
     }
     if (r->state.kind == CAIRN_STATE_BYTES) {
         cairn_registers_clean();

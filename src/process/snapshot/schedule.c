@@ -1,6 +1,7 @@
 /* When snapshots are due, and what follows when an attempt has ended. */
 #include "process/snapshot/checkpoint_parts.h"
 
+#include "base/text.h"
 #include "os/time.h"
 #include "rundir/config.h"
 #include "snapshot/interval.h"
@@ -46,7 +47,7 @@ void cairn_miss_restore(cairn_process *p)
     first = first_due(p);
     if (first >= 0.0 && cairn_monotonic() - p->started >= first) {
         own->restore_missed = true;
-        fprintf(stderr, "cairn: no snapshots are taken, and a restart would begin from the beginning: this job has not "
+        fprintf(stderr, "cairn: no snapshots are taken, and a restart would start from the beginning: this job has not "
                         "called cairn_restore\n");
     }
 }
@@ -90,7 +91,8 @@ void cairn_snapshot_ended(cairn_process *p, bool committed, bool failed, uint64_
     cairn_levels_ended(p, attempt);
     own->failures = failed ? own->failures + 1 : 0;
     if (failed && !shared && own->interval >= 0.0) {
-        fprintf(stderr, "cairn: snapshot %llu was not %s: the next one is in DIR\n", (unsigned long long)attempt,
+        fprintf(stderr, "cairn: snapshot %llu was not %s: the next one will be written to DIR\n",
+                (unsigned long long)attempt,
                 cairn_level_of(p, attempt) == CAIRN_LEVEL_LOCAL ? "written on the hosts" : "kept in memory");
         own->next_snapshot = now;
     }
@@ -138,7 +140,7 @@ void cairn_snapshot_get_stats(const cairn_process *p, cairn_snapshot_stats *out)
 void cairn_checkpoint_say_stats(const cairn_process *p)
 {
     const checkpoint *own = p->checkpoint;
-    char cost[120] = "";
+    char cost[160] = "";
 
     if (p->self != COORDINATOR || p->dir[0] == '\0' || cairn_config_is_set(CONFIG_QUIET) ||
         (p->layer != NULL && own->stats.attempts == 0)) { /* an MPI program that names no state */
@@ -146,12 +148,12 @@ void cairn_checkpoint_say_stats(const cairn_process *p)
     }
     if (own->interval_auto) {
         (void)snprintf(cost, sizeof cost,
-                       "; the last took %.3g s from the job, for %g s between failures: one every %.3g s", own->cost,
-                       own->mtbf, cairn_snapshot_period(p));
+                       "; the last one cost the job %.3g s, so with %g s between failures the interval is %.3g s",
+                       own->cost, own->mtbf, cairn_snapshot_period(p));
     }
-    fprintf(stderr, "cairn: snapshots: %llu attempts, %llu committed, %llu abandoned%s\n",
-            (unsigned long long)own->stats.attempts, (unsigned long long)own->stats.committed,
-            (unsigned long long)own->stats.abandoned, cost);
+    fprintf(stderr, "cairn: snapshots: %llu attempt%s, %llu committed, %llu abandoned%s\n",
+            (unsigned long long)own->stats.attempts, cairn_plural(own->stats.attempts),
+            (unsigned long long)own->stats.committed, (unsigned long long)own->stats.abandoned, cost);
 }
 
 /* ---------------------------------------------------------------- begin */

@@ -72,7 +72,7 @@ static cairn_status copy_whole(const copying *c, cairn_error *error)
         XXH128_hash_t hash = XXH3_128bits_digest(state);
 
         if (!cairn_digest_equal((cairn_digest){hash.high64, hash.low64}, c->seal->digest)) {
-            status = cairn_fail(error, CAIRN_E_CORRUPT, "%s: does not have the checksum that its seal says", c->source);
+            status = cairn_fail(error, CAIRN_E_CORRUPT, "%s: its checksum does not match its header", c->source);
         }
     }
     if (status == CAIRN_OK && fsync(c->to) != 0) {

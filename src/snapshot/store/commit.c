@@ -432,9 +432,9 @@ cairn_status cairn_store_confirm(const char *dir, uint64_t number, const cairn_p
     cairn_store_file_path(proposed, dir, number, RUNDIR_PROPOSED);
     status = seal_of(proposed, &found, error);
     if (status == CAIRN_OK && !same_seal(&found, seal)) {
-        status = cairn_fail(error, CAIRN_E_CORRUPT, "%s: is not the record that was chosen", proposed);
+        status = cairn_fail(error, CAIRN_E_CORRUPT, "%s: is not the record that was committed", proposed);
     } else if (status == CAIRN_E_NOT_FOUND && there == CAIRN_OK) {
-        status = cairn_fail(error, CAIRN_E_CORRUPT, "%s: is not the record that was chosen", record);
+        status = cairn_fail(error, CAIRN_E_CORRUPT, "%s: is not the record that was committed", record);
     } else if (status == CAIRN_E_NOT_FOUND && there != CAIRN_E_NOT_FOUND) {
         status = seal_of(record, &found, error);
     }

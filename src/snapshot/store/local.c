@@ -47,7 +47,7 @@ static cairn_status check(const char *path, const char *run, cairn_local_entry *
     if (head->process != process || head->number != entry->number || strcmp(head->run, run) != 0) {
         status = cairn_fail(error, CAIRN_E_CORRUPT, "%s: is the part of another process, snapshot or run", path);
     } else if (entry->count != 0 && (head->count != entry->count || head->step != entry->step)) {
-        status = cairn_fail(error, CAIRN_E_CORRUPT, "%s: is of another cut than the parts beside it", path);
+        status = cairn_fail(error, CAIRN_E_CORRUPT, "%s: has another step or process count than the other parts", path);
     } else {
         entry->step = head->step;
         entry->count = head->count;

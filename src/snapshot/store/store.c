@@ -225,7 +225,7 @@ static void examine_without_record(const char *dir, const char *path, const char
     say(entry, CAIRN_USE_UNCOMMITTED,
         entry->undecided   ? "no commit record; a restart writes it again if the snapshot was committed"
         : entry->bytes > 0 ? "not committed: no commit record"
-                           : "empty folder");
+                           : "empty directory");
 }
 
 void cairn_store_examine(const char *dir, uint64_t number, const char *run, cairn_depth depth, cairn_entry *entry)

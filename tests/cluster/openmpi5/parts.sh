@@ -66,7 +66,7 @@ survived() {
             "$jobs/scan" "${query[@]}" --read-rate 800K --block-size 50K "$room/stations"
         expect_code 0 "survive, killed $kills"
         cmp -s "$out" "$room/expected.csv" || fail "survive, killed $kills: another answer, or not once"
-        expect_text "$err" 'is lost; the others go on' "survive, killed $kills"
+        expect_text "$err" 'is lost; the others continue' "survive, killed $kills"
         expect_text "$err" 'done in .* 0 restarts' "survive, killed $kills"
         rm -rf "$room/survive"
     done

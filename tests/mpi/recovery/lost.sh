@@ -20,7 +20,7 @@ lose() {
     expect_no_text "$err" 'not true|PMIX|MPI_ABORT|errno' "$name without $victim"
     expect_text "$err" 'done in .* 0 restarts' "$name without $victim"
     [ "$name" = leaving ] || [ "$name" = late ] ||
-        expect_text "$err" "process $victim is lost; the others go on; no more snapshots" "$name without $victim"
+        expect_text "$err" "process $victim is lost; the others continue; no more snapshots" "$name without $victim"
 }
 
 for name in ${1:-received torn sent collective serve snapshot leaving late}; do

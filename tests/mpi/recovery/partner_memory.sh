@@ -91,7 +91,7 @@ until_true 30 in_memory || fail "$what: no snapshot in memory"
 durable=$((10#$(committed "$dir")))
 must_kill "$(mpirun_of "$pid")"
 answered 0 1
-expect_text "$err" 'cairn: snapshot [0-9]+ was in memory only, and is lost with the launch before' "what is said"
+expect_text "$err" 'cairn: snapshot [0-9]+ was in memory only, and was lost when the previous launch ended' "what is said"
 expect_text "$err" "restarted from snapshot [0-9]+ " "the restart"
 [ "$(sed -n 's/.*restarted from snapshot \([0-9]*\) .*/\1/p' "$err")" -ge "$durable" ] || fail "$what: not from the newest in DIR"
 
@@ -104,7 +104,7 @@ until_true 30 in_memory || fail "$what: no snapshot in memory"
 kill -STOP "$(pid_of 2)" "$(pid_of 3)"
 must_kill "$(pid_of 2)" "$(pid_of 3)"
 answered - 0
-expect_text "$err" 'process [23]: its part of snapshot [0-9]+ was not in DIR and is lost: all go back further' "what is said"
+expect_text "$err" 'process [23]: its part of snapshot [0-9]+ was not in DIR and is lost: rolling back to an older snapshot' "what is said"
 
 echo "- the same when there is none in DIR: a new launch"
 place bank 4 2 shared=off,memory=0.2
@@ -113,7 +113,7 @@ until_true 30 in_memory || fail "$what: no snapshot in memory"
 kill -STOP "$(pid_of 2)" "$(pid_of 3)"
 must_kill "$(pid_of 2)" "$(pid_of 3)"
 answered 0 1
-expect_text "$err" 'is lost, and there is no older one to go back to' "what is said"
+expect_text "$err" 'is lost, and there is no older one to roll back to' "what is said"
 
 echo "- a stop takes a last snapshot in DIR, and the same command goes on"
 place heat 3 1 shared=off,memory=0.1

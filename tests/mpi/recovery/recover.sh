@@ -131,17 +131,17 @@ killed 1 heat 2 0 --kill 0@50%
 echo "- mpirun hears of a death before it sees the connection's end, and its next one has the same number"
 REUSED=$room/reused LD_PRELOAD=$tools/preload_reuse.so killed 1 heat 3 0 --kill 1@50%
 [ -f "$room/reused" ] || fail "no number was used again"
-expect_no_text "$err" 'has not come' "a rank that is spawned"
+expect_no_text "$err" 'has not connected in time' "a rank that is spawned"
 
 echo "- Open MPI never comes back from starting a rank: another one starts one"
 LATE_PROCESS=3 LATE_MS=1000000000 LD_PRELOAD=$tools/preload_late_spawn.so killed 1 heat 3 0 --kill 1@50%
-expect_text "$err" 'a rank that was to be started has not come: another one is started' "a hanging MPI_Comm_spawn"
+expect_text "$err" 'a spawned rank has not connected in time: spawning another one' "a hanging MPI_Comm_spawn"
 export CAIRN_SPAWNS=0
 
 echo "- neither spare nor spawning: a new launch"
 CAIRN_KILL_WAITS=1 LINGER_TIMES=5 place bank 3 1 --kill 1@50% --kill 2@80%
 LINGER_TIMES=5 answered 1 1
-expect_text "$err" 'process 2 is lost, and there is no spare left to carry it' "what is said"
+expect_text "$err" 'process 2 is lost, and there is no spare left to replace it' "what is said"
 
 echo "- before the first snapshot: a new launch"
 place bank 3 1 --kill 1@0

@@ -29,7 +29,7 @@ survive() {
     expect_code 0 "$what"
     same "$what"
     expect_text "$err" 'done in .* 0 restarts' "$what"
-    expect_text "$err" 'is lost; the others go on; no more snapshots in this launch' "$what"
+    expect_text "$err" 'is lost; the others continue; no more snapshots in this launch' "$what"
     expect_text "$err" '(was|were) lost, and read by the others' "$what"
     expect_no_text "$err" 'PMIX|MPI_ABORT|errno|mpirun' "$what"
     rm -rf "$room/survive"

@@ -150,7 +150,7 @@ snapshot 4
 until_true 30 grep -q kept "$room/said" || fail "$what: nothing was changed"
 must_kill "$(pid_of 1)"
 answered 1
-expect_text "$err" 'process 1: what its group has of its part of snapshot [0-9]+ in memory is damaged' "what is said"
+expect_text "$err" 'process 1: the XOR parity of its part of snapshot [0-9]+ in memory is damaged' "what is said"
 expect_text "$err" '\(from its file\)' "the source"
 
 echo "- pieces that change on their way are refused"

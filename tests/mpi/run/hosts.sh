@@ -152,7 +152,7 @@ survived() {
     expect_text "$err" 'done in .* 0 restarts' "$1"
     rm -rf "$dir"
 }
-expect_text "$err" 'process 3 is lost; the others go on' "a rank is killed, survive mode"
+expect_text "$err" 'process 3 is lost; the others continue' "a rank is killed, survive mode"
 survived "a rank is killed, survive mode"
 begin "${survive[@]}" -- "$jobs/scan" --read-rate 1M "${query[@]}"
 until_true 30 grep -q running "$dir/status/process-000003" || fail "never began"

@@ -166,7 +166,7 @@ paused() {
             pick "$what"
             victim=$(pid_of "$who")
             kill -STOP "$victim"
-            until_true 40 grep -q "process $who is lost; the others go on" "$err" || fail "$what: not declared lost"
+            until_true 40 grep -q "process $who is lost; the others continue" "$err" || fail "$what: not declared lost"
             kill -CONT "$victim"
             until_true 20 none_of "$victim" || fail "$what: was declared lost, and lives"
             expect_text "$err" "process $who: declared lost by the others" "$what paused for too long"

@@ -34,7 +34,7 @@ attempts() {
     finish
     expect_code 85 "$name"
     read -r attempted committed < <(sed -nE \
-        's/^cairn: snapshots: ([0-9]+) attempts, ([0-9]+) committed, ([0-9]+) abandoned$/\1 \2/p' "$err")
+        's/^cairn: snapshots: ([0-9]+) attempts?, ([0-9]+) committed, ([0-9]+) abandoned$/\1 \2/p' "$err")
     echo "  $name: $attempted attempts, $committed committed"
     [ "${attempted:-0}" -ge "$wanted" ] || fail "$name: only $attempted attempts"
     [ $((committed * 100)) -ge $((attempted * 99)) ] || fail "$name: $committed of $attempted attempts committed"

@@ -66,7 +66,7 @@ one() {
             env "LD_PRELOAD=$tools/preload_die.so" "DIE_PLAN=$plan" "DIE_SAID=$said" LINGER=500 "${command[@]}"
         expect_code 0 "$what"
         cmp -s "$out" "$expected" || fail "$what: another answer"
-        expect_no_text "$err" 'never chose it|not the record that was chosen|starting from the beginning' "$what"
+        expect_no_text "$err" 'has no commit of it|not the record that was committed|starting from the beginning' "$what"
         what_died 0 && ! grep -q 'done in .* 0 restarts' "$err" && break
         expect_text "$err" 'done in .* 0 restarts' "$what: nobody died, and it"
         [ "$turn" -lt 3 ] || { fail "$what: nobody died" && return; }
@@ -220,7 +220,7 @@ echo "- a snapshot that these processes never chose"
 fresh
 cp -a "$room/one/snapshots/$theirs" "$dir/snapshots"
 goes_on "copied in" "$newest"
-expect_text "$err" "snapshot $((10#$theirs)) not used: the processes never chose it" "copied in"
+expect_text "$err" "snapshot $((10#$theirs)) not used: the consensus log has no commit of it" "copied in"
 rm -rf "$dir"
 cp -a "$room/two" "$dir"
 cp "$room/one/snapshots/$theirs"/* "$dir/snapshots/$theirs"
@@ -228,14 +228,14 @@ for folder in "$dir"/snapshots/*; do # what was committed after it
     [[ $(basename "$folder") > $theirs ]] && rm -r "$folder"
 done
 goes_on "copied over one of the same number" "$newest"
-expect_text "$err" "$theirs/snapshot.h5: is not the record that was chosen" "copied over one of the same number"
+expect_text "$err" "$theirs/snapshot.h5: is not the record that was committed" "copied over one of the same number"
 fresh
 cp -a "$room/one/snapshots/$theirs" "$room/alone"
 rm -rf "$dir"/snapshots/*
 mv "$room/alone" "$dir/snapshots/$theirs"
 run "${again[@]}"
 expect_code 66 "nothing but a copy"
-expect_text "$err" 'the processes never chose it' "nothing but a copy"
+expect_text "$err" 'the consensus log has no commit of it' "nothing but a copy"
 [ -f "$dir/snapshots/$theirs/snapshot.h5" ] || fail "nothing but a copy: it was removed"
 
 echo "- no log: it was removed, or the folder is of an older version"

@@ -86,7 +86,7 @@ until_true 30 newer || fail "$what: no local snapshot"
 until_true 30 is_listed || fail "$what: cairn list does not know it"
 die true
 answered 0 1
-expect_text "$err" 'restarted from snapshot [0-9]+ \(step [0-9]+, taken 20[-0-9T:Z]+\) from the hosts of its processes' "what is said"
+expect_text "$err" 'restarted from snapshot [0-9]+ \(step [0-9]+, taken 20[-0-9T:Z]+\) from node-local storage' "what is said"
 [ -z "$(ls "$dir/snapshots")" ] || fail "$what: something is in DIR"
 
 echo "- a part is lost: from the newest in DIR"
@@ -95,7 +95,7 @@ in_dir_and_newer
 die find "$local" -name 'process-000001.h5' -delete
 answered 0 1
 expect_text "$err" 'snapshot [0-9]+ not used: .*process-000001.h5: ' "what is said"
-expect_text "$err" 'restarted from snapshot [0-9]+ \(step [0-9]+, taken 20[-0-9T:Z]+\):' "the restart"
+expect_text "$err" 'restarted from snapshot [0-9]+ \(step [0-9]+, taken 20[-0-9T:Z]+\)$' "the restart"
 
 echo "- a part is damaged: from the newest in DIR"
 damage() {
@@ -139,7 +139,7 @@ in_dir_and_newer
 block_folder
 must_kill "$(pid_of 1)"
 answered 1 0
-expect_text "$err" 'process 1: its part of snapshot [0-9]+ was not in DIR and is lost: all go back further' "what is said"
+expect_text "$err" 'process 1: its part of snapshot [0-9]+ was not in DIR and is lost: rolling back to an older snapshot' "what is said"
 
 echo "- in place, with copies: from the partner, though the folder is gone"
 place shared=off,local=0.3 --spares 1 --copies partner
@@ -152,7 +152,7 @@ expect_text "$err" 'process 1 .* \(from the memory of process 2\)' "the source"
 echo "- the folder cannot be written: the next one is in DIR"
 place shared=1000,local=0.2
 block_folder
-until_true 30 grep -q 'was not written on the hosts: the next one is in DIR' "$err" || fail "$what: nothing is said"
+until_true 30 grep -q 'was not written on the hosts: the next one will be written to DIR' "$err" || fail "$what: nothing is said"
 until_true 30 has_committed "$dir" || fail "$what: no snapshot in DIR"
 answered 0 0
 
@@ -165,7 +165,7 @@ place local=0.1,flush=0.3
 until_true 30 in_dir || fail "$what: nothing was sent on"
 die rm -rf "$local"
 answered 0 1
-expect_text "$err" 'restarted from snapshot [0-9]+ \(step [0-9]+, taken 20[-0-9T:Z]+\):' "the restart"
+expect_text "$err" 'restarted from snapshot [0-9]+ \(step [0-9]+, taken 20[-0-9T:Z]+\)$' "the restart"
 run "$cairn" verify "$dir"
 expect_code 0 "verify what was sent on"
 
@@ -185,7 +185,7 @@ echo "- sent on to a DIR that takes nothing: it is said, and the job goes on"
 place local=0.1,flush=0.1
 rm -rf "$dir/snapshots"
 : >"$dir/snapshots"
-until_true 30 grep -q "snapshot [0-9]* not sent on to $dir: " "$err" || fail "$what: nothing is said"
+until_true 30 grep -q "snapshot [0-9]* not copied to $dir: " "$err" || fail "$what: nothing is said"
 rm "$dir/snapshots"
 until_true 30 has_committed "$dir" || fail "$what: not sent on when it could be"
 answered 0 0

@@ -37,7 +37,7 @@ echo "- the launcher is killed: the next launch goes on from /dev/shm"
 start restarted
 mpirun=$(mpirun_of "$pid")
 kill -KILL "$mpirun"
-until_true 30 grep -q 'from the hosts of its processes' "$err" || fail "the local snapshots were not found"
+until_true 30 grep -q 'from node-local storage' "$err" || fail "the local snapshots were not found"
 
 echo "- a run that is killed leaves them: cairn prune finds them, and leaves those of a run that lives"
 alive=$dir

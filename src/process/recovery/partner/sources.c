@@ -1,4 +1,5 @@
 /* What a READY says of copies: which host a rank is on, and where its process got its state. */
+#include "base/text.h"
 #include "process/recovery/partner/parts.h"
 #include "process/recovery/recover_parts.h"
 
@@ -47,18 +48,15 @@ void cairn_copies_heard(cairn_process *p, uint32_t rank, const ready_report *rep
     }
 }
 
-static size_t print_source(char *text, size_t bytes, uint32_t source)
+static void append_source(char *text, size_t bytes, uint32_t source)
 {
-    int length;
-
     if (source == CAIRN_FROM_GROUP) {
-        length = snprintf(text, bytes, "from the memory of its group");
+        (void)cairn_text_append(text, bytes, "from the memory of its group");
     } else if (source >= CAIRN_FROM_MEMORY) {
-        length = snprintf(text, bytes, "from the memory of process %u", source - CAIRN_FROM_MEMORY);
+        (void)cairn_text_append(text, bytes, "from the memory of process %u", source - CAIRN_FROM_MEMORY);
     } else {
-        length = snprintf(text, bytes, "from its %s", source == CAIRN_FROM_FILE ? "file" : "own memory");
+        (void)cairn_text_append(text, bytes, "from its %s", source == CAIRN_FROM_FILE ? "file" : "own memory");
     }
-    return length > 0 && (size_t)length < bytes ? (size_t)length : 0;
 }
 
 void cairn_copies_sources(const cairn_process *p, const uint32_t *before, char *text, size_t bytes)
@@ -66,24 +64,22 @@ void cairn_copies_sources(const cairn_process *p, const uint32_t *before, char *
     const copies *c = p->copies;
     const rc_view *view = rc_current(p->recovery->core);
     uint32_t total = 0;
-    uint32_t named = 0;
-    size_t used = 0;
 
     text[0] = '\0';
     for (uint32_t k = 0; c != NULL && k < p->count; k++) {
         total += view->carrier[k] != before[k];
     }
-    for (uint32_t k = 0; total > 0 && k < p->count && bytes - used > 80; k++) {
+    for (uint32_t k = 0; total > 0 && k < p->count && bytes - strlen(text) > 80; k++) {
         if (view->carrier[k] == before[k]) {
             continue;
         }
-        used += (size_t)snprintf(text + used, bytes - used, named++ == 0 ? " (" : "; ");
+        (void)cairn_text_append(text, bytes, "%s", text[0] == '\0' ? " (" : "; ");
         if (total > 1) {
-            used += (size_t)snprintf(text + used, bytes - used, "%u ", k);
+            (void)cairn_text_append(text, bytes, "%u ", k);
         }
-        used += print_source(text + used, bytes - used, c->sources[view->carrier[k]]);
+        append_source(text, bytes, c->sources[view->carrier[k]]);
     }
-    if (used > 0 && used + 2 <= bytes) {
-        memcpy(text + used, ")", 2);
+    if (text[0] != '\0') {
+        (void)cairn_text_append(text, bytes, ")");
     }
 }
