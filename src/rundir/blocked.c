@@ -1,6 +1,7 @@
 #include "rundir/blocked.h"
 #include "base/checksum.h"
 #include "os/durable.h"
+#include "os/file.h"
 
 #include <fcntl.h>
 #include <inttypes.h>
@@ -45,7 +46,7 @@ size_t cairn_blocked_text(const cairn_blocked *b, char *text, size_t bytes)
                                 b->by == BLOCKED_BY_LOCK && b->permits > 0 ? "for the semaphore" : words[b->by],
                                 BLOCKED_KEY_BYTES - 1, b->key);
     case BLOCKED_BY_ANY:
-        return (size_t)snprintf(text, bytes, "waits for a message from anybody");
+        return (size_t)snprintf(text, bytes, "waits for a message from any process");
     case BLOCKED_BY_END:
         return (size_t)snprintf(text, bytes, "is done and waits");
     default:
@@ -88,7 +89,7 @@ void cairn_blocked_clear(const char *path)
             return;
         }
     }
-    (void)unlink(path); /* a full disk, say */
+    (void)unlink(path); /* the disk may be full */
 }
 
 bool cairn_blocked_read(const char *path, uint32_t launch, uint32_t count, cairn_blocked *blocked,
@@ -110,8 +111,6 @@ bool cairn_blocked_read(const char *path, uint32_t launch, uint32_t count, cairn
                blocked->launch == launch && blocked->count == count;
     }
     free(all);
-    if (fd >= 0) {
-        (void)close(fd);
-    }
+    cairn_close(&fd);
     return good;
 }

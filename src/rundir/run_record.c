@@ -17,7 +17,7 @@
 #define RECORD_FORMAT    1
 #define RECORD_BYTES_MAX ((off_t)64 << 20)
 
-/* It may be absent. */
+/* The member is optional. */
 static bool take_digest(const json_t *root, const char *name, char text[CAIRN_DIGEST_TEXT_BYTES])
 {
     const json_t *value = json_object_get(root, name);
@@ -78,12 +78,12 @@ static cairn_status take_record(const json_t *root, const char *path, cairn_run_
     }
     record->local = local == NULL ? NULL : cairn_json_text_of(local);
     if (local != NULL && record->local == NULL) {
-        return cairn_fail(error, CAIRN_E_CORRUPT, "%s: local is no text", path);
+        return cairn_fail(error, CAIRN_E_CORRUPT, "%s: local is not a string", path);
     }
     for (size_t i = 0; i < json_array_size(arguments); i++) {
         record->arguments[i] = cairn_json_text_of(json_array_get(arguments, i));
         if (record->arguments[i] == NULL) {
-            return cairn_fail(error, CAIRN_E_CORRUPT, "%s: argument %zu is no text", path, i);
+            return cairn_fail(error, CAIRN_E_CORRUPT, "%s: argument %zu is not a string", path, i);
         }
         record->argument_count++;
     }

@@ -1,5 +1,8 @@
 #include "rundir/run_request.h"
+#include "base/parse.h"
 #include "os/durable.h"
+#include "os/file.h"
+#include "rundir/paths.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -9,22 +12,16 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#define PATH_ROOM 4096
-#define STATES    " states 1"
-
-static void path_of(char path[PATH_ROOM], const char *dir)
-{
-    (void)snprintf(path, PATH_ROOM, "%.4000s/status/wish", dir);
-}
+#define STATES " states 1"
 
 cairn_status cairn_run_request_write(const char *dir, const cairn_run_request *request, cairn_error *error)
 {
-    char path[PATH_ROOM];
+    char path[CAIRN_PATH_BYTES];
     char text[CAIRN_RUN_REQUEST_BYTES];
     char line[CAIRN_RUN_REQUEST_BYTES + 1];
     cairn_status status;
 
-    path_of(path, dir);
+    (void)cairn_rundir_path(path, dir, RUNDIR_REQUEST, NULL);
     (void)snprintf(text, sizeof text, "cairn-wish 1 launch %" PRIu32 " snapshots %" PRIu32 " stop %d from %016d%s",
                    request->launch, request->snapshots, request->stop ? 1 : 0, 0, request->states ? STATES : "");
     (void)snprintf(line, sizeof line, "%-*s\n", CAIRN_RUN_REQUEST_BYTES - 1, text);
@@ -41,34 +38,26 @@ cairn_status cairn_run_request_write(const char *dir, const cairn_run_request *r
 
 cairn_status cairn_run_request_read(const char *dir, uint32_t launch, cairn_run_request *request)
 {
-    char path[PATH_ROOM];
-    char line[CAIRN_RUN_REQUEST_BYTES + 1];
+    char path[CAIRN_PATH_BYTES];
+    char line[CAIRN_RUN_REQUEST_BYTES + 2];
+    const char *at = line;
     cairn_run_request found = {0};
     uint32_t stop;
     uint64_t from;
-    int length = 0;
 
-    path_of(path, dir);
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
-    if (fd < 0) {
-        return cairn_errno_status(errno);
-    }
-    ssize_t got = pread(fd, line, sizeof line, 0);
-    (void)close(fd);
-    if (got != CAIRN_RUN_REQUEST_BYTES || line[CAIRN_RUN_REQUEST_BYTES - 1] != '\n') {
-        return CAIRN_E_NOT_FOUND;
-    }
-    line[CAIRN_RUN_REQUEST_BYTES - 1] = '\0';
-    if (sscanf(line, "cairn-wish 1 launch %" SCNu32 " snapshots %" SCNu32 " stop %" SCNu32 " from %" SCNx64 "%n",
-               &found.launch, &found.snapshots, &stop, &from, &length) != 4) {
-        return CAIRN_E_NOT_FOUND;
-    }
-    found.states = strncmp(line + length, STATES, strlen(STATES)) == 0;
-    length += found.states ? (int)strlen(STATES) : 0;
-    if (line[length + (int)strspn(line + length, " ")] != '\0' || stop > 1 || found.launch != launch) {
+    (void)cairn_rundir_path(path, dir, RUNDIR_REQUEST, NULL);
+    if (cairn_file_read_start(path, line, sizeof line) != CAIRN_RUN_REQUEST_BYTES ||
+        !cairn_take_text(&at, "cairn-wish 1 launch ") || !cairn_take_u32(&at, &found.launch) ||
+        !cairn_take_text(&at, " snapshots ") || !cairn_take_u32(&at, &found.snapshots) ||
+        !cairn_take_text(&at, " stop ") || !cairn_take_u32(&at, &stop) || !cairn_take_text(&at, " from ") ||
+        !cairn_take_hex(&at, &from)) {
         return CAIRN_E_NOT_FOUND;
     }
     found.stop = stop == 1;
+    found.states = cairn_take_text(&at, STATES);
+    if (strcmp(at + strspn(at, " "), "\n") != 0 || stop > 1 || found.launch != launch) {
+        return CAIRN_E_NOT_FOUND;
+    }
     *request = found;
     return CAIRN_OK;
 }

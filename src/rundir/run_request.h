@@ -1,6 +1,6 @@
 /* What `cairn run` requests from the ranks of a launch, through a file.
  *
- * DIR/status/wish holds one line of CAIRN_RUN_REQUEST_BYTES, padded with spaces and ended by a
+ * RUNDIR_REQUEST holds one line of CAIRN_RUN_REQUEST_BYTES, padded with spaces and ended by a
  * newline:
  *   cairn-wish 1 launch L snapshots N stop S from 0000000000000000 [states 1]
  * It exists before the ranks do, and is overwritten in place: other hosts see a new name in a
@@ -10,8 +10,8 @@
  * asks the ranks in a deadlock to write their state before the job is ended
  * (process/snapshot/deadlocked.c). The file is opened anew each time, since a network file system
  * shows changes only then. */
-#ifndef CAIRN_BASE_RUN_REQUEST_H
-#define CAIRN_BASE_RUN_REQUEST_H
+#ifndef CAIRN_RUNDIR_RUN_REQUEST_H
+#define CAIRN_RUNDIR_RUN_REQUEST_H
 
 #include <cairn/status.h>
 #include <stdbool.h>
@@ -27,7 +27,7 @@ typedef struct cairn_run_request {
 } cairn_run_request;
 
 cairn_status cairn_run_request_write(const char *dir, const cairn_run_request *request, cairn_error *error);
-/* CAIRN_E_NOT_FOUND: no file, not a whole line, or another launch. */
+/* CAIRN_E_NOT_FOUND: there is no complete line of this launch. */
 cairn_status cairn_run_request_read(const char *dir, uint32_t launch, cairn_run_request *request);
 
 /* Marks this process as one that uses Cairn: /proc/PID/maps then shows CAIRN_RUN_MARK. So `cairn run`

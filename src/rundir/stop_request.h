@@ -1,13 +1,16 @@
-/* DIR/stop: what somebody, perhaps on another host that shares DIR, asks of the `cairn run` of DIR. `cairn run` looks for
- * it five times a second, and once when it starts.
+/* RUNDIR_STOP: a request to the `cairn run` of DIR, perhaps from another host. `cairn run` checks
+ * for it when it starts, and then five times a second.
  *
- * One line of text: "cairn-stop 1 KIND by process PID on HOST at TIME". KIND is "stop": take a last snapshot and end for
- * good, not to be restarted by a batch script; or "yield": the same, since another `cairn run` waits to go on in DIR. A
- * file that says anything else is a "stop", so that `touch DIR/stop` is one too. It is written under a temporary name
- * and renamed. The `cairn run` that stops leaves a "stop" where it is: that is how a batch script, or a job that was
- * requeued already, knows. It goes away with the next start that was meant (monitor/stop.c), and when the job is done. */
-#ifndef CAIRN_CLI_STOP_H
-#define CAIRN_CLI_STOP_H
+ * It is one line, "cairn-stop 1 KIND by process PID on HOST at TIME", written by rename. KIND is
+ *   stop    take a last snapshot and exit; a batch script is not to start the job again
+ *   yield   take a last snapshot and exit, because another `cairn run` is waiting for DIR
+ * An empty file or a directory is a "stop", so `touch DIR/stop` works. A file with other contents
+ * is the user's: it is no request, and is not removed.
+ *
+ * A "stop" stays after the job has stopped, so that a batch script or a requeued job sees it. It is
+ * removed when the user starts the job again, and when the job finishes. */
+#ifndef CAIRN_RUNDIR_STOP_REQUEST_H
+#define CAIRN_RUNDIR_STOP_REQUEST_H
 
 #include <cairn/status.h>
 #include <stdbool.h>
@@ -16,9 +19,9 @@
 typedef enum cairn_stop_kind { CAIRN_STOP_NONE, CAIRN_STOP_FOR_GOOD, CAIRN_STOP_YIELD } cairn_stop_kind;
 
 cairn_status cairn_stop_write(const char *dir, cairn_stop_kind kind, cairn_error *error);
-/* by: "process 12 on stone", or "somebody". */
+/* If there is a request, `by` gets its author: "process 12 on stone", or "somebody". */
 cairn_stop_kind cairn_stop_read(const char *dir, char *by, size_t bytes);
-/* Take it back. False: it is there and stays. */
+/* Withdraws the request. Returns false, with errno set, if there is one and it cannot be removed. */
 bool cairn_stop_clear(const char *dir);
 
 #endif
