@@ -4,6 +4,7 @@
 #include "base/pack.h"
 #include "os/durable.h"
 #include "os/file.h"
+#include "os/thread.h"
 #include "os/time.h"
 #include "rundir/paths.h"
 
@@ -11,7 +12,6 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <pthread.h>
-#include <signal.h>
 #include <stdatomic.h>
 #include <sys/eventfd.h>
 #include <sys/socket.h>
@@ -527,7 +527,6 @@ cairn_status cairn_server_start(cairn_server **out, const char *folder, uint32_t
                                 void *context, cairn_error *error)
 {
     cairn_server *s = calloc(1, sizeof *s);
-    sigset_t all, old;
     cairn_status status;
     int failed;
 
@@ -552,10 +551,7 @@ cairn_status cairn_server_start(cairn_server **out, const char *folder, uint32_t
         free_server(s);
         return status;
     }
-    sigfillset(&all);
-    pthread_sigmask(SIG_SETMASK, &all, &old);
-    failed = pthread_create(&s->thread, NULL, server_main, s);
-    pthread_sigmask(SIG_SETMASK, &old, NULL);
+    failed = cairn_thread_start(&s->thread, server_main, s);
     if (failed != 0) {
         (void)unlinkat(s->folder_fd, s->name, 0);
         free_server(s);
