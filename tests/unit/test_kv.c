@@ -562,7 +562,7 @@ static void kv_refuses_wrong_usage(void)
         CU_ASSERT_EQUAL(run(wrong[i][0], wrong[i][1], wrong[i][1] == NULL ? NULL : wrong[i][2],
                             wrong[i][1] == NULL || wrong[i][2] == NULL ? NULL : wrong[i][3], NULL),
                         2);
-        CU_ASSERT_TRUE(has(err, "/cairn kv --help says more") && out_bytes == 0);
+        CU_ASSERT_TRUE(has(err, "/cairn kv --help)") && out_bytes == 0);
     }
     CU_ASSERT_EQUAL(run("--help", NULL), 0);
     CU_ASSERT_TRUE(has(out, "Usage: cairn kv COMMAND") && has(out, "Exit codes"));
