@@ -108,6 +108,9 @@ cairn_status cairn_output_end(cairn_sealed_writer *writer, cairn_output *output,
 /* All at once. */
 cairn_status cairn_put_dataset(cairn_sealed_writer *writer, hid_t parent, const char *name, hid_t type, uint32_t rank,
                                const uint64_t *shape, const void *data, uint64_t bytes, cairn_error *error);
+/* The same for data that may be freed as soon as the call returns. */
+cairn_status cairn_put_transient(cairn_sealed_writer *writer, hid_t parent, const char *name, hid_t type, uint32_t rank,
+                                 const uint64_t *shape, const void *data, uint64_t bytes, cairn_error *error);
 
 /* Reading. */
 typedef struct cairn_sealed_reader {
@@ -134,6 +137,8 @@ cairn_status cairn_get_u64s(const cairn_sealed_reader *reader, hid_t object, con
 /* A text of fewer than `bytes` bytes. */
 cairn_status cairn_get_text(const cairn_sealed_reader *reader, hid_t object, const char *name, char *text, size_t bytes,
                             cairn_error *error);
+/* Checks that the root's attribute "format" is from 1 to `known` (base/format.h). */
+cairn_status cairn_get_format(const cairn_sealed_reader *reader, unsigned known, cairn_error *error);
 bool cairn_has_attribute(hid_t object, const char *name);
 
 /* What a dataset is and where its elements lie: checked to be inside the file, plain and
@@ -156,6 +161,11 @@ cairn_status cairn_input_check(const cairn_sealed_reader *reader, const cairn_in
 /* Read all of it and check it. data: malloc'ed, never NULL on success; the caller frees it. */
 cairn_status cairn_input_load(const cairn_sealed_reader *reader, const cairn_input *input, void **data,
                               cairn_error *error);
+/* Loads a dataset of this type, rank and shape. An extent of CAIRN_ANY_EXTENT is replaced by the
+ * one that is found. The caller frees *data. */
+#define CAIRN_ANY_EXTENT UINT64_MAX
+cairn_status cairn_get_array(const cairn_sealed_reader *reader, hid_t parent, const char *parent_name, const char *name,
+                             cairn_type type, uint32_t rank, uint64_t *shape, void **data, cairn_error *error);
 /* A dataset of u64, of exactly these dimensions. */
 cairn_status cairn_get_table(const cairn_sealed_reader *reader, hid_t parent, const char *parent_name, const char *name,
                              uint64_t rows, uint64_t columns, uint64_t **values, cairn_error *error);

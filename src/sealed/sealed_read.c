@@ -1,6 +1,7 @@
 /* Reading a sealed file. The seal is checked over every byte before HDF5 sees the file. HDF5 then
  * tells names, types, shapes and places. They are checked against what Cairn writes, and against
  * the size of the file, before they are used. */
+#include "base/format.h"
 #include "base/xxh3.h"
 #include "sealed/sealed.h"
 
@@ -357,21 +358,44 @@ cairn_status cairn_input_load(const cairn_sealed_reader *reader, const cairn_inp
     return CAIRN_OK;
 }
 
-cairn_status cairn_get_table(const cairn_sealed_reader *reader, hid_t parent, const char *parent_name, const char *name,
-                             uint64_t rows, uint64_t columns, uint64_t **values, cairn_error *error)
+cairn_status cairn_get_format(const cairn_sealed_reader *reader, unsigned known, cairn_error *error)
 {
-    cairn_input input;
-    void *data = NULL;
-    cairn_status status = cairn_input_open(reader, parent, parent_name, name, &input, NULL, error);
+    uint32_t format = 0;
+    const cairn_status status = cairn_get_u32(reader, reader->file, "format", &format, error);
 
     if (status != CAIRN_OK) {
         return status;
     }
-    if (input.text || input.type != CAIRN_U64 || input.rank != (columns > 0 ? 2 : 1) || input.shape[0] != rows ||
-        (columns > 0 && input.shape[1] != columns)) {
-        return cairn_fail(error, CAIRN_E_CORRUPT, "%s: %s: has another type or shape", reader->path, input.name);
+    return format == 0 ? cairn_fail(error, CAIRN_E_CORRUPT, "%s: there is no format 0", reader->path)
+                       : cairn_format_check(reader->path, format, known, error);
+}
+
+cairn_status cairn_get_array(const cairn_sealed_reader *reader, hid_t parent, const char *parent_name, const char *name,
+                             cairn_type type, uint32_t rank, uint64_t *shape, void **data, cairn_error *error)
+{
+    cairn_input input;
+    const cairn_status status = cairn_input_open(reader, parent, parent_name, name, &input, NULL, error);
+
+    if (status != CAIRN_OK) {
+        return status;
     }
-    status = cairn_input_load(reader, &input, &data, error);
+    bool fits = !input.text && input.type == type && input.rank == rank;
+    for (uint32_t i = 0; fits && i < rank; i++) {
+        fits = shape[i] == input.shape[i] || shape[i] == CAIRN_ANY_EXTENT;
+        shape[i] = input.shape[i];
+    }
+    return fits ? cairn_input_load(reader, &input, data, error)
+                : cairn_fail(error, CAIRN_E_CORRUPT, "%s: %s: has another type or shape", reader->path, input.name);
+}
+
+cairn_status cairn_get_table(const cairn_sealed_reader *reader, hid_t parent, const char *parent_name, const char *name,
+                             uint64_t rows, uint64_t columns, uint64_t **values, cairn_error *error)
+{
+    uint64_t shape[2] = {rows, columns};
+    void *data = NULL;
+    const cairn_status status =
+        cairn_get_array(reader, parent, parent_name, name, CAIRN_U64, columns > 0 ? 2 : 1, shape, &data, error);
+
     *values = data;
     return status;
 }

@@ -428,3 +428,15 @@ cairn_status cairn_put_dataset(cairn_sealed_writer *writer, hid_t parent, const 
     }
     return cairn_output_end(writer, &output, status, error);
 }
+
+cairn_status cairn_put_transient(cairn_sealed_writer *writer, hid_t parent, const char *name, hid_t type, uint32_t rank,
+                                 const uint64_t *shape, const void *data, uint64_t bytes, cairn_error *error)
+{
+    cairn_output output;
+    cairn_status status = cairn_output_begin(writer, &output, parent, name, type, rank, shape, error);
+
+    if (status == CAIRN_OK) {
+        status = cairn_output_append(writer, &output, data, bytes, false, error);
+    }
+    return cairn_output_end(writer, &output, status, error);
+}
