@@ -1,12 +1,12 @@
 #include "client/local.h"
 
 #include "coord/socket.h"
-#include "os/dir.h"
 #include "os/file.h"
 #include "rundir/paths.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 
@@ -28,35 +28,23 @@ int cairn_local_connect_rank(const char *dir, uint32_t rank, cairn_error *error)
     return fd;
 }
 
-static bool is_socket(const char *name)
-{
-    return cairn_rundir_match(name, RUNDIR_SOCKET, NULL);
-}
-
-static uint32_t rank_of(const char *name)
-{
-    uint64_t rank = 0;
-
-    (void)cairn_rundir_match(name, RUNDIR_SOCKET, &rank);
-    return (uint32_t)rank;
-}
-
 int cairn_local_connect(const char *dir, uint32_t *rank, size_t seed, cairn_error *error)
 {
-    cairn_names sockets;
+    uint64_t *ranks = NULL; /* highest first */
+    size_t count = 0;
     size_t first = *rank == CAIRN_NO_RANK ? seed : 0;
     int fd = -1;
 
-    (void)cairn_dir_list(dir, is_socket, &sockets, NULL);
-    while (*rank != CAIRN_NO_RANK && first < sockets.count && rank_of(sockets.names[first]) <= *rank) {
-        first++;
+    (void)cairn_rundir_list(dir, RUNDIR_SOCKET, &ranks, &count, NULL);
+    for (size_t i = 0; i < count && *rank != CAIRN_NO_RANK; i++) {
+        first += ranks[i] <= *rank;
     }
-    for (size_t i = 0; i < sockets.count && fd < 0; i++) {
-        const uint32_t candidate = rank_of(sockets.names[(first + i) % sockets.count]);
+    for (size_t i = 0; i < count && fd < 0; i++) {
+        const uint32_t candidate = (uint32_t)ranks[count - 1 - (first + i) % count];
 
         fd = cairn_local_connect_rank(dir, candidate, error);
         *rank = fd >= 0 ? candidate : *rank;
     }
-    cairn_names_free(&sockets);
+    free(ranks);
     return fd;
 }

@@ -59,7 +59,7 @@ rm -rf "${TMPDIR:?}"/*
 # Killed in the middle: the kernel ends its hosts, and its folder goes.
 "$cairn" lab partition '1|1' --for 60 2>"$room/why" &
 drill=$!
-until_true 60 grep -q 'cut for' "$room/why" || show=$room/why fail "no cut"
+until_true 60 grep -q 'partitioned for' "$room/why" || show=$room/why fail "no cut"
 kill -KILL "$drill"
 until_true 20 nothing_is_left || fail "a killed drill left $(ls "$TMPDIR")"
 

@@ -464,7 +464,7 @@ static void kv_says_that_a_lock_is_lost(void)
     CU_ASSERT_EQUAL(run("lock", "l", "--ttl", "0.3", "--", "sh", "-c", "sleep 0.6; echo done", NULL), 75);
     (void)pthread_join(thread, NULL);
     CU_ASSERT_STRING_EQUAL(out, "done\n");
-    CU_ASSERT_TRUE(has(err, "the lock is lost; the command runs on"));
+    CU_ASSERT_TRUE(has(err, "the lock is lost; the command continues"));
     end();
 }
 
@@ -475,7 +475,7 @@ static void kv_meets_at_a_barrier(void)
     begin();
     CU_ASSERT_EQUAL(run("barrier", "b", "1", NULL), 0);
     CU_ASSERT_EQUAL(run("barrier", "b", "2", "--timeout", "0.2", NULL), 75);
-    CU_ASSERT_TRUE(has(err, "b: 2 were not here together within 0.2 s"));
+    CU_ASSERT_TRUE(has(err, "b: fewer than 2 clients reached the barrier within 0.2 s"));
     child = run_beside("barrier", "b", "2", NULL);
     CU_ASSERT_EQUAL(run("barrier", "b", "2", NULL), 0);
     CU_ASSERT_EQUAL(finish(child), 0);

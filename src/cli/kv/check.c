@@ -1,19 +1,11 @@
-/* cairn kv check: does a recorded history keep a model of consistency? */
+/* cairn kv check: checks a recorded history against a consistency model. */
 #include "cli/kv/kv.h"
+
 #include "history/history.h"
 #include "history/record/cut.h"
 #include "os/memory/available.h"
 
 #include <errno.h>
-#include <inttypes.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
-static const char *const names[] = {
-    [HISTORY_LINEARIZABLE] = "linearizable", [HISTORY_SESSION] = "session",       [HISTORY_PREFIX] = "prefix",
-    [HISTORY_SERIALIZABLE] = "serializable", [HISTORY_CONVERGENT] = "convergent",
-};
 
 /* The lines of a file one by one. */
 typedef struct reader {
@@ -37,14 +29,13 @@ static bool next_line(reader *r)
     return r->bytes > 0 && ferror(r->file) == 0;
 }
 
-static int say_unreadable(const reader *r)
+static int report_unreadable(const reader *r)
 {
-    fprintf(stderr, "cairn: kv: %s: %s\n", r->path, strerror(errno));
-    return errno == ENOENT ? CAIRN_EXIT_FAILURE : CAIRN_EXIT_IO;
+    return kv_report(errno == ENOENT ? CAIRN_EXIT_FAILURE : CAIRN_EXIT_IO, "%s: %s", r->path, strerror(errno));
 }
 
-/* Is it the beginning of a line whose writer was killed? That operation was not begun then, or an
- * earlier line has it as open. A mark is taken off. */
+/* Whether this is the beginning of a line whose writer was killed. That operation had not begun, or an
+ * earlier line has it as open. Removes the mark HISTORY_CUT. */
 static bool is_torn(reader *r)
 {
     static const char head[] = "{\"client\":";
@@ -57,10 +48,10 @@ static bool is_torn(reader *r)
         return false;
     }
     json_error_t error;
-    json_t *whole = json_loadb(r->text, r->bytes, JSON_ALLOW_NUL, &error);
-    bool torn = whole == NULL && (marked || (size_t)error.position + 4 >= r->bytes); /* 4: within a character */
+    json_t *parsed = json_loadb(r->text, r->bytes, JSON_ALLOW_NUL, &error);
+    bool torn = parsed == NULL && (marked || (size_t)error.position + 4 >= r->bytes); /* 4: within a character */
 
-    json_decref(whole);
+    json_decref(parsed);
     return torn;
 }
 
@@ -81,146 +72,118 @@ static size_t count_values(const reader *r)
 }
 
 /* available: bytes of memory; 0: unknown. */
-static bool is_within_limits(const reader *r, const history *h, uint64_t available)
+static bool is_within_limits(const reader *r, const history *h, uint64_t available, char why[HISTORY_WHY])
 {
-    char why[HISTORY_WHY];
-
     if (r->bytes > HISTORY_LINE_MAX) {
-        (void)snprintf(why, sizeof why, "longer than the limit of %zu MiB", HISTORY_LINE_MAX >> 20);
+        (void)snprintf(why, HISTORY_WHY, "longer than the limit of %zu MiB", HISTORY_LINE_MAX >> 20);
     } else if (r->bytes > HISTORY_VALUES_MAX && count_values(r) > HISTORY_VALUES_MAX) {
-        (void)snprintf(why, sizeof why, "more than the limit of %d JSON values", HISTORY_VALUES_MAX);
+        (void)snprintf(why, HISTORY_WHY, "more than the limit of %d JSON values", HISTORY_VALUES_MAX);
     } else if (available > 0 && history_bytes(h) > available) {
-        (void)snprintf(why, sizeof why, "the history needs more than the %" PRIu64 " MiB of available memory",
+        (void)snprintf(why, HISTORY_WHY, "the history needs more than the %" PRIu64 " MiB of available memory",
                        available >> 20);
     } else {
         return true;
     }
-    fprintf(stderr, "cairn: kv: %s: line %" PRIu64 ": %s\n", r->path, r->line, why);
     return false;
 }
 
-static int read_all(reader *r, history *h)
+static int read_history(reader *r, history *h)
 {
     const uint64_t available = cairn_memory_available("");
     char why[HISTORY_WHY];
 
     errno = 0;
     while (next_line(r)) {
-        if (!is_within_limits(r, h, available)) {
-            return CAIRN_EXIT_FAILURE;
-        }
-        if (is_torn(r)) {
-            fprintf(stderr, "cairn: kv: %s: line %" PRIu64 " is cut off, and left out\n", r->path, r->line);
-        } else if (!history_add_line(h, r->text, r->bytes, r->line, why)) {
-            fprintf(stderr, "cairn: kv: %s: line %" PRIu64 ": %s\n", r->path, r->line, why);
-            return CAIRN_EXIT_FAILURE;
+        const bool fits = is_within_limits(r, h, available, why);
+
+        if (fits && is_torn(r)) {
+            (void)kv_report(0, "%s: line %" PRIu64 " is cut off, and is ignored", r->path, r->line);
+        } else if (!fits || !history_add_line(h, r->text, r->bytes, r->line, why)) {
+            return kv_report(CAIRN_EXIT_FAILURE, "%s: line %" PRIu64 ": %s", r->path, r->line, why);
         }
     }
-    return feof(r->file) == 0 ? say_unreadable(r) : -1;
+    return feof(r->file) == 0 ? report_unreadable(r) : CAIRN_EXIT_OK;
 }
 
-static int print_json(const char *model, const history *h, const history_answer *answer, int code)
+static json_t *verdict_json(const char *model, const history *h, const history_answer *result)
 {
-    json_t *object = json_object();
+    json_t *kept = result->verdict == HISTORY_UNDECIDED ? json_null() : json_boolean(result->verdict == HISTORY_KEPT);
+    json_t *object = json_pack("{s:s, s:o}", "model", model, "kept", kept);
     json_t *lines = json_array();
 
-    for (size_t i = 0; i < answer->count; i++) {
-        (void)json_array_append_new(lines, json_integer((json_int_t)answer->lines[i]));
-    }
-    (void)json_object_set_new(object, "model", json_string(model));
-    (void)json_object_set_new(object, "kept",
-                              answer->verdict == HISTORY_UNDECIDED ? json_null()
-                                                                   : json_boolean(answer->verdict == HISTORY_KEPT));
     kv_json_number(object, "operations", history_operations(h));
-    if (answer->verdict != HISTORY_KEPT) {
-        kv_json_bytes(object, "why", answer->why, strlen(answer->why));
+    if (result->verdict != HISTORY_KEPT) {
+        kv_json_text(object, "why", result->why);
+    }
+    for (size_t i = 0; i < result->count; i++) {
+        (void)json_array_append_new(lines, json_integer((json_int_t)result->lines[i]));
     }
     (void)json_object_set_new(object, "lines", lines);
-    return kv_print_json(object, code);
+    return object;
 }
 
-/* The operations themselves, each with the number of its line. What cannot be read again is told by
- * its number alone. */
-static void print_lines(reader *r, const history_answer *answer)
+/* Prints the operations that show a violation, with their line numbers; only the numbers if the file
+ * cannot be read again. */
+static void print_lines(reader *r, const history_answer *result)
 {
-    size_t told = 0;
+    const bool rewound = fseek(r->file, 0, SEEK_SET) == 0;
+    size_t printed = 0;
 
-    r->line = 0;
-    if (fseek(r->file, 0, SEEK_SET) == 0) {
-        while (told < answer->count && next_line(r)) {
-            if (r->line == answer->lines[told]) {
-                r->bytes -= r->bytes > 0 && r->text[r->bytes - 1] == '\n' ? 1 : 0;
-                printf("%" PRIu64 "\t", r->line);
-                kv_print_bytes(r->text, r->bytes);
-                (void)putchar('\n');
-                told++;
-            }
+    for (r->line = 0; rewound && printed < result->count && next_line(r);) {
+        if (r->line == result->lines[printed]) {
+            printf("%" PRIu64 "\t", r->line);
+            kv_print_bytes(r->text, r->bytes - (r->text[r->bytes - 1] == '\n' ? 1 : 0));
+            (void)putchar('\n');
+            printed++;
         }
     }
-    for (; told < answer->count; told++) {
-        printf("%" PRIu64 "\n", answer->lines[told]);
+    for (; printed < result->count; printed++) {
+        printf("%" PRIu64 "\n", result->lines[printed]);
     }
 }
 
-static int print(reader *r, const char *model, const history *h, const history_answer *answer, bool json)
+static int judge(const kv_options *o, reader *r, history *h)
 {
-    static const int codes[] = {[HISTORY_KEPT] = CAIRN_EXIT_OK,
-                                [HISTORY_BROKEN] = CAIRN_EXIT_DAMAGED,
-                                [HISTORY_UNDECIDED] = CAIRN_EXIT_FAILURE,
-                                [HISTORY_NO_MEMORY] = CAIRN_EXIT_FAILURE};
-    int code = codes[answer->verdict];
+    history_answer result;
 
-    if (answer->verdict == HISTORY_NO_MEMORY) {
-        fprintf(stderr, "cairn: kv: %s: out of memory\n", r->path);
-        return code;
+    history_limit_search(h, (uint64_t)o->memory << 20);
+    history_check(h, (history_model)(kv_word_index(o->model, KV_MODELS) - 1), &result);
+    const int code = result.verdict == HISTORY_KEPT     ? CAIRN_EXIT_OK
+                     : result.verdict == HISTORY_BROKEN ? CAIRN_EXIT_DAMAGED
+                                                        : CAIRN_EXIT_FAILURE;
+
+    if (result.verdict == HISTORY_NO_MEMORY) {
+        return kv_report(code, "%s: out of memory", r->path);
     }
-    if (json) {
-        return print_json(model, h, answer, code);
+    if (o->json) {
+        return kv_print_json(verdict_json(o->model, h, &result), code);
     }
-    if (answer->verdict == HISTORY_UNDECIDED) {
-        fprintf(stderr, "cairn: kv: %s: %s: cannot be told: %s\n", r->path, model, answer->why);
-        return code;
+    if (result.verdict == HISTORY_UNDECIDED) {
+        return kv_report(code, "%s: %s: undecided: %s", r->path, o->model, result.why);
     }
-    if (answer->verdict == HISTORY_KEPT) {
-        printf("%s: kept by %zu operations\n", model, history_operations(h));
+    if (result.verdict == HISTORY_KEPT) {
+        printf("%s: kept by %zu operation%s\n", o->model, history_operations(h), cairn_plural(history_operations(h)));
     } else {
-        printf("%s: broken: %s\n", model, answer->why);
-        print_lines(r, answer);
+        printf("%s: broken: %s\n", o->model, result.why);
+        print_lines(r, &result);
     }
     return kv_flush(code);
 }
 
 int kv_check(kv *k)
 {
-    const kv_options *options = k->options;
-    reader r = {
-        .path = options->words[0], .file = fopen(options->words[0], "re"), .text = malloc(HISTORY_LINE_MAX + 1)};
-    history *h = history_new();
-    history_answer answer;
-    size_t model = 0;
-    int code = -1;
+    reader r = {.path = k->options.operands[0], .file = fopen(k->options.operands[0], "re")};
 
-    while (model < sizeof names / sizeof names[0] && strcmp(names[model], options->model) != 0) {
-        model++;
+    if (r.file == NULL) {
+        return report_unreadable(&r);
     }
-    if (model == sizeof names / sizeof names[0]) {
-        code = cairn_cli_usage_error(
-            "kv", "--model %s: linearizable, session, prefix, serializable or convergent is needed", options->model);
-    } else if (r.file == NULL) {
-        code = say_unreadable(&r);
-    } else if (h == NULL || r.text == NULL) {
-        answer.verdict = HISTORY_NO_MEMORY;
-        code = print(&r, names[model], h, &answer, false);
-    }
-    code = code < 0 ? read_all(&r, h) : code;
-    if (code < 0) {
-        history_limit_search(h, options->memory << 20);
-        history_check(h, (history_model)model, &answer);
-        code = print(&r, names[model], h, &answer, options->json);
-    }
-    if (r.file != NULL) {
-        (void)fclose(r.file);
-    }
+    history *h = history_new();
+
+    r.text = malloc(HISTORY_LINE_MAX + 1);
+    int code = h != NULL && r.text != NULL ? read_history(&r, h) : kv_report(CAIRN_EXIT_FAILURE, "out of memory");
+
+    code = code == CAIRN_EXIT_OK ? judge(&k->options, &r, h) : code;
+    (void)fclose(r.file);
     free(r.text);
     history_free(h);
     return code;

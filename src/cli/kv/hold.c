@@ -1,359 +1,280 @@
-/* cairn kv lock, elect and semaphore: hold something while a command runs, or until standard input ends.
+/* cairn kv lock, semaphore and elect, which hold something while a program runs or until standard
+ * input ends; and notify and barrier.
  *
- * The token is the guard, not this program: a holder that is paused or cut off may lose the lock without knowing.
- * Nothing is killed then; what the command does with the token is refused by whatever checks it. */
+ * The fencing token is the guard, not this command: a holder that is paused or partitioned can lose
+ * the lock without knowing. Its program is not killed then. What checks the token refuses it. */
 #include "cli/kv/kv.h"
 
+#include "os/child.h"
+#include "os/file.h"
+#include "os/host.h"
+#include "os/time.h"
+#include "rundir/config.h"
+
 #include <errno.h>
-#include <inttypes.h>
 #include <math.h>
-#include <signal.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/signalfd.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define RELEASE_SECONDS  5.0
-#define STATUS_SIGNALLED 128
-#define STATUS_NO_EXEC   127
+#define RELEASE_SECONDS 5.0
+#define EXIT_NOT_RUN    127
+#define EXIT_SIGNAL     128
 
-typedef struct hold {
+typedef struct holder {
     kv *k;
+    const char *name;
     char key[CAIRN_KEY_MAX + 1];
-    const char *name; /* for messages */
-    const void *value;
-    size_t bytes;
-    uint64_t permits; /* of a semaphore; 0: it is a lock */
     uint64_t token;
-    sigset_t old;
-    int signal_fd;
-    pid_t child; /* 0: none */
-    int child_status;
-    int signal; /* that ends the holding; 0: none */
-    bool input_ended, warned;
-} hold;
+    int signals;       /* a signalfd */
+    sigset_t old_mask; /* for the child */
+    pid_t child;       /* 0: none is running */
+    int code;          /* the child's exit status, or that for a signal */
+    bool done;         /* it is time to let go */
+} holder;
 
-static int take_signals(hold *h)
-{
-    static const int numbers[] = {SIGINT, SIGTERM, SIGHUP, SIGCHLD};
-    cairn_error error;
-    sigset_t set;
-
-    sigemptyset(&set);
-    for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++) {
-        sigaddset(&set, numbers[i]);
-    }
-    (void)sigprocmask(SIG_BLOCK, &set, &h->old);
-    h->signal_fd = signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
-    if (h->signal_fd >= 0) {
-        return -1;
-    }
-    (void)cairn_fail(&error, CAIRN_E_IO, "signalfd: %s", strerror(errno));
-    return cairn_cli_fail("kv", &error);
-}
-
-/* Signals to this program are for the command, if there is one; what a terminal sends reaches it by itself. */
-static void read_signals(hold *h)
+/* Signals to this command are meant for the child. Those of a terminal reach it by themselves. */
+static void read_signals(holder *h)
 {
     struct signalfd_siginfo info;
+    int status;
 
-    while (read(h->signal_fd, &info, sizeof info) == (ssize_t)sizeof info) {
-        int number = (int)info.ssi_signo;
-
-        if (number == SIGCHLD) {
-            continue;
-        }
-        if (h->child == 0) {
-            h->signal = number;
-        } else if (info.ssi_code != SI_KERNEL) {
-            (void)kill(h->child, number);
+    while (read(h->signals, &info, sizeof info) == (ssize_t)sizeof info) {
+        if (info.ssi_signo != SIGCHLD && h->child == 0) {
+            h->code = h->token == 0 ? EXIT_SIGNAL + (int)info.ssi_signo : h->code;
+            h->done = true;
+        } else if (info.ssi_signo != SIGCHLD && info.ssi_code != SI_KERNEL) {
+            (void)kill(h->child, (int)info.ssi_signo);
         }
     }
-    if (h->child > 0 && waitpid(h->child, &h->child_status, WNOHANG) == h->child) {
-        h->child = -1; /* has ended */
+    if (h->child > 0 && waitpid(h->child, &status, WNOHANG) == h->child) {
+        h->code = WIFEXITED(status) ? WEXITSTATUS(status) : EXIT_SIGNAL + WTERMSIG(status);
+        h->child = 0;
+        h->done = true;
     }
 }
 
-/* ---------------------------------------------------------------- getting it */
-
-static int acquire(hold *h)
+static int acquire(holder *h, const cairn_question *request)
 {
     kv *k = h->k;
-    cairn_question request = {.op = h->permits > 0 ? CAIRN_OP_SEMAPHORE : CAIRN_OP_LOCK,
-                              .key = h->key,
-                              .value = h->value,
-                              .bytes = h->bytes,
-                              .number = h->permits};
-    struct pollfd signals = {.fd = h->signal_fd, .events = POLLIN};
-    cairn_response response;
-    cairn_status status;
-    int code = kv_ask(k, &request, true);
+    struct pollfd signals = {.fd = h->signals, .events = POLLIN};
+    cairn_reply reply;
 
-    while (code < 0) {
-        status = kv_wait(k, k->until, &signals, 1, &response);
+    if (cairn_client_open_session(&k->client, k->options.ttl, &k->error) != CAIRN_OK ||
+        cairn_client_submit(&k->client, 0, request, &k->error) != CAIRN_OK) {
+        return kv_fail(k, h->name);
+    }
+    while (!h->done) {
+        const cairn_status status = cairn_client_next(&k->client, k->client.deadline, &signals, 1, &reply, &k->error);
+
         if (status == CAIRN_E_AGAIN) {
             read_signals(h);
-            if (h->signal != 0) {
-                return STATUS_SIGNALLED + h->signal;
-            }
         } else if (status == CAIRN_E_TIMEOUT) {
-            fprintf(stderr, "cairn: kv: %s: not granted within %g s\n", h->name, k->options->timeout);
-            return CAIRN_EXIT_AGAIN;
-        } else if (status != CAIRN_OK) {
-            return kv_no_answer(k, status, h->name);
-        } else if (response.status == CAIRN_E_BUSY) {
-            code = kv_ask(k, &request, true);
-        } else if (response.status != CAIRN_OK) {
-            return kv_refused(&response, h->name);
+            return kv_report(CAIRN_EXIT_AGAIN, "%s: not granted within %g s", h->name, k->options.timeout);
+        } else if (status != CAIRN_OK || cairn_client_check(&k->client, &reply, &k->error) != CAIRN_OK) {
+            return kv_fail(k, h->name);
         } else {
-            h->token = response.number;
-            return -1;
+            h->token = reply.response.number;
+            break;
         }
     }
-    return code;
+    return h->code;
 }
 
-/* ---------------------------------------------------------------- holding it */
-
-static int begin_child(hold *h)
+/* Returns true if it was still held, and so had been held all the time. */
+static bool release(const holder *h)
 {
-    char **words = h->k->options->child;
-    char token[32];
-    cairn_error error;
-
-    (void)snprintf(token, sizeof token, "%" PRIu64, h->token);
-    (void)fflush(NULL);
-    h->child = fork();
-    if (h->child == 0) {
-        (void)sigprocmask(SIG_SETMASK, &h->old, NULL);
-        (void)setenv("CAIRN_LOCK_TOKEN", token, 1);
-        (void)execvp(words[0], words);
-        fprintf(stderr, "cairn: kv: %s: %s\n", words[0], strerror(errno));
-        _exit(STATUS_NO_EXEC);
-    }
-    if (h->child > 0) {
-        return -1;
-    }
-    h->child = 0;
-    (void)cairn_fail(&error, CAIRN_E_IO, "fork: %s", strerror(errno));
-    return cairn_cli_fail("kv", &error);
-}
-
-static int tell_token(const hold *h)
-{
-    if (h->k->options->json) {
-        json_t *object = json_object();
-
-        if (object != NULL) {
-            kv_json_bytes(object, "name", h->name, strlen(h->name));
-            kv_json_number(object, "token", h->token);
-            kv_json_number(object, "session", h->k->session);
-        }
-        return kv_print_json(object, -1);
-    }
-    printf("%" PRIu64 "\n", h->token);
-    return kv_flush(-1);
-}
-
-static void read_input(hold *h)
-{
-    char bytes[4096];
-    ssize_t got = read(STDIN_FILENO, bytes, sizeof bytes);
-
-    h->input_ended = got == 0 || (got < 0 && errno != EINTR && errno != EAGAIN);
-}
-
-/* Out of touch for the session's time to live: somebody else may have it. */
-static void warn_once(hold *h)
-{
-    if (!h->warned) {
-        h->warned = true;
-        fprintf(stderr, "cairn: kv: %s: no word from the job for %g s: the lock may be lost%s\n", h->name, h->k->ttl,
-                h->child > 0 ? "; the command runs on" : "");
-    }
-}
-
-static bool is_held_on(const hold *h)
-{
-    return h->k->options->child != NULL ? h->child > 0 : h->signal == 0 && !h->input_ended;
-}
-
-/* Until the command ends, or without one standard input or a signal. The session may be lost meanwhile. */
-static void stay(hold *h)
-{
+    const cairn_question request = {.op = CAIRN_OP_UNLOCK, .key = h->key, .number = h->token};
     kv *k = h->k;
-    bool with_input = k->options->child == NULL;
-
-    while (is_held_on(h)) {
-        struct pollfd others[2] = {{.fd = h->signal_fd, .events = POLLIN}, {.fd = STDIN_FILENO, .events = POLLIN}};
-        double out_of_touch = h->warned ? INFINITY : k->renewed + k->ttl;
-        cairn_response response;
-        cairn_status status;
-
-        if (k->lost) { /* nothing to keep alive: only the command's end is waited for */
-            if (with_input) {
-                return;
-            }
-            (void)poll(others, 1, -1);
-            read_signals(h);
-            continue;
-        }
-        status = kv_wait(k, out_of_touch, others, with_input ? 2 : 1, &response);
-        if (status == CAIRN_E_AGAIN) {
-            read_signals(h);
-            if (with_input && others[1].revents != 0) {
-                read_input(h);
-            }
-        } else if (status == CAIRN_E_STATE) {
-            fprintf(stderr, "cairn: kv: %s: the session has ended: the lock is lost%s\n", h->name,
-                    h->child > 0 ? "; the command runs on" : "");
-        } else if (status != CAIRN_OK && cairn_client_now() >= k->renewed + k->ttl) {
-            warn_once(h);
-        }
-    }
-}
-
-/* Give it back. Who could give it back held it all the time. */
-static bool release(hold *h)
-{
-    kv *k = h->k;
-    cairn_question request = {.op = CAIRN_OP_UNLOCK, .key = h->key, .number = h->token};
     cairn_response response;
 
-    if (k->lost) {
+    if (k->client.expired) { /* that has been reported */
         return false;
     }
-    k->until = cairn_client_now() + RELEASE_SECONDS;
-    if (kv_call(k, &request, &response, h->name) >= 0) {
-        return false;
-    }
-    if (response.status != CAIRN_OK) {
-        (void)kv_refused(&response, h->name);
+    cairn_client_set_timeout(&k->client, RELEASE_SECONDS);
+    if (cairn_client_call(&k->client, &request, &response, &k->error) != CAIRN_OK) {
+        (void)kv_fail(k, h->name);
         return false;
     }
     return true;
 }
 
-static int child_code(int status)
+/* Acquires "cairn/KIND/NAME" by `request`, calls `use`, and releases it. */
+static int hold(kv *k, const char *kind, cairn_question request, int (*use)(holder *h))
 {
-    return WIFEXITED(status) ? WEXITSTATUS(status) : STATUS_SIGNALLED + WTERMSIG(status);
-}
+    holder h = {.k = k, .name = k->options.operands[0]};
+    sigset_t mask;
 
-static int hold_it(hold *h)
-{
-    int code = h->k->options->child != NULL ? begin_child(h) : tell_token(h);
-    bool held;
-
-    if (code < 0) {
-        stay(h);
-    }
-    held = release(h);
-    if (code >= 0) {
-        return code;
-    }
-    if (!held) {
-        return KV_LOST_STATUS;
-    }
-    return h->k->options->child != NULL ? child_code(h->child_status) : CAIRN_EXIT_OK;
-}
-
-static int run(kv *k, const char *room, const void *value, size_t bytes, uint64_t permits)
-{
-    hold h = {
-        .k = k, .name = k->options->words[0], .value = value, .bytes = bytes, .permits = permits, .signal_fd = -1};
-    int code;
-
-    if ((size_t)snprintf(h.key, sizeof h.key, "cairn/%s/%s", room, h.name) >= sizeof h.key) {
+    if ((size_t)snprintf(h.key, sizeof h.key, "cairn/%s/%s", kind, h.name) >= sizeof h.key) {
         return cairn_cli_usage_error("kv", "%s: the name is too long", h.name);
     }
-    code = take_signals(&h);
-    if (code < 0) {
-        code = kv_open_session(k, k->options->ttl);
+    (void)sigemptyset(&mask);
+    (void)sigaddset(&mask, SIGINT);
+    (void)sigaddset(&mask, SIGTERM);
+    (void)sigaddset(&mask, SIGHUP);
+    (void)sigaddset(&mask, SIGCHLD);
+    (void)sigprocmask(SIG_BLOCK, &mask, &h.old_mask);
+    h.signals = signalfd(-1, &mask, SFD_CLOEXEC | SFD_NONBLOCK);
+    request.key = h.key;
+    int code = h.signals >= 0 ? acquire(&h, &request) : kv_report(CAIRN_EXIT_IO, "signalfd: %s", strerror(errno));
+
+    if (code == CAIRN_EXIT_OK) {
+        code = use(&h);
+        code = release(&h) ? code : CAIRN_EXIT_AGAIN;
     }
-    if (code < 0) {
-        code = acquire(&h);
-    }
-    if (code < 0) {
-        code = hold_it(&h);
-    }
-    if (h.signal_fd >= 0) {
-        close(h.signal_fd);
-    }
+    cairn_close(&h.signals);
     return code;
 }
 
-/* The lock says who holds it, for whoever looks. */
+/* --- While it is held --- */
+
+static int start_child(holder *h)
+{
+    const cairn_child child = {.argv = (const char *const *)h->k->options.child, .blocked = &h->old_mask};
+
+    cairn_config_set_number(CONFIG_LOCK_TOKEN, h->token);
+    return cairn_child_start(&child, &h->child, &h->k->error) == CAIRN_OK
+               ? CAIRN_EXIT_OK
+               : kv_report(EXIT_NOT_RUN, "%s", h->k->error.text);
+}
+
+static int print_token(const holder *h)
+{
+    if (h->k->options.json) {
+        json_t *object = json_object();
+
+        kv_json_text(object, "name", h->name);
+        kv_json_number(object, "token", h->token);
+        kv_json_number(object, "session", h->k->client.session.id);
+        return kv_print_json(object, CAIRN_EXIT_OK);
+    }
+    printf("%" PRIu64 "\n", h->token);
+    return kv_flush(CAIRN_EXIT_OK);
+}
+
+static bool has_input_ended(void)
+{
+    char ignored[4096];
+    const ssize_t got = read(STDIN_FILENO, ignored, sizeof ignored);
+
+    return got == 0 || (got < 0 && errno != EINTR && errno != EAGAIN);
+}
+
+/* Keeps the session alive until the child ends; without one, until standard input ends or a signal. */
+static int wait_until_done(holder *h)
+{
+    cairn_client *client = &h->k->client;
+    const bool has_child = h->k->options.child != NULL;
+    const char *remark = has_child ? "; the command continues" : "";
+    struct pollfd events[] = {{.fd = h->signals, .events = POLLIN}, {.fd = STDIN_FILENO, .events = POLLIN}};
+    bool warned = false;
+    bool lost = false;
+    const int code = has_child ? start_child(h) : print_token(h);
+
+    while (code == CAIRN_EXIT_OK && !h->done && !lost) {
+        const double may_expire_at = warned ? INFINITY : client->session.renewed + client->session.ttl;
+        cairn_reply reply;
+        const cairn_status status =
+            cairn_client_next(client, may_expire_at, events, has_child ? 1 : 2, &reply, &h->k->error);
+
+        if (status == CAIRN_E_AGAIN) {
+            read_signals(h);
+            h->done = h->done || (events[1].revents != 0 && has_input_ended());
+        } else if (status != CAIRN_E_TIMEOUT) {
+            lost = true;
+            (void)kv_report(0, "%s: %s: the lock is lost%s", h->name,
+                            client->expired ? "the session has expired" : h->k->error.text, remark);
+        } else if (cairn_monotonic() >= client->session.renewed + client->session.ttl) {
+            warned = true;
+            (void)kv_report(0, "%s: no contact with the job for %g s: the lock may be lost%s", h->name,
+                            client->session.ttl, remark);
+        }
+    }
+    while (h->child > 0) {
+        (void)poll(events, 1, -1);
+        read_signals(h);
+    }
+    return code == CAIRN_EXIT_OK ? h->code : code;
+}
+
+static int notify_all(holder *h)
+{
+    kv *k = h->k;
+    const char *condition = k->options.operands[1];
+    const cairn_question request = {
+        .op = CAIRN_OP_NOTIFY, .key = h->key, .value = condition, .bytes = strlen(condition)};
+    cairn_response response;
+
+    if (cairn_client_call(&k->client, &request, &response, &k->error) != CAIRN_OK) {
+        return kv_fail(k, h->name);
+    }
+    if (k->options.json) {
+        return kv_print_json(json_pack("{s:I}", "woken", (json_int_t)response.number), CAIRN_EXIT_OK);
+    }
+    printf("%" PRIu64 "\n", response.number);
+    return kv_flush(CAIRN_EXIT_OK);
+}
+
+/* --- The commands --- */
+
+/* The lock's value names its holder, for those who read the key. */
 int kv_lock(kv *k)
 {
-    char host[65] = "";
-    char holder[100];
+    char host[CAIRN_HOST_NAME_BYTES];
+    char value[100];
 
-    (void)gethostname(host, sizeof host - 1);
-    (void)snprintf(holder, sizeof holder, "process %d on %s", (int)getpid(), host);
-    return run(k, "lock", holder, strlen(holder), 0);
+    (void)snprintf(value, sizeof value, "process %d on %s", (int)getpid(), cairn_host_name(host));
+    return hold(k, "lock", (cairn_question){.op = CAIRN_OP_LOCK, .value = value, .bytes = strlen(value)},
+                wait_until_done);
 }
 
 int kv_semaphore(kv *k)
 {
-    uint64_t permits = 0;
+    cairn_question request = {.op = CAIRN_OP_SEMAPHORE};
 
-    if (!cairn_cli_number(k->options->words[1], CAIRN_PERMITS_MAX, &permits)) {
-        return cairn_cli_usage_error("kv", "semaphore %s %s: how many permits? 1 to %d are possible",
-                                     k->options->words[0], k->options->words[1], CAIRN_PERMITS_MAX);
+    if (!cairn_cli_number(k->options.operands[1], CAIRN_PERMITS_MAX, &request.number)) {
+        return cairn_cli_usage_error("kv", "semaphore: the number of permits must be from 1 to %d, not '%s'",
+                                     CAIRN_PERMITS_MAX, k->options.operands[1]);
     }
-    return run(k, "semaphore", NULL, 0, permits);
+    return hold(k, "semaphore", request, wait_until_done);
 }
 
 int kv_elect(kv *k)
 {
-    const char *value = k->options->words[1];
+    const char *value = k->options.operands[1];
 
     if (strlen(value) > CAIRN_VALUE_MAX) {
         return cairn_cli_usage_error("kv", "the value is longer than %d bytes", CAIRN_VALUE_MAX);
     }
-    return run(k, "election", value, strlen(value), 0);
+    return hold(k, "election", (cairn_question){.op = CAIRN_OP_LOCK, .value = value, .bytes = strlen(value)},
+                wait_until_done);
 }
 
-/* Enter the monitor, notify all, and leave. */
 int kv_notify(kv *k)
 {
-    const char *condition = k->options->words[1];
-    hold h = {.k = k, .name = k->options->words[0], .signal_fd = -1};
-    cairn_question request = {
-        .op = CAIRN_OP_NOTIFY, .key = h.key, .value = condition, .bytes = strlen(condition), .number = 0};
+    if (k->options.operands[1][0] == '\0') {
+        return cairn_cli_usage_error("kv", "notify: the condition is empty");
+    }
+    return hold(k, "lock", (cairn_question){.op = CAIRN_OP_LOCK}, notify_all);
+}
+
+int kv_barrier(kv *k)
+{
+    cairn_question request = {.op = CAIRN_OP_BARRIER, .key = k->options.operands[0]};
     cairn_response response;
-    int code;
 
-    if (condition[0] == '\0' || (size_t)snprintf(h.key, sizeof h.key, "cairn/lock/%s", h.name) >= sizeof h.key) {
-        return cairn_cli_usage_error("kv", "notify: a name is empty or too long");
+    if (!cairn_cli_number(k->options.operands[1], UINT32_MAX, &request.number)) {
+        return cairn_cli_usage_error("kv", "barrier: the number of clients must be at least 1, not '%s'",
+                                     k->options.operands[1]);
     }
-    code = take_signals(&h);
-    if (code < 0) {
-        code = kv_open_session(k, k->options->ttl);
+    if (cairn_client_open_session(&k->client, k->options.ttl, &k->error) != CAIRN_OK) {
+        return kv_fail(k, request.key);
     }
-    if (code < 0) {
-        code = acquire(&h);
-    }
-    if (code < 0) {
-        code = kv_call(k, &request, &response, h.name);
-        if (code < 0 && response.status != CAIRN_OK) {
-            code = kv_refused(&response, h.name);
-        }
-        if (code < 0 && k->options->json) {
-            json_t *object = json_object();
+    const cairn_status status = cairn_client_call(&k->client, &request, &response, &k->error);
 
-            kv_json_number(object, "woken", response.number);
-            code = kv_print_json(object, CAIRN_EXIT_OK);
-        } else if (code < 0) {
-            printf("%" PRIu64 "\n", response.number);
-            code = kv_flush(CAIRN_EXIT_OK);
-        }
-        code = release(&h) ? code : KV_LOST_STATUS;
+    if (status == CAIRN_E_TIMEOUT) {
+        return kv_report(CAIRN_EXIT_AGAIN, "%s: fewer than %" PRIu64 " client%s reached the barrier within %g s",
+                         request.key, request.number, cairn_plural(request.number), k->options.timeout);
     }
-    if (h.signal_fd >= 0) {
-        close(h.signal_fd);
-    }
-    return code;
+    return status == CAIRN_OK ? CAIRN_EXIT_OK : kv_fail(k, request.key);
 }

@@ -1,151 +1,163 @@
-/* cairn kv: the coordination service of a running job, from a shell. The command line. */
+/* cairn kv: the command line. */
 #include "cli/kv/kv.h"
+
+#include "base/array.h"
+#include "base/parse.h"
 #include "cli/cli.h"
 #include "cli/options.h"
 #include "client/remote.h"
-#include "rundir/environment.h"
+#include "os/file.h"
+#include "rundir/config.h"
 
-#include <errno.h>
 #include <limits.h>
-#include <math.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 
 #define TIMEOUT_SECONDS 10
 #define TTL_SECONDS     5
+#define LEVELS          "strong session weak"
+#define ANY_NUMBER      ((double)UINT64_MAX)
 
-static const cairn_usage_row option_rows[] = {
+/* --- Help --- */
+
+#define FLAG(name, field, help)                    USAGE_BOOL(name, 0, kv_options, field, help)
+#define TEXT(name, field, value, is, help)         USAGE_STRING(name, 0, kv_options, field, value, is, help)
+#define NUMBER(name, field, value, min, max, help) USAGE_UNSIGNED(name, 0, kv_options, field, value, min, max, help)
+#define CHOICE(name, field, value_, words_, help_)                                                                     \
+    USAGE_TYPED(STRING, name, 0, kv_options, field, .value = (value_), .words = (words_), .help = (help_))
+
+static const cairn_usage_row rows[] = {
     USAGE_HEADING("Commands"),
-    USAGE_COMMAND("get", "KEY", "the value of KEY, and a newline"),
-    USAGE_COMMAND("list", "[PREFIX]", "KEY<tab>VALUE of all keys that begin with PREFIX, in order (also: range)"),
-    USAGE_COMMAND("put", "KEY VALUE", "set KEY; VALUE \"-\": standard input. Prints the new revision of the store"),
-    USAGE_COMMAND("cas", "KEY VALUE", "put, on the condition that --modified R or --absent names"),
+    USAGE_COMMAND("get", "KEY", "print the value of KEY"),
+    USAGE_COMMAND("list", "[PREFIX]",
+                  "print KEY<tab>VALUE for all keys that begin with PREFIX, in order (also: range)"),
+    USAGE_COMMAND("put", "KEY VALUE", "set KEY, and print the new revision; a VALUE of \"-\" reads standard input"),
+    USAGE_COMMAND("cas", "KEY VALUE", "compare and set: put if --modified R or --absent holds"),
     USAGE_COMMAND("del", "KEY", "delete KEY"),
-    USAGE_COMMAND("watch", "KEY", "what happens to KEY: REVISION<tab>put|delete<tab>KEY[<tab>VALUE]"),
+    USAGE_COMMAND("watch", "KEY", "print the changes of KEY: REVISION<tab>put|delete<tab>KEY[<tab>VALUE]"),
     USAGE_COMMAND("lock", "NAME -- COMMAND ...",
-                  "run a command while holding a lock, with its token in CAIRN_LOCK_TOKEN"),
-    USAGE_COMMAND("lock", "NAME", "print the token, and hold the lock until standard input ends or SIGINT, SIGTERM"),
-    USAGE_COMMAND("semaphore", "NAME N [-- COMMAND ...]", "the same with one of N permits"),
+                  "run a command while holding a lock, with its fencing token in CAIRN_LOCK_TOKEN"),
+    USAGE_COMMAND("lock", "NAME",
+                  "print the fencing token, and hold the lock until standard input ends, SIGINT or SIGTERM"),
+    USAGE_COMMAND("semaphore", "NAME N [-- COMMAND ...]", "like lock, but hold one of N permits"),
     USAGE_COMMAND("notify", "NAME CONDITION",
-                  "wake all processes that wait for CONDITION in the monitor NAME; prints how many"),
-    USAGE_COMMAND("elect", "NAME VALUE [-- COMMAND ...]",
-                  "the same with an election: while it is held, VALUE is who leads"),
-    USAGE_COMMAND("leader", "NAME", "the value of whom leads"),
-    USAGE_COMMAND("barrier", "NAME N", "wait until N are here"),
-    USAGE_COMMAND("status", NULL, "who leads the service, and how far it is"),
-    USAGE_COMMAND("table", "create NAME",
-                  "a table of its own, replicated as --eager or --lazy, --primary or --any say"),
-    USAGE_COMMAND("table", "list", "all tables: NAME<tab>MODE<tab>PROCESSES"),
-    USAGE_COMMAND("table", "status NAME", "each copy of a table: its role, keys, digest, and what it is behind"),
+                  "wake all clients that wait for CONDITION in the monitor NAME, and print their number"),
+    USAGE_COMMAND("elect", "NAME VALUE [-- COMMAND ...]", "like lock, but become the leader, and publish VALUE"),
+    USAGE_COMMAND("leader", "NAME", "print the VALUE of the election's leader"),
+    USAGE_COMMAND("barrier", "NAME N", "wait until N clients have reached the barrier"),
+    USAGE_COMMAND("status", NULL, "print the leader of the coordination service, and its progress"),
+    USAGE_COMMAND("table", "create NAME", "create a replicated table: --eager or --lazy, and --primary or --any"),
+    USAGE_COMMAND("table", "list", "print all tables: NAME<tab>MODE<tab>RANKS"),
+    USAGE_COMMAND("table", "status NAME", "print each replica's role, number of keys, digest and lag"),
     USAGE_COMMAND("table", "drop NAME", "delete a table with all its keys"),
     USAGE_COMMAND("table", "check-merge COMMAND FILE ...",
-                  "is COMMAND fit for --merge? It is tried on the values in these files, and of --table"),
-    USAGE_COMMAND("table", "redo NAME",
-                  "while no job runs: what a restart finds on disk, first the image and then the log"),
+                  "test whether COMMAND is safe for --merge, on the values in these files and in --table"),
+    USAGE_COMMAND("table", "redo NAME", "while no job runs: print what a restart would recover from image and log"),
     USAGE_COMMAND("add", "KEY VALUE", "with --table: add a number to a counter, or a member to a set"),
-    USAGE_COMMAND("remove", "KEY VALUE", "with --table: take a member out of a set"),
-    USAGE_COMMAND("lost", "NAME", "the acknowledged writes that a table has lost, out of a file that is kept"),
+    USAGE_COMMAND("remove", "KEY VALUE", "with --table: remove a member from a set"),
+    USAGE_COMMAND("lost", "NAME", "print the acknowledged writes that a table has lost; needs no running job"),
     USAGE_COMMAND("txn", "['OPERATION' ...]",
-                  "do operations on several tables, all or none; without any: lines of standard input"),
+                  "apply get, put, del, add, append and if to keys TABLE/KEY atomically; without arguments, read "
+                  "one operation a line from standard input"),
     USAGE_COMMAND("transactions", NULL,
-                  "end what dead coordinators have left, and list what is in doubt: ID<tab>AGE<tab>WHY<tab>TABLES"),
-    USAGE_COMMAND("check", "HISTORY", "does what --record wrote keep the --model? If not: the operations that show it"),
+                  "finish the transactions of failed coordinators, and print those still in doubt: "
+                  "ID<tab>AGE<tab>STATE<tab>TABLES"),
+    USAGE_COMMAND("check", "HISTORY", "check a history of --record against a consistency --model"),
 
     USAGE_HEADING("Options"),
-    USAGE_OPTION("dir", 0, 'd', "DIR", USAGE_FOLDER, "of the job, as given to cairn run (default: $CAIRN_DIR)"),
+    TEXT("dir", target, "DIR", USAGE_FOLDER, "the job's directory, as given to cairn run (default: $CAIRN_DIR)"),
     USAGE_OPTION("url", 0, 'u', "URL", USAGE_TEXT,
-                 "of the `cairn serve` that serves the job, such as http://127.0.0.1:8080; CAIRN_TOKEN has the token"),
+                 "reach the job through `cairn serve`, at http://HOST:PORT or https://HOST:PORT, with the bearer "
+                 "token in CAIRN_TOKEN"),
     USAGE_OPTION("timeout", 0, 't', "S", USAGE_TEXT,
-                 "how long to wait for an answer, a lock, a barrier, or a watch's changes (default " USAGE_NUMBER(
-                     TIMEOUT_SECONDS) "; a watch waits for ever); inf: for ever"),
-    USAGE_FLAG("json", 'j', 'j',
-               "one JSON object a line. What is not UTF-8 is in base64, and \"value_encoding\" says so"),
-    USAGE_FLAG("prefix", 0, 'p', "get, watch: all keys that begin with KEY"),
-    USAGE_FLAG("revision", 0, 'r', "get, list: the revision of the last change, and a tab, before the value"),
-    USAGE_OPTION("modified", 0, 'm', "R", USAGE_TEXT, "cas: if KEY was changed last at revision R"),
-    USAGE_FLAG("absent", 0, 'a', "cas: if there is no such key"),
-    USAGE_OPTION("limit", 0, 'L', "N", USAGE_TEXT, "get --prefix, list: at most N keys (default: all)"),
-    USAGE_OPTION("from", 0, 'f', "R", USAGE_TEXT, "watch: from revision R on (default: from now on)"),
-    USAGE_OPTION("count", 0, 'c', "N", USAGE_TEXT, "watch: end after N changes"),
-    USAGE_OPTION("ttl", 0, 'T', "S", USAGE_TEXT,
-                 "lock, semaphore, elect, barrier: how long it is held when this command is killed or out of touch "
-                 "(default " USAGE_NUMBER(TTL_SECONDS) ", at least 0.1)"),
-    USAGE_OPTION("record", 0, 'R', "FILE", USAGE_FILE,
-                 "get, put, cas, del, txn: append what was done and answered to FILE. Several commands may share it"),
-    USAGE_CHOICE("model", 0, 'M', "MODEL", "linearizable session prefix serializable convergent",
-                 "check: linearizable, session, prefix, serializable or convergent"),
-    USAGE_OPTION("memory", 0, 'Y', "MIB", USAGE_TEXT,
-                 "check: give up a search for an order that needs more memory (default 192)"),
+                 "give up after S seconds, or never with inf (default " USAGE_NUMBER(TIMEOUT_SECONDS) "; watch: inf)"),
+    USAGE_BOOL("json", 'j', kv_options, json,
+               "print one JSON object a line; a value that is not UTF-8 is in base64, with \"value_encoding\""),
+    FLAG("prefix", prefix, "get, watch: all keys that begin with KEY"),
+    FLAG("revision", revision, "get, list: print the revision of the last change and a tab before the value"),
+    USAGE_OPTION("modified", 0, 'm', "R", USAGE_TEXT, "cas: only if KEY was last changed at revision R"),
+    FLAG("absent", absent, "cas: only if KEY does not exist"),
+    NUMBER("limit", limit, "N", 1, ANY_NUMBER, "get --prefix, list: at most N keys (default: all)"),
+    NUMBER("from", from, "R", 0, ANY_NUMBER, "watch: begin at revision R (default: now)"),
+    NUMBER("count", count, "N", 1, ANY_NUMBER, "watch: exit after N changes"),
+    USAGE_DOUBLE("ttl", 0, kv_options, ttl, "S", CAIRN_TTL_MIN, CAIRN_TTL_MAX,
+                 "lock, semaphore, elect, barrier: release it S seconds after this command is killed or loses "
+                 "contact (default " USAGE_NUMBER(TTL_SECONDS) ", at least 0.1)"),
+    TEXT("record", record, "FILE", USAGE_FILE,
+         "get, put, cas, del, txn: append the operation and its result to the history FILE, which several commands "
+         "may share"),
+    CHOICE("model", model, "MODEL", KV_MODELS, "check: linearizable, session, prefix, serializable or convergent"),
+    NUMBER("memory", memory, "MIB", 1, UINT32_MAX, "check: give up if the search needs more memory (default 192)"),
+
     USAGE_HEADING("Options for tables"),
-    USAGE_OPTION("table", 0, 'n', "NAME", USAGE_TEXT, "get, list, put, cas, del, add, remove: in this table"),
-    USAGE_CHOICE("level", 0, 'l', "LEVEL", "strong session weak",
-                 "get, list: strong sees every write that was answered before; session sees what --session has seen; "
-                 "weak answers at once, and says how old it may be. Default: strong, of a lazy table session"),
-    USAGE_OPTION("session", 0, 's', "FILE", USAGE_FILE, "what this client has seen, kept from one command to the next"),
-    USAGE_OPTION("context", 0, 'x', "TEXT", USAGE_TEXT,
-                 "put, del: replace the values of which get --json has shown this context"),
-    USAGE_FLAG("eager", 0, 'E', "table create: a write is answered when all copies have it on disk"),
-    USAGE_FLAG("lazy", 0, 'Z', "table create: it is answered when one has it, and the others are told"),
-    USAGE_FLAG("primary", 0, 'P', "table create: one copy takes all writes"),
-    USAGE_FLAG("any", 0, 'A', "table create: every copy takes writes"),
-    USAGE_CHOICE("merge", 0, 'G', "RULE", "siblings last counter set",
-                 "table create --lazy --any: what becomes of values that were written at the same time: siblings "
-                 "(default), last, counter, set, or a command that merges two files to its output, such as "
-                 "`sort -u`"),
-    USAGE_OPTION("copies", 0, 'C', "N", USAGE_TEXT, "table create: only processes 0 to N-1 have one (default: all)"),
+    TEXT("table", table, "NAME", USAGE_TEXT, "get, list, put, cas, del, add, remove: use this table, not the store"),
+    USAGE_CHOICE("level", 0, 'l', "LEVEL", LEVELS,
+                 "get, list: strong sees every acknowledged write; session sees at least what --session has seen; "
+                 "weak returns at once, and prints how old the result may be (default: strong; lazy tables: session)"),
+    TEXT("session", session, "FILE", USAGE_FILE, "keep the session token in FILE from one command to the next"),
+    TEXT("context", context, "TEXT", USAGE_TEXT,
+         "put, del: replace only the values for which get --json printed this context"),
+    FLAG("eager", eager, "table create: acknowledge a write when all replicas have it on disk"),
+    FLAG("lazy", lazy, "table create: acknowledge a write when one replica has it on disk"),
+    FLAG("primary", primary, "table create: one replica accepts all writes"),
+    FLAG("any", any, "table create: every replica accepts writes"),
+    USAGE_CHOICE("merge", 0, 'G', "RULE", KV_MERGE_RULES,
+                 "table create --lazy --any: how to resolve concurrent writes: siblings (default), last, counter, "
+                 "set, or a command that merges two files to its output, such as `sort -u`"),
+    NUMBER("copies", copies, "N", 1, TB_REPLICAS_MAX, "table create: replicate on ranks 0 to N-1 (default: all)"),
+
     USAGE_HEADING("Options for transactions"),
-    USAGE_CHOICE("commit", 0, 'W', "PROTOCOL", "2pc paxos",
-                 "txn: two-phase commit (default), or Paxos Commit, which does not block when this command is killed"),
-    USAGE_FLAG("explain", 0, 'X', "txn: print what it cost: message delays, messages, and syncs of disks"),
+    CHOICE("commit", commit, "PROTOCOL", "2pc paxos",
+           "txn: 2pc is two-phase commit (default); paxos is Paxos Commit, which does not block if this command is "
+           "killed"),
+    FLAG("explain", explain, "txn: print its cost in message delays, messages and disk syncs"),
     USAGE_HELP('h'),
     USAGE_END,
 };
 
 static const cairn_usage_status statuses[] = {
-    {CAIRN_EXIT_OK, "done"},
-    {CAIRN_EXIT_FAILURE, "no such key or leader, the comparison failed, or refused; check: the history has a bad line, "
-                         "or cannot tell; lost: a loss cannot be known"},
+    {CAIRN_EXIT_OK, "success"},
+    {CAIRN_EXIT_FAILURE, "no such key or leader, a condition does not hold, or the request was refused; check: a bad "
+                         "line, or no verdict; lost: some losses cannot be known"},
     {CAIRN_EXIT_USAGE, "wrong usage"},
-    {CAIRN_EXIT_DAMAGED, "check: the history breaks the model"},
-    {CAIRN_EXIT_GAVE_UP, "no job is running in DIR"},
-    {CAIRN_EXIT_AGAIN, "no answer in time, too busy, or the lock was lost; lost: a failover is not accounted for yet"},
-    {CAIRN_EXIT_NO_SNAPSHOT, "all whole copies of the table are gone; lost: its list is damaged"},
-    {CAIRN_EXIT_CANNOT_WRITE,
-     "no permission for DIR, the record cannot be written, or the disks of the table are full"},
-    {CAIRN_EXIT_IO, "DIR or standard input and output cannot be read or written"},
-    {-1,
-     "with lock, semaphore and elect the command's own status, 127 if it cannot be run, 128 + N if signal N ended it"},
+    {CAIRN_EXIT_DAMAGED, "check: the history violates the model; check-merge: the command is not safe"},
+    {CAIRN_EXIT_NO_SNAPSHOT, "no intact replica of the table is left; lost: its list is damaged"},
+    {CAIRN_EXIT_GAVE_UP, "no job is running in DIR; --url: the token, the certificate or the URL was refused"},
+    {CAIRN_EXIT_CANNOT_WRITE, "no permission for DIR, the history cannot be written, or the table's disks are full"},
+    {CAIRN_EXIT_IO, "DIR, standard input or standard output cannot be read or written"},
+    {CAIRN_EXIT_AGAIN, "timeout, or the lock was lost; lost: a failover is not accounted for yet"},
+    {-1, "lock, semaphore, elect: the status of COMMAND; 127 if it cannot be run, 128 + N if signal N ended it"},
     {0, NULL},
 };
 
 static const cairn_usage_entry environment[] = {
-    {CAIRN_ENV_DIR, "DIR, unless `--dir` names one"},
-    {"CAIRN_TOKEN", "for `--url`: a token of the server, with the right `write`"},
-    {"CAIRN_LOCK_TOKEN", "for the command that `lock`, `semaphore` and `elect` run: the token"},
+    {"CAIRN_DIR", "the default of `--dir`"},
+    {"CAIRN_TOKEN", "for `--url`: a bearer token of the server with the role `write`"},
+    {"CURL_CA_BUNDLE", "for an https `--url`: a file of certificate authorities to trust; else SSL_CERT_FILE"},
+    {"CAIRN_LOCK_TOKEN", "set for the COMMAND of `lock`, `semaphore` and `elect`: the fencing token"},
     {NULL, NULL},
 };
 
 static const cairn_usage_entry examples[] = {
-    {"cairn kv --dir DIR put colour blue", "Write what the job of DIR and others can read:"},
-    {"cairn kv --dir DIR lock report -- ./write-report", "Run a program on one host at a time:"},
+    {"cairn kv --dir DIR put colour blue", "Set a key that the job and other clients can read:"},
+    {"cairn kv --dir DIR lock report -- ./write-report", "Run a program in one place at a time:"},
+    {"cairn kv --dir DIR table create bank --eager --primary\n"
+     "cairn kv --dir DIR txn 'add bank/ann -5' 'add bank/bob 5'",
+     "Change two keys of a table atomically:"},
     {"cairn kv --dir DIR put colour red --record H\ncairn kv check H --model linearizable",
-     "Record what is done, and check it:"},
+     "Record a history, and check it:"},
     {NULL, NULL},
 };
 
 const cairn_usage cairn_kv_takes = {
     .name = "kv",
-    .summary = "read, write, lock and watch what a running job agrees on",
+    .summary = "read, write, lock and watch the key-value store of a running job",
     .synopsis = "cairn kv COMMAND ... [--dir DIR] [--timeout S] [--json]",
-    .about =
-        "Read and write what the processes of a running job have agreed on. It goes on while most of them live. If "
-        "the process that is asked is silent another one is asked, and what is written is written once.",
-    .rows = option_rows,
-    .notes =
-        "A token rises with every grant of a lock: whatever the lock protects refuses smaller ones. If the session "
-        "is lost while a command runs, that is said on standard error; the command is not killed. Keys have 1 to "
-        "1024 bytes, values at most 32768.",
+    .about = "Use the key-value store, locks and replicated tables of a running job from a shell. The store is "
+             "available while a majority of its acceptors is alive. If a rank does not respond, the request goes to "
+             "another one, and a write is still applied only once.",
+    .rows = rows,
+    .notes = "The fencing token grows with every grant of a lock, so the protected resource can refuse smaller ones. "
+             "If the lock is lost while COMMAND runs, a warning is printed and COMMAND is not killed. Keys have 1 to "
+             "1024 bytes, values at most 32768.",
     .statuses = statuses,
     .operands = USAGE_TEXT,
     .environment = environment,
@@ -153,409 +165,311 @@ const cairn_usage cairn_kv_takes = {
     .see = "cairn-run cairn-coord",
 };
 
-static const struct command {
-    const char *name;
-    int (*run)(kv *k);
-    int least, most;     /* words */
-    const char *options; /* that it takes, besides those of all */
-    bool child;
-} commands[] = {
-    {"get", kv_get, 1, 1, "prLRnls", false},
-    {"list", kv_list, 0, 1, "rLnls", false},
-    {"range", kv_list, 0, 1, "rLnls", false},
-    {"put", kv_put, 2, 2, "Rnsx", false},
-    {"cas", kv_cas, 2, 2, "maRns", false},
-    {"del", kv_delete, 1, 1, "Rnsx", false},
-    {"delete", kv_delete, 1, 1, "Rnsx", false},
-    {"watch", kv_watch, 1, 1, "pfc", false},
-    {"lock", kv_lock, 1, 1, "T", true},
-    {"semaphore", kv_semaphore, 2, 2, "T", true},
-    {"notify", kv_notify, 2, 2, "T", false},
-    {"elect", kv_elect, 2, 2, "T", true},
-    {"leader", kv_leader, 1, 1, "r", false},
-    {"barrier", kv_barrier, 2, 2, "T", false},
-    {"status", kv_status, 0, 0, "", false},
-    {"check", kv_check, 1, 1, "MY", false},
-    {"table", kv_table, 1, INT_MAX, "EZPAGCn", false},
-    {"add", kv_add, 2, 2, "ns", false},
-    {"remove", kv_remove, 2, 2, "ns", false},
-    {"lost", kv_lost, 1, 1, "", false},
-    {"txn", kv_txn, 0, INT_MAX, "WXR", false},
-    {"transactions", kv_transactions, 0, 0, "", false},
+/* --- Commands --- */
+
+enum {
+    KEY = 1,      /* the first operand is a key, or a name in the store */
+    TABLE = 2,    /* the first operand is a table */
+    CHILD = 4,    /* a program may follow "--" */
+    LOCAL = 8,    /* it uses files of DIR, so --url does not do */
+    OFFLINE = 16, /* `run` needs no running job */
+    NO_DIR = 32   /* and no DIR */
 };
 
-static bool seconds_of(const char *text, double least, double *seconds)
+#define JOB    "dir url timeout "
+#define READS  JOB "revision limit table level session"
+#define WRITES JOB "table session"
+
+static const struct command {
+    const char *name, *verb;
+    kv_command *run, *run_on_table; /* without and with --table */
+    int min, max;                   /* operands */
+    unsigned traits;
+    const char *options; /* besides --json */
+} commands[] = {
+    {"get", NULL, kv_get, kv_table_get, 1, 1, KEY, READS " prefix record"},
+    {"list", NULL, kv_list, kv_table_list, 0, 1, KEY, READS},
+    {"range", NULL, kv_list, kv_table_list, 0, 1, KEY, READS},
+    {"put", NULL, kv_put, kv_table_put, 2, 2, KEY, WRITES " record context"},
+    {"cas", NULL, kv_put, kv_table_put, 2, 2, KEY, WRITES " record modified absent"},
+    {"del", NULL, kv_delete, kv_table_delete, 1, 1, KEY, WRITES " record context"},
+    {"delete", NULL, kv_delete, kv_table_delete, 1, 1, KEY, WRITES " record context"},
+    {"add", NULL, NULL, kv_add, 2, 2, KEY, WRITES},
+    {"remove", NULL, NULL, kv_remove, 2, 2, KEY, WRITES},
+    {"watch", NULL, kv_watch, NULL, 1, 1, KEY, JOB "prefix from count"},
+    {"lock", NULL, kv_lock, NULL, 1, 1, KEY | CHILD, JOB "ttl"},
+    {"semaphore", NULL, kv_semaphore, NULL, 2, 2, KEY | CHILD, JOB "ttl"},
+    {"elect", NULL, kv_elect, NULL, 2, 2, KEY | CHILD, JOB "ttl"},
+    {"notify", NULL, kv_notify, NULL, 2, 2, KEY, JOB "ttl"},
+    {"barrier", NULL, kv_barrier, NULL, 2, 2, KEY, JOB "ttl"},
+    {"leader", NULL, kv_leader, NULL, 1, 1, KEY, JOB "revision"},
+    {"status", NULL, kv_status, NULL, 0, 0, 0, JOB},
+    {"table", "create", kv_create_table, NULL, 1, 1, TABLE, JOB "eager lazy primary any merge copies"},
+    {"table", "list", kv_list_tables, NULL, 0, 0, 0, JOB},
+    {"table", "status", kv_table_status, NULL, 1, 1, TABLE, JOB},
+    {"table", "drop", kv_drop_table, NULL, 1, 1, TABLE, JOB},
+    {"table", "redo", kv_redo, NULL, 1, 1, TABLE | LOCAL | OFFLINE, JOB},
+    {"table", "check-merge", kv_check_merge, kv_check_merge, 0, INT_MAX, OFFLINE | NO_DIR, JOB "table"},
+    {"lost", NULL, kv_lost, NULL, 1, 1, TABLE | LOCAL | OFFLINE, JOB},
+    {"txn", NULL, kv_txn, NULL, 0, INT_MAX, LOCAL, JOB "commit explain record"},
+    {"transactions", NULL, kv_transactions, NULL, 0, 0, LOCAL, JOB},
+    {"check", NULL, kv_check, NULL, 1, 1, OFFLINE | NO_DIR, "model memory"},
+};
+
+/* --- Parsing. These functions return -1 to continue, or the exit status. --- */
+
+typedef struct command_line {
+    kv_options *options;
+    bool given[CAIRN_COUNT_OF(rows)];
+    const struct command *command;
+    char name[32]; /* of the command, for messages: "get", "table list" */
+} command_line;
+
+int kv_word_index(const char *word, const char *list)
 {
-    char *end;
+    for (int index = 1; *list != '\0'; index++) {
+        const size_t length = strcspn(list, " ");
 
-    errno = 0;
-    *seconds = strtod(text, &end);
-    return end != text && *end == '\0' && *seconds >= least;
-}
-
-/* A whole number from 0 on. */
-static bool number_of(const char *text, uint64_t *number)
-{
-    if (strcmp(text, "0") == 0) {
-        *number = 0;
-        return true;
-    }
-    return cairn_cli_number(text, UINT64_MAX, number);
-}
-
-/* R, or for a table R.REPLICA, as get --revision prints it. */
-static bool version_of(const char *text, uint64_t *number, uint64_t *replica)
-{
-    char first[32] = "";
-    const char *dot = strchr(text, '.');
-
-    *replica = 0;
-    if (dot == NULL) {
-        return number_of(text, number);
-    }
-    (void)snprintf(first, sizeof first, "%.*s", (int)(dot - text), text);
-    return number_of(first, number) && cairn_cli_number(dot + 1, UINT32_MAX, replica);
-}
-
-/* Which one of the words it is, from 1; 0: none. */
-static int choice_of(const char *text, const char *words)
-{
-    size_t length = strlen(text);
-
-    for (int i = 1; *words != '\0'; i++) {
-        size_t word = strcspn(words, " ");
-
-        if (word == length && strncmp(words, text, word) == 0) {
-            return i;
+        if (length == strlen(word) && strncmp(list, word, length) == 0) {
+            return index;
         }
-        words += word + (words[word] == ' ' ? 1 : 0);
+        list += length + strspn(list + length, " ");
     }
     return 0;
 }
 
-/* -1 to go on. given: the letters of the options that are there, in `room` bytes. */
-static int take_option(kv_options *o, int option, char *given, size_t room)
+/* R, or for a table R.REPLICA, as get --revision prints it. */
+static bool parse_version(const char *at, tb_version *version)
 {
-    size_t length = strlen(given);
-    bool good = true;
+    *version = (tb_version){0};
+    return cairn_take_u64(&at, &version->number) &&
+           (!cairn_take_text(&at, ".") || (cairn_take_u32(&at, &version->replica) && version->replica > 0)) &&
+           *at == '\0';
+}
 
-    if (length + 1 < room && strchr("djthu", option) == NULL) {
-        given[length] = (char)option;
-        given[length + 1] = '\0';
-    }
-    switch (option) {
-    case 'd':
-        o->dir = optarg;
-        break;
+static int take_option(kv_options *o, const cairn_usage_row *row, const char *value)
+{
+    const char *expected = NULL;
+    const char *at = value;
+    cairn_error error;
+
+    switch (row->id) {
     case 'u':
-        if (!cairn_is_url(optarg)) {
-            return cairn_cli_usage_error("kv", "--url %s: http://HOST:PORT is needed", optarg);
-        }
-        o->dir = optarg;
-        break;
-    case 'j':
-        o->json = true;
+        o->target = value;
+        expected = cairn_is_url(value) ? NULL : "http://HOST:PORT or https://HOST:PORT";
         break;
     case 't':
-        o->timeout_given = true;
-        good = seconds_of(optarg, 0.0, &o->timeout);
-        break;
-    case 'T':
-        good = seconds_of(optarg, CAIRN_TTL_MIN, &o->ttl) && o->ttl <= CAIRN_TTL_MAX;
-        break;
-    case 'R':
-        o->record = optarg;
-        break;
-    case 'M':
-        o->model = optarg;
-        break;
-    case 'p':
-        o->prefix = true;
-        break;
-    case 'n':
-        o->table = optarg;
-        break;
-    case 's':
-        o->session = optarg;
-        break;
-    case 'x':
-        o->context = optarg;
-        break;
-    case 'W':
-        o->commit = optarg;
-        good = choice_of(optarg, "2pc paxos") != 0;
-        break;
-    case 'X':
-        o->explain = true;
-        break;
-    case 'E':
-        o->eager = true;
-        break;
-    case 'Z':
-        o->lazy = true;
-        break;
-    case 'P':
-        o->primary = true;
-        break;
-    case 'A':
-        o->any = true;
-        break;
-    case 'Y':
-        good = cairn_cli_number(optarg, UINT32_MAX, &o->memory);
-        break;
-    case 'C':
-        good = cairn_cli_number(optarg, TB_REPLICAS_MAX, &o->copies);
-        break;
-    case 'l':
-        o->level_given = true;
-        o->level = (tb_level)choice_of(optarg, "strong session weak");
-        return o->level != 0 ? -1 : cairn_cli_usage_error("kv", "--level '%s': strong, session or weak", optarg);
-    case 'G':
-        o->merge = (tb_merge)choice_of(optarg, "siblings last counter set");
-        o->merging = o->merge == 0 ? optarg : NULL;
-        break;
-    case 'r':
-        o->revision = true;
-        break;
-    case 'a':
-        o->absent = true;
+        o->has_timeout = true;
+        expected = cairn_take_spaces(&at) && cairn_take_real(&at, &o->timeout) && *at == '\0' && o->timeout >= 0.0
+                       ? NULL
+                       : "a number of seconds, or inf";
         break;
     case 'm':
-        o->modified_given = true;
-        good = version_of(optarg, &o->modified, &o->modified_replica);
+        o->has_modified = true;
+        expected = parse_version(value, &o->modified) ? NULL : "a revision, as get --revision prints it";
         break;
-    case 'f':
-        good = number_of(optarg, &o->from);
+    case 'l':
+        o->level = (tb_level)kv_word_index(value, LEVELS);
+        expected = o->level != 0 ? NULL : "strong, session or weak";
         break;
-    case 'c':
-        good = cairn_cli_number(optarg, UINT64_MAX, &o->count);
+    case 'G':
+        o->merge = value;
         break;
     default:
-        good = cairn_cli_number(optarg, UINT64_MAX, &o->limit);
+        return cairn_usage_store(row, value, o, &error) == CAIRN_OK ? -1
+                                                                    : cairn_cli_usage_error("kv", "%s", error.text);
     }
-    return good ? -1
-                : cairn_cli_usage_error("kv", "--%s '%s': not a number that is possible here",
-                                        cairn_usage_name(&cairn_kv_takes, option), optarg);
+    return expected == NULL ? -1 : cairn_cli_usage_error("kv", "--%s %s: must be %s", row->name, value, expected);
 }
 
-/* getopt_long takes a number below zero for an option. So it sees another sign. */
-static void sign_numbers(int argc, char **argv, char before, char after)
+static void replace_signs(int argc, char **argv, char from, char to)
 {
     for (int i = 1; i < argc; i++) {
-        if (argv[i][0] == before && strspn(argv[i] + 1, "0123456789.") > 0) {
-            argv[i][0] = after;
+        if (argv[i][0] == from && strspn(argv[i] + 1, "0123456789.") > 0) {
+            argv[i][0] = to;
         }
     }
 }
 
-static int parse_options(kv_options *o, int argc, char **argv, char *given, size_t room)
+/* getopt_long would take a negative number for an option, so its sign is hidden meanwhile. */
+static int parse_options(command_line *line, int argc, char **argv)
 {
-    enum { HIDDEN = 1 };
+    const char hidden = '\1';
     cli_options all = cairn_cli_options(&cairn_kv_takes, argc, argv);
 
-    sign_numbers(argc, argv, '-', HIDDEN);
+    replace_signs(argc, argv, '-', hidden);
     while (cairn_cli_next(&all)) {
-        if (optarg != NULL && *optarg == HIDDEN) {
+        const cairn_usage_row *row = cairn_usage_option(&cairn_kv_takes, all.id);
+
+        if (optarg != NULL && *optarg == hidden) {
             *optarg = '-';
         }
-        all.code = take_option(o, all.id, given, room);
+        line->given[row - rows] = true;
+        all.code = take_option(line->options, row, all.value);
     }
-    sign_numbers(argc, argv, HIDDEN, '-');
+    replace_signs(argc, argv, hidden, '-');
     return all.code;
 }
 
-/* The words of `table`, and options that stand for nothing without another one. */
-static int check_table(const kv_options *o, const struct command *command)
+/* Returns the first command of that name, and of that verb unless it is NULL. */
+static const struct command *find_command(const char *name, const char *verb)
 {
-    static const char *const verbs[] = {"create", "list", "status", "drop", "redo", "check-merge"};
-    enum { CREATE = 0, LIST = 1, CHECK_MERGE = 5 };
-    bool is_table = command->run == kv_table;
-    bool has_name = is_table && o->word_count > 1 && strcmp(o->words[0], verbs[CHECK_MERGE]) != 0;
-    const char *name = has_name ? o->words[1] : command->run == kv_lost ? o->words[0] : o->table;
-    size_t verb = 0;
-
-    while (is_table && verb < sizeof verbs / sizeof verbs[0] && strcmp(verbs[verb], o->words[0]) != 0) {
-        verb++;
-    }
-    if (verb == sizeof verbs / sizeof verbs[0]) {
-        return cairn_cli_usage_error("kv", "table %s: create, list, status, drop, redo or check-merge", o->words[0]);
-    }
-    if (is_table && verb == CHECK_MERGE && (o->word_count == 1 || o->words[1][0] == '\0') && o->table == NULL) {
-        return cairn_cli_usage_error("kv", "table check-merge: which command?");
-    }
-    if (is_table && verb != CHECK_MERGE && (o->word_count > 2 || o->table != NULL)) {
-        return cairn_cli_usage_error("kv", "table %s: takes %s", o->words[0],
-                                     o->table != NULL ? "its name as a word, without --table" : "one name");
-    }
-    if (is_table && verb != CHECK_MERGE && (o->word_count == 1) != (verb == LIST)) {
-        return cairn_cli_usage_error("kv", "table %s: %s", o->words[0], verb == LIST ? "takes no name" : "which one?");
-    }
-    if (is_table && verb != CREATE &&
-        (o->eager || o->lazy || o->primary || o->any || o->merge != 0 || o->merging != NULL || o->copies != 0)) {
-        return cairn_cli_usage_error("kv", "table %s: takes none of the options of table create", o->words[0]);
-    }
-    if (name != NULL && !tb_name_is_good(name)) {
-        return cairn_cli_usage_error("kv", "table '%s': a name has 1 to %d letters, digits, '.', '_' and '-'", name,
-                                     TB_NAME_MAX);
-    }
-    if (o->table == NULL && (o->session != NULL || o->context != NULL || o->level_given || o->modified_replica != 0)) {
-        return cairn_cli_usage_error("kv", "--%s: only with --table",
-                                     o->session != NULL   ? "session"
-                                     : o->context != NULL ? "context"
-                                     : o->level_given     ? "level"
-                                                          : "modified");
-    }
-    if (o->table != NULL && o->prefix) {
-        return cairn_cli_usage_error("kv", "--prefix: of a table, list PREFIX shows that");
-    }
-    return -1;
-}
-
-/* check-merge of files alone. */
-static bool needs_no_dir(const kv_options *o, const struct command *command)
-{
-    return command->run == kv_table && strcmp(o->words[0], "check-merge") == 0 && o->table == NULL;
-}
-
-/* These look at files. */
-static bool needs_no_job(const kv_options *o, const struct command *command)
-{
-    return command->run == kv_check || command->run == kv_lost || needs_no_dir(o, command) ||
-           (command->run == kv_table && strcmp(o->words[0], "redo") == 0);
-}
-
-static int check(const kv_options *o, const struct command *command, const char *given)
-{
-    for (const char *at = given; *at != '\0'; at++) {
-        if (strchr(command->options, *at) == NULL) {
-            return cairn_cli_usage_error("kv", "--%s: not an option of %s", cairn_usage_name(&cairn_kv_takes, *at),
-                                         command->name);
-        }
-    }
-    if (o->word_count < command->least || o->word_count > command->most) {
-        bool few = o->word_count < command->least;
-
-        return cairn_cli_usage_error("kv", "%s: %d words, where %s%d are needed", command->name, o->word_count,
-                                     command->least == command->most ? ""
-                                     : few                           ? "at least "
-                                                                     : "at most ",
-                                     few ? command->least : command->most);
-    }
-    if (o->child != NULL && (!command->child || o->child[0] == NULL)) {
-        return cairn_cli_usage_error("kv", "%s: which command is to be run?", command->name);
-    }
-    if (command->run == kv_check) {
-        if (o->timeout_given || o->dir != getenv(CAIRN_ENV_DIR)) {
-            return cairn_cli_usage_error("kv", "--%s: not an option of check, which needs no job",
-                                         o->timeout_given ? "timeout" : "dir");
-        }
-        return o->model != NULL
-                   ? -1
-                   : cairn_cli_usage_error("kv", "check: --model is needed: linearizable, session, prefix, "
-                                                 "serializable or convergent");
-    }
-    if (o->record != NULL && o->prefix) {
-        return cairn_cli_usage_error("kv",
-                                     "--record: get --prefix is not recorded, since it may read at several moments");
-    }
-    int code = check_table(o, command);
-    if (code >= 0) {
-        return code;
-    }
-    if ((command->run == kv_txn || command->run == kv_transactions) && o->dir != NULL && cairn_is_url(o->dir)) {
-        return cairn_cli_usage_error("kv", "%s: --dir is needed, not --url: its log is in DIR", command->name);
-    }
-    for (int i = 0; i < o->word_count && i < 1 && command->run != kv_txn; i++) {
-        if ((o->words[i][0] == '\0' && command->least > 0 && !o->prefix) || strlen(o->words[i]) > CAIRN_KEY_MAX) {
-            return cairn_cli_usage_error("kv", "%s: a key has 1 to %d bytes", command->name, CAIRN_KEY_MAX);
-        }
-    }
-    if (command->run == kv_cas && o->absent == o->modified_given) {
-        return cairn_cli_usage_error("kv", "cas: either --modified or --absent is needed");
-    }
-    if ((o->dir == NULL || o->dir[0] == '\0') && !needs_no_dir(o, command)) {
-        return cairn_cli_usage_error("kv", "which job? --dir DIR is needed, or %s in the environment", CAIRN_ENV_DIR);
-    }
-    return -1;
-}
-
-static const struct command *find_command(const char *name)
-{
-    for (size_t i = 0; i < sizeof commands / sizeof commands[0]; i++) {
-        if (strcmp(commands[i].name, name) == 0) {
-            return &commands[i];
+    for (const struct command *c = commands; c < commands + CAIRN_COUNT_OF(commands); c++) {
+        if (strcmp(c->name, name) == 0 && (verb == NULL || strcmp(c->verb, verb) == 0)) {
+            return c;
         }
     }
     return NULL;
 }
 
-static int say_unknown(const char *name)
+static int report_unknown(const char *name)
 {
-    const char *names[sizeof commands / sizeof commands[0]];
-    size_t count = sizeof commands / sizeof commands[0];
+    const char *names[CAIRN_COUNT_OF(commands)];
 
-    for (size_t i = 0; i < count; i++) {
+    for (size_t i = 0; i < CAIRN_COUNT_OF(commands); i++) {
         names[i] = commands[i].name;
     }
-    const char *near = cairn_usage_nearest(name, names, count);
+    const char *near = cairn_usage_nearest(name, names, CAIRN_COUNT_OF(commands));
+
     return near == NULL ? cairn_cli_usage_error("kv", "%s: no such command", name)
                         : cairn_cli_usage_error("kv", "%s: no such command; did you mean %s?", name, near);
 }
 
-static int find_words(kv_options *o, int argc, char **argv, const struct command **command)
+/* dashes: the index of "--", or argc. What follows it is a program, or operands that may begin with "-". */
+static int parse_operands(command_line *line, int argc, char **argv, int dashes)
 {
-    *command = optind < argc ? find_command(argv[optind]) : NULL;
-    if (optind >= argc) {
-        return cairn_cli_usage_error("kv", "which command? get, put, ...");
+    kv_options *o = line->options;
+
+    if (optind >= dashes) {
+        return cairn_cli_usage_error("kv", "a command is needed, such as get or put");
     }
-    if (*command == NULL) {
-        return say_unknown(argv[optind]);
+    const struct command *c = find_command(argv[optind], NULL);
+    if (c == NULL) {
+        return report_unknown(argv[optind]);
     }
-    o->words = argv + optind + 1;
-    o->word_count = argc - optind - 1;
+    o->operands = argv + optind + 1;
+    o->operand_count = dashes - optind - 1;
+    if (dashes < argc && (c->traits & CHILD) != 0) {
+        o->child = argv + dashes + 1;
+    } else if (dashes < argc) {
+        memmove(argv + dashes, argv + dashes + 1, (size_t)(argc - dashes) * sizeof *argv);
+        o->operand_count += argc - dashes - 1;
+    }
+    if (c->verb != NULL) {
+        c = o->operand_count-- > 0 ? find_command(c->name, *o->operands++) : NULL;
+        if (c == NULL) {
+            return cairn_cli_usage_error("kv",
+                                         "table must be followed by create, list, status, drop, redo or check-merge");
+        }
+    }
+    (void)snprintf(line->name, sizeof line->name, "%s%s%s", c->name, c->verb != NULL ? " " : "",
+                   c->verb != NULL ? c->verb : "");
+    line->command = c;
     return -1;
 }
 
-int cairn_cli_kv(int argc, char **argv)
+static int check_operands(const command_line *line)
 {
-    kv_options o = {.timeout = TIMEOUT_SECONDS, .ttl = TTL_SECONDS, .dir = getenv(CAIRN_ENV_DIR), .level = TB_USUAL};
-    const struct command *command = NULL;
-    char given[32] = "";
+    const kv_options *o = line->options;
+    const struct command *c = line->command;
+    const char *first = o->operand_count > 0 ? o->operands[0] : "";
+    const char *table = (c->traits & TABLE) != 0 ? first : o->table;
+
+    if (o->operand_count < c->min || o->operand_count > c->max) {
+        return cairn_cli_usage_error("kv", "%s takes %s%d argument%s, not %d", line->name,
+                                     c->min == c->max ? "" : "at most ", c->max, cairn_plural((uint64_t)c->max),
+                                     o->operand_count);
+    }
+    if (o->child != NULL && o->child[0] == NULL) {
+        return cairn_cli_usage_error("kv", "%s: -- must be followed by a command", line->name);
+    }
+    if ((c->traits & KEY) != 0 && ((first[0] == '\0' && c->min > 0 && !o->prefix) || strlen(first) > CAIRN_KEY_MAX)) {
+        return cairn_cli_usage_error("kv", "%s: a key has 1 to %d bytes", line->name, CAIRN_KEY_MAX);
+    }
+    if (table != NULL && !tb_name_is_good(table)) {
+        return cairn_cli_usage_error("kv", "table '%s': a name has 1 to %d letters, digits, '.', '_' and '-'", table,
+                                     TB_NAME_MAX);
+    }
+    return -1;
+}
+
+/* Returns what is wrong with the combination of options, or NULL. */
+static const char *find_conflict(const kv_options *o, const struct command *c)
+{
+    if (o->table == NULL && c->run == NULL) {
+        return "--table is needed, of a table with --merge counter or set";
+    }
+    if (o->table == NULL &&
+        (o->session != NULL || o->context != NULL || o->level != TB_USUAL || o->modified.replica != 0)) {
+        return "--session, --context, --level and --modified R.REPLICA need --table";
+    }
+    if (o->prefix && o->table != NULL) {
+        return "--prefix does not go with --table: use list PREFIX";
+    }
+    if (o->prefix && o->record != NULL) {
+        return "--prefix cannot be recorded, since it may read at several moments";
+    }
+    if (strcmp(c->name, "cas") == 0 && o->absent == o->has_modified) {
+        return "either --modified or --absent is needed";
+    }
+    if (c->run == kv_check && o->model == NULL) {
+        return "--model is needed: linearizable, session, prefix, serializable or convergent";
+    }
+    if (o->target == NULL || o->target[0] == '\0') {
+        return (c->traits & NO_DIR) != 0 && o->table == NULL ? NULL
+                                                             : "the job is unknown: give --dir DIR, or set CAIRN_DIR";
+    }
+    return (c->traits & LOCAL) != 0 && cairn_is_url(o->target) ? "--dir is needed, not --url: it uses files in DIR"
+                                                               : NULL;
+}
+
+static int parse(command_line *line, int argc, char **argv)
+{
     int dashes = 1;
-    int code;
-    kv k;
 
     while (dashes < argc && strcmp(argv[dashes], "--") != 0) {
         dashes++;
     }
-    code = parse_options(&o, dashes, argv, given, sizeof given);
-    if (code < 0) {
-        code = find_words(&o, dashes, argv, &command);
-    }
-    /* Behind "--": what `lock` and others run; for others more words, which may begin with "-". */
-    if (code < 0 && dashes < argc && command->child) {
-        o.child = argv + dashes + 1;
-    } else if (code < 0 && dashes < argc) {
-        /* Words stand directly before the dashes now: close the gap. */
-        memmove(argv + dashes, argv + dashes + 1, (size_t)(argc - dashes) * sizeof *argv);
-        o.word_count += argc - dashes - 1;
-    }
-    if (code < 0) {
-        code = check(&o, command, given);
-    }
-    if (code >= 0) {
+    int code = parse_options(line, dashes, argv);
+
+    code = code < 0 ? parse_operands(line, argc, argv, dashes) : code;
+    if (line->command == NULL) {
         return code;
     }
-    if (needs_no_job(&o, command)) {
-        k = (kv){.options = &o};
-        return command->run(&k);
+    for (size_t i = 0; i < CAIRN_COUNT_OF(rows); i++) {
+        if (line->given[i] && rows[i].id != 'j' && kv_word_index(rows[i].name, line->command->options) == 0) {
+            return cairn_cli_usage_error("kv", "--%s: not an option of %s", rows[i].name, line->name);
+        }
     }
-    code = kv_begin(&k, &o);
-    if (code < 0) {
-        code = kv_record_open(&k);
-        code = code < 0 ? command->run(&k) : code;
-        kv_record_close(&k);
-        kv_end(&k);
+    const char *conflict = find_conflict(line->options, line->command);
+
+    code = check_operands(line);
+    return code < 0 && conflict != NULL ? cairn_cli_usage_error("kv", "%s: %s", line->name, conflict) : code;
+}
+
+int cairn_cli_kv(int argc, char **argv)
+{
+    kv k = {.options = {.target = cairn_config_text(CONFIG_DIR),
+                        .timeout = TIMEOUT_SECONDS,
+                        .ttl = TTL_SECONDS,
+                        .level = TB_USUAL,
+                        .commit = "2pc"},
+            .history = -1};
+    command_line line = {.options = &k.options};
+    int code = parse(&line, argc, argv);
+
+    if (code >= 0 || line.command == NULL) {
+        return code;
     }
+    const bool on_table = k.options.table != NULL;
+
+    if ((on_table || (line.command->traits & OFFLINE) == 0) &&
+        cairn_client_open(&k.client, k.options.target, k.options.timeout, &k.error) != CAIRN_OK) {
+        return kv_fail(&k, "");
+    }
+    code = kv_record_open(&k);
+    code = code == CAIRN_EXIT_OK ? (on_table ? line.command->run_on_table : line.command->run)(&k) : code;
+    cairn_close(&k.history);
+    cairn_client_close(&k.client);
     return code;
 }

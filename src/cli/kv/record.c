@@ -1,65 +1,78 @@
-/* cairn kv --record: what a command did, as a line for `cairn kv check` (history/record/record.h). */
+/* cairn kv --record: appends what a command did to a history, for `cairn kv check`. */
 #include "cli/kv/kv.h"
 
+#include "os/time.h"
+
 #include <errno.h>
-#include <stdio.h>
-#include <string.h>
 #include <unistd.h>
 
-static int say_fault(const kv *k, int fault)
+static int check_errno(const kv *k, int number)
 {
-    fprintf(stderr, "cairn: kv: --record %s: %s\n", k->options->record, strerror(fault));
-    return fault == EIO ? CAIRN_EXIT_IO : CAIRN_EXIT_CANNOT_WRITE;
+    return number == 0 ? CAIRN_EXIT_OK
+                       : kv_report(number == EIO ? CAIRN_EXIT_IO : CAIRN_EXIT_CANNOT_WRITE, "--record %s: %s",
+                                   k->options.record, strerror(number));
 }
 
 int kv_record_open(kv *k)
 {
-    k->record = -1;
-    if (k->options->record == NULL) {
-        return -1;
+    if (k->options.record == NULL) {
+        return CAIRN_EXIT_OK;
     }
-    cairn_error error;
-    if (record_check_format(k->options->record, &error) != CAIRN_OK) {
-        fprintf(stderr, "cairn: kv: %s\n", error.text);
-        return cairn_exit_code(error.status);
+    if (record_check_format(k->options.record, &k->error) != CAIRN_OK) {
+        return cairn_cli_fail("kv", &k->error);
     }
-    int fault = record_open(k->options->record, &k->record);
-
-    /* Who asks is the program that runs this command, mostly a shell. */
-    record_name_client(&k->record_client, getppid(), 0);
-    return fault != 0 ? say_fault(k, fault) : -1;
-}
-
-void kv_record_close(kv *k)
-{
-    if (k->record >= 0) {
-        (void)close(k->record);
-        k->record = -1;
-    }
+    record_name_client(&k->recorder, getppid(), 0); /* the client is the calling program, usually a shell */
+    return check_errno(k, record_open(k->options.record, &k->history));
 }
 
 json_t *kv_record_line(const kv *k)
 {
-    return record_line(&k->record_client, k->record_begin);
+    return record_line(&k->recorder, k->began);
 }
 
 int kv_record_append(const kv *k, json_t *line)
 {
-    int fault = record_append(k->record, line);
-
-    return fault == 0 ? -1 : say_fault(k, fault);
+    return check_errno(k, record_append(k->history, line));
 }
 
 int kv_record_begin(kv *k, const cairn_txn *txn)
 {
-    if (k->record < 0) {
-        return -1;
-    }
-    k->record_begin = record_now();
-    return txn == NULL ? -1 : kv_record_append(k, record_store_begun(kv_record_line(k), txn));
+    k->began = cairn_monotonic_ns();
+    return k->history < 0 || txn == NULL ? CAIRN_EXIT_OK
+                                         : kv_record_append(k, record_store_begun(kv_record_line(k), txn));
 }
 
-int kv_record_end(kv *k, const char *key, const cairn_txn *txn, const cairn_response *response)
+int kv_record_end(const kv *k, const char *key, const cairn_txn *txn, const cairn_response *response)
 {
-    return k->record < 0 ? -1 : kv_record_append(k, record_store_ended(kv_record_line(k), key, txn, response));
+    return k->history < 0 ? CAIRN_EXIT_OK
+                          : kv_record_append(k, record_store_ended(kv_record_line(k), key, txn, response));
+}
+
+int kv_record_table_begin(kv *k, const tb_write *write)
+{
+    const char *table = k->options.table;
+    tb_record record;
+
+    if (k->history < 0) {
+        return CAIRN_EXIT_OK;
+    }
+    if (cairn_client_table_describe(&k->client, table, &record, &k->error) != CAIRN_OK) {
+        return kv_fail(k, table);
+    }
+    if (!record_table_of(&k->recorded_table, table, &record)) {
+        return kv_report(CAIRN_EXIT_FAILURE,
+                         "--record: table %s has --merge %s: a history has values that replace each other", table,
+                         tb_merge_name(record.merge));
+    }
+    k->began = cairn_monotonic_ns();
+    return write == NULL ? CAIRN_EXIT_OK
+                         : kv_record_append(k, record_table_begun(kv_record_line(k), &k->recorded_table, write));
+}
+
+int kv_record_table_end(const kv *k, const char *key, const tb_write *write, const tb_answer *result)
+{
+    if (k->history < 0 || !record_table_tells(&k->recorded_table, write, result)) {
+        return CAIRN_EXIT_OK;
+    }
+    return kv_record_append(k, record_table_ended(kv_record_line(k), &k->recorded_table, key, write, result));
 }

@@ -1,12 +1,13 @@
 /* cairn lab partition: what is left after the healing, and the table of it all. */
-#include "cli/common.h"
 #include "cli/lab/lab.h"
-#include "rundir/environment.h"
+
+#include "base/parse.h"
+#include "cli/common.h"
+#include "rundir/config.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 enum { LAST_WORD = 3, SETTLE_SECONDS = 60, NAME = 160, AGE_UNKNOWN = 1000000000 };
 
@@ -15,35 +16,37 @@ enum { LAST_WORD = 3, SETTLE_SECONDS = 60, NAME = 160, AGE_UNKNOWN = 1000000000 
 /* "PROCESS\tROLE\tKEYS\tDIGEST\t...", a line for each copy: all are there, and alike. */
 static bool are_equal(const lab_plan *plan, const char *name, const char *timeout)
 {
-    char *said = NULL, *rest = NULL;
-    char digest[64] = "";
+    char *output = NULL, *rest = NULL;
+    const char *digest = "";
     unsigned copies = 0;
-    bool equal =
-        lab_kv(plan, LAB_ALL, &said, (const char *const[]){"--timeout", timeout, "table", "status", name, NULL}) == 0;
+    bool equal = lab_kv(plan, LAB_ALL, &output, CAIRN_ARGV("--timeout", timeout, "table", "status", name)) == 0;
 
-    for (char *line = strtok_r(said, "\n", &rest); line != NULL; line = strtok_r(NULL, "\n", &rest)) {
-        unsigned process;
-        char role[32], keys[32], here[64];
+    for (char *line = equal ? strtok_r(output, "\n", &rest) : NULL; line != NULL; line = strtok_r(NULL, "\n", &rest)) {
+        const char *at = line;
+        uint32_t rank;
 
-        if (sscanf(line, "%u\t%31[^\t]\t%31[^\t]\t%63[^\t]", &process, role, keys, here) == 4) {
-            equal = equal && strcmp(here, "-") != 0 && (copies == 0 || strcmp(here, digest) == 0);
-            (void)snprintf(digest, sizeof digest, "%s", here);
-            copies++;
+        if (cairn_take_u32(&at, &rank) && cairn_take_text(&at, "\t")) {
+            for (int skipped = 0; skipped < 2; skipped++) {
+                at += strcspn(at, "\t");
+                at += *at == '\t';
+            }
+            digest = copies++ == 0 ? at : digest;
+            equal = equal && *at != '-' && strncmp(at, digest, strcspn(at, "\t") + 1) == 0;
         }
     }
-    free(said);
+    free(output);
     return equal && copies == plan->processes;
 }
 
 /* Which copy is behind, or does not answer, cannot be asked later: the tables are dropped. */
 static void show_copies(const lab_plan *plan, const char *name)
 {
-    char *said = NULL;
+    char *output = NULL;
 
-    (void)lab_kv(plan, LAB_ALL, &said, (const char *const[]){"--timeout", "10", "table", "status", name, NULL});
-    fprintf(stderr, "cairn: lab: the copies of %s are not equal after %d s:\n%s", name, SETTLE_SECONDS,
-            said == NULL || said[0] == '\0' ? "the job does not answer\n" : said);
-    free(said);
+    (void)lab_kv(plan, LAB_ALL, &output, CAIRN_ARGV("--timeout", "10", "table", "status", name));
+    fprintf(stderr, "cairn: lab: the replicas of %s still differ after %d s:\n%s", name, SETTLE_SECONDS,
+            output == NULL || output[0] == '\0' ? "the job does not respond\n" : output);
+    free(output);
 }
 
 static bool has_line(const char *text, const char *key)
@@ -78,11 +81,10 @@ static void count_lost(const lab_plan *plan, lab_result *result, unsigned table)
     char *there = NULL, *lost = NULL;
 
     if (table == LAB_STORE) {
-        (void)lab_kv(plan, LAB_ALL, &there, (const char *const[]){"list", "lab/", NULL});
+        (void)lab_kv(plan, LAB_ALL, &there, CAIRN_ARGV("list", "lab/"));
     } else {
-        (void)lab_kv(plan, LAB_ALL, &there,
-                     (const char *const[]){"--table", lab_names[table], "list", "--level", "weak", NULL});
-        (void)lab_kv(plan, LAB_ALL, &lost, (const char *const[]){"lost", lab_names[table], NULL});
+        (void)lab_kv(plan, LAB_ALL, &there, CAIRN_ARGV("--table", lab_names[table], "list", "--level", "weak"));
+        (void)lab_kv(plan, LAB_ALL, &lost, CAIRN_ARGV("lost", lab_names[table]));
     }
     for (unsigned side = 0; side < plan->sides; side++) {
         for (uint32_t i = table == LAB_MERGED ? 1 : 0; i < LAB_WRITES; i++) {
@@ -93,7 +95,7 @@ static void count_lost(const lab_plan *plan, lab_result *result, unsigned table)
                 result->written[table]++;
                 if (there == NULL || !has_line(there, key)) {
                     result->missing[table]++;
-                    result->told[table] += lost != NULL && has_line(lost, key) ? 1 : 0;
+                    result->reported[table] += lost != NULL && has_line(lost, key) ? 1 : 0;
                 }
             }
         }
@@ -107,15 +109,15 @@ static void count_lost(const lab_plan *plan, lab_result *result, unsigned table)
 
 static uint32_t count_siblings(const lab_plan *plan)
 {
-    char *said = NULL;
+    char *output = NULL;
     uint32_t count = 0;
 
-    (void)lab_kv(plan, LAB_ALL, &said,
-                 (const char *const[]){"--table", lab_names[LAB_MERGED], "get", "both", "--level", "weak", NULL});
-    for (const char *at = said; at != NULL && *at != '\0'; at++) {
+    (void)lab_kv(plan, LAB_ALL, &output,
+                 CAIRN_ARGV("--table", lab_names[LAB_MERGED], "get", "both", "--level", "weak"));
+    for (const char *at = output; at != NULL && *at != '\0'; at++) {
         count += strncmp(at, "-0\n", 3) == 0 ? 1 : 0; /* SIDE-0 */
     }
-    free(said);
+    free(output);
     return count;
 }
 
@@ -128,26 +130,26 @@ static void await_equal(const lab_plan *plan, double healed, double after[LAB_ST
         after[i] = plan->absent[i] ? 0.0 : -1.0;
         open -= plan->absent[i] ? 1 : 0;
     }
-    for (const double begin = lab_now(); open > 0 && lab_now() < begin + SETTLE_SECONDS;) {
+    for (const double begin = cairn_monotonic(); open > 0 && cairn_monotonic() < begin + SETTLE_SECONDS;) {
         /* On a very busy machine five copies do not answer in 2 s. */
-        const char *timeout = lab_now() < begin + SETTLE_SECONDS / 4.0 ? "2" : "10";
+        const char *timeout = cairn_monotonic() < begin + SETTLE_SECONDS / 4.0 ? "2" : "10";
 
         for (unsigned i = LAB_STORE; i-- > 0;) {
             if (after[i] < 0.0 && are_equal(plan, lab_names[i], timeout)) {
-                after[i] = lab_now() - healed;
+                after[i] = cairn_monotonic() - healed;
                 open--;
             }
         }
-        (void)usleep(20000);
+        cairn_sleep(0.02);
     }
 }
 
 void lab_time_healing(const lab_plan *plan, lab_result *result)
 {
-    await_equal(plan, lab_now(), result->equal_after);
+    await_equal(plan, cairn_monotonic(), result->equal_after);
 }
 
-void lab_look_after(const lab_plan *plan, lab_result *result)
+void lab_count_losses(const lab_plan *plan, lab_result *result)
 {
     double again[LAB_STORE];
 
@@ -167,7 +169,7 @@ void lab_look_after(const lab_plan *plan, lab_result *result)
 }
 
 /* Only the lazy primary copy may lose what it had answered, and it says so. */
-bool lab_kept_its_word(const lab_result *result)
+bool lab_guarantees_held(const lab_result *result)
 {
     bool kept = true;
 
@@ -175,7 +177,7 @@ bool lab_kept_its_word(const lab_result *result)
         bool may_lose = i == 1;
 
         kept = kept && (i == LAB_STORE || result->equal_after[i] >= 0.0) &&
-               result->missing[i] == (may_lose ? result->told[i] : 0);
+               result->missing[i] == (may_lose ? result->reported[i] : 0);
     }
     return kept;
 }
@@ -190,7 +192,7 @@ static bool has_majority(const lab_plan *plan, const lab_result *result, unsigne
         count += plan->side_of[i] == side ? 1 : 0;
     }
     return result->cells[LAB_STORE][side][LAB_WRITE].done > 0 ||
-           (plan->cut == NULL && plan->processes <= 5 && getenv(CAIRN_ENV_ACCEPTORS) == NULL &&
+           (plan->cut == NULL && plan->processes <= 5 && !cairn_config_is_set(CONFIG_ACCEPTORS) &&
             2 * count > plan->processes);
 }
 
@@ -210,7 +212,7 @@ unsigned lab_stalled(const lab_plan *plan, const lab_result *result)
 
 /* seconds: of the cut. A request that is under way when it ends has no answer in it, so the last one that
  * counts may be as old as a request can be. */
-static void say_cell(const lab_cell *cell, double seconds, char text[32])
+static void format_cell(const lab_cell *cell, double seconds, char text[32])
 {
     bool to_the_end = cell->last_done > seconds - LAST_WORD;
     bool was_refused = cell->refused > 0;
@@ -228,28 +230,27 @@ static void say_cell(const lab_cell *cell, double seconds, char text[32])
     }
 }
 
-static void say_side(const lab_plan *plan, unsigned side, char text[NAME])
+static void format_side(const lab_plan *plan, unsigned side, char text[NAME])
 {
-    size_t used = 0;
-
+    text[0] = '\0';
     for (unsigned i = 0; i < plan->processes; i++) {
         if (plan->side_of[i] == side) {
-            used += (size_t)snprintf(text + used, NAME - used, "%s%u", used == 0 ? "" : " ", i);
+            (void)cairn_text_append(text, NAME, "%s%u", text[0] == '\0' ? "" : " ", i);
         }
     }
 }
 
 static void print_cut(const lab_plan *plan, const lab_result *result)
 {
-    printf("%-17s %-11s %-13s %-13s %-13s %s\n", "during the cut", "processes", "write", "strong read", "session read",
+    printf("%-17s %-11s %-13s %-13s %-13s %s\n", "during partition", "ranks", "write", "strong read", "session read",
            "weak read");
     for (unsigned table = 0; table < LAB_TABLES; table++) {
         for (unsigned side = 0; side < plan->sides && !plan->absent[table]; side++) {
             char name[NAME], cells[LAB_WHATS][32];
 
-            say_side(plan, side, name);
+            format_side(plan, side, name);
             for (lab_what what = LAB_WRITE; what < LAB_WHATS; what++) {
-                say_cell(&result->cells[table][side][what], result->seconds, cells[what]);
+                format_cell(&result->cells[table][side][what], result->seconds, cells[what]);
             }
             printf("%-17s %-11s %-13s %-13s %-13s %s", side == 0 ? lab_titles[table] : "", name, cells[LAB_WRITE],
                    cells[LAB_STRONG], cells[LAB_SESSION], cells[LAB_WEAK]);
@@ -265,13 +266,13 @@ static void print_cut(const lab_plan *plan, const lab_result *result)
 
 static void print_after(const lab_plan *plan, const lab_result *result)
 {
-    printf("\n%-17s %-13s %-8s %-8s %s\n", "after the healing", "acknowledged", "lost", "told", "copies");
+    printf("\n%-17s %-13s %-8s %-9s %s\n", "after healing", "acknowledged", "lost", "reported", "replicas");
     for (unsigned i = 0; i < LAB_TABLES; i++) {
         if (plan->absent[i]) {
             continue;
         }
-        printf("%-17s %-13" PRIu32 " %-8" PRIu32 " %-8" PRIu32 " ", lab_titles[i], result->written[i],
-               result->missing[i], result->told[i]);
+        printf("%-17s %-13" PRIu32 " %-8" PRIu32 " %-9" PRIu32 " ", lab_titles[i], result->written[i],
+               result->missing[i], result->reported[i]);
         if (i == LAB_STORE) {
             printf("one log\n");
         } else if (result->equal_after[i] < 0.0) {
@@ -281,7 +282,7 @@ static void print_after(const lab_plan *plan, const lab_result *result)
         }
     }
     if (result->siblings > 1) {
-        printf("A key that all sides wrote has %" PRIu32 " values in the lazy table of any copy.\n", result->siblings);
+        printf("A key that all sides wrote has %" PRIu32 " values in the table \"lazy, any\".\n", result->siblings);
     }
 }
 
@@ -306,7 +307,7 @@ static int print_json(const lab_plan *plan, const lab_result *result)
             json_t *one = json_object();
             char name[NAME];
 
-            say_side(plan, side, name);
+            format_side(plan, side, name);
             (void)json_object_set_new(one, "processes", json_string(name));
             for (lab_what what = LAB_WRITE; what < LAB_WHATS; what++) {
                 (void)json_object_set_new(one, whats[what], json_cell(&result->cells[table][side][what]));
@@ -314,11 +315,11 @@ static int print_json(const lab_plan *plan, const lab_result *result)
             (void)json_array_append_new(sides, one);
         }
         (void)json_array_append_new(
-            all,
-            json_pack("{s:s,s:o,s:I,s:I,s:I,s:b,s:f}", "table", lab_titles[table], "sides", sides, "acknowledged",
-                      (json_int_t)result->written[table], "lost", (json_int_t)result->missing[table], "told",
-                      (json_int_t)result->told[table], "equal", table == LAB_STORE || result->equal_after[table] >= 0.0,
-                      "equal_after", table == LAB_STORE ? 0.0 : result->equal_after[table]));
+            all, json_pack("{s:s,s:o,s:I,s:I,s:I,s:b,s:f}", "table", lab_titles[table], "sides", sides, "acknowledged",
+                           (json_int_t)result->written[table], "lost", (json_int_t)result->missing[table], "told",
+                           (json_int_t)result->reported[table], "equal",
+                           table == LAB_STORE || result->equal_after[table] >= 0.0, "equal_after",
+                           table == LAB_STORE ? 0.0 : result->equal_after[table]));
     }
     return cairn_cli_print_json("lab", all);
 }

@@ -1,16 +1,16 @@
-/* cairn lab partition: its clients. Each asks the same again and again, by `cairn kv`, on its side. */
+/* cairn lab partition: its clients. Each repeats one `cairn kv` command on its side. */
 #include "cli/lab/lab.h"
 
-#include <errno.h>
-#include <signal.h>
-#include <stdlib.h>
-#include <string.h>
-#include <sys/prctl.h>
-#include <sys/wait.h>
-#include <time.h>
+#include "base/parse.h"
+#include "base/text.h"
+#include "os/durable.h"
+#include "os/file.h"
+#include "os/shell.h"
+
 #include <unistd.h>
 
-enum { PAUSE_MS = 150, LINE = 4096 };
+#define PAUSE_SECONDS 0.15
+#define WORDS_MAX     20 /* of a command */
 
 static pid_t clients[LAB_TABLES * LAB_SIDES * LAB_WHATS + LAB_SIDES];
 static unsigned client_count;
@@ -20,121 +20,55 @@ const char *const lab_names[LAB_TABLES] = {"lab-eager-primary", "lab-lazy-primar
 const char *const lab_titles[LAB_TABLES] = {"eager, primary", "lazy, primary", "eager, any", "lazy, any",
                                             "store of the job"};
 
-double lab_now(void)
-{
-    struct timespec now;
-
-    (void)clock_gettime(CLOCK_MONOTONIC, &now);
-    return (double)now.tv_sec + (double)now.tv_nsec * 1e-9;
-}
-
 /* --- one command ---------------------------------------------------------------------------------- */
 
-/* Within quotes, since a shell reads it; perhaps another one on another host. */
-static void add_word(char line[LINE], const char *word)
+int lab_kv(const lab_plan *plan, unsigned side, char **output, const char *const *arguments)
 {
-    size_t used = strlen(line);
+    char dir[CAIRN_PATH_BYTES];
+    const bool is_local = plan->via_count == 0;
+    const char *words[WORDS_MAX] = {plan->self, "kv", "--dir",
+                                    is_local && side != LAB_ALL ? lab_side_dir(dir, plan, side) : plan->dir};
+    cairn_pack line = {0};
 
-    (void)snprintf(line + used, LINE - used, " '%s'", word);
-}
-
-static char *read_all(int from)
-{
-    size_t used = 0, room = 4096;
-    char *text = malloc(room);
-    ssize_t got = 1;
-
-    while (text != NULL && got > 0) {
-        if (used + 1 == room) {
-            char *more = realloc(text, room * 2);
-
-            if (more == NULL) {
-                break;
-            }
-            text = more;
-            room *= 2;
-        }
-        got = read(from, text + used, room - used - 1);
-        used += got > 0 ? (size_t)got : 0;
-        got = got < 0 && errno == EINTR ? 1 : got;
-    }
-    if (text != NULL) {
-        text[used] = '\0';
-    }
-    return text;
-}
-
-static _Noreturn void become(const char *line, int to)
-{
-    (void)dup2(to, STDOUT_FILENO);
-    (void)dup2(to, STDERR_FILENO);
-    (void)execl("/bin/sh", "sh", "-c", line, (char *)NULL);
-    _exit(127);
-}
-
-int lab_kv(const lab_plan *plan, unsigned side, char **said, const char *const *arguments)
-{
-    const char *via = plan->via_count == 0 ? NULL : plan->via[side == LAB_ALL ? 0 : side];
-    char line[LINE] = "", folder[LAB_PATH + 32];
-    int ends[2], status = 0;
-    char *text = NULL;
-    pid_t child;
-
-    (void)snprintf(folder, sizeof folder, "%s/side-%u", plan->room, side);
-    (void)snprintf(line, sizeof line, via == NULL ? "exec '%s' kv" : "%s cairn kv", via == NULL ? plan->self : via);
-    add_word(line, "--dir");
-    add_word(line, via == NULL && side != LAB_ALL ? folder : plan->dir);
     for (size_t i = 0; arguments[i] != NULL; i++) {
-        add_word(line, arguments[i]);
+        words[4 + i] = arguments[i];
     }
-    if (pipe(ends) != 0) {
-        return 127;
+    if (is_local) {
+        return cairn_child_run(&(cairn_child){.argv = words}, true, 0, output, NULL);
     }
-    child = fork();
-    if (child == 0) {
-        (void)close(ends[0]);
-        become(line, ends[1]);
+    cairn_pack_printf(&line, "%s cairn", plan->via[side == LAB_ALL ? 0 : side]);
+    for (size_t i = 1; words[i] != NULL; i++) {
+        char quoted[4 * CAIRN_PATH_BYTES];
+
+        (void)cairn_shell_quote(quoted, sizeof quoted, words[i]);
+        cairn_pack_printf(&line, " %s", quoted);
     }
-    (void)close(ends[1]);
-    text = read_all(ends[0]);
-    (void)close(ends[0]);
-    while (child > 0 && waitpid(child, &status, 0) < 0 && errno == EINTR) {
-    }
-    if (said != NULL) {
-        *said = text;
-    } else {
-        free(text);
-    }
-    return child > 0 && WIFEXITED(status) ? WEXITSTATUS(status) : 127;
+    const char *command = cairn_pack_string(&line);
+    const cairn_child shell = {.argv = CAIRN_ARGV("/bin/sh", "-c", command != NULL ? command : "exit 127")};
+    const int status = cairn_child_run(&shell, true, 0, output, NULL);
+
+    free(line.data);
+    return status;
 }
 
 /* --- what clients do ------------------------------------------------------------------------------ */
 
-static void session_file(const lab_plan *plan, unsigned table, unsigned side, char path[LAB_PATH + 32])
+static void session_file(const lab_plan *plan, unsigned table, unsigned side, char path[CAIRN_PATH_BYTES])
 {
-    (void)snprintf(path, LAB_PATH + 32, "%s/session-%u-%u", plan->room, table, side);
+    (void)cairn_path_format(path, NULL, "%s/session-%u-%u", plan->scratch, table, side);
 }
 
 /* The clients of all sides have seen the first write, and from then on what their side shows them. */
 static void share_session(const lab_plan *plan, unsigned table)
 {
-    char first[LAB_PATH + 32], other[LAB_PATH + 32], text[4096];
-    FILE *from, *to;
-    size_t bytes;
+    char path[CAIRN_PATH_BYTES], text[4096];
 
-    session_file(plan, table, 0, first);
-    from = fopen(first, "re");
-    bytes = from == NULL ? 0 : fread(text, 1, sizeof text, from);
-    for (unsigned side = 1; side < plan->sides; side++) {
-        session_file(plan, table, side, other);
-        to = fopen(other, "we");
-        if (to != NULL) {
-            (void)fwrite(text, 1, bytes, to);
-            (void)fclose(to);
-        }
-    }
-    if (from != NULL) {
-        (void)fclose(from);
+    session_file(plan, table, 0, path);
+    const ssize_t bytes = cairn_file_read_start(path, text, sizeof text);
+
+    for (unsigned side = 1; side < plan->sides && bytes > 0; side++) {
+        session_file(plan, table, side, path);
+        (void)cairn_replace_file(path, text, (size_t)bytes, NULL);
     }
 }
 
@@ -142,36 +76,35 @@ bool lab_prepare(lab_plan *plan)
 {
     static const char *const modes[LAB_STORE][2] = {
         {"--eager", "--primary"}, {"--lazy", "--primary"}, {"--eager", "--any"}, {"--lazy", "--any"}};
-    char session[LAB_PATH + 32];
-    char *said = NULL;
+    char session[CAIRN_PATH_BYTES];
+    char *output = NULL;
 
     for (unsigned i = 0; i < LAB_TABLES; i++) {
         int status = 0;
 
         session_file(plan, i, 0, session);
         if (i != LAB_STORE) {
-            status = lab_kv(plan, 0, &said,
-                            (const char *const[]){"table", "create", lab_names[i], modes[i][0], modes[i][1], NULL});
+            status = lab_kv(plan, 0, &output, CAIRN_ARGV("table", "create", lab_names[i], modes[i][0], modes[i][1]));
         }
         if (status == 0) {
-            free(said);
-            said = NULL;
-            status = i == LAB_STORE ? lab_kv(plan, 0, &said, (const char *const[]){"put", "lab/seed", "1", NULL})
-                                    : lab_kv(plan, 0, &said,
-                                             (const char *const[]){"--table", lab_names[i], "--session", session, "put",
-                                                                   "seed", "1", NULL});
+            free(output);
+            output = NULL;
+            status = i == LAB_STORE
+                         ? lab_kv(plan, 0, &output, CAIRN_ARGV("put", "lab/seed", "1"))
+                         : lab_kv(plan, 0, &output,
+                                  CAIRN_ARGV("--table", lab_names[i], "--session", session, "put", "seed", "1"));
         }
-        plan->absent[i] = status != 0 && said != NULL && strstr(said, "this version has no tables") != NULL;
+        plan->absent[i] = status != 0 && output != NULL && strstr(output, "this version has no tables") != NULL;
         if (status != 0) {
             fprintf(stderr, "cairn: lab: %s: %s%s", lab_titles[i], plan->absent[i] ? "left out: " : "",
-                    said == NULL ? "out of memory\n" : said);
+                    output == NULL ? "cannot run cairn kv\n" : output);
         }
         if (status != 0 && !plan->absent[i]) {
-            free(said);
+            free(output);
             return false;
         }
-        free(said);
-        said = NULL;
+        free(output);
+        output = NULL;
         share_session(plan, i);
     }
     return true;
@@ -182,37 +115,37 @@ void lab_clean(const lab_plan *plan)
     char *keys = NULL, *rest = NULL;
 
     for (unsigned i = 0; i < LAB_STORE; i++) {
-        (void)lab_kv(plan, 0, NULL, (const char *const[]){"table", "drop", lab_names[i], NULL});
+        (void)lab_kv(plan, 0, NULL, CAIRN_ARGV("table", "drop", lab_names[i]));
     }
-    (void)lab_kv(plan, 0, &keys, (const char *const[]){"list", "lab/", NULL});
-    for (char *key = strtok_r(keys, "\n", &rest); key != NULL; key = strtok_r(NULL, "\n", &rest)) {
+    (void)lab_kv(plan, 0, &keys, CAIRN_ARGV("list", "lab/"));
+    for (char *key = keys == NULL ? NULL : strtok_r(keys, "\n", &rest); key != NULL;
+         key = strtok_r(NULL, "\n", &rest)) {
         key[strcspn(key, "\t")] = '\0';
-        (void)lab_kv(plan, 0, NULL, (const char *const[]){"del", key, NULL});
+        (void)lab_kv(plan, 0, NULL, CAIRN_ARGV("del", key));
     }
     free(keys);
 }
 
-static int ask(const lab_plan *plan, unsigned table, unsigned side, lab_what what, uint32_t number, char **said)
+static int request(const lab_plan *plan, unsigned table, unsigned side, lab_what what, uint32_t number, char **output)
 {
     static const char *const levels[LAB_WHATS] = {
         [LAB_STRONG] = "strong", [LAB_SESSION] = "session", [LAB_WEAK] = "weak"};
-    char key[40], session[LAB_PATH + 32];
+    char key[40], session[CAIRN_PATH_BYTES];
 
     session_file(plan, table, side, session);
     (void)snprintf(key, sizeof key, "%s%u-%u", table == LAB_STORE ? "lab/" : "", side, number);
     if (table == LAB_STORE) {
-        return what == LAB_WRITE
-                   ? lab_kv(plan, side, said, (const char *const[]){"--timeout", "1", "put", key, "1", NULL})
-                   : lab_kv(plan, side, said, (const char *const[]){"--timeout", "1", "get", "lab/seed", NULL});
+        return what == LAB_WRITE ? lab_kv(plan, side, output, CAIRN_ARGV("--timeout", "1", "put", key, "1"))
+                                 : lab_kv(plan, side, output, CAIRN_ARGV("--timeout", "1", "get", "lab/seed"));
     }
     if (what == LAB_WRITE) {
-        return lab_kv(plan, side, said,
-                      (const char *const[]){"--timeout", "1", "--table", lab_names[table], "put",
-                                            table == LAB_MERGED && number == 0 ? "both" : key, key, NULL});
+        return lab_kv(plan, side, output,
+                      CAIRN_ARGV("--timeout", "1", "--table", lab_names[table], "put",
+                                 table == LAB_MERGED && number == 0 ? "both" : key, key));
     }
-    return lab_kv(plan, side, said,
-                  (const char *const[]){"--timeout", "1", "--table", lab_names[table], "get", "seed", "--level",
-                                        levels[what], what == LAB_SESSION ? "--session" : NULL, session, NULL});
+    return lab_kv(plan, side, output,
+                  CAIRN_ARGV("--timeout", "1", "--table", lab_names[table], "get", "seed", "--level", levels[what],
+                             what == LAB_SESSION ? "--session" : NULL, session));
 }
 
 static void note(lab_cell *cell, bool done, double at)
@@ -225,23 +158,23 @@ static void note(lab_cell *cell, bool done, double at)
     *(done ? &cell->last_done : &cell->last_refused) = at;
 }
 
-static void ask_on(const lab_plan *plan, lab_result *result, unsigned table, unsigned side, lab_what what)
+static void repeat_requests(const lab_plan *plan, lab_result *result, unsigned table, unsigned side, lab_what what)
 {
     lab_cell *cell = &result->cells[table][side][what];
 
     for (uint32_t i = 0; !atomic_load(&result->stop) && i < LAB_WRITES; i++) {
-        char *said = NULL;
-        int status = ask(plan, table, side, what, i, &said);
-        const char *old = said == NULL ? NULL : strstr(said, "this may be ");
-        double age = old == NULL ? 0.0 : strtod(old + strlen("this may be "), NULL);
+        char *output = NULL;
+        int status = request(plan, table, side, what, i, &output);
+        const char *old = output == NULL ? NULL : strstr(output, "this may be ");
+        double age = old == NULL ? 0.0 : cairn_leading_real(old + strlen("this may be "), 0.0);
 
         if (!atomic_load(&result->stop)) { /* what was answered after the healing says nothing of the cut */
-            note(cell, status == 0, lab_now() - result->cut_at);
+            note(cell, status == 0, cairn_monotonic() - result->cut_at);
             cell->age = age > cell->age ? age : cell->age;
         }
         cell->acknowledged[i] = what == LAB_WRITE && status == 0;
-        free(said);
-        (void)usleep(PAUSE_MS * 1000);
+        free(output);
+        cairn_sleep(PAUSE_SECONDS);
     }
 }
 
@@ -255,14 +188,13 @@ static bool began(pid_t child)
     return true;
 }
 
-bool lab_ask_all(const lab_plan *plan, lab_result *result)
+bool lab_start_clients(const lab_plan *plan, lab_result *result)
 {
     for (unsigned side = 0; side < plan->sides && plan->keys > 0; side++) {
-        pid_t child = fork();
+        const pid_t child = cairn_fork(SIGKILL);
 
         if (child == 0) {
-            (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
-            lab_write_keys(plan, result, side, lab_names[LAB_MERGED]);
+            lab_write_keys(plan, result, side);
             _exit(0);
         }
         if (!began(child)) {
@@ -277,10 +209,9 @@ bool lab_ask_all(const lab_plan *plan, lab_result *result)
                 if (plan->absent[table] || (table == LAB_STORE && what > LAB_STRONG)) {
                     continue; /* the store has no levels */
                 }
-                child = fork();
+                child = cairn_fork(SIGKILL);
                 if (child == 0) {
-                    (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
-                    ask_on(plan, result, table, side, what);
+                    repeat_requests(plan, result, table, side, what);
                     _exit(0);
                 }
                 if (!began(child)) {
@@ -292,13 +223,9 @@ bool lab_ask_all(const lab_plan *plan, lab_result *result)
     return true;
 }
 
-void lab_wait_all(void)
+void lab_wait_for_clients(void)
 {
     while (client_count > 0) {
-        int status;
-
-        if (waitpid(clients[client_count - 1], &status, 0) >= 0 || errno != EINTR) {
-            client_count--;
-        }
+        (void)cairn_child_wait(clients[--client_count]);
     }
 }

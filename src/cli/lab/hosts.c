@@ -4,18 +4,16 @@
  * the hub, which holds the bridge between them, mpirun and the drill. Its first process is the drill. So
  * when that ends, or whoever started it, the kernel ends all others, and their networks go with them.
  * What is on disk is removed by a process that outlives them all. */
-#define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): unshare, setns
+#define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): unshare
 #include "cli/lab/lab.h"
 
-#include "rundir/environment.h"
-
-#include <cairn/status.h>
+#include "os/dir.h"
+#include "rundir/config.h"
+#include "rundir/paths.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <ftw.h>
 #include <sched.h>
-#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mount.h>
@@ -28,27 +26,26 @@ enum { SERVES_WITHIN = 60, ENDS_WITHIN = 20, HUB = 1, FIRST = 10 }; /* HUB, FIRS
 
 /* --- commands ------------------------------------------------------------------------------------- */
 
+static bool run(const char *const *argv)
+{
+    cairn_error error;
+    pid_t child;
+
+    if (cairn_child_start(&(cairn_child){.argv = argv}, &child, &error) != CAIRN_OK) {
+        fprintf(stderr, "cairn: lab: %s\n", error.text);
+        return false;
+    }
+    return cairn_child_wait(child) == 0;
+}
+
 /* In the network of the host whose first process is pid; 0: here. */
 static bool run_in(pid_t pid, const char *command)
 {
-    int status = 0;
-    pid_t child = fork();
+    char target[16];
 
-    if (child == 0) {
-        char path[64];
-        int net = -1;
-
-        (void)snprintf(path, sizeof path, "/proc/%d/ns/net", (int)pid);
-        if (pid != 0 && ((net = open(path, O_RDONLY | O_CLOEXEC)) < 0 || setns(net, CLONE_NEWNET) != 0)) {
-            perror("cairn: lab: the network of a host");
-            _exit(126);
-        }
-        (void)execl("/bin/sh", "sh", "-c", command, (char *)NULL);
-        _exit(127);
-    }
-    while (child > 0 && waitpid(child, &status, 0) < 0 && errno == EINTR) {
-    }
-    return child > 0 && WIFEXITED(status) && WEXITSTATUS(status) == 0;
+    (void)snprintf(target, sizeof target, "%d", (int)pid);
+    return pid == 0 ? run(CAIRN_ARGV("/bin/sh", "-c", command))
+                    : run(CAIRN_ARGV("nsenter", "--net", "--target", target, "/bin/sh", "-c", command));
 }
 
 static bool hears(const lab_plan *plan, unsigned from, unsigned to)
@@ -110,7 +107,7 @@ static _Noreturn void be_host(const char *name, int ready)
     (void)close(ready);
     for (;;) {
         if (waitpid(-1, NULL, 0) < 0) {
-            (void)usleep(100000);
+            cairn_sleep(0.1);
         }
     }
 }
@@ -120,12 +117,11 @@ static _Noreturn void be_outer(const char *name, int told, int ready)
 {
     pid_t first;
 
-    (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (unshare(CLONE_NEWNET | CLONE_NEWUTS | CLONE_NEWNS | CLONE_NEWPID) != 0) {
         perror("cairn: lab: a host");
         _exit(1);
     }
-    first = fork();
+    first = cairn_fork(0);
     if (first == 0) {
         (void)close(told);
         be_host(name, ready);
@@ -133,7 +129,7 @@ static _Noreturn void be_outer(const char *name, int told, int ready)
     (void)close(ready);
     (void)!write(told, &first, sizeof first);
     (void)close(told);
-    (void)waitpid(first, NULL, 0);
+    (void)cairn_child_wait(first);
     _exit(0);
 }
 
@@ -147,7 +143,7 @@ static pid_t make_host(const char *name)
     if (pipe2(told, O_CLOEXEC) != 0 || pipe2(ready, O_CLOEXEC) != 0) {
         return 0;
     }
-    if (fork() == 0) {
+    if (cairn_fork(SIGKILL) == 0) {
         (void)close(told[0]);
         (void)close(ready[0]);
         be_outer(name, told[1], ready[1]);
@@ -213,15 +209,13 @@ static bool make_network(lab_plan *plan)
 /* How mpirun starts a daemon on a host, in place of ssh; and the list of hosts. */
 static bool write_files(const lab_plan *plan)
 {
-    char path[LAB_PATH + 32];
+    char path[CAIRN_PATH_BYTES];
     FILE *enter, *hosts;
     bool good;
 
-    (void)snprintf(path, sizeof path, "%s/enter", plan->room);
-    enter = fopen(path, "we");
+    enter = fopen(cairn_path_join(path, plan->scratch, "enter"), "we");
     (void)chmod(path, 0700);
-    (void)snprintf(path, sizeof path, "%s/hosts", plan->room);
-    hosts = fopen(path, "we");
+    hosts = fopen(cairn_path_join(path, plan->scratch, "hosts"), "we");
     if (enter == NULL || hosts == NULL) {
         return false;
     }
@@ -233,33 +227,41 @@ static bool write_files(const lab_plan *plan)
     fprintf(enter,
             "esac\nshift\nexport TMPDIR='%s'\n"
             "exec nsenter --net --uts --mount --pid --target \"$pid\" --wd=\"$PWD\" -- sh -c \"$*\"\n",
-            plan->room);
+            plan->scratch);
     good = fclose(enter) == 0;
     return fclose(hosts) == 0 && good;
 }
 
-static pid_t start_job(const lab_plan *plan)
+/* Returns 0 if it cannot be started. `log` gets its output. */
+static pid_t start_job(const lab_plan *plan, const char *log)
 {
-    char enter[LAB_PATH + 32], command[4 * LAB_PATH];
-    pid_t child;
+    char path[CAIRN_PATH_BYTES], ranks[16];
+    const int output = open(log, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    pid_t job = 0;
 
-    (void)snprintf(enter, sizeof enter, "%s/enter", plan->room);
-    (void)snprintf(command, sizeof command,
-                   "exec '%s' run --quiet --dir '%s' -n %u --hostfile '%s/hosts' -- coord --quiet >'%s/log' 2>&1",
-                   plan->self, plan->dir, plan->processes, plan->room, plan->room);
-    child = fork();
-    if (child == 0) {
-        (void)setenv("OMPI_MCA_plm_rsh_agent", enter, 1);
-        (void)setenv("PRTE_MCA_plm_ssh_agent", enter, 1);
-        /* All hosts and clients share this machine, so a leader is often late. Each new leader
-         * gives all leases their whole time again, and many elections would keep a dead primary in
-         * its place. */
-        (void)setenv(CAIRN_ENV_ELECTION, "1.0", 0);
-        (void)setenv("TMPDIR", plan->room, 1); /* Open MPI leaves folders there when it is killed */
-        (void)execl("/bin/sh", "sh", "-c", command, (char *)NULL);
-        _exit(127);
+    (void)setenv("OMPI_MCA_plm_rsh_agent", cairn_path_join(path, plan->scratch, "enter"), 1);
+    (void)setenv("PRTE_MCA_plm_ssh_agent", path, 1);
+    (void)setenv("TMPDIR", plan->scratch, 1); /* Open MPI leaves directories there when it is killed */
+    (void)snprintf(ranks, sizeof ranks, "%u", plan->processes);
+    /* All hosts and clients share this machine, so a leader is often late. Each new leader gives all
+     * leases their full time again, and many elections would keep a dead primary in its place. */
+    cairn_config_set_default(CONFIG_ELECTION, "1.0");
+    if (output >= 0) {
+        const cairn_child child = {.argv = CAIRN_ARGV(plan->self, "run", "--quiet", "--dir", plan->dir, "-n", ranks,
+                                                      "--hostfile", cairn_path_join(path, plan->scratch, "hosts"), "--",
+                                                      "coord", "--quiet"),
+                                   .fds = {{STDOUT_FILENO, output}, {STDERR_FILENO, output}}};
+
+        (void)cairn_child_start(&child, &job, NULL);
+        (void)close(output);
     }
-    return child;
+    return job;
+}
+
+const char *lab_side_dir(char path[CAIRN_PATH_BYTES], const lab_plan *plan, unsigned side)
+{
+    (void)cairn_path_format(path, NULL, "%s/side-%u", plan->scratch, side);
+    return path;
 }
 
 bool lab_link_sides(const lab_plan *plan)
@@ -267,68 +269,58 @@ bool lab_link_sides(const lab_plan *plan)
     bool good = true;
 
     for (unsigned i = 0; i < plan->processes && good; i++) {
-        char folder[LAB_PATH + 32], name[LAB_PATH + 64], target[LAB_PATH + 64];
+        char dir[CAIRN_PATH_BYTES], link[CAIRN_PATH_BYTES], target[CAIRN_PATH_BYTES];
 
-        (void)snprintf(folder, sizeof folder, "%s/side-%u", plan->room, plan->side_of[i]);
-        (void)snprintf(name, sizeof name, "%s/coord-%06u.sock", folder, i);
-        (void)snprintf(target, sizeof target, "%s/coord-%06u.sock", plan->dir, i);
-        good = (mkdir(folder, 0700) == 0 || errno == EEXIST) && symlink(target, name) == 0;
+        (void)cairn_rundir_numbered(link, lab_side_dir(dir, plan, plan->side_of[i]), RUNDIR_SOCKET, i, NULL);
+        (void)cairn_rundir_numbered(target, plan->dir, RUNDIR_SOCKET, i, NULL);
+        good = (mkdir(dir, 0700) == 0 || errno == EEXIST) && symlink(target, link) == 0;
     }
     return good;
 }
 
 static bool wait_for_job(const lab_plan *plan, pid_t job)
 {
-    for (double end = lab_now() + SERVES_WITHIN; lab_now() < end && waitpid(job, NULL, WNOHANG) == 0;) {
-        if (lab_kv(plan, 0, NULL, (const char *const[]){"--timeout", "1", "put", "lab/begins", "1", NULL}) == 0) {
+    for (double end = cairn_monotonic() + SERVES_WITHIN; cairn_monotonic() < end && waitpid(job, NULL, WNOHANG) == 0;) {
+        if (lab_kv(plan, 0, NULL, CAIRN_ARGV("--timeout", "1", "put", "lab/begins", "1")) == 0) {
             return true;
         }
-        (void)usleep(100000);
+        cairn_sleep(0.1);
     }
     return false;
 }
 
 static int drill_on_job(lab_plan *plan, int (*drill)(lab_plan *plan))
 {
-    pid_t job = start_job(plan);
+    char log[CAIRN_PATH_BYTES];
+    const pid_t job = start_job(plan, cairn_path_join(log, plan->scratch, "output"));
     int status;
 
-    if (job < 0 || !wait_for_job(plan, job)) {
-        char command[LAB_PATH + 32];
-
-        fprintf(stderr, "cairn: lab: the job does not begin:\n");
-        (void)snprintf(command, sizeof command, "tail -n 20 '%s/log' >&2", plan->room);
-        (void)run_in(0, command);
+    if (job == 0 || !wait_for_job(plan, job)) {
+        fprintf(stderr, "cairn: lab: the job does not start:\n");
+        (void)run(CAIRN_ARGV("/bin/sh", "-c", "tail -n 20 \"$0\" >&2", log));
         return CAIRN_EXIT_FAILURE;
     }
     status = drill(plan);
-    (void)lab_kv(plan, 0, NULL, (const char *const[]){"put", "coord/stop", "now", NULL});
-    for (double end = lab_now() + ENDS_WITHIN; lab_now() < end && waitpid(job, NULL, WNOHANG) == 0;) {
-        (void)usleep(20000);
+    (void)lab_kv(plan, 0, NULL, CAIRN_ARGV("put", "coord/stop", "now"));
+    for (double end = cairn_monotonic() + ENDS_WITHIN; cairn_monotonic() < end && waitpid(job, NULL, WNOHANG) == 0;) {
+        cairn_sleep(0.02);
     }
     return status;
 }
 
 /* --- around all of it ----------------------------------------------------------------------------- */
 
-static int remove_one(const char *path, const struct stat *file, int kind, struct FTW *at)
+void lab_sweep(const char *scratch)
 {
-    (void)file, (void)kind, (void)at;
-    return remove(path);
-}
-
-void lab_sweep(const char *room)
-{
-    for (int tries = 0; tries < 50 && nftw(room, remove_one, 16, FTW_DEPTH | FTW_PHYS) != 0 && errno != ENOENT;
-         tries++) {
-        (void)usleep(100000); /* somebody still writes */
+    for (int tries = 0; tries < 50 && cairn_remove_tree(scratch, NULL) != CAIRN_OK; tries++) {
+        cairn_sleep(0.1); /* a process still writes there */
     }
 }
 
-bool lab_leave_sweeper(const char *room)
+bool lab_leave_sweeper(const char *scratch)
 {
     int ends[2];
-    pid_t sweeper = pipe2(ends, O_CLOEXEC) == 0 ? fork() : -1;
+    pid_t sweeper = pipe2(ends, O_CLOEXEC) == 0 ? cairn_fork(0) : -1;
 
     if (sweeper == 0) {
         char nothing;
@@ -339,7 +331,7 @@ bool lab_leave_sweeper(const char *room)
         (void)close(ends[1]);
         while (read(ends[0], &nothing, 1) < 0 && errno == EINTR) {
         }
-        lab_sweep(room);
+        lab_sweep(scratch);
         _exit(0);
     }
     return sweeper > 0 && close(ends[0]) == 0; /* the other end is open for as long as this process lives */
@@ -351,7 +343,7 @@ static _Noreturn void be_hub(lab_plan *plan, int (*drill)(lab_plan *plan))
 
     (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (!settle("lab") || !make_network(plan) || !write_files(plan) || !lab_link_sides(plan)) {
-        fprintf(stderr, "cairn: lab: hosts cannot be made here\n");
+        fprintf(stderr, "cairn: lab: cannot set up network namespaces for the hosts\n");
     } else {
         status = drill_on_job(plan, drill);
     }
@@ -361,25 +353,23 @@ static _Noreturn void be_hub(lab_plan *plan, int (*drill)(lab_plan *plan))
 
 int lab_on_hosts(lab_plan *plan, int (*drill)(lab_plan *plan))
 {
-    char dir[LAB_PATH + 8];
-    int status = 0;
+    char dir[CAIRN_PATH_BYTES];
     pid_t hub;
 
     if (geteuid() != 0) {
-        fprintf(stderr, "cairn: lab: only root can make hosts. For a job that runs, give --dir, --cut and --heal\n");
+        fprintf(stderr, "cairn: lab: only root can simulate hosts. For a running job, give --dir, --cut and --heal\n");
         return CAIRN_EXIT_CANNOT_WRITE;
     }
-    (void)snprintf(dir, sizeof dir, "%s/D", plan->room);
-    plan->dir = dir;
+    plan->dir = cairn_path_join(dir, plan->scratch, "D");
     if (unshare(CLONE_NEWNET | CLONE_NEWUTS | CLONE_NEWNS | CLONE_NEWPID) != 0) {
-        fprintf(stderr, "cairn: lab: hosts cannot be made here: %s\n", strerror(errno));
+        fprintf(stderr, "cairn: lab: cannot set up network namespaces for the hosts: %s\n", strerror(errno));
         return CAIRN_EXIT_CANNOT_WRITE;
     }
-    hub = fork();
+    hub = cairn_fork(0);
     if (hub == 0) {
         be_hub(plan, drill);
     }
-    while (hub > 0 && waitpid(hub, &status, 0) < 0 && errno == EINTR) {
-    }
-    return hub > 0 && WIFEXITED(status) ? WEXITSTATUS(status) : CAIRN_EXIT_FAILURE;
+    const int status = hub > 0 ? cairn_child_wait(hub) : -1;
+
+    return status >= 0 && status < 128 ? status : CAIRN_EXIT_FAILURE;
 }

@@ -1,64 +1,65 @@
-/* cairn lab partition: cuts a job apart, lets clients write and read on each side, heals it, and says what
- * was possible, what was lost, and whether all copies are equal again. */
+/* cairn lab partition: partitions a job's network, lets clients write and read on each side, heals it,
+ * and reports what worked, what was lost, and whether the replicas have converged. */
 #include "cli/lab/lab.h"
+
+#include "base/parse.h"
 #include "cli/cli.h"
 #include "cli/common.h"
 #include "cli/options.h"
-#include "rundir/environment.h"
+#include "os/proc.h"
+#include "rundir/config.h"
 
 #include <errno.h>
-#include <limits.h>
-#include <signal.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/mman.h>
-#include <unistd.h>
 
-#define SECONDS   10
-#define LONGER    60 /* seconds that a cut may last longer, until the majority has written */
-#define KEYS_MOST 1000000
+#define SECONDS  10
+#define LONGER   60 /* seconds by which a partition may be extended, until the majority has written */
+#define KEYS_MAX 1000000
 
 static const cairn_usage_row rows[] = {
     USAGE_HEADING("Commands"),
     USAGE_COMMAND("partition", "SIDES",
-                  "cut the job into SIDES: 3|2 are processes 0 to 2 and 3 to 4; 2|2|1 are three sides; with 3>2 the "
-                  "second side hears the first one, which hears nothing"),
+                  "split the job into SIDES: 3|2 separates ranks 0 to 2 from ranks 3 and 4; 2|2|1 makes three sides; "
+                  "with 3>2 packets pass only from the first side to the second"),
     USAGE_HEADING("Options"),
-    USAGE_OPTION("for", 0, 'f', "SECONDS", USAGE_TEXT, "how long (default " USAGE_NUMBER(SECONDS) ")"),
-    USAGE_OPTION("keys", 0, 'k', "COUNT", USAGE_TEXT,
-                 "write so many keys more on each side, to the lazy table of any copy"),
-    USAGE_FLAG("json", 'j', 'j', "as JSON"),
+    USAGE_OPTION("for", 0, 'f', "SECONDS", USAGE_TEXT, "duration of the partition (default " USAGE_NUMBER(SECONDS) ")"),
+    USAGE_UNSIGNED("keys", 0, lab_plan, keys, "COUNT", 1, KEYS_MAX,
+                   "on each side, also write COUNT keys to the table with --lazy --any"),
+    USAGE_BOOL("json", 'j', lab_plan, json, "print the results as JSON"),
     USAGE_HELP('h'),
-    USAGE_HEADING("Options for a job that runs already"),
-    USAGE_OPTION("dir", 0, 'd', "DIR", USAGE_FOLDER, "of the job"),
-    USAGE_OPTION("cut", 0, 'c', "COMMAND", USAGE_TEXT, "cuts its hosts apart"),
-    USAGE_OPTION("heal", 0, 'e', "COMMAND", USAGE_TEXT, "connects them again; also after SIGINT and SIGTERM"),
+    USAGE_HEADING("Options for a job that is already running"),
+    USAGE_STRING("dir", 0, lab_plan, dir, "DIR", USAGE_FOLDER, "the job's directory"),
+    USAGE_STRING("cut", 0, lab_plan, cut, "COMMAND", USAGE_TEXT, "a shell command that partitions its hosts"),
+    USAGE_STRING("heal", 0, lab_plan, heal, "COMMAND", USAGE_TEXT,
+                 "a shell command that reconnects them; it is also run after SIGINT and SIGTERM"),
     USAGE_OPTION("via", 0, 'v', "COMMAND", USAGE_TEXT,
-                 "runs the clients of a side on a host of it, such as \"ssh node1\"; once for each side, in order"),
+                 "run a side's clients through COMMAND, such as \"ssh node1\"; give it once for each side, in order"),
     USAGE_END,
 };
 
 static const cairn_usage_status statuses[] = {
-    {CAIRN_EXIT_OK, "each mode kept its word"},
-    {CAIRN_EXIT_FAILURE, "one did not, or the drill could not be done"},
+    {CAIRN_EXIT_OK, "every replication mode has met its guarantee"},
+    {CAIRN_EXIT_FAILURE, "a guarantee was violated, or the experiment failed"},
     {CAIRN_EXIT_USAGE, "wrong usage"},
-    {CAIRN_EXIT_CANNOT_WRITE, "hosts cannot be made here: only root can, where namespaces are allowed"},
-    {CAIRN_EXIT_AGAIN, "the majority did not get to write: the cut was too short, or the hosts too busy"},
+    {CAIRN_EXIT_CANNOT_WRITE, "hosts cannot be simulated here: that needs root and network namespaces"},
+    {CAIRN_EXIT_AGAIN, "the majority did not get to write: the partition was too short, or the hosts too busy"},
     {0, NULL},
 };
 
 static const cairn_usage_entry examples[] = {
-    {"cairn lab partition '3|2' --for 10", "Make five hosts here, and cut them apart:"},
+    {"cairn lab partition '3|2' --for 10", "Simulate five hosts, and separate three from two for 10 seconds:"},
+    {"cairn lab partition '1|2' --dir DIR --cut ./isolate --heal ./reconnect",
+     "Do the same to a running job of three ranks, with scripts of your own:"},
     {NULL, NULL},
 };
 
 const cairn_usage cairn_lab_takes = {
     .name = "lab",
-    .summary = "cut a job's hosts apart, and see what still works",
+    .summary = "partition a job's network, and see what still works",
     .synopsis = "cairn lab partition SIDES [OPTIONS]",
-    .about = "Cut hosts apart while clients write and read on each side, in a table of each mode and in the store of "
-             "the job. Then heal the network, and compare all copies. Without --dir the hosts are network namespaces "
-             "of this machine, with a job of their own. Nothing is left of them.",
+    .about = "Partition the network while clients on each side write and read the job's store and a table of each "
+             "replication mode. Then heal it, and compare all replicas. Without --dir the hosts are network "
+             "namespaces on this machine, with a job of their own, and are removed afterwards.",
     .rows = rows,
     .statuses = statuses,
     .operands = USAGE_NOTHING,
@@ -75,8 +76,8 @@ static void interrupt(int number)
 
 static void wait_until(double end)
 {
-    while (lab_now() < end && interrupted == 0) {
-        (void)usleep(20000);
+    while (cairn_monotonic() < end && interrupted == 0) {
+        cairn_sleep(0.02);
     }
 }
 
@@ -87,10 +88,11 @@ static void wait_for_majority(const lab_plan *plan, lab_result *result)
     if (plan->cut != NULL || lab_stalled(plan, result) == LAB_TABLES) {
         return;
     }
-    fprintf(stderr, "cairn: lab: the cut lasts until the majority has written, at most %d s longer\n", LONGER);
+    fprintf(stderr, "cairn: lab: the partition continues until the majority has written, for at most %d s more\n",
+            LONGER);
     while (lab_stalled(plan, result) != LAB_TABLES && result->seconds < plan->seconds + LONGER && interrupted == 0) {
-        (void)usleep(20000);
-        result->seconds = lab_now() - result->cut_at;
+        cairn_sleep(0.02);
+        result->seconds = cairn_monotonic() - result->cut_at;
     }
 }
 
@@ -100,11 +102,11 @@ static int judge(const lab_plan *plan, const lab_result *result)
 
     if (stalled != LAB_TABLES) {
         fprintf(stderr,
-                "cairn: lab: %s: the majority did not get to write within %.1f s. Try a longer cut, or a "
-                "larger " CAIRN_ENV_ELECTION " for the job if its hosts are busy\n",
-                lab_titles[stalled], result->seconds);
+                "cairn: lab: %s: the majority did not get to write within %.1f s. Try a longer --for, or a "
+                "larger %s for the job if its hosts are busy\n",
+                lab_titles[stalled], result->seconds, cairn_config_name(CONFIG_ELECTION));
     }
-    if (!lab_kept_its_word(result)) {
+    if (!lab_guarantees_held(result)) {
         return CAIRN_EXIT_FAILURE;
     }
     return stalled == LAB_TABLES ? CAIRN_EXIT_OK : CAIRN_EXIT_AGAIN;
@@ -120,16 +122,16 @@ static int drill(lab_plan *plan)
     if (result == MAP_FAILED || !lab_prepare(plan)) {
         return CAIRN_EXIT_FAILURE;
     }
-    fprintf(stderr, "cairn: lab: cut for %g s\n", plan->seconds);
+    fprintf(stderr, "cairn: lab: partitioned for %g s\n", plan->seconds);
     if (lab_cut(plan)) {
-        result->cut_at = lab_now();
-        if (lab_ask_all(plan, result)) {
+        result->cut_at = cairn_monotonic();
+        if (lab_start_clients(plan, result)) {
             wait_until(result->cut_at + plan->seconds);
             wait_for_majority(plan, result);
             status = CAIRN_EXIT_OK;
         }
     } else {
-        fprintf(stderr, "cairn: lab: the cut failed\n");
+        fprintf(stderr, "cairn: lab: cannot partition the network\n");
     }
     atomic_store(&result->stop, true);
     healed = lab_heal(plan);
@@ -137,13 +139,13 @@ static int drill(lab_plan *plan)
         fprintf(stderr, "cairn: lab: healed\n");
         lab_time_healing(plan, result);
     }
-    lab_wait_all();
+    lab_wait_for_clients();
     if (!healed) {
-        fprintf(stderr, "cairn: lab: the healing failed\n");
+        fprintf(stderr, "cairn: lab: cannot heal the network\n");
         return CAIRN_EXIT_FAILURE;
     }
     if (status == CAIRN_EXIT_OK && interrupted == 0) {
-        lab_look_after(plan, result);
+        lab_count_losses(plan, result);
         status = lab_print(plan, result);
         status = status == CAIRN_EXIT_OK ? judge(plan, result) : status;
     }
@@ -159,7 +161,7 @@ static int drill_on_theirs(lab_plan *plan)
     (void)sigaction(SIGINT, &action, NULL);
     (void)sigaction(SIGTERM, &action, NULL);
     if (!lab_link_sides(plan)) {
-        fprintf(stderr, "cairn: lab: %s: %s\n", plan->room, strerror(errno));
+        fprintf(stderr, "cairn: lab: %s: %s\n", plan->scratch, strerror(errno));
         return CAIRN_EXIT_CANNOT_WRITE;
     }
     status = drill(plan);
@@ -168,26 +170,19 @@ static int drill_on_theirs(lab_plan *plan)
 }
 
 /* "3|2" */
-static bool read_sides(const char *text, lab_plan *plan)
+static bool read_sides(const char *at, lab_plan *plan)
 {
-    char *end;
-
-    for (plan->sides = 0; plan->sides < LAB_SIDES; text = end + 1) {
-        unsigned long count = strtoul(text, &end, 10);
-
-        if (end == text || count == 0 || count > LAB_PROCESSES - plan->processes) {
+    for (uint32_t count; plan->sides < LAB_SIDES && cairn_take_spaces(&at) && cairn_take_u32(&at, &count); at++) {
+        if (count == 0 || count > LAB_PROCESSES - plan->processes) {
             return false;
         }
         while (count-- > 0) {
             plan->side_of[plan->processes++] = plan->sides;
         }
         plan->sides++;
-        if (*end == '\0') {
-            return plan->sides > 1 && (!plan->one_way || plan->sides == 2);
-        }
-        plan->one_way = plan->one_way || *end == '>';
-        if (*end != '|' && *end != '>') {
-            return false;
+        plan->one_way = plan->one_way || *at == '>';
+        if (*at != '|' && *at != '>') {
+            return *at == '\0' && plan->sides > 1 && (!plan->one_way || plan->sides == 2);
         }
     }
     return false;
@@ -199,71 +194,45 @@ static int start(lab_plan *plan)
     /* Each host has a /dev/shm of its own. */
     const char *temporary = named == NULL || strncmp(named, "/dev/shm", 8) == 0 ? "/tmp" : named;
     int status;
-    ssize_t bytes = readlink("/proc/self/exe", plan->self, sizeof plan->self - 1);
 
-    (void)snprintf(plan->room, sizeof plan->room, "%s/cairn-lab-XXXXXX", temporary);
-    if (bytes < 0 || mkdtemp(plan->room) == NULL) {
-        fprintf(stderr, "cairn: lab: %s: %s\n", plan->room, strerror(errno));
+    (void)cairn_path_join(plan->scratch, temporary, "cairn-lab-XXXXXX");
+    if (!cairn_proc_program(0, plan->self) || mkdtemp(plan->scratch) == NULL) {
+        fprintf(stderr, "cairn: lab: %s: %s\n", plan->scratch, strerror(errno));
         return CAIRN_EXIT_CANNOT_WRITE;
     }
-    if (!lab_leave_sweeper(plan->room)) {
+    if (!lab_leave_sweeper(plan->scratch)) {
         perror("cairn: lab");
         return CAIRN_EXIT_FAILURE;
     }
     status = plan->dir == NULL ? lab_on_hosts(plan, drill) : drill_on_theirs(plan);
-    lab_sweep(plan->room);
+    lab_sweep(plan->scratch);
     return status;
 }
 
 int cairn_cli_lab(int argc, char **argv)
 {
     lab_plan plan = {.seconds = SECONDS};
-    char dir[PATH_MAX];
+    char dir[CAIRN_PATH_BYTES];
     cli_options o = cairn_cli_options(&cairn_lab_takes, argc, argv);
-    char *end = NULL;
 
+    o.settings = &plan;
     while (cairn_cli_next(&o)) {
-        switch (o.id) {
-        case 'f':
-            plan.seconds = strtod(o.value, &end);
-            if (end == o.value || *end != '\0' || !(plan.seconds > 0.0 && plan.seconds <= 600.0)) {
-                return cairn_cli_usage_error("lab", "--for %s: not a number of seconds up to 600", o.value);
-            }
-            break;
-        case 'k':
-            plan.keys = strtoul(o.value, &end, 10);
-            if (end == o.value || *end != '\0' || o.value[0] == '-' || plan.keys == 0 || plan.keys > KEYS_MOST) {
-                return cairn_cli_usage_error("lab", "--keys %s: not a whole number from 1 to %d", o.value, KEYS_MOST);
-            }
-            break;
-        case 'd':
-            plan.dir = o.value;
-            break;
-        case 'c':
-            plan.cut = o.value;
-            break;
-        case 'e':
-            plan.heal = o.value;
-            break;
-        case 'v':
-            if (plan.via_count == LAB_SIDES) {
-                return cairn_cli_usage_error("lab", "--via: at most %d sides", LAB_SIDES);
-            }
+        if (o.id == 'f' && !(cairn_parse_real(o.value, 0.0, 600.0, &plan.seconds) && plan.seconds > 0.0)) {
+            o.code = cairn_cli_usage_error("lab", "--for %s: must be a positive number of seconds up to 600", o.value);
+        } else if (o.id == 'v' && plan.via_count == LAB_SIDES) {
+            o.code = cairn_cli_usage_error("lab", "--via: there are at most %d sides", LAB_SIDES);
+        } else if (o.id == 'v') {
             plan.via[plan.via_count++] = o.value;
-            break;
-        case 'j':
-            plan.json = true;
-            break;
         }
     }
     if (o.code >= 0) {
         return o.code;
     }
     if (argc - optind != 2 || strcmp(argv[optind], "partition") != 0) {
-        return cairn_cli_usage_error("lab", "partition and its sides are needed, such as '3|2'");
+        return cairn_cli_usage_error("lab", "expected partition and its sides, such as: partition '3|2'");
     }
     if (!read_sides(argv[optind + 1], &plan)) {
-        return cairn_cli_usage_error("lab", "%s: not two to %d sides of %d processes at most, such as 3|2",
+        return cairn_cli_usage_error("lab", "%s: must be 2 to %d sides with at most %d ranks in all, such as 3|2",
                                      argv[optind + 1], LAB_SIDES, LAB_PROCESSES);
     }
     if ((plan.dir == NULL) != (plan.cut == NULL) || (plan.dir == NULL) != (plan.heal == NULL) ||
@@ -271,7 +240,7 @@ int cairn_cli_lab(int argc, char **argv)
         return cairn_cli_usage_error("lab", "--dir, --cut and --heal go together, and --via is given for each side");
     }
     if (plan.keys > 0 && plan.via_count > 0) {
-        return cairn_cli_usage_error("lab", "--keys are written from here, which --via does not allow");
+        return cairn_cli_usage_error("lab", "--keys cannot be combined with --via");
     }
     if (plan.dir != NULL) {
         if (realpath(plan.dir, dir) == NULL) {

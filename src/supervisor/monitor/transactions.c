@@ -1,5 +1,5 @@
 /* Transactions whose coordinator has died are ended while the job runs, without anybody asking. */
-#include "cli/kv/txn.h"
+#include "client/txn/log.h"
 #include "supervisor/run.h"
 
 #include <fcntl.h>
@@ -16,7 +16,7 @@ void cairn_run_end_transactions(cairn_run *run)
     posix_spawnattr_t attributes;
     sigset_t none;
 
-    if ((run->launch.ender > 0 && kill(run->launch.ender, 0) == 0) || !txn_any_orphan(run->options.dir) ||
+    if ((run->launch.ender > 0 && kill(run->launch.ender, 0) == 0) || !cairn_txn_has_orphans(run->options.dir) ||
         posix_spawnattr_init(&attributes) != 0) {
         return;
     }

@@ -49,19 +49,19 @@ cp -a "$CAIRN_DIR/tables" "$room/saved"
 rm -r "$CAIRN_DIR/tables/copy-000000"
 ends_with 0 ' 0 acknowledged' lost ep
 truncate -s 2000000 "$CAIRN_DIR"/tables/copy-000001/log-*
-ends_with 1 'all whole copies' lost ep
+ends_with 1 'all intact replicas' lost ep
 start 2
 for table in "${!modes[@]}"; do
     is_said "$table"
     ends_with 66 'missing or damaged' --table "$table" put a new
     ends_with 66 'missing or damaged' --table "$table" get a --level weak
-    ends_with 1 'all whole copies' lost "$table"
+    ends_with 1 'all intact replicas' lost "$table"
 done
 kv table drop ep || fail "drop"
 make_tables 2 ep
 ends_with 0 ' 0 acknowledged' lost ep
 stop
-ends_with 1 'all whole copies' lost ea
+ends_with 1 'all intact replicas' lost ea
 rm -r "$CAIRN_DIR/tables/copy-000001" && mv "$room/saved/copy-000001" "$CAIRN_DIR/tables"
 start 2
 until_true 20 has_copies ea 2 || fail "a copy that was put back is not used"

@@ -69,7 +69,7 @@ refuses() { # CODE TEXT OPERATION...
     expect_text "$room/why" "$text" "$*"
 }
 refuses 1 'table hasty is lazy primary' 'put hasty/x 1'
-refuses 1 'nothing was done: its value is no whole number' 'add a/refused 1' 'put b/x y' 'add b/x 1'
+refuses 1 'nothing was done: its value is not an integer' 'add a/refused 1' 'put b/x y' 'add b/x 1'
 refuses 2 "keys under cairn/ are Cairn's own" 'del a/cairn/lock/money'
 refuses 2 'a key is TABLE/KEY' 'get money'
 txn 'get a/refused'
@@ -180,7 +180,7 @@ spoiled() { # HOW TEXT: the last reader has found something else
 spoiled 's/,"[^"]*"\]/]/' G-single
 spoiled 's/"\]/","never"]/' G1a
 spoiled 's/,"[^"]*"\]\}\]/]}]/' G1b
-refuses 1 'its value is no list' 'append a/money x'
+refuses 1 'its value is not a list' 'append a/money x'
 refuses 2 'an element is text in UTF-8' $'append a/list \xff'
 
 # stop_prepared WAY POINT: a coordinator that is stopped when tables are prepared; its id is $stopped
