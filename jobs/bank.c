@@ -13,10 +13,10 @@
  *    nothing is on its way to this process any more, and it stops. */
 #include "options.h"
 
+#include "base/text.h"
 #include "snapshot/store/store.h"
 
 #include <inttypes.h>
-#include <time.h>
 
 #define WINDOW       64
 #define CREDIT_BATCH 16
@@ -57,71 +57,52 @@ typedef struct bank {
 } bank;
 
 static const cairn_usage_row option_rows[] = {
-    USAGE_OPTION("accounts", 0, 'a', "A", USAGE_TEXT, "accounts of each process, 1..1000000 (default 100)"),
-    USAGE_OPTION("transfers", 0, 't', "T", USAGE_TEXT, "transfers that each process makes (default 10000)"),
-    USAGE_OPTION("initial", 0, 'i', "B", USAGE_TEXT, "what is in each account at first, 0..1000000000 (default 1000)"),
-    USAGE_OPTION("seed", 0, 's', "S", USAGE_TEXT, "of the random transfers (default 1)"),
-    USAGE_OPTION("work", 0, 'w', "MICROS", USAGE_TEXT,
-                 "wait so long before each transfer, to make the run last (default 0)"),
-    USAGE_OPTION("audit", 0, 'A', "DIR", USAGE_FOLDER,
-                 "no run: check that in every committed snapshot in DIR accounts and messages on their way together "
-                 "hold exactly the initial total; a line each"),
+    USAGE_UNSIGNED("accounts", 0, bank, plan[PLAN_ACCOUNTS], "A", 1, 1e6,
+                   "accounts per rank, 1 to 1000000 (default 100)"),
+    USAGE_UNSIGNED("transfers", 0, bank, plan[PLAN_TRANSFERS], "T", 0, 1e12, "transfers per rank (default 10000)"),
+    USAGE_UNSIGNED("initial", 0, bank, plan[PLAN_INITIAL], "B", 0, 1e9,
+                   "initial balance of each account, 0 to 1000000000 (default 1000)"),
+    USAGE_UNSIGNED("seed", 0, bank, plan[PLAN_SEED], "S", 0, 0x1p64, "seed of the random transfers (default 1)"),
+    USAGE_UNSIGNED("work", 0, bank, work, "MICROSECONDS", 0, 1e7,
+                   "sleep before each transfer, to make the run last (default 0)"),
+    USAGE_STRING("audit", 0, bank, audit, "DIR", USAGE_FOLDER,
+                 "instead of running, check for each committed snapshot in DIR that its accounts and its messages in "
+                 "flight add up to the initial total"),
     USAGE_HELP(0),
     USAGE_END,
 };
 
 static const cairn_usage_status statuses[] = {
     {CAIRN_EXIT_OK, "done"},
-    {CAIRN_EXIT_FAILURE, "the total is wrong, or an audit found a wrong, a damaged or no snapshot"},
+    {CAIRN_EXIT_FAILURE, "the total is wrong, or an audit found a wrong or damaged snapshot, or none"},
     {CAIRN_EXIT_JOB_USAGE, "wrong arguments"},
     {CAIRN_EXIT_STOPPED, "stopped on request"},
     {-1, "others are in docs/reference.md"},
     {0, NULL},
 };
 
+static const cairn_usage_entry examples[] = {
+    {"cairn run -n 4 --dir bank.cairn --interval 1 -- bank --work 500",
+     "Run for five seconds, with a snapshot every second:"},
+    {"bank --audit bank.cairn", "Check that the snapshots hold all the money:"},
+    {NULL, NULL},
+};
+
 static const cairn_usage usage = {
     .name = "bank",
     .job = true,
-    .summary = "move money between accounts by messages, none of which may get lost",
+    .summary = "transfer money between accounts by messages, to test that a snapshot loses none",
     .synopsis = "mpirun -n P bank [OPTIONS]\ncairn run -n P -- bank [OPTIONS]\nbank --audit DIR",
-    .about = "Each process owns accounts and transfers money from them to accounts of all processes, by messages. No "
-             "money is made or lost. The final balances depend on the options and the number of processes alone. "
-             "Balances belong to processes: a restart on another number of processes is refused.",
+    .about = "Each rank owns accounts, and transfers money from them to accounts of all ranks by messages. The total "
+             "never changes. The final balances depend only on the options and the number of ranks. A run cannot be "
+             "resumed on a different number of ranks.",
     .rows = option_rows,
-    .notes = "Standard output: transfers, total and a checksum of all balances.",
+    .notes = "Prints the number of transfers, the total and a checksum of all balances.",
     .statuses = statuses,
     .operands = USAGE_NOTHING,
+    .examples = examples,
     .see = "cairn-run",
 };
-
-static bool parse(bank *b, job_fault *fault, int argc, char **argv)
-{
-    job_options o = job_options_of(&usage, fault, argc, argv);
-
-    while (job_next(&o)) {
-        switch (o.id) {
-        case 'a':
-            b->plan[PLAN_ACCOUNTS] = job_number(&o, 1, 1000000);
-            break;
-        case 't':
-            b->plan[PLAN_TRANSFERS] = job_number(&o, 0, UINT64_C(1000000000000));
-            break;
-        case 'i':
-            b->plan[PLAN_INITIAL] = job_number(&o, 0, 1000000000);
-            break;
-        case 's':
-            b->plan[PLAN_SEED] = job_number(&o, 0, UINT64_MAX);
-            break;
-        case 'w':
-            b->work = job_number(&o, 0, 10000000);
-            break;
-        case 'A':
-            b->audit = optarg;
-            break;
-        }
-    }
-    return o.help;
-}
 
 /* A number below `bound`; *draws counts how many have been drawn. */
 static uint64_t draw(const bank *b, uint64_t *draws, uint64_t bound)
@@ -146,11 +127,7 @@ static cairn_status make_transfer(bank *b, bool *made)
     if (!*made) {
         return CAIRN_OK;
     }
-    if (b->work > 0) {
-        struct timespec pause = {.tv_sec = (time_t)(b->work / 1000000), .tv_nsec = (long)(b->work % 1000000) * 1000};
-
-        (void)nanosleep(&pause, NULL); /* stands for work; cut short by a signal it is less of it */
-    }
+    job_work(b->work);
     status = cairn_send(b->process, to, TAG_TRANSFER, &message, sizeof message);
     if (status == CAIRN_OK) {
         b->balances[from] -= message.amount;
@@ -338,8 +315,8 @@ static cairn_status audit_state(cairn_part *part, const char *name, uint64_t lea
     uint64_t *values;
 
     if (state == NULL || (state->type != CAIRN_U64 && state->type != CAIRN_I64) || state->bytes < least * 8) {
-        return cairn_fail(error, CAIRN_E_MISMATCH, "state %s: not there or of another form; is it a snapshot of bank?",
-                          name);
+        return cairn_fail(error, CAIRN_E_MISMATCH,
+                          "state %s: missing, or of another shape; is this a snapshot of bank?", name);
     }
     values = malloc(state->bytes);
     if (values == NULL) {
@@ -445,7 +422,7 @@ static bool audit_entry(const char *dir, const cairn_entry *entry, uint64_t *aud
     holding held;
 
     if (entry->use == CAIRN_USE_UNCOMMITTED) {
-        printf("%06" PRIu64 "  not committed: nothing to hold it to\n", entry->number);
+        printf("%06" PRIu64 "  not committed: skipped\n", entry->number);
         return true;
     }
     if (entry->commit == NULL || entry->use == CAIRN_USE_DAMAGED || entry->use == CAIRN_USE_UNREADABLE) {
@@ -458,12 +435,13 @@ static bool audit_entry(const char *dir, const cairn_entry *entry, uint64_t *aud
     }
     bool right = held.accounts + held.in_flight == held.expected && held.unmatched == 0;
 
-    printf("%06" PRIu64 "  %s: accounts %" PRId64 " + in flight %" PRId64 " (%" PRIu64 " messages) = %" PRId64
+    printf("%06" PRIu64 "  %s: accounts %" PRId64 " + in flight %" PRId64 " (%" PRIu64 " message%s) = %" PRId64
            ", initial total %" PRId64,
            entry->number, right ? "right" : "WRONG", (int64_t)held.accounts, (int64_t)held.in_flight, held.messages,
-           (int64_t)(held.accounts + held.in_flight), (int64_t)held.expected);
+           cairn_plural(held.messages), (int64_t)(held.accounts + held.in_flight), (int64_t)held.expected);
     if (held.unmatched != 0) {
-        printf(", %" PRIu64 " channels whose messages are not those sent and not received", held.unmatched);
+        printf(", %" PRIu64 " channel%s with other messages than were in flight", held.unmatched,
+               cairn_plural(held.unmatched));
     }
     printf("\n");
     ++*audited;
@@ -491,7 +469,8 @@ static int audit(const char *dir)
         fprintf(stderr, "bank: %s: no committed snapshot to audit\n", dir);
         return CAIRN_EXIT_FAILURE;
     }
-    printf("%" PRIu64 " committed snapshots audited: %s\n", audited, right ? "all right" : "NOT all right");
+    printf("%" PRIu64 " committed snapshot%s audited: %s\n", audited, cairn_plural(audited),
+           right ? "all right" : "NOT all right");
     return fflush(stdout) == 0 && right ? CAIRN_EXIT_OK : CAIRN_EXIT_FAILURE;
 }
 
@@ -544,7 +523,7 @@ int main(int argc, char **argv)
     job_fault fault = {""};
     int code;
 
-    if (parse(&b, &fault, argc, argv)) {
+    if (job_parse(&usage, &fault, &b, argc, argv)) {
         return job_help(&usage);
     }
     if (b.audit != NULL) {

@@ -1,11 +1,14 @@
 /* coord: processes that do nothing but hold the coordination service, for programs beside the job (cairn kv). */
+#include "base/parse.h"
+#include "base/text.h"
 #include "options.h"
+#include "os/time.h"
 #include "process/snapshot/signals.h"
+#include "rundir/config.h"
 
 #include <math.h>
 #include <signal.h>
 #include <stdlib.h>
-#include <time.h>
 
 #define STOP_KEY         "coord/stop"
 #define ROUND_SECONDS    0.1 /* between two looks at a snapshot that wants to be taken, and at the clock */
@@ -14,9 +17,18 @@
 #define TTL_SECONDS      1.0   /* nothing hangs on the session */
 #define DEADLINE_SECONDS 600.0 /* of all else */
 
+typedef struct serving {
+    cairn_process *process;
+    cairn_coord *coord;
+    cairn_watch *stop;
+    uint64_t begun; /* a stop key up to this revision is of an earlier launch */
+    double until;   /* of the monotonic clock; infinite: no end */
+    bool quiet;
+} serving;
+
 static const cairn_usage_row option_rows[] = {
-    USAGE_OPTION("seconds", 0, 's', "S", USAGE_TEXT, "end after S seconds (default: when told to)"),
-    USAGE_FLAG("quiet", 0, 'q', "do not say that it serves"),
+    USAGE_OPTION("seconds", 0, 's', "S", USAGE_TEXT, "exit after S seconds (default: run until stopped)"),
+    USAGE_BOOL("quiet", 0, serving, quiet, "print no line when the service is ready"),
     USAGE_HELP(0),
     USAGE_END,
 };
@@ -29,31 +41,28 @@ static const cairn_usage_status statuses[] = {
     {0, NULL},
 };
 
+static const cairn_usage_entry examples[] = {
+    {"cairn run -n 3 --dir service --survive -- coord &", "Start a service that survives the failure of one rank:"},
+    {"cairn kv --dir service put " STOP_KEY " now", "Stop it:"},
+    {NULL, NULL},
+};
+
 static const cairn_usage usage = {
     .name = "coord",
     .job = true,
-    .summary = "hold the coordination service of a folder",
+    .summary = "run the coordination service of a directory",
     .synopsis = "cairn run -n P -- coord [OPTIONS]",
-    .about = "P processes hold the coordination service of DIR and do nothing else. 3, 5 or 7 of them vote, and a "
-             "majority of these must live. Programs beside it use it through `cairn kv`. What was written is on disk: "
-             "the same command goes on with it.",
+    .about = "P ranks run the coordination service of DIR, and do nothing else. 3, 5 or 7 of them vote, and a majority "
+             "of these must be alive. Other programs use the service through `cairn kv`. The store is on disk, and the "
+             "same command resumes it.",
     .rows = option_rows,
-    .notes = "With cairn run --survive it goes on when some of the processes die; without, all are started again. It "
-             "ends when `cairn run` is told to stop (SIGTERM, SIGINT), or when the key " STOP_KEY
-             " is written: cairn kv put " STOP_KEY " now.",
+    .notes = "With `cairn run --survive` the service continues when some ranks fail; without it, all are relaunched. "
+             "It ends when `cairn run` is stopped (SIGTERM, SIGINT), or when the key " STOP_KEY " is written.",
     .statuses = statuses,
     .operands = USAGE_NOTHING,
+    .examples = examples,
     .see = "cairn-run cairn-kv",
 };
-
-typedef struct serving {
-    cairn_process *process;
-    cairn_coord *coord;
-    cairn_watch *stop;
-    uint64_t begun; /* a stop key up to this revision is of an earlier launch */
-    double until;   /* of the monotonic clock; infinite: no end */
-    bool quiet;
-} serving;
 
 /* A request to stop ends the service without a last snapshot: it has no state besides its log. */
 static atomic_bool told_to_stop;
@@ -73,34 +82,18 @@ static void take_signals(void)
     (void)sigaction(SIGTERM, &action, NULL);
 }
 
-static double now(void)
-{
-    struct timespec t;
-
-    (void)clock_gettime(CLOCK_MONOTONIC, &t);
-    return (double)t.tv_sec + (double)t.tv_nsec * 1e-9;
-}
-
 static bool parse(serving *s, job_fault *fault, int argc, char **argv)
 {
-    job_options o = job_options_of(&usage, fault, argc, argv);
+    job_options o = job_options_of(&usage, fault, s, argc, argv);
 
     while (job_next(&o)) {
-        char *end = NULL;
-        double seconds;
+        const char *at = o.value;
+        double seconds = 0;
 
-        switch (o.id) {
-        case 's':
-            seconds = strtod(optarg, &end);
-            if (end == optarg || *end != '\0' || !(seconds >= 0.0)) {
-                job_wrong(fault, "--seconds %s: not a number of seconds", optarg);
-            }
-            s->until = now() + seconds;
-            break;
-        case 'q':
-            s->quiet = true;
-            break;
+        if (!cairn_take_real(&at, &seconds) || *at != '\0' || !(seconds >= 0.0)) {
+            job_wrong(fault, "--seconds %s: not a number of seconds", o.value);
         }
+        s->until = cairn_monotonic() + seconds;
     }
     return o.help;
 }
@@ -157,9 +150,9 @@ static bool is_passing(cairn_status status)
 static void say_over(void)
 {
     fprintf(stderr,
-            "coord: the service has ended: the disks of too many acceptors are full or have failed; what was answered "
-            "is in %s: make room, and run the same command\n",
-            getenv("CAIRN_DIR"));
+            "coord: the service has ended: the disks of too many acceptors are full or have failed; all acknowledged "
+            "writes are in %s: free some space, and run the same command\n",
+            cairn_config_text(CONFIG_DIR));
 }
 
 /* One round of serving; nothing is sent to the others, so every process is at a safe point between two. */
@@ -186,16 +179,15 @@ static cairn_next on_idle(cairn_process *process, void *context, cairn_status *s
         return CAIRN_FAIL;
     }
     if (*status != CAIRN_OK) {
-        const struct timespec pause = {.tv_nsec = 50000000};
 
         turn_away(s);
-        (void)nanosleep(&pause, NULL);
+        cairn_sleep(0.05);
     }
     *status = CAIRN_OK;
     if (modified > s->begun && !change.deleted) {
         return CAIRN_STOP;
     }
-    return told_to_stop || now() >= s->until ? CAIRN_STOP : CAIRN_CONTINUE;
+    return told_to_stop || cairn_monotonic() >= s->until ? CAIRN_STOP : CAIRN_CONTINUE;
 }
 
 static cairn_next on_message(cairn_process *process, const cairn_message *message, const void *payload, void *context,
@@ -235,7 +227,8 @@ static cairn_status serve(serving *s)
         status = is_passing(status) ? CAIRN_OK : status;
     }
     if (status == CAIRN_OK && cairn_id(s->process) == 0 && !s->quiet) {
-        printf("coord: %u processes, serving in %s\n", cairn_count(s->process), getenv("CAIRN_DIR"));
+        printf("coord: %u %s, serving in %s\n", cairn_count(s->process),
+               cairn_plural_of(cairn_count(s->process), "process", "processes"), cairn_config_text(CONFIG_DIR));
         (void)fflush(stdout);
     }
     if (status == CAIRN_OK && modified <= s->begun) {
@@ -255,14 +248,13 @@ int main(int argc, char **argv)
     if (parse(&s, &fault, argc, argv)) {
         return job_help(&usage);
     }
-    (void)setenv("CAIRN_ELECTION", ELECTION_SECONDS, 0); /* nothing else runs here: a dead leader is missed soon */
+    cairn_config_set_default(CONFIG_ELECTION,
+                             ELECTION_SECONDS); /* nothing else runs here: a dead leader is missed soon */
     status = cairn_init(&s.process, &argc, &argv);
     if (status != CAIRN_OK) {
         return cairn_exit_code(status);
     }
-    if (fault.text[0] == '\0' && getenv("CAIRN_DIR") == NULL) {
-        job_wrong(&fault, "the service needs a DIR: cairn run -n 3 -- coord, or CAIRN_DIR in the environment");
-    }
+    job_require_dir(&fault, "coord");
     return fault.text[0] != '\0' ? job_refuse(s.process, "coord", &fault)
                                  : cairn_leave(s.process, serve(&s), "serving");
 }

@@ -11,8 +11,12 @@
  * they are fetched anew in every step. */
 #include "options.h"
 
+#include "base/parse.h"
+#include "base/text.h"
+#include "os/time.h"
+
+#include <float.h>
 #include <math.h>
-#include <time.h>
 
 #define PI    3.14159265358979323846
 #define RATIO 0.2 /* alpha dt / h^2; stable up to 0.25 */
@@ -32,14 +36,15 @@ typedef struct heat {
 } heat;
 
 static const cairn_usage_row option_rows[] = {
-    USAGE_OPTION("size", 0, 's', "N", USAGE_TEXT,
-                 "inner grid points in each direction, 1..65536, at least P (default 512)"),
-    USAGE_OPTION("steps", 0, 't', "T", USAGE_TEXT, "time steps (default 1000)"),
+    USAGE_UNSIGNED("size", 0, heat, size, "N", 1, 65536,
+                   "inner grid points in each direction, from P to 65536 (default 512)"),
+    USAGE_UNSIGNED("steps", 0, heat, steps, "T", 0, 0x1p63, "time steps (default 1000)"),
     USAGE_OPTION("alpha", 0, 'a', "A", USAGE_TEXT,
-                 "thermal diffusivity, > 0 (default 1); the time step is 0.2 h^2 / A"),
-    USAGE_CHOICE("modes", 0, 'm', "M", "1 2",
-                 "1: sin(pi x) sin(pi y) at the start; 2: and half of sin(2 pi x) sin(3 pi y) (default 1)"),
-    USAGE_OPTION("work", 0, 'w', "W", USAGE_TEXT, "wait W microseconds in each step, to make the run last (default 0)"),
+                 "thermal diffusivity, above 0 (default 1); the time step is 0.2 h^2 / A"),
+    USAGE_UNSIGNED("modes", 0, heat, modes, "M", 1, 2,
+                   "the initial field: 1 (default) is sin(pi x) sin(pi y); 2 adds half of sin(2 pi x) sin(3 pi y)"),
+    USAGE_UNSIGNED("work", 0, heat, work, "MICROSECONDS", 0, 1e7,
+                   "sleep in each step, to make the run last (default 0)"),
     USAGE_HELP(0),
     USAGE_END,
 };
@@ -52,47 +57,36 @@ static const cairn_usage_status statuses[] = {
     {0, NULL},
 };
 
+static const cairn_usage_entry examples[] = {
+    {"cairn run -n 4 --interval 1 --kill 2@50% -- heat --work 3000",
+     "Kill rank 2 halfway, and resume from a snapshot:"},
+    {NULL, NULL},
+};
+
 static const cairn_usage usage = {
     .name = "heat",
     .job = true,
-    .summary = "solve the heat equation, on any number of processes with the same answer",
+    .summary = "solve the heat equation, with the same result on any number of ranks",
     .synopsis = "mpirun -n P heat [OPTIONS]\ncairn run -n P -- heat [OPTIONS]",
-    .about = "Solves the heat equation on the unit square by finite differences and compares the result with the "
-             "analytical solution. The answer has the same bits on any number of processes, after kills, and after a "
-             "restart on another number of processes.",
+    .about = "Solves the heat equation on the unit square by finite differences, and compares the result with the "
+             "analytical solution. The result is the same to the last bit on any number of ranks, after failures, and "
+             "after resuming on a different number of ranks.",
     .rows = option_rows,
-    .notes = "Standard output: size, steps, the largest error against the analytical solution (decimal and exact), and "
-             "a checksum of the field. Standard error: speed.",
+    .notes = "Prints the size, the steps, the largest error against the analytical solution (decimal and exact), and a "
+             "checksum of the field. The speed goes to standard error.",
     .statuses = statuses,
     .operands = USAGE_NOTHING,
+    .examples = examples,
     .see = "cairn-run",
 };
 
 static bool parse(heat *h, job_fault *fault, int argc, char **argv)
 {
-    job_options o = job_options_of(&usage, fault, argc, argv);
-    char *end;
+    job_options o = job_options_of(&usage, fault, h, argc, argv);
 
     while (job_next(&o)) {
-        switch (o.id) {
-        case 's':
-            h->size = job_number(&o, 1, 65536);
-            break;
-        case 't':
-            h->steps = job_number(&o, 0, UINT64_MAX / 2);
-            break;
-        case 'm':
-            h->modes = job_number(&o, 1, 2);
-            break;
-        case 'w':
-            h->work = job_number(&o, 0, 10000000);
-            break;
-        case 'a':
-            h->alpha = strtod(optarg, &end);
-            if (end == optarg || *end != '\0' || !isfinite(h->alpha) || h->alpha <= 0.0) {
-                job_wrong(fault, "--alpha %s: not a number above 0", optarg);
-            }
-            break;
+        if (!cairn_parse_real(o.value, DBL_TRUE_MIN, DBL_MAX, &h->alpha)) {
+            job_wrong(fault, "--alpha %s: not a number above 0", o.value);
         }
     }
     return o.help;
@@ -265,12 +259,7 @@ static cairn_status run(heat *h)
         if (h->step == h->steps) {
             return CAIRN_OK;
         }
-        if (h->work > 0) {
-            struct timespec pause = {.tv_sec = (time_t)(h->work / 1000000),
-                                     .tv_nsec = (long)(h->work % 1000000) * 1000};
-
-            (void)nanosleep(&pause, NULL); /* stands for work; cut short by a signal it is less of it */
-        }
+        job_work(h->work);
         status = advance(h);
         if (status != CAIRN_OK) {
             return status;
@@ -328,31 +317,23 @@ static cairn_status report(const heat *h, double seconds, uint64_t steps_done)
     if (seconds > 0.0 && steps_done > 0) {
         double cells = (double)h->size * (double)h->size * (double)steps_done;
 
-        fprintf(stderr, "heat: %llu steps in %.3f s, %.3g cells/s\n", (unsigned long long)steps_done, seconds,
-                cells / seconds);
+        fprintf(stderr, "heat: %llu step%s in %.3f s, %.3g cells/s\n", (unsigned long long)steps_done,
+                cairn_plural(steps_done), seconds, cells / seconds);
     }
     return fflush(stdout) == 0 ? CAIRN_OK : CAIRN_E_IO;
-}
-
-static double now(void)
-{
-    struct timespec time;
-
-    (void)clock_gettime(CLOCK_MONOTONIC, &time);
-    return (double)time.tv_sec + (double)time.tv_nsec * 1e-9;
 }
 
 /* From wherever the field is to the result; after a recovery in place once more from where the field is then. */
 static cairn_status solve(heat *h)
 {
-    double begun = now();
+    double begun = cairn_monotonic();
     uint64_t begun_at = h->step;
     cairn_status status;
 
     for (;;) {
         status = run(h);
         if (status == CAIRN_OK) {
-            status = report(h, now() - begun, h->step - begun_at);
+            status = report(h, cairn_monotonic() - begun, h->step - begun_at);
         }
         if (status != CAIRN_E_ROLLBACK) {
             return status;

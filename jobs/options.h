@@ -1,23 +1,23 @@
-/* How the jobs read their command lines: out of the table that --help prints, too.
+/* How the jobs parse their command lines, from the table that --help prints too. Typed rows are stored
+ * in `settings`, and job_next returns the others:
  *
- *   job_options o = job_options_of(&usage, &fault, argc, argv);
+ *   job_options o = job_options_of(&usage, &fault, &settings, argc, argv);
  *   while (job_next(&o)) {
- *       switch (o.id) {
- *       case 's':
- *           size = job_number(&o, 1, 65536);
- *           break;
- *       }
+ *       settings.bytes = job_amount(&o, 1);
  *   }
  *
- * Options are read before cairn_init. A fault is only noted then: a process that left before the
- * others have begun would have mpirun end them before process 0 has spoken. */
+ * Options are parsed before cairn_init, and an error is only recorded then. If a rank exited before
+ * the others had started, mpirun would kill rank 0 before it could print the message. */
 #ifndef CAIRN_JOBS_OPTIONS_H
 #define CAIRN_JOBS_OPTIONS_H
 
+#include "base/parse.h"
+#include "os/time.h"
+#include "rundir/config.h"
 #include "usage/usage.h"
 
 #include <cairn/cairn.h>
-#include <errno.h>
+#include <ctype.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -37,6 +37,7 @@ typedef struct job_options {
     const cairn_usage *usage;
     cairn_getopt takes;
     job_fault *fault;
+    void *settings;
     int argc;
     char **argv;
 } job_options;
@@ -54,9 +55,10 @@ CAIRN_PRINTF(2, 3) static inline void job_wrong(job_fault *fault, const char *fo
     va_end(arguments);
 }
 
-static inline job_options job_options_of(const cairn_usage *usage, job_fault *fault, int argc, char **argv)
+static inline job_options job_options_of(const cairn_usage *usage, job_fault *fault, void *settings, int argc,
+                                         char **argv)
 {
-    job_options o = {.usage = usage, .fault = fault, .argc = argc, .argv = argv};
+    job_options o = {.usage = usage, .fault = fault, .settings = settings, .argc = argc, .argv = argv};
 
     cairn_usage_getopt(&o.takes, usage, "");
     opterr = 0;
@@ -76,7 +78,22 @@ static inline void job_unknown(const job_options *o)
     }
 }
 
-/* Read the next option. False: there is none, and operands begin at argv[optind]. */
+/* Returns whether the option in o->id needs no more handling: it is unknown, or typed and now stored. */
+static inline bool job_handle(const job_options *o)
+{
+    const cairn_usage_row *row = cairn_usage_option(o->usage, o->id);
+    const bool is_typed = row != NULL && row->type != USAGE_UNTYPED;
+    cairn_error error;
+
+    if (o->id == '?') {
+        job_unknown(o);
+    } else if (is_typed && cairn_usage_store(row, optarg, o->settings, &error) != CAIRN_OK) {
+        job_wrong(o->fault, "%s", error.text);
+    }
+    return o->id == '?' || is_typed;
+}
+
+/* Reads the next untyped option. Returns false at the end, where the operands begin at argv[optind]. */
 static inline bool job_next(job_options *o)
 {
     int index;
@@ -84,17 +101,14 @@ static inline bool job_next(job_options *o)
     do {
         index = -1;
         o->id = getopt_long(o->argc, o->argv, o->takes.letters, o->takes.options, &index);
-        if (o->id == '?') {
-            job_unknown(o);
-        }
-    } while (o->id == '?');
+    } while (job_handle(o));
     if (o->id == 'h') {
         o->help = true;
         return false;
     }
     if (o->id == -1) {
         if (o->usage->operands == USAGE_NOTHING && optind < o->argc) {
-            job_wrong(o->fault, "%s: takes no files or other words; see %s --help", o->argv[optind], o->usage->name);
+            job_wrong(o->fault, "%s: unexpected argument; see %s --help", o->argv[optind], o->usage->name);
         }
         return false;
     }
@@ -103,71 +117,32 @@ static inline bool job_next(job_options *o)
     return true;
 }
 
-/* The value as a whole number within [least, most]. */
-static inline uint64_t job_number(const job_options *o, uint64_t least, uint64_t most)
+/* For a job that has only typed options. Returns whether --help was given. */
+static inline bool job_parse(const cairn_usage *usage, job_fault *fault, void *settings, int argc, char **argv)
 {
-    char *end = NULL;
-    unsigned long long value;
+    job_options o = job_options_of(usage, fault, settings, argc, argv);
 
-    errno = 0;
-    value = strtoull(o->value, &end, 10);
-    if (end == o->value || *end != '\0' || strchr(o->value, '-') != NULL) {
-        job_wrong(o->fault, "--%s %s: not a whole number", o->name, o->value);
-        return least;
-    }
-    if (errno != 0 || value < least || value > most) {
-        job_wrong(o->fault, "--%s %s: must lie between %llu and %llu", o->name, o->value, (unsigned long long)least,
-                  (unsigned long long)most);
-        return least;
-    }
-    return value;
+    (void)job_next(&o);
+    return o.help;
 }
 
-/* What the letter behind a number stands for; 0: nothing. */
-static inline uint64_t job_unit(char letter)
+/* The value as a number of bytes or rows, at least `min`, with an optional K, M or G. */
+static inline uint64_t job_amount(const job_options *o, uint64_t min)
 {
-    switch (letter) {
-    case 'K':
-    case 'k':
-        return 1000;
-    case 'M':
-    case 'm':
-        return 1000000;
-    case 'G':
-    case 'g':
-        return 1000000000;
-    default:
-        return 0;
-    }
-}
+    const char *at = o->value + strspn(o->value, " \t+");
+    uint64_t value = 0;
+    const bool is_number = cairn_take_u64(&at, &value);
+    const int suffix = toupper((unsigned char)*at);
+    const uint64_t unit = suffix == 'K' ? 1000 : suffix == 'M' ? 1000000 : suffix == 'G' ? 1000000000 : 1;
 
-/* The value as a number of bytes or rows, at least so many, with K, M or G behind it or without. */
-static inline uint64_t job_amount(const job_options *o, uint64_t least)
-{
-    const uint64_t most = UINT64_C(1000000000000000000);
-    char *end = NULL;
-    uint64_t unit = 1;
-
-    errno = 0;
-    uint64_t value = strtoull(o->value, &end, 10);
-    bool number = end != o->value && strchr(o->value, '-') == NULL;
-    if (number && *end != '\0') {
-        unit = job_unit(*end);
-        number = unit != 0 && end[1] == '\0';
+    if (!is_number || at[unit > 1] != '\0' || value > UINT64_C(1000000000000000000) / unit) {
+        job_wrong(o->fault, "--%s %s: must be an integer up to 10^18, with an optional K, M or G", o->name, o->value);
+    } else if (value * unit < min) {
+        job_wrong(o->fault, "--%s %s: must be at least %llu", o->name, o->value, (unsigned long long)min);
+    } else {
+        return value * unit;
     }
-    if (!number) {
-        job_wrong(o->fault, "--%s %s: not a whole number, with K, M or G behind it or without", o->name, o->value);
-        return least;
-    }
-    if (errno != 0 || value > most / unit) {
-        job_wrong(o->fault, "--%s %s: too much", o->name, o->value);
-        return least;
-    }
-    if (value * unit < least) {
-        job_wrong(o->fault, "--%s %s: must be at least %llu", o->name, o->value, (unsigned long long)least);
-        return least;
-    }
-    return value * unit;
+    return min;
 }
 
 /* The place of the value among the words of USAGE_CHOICE, from 0. */
@@ -207,6 +182,23 @@ static inline bool job_speaks(void)
 static inline int job_help(const cairn_usage *usage)
 {
     return job_speaks() ? cairn_usage_help(usage, optarg) : CAIRN_EXIT_OK;
+}
+
+/* For the jobs that use the coordination service, which lives in DIR. */
+static inline void job_require_dir(job_fault *fault, const char *job)
+{
+    if (!cairn_config_is_set(CONFIG_DIR)) {
+        job_wrong(fault, "needs a DIR: start it with `cairn run -n 3 -- %s`, or set %s", job,
+                  cairn_config_name(CONFIG_DIR));
+    }
+}
+
+/* Stands for work, so that a run lasts. A signal cuts it short. */
+static inline void job_work(uint64_t microseconds)
+{
+    if (microseconds > 0) {
+        cairn_sleep((double)microseconds * 1e-6);
+    }
 }
 
 /* The way out after a fault, on all processes: process 0 says it, the others wait for that in cairn_finalize. */

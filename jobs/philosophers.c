@@ -2,20 +2,28 @@
  * service. */
 #include "options.h"
 
-#include <time.h>
+#include "base/text.h"
+#include "os/time.h"
 
-#define SESSION_SECONDS    5.0
-#define POLITE_NANOSECONDS 50000000
+#define SESSION_SECONDS 5.0
+#define POLITE_SECONDS  0.05
 
 /* In the order of the words of --order. */
 typedef enum order { ORDER_LOWEST, ORDER_LEFT, ORDER_POLITE } order;
 
+typedef struct dinner {
+    cairn_process *process;
+    cairn_coord *coord;
+    order order;
+    uint64_t meals, eat;
+} dinner;
+
 static const cairn_usage_row option_rows[] = {
-    USAGE_OPTION("meals", 0, 'm', "M", USAGE_TEXT, "of each philosopher (default 3)"),
-    USAGE_OPTION("eat", 0, 'e', "MICROSECONDS", USAGE_TEXT, "that a meal takes (default 1000)"),
+    USAGE_UNSIGNED("meals", 0, dinner, meals, "M", 1, 1e9, "meals per philosopher (default 3)"),
+    USAGE_UNSIGNED("eat", 0, dinner, eat, "MICROSECONDS", 0, 1e9, "duration of a meal (default 1000)"),
     USAGE_CHOICE("order", 0, 'o', "ORDER", "lowest left polite",
-                 "which fork is taken first: `lowest` (default), the one with the lower number, or `left`; `polite`: "
-                 "left, and back with it if the other one is taken"),
+                 "which fork to take first: `lowest` (default), the one with the lower number; `left`; or `polite`, "
+                 "the left one, which is put back if the right one is taken"),
     USAGE_HELP(0),
     USAGE_END,
 };
@@ -28,7 +36,7 @@ static const cairn_usage_status statuses[] = {
 };
 
 static const cairn_usage_entry examples[] = {
-    {"cairn run -n 5 --watch deadlock -- philosophers --order left", "See a deadlock found:"},
+    {"cairn run -n 5 --watch deadlock -- philosophers --order left", "Detect a deadlock:"},
     {NULL, NULL},
 };
 
@@ -37,11 +45,11 @@ static const cairn_usage usage = {
     .job = true,
     .summary = "dining philosophers: a deadlock, and how to avoid it",
     .synopsis = "cairn run -n P -- philosophers [OPTIONS]",
-    .about = "P philosophers sit around a table with P forks, and each needs the two beside it to eat.\n"
-             "With `--order left` all take their left fork, and wait for the right one for ever: `cairn run "
-             "--watch deadlock` ends that. With `--order lowest` nobody can wait in a circle, since everybody waits "
-             "for a fork with a higher number than it has. With `--order polite` all take their left fork, see that "
-             "the right one is taken, and give theirs back, for ever: a livelock.",
+    .about = "P philosophers sit around a table with P forks, and each needs both adjacent forks to eat.\n"
+             "With `--order left` all take their left fork and wait for the right one forever: a deadlock, which "
+             "`cairn run --watch deadlock` detects. With `--order lowest` no cycle of waits can form, because each "
+             "waits only for a higher fork than it holds. With `--order polite` all take their left fork, find the "
+             "right one taken, and put theirs back, forever: a livelock.",
     .rows = option_rows,
     .statuses = statuses,
     .operands = USAGE_NOTHING,
@@ -49,29 +57,12 @@ static const cairn_usage usage = {
     .see = "cairn-run",
 };
 
-typedef struct dinner {
-    cairn_process *process;
-    cairn_coord *coord;
-    order order;
-    uint64_t meals, eat;
-} dinner;
-
 static bool parse(dinner *d, job_fault *fault, int argc, char **argv)
 {
-    job_options o = job_options_of(&usage, fault, argc, argv);
+    job_options o = job_options_of(&usage, fault, d, argc, argv);
 
     while (job_next(&o)) {
-        switch (o.id) {
-        case 'm':
-            d->meals = job_number(&o, 1, 1000000000);
-            break;
-        case 'e':
-            d->eat = job_number(&o, 0, 1000000000);
-            break;
-        case 'o':
-            d->order = (order)job_choice(&o);
-            break;
-        }
+        d->order = (order)job_choice(&o);
     }
     return o.help;
 }
@@ -95,7 +86,7 @@ static cairn_status give_back(const dinner *d, uint32_t fork, uint64_t token)
 /* All do it at the same time: nobody ever finds the right fork free, unless it is the left one, too. */
 static cairn_status be_polite(const dinner *d, const uint32_t forks[2], uint64_t tokens[2])
 {
-    const struct timespec pause = {0, POLITE_NANOSECONDS};
+
     cairn_status status = cairn_barrier(d->process);
     char name[32];
 
@@ -105,7 +96,7 @@ static cairn_status be_polite(const dinner *d, const uint32_t forks[2], uint64_t
         if (status == CAIRN_OK) {
             status = give_back(d, forks[0], tokens[0]);
         }
-        (void)nanosleep(&pause, NULL);
+        cairn_sleep(POLITE_SECONDS);
         if (status == CAIRN_OK) {
             status = take(d, forks[0], &tokens[0]);
         }
@@ -123,7 +114,7 @@ static cairn_status eat(const dinner *d, bool first)
     uint32_t right = (left + 1) % cairn_count(d->process);
     uint32_t forks[2] = {left, right};
     uint64_t tokens[2] = {0, 0};
-    const struct timespec meal = {(time_t)(d->eat / 1000000), (long)(d->eat % 1000000) * 1000};
+
     cairn_status status;
 
     if (d->order == ORDER_LOWEST && right < left) {
@@ -141,7 +132,7 @@ static cairn_status eat(const dinner *d, bool first)
         return status;
     }
     cairn_event_labelled(d->process, "eats");
-    (void)nanosleep(&meal, NULL);
+    job_work(d->eat);
     if (forks[1] != forks[0]) {
         status = give_back(d, forks[1], tokens[1]);
     }
@@ -167,7 +158,9 @@ static cairn_status dine(dinner *d)
         status = cairn_barrier(d->process);
     }
     if (status == CAIRN_OK && cairn_id(d->process) == 0) {
-        printf("%u philosophers have eaten %llu times each\n", cairn_count(d->process), (unsigned long long)d->meals);
+        printf("%u %s eaten %llu time%s each\n", cairn_count(d->process),
+               cairn_plural_of(cairn_count(d->process), "philosopher has", "philosophers have"),
+               (unsigned long long)d->meals, cairn_plural(d->meals));
     }
     (void)cairn_coord_close(d->coord);
     return status;
@@ -186,9 +179,7 @@ int main(int argc, char **argv)
     if (status != CAIRN_OK) {
         return cairn_exit_code(status);
     }
-    if (fault.text[0] == '\0' && getenv("CAIRN_DIR") == NULL) {
-        job_wrong(&fault, "the forks need a DIR: cairn run -n 5 -- philosophers, or CAIRN_DIR in the environment");
-    }
+    job_require_dir(&fault, "philosophers");
     return fault.text[0] != '\0' ? job_refuse(d.process, "philosophers", &fault)
                                  : cairn_leave(d.process, dine(&d), "dining");
 }

@@ -8,7 +8,9 @@
 #include "options.h"
 
 #include "os/file.h"
+#include "os/path.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <math.h>
 #include <sys/stat.h>
@@ -451,13 +453,20 @@ enum { CITIES = sizeof cities / sizeof cities[0] };
 
 static const char header[] = "station;temperature\n";
 
+typedef struct generator {
+    uint64_t rows, bytes; /* asked for; the other is UINT64_MAX */
+    uint64_t seed, files;
+    const char *target;
+    int quantile[QUANTILES];
+    size_t length[CITIES];
+} generator;
+
 static const cairn_usage_row option_rows[] = {
-    USAGE_OPTION("rows", 0, 'r', "N", USAGE_TEXT, "so many rows"),
+    USAGE_OPTION("rows", 0, 'r', "N", USAGE_TEXT, "write N rows"),
     USAGE_OPTION("bytes", 0, 'b', "SIZE", USAGE_TEXT,
-                 "as many rows as fit into so many bytes, headers not counted (K, M, G: thousands)"),
-    USAGE_OPTION("seed", 0, 's', "S", USAGE_TEXT, "other rows (default 1)"),
-    USAGE_OPTION("files", 0, 'f', "K", USAGE_TEXT,
-                 "cut them into K files of as many rows or bytes, give or take one row (default 1)"),
+                 "write as many rows as fit into SIZE bytes, without the headers (K, M, G: powers of 1000)"),
+    USAGE_UNSIGNED("seed", 0, generator, seed, "S", 0, 0x1p64, "seed of the random rows (default 1)"),
+    USAGE_UNSIGNED("files", 0, generator, files, "K", 1, FILES_MAX, "divide the rows evenly among K files (default 1)"),
     USAGE_HELP(0),
     USAGE_END,
 };
@@ -469,27 +478,25 @@ static const cairn_usage_status statuses[] = {
     {0, NULL},
 };
 
+static const cairn_usage_entry examples[] = {
+    {"stations --rows 10M --files 4 weather", "Write ten million rows to four files:"},
+    {NULL, NULL},
+};
+
 static const cairn_usage usage = {
     .name = "stations",
     .job = true,
-    .summary = "write temperatures of weather stations, as many rows as wanted",
-    .synopsis = "stations --rows N | --bytes SIZE [--seed S] [--files K] FOLDER | -",
+    .summary = "generate temperatures of weather stations as test data for scan",
+    .synopsis = "stations --rows N | --bytes SIZE [--seed S] [--files K] DIRECTORY | -",
     .about =
-        "Writes rows of \"station;temperature\" with a header to standard output (-) or to FOLDER/stations-0001.csv "
+        "Writes rows of \"station;temperature\" with a header to standard output (-) or to DIRECTORY/stations-0001.csv "
         "and so on.",
     .rows = option_rows,
     .statuses = statuses,
     .operands = USAGE_FOLDER,
+    .examples = examples,
     .see = "cairn-scan",
 };
-
-typedef struct generator {
-    uint64_t rows, bytes; /* asked for; the other is UINT64_MAX */
-    uint64_t seed, files;
-    const char *target;
-    int quantile[QUANTILES];
-    size_t length[CITIES];
-} generator;
 
 /* Quantiles of the normal distribution by bisection over its integral (erf), in tenths of a degree. */
 static void make_quantiles(generator *g)
@@ -566,7 +573,7 @@ static int generate(const generator *g)
 {
     bool to_stdout = strcmp(g->target, "-") == 0;
     uint64_t row = 0, bytes = 0;
-    char path[4096] = "standard output";
+    char path[CAIRN_PATH_BYTES] = "standard output";
 
     if (!to_stdout && mkdir(g->target, 0777) != 0 && errno != EEXIST) {
         fprintf(stderr, "stations: %s: %s\n", g->target, strerror(errno));
@@ -579,8 +586,8 @@ static int generate(const generator *g)
             g->bytes == UINT64_MAX ? UINT64_MAX : g->bytes / g->files * k + g->bytes % g->files * k / g->files;
         int fd = STDOUT_FILENO;
         if (!to_stdout) {
-            int length = snprintf(path, sizeof path, "%s/stations-%04llu.csv", g->target, (unsigned long long)k);
-            fd = length < (int)sizeof path ? open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0666) : -1;
+            (void)cairn_path_format(path, NULL, "%s/stations-%04llu.csv", g->target, (unsigned long long)k);
+            fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0666);
         }
         rows_end = k == g->files ? g->rows : rows_end;
         bool fine = fd >= 0 && write_file(g, fd, &row, rows_end, &bytes, bytes_end);
@@ -598,23 +605,10 @@ static int generate(const generator *g)
 /* true: help was asked for. */
 static bool parse(generator *g, job_fault *fault, int argc, char **argv)
 {
-    job_options o = job_options_of(&usage, fault, argc, argv);
+    job_options o = job_options_of(&usage, fault, g, argc, argv);
 
     while (job_next(&o)) {
-        switch (o.id) {
-        case 'r':
-            g->rows = job_amount(&o, 0);
-            break;
-        case 'b':
-            g->bytes = job_amount(&o, 0);
-            break;
-        case 's':
-            g->seed = job_number(&o, 0, UINT64_MAX);
-            break;
-        case 'f':
-            g->files = job_number(&o, 1, FILES_MAX);
-            break;
-        }
+        *(o.id == 'r' ? &g->rows : &g->bytes) = job_amount(&o, 0);
     }
     if (o.help) {
         return true;
@@ -623,11 +617,11 @@ static bool parse(generator *g, job_fault *fault, int argc, char **argv)
         job_wrong(fault, "one of --rows and --bytes is needed; see stations --help");
     }
     if (optind != argc - 1) {
-        job_wrong(fault, "one folder or - is needed; see stations --help");
+        job_wrong(fault, "one directory or - is needed; see stations --help");
     } else {
         g->target = argv[optind];
         if (strcmp(g->target, "-") == 0 && g->files != 1) {
-            job_wrong(fault, "--files needs a folder");
+            job_wrong(fault, "--files needs a directory");
         }
     }
     return false;

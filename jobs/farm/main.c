@@ -16,10 +16,10 @@
 #include <string.h>
 
 static const cairn_usage_row option_rows[] = {
-    USAGE_OPTION("below", 0, 'b', "N", USAGE_TEXT, "count the primes below N (default 5000000)"),
-    USAGE_OPTION("task", 0, 't', "SIZE", USAGE_TEXT, "numbers in a task (default 10000)"),
-    USAGE_OPTION("work", 0, 'w', "MICROS", USAGE_TEXT,
-                 "wait so long before each task, to make the run last (default 0)"),
+    USAGE_UNSIGNED("below", 0, farm, plan[PLAN_BELOW], "N", 0, 1e12, "count the primes below N (default 5000000)"),
+    USAGE_UNSIGNED("task", 0, farm, plan[PLAN_TASK], "SIZE", 1, 1e12, "numbers per task (default 10000)"),
+    USAGE_UNSIGNED("work", 0, farm, work, "MICROSECONDS", 0, 1e7,
+                   "sleep before each task, to make the run last (default 0)"),
     USAGE_HELP(0),
     USAGE_END,
 };
@@ -33,45 +33,25 @@ static const cairn_usage_status statuses[] = {
 };
 
 static const cairn_usage_entry examples[] = {
-    {"cairn run -n 4 --kill 0@50% -- farm", "Kill the process that hands out the tasks:"},
-    {"cairn scale -n 1,2,4 -- farm --below 20000000", "How fast does it get?"},
+    {"cairn run -n 4 --kill 0@50% -- farm", "Kill the rank that distributes the tasks:"},
+    {"cairn scale -n 1,2,4 -- farm --below 20000000", "Measure the speedup:"},
     {NULL, NULL},
 };
 
 static const cairn_usage usage = {
     .name = "farm",
     .job = true,
-    .summary = "hand out tasks that do not depend on each other",
+    .summary = "a task farm: distribute independent tasks to ranks",
     .synopsis = "mpirun -n P farm [OPTIONS]\ncairn run -n P -- farm [OPTIONS]",
-    .about = "Count primes. Process 0 hands out the tasks one by one, to whoever has finished one, and works itself "
-             "when nobody asks. Any process may die, and a restart may have another number of them.",
+    .about = "Counts primes. Rank 0 sends a new task to each rank that finishes one, and works on tasks itself in "
+             "between. Any rank may fail, and a run can be resumed on a different number of ranks.",
     .rows = option_rows,
-    .notes = "Standard output: the bound, tasks, primes, and their sum mod 2^64.",
+    .notes = "Prints the bound, the numbers of tasks and of primes, and the sum of the primes modulo 2^64.",
     .statuses = statuses,
     .operands = USAGE_NOTHING,
     .examples = examples,
     .see = "cairn-run cairn-scale",
 };
-
-static bool parse(farm *f, job_fault *fault, int argc, char **argv)
-{
-    job_options o = job_options_of(&usage, fault, argc, argv);
-
-    while (job_next(&o)) {
-        switch (o.id) {
-        case 'b':
-            f->plan[PLAN_BELOW] = job_number(&o, 0, UINT64_C(1000000000000));
-            break;
-        case 't':
-            f->plan[PLAN_TASK] = job_number(&o, 1, UINT64_C(1000000000000));
-            break;
-        case 'w':
-            f->work = job_number(&o, 0, 10000000);
-            break;
-        }
-    }
-    return o.help;
-}
 
 /* ---------------------------------------------------------------- its events */
 
@@ -193,7 +173,7 @@ int main(int argc, char **argv)
     farm f = {.plan = {[PLAN_BELOW] = 5000000, [PLAN_TASK] = 10000}};
     job_fault fault = {""};
 
-    if (parse(&f, &fault, argc, argv)) {
+    if (job_parse(&usage, &fault, &f, argc, argv)) {
         return job_help(&usage);
     }
     cairn_status joined = cairn_init(&f.process, &argc, &argv);

@@ -8,6 +8,10 @@
  * opened, as if nobody had died. When nobody has a plan, process 0 makes it from its arguments. */
 #include "scan.h"
 
+#include "os/path.h"
+#include "os/time.h"
+
+#include <errno.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -32,7 +36,7 @@ static cairn_status compare_notes(scan *s, bool restored, uint64_t notes[NOTES])
     notes[SAID] = s->said ? 1 + (uint64_t)s->exit_code : 0;
     notes[EPOCH] = scan_blobs_epoch(s);
     notes[RESTARTED] = s->planned && s->restarted;
-    notes[AGE] = (uint64_t)((scan_now() - s->began) * 1e6);
+    notes[AGE] = (uint64_t)((cairn_monotonic() - s->began) * 1e6);
     notes[UNABLE] = s->options.in_flight > 0 && !cairn_ahead_can(s->options.read_by) ? 1 + (uint64_t)s->id : 0;
     notes[MEMORY] = s->planned ? s->options.memory : 0;
     notes[NO_MORE] = UINT64_MAX - (s->options.memory_said || s->planned ? s->options.memory : scan_spill_share(s));
@@ -44,7 +48,7 @@ static cairn_status compare_notes(scan *s, bool restored, uint64_t notes[NOTES])
     s->exit_code = s->said ? (int)(notes[SAID] - 1) : CAIRN_EXIT_OK;
     s->epoch = (uint32_t)notes[EPOCH];
     s->restarted = notes[KNOWS] > 0 ? notes[RESTARTED] > 0 : restored;
-    s->began = scan_now() - (double)notes[AGE] * 1e-6;
+    s->began = cairn_monotonic() - (double)notes[AGE] * 1e-6;
     s->options.memory = notes[MEMORY] > 0 ? notes[MEMORY] : UINT64_MAX - notes[NO_MORE];
     return CAIRN_OK;
 }
@@ -79,16 +83,14 @@ static cairn_status parse_query(scan *s, cairn_error *error)
 /* What cannot be written is said before all is read, and not after. */
 static cairn_status check_output(const scan *s, cairn_error *error)
 {
-    const char *path = s->options.output, *slash = path == NULL ? NULL : strrchr(path, '/');
-    char folder[4096] = ".";
+    const char *path = s->options.output;
+    char folder[CAIRN_PATH_BYTES];
     struct stat found;
 
     if (path == NULL || s->id != 0 || (stat(path, &found) == 0 && !S_ISREG(found.st_mode) && !S_ISDIR(found.st_mode))) {
         return CAIRN_OK;
     }
-    if (slash != NULL) {
-        (void)snprintf(folder, sizeof folder, "%.*s", (int)(slash - path + 1), path);
-    }
+    (void)cairn_path_join(folder, cairn_path_parent(folder, path), ""); /* with the slash, a file is ENOTDIR */
     errno = stat(path, &found) == 0 && S_ISDIR(found.st_mode) ? EISDIR : access(folder, W_OK | X_OK) == 0 ? 0 : errno;
     return errno == 0 ? CAIRN_OK : cairn_fail(error, CAIRN_E_IO, "--output %s: %s", path, strerror(errno));
 }
@@ -124,7 +126,7 @@ static void warn_of_grids(const scan *s)
 
     if (grids->count > 0 && query->where == NULL &&
         (query->selects_all || query->group_count + query->value_count == 0)) {
-        fprintf(stderr, "scan: warning: %s: has grids beside the columns that are read: --hdf5 '%s' reads one\n",
+        fprintf(stderr, "scan: warning: %s: also has grids, which are not read: use --hdf5 '%s' to read one\n",
                 s->plan.files[0].path, grids->name[grids->count - 1]);
     }
 }
@@ -314,7 +316,7 @@ static cairn_status find_scattered(scan *s, const uint8_t *own, cairn_error *err
     s->scattered = status == CAIRN_OK && read[files] != 0;
     for (uint32_t i = 0; i < files && status == CAIRN_OK && s->exit_code == CAIRN_EXIT_OK; i++) {
         if (read[i] == 0) {
-            (void)cairn_fail(error, CAIRN_E_NOT_FOUND, "%s: no process of this job runs on a host that has it",
+            (void)cairn_fail(error, CAIRN_E_NOT_FOUND, "%s: no rank of this job runs on a host that has this file",
                              s->plan.files[i].path);
             refuse(s, CAIRN_EXIT_JOB_USAGE, error);
         }
@@ -362,7 +364,7 @@ cairn_status scan_begin(scan *s, const cairn_restored *restored, cairn_error *er
         return status;
     }
     if (notes[UNABLE] > 0) {
-        (void)cairn_fail(error, CAIRN_E_NOT_FOUND, "--read-by io_uring: there is none for process %llu",
+        (void)cairn_fail(error, CAIRN_E_NOT_FOUND, "--read-by io_uring: io_uring is not available to rank %llu",
                          (unsigned long long)notes[UNABLE] - 1);
         refuse(s, CAIRN_EXIT_JOB_USAGE, error);
         return CAIRN_OK;

@@ -128,12 +128,12 @@ static verdict judge_input(const scan *s, const scan_blob *blob, cairn_error *er
         return FITS;
     }
     if (!find_plan(s, blob, &then)) {
-        (void)cairn_fail(error, CAIRN_E_MISMATCH, "the input is not what the snapshot was taken of");
+        (void)cairn_fail(error, CAIRN_E_MISMATCH, "the input has changed since the snapshot was taken");
     } else if (is_old && has_fingerprint(s, blob, &then) &&
                cairn_plan_compare_files(&then, &s->plan, error) == CAIRN_OK) {
         found = was_read_alike(s, &then) ? FITS : READ_OTHERWISE;
     } else if (cairn_plan_compare(&then, &s->plan, error) == CAIRN_OK) {
-        (void)cairn_fail(error, CAIRN_E_MISMATCH, "the arguments are not those that the snapshot was taken with");
+        (void)cairn_fail(error, CAIRN_E_MISMATCH, "the arguments differ from those that the snapshot was taken with");
     }
     cairn_plan_free(&then);
     return found;
@@ -171,8 +171,8 @@ cairn_status scan_check_blobs(scan *s, bool *anew, uint32_t *generation, cairn_e
     *anew = all[0] == READ_OTHERWISE;
     *generation = (uint32_t)all[1] + SCAN_DIVIDED; /* messages in flight are of an older one */
     if (*anew && s->id == 0) {
-        fputs("scan: warning: the snapshot is of version 0.1, which read some of these values otherwise (times, NA, "
-              "inf or floats): all rows are read again\n",
+        fputs("scan: warning: the snapshot is of version 0.1, which parsed some of these values differently (times, "
+              "NA, inf or floats): all rows are read again\n",
               stderr);
     }
     return all[0] == NEWER ? CAIRN_E_VERSION : all[0] == OTHER_INPUT ? CAIRN_E_MISMATCH : CAIRN_OK;

@@ -2,6 +2,7 @@
  * read for it. */
 #include "scan.h"
 
+#include <errno.h>
 #include <sys/stat.h>
 
 static void print_places(const scan *s, uint32_t file)
@@ -32,7 +33,7 @@ static void print_files(const scan *s)
     char bytes[40];
 
     scan_bytes_text(s->plan.bytes, bytes, sizeof bytes);
-    printf("%u file%s, %s of rows, %u block%s of up to %llu bytes, fields parted by ", s->plan.file_count,
+    printf("%u file%s, %s of rows, %u block%s of up to %llu bytes, fields separated by ", s->plan.file_count,
            s->plan.file_count == 1 ? "" : "s", bytes, s->plan.block_count, s->plan.block_count == 1 ? "" : "s",
            (unsigned long long)s->plan.block_bytes);
     printf(s->plan.delimiter == '\t' ? "tab\n" : "'%c'\n", s->plan.delimiter);
@@ -96,10 +97,10 @@ static void print_memory(const scan *s)
 
     scan_bytes_text(s->options.memory, bytes, sizeof bytes);
     if (s->options.memory == 0) {
-        printf("memory: no limit; all groups stay in it\n");
+        printf("memory: no limit; all groups stay in memory\n");
     } else {
         printf("memory: %s a process%s; groups that do not fit go to disk\n", bytes,
-               s->options.memory_said ? "" : ", its share of what the hosts have left");
+               s->options.memory_said ? "" : ", its share of the hosts' free memory");
     }
 }
 
@@ -123,14 +124,15 @@ void scan_explain(const scan *s)
         printf("limit: %llu\n", (unsigned long long)o->query.limit);
     }
     if (s->survive.on) {
-        printf("%u process%s take%s partitions in the coordination service; those of one that dies are open again\n",
+        printf("%u process%s take%s partitions in the coordination service; those of a failed one are reassigned\n",
                s->count, s->count == 1 ? "" : "es", s->count == 1 ? "s" : "");
     } else {
-        printf("%u process%s: each has %u blocks in hand, and gets the lowest open one for each that it has read\n",
-               s->count, s->count == 1 ? "" : "es", scan_hand(s));
+        printf(
+            "%u process%s: each is assigned %u blocks at a time, and gets the next unread one when it finishes one\n",
+            s->count, s->count == 1 ? "" : "es", scan_hand(s));
     }
     if (cairn_plan_has_hosts(&s->plan) && !s->survive.on) {
-        printf("what lies on its own host first; then it waits %g s before it reads elsewhere\n", o->near_wait);
+        printf("blocks on its own host come first; it waits %g s before it reads from another host\n", o->near_wait);
     }
     if (o->in_flight > 0) {
         printf("%u of a process's next blocks are read ahead, by %s, while it works on one\n", o->in_flight,

@@ -2,8 +2,7 @@
 #include "protocol.h"
 
 #include "base/array.h"
-
-#include <time.h>
+#include "os/time.h"
 
 static cairn_status send_all(scan *s, uint32_t tag, uint32_t a, uint32_t b)
 {
@@ -381,7 +380,7 @@ static cairn_status end_waits(scan *s, bool *waiting)
 {
     scan_lead *lead = &s->lead;
     cairn_status status = CAIRN_OK;
-    double now = scan_now();
+    double now = cairn_monotonic();
 
     for (uint32_t i = 0; i < s->count && status == CAIRN_OK; i++) {
         cairn_division_event event = {.kind = CAIRN_DIVISION_LATE, .process = i};
@@ -403,7 +402,6 @@ static cairn_status end_waits(scan *s, bool *waiting)
 
 cairn_status scan_lead_idle(scan *s, bool *more)
 {
-    const struct timespec soon = {.tv_nsec = 1000000};
     bool waiting = false;
     cairn_error error = {CAIRN_OK, ""};
     cairn_status status = scan_one(s, more, &error);
@@ -416,7 +414,7 @@ cairn_status scan_lead_idle(scan *s, bool *more)
         status = end_waits(s, &waiting);
     }
     if (waiting && !*more && s->leases == 0) { /* no message tells when it is time */
-        (void)nanosleep(&soon, NULL);
+        cairn_sleep(0.001);
     }
     *more = *more || waiting;
     if (status == CAIRN_OK && s->lead.division.done == s->lead.division.blocks && !s->lead.collecting) {

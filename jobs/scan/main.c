@@ -13,25 +13,14 @@
  * that, the answer is printed once more. */
 #include "scan.h"
 
+#include "os/time.h"
 #include "process/membership/result.h"
-#include "rundir/environment.h"
-
-static double parse_seconds(job_fault *fault, const char *option, const char *text)
-{
-    char *end;
-    double value = strtod(text, &end);
-
-    if (end == text || *end != '\0' || !(value >= 0 && value <= 3600)) {
-        job_wrong(fault, "%s %s: must be seconds, 0 to 3600", option, text);
-        return 0;
-    }
-    return value;
-}
+#include "rundir/config.h"
 
 /* true: help was asked for. */
 static bool parse(scan_options *o, job_fault *fault, int argc, char **argv)
 {
-    job_options given = job_options_of(&scan_takes, fault, argc, argv);
+    job_options given = job_options_of(&scan_takes, fault, o, argc, argv);
     const char *wrong;
 
     o->near_wait = 0.1;
@@ -50,45 +39,12 @@ static bool parse(scan_options *o, job_fault *fault, int argc, char **argv)
             }
             o->replica[o->replica_count++] = optarg;
             break;
-        case 'F':
-            o->in_flight = (uint32_t)job_number(&given, 0, CAIRN_AHEAD_MAX);
-            break;
-        case 'W':
-            o->near_wait = parse_seconds(fault, "--near-wait", optarg);
-            break;
         case 'B':
             o->read_by = (cairn_ahead_way)job_choice(&given);
             break;
         case 'M':
             o->memory_said = true;
             o->memory = strcmp(optarg, "none") == 0 ? 0 : job_amount(&given, SCAN_MEMORY_MIN);
-            break;
-        case 'H':
-            o->inside = optarg;
-            break;
-        case 'e':
-            o->explain = true;
-            break;
-        case 'c':
-            o->query.select = optarg;
-            break;
-        case 'w':
-            o->query.where = optarg;
-            break;
-        case 'g':
-            o->query.group_by = optarg;
-            break;
-        case 'a':
-            o->query.aggregates = optarg;
-            break;
-        case 's':
-            o->query.order_by = optarg;
-            break;
-        case 'l':
-            o->query.limit = job_number(&given, 1, UINT32_MAX);
-            break;
-        case 'S':
-            o->strict = true;
             break;
         case 'd':
             o->delimiter = cairn_delimiter_option(&o->text, optarg);
@@ -97,14 +53,8 @@ static bool parse(scan_options *o, job_fault *fault, int argc, char **argv)
                           optarg);
             }
             break;
-        case 'C':
-            o->columns = optarg;
-            break;
         case 'f':
             o->format = (cairn_format)job_choice(&given);
-            break;
-        case 'o':
-            o->output = optarg;
             break;
         case 'r':
             o->read_rate = job_amount(&given, 1000);
@@ -118,7 +68,7 @@ static bool parse(scan_options *o, job_fault *fault, int argc, char **argv)
         return true;
     }
     if (o->read_by != CAIRN_AHEAD_ANY && o->in_flight == 0) {
-        job_wrong(fault, "--read-by: there is nothing in flight without --in-flight");
+        job_wrong(fault, "--read-by needs --in-flight");
     }
     o->paths = argv + optind;
     o->path_count = (size_t)(argc - optind);
@@ -126,7 +76,7 @@ static bool parse(scan_options *o, job_fault *fault, int argc, char **argv)
         job_wrong(fault, "--format hdf5 needs --output");
     }
     if (o->path_count == 0) {
-        job_wrong(fault, "no files or folders were named; see scan --help");
+        job_wrong(fault, "no input files or directories were given; see scan --help");
     }
     return false;
 }
@@ -176,9 +126,9 @@ static int run(scan *s)
     cairn_error error = {CAIRN_OK, ""};
     cairn_status status;
 
-    s->began = scan_now();
+    s->began = cairn_monotonic();
     s->survive.on = cairn_survives(s->process);
-    s->recovers = getenv(CAIRN_ENV_SPARES) != NULL;
+    s->recovers = cairn_config_is_set(CONFIG_SPARES);
     status = cairn_protect_callbacks(s->process, "scan", scan_save, scan_load, s, CAIRN_REDIVIDE, NULL);
     if (status == CAIRN_OK) {
         status = cairn_restore(s->process, &restored);

@@ -2,9 +2,13 @@
  * far the read is. */
 #include "scan.h"
 
+#include "base/text.h"
 #include "dataset/number/number.h"
-#include "rundir/environment.h"
+#include "os/path.h"
+#include "os/time.h"
+#include "rundir/config.h"
 
+#include <errno.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -27,13 +31,13 @@ void scan_bytes_text(uint64_t bytes, char *text, size_t room)
  * file (a device, a FIFO, a link) is written as it is, never replaced. */
 static cairn_status print_to_file(scan *s, cairn_answer_rows *answer, cairn_error *error)
 {
-    char path[4096];
+    char path[CAIRN_PATH_BYTES];
     cairn_status status;
     struct stat found;
     bool beside = lstat(s->options.output, &found) != 0 || S_ISREG(found.st_mode);
-    int length = snprintf(path, sizeof path, "%s%s", s->options.output, beside ? ".part" : "");
-    FILE *out = length < (int)sizeof path ? fopen(path, "w") : NULL;
 
+    (void)cairn_path_format(path, NULL, "%s%s", s->options.output, beside ? ".part" : "");
+    FILE *out = fopen(path, "w");
     if (out == NULL) {
         return cairn_fail(error, CAIRN_E_IO, "%s: %s", s->options.output, strerror(errno));
     }
@@ -69,7 +73,7 @@ static void warn_of_texts(const scan *s, const cairn_answer_rows *answer)
 
         if (cairn_answer_has_numbers(answer)[i]) {
             fprintf(stderr,
-                    "scan: warning: %s holds numbers and other texts: min and max are the first and the last text; "
+                    "scan: warning: %s holds both numbers and strings: min and max compare them as strings; "
                     "approx_quantile(%s, 0) is the smallest number\n",
                     name, name);
         }
@@ -89,8 +93,8 @@ static void warn_of_samples(const scan *s)
 
         if (is_end && total->bad[a->value].count > (total->selected - total->missing[a->value]) / 2) {
             fprintf(stderr,
-                    "scan: warning: most values of %s are texts, and its first ones are numbers: min and max are those "
-                    "of the numbers; --select '%s' --order-by '%s' shows the texts\n",
+                    "scan: warning: most values of %s are strings, but its first ones are numbers: min and max cover "
+                    "only the numbers; --select '%s' --order-by '%s' shows the strings\n",
                     name, name, name);
             return;
         }
@@ -107,14 +111,14 @@ static void warn_of_order(const scan *s, const cairn_answer_rows *answer)
 
         if (cairn_holds_times(holds)) {
             fprintf(stderr,
-                    "scan: warning: %s holds times and other texts: it is ordered as text; a comparison with a date in "
-                    "--where leaves out what is no time\n",
+                    "scan: warning: %s holds both times and other strings: it is ordered as text; comparing it with a "
+                    "date in --where skips the other strings\n",
                     s->plan.columns.name[s->query.group_column[k]]);
         } else if (holds == CAIRN_HOLDS_UNKNOWN ? cairn_answer_some_numbers(answer)[k]
                                                 : cairn_holds_basic(holds) != CAIRN_HOLDS_TEXTS) {
             fprintf(stderr,
-                    "scan: warning: %s holds numbers and other texts: it is ordered as text, in which 9 comes behind "
-                    "100; --where leaves out what is no number\n",
+                    "scan: warning: %s holds both numbers and strings: it is ordered as text, so 9 comes after 100; "
+                    "comparing it with a number in --where skips the strings\n",
                     s->plan.columns.name[s->query.group_column[k]]);
         }
     }
@@ -152,14 +156,13 @@ static cairn_status print_answer(scan *s, cairn_error *error)
         warn_of_samples(s);
         warn_of_order(s, answer);
         if (cairn_answer_has_formulas(answer)) {
-            fputs("scan: warning: some texts begin with =, +, - or @, and a spreadsheet would take them for formulas: "
-                  "--format spreadsheet keeps them text\n",
+            fputs("scan: warning: some strings begin with =, +, - or @, and a spreadsheet would take them for "
+                  "formulas: --format spreadsheet keeps them text\n",
                   stderr);
         }
         if (cairn_answer_has_lost(answer)) {
-            fprintf(stderr,
-                    "scan: warning: texts that are not UTF-8 are not as they were: JSON has no others; --encoding "
-                    "reads them\n");
+            fprintf(stderr, "scan: warning: strings that are not UTF-8 were altered, because JSON allows only UTF-8; "
+                            "give their encoding with --encoding\n");
         }
     }
     cairn_answer_free(answer);
@@ -218,14 +221,16 @@ static void warn_of_comments(const scan *s)
 
     if (file->compression != CAIRN_HDF5) {
         fprintf(stderr,
-                "scan: warning: %llu rows begin with # and were read as data: --comment '#' leaves them out; the "
+                "scan: warning: %llu %s read as data: --comment '#' leaves them out; the "
                 "first: %s: row %llu\n",
-                (unsigned long long)note->count, file->path, (unsigned long long)row_of(s, note));
+                (unsigned long long)note->count,
+                cairn_plural_of(note->count, "row begins with # and was", "rows begin with # and were"), file->path,
+                (unsigned long long)row_of(s, note));
     }
 }
 
-/* false: there is nothing to say. */
-static bool print_note(const scan *s, const cairn_note *note, const char *what)
+/* `one` or `many` follows the count, and then `what`. Returns false if there is nothing to report. */
+static bool print_note(const scan *s, const cairn_note *note, const char *one, const char *many, const char *what)
 {
     if (note->count == 0 || note->block >= s->plan.block_count) {
         return false;
@@ -233,9 +238,9 @@ static bool print_note(const scan *s, const cairn_note *note, const char *what)
     const cairn_plan_file *file = &s->plan.files[s->plan.blocks[note->block].file];
     uint64_t row = row_of(s, note);
 
-    fprintf(stderr, "scan: %s%llu %s; the first: %s: row %llu",
-            s->options.strict ? "" : "warning: ", (unsigned long long)note->count, what, file->path,
-            (unsigned long long)row);
+    fprintf(stderr, "scan: %s%llu %s %s; the first: %s: row %llu",
+            s->options.strict ? "" : "warning: ", (unsigned long long)note->count,
+            cairn_plural_of(note->count, one, many), what, file->path, (unsigned long long)row);
     if (note->text[0] != '\0') {
         fputs(": ", stderr);
         for (const char *c = note->text; *c != '\0'; c++) {
@@ -251,6 +256,12 @@ static bool print_note(const scan *s, const cairn_note *note, const char *what)
     return true;
 }
 
+static const char *are_not(uint64_t count, bool numbers)
+{
+    return numbers ? cairn_plural_of(count, "is not a number", "are not numbers")
+                   : cairn_plural_of(count, "is not a time", "are not times");
+}
+
 /* What is odd in the input; true: there is something. */
 static bool print_notes(const scan *s)
 {
@@ -263,28 +274,30 @@ static bool print_notes(const scan *s)
     bool any = empty > 0;
 
     if (empty > 0) {
-        fprintf(stderr, "scan: %s%u files are empty, without a header row; the first: %s\n",
-                s->options.strict ? "" : "warning: ", empty, first);
+        fprintf(stderr, "scan: %s%u %s empty, without a header row; the first: %s\n",
+                s->options.strict ? "" : "warning: ", empty, cairn_plural_of(empty, "file is", "files are"), first);
     }
     for (uint32_t i = 0; i < s->query.value_count; i++) {
         bool numbers = cairn_query_wants_numbers(&s->query, i);
+        const uint64_t count = total->bad[i].count;
 
-        (void)snprintf(what, sizeof what, "values of %s are not %s%s", s->plan.columns.name[s->query.value_column[i]],
-                       numbers ? "numbers" : "times", s->options.strict ? "" : " and were left out");
-        any = ((numbers || cairn_query_has_time_keys(&s->query, i)) && print_note(s, &total->bad[i], what)) || any;
+        (void)snprintf(what, sizeof what, "of %s %s%s", s->plan.columns.name[s->query.value_column[i]],
+                       are_not(count, numbers),
+                       s->options.strict ? "" : cairn_plural_of(count, " and was left out", " and were left out"));
+        any = ((numbers || cairn_query_has_time_keys(&s->query, i)) &&
+               print_note(s, &total->bad[i], "value", "values", what)) ||
+              any;
     }
     for (uint32_t i = 0; i < where_count; i++) {
-        (void)snprintf(what, sizeof what, "values of %s are not %s, as --where needs them",
-                       s->plan.columns.name[where[i]],
-                       cairn_expr_takes_times(s->query.where, where[i]) ? "times" : "numbers");
-        any = print_note(s, &total->bad_where[i], what) || any;
+        (void)snprintf(what, sizeof what, "of %s %s, as --where needs", s->plan.columns.name[where[i]],
+                       are_not(total->bad_where[i].count, !cairn_expr_takes_times(s->query.where, where[i])));
+        any = print_note(s, &total->bad_where[i], "value", "values", what) || any;
     }
     warn_of_comments(s);
-    any = print_note(s, &total->few, "rows have fewer fields than the header") || any;
-    any = print_note(s, &total->many, "rows have more fields than the header") || any;
-    return print_note(
-               s, &total->unclosed,
-               "rows have quotes that never end, or end before their field (--quotes none takes them as text)") ||
+    any = print_note(s, &total->few, "row has", "rows have", "fewer fields than the header") || any;
+    any = print_note(s, &total->many, "row has", "rows have", "more fields than the header") || any;
+    return print_note(s, &total->unclosed, "row has", "rows have",
+                      "quotes that never end, or end before their field (--quotes none takes them as text)") ||
            any;
 }
 
@@ -298,25 +311,26 @@ static void print_summary(scan *s)
         missing += total->missing[i];
     }
     scan_bytes_text(s->plan.bytes, bytes, sizeof bytes);
-    fprintf(stderr, "scan: %llu rows, %s, %u file%s, %u blocks, %u process%s, %.2f s", (unsigned long long)total->rows,
-            bytes, s->plan.file_count, s->plan.file_count == 1 ? "" : "s", s->plan.block_count, s->count,
-            s->count == 1 ? "" : "es", scan_now() - s->began);
+    fprintf(stderr, "scan: %llu row%s, %s, %u file%s, %u block%s, %u process%s, %.2f s",
+            (unsigned long long)total->rows, cairn_plural(total->rows), bytes, s->plan.file_count,
+            cairn_plural(s->plan.file_count), s->plan.block_count, cairn_plural(s->plan.block_count), s->count,
+            s->count == 1 ? "" : "es", cairn_monotonic() - s->began);
     if (s->restarted) {
         fputs(" since the restart", stderr);
     }
     if (s->survive.lost > 0) {
-        fprintf(stderr, "; %u process%s lost, and read by the others", s->survive.lost,
+        fprintf(stderr, "; %u process%s lost, and the others took over", s->survive.lost,
                 s->survive.lost == 1 ? " was" : "es were");
     }
     if (s->query.where != NULL) {
-        fprintf(stderr, "; %llu rows selected", (unsigned long long)total->selected);
+        fprintf(stderr, "; %llu row%s selected", (unsigned long long)total->selected, cairn_plural(total->selected));
     }
     if (missing > 0) {
-        fprintf(stderr, "; %llu missing values", (unsigned long long)missing);
+        fprintf(stderr, "; %llu missing value%s", (unsigned long long)missing, cairn_plural(missing));
     }
     uint32_t anew = s->generation % SCAN_DIVIDED;
     if (anew > 0) {
-        fprintf(stderr, "; begun anew %u time%s, as quoted line breaks were found", anew, anew == 1 ? "" : "s");
+        fprintf(stderr, "; restarted %u time%s, because quoted line breaks were found", anew, anew == 1 ? "" : "s");
     }
     if (s->lead.read_again > 0) {
         fprintf(stderr, "; %u block%s read a second time at the end, %u of them in vain", s->lead.read_again,
@@ -349,13 +363,14 @@ static void print_tallies(const scan *s)
     fputs("scan: ", stderr);
     for (uint32_t i = 0; i < s->count && s->count <= EACH_MAX; i++) {
         scan_bytes_text(s->tally[i].bytes, bytes, sizeof bytes);
-        fprintf(stderr, "%sprocess %u: %llu blocks, %s, busy %.2f s", i == 0 ? "" : "; ", i,
-                (unsigned long long)s->tally[i].blocks, bytes, s->tally[i].busy);
+        fprintf(stderr, "%sprocess %u: %llu block%s, %s, busy %.2f s", i == 0 ? "" : "; ", i,
+                (unsigned long long)s->tally[i].blocks, cairn_plural(s->tally[i].blocks), bytes, s->tally[i].busy);
     }
     if (s->count > EACH_MAX) {
-        fprintf(stderr, "processes were busy %.2f s (%u, %llu blocks) to %.2f s (%u, %llu blocks)",
-                s->tally[least].busy, least, (unsigned long long)s->tally[least].blocks, s->tally[most].busy, most,
-                (unsigned long long)s->tally[most].blocks);
+        fprintf(stderr, "processes were busy %.2f s (%u, %llu block%s) to %.2f s (%u, %llu block%s)",
+                s->tally[least].busy, least, (unsigned long long)s->tally[least].blocks,
+                cairn_plural(s->tally[least].blocks), s->tally[most].busy, most,
+                (unsigned long long)s->tally[most].blocks, cairn_plural(s->tally[most].blocks));
     }
     if (s->plan.replica_count > 0) {
         scan_bytes_text(replica_bytes, bytes, sizeof bytes);
@@ -366,7 +381,7 @@ static void print_tallies(const scan *s)
 
         scan_bytes_text(near_bytes, bytes, sizeof bytes);
         scan_bytes_text(all_bytes - near_bytes, other, sizeof other);
-        fprintf(stderr, "; %s read on the own host, %s elsewhere, %u block%s stolen", bytes, other,
+        fprintf(stderr, "; %s read locally, %s elsewhere, %u block%s stolen", bytes, other,
                 s->lead.stolen + s->lead.division.stolen, s->lead.stolen + s->lead.division.stolen == 1 ? "" : "s");
     }
     fputs("\n", stderr);
@@ -378,8 +393,8 @@ static void print_tallies(const scan *s)
 
         scan_bytes_text(spilled, bytes, sizeof bytes);
         scan_bytes_text(s->options.memory, limit, sizeof limit);
-        fprintf(stderr, "scan: the groups did not fit in --memory %s: %s were written to disk, in %llu runs\n", limit,
-                bytes, (unsigned long long)runs);
+        fprintf(stderr, "scan: the groups did not fit in --memory %s: %s were written to disk, in %llu run%s\n", limit,
+                bytes, (unsigned long long)runs, cairn_plural(runs));
     }
 }
 
@@ -426,7 +441,7 @@ void scan_say_answer(scan *s)
     cairn_status status = odd ? CAIRN_E_INVALID : print_answer(s, &error);
 
     if (odd) {
-        fputs("scan: --strict: so there is no answer\n", stderr);
+        fputs("scan: --strict: no result is printed because of these errors\n", stderr);
         s->exit_code = scan_exit_code(status);
     } else if (status != CAIRN_OK) {
         fprintf(stderr, "scan: %s\n", error.text);
@@ -443,11 +458,11 @@ void scan_say_answer(scan *s)
 /* `cairn run` draws a bar from cairn_progress; under plain mpirun a line now and then. */
 void scan_print_progress(scan *s)
 {
-    double now = scan_now();
+    double now = cairn_monotonic();
     char done[40], total[40];
 
     if (now - s->began < PROGRESS_AFTER || now - s->lead.told < PROGRESS_EVERY || s->plan.bytes == 0 ||
-        getenv(CAIRN_ENV_RUN) != NULL) {
+        cairn_config_is_set(CONFIG_RUN)) {
         return;
     }
     s->lead.told = now;

@@ -31,6 +31,7 @@
 #include "dataset/read/reader.h"
 #include "dataset/schedule/division.h"
 #include "dataset/schedule/ledger.h"
+#include "os/path.h"
 
 #include <cairn/coord.h>
 
@@ -222,7 +223,7 @@ typedef struct scan {
     cairn_groups apart; /* see begun_apart */
     cairn_runs apart_runs;
     cairn_spill spill;
-    char spill_folder[4096];
+    char spill_folder[CAIRN_PATH_BYTES];
     scan_merge merge;
     scan_tally own;    /* but bytes and blocks */
     scan_tally *tally; /* [count], where the answer is put together */
@@ -243,8 +244,6 @@ typedef struct scan {
  * status. */
 CAIRN_MUST_CHECK cairn_status scan_begin(scan *s, const cairn_restored *restored, cairn_error *error);
 
-/* send.c */
-double scan_now(void);
 int scan_exit_code(cairn_status status);
 
 /* help.c */

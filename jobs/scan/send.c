@@ -1,16 +1,6 @@
 /* Messages between the processes of a scan, and what an error means for the exit status. */
 #include "protocol.h"
 
-#include <time.h>
-
-double scan_now(void)
-{
-    struct timespec now;
-
-    (void)clock_gettime(CLOCK_MONOTONIC, &now);
-    return (double)now.tv_sec + (double)now.tv_nsec * 1e-9;
-}
-
 /* Bad input is the user's to mend, and no restart helps. */
 int scan_exit_code(cairn_status status)
 {

@@ -15,10 +15,11 @@
  * take half of it, all together. */
 #include "scan.h"
 
+#include "base/parse.h"
 #include "os/dir.h"
 #include "os/durable.h"
 #include "os/memory/available.h"
-#include "rundir/environment.h"
+#include "rundir/config.h"
 #include "rundir/paths.h"
 
 #include <unistd.h>
@@ -33,8 +34,8 @@ enum { HOST_PERCENT = 60, SHARE_MIN = 100000000 };
  * asked for. */
 uint64_t scan_spill_share(const scan *s)
 {
-    const char *dir = getenv(CAIRN_ENV_DIR), *local = getenv("OMPI_COMM_WORLD_LOCAL_SIZE");
-    uint64_t here = local == NULL ? 0 : strtoull(local, NULL, 10), available = cairn_memory_available("");
+    const char *dir = cairn_config_text(CONFIG_DIR);
+    uint64_t here = cairn_leading_u64(getenv("OMPI_COMM_WORLD_LOCAL_SIZE"), 0), available = cairn_memory_available("");
 
     if (available == 0 || (s->count > 1 && here < s->count && (dir == NULL || *dir == '\0'))) {
         return 0;
@@ -52,7 +53,7 @@ void scan_spill_name(scan *s, const char *what)
 
 void scan_spill_begin(scan *s, bool anew)
 {
-    const char *dir = getenv(CAIRN_ENV_DIR);
+    const char *dir = cairn_config_text(CONFIG_DIR);
 
     if (s->spill.folder == NULL && dir != NULL && *dir != '\0' &&
         cairn_rundir_path(s->spill_folder, dir, RUNDIR_SPILL, NULL) == CAIRN_OK) {

@@ -110,8 +110,8 @@ cairn_status scan_survive_begin(scan *s)
     }
     if (status == CAIRN_OK && spread) {
         if (s->id == 0) {
-            fputs("scan: blocks were read in part by several processes, in launches without --survive: this launch is "
-                  "like one\n",
+            fputs("scan: earlier launches without --survive left blocks partly read, so this launch also runs without "
+                  "--survive\n",
                   stderr);
         }
         v->on = false;

@@ -1,6 +1,8 @@
 /* scan in survive mode: what is kept in the coordination service. See survive.c. */
 #include "survive.h"
 
+#include "base/parse.h"
+
 static void key_of(const scan *s, uint32_t partition, char key[SURVIVE_KEY_BYTES])
 {
     (void)snprintf(key, SURVIVE_KEY_BYTES, "scan/%" PRIu32 "/%" PRIu32 "/%" PRIu32, survive_launch(s), s->generation,
@@ -42,7 +44,7 @@ cairn_status survive_take_generation(scan *s, const cairn_kv *kv)
         }
         number[used] = '\0';
         used = 0;
-        uint32_t file = (uint32_t)strtoul(number, NULL, 10);
+        uint32_t file = (uint32_t)cairn_leading_u64(number, 0);
         if (file < s->plan.file_count) {
             s->lead.careful[file] = true;
         }
@@ -113,7 +115,7 @@ uint32_t survive_taker(const cairn_kv *kv)
 
     memcpy(text, kv->value, bytes);
     text[bytes] = '\0';
-    return (uint32_t)strtoul(text, NULL, 10);
+    return (uint32_t)cairn_leading_u64(text, 0);
 }
 
 /* Hear what the others took, as far as it has come here. */
@@ -123,10 +125,11 @@ static cairn_status hear(scan *s)
     cairn_status status;
 
     while ((status = cairn_watch_next(s->survive.watch, 0.0, &change)) == CAIRN_OK) {
+        const char *at = change.kv.key;
         uint32_t of_launch, generation, partition;
-        if (!change.deleted &&
-            sscanf(change.kv.key, "scan/%" SCNu32 "/%" SCNu32 "/%" SCNu32, &of_launch, &generation, &partition) == 3 &&
-            of_launch == survive_launch(s) && generation == s->generation) {
+        if (!change.deleted && cairn_take_text(&at, "scan/") && cairn_take_u32(&at, &of_launch) &&
+            cairn_take_text(&at, "/") && cairn_take_u32(&at, &generation) && cairn_take_text(&at, "/") &&
+            cairn_take_u32(&at, &partition) && of_launch == survive_launch(s) && generation == s->generation) {
             cairn_ledger_note(&s->survive.ledger, partition, survive_taker(&change.kv), change.kv.modified);
         }
     }

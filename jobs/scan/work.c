@@ -2,7 +2,7 @@
  * what it has at the end. */
 #include "protocol.h"
 
-#include <time.h>
+#include "os/time.h"
 
 static cairn_status take_grant(scan *s, cairn_unpack *unpack)
 {
@@ -96,15 +96,13 @@ static cairn_status collect(scan *s)
 
 bool scan_may_read(scan *s)
 {
-    double ahead = s->debt_from - scan_now();
+    double ahead = s->debt_from - cairn_monotonic();
 
     if (s->options.read_rate == 0 || ahead <= 0) {
         return true;
     }
-    double pause = ahead < 0.01 ? ahead : 0.01;
-    struct timespec time = {.tv_sec = 0, .tv_nsec = (long)(pause * 1e9)};
-    (void)nanosleep(&time, NULL);
-    return s->debt_from <= scan_now();
+    cairn_sleep(ahead < 0.01 ? ahead : 0.01);
+    return s->debt_from <= cairn_monotonic();
 }
 
 static size_t chunk_bytes(const scan *s)
@@ -167,7 +165,7 @@ cairn_status scan_read_chunk(scan *s, cairn_outcome *outcome, cairn_error *error
         }
     }
     bool apart = s->begun_apart, as_second = s->as_second[0];
-    double began = scan_now();
+    double began = cairn_monotonic();
     cairn_status status =
         cairn_reader_step(s->reader, &s->lease[0], apart ? &s->apart : &s->groups, chunk_bytes(s), outcome, error);
 
@@ -180,12 +178,12 @@ cairn_status scan_read_chunk(scan *s, cairn_outcome *outcome, cairn_error *error
         scan_drop_runs(s, &s->apart_runs);
         *outcome = *outcome == CAIRN_READ_AGAIN ? CAIRN_READ_MORE : *outcome;
     }
-    s->own.busy += scan_now() - began;
+    s->own.busy += cairn_monotonic() - began;
     if (status == CAIRN_OK) {
         status = scan_spill_if_full(s, error);
     }
     if (status == CAIRN_OK && s->options.read_rate > 0) {
-        double now = scan_now();
+        double now = cairn_monotonic();
         double cost = (double)(cairn_reader_bytes(s->reader) - before) / (double)s->options.read_rate;
         s->debt_from = (s->debt_from > now ? s->debt_from : now) + cost;
     }

@@ -79,7 +79,7 @@ static cairn_status read_version(reading *r)
     hid_t attribute = H5Aopen(r->file, "cairn_trace", H5P_DEFAULT);
 
     if (attribute < 0) {
-        return damaged(r, "is no trace of Cairn");
+        return damaged(r, "is not a Cairn trace");
     }
     (void)H5Aread(attribute, H5T_NATIVE_UINT32, &r->version);
     (void)H5Aclose(attribute);
@@ -132,7 +132,7 @@ static cairn_status read_plain(reading *r)
 
     read_shape(r, "events", shape);
     if (shape[0] == 0 || s->piece >= shape[0]) {
-        return damaged(r, "its state makes no sense");
+        return damaged(r, "its state is inconsistent");
     }
     l->dropped = s->written > shape[0] ? s->written - shape[0] + s->piece : 0;
     l->event_count = s->written - l->dropped;
@@ -181,7 +181,7 @@ static cairn_status unpack(const reading *r, const uint8_t *pieces, uint64_t cou
     }
     return result == UNPACKED_NO_MEMORY ? cairn_fail(r->error, CAIRN_E_NOMEM, "%s", r->path)
            : result == UNPACKED_DAMAGE
-               ? cairn_fail(r->error, CAIRN_E_CORRUPT, "%s: what follows event %llu is none that Cairn writes", r->path,
+               ? cairn_fail(r->error, CAIRN_E_CORRUPT, "%s: the data after event %llu is not a valid event", r->path,
                             (unsigned long long)(all->first + all->count))
                : CAIRN_OK;
 }
@@ -206,7 +206,7 @@ static cairn_status check_sums(const reading *r, const uint8_t *pieces, uint64_t
         uint64_t at = i * piece_bytes;
 
         if (cairn_trace_sum(pieces + at, bytes - at < piece_bytes ? bytes - at : piece_bytes) != sums[i]) {
-            status = damaged(r, "its events are damaged: they have another checksum than when they were written");
+            status = damaged(r, "its events are damaged: their checksum does not match");
         }
     }
     free(sums);
@@ -221,7 +221,7 @@ static cairn_status read_pieces(reading *r)
 
     read_shape(r, "pieces", shape);
     if (shape[0] <= TRACE_RING_PIECES || shape[1] != cairn_trace_piece_bytes(s->processes, s->vectors != 0)) {
-        return damaged(r, "its state makes no sense");
+        return damaged(r, "its state is inconsistent");
     }
     uint64_t count = (s->written + shape[1] - 1) / shape[1];
     /* Whoever was killed may have been overwriting the oldest. */
@@ -297,7 +297,7 @@ static cairn_status check_events(const reading *r)
             e->stream = 0;
         }
         if (!is_sound(l, e)) {
-            return cairn_fail(r->error, CAIRN_E_CORRUPT, "%s: event %llu is none that Cairn writes", r->path,
+            return cairn_fail(r->error, CAIRN_E_CORRUPT, "%s: event %llu is not a valid event", r->path,
                               (unsigned long long)(l->dropped + i + 1));
         }
     }
@@ -352,7 +352,7 @@ static cairn_status check_state(const reading *r)
     status = shape[0] == 0 ? damaged(r, "its checksums are missing")
                            : read_rows(r, "sums", sizeof sum, shape[0] - 1, 1, 1, &sum);
     return status == CAIRN_OK && sum != cairn_trace_state_sum(&r->state, r->labels)
-               ? damaged(r, "its state is damaged: it has another checksum than when it was written")
+               ? damaged(r, "its state is damaged: its checksum does not match")
                : status;
 }
 
@@ -366,7 +366,7 @@ static cairn_status read_line(reading *r)
         return status;
     }
     if (s->processes == 0 || s->processes > TRACE_PROCESSES_MAX || s->process >= s->processes) {
-        return damaged(r, "its state makes no sense");
+        return damaged(r, "its state is inconsistent");
     }
     *r->line = (cairn_trace_line){.process = s->process,
                                   .incarnation = s->incarnation,

@@ -220,7 +220,7 @@ static void plan_names_what_is_wrong(void)
 
     CU_ASSERT_FATAL(mkdtemp(folder) != NULL);
     CU_ASSERT(cairn_plan_make(&plan, paths, 1, &(cairn_plan_options){0}, &error) == CAIRN_E_INVALID);
-    CU_ASSERT(strstr(error.text, "holds no .csv") != NULL);
+    CU_ASSERT(strstr(error.text, "has no .csv") != NULL);
     put_file(folder, "b.csv", "x;y\n1;2\n");
     put_file(folder, "a.csv", "x;y\n3;4\n");
     put_file(folder, "ignored.dat", "zzz");

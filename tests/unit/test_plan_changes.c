@@ -68,7 +68,7 @@ static void files_that_come_and_go_are_named(void)
     expect(&then, "/4.CSV", "was added since");
     remove_file("4.CSV");
     remove_file("1.csv");
-    expect(&then, "/1.csv", "was taken away since");
+    expect(&then, "/1.csv", "was removed since");
     write_file("1.csv", "a,b\n1,2\n3,4\n");
     expect(&then, "/1.csv", "has 12 bytes, but had 8");
     remove_file("1.csv");

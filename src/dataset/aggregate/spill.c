@@ -17,7 +17,7 @@ static cairn_status temporary_file(int *fd, char *path, cairn_error *error)
 
     (void)cairn_path_join(path, folder == NULL || *folder == '\0' ? "/tmp" : folder, "cairn-spill-XXXXXX");
     *fd = mkostemp(path, O_CLOEXEC);
-    return *fd >= 0 ? CAIRN_OK : cairn_fail_errno(error, errno, path, "cannot be made, to hold groups");
+    return *fd >= 0 ? CAIRN_OK : cairn_fail_errno(error, errno, path, "create a spill file");
 }
 
 static cairn_status new_file(cairn_spill *spill, int *fd, char *path, cairn_error *error)
@@ -39,7 +39,7 @@ static cairn_status new_file(cairn_spill *spill, int *fd, char *path, cairn_erro
         }
         *fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
     } while (*fd < 0 && errno == EEXIST); /* of a process that died in this one's place */
-    return *fd >= 0 ? CAIRN_OK : cairn_fail_errno(error, errno, path, "cannot be made, to hold groups");
+    return *fd >= 0 ? CAIRN_OK : cairn_fail_errno(error, errno, path, "create a spill file");
 }
 
 cairn_status cairn_spill_begin(cairn_spill *spill, cairn_run_writer *writer, cairn_shape shape, cairn_error *error)

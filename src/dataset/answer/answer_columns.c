@@ -178,8 +178,8 @@ static cairn_status make_room(const cairn_answer_rows *a, column *columns, cairn
     }
     if (a->spill != NULL && a->spill->memory > 0 && bytes > a->spill->memory / 2) {
         return cairn_fail(a->error, CAIRN_E_INVALID,
-                          "%llu rows of the answer take %llu MB as columns, which --memory does not allow: their texts "
-                          "are too long; write csv instead",
+                          "%llu rows of the result take %llu MB as columns, which --memory does not allow: their "
+                          "strings are too long; write csv instead",
                           (unsigned long long)some, (unsigned long long)(bytes / 1000000));
     }
     for (uint32_t i = 0; i < count; i++) {
@@ -206,7 +206,7 @@ cairn_status cairn_answer_write(cairn_answer_rows *a, const char *path)
         status = make_room(a, columns, made, count);
     }
     if (status == CAIRN_E_NOMEM) {
-        (void)cairn_fail(a->error, status, "%s: no memory for the answer", path);
+        (void)cairn_fail(a->error, status, "%s: no memory for the result", path);
     } else if (status == CAIRN_OK) {
         status = cairn_shard_begin(&writer, path, made, count, a->count, a->error);
         if (status == CAIRN_OK) {

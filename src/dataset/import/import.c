@@ -20,7 +20,7 @@ static cairn_status check_names(const cairn_columns *columns, cairn_error *error
 {
     for (uint32_t i = 0; i < columns->count; i++) {
         if (!cairn_shard_can_name(columns->name[i])) {
-            return cairn_fail(error, CAIRN_E_INVALID, "column %u: '%s' cannot be the name of a column there", i + 1,
+            return cairn_fail(error, CAIRN_E_INVALID, "column %u: '%s' is not a valid column name in HDF5", i + 1,
                               columns->name[i]);
         }
     }
@@ -62,8 +62,9 @@ static cairn_status check_no_shards(const char *folder, cairn_error *error)
 {
     CAIRN_DIR_EACH(entry, folder) {
         if (is_shard(entry.name)) {
-            return cairn_fail(error, CAIRN_E_INVALID, "%s/%s: is in the way of a table, and no catalogue names it",
-                              folder, entry.name);
+            return cairn_fail(error, CAIRN_E_INVALID,
+                              "%s/%s: is in the way: it has the name of a shard, but no catalogue lists it", folder,
+                              entry.name);
         }
     }
     return CAIRN_OK;
@@ -77,7 +78,7 @@ static cairn_status lock(const char *folder, int *fd, cairn_error *error)
         return cairn_fail_errno(error, errno, folder, "open");
     }
     return !cairn_flock(*fd, LOCK_EX | LOCK_NB) && errno == EWOULDBLOCK
-               ? cairn_fail(error, CAIRN_E_BUSY, "%s: another import is at work here", folder)
+               ? cairn_fail(error, CAIRN_E_BUSY, "%s: another import is writing to this directory", folder)
                : CAIRN_OK;
 }
 
@@ -94,7 +95,7 @@ static cairn_status begin(const char *folder, const char *catalogue, cairn_error
     if (status != CAIRN_E_NOT_FOUND) {
         cairn_catalogue_free(&found);
         return status == CAIRN_OK || status == CAIRN_E_INVALID
-                   ? cairn_fail(error, CAIRN_E_INVALID, "%s: there is a table already", folder)
+                   ? cairn_fail(error, CAIRN_E_INVALID, "%s: already contains a data set", folder)
                    : status;
     }
     status = check_no_shards(folder, error);

@@ -3,6 +3,7 @@
  * Each worker looks at the pieces that it takes. What it finds does not depend on their order. So
  * the sum of all is the same however the pieces were divided. */
 #include "base/array.h"
+#include "base/text.h"
 #include "dataset/import/import_parts.h"
 #include "dataset/import/import_value.h"
 #include "dataset/import/import_vectors.h"
@@ -83,8 +84,8 @@ static void blame(guess *g, place at, const char *text, size_t length)
     g->real = false;
     g->first = at;
     g->what = import_whole(text, length, &whole) ? "more digits than a double has"
-              : import_is_odd(text, length)      ? "not as a number is printed"
-                                                 : "no number that is a double's";
+              : import_is_odd(text, length)      ? "would change if printed as a number"
+                                                 : "not representable as a double";
     for (size_t i = 0; i < bytes; i++) {
         g->text[i] = text[i];
         g->text[i] = (unsigned char)g->text[i] < ' ' ? '?' : g->text[i];
@@ -355,8 +356,8 @@ static cairn_status tell(const import_job *job, const fault *f, cairn_error *err
     unsigned long long row = row_of(job, f->at);
     switch (f->is) {
     case TOO_MANY:
-        return cairn_fail(error, CAIRN_E_INVALID, "%s: row %llu has %u fields, but the header has %u", path, row,
-                          f->column, plan->columns.count);
+        return cairn_fail(error, CAIRN_E_INVALID, "%s: row %llu has %u field%s, but the header has %u", path, row,
+                          f->column, cairn_plural(f->column), plan->columns.count);
     case UNCLOSED:
         return cairn_fail(error, CAIRN_E_INVALID, "%s: row %llu: its quotes never end", path, row);
     case ENDLESS:
@@ -364,8 +365,9 @@ static cairn_status tell(const import_job *job, const fault *f, cairn_error *err
                           "%s: row %llu, column %s: this row does not end within %zu MiB, the most that one can have",
                           path, row, plan->columns.name[f->column], CAIRN_ROW_BYTES_MAX >> 20);
     default:
-        return cairn_fail(error, CAIRN_E_INVALID, "%s: row %llu, column %s: a text of %zu bytes with a zero among them",
-                          path, row, plan->columns.name[f->column], f->bytes);
+        return cairn_fail(error, CAIRN_E_INVALID,
+                          "%s: row %llu, column %s: a string of %zu bytes that contains a NUL byte", path, row,
+                          plan->columns.name[f->column], f->bytes);
     }
 }
 

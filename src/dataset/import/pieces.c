@@ -182,7 +182,7 @@ static cairn_status find_end(cairn_pieces *p, cairn_piece *piece, bool final, si
         if (piece->bytes > CAIRN_ROW_BYTES_MAX) {
             *end = piece->bytes;
             piece->endless = true;
-            return cairn_fail(error, CAIRN_E_INVALID, "%s: a row behind byte %llu is longer than %zu MiB", p->path,
+            return cairn_fail(error, CAIRN_E_INVALID, "%s: a row after byte %llu is longer than %zu MiB", p->path,
                               (unsigned long long)p->at, CAIRN_ROW_BYTES_MAX >> 20);
         }
         state = cairn_csv_scan(state, piece->text + at, piece->bytes - at, delimiter);

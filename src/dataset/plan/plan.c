@@ -100,7 +100,7 @@ static void say_which_folders(cairn_plan *plan, const char *folder)
     for (size_t i = 0; i < all.count && plan->remarks[PLAN_SUBFOLDER] == NULL; i++) {
         if (all.names[i][0] != '.' && has_data_files(cairn_path_join(path, folder, all.names[i]), 1)) {
             plan_say(plan, PLAN_SUBFOLDER,
-                     "%s: folders in it are not read, such as %s: name them as well, or all files by a pattern", folder,
+                     "%s: subdirectories are not read, such as %s: name them too, or use a pattern", folder,
                      all.names[i]);
         }
     }
@@ -114,10 +114,10 @@ static void say_what_is_left_out(cairn_plan *plan, const char *folder)
     say_which_folders(plan, folder);
     (void)cairn_dir_list(folder, is_other_data, &others, NULL);
     if (others.count > 0) {
-        plan_say(
-            plan, PLAN_FOLDER,
-            "%s: %zu file%s left out, such as %s: of a folder .csv, .tsv, .txt and .h5 are read, others by their names",
-            folder, others.count, others.count == 1 ? " is" : "s are", others.names[0]);
+        plan_say(plan, PLAN_FOLDER,
+                 "%s: %zu file%s left out, such as %s: only .csv, .tsv, .txt and .h5 files of a directory are read; "
+                 "name others explicitly",
+                 folder, others.count, others.count == 1 ? " is" : "s are", others.names[0]);
     }
     cairn_names_free(&others);
 }
@@ -161,11 +161,10 @@ static cairn_status add_folder(cairn_plan *plan, const char *folder, cairn_error
         free(plan->remarks[why]);
         plan->remarks[why] = NULL;
     } else if (status == CAIRN_OK && plan->file_count == before) {
-        status = cairn_fail(
-            error, CAIRN_E_INVALID,
-            "%s: the folder holds no .csv, .tsv or .txt file, compressed or not, and no .h5; name others one by one, "
-            "or by a pattern",
-            folder);
+        status = cairn_fail(error, CAIRN_E_INVALID,
+                            "%s: the directory has no .csv, .tsv or .txt file, compressed or not, and no .h5; name "
+                            "other files explicitly, or use a pattern",
+                            folder);
     }
     return status;
 }
@@ -180,7 +179,7 @@ static cairn_status add_pattern(cairn_plan *plan, const char *pattern, cairn_err
     if (code != 0) {
         return code == GLOB_NOSPACE ? CAIRN_E_NOMEM
                : code == GLOB_NOMATCH
-                   ? cairn_fail(error, CAIRN_E_NOT_FOUND, "%s: no file of such a name", pattern)
+                   ? cairn_fail(error, CAIRN_E_NOT_FOUND, "%s: no file matches this pattern", pattern)
                    : cairn_fail(error, cairn_errno_status(errno), "%s: %s", pattern, strerror(errno));
     }
     for (size_t i = 0; i < found.gl_pathc && status == CAIRN_OK; i++) {
@@ -202,12 +201,13 @@ static cairn_status check_names(const cairn_plan *plan, char *const *paths, size
         folders += stat(paths[i], &about) != 0 || S_ISDIR(about.st_mode);
     }
     if (folders > 0 && path_count > 1 && plan->replica_count > 0) {
-        return cairn_fail(error, CAIRN_E_INVALID, "replicas are those of one folder, or of files");
+        return cairn_fail(error, CAIRN_E_INVALID, "with --replica the input must be one directory, or only files");
     }
     for (uint32_t i = 0; i < plan->file_count && plan->replica_count > 0; i++) {
         for (uint32_t k = 0; k < i; k++) {
             if (strcmp(cairn_path_base(plan->files[i].path), cairn_path_base(plan->files[k].path)) == 0) {
-                return cairn_fail(error, CAIRN_E_INVALID, "%s and %s: replicas cannot tell files of one name apart",
+                return cairn_fail(error, CAIRN_E_INVALID,
+                                  "%s and %s: with replicas, input files must have different names",
                                   plan->files[k].path, plan->files[i].path);
             }
         }
@@ -260,7 +260,7 @@ static cairn_status take_names(cairn_plan *plan, plan_sampled *s, const char *na
     cairn_status status = cairn_csv_header(names, strlen(names), true, ',', &plan->columns, &behind, error);
     return status == CAIRN_OK && behind == strlen(names)
                ? CAIRN_OK
-               : cairn_fail(error, CAIRN_E_INVALID, "'%s': are no names of columns, comma between", names);
+               : cairn_fail(error, CAIRN_E_INVALID, "'%s': not a comma-separated list of column names", names);
 }
 
 /* Of block k of so many of an HDF5 file; of a shard it begins a run. */

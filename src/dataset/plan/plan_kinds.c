@@ -50,18 +50,18 @@ static cairn_holds find_holds(const cairn_kinds *kinds, cairn_date_order said)
 static const char *find_disorder(const cairn_kinds *kinds, cairn_holds holds)
 {
     if (holds == CAIRN_HOLDS_AMBIGUOUS) {
-        return "dates or times that are compared as texts, and so not by time: --dates day-first or month-first "
-               "says what 01/02/2024 is";
+        return "dates or times that are compared as strings, not by time: --dates day-first or month-first says what "
+               "01/02/2024 is";
     }
     if (cairn_holds_times(holds)) {
         return NULL;
     }
     if ((kinds->mixed > 0 || cairn_kinds_dates(kinds) > kinds->dates) && cairn_kinds_dates(kinds) > kinds->texts / 2) {
-        return "dates or times that are compared as texts, and so not by time: forms like 2024-01-31 09:30 are read "
-               "as times";
+        return "dates or times that are compared as strings, not by time: forms like 2024-01-31 09:30 are read as "
+               "times";
     }
     return kinds->amounts > kinds->texts / 2
-               ? "numbers with commas, units or currencies, which are compared as texts, and so not by size (--decimal "
+               ? "numbers with commas, units or currencies, which are compared as strings, not by value (--decimal "
                  "comma reads 9,5, and --thousands comma 1,234)"
                : NULL;
 }
@@ -92,7 +92,8 @@ static const char *find_doubt(const cairn_plan *plan, const plan_sampled *s, uin
     }
     if (kinds->padded > 0 && !plan->trims && !s->options->text.spaces_said &&
         plan->files[0].compression != CAIRN_HDF5) {
-        return "texts with spaces around them, which count: --spaces trim drops them, and --spaces keep confirms them";
+        return "strings with spaces around them, which are kept: --spaces trim drops them, and --spaces keep confirms "
+               "them";
     }
     return NULL;
 }

@@ -253,8 +253,8 @@ static cairn_status tell_other_path(const cairn_plan *then, const cairn_plan *no
         return cairn_fail(error, CAIRN_E_MISMATCH, "%s: was added since the snapshot was taken", is);
     }
     return has_path(now, was)
-               ? cairn_fail(error, CAIRN_E_MISMATCH, "%s: was behind %s when the snapshot was taken", is, was)
-               : cairn_fail(error, CAIRN_E_MISMATCH, "%s: was taken away since the snapshot was taken", was);
+               ? cairn_fail(error, CAIRN_E_MISMATCH, "%s: came after %s when the snapshot was taken", is, was)
+               : cairn_fail(error, CAIRN_E_MISMATCH, "%s: was removed since the snapshot was taken", was);
 }
 
 cairn_status cairn_plan_compare_files(const cairn_plan *then, const cairn_plan *now, cairn_error *error)
@@ -296,7 +296,7 @@ cairn_status cairn_plan_compare(const cairn_plan *then, const cairn_plan *now, c
             a->form.edited != b->form.edited) {
             return cairn_fail(
                 error, CAIRN_E_MISMATCH,
-                "%s: its quotes, line ends, letters or values were read otherwise when the snapshot was taken",
+                "%s: its quotes, line ends, encoding or values were parsed differently when the snapshot was taken",
                 b->path);
         }
         if (a->data_start != b->data_start) {
@@ -304,7 +304,7 @@ cairn_status cairn_plan_compare(const cairn_plan *then, const cairn_plan *now, c
         }
     }
     if (then->delimiter != now->delimiter || then->block_bytes != now->block_bytes) {
-        return cairn_fail(error, CAIRN_E_MISMATCH, "the delimiter or the block size is not the snapshot's");
+        return cairn_fail(error, CAIRN_E_MISMATCH, "the delimiter or the block size differs from the snapshot's");
     }
     return CAIRN_OK;
 }

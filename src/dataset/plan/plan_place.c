@@ -186,7 +186,7 @@ static cairn_status measure(const cairn_plan *plan, uint32_t index, uint32_t pla
     fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0 || fstat(fd, &about) != 0 || !S_ISREG(about.st_mode)) {
         status = cairn_fail(error, fd < 0 ? cairn_errno_status(errno) : CAIRN_E_INVALID, "%s: %s", path,
-                            fd < 0 ? strerror(errno) : "is no file");
+                            fd < 0 ? strerror(errno) : "is not a regular file");
     } else {
         p->bytes[place] = (uint64_t)about.st_size;
         p->ends[place] = file.ends;

@@ -65,8 +65,8 @@ static cairn_status look_at_head(cairn_plan *plan, cairn_plan_file *file, const 
     }
     file->compression = (uint8_t)cairn_compression_of(s->bytes, bytes);
     if (file->sealed && file->compression != CAIRN_HDF5) {
-        return cairn_fail(error, CAIRN_E_INVALID, "%s: its beginning is damaged: no HDF5 is found behind its seal",
-                          path);
+        return cairn_fail(error, CAIRN_E_INVALID,
+                          "%s: its beginning is damaged: no HDF5 data follows its checksum header", path);
     }
     if (file->compression == CAIRN_HDF5 && (status = cairn_shard_check_version(fd, path, error)) != CAIRN_OK) {
         return status;
@@ -94,7 +94,7 @@ static cairn_status look_at_place(cairn_plan *plan, cairn_plan_file *file, const
         goto out;
     }
     if (!S_ISREG(about.st_mode)) {
-        status = cairn_fail(error, CAIRN_E_INVALID, "%s: neither a file nor a folder", path);
+        status = cairn_fail(error, CAIRN_E_INVALID, "%s: neither a file nor a directory", path);
         goto out;
     }
     if (file->sealed) {

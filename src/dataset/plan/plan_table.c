@@ -1,5 +1,6 @@
 /* What a plan is made of, and tables of shards, of which a catalogue says what they are. */
 #include "base/array.h"
+#include "base/text.h"
 #include "dataset/plan/plan_parts.h"
 #include "dataset/table/catalogue.h"
 #include "os/path.h"
@@ -104,8 +105,8 @@ cairn_status plan_ask_table(const cairn_plan *plan, const char *shard, char **he
     (void)snprintf(folder, sizeof folder, "%.*s", length == 0 ? 1 : length, length == 0 ? "." : shard);
     cairn_status status = find_catalogue(plan, folder, &catalogue, error);
     if (status == CAIRN_OK && plan->columns.count > 0 && plan->columns.count != catalogue.column_count) {
-        status = cairn_fail(error, CAIRN_E_MISMATCH, "%s: has %u columns, but the catalogue of its table says %u",
-                            shard, plan->columns.count, catalogue.column_count);
+        status = cairn_fail(error, CAIRN_E_MISMATCH, "%s: has %u column%s, but the catalogue says %u", shard,
+                            plan->columns.count, cairn_plural(plan->columns.count), catalogue.column_count);
     }
     char **names = calloc(catalogue.column_count + (size_t)1, sizeof *names);
     *kinds = calloc(catalogue.column_count + (size_t)1, sizeof **kinds);

@@ -1,6 +1,7 @@
 /* What the first bytes of a text say: how it is written (dialect.h), where its header is, and
  * what is in its columns. */
 #include "base/array.h"
+#include "base/text.h"
 #include "dataset/plan/plan_parts.h"
 #include "dataset/query/expr.h"
 #include "dataset/table/dialect/dialect.h"
@@ -45,8 +46,8 @@ static cairn_status check_columns(const cairn_plan *plan, const cairn_plan_file 
         }
     }
     if (columns->count != plan->columns.count) {
-        return cairn_fail(error, CAIRN_E_INVALID, "%s: has %u columns, but %s has %u", file->path, columns->count,
-                          first, plan->columns.count);
+        return cairn_fail(error, CAIRN_E_INVALID, "%s: has %u column%s, but %s has %u", file->path, columns->count,
+                          cairn_plural(columns->count), first, plan->columns.count);
     }
     return CAIRN_OK;
 }
@@ -80,8 +81,9 @@ static cairn_status check_first_row(const cairn_plan *plan, const cairn_plan_fil
                ? cairn_fail(error, CAIRN_E_INVALID, "%s: is HDF5, whose columns have names", file->path)
            : found->count == plan->columns.count
                ? CAIRN_OK
-               : cairn_fail(error, CAIRN_E_INVALID, "%s: its first row has %u fields, but %u columns are named",
-                            file->path, found->count, plan->columns.count);
+               : cairn_fail(error, CAIRN_E_INVALID, "%s: its first row has %u field%s, but %u %s named", file->path,
+                            found->count, cairn_plural(found->count), plan->columns.count,
+                            cairn_plural_of(plan->columns.count, "column is", "columns are"));
 }
 
 /* ---------------------------------------------------------------- how a text is written */
@@ -144,8 +146,8 @@ static void find_delimiter(cairn_plan *plan, const char *path, const plan_sample
         plan->delimiter = cairn_find_delimiter(below_skipped(s, text), favour, s->options->text.comma, &other);
         if (other != 0 && plan->delimiter != favour) {
             plan_say(plan, PLAN_DELIMITER,
-                     "%s: its fields are parted by %s, but could be by %s: --delimiter says which", path,
-                     name_of(plan->delimiter), name_of(other));
+                     "%s: its fields are taken to be separated by %s, but %s would fit too: choose with --delimiter",
+                     path, name_of(plan->delimiter), name_of(other));
         }
     }
 }
@@ -161,12 +163,11 @@ static void find_quotes(cairn_plan *plan, const char *path, plan_sampled *s, cai
         s->had_quotes = s->had_quotes || (!s->quotes_known && memchr(text.text, '"', text.bytes) != NULL);
     }
     if (row > 0 && s->quotes != CAIRN_QUOTES_RFC) {
-        plan_say(plan, PLAN_QUOTES,
-                 "%s: line %llu has quotes that are none by RFC 4180: %s; --quotes says what they are", path,
+        plan_say(plan, PLAN_QUOTES, "%s: line %llu has quotes that break RFC 4180: %s; choose with --quotes", path,
                  (unsigned long long)row,
                  s->quotes == CAIRN_QUOTES_NONE     ? "all quotes are taken as text"
-                 : s->quotes == CAIRN_QUOTES_SPACED ? "the blanks around them are left out"
-                                                    : "a backslash is taken to mean the quote behind it");
+                 : s->quotes == CAIRN_QUOTES_SPACED ? "the spaces around them are dropped"
+                                                    : "a backslash is taken to escape the quote after it");
     }
 }
 
@@ -236,11 +237,10 @@ static cairn_status find_form(cairn_plan *plan, cairn_plan_file *file, plan_samp
         }
         row = cairn_find_other_text(*text, other);
         if (row > 0) {
-            plan_say(
-                plan, PLAN_ENCODING,
-                "%s: line %llu is not UTF-8 (%s): its letters stay as they are; --encoding windows-1252 reads them, if "
-                "a Western Windows wrote them",
-                path, (unsigned long long)row, other);
+            plan_say(plan, PLAN_ENCODING,
+                     "%s: line %llu is not UTF-8 (%s): its bytes are kept as they are; for a Western European Windows "
+                     "file use --encoding windows-1252",
+                     path, (unsigned long long)row, other);
         }
         *text = raw;
     }
@@ -278,10 +278,11 @@ static size_t find_start(cairn_plan *plan, const cairn_plan_file *file, const pl
     if (header.titles > 0) {
         size_t bytes = strcspn(text.text + header.at, "\r\n");
 
-        plan_say(plan, PLAN_HEADER,
-                 "%s: its header is taken to be '%.*s', and what stands above it a title; --skip 0 reads all%s",
-                 file->path, (int)(bytes < 60 ? bytes : 60), text.text + header.at,
-                 text.text[header.at] == '#' ? ", and --comment '#' leaves out comments" : "");
+        plan_say(
+            plan, PLAN_HEADER,
+            "%s: its header is taken to be '%.*s', and the lines above it are skipped as a title; --skip 0 reads all%s",
+            file->path, (int)(bytes < 60 ? bytes : 60), text.text + header.at,
+            text.text[header.at] == '#' ? ", and --comment '#' leaves out comments" : "");
     } else if (header.doubtful) {
         plan_say(plan, PLAN_HEADER,
                  "%s: several columns have no name: if its first line is a title, --skip 1 leaves it out", file->path);
@@ -330,8 +331,8 @@ static cairn_status check_delimiter(const cairn_plan *plan, const cairn_plan_fil
     }
     *error = (cairn_error){CAIRN_OK, ""};
     return cairn_fail(error, status,
-                      "%s: its fields are parted by %s, and those of the files before it by %s: files that are read "
-                      "together have one delimiter",
+                      "%s: its fields are separated by %s, and those of the files before it by %s: all files must have "
+                      "the same delimiter",
                       file->path, name_of(own), name_of(plan->delimiter));
 }
 

@@ -29,7 +29,7 @@ static cairn_status bind_to_numbers(expr_node *test, const expr_node *column, ex
         /* It may be one of the few texts among the numbers. */
         return column->holds == CAIRN_HOLDS_BOTH && !orders
                    ? CAIRN_OK
-                   : refuse(name, "numbers", literal, "is no number (starts_with compares a column as text)", error);
+                   : refuse(name, "numbers", literal, "is not a number (starts_with compares a column as text)", error);
     }
     if (orders || isinf(number.wide)) {
         literal->kind = EXPR_NUMBER;
@@ -57,7 +57,7 @@ static cairn_status bind_to_times(expr_node *test, const expr_node *column, expr
 
     return is_word && test->kind < EXPR_LESS && column->holds != CAIRN_HOLDS_TICKS
                ? CAIRN_OK
-               : refuse(name, "times", literal, "is no time, or an ambiguous one: write 2024-01-31 or 2024-01-31 09:30",
+               : refuse(name, "times", literal, "is not a time, or is ambiguous: write 2024-01-31 or 2024-01-31 09:30",
                         error);
 }
 

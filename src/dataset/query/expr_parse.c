@@ -108,7 +108,7 @@ static void advance(parser *p)
             }
         }
         if (end == at) {
-            (void)wrong(p, at, "what is this?");
+            (void)wrong(p, at, "unexpected character");
         }
     }
     p->token.bytes = (size_t)(end - at);
@@ -283,7 +283,7 @@ static int factor(parser *p)
         const char *at = p->token.at;
         made = factor(p);
         if (made >= 0 && (node_at(p, made)->kind == EXPR_TEXT || is_condition(p, made))) {
-            made = wrong(p, at, "a number is needed behind -");
+            made = wrong(p, at, "a number is needed after -");
         }
         made = pair(p, EXPR_MINUS, made, made);
     } else if (take_sign(p, "(")) {
@@ -396,7 +396,7 @@ static int in_list(parser *p, int left, bool negated)
     int made = NOTHING;
 
     if (!take_sign(p, "(")) {
-        return wrong(p, p->token.at, "a ( is needed behind in");
+        return wrong(p, p->token.at, "a ( is needed after 'in'");
     }
     do {
         const char *at = p->token.at;
@@ -420,7 +420,7 @@ static int is_null(parser *p, const char *at, int left)
     bool negated = take_word(p, "not");
 
     if (!take_word(p, "null")) {
-        return wrong(p, p->token.at, "null is needed behind is");
+        return wrong(p, p->token.at, "'null' is needed after 'is'");
     }
     if (left >= 0 && is_condition(p, left)) {
         return wrong(p, at, "is null needs a value");
@@ -447,7 +447,7 @@ static int starts_with(parser *p)
         right = literal(p);
     }
     if (right < 0 || !take_sign(p, ")")) {
-        return wrong(p, p->token.at, "it is starts_with(COLUMN, 'text')");
+        return wrong(p, p->token.at, "expected starts_with(COLUMN, 'text')");
     }
     return pair(p, EXPR_STARTS, left, right);
 }
@@ -455,8 +455,7 @@ static int starts_with(parser *p)
 /* What many know from SQL. */
 static int no_like(parser *p)
 {
-    return wrong(p, p->token.at,
-                 "there is no like: for texts that begin with something write starts_with(COLUMN, 'text')");
+    return wrong(p, p->token.at, "'like' is not supported: to match a prefix, write starts_with(COLUMN, 'text')");
 }
 
 static bool is_like(const parser *p)
@@ -494,7 +493,7 @@ static int compare(parser *p)
         advance(p);
         return take_word(p, "in") ? in_list(p, left, true)
                : is_like(p)       ? no_like(p)
-                                  : wrong(p, p->token.at, "in is needed behind not");
+                                  : wrong(p, p->token.at, "'in' is needed after 'not'");
     }
     return left >= 0 && is_like(p) ? no_like(p) : left;
 }
@@ -560,7 +559,7 @@ cairn_status cairn_expr_parse(cairn_expr **out, const char *text, const cairn_co
     advance(&p);
     int root = needs_condition(&p, text, condition(&p));
     if (root >= 0 && p.token.kind != TOKEN_END) {
-        root = wrong(&p, p.token.at, "and, or, or the end is needed here");
+        root = wrong(&p, p.token.at, "'and', 'or' or the end of the condition is needed here");
     }
     if (root < 0 || p.failed) {
         cairn_expr_free(p.expr);

@@ -50,7 +50,8 @@ static cairn_status parse_select(cairn_query *query, const cairn_query_text *tex
     cairn_status status = CAIRN_OK;
 
     if (text->group_by != NULL || text->aggregates != NULL) {
-        return cairn_fail(error, CAIRN_E_INVALID, "--select prints rows: it goes with neither --group-by nor --agg");
+        return cairn_fail(error, CAIRN_E_INVALID,
+                          "--select prints rows: it cannot be combined with --group-by or --agg");
     }
     query->selects = true;
     query->group_column[query->group_count++] = CAIRN_POSITION;
@@ -100,10 +101,10 @@ static cairn_status parse_argument(cairn_query *query, const char **at, const ca
     *at = cairn_read_name(*at + 1, ",)", name);
     if (function->takes_share) {
         status = **at == ',' ? parse_share(at, &aggregate->share, error)
-                             : cairn_fail(error, CAIRN_E_INVALID, "it is %s(COLUMN, SHARE)", function->name);
+                             : cairn_fail(error, CAIRN_E_INVALID, "expected %s(COLUMN, FRACTION)", function->name);
     }
     if (status == CAIRN_OK && **at != ')') {
-        status = cairn_fail(error, CAIRN_E_INVALID, "a ) is missing behind %s(%s", function->name, name);
+        status = cairn_fail(error, CAIRN_E_INVALID, "a ) is missing after %s(%s", function->name, name);
     }
     if (status == CAIRN_OK && (aggregate->kind != CAIRN_COUNT || strcmp(name, "*") != 0)) {
         status = cairn_find_column(columns, name, &column, error);

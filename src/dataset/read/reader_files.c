@@ -96,7 +96,7 @@ static cairn_status open_place(cairn_reader *reader, uint32_t index, const char 
         return reader_fail(path, error);
     }
     if (fstat(*fd, &about) != 0 || !S_ISREG(about.st_mode)) {
-        status = cairn_fail(error, CAIRN_E_MISMATCH, "%s: is no file any more", path);
+        status = cairn_fail(error, CAIRN_E_MISMATCH, "%s: is no longer a regular file", path);
     } else if ((uint64_t)about.st_size != file->bytes) {
         status = cairn_fail(
             error, CAIRN_E_MISMATCH,

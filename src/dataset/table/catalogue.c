@@ -154,7 +154,7 @@ cairn_status cairn_catalogue_read(cairn_catalogue *catalogue, const char *path, 
     root = json_loadfd(fd, 0, &why);
     (void)close(fd);
     if (root == NULL) {
-        return cairn_fail(error, CAIRN_E_INVALID, "%s: no catalogue: line %d: %s", path, why.line, why.text);
+        return cairn_fail(error, CAIRN_E_INVALID, "%s: not a valid catalogue: line %d: %s", path, why.line, why.text);
     }
     format = json_string_value(json_object_get(root, "format"));
     unfinished = format != NULL && strcmp(format, UNFINISHED) == 0;
@@ -167,7 +167,7 @@ cairn_status cairn_catalogue_read(cairn_catalogue *catalogue, const char *path, 
     }
     if (unfinished) {
         return cairn_fail(error, CAIRN_E_MISMATCH,
-                          "%s: this table is not finished: its import is under way, or must be repeated", path);
+                          "%s: this data set is not finished: its import is still running, or must be repeated", path);
     }
     if (!good) {
         cairn_catalogue_free(catalogue);

@@ -143,7 +143,7 @@ static cairn_status refill(cairn_compressed *p, int fd, const char *path, cairn_
 
 static cairn_status damaged(const cairn_compressed *p, const char *path, const char *why, cairn_error *error)
 {
-    return cairn_fail(error, CAIRN_E_INVALID, "%s: damaged %s data before byte %llu, behind %llu bytes of text: %s",
+    return cairn_fail(error, CAIRN_E_INVALID, "%s: damaged %s data before byte %llu, after %llu bytes of text: %s",
                       path, p->compression == CAIRN_GZIP ? "gzip" : "zstd", (unsigned long long)p->taken,
                       (unsigned long long)p->at, why);
 }
@@ -203,11 +203,10 @@ static cairn_status decompress_some(cairn_compressed *p, const char *path, void 
     *got = out.pos;
     p->used = in.pos;
     if (ZSTD_getErrorCode(code) == ZSTD_error_frameParameter_windowTooLarge) {
-        return cairn_fail(
-            error, CAIRN_E_INVALID,
-            "%s: was compressed with a window (zstd --long) that is larger than half of the free memory, %d MiB: "
-            "pack it again with --long=27 or less",
-            path, (int)(((uint64_t)1 << window_log()) >> 20));
+        return cairn_fail(error, CAIRN_E_INVALID,
+                          "%s: was compressed with a window (zstd --long) that is larger than half of the free memory, "
+                          "%d MiB: compress it again with --long=27 or less",
+                          path, (int)(((uint64_t)1 << window_log()) >> 20));
     }
     if (ZSTD_isError(code)) {
         return damaged(p, path, ZSTD_getErrorName(code), error);

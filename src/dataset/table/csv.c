@@ -245,10 +245,10 @@ static const char *why_other(const char *sample, size_t bytes)
     const char *end = memchr(sample, '\r', bytes);
 
     if (bytes >= 2 && (memcmp(sample, "\xff\xfe", 2) == 0 || memcmp(sample, "\xfe\xff", 2) == 0)) {
-        return "is UTF-16; 'iconv -f UTF-16 -t UTF-8' makes text of it that can be read";
+        return "is UTF-16; 'iconv -f UTF-16 -t UTF-8' converts it";
     }
     return end != NULL && end + 1 < sample + bytes && memchr(sample, '\n', bytes) == NULL
-               ? "its lines end with carriage returns alone; 'tr \"\\r\" \"\\n\"' makes line feeds of them"
+               ? "its lines end with carriage returns alone; 'tr \"\\r\" \"\\n\"' converts them"
                : NULL;
 }
 

@@ -16,15 +16,16 @@ typedef struct signature {
 #define MAGIC(text) (text), sizeof(text) - 1
 
 static const signature signatures[] = {
-    {MAGIC("BZh"), 0, true, "compressed by bzip2: bunzip2 it, or pack it by gzip or zstd instead"},
+    {MAGIC("BZh"), 0, true, "compressed by bzip2: bunzip2 it, or compress it with gzip or zstd instead"},
     {MAGIC("\xfd"
            "7zXZ\0"),
-     0, false, "compressed by xz: unxz it, or pack it by gzip or zstd instead"},
-    {MAGIC("\x5d\0\0"), 0, true, "compressed by lzma: unlzma it, or pack it by gzip or zstd instead"},
-    {MAGIC("LZIP"), 0, true, "compressed by lzip: lunzip it, or pack it by gzip or zstd instead"},
-    {MAGIC("\x04\x22\x4d\x18"), 0, false, "compressed by lz4: unlz4 it, or pack it by gzip or zstd instead"},
-    {MAGIC("\x1f\x9d"), 0, false, "compressed by compress: uncompress it, or pack it by gzip or zstd instead"},
-    {MAGIC("\xff\x06\0\0sNaPpY"), 0, false, "compressed by snappy: unpack it, or pack it by gzip or zstd instead"},
+     0, false, "compressed by xz: unxz it, or compress it with gzip or zstd instead"},
+    {MAGIC("\x5d\0\0"), 0, true, "compressed by lzma: unlzma it, or compress it with gzip or zstd instead"},
+    {MAGIC("LZIP"), 0, true, "compressed by lzip: lunzip it, or compress it with gzip or zstd instead"},
+    {MAGIC("\x04\x22\x4d\x18"), 0, false, "compressed by lz4: unlz4 it, or compress it with gzip or zstd instead"},
+    {MAGIC("\x1f\x9d"), 0, false, "compressed by compress: uncompress it, or compress it with gzip or zstd instead"},
+    {MAGIC("\xff\x06\0\0sNaPpY"), 0, false,
+     "compressed by snappy: unpack it, or compress it with gzip or zstd instead"},
     {MAGIC("7z\xbc\xaf\x27\x1c"), 0, false, "an archive of 7-Zip: unpack it first"},
     {MAGIC("Rar!\x1a\x07"), 0, false, "a RAR archive: unpack it first"},
     {MAGIC("ustar"), 257, true, "a tar archive: unpack it first"},
@@ -47,12 +48,12 @@ static const signature signatures[] = {
     {MAGIC("RDX"), 0, true, "data of R: write.csv makes CSV of it"},
     {MAGIC("$FL2"), 0, true, "SPSS: save it as CSV there"},
     {MAGIC("<stata_dta>"), 0, true, "Stata: export delimited makes CSV of it"},
-    {MAGIC("%PDF-"), 0, true, "a PDF document: no table is read of it"},
-    {MAGIC("\x89PNG\r\n\x1a\n"), 0, false, "a picture (PNG): no table is read of it"},
-    {MAGIC("\xff\xd8\xff"), 0, false, "a picture (JPEG): no table is read of it"},
+    {MAGIC("%PDF-"), 0, true, "a PDF document: it cannot be read as a table"},
+    {MAGIC("\x89PNG\r\n\x1a\n"), 0, false, "a picture (PNG): it cannot be read as a table"},
+    {MAGIC("\xff\xd8\xff"), 0, false, "a picture (JPEG): it cannot be read as a table"},
     {MAGIC("\x7f"
            "ELF"),
-     0, false, "a program: no table is read of it"},
+     0, false, "a program: it cannot be read as a table"},
 };
 
 static bool has(const char *head, size_t bytes, const char *word)

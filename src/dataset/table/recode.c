@@ -182,7 +182,7 @@ static cairn_status convert(cairn_recoder *r, size_t at, size_t bytes, bool last
         if (code == (size_t)-1 && errno != E2BIG) {
             uint64_t byte = r->at + (uint64_t)(from - r->raw.data);
 
-            return cairn_fail(error, CAIRN_E_INVALID, "%s: what is at byte %llu is not in its encoding", path,
+            return cairn_fail(error, CAIRN_E_INVALID, "%s: byte %llu is not valid in its encoding", path,
                               (unsigned long long)byte);
         }
     }

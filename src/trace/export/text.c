@@ -42,7 +42,7 @@ bool cairn_trace_named(const cairn_past *h, const char *name, uint64_t *id, char
                 (take_number(&at, '.', UINT32_MAX, &process) && take_number(&at, ':', UINT32_MAX, &incarnation));
 
     if (!good || !take_number(&at, '\0', UINT64_MAX - 1, &number)) {
-        (void)snprintf(why, TRACE_TEXT_BYTES, "is no event; PROCESS:NUMBER is needed, such as 2:17");
+        (void)snprintf(why, TRACE_TEXT_BYTES, "is not an event; PROCESS:NUMBER is needed, such as 2:17");
         return false;
     }
     uint32_t line = cairn_past_find(h, (uint32_t)process, (uint32_t)incarnation);
@@ -115,7 +115,7 @@ void cairn_trace_describe(const cairn_trace_set *set, const cairn_past *h, uint6
         (void)snprintf(text, TRACE_TEXT_BYTES, "process %u is lost", e->peer);
         break;
     case TRACE_RECOVERY:
-        (void)snprintf(text, TRACE_TEXT_BYTES, "goes on from snapshot %" PRIu32, e->number);
+        (void)snprintf(text, TRACE_TEXT_BYTES, "resumes from snapshot %" PRIu32, e->number);
         break;
     case TRACE_READ:
     case TRACE_WRITE:
@@ -146,7 +146,7 @@ void cairn_trace_describe(const cairn_trace_set *set, const cairn_past *h, uint6
         break;
     case TRACE_MATCH:
         (void)snprintf(text, TRACE_TEXT_BYTES, "gets message %" PRIu32 " of %u%s", e->number, e->peer,
-                       (e->stream & TRACE_ANY_SOURCE) != 0 ? ", and asked for one of anybody" : "");
+                       (e->stream & TRACE_ANY_SOURCE) != 0 ? ", and asked for one from any source" : "");
         break;
     case TRACE_TAG:
         (void)snprintf(text, TRACE_TEXT_BYTES, "that message has tag %" PRIu32, e->number);
@@ -181,7 +181,7 @@ void cairn_trace_blame(const cairn_past *h, const cairn_violation *v, char text[
         break;
     case RULE_CUT:
         (void)snprintf(text, bytes,
-                       "snapshot %" PRIu64 " is no consistent cut: it has this receive, and not the send%s%s",
+                       "snapshot %" PRIu64 " is not a consistent cut: it has this receive, and not the send%s%s",
                        v->snapshot, with[0] != '\0' ? " " : "", with);
         break;
     case RULE_CHANNEL:

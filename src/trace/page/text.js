@@ -80,7 +80,7 @@ export function describe(h, id) {
         case 'death':
             return `process ${peer} is lost`;
         case 'recovery':
-            return `goes on from snapshot ${number}`;
+            return `resumes from snapshot ${number}`;
         case 'read':
         case 'write':
         case 'acquire':
@@ -101,7 +101,7 @@ export function describe(h, id) {
         case 'value':
             return `the value chosen there is ${number.toString(16).padStart(8, '0')}`;
         case 'match':
-            return `gets message ${number} of ${peer}${(h.stream[id] & 1) !== 0 ? ', and asked for one of anybody' : ''}`;
+            return `gets message ${number} of ${peer}${(h.stream[id] & 1) !== 0 ? ', and asked for one from any source' : ''}`;
         case 'tag':
             return `that message has tag ${number}`;
         default:

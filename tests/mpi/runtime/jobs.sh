@@ -60,14 +60,14 @@ refuse() { # refuse JOB PATTERN ARGS...
     [ ! -s "$out" ] || fail "$job $*: something on stdout"
 }
 refuse heat '--size 2: fewer rows than processes \(3\)' --size 2
-refuse heat '--size x: not a whole number' --size x
-refuse heat '--steps -1: not a whole number' --steps -1
+refuse heat '--size x: must be an integer' --size x
+refuse heat '--steps -1: must be an integer' --steps -1
 refuse heat '--alpha 0: ' --alpha 0
-refuse heat '--modes 3: must lie between 1 and 2' --modes 3
+refuse heat '--modes 3: must be an integer from 1 to 2' --modes 3
 refuse heat '--bogus: unknown option' --bogus
-refuse heat 'word: takes no' word
-refuse bank '--accounts 0: must lie between' --accounts 0
-refuse bank '--transfers 1e3: not a whole number' --transfers 1e3
+refuse heat 'word: unexpected argument' word
+refuse bank '--accounts 0: must be an integer from 1 to' --accounts 0
+refuse bank '--transfers 1.5: must be an integer' --transfers 1.5
 refuse bank '--seed: unknown option, or its value is missing' --seed
 for job in heat bank; do
     on 2 $job --help

@@ -79,11 +79,11 @@ echo "- what does not fit is told, and is an error with --strict"
 printf 'k,v\na,1\nb,none\na,3\nc\n' >"$room/odd.csv"
 scan_on 2 --where 'v > 0' "$room/odd.csv"
 expect_code 0 "odd"
-expect_text "$err" 'warning: 1 values of v are not numbers, as --where needs them; the first: .*odd.csv: row 2: none' "odd"
-expect_text "$err" 'warning: 1 rows have fewer fields than the header; the first: .*odd.csv: row 4: 1 instead of 2' "odd"
+expect_text "$err" 'warning: 1 value of v is not a number, as --where needs; the first: .*odd.csv: row 2: none' "odd"
+expect_text "$err" 'warning: 1 row has fewer fields than the header; the first: .*odd.csv: row 4: 1 instead of 2' "odd"
 scan_on 2 --strict --agg 'sum(v)' "$room/odd.csv"
 expect_code 3 "strict"
-expect_text "$err" '1 values of v are not numbers; the first: .*odd.csv: row 2: none' "strict"
+expect_text "$err" '1 value of v is not a number; the first: .*odd.csv: row 2: none' "strict"
 [ ! -s "$out" ] || fail "strict: an answer all the same"
 scan_on 2 --strict --agg 'sum(delay)' "$flights"
 expect_code 0 "strict, and nothing is odd"
@@ -96,7 +96,7 @@ printf 'k,count,sum(v)\ng0,20000,399980000\ng1,20000,400000000\n' >"$room/late.t
 for n in 1 3; do
     scan_on "$n" --group-by k --agg 'count,sum(v)' "$room/late.csv"
     same "$room/late.txt" "late line breaks on $n"
-    expect_text "$err" 'begun anew 1 time' "late line breaks on $n"
+    expect_text "$err" 'restarted 1 time' "late line breaks on $n"
 done
 CAIRN_KILL_WAITS=1 run "$cairn" run -n 3 --interval 0.1 --restarts 0 --kill 1@60% --dir "$room/careful" -- \
     "$jobs/scan" --format csv --read-rate 200K --group-by k --agg 'count,sum(v)' "$room/late.csv"
@@ -111,9 +111,9 @@ scan_on 2 --group-by k --agg 'count,sum(v)' "$room/odd.csv"
 expect_code 0 "odd input"
 printf 'k,count,sum(v)\na,2,1\nb,3,2\n' >"$room/odd.txt"
 same "$room/odd.txt" "odd input"
-expect_text "$err" '1 values of v are not numbers .*odd.csv: row 2: x' "odd input"
-expect_text "$err" '1 rows have fewer fields .*odd.csv: row 5' "odd input"
-expect_text "$err" '1 rows have more fields .*odd.csv: row 4' "odd input"
+expect_text "$err" '1 value of v is not a number .*odd.csv: row 2: x' "odd input"
+expect_text "$err" '1 row has fewer fields .*odd.csv: row 5' "odd input"
+expect_text "$err" '1 row has more fields .*odd.csv: row 4' "odd input"
 
 echo "- compressed files and patterns: the same answer, after a kill in the middle of one too; damaged, cut off and unreadable ones"
 mkdir "$room/packed" "$room/one"
@@ -175,9 +175,9 @@ wrong() {
 }
 wrong 'no column named nope; the columns are: date, delay' --group-by nope "$flights"
 wrong '/nowhere: No such file' /nowhere
-wrong '.*nothing-\*.csv: no file of such a name' "$flights/nothing-*.csv"
+wrong '.*nothing-\*.csv: no file matches this pattern' "$flights/nothing-*.csv"
 wrong '--format xml' --format xml "$flights"
-wrong 'no files or folders' --group-by origin
+wrong 'no input files or directories' --group-by origin
 wrong '.*odd.csv: has 2 columns|.*odd.csv: column 1 is' --delimiter ';' "$flights/2001-01-01.csv" "$room/odd.csv"
 
 echo "- input that changed since the snapshot"

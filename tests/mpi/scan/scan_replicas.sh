@@ -52,7 +52,7 @@ echo "- nothing is wrong: replicas are not touched"
 copies "$flights"
 answer 3 "all is there" a b c
 expect_text "$err" '; 0 B from replicas, 0 times a file was read elsewhere$' "all is there"
-expect_text "$err" 'process 0: [0-9]+ blocks, .*; process 2: [0-9]+ blocks, [0-9.]+ [kM]?B, busy [0-9.]+ s' "what each did"
+expect_text "$err" 'process 0: [0-9]+ blocks?, .*; process 2: [0-9]+ blocks?, [0-9.]+ [kM]?B, busy [0-9.]+ s' "what each did"
 [ "$(grep -o '[0-9]* blocks, [0-9.]* [kM]*B, busy' "$err" | awk '{ n += $1 } END { print n }')" -eq 61 ] || fail "the blocks of all are not all"
 
 echo "- missing, another size, a folder that is gone"
@@ -83,10 +83,10 @@ rm -r "$room/a" "$room/b"
 refuse "a folder that nobody has" '.*/a: No such file or directory, and no replica has a file of it' a b
 scan_on 2 --replica "$room/c" "$room/c/2001-01-01.csv" "$flights/2001-01-01.csv"
 expect_code 3 "one name twice"
-expect_text "$err" '^scan: .* replicas cannot tell files of one name apart' "one name twice"
+expect_text "$err" '^scan: .* with replicas, input files must have different names' "one name twice"
 scan_on 2 --replica "$room/c" "$room/c" "$flights"
 expect_code 3 "two folders"
-expect_text "$err" '^scan: replicas are those of one folder, or of files' "two folders"
+expect_text "$err" '^scan: with --replica the input must be one directory, or only files' "two folders"
 
 echo "- while it is read: cut off, and then nowhere"
 # A slow read of a, with b as its replica; when a third of it is done $1 is carried out.
@@ -164,7 +164,7 @@ expect_text "$out" "/a/2001-01-03.csv.gz: [0-9]+ bytes, 1 block, gzip: read by o
 expect_text "$out" '^  delay: numbers, in the condition, aggregated$' "explain"
 expect_text "$out" '^  origin: text, groups$' "explain"
 expect_text "$out" '^  destination: text, skipped$' "explain"
-expect_text "$out" '^3 processes: each has 2 blocks in hand' "explain"
+expect_text "$out" '^3 processes: each is assigned 2 blocks at a time' "explain"
 scan_on 1 --explain --replica "$room/nowhere" "$flights"
 expect_text "$out" '2001-01-01.csv: 478195 bytes, 8 blocks; not in .*/nowhere/2001-01-01.csv: No such file' "explain"
 scan_on 2 --explain --group-by nope "$flights"

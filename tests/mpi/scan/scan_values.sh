@@ -40,22 +40,22 @@ answers 'n 1 4' --select n --where "at in ('2024-02-29T23:30Z', '01.03.2024')"
 answers 'n,at 5,1 Feb 2024 1,2024-03-01T00:30+01:00 2,2024/02/29 23:45 4,2024-3-1 3,' --select n,at --order-by at
 answers 'min(at),max(at),count(at) 1 Feb 2024,2024-3-1,4' --agg 'min(at),max(at),count(at)'
 expect_no_text "$err" warning "times"
-refuses "at < '01/02/2024'" "at holds times, and '01/02/2024' is no time"
-refuses "n > '2024-03-01'" "n holds numbers, and '2024-03-01' is no number"
+refuses "at < '01/02/2024'" "at holds times, and '01/02/2024' is not a time"
+refuses "n > '2024-03-01'" "n holds numbers, and '2024-03-01' is not a number"
 refuses "n > 2024-03-01" "a date is put in .single quotes."
 refuses "at > n" "at holds times, and n holds numbers"
 given 'at\n2024-03-02_run\nWeek 1\n'
 answers 'at 2024-03-02_run' --select at --where "at > '2024-03-01'"
-expect_text "$err" 'warning: 1 values of at are not times.*Week 1' "a text that is no time"
+expect_text "$err" 'warning: 1 value of at is not a time.*Week 1' "a text that is no time"
 given 'at\n2024-01\n2024-02\n'
 answers 'at 2024-02' --select at --where "at >= '2024/02/01'"
 given 'at\n2024-01-31 10:00:00 EST\n'
 answers 'count 0' --agg count --where "at > '03/15/2024'"
-expect_text "$err" 'warning: 1 values of at are not times' "a zone that is not read"
+expect_text "$err" 'warning: 1 value of at is not a time' "a zone that is not read"
 for values in 'Jan 2024\nFeb 2024' 'Mon Jan 29 10:00:00 CET 2024\nFri Feb  2 10:00:00 CET 2024'; do
     given "at\n$values\n"
     run "$jobs/scan" --agg 'max(at)' input.txt
-    expect_text "$err" 'warning: at holds dates or times that are compared as texts' "$values"
+    expect_text "$err" 'warning: at holds dates or times that are compared as strings' "$values"
 done
 given 'day,due\n12/31/2023,2024-01-01\n1/2/2024,2024-01-01\n'
 answers 'day 1/2/2024' --select day --where "day > due and day < '2024-01-03'"
@@ -88,15 +88,15 @@ given 'site, kind, v\nLyon, cpu, 1\nOslo , gpu, \n'
 answers 'site,kind,v Oslo,gpu,' --select '*' --where "kind = 'gpu' and v is null"
 given 'site,kind\nLyon,gpu\nOslo, gpu\n'
 answers 'count 1' --where "kind = 'gpu'"
-expect_text "$err" 'warning: kind holds texts with spaces around them.*--spaces trim' "some spaces"
+expect_text "$err" 'warning: kind holds strings with spaces around them.*--spaces trim' "some spaces"
 
 echo "- comments and thousands"
 given '# by "sim, 2\n# step,v\n1,10\n#2,"99\n3,30\n' --comment '#'
 answers 'sum(step),sum(v) 4,40' --agg 'sum(step),sum(v)'
 given "step,v\n$(seq 30000 | sed 's/$/,1/; 25000s/^/#/')\n"
-expect_text "$err" "warning: 1 rows begin with # .*--comment" "import of a late comment"
+expect_text "$err" "warning: 1 row begins with # .*--comment" "import of a late comment"
 answers 'sum(v) 30000' --agg 'sum(v)'
-expect_text "$err" "warning: 1 rows begin with # .*--comment.*row 25000" "a late comment"
+expect_text "$err" "warning: 1 row begins with # .*--comment.*row 25000" "a late comment"
 given 'n;r\n2.500;0,25\n7;1,5\n'
 answers 'sum(n) 9.5' --agg 'sum(n)'
 expect_text "$err" 'warning: n holds numbers like 1.500.*--decimal comma' "points between thousands"

@@ -58,7 +58,7 @@ texts=(--group-by user --agg 'count,sum(amount)' --order-by 'count,user')
 awk 'BEGIN { printf "user,country,amount\n"; for (i = 0; i < 9000; i++) printf "%01000dx,a,1\n", i }' >"$room/wide.csv"
 run mpirun "${raw[@]}" -n 1 "$jobs/scan" --memory 16M --format hdf5 --output "$room/answer.h5" "${texts[@]}" "$room/wide.csv"
 expect_code 3 "hdf5 of long texts of one length"
-expect_text "$err" '8192 rows of the answer take [0-9]+ MB as columns, which --memory does not allow' "hdf5 of long texts of one length"
+expect_text "$err" '8192 rows of the result take [0-9]+ MB as columns, which --memory does not allow' "hdf5 of long texts of one length"
 [ ! -e "$room/answer.h5" ] || fail "hdf5 of long texts of one length: something is there"
 awk 'BEGIN { printf "user,country,amount\n"; for (i = 0; i < 20000; i++) printf "x"; print ",a,1" }' >"$room/long.csv"
 scan_on 2 --format csv "${texts[@]}" "$room/long.csv"
@@ -93,7 +93,7 @@ expect_code 3 "more than a number holds"
 
 echo "- the limit that nobody said"
 scan_on 2 --explain
-expect_text "$out" '^memory: [0-9.]+ [MG]B a process, its share of what the hosts have left; groups that do not fit go to disk$' "the default"
+expect_text "$out" '^memory: [0-9.]+ [MG]B a process, its share of the hosts. free memory; groups that do not fit go to disk$' "the default"
 scan_on 2 --memory none --explain
 expect_text "$out" '^memory: no limit' "--memory none"
 
@@ -133,7 +133,7 @@ nothing_left "recovered in place"
 rm -rf "$room/dir"
 run "$cairn" run -n 4 --survive --kill 0@60% --dir "$room/dir" -- "${job[@]}"
 expect_code 0 "survived"
-expect_text "$err" 'was lost, and read by the others' "survived"
+expect_text "$err" 'was lost, and the others took over' "survived"
 expect_text "$err" 'did not fit' "survived"
 cmp -s "$out" "$room/expected-csv" || fail "survived: another answer"
 nothing_left "survived"

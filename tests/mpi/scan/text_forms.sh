@@ -63,9 +63,9 @@ answer "no quoting" word '"""efg"' hij '"""klm"""' '"oh"""'
 printf 'a,b\n1,"x"y\n2,"Li, Wu"\n' >"$room/behind.csv"
 scan --select b "$room/behind.csv"
 answer "text behind quotes" b xy '"Li, Wu"'
-expect_text "$err" 'warning: 1 rows have quotes .*behind.csv: row 1: "x"y' "text behind quotes"
+expect_text "$err" 'warning: 1 row has quotes .*behind.csv: row 1: "x"y' "text behind quotes"
 run "$cairn" data import "$room/behind" "$room/behind.csv"
-expect_text "$err" 'warning: 1 fields have text behind their closing quote; the first: .*behind.csv: row 1;' "import of text behind quotes"
+expect_text "$err" 'warning: 1 field has text after the closing quote; the first: .*behind.csv: row 1;' "import of text behind quotes"
 
 echo "- decimals with commas"
 printf '2024-01-01;3,5;7,25\n2024-01-02;4,5;1.008,75\n' >"$room/german.csv"
@@ -83,7 +83,7 @@ scan --group-by v "$room/missing.csv"
 answer "groups" v,count ,1 9,1 10,1 100,1
 printf 'k,v\na,10\nb,9\nc,few\nd,100\n' >"$room/text.csv"
 scan --select v --order-by v "$room/text.csv"
-expect_text "$err" 'warning: v holds numbers and other texts: it is ordered as text' "a text among them"
+expect_text "$err" 'warning: v holds both numbers and strings: it is ordered as text' "a text among them"
 
 echo "- what a column holds is known when all rows were read"
 {
@@ -104,11 +104,11 @@ answer "types on three processes" 'max(late),max(number)' pear,100
 printf 'a,b\n10,9\n9,10\nfew,10\n' >"$room/na.csv"
 scan --select a --where 'a > b' "$room/na.csv"
 answer "a text among numbers" a 10
-expect_text "$err" 'warning: 1 values of a are not numbers, as --where needs them; the first: .*: row 3: few' "a text among numbers"
+expect_text "$err" 'warning: 1 value of a is not a number, as --where needs; the first: .*: row 3: few' "a text among numbers"
 awk 'BEGIN { print "v"; for (i = 0; i < 20000; i++) print 1000 + i % 9; for (i = 0; i < 30000; i++) print "x" }' >"$room/turns.csv"
 scan --agg 'max(v)' "$room/turns.csv"
 answer "texts behind numbers" 'max(v)' 1008
-expect_text "$err" 'warning: most values of v are texts' "texts behind numbers"
+expect_text "$err" 'warning: most values of v are strings' "texts behind numbers"
 expect_text "$err" 'warning: 30000 values of v are not numbers .*turns.csv: row 20001: x' "texts behind numbers"
 
 echo "- a first row of data, and names that rows have and the header has not"
@@ -134,7 +134,7 @@ echo "- dates that are not in the order of time as texts"
 printf 'day,n\n01/05/2024,1\n12/01/2023,2\n' >"$room/days.csv"
 warns_of_days() {
     scan "$@" "$room/days.csv"
-    expect_text "$err" 'warning: day holds dates or times that are compared as texts' "dates: $*"
+    expect_text "$err" 'warning: day holds dates or times that are compared as strings' "dates: $*"
 }
 warns_of_days --agg 'max(day)'
 warns_of_days --select day --order-by day
@@ -154,9 +154,9 @@ answer "texts with commas" n 1 3
 printf 'a,b\n1, "x, y"\n2, "z"\n' >"$room/blanks.csv"
 scan --select b "$room/blanks.csv"
 answer "blanks before quotes" b '"x, y"' z
-expect_text "$err" 'warning: .*blanks.csv: line 2 has quotes that are none by RFC 4180: the blanks' "blanks before quotes"
+expect_text "$err" 'warning: .*blanks.csv: line 2 has quotes that break RFC 4180: the spaces' "blanks before quotes"
 scan --quotes rfc4180 --select b "$room/blanks.csv"
-expect_text "$err" 'warning: 1 rows have more fields than the header' "blanks before quotes, as text"
+expect_text "$err" 'warning: 1 row has more fields than the header' "blanks before quotes, as text"
 
 echo "- scan and import read the same: a delimiter at the end of rows, names that are there twice"
 printf 'a;a;b\n1;2;x;\n3;4;y;\n' >"$room/twice.csv"
@@ -179,7 +179,7 @@ answer "names in any case" 'sum(b)' 6
 printf 'a;b\n3;4\n' >"$room/both/3.csv"
 scan --agg 'sum(b)' "$room/both"
 expect_code 3 "two delimiters"
-expect_text "$err" "3.csv: its fields are parted by ';', and those of the files before it by ','" "two delimiters"
+expect_text "$err" "3.csv: its fields are separated by ';', and those of the files before it by ','" "two delimiters"
 
 echo "- what is no text, and what is left out"
 mkdir -p "$room/folder/2024/05"
@@ -188,11 +188,11 @@ printf 'BZh91AY' >"$room/folder/b.csv.bz2"
 scan --agg 'sum(a)' "$room/folder"
 answer "a folder" 'sum(a)' 1
 expect_text "$err" 'folder: 1 file is left out, such as b.csv.bz2' "a folder"
-expect_text "$err" 'folder: folders in it are not read, such as 2024' "a folder in a folder"
+expect_text "$err" 'folder: subdirectories are not read, such as 2024' "a folder in a folder"
 head -c 3000 "$cairn" | tail -c 2000 >"$room/noise.csv"
 scan "$room/noise.csv"
 expect_code 3 "no text"
-expect_text "$err" 'noise.csv: (is no text|looks like UTF-16)' "no text"
+expect_text "$err" 'noise.csv: (is not text|looks like UTF-16)' "no text"
 
 echo "- sums of long whole numbers, and zeros below zero in a table"
 printf 'v,t\n9007199254740992,-0.0\n1,0.0\n' >"$room/long.csv"

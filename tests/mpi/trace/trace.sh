@@ -30,7 +30,7 @@ for what in "sends message 1 to 2" "marker of snapshot [0-9]+ from 0" "snapshot 
     "promises ballot [0-9]+ of [0-2]" "stands for election with ballot" "slot [0-9]+ is chosen" "has waited [0-9]+ us"; do
     expect_text "$room/list" "$what" "list"
 done
-[ "$(grep -c 'goes on from snapshot' "$room/list")" -eq 3 ] || show=$room/list fail "not all three went back"
+[ "$(grep -c 'resumes from snapshot' "$room/list")" -eq 3 ] || show=$room/list fail "not all three went back"
 first=$(awk '$1 ~ /^0:/ && /sends message 1 to 2$/ { print $1; exit }' "$room/list")
 receive=$(awk '$1 ~ /^2:/ && /receives message 1 from 0$/ { print $1; exit }' "$room/list")
 run "$cairn" trace list --json --process 0 "$room/dir"
@@ -73,7 +73,7 @@ run "$cairn" run --quiet -n 3 --trace --dir "$room/race" -- "$tools/layer_race"
 expect_code 0 "receives from anybody"
 run "$cairn" trace check --races "$room/race"
 expect_code 0 "races"
-expect_text "$out" '^race: 0:[0-9]+ gets message [0-9]+ of [12], and asked for one of anybody, and 0:' "races"
+expect_text "$out" '^race: 0:[0-9]+ gets message [0-9]+ of [12], and asked for one from any source, and 0:' "races"
 expect_text "$out" '^receives from anybody: 4, of which 1 could have taken another message$' "races"
 
 echo "- the diagram in a browser, where a click tells the past of an event as \`why\` does; its folder has a name to be escaped"

@@ -53,10 +53,10 @@ const char *cairn_why_no_text(const char *head, size_t bytes)
         controls += c < 0x20 && !(c >= '\t' && c <= '\r') && c != 0x1a && c != 0x1b;
     }
     if (zeros[0] + zeros[1] > bytes / 4 && (zeros[0] <= bytes / 40 || zeros[1] <= bytes / 40)) {
-        return zeros[1] > zeros[0] ? "looks like UTF-16 without a mark: --encoding UTF-16LE reads it"
-                                   : "looks like UTF-16 without a mark: --encoding UTF-16BE reads it";
+        return zeros[1] > zeros[0] ? "looks like UTF-16 without a byte order mark: --encoding UTF-16LE reads it"
+                                   : "looks like UTF-16 without a byte order mark: --encoding UTF-16BE reads it";
     }
-    return controls > 2 && controls > bytes / 20 ? "is no text: every twentieth byte is a control character"
+    return controls > 2 && controls > bytes / 20 ? "is not text: at least one byte in twenty is a control character"
                                                  : which_markup(head, bytes);
 }
 

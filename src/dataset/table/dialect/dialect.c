@@ -53,7 +53,7 @@ static const char *take_value_option(cairn_text_options *o, const char *name, co
     }
     if (strcmp(name, "missing") == 0) {
         o->edits.missing = value;
-        return value[0] != '\0' ? NULL : "must be words, comma between";
+        return value[0] != '\0' ? NULL : "must be a comma-separated list";
     }
     if (strcmp(name, "spaces") == 0) {
         o->spaces_said = true;

@@ -287,7 +287,7 @@ cairn_status hdf5_take_conventions(hdf5_column *c)
 
     free(class);
     if (is_text) {
-        return hdf5_leave_out(c, "is a text of MATLAB's, which has a number for each character");
+        return hdf5_leave_out(c, "is a MATLAB string, which has a number for each character");
     }
     if (c->why != NULL || c->is_array || (c->kind != HDF5_WHOLE && c->kind != HDF5_NATURAL && c->kind != HDF5_REAL)) {
         return CAIRN_OK;

@@ -2,6 +2,7 @@
 #include "dataset/table/hdf5/columns.h"
 
 #include "base/array.h"
+#include "base/text.h"
 #include "dataset/table/csv.h"
 #include "dataset/table/shard.h"
 
@@ -296,11 +297,12 @@ static cairn_status check_lengths(hdf5_table *t, const char *matrix, cairn_error
         hdf5_column *c = &t->column[i];
 
         if (c->length != t->rows && t->is_shard) {
-            return hdf5_refuse(t, c->name, "has another number of rows than the other columns", error);
+            return hdf5_refuse(t, c->name, "has a different number of rows than the other columns", error);
         }
         if (c->length != t->rows && c->why == NULL) {
-            status = hdf5_leave_out(c, "has %llu rows, but the table has %llu: read it alone, by naming it to --hdf5",
-                                    (unsigned long long)c->length, (unsigned long long)t->rows);
+            status =
+                hdf5_leave_out(c, "has %llu row%s, but the table has %llu: read it alone, by naming it to --hdf5",
+                               (unsigned long long)c->length, cairn_plural(c->length), (unsigned long long)t->rows);
             memset(c->unwanted, true, c->width);
             c->raw.kind = CAIRN_RAW_NONE;
         }

@@ -121,7 +121,7 @@ cairn_status hdf5_take_type(hdf5_column *c, hid_t type)
     switch (class) {
     case H5T_INTEGER:
         if (H5Tget_size(type) > WIDEST_WHOLE) {
-            return hdf5_leave_out(c, "holds whole numbers of more than 64 bits");
+            return hdf5_leave_out(c, "holds integers of more than 64 bits");
         }
         c->kind = H5Tget_sign(type) == H5T_SGN_NONE ? HDF5_NATURAL : HDF5_WHOLE;
         c->memory = H5Tcopy(c->kind == HDF5_NATURAL ? H5T_NATIVE_UINT64 : H5T_NATIVE_INT64);
