@@ -4,7 +4,7 @@
 #include "base/text.h"
 
 #include <assert.h>
-#include <stdint.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -40,8 +40,8 @@ static cairn_status store_unsigned(const cairn_usage_row *row, const char *value
         valid = (double)number == real;
     }
     if (!valid || (double)number < row->min || (double)number > row->max) {
-        return cairn_fail(error, CAIRN_E_INVALID, "--%s %s: must be an integer from %.0f to %.0f", row->name, value,
-                          row->min, row->max);
+        return cairn_fail(error, CAIRN_E_INVALID, "--%s %s: must be an integer from %.0f to %" PRIu64, row->name, value,
+                          row->min, row->max < 0x1p64 ? (uint64_t)row->max : UINT64_MAX);
     }
     if (row->size == sizeof number) {
         *(uint64_t *)field = number;

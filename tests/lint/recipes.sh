@@ -36,7 +36,7 @@ done
 # needs_row NAME: the manual's row about NAME, as Spack writes it
 needs_row() {
     sed -n '/^## What it needs/,/^## Building/p' "$manual" | awk -F '|' -v name="$1" '
-        { first = tolower($2); gsub(/ /, "", first) } index(first, name) == 1'
+        { first = tolower($2); gsub(/ /, "", first) } index(first, name) == 1 || index(first, "lib" name) == 1'
 }
 needs_of_spack=$(sed -n 's/^    depends_on("\([a-z0-9]*@[0-9.:]*\)".*/\1/p' "$spack")
 for need in $needs_of_spack; do
