@@ -1,4 +1,4 @@
-/* Young's and Daly's intervals; interval.h says what is what. Pure: no clock, no state. */
+/* Daly's interval; see interval.h. Pure: no clock, no state. */
 #include "snapshot/interval.h"
 
 #include "base/parse.h"
@@ -11,16 +11,6 @@
 static double sane(double seconds)
 {
     return seconds > 0.0 ? seconds : 0.0;
-}
-
-double cairn_interval_young(double cost, double mtbf)
-{
-    cost = sane(cost);
-    mtbf = sane(mtbf);
-    if (cost == 0.0 || mtbf == 0.0) {
-        return 0.0; /* not 0 * INFINITY */
-    }
-    return sqrt(2.0 * cost * mtbf);
 }
 
 double cairn_interval_daly(double cost, double mtbf)
@@ -66,11 +56,6 @@ double cairn_interval_auto(double cost, double mtbf, const cairn_interval_limits
         interval = limits->shortest;
     }
     return interval < floor_seconds ? floor_seconds : interval;
-}
-
-double cairn_interval_expected_time(double work, double interval, double cost, double mtbf, double restart)
-{
-    return mtbf * exp(restart / mtbf) * expm1((interval + cost) / mtbf) * work / interval;
 }
 
 /* ---------------------------------------------------------------- as text */

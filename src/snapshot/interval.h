@@ -16,9 +16,6 @@
 
 #include <stdbool.h>
 
-/* sqrt(2 cost mtbf). Good while cost is much smaller than mtbf. */
-double cairn_interval_young(double cost, double mtbf);
-
 /* sqrt(2 cost mtbf) (1 + 1/3 sqrt(cost / (2 mtbf)) + 1/9 (cost / (2 mtbf))) - cost, and mtbf when cost >= 2 mtbf. */
 double cairn_interval_daly(double cost, double mtbf);
 
@@ -35,10 +32,6 @@ typedef struct cairn_interval_limits {
 /* What `--interval auto` uses: Daly's interval, at most `longest`, at least `shortest` and at least the share's floor.
  */
 double cairn_interval_auto(double cost, double mtbf, const cairn_interval_limits *limits);
-
-/* Daly's expected wall time for `work` seconds of computing with this interval and `restart` seconds to come back after
- * a failure (equation 20): mtbf e^(restart/mtbf) (e^((interval+cost)/mtbf) - 1) work / interval. */
-double cairn_interval_expected_time(double work, double interval, double cost, double mtbf, double restart);
 
 /* What CAIRN_INTERVAL and --interval say: seconds, "auto" or "off" for snapshots in DIR; or a list of levels, each once,
  * parted by commas: shared=SECONDS|auto|off, local=SECONDS for those that are on the hosts of their processes, and

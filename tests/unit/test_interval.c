@@ -7,6 +7,12 @@
 
 #define NEAR(value, expected, margin) CU_ASSERT_TRUE(fabs((value) - (expected)) <= (margin))
 
+/* Daly's expected wall time for one second of computing (equation 20), with restarts that are free. */
+static double expected_time(double interval, double cost, double mtbf)
+{
+    return mtbf * expm1((interval + cost) / mtbf) / interval;
+}
+
 /* The interval with the least expected run time, found without the formulas under test. */
 static double search_optimum(double cost, double mtbf)
 {
@@ -18,21 +24,13 @@ static double search_optimum(double cost, double mtbf)
         double a = high - golden * (high - low);
         double b = low + golden * (high - low);
 
-        if (cairn_interval_expected_time(1.0, a, cost, mtbf, 0.0) <
-            cairn_interval_expected_time(1.0, b, cost, mtbf, 0.0)) {
+        if (expected_time(a, cost, mtbf) < expected_time(b, cost, mtbf)) {
             high = b;
         } else {
             low = a;
         }
     }
     return (low + high) / 2.0;
-}
-
-static void young_values(void)
-{
-    NEAR(cairn_interval_young(2.0, 100.0), 20.0, 1e-12);        /* sqrt(400)          */
-    NEAR(cairn_interval_young(50.0, 86400.0), 2939.3877, 1e-4); /* sqrt(8640000)      */
-    NEAR(cairn_interval_young(0.5, 3600.0), 60.0, 1e-12);
 }
 
 static void daly_values(void)
@@ -62,9 +60,9 @@ static void daly_is_near_the_optimum(void)
     const double mtbf = 1000.0;
 
     for (double cost = 0.01; cost < 1900.0; cost *= 1.3) {
-        double best = cairn_interval_expected_time(1.0, search_optimum(cost, mtbf), cost, mtbf, 0.0);
-        double daly = cairn_interval_expected_time(1.0, cairn_interval_daly(cost, mtbf), cost, mtbf, 0.0);
-        double young = cairn_interval_expected_time(1.0, cairn_interval_young(cost, mtbf), cost, mtbf, 0.0);
+        double best = expected_time(search_optimum(cost, mtbf), cost, mtbf);
+        double daly = expected_time(cairn_interval_daly(cost, mtbf), cost, mtbf);
+        double young = expected_time(sqrt(2.0 * cost * mtbf), cost, mtbf);
 
         CU_ASSERT_TRUE(daly >= best * (1.0 - 1e-9));
         CU_ASSERT_TRUE(daly <= young * (1.0 + 1e-9));
@@ -108,7 +106,6 @@ static void strange_input(void)
 {
     const cairn_interval_limits limits = {.share = 0.05, .shortest = 1.0, .longest = 3600.0};
 
-    CU_ASSERT_EQUAL(cairn_interval_young(0.0, INFINITY), 0.0);
     CU_ASSERT_EQUAL(cairn_interval_daly(0.0, 100.0), 0.0);
     CU_ASSERT_EQUAL(cairn_interval_daly(-1.0, 100.0), 0.0);
     CU_ASSERT_EQUAL(cairn_interval_daly(NAN, 100.0), 0.0);
@@ -166,7 +163,7 @@ static void test_levels(void)
     }
 }
 
-UNIT_MAIN("interval", {"levels", test_levels}, {"young_values", young_values}, {"daly_values", daly_values},
+UNIT_MAIN("interval", {"levels", test_levels}, {"daly_values", daly_values},
           {"search_finds_the_root", search_finds_the_root}, {"daly_is_near_the_optimum", daly_is_near_the_optimum},
           {"floor_keeps_the_share", floor_keeps_the_share}, {"auto_keeps_its_bounds", auto_keeps_its_bounds},
           {"strange_input", strange_input})
