@@ -4,6 +4,7 @@
 #include "base/format.h"
 #include "base/json.h"
 #include "os/durable.h"
+#include "os/file.h"
 #include "rundir/paths.h"
 
 #include <errno.h>
@@ -90,24 +91,18 @@ static cairn_status take_record(const json_t *root, const char *path, cairn_run_
     return CAIRN_OK;
 }
 
+/* It does not block on a FIFO of this name. */
 static cairn_status load(const char *path, char **text, size_t *bytes, cairn_error *error)
 {
     struct stat found;
-    cairn_status status;
-    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    const int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
 
-    *text = NULL;
     if (fd < 0) {
         return cairn_fail_errno(error, errno, path, "open");
     }
-    if (fstat(fd, &found) != 0 || !S_ISREG(found.st_mode) || found.st_size > RECORD_BYTES_MAX) {
-        (void)close(fd);
-        return cairn_fail(error, CAIRN_E_CORRUPT, "%s: not a file that Cairn wrote", path);
-    }
-    *bytes = (size_t)found.st_size;
-    *text = malloc(*bytes + 1);
-    status = *text == NULL ? cairn_fail(error, CAIRN_E_NOMEM, "%s: no memory", path)
-                           : cairn_read_at(fd, *text, *bytes, 0, path, error);
+    const cairn_status status = fstat(fd, &found) == 0 && S_ISREG(found.st_mode) && found.st_size <= RECORD_BYTES_MAX
+                                    ? cairn_file_read_fd(fd, path, RECORD_BYTES_MAX, text, bytes, error)
+                                    : cairn_fail(error, CAIRN_E_CORRUPT, "%s: not a file that Cairn wrote", path);
     (void)close(fd);
     return status;
 }
@@ -173,7 +168,7 @@ cairn_status cairn_run_record_write(const char *dir, const cairn_run_record *rec
            put_digest(root, "program", record->program);
     text = good ? json_dumps(root, JSON_INDENT(2)) : NULL;
     status = text != NULL ? cairn_make_folders(dir, error) : cairn_fail(error, CAIRN_E_NOMEM, "%s: no memory", path);
-    if (status == CAIRN_OK) {
+    if (text != NULL && status == CAIRN_OK) {
         status = cairn_replace_file(path, text, strlen(text), error);
     }
     free(text);
