@@ -2,7 +2,6 @@
 #include "coord/replica/image.h"
 
 #include "base/array.h"
-#include "base/format.h"
 #include "base/parse.h"
 #include "coord/replica/image_keys.h"
 #include "os/dir.h"
@@ -79,12 +78,8 @@ static cairn_status put_image(cairn_sealed_writer *writer, const cairn_image *im
                                     error)) != CAIRN_OK) {
         return status;
     }
-    cairn_output output;
-    status = cairn_output_begin(writer, &output, root, "admits", H5T_STD_U64LE, 2, shape, error);
-    if (status == CAIRN_OK) {
-        status = cairn_output_append(writer, &output, admits, image->admit_count * sizeof admits[0], false, error);
-    }
-    status = cairn_output_end(writer, &output, status, error);
+    status = cairn_put_transient(writer, root, "admits", H5T_STD_U64LE, 2, shape, admits,
+                                 image->admit_count * sizeof admits[0], error);
     return status == CAIRN_OK ? cairn_image_put_keys(writer, state, error) : status;
 }
 
@@ -144,43 +139,29 @@ cairn_status cairn_image_write(const char *folder, const cairn_image *image, cai
 
 static cairn_status get_admits(const cairn_sealed_reader *reader, cairn_image *image, cairn_error *error)
 {
-    cairn_input input;
+    uint64_t shape[2] = {CAIRN_ANY_EXTENT, ADMIT_COLUMNS};
     void *data = NULL;
-    cairn_status status = cairn_input_open(reader, reader->file, "", "admits", &input, NULL, error);
+    cairn_status status = cairn_get_array(reader, reader->file, "", "admits", CAIRN_U64, 2, shape, &data, error);
 
-    if (status != CAIRN_OK) {
-        return status;
-    }
-    if (input.text || input.type != CAIRN_U64 || input.rank != 2 || input.shape[0] > MP_ACCEPTORS_MAX ||
-        input.shape[1] != ADMIT_COLUMNS) {
-        return cairn_fail(error, CAIRN_E_CORRUPT, "%s: %s: has another type or shape", reader->path, input.name);
-    }
-    status = cairn_input_load(reader, &input, &data, error);
-    const uint64_t *values = data;
-    for (uint64_t i = 0; status == CAIRN_OK && i < input.shape[0]; i++) {
-        const uint64_t *row = &values[i * ADMIT_COLUMNS];
+    for (uint64_t i = 0; status == CAIRN_OK && i < shape[0]; i++) {
+        const uint64_t *row = (const uint64_t *)data + i * ADMIT_COLUMNS;
 
-        if (row[0] > UINT32_MAX || row[1] > UINT32_MAX) {
-            status = cairn_fail(error, CAIRN_E_CORRUPT, "%s: %s: an impossible process", reader->path, input.name);
+        if (i == MP_ACCEPTORS_MAX || row[0] > UINT32_MAX || row[1] > UINT32_MAX) {
+            status = cairn_fail(error, CAIRN_E_CORRUPT, "%s: admits: an impossible acceptor", reader->path);
+        } else {
+            image->admits[image->admit_count++] = (mp_admit){(uint32_t)row[0], (uint32_t)row[1], row[2], row[3]};
         }
-        image->admits[i] = (mp_admit){(uint32_t)row[0], (uint32_t)row[1], row[2], row[3]};
     }
-    image->admit_count = (uint32_t)input.shape[0];
     free(data);
     return status;
 }
 
 static cairn_status get_image(const cairn_sealed_reader *reader, cairn_image *image, uint64_t slot, cairn_error *error)
 {
-    uint32_t format = 0;
-    cairn_input input;
+    uint64_t bytes = CAIRN_ANY_EXTENT;
     void *data = NULL;
-    cairn_status status = cairn_get_u32(reader, reader->file, "format", &format, error);
+    cairn_status status = cairn_get_format(reader, FORMAT, error);
 
-    if (status == CAIRN_OK) {
-        status = format == 0 ? cairn_fail(error, CAIRN_E_CORRUPT, "%s: format 0", reader->path)
-                             : cairn_format_check(reader->path, format, FORMAT, error);
-    }
     if (status != CAIRN_OK || (status = cairn_get_u64(reader, reader->file, "slot", &image->slot, error)) != CAIRN_OK) {
         return status;
     }
@@ -188,16 +169,12 @@ static cairn_status get_image(const cairn_sealed_reader *reader, cairn_image *im
         return cairn_fail(error, CAIRN_E_CORRUPT, "%s: is the image of another slot, %016" PRIx64, reader->path,
                           image->slot);
     }
-    if ((status = get_admits(reader, image, error)) != CAIRN_OK ||
-        (status = cairn_input_open(reader, reader->file, "", "state", &input, NULL, error)) != CAIRN_OK) {
-        return status;
+    status = get_admits(reader, image, error);
+    if (status == CAIRN_OK) {
+        status = cairn_get_array(reader, reader->file, "", "state", CAIRN_U8, 1, &bytes, &data, error);
     }
-    if (input.text || input.type != CAIRN_U8 || input.rank != 1) {
-        return cairn_fail(error, CAIRN_E_CORRUPT, "%s: %s: has another type or shape", reader->path, input.name);
-    }
-    status = cairn_input_load(reader, &input, &data, error);
     image->state = data;
-    image->bytes = (size_t)input.bytes;
+    image->bytes = (size_t)bytes;
     return status;
 }
 

@@ -126,13 +126,8 @@ cairn_status cairn_image_put_keys(cairn_sealed_writer *writer, cairn_state_machi
         status = put_texts(writer, "values", &list.values, list.count, error);
     }
     if (status == CAIRN_OK) {
-        cairn_output output;
-
-        status = cairn_output_begin(writer, &output, writer->file, "revisions", H5T_STD_U64LE, 2, shape, error);
-        if (status == CAIRN_OK) {
-            status = cairn_output_append(writer, &output, list.revisions.data, list.revisions.bytes, false, error);
-        }
-        status = cairn_output_end(writer, &output, status, error);
+        status = cairn_put_transient(writer, writer->file, "revisions", H5T_STD_U64LE, 2, shape, list.revisions.data,
+                                     list.revisions.bytes, error);
     }
 out:
     free(list.keys.data);

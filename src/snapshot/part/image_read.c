@@ -1,7 +1,6 @@
 /* Reading a process's part without trust. After cairn_part_open HDF5 is done with the file: heads, messages and the
  * places of all states are in memory, and elements are read from the descriptor. */
 #include "base/array.h"
-#include "base/format.h"
 #include "base/parse.h"
 #include "snapshot/part/image_part.h"
 
@@ -17,15 +16,10 @@ static cairn_status get_head(cairn_part *part, cairn_error *error)
     const cairn_sealed_reader *reader = &part->reader;
     cairn_part_head *head = &part->head;
     hid_t root = reader->file;
-    uint32_t format = 0;
     cairn_status status = CAIRN_E_BUG;
 
-    if ((status = cairn_get_u32(reader, root, "format", &format, error)) != CAIRN_OK) {
+    if ((status = cairn_get_format(reader, CAIRN_FORMAT, error)) != CAIRN_OK) {
         return status;
-    }
-    if (format != CAIRN_FORMAT) {
-        return format == 0 ? cairn_fail(error, CAIRN_E_CORRUPT, "%s: there is no format 0", reader->path)
-                           : cairn_format_check(reader->path, format, CAIRN_FORMAT, error);
     }
     if ((status = cairn_get_text(reader, root, "job", head->job, sizeof head->job, error)) != CAIRN_OK ||
         (status = cairn_get_text(reader, root, "run", head->run, sizeof head->run, error)) != CAIRN_OK ||
@@ -240,42 +234,26 @@ static cairn_status take_rows(cairn_part *part, uint32_t sender, const uint64_t 
     return CAIRN_OK;
 }
 
-static cairn_status get_payload(cairn_part *part, hid_t group, const char *name, cairn_input *input, cairn_error *error)
+/* Loads a dataset of a channel, which the part then owns as its last payload. */
+static cairn_status get_kept(cairn_part *part, hid_t group, const char *channel, const char *name, cairn_type type,
+                             uint32_t rank, uint64_t *shape, cairn_error *error)
 {
-    void *payload = NULL;
-    cairn_status status = cairn_input_open(&part->reader, group, name, "payload", input, NULL, error);
+    const cairn_status status = cairn_get_array(&part->reader, group, channel, name, type, rank, shape,
+                                                &part->payloads[part->payload_count], error);
 
-    if (status == CAIRN_OK && (input->text || input->type != CAIRN_U8 || input->rank != 1)) {
-        status = cairn_fail(error, CAIRN_E_CORRUPT, "%s: %s: has another type or shape", part->path, input->name);
-    }
-    if (status == CAIRN_OK) {
-        status = cairn_input_load(&part->reader, input, &payload, error);
-    }
-    if (status == CAIRN_OK) {
-        part->payloads[part->payload_count++] = payload;
-    }
+    part->payload_count += status == CAIRN_OK;
     return status;
 }
 
 /* Of the last `count` messages. */
 static cairn_status get_vectors(cairn_part *part, hid_t group, const char *name, uint64_t count, cairn_error *error)
 {
-    cairn_input input;
-    void *vectors = NULL;
-    cairn_status status = cairn_input_open(&part->reader, group, name, "vector", &input, NULL, error);
+    uint64_t shape[2] = {count, part->head.count};
+    const cairn_status status = get_kept(part, group, name, "vector", CAIRN_U64, 2, shape, error);
 
-    if (status == CAIRN_OK && (input.text || input.type != CAIRN_U64 || input.rank != 2 || input.shape[0] != count ||
-                               input.shape[1] != part->head.count)) {
-        status = cairn_fail(error, CAIRN_E_CORRUPT, "%s: %s: has another type or shape", part->path, input.name);
-    }
-    if (status == CAIRN_OK) {
-        status = cairn_input_load(&part->reader, &input, &vectors, error);
-    }
-    if (status == CAIRN_OK) {
-        part->payloads[part->payload_count++] = vectors;
-        for (uint64_t i = 0; i < count; i++) {
-            part->messages[part->message_count - count + i].vector = (uint64_t *)vectors + i * part->head.count;
-        }
+    for (uint64_t i = 0; status == CAIRN_OK && i < count; i++) {
+        part->messages[part->message_count - count + i].vector =
+            (uint64_t *)part->payloads[part->payload_count - 1] + i * part->head.count;
     }
     return status;
 }
@@ -283,8 +261,8 @@ static cairn_status get_vectors(cairn_part *part, hid_t group, const char *name,
 static cairn_status get_channel(cairn_part *part, hid_t in, const char *sender_name, cairn_error *error)
 {
     char name[64];
-    cairn_input envelope;
-    cairn_input payload = {.bytes = 0};
+    uint64_t shape[2] = {CAIRN_ANY_EXTENT, 5};
+    uint64_t bytes = 0;
     void *rows = NULL;
     uint32_t sender = 0;
     hid_t group;
@@ -298,26 +276,20 @@ static cairn_status get_channel(cairn_part *part, hid_t in, const char *sender_n
     if (group < 0) {
         return CAIRN_E_CORRUPT;
     }
-    status = cairn_input_open(&part->reader, group, name, "envelope", &envelope, NULL, error);
-    if (status == CAIRN_OK &&
-        (envelope.text || envelope.type != CAIRN_U64 || envelope.rank != 2 || envelope.shape[1] != 5)) {
-        status = cairn_fail(error, CAIRN_E_CORRUPT, "%s: %s: has another type or shape", part->path, envelope.name);
-    }
+    status = cairn_get_array(&part->reader, group, name, "envelope", CAIRN_U64, 2, shape, &rows, error);
     if (status == CAIRN_OK) {
-        status = cairn_input_load(&part->reader, &envelope, &rows, error);
-    }
-    if (status == CAIRN_OK) {
-        status = more_messages(part, envelope.bytes / (5 * sizeof(uint64_t)), error);
+        status = more_messages(part, shape[0], error);
     }
     if (status == CAIRN_OK && H5Lexists(group, "payload", H5P_DEFAULT) > 0) {
-        status = get_payload(part, group, name, &payload, error);
+        bytes = CAIRN_ANY_EXTENT;
+        status = get_kept(part, group, name, "payload", CAIRN_U8, 1, &bytes, error);
     }
     if (status == CAIRN_OK) {
-        status = take_rows(part, sender, rows, envelope.bytes / (5 * sizeof(uint64_t)),
-                           payload.bytes > 0 ? part->payloads[part->payload_count - 1] : NULL, payload.bytes, error);
+        status = take_rows(part, sender, rows, shape[0], bytes > 0 ? part->payloads[part->payload_count - 1] : NULL,
+                           bytes, error);
     }
     if (status == CAIRN_OK && H5Lexists(group, "vector", H5P_DEFAULT) > 0) {
-        status = get_vectors(part, group, name, envelope.bytes / (5 * sizeof(uint64_t)), error);
+        status = get_vectors(part, group, name, shape[0], error);
     }
     free(rows);
     (void)H5Gclose(group);

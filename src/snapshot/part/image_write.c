@@ -96,7 +96,6 @@ static cairn_status put_envelope(cairn_sealed_writer *writer, hid_t group, const
 {
     uint64_t(*rows)[5] = calloc(from->count, sizeof *rows);
     uint64_t shape[2] = {from->count, 5};
-    cairn_output output;
     cairn_status status;
 
     if (rows == NULL) {
@@ -113,11 +112,8 @@ static cairn_status put_envelope(cairn_sealed_writer *writer, hid_t group, const
         rows[i][4] = message->stream;
         *payload_bytes += message->bytes;
     }
-    status = cairn_output_begin(writer, &output, group, "envelope", H5T_STD_U64LE, 2, shape, error);
-    if (status == CAIRN_OK) {
-        status = cairn_output_append(writer, &output, rows, from->count * sizeof *rows, false /* freed below */, error);
-    }
-    status = cairn_output_end(writer, &output, status, error);
+    status = cairn_put_transient(writer, group, "envelope", H5T_STD_U64LE, 2, shape, rows, from->count * sizeof *rows,
+                                 error);
     free(rows);
     return status;
 }

@@ -261,16 +261,10 @@ static cairn_status put_texts(cairn_sealed_writer *writer, hid_t parent, const c
     if (rows == NULL || type < 0 || H5Tset_size(type, longest) < 0) {
         status = cairn_fail(error, CAIRN_E_NOMEM, "%s: no memory for %s", writer->temporary, name);
     } else {
-        cairn_output output;
-
         for (uint64_t i = 0; i < count; i++) {
             memcpy(rows + i * longest, texts[i], strlen(texts[i]));
         }
-        status = cairn_output_begin(writer, &output, parent, name, type, 1, &count, error);
-        if (status == CAIRN_OK) {
-            status = cairn_output_append(writer, &output, rows, (size_t)count * longest, false, error);
-        }
-        status = cairn_output_end(writer, &output, status, error);
+        status = cairn_put_transient(writer, parent, name, type, 1, &count, rows, (size_t)count * longest, error);
     }
     (void)H5Tclose(type);
     free(rows);
@@ -298,13 +292,8 @@ static cairn_status put_parts(cairn_sealed_writer *writer, const cairn_commit *c
         }
         status = put_texts(writer, group, "xxh3", texts, count, error);
         if (status == CAIRN_OK) {
-            cairn_output output;
-
-            status = cairn_output_begin(writer, &output, group, "bytes", H5T_STD_U64LE, 1, &count, error);
-            if (status == CAIRN_OK) {
-                status = cairn_output_append(writer, &output, bytes, (size_t)count * sizeof *bytes, false, error);
-            }
-            status = cairn_output_end(writer, &output, status, error);
+            status = cairn_put_transient(writer, group, "bytes", H5T_STD_U64LE, 1, &count, bytes,
+                                         (size_t)count * sizeof *bytes, error);
         }
     }
     free(bytes);

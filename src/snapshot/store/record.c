@@ -1,5 +1,4 @@
 /* Reading a commit record without trust. */
-#include "base/format.h"
 #include "sealed/sealed.h"
 #include "snapshot/store/files.h"
 
@@ -35,15 +34,10 @@ void cairn_store_free(cairn_commit *commit)
 static cairn_status get_record_head(const cairn_sealed_reader *reader, cairn_commit *commit, cairn_error *error)
 {
     hid_t root = reader->file;
-    uint32_t format = 0;
-    cairn_status status = cairn_get_u32(reader, root, "format", &format, error);
+    cairn_status status = cairn_get_format(reader, CAIRN_FORMAT, error);
 
     if (status != CAIRN_OK) {
         return status;
-    }
-    if (format != CAIRN_FORMAT) {
-        return format == 0 ? cairn_fail(error, CAIRN_E_CORRUPT, "%s: there is no format 0", reader->path)
-                           : cairn_format_check(reader->path, format, CAIRN_FORMAT, error);
     }
     if ((status = cairn_get_text(reader, root, "job", commit->job, sizeof commit->job, error)) != CAIRN_OK ||
         (status = cairn_get_text(reader, root, "run", commit->run, sizeof commit->run, error)) != CAIRN_OK ||
