@@ -11,19 +11,6 @@ void cairn_socket_name(char name[CAIRN_SOCKET_NAME_BYTES], uint32_t process)
     (void)snprintf(name, CAIRN_SOCKET_NAME_BYTES, "coord-%06u.sock", process);
 }
 
-bool cairn_socket_process(const char *name, uint32_t *process)
-{
-    char again[CAIRN_SOCKET_NAME_BYTES];
-    unsigned number;
-
-    if (sscanf(name, "coord-%6u.sock", &number) != 1) {
-        return false;
-    }
-    cairn_socket_name(again, number);
-    *process = number;
-    return strcmp(again, name) == 0;
-}
-
 cairn_status cairn_socket_address(struct sockaddr_un *address, int folder_fd, const char *folder, const char *name,
                                   cairn_error *error)
 {

@@ -24,8 +24,6 @@
 /* "coord-000003.sock" */
 #define CAIRN_SOCKET_NAME_BYTES 32
 void cairn_socket_name(char name[CAIRN_SOCKET_NAME_BYTES], uint32_t process);
-/* false: this is not the name of a process's socket. */
-bool cairn_socket_process(const char *name, uint32_t *process);
 
 /* The address of folder/name. folder_fd: the folder, open; a path that is too long for an address goes through
  * /proc/self/fd, so that it needs no second name elsewhere. */

@@ -25,7 +25,7 @@ typedef struct bed_member {
     cairn_disk disk;
     cairn_replica *replica;
     bool wants_write;
-    char folder[CAIRN_GROUP_PATH_BYTES];
+    char folder[CAIRN_PATH_BYTES];
 } bed_member;
 
 struct bed {

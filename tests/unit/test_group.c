@@ -181,7 +181,7 @@ static void bad_records(void)
 static void folder_names(void)
 {
     cairn_group group = {.epoch = 12};
-    char path[CAIRN_GROUP_PATH_BYTES];
+    char path[CAIRN_PATH_BYTES];
 
     cairn_group_folder(path, "/a/b", &group, 7);
     CU_ASSERT_STRING_EQUAL(path, "/a/b/consensus/group-000012/acceptor-000007");
@@ -340,7 +340,7 @@ static void moving_what_never_formed(void)
 
 static void empty_folder(uint32_t process)
 {
-    char path[CAIRN_GROUP_PATH_BYTES];
+    char path[CAIRN_PATH_BYTES];
 
     cairn_group_folder(path, dir, &before, process);
     sample_remove(path);
@@ -349,7 +349,7 @@ static void empty_folder(uint32_t process)
 /* A bit of a group of the log that has others behind it. */
 static void damage_log(uint32_t process)
 {
-    char path[CAIRN_GROUP_PATH_BYTES + 64];
+    char path[CAIRN_PATH_BYTES + 64];
     size_t bytes = 0;
     char *data;
 
@@ -364,7 +364,7 @@ static void damage_log(uint32_t process)
 
 static bool was_set_aside(uint32_t process)
 {
-    char path[CAIRN_GROUP_PATH_BYTES + 64];
+    char path[CAIRN_PATH_BYTES + 64];
 
     cairn_group_folder(path, dir, &before, process);
     (void)strcat(path, "/log-0000000000000001.damaged");
@@ -392,7 +392,7 @@ static void refused(uint32_t lost)
 {
     cairn_group fresh = after(3);
     cairn_error error;
-    char path[CAIRN_GROUP_PATH_BYTES];
+    char path[CAIRN_PATH_BYTES];
     char text[100];
 
     CU_ASSERT_EQUAL(move(&fresh, &error), CAIRN_E_CORRUPT);

@@ -4,6 +4,7 @@
 #include "coord/socket.h"
 #include "coord/socket_server.h"
 #include "os/time.h"
+#include "rundir/paths.h"
 #include "support/snapshots.h"
 #include "support/unit.h"
 
@@ -463,14 +464,13 @@ static void socket_names(void)
     static const char *const wrong[] = {"coord-3.sock",       "coord-000003.sock2", "coord-0000030.sock",
                                         "coord--00003.sock",  "coord-00003x.sock",  "coord-.sock",
                                         "xcoord-000003.sock", "coord- 00003.sock"};
-    char name[CAIRN_SOCKET_NAME_BYTES];
-    uint32_t process = 0;
+    char name[CAIRN_RUNDIR_NAME_BYTES];
+    uint64_t process = 0;
 
-    cairn_socket_name(name, 3);
-    CU_ASSERT_STRING_EQUAL(name, "coord-000003.sock");
-    CU_ASSERT_TRUE(cairn_socket_process(name, &process) && process == 3);
+    CU_ASSERT_STRING_EQUAL(cairn_rundir_name(name, RUNDIR_SOCKET, 3), "coord-000003.sock");
+    CU_ASSERT_TRUE(cairn_rundir_match(name, RUNDIR_SOCKET, &process) && process == 3);
     for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++) {
-        CU_ASSERT_FALSE(cairn_socket_process(wrong[i], &process));
+        CU_ASSERT_FALSE(cairn_rundir_match(wrong[i], RUNDIR_SOCKET, &process));
     }
 }
 

@@ -22,8 +22,6 @@ typedef struct cairn_group {
     bool formed;
 } cairn_group;
 
-#define CAIRN_GROUP_PATH_BYTES CAIRN_PATH_BYTES
-
 /* RUNDIR_ACCEPTOR. */
 void cairn_group_folder(char path[CAIRN_PATH_BYTES], const char *dir, const cairn_group *group, uint32_t acceptor);
 /* CAIRN_E_NOT_FOUND: there is none. CAIRN_E_CORRUPT names what is wrong. */
