@@ -110,6 +110,12 @@ expect_code 0 "a good program"
 run "$cairn" kv table check-merge --table broken cat
 expect_code 65 "a bad program"
 expect_text "$out" '^not commutative: "' "a bad program"
+# A delete with a context leaves the value that was written after that read.
+kv --table broken put later old
+context=$(kv --table broken get later --json | sed 's/.*"context":"\([^"]*\)".*/\1/')
+kv --table broken put later new --context "$context"
+kv --table broken del later --context "$context"
+is new kv --table broken get later
 is 15 signs
 for table in tags broken; do
     kv table drop $table || fail "drop $table"
