@@ -14,6 +14,7 @@ set_tests_properties(lint.report PROPERTIES LABELS lint)
 
 get_property(pure GLOBAL PROPERTY CAIRN_PURE_OBJECTS)
 cairn_lint(core_symbols ${CAIRN_NM} ${pure})
+cairn_lint(client_silent ${CAIRN_NM} $<TARGET_OBJECTS:cairn_client>)
 
 set(modules ${CAIRN_NM} ${PROJECT_BINARY_DIR}/modules.txt ${PROJECT_SOURCE_DIR}/src)
 cairn_lint(layers ${modules})
