@@ -38,5 +38,5 @@ counts ricart-agrawala 0 $((36 * 2 * 2))
 echo "- wrong arguments"
 run "$cairn" run --quiet -n 2 --dir "$room/dir" -- "$jobs/counter" --guard luck
 expect_code 3 "an unknown guard"
-expect_text "$err" '^counter: --guard luck: must be one of none lock ' "an unknown guard"
+expect_text "$err" '^counter: --guard luck: must be none, lock, ' "an unknown guard"
 report
