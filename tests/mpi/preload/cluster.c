@@ -1,7 +1,8 @@
 /* A shared file system whose flock does not exclude other hosts, seen from the host whose boot id
  * is in the file CLUSTER_BOOT_ID. */
 #include <dlfcn.h>
-#include <stdio.h>
+#include <fcntl.h>
+#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
@@ -23,10 +24,15 @@ int fstatfs(int fd, struct statfs *out)
     return code;
 }
 
-FILE *fopen(const char *path, const char *mode)
+int open(const char *path, int flags, ...)
 {
-    FILE *(*real)(const char *, const char *) = (FILE * (*)(const char *, const char *)) dlsym(RTLD_NEXT, "fopen");
     const char *own = getenv("CLUSTER_BOOT_ID");
+    va_list more;
 
-    return real(own != NULL && strcmp(path, "/proc/sys/kernel/random/boot_id") == 0 ? own : path, mode);
+    va_start(more, flags);
+    const mode_t mode = (flags & O_CREAT) != 0 || (flags & O_TMPFILE) == O_TMPFILE ? va_arg(more, mode_t) : 0;
+
+    va_end(more);
+    return openat(AT_FDCWD, own != NULL && strcmp(path, "/proc/sys/kernel/random/boot_id") == 0 ? own : path, flags,
+                  mode);
 }
