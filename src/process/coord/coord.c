@@ -9,8 +9,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define ALIVE_AGAIN_SECONDS 0.1
-
 cairn_status coord_fail(cairn_coord *c, cairn_status status, const char *format, ...)
 {
     va_list arguments;
@@ -307,9 +305,9 @@ static bool has_ended(cairn_coord *c)
     waiting w = {.since = cairn_monotonic()};
 
     w.deadline = w.since + c->deadline;
-    c->alive_at = 0.0;
+    c->alive.due = 0.0;
     cairn_coord_drive(c->process);
-    while (c->alive_open && cairn_pause(c->process, &w) == CAIRN_OK) {
+    while (c->alive.pending && cairn_pause(c->process, &w) == CAIRN_OK) {
     }
     return c->ended;
 }
@@ -420,17 +418,18 @@ static void on_alive(void *context, const cairn_response *r)
 {
     cairn_coord *c = context;
 
-    c->alive_open = false;
-    c->ended = c->ended || r->status == CAIRN_E_NOT_FOUND;
-    c->alive_at = cairn_monotonic() + (r->status == CAIRN_OK ? c->shortest / 3.0 : ALIVE_AGAIN_SECONDS);
+    if (cairn_session_receive(&c->alive, r, cairn_monotonic()) == CAIRN_SESSION_EXPIRED) {
+        c->ended = true;
+    }
 }
 
 void coord_shorten(cairn_coord *c, double ttl)
 {
-    double at = cairn_monotonic() + ttl / 3.0;
+    const double interval = ttl / 3.0;
+    const double due = cairn_monotonic() + interval;
 
-    c->shortest = ttl < c->shortest ? ttl : c->shortest;
-    c->alive_at = at < c->alive_at ? at : c->alive_at;
+    c->alive.interval = interval < c->alive.interval ? interval : c->alive.interval;
+    c->alive.due = due < c->alive.due ? due : c->alive.due;
 }
 
 void cairn_coord_drive(cairn_process *p)
@@ -438,12 +437,11 @@ void cairn_coord_drive(cairn_process *p)
     double now = p->coords != NULL ? cairn_monotonic() : 0.0;
 
     for (cairn_coord *c = p->coords; c != NULL; c = c->next) {
-        cairn_question request = {.op = CAIRN_OP_KEEPALIVE, .session = c->session};
+        cairn_question request;
 
-        if (c->session == 0 || c->ended || c->alive_open || now < c->alive_at) {
-            continue;
+        if (c->alive.id != 0 && !c->ended && cairn_session_poll(&c->alive, now, &request) &&
+            cairn_consensus_ask(p, &request, on_alive, c, &c->alive_tag) != CAIRN_OK) {
+            cairn_session_retry(&c->alive, now);
         }
-        c->alive_open = cairn_consensus_ask(p, &request, on_alive, c, &c->alive_tag) == CAIRN_OK;
-        c->alive_at = now + ALIVE_AGAIN_SECONDS;
     }
 }

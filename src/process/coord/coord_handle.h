@@ -5,6 +5,7 @@
 #ifndef CAIRN_PROCESS_COORD_HANDLE_H
 #define CAIRN_PROCESS_COORD_HANDLE_H
 
+#include "coord/session.h"
 #include "process/coord/consensus.h"
 #include "process/coord/coord_record.h"
 
@@ -57,10 +58,8 @@ struct cairn_coord {
     cairn_process *process;
     uint64_t session, sequence;
     double ttl, deadline;
-    double shortest; /* time to live of the session and its leases */
-    bool ended;      /* the service says that the session is no more */
-    double alive_at;
-    bool alive_open;
+    bool ended;          /* the service says that the session is no more */
+    cairn_session alive; /* its interval is a third of the shortest ttl of the session and its leases */
     uint64_t alive_tag;
     coord_list open[2]; /* not answered, in order: those without a sequence, and those with one */
     coord_question *free;

@@ -14,7 +14,7 @@ static void free_handle(cairn_coord *c)
             coord_abandon(c->open[i].first, false);
         }
     }
-    if (c->alive_open) {
+    if (c->alive.pending) {
         cairn_consensus_forget(c->process, c->alive_tag);
     }
     for (cairn_coord **at = &c->process->coords; *at != NULL; at = &(*at)->next) {
@@ -53,7 +53,7 @@ static cairn_status open_session(cairn_coord *c)
     } while (status == CAIRN_E_PEER && cairn_monotonic() < until);
     if (status == CAIRN_OK) {
         c->session = q->number;
-        c->alive_at = cairn_monotonic() + c->shortest / 3.0;
+        c->alive = (cairn_session){.id = c->session, .interval = c->ttl / 3.0, .due = cairn_monotonic() + c->ttl / 3.0};
     }
     return status;
 }
@@ -81,7 +81,6 @@ cairn_status cairn_coord_open(cairn_process *p, double ttl, cairn_coord **out)
     }
     c->process = p;
     c->ttl = ttl > 0.0 ? ttl : TTL_SECONDS;
-    c->shortest = c->ttl;
     c->deadline = p->deadline;
     c->answered_end = &c->answered;
     c->next = p->coords;
@@ -115,7 +114,7 @@ cairn_status cairn_coord_close(cairn_coord *c)
     p = c->process;
     coord_end_pending(c);
     cairn_enter(p);
-    c->alive_at = cairn_monotonic() + c->ttl; /* no more of these */
+    c->alive.due = cairn_monotonic() + c->ttl; /* no more of these */
     status =
         c->ended || p->fatal != CAIRN_OK ? p->fatal : coord_call(c, &request, c->deadline, "cairn_coord_close", &q);
     status = status == CAIRN_E_NOT_FOUND ? CAIRN_OK : status; /* was asked twice */

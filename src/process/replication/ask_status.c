@@ -35,12 +35,12 @@ static void refuse_status(cairn_process *p, table_ask *a)
 
     if (t->failed) {
         tables_refuse(p, a, CAIRN_E_STATE, "its disk is full or has failed");
-    } else if (t->session.id == 0 || t->session.caught_up == 0) {
+    } else if (t->session.id == 0 || t->caught_up == 0) {
         tables_refuse(p, a, CAIRN_E_STATE, "it has no session in the store of the job yet");
-    } else if (revision < t->session.caught_up) {
+    } else if (revision < t->caught_up) {
         tables_refuse(p, a, CAIRN_E_STATE,
                       "it knows the store of the job up to revision %" PRIu64 ", and needs %" PRIu64, revision,
-                      t->session.caught_up);
+                      t->caught_up);
     } else {
         tables_refuse(p, a, CAIRN_E_STATE,
                       t->log.redo == NULL ? "another process still holds its log" : "it is being opened");

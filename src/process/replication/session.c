@@ -7,78 +7,44 @@
  * out of a view does so on the condition that its sign is gone (views.c). */
 #include "process/replication/tables_parts.h"
 
-#include "os/host.h"
-
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
 #define LEASE_SECONDS 3.0
 #define LEASE_US      UINT64_C(2900000) /* clocks may run at rates that differ by a hundredth */
-#define ALIVE_US      UINT64_C(400000)
-#define AGAIN_US      UINT64_C(50000)
+#define ALIVE_SECONDS 0.4
 #define SAY_AGAIN_US  UINT64_C(2000)
 
 /* ---------------------------------------------------------------- the session */
 
-static void lose_session(cairn_process *p)
-{
-    table_session *s = &p->tables->session;
-
-    s->id = 0;
-    s->nonce = 0;
-    s->again = 0;
-    for (table_copy *c = p->tables->copies; c != NULL; c = c->next) {
-        c->said_at = 0;
-    }
-}
-
 static void on_answer(void *context, const cairn_response *response)
 {
-    cairn_process *p = context;
-    table_session *s = &p->tables->session;
+    struct tables *t = context;
+    const cairn_session_event event = cairn_session_receive(&t->session, response, cairn_monotonic());
 
-    s->asking = false;
-    if (response->status != CAIRN_OK) {
-        if (s->id != 0 && response->status == CAIRN_E_NOT_FOUND) {
-            lose_session(p);
-        } else {
-            s->again = cairn_now_us() + AGAIN_US;
+    if (event == CAIRN_SESSION_OPENED) {
+        t->session.due = 0; /* the first keep-alive brings caught_up */
+    } else if (event == CAIRN_SESSION_RENEWED && t->caught_up == 0) {
+        t->caught_up = response->revision;
+    } else if (event == CAIRN_SESSION_EXPIRED) {
+        for (table_copy *c = t->copies; c != NULL; c = c->next) {
+            c->said_at = 0;
         }
-        return;
-    }
-    s->renewed = s->asked;
-    if (s->id == 0) {
-        s->id = response->number;
-        s->again = 0;
-        return;
-    }
-    s->again = s->asked + ALIVE_US;
-    if (s->caught_up == 0) {
-        s->caught_up = response->revision;
     }
 }
 
 void tables_drive_session(cairn_process *p, uint64_t now)
 {
-    table_session *s = &p->tables->session;
-    cairn_question question = {.op = CAIRN_OP_KEEPALIVE, .session = s->id};
+    struct tables *t = p->tables;
+    const double seconds = (double)now * 1e-6;
+    cairn_question request;
 
-    if (s->asking || now < s->again) {
-        return;
-    }
-    if (s->id == 0) {
-        question = (cairn_question){.op = CAIRN_OP_OPEN, .ttl = LEASE_SECONDS, .nonce = s->nonce};
-        if (s->nonce == 0 && cairn_random(&question.nonce, sizeof question.nonce, NULL) != CAIRN_OK) {
-            s->again = now + AGAIN_US;
-            return;
-        }
-        s->nonce = question.nonce;
-    }
-    s->asked = now;
-    s->asking = cairn_consensus_ask(p, &question, on_answer, p, &s->tag) == CAIRN_OK;
-    if (!s->asking) {
-        s->again = now + AGAIN_US;
+    t->session.ttl = LEASE_SECONDS;
+    t->session.interval = ALIVE_SECONDS;
+    if (cairn_session_poll(&t->session, seconds, &request) &&
+        cairn_consensus_ask(p, &request, on_answer, t, &t->session_tag) != CAIRN_OK) {
+        cairn_session_retry(&t->session, seconds);
     }
 }
 
@@ -172,8 +138,10 @@ void tables_drive_sign(table_copy *c, uint64_t now)
         say(c, &sign);
     }
     /* Views that were chosen before the sign are known, and later ones have met it. */
-    if (c->said_at != 0 && t->looked >= c->said_at && c->leased != t->session.renewed + LEASE_US) {
-        c->leased = t->session.renewed + LEASE_US;
+    const uint64_t lease_end = (uint64_t)(t->session.renewed * 1e6) + LEASE_US;
+
+    if (c->said_at != 0 && t->looked >= c->said_at && c->leased != lease_end) {
+        c->leased = lease_end;
         c->core->lease(c->replica, c->leased);
     }
 }
@@ -191,7 +159,7 @@ static bool close_session(cairn_process *p, uint64_t session)
 
 void tables_end_session(cairn_process *p)
 {
-    table_session *s = &p->tables->session;
+    cairn_session *s = &p->tables->session;
 
     if (s->id != 0 && close_session(p, s->id)) {
         s->id = 0;

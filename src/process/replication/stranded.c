@@ -70,7 +70,7 @@ bool tables_gets_stranded(table_copy *c)
     const cairn_status before = c->stranded.status;
     char why[STRANDED_BYTES];
 
-    if (t->session.caught_up == 0 || t->looked < t->session.caught_up || c->stranded_at == t->changes) {
+    if (t->caught_up == 0 || t->looked < t->caught_up || c->stranded_at == t->changes) {
         return false; /* the view may be an old one, or nothing has changed */
     }
     c->stranded_at = t->changes;

@@ -230,7 +230,7 @@ static bool open_disk(cairn_process *p, uint64_t now)
     char key[64];
     bool known;
 
-    if (t->session.caught_up == 0 || cairn_consensus_revision(p) < t->session.caught_up || now < t->open_at) {
+    if (t->caught_up == 0 || cairn_consensus_revision(p) < t->caught_up || now < t->open_at) {
         return false;
     }
     known = had_disk(p, key);
@@ -560,8 +560,8 @@ void cairn_tables_end(cairn_process *p)
         return;
     }
     tables_end_asks(p);
-    if (t->session.asking) {
-        cairn_consensus_forget(p, t->session.tag);
+    if (t->session.pending) {
+        cairn_consensus_forget(p, t->session_tag);
     }
     if (t->disk_asking) {
         cairn_consensus_forget(p, t->disk_tag);

@@ -18,6 +18,7 @@
 #define CAIRN_PROCESS_TABLES_PARTS_H
 
 #include "channel/fragment.h"
+#include "coord/session.h"
 #include "process/coord/keys.h"
 #include "process/replication/tables.h"
 #include "process/runtime/log_thread.h"
@@ -120,18 +121,6 @@ typedef struct table_log {
     uint64_t image_after; /* bytes of log */
 } table_log;
 
-typedef struct table_session {
-    uint64_t id; /* 0: none */
-    uint64_t nonce;
-    bool asking;
-    uint64_t tag;     /* of the question that is open */
-    uint64_t asked;   /* when it was asked; microseconds */
-    uint64_t renewed; /* when the newest one that was answered well was asked */
-    uint64_t again;
-    /* What was applied up to here was chosen before this process joined. */
-    uint64_t caught_up;
-} table_session;
-
 typedef enum ask_state { ASK_FREE, ASK_WAITS, ASK_HERE, ASK_AWAY, ASK_LOOKS, ASK_TELLS } ask_state;
 
 typedef struct table_ask {
@@ -176,7 +165,9 @@ struct tables {
     uint64_t open_at; /* to be tried again; microseconds */
     table_log log;
     cairn_writer merger; /* the thread that runs commands */
-    table_session session;
+    cairn_session session;
+    uint64_t session_tag; /* of its pending request */
+    uint64_t caught_up;   /* what was applied up to here was chosen before this process joined */
     table_ask **asks;
     uint32_t ask_count, free_ask;
     uint64_t asked, asked_at; /* the last one; microseconds */
