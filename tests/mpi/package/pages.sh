@@ -22,7 +22,7 @@ offered() {
 }
 
 echo "- each command and job has a page, without a fault, with the options of --help and of the completion"
-mapfile -t programs < <("$cairn" --help | sed -n '/^Commands:/,/^$/s/^  \([a-z]*\) .*/\1/p' | grep -vxE 'help|version')
+mapfile -t programs < <("$cairn" --help | sed -n '/^Commands:/,/^$/s/^  \([a-z]\+\) .*/\1/p' | grep -vxE 'help|version')
 [ "${#programs[@]}" -ge 8 ] || fail "only ${#programs[@]} commands"
 for file in "$jobs"/*; do
     [ ! -f "$file" ] || [ ! -x "$file" ] || programs+=("$file")
