@@ -27,6 +27,6 @@ count_images 1e9
 for setting in CAIRN_LEASES=0.5 CAIRN_SPAWNS=many; do
     run env "$setting" "$cairn" run --quiet -n 1 --dir "$room/$setting" -- "$jobs/heat" --size 8 --steps 1
     expect_code 1 "$setting"
-    expect_text "$err" "${setting%=*}: .*, not ${setting#*=}" "$setting"
+    expect_text "$err" "${setting%=*}: not .*: ${setting#*=}\$" "$setting"
 done
 report
