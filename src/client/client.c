@@ -180,7 +180,9 @@ static cairn_status receive_keepalive(cairn_client *c, const cairn_response *res
     const cairn_session_event event = cairn_session_receive(&c->session, response, cairn_monotonic());
 
     c->expired = event == CAIRN_SESSION_EXPIRED;
-    if (event == CAIRN_SESSION_REFUSED && c->session.id == 0) {
+    if (event == CAIRN_SESSION_OPENED) {
+        c->refusal.text[0] = '\0';
+    } else if (event == CAIRN_SESSION_REFUSED && c->session.id == 0) {
         (void)cairn_fail(&c->refusal, response->status, "%s", reason_of(response));
         if (!is_transient(response->status, false)) {
             return cairn_fail(error, CAIRN_E_INVALID, "cannot open a session: %s", c->refusal.text);
@@ -273,21 +275,20 @@ void cairn_client_set_timeout(cairn_client *c, double timeout)
 
 cairn_status cairn_client_open(cairn_client *c, const char *target, double timeout, cairn_error *error)
 {
-    *c = (cairn_client){.target = target, .probe_at = INFINITY, .slots = calloc(CAIRN_CLIENT_SLOTS, sizeof *c->slots)};
+    *c = (cairn_client){.target = target, .probe_at = INFINITY};
     cairn_client_set_timeout(c, timeout);
-    const cairn_status status = c->slots == NULL
-                                    ? cairn_fail(error, CAIRN_E_NOMEM, "out of memory")
-                                    : cairn_connection_open(&c->connection, target, KEEPALIVE_SLOT + 1, false, error);
+    const cairn_status status = cairn_connection_open(&c->connection, target, KEEPALIVE_SLOT + 1, false, error);
 
-    if (status != CAIRN_OK) {
+    if (status == CAIRN_OK && (c->slots = calloc(CAIRN_CLIENT_SLOTS, sizeof *c->slots)) == NULL) {
         cairn_client_close(c);
+        return cairn_fail(error, CAIRN_E_NOMEM, "out of memory");
     }
     return status;
 }
 
 void cairn_client_close(cairn_client *c)
 {
-    if (c->session.id != 0) { /* if this fails, the session expires by itself */
+    if (c->slots != NULL && c->session.id != 0) { /* if this fails, the session expires by itself */
         cairn_response response;
 
         cairn_client_cancel_all(c);

@@ -115,7 +115,7 @@ static cairn_status check_modes(const cairn_transaction *t, cairn_error *error)
         const cairn_status status = cairn_client_table_describe(t->group.client, t->tables[i], &record, error);
 
         if (status != CAIRN_OK) {
-            return status == CAIRN_E_INVALID ? cairn_wrap(error, status, "%s", t->tables[i]) : status;
+            return status == CAIRN_E_INVALID ? cairn_wrap(error, status, "table %s", t->tables[i]) : status;
         }
         if (record.mode != TB_PRIMARY_EAGER) {
             return cairn_fail(error, CAIRN_E_INVALID, "table %s is %s; transactions need eager primary tables",
@@ -131,7 +131,7 @@ static cairn_status take_value(cairn_transaction_key *key, const tb_answer *resu
     const cairn_status status = cairn_client_table_check(result, error);
 
     if (status != CAIRN_OK) {
-        return cairn_wrap(error, status, "%s", key->table);
+        return cairn_wrap(error, status, "table %s", key->table);
     }
     const cairn_status copied = cairn_transaction_put(key, value.value, value.bytes, error);
 

@@ -23,15 +23,17 @@ backend=$(grep -o '127.0.0.1:[0-9]*' <<<"$plain")
 CAIRN_TOKEN=$(awk '$1 == "run" { print $2 }' "$dir/serve.tokens")
 export CAIRN_TOKEN
 
-for name in server other; do # self-signed, and valid for the address alone
+declare -A valid_for=([server]=IP:127.0.0.1 [other]=DNS:other.invalid)
+for name in server other; do # self-signed
     openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days 1 -subj "/CN=$name" \
-        -addext subjectAltName=IP:127.0.0.1 -keyout "$room/$name.key" -out "$room/$name.pem" 2>"$room/why" ||
-        give_up "no certificate: $(cat "$room/why")"
+        -addext "subjectAltName=${valid_for[$name]}" -keyout "$room/$name.key" -out "$room/$name.pem" \
+        2>"$room/why" || give_up "no certificate: $(cat "$room/why")"
 done
 
-# TLS is on $port. No request may ever reach $trap. If one of the ports is taken, nginx exits.
+# TLS is on $port, and with the certificate of another host on $misnamed. No request may ever reach
+# $trap. If one of the ports is taken, nginx exits.
 start_proxy() {
-    port=$((20000 + RANDOM % 10000)) trap=$((port + 1))
+    port=$((20000 + RANDOM % 10000)) trap=$((port + 1)) misnamed=$((port + 2))
     cat >"$room/nginx.conf" <<TEXT
 daemon off;
 master_process off;
@@ -54,6 +56,12 @@ $(printf "    %s_temp_path $room/nginx-temp;\n" client_body proxy fastcgi uwsgi 
         location /moved/ {
             return 307 http://127.0.0.1:$trap/;
         }
+    }
+    server {
+        listen 127.0.0.1:$misnamed ssl;
+        ssl_certificate $room/other.pem;
+        ssl_certificate_key $room/other.key;
+        access_log $room/trapped;
     }
     server {
         listen 127.0.0.1:$trap;
@@ -98,10 +106,11 @@ CURL_CA_BUNDLE=$room/missing.pem refused 69 'cannot read the certificate authori
 SSL_CERT_FILE=$room/server.pem reaches SSL_CERT_FILE "$url"
 export CURL_CA_BUNDLE=$room/server.pem
 reaches CURL_CA_BUNDLE "$url/v1/"
-refused 69 "certificate is not trusted: .*localhost" "https://localhost:$port/cairn"
+CURL_CA_BUNDLE=$room/other.pem refused 69 "certificate is not trusted: .*name.*127.0.0.1" "https://127.0.0.1:$misnamed"
 
 echo "- wrong URLs and tokens"
 refused 69 'not a URL' "https://user@127.0.0.1:$port/cairn"
+refused 69 'TLS handshake failed' "https://$backend"
 CAIRN_TOKEN=wrong refused 69 'wants a token' "$url"
 CAIRN_TOKEN=$CAIRN_TOKEN$'\r\nOther: header' refused 69 'must be one line' "$url"
 run "$cairn" kv --url "$url/v1/jobs/0123456789abcdef" get first
@@ -111,7 +120,7 @@ run "$cairn" kv --dir "$dir" get refused
 expect_code 1 "a write that was refused"
 
 echo "- neither a proxy variable nor a redirect takes the token elsewhere"
-export {http,https,all}_proxy=http://127.0.0.1:$trap no_proxy='' NO_PROXY=''
+export {http,https,all}_proxy="http://127.0.0.1:$trap" no_proxy='' NO_PROXY=''
 reaches "https with a proxy variable" "$url"
 reaches "http with a proxy variable" "$plain"
 run "$cairn" list --url "https://127.0.0.1:$port/moved"
