@@ -24,7 +24,7 @@ static const cairn_usage_row rows[] = {
     USAGE_HEADING("Options"),
     USAGE_OPTION("for", 0, 'f', "SECONDS", USAGE_TEXT, "duration of the partition (default " USAGE_NUMBER(SECONDS) ")"),
     USAGE_UNSIGNED("keys", 0, lab_plan, keys, "COUNT", 1, KEYS_MAX,
-                   "on each side, also write COUNT keys to the table with --lazy --any"),
+                   "on each side, also write COUNT keys to the table \"lazy, any\""),
     USAGE_BOOL("json", 'j', lab_plan, json, "print the results as JSON"),
     USAGE_HELP('h'),
     USAGE_HEADING("Options for a job that is already running"),
