@@ -17,7 +17,7 @@
 #ifndef CAIRN_TRACE_FILE_H
 #define CAIRN_TRACE_FILE_H
 
-#include "trace/analysis/past.h"
+#include "trace/event.h"
 
 #include <cairn/status.h>
 
@@ -67,28 +67,10 @@ uint64_t cairn_trace_sum(const void *data, size_t bytes);
 /* labels: [TRACE_LABELS]. */
 uint64_t cairn_trace_state_sum(const cairn_trace_state *state, const cairn_trace_label_text *labels);
 
-/* One file. *labels: [TRACE_LABELS], free it; also free what the line points to, on error as
- * well. */
-CAIRN_MUST_CHECK cairn_status cairn_trace_read_line(const char *path, const char *run, cairn_trace_line *line,
-                                                    cairn_trace_label_text **labels, bool *wanted, cairn_error *error);
-
+/* Reads and checks the version of an open trace. `file` is an hid_t. */
+cairn_status cairn_trace_read_version(int64_t file, const char *path, uint32_t *version, cairn_error *error);
 /* CAIRN_E_VERSION if the file is a trace of a newer version; CAIRN_OK whatever else it is. */
 cairn_status cairn_trace_check_version(const char *path, cairn_error *error);
-
-/* All that is left of a run's traces. */
-typedef struct cairn_trace_set {
-    cairn_trace_line *lines;         /* by process, then by incarnation */
-    cairn_trace_label_text **labels; /* [line_count] tables of TRACE_LABELS */
-    uint32_t line_count;
-} cairn_trace_set;
-
-/* run: its id; files of other runs are left out. NULL: any. CAIRN_E_NOT_FOUND: there are none. */
-CAIRN_MUST_CHECK cairn_status cairn_trace_read(cairn_trace_set *set, const char *dir, const char *run,
-                                               cairn_error *error);
-void cairn_trace_set_free(cairn_trace_set *set); /* safe on zeros */
-/* [line_count * TRACE_LABELS] a number for each label, the same for the same text; free it. NULL:
- * no memory. */
-uint32_t *cairn_trace_keys(const cairn_trace_set *set);
 
 /* "2.0.h5": false when a name is none of a trace. */
 bool cairn_trace_name_read(const char *name, uint32_t *process, uint32_t *incarnation);

@@ -1,5 +1,6 @@
 /* The HDF5 frame of a trace. */
 #include "base/checksum.h"
+#include "base/format.h"
 #include "base/parse.h"
 #include "os/path.h"
 #include "sealed/sealed.h"
@@ -228,6 +229,35 @@ cairn_status cairn_trace_frame_copy(const cairn_trace_frame *frame, const char *
         *fd = -1;
     }
     return status;
+}
+
+cairn_status cairn_trace_read_version(int64_t file, const char *path, uint32_t *version, cairn_error *error)
+{
+    hid_t attribute = H5Aopen(file, "cairn_trace", H5P_DEFAULT);
+
+    *version = 0;
+    if (attribute < 0) {
+        return cairn_fail(error, CAIRN_E_CORRUPT, "%s: is not a Cairn trace", path);
+    }
+    (void)H5Aread(attribute, H5T_NATIVE_UINT32, version);
+    (void)H5Aclose(attribute);
+    return *version == 0 ? cairn_fail(error, CAIRN_E_CORRUPT, "%s: has no version", path)
+                         : cairn_format_check(path, *version, TRACE_VERSION, error);
+}
+
+cairn_status cairn_trace_check_version(const char *path, cairn_error *error)
+{
+    cairn_quiet quiet = cairn_quiet_begin();
+    const hid_t file = H5Fopen(path, H5F_ACC_RDONLY, H5P_DEFAULT);
+    cairn_status status = CAIRN_OK;
+    uint32_t version;
+
+    if (file >= 0) {
+        status = cairn_trace_read_version(file, path, &version, error);
+        (void)H5Fclose(file);
+    }
+    cairn_quiet_end(quiet);
+    return status == CAIRN_E_VERSION ? status : CAIRN_OK;
 }
 
 bool cairn_trace_name_read(const char *name, uint32_t *process, uint32_t *incarnation)

@@ -2,8 +2,8 @@
  * process that is killed leaves a whole file. */
 #include "sealed/sealed.h"
 #include "support/unit.h"
-#include "trace/file.h"
 #include "trace/packed.h"
+#include "trace/read/read.h"
 #include "trace/trace.h"
 
 #include <fcntl.h>

@@ -1,10 +1,11 @@
 /* One run of the job under `cairn run`, in a folder of its own for each number of processes. */
-#include "rundir/paths.h"
 #include "base/array.h"
 #include "cli/common.h"
 #include "cli/scale/scale.h"
 #include "os/child.h"
-#include "trace/file.h"
+#include "os/path.h"
+#include "rundir/paths.h"
+#include "trace/read/read.h"
 
 #include <errno.h>
 #include <fcntl.h>

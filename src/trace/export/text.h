@@ -4,7 +4,7 @@
 #define CAIRN_TRACE_TEXT_H
 
 #include "trace/analysis/check.h"
-#include "trace/file.h"
+#include "trace/read/read.h"
 
 #define TRACE_NAME_BYTES 48
 #define TRACE_TEXT_BYTES 160

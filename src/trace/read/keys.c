@@ -1,5 +1,5 @@
 /* Labels of several processes: the same text gets the same number. */
-#include "trace/file.h"
+#include "trace/read/read.h"
 
 #include <stdlib.h>
 #include <string.h>

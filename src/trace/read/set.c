@@ -5,7 +5,7 @@
 #include "os/path.h"
 #include "rundir/paths.h"
 #include "sealed/sealed.h"
-#include "trace/file.h"
+#include "trace/read/read.h"
 
 #include <errno.h>
 #include <stdlib.h>

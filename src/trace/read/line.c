@@ -1,9 +1,8 @@
 /* One file of a trace, read back. What was there before a kill is there; anything that no trace has
  * is an error. */
-#include "base/format.h"
 #include "sealed/sealed.h"
-#include "trace/file.h"
 #include "trace/packed.h"
+#include "trace/read/read.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -72,19 +71,6 @@ static bool read_run(const reading *r, char *run, size_t bytes)
         (void)H5Aclose(attribute);
     }
     return good;
-}
-
-static cairn_status read_version(reading *r)
-{
-    hid_t attribute = H5Aopen(r->file, "cairn_trace", H5P_DEFAULT);
-
-    if (attribute < 0) {
-        return damaged(r, "is not a Cairn trace");
-    }
-    (void)H5Aread(attribute, H5T_NATIVE_UINT32, &r->version);
-    (void)H5Aclose(attribute);
-    return r->version == 0 ? damaged(r, "has no version")
-                           : cairn_format_check(r->path, r->version, TRACE_VERSION, r->error);
 }
 
 /* shape: [2]. 0: there is no such dataset. */
@@ -397,7 +383,8 @@ cairn_status cairn_trace_read_line(const char *path, const char *run, cairn_trac
 
     *wanted = true;
     r.file = H5Fopen(path, H5F_ACC_RDONLY, H5P_DEFAULT);
-    status = r.file < 0 ? cairn_h5_fail(error, CAIRN_E_CORRUPT, path, "cannot be opened") : read_version(&r);
+    status = r.file < 0 ? cairn_h5_fail(error, CAIRN_E_CORRUPT, path, "cannot be opened")
+                        : cairn_trace_read_version(r.file, path, &r.version, error);
     if (status == CAIRN_OK) {
         *wanted = read_run(&r, of, sizeof of) && (run == NULL || strcmp(run, of) == 0);
         status = *wanted ? read_line(&r) : CAIRN_OK;
@@ -408,19 +395,4 @@ cairn_status cairn_trace_read_line(const char *path, const char *run, cairn_trac
     cairn_quiet_end(quiet);
     *labels = r.labels;
     return status;
-}
-
-cairn_status cairn_trace_check_version(const char *path, cairn_error *error)
-{
-    reading r = {.path = path, .error = error};
-    cairn_quiet quiet = cairn_quiet_begin();
-    cairn_status status = CAIRN_OK;
-
-    r.file = H5Fopen(path, H5F_ACC_RDONLY, H5P_DEFAULT);
-    if (r.file >= 0) {
-        status = read_version(&r);
-        (void)H5Fclose(r.file);
-    }
-    cairn_quiet_end(quiet);
-    return status == CAIRN_E_VERSION ? status : CAIRN_OK;
 }

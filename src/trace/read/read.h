@@ -1,0 +1,28 @@
+/* Reading the traces of a run (trace/file.h). Ranks only write them, so this is not in libcairn. */
+#ifndef CAIRN_TRACE_READ_READ_H
+#define CAIRN_TRACE_READ_READ_H
+
+#include "trace/analysis/past.h"
+#include "trace/file.h"
+
+/* One file. *labels: [TRACE_LABELS], free it; also free what the line points to, on error as
+ * well. */
+CAIRN_MUST_CHECK cairn_status cairn_trace_read_line(const char *path, const char *run, cairn_trace_line *line,
+                                                    cairn_trace_label_text **labels, bool *wanted, cairn_error *error);
+
+/* All that is left of a run's traces. */
+typedef struct cairn_trace_set {
+    cairn_trace_line *lines;         /* by process, then by incarnation */
+    cairn_trace_label_text **labels; /* [line_count] tables of TRACE_LABELS */
+    uint32_t line_count;
+} cairn_trace_set;
+
+/* run: its id; files of other runs are left out. NULL: any. CAIRN_E_NOT_FOUND: there are none. */
+CAIRN_MUST_CHECK cairn_status cairn_trace_read(cairn_trace_set *set, const char *dir, const char *run,
+                                               cairn_error *error);
+void cairn_trace_set_free(cairn_trace_set *set); /* safe on zeros */
+/* [line_count * TRACE_LABELS] a number for each label, the same for the same text; free it. NULL:
+ * no memory. */
+uint32_t *cairn_trace_keys(const cairn_trace_set *set);
+
+#endif
