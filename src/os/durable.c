@@ -10,19 +10,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-void cairn_folder_of(char *folder, size_t bytes, const char *path)
-{
-    const char *slash = strrchr(path, '/');
-
-    if (slash == NULL) {
-        (void)snprintf(folder, bytes, ".");
-    } else if (slash == path) {
-        (void)snprintf(folder, bytes, "/");
-    } else {
-        (void)snprintf(folder, bytes, "%.*s", (int)(slash - path), path);
-    }
-}
-
 cairn_status cairn_sync_folder(const char *path, cairn_error *error)
 {
     cairn_status status = CAIRN_OK;

@@ -16,8 +16,6 @@ cairn_status cairn_make_folders_unsynced(const char *path, unsigned *made, cairn
 cairn_status cairn_sync_above(const char *path, unsigned made, cairn_error *error);
 /* Syncs a directory: the entries that were created, renamed and removed in it are durable. */
 cairn_status cairn_sync_folder(const char *path, cairn_error *error);
-/* The folder of a file's path: "." when it has none. */
-void cairn_folder_of(char *folder, size_t bytes, const char *path);
 
 /* Transfer all bytes or fail; `path` is for the message. Reading past the end is CAIRN_E_CORRUPT. */
 cairn_status cairn_write_at(int fd, const void *data, size_t bytes, uint64_t offset, const char *path,

@@ -13,12 +13,6 @@
 #include <string.h>
 #include <unistd.h>
 
-/* Nanoseconds since this host was started: all its processes have the same clock. */
-uint64_t record_now(void)
-{
-    return cairn_monotonic_ns();
-}
-
 void record_name_client(record_client *client, pid_t pid, uint64_t handle)
 {
     char host[CAIRN_HOST_NAME_BYTES];
@@ -119,7 +113,7 @@ json_t *record_store_begun(json_t *line, const cairn_txn *txn)
 
 json_t *record_store_ended(json_t *line, const char *key, const cairn_txn *txn, const cairn_response *response)
 {
-    uint64_t end = record_now();
+    uint64_t end = cairn_monotonic_ns();
     json_t *reads = txn != NULL ? reads_of(txn, response) : json_array();
 
     (void)json_object_set_new(line, "end", json_integer((json_int_t)end));

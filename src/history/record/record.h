@@ -31,7 +31,6 @@ int record_append(int file, struct json_t *line);
 
 /* A process of this host. handle: tells several clients in it apart; 0: there is one. */
 void record_name_client(record_client *client, pid_t pid, uint64_t handle);
-uint64_t record_now(void);
 struct json_t *record_line(const record_client *client, uint64_t begin); /* of no operation yet */
 
 /* The store. txn: NULL if `key` is only read. It compares revisions of changes only, and writes

@@ -4,6 +4,7 @@
 #include "history/record/record.h"
 
 #include "base/json.h"
+#include "os/time.h"
 
 #include <string.h>
 
@@ -107,7 +108,7 @@ json_t *record_table_ended(json_t *line, const record_table *table, const char *
     const tb_version *made = answer->value_count > 0 ? &answer->values[0].version : NULL;
 
     add_siblings(table, line);
-    (void)json_object_set_new(line, "end", json_integer((json_int_t)record_now()));
+    (void)json_object_set_new(line, "end", json_integer((json_int_t)cairn_monotonic_ns()));
     if (table->revisions) {
         (void)json_object_set_new(
             line, "revision",
