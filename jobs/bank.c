@@ -91,7 +91,7 @@ static const cairn_usage_entry examples[] = {
 static const cairn_usage usage = {
     .name = "bank",
     .job = true,
-    .summary = "transfer money between accounts by messages, to test that a snapshot loses none",
+    .summary = "transfer money by messages, to test that a snapshot loses none",
     .synopsis = "mpirun -n P bank [OPTIONS]\ncairn run -n P -- bank [OPTIONS]\nbank --audit DIR",
     .about = "Each rank owns accounts, and transfers money from them to accounts of all ranks by messages. The total "
              "never changes. The final balances depend only on the options and the number of ranks. A run cannot be "
