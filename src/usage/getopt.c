@@ -87,7 +87,7 @@ cairn_status cairn_usage_store(const cairn_usage_row *row, const char *value, vo
         break;
     case USAGE_TYPE_STRING:
         *(const char **)field = value;
-        return row->words != NULL ? check_word(row, value, error) : CAIRN_OK;
+        return row->words != NULL && !row->is_open ? check_word(row, value, error) : CAIRN_OK;
     case USAGE_UNTYPED:
         break;
     }

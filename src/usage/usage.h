@@ -63,6 +63,7 @@ typedef struct cairn_usage_row {
     cairn_usage_type type;
     size_t offset, size; /* of the field in the command's settings */
     double min, max;
+    bool is_open; /* a typed string may also have values that are not in `words` */
 } cairn_usage_row;
 
 /* clang-format off */
