@@ -1,223 +1,184 @@
-/* What the server says of itself: whether it is well, what problems mean, and which paths there are. */
-#include "serve/parts.h"
+/* The resources that describe the server: its health, its problem types and its API. */
+#include "base/text.h"
+#include "serve/http/response.h"
+#include "serve/routes.h"
 
 #include <cairn/version.h>
 #include <ctype.h>
 #include <stdio.h>
-#include <string.h>
 
-void serve_health(serve_request *r)
+static void respond_constant(serve_request *r, json_t *value)
 {
-    serve_header_add(r, "Cache-Control", "no-store");
-    serve_json(r, 200, json_pack("{s:s, s:s}", "status", "serving", "version", cairn_version()));
+    serve_set_header(r, "Cache-Control", "max-age=3600");
+    serve_respond_json(r, 200, value);
+}
+
+void serve_health_get(serve_request *r)
+{
+    serve_set_header(r, "Cache-Control", "no-store");
+    serve_respond_json(r, 200, json_pack("{s:s, s:s}", "status", "serving", "version", cairn_version()));
 }
 
 void serve_problem_get(serve_request *r)
 {
-    const serve_problem *problem = serve_problems;
-
-    while (problem->kind != NULL && strcmp(problem->kind, r->name[0].text) != 0) {
-        problem++;
+    for (const serve_problem_type *type = serve_problem_types; type < serve_problem_types + SERVE_PROBLEM_COUNT;
+         type++) {
+        if (strcmp(type->name, serve_path_parameter(r, "name")) == 0) {
+            respond_constant(r, json_pack("{s:s, s:s, s:i, s:s}", "type", type->name, "title", type->title, "status",
+                                          (int)type->status, "about", type->about));
+            return;
+        }
     }
-    if (problem->kind == NULL) {
-        serve_refuse(r, "not-found", NULL, "no problem has this name");
-        return;
-    }
-    serve_header_add(r, "Cache-Control", "max-age=3600");
-    serve_json(r, 200,
-               json_pack("{s:s, s:s, s:i, s:s}", "type", problem->kind, "title", problem->title, "status",
-                         (int)problem->status, "about", problem->about));
+    serve_fail(r, SERVE_NOT_FOUND, "there is no such problem type");
 }
 
-void serve_index(serve_request *r)
+/* Sets paths[path][method]. */
+static void add_method(json_t *paths, const char *path, const char *method, json_t *value)
+{
+    if (json_object_get(paths, path) == NULL) {
+        (void)json_object_set_new(paths, path, json_object());
+    }
+    (void)json_object_set_new(json_object_get(paths, path), method, value);
+}
+
+void serve_index_get(serve_request *r)
 {
     json_t *paths = json_object();
 
     for (const serve_route *route = r->server->routes; route->method != NULL; route++) {
-        json_t *methods = json_object_get(paths, route->path);
-
-        if (strncmp(route->path, SERVE_ROOT, strlen(SERVE_ROOT)) != 0) {
-            continue;
+        if (serve_route_is_api(route)) {
+            add_method(paths, route->path, route->method, json_string(route->summary));
         }
-
-        if (methods == NULL) {
-            methods = json_object();
-            (void)json_object_set_new(paths, route->path, methods);
-        }
-        (void)json_object_set_new(methods, route->method, json_string(route->about));
     }
-    serve_header_add(r, "Cache-Control", "max-age=3600");
-    serve_json(r, 200, json_pack("{s:s, s:o}", "description", "openapi.json", "paths", paths));
+    respond_constant(r, json_pack("{s:s, s:o}", "description", "openapi.json", "paths", paths));
 }
 
 /* ---------------------------------------------------------------- OpenAPI 3.1 */
 
-static json_t *parameter(const char *name, const char *in, const char *about, bool needed)
+static void add_parameter(json_t *parameters, const char *name, size_t length, const char *in, const char *about)
 {
-    return json_pack("{s:s, s:s, s:s, s:b, s:{s:s}}", "name", name, "in", in, "description", about, "required",
-                     (int)needed, "schema", "type", "string");
+    (void)json_array_append_new(parameters, json_pack("{s:s%, s:s, s:s, s:b, s:{s:s}}", "name", name, length, "in", in,
+                                                      "description", about, "required", strcmp(in, "path") == 0,
+                                                      "schema", "type", "string"));
 }
 
-static void lower(char *out, size_t bytes, const char *text)
+static json_t *parameters_json(const serve_route *route)
 {
-    size_t length = 0;
+    json_t *parameters = json_array();
 
-    while (text[length] != '\0' && length + 1 < bytes) {
-        out[length] = (char)tolower((unsigned char)text[length]);
-        length++;
+    for (const char *brace = strchr(route->path, '{'); brace != NULL; brace = strchr(brace + 1, '{')) {
+        add_parameter(parameters, brace + 1, strcspn(brace + 1, "*}"), "path", "percent-encoded");
     }
-    out[length] = '\0';
-}
-
-/* "/v1/keys/{key*}" is "/keys/{key}" there, whose server is /v1. Adds the names in braces. */
-static void take_path(const char *path, char *out, size_t bytes, json_t *parameters)
-{
-    const char *at = strncmp(path, SERVE_ROOT "/", strlen(SERVE_ROOT) + 1) == 0 ? path + strlen(SERVE_ROOT) : path;
-    size_t length = 0;
-
-    for (; *at != '\0' && length + 1 < bytes; at++) {
-        if (*at == '{') {
-            char name[40] = "";
-
-            (void)snprintf(name, sizeof name, "%.*s", (int)strcspn(at + 1, "*}"), at + 1);
-            (void)json_array_append_new(parameters, parameter(name, "path", "percent-encoded", true));
-        }
-        if (*at != '*') {
-            out[length++] = *at;
-        }
+    if (strcmp(route->method, "POST") == 0) {
+        add_parameter(parameters, "Idempotency-Key", strlen("Idempotency-Key"), "header",
+                      "any unique string; a request that is repeated with it takes effect once");
     }
-    out[length] = '\0';
+    if (strcmp(route->method, "GET") == 0 || (route->flags & SERVE_CONDITIONAL) != 0) {
+        add_parameter(parameters, "If-Match", strlen("If-Match"), "header", "the expected ETag; any other gives 412");
+    }
+    for (const serve_parameter *p = route->query; p != NULL && p->name != NULL; p++) {
+        add_parameter(parameters, p->name, strlen(p->name), "query", p->about);
+    }
+    return parameters;
 }
 
-static json_t *responses(const serve_route *route)
+static json_t *responses_json(const serve_route *route)
 {
-    static const char *const always = "400 401 403 404 405 500 503";
-    json_t *all = json_object();
+    json_t *responses = json_object();
     char codes[120];
-    char *rest = NULL;
 
-    (void)snprintf(codes, sizeof codes, "%s %s%s%s%s", route->statuses, always,
+    (void)snprintf(codes, sizeof codes, "%s 400 401 403 404 405 500 503%s%s%s", route->statuses,
                    strcmp(route->method, "GET") == 0 ? " 412" : "",
-                   strcmp(route->method, "POST") == 0 ? " 409 422" : "", route->takes != NULL ? " 413 415" : "");
-    for (char *code = strtok_r(codes, " ", &rest); code != NULL; code = strtok_r(NULL, " ", &rest)) {
-        bool good = code[0] == '2';
-        const char *about = good ? "done" : code[0] == '3' ? "you have it already" : "a problem";
-        json_t *one = json_pack("{s:s}", "description", about);
+                   strcmp(route->method, "POST") == 0 ? " 409 422" : "", route->body != NULL ? " 413 415" : "");
+    for (char *rest = codes; rest != NULL;) {
+        const char *code = strsep(&rest, " ");
+        const bool success = code[0] == '2';
+        const char *type = !success ? SERVE_PROBLEM_JSON : route->type != NULL ? route->type : SERVE_JSON;
 
-        if (code[0] != '3') {
-            (void)json_object_set_new(one, "content",
-                                      json_pack("{s:{}}", good ? route->gives : "application/problem+json"));
-        }
-        (void)json_object_set_new(all, code, one);
+        (void)json_object_set_new(responses, code,
+                                  code[0] == '3' ? json_pack("{s:s}", "description", "not modified")
+                                                 : json_pack("{s:s, s:{s:{}}}", "description",
+                                                             success ? "success" : "error", "content", type));
     }
-    return all;
+    return responses;
 }
 
-static json_t *member(const char *type, const char *about)
+static json_t *body_json(const serve_body_schema *body)
 {
-    return json_pack("{s:s, s:s}", "type", type, "description", about);
-}
-
-static json_t *body(const serve_taking *takes)
-{
-    json_t *members = json_object();
-    json_t *needed = json_array();
-
-    if (takes->members == NULL) {
-        json_decref(members);
-        json_decref(needed);
+    if (body->members == NULL) {
         return json_object();
     }
-    for (const serve_member *m = takes->members; m->name != NULL; m++) {
-        (void)json_object_set_new(members, m->name, member(m->type, m->about));
-        if (m->needed) {
-            (void)json_array_append_new(needed, json_string(m->name));
+    json_t *properties = json_object();
+    json_t *required = json_array();
+
+    for (const serve_member *m = body->members; m->name != NULL; m++) {
+        (void)json_object_set_new(properties, m->name,
+                                  json_pack("{s:s, s:s}", "type", m->type, "description", m->about));
+        if (m->required) {
+            (void)json_array_append_new(required, json_string(m->name));
         }
     }
-    for (const serve_parameter *p = takes->texts; p != NULL && p->name != NULL; p++) {
-        (void)json_object_set_new(members, p->name, member("string", p->about));
+    for (const serve_parameter *p = body->strings; p != NULL && p->name != NULL; p++) {
+        (void)json_object_set_new(properties, p->name,
+                                  json_pack("{s:s, s:s}", "type", "string", "description", p->about));
     }
-    return json_pack("{s:{s:s, s:o, s:o, s:b}}", "schema", "type", "object", "properties", members, "required", needed,
-                     "additionalProperties", 0);
+    return json_pack("{s:{s:s, s:o, s:o, s:b}}", "schema", "type", "object", "properties", properties, "required",
+                     required, "additionalProperties", 0);
 }
 
-/* What goes with a change beside its query and body. */
-static void add_headers(const serve_route *route, json_t *parameters)
+static json_t *operation_json(const serve_route *route, const char *id)
 {
-    if (strcmp(route->method, "POST") == 0) {
-        (void)json_array_append_new(parameters, parameter("Idempotency-Key", "header",
-                                                          "your own: what is sent again with it is done once", false));
+    json_t *operation = json_pack("{s:s, s:s, s:o, s:o}", "operationId", id, "summary", route->summary, "parameters",
+                                  parameters_json(route), "responses", responses_json(route));
+
+    if (route->body != NULL) {
+        (void)json_object_set_new(operation, "requestBody",
+                                  json_pack("{s:{s:o}}", "content", route->body->type, body_json(route->body)));
     }
-    if (strstr(route->statuses, "412") != NULL || strcmp(route->method, "GET") == 0) {
-        (void)json_array_append_new(
-            parameters, parameter("If-Match", "header", "the ETag that you know: 412 if it is another one", false));
+    if (route->role == SERVE_ANONYMOUS) {
+        (void)json_object_set_new(operation, "security", json_array());
     }
+    return operation;
 }
 
-static json_t *operation(const serve_route *route, json_t *parameters)
+/* "GET /v1/keys/{key*}" has the path "/keys/{key}", the method "get" and the id "get-keys-key". */
+static void add_operation(json_t *paths, const serve_route *route)
 {
-    char id[80];
-    json_t *one;
+    char method[12] = "";
+    char path[120] = "";
+    char id[120] = "";
 
-    lower(id, sizeof id, route->method);
-    size_t length = strlen(id);
-    for (const char *c = route->path + strlen(SERVE_ROOT); *c != '\0' && length + 1 < sizeof id; c++) {
+    for (const char *c = route->method; *c != '\0'; c++) {
+        (void)cairn_text_append(method, sizeof method, "%c", tolower((unsigned char)*c));
+    }
+    (void)cairn_text_append(id, sizeof id, "%s", method);
+    for (const char *c = route->path + strlen(SERVE_API); *c != '\0'; c++) {
+        if (*c != '*') {
+            (void)cairn_text_append(path, sizeof path, "%c", *c);
+        }
         if (isalnum((unsigned char)*c)) {
-            id[length++] = *c;
-        } else if (id[length - 1] != '-' && c[1] != '\0') {
-            id[length++] = '-';
+            (void)cairn_text_append(id, sizeof id, "%s%c", isalnum((unsigned char)c[-1]) ? "" : "-", *c);
         }
     }
-    length -= id[length - 1] == '-';
-    id[length] = '\0';
-    add_headers(route, parameters);
-    for (const serve_parameter *p = route->parameters; p != NULL && p->name != NULL; p++) {
-        (void)json_array_append_new(parameters, parameter(p->name, "query", p->about, false));
-    }
-    one = json_pack("{s:s, s:s, s:o, s:o}", "operationId", id, "summary", route->about, "parameters", parameters,
-                    "responses", responses(route));
-    if (route->takes != NULL) {
-        (void)json_object_set_new(one, "requestBody",
-                                  json_pack("{s:{s:o}}", "content", route->takes->type, body(route->takes)));
-    }
-    if (route->right == SERVE_ANYBODY) {
-        (void)json_object_set_new(one, "security", json_array());
-    }
-    return one;
+    add_method(paths, path, method, operation_json(route, id));
 }
 
-json_t *serve_openapi_make(const serve_route *routes)
+void serve_openapi_get(serve_request *r)
 {
     json_t *paths = json_object();
 
-    for (const serve_route *route = routes; route->method != NULL; route++) {
-        json_t *parameters = json_array();
-        char path[120];
-        char method[12];
-        json_t *methods;
-
-        if (strncmp(route->path, SERVE_ROOT, strlen(SERVE_ROOT)) != 0) {
-            json_decref(parameters);
-            continue;
+    for (const serve_route *route = r->server->routes; route->method != NULL; route++) {
+        if (serve_route_is_api(route)) {
+            add_operation(paths, route);
         }
-        take_path(route->path, path, sizeof path, parameters);
-        methods = json_object_get(paths, path);
-        if (methods == NULL) {
-            methods = json_object();
-            (void)json_object_set_new(paths, path, methods);
-        }
-        lower(method, sizeof method, route->method);
-        (void)json_object_set_new(methods, method, operation(route, parameters));
     }
-    return json_pack("{s:s, s:{s:s, s:s, s:s, s:{s:s, s:s}}, s:[{s:s}], s:[{s:[]}], s:{s:{s:{s:s, s:s}}}, s:o}",
-                     "openapi", "3.1.0", "info", "title", "Cairn", "version", cairn_version(), "description",
-                     "A job's keys, locks, events and snapshots.", "license", "name", "Apache 2.0", "identifier",
-                     "Apache-2.0", "servers", "url", SERVE_ROOT, "security", "token", "components", "securitySchemes",
-                     "token", "type", "http", "scheme", "bearer", "paths", paths);
-}
+    json_t *info = json_pack("{s:s, s:s, s:s, s:{s:s, s:s}}", "title", "Cairn", "version", cairn_version(),
+                             "description", "Jobs with their snapshots, key-value stores and data sets.", "license",
+                             "name", "Apache 2.0", "identifier", "Apache-2.0");
+    json_t *components =
+        json_pack("{s:{s:{s:s, s:s}}}", "securitySchemes", "token", "type", "http", "scheme", "bearer");
 
-void serve_openapi(serve_request *r)
-{
-    serve_header_add(r, "Cache-Control", "max-age=3600");
-    serve_json(r, 200, serve_openapi_make(r->server->routes));
+    respond_constant(r, json_pack("{s:s, s:o, s:[{s:s}], s:[{s:[]}], s:o, s:o}", "openapi", "3.1.0", "info", info,
+                                  "servers", "url", SERVE_API, "security", "token", "components", components, "paths",
+                                  paths));
 }

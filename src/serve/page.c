@@ -1,33 +1,28 @@
-/* The page, and its parts: a viewer for each kind of resource, which the page loads when it meets
- * one. */
+/* Serves the web UI. It has a viewer script for each kind of resource, and loads each when a response
+ * first links to it. */
 #include "serve/page.h"
 
-#include "serve/parts.h"
+#include "serve/http/conditional.h"
+#include "serve/http/response.h"
+#include "serve/routes.h"
+#include "trace/export/page.h"
 
-#include <string.h>
+/* The UI runs only its own scripts, and the inline one of the diagram that it shows in a frame. */
+#define POLICY                                                                                                         \
+    "default-src 'self'; img-src blob: data:; frame-src blob:; base-uri 'none'; form-action 'none'; "                  \
+    "frame-ancestors 'none'; "
 
-static void give(serve_request *r, const char *name)
+void serve_page_get(serve_request *r)
 {
-    const serve_page_file *file = serve_page_files;
+    const char *name = serve_path_parameter(r, "file");
 
-    while (file->name != NULL && strcmp(file->name, name) != 0) {
-        file++;
+    for (const serve_page_file *file = serve_page_files; file->name != NULL; file++) {
+        if (strcmp(file->name, name == NULL ? "index.html" : name) == 0) {
+            serve_set_etag(r, file->tag);
+            serve_set_header(r, "Content-Security-Policy", POLICY "%s", cairn_trace_page_sources);
+            serve_respond(r, 200, file->type, file->text, file->bytes);
+            return;
+        }
     }
-    if (file->name == NULL) {
-        serve_refuse(r, "not-found", NULL, "the page has no such part");
-        return;
-    }
-    r->page = true;
-    serve_tag(r, file->tag);
-    serve_bytes(r, 200, file->type, file->text, file->bytes);
-}
-
-void serve_page(serve_request *r)
-{
-    give(r, "index.html");
-}
-
-void serve_page_part(serve_request *r)
-{
-    give(r, r->name[0].text);
+    serve_fail(r, SERVE_NOT_FOUND, "the web UI has no such file");
 }

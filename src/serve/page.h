@@ -1,4 +1,4 @@
-/* The files of the page, which are in the command itself. page/Embed.cmake makes their table. */
+/* The files of the web UI, which are compiled into the command. page/Embed.cmake writes their table. */
 #ifndef CAIRN_SERVE_PAGE_H
 #define CAIRN_SERVE_PAGE_H
 
@@ -6,11 +6,11 @@
 
 typedef struct serve_page_file {
     const char *name, *type;
-    const char *tag; /* changes with the text */
+    const char *tag; /* a checksum of the text */
     const unsigned char *text;
     size_t bytes;
 } serve_page_file;
 
-extern const serve_page_file serve_page_files[]; /* the last one's name is NULL */
+extern const serve_page_file serve_page_files[]; /* ends with a NULL name */
 
 #endif

@@ -1,388 +1,157 @@
-/* The one table of resources. Dispatch, `Allow`, OPTIONS, the OpenAPI document and the tests are made of it. */
-#include "serve/data/data.h"
+/* All resources of the server. Dispatch, authorization, Allow, the OpenAPI document and the tests are
+ * derived from this table. To add a route, write its handler and add a row (http/route.h). The first
+ * row that matches is used. */
+#include "serve/routes.h"
 
-#include <stdio.h>
-#include <string.h>
+#include "serve/data/handlers.h"
+#include "serve/deploy/handlers.h"
+#include "serve/http/response.h"
+#include "serve/jobs/handlers.h"
+#include "serve/kv/handlers.h"
 
-#define BYTES  "application/octet-stream"
-#define JSON   "application/json"
-#define EVENTS "text/event-stream"
-#define TEXT   "text/plain"
-#define CSV    "text/csv"
+/* clang-format off */
+#define QUERY(...)     .query = (const serve_parameter[]){__VA_ARGS__, {NULL, NULL}}
+#define MEMBERS(...)   (const serve_member[]){__VA_ARGS__, {.name = NULL}}
+#define JSON_BODY(...) .body = &(const serve_body_schema){SERVE_JSON, MEMBERS(__VA_ARGS__), NULL}
+#define RAW_BODY       .body = &(const serve_body_schema){SERVE_OCTETS, NULL, NULL}
 
-static const serve_parameter of_list[] = {
-    {"prefix", "only keys that begin so"},
-    {"after", "only keys behind this one, in order of their bytes"},
-    {"limit", "how many at most (1000); `next` of the answer is the next page"},
-    {"key", "this key alone, whatever is in it; as /v1/keys/{key}"},
-    {NULL, NULL},
-};
-static const serve_parameter of_delete[] = {
-    {"prefix", "keys that begin so; an empty one means all"},
-    {"key", "this key alone"},
-    {NULL, NULL},
-};
-static const serve_parameter of_names[] = {
-    {"after", "only those behind this name; `next` of the answer is the next page"}, {NULL, NULL}};
-static const serve_parameter of_jobs[] = {{"before", "only jobs that were started before this one"}, {NULL, NULL}};
-static const serve_parameter of_output[] = {{"from", "only what is behind so many bytes"}, {NULL, NULL}};
-static const serve_parameter of_add[] = {{"prefix", "what the name begins with"}, {NULL, NULL}};
-static const serve_parameter of_put[] = {
-    {"prefix", "what the keys of the list begin with; an empty one means all keys"},
-    {"key", "this key alone, whatever is in it"},
-    {NULL, NULL},
-};
-static const serve_parameter of_lock[] = {{"wait", "seconds to wait for it (0)"}, {NULL, NULL}};
-static const serve_parameter of_events[] = {
-    {"prefix", "only keys that begin so"},
-    {"from", "changes from this revision on; `Last-Event-ID` goes on behind one"},
-    {NULL, NULL},
-};
+#define ROUTE(method, path, role, handler, statuses_, summary_, ...) \
+    {method, path, SERVE_##role, handler, .statuses = (statuses_), .summary = (summary_), __VA_ARGS__}
+#define API(method, path, ...) ROUTE(method, SERVE_API path, __VA_ARGS__, )
+/* A handler that reads or writes files. */
+#define FILES(method, path, ...) API(method, path, __VA_ARGS__, .flags = SERVE_BLOCKING)
+/* A resource of a store: that of DIR, that of any job, and that of a service's job in production. */
+#define STORE(method, path, ...) \
+    API(method, path, __VA_ARGS__), \
+    API(method, "/jobs/{job}" path, __VA_ARGS__), \
+    API(method, "/services/{service}/live" path, __VA_ARGS__)
 
-/* What bodies are. */
-#define OF_JOB                                                                                                         \
-    {"program", "string", true, "one of those that GET programs lists"}, {"arguments", "array", false, "of texts"},    \
-        {"processes", "integer", false, "how many (1)"},                                                               \
-        {"spares", "integer", false, "more that wait for the death of one (0)"},                                       \
-        {"interval", "number", false, "seconds between snapshots"}, {"trace", "boolean", false, "write a trace"},      \
-        {"from", "string", false, "the id of a job: begin with its newest snapshot, without its keys"},                \
-    {                                                                                                                  \
-        .name = NULL                                                                                                   \
-    }
-static const serve_member of_job[] = {OF_JOB};
-static const serve_member of_deployment[] = {
-    {"name", "string", true, "of the deployment"},
-    {"ready", "string", false, "a key that the job sets when it is ready for production"},
-    OF_JOB,
-};
-static const serve_member of_session[] = {{"ttl", "number", false, "seconds that it lives without a PUT (30)"},
-                                          {.name = NULL}};
-static const serve_member of_holder[] = {{"session", "string", true, "whose lock it is to be"},
-                                         {"holder", "string", false, "who you are, for others to read"},
-                                         {.name = NULL}};
-static const serve_member of_transaction[] = {
-    {"if", "array", false, "of {key, and one of modified, created, version, value, exists}"},
-    {"then", "array", false, "of {put, value}, {delete}, {delete-prefix} or {get}: done if all comparisons hold"},
-    {"else", "array", false, "the same: done if not"},
-    {.name = NULL},
-};
-static const serve_member of_whole[] = {
-    {"keys", "array", true, "of {key, value}"},
-    {"revision", "string", false, "as GET gives it; it is not looked at"},
-    {"after", "string", false, "a list that has this is not whole, and is refused"},
-    {"after_encoding", "string", false, "of `after`"},
-    {"next", "string", false, "of the list"},
-    {.name = NULL},
-};
-static const serve_member of_query[] = {{"data", "string", true, "one of those that GET data lists"},
-                                        {"processes", "integer", false, "that answer it (1)"},
-                                        {"format", "string", false, "csv, json, hdf5 or spreadsheet"},
-                                        {.name = NULL}};
-static const serve_member of_service[] = {{"name", "string", true, "of the service"}, {.name = NULL}};
-static const serve_member of_swap[] = {{"production", "string", false, "who is there; without it nobody is"},
-                                       {"source", "string", true, "who is in staging"},
-                                       {.name = NULL}};
-
-static const serve_taking takes_bytes = {BYTES, NULL, NULL};
-static const serve_taking takes_job = {JSON, of_job, NULL};
-static const serve_taking takes_deployment = {JSON, of_deployment, NULL};
-static const serve_taking takes_session = {JSON, of_session, NULL};
-static const serve_taking takes_holder = {JSON, of_holder, NULL};
-static const serve_taking takes_transaction = {JSON, of_transaction, NULL};
-static const serve_taking takes_whole = {"*/*", of_whole, NULL};
-static const serve_taking takes_query = {JSON, of_query, SERVE_WORDS};
-static const serve_taking takes_service = {JSON, of_service, NULL};
-static const serve_taking takes_swap = {JSON, of_swap, NULL};
-
-/* The store of the folder's job, that of any other one, and that of whichever is in production have the same below
- * them. */
-#define STORES(method, path, ...)                                                                                      \
-    {method, SERVE_ROOT path, __VA_ARGS__}, {method, SERVE_ROOT "/jobs/{job}" path, __VA_ARGS__},                      \
-    {                                                                                                                  \
-        method, SERVE_ROOT "/services/{service}/live" path, __VA_ARGS__                                                \
-    }
+#define PREFIX {"prefix", "only keys with this prefix"}
+#define KEY    {"key", "only this key, as for /v1/keys/{key}; use it for keys that clients would normalize in a path"}
+#define AFTER  {"after", "only names after this one; `next` in the response links to the next page"}
+#define JOB_MEMBERS \
+    {"program", "string", true, "a name that GET /v1/programs lists"}, \
+    {"arguments", "array", false, "strings for the program"}, \
+    {"processes", "integer", false, "the number of ranks (default 1)"}, \
+    {"spares", "integer", false, "extra processes that replace failed ranks (default 0)"}, \
+    {"interval", "number", false, "seconds between snapshots"}, \
+    {"trace", "boolean", false, "record a trace"}, \
+    {"from", "string", false, "the id of a job: start from its newest snapshot, without its keys"}
 
 const serve_route serve_routes[] = {
-    {"GET", "/", SERVE_ANYBODY, serve_page, "the page", "200 304", NULL, NULL, "text/html", NULL},
-    {"GET", "/ui/{part}", SERVE_ANYBODY, serve_page_part, "its parts", "200 304", NULL, NULL, "text/javascript", NULL},
-    {"GET", SERVE_ROOT "/", SERVE_ANYBODY, serve_index, "the paths, and what each method does", "200", NULL, NULL, JSON,
-     NULL},
-    {"GET", SERVE_ROOT "/health", SERVE_ANYBODY, serve_health, "whether this server serves", "200", NULL, NULL, JSON,
-     NULL},
-    {"GET", SERVE_ROOT "/openapi.json", SERVE_ANYBODY, serve_openapi, "this table, as OpenAPI 3.1", "200", NULL, NULL,
-     JSON, NULL},
-    {"GET", SERVE_ROOT "/problems/{name}", SERVE_ANYBODY, serve_problem_get, "what a problem means", "200", NULL, NULL,
-     JSON, NULL},
+    ROUTE("GET", "/", ANONYMOUS, serve_page_get, "200 304", "the web UI", .type = "text/html"),
+    ROUTE("GET", "/ui/{file}", ANONYMOUS, serve_page_get, "200 304", "its files", .type = "text/javascript"),
+    API("GET", "/", ANONYMOUS, serve_index_get, "200", "list the paths and their methods"),
+    API("GET", "/health", ANONYMOUS, serve_health_get, "200", "check that the server is up"),
+    API("GET", "/openapi.json", ANONYMOUS, serve_openapi_get, "200", "describe this API as OpenAPI 3.1"),
+    API("GET", "/problems/{name}", ANONYMOUS, serve_problem_get, "200", "explain a problem type"),
 
-    STORES("GET", "/keys", SERVE_READ, serve_keys_list, "keys with their values and revisions", "200 304", of_list,
-           NULL, JSON, "keys.js"),
-    STORES("POST", "/keys", SERVE_WRITE, serve_keys_add, "store a value; the server makes the name", "201 413", of_add,
-           &takes_bytes, JSON, NULL),
-    STORES("PUT", "/keys", SERVE_WRITE, serve_keys_put,
-           "have these keys, and no others, with the prefix: a list as GET gives it; or set the key of ?key=",
-           "200 201 409 412 413 415", of_put, &takes_whole, JSON, NULL),
-    STORES("DELETE", "/keys", SERVE_WRITE, serve_keys_delete, "delete all keys with a prefix", "200 409 412", of_delete,
-           NULL, JSON, NULL),
-    STORES("GET", "/keys/{key*}", SERVE_READ, serve_key_get, "a value, as it is; or JSON with revisions", "200 304",
-           NULL, NULL, BYTES, NULL),
-    STORES("PUT", "/keys/{key*}", SERVE_WRITE, serve_key_put, "set a key", "200 201 409 412 413", NULL, &takes_bytes,
-           JSON, NULL),
-    STORES("DELETE", "/keys/{key*}", SERVE_WRITE, serve_key_delete, "delete a key", "200 409 412", NULL, NULL, JSON,
-           NULL),
-    STORES("POST", "/transactions", SERVE_WRITE, serve_transact, "compare and change several keys at once",
-           "200 413 415", NULL, &takes_transaction, JSON, NULL),
-    STORES("POST", "/sessions", SERVE_WRITE, serve_session_open, "begin a session, which can hold locks", "201 415",
-           NULL, &takes_session, JSON, NULL),
-    STORES("PUT", "/sessions/{session}", SERVE_WRITE, serve_session_keep, "keep a session alive", "200", NULL, NULL,
-           JSON, NULL),
-    STORES("DELETE", "/sessions/{session}", SERVE_WRITE, serve_session_end, "end a session, and free its locks", "200",
-           NULL, NULL, JSON, NULL),
-    STORES("GET", "/locks", SERVE_READ, serve_locks_list, "locks that are held, and by whom", "200 304", of_names, NULL,
-           JSON, "locks.js"),
-    STORES("GET", "/locks/{lock*}", SERVE_READ, serve_lock_get, "who holds a lock", "200 304", NULL, NULL, JSON, NULL),
-    STORES("PUT", "/locks/{lock*}", SERVE_WRITE, serve_lock_take, "take a lock; its token only rises",
-           "200 201 409 415", of_lock, &takes_holder, JSON, NULL),
-    STORES("DELETE", "/locks/{lock*}", SERVE_WRITE, serve_lock_free, "give a lock back", "200 409 412", NULL, NULL,
-           JSON, NULL),
-    STORES("GET", "/events", SERVE_READ, serve_events, "changes of keys as they happen", "200 410", of_events, NULL,
-           EVENTS, NULL),
-    STORES("GET", "/status", SERVE_READ, serve_status, "who leads the store, and how far it is", "200", NULL, NULL,
-           JSON, NULL),
+    STORE("GET", "/keys", READ, serve_keys_get, "200 304", "list keys with their values and revisions",
+          QUERY(PREFIX, {"after", "only keys after this one, in byte order"},
+                {"limit", "the page size (default 1000); `next` in the response links to the next page"}, KEY),
+          .viewer = "keys.js"),
+    STORE("POST", "/keys", WRITE, serve_keys_post, "201", "store a value under a generated key",
+          QUERY({"prefix", "the start of the key"}), RAW_BODY),
+    STORE("PUT", "/keys", WRITE, serve_keys_put, "200 201 409 412",
+          "replace all keys with a prefix by a list, in the form that GET returns; or set the key of ?key=",
+          QUERY({"prefix", "the prefix of the keys to replace; an empty one selects all keys"}, KEY),
+          .body = &(const serve_body_schema){"*/*", MEMBERS(
+              {"keys", "array", true, "of {key, value}"},
+              {"revision", "string", false, "ignored"},
+              {"after", "string", false, "marks one page of a longer list, which is rejected"},
+              {"after_encoding", "string", false, "of `after`"},
+              {"next", "string", false, "ignored"}), NULL},
+          .flags = SERVE_CONDITIONAL),
+    STORE("DELETE", "/keys", WRITE, serve_keys_delete, "200 409 412", "delete all keys with a prefix",
+          QUERY({"prefix", "the prefix of the keys to delete; an empty one selects all keys"}, KEY),
+          .flags = SERVE_CONDITIONAL),
+    STORE("GET", "/keys/{key*}", READ, serve_key_get, "200 304", "read a value: as it is, or as JSON with its revisions",
+          .type = SERVE_OCTETS),
+    STORE("PUT", "/keys/{key*}", WRITE, serve_key_put, "200 201 409 412", "set a key",
+          RAW_BODY, .flags = SERVE_CONDITIONAL),
+    STORE("DELETE", "/keys/{key*}", WRITE, serve_key_delete, "200 409 412", "delete a key", .flags = SERVE_CONDITIONAL),
+    STORE("POST", "/transactions", WRITE, serve_transactions_post, "200", "compare and change several keys atomically",
+          JSON_BODY({"if", "array", false, "of {key, and one of modified, created, version, value, exists}"},
+                    {"then", "array", false, "of {put, value}, {delete}, {delete-prefix} or {get}; run if all comparisons hold"},
+                    {"else", "array", false, "like `then`; run otherwise"})),
+    STORE("POST", "/sessions", WRITE, serve_sessions_post, "201", "open a session, which can hold locks",
+          JSON_BODY({"ttl", "number", false, "seconds after which it expires without a PUT (default 30)"})),
+    STORE("PUT", "/sessions/{session}", WRITE, serve_session_put, "200", "keep a session alive"),
+    STORE("DELETE", "/sessions/{session}", WRITE, serve_session_delete, "200", "close a session and release its locks"),
+    STORE("GET", "/locks", READ, serve_locks_get, "200 304", "list the locks that are held, with their holders",
+          QUERY(AFTER), .viewer = "locks.js"),
+    STORE("GET", "/locks/{lock*}", READ, serve_lock_get, "200 304", "show the holder of a lock"),
+    STORE("PUT", "/locks/{lock*}", WRITE, serve_lock_put, "200 201 409", "acquire a lock and get its fencing token",
+          QUERY({"wait", "seconds to wait for it (default 0)"}),
+          JSON_BODY({"session", "string", true, "the session that is to hold it"},
+                    {"holder", "string", false, "a description of the holder, for others to read"})),
+    STORE("DELETE", "/locks/{lock*}", WRITE, serve_lock_delete, "200 409 412", "release a lock",
+          .flags = SERVE_CONDITIONAL),
+    STORE("GET", "/events", READ, serve_events_get, "200 410", "stream the changes of keys",
+          QUERY(PREFIX, {"from", "the first revision to send; `Last-Event-ID` resumes after an event instead"}),
+          .type = "text/event-stream"),
+    STORE("GET", "/status", READ, serve_status_get, "200", "show the store's leader and revision"),
+    API("GET", "/socket", WRITE, serve_tunnel_get, "101 426", "open a tunnel for `cairn kv --url`", .type = SERVE_OCTETS),
+    API("GET", "/jobs/{job}/socket", WRITE, serve_tunnel_get, "101 426", "open a tunnel to this job's store",
+        .type = SERVE_OCTETS),
 
-    {"GET", SERVE_ROOT "/socket", SERVE_WRITE, serve_tunnel, "what `cairn kv --url` speaks", "101 426", NULL, NULL,
-     BYTES, NULL},
-    {"GET", SERVE_ROOT "/jobs/{job}/socket", SERVE_WRITE, serve_tunnel, "the same to the store of that job", "101 426",
-     NULL, NULL, BYTES, NULL},
+    FILES("GET", "/jobs", READ, serve_jobs_get, "200 304", "list the job of DIR, and those that a server has started",
+          QUERY({"before", "only jobs that were started before the one with this id"}), .viewer = "jobs.js"),
+    FILES("POST", "/jobs", RUN, serve_jobs_post, "201 429", "start a job", JSON_BODY(JOB_MEMBERS)),
+    FILES("GET", "/programs", READ, serve_programs_get, "200 304", "list the programs that can be started as jobs"),
+    FILES("GET", "/jobs/{job}", READ, serve_job_get, "200 304", "show a job; `current` is the job of DIR",
+          .viewer = "job.js"),
+    FILES("POST", "/jobs/{job}", RUN, serve_job_post, "202 429", "resume a job that was stopped or has failed"),
+    FILES("DELETE", "/jobs/{job}", RUN, serve_job_delete, "202 409", "take a last snapshot and stop the job"),
+    FILES("GET", "/jobs/{job}/output", READ, serve_output_get, "200 206 416", "read the job's output; supports `Range`",
+          QUERY({"from", "the number of bytes to skip"}), .type = "text/plain", .viewer = "output.js"),
+    FILES("GET", "/jobs/{job}/processes", READ, serve_processes_get, "200 304", "list the ranks and their progress",
+          .viewer = "processes.js"),
+    FILES("GET", "/jobs/{job}/snapshots", READ, serve_snapshots_get, "200 304", "list the snapshots, newest first",
+          .viewer = "snapshots.js"),
+    FILES("POST", "/jobs/{job}/snapshots", RUN, serve_snapshots_post, "202", "take a snapshot"),
+    FILES("GET", "/jobs/{job}/snapshots/{number}", READ, serve_snapshot_get, "200 304", "show a snapshot"),
+    FILES("DELETE", "/jobs/{job}/snapshots/{number}", RUN, serve_snapshot_delete, "200 409",
+          "delete a snapshot, if the job is not running and has another intact one"),
+    API("GET", "/jobs/{job}/trace", READ, serve_trace_get, "200 206 406 416 429",
+        "draw the space-time diagram; `Accept` can choose HTML, or JSON in Chrome's trace format",
+        .type = "image/svg+xml", .viewer = "trace.js"),
+    FILES("GET", "/operations/{operation}", READ, serve_operation_get, "200 304",
+          "poll a start, a stop, a snapshot or a query: InProgress, Succeeded or Failed"),
 
-    {"GET", SERVE_ROOT "/jobs", SERVE_READ, serve_jobs_list, "the job of this folder, and those that were started here",
-     "200 304", of_jobs, NULL, JSON, "jobs.js"},
-    {"POST", SERVE_ROOT "/jobs", SERVE_RUN, serve_job_start, "start a program of the server's folder",
-     "201 409 415 429", NULL, &takes_job, JSON, NULL},
-    {"GET", SERVE_ROOT "/programs", SERVE_READ, serve_programs_list, "names of programs that can be started as jobs",
-     "200 304", NULL, NULL, JSON, NULL},
-    {"GET", SERVE_ROOT "/jobs/{job}", SERVE_READ, serve_job_get, "a job; `current` is that of this folder", "200 304",
-     NULL, NULL, JSON, "job.js"},
-    {"POST", SERVE_ROOT "/jobs/{job}", SERVE_RUN, serve_job_go_on, "have a job go on that was stopped or has failed",
-     "202 409 429", NULL, NULL, JSON, NULL},
-    {"DELETE", SERVE_ROOT "/jobs/{job}", SERVE_RUN, serve_job_stop, "take a last snapshot, and stop the job", "202 409",
-     NULL, NULL, JSON, NULL},
-    {"GET", SERVE_ROOT "/jobs/{job}/output", SERVE_READ, serve_output_get, "what it has printed; `Range` works",
-     "200 206 416", of_output, NULL, TEXT, "output.js"},
-    {"GET", SERVE_ROOT "/jobs/{job}/processes", SERVE_READ, serve_processes_list, "what each process says of itself",
-     "200 304", NULL, NULL, JSON, "processes.js"},
-    {"GET", SERVE_ROOT "/jobs/{job}/snapshots", SERVE_READ, serve_snapshots_list, "its snapshots, newest first",
-     "200 304", NULL, NULL, JSON, "snapshots.js"},
-    {"POST", SERVE_ROOT "/jobs/{job}/snapshots", SERVE_RUN, serve_snapshot_take, "take a snapshot", "202 409", NULL,
-     NULL, JSON, NULL},
-    {"GET", SERVE_ROOT "/jobs/{job}/snapshots/{number}", SERVE_READ, serve_snapshot_get, "one of them", "200 304", NULL,
-     NULL, JSON, NULL},
-    {"DELETE", SERVE_ROOT "/jobs/{job}/snapshots/{number}", SERVE_RUN, serve_snapshot_delete,
-     "delete one, if another one is whole and the job does not run", "200 409", NULL, NULL, JSON, NULL},
+    FILES("GET", "/data", READ, serve_datasets_get, "200 304", "list the data sets", .viewer = "data.js"),
+    FILES("GET", "/data/{data}", READ, serve_dataset_get, "200 304 409", "show a data set's checksum and columns"),
+    API("GET", "/data/{data}/rows", READ, serve_rows_get, "200 206 304 406 409 416 429 504",
+        "run a query; `Accept` chooses CSV, TSV or JSON", .query = serve_rows_parameters, .type = "text/csv"),
+    FILES("POST", "/queries", RUN, serve_queries_post, "202 429", "run a long query as a job",
+          .body = &(const serve_body_schema){SERVE_JSON, MEMBERS(
+              {"data", "string", true, "a name that GET /v1/data lists"},
+              {"processes", "integer", false, "the number of ranks (default 1)"},
+              {"format", "string", false, "csv, json, hdf5 or spreadsheet"}), SERVE_SCAN_PARAMETERS}),
+    FILES("GET", "/queries/{query}", READ, serve_query_get, "200 206 304 409 416", "read a query's result; supports `Range`",
+          .type = "text/csv"),
+    FILES("DELETE", "/queries/{query}", RUN, serve_query_delete, "200 202 409", "stop a query, or delete its result"),
 
-    {"GET", SERVE_ROOT "/data", SERVE_READ, serve_data_list, "data sets that can be asked", "200 304", NULL, NULL, JSON,
-     "data.js"},
-    {"GET", SERVE_ROOT "/data/{data}", SERVE_READ, serve_data_get, "its seal and its columns", "200 304 409", NULL,
-     NULL, JSON, NULL},
-    {"GET", SERVE_ROOT "/data/{data}/rows", SERVE_READ, serve_rows_get,
-     "the answer to a question, by `Accept` as CSV, TSV or JSON", "200 206 304 406 409 416 429 504",
-     serve_rows_parameters, NULL, CSV, NULL},
-    {"POST", SERVE_ROOT "/queries", SERVE_RUN, serve_query_ask, "ask what takes long: a job answers it",
-     "202 409 415 429", NULL, &takes_query, JSON, NULL},
-    {"GET", SERVE_ROOT "/queries/{query}", SERVE_READ, serve_query_get, "its answer; `Range` works",
-     "200 206 304 409 416", NULL, NULL, CSV, NULL},
-    {"DELETE", SERVE_ROOT "/queries/{query}", SERVE_RUN, serve_query_delete, "stop it, or delete its answer",
-     "200 202 409", NULL, NULL, JSON, NULL},
-
-    {"GET", SERVE_ROOT "/services", SERVE_READ, serve_services_list, "services, and what is deployed", "200 304",
-     of_names, NULL, JSON, "services.js"},
-    {"POST", SERVE_ROOT "/services", SERVE_RUN, serve_service_add, "make a service", "201 409 415", NULL,
-     &takes_service, JSON, NULL},
-    {"GET", SERVE_ROOT "/services/{service}", SERVE_READ, serve_service_get, "a service", "200 304", NULL, NULL, JSON,
-     NULL},
-    {"POST", SERVE_ROOT "/services/{service}", SERVE_RUN, serve_service_swap, "swap staging and production",
-     "200 409 415", NULL, &takes_swap, JSON, NULL},
-    {"DELETE", SERVE_ROOT "/services/{service}", SERVE_RUN, serve_service_delete,
-     "delete a service without deployments", "200 409", NULL, NULL, JSON, NULL},
-    {"GET", SERVE_ROOT "/services/{service}/slots/{slot}", SERVE_READ, serve_slot_get, "the deployment in a slot",
-     "200 304", NULL, NULL, JSON, NULL},
-    {"POST", SERVE_ROOT "/services/{service}/slots/{slot}", SERVE_RUN, serve_slot_fill, "deploy a program there",
-     "202 409 415 429", NULL, &takes_deployment, JSON, NULL},
-    {"DELETE", SERVE_ROOT "/services/{service}/slots/{slot}", SERVE_RUN, serve_slot_empty,
-     "stop and delete a deployment", "202 409", NULL, NULL, JSON, NULL},
-    {"GET", SERVE_ROOT "/services/{service}/deployments/{name}", SERVE_READ, serve_deployment_get,
-     "a deployment, by its name", "200 304", NULL, NULL, JSON, NULL},
-    {"DELETE", SERVE_ROOT "/services/{service}/deployments/{name}", SERVE_RUN, serve_deployment_end,
-     "stop and delete a deployment, by its name", "202 409", NULL, NULL, JSON, NULL},
-    {"GET", SERVE_ROOT "/operations/{operation}", SERVE_READ, serve_operation_get,
-     "how far a start, a stop, a snapshot or a query is: InProgress, Succeeded, Failed", "200 304", NULL, NULL, JSON,
-     NULL},
-    {"GET", SERVE_ROOT "/jobs/{job}/trace", SERVE_READ, serve_trace_get,
-     "its space-time diagram; by `Accept` as JSON, in Chrome's trace format", "200 206 406 416 429", NULL, NULL,
-     "image/svg+xml", "trace.js"},
+    API("GET", "/services", READ, serve_services_get, "200 304", "list the services and their deployments",
+        QUERY(AFTER), .viewer = "services.js"),
+    API("POST", "/services", RUN, serve_services_post, "201", "create a service",
+        JSON_BODY({"name", "string", true, "of the service"})),
+    API("GET", "/services/{service}", READ, serve_service_get, "200 304", "show a service"),
+    API("POST", "/services/{service}", RUN, serve_service_post, "200", "swap staging and production",
+        JSON_BODY({"production", "string", false, "the deployment that is now in production; omit it if there is none"},
+                  {"source", "string", true, "the deployment that is now in staging"}),
+        .flags = SERVE_READS_FIRST),
+    API("DELETE", "/services/{service}", RUN, serve_service_delete, "200 409", "delete a service without deployments"),
+    API("GET", "/services/{service}/slots/{slot}", READ, serve_deployment_get, "200 304", "show the deployment in a slot"),
+    API("POST", "/services/{service}/slots/{slot}", RUN, serve_deployment_post, "202 429", "deploy a program to a slot",
+        JSON_BODY({"name", "string", true, "of the deployment"},
+                  {"ready", "string", false, "a key that the job sets when it is ready for production"}, JOB_MEMBERS),
+        .flags = SERVE_READS_FIRST),
+    API("DELETE", "/services/{service}/slots/{slot}", RUN, serve_deployment_delete, "202 409",
+        "stop and delete the deployment in a slot"),
+    API("GET", "/services/{service}/deployments/{name}", READ, serve_deployment_get, "200 304", "show a deployment"),
+    API("DELETE", "/services/{service}/deployments/{name}", RUN, serve_deployment_delete, "202 409",
+        "stop and delete a deployment"),
     {.method = NULL},
 };
-
-/* The names of jobs and services have places of their own, so that the paths below them have the same handlers. */
-static serve_text *place_of(serve_request *r, const char *path, unsigned *count)
-{
-    return strncmp(path, "{job}", 5) == 0       ? &r->job
-           : strncmp(path, "{service}", 9) == 0 ? &r->service
-                                                : &r->name[(*count)++];
-}
-
-/* Does the path that was asked for fit? Its names are noted. The path is as it came: what is in a name is decoded
- * after it has been cut out. Most paths differ before their first name, and cost next to nothing. */
-static bool fits(serve_request *r, const char *path, char *asked)
-{
-    unsigned count = 0;
-
-    while (*path != '{' && *path != '\0') {
-        if (*path++ != *asked++) {
-            return false;
-        }
-    }
-    memset(r->name, 0, sizeof r->name);
-    r->job = r->service = (serve_text){NULL, 0};
-    while (*path != '\0') {
-        if (*path != '{') {
-            if (*path++ != *asked++) {
-                return false;
-            }
-            continue;
-        }
-        bool rest = path[strcspn(path, "*}")] == '*';
-        size_t bytes = rest ? strlen(asked) : strcspn(asked, "/");
-        if (bytes == 0) {
-            return false;
-        }
-        *place_of(r, path, &count) = (serve_text){asked, bytes};
-        asked += bytes;
-        path += strcspn(path, "}") + 1;
-    }
-    return *asked == '\0';
-}
-
-void serve_allow(const char *path, char *text, size_t bytes)
-{
-    size_t at = 0;
-
-    text[0] = '\0';
-    for (const serve_route *route = serve_routes; route->method != NULL; route++) {
-        if (strcmp(route->path, path) == 0 && at < bytes) {
-            bool get = strcmp(route->method, "GET") == 0;
-
-            at += (size_t)snprintf(text + at, bytes - at, "%s%s, ", route->method, get ? ", HEAD" : "");
-        }
-    }
-    if (at < bytes) {
-        (void)snprintf(text + at, bytes - at, "OPTIONS");
-    }
-}
-
-/* What is behind a NUL would be passed over. */
-static bool is_text(const serve_text *text)
-{
-    return memchr(text->text, '\0', text->bytes) == NULL;
-}
-
-static bool cut(serve_text *name)
-{
-    if (name->text == NULL) {
-        return true;
-    }
-    name->text[name->bytes] = '\0';
-    return serve_decode(name) && is_text(name);
-}
-
-/* Without this a slip of the pen in `?prefix=` would mean all keys. The page's own address may have anything. */
-static bool knows_query(serve_request *r)
-{
-    static const serve_parameter none = {NULL, NULL};
-    unsigned count = strncmp(r->route->path, SERVE_ROOT, strlen(SERVE_ROOT)) == 0 ? r->query_count : 0;
-
-    for (unsigned i = 0; i < count; i++) {
-        const serve_parameter *known = r->route->parameters == NULL ? &none : r->route->parameters;
-        const char *name = r->query[i].name;
-
-        while (known->name != NULL && strcmp(known->name, name) != 0) {
-            known++;
-        }
-        if (known->name == NULL) {
-            serve_refuse(r, "bad-request", NULL, "nobody knows `%.60s` here; " SERVE_ROOT "/openapi.json has the names",
-                         name);
-            return false;
-        }
-        if (serve_query(r, name) != &r->query[i].value) {
-            serve_refuse(r, "bad-request", NULL, "`%s` is there twice", name);
-            return false;
-        }
-        if (!is_text(&r->query[i].value)) {
-            serve_refuse(r, "bad-request", NULL, "`%s` has a NUL in it", name);
-            return false;
-        }
-    }
-    return true;
-}
-
-/* false: refused. */
-static bool find(serve_request *r)
-{
-    const char *method = r->head ? "GET" : r->method;
-    const serve_route *near = NULL;
-    char root[] = SERVE_ROOT "/"; /* which may be asked for without the slash, too */
-    char *target = strcmp(r->target, SERVE_ROOT) == 0 ? root : r->target;
-
-    for (const serve_route *route = serve_routes; route->method != NULL && r->route == NULL; route++) {
-        if (fits(r, route->path, target)) {
-            near = route;
-            r->route = strcmp(route->method, method) == 0 ? route : NULL;
-        }
-    }
-    if (near == NULL) {
-        serve_refuse(r, "no-such-path", NULL, "GET " SERVE_ROOT " lists the paths that there are");
-        return false;
-    }
-    if (r->route == NULL) {
-        char allow[120];
-
-        serve_allow(near->path, allow, sizeof allow);
-        if (strcmp(r->method, "OPTIONS") == 0) {
-            serve_empty(r, 204);
-        } else {
-            serve_refuse(r, "method-not-allowed", NULL, "this resource takes %s", allow);
-        }
-        serve_header_add(r, "Allow", "%s", allow);
-        return false;
-    }
-    /* The slash behind a name ends it, once all have been cut out. */
-    if (!cut(&r->job) || !cut(&r->service) || !cut(&r->name[0]) || !cut(&r->name[1])) {
-        serve_refuse(r, "bad-request", NULL, "a percent sign has two digits behind it, and not 00: %%25 is one");
-        return false;
-    }
-    return knows_query(r);
-}
-
-bool serve_target_read(serve_request *r)
-{
-    const char *prefix = r->server->options->prefix;
-    size_t bytes = prefix == NULL ? 0 : strlen(prefix);
-    char *query = strchr(r->target, '?');
-
-    while (bytes > 0 && prefix[bytes - 1] == '/') { /* "/cairn/" means the same */
-        bytes--;
-    }
-    if (query != NULL) {
-        *query++ = '\0';
-    }
-    if (!serve_query_read(r, query)) {
-        serve_refuse(r, "bad-request", NULL, "the query has too many names, or a percent sign without digits");
-        return false;
-    }
-    if (bytes > 0 && strncmp(r->target, prefix, bytes) == 0 && r->target[bytes] == '/') {
-        memmove(r->target, r->target + bytes, strlen(r->target + bytes) + 1);
-    }
-    for (const char *c = r->target; *c != '\0'; c++) {
-        r->depth += c > r->target && *c == '/';
-    }
-    return find(r);
-}
+/* clang-format on */

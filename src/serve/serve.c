@@ -1,252 +1,190 @@
-/* The server begins, and ends at a signal. */
+/* Starting the server, its event loop, and shutting it down. */
 #include "serve/serve.h"
 
-#include "serve/jobs/known.h"
-#include "serve/parts.h"
+#include "base/fail.h"
+#include "os/file.h"
+#include "os/time.h"
+#include "rundir/paths.h"
+#include "serve/http/daemon.h"
+#include "serve/http/listen.h"
+#include "serve/http/response.h"
+#include "serve/http/stream.h"
+#include "serve/http/workers.h"
+#include "serve/jobs/cache.h"
+#include "serve/kv/links.h"
+#include "serve/kv/tunnel.h"
+#include "serve/routes.h"
 
-#include <arpa/inet.h>
 #include <errno.h>
-#include <netdb.h>
-#include <netinet/in.h>
+#include <math.h>
 #include <signal.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-#include <sys/socket.h>
-#include <sys/stat.h>
-#include <sys/un.h>
+#include <sys/signalfd.h>
 #include <unistd.h>
 
-#define HOSTS_MAX 32
+#define EVENTS_MAX    64
+#define FLUSH_SECONDS 1.0 /* for sending the last responses at shutdown */
 
-/* "127.0.0.1:8080", "[::1]:0". */
-static cairn_status address_of(const char *text, struct sockaddr_storage *address, socklen_t *bytes, cairn_error *error)
+typedef struct event_loop {
+    serve_server server;
+    serve_job_cache job_cache;
+    serve_daemon local, tcp;
+    char socket[CAIRN_PATH_BYTES]; /* "": not created */
+    int signals;
+    bool signalled;
+    bool tunnels_ready;
+} event_loop;
+
+/* ---------------------------------------------------------------- the loop */
+
+static double next_due(const event_loop *loop)
 {
-    struct sockaddr_in *four = (struct sockaddr_in *)address;
-    struct sockaddr_in6 *six = (struct sockaddr_in6 *)address;
-    const char *colon = strrchr(text, ':');
-    char host[64] = "";
-    uint64_t port = 0;
+    const double http = fmin(serve_daemon_due(&loop->local), serve_daemon_due(&loop->tcp));
 
-    memset(address, 0, sizeof *address);
-    if (colon == NULL || !serve_number(colon + 1, strlen(colon + 1), &port) || port > UINT16_MAX) {
-        return cairn_fail(error, CAIRN_E_INVALID, "--listen %s: ADDRESS:PORT is needed, such as 127.0.0.1:8080", text);
-    }
-    (void)snprintf(host, sizeof host, "%.*s", (int)(colon - text), text);
-    if (host[0] == '[' && host[strlen(host) - 1] == ']') {
-        host[strlen(host) - 1] = '\0';
-        six->sin6_family = AF_INET6;
-        six->sin6_port = htons((uint16_t)port);
-        *bytes = sizeof *six;
-        if (inet_pton(AF_INET6, host + 1, &six->sin6_addr) == 1) {
-            return CAIRN_OK;
-        }
-    }
-    four->sin_family = AF_INET;
-    four->sin_port = htons((uint16_t)port);
-    *bytes = sizeof *four;
-    if (inet_pton(AF_INET, strcmp(host, "localhost") == 0 ? "127.0.0.1" : host, &four->sin_addr) == 1) {
-        return CAIRN_OK;
-    }
-    return cairn_fail(error, CAIRN_E_INVALID, "--listen %s: %s is no address of numbers", text, host);
+    return loop->tunnels_ready ? 0.0 : fmin(http, serve_links_due(loop->server.links));
 }
 
-static cairn_status listen_at(const struct sockaddr *address, socklen_t bytes, const char *name, int *out,
-                              cairn_error *error)
+/* The links come last, so that the requests of all clients go to a job in one write. */
+static void run_once(event_loop *loop, double deadline)
 {
-    int fd = socket(address->sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    const int on = 1;
+    serve_server *server = &loop->server;
+    struct epoll_event events[EVENTS_MAX];
+    const int count = epoll_wait(server->epoll, events, EVENTS_MAX, cairn_ms_until(deadline));
+    const double now = cairn_monotonic();
 
-    if (fd >= 0 && address->sa_family != AF_UNIX) {
-        (void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
+    for (int i = 0; i < count; i++) {
+        *(bool *)events[i].data.ptr = true;
     }
-    if (fd < 0 || bind(fd, address, bytes) != 0 || listen(fd, 512) != 0) {
-        int failed = errno;
-
-        if (fd >= 0) {
-            (void)close(fd);
-        }
-        return cairn_fail(error, failed == EACCES ? CAIRN_E_ACCESS : CAIRN_E_IO, "%s: cannot listen: %s", name,
-                          strerror(failed));
-    }
-    *out = fd;
-    return CAIRN_OK;
+    serve_workers_progress(server);
+    serve_streams_progress(server, now);
+    serve_daemon_progress(&loop->local, now);
+    serve_daemon_progress(&loop->tcp, now);
+    loop->tunnels_ready = serve_tunnels_progress(server);
+    serve_links_progress(server->links, now);
 }
 
-/* The Unix socket is its user's alone. One that a killed server has left is taken over. */
-static cairn_status listen_local(const char *path, int *out, cairn_error *error)
+/* Requests that wait for a job get a 503, streams and tunnels end, and the workers finish their tasks.
+ * After that no connection is suspended, as libmicrohttpd requires before it stops. */
+static void drain(event_loop *loop)
 {
-    struct sockaddr_un address = {.sun_family = AF_UNIX};
-    mode_t mask;
-    int probe;
-    cairn_status status;
+    serve_server *server = &loop->server;
 
-    if (strlen(path) >= sizeof address.sun_path) {
-        return cairn_fail(error, CAIRN_E_INVALID, "%s: too long for a socket (%zu bytes); --socket sets another", path,
-                          sizeof address.sun_path - 1);
+    server->stopping = true;
+    serve_unwatch(server, loop->signals);
+    serve_links_close(server->links);
+    run_once(loop, 0.0);
+    while (serve_workers_busy(server)) {
+        run_once(loop, next_due(loop));
     }
-    memcpy(address.sun_path, path, strlen(path) + 1);
-    probe = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    if (probe >= 0 && connect(probe, (const struct sockaddr *)&address, sizeof address) == 0) {
-        (void)close(probe);
-        return cairn_fail(error, CAIRN_E_BUSY, "%s: another server listens there; --socket sets another path", path);
-    }
-    if (probe >= 0 && errno == ECONNREFUSED) {
-        (void)unlink(path);
-    }
-    if (probe >= 0) {
-        (void)close(probe);
-    }
-    mask = umask(0177);
-    status = listen_at((const struct sockaddr *)&address, sizeof address, path, out, error);
-    (void)umask(mask);
-    return status;
+    const double deadline = cairn_monotonic() + FLUSH_SECONDS;
+    do {
+        run_once(loop, 0.0);
+    } while (next_due(loop) <= cairn_monotonic() && cairn_monotonic() < deadline);
 }
 
-static void say_address(int fd)
-{
-    struct sockaddr_storage address = {.ss_family = AF_UNSPEC};
-    socklen_t bytes = sizeof address;
-    char host[INET6_ADDRSTRLEN] = "";
-    char port[8] = "";
+/* ---------------------------------------------------------------- starting */
 
-    if (getsockname(fd, (struct sockaddr *)&address, &bytes) == 0 &&
-        getnameinfo((struct sockaddr *)&address, bytes, host, sizeof host, port, sizeof port,
-                    NI_NUMERICHOST | NI_NUMERICSERV) == 0) {
-        printf(address.ss_family == AF_INET6 ? "http://[%s]:%s%s\n" : "http://%s:%s%s\n", host, port, SERVE_ROOT);
-    }
-}
-
-/* Those of --hosts, and loopback. */
-static void read_hosts(char *text, const char *hosts[HOSTS_MAX + 1])
-{
-    static const char *const own[] = {"localhost", "127.0.0.1", "[::1]"};
-    size_t count = 0;
-    char *rest = NULL;
-
-    for (size_t i = 0; i < sizeof own / sizeof own[0]; i++) {
-        hosts[count++] = own[i];
-    }
-    for (char *host = strtok_r(text, ",", &rest); host != NULL && count < HOSTS_MAX;
-         host = strtok_r(NULL, ",", &rest)) {
-        hosts[count++] = host;
-    }
-    hosts[count] = NULL;
-}
-
-/* What nobody would notice but by answers of 404. */
-static cairn_status check(const serve_options *options, cairn_error *error)
+/* A mistake in these would otherwise show only as responses of 404. */
+static cairn_status check_options(const serve_options *options, cairn_error *error)
 {
     if (options->prefix != NULL && options->prefix[0] != '/') {
-        return cairn_fail(error, CAIRN_E_INVALID, "--prefix %s: it begins with a slash, as in /cairn", options->prefix);
+        return cairn_fail(error, CAIRN_E_INVALID, "--prefix %s: must start with a slash, as in /cairn",
+                          options->prefix);
     }
     if (options->programs != NULL && access(options->programs, R_OK | X_OK) != 0) {
         return cairn_fail(error, CAIRN_E_INVALID, "--programs %s: %s", options->programs, strerror(errno));
     }
+    if (access(options->dir, R_OK | X_OK) != 0) {
+        return cairn_fail(error,
+                          errno == ENAMETOOLONG ? CAIRN_E_INVALID
+                          : errno == ENOENT     ? CAIRN_E_NOT_FOUND
+                                                : CAIRN_E_ACCESS,
+                          "%s: %s", options->dir, strerror(errno));
+    }
     return CAIRN_OK;
 }
 
-static cairn_status open_all(serve_server *server, serve_front *fronts[2], int fds[2], const char *path,
-                             cairn_error *error)
+/* The signals are blocked before any thread starts. SIGPIPE can come from sendfile. */
+static cairn_status open_loop(event_loop *loop, cairn_error *error)
 {
-    const serve_options *options = server->options;
-    struct sockaddr_storage address;
-    char tokens[5000];
-    socklen_t bytes = 0;
-    cairn_status status = check(options, error);
+    serve_server *server = &loop->server;
+    sigset_t signals;
 
-    if (status == CAIRN_OK && options->listen != NULL) {
-        status = address_of(options->listen, &address, &bytes, error);
+    (void)sigemptyset(&signals);
+    (void)sigaddset(&signals, SIGINT);
+    (void)sigaddset(&signals, SIGTERM);
+    loop->signals = signalfd(-1, &signals, SFD_CLOEXEC);
+    (void)sigaddset(&signals, SIGPIPE);
+    (void)sigprocmask(SIG_BLOCK, &signals, NULL);
+    server->epoll = epoll_create1(EPOLL_CLOEXEC);
+    server->job_cache = &loop->job_cache;
+    server->links = serve_links_new();
+    if (loop->signals < 0 || server->epoll < 0 || server->links == NULL ||
+        !serve_watch(server, loop->signals, EPOLLIN, &loop->signalled)) {
+        return cairn_fail_errno(error, errno, "event loop", "create");
     }
-    if (status == CAIRN_OK && access(server->dir, R_OK | X_OK) != 0) {
-        status = cairn_fail(error, errno == ENOENT ? CAIRN_E_NOT_FOUND : CAIRN_E_ACCESS, "%s: %s", server->dir,
-                            strerror(errno));
+    return serve_workers_start(server, error);
+}
+
+/* The path that an option gives, or else the default in DIR. */
+static cairn_status choose_path(char path[CAIRN_PATH_BYTES], const char *given, const char *dir,
+                                cairn_rundir_entry entry, cairn_error *error)
+{
+    return given != NULL ? cairn_path_format(path, error, "%s", given) : cairn_rundir_path(path, dir, entry, error);
+}
+
+static cairn_status start(event_loop *loop, char url[SERVE_URL_BYTES], cairn_error *error)
+{
+    serve_server *server = &loop->server;
+    const serve_options *options = server->options;
+    char path[CAIRN_PATH_BYTES];
+    int listener = -1;
+    cairn_status status = open_loop(loop, error);
+
+    if (status == CAIRN_OK && options->listen != NULL &&
+        (status = serve_listen_tcp(options->listen, &listener, url, error)) == CAIRN_OK) {
+        status = serve_daemon_start(&loop->tcp, server, listener, false, serve_dispatch, error);
     }
-    (void)snprintf(tokens, sizeof tokens, "%s/serve.tokens", server->dir);
-    if (status == CAIRN_OK) {
-        status = serve_tokens_open(&server->tokens, options->tokens == NULL ? tokens : options->tokens,
-                                   options->tokens == NULL, error);
+    if (status == CAIRN_OK &&
+        (status = choose_path(path, options->tokens, options->dir, RUNDIR_SERVE_TOKENS, error)) == CAIRN_OK) {
+        status = serve_tokens_load(&server->tokens, path, options->tokens == NULL, error);
     }
-    if (status == CAIRN_OK) {
-        status = listen_local(path, &fds[0], error);
-    }
-    if (status == CAIRN_OK) {
-        status = serve_front_open(&fronts[0], server, fds[0], true, error);
-    }
-    if (status == CAIRN_OK && options->listen != NULL) {
-        status = listen_at((const struct sockaddr *)&address, bytes, options->listen, &fds[1], error);
-        if (status == CAIRN_OK) {
-            status = serve_front_open(&fronts[1], server, fds[1], false, error);
-        }
-        if (status == CAIRN_OK) {
-            say_address(fds[1]);
-        }
+    if (status == CAIRN_OK &&
+        (status = choose_path(path, options->socket, options->dir, RUNDIR_SERVE_SOCKET, error)) == CAIRN_OK &&
+        (status = serve_listen_unix(path, &listener, error)) == CAIRN_OK) {
+        memcpy(loop->socket, path, sizeof path);
+        status = serve_daemon_start(&loop->local, server, listener, true, serve_dispatch, error);
     }
     return status;
 }
 
-int serve_until_stopped(const serve_options *options)
+cairn_status serve_until_stopped(const serve_options *options, cairn_error *error)
 {
-    const char *hosts[HOSTS_MAX + 1];
-    serve_server server = {.options = options, .hosts = hosts, .routes = serve_routes};
-    serve_front *fronts[2] = {NULL, NULL};
-    int fds[2] = {-1, -1};
-    char path[5000];
-    char *names = NULL;
-    cairn_error error = {.text = ""};
-    cairn_status status = CAIRN_OK;
-    sigset_t ends;
-    int signal = 0;
+    event_loop loop = {.server = {.options = options, .routes = serve_routes, .epoll = -1}, .signals = -1};
+    char url[SERVE_URL_BYTES] = "";
+    cairn_status status = check_options(options, error);
 
-    (void)sigemptyset(&ends);
-    (void)sigaddset(&ends, SIGINT);
-    (void)sigaddset(&ends, SIGTERM);
-    (void)sigprocmask(SIG_BLOCK, &ends, NULL); /* the threads have it, too */
-    if (snprintf(server.dir, sizeof server.dir, "%s", options->dir) >= (int)sizeof server.dir) {
-        fprintf(stderr, "cairn: serve: --dir: a path of more than %zu bytes\n", sizeof server.dir - 1);
-        return CAIRN_EXIT_USAGE;
-    }
-    (void)snprintf(path, sizeof path, "%s", options->socket != NULL ? options->socket : "");
-    if (options->socket == NULL) {
-        (void)snprintf(path, sizeof path, "%s/serve.sock", options->dir);
-    }
-    names = strdup(options->hosts == NULL ? "" : options->hosts);
-    server.links = serve_links_new();
-    server.work = serve_work_new();
-    server.known = serve_known_new();
-    if (names == NULL || server.links == NULL || server.work == NULL || server.known == NULL) {
-        status = cairn_fail(&error, CAIRN_E_NOMEM, "no memory");
-    } else {
-        read_hosts(names, hosts);
-        status = open_all(&server, fronts, fds, path, &error);
+    if (status == CAIRN_OK) {
+        status = start(&loop, url, error);
     }
     if (status == CAIRN_OK) {
-        printf("%s\n", path);
+        printf("%s%s%s\n", url, url[0] == '\0' ? "" : SERVE_API "\n", loop.socket);
         (void)fflush(stdout);
-        (void)sigwait(&ends, &signal);
-    } else {
-        fprintf(stderr, "cairn: serve: %s\n", error.text);
+        while (!loop.signalled) {
+            run_once(&loop, next_due(&loop));
+        }
+        drain(&loop);
     }
-    if (server.links != NULL) {
-        serve_links_stop(server.links);
+    if (loop.socket[0] != '\0') {
+        (void)unlink(loop.socket);
     }
-    serve_tunnels_end();
-    if (server.work != NULL) {
-        serve_work_stop(server.work);
-    }
-    serve_front_close(fronts[0]);
-    serve_front_close(fronts[1]);
-    if (server.work != NULL) {
-        serve_work_free(server.work);
-    }
-    if (server.links != NULL) {
-        serve_links_free(server.links);
-    }
-    serve_known_free(server.known);
-    serve_tokens_close(server.tokens);
-    if (fds[0] >= 0) {
-        (void)unlink(path);
-    }
-    free(names);
-    return status == CAIRN_E_INVALID ? CAIRN_EXIT_USAGE : cairn_exit_code(status);
+    serve_daemon_stop(&loop.local);
+    serve_daemon_stop(&loop.tcp);
+    serve_workers_free(&loop.server);
+    serve_job_cache_clear(&loop.job_cache);
+    free(loop.server.links);
+    free(loop.server.tokens);
+    cairn_close(&loop.server.epoll);
+    cairn_close(&loop.signals);
+    return status;
 }

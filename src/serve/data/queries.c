@@ -1,224 +1,159 @@
-/* Questions to data sets that take long: each is a job of its own, which survives kills and goes on
- * when the server ends. Its answer is a file of the job's folder. */
-#include "serve/data/data.h"
-#include "serve/jobs/folder.h"
-#include "serve/jobs/start.h"
+/* Queries that take long. Each is a job of its own, which survives failures and outlives the server.
+ * Its result is a file in the job's directory. */
+#include "base/array.h"
+#include "base/fail.h"
+#include "os/file.h"
+#include "serve/data/handlers.h"
+#include "serve/data/scan.h"
+#include "serve/jobs/launch.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <inttypes.h>
-#include <stdio.h>
-#include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
-#define ANSWER        "answer."
 #define PROCESSES_MAX 64
+#define RUN_ARGUMENTS 6
 
-/* In which form the answer is, by the ending of its file. */
-static const struct form {
-    const char *name, *type;
-} forms[] = {{"csv", SERVE_CSV},
-             {"json", "application/json"},
-             {"hdf5", "application/x-hdf5"},
-             {"spreadsheet", SERVE_CSV},
-             {NULL, NULL}};
+typedef struct result_format {
+    const char *name; /* for scan, and as the extension of the file */
+    const char *type;
+} result_format;
 
-static const struct form *form_of(serve_request *r, const char *name)
+static const result_format formats[] = {
+    {"csv", SERVE_CSV}, {"json", SERVE_JSON}, {"hdf5", "application/x-hdf5"}, {"spreadsheet", SERVE_CSV}};
+
+static const char *result_path(char path[CAIRN_PATH_BYTES], const char *dir, const result_format *format)
 {
-    const struct form *form = forms;
-
-    while (form->name != NULL && (name == NULL || strcmp(form->name, name) != 0)) {
-        form++;
-    }
-    if (form->name == NULL) {
-        serve_refuse(r, "bad-request", NULL, "`format` is csv, json, hdf5 or spreadsheet");
-        return NULL;
-    }
-    return form;
+    (void)cairn_path_format(path, NULL, "%s.%s", serve_job_file(path, dir, RUNDIR_JOB_RESULT), format->name);
+    return path;
 }
 
-/* {"data": NAME, "processes": N, "format": "csv", and the words of scan} */
-void serve_query_ask(serve_request *r)
+/* Returns the format of the result that exists, or NULL. */
+static const result_format *find_result(char path[CAIRN_PATH_BYTES], const char *dir)
 {
-    json_t *request = r->json = serve_body(r);
-    const json_t *name = json_object_get(request, "data");
-    const json_t *count = json_object_get(request, "processes");
-    const json_t *as = json_object_get(request, "format");
-    json_int_t processes = count == NULL ? 1 : json_integer_value(count);
-    const struct form *form = request == NULL ? NULL : as == NULL ? forms : form_of(r, json_string_value(as));
-    serve_data *data = form == NULL ? NULL : serve_room(r, sizeof *data);
-    serve_words words = {.count = 0};
-    char folder[CAIRN_PATH_BYTES];
-    char id[SERVE_JOB_DIGITS + 1];
-    char number[24];
-    char output[CAIRN_PATH_BYTES + 32];
-    char format[32];
-    char program[CAIRN_PATH_BYTES];
-    char flag[] = "-n";
-    char end[] = "--";
-    char *options[SERVE_WORDS_MAX + 8] = {flag, number, end, program, format, output};
-    size_t used = 6;
+    for (size_t i = 0; i < CAIRN_COUNT_OF(formats); i++) {
+        if (access(result_path(path, dir, &formats[i]), F_OK) == 0) {
+            return &formats[i];
+        }
+    }
+    return NULL;
+}
 
-    if (data == NULL || !serve_data_find(r, json_string_value(name), data) ||
-        !serve_words_of_json(r, request, &words)) {
+static const result_format *requested_format(serve_request *r, const json_t *body)
+{
+    const char *name = json_object_get(body, "format") == NULL ? "csv" : serve_json_get_string(body, "format");
+
+    for (size_t i = 0; i < CAIRN_COUNT_OF(formats) && name != NULL; i++) {
+        if (strcmp(formats[i].name, name) == 0) {
+            return &formats[i];
+        }
+    }
+    serve_fail(r, SERVE_BAD_REQUEST, "`format` must be csv, json, hdf5 or spreadsheet");
+    return NULL;
+}
+
+void serve_queries_post(serve_request *r)
+{
+    const json_t *body = serve_json_body(r);
+    const json_t *count = json_object_get(body, "processes");
+    const json_int_t processes = count == NULL ? 1 : json_integer_value(count);
+    const result_format *format = body == NULL ? NULL : requested_format(r, body);
+    char id[SERVE_JOB_ID_BYTES];
+    char dir[CAIRN_PATH_BYTES];
+    char path[CAIRN_PATH_BYTES];
+    serve_scan scan;
+
+    if (format == NULL || !serve_scan_prepare(r, serve_json_get_string(body, "data"), body, &scan)) {
         return;
     }
     if (processes < 1 || processes > PROCESSES_MAX) {
-        serve_refuse(r, "bad-request", NULL, "`processes` is a number from 1 to %d", PROCESSES_MAX);
-    } else if (r->server->options->scan == NULL) {
-        serve_refuse(r, "conflict", NULL, "this server has no program `scan`, which comes with Cairn");
-    } else if (serve_start_folder(r, id, folder)) {
-        (void)snprintf(number, sizeof number, "%d", (int)processes);
-        (void)snprintf(program, sizeof program, "%s", r->server->options->scan);
-        (void)snprintf(format, sizeof format, "--format=%s", form->name);
-        (void)snprintf(output, sizeof output, "--output=%s/" ANSWER "%s", folder, form->name);
-        for (unsigned i = 0; i < words.count; i++) {
-            options[used++] = words.option[i];
-        }
-        options[used++] = end;
-        options[used++] = data->path;
-        if (serve_start_run(r, folder, options, used)) {
-            serve_header_add(r, "Location", SERVE_ROOT "/operations/query-%s", id);
-            serve_header_add(r, "Retry-After", "1");
-            serve_json(r, 202, json_pack("{s:s, s:s}", "operation", "query", "query", id));
+        serve_fail(r, SERVE_BAD_REQUEST, "`processes` must be an integer from 1 to %d", PROCESSES_MAX);
+    } else if (serve_launch_prepare(r, id, dir)) {
+        const char *arguments[RUN_ARGUMENTS + SERVE_SCAN_ARGUMENTS_MAX] = {
+            "-n",
+            serve_printf(r, "%d", (int)processes),
+            "--",
+            r->server->options->scan,
+            serve_printf(r, "--format=%s", format->name),
+            serve_printf(r, "--output=%s", result_path(path, dir, format))};
+
+        serve_scan_arguments(&scan, arguments + RUN_ARGUMENTS);
+        if (!r->out_of_memory && serve_launch(r, dir, arguments)) {
+            serve_respond_accepted(r, "query", id, json_pack("{s:s, s:s}", "operation", "query", "query", id));
         }
     }
 }
 
-/* The folder and the state of a query. false: refused. */
-static bool look(serve_request *r, const char *id, char path[CAIRN_PATH_BYTES], serve_folder *folder)
+static bool is_in_progress(const serve_job *job)
 {
-    if (strlen(id) != SERVE_JOB_DIGITS || strspn(id, "0123456789abcdef") != SERVE_JOB_DIGITS) {
-        serve_refuse(r, "not-found", NULL, "there is no such query");
-        return false;
-    }
-    serve_folder_of(path, r->server, id);
-    if (access(path, F_OK) != 0) {
-        serve_refuse(r, "not-found", NULL, "there is no such query");
-        return false;
-    }
-    return serve_folder_look(r, path, folder);
+    return job->state == SERVE_STARTING || job->state == SERVE_RUNNING;
 }
 
-/* The answer's file; -1: there is none. */
-static int open_answer(const char *folder, const struct form **form, char path[CAIRN_PATH_BYTES + 32])
+static json_t *failure_json(const serve_server *server, const serve_job *job)
 {
-    int fd = -1;
+    char path[CAIRN_PATH_BYTES];
+    char text[SERVE_SCAN_ERROR_BYTES];
+    int output = open(serve_job_file(path, job->dir, RUNDIR_JOB_OUTPUT), O_RDONLY | O_CLOEXEC);
+    const char *message = serve_scan_error(server, output, text);
 
-    for (*form = forms; (*form)->name != NULL; (*form)++) {
-        (void)snprintf(path, CAIRN_PATH_BYTES + 32, "%s/" ANSWER "%s", folder, (*form)->name);
-        fd = open(path, O_RDONLY | O_CLOEXEC);
-        if (fd >= 0) {
-            break;
-        }
-    }
-    return fd;
-}
-
-static void said_of(const serve_server *server, const char *folder, char *text, size_t bytes)
-{
-    char path[CAIRN_PATH_BYTES + 8];
-
-    (void)snprintf(path, sizeof path, "%s/output", folder);
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
-    serve_words_said(server, fd, text, bytes);
-    if (fd >= 0) {
-        (void)close(fd);
-    }
+    cairn_close(&output);
+    return serve_problem_json(SERVE_BAD_REQUEST, message[0] != '\0' ? message : serve_job_state_names[job->state]);
 }
 
 void serve_query_operation(serve_request *r, const char *id)
 {
-    char path[CAIRN_PATH_BYTES];
-    char said[600];
-    serve_folder folder;
+    const serve_job *job = serve_job_find_started(r, id, "query");
 
-    if (!look(r, id, path, &folder)) {
+    if (job == NULL) {
         return;
     }
-    bool over = folder.state == SERVE_FINISHED || folder.state >= SERVE_STOPPED;
-    bool good = folder.state == SERVE_FINISHED;
-    json_t *operation = json_pack("{s:s+, s:s}", "id", "query-", id, "status",
-                                  good   ? "Succeeded"
-                                  : over ? "Failed"
-                                         : "InProgress");
-    if (good) {
-        (void)json_object_set_new(operation, "answer", json_sprintf("queries/%s", id));
-    } else if (over) {
-        said_of(r->server, path, said, sizeof said);
-        (void)json_object_set_new(operation, "error",
-                                  json_pack("{s:s, s:i, s:s}", "type", SERVE_PROBLEM_BASE "bad-request", "status", 400,
-                                            "detail", said[0] != '\0' ? said : serve_state_names[folder.state]));
+    if (job->state == SERVE_FINISHED) {
+        serve_respond_operation(r, json_pack("{s:s+}", "answer", "queries/", id), SERVE_OPERATION_SUCCEEDED);
+    } else if (is_in_progress(job)) {
+        serve_respond_operation(r, json_object(), SERVE_OPERATION_IN_PROGRESS);
     } else {
-        serve_header_add(r, "Retry-After", "1");
+        serve_respond_operation(r, json_pack("{s:o}", "error", failure_json(r->server, job)), SERVE_OPERATION_FAILED);
     }
-    serve_folder_end(&folder);
-    serve_json_made(r, operation);
 }
 
 void serve_query_get(serve_request *r)
 {
-    const char *id = r->name[0].text;
+    const serve_job *job = serve_job_find_started(r, serve_path_parameter(r, "query"), "query");
     char path[CAIRN_PATH_BYTES];
-    char file[CAIRN_PATH_BYTES + 32];
-    const struct form *form = NULL;
-    serve_folder folder;
-    struct stat about;
 
-    if (!look(r, id, path, &folder)) {
+    if (job == NULL) {
         return;
     }
-    bool finished = folder.state == SERVE_FINISHED;
-    bool runs = folder.state == SERVE_STARTING || folder.state == SERVE_RUNNING;
-    serve_folder_end(&folder);
-    int fd = finished ? open_answer(path, &form, file) : -1;
-    if (fd < 0 && !finished && runs) {
-        serve_refuse(r, "conflict", NULL, "there is no answer yet; GET operations/query-%s says how far it is", id);
-        serve_header_add(r, "Retry-After", "1");
-    } else if (fd < 0 || fstat(fd, &about) != 0) {
-        serve_refuse(r, "not-found", NULL, "there is no answer; GET operations/query-%s says why", id);
-    } else if (serve_unchanged(r, id)) {
-        (void)close(fd);
-    } else {
-        r->reply.header_count = 0;
-        serve_file(r, form->type, fd, (uint64_t)about.st_size, id);
+    const result_format *format = job->state == SERVE_FINISHED ? find_result(path, job->dir) : NULL;
+    const int fd = format == NULL ? -1 : open(path, O_RDONLY | O_CLOEXEC);
+
+    if (is_in_progress(job)) {
+        serve_fail(r, SERVE_CONFLICT, "the query is still running; poll operations/query-%s", job->id);
+        serve_set_header(r, "Retry-After", "1");
+    } else if (fd < 0) {
+        serve_fail(r, SERVE_NOT_FOUND, "the query has no result; see operations/query-%s", job->id);
+    } else if (serve_own_fd(r, fd)) {
+        serve_respond_file(r, format->type, fd, job->id);
     }
 }
 
 void serve_query_delete(serve_request *r)
 {
-    const char *id = r->name[0].text;
+    const serve_job *job = serve_job_find_started(r, serve_path_parameter(r, "query"), "query");
     char path[CAIRN_PATH_BYTES];
-    char file[CAIRN_PATH_BYTES + 32];
-    const struct form *form = NULL;
-    serve_folder folder;
     cairn_error error;
 
-    if (!look(r, id, path, &folder)) {
+    if (job == NULL) {
         return;
     }
-    serve_folder_end(&folder);
-    if (folder.runs && folder.state != SERVE_FINISHED) { /* a finished run holds DIR until it has exited */
-        if (r->server->options->stop(path, &error) != CAIRN_OK) {
-            serve_folder_failed(r, &error);
-            return;
-        }
-        serve_header_add(r, "Location", SERVE_ROOT "/operations/stop-%s", id);
-        serve_header_add(r, "Retry-After", "1");
-        serve_json(r, 202, json_pack("{s:s, s:s}", "id", id, "state", "stopping"));
-        return;
-    }
-    int fd = open_answer(path, &form, file);
-    if (fd < 0) {
-        serve_refuse(r, "not-found", NULL, "there is no such query, or it has no answer");
-        return;
-    }
-    (void)close(fd);
-    if (unlink(file) != 0) {
-        (void)cairn_fail_errno(&error, errno, file, "delete");
-        serve_folder_failed(r, &error);
+    if (job->active && job->state != SERVE_FINISHED) { /* a finished run is active until it has exited */
+        serve_job_respond_stop(r, job);
+    } else if (find_result(path, job->dir) == NULL) {
+        serve_fail(r, SERVE_NOT_FOUND, "the query has no result");
+    } else if (unlink(path) != 0) {
+        (void)cairn_fail_errno(&error, errno, path, "delete");
+        serve_fail_on_files(r, &error);
     } else {
-        serve_json(r, 200, json_pack("{s:s}", "id", id));
+        serve_respond_json(r, 200, json_pack("{s:s}", "id", job->id));
     }
 }

@@ -1,203 +1,187 @@
-/* A question to a data set by GET. `scan` answers it in a process of its own, with limits. The tag of
- * the answer is known before: equal data and equal words give equal bytes. */
-#include "serve/data/data.h"
+/* A query by GET. scan runs it in a child process, with limits. The ETag of the result is known in
+ * advance, because the same data and options give the same bytes. */
+#include "os/file.h"
+#include "serve/data/handlers.h"
+#include "serve/data/scan.h"
+#include "serve/http/workers.h"
+#include "serve/jobs/launch.h"
 
-#include "base/checksum.h"
-#include "serve/jobs/process.h"
-
-#include <cairn/status.h>
 #include <cairn/version.h>
-#include <fcntl.h>
-#include <inttypes.h>
+#include <errno.h>
+#include <signal.h>
 #include <stdio.h>
-#include <string.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
-#define ANSWER_MIB 64
+#define RESULT_MIB_MAX  64
+#define WRITE_BYTES     65536
+#define SHELL_ARGUMENTS 9
 
-#define TEXT_OF(number)  TEXT_OF_(number)
-#define TEXT_OF_(number) #number
+/* $1 is the time limit and $2 the size limit in MiB; the rest is the command. The limits hold, and the
+ * spill directory is removed, even if the server is killed meanwhile. `ulimit -f` counts 512 bytes. */
+static const char limit_script[] =
+    "seconds=$1; ulimit -c 0; ulimit -f $(($2 * 2048)); shift 2\n"
+    "spill=$(mktemp -d) || exit 74\n"
+    "TMPDIR=$spill OMPI_MCA_ess_singleton_isolated=1 timeout --kill-after=2 \"$seconds\" \"$@\"\n"
+    "status=$?; rm -rf \"$spill\"; exit $status";
 
-/* The limits hold, and the folder for what does not fit into memory goes away, also when the server
- * is killed meanwhile. Blocks of `ulimit -f` have 512 bytes. */
-static char script[] = "ulimit -c 0; ulimit -f $((" TEXT_OF(
-    ANSWER_MIB) " * 2048)); seconds=$1; shift\n"
-                "room=$(mktemp -d) || exit 74\n"
-                "TMPDIR=$room OMPI_MCA_ess_singleton_isolated=1 timeout --kill-after=2 \"$seconds\" \"$@\"\n"
-                "status=$?; rm -rf \"$room\"; exit $status";
+enum { TIMED_OUT = 124, KILLED = 128 + SIGKILL, TOO_LARGE = 128 + SIGXFSZ };
+enum { CSV, JSON, TSV };
 
-enum { TOO_LATE = 124, TOO_LATE_KILLED = 137, TOO_LARGE = 128 + 25 };
+static const char *const types[] = {SERVE_CSV, SERVE_JSON, "text/tab-separated-values; charset=utf-8", NULL};
 
-typedef struct question {
-    serve_data data;
-    serve_words words;
-    const char *type, *format;
-    char tag[SERVE_TAG_BYTES];
-} question;
+typedef struct rows_query {
+    serve_scan scan;
+    int type;
+    const char *format; /* of scan */
+    char tag[SERVE_DATA_TAG_BYTES];
+} rows_query;
 
-static void tag_of(const question *q, char tag[SERVE_TAG_BYTES])
+static void make_tag(rows_query *q)
 {
-    cairn_pack pack = {0};
+    const char *const parts[] = {q->scan.dataset.tag, types[q->type], q->format, cairn_version()};
+    cairn_pack identity = {0};
 
-    cairn_pack_bytes(&pack, q->data.tag, strlen(q->data.tag) + 1);
-    cairn_pack_bytes(&pack, q->type, strlen(q->type) + 1);
-    cairn_pack_bytes(&pack, q->format, strlen(q->format) + 1);
-    cairn_pack_bytes(&pack, cairn_version(), strlen(cairn_version()) + 1);
-    for (unsigned i = 0; i < q->words.count; i++) {
-        cairn_pack_bytes(&pack, q->words.option[i], strlen(q->words.option[i]) + 1);
+    for (size_t i = 0; i < 4 + q->scan.option_count; i++) {
+        const char *part = i < 4 ? parts[i] : q->scan.options[i - 4];
+
+        cairn_pack_bytes(&identity, part, strlen(part) + 1);
     }
-    cairn_digest digest = cairn_digest_of(pack.data, pack.bytes);
-    (void)snprintf(tag, SERVE_TAG_BYTES, "%016" PRIx64 "%016" PRIx64, digest.high, digest.low);
-    if (pack.failed || q->data.tag[0] == '\0') {
-        tag[0] = '\0';
-    }
-    free(pack.data);
+    identity.failed = identity.failed || q->scan.dataset.tag[0] == '\0';
+    serve_data_tag(q->tag, &identity);
 }
 
-/* Fields are parted by tabs instead of commas; those with a tab in them are put in quotes. */
-static int with_tabs(int from, uint64_t bytes)
+/* Puts tabs between the fields of CSV, and quotes around those that contain a tab. */
+static bool write_tsv(const char *csv, size_t size, int fd)
 {
-    int to = memfd_create("rows", MFD_CLOEXEC);
-    const char *text = bytes == 0 ? "" : mmap(NULL, bytes, PROT_READ, MAP_PRIVATE, from, 0);
-    FILE *out = to < 0 || text == MAP_FAILED ? NULL : fdopen(dup(to), "w");
+    cairn_pack out = {0};
+    bool ok = true;
 
-    for (uint64_t at = 0; out != NULL && at < bytes;) {
-        bool quoted = text[at] == '"';
-        uint64_t end = at;
+    for (size_t start = 0, end = 0; start < size && ok; start = end + 1) {
+        const bool quoted = csv[start] == '"';
+        bool inside = false;
 
-        for (bool inside = false; end < bytes && (inside || (text[end] != ',' && text[end] != '\n')); end++) {
-            inside = inside != (quoted && text[end] == '"');
+        for (end = start; end < size && (inside || (csv[end] != ',' && csv[end] != '\n')); end++) {
+            inside = inside != (quoted && csv[end] == '"');
         }
-        bool tab = !quoted && memchr(text + at, '\t', end - at) != NULL;
-        (void)fprintf(out, tab ? "\"" : "");
-        (void)fwrite(text + at, 1, end - at, out);
-        (void)fprintf(out, tab ? "\"" : "");
-        if (end < bytes) {
-            (void)putc(text[end] == ',' ? '\t' : '\n', out);
+        const size_t quotes = !quoted && memchr(csv + start, '\t', end - start) != NULL;
+
+        cairn_pack_bytes(&out, "\"", quotes);
+        cairn_pack_bytes(&out, csv + start, end - start);
+        cairn_pack_bytes(&out, "\"", quotes);
+        if (end < size) {
+            cairn_pack_u8(&out, csv[end] == ',' ? '\t' : '\n');
         }
-        at = end + 1;
+        if (out.bytes >= WRITE_BYTES || end + 1 >= size) {
+            ok = !out.failed && cairn_write_all(fd, out.data, out.bytes);
+            out.bytes = 0;
+        }
     }
-    bool good = out != NULL && ferror(out) == 0;
-    good = out != NULL && fclose(out) == 0 && good;
-    if (bytes > 0 && text != MAP_FAILED) {
-        (void)munmap((void *)(uintptr_t)text, bytes);
-    }
-    if (!good && to >= 0) {
-        (void)close(to);
-    }
-    return good ? to : -1;
+    free(out.data);
+    return ok;
 }
 
-static void refuse(serve_request *r, int status, int err)
+/* Returns a file that the request owns, or -1. */
+static int convert_to_tsv(serve_request *r, int csv)
 {
-    char said[600];
-    char id[SERVE_ID_BYTES];
+    struct stat file;
 
-    serve_words_said(r->server, err, said, sizeof said);
-    if (status == CAIRN_EXIT_JOB_USAGE && said[0] != '\0') {
-        serve_refuse(r, "bad-request", NULL, "%s", said);
-    } else if (status == TOO_LATE || status == TOO_LATE_KILLED) {
-        serve_refuse(r, "takes-long", NULL, "there is no answer within %g s; POST queries has the time that it needs",
-                     r->server->options->timeout);
+    if (fstat(csv, &file) != 0 || file.st_size == 0) {
+        return csv;
+    }
+    const size_t size = (size_t)file.st_size;
+    const int tsv = serve_memory_file(r);
+    char *text = mmap(NULL, size, PROT_READ, MAP_PRIVATE, csv, 0);
+    const bool ok = tsv >= 0 && ((text != MAP_FAILED && write_tsv(text, size, tsv)) ||
+                                 serve_fail(r, SERVE_INTERNAL, "cannot convert the result: %s", strerror(errno)));
+
+    if (text != MAP_FAILED) {
+        (void)munmap(text, size);
+    }
+    return ok ? tsv : -1;
+}
+
+static void fail_scan(serve_request *r, int status, int errors)
+{
+    char text[SERVE_SCAN_ERROR_BYTES];
+    char line[SERVE_SCAN_ERROR_BYTES + 40];
+    const char *message = serve_scan_error(r->server, errors, text);
+
+    if (status == CAIRN_EXIT_JOB_USAGE && message[0] != '\0') {
+        serve_fail(r, SERVE_BAD_REQUEST, "%s", message);
+    } else if (status == TIMED_OUT || status == KILLED) {
+        serve_fail(r, SERVE_QUERY_TIMEOUT,
+                   "the query took more than %g s; POST " SERVE_API "/queries has no time limit",
+                   r->server->options->timeout);
     } else if (status == TOO_LARGE) {
-        serve_refuse(r, "bad-request", NULL, "the answer has more than %d MiB: `limit` it, or POST it to queries",
-                     ANSWER_MIB);
+        serve_fail(r, SERVE_BAD_REQUEST, "the result exceeds %d MiB; set `limit`, or use POST " SERVE_API "/queries",
+                   RESULT_MIB_MAX);
     } else {
-        fprintf(stderr, "cairn: serve: %s: scan ended with %d: %s\n", serve_id(r, id), status, said);
-        serve_refuse(r, "internal", NULL, "scan ended with status %d: %s", status, said);
+        (void)snprintf(line, sizeof line, "scan exited with status %d: %s", status, message);
+        serve_log(r, line);
+        serve_fail(r, SERVE_INTERNAL, "%s", line);
     }
 }
 
-/* In a thread of its own. */
-static void ask_scan(serve_request *r)
+static void run_scan(serve_request *r, void *state)
 {
-    question *q = r->own;
-    char *arguments[SERVE_WORDS_MAX + 20];
-    char shell[] = "sh";
-    char flag[] = "-c";
-    char memory[] = "--memory=256M";
-    char end[] = "--";
-    char format[32];
-    char seconds[32];
-    char program[CAIRN_PATH_BYTES];
-    size_t used = 0;
-    struct stat about;
-    int out = memfd_create("answer", MFD_CLOEXEC);
-    int err = memfd_create("said", MFD_CLOEXEC);
-    char now[SERVE_TAG_BYTES];
+    const rows_query *q = state;
+    const char *argv[SHELL_ARGUMENTS + SERVE_SCAN_ARGUMENTS_MAX] = {"sh",
+                                                                    "-c",
+                                                                    limit_script,
+                                                                    "sh",
+                                                                    serve_printf(r, "%g", r->server->options->timeout),
+                                                                    serve_printf(r, "%d", RESULT_MIB_MAX),
+                                                                    r->server->options->scan,
+                                                                    "--memory=256M",
+                                                                    serve_printf(r, "--format=%s", q->format)};
+    int output = serve_memory_file(r);
+    const int errors = serve_memory_file(r);
 
-    (void)snprintf(program, sizeof program, "%s", r->server->options->scan);
-    (void)snprintf(format, sizeof format, "--format=%s", q->format);
-    (void)snprintf(seconds, sizeof seconds, "%g", r->server->options->timeout);
-    char *const begin[] = {shell, flag, script, shell, seconds, program, memory, format};
-    for (; used < sizeof begin / sizeof begin[0]; used++) {
-        arguments[used] = begin[used];
+    if (r->response.status != 0) {
+        return;
     }
-    for (unsigned i = 0; i < q->words.count; i++) {
-        arguments[used++] = q->words.option[i];
-    }
-    arguments[used++] = end;
-    arguments[used++] = q->data.path;
-    arguments[used] = NULL;
-    int status = out < 0 || err < 0 ? -1 : serve_process("/bin/sh", arguments, out, err);
+    serve_scan_arguments(&q->scan, argv + SHELL_ARGUMENTS);
+    const int status = serve_run_program("/bin/sh", argv, output, errors);
     if (status != 0) {
-        refuse(r, status, err);
-    } else {
-        (void)snprintf(now, sizeof now, "%s", q->data.tag);
-        bool same = now[0] != '\0' && serve_data_look(&q->data) && strcmp(now, q->data.tag) == 0;
+        fail_scan(r, status, errors);
+    } else if (q->type != TSV || (output = convert_to_tsv(r, output)) >= 0) {
+        const bool tagged = q->tag[0] != '\0' && serve_dataset_is_unchanged(&q->scan.dataset);
 
-        if (strcmp(q->type, SERVE_TSV) == 0 && fstat(out, &about) == 0) {
-            int tabs = with_tabs(out, (uint64_t)about.st_size);
+        serve_respond_file(r, types[q->type], output, tagged ? q->tag : NULL);
+    }
+}
 
-            (void)close(out);
-            out = tabs;
-        }
-        if (out < 0 || fstat(out, &about) != 0) {
-            serve_refuse(r, "internal", NULL, "no memory");
-        } else { /* data that changed meanwhile are in no tag */
-            serve_file(r, q->type, out, (uint64_t)about.st_size, same ? q->tag : NULL);
-            out = -1;
-        }
+static void start_scan(serve_request *r, void *state)
+{
+    serve_defer(r, SERVE_CHILD_POOL, run_scan, NULL, state);
+}
+
+static void prepare(serve_request *r, void *state)
+{
+    const char *format = serve_query(r, "format");
+    rows_query *q = state;
+
+    if (!serve_scan_prepare(r, serve_path_parameter(r, "data"), NULL, &q->scan)) {
+        return;
     }
-    if (out >= 0) {
-        (void)close(out);
+    if (format != NULL && strcmp(format, "spreadsheet") != 0) {
+        serve_fail(r, SERVE_BAD_REQUEST, "`format` can only be spreadsheet; choose CSV, TSV or JSON with `Accept`");
+        return;
     }
-    if (err >= 0) {
-        (void)close(err);
+    q->format = q->type == JSON ? "json" : format != NULL ? format : "csv";
+    make_tag(q);
+    if (q->tag[0] != '\0') {
+        serve_set_etag(r, q->tag);
+        (void)serve_preconditions_hold(r);
     }
 }
 
 void serve_rows_get(serve_request *r)
 {
-    static const char *const types[] = {SERVE_CSV, "application/json", SERVE_TSV, NULL};
-    static const char *const formats[] = {"csv", "json", "csv"};
-    question *q = serve_room(r, sizeof *q);
-    int type = serve_accepts(r, types);
+    rows_query *q = serve_alloc(r, sizeof *q);
 
-    if (q == NULL || type < 0 || !serve_data_find(r, r->name[0].text, &q->data) ||
-        !serve_words_of_query(r, &q->words)) {
-        return;
-    }
-    if (r->server->options->scan == NULL) {
-        serve_refuse(r, "conflict", NULL, "this server has no program `scan`, which comes with Cairn");
-        return;
-    }
-    q->type = types[type];
-    q->format = formats[type];
-    const serve_text *format = serve_query(r, "format");
-    if (format != NULL && strcmp(format->text, "spreadsheet") != 0) {
-        serve_refuse(r, "bad-request", NULL, "`format` can only be spreadsheet; `Accept` chooses CSV, TSV or JSON");
-        return;
-    }
-    if (format != NULL && strcmp(q->format, "csv") == 0) {
-        q->format = "spreadsheet";
-    }
-    tag_of(q, q->tag);
-    if (q->tag[0] == '\0' || !serve_unchanged(r, q->tag)) {
-        r->reply.header_count = 0;
-        r->own = q;
-        r->apart = ask_scan;
+    if (q != NULL && (q->type = serve_negotiate(r, types)) >= 0) {
+        serve_defer(r, SERVE_FILE_POOL, prepare, start_scan, q);
     }
 }

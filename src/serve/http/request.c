@@ -1,291 +1,227 @@
-/* What a request says: its path, query, headers and body. */
-#include "serve/http/plain.h"
-#include "serve/parts.h"
+#include "serve/http/request.h"
 
-#include <ctype.h>
-#include <microhttpd.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
+#include "base/array.h"
+#include "base/text.h"
+#include "serve/http/connection.h"
+
 #include <strings.h>
+#include <unistd.h>
 
-typedef struct serve_arena {
-    struct serve_arena *next;
-    max_align_t room[];
-} serve_arena;
+/* A resource with its destructor, or memory from serve_alloc. */
+struct serve_cleanup {
+    struct serve_cleanup *next;
+    void (*run)(void *resource);
+    void *resource;
+    max_align_t memory[];
+};
 
-void *serve_room(serve_request *r, size_t bytes)
+void *serve_out_of_memory(serve_request *r)
 {
-    serve_arena *piece = calloc(1, sizeof *piece + bytes);
+    static const char body[] = "{\"type\":\"problems/internal\",\"status\":500,\"detail\":\"out of memory\"}\n";
 
-    if (piece == NULL) {
-        serve_refuse(r, "internal", NULL, "no memory");
-        return NULL;
-    }
-    piece->next = r->arena;
-    r->arena = piece;
-    return piece->room;
-}
-
-void serve_room_free(serve_request *r)
-{
-    for (serve_arena *piece = r->arena, *next = NULL; piece != NULL; piece = next) {
-        next = piece->next;
-        free(piece);
-    }
-    r->arena = NULL;
-}
-
-static int digit(char c)
-{
-    if (c >= '0' && c <= '9') {
-        return c - '0';
-    }
-    c = (char)(c | 0x20);
-    return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
-}
-
-bool serve_decode(serve_text *text)
-{
-    char *to = text->text;
-
-    for (size_t i = 0; i < text->bytes; i++) {
-        if (text->text[i] != '%') {
-            *to++ = text->text[i];
-            continue;
-        }
-        int high = text->bytes - i < 3 ? -1 : digit(text->text[i + 1]);
-        int low = high < 0 ? -1 : digit(text->text[i + 2]);
-        if (low < 0) {
-            return false;
-        }
-        *to++ = (char)(high * 16 + low);
-        i += 2;
-    }
-    *to = '\0';
-    text->bytes = (size_t)(to - text->text);
-    return true;
-}
-
-void serve_encode(cairn_pack *pack, const char *name, const char *text)
-{
-    cairn_pack_bytes(pack, name, strlen(name));
-    for (; *text != '\0'; text++) {
-        char code[4];
-        bool plain = isalnum((unsigned char)*text) || strchr("-._~/", *text) != NULL;
-
-        (void)snprintf(code, sizeof code, plain ? "%c" : "%%%02X", (unsigned char)*text);
-        cairn_pack_bytes(pack, code, strlen(code));
-    }
-}
-
-/* "a=1&b=2"; a plus is a blank, as forms have it. */
-bool serve_query_read(serve_request *r, char *query)
-{
-    while (query != NULL && *query != '\0') {
-        char *end = strchr(query, '&');
-        char *value = strchr(query, '=');
-        serve_text name = {.text = query};
-
-        if (end != NULL) {
-            *end++ = '\0';
-        }
-        if (value == NULL || (end != NULL && value >= end)) {
-            value = query + strlen(query);
-        } else {
-            *value++ = '\0';
-        }
-        if (r->query_count == sizeof r->query / sizeof *r->query) {
-            return false;
-        }
-        for (char *c = value; *c != '\0'; c++) {
-            *c = (char)(*c == '+' ? ' ' : *c);
-        }
-        serve_text text = {.text = value, .bytes = strlen(value)};
-        name.bytes = strlen(name.text);
-        if (!serve_decode(&name) || !serve_decode(&text)) {
-            return false;
-        }
-        r->query[r->query_count].name = name.text;
-        r->query[r->query_count++].value = text;
-        query = end;
-    }
-    return true;
-}
-
-const serve_text *serve_query(serve_request *r, const char *name)
-{
-    for (unsigned i = 0; i < r->query_count; i++) {
-        if (strcmp(r->query[i].name, name) == 0) {
-            return &r->query[i].value;
-        }
-    }
+    r->out_of_memory = true;
+    r->response =
+        (serve_response){.status = 500, .type = "application/problem+json", .data = body, .bytes = sizeof body - 1};
     return NULL;
 }
 
-bool serve_number(const char *text, size_t bytes, uint64_t *number)
+void *serve_alloc(serve_request *r, size_t bytes)
 {
-    *number = 0;
-    for (size_t i = 0; i < bytes; i++) {
-        unsigned next = (unsigned)(text[i] - '0');
+    struct serve_cleanup *cleanup = calloc(1, sizeof *cleanup + bytes);
 
-        if (next > 9 || *number > (UINT64_MAX - next) / 10) {
-            return false;
-        }
-        *number = *number * 10 + next;
+    if (cleanup == NULL) {
+        return serve_out_of_memory(r);
     }
-    return bytes > 0;
+    cleanup->next = r->cleanups;
+    r->cleanups = cleanup;
+    return cleanup->memory;
 }
 
-const char *serve_asked(const serve_request *r, const char *name)
+bool serve_on_free(serve_request *r, void (*cleanup)(void *resource), void *resource)
 {
-    for (const serve_field *field = r->fields; field != NULL; field = field->next) {
-        if (strcasecmp(field->name, name) == 0) {
-            return field->value;
-        }
+    if (serve_alloc(r, 0) == NULL) {
+        cleanup(resource);
+        return false;
     }
-    return r->plain != NULL ? serve_plain_field(r->plain, name)
-                            : MHD_lookup_connection_value(r->connection, MHD_HEADER_KIND, name);
-}
-
-/* ---------------------------------------------------------------- Accept */
-
-/* Thousandths; 1000 without one, or with one that is no number. */
-static unsigned quality_of(const char *parameters, const char *end)
-{
-    for (const char *at = parameters; at < end; at++) {
-        if (*at == ';' && (at += 1 + strspn(at + 1, " \t")) + 2 < end && strncasecmp(at, "q=", 2) == 0) {
-            double value = strtod(at + 2, NULL);
-
-            return value >= 0.0 && value <= 1.0 ? (unsigned)(value * 1000.0 + 0.5) : 1000;
-        }
-    }
-    return 1000;
-}
-
-/* How much the client likes this type: what is said of it most closely counts. */
-static unsigned liking(const char *accept, const char *type)
-{
-    size_t whole = strcspn(type, ";");
-    size_t half = strcspn(type, "/") + 1;
-    unsigned liked = 0;
-    int closest = 0;
-
-    while (*accept != '\0') {
-        const char *range = accept + strspn(accept, " \t");
-        const char *end = range + strcspn(range, ",");
-        size_t bytes = strcspn(range, ",; \t");
-        int close = bytes == whole && strncasecmp(range, type, whole) == 0                           ? 3
-                    : bytes == half + 1 && range[half] == '*' && strncasecmp(range, type, half) == 0 ? 2
-                    : bytes == 3 && strncmp(range, "*/*", 3) == 0                                    ? 1
-                                                                                                     : 0;
-        if (close > closest) {
-            closest = close;
-            liked = quality_of(range + bytes, end);
-        }
-        accept = *end == '\0' ? end : end + 1;
-    }
-    return liked;
-}
-
-int serve_accepts(serve_request *r, const char *const *types)
-{
-    const char *accept = serve_asked(r, "Accept");
-    unsigned most = 0;
-    int best = -1;
-
-    for (int i = 0; types[i] != NULL; i++) {
-        unsigned liked = accept == NULL || accept[0] == '\0' ? 1000 : liking(accept, types[i]);
-
-        if (liked > most) {
-            most = liked;
-            best = i;
-        }
-    }
-    if (best < 0) {
-        serve_refuse(r, "not-acceptable", NULL, "`Accept` has no type that there is, such as %s", types[0]);
-    }
-    return best;
-}
-
-/* ---------------------------------------------------------------- the body */
-
-/* A member that nobody knows may be a slip of the pen: without its `if`, a transaction changes all. */
-static bool knows_members(serve_request *r, const json_t *object)
-{
-    const serve_taking *takes = r->route->takes;
-    const char *name;
-    json_t *value;
-
-    json_object_foreach((json_t *)(uintptr_t)object, name, value)
-    {
-        const serve_member *member = takes->members;
-        const serve_parameter *text = takes->texts;
-
-        while (member->name != NULL && strcmp(member->name, name) != 0) {
-            member++;
-        }
-        while (text != NULL && text->name != NULL && strcmp(text->name, name) != 0) {
-            text++;
-        }
-        if (member->name == NULL && (text == NULL || text->name == NULL)) {
-            char all[200] = "";
-            size_t at = 0;
-
-            for (member = takes->members; member->name != NULL && at < sizeof all; member++) {
-                at += (size_t)snprintf(all + at, sizeof all - at, "%s`%s`", at == 0 ? "" : ", ", member->name);
-            }
-            serve_refuse(r, "bad-request", NULL, "nobody knows `%.60s` here; the body may have %s%s", name, all,
-                         takes->texts == NULL ? "" : ", and the words of GET rows");
-            return false;
-        }
-    }
+    r->cleanups->run = cleanup;
+    r->cleanups->resource = resource;
     return true;
 }
 
-json_t *serve_body(serve_request *r)
+char *serve_own_pack(serve_request *r, cairn_pack *pack)
 {
-    const char *type = serve_asked(r, "Content-Type");
-    json_error_t error;
-    json_t *value;
+    char *text = cairn_pack_string(pack);
 
-    if (type != NULL && strncasecmp(type, "application/json", strlen("application/json")) != 0) {
-        serve_refuse(r, "wrong-type", NULL, "this resource takes application/json, not %.100s", type);
-        return NULL;
+    if (!serve_on_free(r, free, pack->data) || text == NULL) {
+        return serve_out_of_memory(r);
     }
-    value = json_loadb(r->body.data == NULL ? "" : (const char *)r->body.data, r->body.bytes, JSON_REJECT_DUPLICATES,
-                       &error);
-    if (value == NULL) {
-        serve_refuse(r, "bad-request", NULL, "the body is no JSON: line %d, column %d: %s", error.line, error.column,
-                     error.text);
-    } else if (!json_is_object(value)) {
-        serve_refuse(r, "bad-request", NULL, "the body is an object, as in {\"name\": ...}");
-    } else if (knows_members(r, value)) {
-        return value;
-    }
+    return text;
+}
+
+char *serve_printf(serve_request *r, const char *format, ...)
+{
+    cairn_pack text = {0};
+    va_list arguments;
+
+    va_start(arguments, format);
+    cairn_pack_vprintf(&text, format, arguments);
+    va_end(arguments);
+    return serve_own_pack(r, &text);
+}
+
+static void release_json(void *value)
+{
     json_decref(value);
-    return NULL;
 }
 
-bool serve_route_reads(const serve_route *route)
+json_t *serve_own_json(serve_request *r, json_t *value)
 {
-    static const char *const folders[] = {SERVE_ROOT "/jobs", SERVE_ROOT "/operations", SERVE_ROOT "/data",
-                                          SERVE_ROOT "/queries", SERVE_ROOT "/programs"};
+    return value != NULL && serve_on_free(r, release_json, value) ? value : serve_out_of_memory(r);
+}
 
-    for (size_t i = 0; i < sizeof folders / sizeof folders[0]; i++) {
-        if (strncmp(route->path, folders[i], strlen(folders[i])) == 0) {
+static void release_fd(void *fd)
+{
+    (void)close((int)(intptr_t)fd);
+}
+
+bool serve_own_fd(serve_request *r, int fd)
+{
+    return serve_on_free(r, release_fd, (void *)(intptr_t)fd);
+}
+
+serve_request *serve_request_new(serve_server *server, serve_connection *connection, const char *target)
+{
+    serve_request *r = calloc(1, sizeof *r);
+    char *copy = strdup(target);
+
+    if (r == NULL || copy == NULL) {
+        free(r);
+        free(copy);
+        return NULL;
+    }
+    r->server = server;
+    r->connection = connection;
+    r->number = ++server->request_count;
+    r->target = copy;
+    r->dir = server->options->dir;
+    return r;
+}
+
+/* Cleanups run newest first, so each can use the memory that was allocated before it. */
+void serve_request_free(serve_request *r)
+{
+    while (r->cleanups != NULL) {
+        struct serve_cleanup *cleanup = r->cleanups;
+
+        r->cleanups = cleanup->next;
+        if (cleanup->run != NULL) {
+            cleanup->run(cleanup->resource);
+        }
+        free(cleanup);
+    }
+    free(r->body.data);
+    free(r->headers);
+    free(r->target);
+    free(r);
+}
+
+void serve_request_hold(serve_request *r)
+{
+    r->holds++;
+}
+
+void serve_request_release(serve_request *r)
+{
+    serve_handler *before_send = r->before_send;
+
+    if (r->holds == 1 && before_send != NULL) {
+        r->before_send = NULL;
+        before_send(r);
+    }
+    if (--r->holds == 0 && r->connection != NULL) {
+        serve_connection_resume(r->connection);
+    }
+}
+
+static bool is_list_header(const char *name)
+{
+    static const char *const lists[] = {"Accept", "Content-Encoding", "If-Match", "If-None-Match"};
+
+    for (size_t i = 0; i < CAIRN_COUNT_OF(lists); i++) {
+        if (strcasecmp(name, lists[i]) == 0) {
             return true;
         }
     }
     return false;
 }
 
-bool serve_route_is_live(const serve_route *route)
+static serve_pair *find_header(const serve_request *r, const char *name)
 {
-    return strstr(route->path, "/live/") != NULL;
+    for (size_t i = 0; i < r->header_count; i++) {
+        if (strcasecmp(r->headers[i].name, name) == 0) {
+            return &r->headers[i];
+        }
+    }
+    return NULL;
 }
 
-size_t serve_route_most(const serve_route *route)
+bool serve_request_add_header(serve_request *r, const char *name, const char *value)
 {
-    return route->takes != NULL && route->takes->members != NULL ? SERVE_JSON_MAX : CAIRN_VALUE_MAX;
+    serve_pair *header = is_list_header(name) ? find_header(r, name) : NULL;
+    size_t length = strlen(value);
+
+    while (length > 0 && (value[length - 1] == ' ' || value[length - 1] == '\t')) {
+        length--;
+    }
+    if (header != NULL) {
+        value = serve_printf(r, "%s, %.*s", header->value, (int)length, value);
+    } else if (value[length] != '\0') {
+        value = serve_printf(r, "%.*s", (int)length, value);
+    }
+    if (value != NULL && header == NULL) {
+        header = CAIRN_APPEND(r->headers, r->header_count, r->header_capacity);
+    }
+    if (value == NULL || header == NULL) {
+        (void)serve_out_of_memory(r);
+        return false;
+    }
+    *header = (serve_pair){name, value};
+    return true;
+}
+
+const char *serve_header(const serve_request *r, const char *name)
+{
+    const serve_pair *header = find_header(r, name);
+
+    return header == NULL ? NULL : header->value;
+}
+
+const char *serve_pair_find(const serve_pair *pairs, size_t count, const char *name)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (strcmp(pairs[i].name, name) == 0) {
+            return pairs[i].value;
+        }
+    }
+    return NULL;
+}
+
+const char *serve_query(const serve_request *r, const char *name)
+{
+    return serve_pair_find(r->query, r->query_count, name);
+}
+
+const char *serve_path_parameter(const serve_request *r, const char *name)
+{
+    return serve_pair_find(r->path, r->path_count, name);
+}
+
+bool serve_method_is(const serve_request *r, const char *method)
+{
+    return strcmp(r->method, method) == 0;
+}
+
+bool serve_is_read(const serve_request *r)
+{
+    return serve_method_is(r, "GET") || serve_method_is(r, "HEAD");
 }

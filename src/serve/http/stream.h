@@ -1,27 +1,22 @@
-/* What is to be sent to a client that stays: written by the thread of link.c, read by that of HTTP. */
-#ifndef CAIRN_SERVE_STREAM_H
-#define CAIRN_SERVE_STREAM_H
+/* A response of server-sent events, which stays open. It ends, and is freed, with its request. */
+#ifndef CAIRN_SERVE_HTTP_STREAM_H
+#define CAIRN_SERVE_HTTP_STREAM_H
 
-#include "base/pack.h"
+#include "serve/http/request.h"
 
-#include <pthread.h>
-#include <stdbool.h>
+typedef struct serve_stream serve_stream;
 
-#define SERVE_STREAMS_MAX 64
-#define SERVE_STREAM_MAX  (4u << 20) /* bytes that a client may be behind */
+/* Sets the response. Returns NULL if that needs no stream: for an error, a 304 or a HEAD.
+ * `on_heartbeat` is called with `state` each time that the stream sends its periodic comment. */
+serve_stream *serve_stream_open(serve_request *r, serve_step *on_heartbeat, void *state);
+/* Ends the stream if its client has fallen too far behind. */
+void serve_stream_printf(serve_stream *stream, const char *format, ...) CAIRN_PRINTF(2, 3);
+/* What has been written is still sent. */
+void serve_stream_end(serve_stream *stream);
 
-typedef struct serve_stream {
-    pthread_mutex_t mutex;
-    cairn_pack out;
-    size_t sent;
-    char job[24]; /* what the ids of events begin with: "" or "JOB-" */
-    bool ended;
-    bool waits; /* the connection is suspended until there is more */
-} serve_stream;
-
-serve_stream *serve_stream_new(void);         /* NULL: there are too many, or no memory */
-void serve_stream_free(serve_stream *stream); /* NULL-safe */
-/* A client has just been refused. Some may have left: only who is written to is found out. */
-bool serve_streams_are_short(double now);
+/* For libmicrohttpd. Returns -1 at the end, and 0 after suspending the connection. */
+ssize_t serve_stream_read(serve_stream *stream, char *buffer, size_t capacity);
+/* Sends the heartbeats that are due. */
+void serve_streams_progress(serve_server *server, double now);
 
 #endif

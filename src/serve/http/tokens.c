@@ -1,182 +1,157 @@
-/* Tokens, and what their bearers may: a file with a right, a blank and a token a line. */
-#include "serve/parts.h"
+#include "serve/http/tokens.h"
 
+#include "base/array.h"
+#include "base/fail.h"
 #include "base/format.h"
-#include "os/durable.h"
+#include "base/text.h"
+#include "os/file.h"
+#include "os/host.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-#include <sys/random.h>
+#include <strings.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define TOKENS_MAX  256
-#define TOKEN_BYTES 128
-#define FILE_MAX    (64u << 10)
-#define MADE_BYTES  24
-#define HEADER      "# cairn tokens " /* and the version; optional, since users write such files too */
-#define VERSION     1
+#define TOKENS_MAX       255
+#define TOKEN_LENGTH_MIN 16
+#define TOKEN_LENGTH_MAX 128
+#define RANDOM_BYTES     24
+#define FILE_BYTES_MAX   (1u << 20)
+#define HEADER           "# cairn tokens " /* and the version; optional, since users write such files too */
+#define WHITE_SPACE      " \t\r\v\f"
+#define VERSION          1
 
-/* Zeros are behind its bytes. */
+/* A token padded with zeros, so that comparing two takes the same time wherever they differ. */
 typedef union secret {
-    char bytes[TOKEN_BYTES + 8];
-    uint64_t words[TOKEN_BYTES / 8 + 1];
+    char text[TOKEN_LENGTH_MAX + 8];
+    uint64_t words[TOKEN_LENGTH_MAX / 8 + 1];
 } secret;
 
-typedef struct token {
-    serve_right right;
-    secret text;
-} token;
-
 struct serve_tokens {
-    token list[TOKENS_MAX];
+    secret secrets[TOKENS_MAX];
+    serve_role roles[TOKENS_MAX];
     size_t count;
 };
 
-static const char *const right_names[] = {[SERVE_READ] = "read", [SERVE_WRITE] = "write", [SERVE_RUN] = "run"};
+const char *const serve_role_names[] = {"anonymous", "read", "write", "run"};
 
-static cairn_status make_file(const char *path, cairn_error *error)
+static cairn_status create_file(const char *path, cairn_error *error)
 {
-    char text[512] = HEADER "1\n# a right (read, write, run), and a token: Authorization: Bearer TOKEN\n";
-    size_t at = strlen(text);
-    int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    char text[512] = HEADER "1\n# ROLE (read, write or run) and TOKEN, for `Authorization: Bearer TOKEN`\n";
+    uint8_t random[SERVE_RUN][RANDOM_BYTES];
+    cairn_status status = cairn_random(random, sizeof random, error);
 
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    for (serve_role role = SERVE_READ; role <= SERVE_RUN; role++) {
+        (void)cairn_text_append(text, sizeof text, "%s ", serve_role_names[role]);
+        for (size_t i = 0; i < RANDOM_BYTES; i++) {
+            (void)cairn_text_append(text, sizeof text, "%02x", random[role - SERVE_READ][i]);
+        }
+        (void)cairn_text_append(text, sizeof text, "\n");
+    }
+    const int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (fd < 0) {
-        return errno == EEXIST ? CAIRN_OK : cairn_fail_errno(error, errno, path, "make");
+        return errno == EEXIST ? CAIRN_OK : cairn_fail_errno(error, errno, path, "create");
     }
-    for (unsigned right = SERVE_READ; right <= SERVE_RUN; right++) {
-        uint8_t random[MADE_BYTES] = {0};
-
-        if (getrandom(random, sizeof random, 0) != (ssize_t)sizeof random) {
-            (void)close(fd);
-            (void)unlink(path);
-            return cairn_fail(error, CAIRN_E_IO, "%s: there are no random numbers", path);
-        }
-        at += (size_t)snprintf(text + at, sizeof text - at, "%s ", right_names[right]);
-        for (size_t i = 0; i < sizeof random; i++) {
-            at += (size_t)snprintf(text + at, sizeof text - at, "%02x", random[i]);
-        }
-        at += (size_t)snprintf(text + at, sizeof text - at, "\n");
-    }
-    bool written = write(fd, text, at) == (ssize_t)at && fsync(fd) == 0;
-    int failed = errno;
-    if (close(fd) != 0 || !written) {
+    if (!cairn_write_all(fd, text, strlen(text)) || fsync(fd) != 0) {
+        status = cairn_fail_errno(error, errno, path, "write");
         (void)unlink(path);
-        return cairn_fail_errno(error, failed, path, "write");
     }
-    return CAIRN_OK;
+    (void)close(fd);
+    return status;
 }
 
-static cairn_status read_line(serve_tokens *tokens, const char *path, unsigned number, const char *line,
-                              cairn_error *error)
+static cairn_status parse_line(serve_tokens *tokens, char *line, const char *path, unsigned number, cairn_error *error)
 {
-    char right[8] = "";
-    char text[TOKEN_BYTES + 2] = "";
-    token *next = &tokens->list[tokens->count];
-    int words = sscanf(line, " %7s %129s", right, text);
+    const char *name = strtok_r(line, WHITE_SPACE, &line);
+    serve_role role = SERVE_RUN;
 
-    if (words <= 0 || right[0] == '#') {
+    if (name == NULL || name[0] == '#') {
         return CAIRN_OK;
     }
-    for (unsigned i = SERVE_READ; i <= SERVE_RUN; i++) {
-        next->right = strcmp(right, right_names[i]) == 0 ? i : next->right;
+    const char *token = strtok_r(NULL, WHITE_SPACE, &line);
+    const size_t length = token == NULL ? 0 : strlen(token);
+
+    while (role != SERVE_ANONYMOUS && strcmp(name, serve_role_names[role]) != 0) {
+        role--;
     }
-    if (words != 2 || next->right == SERVE_ANYBODY || strlen(text) < 16 || strlen(text) > TOKEN_BYTES) {
+    if (role == SERVE_ANONYMOUS || length < TOKEN_LENGTH_MIN || length > TOKEN_LENGTH_MAX) {
         return cairn_fail(error, CAIRN_E_INVALID,
-                          "%s, line %u: a line is a right (read, write or run) and a token of 16 to %d characters",
-                          path, number, TOKEN_BYTES);
+                          "%s, line %u: expected a role (read, write or run) and a token of %d to %d characters", path,
+                          number, TOKEN_LENGTH_MIN, TOKEN_LENGTH_MAX);
     }
-    if (tokens->count + 1 == TOKENS_MAX) {
-        return cairn_fail(error, CAIRN_E_INVALID, "%s: more than %d tokens", path, TOKENS_MAX - 1);
+    if (tokens->count == TOKENS_MAX) {
+        return cairn_fail(error, CAIRN_E_INVALID, "%s: more than %d tokens", path, TOKENS_MAX);
     }
-    (void)snprintf(next->text.bytes, sizeof next->text.bytes, "%s", text);
-    tokens->count++;
+    memcpy(tokens->secrets[tokens->count].text, token, length);
+    tokens->roles[tokens->count++] = role;
     return CAIRN_OK;
 }
 
-static cairn_status read_file(serve_tokens *tokens, const char *path, cairn_error *error)
+static cairn_status read_private_file(const char *path, char **text, cairn_error *error)
 {
-    char *text = calloc(1, FILE_MAX + 1);
     int fd = open(path, O_RDONLY | O_CLOEXEC);
-    cairn_status status = CAIRN_OK;
-    struct stat about;
+    cairn_status status;
+    struct stat file;
+
+    if (fd < 0 || fstat(fd, &file) != 0) {
+        status = cairn_fail_errno(error, errno, path, "open");
+    } else if ((file.st_mode & 077) != 0) {
+        status = cairn_fail(error, CAIRN_E_ACCESS, "%s: other users have access to it; run chmod 600 on it", path);
+    } else {
+        status = cairn_file_read_fd(fd, path, FILE_BYTES_MAX, text, NULL, error);
+    }
+    cairn_close(&fd);
+    return status;
+}
+
+cairn_status serve_tokens_load(serve_tokens **out, const char *path, bool create, cairn_error *error)
+{
+    char *text = NULL;
     unsigned number = 0;
 
-    if (text == NULL || fd < 0 || fstat(fd, &about) != 0) {
-        status =
-            text == NULL ? cairn_fail(error, CAIRN_E_NOMEM, "%s", path) : cairn_fail_errno(error, errno, path, "open");
-    } else if ((about.st_mode & 077) != 0) {
-        status = cairn_fail(error, CAIRN_E_ACCESS, "%s: others may read it: chmod 600 first", path);
-    } else if (read(fd, text, FILE_MAX) < 0) {
-        status = cairn_fail_errno(error, errno, path, "read");
-    } else {
+    *out = calloc(1, sizeof **out);
+    if (*out == NULL) {
+        return cairn_fail_errno(error, ENOMEM, path, "read");
+    }
+    cairn_status status = create ? create_file(path, error) : CAIRN_OK;
+    if (status == CAIRN_OK) {
+        status = read_private_file(path, &text, error);
+    }
+    if (status == CAIRN_OK) {
         status = cairn_format_check(path, cairn_format_after(text, HEADER), VERSION, error);
     }
-    for (char *line = text, *next = NULL; status == CAIRN_OK && line != NULL && *line != '\0'; line = next) {
-        next = strchr(line, '\n');
-        if (next != NULL) {
-            *next++ = '\0';
-        }
-        status = read_line(tokens, path, ++number, line, error);
-    }
-    if (fd >= 0) {
-        (void)close(fd);
+    for (char *rest = text; status == CAIRN_OK && rest != NULL;) {
+        status = parse_line(*out, strsep(&rest, "\n"), path, ++number, error);
     }
     free(text);
     return status;
 }
 
-cairn_status serve_tokens_open(serve_tokens **out, const char *path, bool make, cairn_error *error)
+/* Every token is compared in full, so the time taken reveals nothing about them. */
+serve_role serve_tokens_role(const serve_tokens *tokens, const char *authorization)
 {
-    serve_tokens *tokens = calloc(1, sizeof *tokens);
-    cairn_status status = CAIRN_OK;
-
-    if (tokens == NULL) {
-        return cairn_fail(error, CAIRN_E_NOMEM, "%s", path);
-    }
-    if (make) {
-        status = make_file(path, error);
-    }
-    if (status == CAIRN_OK) {
-        status = read_file(tokens, path, error);
-    }
-    if (status != CAIRN_OK) {
-        free(tokens);
-        return status;
-    }
-    *out = tokens;
-    return CAIRN_OK;
-}
-
-void serve_tokens_close(serve_tokens *tokens)
-{
-    free(tokens);
-}
-
-/* All are compared, each to its end: the time that it takes says nothing about them. */
-serve_right serve_tokens_right(serve_tokens *tokens, const char *authorization)
-{
-    secret given = {.bytes = ""};
-    serve_right right = SERVE_ANYBODY;
+    secret given = {.text = ""};
+    serve_role role = SERVE_ANONYMOUS;
 
     if (authorization == NULL || strncasecmp(authorization, "Bearer ", 7) != 0) {
-        return SERVE_ANYBODY;
+        return SERVE_ANONYMOUS;
     }
     const char *text = authorization + 7 + strspn(authorization + 7, " ");
-    if (strlen(text) > TOKEN_BYTES) {
-        return SERVE_ANYBODY;
+    if (strlen(text) > TOKEN_LENGTH_MAX) {
+        return SERVE_ANONYMOUS;
     }
-    memcpy(given.bytes, text, strlen(text));
+    memcpy(given.text, text, strlen(text) + 1);
     for (size_t i = 0; i < tokens->count; i++) {
-        uint64_t differs = 0;
+        uint64_t difference = 0;
 
-        for (size_t k = 0; k < sizeof given.words / sizeof given.words[0]; k++) {
-            differs |= given.words[k] ^ tokens->list[i].text.words[k];
+        for (size_t k = 0; k < CAIRN_COUNT_OF(given.words); k++) {
+            difference |= given.words[k] ^ tokens->secrets[i].words[k];
         }
-        right = differs == 0 ? tokens->list[i].right : right;
+        role = difference == 0 ? tokens->roles[i] : role;
     }
-    return right;
+    return role;
 }

@@ -1,225 +1,271 @@
-/* `cairn run` is started in the folder of a job, and goes on when the server does not.
- *
- *   command  its options and the program, each ended by a NUL: the job can go on with the same
- *   keeper   locked from before the start until the exit status is written. `cairn run` takes its
- *            own lock some moments after the start, and a job must not count as ended until then
- *   begun    whoever makes it starts the job: a POST that is sent again starts no second one
- *   begun-*  the same of a POST with an Idempotency-Key that has the job go on
- *   exit     the exit status
- *   format   "cairn job 1": the version of these files, and of `ready` and `slot` */
-#include "rundir/paths.h"
-#include "rundir/heartbeat.h"
-#include "serve/jobs/folder.h"
-#include "serve/jobs/process.h"
-#include "serve/jobs/start.h"
+#include "serve/jobs/launch.h"
+
+#include "base/array.h"
+#include "base/fail.h"
+#include "os/child.h"
+#include "os/dir.h"
+#include "os/file.h"
+#include "os/proc.h"
+#include "os/time.h"
+#include "serve/kv/idempotency.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
-#include <signal.h>
-#include <spawn.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
-#define KEEPER_FD  3 /* of the shell */
-#define MARK_BYTES 24
+#define COMMAND_BYTES_MAX (4u << 20)
+#define KEEPER_FD         3 /* in the script */
+/* The low bits of a job's id are all set, unless they tell requests with an Idempotency-Key apart. */
+#define ID_LOW_BITS UINT64_C(0xfff)
 
-#define ONLY_ONCE "set -C; (: >\"$1/$0\") 2>/dev/null || exit 0; set +C\n"
-#define RUN       "dir=$1; shift; (\"$@\" 3>&-; echo $? >\"$dir/exit.new\"; mv \"$dir/exit.new\" \"$dir/exit\") &"
+/* $1 is a file, or empty. Only the shell that creates it starts the job, so a repeated request starts
+ * no second one. $2 receives the exit status. The rest is the command. */
+static const char launch_script[] =
+    "if [ -n \"$1\" ]; then (set -C; : >\"$1\") 2>/dev/null || exit 0; fi\n"
+    "status=$2; shift 2; (\"$@\" 3>&-; echo $? >\"$status.new\"; mv \"$status.new\" \"$status\") &";
 
-static char once_script[] = ONLY_ONCE RUN;
-static char plain_script[] = RUN;
+/* ---------------------------------------------------------------- the directory */
 
-/* An errno, or 0. */
-static int spawn_shell(const char *folder, int keeper, char **arguments)
+/* A time that is the same in every attempt of the request, and unique to it; 0 without a key. */
+static uint64_t idempotent_id(const serve_request *r)
 {
-    char output[CAIRN_PATH_BYTES];
-    posix_spawn_file_actions_t files;
-    posix_spawnattr_t attributes;
-    sigset_t none;
-    pid_t shell = 0;
-    int failed;
+    const serve_idempotency *once = r->idempotency;
 
-    (void)sigemptyset(&none);
-    (void)posix_spawnattr_init(&attributes);
-    (void)posix_spawnattr_setsigmask(&attributes, &none);
-    (void)posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSID);
-    (void)posix_spawn_file_actions_init(&files);
-    (void)posix_spawn_file_actions_adddup2(&files, keeper, KEEPER_FD);
-    (void)posix_spawn_file_actions_addopen(&files, 0, "/dev/null", O_RDONLY, 0);
-    (void)posix_spawn_file_actions_addopen(&files, 1, serve_folder_file(output, folder, "output"),
-                                           O_WRONLY | O_CREAT | O_APPEND, 0666);
-    (void)posix_spawn_file_actions_adddup2(&files, 1, 2);
-    failed = posix_spawn(&shell, "/bin/sh", &files, &attributes, arguments, environ);
-    (void)posix_spawn_file_actions_destroy(&files);
-    (void)posix_spawnattr_destroy(&attributes);
-    if (failed == 0) {
-        (void)waitpid(shell, NULL, 0); /* the job is in the background of it */
-    }
-    return failed;
+    return once == NULL ? 0 : (once->claimed_at & ~ID_LOW_BITS) | once->session % ID_LOW_BITS;
 }
 
-/* A request to stop may come before `cairn run` has begun, and counts. mark: the file that says
- * that this was done; NULL: none. false: refused. */
-static bool launch(serve_request *r, char *mark, char *folder, int keeper, char *const *options, size_t count)
+static const char *format_id(char id[SERVE_JOB_ID_BYTES], uint64_t microseconds)
 {
-    char shell[] = "sh";
-    char flag[] = "-c";
-    char run[] = "run";
-    char quiet[] = "--quiet";
-    char obey[] = "--obey-stop";
-    char dir[] = "--dir";
-    char self[CAIRN_PATH_BYTES] = "";
-    char *const begin[] = {shell,
-                           flag,
-                           mark != NULL ? once_script : plain_script,
-                           mark != NULL ? mark : shell,
-                           folder,
-                           self,
-                           run,
-                           quiet,
-                           obey,
-                           dir,
-                           folder};
-    size_t used = sizeof begin / sizeof begin[0];
-    char **arguments = serve_room(r, (used + count + 1) * sizeof *arguments);
-    int failed = serve_command(self) ? 0 : ENOENT;
+    (void)snprintf(id, SERVE_JOB_ID_BYTES, "%016" PRIx64, microseconds);
+    return id;
+}
 
-    if (arguments == NULL) {
+bool serve_launch_was_done(const serve_request *r, char id[SERVE_JOB_ID_BYTES])
+{
+    char dir[CAIRN_PATH_BYTES];
+
+    return r->idempotency != NULL &&
+           serve_job_has(serve_job_dir(dir, r->server, format_id(id, idempotent_id(r))), RUNDIR_JOB_BEGUN);
+}
+
+static bool has_capacity(serve_request *r)
+{
+    char dir[CAIRN_PATH_BYTES];
+    unsigned active = 0;
+
+    CAIRN_DIR_EACH(entry, serve_job_dir(dir, r->server, "")) {
+        active += entry.name[0] != '.' && serve_job_is_active(serve_job_dir(dir, r->server, entry.name));
+    }
+    return active < r->server->options->jobs_max ||
+           serve_fail(r, SERVE_TOO_MANY, "the limit on running jobs is reached (--jobs %u)",
+                      r->server->options->jobs_max);
+}
+
+bool serve_launch_prepare(serve_request *r, char id[SERVE_JOB_ID_BYTES], char dir[CAIRN_PATH_BYTES])
+{
+    uint64_t number = r->idempotency != NULL ? idempotent_id(r) : cairn_wall_ns() / 1000 | ID_LOW_BITS;
+    cairn_error error;
+
+    if (!serve_launch_was_done(r, id) && !has_capacity(r)) {
         return false;
     }
-    memcpy(arguments, begin, sizeof begin);
-    memcpy(arguments + used, options, count * sizeof *options);
-    failed = failed == 0 ? spawn_shell(folder, keeper, arguments) : failed;
-    if (failed != 0) {
-        serve_refuse(r, "internal", NULL, "the job cannot be started: %s", strerror(failed));
+    (void)mkdir(serve_job_dir(dir, r->server, ""), 0777);
+    while (mkdir(serve_job_dir(dir, r->server, format_id(id, number)), 0777) != 0) {
+        if (errno != EEXIST) {
+            (void)cairn_fail_errno(&error, errno, dir, "create");
+            return serve_fail_on_files(r, &error);
+        }
+        if (r->idempotency != NULL) {
+            break;
+        }
+        number += ID_LOW_BITS + 1;
     }
-    return failed == 0;
+    return cairn_format_claim_directory(dir, SERVE_JOB_FORMAT, &error) == CAIRN_OK || serve_fail_on_files(r, &error);
 }
 
-/* The lock belongs to the open file, so the shell inherits it. type: F_RDLCK or F_WRLCK. -1: refused. */
-static int take_keeper(serve_request *r, const char *folder, short type)
+void serve_launch_abandon(const char *dir)
+{
+    if (!serve_job_has(dir, RUNDIR_JOB_BEGUN)) {
+        (void)cairn_remove_tree(dir, NULL);
+    }
+}
+
+/* ---------------------------------------------------------------- `cairn run` */
+
+static bool fail_to_start(serve_request *r, int error_number)
+{
+    return serve_fail(r, SERVE_INTERNAL, "cannot start the job: %s", strerror(error_number));
+}
+
+/* `cairn run` takes its own lock only some moments after its start, and the job must not count as ended
+ * until then. So the script inherits a lock on the keeper file, and holds it until it has written the
+ * exit status. `type` is F_RDLCK or F_WRLCK. Returns -1 on failure. */
+static int lock_keeper(serve_request *r, const char *dir, short type)
 {
     char path[CAIRN_PATH_BYTES];
-    struct flock all = {.l_type = type, .l_whence = SEEK_SET};
-    int fd = open(serve_folder_file(path, folder, SERVE_KEEPER), O_RDWR | O_CREAT | O_CLOEXEC, 0666);
+    struct flock lock = {.l_type = type, .l_whence = SEEK_SET};
+    int fd = open(serve_job_file(path, dir, RUNDIR_JOB_KEEPER), O_RDWR | O_CREAT | O_CLOEXEC, 0666);
 
-    if (fd >= 0 && fcntl(fd, F_OFD_SETLK, &all) == 0) {
+    if (fd >= 0 && fcntl(fd, F_OFD_SETLK, &lock) == 0) {
         return fd;
     }
     if (fd >= 0 && errno == EAGAIN) {
-        serve_refuse(r, "conflict", NULL, "the job is running");
+        serve_fail(r, SERVE_CONFLICT, "the job is already running");
     } else {
-        serve_refuse(r, "internal", NULL, "the job cannot be started: %s", strerror(errno));
+        fail_to_start(r, errno);
     }
-    if (fd >= 0) {
-        (void)close(fd);
-    }
+    cairn_close(&fd);
     return -1;
 }
 
-/* Two servers may write it at once: both write the same bytes. */
-static bool write_command(serve_request *r, const char *folder, char *const *options, size_t count)
+/* `command` has the arguments of `cairn run`, each followed by a NUL. */
+static bool spawn(serve_request *r, const char *dir, int keeper, const char *marker, const char *command, size_t bytes)
 {
+    char self[CAIRN_PATH_BYTES];
+    char exit_file[CAIRN_PATH_BYTES];
     char path[CAIRN_PATH_BYTES];
-    int fd = open(serve_folder_file(path, folder, "command"), O_WRONLY | O_CREAT | O_CLOEXEC, 0666);
-    cairn_error error = {.status = CAIRN_OK};
-    uint64_t at = 0;
+    /* With --obey-stop, a request to stop counts even if it comes before `cairn run` has started. */
+    const char *const start[] = {
+        "sh", "-c",  launch_script, "sh",          marker,  serve_job_file(exit_file, dir, RUNDIR_JOB_EXIT),
+        self, "run", "--quiet",     "--obey-stop", "--dir", dir};
+    const char **argv = serve_alloc(r, sizeof start + (bytes + 1) * sizeof *argv);
+    size_t count = CAIRN_COUNT_OF(start);
+    pid_t shell = 0;
 
-    if (fd < 0) {
-        (void)cairn_fail_errno(&error, errno, path, "create");
-    }
-    for (size_t i = 0; i < count && error.status == CAIRN_OK; i++) {
-        (void)cairn_write_at(fd, options[i], strlen(options[i]) + 1, at, path, &error);
-        at += strlen(options[i]) + 1;
-    }
-    if (error.status == CAIRN_OK && fdatasync(fd) != 0) {
-        (void)cairn_fail_errno(&error, errno, path, "sync");
-    }
-    if (fd >= 0) {
-        (void)close(fd);
-    }
-    if (error.status != CAIRN_OK) {
-        serve_folder_hide(r->server, error.text);
-        serve_refuse(r, "internal", NULL, "the job cannot be started: %s", error.text);
-    }
-    return error.status == CAIRN_OK;
-}
-
-/* The words that write_command has left; NULL: refused. */
-static char **read_command(serve_request *r, const char *folder, size_t *count)
-{
-    char path[CAIRN_PATH_BYTES];
-    struct stat about;
-    int fd = open(serve_folder_file(path, folder, "command"), O_RDONLY | O_CLOEXEC);
-    size_t bytes = fd >= 0 && fstat(fd, &about) == 0 ? (size_t)about.st_size : 0;
-    char *text = serve_room(r, bytes + 1);
-    bool whole = text != NULL && bytes > 0 && cairn_read_at(fd, text, bytes, 0, path, NULL) == CAIRN_OK;
-
-    if (fd >= 0) {
-        (void)close(fd);
-    }
-    if (!whole) {
-        serve_refuse(r, "conflict", NULL, "no server has started this job: give its `cairn run` command again");
-        return NULL;
-    }
-    char **words = serve_room(r, bytes * sizeof *words);
-    *count = 0;
-    for (size_t at = 0; words != NULL && at < bytes; at += strlen(text + at) + 1) {
-        words[(*count)++] = text + at;
-    }
-    return words;
-}
-
-bool serve_launch(serve_request *r, char *folder, char *const *options, size_t count)
-{
-    char mark[] = "begun";
-    int keeper = take_keeper(r, folder, F_RDLCK); /* two servers may have the same POST */
-    bool launched =
-        keeper >= 0 && write_command(r, folder, options, count) && launch(r, mark, folder, keeper, options, count);
-
-    if (keeper >= 0) {
-        (void)close(keeper);
-    }
-    return launched;
-}
-
-/* NULL: the request has no Idempotency-Key. */
-static char *mark_of(const serve_request *r, char mark[MARK_BYTES])
-{
-    (void)snprintf(mark, MARK_BYTES, "begun-%016" PRIx64, serve_once_time(r));
-    return serve_once_time(r) == 0 ? NULL : mark;
-}
-
-bool serve_launched_again(const serve_request *r, const char *folder)
-{
-    char mark[MARK_BYTES];
-
-    return mark_of(r, mark) != NULL && serve_folder_has(folder, mark);
-}
-
-bool serve_launch_again(serve_request *r, char *folder)
-{
-    char mark[MARK_BYTES];
-    static const char *const of_the_last[] = {"stop", "exit", SERVE_WAS_READY};
-    char path[CAIRN_PATH_BYTES];
-    size_t count = 0;
-    char **options = read_command(r, folder, &count);
-    int keeper = options == NULL ? -1 : take_keeper(r, folder, F_WRLCK);
-
-    if (keeper < 0) {
+    if (argv == NULL) {
         return false;
     }
-    for (size_t i = 0; i < sizeof of_the_last / sizeof of_the_last[0]; i++) {
-        (void)unlink(serve_folder_file(path, folder, of_the_last[i]));
+    memcpy(argv, start, sizeof start);
+    for (size_t at = 0; at < bytes; at += strlen(command + at) + 1) {
+        argv[count++] = command + at;
     }
-    (void)cairn_rundir_numbered(path, folder, RUNDIR_HEARTBEAT, 0, NULL); /* else the job would seem to be ready */
-    (void)unlink(path);
-    bool launched = launch(r, mark_of(r, mark), folder, keeper, options, count);
-    (void)close(keeper);
+    int output = open(serve_job_file(path, dir, RUNDIR_JOB_OUTPUT), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0666);
+    const cairn_child child = {.argv = argv,
+                               .program = "/bin/sh",
+                               .fds = {{0, CAIRN_CHILD_NULL}, {1, output}, {2, output}, {KEEPER_FD, keeper}},
+                               .new_session = true};
+    const bool started =
+        output >= 0 && cairn_proc_program(0, self) && cairn_child_start(&child, &shell, NULL) == CAIRN_OK;
+
+    cairn_close(&output);
+    if (!started) {
+        return fail_to_start(r, errno);
+    }
+    (void)cairn_child_wait(shell); /* it leaves the job in the background */
+    return true;
+}
+
+/* Two servers may write it at once, and then write the same bytes. */
+static bool write_command(serve_request *r, const char *dir, const cairn_pack *command)
+{
+    char path[CAIRN_PATH_BYTES];
+    int fd = open(serve_job_file(path, dir, RUNDIR_JOB_COMMAND), O_WRONLY | O_CREAT | O_CLOEXEC, 0666);
+    const bool written = fd >= 0 && cairn_write_all(fd, command->data, command->bytes) && fdatasync(fd) == 0;
+
+    cairn_close(&fd);
+    return written || fail_to_start(r, errno);
+}
+
+bool serve_launch(serve_request *r, const char *dir, const char *const *arguments)
+{
+    char marker[CAIRN_PATH_BYTES];
+    cairn_pack command = {0};
+
+    for (size_t i = 0; arguments[i] != NULL; i++) {
+        cairn_pack_bytes(&command, arguments[i], strlen(arguments[i]) + 1);
+    }
+    const char *text = serve_own_pack(r, &command);
+    int keeper = text == NULL ? -1 : lock_keeper(r, dir, F_RDLCK); /* two servers may have the same request */
+    const bool launched = keeper >= 0 && write_command(r, dir, &command) &&
+                          spawn(r, dir, keeper, serve_job_file(marker, dir, RUNDIR_JOB_BEGUN), text, command.bytes);
+
+    cairn_close(&keeper);
+    if (!launched) {
+        serve_launch_abandon(dir);
+    }
     return launched;
+}
+
+/* Removes what would make the next launch seem to be ready, or to have ended. */
+static void clear_last_launch(const char *dir)
+{
+    static const cairn_rundir_entry files[] = {RUNDIR_STOP, RUNDIR_JOB_EXIT, RUNDIR_JOB_READY};
+    char path[CAIRN_PATH_BYTES];
+
+    for (size_t i = 0; i < CAIRN_COUNT_OF(files); i++) {
+        (void)unlink(serve_job_file(path, dir, files[i]));
+    }
+    (void)cairn_rundir_numbered(path, dir, RUNDIR_HEARTBEAT, 0, NULL);
+    (void)unlink(path);
+}
+
+bool serve_relaunch(serve_request *r, const serve_job *job)
+{
+    char marker[CAIRN_PATH_BYTES] = "";
+    char path[CAIRN_PATH_BYTES];
+    char *command = NULL;
+    size_t bytes = 0;
+
+    if (r->idempotency != NULL) {
+        (void)cairn_path_format(marker, NULL, "%s-%016" PRIx64, serve_job_file(path, job->dir, RUNDIR_JOB_BEGUN),
+                                idempotent_id(r));
+        if (access(marker, F_OK) == 0) {
+            return true;
+        }
+    }
+    if (job->state == SERVE_FINISHED) {
+        return serve_fail(r, SERVE_CONFLICT, "the job has finished; POST " SERVE_API "/jobs starts a new one");
+    }
+    if (job->active) {
+        return serve_fail(r, SERVE_CONFLICT, "the job is already running");
+    }
+    if (!has_capacity(r)) {
+        return false;
+    }
+    (void)cairn_file_read(serve_job_file(path, job->dir, RUNDIR_JOB_COMMAND), COMMAND_BYTES_MAX, &command, &bytes,
+                          NULL);
+    if (command == NULL || bytes == 0) {
+        free(command);
+        return serve_fail(r, SERVE_CONFLICT, "this job was not started by a server; repeat its `cairn run` command");
+    }
+    int keeper = lock_keeper(r, job->dir, F_WRLCK);
+    if (keeper >= 0) {
+        clear_last_launch(job->dir);
+    }
+    const bool launched = keeper >= 0 && spawn(r, job->dir, keeper, marker, command, bytes);
+
+    cairn_close(&keeper);
+    free(command);
+    return launched;
+}
+
+/* ---------------------------------------------------------------- programs that the server waits for */
+
+int serve_run_program(const char *program, const char *const *argv, int output, int errors)
+{
+    char self[CAIRN_PATH_BYTES];
+    const cairn_child child = {.argv = argv,
+                               .program = program != NULL ? program : self,
+                               .env = CAIRN_ARGV("CAIRN_*"),
+                               .fds = {{0, CAIRN_CHILD_NULL}, {1, output}, {2, errors}}};
+    pid_t pid = 0;
+
+    if ((program == NULL && !cairn_proc_program(0, self)) || cairn_child_start(&child, &pid, NULL) != CAIRN_OK) {
+        return -1;
+    }
+    return cairn_child_wait(pid);
+}
+
+int serve_memory_file(serve_request *r)
+{
+    const int fd = memfd_create("cairn-serve", MFD_CLOEXEC);
+
+    if (fd < 0) {
+        serve_fail(r, SERVE_INTERNAL, "cannot create a temporary file: %s", strerror(errno));
+    }
+    return fd >= 0 && serve_own_fd(r, fd) ? fd : -1;
 }

@@ -1,76 +1,69 @@
-/* Operations: how far is what was answered by 202? The folder of its job says so. */
-#include "serve/jobs/folder.h"
+/* Operations: the progress of requests that got a 202. It is derived from the job's directory. */
+#include "base/parse.h"
+#include "os/file.h"
+#include "serve/data/handlers.h"
+#include "serve/jobs/handlers.h"
+#include "serve/jobs/job.h"
 
 #include <fcntl.h>
-#include <stdio.h>
-#include <string.h>
-#include <unistd.h>
 
-/* As the answer would have been if the client had waited for it. */
-static json_t *json_error(const char *job, const serve_folder *folder)
+/* A start that has succeeded stays so, whatever becomes of the job. A file records that for all servers. */
+static serve_outcome start_outcome(const serve_job *job)
 {
-    char end[60] = "nobody knows how";
+    const bool launched = job->record != NULL && job->record->launches > 0;
+    char path[CAIRN_PATH_BYTES];
 
-    if (folder->exit >= 0) {
-        (void)snprintf(end, sizeof end, "with exit status %d", folder->exit);
+    if (serve_job_has(job->dir, RUNDIR_JOB_READY) || job->state == SERVE_FINISHED ||
+        (job->state == SERVE_STOPPED && launched)) {
+        return SERVE_OPERATION_SUCCEEDED;
     }
-    return json_pack("{s:s, s:i, s:o}", "type", SERVE_PROBLEM_BASE "conflict", "status", 409, "detail",
-                     json_sprintf("the job has ended, %s; GET jobs/%s/output has what it said", end, job));
+    if (job->state != SERVE_STARTING && job->state != SERVE_RUNNING) {
+        return SERVE_OPERATION_FAILED;
+    }
+    if (job->state == SERVE_STARTING || job->exiting) {
+        return SERVE_OPERATION_IN_PROGRESS;
+    }
+    int fd = open(serve_job_file(path, job->dir, RUNDIR_JOB_READY), O_WRONLY | O_CREAT | O_CLOEXEC, 0666);
+    cairn_close(&fd);
+    return SERVE_OPERATION_SUCCEEDED;
 }
 
-/* A start that has succeeded stays so, whatever becomes of the job. A file tells other servers. */
-static const char *status_of_start(const char *path, const serve_folder *folder)
+static void job_operation(serve_request *r, const char *id, bool start)
 {
-    char mark[CAIRN_PATH_BYTES];
-    bool launched = folder->record != NULL && folder->record->launches > 0;
+    const serve_job *job = serve_job_find(r, id);
 
-    if (serve_folder_has(path, SERVE_WAS_READY) || folder->state == SERVE_FINISHED ||
-        (folder->state == SERVE_STOPPED && launched)) {
-        return "Succeeded";
+    if (job == NULL) {
+        return;
     }
-    if (folder->state != SERVE_STARTING && folder->state != SERVE_RUNNING) {
-        return "Failed";
+    const serve_outcome stopped = job->active ? SERVE_OPERATION_IN_PROGRESS : SERVE_OPERATION_SUCCEEDED;
+    const serve_outcome outcome = start ? start_outcome(job) : stopped;
+    json_t *members = json_pack("{s:s, s:s}", "job", id, "state", serve_job_state_names[job->state]);
+
+    if (outcome == SERVE_OPERATION_FAILED) {
+        const char *detail =
+            job->exit_status < 0
+                ? serve_printf(r, "the job was interrupted; see jobs/%s/output", id)
+                : serve_printf(r, "the job ended with exit status %d; see jobs/%s/output", job->exit_status, id);
+
+        (void)json_object_set_new(members, "error", serve_problem_json(SERVE_CONFLICT, detail));
     }
-    if (folder->state == SERVE_STARTING || folder->leaves) {
-        return "InProgress";
-    }
-    int fd = open(serve_folder_file(mark, path, SERVE_WAS_READY), O_WRONLY | O_CREAT | O_CLOEXEC, 0666);
-    if (fd >= 0) {
-        (void)close(fd);
-    }
-    return "Succeeded";
+    serve_set_header(r, "Retry-After", "1");
+    serve_respond_operation(r, members, outcome);
 }
 
 void serve_operation_get(serve_request *r)
 {
-    char *id = r->name[0].text;
-    bool starts = strncmp(id, "start-", 6) == 0;
-    char *job = starts ? id + 6 : strncmp(id, "stop-", 5) == 0 ? id + 5 : NULL;
-    serve_folder folder;
+    const char *id = serve_path_parameter(r, "operation");
 
-    if (strncmp(id, "query-", 6) == 0) {
-        serve_query_operation(r, id + 6);
-        return;
+    if (cairn_take_text(&id, "start-")) {
+        job_operation(r, id, true);
+    } else if (cairn_take_text(&id, "stop-")) {
+        job_operation(r, id, false);
+    } else if (cairn_take_text(&id, "snapshot-")) {
+        serve_snapshot_operation(r, id);
+    } else if (cairn_take_text(&id, "query-")) {
+        serve_query_operation(r, id);
+    } else {
+        serve_fail(r, SERVE_NOT_FOUND, "there is no such operation");
     }
-    if (strncmp(id, "snapshot-", 9) == 0) {
-        serve_snapshot_operation(r, id + 9);
-        return;
-    }
-    if (job == NULL) {
-        serve_refuse(r, "not-found", NULL, "there is no such operation");
-        return;
-    }
-    r->job = (serve_text){job, strlen(job)};
-    if (!serve_job_find(r) || !serve_folder_look(r, r->folder, &folder)) {
-        return;
-    }
-    const char *status = starts ? status_of_start(r->folder, &folder) : folder.runs ? "InProgress" : "Succeeded";
-    json_t *operation = json_pack("{s:s, s:s, s:s, s:s}", "id", id, "status", status, "job", job, "state",
-                                  serve_state_names[folder.state]);
-    if (strcmp(status, "Failed") == 0) {
-        (void)json_object_set_new(operation, "error", json_error(job, &folder));
-    }
-    serve_folder_end(&folder);
-    serve_header_add(r, "Retry-After", "1");
-    serve_json_made(r, operation);
 }

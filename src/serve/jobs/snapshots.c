@@ -1,24 +1,71 @@
-/* Snapshots of jobs, whether these run or not. */
+/* The snapshots of a job. */
 #include "base/json.h"
-#include "serve/jobs/folder.h"
+#include "rundir/state.h"
+#include "serve/jobs/handlers.h"
+#include "serve/jobs/job.h"
 #include "snapshot/store/files.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
 #include <signal.h>
-#include <stdio.h>
-#include <string.h>
-#include <unistd.h>
 
-static json_t *json_snapshot(const cairn_entry *entry)
+typedef struct snapshot_list {
+    const serve_job *job;
+    cairn_entry *entries; /* newest first */
+    size_t count;
+} snapshot_list;
+
+static void free_list(void *resource)
+{
+    const snapshot_list *list = resource;
+
+    cairn_store_list_free(list->entries, list->count);
+}
+
+/* Returns a list that the request owns, or NULL. Accepts a NULL job. */
+static const snapshot_list *list_snapshots(serve_request *r, const serve_job *job)
+{
+    snapshot_list *list = job == NULL ? NULL : serve_alloc(r, sizeof *list);
+    cairn_error error;
+
+    if (list == NULL) {
+        return NULL;
+    }
+    list->job = job;
+    if (cairn_store_list(job->dir, job->record == NULL ? NULL : job->record->run, CAIRN_DEPTH_SEALS, &list->entries,
+                         &list->count, &error) != CAIRN_OK) {
+        serve_fail_on_files(r, &error);
+        return NULL;
+    }
+    return serve_on_free(r, free_list, list) ? list : NULL;
+}
+
+/* The one that the path's {number} names. Accepts a NULL list. */
+static const cairn_entry *requested_snapshot(serve_request *r, const snapshot_list *list)
+{
+    const char *text = serve_path_parameter(r, "number");
+    uint64_t number = 0;
+
+    if (list == NULL) {
+        return NULL;
+    }
+    for (size_t i = 0; i < list->count && serve_parse_number(text, &number); i++) {
+        if (list->entries[i].number == number) {
+            return &list->entries[i];
+        }
+    }
+    serve_fail(r, SERVE_NOT_FOUND, "there is no snapshot %.20s", text);
+    return NULL;
+}
+
+static json_t *snapshot_json(const cairn_entry *entry)
 {
     const cairn_commit *commit = entry->commit;
     json_t *value = json_pack("{s:o, s:s, s:o, s:o}", "number", serve_json_number(entry->number), "usable",
                               cairn_use_names[entry->use], "bytes", serve_json_number(entry->bytes), "why",
                               entry->use == CAIRN_USE_YES ? json_null() : cairn_json_text(entry->why));
 
-    if (value != NULL && commit != NULL) {
+    if (commit != NULL) {
         (void)json_object_set_new(value, "committed", cairn_json_text(commit->committed));
         (void)json_object_set_new(value, "processes", json_integer(commit->count));
         (void)json_object_set_new(value, "incarnation", json_integer(commit->incarnation));
@@ -30,192 +77,116 @@ static json_t *json_snapshot(const cairn_entry *entry)
     return value;
 }
 
-/* Those of the job of the path, newest first. false: refused. */
-static bool list(serve_request *r, cairn_entry **entries, size_t *count)
+void serve_snapshots_get(serve_request *r)
 {
-    serve_folder folder;
-    cairn_error error;
+    const snapshot_list *list = list_snapshots(r, serve_requested_job(r));
 
-    if (!serve_job_find(r) || !serve_folder_look(r, r->folder, &folder)) {
-        return false;
-    }
-    cairn_status status = cairn_store_list(r->folder, folder.record == NULL ? NULL : folder.record->run,
-                                           CAIRN_DEPTH_SEALS, entries, count, &error);
-    serve_folder_end(&folder);
-    if (status != CAIRN_OK) {
-        serve_folder_failed(r, &error);
-    }
-    return status == CAIRN_OK;
-}
+    if (list != NULL) {
+        json_t *snapshots = json_array();
 
-void serve_snapshots_list(serve_request *r)
-{
-    cairn_entry *entries = NULL;
-    size_t count = 0;
-
-    if (list(r, &entries, &count)) {
-        json_t *all = json_array();
-
-        for (size_t i = 0; i < count; i++) {
-            (void)json_array_append_new(all, json_snapshot(&entries[i]));
+        for (size_t i = 0; i < list->count; i++) {
+            (void)json_array_append_new(snapshots, snapshot_json(&list->entries[i]));
         }
-        serve_json_made(r, json_pack("{s:o}", "snapshots", all));
-        cairn_store_list_free(entries, count);
+        serve_respond_tagged_json(r, json_pack("{s:o}", "snapshots", snapshots));
     }
-}
-
-/* Where the one of the path is in the list; NULL: there is none, which was refused. */
-static const cairn_entry *find(serve_request *r, const cairn_entry *entries, size_t count)
-{
-    uint64_t number = 0;
-
-    bool good = serve_number(r->name[0].text, r->name[0].bytes, &number);
-    for (size_t i = 0; i < count; i++) {
-        if (good && entries[i].number == number) {
-            return &entries[i];
-        }
-    }
-    serve_refuse(r, "not-found", NULL, "there is no snapshot %.20s", r->name[0].text);
-    return NULL;
 }
 
 void serve_snapshot_get(serve_request *r)
 {
-    cairn_entry *entries = NULL;
-    size_t count = 0;
+    const cairn_entry *snapshot = requested_snapshot(r, list_snapshots(r, serve_requested_job(r)));
 
-    if (list(r, &entries, &count)) {
-        const cairn_entry *one = find(r, entries, count);
-
-        if (one != NULL) {
-            serve_json_made(r, json_snapshot(one));
-        }
-        cairn_store_list_free(entries, count);
+    if (snapshot != NULL) {
+        serve_respond_tagged_json(r, snapshot_json(snapshot));
     }
 }
 
-/* Another one is as good: the last way back always stays. */
-static bool is_needed(const cairn_entry *one, const cairn_entry *entries, size_t count)
+/* It is, or may be, the only one from which the job can resume. */
+static bool is_needed(const cairn_entry *snapshot, const snapshot_list *list)
 {
     size_t usable = 0;
 
-    for (size_t i = 0; i < count; i++) {
-        usable += entries[i].use == CAIRN_USE_YES;
+    for (size_t i = 0; i < list->count; i++) {
+        usable += list->entries[i].use == CAIRN_USE_YES;
     }
-    return one->use == CAIRN_USE_UNREADABLE || (one->use == CAIRN_USE_YES && usable == 1);
+    return snapshot->use == CAIRN_USE_UNREADABLE || (snapshot->use == CAIRN_USE_YES && usable == 1);
 }
 
-/* So a job can be taken back to an older one. One that runs has its own view of them, and prunes by itself. */
+/* Deleting the newest ones rolls a job back. */
 void serve_snapshot_delete(serve_request *r)
 {
-    cairn_entry *entries = NULL;
-    size_t count = 0;
+    const snapshot_list *list = list_snapshots(r, serve_requested_job(r));
+    const cairn_entry *snapshot = requested_snapshot(r, list);
     cairn_error error;
-    bool any = false;
+    bool existed = false;
 
-    if (!list(r, &entries, &count)) {
+    if (snapshot == NULL) {
         return;
     }
-    const cairn_entry *one = find(r, entries, count);
-    if (one == NULL) {
-        /* refused */
-    } else if (serve_folder_runs(r->folder)) {
-        serve_refuse(r, "conflict", NULL, "the job is running, and deletes old snapshots by itself");
-    } else if (is_needed(one, entries, count)) {
-        serve_refuse(r, "conflict", NULL, "no other snapshot of this job is whole");
-    } else if (cairn_store_remove(r->folder, one->number, &any, &error) != CAIRN_OK) {
-        serve_folder_failed(r, &error);
+    if (serve_job_is_active(r->dir)) {
+        serve_fail(r, SERVE_CONFLICT, "the job is running, and deletes its old snapshots itself");
+    } else if (is_needed(snapshot, list)) {
+        serve_fail(r, SERVE_CONFLICT, "this may be the job's only intact snapshot");
+    } else if (cairn_store_remove(r->dir, snapshot->number, &existed, &error) != CAIRN_OK) {
+        serve_fail_on_files(r, &error);
     } else {
-        serve_json(r, 200, json_pack("{s:o}", "number", serve_json_number(one->number)));
+        serve_respond_json(r, 200, json_pack("{s:o}", "number", serve_json_number(snapshot->number)));
     }
-    cairn_store_list_free(entries, count);
 }
 
-/* Of all that were begun; 0: none was. */
-static uint64_t newest_of(const cairn_entry *entries, size_t count)
+/* `cairn run` takes a snapshot on SIGUSR1. The operation is "snapshot-JOB-N", where N is the newest
+ * snapshot that had been begun by then. */
+void serve_snapshots_post(serve_request *r)
 {
-    uint64_t newest = 0;
+    const snapshot_list *list = list_snapshots(r, serve_requested_job(r));
+    const uint64_t newest = list == NULL || list->count == 0 ? 0 : list->entries[0].number;
+    const char *id = list == NULL ? NULL : serve_printf(r, "%s-%" PRIu64, serve_path_parameter(r, "job"), newest);
+    cairn_rundir_holder holder;
 
-    for (size_t i = 0; i < count; i++) {
-        newest = entries[i].number > newest ? entries[i].number : newest;
-    }
-    return newest;
-}
-
-/* `cairn run` takes one when it gets SIGUSR1. The lock says who it is, and on which host. */
-void serve_snapshot_take(serve_request *r)
-{
-    char path[CAIRN_PATH_BYTES + 8];
-    char text[200] = "";
-    char host[65] = "";
-    char here[65] = "";
-    long pid = 0;
-    cairn_entry *entries = NULL;
-    size_t count = 0;
-
-    if (!list(r, &entries, &count)) {
+    if (id == NULL) {
         return;
     }
-    uint64_t newest = newest_of(entries, count);
-    cairn_store_list_free(entries, count);
-    (void)snprintf(path, sizeof path, "%s/lock", r->folder);
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
-    if (fd >= 0) {
-        (void)!read(fd, text, sizeof text - 1);
-        (void)close(fd);
-    }
-    (void)gethostname(here, sizeof here - 1);
-    if (!serve_folder_runs(r->folder) || sscanf(text, "process %ld on %64s", &pid, host) != 2) {
-        serve_refuse(r, "conflict", NULL, "the job is not running");
-    } else if (strcmp(host, here) != 0) {
-        serve_refuse(r, "conflict", NULL, "the job was started on %s, and this server is on %s", host, here);
-    } else if (kill((pid_t)pid, SIGUSR1) != 0) {
-        serve_refuse(r, "conflict", NULL, "the job cannot be told: %s", strerror(errno));
+    if (!cairn_rundir_is_held(r->dir, false, &holder) || holder.pid <= 0) {
+        serve_fail(r, SERVE_CONFLICT, "the job is not running");
+    } else if (!holder.is_local) {
+        serve_fail(r, SERVE_CONFLICT, "the job was started on %s; only a server there can request a snapshot",
+                   holder.host);
+    } else if (kill(holder.pid, SIGUSR1) != 0) {
+        serve_fail(r, SERVE_CONFLICT, "cannot signal the job: %s", strerror(errno));
     } else {
-        serve_header_add(r, "Location", SERVE_ROOT "/operations/snapshot-%s-%" PRIu64, r->job.text, newest);
-        serve_header_add(r, "Retry-After", "1");
-        serve_json(r, 202, json_pack("{s:s, s:s}", "operation", "snapshot", "state", "a snapshot is being taken"));
+        serve_respond_accepted(r, "snapshot", id,
+                               json_pack("{s:s, s:s}", "operation", "snapshot", "state", "a snapshot is being taken"));
     }
 }
 
-/* It is there once one is whole that is newer than what there was. */
-void serve_snapshot_operation(serve_request *r, char *id)
+/* It has succeeded once a later snapshot is intact. The job is read before the list, because it takes
+ * its last snapshot before it ends. */
+void serve_snapshot_operation(serve_request *r, const char *id)
 {
-    char *dash = strchr(id, '-');
-    const cairn_entry *made = NULL;
-    cairn_entry *entries = NULL;
-    size_t count = 0;
+    const char *dash = strchr(id, '-');
+    const cairn_entry *taken = NULL;
     uint64_t before = 0;
 
-    if (dash == NULL || !serve_number(dash + 1, strlen(dash + 1), &before)) {
-        serve_refuse(r, "not-found", NULL, "there is no such operation");
+    if (dash == NULL || !serve_parse_number(dash + 1, &before)) {
+        serve_fail(r, SERVE_NOT_FOUND, "there is no such operation");
         return;
     }
-    r->job = (serve_text){id, (size_t)(dash - id)};
-    *dash = '\0';
-    if (!serve_job_find(r)) {
+    const char *job = serve_printf(r, "%.*s", (int)(dash - id), id);
+    const snapshot_list *list = job == NULL ? NULL : list_snapshots(r, serve_job_find(r, job));
+    if (list == NULL) {
         return;
     }
-    bool runs = serve_folder_runs(r->folder); /* before the look: the last one is made before the end */
-    if (!list(r, &entries, &count)) {
-        return;
+    for (size_t i = 0; i < list->count && taken == NULL; i++) { /* the newest one, which is kept longest */
+        taken = list->entries[i].use == CAIRN_USE_YES && list->entries[i].number > before ? &list->entries[i] : NULL;
     }
-    for (size_t i = 0; i < count && made == NULL; i++) { /* the newest one, which stays for longest */
-        made = entries[i].use == CAIRN_USE_YES && entries[i].number > before ? &entries[i] : NULL;
-    }
-    json_t *operation = json_pack("{s:s+++, s:s}", "id", "snapshot-", id, "-", dash + 1, "status",
-                                  made != NULL ? "Succeeded"
-                                  : runs       ? "InProgress"
-                                               : "Failed");
-    if (made != NULL) {
-        (void)json_object_set_new(operation, "answer", json_sprintf("jobs/%s/snapshots/%" PRIu64, id, made->number));
-    } else if (runs) {
-        serve_header_add(r, "Retry-After", "1");
+    if (taken != NULL) {
+        serve_respond_operation(
+            r, json_pack("{s:o}", "answer", json_sprintf("jobs/%s/snapshots/%" PRIu64, job, taken->number)),
+            SERVE_OPERATION_SUCCEEDED);
+    } else if (list->job->active) {
+        serve_respond_operation(r, json_object(), SERVE_OPERATION_IN_PROGRESS);
     } else {
-        (void)json_object_set_new(operation, "error",
-                                  json_pack("{s:s, s:i, s:s}", "type", SERVE_PROBLEM_BASE "conflict", "status", 409,
-                                            "detail", "the job has ended without another snapshot"));
+        json_t *error = serve_problem_json(SERVE_CONFLICT, "the job ended without taking another snapshot");
+
+        serve_respond_operation(r, json_pack("{s:o}", "error", error), SERVE_OPERATION_FAILED);
     }
-    cairn_store_list_free(entries, count);
-    serve_json_made(r, operation);
 }

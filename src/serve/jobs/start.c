@@ -1,275 +1,217 @@
 #include "serve/jobs/start.h"
 
-#include "serve/jobs/folder.h"
+#include "os/dir.h"
+#include "os/file.h"
+#include "os/host.h"
+#include "serve/jobs/handlers.h"
+#include "serve/jobs/launch.h"
+#include "snapshot/store/store.h"
 
-#include <dirent.h>
-#include <errno.h>
-#include <ftw.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/stat.h>
-#include <time.h>
 #include <unistd.h>
 
-#define ARGUMENTS_MAX  256
-#define ARGUMENT_BYTES 100000 /* Linux takes 128 KiB in one argument */
-#define PROCESSES_MAX  4096
+#define ARGUMENTS_MAX       256
+#define ARGUMENT_LENGTH_MAX 100000 /* Linux allows 128 KiB */
+#define PROCESSES_MAX       4096
 
-static bool may_start(serve_request *r)
+/* The arguments of `cairn run`. */
+typedef struct run_command {
+    const char *arguments[ARGUMENTS_MAX + 16];
+    size_t count;
+    size_t program; /* its index */
+    char program_path[CAIRN_PATH_BYTES];
+} run_command;
+
+/* A program is given by its name, never by a path. */
+static bool find_program(const serve_server *server, const char *name, char path[CAIRN_PATH_BYTES])
 {
-    if (r->server->options->programs == NULL) {
-        serve_refuse(r, "conflict", NULL, "this server starts no jobs; `cairn serve --programs FOLDER` does");
-    }
-    return r->server->options->programs != NULL;
+    struct stat file;
+
+    return name[0] != '\0' && name[0] != '.' && strchr(name, '/') == NULL &&
+           stat(cairn_path_join(path, server->options->programs, name), &file) == 0 && S_ISREG(file.st_mode) &&
+           access(path, X_OK) == 0;
 }
 
-/* The program: a name in the folder of programs, never a path. */
-static bool find_program(serve_request *r, const json_t *request, char path[CAIRN_PATH_BYTES])
+void serve_programs_get(serve_request *r)
 {
-    const char *name = json_string_value(json_object_get(request, "program"));
+    const char *dir = r->server->options->programs;
+    char path[CAIRN_PATH_BYTES];
+    cairn_names files = {0};
+    cairn_error error;
 
-    if (!may_start(r)) {
-        return false;
+    if (dir != NULL && cairn_dir_list(dir, NULL, &files, &error) != CAIRN_OK) {
+        serve_fail_on_files(r, &error);
+        return;
     }
-    if (name == NULL || !serve_program_find(r->server, name, path)) {
-        serve_refuse(r, "bad-request", NULL, "`program` is one of those that GET programs lists");
-        return false;
+    json_t *names = json_array();
+    for (size_t i = 0; i < files.count; i++) {
+        if (find_program(r->server, files.names[i], path)) { /* a name that is not UTF-8 is left out */
+            (void)json_array_append_new(names, json_string(files.names[i]));
+        }
     }
-    return true;
+    cairn_names_free(&files);
+    serve_respond_tagged_json(r, json_pack("{s:o}", "programs", names));
 }
 
-static bool number_of(serve_request *r, const json_t *request, const char *name, json_int_t least, json_int_t *number)
+static bool may_start_jobs(serve_request *r)
 {
-    const json_t *value = json_object_get(request, name);
-
-    if (value != NULL) {
-        *number = json_is_integer(value) ? json_integer_value(value) : -1;
-    }
-    if (*number < least || *number > PROCESSES_MAX) {
-        serve_refuse(r, "bad-request", NULL, "`%s` is a number from %d to %d", name, (int)least, PROCESSES_MAX);
-        return false;
-    }
-    return true;
+    return r->server->options->programs != NULL ||
+           serve_fail(r, SERVE_CONFLICT, "this server cannot start jobs; run it with --programs DIR");
 }
 
-/* Both may be left out; but what is given must not be passed over. */
-static bool check_ways(serve_request *r, const json_t *request)
+/* A NULL argument is a failed allocation. */
+static bool add(run_command *command, const char *argument)
 {
-    const json_t *interval = json_object_get(request, "interval");
-    const json_t *trace = json_object_get(request, "trace");
+    command->arguments[command->count++] = argument;
+    return argument != NULL;
+}
+
+/* The default is `min`. A count of 0 needs no option. */
+static bool add_count(serve_request *r, run_command *command, const json_t *body, const char *member, int min,
+                      const char *option)
+{
+    const json_t *value = json_object_get(body, member);
+    const json_int_t count = value == NULL ? min : json_is_integer(value) ? json_integer_value(value) : -1;
+
+    if (count < min || count > PROCESSES_MAX) {
+        return serve_fail(r, SERVE_BAD_REQUEST, "`%s` must be an integer from %d to %d", member, min, PROCESSES_MAX);
+    }
+    return count == 0 || (add(command, option) && add(command, serve_printf(r, "%d", (int)count)));
+}
+
+static bool add_options(serve_request *r, run_command *command, const json_t *body)
+{
+    const json_t *interval = json_object_get(body, "interval");
+    const json_t *trace = json_object_get(body, "trace");
 
     if (interval != NULL && !(json_is_number(interval) && json_number_value(interval) >= 0)) {
-        serve_refuse(r, "bad-request", NULL, "`interval` is a number of seconds");
-        return false;
+        return serve_fail(r, SERVE_BAD_REQUEST, "`interval` must be a number of seconds");
     }
     if (trace != NULL && !json_is_boolean(trace)) {
-        serve_refuse(r, "bad-request", NULL, "`trace` is true or false");
-        return false;
+        return serve_fail(r, SERVE_BAD_REQUEST, "`trace` must be true or false");
     }
-    return true;
+    return add_count(r, command, body, "processes", 1, "-n") && add_count(r, command, body, "spares", 0, "--spares") &&
+           (!json_is_true(trace) || add(command, "--trace")) &&
+           (interval == NULL ||
+            (add(command, "--interval") && add(command, serve_printf(r, "%.15g", json_number_value(interval)))));
 }
 
-static unsigned count_running(const serve_server *server)
+static bool add_program(serve_request *r, run_command *command, const json_t *body)
 {
-    char path[CAIRN_PATH_BYTES];
-    unsigned running = 0;
-    struct dirent *entry;
+    const char *name = serve_json_get_string(body, "program");
+    const json_t *arguments = json_object_get(body, "arguments");
+    bool valid = arguments == NULL || (json_is_array(arguments) && json_array_size(arguments) <= ARGUMENTS_MAX);
 
-    serve_folder_of(path, server, "");
-    DIR *folder = opendir(path);
-    while (folder != NULL && (entry = readdir(folder)) != NULL) {
-        char one[CAIRN_PATH_BYTES];
+    if (name == NULL || !find_program(r->server, name, command->program_path)) {
+        return serve_fail(r, SERVE_BAD_REQUEST, "`program` must be a name that GET " SERVE_API "/programs lists");
+    }
+    (void)add(command, "--");
+    command->program = command->count;
+    (void)add(command, command->program_path);
+    for (size_t i = 0; i < json_array_size(arguments) && valid; i++) {
+        const json_t *argument = json_array_get(arguments, i);
 
-        serve_folder_of(one, server, entry->d_name);
-        running += entry->d_name[0] != '.' && serve_folder_runs(one);
+        valid = add(command, json_string_value(argument)) && json_string_length(argument) <= ARGUMENT_LENGTH_MAX;
     }
-    if (folder != NULL) {
-        (void)closedir(folder);
-    }
-    return running;
+    return valid ||
+           serve_fail(r, SERVE_BAD_REQUEST, "`arguments` must be an array of at most %d strings of at most %d bytes",
+                      ARGUMENTS_MAX, ARGUMENT_LENGTH_MAX);
 }
 
-/* Microseconds, so that a list by name is one by time. */
-static bool make_folder(serve_request *r, char id[SERVE_JOB_DIGITS + 1], char path[CAIRN_PATH_BYTES])
+/* Lets the new job resume from the newest snapshot of another one. That is how a new version of a
+ * program takes over from the one in production. */
+static bool adopt_snapshot(serve_request *r, const json_t *from, const char *dir, run_command *command)
 {
-    uint64_t known = serve_once_time(r);
-    uint64_t micros = known;
-    struct timespec now;
-    int failed = 0;
-
-    serve_folder_of(path, r->server, "");
-    (void)mkdir(path, 0777);
-    (void)clock_gettime(CLOCK_REALTIME, &now);
-    if (known == 0) {
-        micros = ((uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000) | SERVE_TIME_LOW;
-    }
-    do {
-        (void)snprintf(id, SERVE_JOB_DIGITS + 1, "%016" PRIx64, micros);
-        serve_folder_of(path, r->server, id);
-        failed = mkdir(path, 0777) == 0 ? 0 : errno;
-        micros += SERVE_TIME_LOW + 1;
-    } while (failed == EEXIST && known == 0);
-    failed = failed == EEXIST ? 0 : failed;
+    cairn_run_record record = {.argument_count = (uint32_t)(command->count - command->program),
+                               .arguments = (char **)command->arguments + command->program};
+    uint64_t run = 0;
     cairn_error error;
-    cairn_status status = failed != 0 ? cairn_fail_errno(&error, failed, path, "make")
-                                      : cairn_format_claim_directory(path, SERVE_JOB_FORMAT, &error);
-    if (status != CAIRN_OK) {
-        serve_folder_failed(r, &error);
-    }
-    return status == CAIRN_OK;
-}
 
-static bool has_room(serve_request *r)
-{
-    if (count_running(r->server) >= r->server->options->jobs_max) {
-        serve_refuse(r, "too-many", NULL, "%u jobs run already", r->server->options->jobs_max);
+    if (!json_is_string(from)) {
+        return serve_fail(r, SERVE_BAD_REQUEST, "`from` must be the id of a job");
+    }
+    const serve_job *source = serve_job_find(r, json_string_value(from));
+    if (source == NULL) {
         return false;
     }
-    return true;
+    cairn_status status = cairn_random(&run, sizeof run, &error);
+    (void)snprintf(record.run, sizeof record.run, "%016" PRIx64, run);
+    if (status == CAIRN_OK) {
+        status = cairn_store_adopt(dir, record.run, source->dir, &error);
+    }
+    if (status == CAIRN_OK) {
+        status = cairn_run_record_write(dir, &record, &error);
+    }
+    if (status == CAIRN_E_NOT_FOUND) {
+        return serve_fail(r, SERVE_CONFLICT, "job %s has no snapshot to start from yet", json_string_value(from));
+    }
+    return status == CAIRN_OK || serve_fail_on_files(r, &error);
 }
 
-bool serve_start_folder(serve_request *r, char id[SERVE_JOB_DIGITS + 1], char path[CAIRN_PATH_BYTES])
+/* Without the note the job still runs, like one that was never meant for a slot. */
+static void note_slot(const char *dir, const char *slot)
 {
-    char known[SERVE_JOB_DIGITS + 1];
-
-    return (serve_start_known(r, known) || has_room(r)) && make_folder(r, id, path);
-}
-
-bool serve_start_known(const serve_request *r, char id[SERVE_JOB_DIGITS + 1])
-{
-    uint64_t time = serve_once_time(r);
     char path[CAIRN_PATH_BYTES];
+    int fd = open(serve_job_file(path, dir, RUNDIR_JOB_SLOT), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0666);
 
-    if (time != 0) {
-        (void)snprintf(id, SERVE_JOB_DIGITS + 1, "%016" PRIx64, time);
-        serve_folder_of(path, r->server, id);
+    if (fd >= 0) {
+        (void)cairn_write_all(fd, slot, strlen(slot));
     }
-    return time != 0 && serve_folder_has(path, "begun");
+    cairn_close(&fd);
 }
 
-static int remove_entry(const char *path, const struct stat *found, int kind, struct FTW *at)
+bool serve_start_job(serve_request *r, const json_t *body, const char *slot, char id[SERVE_JOB_ID_BYTES])
 {
-    (void)found;
-    (void)kind;
-    (void)at;
-    (void)remove(path);
-    return 0;
-}
+    const json_t *from = json_object_get(body, "from");
+    run_command command = {.count = 0};
+    char dir[CAIRN_PATH_BYTES];
 
-/* The folder of a job that could not be started goes, with all that was put into it. */
-bool serve_start_run(serve_request *r, char *folder, char *const *options, size_t count)
-{
-    bool launched = serve_launch(r, folder, options, count);
-
-    if (!launched && !serve_folder_has(folder, "begun")) {
-        (void)nftw(folder, remove_entry, 8, FTW_DEPTH | FTW_PHYS);
-    }
-    return launched;
-}
-
-bool serve_start(serve_request *r, const json_t *request, char id[SERVE_JOB_DIGITS + 1])
-{
-    const json_t *given = json_object_get(request, "arguments");
-    char count[] = "-n";
-    char spares[] = "--spares";
-    char trace[] = "--trace";
-    char interval[] = "--interval";
-    char end[] = "--";
-    char program[CAIRN_PATH_BYTES];
-    char folder[CAIRN_PATH_BYTES];
-    char numbers[3][32];
-    json_int_t processes = 1;
-    json_int_t extra = 0;
-    char *arguments[ARGUMENTS_MAX + 16] = {count, numbers[0]};
-    size_t used = 2;
-
-    if (!find_program(r, request, program) || !number_of(r, request, "processes", 1, &processes) ||
-        !number_of(r, request, "spares", 0, &extra) || !check_ways(r, request)) {
+    if (!may_start_jobs(r) || !add_options(r, &command, body) || !add_program(r, &command, body) ||
+        !serve_launch_prepare(r, id, dir)) {
         return false;
     }
-    if (given != NULL && (!json_is_array(given) || json_array_size(given) > ARGUMENTS_MAX)) {
-        serve_refuse(r, "bad-request", NULL, "`arguments` is an array of at most %d texts", ARGUMENTS_MAX);
-        return false;
-    }
-    if (extra > 0) {
-        arguments[used++] = spares;
-        arguments[used++] = numbers[1];
-    }
-    if (json_is_true(json_object_get(request, "trace"))) {
-        arguments[used++] = trace;
-    }
-    if (json_is_number(json_object_get(request, "interval"))) {
-        (void)snprintf(numbers[2], sizeof numbers[2], "%.15g", json_number_value(json_object_get(request, "interval")));
-        arguments[used++] = interval;
-        arguments[used++] = numbers[2];
-    }
-    arguments[used++] = end;
-    size_t first = used;
-    arguments[used++] = program;
-    for (size_t i = 0; i < json_array_size(given); i++) {
-        const json_t *one = json_array_get(given, i);
-
-        if (!json_is_string(one) || json_string_length(one) > ARGUMENT_BYTES) {
-            serve_refuse(r, "bad-request", NULL, "`arguments` is an array of texts, each of at most %d bytes",
-                         ARGUMENT_BYTES);
-            return false;
-        }
-        arguments[used] = serve_room(r, json_string_length(one) + 1);
-        if (arguments[used] == NULL) {
-            return false;
-        }
-        memcpy(arguments[used++], json_string_value(one), json_string_length(one));
-    }
-    (void)snprintf(numbers[0], sizeof numbers[0], "%d", (int)processes);
-    (void)snprintf(numbers[1], sizeof numbers[1], "%d", (int)extra);
-    if (!serve_start_folder(r, id, folder)) {
-        return false;
-    }
-    if (serve_folder_has(folder, "begun")) { /* the POST was sent again */
+    if (serve_job_has(dir, RUNDIR_JOB_BEGUN)) { /* by an earlier attempt */
         return true;
     }
-    if (!serve_begin(r, json_object_get(request, "from"), folder, arguments + first, used - first)) {
-        (void)rmdir(folder);
+    if (from != NULL && !adopt_snapshot(r, from, dir, &command)) {
+        serve_launch_abandon(dir);
         return false;
     }
-    serve_start_note(r, folder);
-    return serve_start_run(r, folder, arguments, used);
-}
-
-void serve_job_start(serve_request *r)
-{
-    char id[SERVE_JOB_DIGITS + 1] = "";
-    json_t *request = serve_body(r);
-
-    if (request != NULL && serve_start(r, request, id)) {
-        serve_header_add(r, "Location", SERVE_ROOT "/jobs/%s", id);
-        serve_json(r, 201, json_pack("{s:s, s:s}", "id", id, "state", "starting"));
+    if (slot != NULL) {
+        note_slot(dir, slot);
     }
-    json_decref(request);
+    return serve_launch(r, dir, command.arguments);
 }
 
-/* In its own folder, so it keeps its id, its store and its place in a service. */
-void serve_job_go_on(serve_request *r)
+void serve_respond_job_operation(serve_request *r, const char *kind, const char *job)
 {
-    char path[CAIRN_PATH_BYTES];
-    serve_folder folder;
+    serve_respond_accepted(r, kind, job, json_pack("{s:s, s:s}", "operation", kind, "job", job));
+}
 
+void serve_jobs_post(serve_request *r)
+{
+    const json_t *body = serve_json_body(r);
+    char id[SERVE_JOB_ID_BYTES] = "";
+
+    if (body != NULL && serve_start_job(r, body, NULL, id)) {
+        serve_set_header(r, "Location", SERVE_API "/jobs/%s", id);
+        serve_respond_json(r, 201, json_pack("{s:s, s:s}", "id", id, "state", "starting"));
+    }
+}
+
+/* The job resumes in its own directory, so it keeps its id, its store and its slot in a service. */
+void serve_job_post(serve_request *r)
+{
     if (r->body.bytes > 0) {
-        serve_refuse(r, "bad-request", NULL, "a job goes on as it was started: send no body");
+        serve_fail(r, SERVE_BAD_REQUEST, "a job resumes with its original arguments; send no body");
         return;
     }
-    if (!serve_job_find(r) || !may_start(r) || !serve_folder_look(r, r->folder, &folder)) {
-        return;
+    const serve_job *job = serve_requested_job(r);
+
+    if (job != NULL && may_start_jobs(r) && serve_relaunch(r, job)) {
+        serve_respond_job_operation(r, "start", serve_path_parameter(r, "job"));
     }
-    (void)snprintf(path, sizeof path, "%s", r->folder);
-    const bool repeated = serve_launched_again(r, path);
-    if (!repeated && (folder.state == SERVE_FINISHED || folder.runs)) {
-        serve_refuse(r, "conflict", NULL, "the job is %s",
-                     folder.state == SERVE_FINISHED ? "done: POST jobs starts another one" : "running");
-    } else if (repeated || (has_room(r) && serve_launch_again(r, path))) {
-        serve_accepted(r, "start", r->job.text);
-    }
-    serve_folder_end(&folder);
 }

@@ -1,215 +1,193 @@
-/* Changes of keys as they happen: server-sent events. The id of an event is its revision, so that a
- * client that was cut off goes on behind the last one that it has (`Last-Event-ID`). A revision may
- * change several keys. Then all its events but the last one have their number behind it: "17.1".
+/* Changes of keys as server-sent events. The id of an event is its revision, so a client that was
+ * disconnected resumes after the last one that it has (Last-Event-ID). If a revision changes several
+ * keys, all its events but the last have their number appended: "17.1".
  *
- * Another job may come into production, and has a store of its own. So the ids of a service have the
- * name of the job before the revision, and the stream ends soon after a swap. */
-#include "serve/deploy/services.h"
+ * The next job in production has a store of its own. So the ids of a service start with the job's id,
+ * and the stream ends soon after a swap. */
+#include "base/parse.h"
+#include "os/path.h"
+#include "serve/deploy/service.h"
+#include "serve/http/route.h"
 #include "serve/http/stream.h"
-#include "serve/jobs/folder.h"
+#include "serve/kv/handlers.h"
+#include "serve/kv/links.h"
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 
-/* Where a client goes on. */
-typedef struct resumed {
-    cairn_question watch;
-    uint64_t had; /* events of the watch's first revision */
-} resumed;
+typedef struct subscription {
+    serve_call call; /* must be first */
+    serve_stream *stream;
+    const char *id_prefix;   /* "JOB-" or "" */
+    uint64_t first_revision; /* that the client wants; 0: from now on */
+    uint64_t skip;           /* events of that revision that the client has */
+} subscription;
 
-static void put(serve_stream *s, const char *text)
+static json_t *change_json(const cairn_change *change)
 {
-    cairn_pack_bytes(&s->out, text, strlen(text));
+    if (!change->deleted) {
+        return serve_key_json(&change->kv);
+    }
+    json_t *value = json_object();
+
+    serve_json_set_bytes(value, "key", change->kv.key, strlen(change->kv.key));
+    (void)json_object_set_new(value, "modified", serve_json_number(change->kv.modified));
+    return value;
 }
 
-/* nth: of its revision; 0: it is the last one. */
-static void put_change(serve_stream *s, const cairn_change *change, size_t nth)
+/* Formats the end of an id: "" if `part` is 0, and otherwise ".PART". */
+static const char *format_part(char text[24], uint64_t part)
 {
-    json_t *value = change->deleted ? json_object() : serve_json_kv(&change->kv);
-    char head[100];
-    char part[24] = "";
-    char *text;
+    (void)snprintf(text, 24, ".%" PRIu64, part);
+    return part == 0 ? "" : text;
+}
 
-    if (change->deleted && value != NULL) {
-        serve_json_bytes(value, "key", change->kv.key, strlen(change->kv.key));
-        (void)json_object_set_new(value, "modified", serve_json_number(change->kv.modified));
+static void write_event(const subscription *s, const cairn_change *change, uint64_t part)
+{
+    json_t *value = change_json(change);
+    char *data = json_dumps(value, JSON_COMPACT);
+    char text[24];
+
+    if (data == NULL) {
+        serve_stream_end(s->stream);
+    } else {
+        serve_stream_printf(s->stream, "id: %s%" PRIu64 "%s\nevent: %s\ndata: %s\n\n", s->id_prefix,
+                            change->kv.modified, format_part(text, part), change->deleted ? "delete" : "put", data);
     }
-    text = value == NULL ? NULL : json_dumps(value, JSON_COMPACT);
+    free(data);
     json_decref(value);
-    if (text == NULL) {
-        s->ended = true;
-        return;
-    }
-    if (nth != 0) {
-        (void)snprintf(part, sizeof part, ".%zu", nth);
-    }
-    (void)snprintf(head, sizeof head, "id: %s%" PRIu64 "%s\nevent: %s\ndata: ", s->job, change->kv.modified, part,
-                   change->deleted ? "delete" : "put");
-    put(s, head);
-    put(s, text);
-    put(s, "\n\n");
-    free(text);
 }
 
-/* An answer has whole revisions, and every process has their changes in the same order. */
-static void put_changes(serve_request *r, const cairn_response *response)
+/* A response has complete revisions, and every rank lists their changes in the same order. */
+static void on_changes(serve_call *call, const cairn_response *result)
 {
-    const resumed *from = r->own;
-    size_t nth = 0;
+    const subscription *s = (subscription *)call;
+    uint64_t part = 0;
 
-    for (size_t i = 0; i < response->change_count; i++) {
-        const cairn_change *change = &response->changes[i];
-        bool last = i + 1 == response->change_count || change[1].kv.modified != change->kv.modified;
+    for (size_t i = 0; i < result->change_count; i++) {
+        const cairn_change *change = &result->changes[i];
+        const bool last = i + 1 == result->change_count || change[1].kv.modified != change->kv.modified;
 
-        nth++;
-        if (change->kv.modified != from->watch.number || nth > from->had) {
-            put_change(r->stream, change, last ? 0 : nth);
+        if (++part > s->skip || change->kv.modified != s->first_revision) {
+            write_event(s, change, last ? 0 : part);
         }
-        nth = last ? 0 : nth;
+        part = last ? 0 : part;
+    }
+    if (result->status != CAIRN_OK) {
+        serve_stream_end(s->stream);
     }
 }
 
-/* In the thread of link.c. A client that does not read is cut off, and goes on when it comes back. */
-static void told(serve_request *r, const cairn_response *response)
+static void on_failure(serve_call *call, serve_call_failure failure)
 {
-    serve_stream *s = r->stream;
-    bool moved = response == NULL && s->job[0] != '\0' && !serve_live_still(r);
+    (void)failure;
+    serve_stream_end(((subscription *)call)->stream);
+}
 
-    (void)pthread_mutex_lock(&s->mutex);
-    if (response == NULL) {
-        put(s, ": still here\n\n");
-    }
-    s->ended = s->ended || moved || (response != NULL && response->status != CAIRN_OK);
-    if (response != NULL) {
-        put_changes(r, response);
-    }
-    s->ended = s->ended || s->out.failed || s->out.bytes - s->sent > SERVE_STREAM_MAX;
-    bool wake = s->waits && (s->ended || s->out.bytes > s->sent);
-    s->waits = s->waits && !wake;
-    (void)pthread_mutex_unlock(&s->mutex);
-    if (wake) {
-        r->resume(r);
+static void check_production(serve_request *r, void *state)
+{
+    const subscription *s = state;
+
+    if (serve_route_is_live(r->route) && serve_service_was_swapped(r)) {
+        serve_stream_end(s->stream);
     }
 }
 
-/* A client that is cut off before the first event resumes from this id, and misses nothing. An id
- * without data is no event. */
-static void put_start(serve_request *r, const cairn_response *response)
+static void unsubscribe(void *call)
 {
-    const resumed *from = r->own;
-    uint64_t first = from->watch.number != 0      ? from->watch.number
-                     : response->change_count > 0 ? response->changes[0].kv.modified
-                                                  : response->number;
-    char id[100];
-
-    if (from->had > 0) {
-        (void)snprintf(id, sizeof id, "id: %s%" PRIu64 ".%" PRIu64 "\n\n", r->stream->job, first, from->had);
-    } else {
-        (void)snprintf(id, sizeof id, "id: %s%" PRIu64 "\n\n", r->stream->job, first - 1);
-    }
-    put(r->stream, ": changes follow\n");
-    put(r->stream, id);
+    serve_link_unsubscribe(call);
 }
 
-static void begun(serve_request *r, const cairn_response *response);
-
-/* The revision is ahead of the process that was asked. Is it ahead of the store, too? */
-static void compared(serve_request *r, const cairn_response *response)
+static void open_stream(serve_request *r, subscription *s, const cairn_response *result)
 {
-    const cairn_question *watch = &((const resumed *)r->own)->watch;
+    const uint64_t oldest = result->change_count > 0 ? result->changes[0].kv.modified : result->number;
+    const uint64_t first = s->first_revision != 0 ? s->first_revision : oldest;
+    char text[24];
 
-    if (response->status != CAIRN_OK && response->status != CAIRN_E_NOT_FOUND) {
-        serve_refused(r, response);
-    } else if (watch->number > response->revision + 1) {
-        serve_refuse(r, "too-far-behind", NULL,
-                     "this store is at revision %" PRIu64 ", so %" PRIu64 " is another one's: read the keys, and go on "
-                     "from their revision",
-                     response->revision, watch->number - 1);
-    } else {
-        serve_ask(r, watch, begun);
-    }
-}
-
-static void begun(serve_request *r, const cairn_response *response)
-{
-    if (response->status == CAIRN_E_RANGE) {
-        serve_refuse(r, "too-far-behind", NULL, "%s", response->text);
-        return;
-    }
-    if (response->status != CAIRN_OK) {
-        serve_refused(r, response);
-        return;
-    }
-    if (r->question.number > response->revision + 1) {
-        serve_ask(r, &(cairn_question){.op = CAIRN_OP_READ, .key = "-"}, compared);
-        return;
-    }
-    serve_header_add(r, "Cache-Control", "no-store");
-    serve_header_add(r, "X-Accel-Buffering", "no"); /* a proxy is to hand them on at once */
-    serve_bytes(r, 200, "text/event-stream", NULL, 0);
-    if (!serve_conditions_hold(r) || r->head) {
-        r->reply.unsized = r->reply.status != 412;
-        return;
-    }
-    r->stream = serve_stream_new();
-    if (r->stream == NULL) {
-        serve_refuse(r, "too-many", NULL, "%d clients listen already", SERVE_STREAMS_MAX);
+    s->stream = serve_stream_open(r, check_production, s);
+    if (s->stream == NULL || !serve_on_free(r, unsubscribe, &s->call)) {
         return;
     }
     if (serve_route_is_live(r->route)) {
-        (void)snprintf(r->stream->job, sizeof r->stream->job, "%s-", serve_folder_name(r->folder));
-        (void)serve_live_still(r); /* from now on it is known */
+        (void)serve_service_was_swapped(r); /* starts loading the mirror that later checks read */
     }
-    cairn_question next = r->question;
-    next.number = response->number;
-    put_start(r, response);
-    told(r, response);
-    r->told = told;
-    serve_ask(r, &next, begun);
+    /* An id without data is no event, but a client that is disconnected now resumes from it. */
+    serve_stream_printf(s->stream, ": changes follow\nid: %s%" PRIu64 "%s\n\n", s->id_prefix,
+                        s->skip > 0 ? first : first - 1, format_part(text, s->skip));
+    on_changes(&s->call, result);
+    s->call.request.number = result->number;
+    serve_links_submit(r->server, r->dir, &s->call);
+}
+
+static serve_store_callback on_first_changes;
+
+static void on_store_revision(serve_request *r, const cairn_response *result, void *state)
+{
+    const subscription *s = state;
+
+    if (result->status != CAIRN_E_NOT_FOUND && !serve_store_ok(r, result)) {
+        return;
+    }
+    if (s->first_revision > result->revision + 1) {
+        serve_fail(r, SERVE_HISTORY_GONE,
+                   "revision %" PRIu64 " is from another store, since this one is at %" PRIu64
+                   "; read the keys, and resume from their revision",
+                   s->first_revision - 1, result->revision);
+    } else {
+        serve_submit(r, &s->call.request, on_first_changes, state);
+    }
+}
+
+/* The watch is tried once before the stream opens, so that its errors can have a status. */
+static void on_first_changes(serve_request *r, const cairn_response *result, void *state)
+{
+    subscription *s = state;
+
+    if (result->status == CAIRN_E_RANGE) {
+        serve_fail(r, SERVE_HISTORY_GONE, "%s", result->text);
+    } else if (result->status == CAIRN_OK && s->first_revision > result->revision + 1) {
+        /* The revision is ahead of this rank. Any read shows whether it is ahead of the leader too. */
+        serve_read_key(r, "-", on_store_revision, s);
+    } else if (serve_store_ok(r, result)) {
+        open_stream(r, s, result);
+    }
 }
 
 /* "17" or "17.2" */
-static bool read_id(const char *id, resumed *from)
+static bool parse_event_id(const char *id, subscription *s)
 {
-    size_t digits = strcspn(id, ".");
-
-    if (!serve_number(id, digits, &from->watch.number) || from->watch.number == UINT64_MAX) {
+    if (!cairn_take_u64(&id, &s->first_revision) || s->first_revision == UINT64_MAX) {
         return false;
     }
-    if (id[digits] == '\0') {
-        from->watch.number++;
-        return true;
-    }
-    return serve_number(id + digits + 1, strlen(id + digits + 1), &from->had);
+    s->first_revision += *id == '\0';
+    return *id == '\0' || (*id == '.' && serve_parse_number(id + 1, &s->skip));
 }
 
-void serve_events(serve_request *r)
+void serve_events_get(serve_request *r)
 {
-    const serve_text *prefix = serve_query(r, "prefix");
-    const serve_text *from = serve_query(r, "from");
-    const char *last = serve_asked(r, "Last-Event-ID");
-    resumed *at = r->own = serve_room(r, sizeof *at);
+    const char *prefix = serve_query(r, "prefix");
+    const char *from = serve_query(r, "from");
+    const char *last = serve_header(r, "Last-Event-ID");
+    const bool live = serve_route_is_live(r->route);
+    subscription *s = serve_alloc(r, sizeof *s);
 
-    if (at == NULL) {
+    if (s == NULL || (s->id_prefix = live ? serve_printf(r, "%s-", cairn_path_base(r->dir)) : "") == NULL) {
         return;
     }
-    at->watch = (cairn_question){
-        .op = CAIRN_OP_WATCH, .flags = CAIRN_REQUEST_PREFIX, .key = prefix == NULL ? "" : prefix->text};
-    if (last != NULL && serve_route_is_live(r->route) && strchr(last, '-') != NULL) {
-        const char *job = serve_folder_name(r->folder);
-
-        if (strncmp(last, job, strlen(job)) != 0 || last[strlen(job)] != '-') {
-            serve_refuse(r, "too-far-behind", NULL,
-                         "another job is in production: read its keys, and go on from their revision");
-            return;
-        }
-        last += strlen(job) + 1;
+    if (live && last != NULL && strchr(last, '-') != NULL && !cairn_take_text(&last, s->id_prefix)) {
+        serve_fail(r, SERVE_HISTORY_GONE,
+                   "another job is in production; read its keys, and resume from their revision");
+    } else if (last != NULL ? !parse_event_id(last, s)
+                            : from != NULL && !serve_parse_number(from, &s->first_revision)) {
+        serve_fail(r, SERVE_BAD_REQUEST, "`from` must be a revision, and `Last-Event-ID` the id of an event");
+    } else {
+        s->call = (serve_call){.request = {.op = CAIRN_OP_WATCH,
+                                           .flags = CAIRN_REQUEST_PREFIX,
+                                           .key = prefix == NULL ? "" : prefix,
+                                           .number = s->first_revision},
+                               .subscribes = true,
+                               .on_response = on_changes,
+                               .on_failure = on_failure};
+        serve_submit(r, &s->call.request, on_first_changes, s);
     }
-    if (last != NULL ? !read_id(last, at) : from != NULL && !serve_number(from->text, from->bytes, &at->watch.number)) {
-        serve_refuse(r, "bad-request", NULL, "`from` is a revision, and `Last-Event-ID` the id of an event");
-        return;
-    }
-    serve_ask(r, &at->watch, begun);
 }

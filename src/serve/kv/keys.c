@@ -1,370 +1,306 @@
-/* The job's keys. A value is somebody's bytes: it is given as application/octet-stream, so that no
- * browser takes it for a page of this server's.
+/* Single keys. A value is served as application/octet-stream, so that no browser takes it for a page
+ * of this server.
  *
- * The ETag of a value is the revision of its last change, and some digits of its checksum, since
- * another store may have had another value at this revision. */
+ * The ETag of a value is the revision of its last change and a checksum. The checksum is needed
+ * because the job in production can change, and the next one's store has the same revisions. */
 #include "base/checksum.h"
-#include "serve/parts.h"
+#include "base/parse.h"
+#include "serve/http/route.h"
+#include "serve/kv/handlers.h"
+#include "serve/kv/idempotency.h"
+#include "serve/kv/links.h"
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 
-#define TAG_BYTES     64
-#define DIGEST_DIGITS 8
+#define TAG_BYTES 40
 
-/* The key of the path, or of `?key=`, which says any key: "a//b" and "..", too. NULL: it was refused. */
-static const char *key_of(serve_request *r)
+/* The key is in the path or in `?key=`. The latter survives clients that normalize "a//b" and "..". */
+static const char *requested_key(serve_request *r)
 {
-    const serve_text *key = r->name[0].text != NULL ? &r->name[0] : serve_query(r, "key");
+    const char *in_path = serve_path_parameter(r, "key");
+    const char *key = in_path != NULL ? in_path : serve_query(r, "key");
 
-    if (key != NULL && r->query_count > 1) {
-        serve_refuse(r, "bad-request", NULL, "`key` means this key alone: nothing else of the query belongs to it");
+    if (r->query_count > 1) {
+        serve_fail(r, SERVE_BAD_REQUEST, "`key` cannot be combined with other query parameters");
         return NULL;
     }
-    if (key == NULL || key->bytes == 0 || key->bytes > CAIRN_KEY_MAX || memchr(key->text, '\0', key->bytes) != NULL) {
-        serve_refuse(r, "bad-request", NULL, "a key has 1 to %d bytes, and none of them is NUL", CAIRN_KEY_MAX);
+    if (key == NULL || key[0] == '\0' || strlen(key) > CAIRN_KEY_MAX) {
+        serve_fail(r, SERVE_BAD_REQUEST, "a key must have 1 to %d bytes", CAIRN_KEY_MAX);
         return NULL;
     }
-    return key->text;
+    return key;
 }
 
-static bool wants_json(const serve_request *r)
+static const char *format_tag(char tag[TAG_BYTES], const cairn_kv *kv, bool json)
 {
-    const char *accept = serve_asked(r, "Accept");
-
-    return accept != NULL && strstr(accept, "application/json") != NULL;
+    (void)snprintf(tag, TAG_BYTES, "%" PRIu64 "-%08" PRIx32 "%s", kv->modified,
+                   (uint32_t)cairn_digest_of(kv->value, kv->bytes).low, json ? "-json" : "");
+    return tag;
 }
 
-static void tag_of(char tag[TAG_BYTES], const cairn_kv *kv, bool json)
-{
-    uint32_t low = (uint32_t)cairn_digest_of(kv->value, kv->bytes).low;
-    char digits[SERVE_DIGITS_MAX];
-    char *at = stpcpy(tag, serve_digits(digits, kv->modified));
+/* ---------------------------------------------------------------- reading */
 
-    *at++ = '-';
-    for (unsigned shift = 32; shift > 0; shift -= 4) {
-        *at++ = "0123456789abcdef"[low >> (shift - 4) & 15];
-    }
-    memcpy(at, json ? "-json" : "", json ? 6 : 1);
+static bool has_read_level(const serve_request *r, const char *level)
+{
+    const char *given = serve_header(r, "Cairn-Read");
+
+    return strcmp(given == NULL ? "strong" : given, level) == 0;
 }
 
-/* ---------------------------------------------------------------- one key */
-
-static void got_key(serve_request *r, const cairn_response *response)
+static void respond_value(serve_request *r, const cairn_kv *kv)
 {
-    bool json = wants_json(r);
+    const char *accept = serve_header(r, "Accept");
+    const bool json = accept != NULL && strstr(accept, SERVE_JSON) != NULL;
+    const bool weak = has_read_level(r, "weak");
     char tag[TAG_BYTES];
 
-    if (response->status == CAIRN_E_NOT_FOUND) {
-        serve_refuse(r, "not-found", NULL, "there is no key %.200s", r->question.key);
+    if (weak) { /* the response may come from a cache, so it starts no session */
+        r->response.revision = 0;
+    }
+    if (kv == NULL) {
+        serve_fail(r, SERVE_NOT_FOUND, "there is no key %.200s", requested_key(r));
         return;
     }
-    if (response->status != CAIRN_OK || response->kv_count != 1) {
-        serve_refused(r, response);
-        return;
+    serve_set_etag(r, format_tag(tag, kv, json));
+    if (weak) { /* Vary limits this to clients with the same bearer token */
+        serve_set_header(r, "Cache-Control", "public, max-age=%u", r->server->options->max_age);
     }
-    const cairn_kv *kv = &response->kvs[0];
-    tag_of(tag, kv, json);
-    serve_tag(r, tag);
     if (json) {
-        serve_json(r, 200, serve_json_kv(kv));
+        serve_respond_json(r, 200, serve_key_json(kv));
     } else {
-        serve_bytes(r, 200, "application/octet-stream", kv->value, kv->bytes);
+        serve_respond(r, 200, SERVE_OCTETS, kv->value, kv->bytes);
+    }
+}
+
+static void on_value(serve_request *r, const cairn_response *result, void *state)
+{
+    (void)state;
+    if (result->status == CAIRN_E_NOT_FOUND || serve_store_ok(r, result)) {
+        respond_value(r, serve_found_key(result));
     }
 }
 
 void serve_key_get(serve_request *r)
 {
-    const char *key = key_of(r);
-    const char *level = serve_asked(r, "Cairn-Read");
-    const char *token = serve_asked(r, "Cairn-Token");
-    bool strong = level == NULL || strcmp(level, "strong") == 0;
-    bool session = level != NULL && strcmp(level, "session") == 0;
+    const char *key = requested_key(r);
+    const bool strong = has_read_level(r, "strong");
+    const bool session = has_read_level(r, "session");
+    uint64_t min_revision = 0;
+    serve_mirrored mirrored;
 
     if (key == NULL) {
         return;
     }
-    r->weak = level != NULL && strcmp(level, "weak") == 0;
-    if (!strong && !session && !r->weak) {
-        serve_refuse(r, "bad-request", NULL, "Cairn-Read is strong, session or weak");
-        return;
-    }
-    if (session && (token == NULL || !serve_number(token, strlen(token), &r->seen))) {
-        serve_refuse(r, "bad-request", NULL, "a session read sends the `Cairn-Token` of an earlier answer");
-        return;
-    }
-    if (strong || !serve_links_known(r, key, got_key)) {
-        serve_ask(r, &(cairn_question){.op = CAIRN_OP_READ, .key = key}, got_key);
+    if (!strong && !session && !has_read_level(r, "weak")) {
+        serve_fail(r, SERVE_BAD_REQUEST, "`Cairn-Read` must be strong, session or weak");
+    } else if (session && !serve_parse_number(serve_header(r, "Cairn-Token"), &min_revision)) {
+        serve_fail(r, SERVE_BAD_REQUEST, "a session read needs the `Cairn-Token` header of an earlier response");
+    } else if (strong || !serve_links_read_mirror(r->server, r->dir, key, min_revision, &mirrored)) {
+        serve_read_key(r, key, on_value, NULL);
+    } else {
+        r->response.revision = mirrored.revision;
+        respond_value(r, mirrored.kv);
+        serve_set_header(r, "Age", "%" PRIu64, (uint64_t)mirrored.age + 1);
     }
 }
 
-typedef struct change {
+/* ---------------------------------------------------------------- writing */
+
+/* A transaction on one key. If its comparison fails, it returns the key. */
+typedef struct key_write {
     cairn_compare compare;
-    cairn_do then[2];
-    cairn_do otherwise;
+    cairn_do then[2], otherwise;
     size_t compare_count, then_count;
-    char digits[DIGEST_DIGITS + 1]; /* of the value that the client knows; "": it says none */
-    const char *tags;               /* If-Match, unless that is a single tag of this server */
-    serve_after *after;
-} change;
+    serve_store_callback *callback;
+} key_write;
 
-/* `"17-0badcafe"`, with "-json" behind it if that is what the client got; "17" is the revision alone. */
-static bool read_tag(const char *tag, change *c)
+static key_write *new_write(serve_request *r, const char *key, serve_store_callback *callback)
 {
-    size_t digits = tag[0] == '"' ? strspn(tag + 1, "0123456789") : 0;
-    const char *rest = tag + 1 + digits;
+    key_write *w = key != NULL && serve_key_is_writable(r, key) ? serve_alloc(r, sizeof *w) : NULL;
 
-    if (!serve_number(tag + 1, digits, &c->compare.number) || c->compare.number == 0) {
-        return false;
+    if (w != NULL) {
+        w->compare = (cairn_compare){.kind = CAIRN_COMPARE_MODIFIED, .key = key}; /* with 0: it does not exist */
+        w->otherwise = (cairn_do){.kind = CAIRN_DO_GET, .key = key};
+        w->callback = callback;
     }
-    if (rest[0] == '-' && strspn(rest + 1, "0123456789abcdef") == DIGEST_DIGITS) {
-        memcpy(c->digits, rest + 1, DIGEST_DIGITS);
-        rest += 1 + DIGEST_DIGITS;
-        rest += strncmp(rest, "-json", 5) == 0 ? 5 : 0;
-    }
-    return strcmp(rest, "\"") == 0;
+    return w;
 }
 
-/* What If-Match and If-None-Match ask for. false: refused. */
-static bool precondition(serve_request *r, const char *key, change *c)
+/* A write of the request's body, which returns the previous value too. */
+static key_write *new_put(serve_request *r, const char *key, serve_store_callback *callback)
 {
-    const char *match = serve_asked(r, "If-Match");
-    const char *none = serve_asked(r, "If-None-Match");
+    key_write *w = new_write(r, key, callback);
 
-    c->compare = (cairn_compare){.kind = CAIRN_COMPARE_MODIFIED, .key = key};
-    c->compare_count = 1;
-    if (none != NULL) {
-        if (strcmp(none, "*") != 0 || match != NULL) {
-            serve_refuse(r, "bad-request", NULL, "a change takes `If-None-Match: *`, or `If-Match`");
-            return false;
-        }
-    } else if (match != NULL && strcmp(match, "*") == 0) {
-        c->compare.sign = 2;
-    } else if (match != NULL && !read_tag(match, c)) {
-        if (!serve_is_tag_list(match)) {
-            serve_refuse(r, "bad-request", NULL, "`If-Match` is a list of ETags, such as \"17-0badcafe\"");
-            return false;
-        }
-        c->tags = match;
-    } else if (match == NULL) {
-        c->compare_count = 0;
+    if (w != NULL && r->body.bytes > CAIRN_VALUE_MAX) {
+        serve_fail(r, SERVE_BODY_TOO_LARGE, "the value has %zu bytes; the limit is %d", r->body.bytes, CAIRN_VALUE_MAX);
+        return NULL;
     }
-    return true;
+    if (w != NULL) {
+        w->then[0] = w->otherwise;
+        w->then[1] = (cairn_do){.kind = CAIRN_DO_PUT, .key = key, .value = r->body.data, .bytes = r->body.bytes};
+        w->then_count = 2;
+    }
+    return w;
 }
 
-static void has_changed(serve_request *r, const cairn_response *response)
+static void submit_write(serve_request *r, key_write *w)
 {
-    json_t *more = json_object();
+    const cairn_txn txn = {&w->compare, w->then, &w->otherwise, w->compare_count, w->then_count, 1};
 
-    if (response->kv_count == 1 && response->kvs[0].key != NULL) {
-        (void)json_object_set_new(more, "modified", serve_json_number(response->kvs[0].modified));
-        serve_refuse(r, "changed", more, "the key was changed at revision %" PRIu64 ": GET it, and decide anew",
-                     response->kvs[0].modified);
+    serve_submit(r, &(cairn_question){.op = CAIRN_OP_TXN, .txn = txn}, w->callback, w);
+}
+
+static void fail_precondition(serve_request *r, const cairn_kv *current)
+{
+    if (current == NULL) {
+        serve_fail(r, SERVE_PRECONDITION_FAILED, "there is no such key");
     } else {
-        serve_refuse(r, "changed", more, "there is no such key");
+        serve_fail_with(r, SERVE_PRECONDITION_FAILED, "modified", serve_json_number(current->modified),
+                        "the key was last modified at revision %" PRIu64 "; GET it for its ETag", current->modified);
     }
 }
 
-static void change_key(serve_request *r, change *c)
+/* The store cannot compare a checksum. So the key is read, and written if it has not changed since. */
+static void on_current_value(serve_request *r, const cairn_response *result, void *state)
 {
-    cairn_txn txn = {&c->compare, c->then, &c->otherwise, c->compare_count, c->then_count, 1};
-
-    serve_ask(r, &(cairn_question){.op = CAIRN_OP_TXN, .txn = txn}, c->after);
-}
-
-static bool is_listed(const char *tags, const cairn_kv *kv, bool json)
-{
-    char tag[TAG_BYTES];
-    char quoted[TAG_BYTES + 2];
-
-    tag_of(tag, kv, json);
-    (void)snprintf(quoted, sizeof quoted, "\"%s\"", tag);
-    return serve_tag_matches(tags, quoted, true);
-}
-
-/* Another store may have another value of this revision: the job in production is not always the same. */
-static void looked(serve_request *r, const cairn_response *response)
-{
-    change *c = r->own;
-    const cairn_kv *kv = response->status == CAIRN_OK && response->kv_count == 1 ? &response->kvs[0] : NULL;
+    const char *tags = serve_header(r, "If-Match");
+    const cairn_kv *kv = serve_found_key(result);
+    key_write *w = state;
     char tag[TAG_BYTES];
 
-    if (kv == NULL && response->status != CAIRN_E_NOT_FOUND) {
-        serve_refused(r, response);
+    if (result->status != CAIRN_E_NOT_FOUND && !serve_store_ok(r, result)) {
         return;
     }
-    if (c->tags != NULL) {
-        if (kv == NULL || !(is_listed(c->tags, kv, false) || is_listed(c->tags, kv, true))) {
-            has_changed(r, response);
-            return;
-        }
-        c->compare.number = kv->modified;
-    } else if (kv != NULL && kv->modified == c->compare.number) {
-        tag_of(tag, kv, false);
-        if (strcmp(strchr(tag, '-') + 1, c->digits) != 0) {
-            has_changed(r, response);
-            return;
-        }
-    }
-    change_key(r, c);
-}
-
-/* Change the key, if it is as the client knows it. */
-static void ask_change(serve_request *r, change *c, serve_after *after)
-{
-    c->after = after;
-    if (c->digits[0] == '\0' && c->tags == NULL) {
-        change_key(r, c);
+    if (kv != NULL && (serve_etag_matches(tags, format_tag(tag, kv, false), true) ||
+                       serve_etag_matches(tags, format_tag(tag, kv, true), true))) {
+        w->compare.number = kv->modified;
+        submit_write(r, w);
+    } else if (kv == NULL && serve_method_is(r, "DELETE")) {
+        serve_fail(r, SERVE_NOT_FOUND, "there is no such key");
     } else {
-        r->own = c;
-        serve_ask(r, &(cairn_question){.op = CAIRN_OP_READ, .key = c->compare.key}, looked);
+        fail_precondition(r, kv);
     }
 }
 
-/* {"modified": "17"}: written without jansson, since it is written often. */
-static void reply_modified(serve_request *r, unsigned status, uint64_t revision)
+/* If-Match may have a revision in place of an ETag: "17". */
+static bool parse_revision_tag(const char *tag, uint64_t *revision)
 {
-    char digits[SERVE_DIGITS_MAX];
-    char text[SERVE_DIGITS_MAX + 20];
-    const char *end = stpcpy(stpcpy(stpcpy(text, "{\"modified\":\""), serve_digits(digits, revision)), "\"}\n");
-
-    serve_bytes(r, status, "application/json", text, (size_t)(end - text));
+    return cairn_take_text(&tag, "\"") && cairn_take_u64(&tag, revision) && *revision != 0 && strcmp(tag, "\"") == 0;
 }
 
-static void put_key(serve_request *r, const cairn_response *response)
+static void submit_conditional_write(serve_request *r, key_write *w)
 {
-    if (response->status != CAIRN_OK) {
-        serve_refused(r, response);
-    } else if (!response->held) {
-        has_changed(r, response);
+    const char *match = serve_header(r, "If-Match");
+    const char *none_match = serve_header(r, "If-None-Match");
+
+    if (none_match != NULL && (strcmp(none_match, "*") != 0 || match != NULL)) {
+        serve_fail(r, SERVE_BAD_REQUEST, "a write accepts either `If-None-Match: *` or `If-Match`");
+        return;
+    }
+    if (match != NULL || none_match != NULL) {
+        w->compare_count = 1;
+        w->compare.sign = match != NULL && strcmp(match, "*") == 0 ? SERVE_NOT_EQUAL : 0;
+    }
+    if (match == NULL || strcmp(match, "*") == 0 || parse_revision_tag(match, &w->compare.number)) {
+        submit_write(r, w);
+    } else if (serve_is_etag_list(match)) {
+        serve_read_key(r, w->compare.key, on_current_value, w);
     } else {
-        bool existed = response->kv_count == 1 && response->kvs[0].key != NULL;
-        cairn_kv now = {.value = r->body.data, .bytes = r->body.bytes, .modified = response->revision};
-        char tag[TAG_BYTES];
-
-        tag_of(tag, &now, false);
-        serve_header_join(r, "ETag", "\"", tag, "\"");
-        reply_modified(r, existed ? 200 : 201, response->revision);
+        serve_fail(r, SERVE_BAD_REQUEST, "`If-Match` must be a list of ETags in quotes, such as \"17-0badcafe\"");
     }
 }
 
-static bool fits(serve_request *r)
+static void respond_modified(serve_request *r, unsigned status, uint64_t revision)
 {
-    if (r->body.bytes > CAIRN_VALUE_MAX) {
-        serve_refuse(r, "too-large", NULL, "a value has at most %d bytes, not %zu", CAIRN_VALUE_MAX, r->body.bytes);
-        return false;
-    }
-    return true;
+    serve_respond_json(r, status, json_pack("{s:o}", "modified", serve_json_number(revision)));
 }
 
-/* Services and repeated POSTs have their keys under serve/. */
-bool serve_key_is_own(serve_request *r, const char *key)
+static void on_put(serve_request *r, const cairn_response *result, void *state)
 {
-    static const char *const own[] = {"cairn/", CAIRN_SERVE_KEYS};
+    const cairn_kv written = {.value = r->body.data, .bytes = r->body.bytes, .modified = result->revision};
+    char tag[TAG_BYTES];
 
-    for (size_t i = 0; i < sizeof own / sizeof own[0]; i++) {
-        if (strncmp(key, own[i], strlen(own[i])) == 0) {
-            serve_refuse(r, "conflict", NULL, "keys under %s are Cairn's own", own[i]);
-            return true;
-        }
+    (void)state;
+    if (!serve_store_ok(r, result)) {
+        return;
     }
-    return false;
+    if (result->held) {
+        serve_set_header(r, "ETag", "\"%s\"", format_tag(tag, &written, false));
+        respond_modified(r, serve_found_key(result) != NULL ? 200 : 201, result->revision);
+    } else {
+        fail_precondition(r, serve_found_key(result));
+    }
 }
 
 void serve_key_put(serve_request *r)
 {
-    const char *key = key_of(r);
-    change *c = key == NULL || serve_key_is_own(r, key) || !fits(r) ? NULL : serve_room(r, sizeof *c);
+    key_write *w = new_put(r, requested_key(r), on_put);
 
-    if (c == NULL || !precondition(r, key, c)) {
-        return;
+    if (w != NULL) {
+        submit_conditional_write(r, w);
     }
-    c->then[0] = c->otherwise = (cairn_do){.kind = CAIRN_DO_GET, .key = key};
-    c->then[1] = (cairn_do){.kind = CAIRN_DO_PUT, .key = key, .value = r->body.data, .bytes = r->body.bytes};
-    c->then_count = 2;
-    ask_change(r, c, put_key);
 }
 
-static void deleted_key(serve_request *r, const cairn_response *response)
+static void on_delete(serve_request *r, const cairn_response *result, void *state)
 {
-    if (response->status != CAIRN_OK) {
-        serve_refused(r, response);
-    } else if (response->held) {
-        reply_modified(r, 200, response->revision);
-    } else if (response->kv_count == 1 && response->kvs[0].key != NULL) {
-        has_changed(r, response);
+    (void)state;
+    if (!serve_store_ok(r, result)) {
+        return;
+    }
+    if (result->held) {
+        respond_modified(r, 200, result->revision);
+    } else if (serve_found_key(result) != NULL) {
+        fail_precondition(r, serve_found_key(result));
     } else {
-        serve_refuse(r, "not-found", NULL, "there is no such key");
+        serve_fail(r, SERVE_NOT_FOUND, "there is no such key");
     }
 }
 
 void serve_key_delete(serve_request *r)
 {
-    const char *key = key_of(r);
-    change *c = key == NULL || serve_key_is_own(r, key) ? NULL : serve_room(r, sizeof *c);
+    key_write *w = new_write(r, requested_key(r), on_delete);
 
-    if (c == NULL || !precondition(r, key, c)) {
+    if (w != NULL) {
+        w->compare.sign = SERVE_NOT_EQUAL; /* to 0: it exists */
+        w->compare_count = 1;
+        w->then[0] = (cairn_do){.kind = CAIRN_DO_DELETE, .key = w->compare.key};
+        w->then_count = 1;
+        submit_conditional_write(r, w);
+    }
+}
+
+static void on_post(serve_request *r, const cairn_response *result, void *state)
+{
+    const key_write *w = state;
+    cairn_pack encoded = {0};
+
+    if (result->status == CAIRN_OK && !result->held) {
+        serve_fail(r, SERVE_CONFLICT, "the generated key exists already; send a new request");
         return;
     }
-    if (c->compare_count == 0) {
-        c->compare_count = 1;
-        c->compare.sign = 2; /* it is there */
-    }
-    c->then[0] = (cairn_do){.kind = CAIRN_DO_DELETE, .key = key};
-    c->otherwise = (cairn_do){.kind = CAIRN_DO_GET, .key = key};
-    c->then_count = 1;
-    ask_change(r, c, deleted_key);
-}
-
-/* ---------------------------------------------------------------- a key without a name */
-
-/* Relative to the list that it was added to. */
-static void add_location(serve_request *r, const char *key)
-{
-    cairn_pack link = {0};
-
-    serve_encode(&link, "keys?key=", key);
-    char *text = link.failed ? NULL : serve_room(r, link.bytes + 1);
-    if (text != NULL) {
-        memcpy(text, link.data, link.bytes);
-        serve_header_set(r, "Location", text);
-    }
-    free(link.data);
-}
-
-static void added_key(serve_request *r, const cairn_response *response)
-{
-    if (response->status == CAIRN_OK && !response->held) {
-        serve_refuse(r, "conflict", NULL, "the name that was made is taken: send it again");
-        return;
-    }
-    put_key(r, response);
-    if (r->reply.status == 201) {
-        add_location(r, r->question.txn.then[1].key);
+    on_put(r, result, state);
+    serve_percent_encode(&encoded, w->compare.key);
+    const char *key = serve_own_pack(r, &encoded);
+    if (key != NULL && r->response.status == 201) {
+        serve_set_header(r, "Location", "keys?key=%s", key);
     }
 }
 
-/* The server makes the name: the prefix, and 16 digits that nobody else has. */
-void serve_keys_add(serve_request *r)
+/* The new key is the prefix and 16 random hexadecimal digits. */
+void serve_keys_post(serve_request *r)
 {
-    const serve_text *prefix = serve_query(r, "prefix");
-    change *c = serve_room(r, sizeof *c);
-    char *key = c == NULL || !fits(r) ? NULL : serve_room(r, CAIRN_KEY_MAX + 1);
+    const char *prefix = serve_query(r, "prefix");
     uint64_t name = 0;
 
-    if (key == NULL || (prefix != NULL && serve_key_is_own(r, prefix->text))) {
-        return;
+    if (prefix != NULL && strlen(prefix) > CAIRN_KEY_MAX - 16) {
+        serve_fail(r, SERVE_BAD_REQUEST, "the prefix is limited to %d bytes", CAIRN_KEY_MAX - 16);
+    } else if (serve_idempotent_random(r, &name)) {
+        key_write *w = new_put(r, serve_printf(r, "%s%016" PRIx64, prefix == NULL ? "" : prefix, name), on_post);
+
+        if (w != NULL) {
+            w->compare_count = 1;
+            submit_write(r, w);
+        }
     }
-    if (!serve_once_number(r, &name) ||
-        snprintf(key, CAIRN_KEY_MAX + 1, "%s%016" PRIx64, prefix == NULL ? "" : prefix->text, name) > CAIRN_KEY_MAX) {
-        serve_refuse(r, "bad-request", NULL, "the prefix is too long for a key of %d bytes", CAIRN_KEY_MAX);
-        return;
-    }
-    c->compare = (cairn_compare){.kind = CAIRN_COMPARE_MODIFIED, .key = key};
-    c->then[0] = c->otherwise = (cairn_do){.kind = CAIRN_DO_GET, .key = key};
-    c->then[1] = (cairn_do){.kind = CAIRN_DO_PUT, .key = key, .value = r->body.data, .bytes = r->body.bytes};
-    cairn_txn txn = {&c->compare, c->then, &c->otherwise, 1, 2, 1};
-    serve_ask(r, &(cairn_question){.op = CAIRN_OP_TXN, .txn = txn}, added_key);
 }

@@ -1,284 +1,271 @@
-/* The thread that asks a job. One asks for all clients, over one connection, so that the job puts
- * what comes at the same time into one slot of its log. */
-#include "serve/http/stream.h"
-#include "serve/kv/ask.h"
+#include "serve/kv/link.h"
 
-#include <errno.h>
+#include "replication/common/map.h"
+
 #include <math.h>
-#include <stdlib.h>
-#include <string.h>
-#include <sys/eventfd.h>
-#include <unistd.h>
 
-#define QUIET_SECONDS 15.0 /* until a stream says that it is still there */
-#define LOOK_SECONDS  0.25 /* between two looks at deadlines */
-#define SOON_SECONDS  0.05 /* between two attempts to reach a job that begins */
-#define ANSWERS       8    /* until what has come meanwhile is asked, so that the job is not idle */
+#define SESSION_SLOT      0u
+#define SESSION_TTL       10.0
+#define MONITOR_SECONDS   1.0  /* between the keep-alives of a monitored link */
+#define POLL_SECONDS      0.25 /* between checks of the deadlines, and of a silent rank */
+#define RECONNECT_SECONDS 0.05 /* between attempts to reach a job that is starting */
 
-/* ---------------------------------------------------------------- to and from other threads */
-
-static void wake(serve_link *link)
+static void release_slot(serve_link *link, serve_call *call)
 {
-    const uint64_t one = 1;
+    cairn_connection_cancel(link->connection, call->slot);
+    link->calls[call->slot] = NULL;
+    link->call_count--;
+    call->slot = 0;
+}
 
-    while (write(link->wake, &one, sizeof one) < 0 && errno == EINTR) {
+void serve_link_unsubscribe(serve_call *call)
+{
+    if (call->slot != 0) {
+        release_slot(call->link, call);
     }
 }
 
-void serve_link_take(serve_link *link, serve_request *r)
+/* ---------------------------------------------------------------- requests */
+
+static bool reads_one_key(const serve_call *call)
 {
-    r->next = NULL;
-    link->users++;
-    (void)pthread_mutex_lock(&link->mutex);
-    bool ended = link->ended;
-    bool first = link->incoming == NULL;
-    if (!ended) {
-        *link->end = r;
-        link->end = &r->next;
-        link->more = true;
+    return call != NULL && call->request.op == CAIRN_OP_READ && call->request.flags == 0;
+}
+
+/* A read can join an equal one that has not been sent yet. The job then reads after both have begun,
+ * so both see every write that was acknowledged before. */
+static bool share_read(serve_link *link, serve_call *call, unsigned slot)
+{
+    serve_call *first = link->calls[slot];
+
+    if (!reads_one_key(first) || !cairn_connection_is_unsent(link->connection, slot) ||
+        call->deadline < first->deadline || strcmp(first->request.key, call->request.key) != 0) {
+        return false;
     }
-    (void)pthread_mutex_unlock(&link->mutex);
-    if (ended) {
-        serve_refuse(r, "no-answer", NULL, "this server ends");
-        r->after = NULL;
-        link->users--;
-        r->resume(r);
-    } else if (first) {
-        wake(link);
-    }
+    call->next = first->sharers;
+    first->sharers = call;
+    return true;
 }
 
-bool serve_link_rests(serve_link *link)
+/* The store may forget its responses to the commands before the oldest one that is still open. */
+static void number_command(serve_link *link, cairn_question *request)
 {
-    return link->users == 0;
-}
+    request->session = link->session.id;
+    request->acknowledged = request->sequence = ++link->session.sequence;
+    for (unsigned slot = 1, left = link->call_count; left > 0; slot++) {
+        const serve_call *open = link->calls[slot];
 
-double serve_link_age(serve_link *link)
-{
-    double heard = link->heard;
-
-    link->keeps = true;
-    return heard > 0.0 ? cairn_client_now() - heard : -1.0;
-}
-
-void serve_link_drop(serve_link *link, serve_request *r)
-{
-    (void)pthread_mutex_lock(&link->mutex);
-    if (r->after != NULL) {
-        r->gone = link->gone = true;
-        wake(link);
-        while (r->after != NULL) {
-            (void)pthread_cond_wait(&link->dropped, &link->mutex);
+        left -= open != NULL;
+        if (open != NULL && open->request.session == request->session &&
+            open->request.sequence < request->acknowledged) {
+            request->acknowledged = open->request.sequence;
         }
     }
-    (void)pthread_mutex_unlock(&link->mutex);
 }
 
-/* false: the server ends. */
-static bool take_incoming(serve_link *link)
+static void send_call(serve_link *link, serve_call *call)
 {
-    uint64_t count = 0;
+    const cairn_question *request = &call->request;
+    const bool may_block = request->op == CAIRN_OP_WATCH || (request->op == CAIRN_OP_LOCK && request->number == 0);
+    unsigned *last_read = NULL;
 
-    while (read(link->wake, &count, sizeof count) < 0 && errno == EINTR) {
-    }
-    (void)pthread_mutex_lock(&link->mutex);
-    serve_request *r = link->incoming;
-    bool stop = link->stop;
-    bool gone = link->gone;
-    link->gone = false;
-    link->incoming = NULL;
-    link->more = false;
-    link->end = &link->incoming;
-    (void)pthread_mutex_unlock(&link->mutex);
-    while (r != NULL) {
-        serve_request *next = r->next;
-
-        serve_ask_begin(link, r);
-        r = next;
-    }
-    if (gone) {
-        serve_ask_streams(link, false);
-    }
-    return !stop;
-}
-
-static void look_at_time(serve_link *link, double now)
-{
-    if (now - link->looked_at >= LOOK_SECONDS) {
-        link->looked_at = now;
-        serve_ask_late(link, now, "no-answer", "the job has not answered in time");
-    }
-    if (now - link->quiet_at >= (serve_streams_are_short(now) ? LOOK_SECONDS : QUIET_SECONDS)) {
-        link->quiet_at = now;
-        serve_ask_streams(link, true);
-    }
-}
-
-static void refuse_all(serve_link *link)
-{
-    serve_ask_late(link, INFINITY, "no-job", "no job is running in this folder");
-}
-
-static void *run(void *context)
-{
-    serve_link *link = context;
-    unsigned answers = 0;
-    bool on = true;
-
-    while (on) {
-        struct pollfd woken = {.fd = link->wake, .events = POLLIN};
-        double now = cairn_client_now();
-        cairn_response response;
-        unsigned slot = 0;
-
-        serve_ask_session(link, now);
-        switch (cairn_client_wait(link->client, now + LOOK_SECONDS, &woken, 1, &slot, &response)) {
-        case CAIRN_OK:
-            serve_ask_hear(link, slot, &response);
-            if (++answers % ANSWERS == 0 && link->more) { /* the job is not to be idle */
-                on = take_incoming(link);
-                cairn_client_send(link->client);
-            }
-            break;
-        case CAIRN_E_AGAIN:
-            on = take_incoming(link);
-            break;
-        case CAIRN_E_NOT_FOUND:
-            refuse_all(link);
-            (void)poll(&woken, 1, (int)(LOOK_SECONDS * 1000));
-            on = (woken.revents & POLLIN) == 0 || take_incoming(link);
-            break;
-        default:
-            break;
+    link->due = 0.0;
+    if (reads_one_key(call)) {
+        last_read = &link->last_read[tb_hash(request->key, strlen(request->key)) % SERVE_READ_BUCKETS];
+        if (share_read(link, call, *last_read)) {
+            return;
         }
-        look_at_time(link, cairn_client_now());
     }
-    (void)pthread_mutex_lock(&link->mutex);
-    link->ended = true;
-    (void)pthread_mutex_unlock(&link->mutex);
-    (void)take_incoming(link);
-    serve_ask_end(link);
-    return NULL;
+    if (call->uses_link_session && link->session.id == 0) {
+        call->next = link->parked;
+        link->parked = call;
+        return;
+    }
+    if (link->call_count == SERVE_LINK_SLOTS - 1) {
+        call->on_failure(call, SERVE_CALL_NO_SLOT);
+        return;
+    }
+    if (call->uses_link_session) {
+        number_command(link, &call->request);
+    }
+    do { /* the lowest free one, which keeps number_command short */
+        call->slot++;
+    } while (link->calls[call->slot] != NULL);
+    link->calls[call->slot] = call;
+    link->call_count++;
+    if (last_read != NULL) {
+        *last_read = call->slot;
+    }
+    /* A watch is silent while nothing changes, so only keep-alives show that its rank is alive. */
+    link->monitored = link->monitored || request->op == CAIRN_OP_WATCH;
+    if (cairn_connection_submit(link->connection, call->slot, request, may_block) != CAIRN_OK) {
+        release_slot(link, call);
+        call->on_failure(call, SERVE_CALL_NO_MEMORY);
+    }
 }
 
-/* ---------------------------------------------------------------- in the thread of front.c */
-
-void serve_link_ask(serve_link *link, serve_request *r)
+void serve_link_submit(serve_link *link, serve_call *call)
 {
-    r->link = link;
-    link->users++;
-    link->asks = true;
-    serve_ask_begin(link, r);
+    call->link = link;
+    call->uses_link_session = serve_is_command(&call->request) && call->request.session == 0;
+    send_call(link, call);
 }
 
-void serve_link_turn(serve_link *link, bool events)
+/* Fails the calls of a list whose deadline is at most `now`, and sends the others. */
+static void expire_list(serve_link *link, serve_call *list, double now, serve_call_failure failure)
 {
-    cairn_status status = CAIRN_OK;
-    double now = cairn_client_now();
-
-    if (events) {
-        cairn_client_has_events(link->client);
+    for (serve_call *next = NULL; list != NULL; list = next) {
+        next = list->next;
+        if (list->deadline <= now) {
+            list->on_failure(list, failure);
+        } else {
+            send_call(link, list);
+        }
     }
-    serve_ask_session(link, now);
-    while (status == CAIRN_OK) {
-        cairn_response response;
-        unsigned slot = 0;
+}
 
-        status = cairn_client_turn(link->client, &slot, &response);
-        if (status == CAIRN_OK) {
-            serve_ask_hear(link, slot, &response);
+static void expire_parked(serve_link *link, double now, serve_call_failure failure)
+{
+    serve_call *parked = link->parked;
+
+    link->parked = NULL;
+    expire_list(link, parked, now, failure);
+}
+
+/* Takes a call out of its slot, and returns it as a list with its sharers. */
+static serve_call *take_call(serve_link *link, serve_call *call)
+{
+    release_slot(link, call);
+    call->next = call->sharers;
+    call->sharers = NULL;
+    return call;
+}
+
+static void expire(serve_link *link, double now, serve_call_failure failure)
+{
+    expire_parked(link, now, failure);
+    for (unsigned slot = 1; slot < SERVE_LINK_SLOTS && link->call_count > 0; slot++) {
+        serve_call *call = link->calls[slot];
+
+        if (call != NULL && (call->subscribes ? failure == SERVE_CALL_SHUTDOWN : call->deadline <= now)) {
+            expire_list(link, take_call(link, call), now, failure);
+        }
+    }
+}
+
+/* ---------------------------------------------------------------- the session */
+
+static bool wants_session(const serve_link *link)
+{
+    return link->session.id != 0 || link->parked != NULL || link->monitored;
+}
+
+static void renew_session(serve_link *link, double now)
+{
+    cairn_question request;
+
+    link->session.interval = link->monitored ? MONITOR_SECONDS : SESSION_TTL / 3;
+    if (wants_session(link) && cairn_session_poll(&link->session, now, &request) &&
+        cairn_connection_submit(link->connection, SESSION_SLOT, &request, false) != CAIRN_OK) {
+        cairn_session_retry(&link->session, now);
+    }
+}
+
+static void drop_session(serve_link *link)
+{
+    cairn_connection_cancel(link->connection, SESSION_SLOT);
+    cairn_session_reset(&link->session);
+}
+
+static void receive_session(serve_link *link, const cairn_response *response, double now)
+{
+    if (cairn_session_receive(&link->session, response, now) == CAIRN_SESSION_OPENED) {
+        expire_parked(link, now, SERVE_CALL_TIMEOUT);
+    }
+    link->last_contact = fmax(link->last_contact, link->session.renewed);
+}
+
+/* ---------------------------------------------------------------- responses */
+
+static void receive(serve_link *link, serve_call *call, const cairn_response *response)
+{
+    if (call->subscribes && response->status == CAIRN_OK) {
+        call->request.number = response->number; /* where another rank would continue */
+        (void)cairn_connection_amend(link->connection, call->slot, &call->request);
+        call->on_response(call, response);
+    } else if (call->uses_link_session && response->status == CAIRN_E_NOT_FOUND) { /* the session expired */
+        release_slot(link, call);
+        if (call->request.session == link->session.id) {
+            drop_session(link);
+        }
+        send_call(link, call);
+    } else {
+        for (serve_call *each = take_call(link, call), *next = NULL; each != NULL; each = next) {
+            next = each->next;
+            each->on_response(each, response);
+        }
+    }
+}
+
+static double next_due(const serve_link *link, cairn_status status, double now)
+{
+    const cairn_session *session = &link->session;
+    double due = wants_session(link) && !session->pending && status != CAIRN_E_NOT_FOUND ? session->due : INFINITY;
+
+    if (link->call_count > 0 || link->parked != NULL || session->pending) {
+        due = fmin(due, now + (status == CAIRN_E_TIMEOUT ? RECONNECT_SECONDS : POLL_SECONDS));
+    }
+    return due;
+}
+
+void serve_link_progress(serve_link *link, double now)
+{
+    cairn_response response;
+    cairn_status status;
+    unsigned slot = 0;
+
+    if (link->ready) {
+        cairn_connection_notify(link->connection);
+    }
+    link->ready = false;
+    link->progressing = true;
+    if (now >= link->next_expiry) {
+        link->next_expiry = now + POLL_SECONDS;
+        expire(link, now, SERVE_CALL_TIMEOUT);
+    }
+    renew_session(link, now);
+    while ((status = cairn_connection_progress(link->connection, &slot, &response)) == CAIRN_OK) {
+        if (slot == SESSION_SLOT) {
+            receive_session(link, &response, now);
+        } else if (link->calls[slot] != NULL) {
+            receive(link, link->calls[slot], &response);
         }
     }
     if (status == CAIRN_E_NOT_FOUND) {
-        refuse_all(link);
-        serve_ask_leave(link);
+        expire(link, INFINITY, SERVE_CALL_NO_JOB);
+        drop_session(link);
     }
-    look_at_time(link, now);
-    link->asks = false;
-    link->due = link->asked_count > 0 || link->parked != NULL || link->session_asked
-                    ? now + (status == CAIRN_E_TIMEOUT ? SOON_SECONDS : LOOK_SECONDS)
-                : link->session != 0 ? link->alive_at
-                                     : INFINITY;
+    link->due = next_due(link, status, now);
+    link->progressing = false;
 }
 
-double serve_link_due(const serve_link *link)
+cairn_status serve_link_open(serve_link *link, const serve_server *server, const char *dir)
 {
-    return link->asks ? 0.0 : link->due;
-}
+    cairn_error error;
 
-void serve_link_end(serve_link *link)
-{
-    serve_ask_end(link);
-}
-
-/* ---------------------------------------------------------------- begin and end */
-
-static cairn_status make(serve_link **out, const char *dir, cairn_error *error)
-{
-    serve_link *link = calloc(1, sizeof *link);
-    cairn_status status;
-
-    if (link == NULL) {
-        return cairn_fail(error, CAIRN_E_NOMEM, "questions to the job");
-    }
-    link->end = &link->incoming;
-    link->wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    status = link->wake < 0 ? cairn_fail(error, CAIRN_E_IO, "eventfd: %s", strerror(errno))
-                            : cairn_client_open_wide(&link->client, dir, SERVE_QUESTIONS, true, error);
-    (void)pthread_mutex_init(&link->mutex, NULL);
-    (void)pthread_cond_init(&link->dropped, NULL);
-    if (status != CAIRN_OK) {
-        serve_link_close(link);
-        return status;
-    }
-    *out = link;
-    return CAIRN_OK;
-}
-
-cairn_status serve_link_open(serve_link **out, const char *dir, cairn_error *error)
-{
-    serve_link *link = NULL;
-    cairn_status status = make(&link, dir, error);
-
-    if (link != NULL && pthread_create(&link->thread, NULL, run, link) != 0) {
-        status = cairn_fail(error, CAIRN_E_NOMEM, "a thread: %s", strerror(errno));
-        serve_link_close(link);
-        link = NULL;
-    }
-    *out = link;
-    return status;
-}
-
-cairn_status serve_link_open_in(serve_link **out, const char *dir, int set, cairn_error *error)
-{
-    cairn_status status = make(out, dir, error);
-
+    memset(link, 0, sizeof *link);
+    link->session.ttl = SESSION_TTL;
+    const cairn_status status = cairn_connection_open(&link->connection, dir, SERVE_LINK_SLOTS, true, &error);
     if (status == CAIRN_OK) {
-        cairn_client_join((*out)->client, set, *out);
-        cairn_client_seek_leader((*out)->client);
+        cairn_connection_attach(link->connection, server->epoll, &link->ready);
+        cairn_connection_prefer_leader(link->connection);
     }
     return status;
-}
-
-void serve_link_stop(serve_link *link)
-{
-    (void)pthread_mutex_lock(&link->mutex);
-    link->stop = true;
-    (void)pthread_mutex_unlock(&link->mutex);
-    wake(link);
-    (void)pthread_join(link->thread, NULL);
 }
 
 void serve_link_close(serve_link *link)
 {
-    if (link == NULL) {
-        return;
-    }
-    cairn_client_close(link->client);
-    if (link->wake >= 0) {
-        (void)close(link->wake);
-    }
-    (void)pthread_cond_destroy(&link->dropped);
-    (void)pthread_mutex_destroy(&link->mutex);
-    free(link);
+    expire(link, INFINITY, SERVE_CALL_SHUTDOWN);
+    cairn_connection_close(link->connection);
+    link->connection = NULL;
 }

@@ -1,137 +1,131 @@
-/* A link for each job that is asked for. One that nobody uses gives its place to another. */
-#include "serve/parts.h"
+#include "serve/kv/links.h"
 
-#include <pthread.h>
-#include <stdlib.h>
-#include <string.h>
+#include <math.h>
 
 #define LINKS_MAX 64
 
+typedef struct job_link {
+    char *dir; /* NULL: the entry is free */
+    uint64_t last_use;
+    serve_link link;
+    serve_mirror mirror;
+} job_link;
+
 struct serve_links {
-    pthread_mutex_t mutex;
-    bool ended;
-    struct {
-        char *folder;
-        serve_link *link;
-        serve_mirror *mirror;
-    } all[LINKS_MAX];
+    uint64_t uses;
+    size_t count; /* entries from here on have never been used */
+    job_link entries[LINKS_MAX];
 };
 
 serve_links *serve_links_new(void)
 {
-    serve_links *links = calloc(1, sizeof *links);
-
-    if (links != NULL) {
-        (void)pthread_mutex_init(&links->mutex, NULL);
-    }
-    return links;
+    return calloc(1, sizeof(serve_links));
 }
 
-/* Where the link of this folder is or may be; LINKS_MAX: all are in use. */
-static size_t place_of(const serve_links *links, const char *folder)
+static void close_entry(job_link *entry)
 {
-    size_t place = LINKS_MAX;
+    if (entry->dir != NULL) {
+        serve_link_close(&entry->link);
+        free(entry->dir);
+        entry->dir = NULL;
+        entry->last_use = 0;
+    }
+}
 
-    for (size_t i = 0; i < LINKS_MAX; i++) {
-        if (links->all[i].folder == NULL) {
-            place = place == LINKS_MAX || links->all[place].folder != NULL ? i : place;
-        } else if (strcmp(links->all[i].folder, folder) == 0) {
-            return i;
-        } else if (place == LINKS_MAX && serve_link_rests(links->all[i].link)) {
-            place = i;
+/* No client waits for it. The mirror's own call does not count. */
+static bool is_idle(const job_link *entry)
+{
+    const serve_link *link = &entry->link;
+
+    return !link->progressing && link->parked == NULL && link->call_count == (entry->mirror.call.slot != 0);
+}
+
+/* Returns the entry that has `dir`, or else the best one to reuse, or NULL. */
+static job_link *find_entry(serve_links *links, const char *dir)
+{
+    job_link *oldest = NULL;
+
+    for (job_link *entry = links->entries; entry < links->entries + links->count; entry++) {
+        if (entry->dir != NULL && strcmp(entry->dir, dir) == 0) {
+            return entry;
+        }
+        if (is_idle(entry) && (oldest == NULL || entry->last_use < oldest->last_use)) {
+            oldest = entry;
         }
     }
-    return place;
+    return links->count < LINKS_MAX && (oldest == NULL || oldest->dir != NULL) ? &links->entries[links->count++]
+                                                                               : oldest;
 }
 
-static void drop(serve_links *links, size_t place)
+static job_link *open_entry(serve_server *server, const char *dir, serve_call_failure *failure)
 {
-    serve_link_stop(links->all[place].link);
-    serve_link_close(links->all[place].link);
-    serve_mirror_free(links->all[place].mirror);
-    free(links->all[place].folder);
-    links->all[place].folder = NULL;
-    links->all[place].mirror = NULL;
-    links->all[place].link = NULL;
-}
+    job_link *entry = server->stopping ? NULL : find_entry(server->links, dir);
 
-/* The place of this folder's link, which is opened if there is none; LINKS_MAX: that is not possible. */
-static size_t open_place(serve_links *links, const char *folder, cairn_error *error)
-{
-    size_t place = links->ended ? LINKS_MAX : place_of(links, folder);
-
-    if (place < LINKS_MAX && links->all[place].folder != NULL && strcmp(links->all[place].folder, folder) != 0) {
-        drop(links, place);
+    if (entry == NULL) {
+        *failure = server->stopping ? SERVE_CALL_SHUTDOWN : SERVE_CALL_NO_SLOT;
+        return NULL;
     }
-    if (place < LINKS_MAX && links->all[place].link == NULL) {
-        links->all[place].folder = strdup(folder);
-        links->all[place].mirror = serve_mirror_new();
-        if (links->all[place].folder == NULL || links->all[place].mirror == NULL ||
-            serve_link_open(&links->all[place].link, folder, error) != CAIRN_OK) {
-            serve_mirror_free(links->all[place].mirror);
-            free(links->all[place].folder);
-            links->all[place].folder = NULL;
-            links->all[place].mirror = NULL;
-            place = LINKS_MAX;
+    if (entry->dir == NULL || strcmp(entry->dir, dir) != 0) {
+        close_entry(entry);
+        entry->dir = strdup(dir);
+        if (entry->dir == NULL || serve_link_open(&entry->link, server, dir) != CAIRN_OK) {
+            *failure = entry->dir == NULL ? SERVE_CALL_NO_MEMORY : SERVE_CALL_NO_JOB;
+            close_entry(entry);
+            return NULL;
         }
     }
-    return place;
+    entry->last_use = ++server->links->uses;
+    return entry;
 }
 
-void serve_links_take(serve_request *r)
+void serve_links_submit(serve_server *server, const char *dir, serve_call *call)
 {
-    serve_links *links = r->server->links;
-    cairn_error error = {.text = ""};
+    serve_call_failure failure = SERVE_CALL_NO_JOB;
+    job_link *entry = open_entry(server, dir, &failure);
 
-    (void)pthread_mutex_lock(&links->mutex);
-    size_t place = open_place(links, r->folder, &error);
-    if (place < LINKS_MAX) {
-        r->link = links->all[place].link;
-        serve_link_take(r->link, r);
-    }
-    (void)pthread_mutex_unlock(&links->mutex);
-    if (place == LINKS_MAX) {
-        r->after = NULL;
-        serve_refuse(r, error.text[0] != '\0' ? "no-job" : "too-many", NULL, "the job cannot be asked now");
-        r->resume(r);
+    if (entry == NULL) {
+        call->on_failure(call, failure);
+    } else {
+        serve_link_submit(&entry->link, call);
     }
 }
 
-bool serve_links_known(serve_request *r, const char *key, serve_after *answer)
+bool serve_links_read_mirror(serve_server *server, const char *dir, const char *key, uint64_t min_revision,
+                             serve_mirrored *result)
 {
-    serve_links *links = r->server->links;
-    bool there = false;
+    serve_call_failure failure;
+    job_link *entry = open_entry(server, dir, &failure);
 
-    (void)pthread_mutex_lock(&links->mutex);
-    size_t place = open_place(links, r->folder, NULL);
-    if (place < LINKS_MAX) {
-        there = serve_mirror_get(links->all[place].mirror, links->all[place].link, r, key, answer);
-    }
-    (void)pthread_mutex_unlock(&links->mutex);
-    return there;
+    return entry != NULL &&
+           serve_mirror_read(&entry->mirror, &entry->link, server->options->timeout, key, min_revision, result);
 }
 
-void serve_links_stop(serve_links *links)
+void serve_links_progress(serve_links *links, double now)
 {
-    (void)pthread_mutex_lock(&links->mutex);
-    links->ended = true;
-    (void)pthread_mutex_unlock(&links->mutex);
-    for (size_t i = 0; i < LINKS_MAX; i++) {
-        if (links->all[i].link != NULL) {
-            serve_link_stop(links->all[i].link);
+    for (size_t i = 0; i < links->count; i++) {
+        serve_link *link = &links->entries[i].link;
+
+        if (link->connection != NULL && (link->ready || now >= link->due)) {
+            serve_link_progress(link, now);
         }
     }
 }
 
-void serve_links_free(serve_links *links)
+double serve_links_due(const serve_links *links)
 {
-    for (size_t i = 0; i < LINKS_MAX; i++) {
-        if (links->all[i].link != NULL) {
-            serve_link_close(links->all[i].link);
-        }
-        serve_mirror_free(links->all[i].mirror);
-        free(links->all[i].folder);
+    double due = INFINITY;
+
+    for (size_t i = 0; i < links->count; i++) {
+        const serve_link *link = &links->entries[i].link;
+
+        due = link->connection != NULL ? fmin(due, link->due) : due;
     }
-    (void)pthread_mutex_destroy(&links->mutex);
-    free(links);
+    return due;
+}
+
+void serve_links_close(serve_links *links)
+{
+    for (size_t i = 0; i < links->count; i++) {
+        close_entry(&links->entries[i]);
+    }
 }

@@ -1,180 +1,164 @@
-/* Keys with a prefix: they are listed, and deleted together.
- *
- * The ETag of a list is the revision of the store, and some digits of a checksum of what is in it: another store
- * may have another list at this revision. */
-#include "base/checksum.h"
-#include "serve/parts.h"
+/* All keys with a prefix: listing, replacing and deleting them. And the status of the store. */
+#include "base/text.h"
+#include "serve/http/route.h"
+#include "serve/kv/handlers.h"
+#include "serve/kv/store.h"
 
 #include <inttypes.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 
-#define PAGE 1000u /* elements of a list at most, unless a client says otherwise */
-
-void serve_list_tag(char tag[SERVE_LIST_TAG_BYTES], const cairn_response *response)
+static void on_list(serve_request *r, const cairn_response *page, void *next_query)
 {
-    uint64_t all = 0;
-
-    for (size_t i = 0; i < response->kv_count; i++) {
-        const cairn_kv *kv = &response->kvs[i];
-        const uint64_t one[] = {all,
-                                cairn_digest_of(kv->key, strlen(kv->key)).low,
-                                cairn_digest_of(kv->value, kv->bytes).low,
-                                kv->created,
-                                kv->modified,
-                                kv->version,
-                                kv->lease};
-
-        all = cairn_digest_of(one, sizeof one).low;
-    }
-    (void)snprintf(tag, SERVE_LIST_TAG_BYTES, "%" PRIu64 "-%08" PRIx32 "-list", response->revision, (uint32_t)all);
-}
-
-void serve_list_ask(serve_request *r, const char *room, serve_after *after)
-{
-    const serve_text *last = serve_query(r, "after");
-    size_t bytes = last == NULL ? 0 : strlen(room) + last->bytes;
-    char *key = last == NULL ? NULL : serve_room(r, bytes + 1);
-
-    if (key != NULL) {
-        (void)stpcpy(stpcpy(key, room), last->text);
-    }
-    if (last == NULL || key != NULL) {
-        serve_ask(r,
-                  &(cairn_question){.op = CAIRN_OP_READ,
-                                    .flags = CAIRN_REQUEST_PREFIX,
-                                    .key = room,
-                                    .value = key,
-                                    .bytes = bytes,
-                                    .number = PAGE},
-                  after);
-    }
-}
-
-/* Frees. */
-static json_t *json_link(cairn_pack *link)
-{
-    json_t *text = link->failed ? NULL : json_stringn((const char *)link->data, link->bytes);
-
-    free(link->data);
-    return text;
-}
-
-json_t *serve_list_next(const serve_request *r, const cairn_response *response)
-{
-    cairn_pack link = {0};
-
-    if (!response->more || response->kv_count == 0) {
-        return NULL;
-    }
-    serve_encode(&link, "?after=", response->kvs[response->kv_count - 1].key + strlen(r->question.key));
-    return json_link(&link);
-}
-
-/* Where the list of keys goes on, relative to where it is. */
-static json_t *json_next(const serve_request *r, const char *last)
-{
-    char digits[SERVE_DIGITS_MAX];
-    cairn_pack link = {0};
-
-    serve_encode(&link, "?prefix=", r->question.key);
-    serve_encode(&link, "&limit=", serve_digits(digits, r->question.number));
-    serve_encode(&link, "&after=", last);
-    return json_link(&link);
-}
-
-static void got_list(serve_request *r, const cairn_response *response)
-{
-    json_t *keys = json_array();
-    json_t *list = json_object();
-    char tag[SERVE_LIST_TAG_BYTES];
-
-    if (response->status != CAIRN_OK) {
-        json_decref(keys);
-        json_decref(list);
-        serve_refused(r, response);
+    if (!serve_store_ok(r, page)) {
         return;
     }
-    serve_list_tag(tag, response);
-    serve_tag(r, tag);
-    for (size_t i = 0; i < response->kv_count; i++) {
-        (void)json_array_append_new(keys, serve_json_kv(&response->kvs[i]));
-    }
-    (void)json_object_set_new(list, "revision", serve_json_number(response->revision));
-    (void)json_object_set_new(list, "keys", keys);
-    if (response->more && response->kv_count > 0) {
-        const char *last = response->kvs[response->kv_count - 1].key;
+    json_t *keys = json_array();
+    json_t *next = serve_next_page(r, page, next_query, 0);
 
-        serve_json_bytes(list, "after", last, strlen(last));
-        (void)json_object_set_new(list, "next", json_next(r, last));
+    for (size_t i = 0; i < page->kv_count; i++) {
+        (void)json_array_append_new(keys, serve_key_json(&page->kvs[i]));
     }
-    serve_json(r, 200, list);
+    json_t *list = json_pack("{s:o, s:o}", "revision", serve_json_number(page->revision), "keys", keys);
+    if (next != NULL) {
+        const char *last = page->kvs[page->kv_count - 1].key;
+
+        serve_json_set_bytes(list, "after", last, strlen(last));
+        (void)json_object_set_new(list, "next", next);
+    }
+    serve_set_page_etag(r, page);
+    serve_respond_json(r, 200, list);
 }
 
-void serve_keys_list(serve_request *r)
+void serve_keys_get(serve_request *r)
 {
-    const serve_text *prefix = serve_query(r, "prefix");
-    const serve_text *after = serve_query(r, "after");
-    const serve_text *limit = serve_query(r, "limit");
-    cairn_question question = {
-        .op = CAIRN_OP_READ, .flags = CAIRN_REQUEST_PREFIX, .key = prefix == NULL ? "" : prefix->text, .number = PAGE};
+    const char *prefix = serve_query(r, "prefix");
+    const char *after = serve_query(r, "after");
+    const char *limit = serve_query(r, "limit");
+    cairn_question request = {.op = CAIRN_OP_READ,
+                              .flags = CAIRN_REQUEST_PREFIX,
+                              .key = prefix == NULL ? "" : prefix,
+                              .value = after,
+                              .bytes = after == NULL ? 0 : strlen(after),
+                              .number = SERVE_PAGE_KEYS};
+    cairn_pack next_query = {0};
 
     if (serve_query(r, "key") != NULL) {
         serve_key_get(r);
-        return;
-    }
-    if (limit != NULL && (!serve_number(limit->text, limit->bytes, &question.number) || question.number == 0 ||
-                          question.number > CAIRN_RANGE_MAX)) {
-        serve_refuse(r, "bad-request", NULL, "limit is a number from 1 to %d", CAIRN_RANGE_MAX);
-        return;
-    }
-    if (after != NULL) {
-        question.value = after->text;
-        question.bytes = after->bytes;
-    }
-    serve_ask(r, &question, got_list);
-}
-
-static void deleted_keys(serve_request *r, const cairn_response *response)
-{
-    if (response->status != CAIRN_OK) {
-        serve_refused(r, response);
+    } else if (limit != NULL && (!serve_parse_number(limit, &request.number) || request.number == 0 ||
+                                 request.number > CAIRN_RANGE_MAX)) {
+        serve_fail(r, SERVE_BAD_REQUEST, "`limit` must be an integer from 1 to %d", CAIRN_RANGE_MAX);
     } else {
-        serve_json(r, 200, json_pack("{s:o}", "revision", serve_json_number(response->revision)));
+        cairn_pack_printf(&next_query, "?prefix=");
+        serve_percent_encode(&next_query, request.key);
+        cairn_pack_printf(&next_query, "&limit=%" PRIu64 "&after=", request.number);
+        serve_submit(r, &request, on_list, serve_own_pack(r, &next_query));
     }
 }
 
-bool serve_list_is_free(serve_request *r)
+/* Returns `count` + 1 operations, of which the first deletes the request's prefix. That must be given
+ * even if it is empty, so that a mistake does not delete all keys. */
+static cairn_do *new_prefix_write(serve_request *r, size_t count)
 {
-    if (serve_asked(r, "If-Match") == NULL && serve_asked(r, "If-None-Match") == NULL) {
-        return true;
+    const char *prefix = serve_query(r, "prefix");
+    cairn_do *writes = NULL;
+
+    if (prefix == NULL) {
+        serve_fail(r, SERVE_BAD_REQUEST, "select keys with ?prefix=... (an empty prefix selects all) or ?key=...");
+    } else if (serve_header(r, "If-Match") != NULL || serve_header(r, "If-None-Match") != NULL) {
+        serve_fail(r, SERVE_BAD_REQUEST, "preconditions apply to single keys; use a transaction to compare several");
+    } else if (serve_key_is_writable(r, prefix) && (writes = serve_alloc(r, (count + 1) * sizeof *writes)) != NULL) {
+        writes[0] = (cairn_do){.kind = CAIRN_DO_DELETE_PREFIX, .key = prefix};
     }
-    serve_refuse(r, "bad-request", NULL, "preconditions are for one key; POST transactions compares several");
-    return false;
+    return writes;
 }
 
-/* The prefix must be written, even if it is empty: nobody deletes all by a slip. */
+static void submit_writes(serve_request *r, const cairn_do *writes, size_t count)
+{
+    const cairn_question request = {
+        .op = CAIRN_OP_TXN, .flags = CAIRN_REQUEST_SERVED, .txn = {.then = writes, .then_count = count}};
+
+    serve_submit(r, &request, serve_respond_revision, NULL);
+}
+
 void serve_keys_delete(serve_request *r)
 {
-    const serve_text *prefix = serve_query(r, "prefix");
-    cairn_do *all = NULL;
+    const cairn_do *writes = NULL;
 
     if (serve_query(r, "key") != NULL) {
         serve_key_delete(r);
+    } else if ((writes = new_prefix_write(r, 0)) != NULL) {
+        submit_writes(r, writes, 1);
+    }
+}
+
+/* An item of a list as GET returns it. Its revisions are ignored. */
+static bool parse_item(serve_request *r, const json_t *item, const char *prefix, cairn_do *put)
+{
+    const char *key = serve_json_get_string(item, "key");
+    const char *value = serve_json_get_string(item, "value");
+
+    if (key == NULL || value == NULL) {
+        return serve_fail(r, SERVE_BAD_REQUEST, "each item of `keys` must be {\"key\": STRING, \"value\": STRING}");
+    }
+    if (json_object_get(item, "value_encoding") != NULL || json_object_get(item, "key_encoding") != NULL) {
+        return serve_fail(r, SERVE_BAD_REQUEST, "%.200s is binary; write it with a PUT of its own", key);
+    }
+    if (!cairn_starts_with(key, prefix)) {
+        return serve_fail(r, SERVE_BAD_REQUEST, "the key %.200s does not start with the prefix", key);
+    }
+    *put = (cairn_do){.kind = CAIRN_DO_PUT, .key = key, .value = value, .bytes = strlen(value)};
+    return serve_key_is_writable(r, key);
+}
+
+static void replace_keys(serve_request *r)
+{
+    cairn_do *writes = new_prefix_write(r, CAIRN_TXN_MAX - 1);
+    const json_t *body = writes == NULL ? NULL : serve_json_body(r);
+    const json_t *items = json_object_get(body, "keys");
+    const size_t count = json_array_size(items);
+
+    if (body == NULL) {
         return;
     }
-    if (prefix == NULL) {
-        serve_refuse(r, "bad-request", NULL, "say which keys: ?prefix=... (an empty one means all), or ?key=...");
+    if (!json_is_array(items) || count >= CAIRN_TXN_MAX) {
+        serve_fail(r, SERVE_BAD_REQUEST, "`keys` must be an array of at most %d items", CAIRN_TXN_MAX - 1);
         return;
     }
-    if (!serve_list_is_free(r)) {
+    if (json_object_get(body, "after") != NULL) {
+        serve_fail(r, SERVE_BAD_REQUEST, "a list with `after` is only one page; the other keys would be deleted");
         return;
     }
-    all = serve_key_is_own(r, prefix->text) ? NULL : serve_room(r, sizeof *all);
-    if (all != NULL) {
-        *all = (cairn_do){.kind = CAIRN_DO_DELETE_PREFIX, .key = prefix->text};
-        cairn_txn txn = {.then = all, .then_count = 1};
-        serve_ask(r, &(cairn_question){.op = CAIRN_OP_TXN, .flags = CAIRN_REQUEST_SERVED, .txn = txn}, deleted_keys);
+    for (size_t i = 0; i < count; i++) {
+        if (!parse_item(r, json_array_get(items, i), writes[0].key, &writes[i + 1])) {
+            return;
+        }
     }
+    submit_writes(r, writes, count + 1);
+}
+
+void serve_keys_put(serve_request *r)
+{
+    if (serve_query(r, "key") != NULL) {
+        serve_key_put(r);
+    } else {
+        replace_keys(r);
+    }
+}
+
+static void on_status(serve_request *r, const cairn_response *result, void *state)
+{
+    (void)state;
+    if (serve_store_ok(r, result)) {
+        json_t *status = json_object();
+
+        for (size_t i = 0; i < result->kv_count; i++) {
+            serve_json_set_bytes(status, result->kvs[i].key, result->kvs[i].value, result->kvs[i].bytes);
+        }
+        serve_set_header(r, "Cache-Control", "no-store");
+        serve_respond_json(r, 200, status);
+    }
+}
+
+void serve_status_get(serve_request *r)
+{
+    serve_submit(r, &(cairn_question){.op = CAIRN_OP_STATUS}, on_status, NULL);
 }

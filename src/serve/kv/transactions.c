@@ -1,63 +1,47 @@
-/* Several keys at once: all that `then` says if all comparisons hold, else what `else` says.
+/* A transaction runs the operations of `then` if all comparisons hold, and otherwise those of `else`.
  *
  *   {"if":   [{"key": "a", "modified": "17"}, {"key": "b", "value": "x"}, {"key": "c", "exists": false}],
  *    "then": [{"put": "a", "value": "1"}, {"delete": "b"}, {"get": "c"}],
  *    "else": [{"get": "a"}]} */
-#include "serve/parts.h"
+#include "base/array.h"
+#include "serve/kv/handlers.h"
+#include "serve/kv/store.h"
 
-#include <stdlib.h>
-#include <string.h>
+typedef bool item_parser(serve_request *r, const json_t *item, void *out);
 
-static bool number_in(const json_t *value, uint64_t *number)
+static bool parse_comparison(serve_request *r, const json_t *item, void *out)
 {
-    if (json_is_integer(value) && json_integer_value(value) >= 0) {
-        *number = (uint64_t)json_integer_value(value);
-        return true;
+    const char *value = serve_json_get_string(item, "value");
+    const json_t *exists = json_object_get(item, "exists");
+    cairn_compare *compare = out;
+
+    compare->key = serve_json_get_string(item, "key");
+    if (compare->key == NULL || json_object_size(item) != 2) {
+        return serve_fail(
+            r, SERVE_BAD_REQUEST,
+            "a comparison must have `key` and one of `modified`, `created`, `version`, `value`, `exists`");
     }
-    return json_is_string(value) && serve_number(json_string_value(value), json_string_length(value), number);
+    if (value != NULL) {
+        compare->kind = CAIRN_COMPARE_VALUE;
+        compare->value = value;
+        compare->bytes = strlen(value);
+    } else if (json_is_boolean(exists)) {
+        compare->kind = CAIRN_COMPARE_MODIFIED;
+        compare->sign = json_is_true(exists) ? SERVE_NOT_EQUAL : 0;
+    } else if (serve_json_get_number(item, "modified", &compare->number)) {
+        compare->kind = CAIRN_COMPARE_MODIFIED;
+    } else if (serve_json_get_number(item, "created", &compare->number)) {
+        compare->kind = CAIRN_COMPARE_CREATED;
+    } else if (serve_json_get_number(item, "version", &compare->number)) {
+        compare->kind = CAIRN_COMPARE_VERSION;
+    } else {
+        return serve_fail(r, SERVE_BAD_REQUEST, "the comparison of key %.200s has an unknown member or a wrong type",
+                          compare->key);
+    }
+    return true;
 }
 
-/* false: refused. */
-static bool read_compare(serve_request *r, const json_t *from, cairn_compare *to)
-{
-    const json_t *value = json_object_get(from, "value");
-    const json_t *exists = json_object_get(from, "exists");
-
-    to->key = json_string_value(json_object_get(from, "key"));
-    if (to->key == NULL || json_object_size(from) != 2) {
-        serve_refuse(r, "bad-request", NULL,
-                     "a comparison has a `key`, and one of `modified`, `created`, `version`, `value` and `exists`");
-        return false;
-    }
-    if (json_is_string(value)) {
-        to->kind = CAIRN_COMPARE_VALUE;
-        to->value = json_string_value(value);
-        to->bytes = json_string_length(value);
-        return true;
-    }
-    if (json_is_boolean(exists)) {
-        to->kind = CAIRN_COMPARE_MODIFIED;
-        to->sign = json_is_true(exists) ? 2 : 0;
-        return true;
-    }
-    to->kind = CAIRN_COMPARE_MODIFIED;
-    if (number_in(json_object_get(from, "modified"), &to->number)) {
-        return true;
-    }
-    to->kind = CAIRN_COMPARE_CREATED;
-    if (number_in(json_object_get(from, "created"), &to->number)) {
-        return true;
-    }
-    to->kind = CAIRN_COMPARE_VERSION;
-    if (number_in(json_object_get(from, "version"), &to->number)) {
-        return true;
-    }
-    serve_refuse(r, "bad-request", NULL, "the comparison of key %.200s is of no kind that is known, or no number",
-                 to->key);
-    return false;
-}
-
-static bool read_do(serve_request *r, const json_t *from, cairn_do *to)
+static bool parse_operation(serve_request *r, const json_t *item, void *out)
 {
     static const struct {
         const char *name;
@@ -66,166 +50,76 @@ static bool read_do(serve_request *r, const json_t *from, cairn_do *to)
                  {"delete", CAIRN_DO_DELETE},
                  {"delete-prefix", CAIRN_DO_DELETE_PREFIX},
                  {"get", CAIRN_DO_GET}};
-    const json_t *value = json_object_get(from, "value");
+    const char *value = serve_json_get_string(item, "value");
+    cairn_do *operation = out;
 
-    for (size_t i = 0; i < sizeof kinds / sizeof kinds[0] && to->key == NULL; i++) {
-        to->key = json_string_value(json_object_get(from, kinds[i].name));
-        to->kind = kinds[i].kind;
+    for (size_t i = 0; i < CAIRN_COUNT_OF(kinds) && operation->key == NULL; i++) {
+        operation->key = serve_json_get_string(item, kinds[i].name);
+        operation->kind = kinds[i].kind;
     }
-    if (to->key == NULL || json_object_size(from) != 1u + (to->kind == CAIRN_DO_PUT) ||
-        (to->kind == CAIRN_DO_PUT && !json_is_string(value))) {
-        serve_refuse(r, "bad-request", NULL,
-                     "an operation is {\"put\": KEY, \"value\": TEXT}, {\"delete\": KEY}, {\"delete-prefix\": PREFIX} "
-                     "or {\"get\": KEY}");
-        return false;
+    const bool put = operation->kind == CAIRN_DO_PUT;
+    if (operation->key == NULL || json_object_size(item) != 1u + put || (put && value == NULL)) {
+        return serve_fail(r, SERVE_BAD_REQUEST,
+                          "an operation must be {\"put\": KEY, \"value\": STRING}, {\"delete\": KEY}, "
+                          "{\"delete-prefix\": PREFIX} or {\"get\": KEY}");
     }
-    to->value = json_string_value(value);
-    to->bytes = value == NULL ? 0 : json_string_length(value);
-    return to->kind == CAIRN_DO_GET || !serve_key_is_own(r, to->key);
+    operation->value = value;
+    operation->bytes = value == NULL ? 0 : strlen(value);
+    return operation->kind == CAIRN_DO_GET || serve_key_is_writable(r, operation->key);
 }
 
-/* An array of the body, as `size` bytes an element. false: refused. */
-static bool read_array(serve_request *r, const json_t *body, const char *name, size_t size, void **out, size_t *count)
+/* Returns the parsed items of an array that may be missing, or NULL. */
+static void *parse_array(serve_request *r, const json_t *body, const char *name, item_parser *parse, size_t item_bytes,
+                         size_t *count)
 {
     const json_t *array = json_object_get(body, name);
 
     *count = json_array_size(array);
     if ((array != NULL && !json_is_array(array)) || *count > CAIRN_TXN_MAX) {
-        serve_refuse(r, "bad-request", NULL, "`%s` is an array of at most %d elements", name, CAIRN_TXN_MAX);
-        return false;
+        serve_fail(r, SERVE_BAD_REQUEST, "`%s` must be an array of at most %d items", name, CAIRN_TXN_MAX);
+        return NULL;
     }
-    *out = serve_room(r, (*count + 1) * size);
-    return *out != NULL;
+    char *items = serve_alloc(r, *count * item_bytes);
+    for (size_t i = 0; items != NULL && i < *count; i++) {
+        if (!parse(r, json_array_get(array, i), items + i * item_bytes)) {
+            return NULL;
+        }
+    }
+    return items;
 }
 
-static void done(serve_request *r, const cairn_response *response)
+static void on_result(serve_request *r, const cairn_response *result, void *state)
 {
+    (void)state;
+    if (!serve_store_ok(r, result)) {
+        return;
+    }
     json_t *got = json_array();
 
-    json_decref(r->json);
-    r->json = NULL;
-    if (response->status != CAIRN_OK) {
-        json_decref(got);
-        serve_refused(r, response);
-        return;
+    for (size_t i = 0; i < result->kv_count; i++) {
+        (void)json_array_append_new(got, result->kvs[i].key == NULL ? json_null() : serve_key_json(&result->kvs[i]));
     }
-    for (size_t i = 0; i < response->kv_count; i++) {
-        const cairn_kv *kv = &response->kvs[i];
-
-        (void)json_array_append_new(got, kv->key == NULL ? json_null() : serve_json_kv(kv));
-    }
-    serve_json(r, 200,
-               json_pack("{s:b, s:o, s:o}", "held", (int)response->held, "revision",
-                         serve_json_number(response->revision), "got", got));
+    serve_respond_json(r, 200,
+                       json_pack("{s:b, s:o, s:o}", "held", (int)result->held, "revision",
+                                 serve_json_number(result->revision), "got", got));
 }
 
-void serve_transact(serve_request *r)
+void serve_transactions_post(serve_request *r)
 {
-    cairn_txn txn = {.compare_count = 0};
-    void *compares = NULL;
-    void *branches[2] = {NULL, NULL};
-    size_t counts[2] = {0, 0};
-    static const char *const names[] = {"then", "else"};
+    const json_t *body = serve_json_body(r);
+    cairn_txn txn = {0};
 
-    r->json = serve_body(r);
-    if (r->json == NULL || !read_array(r, r->json, "if", sizeof(cairn_compare), &compares, &txn.compare_count)) {
-        return;
+    if (body != NULL) {
+        txn.compares = parse_array(r, body, "if", parse_comparison, sizeof(cairn_compare), &txn.compare_count);
     }
-    for (size_t i = 0; i < txn.compare_count; i++) {
-        if (!read_compare(r, json_array_get(json_object_get(r->json, "if"), i), (cairn_compare *)compares + i)) {
-            return;
-        }
+    if (txn.compares != NULL) {
+        txn.then = parse_array(r, body, "then", parse_operation, sizeof(cairn_do), &txn.then_count);
     }
-    for (size_t b = 0; b < 2; b++) {
-        if (!read_array(r, r->json, names[b], sizeof(cairn_do), &branches[b], &counts[b])) {
-            return;
-        }
-        for (size_t i = 0; i < counts[b]; i++) {
-            if (!read_do(r, json_array_get(json_object_get(r->json, names[b]), i), (cairn_do *)branches[b] + i)) {
-                return;
-            }
-        }
+    if (txn.then != NULL) {
+        txn.otherwise = parse_array(r, body, "else", parse_operation, sizeof(cairn_do), &txn.otherwise_count);
     }
-    txn.compares = compares;
-    txn.then = branches[0];
-    txn.otherwise = branches[1];
-    txn.then_count = counts[0];
-    txn.otherwise_count = counts[1];
-    serve_ask(r, &(cairn_question){.op = CAIRN_OP_TXN, .flags = CAIRN_REQUEST_SERVED, .txn = txn}, done);
-}
-
-/* ---------------------------------------------------------------- all keys with a prefix */
-
-static void replaced(serve_request *r, const cairn_response *response)
-{
-    if (response->status != CAIRN_OK) {
-        serve_refused(r, response);
-    } else {
-        serve_json(r, 200, json_pack("{s:o}", "revision", serve_json_number(response->revision)));
-    }
-}
-
-/* One of the list, as GET gives it: what it says of revisions is of the past. false: refused. */
-static bool read_key(serve_request *r, const json_t *from, const char *prefix, cairn_do *to)
-{
-    const json_t *value = json_object_get(from, "value");
-
-    *to = (cairn_do){.kind = CAIRN_DO_PUT, .key = json_string_value(json_object_get(from, "key"))};
-    if (to->key == NULL || !json_is_string(value)) {
-        serve_refuse(r, "bad-request", NULL, "each of `keys` is {\"key\": KEY, \"value\": TEXT}");
-        return false;
-    }
-    if (json_object_get(from, "value_encoding") != NULL || json_object_get(from, "key_encoding") != NULL) {
-        serve_refuse(r, "bad-request", NULL, "what is no text is set by a PUT of its own: %.200s", to->key);
-        return false;
-    }
-    if (strncmp(to->key, prefix, strlen(prefix)) != 0) {
-        serve_refuse(r, "bad-request", NULL, "the key %.200s does not begin with the prefix", to->key);
-        return false;
-    }
-    to->value = json_string_value(value);
-    to->bytes = json_string_length(value);
-    return !serve_key_is_own(r, to->key);
-}
-
-/* {"keys": [{"key": "config/rate", "value": "1M"}]} */
-static void replace(serve_request *r, const char *prefix)
-{
-    const json_t *body = r->json = serve_body(r);
-    const json_t *keys = json_object_get(body, "keys");
-    size_t count = json_array_size(keys);
-    cairn_do *all = body == NULL ? NULL : serve_room(r, (count + 1) * sizeof *all);
-
-    if (all == NULL) {
-        return;
-    }
-    if (!json_is_array(keys) || count >= CAIRN_TXN_MAX) {
-        serve_refuse(r, "bad-request", NULL, "`keys` is an array of at most %d", CAIRN_TXN_MAX - 1);
-        return;
-    }
-    if (json_object_get(body, "after") != NULL) { /* the others would go */
-        serve_refuse(r, "bad-request", NULL, "this list goes on behind `after`: it is not whole");
-        return;
-    }
-    all[0] = (cairn_do){.kind = CAIRN_DO_DELETE_PREFIX, .key = prefix};
-    for (size_t i = 0; i < count; i++) {
-        if (!read_key(r, json_array_get(keys, i), prefix, &all[i + 1])) {
-            return;
-        }
-    }
-    cairn_txn txn = {.then = all, .then_count = count + 1};
-    serve_ask(r, &(cairn_question){.op = CAIRN_OP_TXN, .flags = CAIRN_REQUEST_SERVED, .txn = txn}, replaced);
-}
-
-void serve_keys_put(serve_request *r)
-{
-    const serve_text *prefix = serve_query(r, "prefix");
-
-    if (serve_query(r, "key") != NULL) {
-        serve_key_put(r);
-    } else if (prefix == NULL) {
-        serve_refuse(r, "bad-request", NULL, "say which keys: ?prefix=... (an empty one means all), or ?key=...");
-    } else if (serve_list_is_free(r) && !serve_key_is_own(r, prefix->text)) {
-        replace(r, prefix->text);
+    if (txn.otherwise != NULL) {
+        serve_submit(r, &(cairn_question){.op = CAIRN_OP_TXN, .flags = CAIRN_REQUEST_SERVED, .txn = txn}, on_result,
+                     NULL);
     }
 }

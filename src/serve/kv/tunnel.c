@@ -1,203 +1,159 @@
-/* `cairn kv --url`: the connection is upgraded, and what comes by it goes to a process of the job, and
- * back. So a client elsewhere has all that one on the job's host has: sessions, locks, watches.
- *
- * Nothing here waits for a process of the job that is paused: others are served by the same thread,
- * and the server may be told to end. */
-#include "coord/socket.h"
-#include "serve/parts.h"
+#include "serve/kv/tunnel.h"
+
+#include "client/local.h"
+#include "serve/http/connection.h"
+#include "serve/http/response.h"
+#include "serve/kv/handlers.h"
 
 #include <errno.h>
-#include <fcntl.h>
-#include <microhttpd.h>
-#include <poll.h>
-#include <pthread.h>
-#include <stdatomic.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/socket.h>
-#include <time.h>
-#include <unistd.h>
 
-#define TUNNELS_MAX   128
-#define PROCESSES_MAX 512u
-#define PART_BYTES    65536
-#define LOOK_MS       200
+#define TUNNELS_MAX  128
+#define BUFFER_BYTES 65536 /* at least libmicrohttpd's memory for a connection */
+#define ROUNDS_MAX   16    /* buffers that are relayed before other clients get their turn */
 
-typedef struct serve_pipe {
-    struct MHD_UpgradeResponseHandle *handle;
-    int client, job;
-} tunnel;
+typedef struct direction {
+    size_t sent, bytes;
+    char data[BUFFER_BYTES];
+} direction;
 
-static atomic_uint open_count;
-static atomic_bool ends;
+/* It is part of its request, which libmicrohttpd ends after the tunnel has been closed. */
+typedef struct serve_tunnel {
+    struct serve_tunnel *next;
+    serve_server *server;
+    serve_connection *connection;
+    struct MHD_UpgradeResponseHandle *upgrade; /* NULL: not upgraded yet, or closed */
+    int client, rank;
+    bool ready;
+    direction to_rank, to_client;
+} serve_tunnel;
 
-/* Any process that listens: another one each time, so that a client that was not answered gets another
- * one. */
-static int reach_job(const char *folder)
+/* Returns false if one side has closed. Sets t->ready if there may be more to relay. */
+static bool relay(serve_tunnel *t, direction *d, int from, int to)
 {
-    static atomic_uint turn;
-    unsigned first = turn++;
-    int folder_fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    uint32_t count = 0;
-    int fd = -1;
+    for (unsigned round = 0; round < ROUNDS_MAX; round++) {
+        if (d->sent == d->bytes) {
+            const ssize_t received = recv(from, d->data, sizeof d->data, MSG_DONTWAIT);
 
-    for (; folder_fd >= 0 && count < PROCESSES_MAX; count++) {
-        char name[CAIRN_SOCKET_NAME_BYTES];
-
-        cairn_socket_name(name, count);
-        if (faccessat(folder_fd, name, F_OK, 0) != 0) {
-            break;
-        }
-    }
-    for (uint32_t i = 0; i < count && fd < 0; i++) {
-        char name[CAIRN_SOCKET_NAME_BYTES];
-        struct sockaddr_un address;
-
-        cairn_socket_name(name, (first + i) % count);
-        if (cairn_socket_address(&address, folder_fd, folder, name, NULL) == CAIRN_OK) {
-            fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-            if (fd >= 0 && connect(fd, (const struct sockaddr *)&address, sizeof address) != 0) {
-                (void)close(fd);
-                fd = -1;
+            if (received <= 0) {
+                return received < 0 && errno == EAGAIN;
             }
+            d->sent = 0;
+            d->bytes = (size_t)received;
         }
-    }
-    if (folder_fd >= 0) {
-        (void)close(folder_fd);
-    }
-    return fd;
-}
+        const ssize_t sent = send(to, d->data + d->sent, d->bytes - d->sent, MSG_NOSIGNAL | MSG_DONTWAIT);
 
-static bool send_all(int fd, const char *data, size_t bytes)
-{
-    while (bytes > 0) {
-        ssize_t sent = send(fd, data, bytes, MSG_NOSIGNAL | MSG_DONTWAIT);
-
-        if (sent < 0 && errno == EAGAIN) {
-            struct pollfd room = {.fd = fd, .events = POLLOUT};
-
-            (void)poll(&room, 1, LOOK_MS);
-        } else if (sent < 0 && errno != EINTR) {
-            return false;
+        if (sent < 0) {
+            return errno == EAGAIN;
         }
-        data += sent > 0 ? sent : 0;
-        bytes -= sent > 0 ? (size_t)sent : 0;
-        if (ends) {
-            return false;
-        }
+        d->sent += (size_t)sent;
     }
+    t->ready = true;
     return true;
 }
 
-/* false: one end is over. */
-static bool pass_on(int from, int to, char part[PART_BYTES])
+static void close_tunnel(serve_tunnel *t)
 {
-    ssize_t got = recv(from, part, PART_BYTES, MSG_DONTWAIT);
-
-    return got > 0 ? send_all(to, part, (size_t)got) : got < 0 && (errno == EAGAIN || errno == EINTR);
+    serve_unwatch(t->server, t->client);
+    serve_unwatch(t->server, t->rank);
+    (void)MHD_upgrade_action(t->upgrade, MHD_UPGRADE_ACTION_CLOSE);
+    t->upgrade = NULL;
+    t->connection->all->library_ready = true;
 }
 
-static void end(tunnel *t)
+bool serve_tunnels_progress(serve_server *server)
 {
-    (void)close(t->job);
-    if (t->handle != NULL) {
-        (void)MHD_upgrade_action(t->handle, MHD_UPGRADE_ACTION_CLOSE);
-    }
-    free(t);
-    open_count--;
-}
+    bool more = false;
 
-static void *carry(void *context)
-{
-    tunnel *t = context;
-    char *part = malloc(PART_BYTES);
-    bool on = part != NULL;
-
-    while (on && !ends) {
-        struct pollfd both[2] = {{.fd = t->client, .events = POLLIN}, {.fd = t->job, .events = POLLIN}};
-
-        if (poll(both, 2, LOOK_MS) > 0) {
-            on = (both[0].revents == 0 || pass_on(t->client, t->job, part)) &&
-                 (both[1].revents == 0 || pass_on(t->job, t->client, part));
+    for (serve_tunnel *t = server->tunnels; t != NULL; t = t->next) {
+        if (t->upgrade == NULL || !(t->ready || server->stopping)) {
+            continue;
         }
+        t->ready = false;
+        if (server->stopping || !relay(t, &t->to_rank, t->client, t->rank) ||
+            !relay(t, &t->to_client, t->rank, t->client)) {
+            close_tunnel(t);
+        }
+        more = more || t->ready;
     }
-    free(part);
-    end(t);
-    return NULL;
+    return more;
 }
 
-static void upgraded(void *context, struct MHD_Connection *connection, void *own, const char *extra, size_t bytes,
-                     MHD_socket client, struct MHD_UpgradeResponseHandle *handle)
+/* `early` has the bytes that the client sent after its request. */
+static void on_upgrade(void *context, struct MHD_Connection *connection, void *request, const char *early, size_t bytes,
+                       MHD_socket client, struct MHD_UpgradeResponseHandle *upgrade)
 {
-    serve_request *r = own;
-    tunnel *t = context;
-    pthread_attr_t apart;
-    pthread_t thread;
+    const uint32_t events = EPOLLIN | EPOLLOUT | EPOLLET;
+    serve_tunnel *t = context;
 
     (void)connection;
-    r->pipe = NULL;
+    (void)request;
     t->client = client;
-    t->handle = handle;
-    (void)pthread_attr_init(&apart);
-    (void)pthread_attr_setdetachstate(&apart, PTHREAD_CREATE_DETACHED);
-    if (!send_all(t->job, extra, bytes) || pthread_create(&thread, &apart, carry, t) != 0) {
-        end(t);
-    }
-    (void)pthread_attr_destroy(&apart);
-}
-
-void serve_tunnel(serve_request *r)
-{
-    const char *upgrade = serve_asked(r, "Upgrade");
-    tunnel *t = NULL;
-
-    if (upgrade == NULL || strcmp(upgrade, "cairn") != 0) {
-        serve_refuse(r, "upgrade-needed", NULL, "`cairn kv --url` uses this path");
-        serve_header_add(r, "Upgrade", "cairn");
-        return;
-    }
-    if (open_count >= TUNNELS_MAX) {
-        serve_refuse(r, "too-many", NULL, "%d clients are connected already", TUNNELS_MAX);
-        return;
-    }
-    t = calloc(1, sizeof *t);
-    if (t != NULL) {
-        t->job = reach_job(r->folder);
-    }
-    if (t == NULL || t->job < 0) {
-        free(t);
-        serve_refuse(r, "no-job", NULL, "no process of the job listens");
-        return;
-    }
-    r->upgrade = MHD_create_response_for_upgrade(upgraded, t);
-    if (r->upgrade == NULL) {
-        (void)close(t->job);
-        free(t);
-        serve_refuse(r, "internal", NULL, "no memory");
-        return;
-    }
-    open_count++;
-    r->pipe = t;
-    serve_empty(r, 101);
-    serve_header_add(r, "Upgrade", "cairn");
-}
-
-void serve_tunnel_drop(serve_request *r)
-{
-    if (r->upgrade != NULL) {
-        MHD_destroy_response(r->upgrade);
-    }
-    if (r->pipe != NULL) {
-        end(r->pipe);
+    t->upgrade = upgrade;
+    if (bytes > BUFFER_BYTES || !serve_watch(t->server, client, events, &t->ready) ||
+        !serve_watch(t->server, t->rank, events, &t->ready)) {
+        close_tunnel(t);
+    } else if (bytes > 0) {
+        memcpy(t->to_rank.data, early, bytes);
+        t->to_rank.bytes = bytes;
     }
 }
 
-void serve_tunnels_end(void)
+static void unlist(void *resource)
 {
-    const struct timespec pause = {.tv_nsec = 10000000};
+    serve_tunnel *t = resource;
+    serve_tunnel **link = &t->server->tunnels;
 
-    ends = true;
-    while (open_count > 0) {
-        (void)nanosleep(&pause, NULL);
+    while (*link != t) {
+        link = &(*link)->next;
+    }
+    *link = t->next;
+}
+
+static void open_tunnel(serve_request *r)
+{
+    static size_t turn; /* a client that reconnects gets another rank */
+    uint32_t rank = CAIRN_NO_RANK;
+    const int fd = cairn_local_connect(r->dir, &rank, turn++, NULL);
+
+    if (fd < 0) {
+        serve_fail(r, SERVE_NO_JOB, "no rank of the job accepts connections on this host");
+        return;
+    }
+    serve_tunnel *t = serve_own_fd(r, fd) ? serve_alloc(r, sizeof *t) : NULL;
+    if (t == NULL) {
+        return;
+    }
+    t->server = r->server;
+    t->connection = r->connection;
+    t->rank = fd;
+    t->next = r->server->tunnels;
+    r->server->tunnels = t;
+    if (serve_on_free(r, unlist, t)) {
+        r->response.status = 101;
+        r->response.kind = SERVE_BODY_UPGRADE;
+        r->response.on_upgrade = on_upgrade;
+        r->response.upgrade_context = t;
+        serve_set_header(r, "Upgrade", "cairn");
+    }
+}
+
+void serve_tunnel_get(serve_request *r)
+{
+    const char *protocol = serve_header(r, "Upgrade");
+    unsigned count = 0;
+
+    for (const serve_tunnel *t = r->server->tunnels; t != NULL; t = t->next) {
+        count++;
+    }
+    if (protocol == NULL || strcmp(protocol, "cairn") != 0) {
+        serve_fail(r, SERVE_UPGRADE_REQUIRED, "this path is for `cairn kv --url`");
+        serve_set_header(r, "Upgrade", "cairn");
+    } else if (r->server->stopping) {
+        serve_fail(r, SERVE_UNAVAILABLE, "the server is shutting down");
+    } else if (count >= TUNNELS_MAX) {
+        serve_fail(r, SERVE_TOO_MANY, "%d tunnels are open already", TUNNELS_MAX);
+    } else {
+        open_tunnel(r);
     }
 }

@@ -26,7 +26,7 @@ async function send(fields, tools) {
     }
     if (number === asked) {
         answer = got;
-        tools.say(typeof got === 'string' ? '' : 'Answered');
+        tools.say(typeof got === 'string' ? '' : 'Query finished');
         tools.redraw();
     }
 }
@@ -58,8 +58,8 @@ export function show(value, tools) {
     return [
         make('h2', {}, 'Data sets'),
         sets.length === 0
-            ? make('p', { class: 'faint' }, 'None: `cairn serve --data FOLDER` offers those of a folder.')
-            : table('Choose one to ask it', ['Name', 'Size#', 'Files#~'], {
+            ? make('p', { class: 'faint' }, 'None. Add some with `cairn serve --data DIRECTORY`.')
+            : table('Choose one to query', ['Name', 'Size#', 'Files#~'], {
                   items: sets.map((one) => ({ ...one, chosen: one.name === chosen.name })),
                   key: (one) => one.name,
                   cells: (one) => [
@@ -74,7 +74,7 @@ export function show(value, tools) {
               }),
         ...(chosen.name
             ? [
-                  make('h3', {}, `Ask ${chosen.name}`),
+                  make('h3', {}, `Query ${chosen.name}`),
                   make(
                       'p',
                       { class: 'faint' },
@@ -87,7 +87,7 @@ export function show(value, tools) {
                   ),
                   make('datalist', { id: 'columns' }, ...names.map((name) => make('option', { value: name }))),
                   form(
-                      'Ask',
+                      'Run query',
                       {
                           where: { label: 'Where', size: 24, hint: 'delay > 60' },
                           'group-by': { label: 'Group by', list: 'columns', hint: names[names.length - 1] },

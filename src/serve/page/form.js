@@ -30,7 +30,7 @@ function rulesOf({ whole, seconds, words: quoted }) {
     if (seconds) {
         return { type: 'number', min: 0, step: 'any' };
     }
-    return quoted ? { pattern: QUOTED, title: 'Each quote has an end.' } : {};
+    return quoted ? { pattern: QUOTED, title: 'Close every quote.' } : {};
 }
 
 /** @param {string} name @param {Field} field */

@@ -20,12 +20,12 @@ export function show(job, tools) {
             ),
             danger('Stop', 'the job', () => tools.act(path, { method: 'DELETE' }), !on),
             ['stopped', 'failed', 'interrupted'].includes(job.state) &&
-                make('button', { click: () => tools.act(path, { method: 'POST' }) }, 'Go on from the last snapshot'),
+                make('button', { click: () => tools.act(path, { method: 'POST' }) }, 'Resume from the last snapshot'),
             make('a', { href: `#${path}/trace` }, 'Space-time diagram'),
             make('a', { href: `#${path}/keys` }, 'Keys'),
             make('a', { href: `#${path}/locks` }, 'Locks'),
         ),
-        tools.embed(`${path}/processes`, 'Processes'),
+        tools.embed(`${path}/processes`, 'Ranks'),
         tools.embed(`${path}/snapshots`, 'Snapshots'),
         tools.embed(`${path}/output`, 'Output'),
     ];

@@ -19,7 +19,7 @@ export function show(value, tools) {
         {
             program: { label: 'Program', needed: true, hint: 'heat', list: 'programs' },
             arguments: { label: 'Arguments', words: true, size: 32, hint: '--steps 1000' },
-            processes: { label: 'Processes', value: '2', whole: [1, 4096] },
+            processes: { label: 'Ranks', value: '2', whole: [1, 4096] },
             spares: { label: 'Spares', value: '0', whole: [0, 4096] },
             interval: { label: 'Snapshot every … s', value: '30', seconds: true },
             trace: { label: 'Trace', choice: true },
@@ -52,8 +52,8 @@ export function show(value, tools) {
     return [
         make('h2', {}, 'Jobs'),
         fold('Start a job', start, programs(tools)),
-        make('label', { class: 'filter' }, 'Only jobs with ', filter),
-        table(`${shown.length} of ${jobs.length} jobs`, ['State', 'Program and arguments', 'Started~', 'Launches~#'], {
+        make('label', { class: 'filter' }, 'Filter jobs ', filter),
+        table(`${shown.length} of ${jobs.length} job${jobs.length === 1 ? '' : 's'}`, ['State', 'Program and arguments', 'Started~', 'Launches~#'], {
             items: shown,
             key: (job) => job.id,
             cells: (job) => [

@@ -29,7 +29,7 @@ export function show(value, tools) {
         make('h2', {}, 'Keys'),
         fold('Set a key', set),
         table(
-            `${keys.length} keys${value.after ? ', and there are more' : ''}, at revision ${value.revision}`,
+            `${keys.length} key${keys.length === 1 ? '' : 's'}${value.after ? ', and there are more' : ''}, at revision ${value.revision}`,
             ['Key', 'Value', 'Revision#~', ''],
             {
                 items: keys,

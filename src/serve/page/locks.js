@@ -13,7 +13,7 @@ export function show(value, tools) {
         make('h2', {}, 'Locks'),
         locks.length === 0
             ? make('p', { class: 'faint' }, 'No lock is held.')
-            : table('Locks that are held', ['Lock', 'Held by', 'Token#', 'Session#~', ''], {
+            : table('Locks that are held', ['Lock', 'Held by', 'Fencing token#', 'Session#~', ''], {
                   items: locks,
                   key: (one) => one.name,
                   cells: (one) => [

@@ -9,7 +9,7 @@ export const show = (text) => [
     text
         ? make(
               'div',
-              { class: 'log', tabindex: 0, role: 'region', 'aria-label': 'what the job has printed' },
+              { class: 'log', tabindex: 0, role: 'region', 'aria-label': 'output of the job' },
               make('pre', {}, text.length > SHOWN ? `…${text.slice(-SHOWN)}` : text),
           )
         : make('p', { class: 'faint' }, 'Nothing yet.'),

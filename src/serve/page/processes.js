@@ -9,7 +9,7 @@ function progress(one) {
         ? make(
               'span',
               { class: 'progress' },
-              make('progress', { max: one.total, value: one.done, 'aria-label': `process ${one.process}` }),
+              make('progress', { max: one.total, value: one.done, 'aria-label': `rank ${one.process}` }),
               ` ${percent} %`,
           )
         : '';
@@ -17,12 +17,12 @@ function progress(one) {
 
 /** @type {import('./main.js').Viewer} */
 export const show = (value) => [
-    make('h3', {}, 'Processes'),
+    make('h3', {}, 'Ranks'),
     value.processes.length === 0
-        ? make('p', { class: 'faint' }, 'None: the job is over, or has not begun.')
+        ? make('p', { class: 'faint' }, 'None: the job has ended, or has not started.')
         : table(
-              'What each says of itself',
-              ['Process#', 'State', 'Progress', 'Step#~', 'Snapshot#~', 'Messages#~', 'Bytes#~', 'Host~'],
+              'From the last heartbeats',
+              ['Rank#', 'State', 'Progress', 'Step#~', 'Snapshot#~', 'Messages#~', 'Bytes#~', 'Host~'],
               {
                   items: /** @type {any[]} */ (value.processes),
                   key: (one) => `process ${one.process}`,

@@ -12,11 +12,11 @@ function deploy(service, slot, tools) {
         name: { label: 'Name', needed: true, hint: 'v2' },
         program: { label: 'Program', needed: true, list: 'programs' },
         arguments: { label: 'Arguments', words: true },
-        processes: { label: 'Processes', value: '1', whole: [1, 4096] },
+        processes: { label: 'Ranks', value: '1', whole: [1, 4096] },
         ready: { label: 'Ready when this key is set' },
     };
     if (slot === 'staging' && service.production) {
-        fields.from = { label: 'Begin with the newest snapshot of production', choice: true };
+        fields.from = { label: 'Start from the newest snapshot of production', choice: true };
     }
     return form('Deploy', fields, ({ from, ready, ...rest }) => {
         const body = { ...rest, arguments: words(rest.arguments), processes: Number(rest.processes) };
@@ -49,12 +49,12 @@ export const show = (value, tools) => [
     make('h2', {}, 'Services'),
     programs(tools),
     fold(
-        'Make a service',
-        form('Make', { name: { label: 'Name', needed: true } }, (body) =>
+        'Create a service',
+        form('Create', { name: { label: 'Name', needed: true } }, (body) =>
             tools.act('services', { method: 'POST', body }),
         ),
     ),
-    value.services.length === 0 && make('p', { class: 'faint' }, 'There is none yet.'),
+    value.services.length === 0 && make('p', { class: 'faint' }, 'No services yet.'),
     ...value.services.map((/** @type {any} */ service) => {
         const body = { production: service.production?.name ?? null, source: service.staging?.name };
         const swap = () => tools.act(`services/${service.name}`, { method: 'POST', body });

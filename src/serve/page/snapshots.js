@@ -7,7 +7,7 @@ export const show = (value) => [
     make('h3', {}, 'Snapshots'),
     value.snapshots.length === 0
         ? make('p', { class: 'faint' }, 'None yet.')
-        : table('Newest first', ['Number#', 'Usable', 'Committed', 'Step#~', 'Processes#~', 'Size#'], {
+        : table('Newest first', ['Number#', 'Usable', 'Committed', 'Step#~', 'Ranks#~', 'Size#'], {
               items: /** @type {any[]} */ (value.snapshots),
               key: (one) => one.number,
               cells: (one) => [

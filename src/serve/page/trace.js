@@ -40,7 +40,7 @@ export function show(value, tools) {
             : make(
                   'div',
                   { class: 'scroll', tabindex: 0, role: 'region', 'aria-label': 'space-time diagram' },
-                  make('img', { src: picture.url, alt: 'A line for each process, and an arrow for each message' }),
+                  make('img', { src: picture.url, alt: 'A line for each rank, and an arrow for each message' }),
               ),
     ];
 }

@@ -10,7 +10,7 @@ import { ONE, OTHER, TOKENS, ask, raw, tokens } from './serve_ask.mjs';
 import { continued, deployments, listed } from './serve_deploy.mjs';
 import { died, hasty, refused } from './serve_jobs.mjs';
 import { data, queries, sealed } from './serve_data.mjs';
-import { idle, limits } from './serve_limits.mjs';
+import { idle, limits, shutdown } from './serve_limits.mjs';
 import { conditional, encoded, fields, heads, oversized, streamed, targets } from './serve_protocol.mjs';
 import { cached, killed, unread } from './serve_proxy.mjs';
 import { busy, events, locks, repeated, spared, stores, together, whole } from './serve_stores.mjs';
@@ -233,6 +233,7 @@ const parts = {
     described: [described],
     full: [limits],
     idle: [idle],
+    shutdown: [shutdown],
     behind: [
         keys,
         session,

@@ -13,7 +13,7 @@ dir=$room/dir
 mkdir "$dir"
 clean_up_more() { end_jobs_in "$dir"; }
 
-one='' other=''
+one='' other='' third=''
 # serve NAME OPTION...: its process id is in $NAME, its addresses are in $room/NAME
 serve() {
     local name=$1
@@ -36,7 +36,7 @@ touch "$room/data/notes.md"
 serve one --listen 127.0.0.1:0 --programs "$jobs" --data "$room/data"
 # Each lock of a session is taken, also when several are asked for at one time of its clock.
 LD_PRELOAD=$tools/preload_coarse.so \
-    serve other --listen 127.0.0.1:0 --socket "$room/other.sock" --prefix /cairn/ --hosts a.example
+    serve other --listen 127.0.0.1:0 --socket "$room/other.sock" --prefix /cairn/ --hosts a.example --timeout 3600
 export TOKENS=$dir/serve.tokens ONE OTHER ONE_PID=$one SOCKET=$dir/serve.sock
 ONE=$(head -n 1 "$room/one") OTHER=$(sed 's/v1/cairn&/;s/cairnv1/cairn\/v1/;q' "$room/other")
 
@@ -96,7 +96,8 @@ expect_code 69 "without a token"
 expect_text "$err" 'wants a token' "without a token"
 
 echo "- requests over the limits, while the server gets hardly more memory"
-prlimit --pid "$one" --as=$((($(awk '$1 == "VmSize:" { print $2 }' "/proc/$one/status") + 32768) * 1024)):
+# 48 MiB: 512 connections take 32 MiB, and the bodies of the 64 clients would take 55 MiB.
+prlimit --pid "$one" --as=$((($(awk '$1 == "VmSize:" { print $2 }' "/proc/$one/status") + 49152) * 1024)):
 run node "$top/tests/mpi/serve/serve.mjs" full
 expect_code 0 "over the limits"
 cat "$out" "$err"
@@ -130,6 +131,13 @@ run node "$top/tests/mpi/serve/serve.mjs" idle
 expect_code 0 "idle connections"
 cat "$out" "$err"
 
+echo "- a server that is stopped ends its streams and tunnels, and responds to waiting requests"
+serve third --listen 127.0.0.1:0 --socket "$room/third.sock"
+THIRD=$(head -n 1 "$room/third") THIRD_PID=$third run node "$top/tests/mpi/serve/serve.mjs" shutdown
+expect_code 0 "the shutdown"
+cat "$out" "$err"
+wait "$third" || fail "cairn serve ended with status $?"
+
 echo "- the job ends: what is on disk is served"
 run "$cairn" stop --url "$OTHER"
 expect_code 0 "stop elsewhere"
@@ -151,6 +159,9 @@ run "$cairn" serve --dir "$dir" --prefix cairn
 expect_code 2 "a prefix that nobody asks for"
 run "$cairn" serve --dir "$dir" --programs "$room/none"
 expect_code 2 "no folder of programs"
+run "$cairn" serve --dir "$dir" --socket "$room/small.csv"
+expect_code 74 "a file in the place of the socket"
+expect_text "$room/small.csv" Bonn "a file in the place of the socket"
 run "$cairn" serve --dir "$dir"
 expect_code 75 "a second server on one socket"
 end_server "$one"

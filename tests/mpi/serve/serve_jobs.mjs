@@ -20,6 +20,10 @@ export async function refused() {
     const start = (/** @type {string} */ word) =>
         ask('POST', '/jobs', { body: { program: 'heat', arguments: [word] } });
     assert.equal((await start('x'.repeat(200000))).status, 400);
+    const count = async () => (await ask('GET', '/jobs')).json.jobs.length;
+    const before = await count();
+    assert.equal((await ask('POST', '/jobs', { body: { program: 'heat', from: 'none' } })).status, 404);
+    assert.equal(await count(), before, 'a job that was not started is listed');
     const { id } = (await start('--nope')).json;
     while ((await ask('GET', `/jobs/${id}`)).json.state !== 'failed') {
         await pause();

@@ -1,5 +1,6 @@
 // Bodies and heads that are too large, many at once: each is refused, and the server goes on.
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { connect } from 'node:net';
 import { ask, ONE, OTHER, pause, raw, tokens } from './serve_ask.mjs';
 
@@ -38,7 +39,7 @@ async function together() {
     return statuses;
 }
 
-const CONNECTIONS = 512; // as docs/internals/decisions.md has it, of both ways together
+const CONNECTIONS = 512; // the limit in docs/rest.md
 
 /** Who comes when all places are taken is served as soon as one is free. */
 async function crowd() {
@@ -49,9 +50,9 @@ async function crowd() {
     /** @type {() => void} */
     let full = () => {};
     const nearly = new Promise((resolve) => (full = () => resolve(null)));
-    const clients = Array.from({ length: CONNECTIONS + 40 }, (_, i) => {
+    const clients = Array.from({ length: CONNECTIONS + 40 }, () => {
         const socket = connect(Number(url.port), url.hostname);
-        socket.write(`GET /v1/health HTTP/1.1\r\nHost: localhost\r\n${i % 2 ? 'TE: trailers\r\n' : ''}\r\n`);
+        socket.write('GET /v1/health HTTP/1.1\r\nHost: localhost\r\n\r\n');
         return new Promise((resolve, reject) => {
             socket.on('error', reject);
             socket.once('data', () => {
@@ -151,7 +152,7 @@ export async function limits() {
     assert.equal(status, 200, text);
 }
 
-/** Who asks nothing for --idle seconds is disconnected both ways. Another server has a minute. */
+/** A client that sends no request for --idle seconds is disconnected. The other server allows a minute. */
 export async function idle() {
     const open = (/** @type {string} */ more) => {
         const socket = connect(String(process.env.SOCKET)).resume();
@@ -172,9 +173,36 @@ export async function idle() {
     const other = new URL(OTHER);
     const patient = connect(Number(other.port), other.hostname).resume();
     await Promise.all([
-        ...['', 'Accept: */*\r\n', 'TE: trailers\r\n'].map(open),
+        ...['', 'Accept: */*\r\n'].map(open),
         ...['', 'GET /v1/health HTTP/1.1\r\nX: ', head('/keys/slow', 'Content-Length: 30000')].map(drip),
     ]);
     assert.equal(patient.readyState, 'open');
     patient.destroy();
+}
+
+/** SIGTERM with an event stream, a tunnel and a request that waits for a lock. */
+export async function shutdown() {
+    const server = String(process.env.THIRD);
+    const open = async (/** @type {string} */ request) => {
+        const socket = connect(Number(new URL(server).port), '127.0.0.1');
+        let text = '';
+        socket.on('data', (part) => (text += part)).write(request);
+        await once(socket, 'data');
+        return { closed: once(socket, 'close').then(() => text) };
+    };
+    const lock = async (/** @type {string} */ query, /** @type {string} */ session) =>
+        ask('PUT', `/locks/shutdown${query}`, { body: { session }, server });
+    const session = async () => (await ask('POST', '/sessions', { server })).json.session;
+
+    const stream = await open(head('/events', 'Accept: text/event-stream', 'GET'));
+    const tunnel = await open(head('/socket', 'Connection: Upgrade\r\nUpgrade: cairn', 'GET'));
+    assert.equal((await lock('', await session())).status, 201);
+    // Of two requests of one session, one takes over the wait. So that one has surely arrived.
+    const waiter = await session();
+    const both = [lock('?wait=3600', waiter), lock('?wait=3600', waiter)];
+    assert.equal((await Promise.race(both)).status, 409);
+    process.kill(Number(process.env.THIRD_PID), 'SIGTERM');
+    assert.deepEqual((await Promise.all(both)).map(({ status }) => status).sort(), [409, 503]);
+    assert.match(await stream.closed, /^HTTP\/1.1 200 .*\r\n0\r\n\r\n$/s);
+    assert.match(await tunnel.closed, /^HTTP\/1.1 101 /);
 }

@@ -172,7 +172,7 @@ async function again() {
     await browser.until(`document.querySelector('main .yes') !== null`);
     await browser.value(`(${press('Stop')}.click(), ${press('Sure?')}.click())`);
     await browser.until(`document.querySelector('h2 .stopped') !== null`);
-    await browser.value(`${press('Go on from the last snapshot')}.click()`);
+    await browser.value(`${press('Resume from the last snapshot')}.click()`);
     await browser.until(`location.hash === '${stopped}' && ${text('restarted from snapshot')}`);
     await browser.until(`document.querySelector('h2 .running') !== null`);
     await browser.value(`(${press('Stop')}.click(), ${press('Sure?')}.click())`);
@@ -222,15 +222,15 @@ async function data() {
         `[...document.querySelectorAll('main table button')].find((one) => one.textContent === 'flights').click()`,
     );
     await browser.until(`document.querySelector('#columns')?.children.length === 5`);
-    await send('Ask', ['', 'origin', 'count', 'count desc', '5']);
+    await send('Run query', ['', 'origin', 'count', 'count desc', '5']);
     await browser.until(`document.querySelectorAll('.plot rect').length === 5`);
     assert.equal(await browser.value(`document.querySelector('#answer td').textContent`), 'ORD');
 }
 
 /** A deployment goes into production by a button. */
 async function deployment() {
-    await go('services', text('Make a service'));
-    await send('Make', ['site']);
+    await go('services', text('Create a service'));
+    await send('Create', ['site']);
     await browser.until(`document.querySelectorAll('.slot').length === 2`);
     const slot = (/** @type {string} */ name) => `document.querySelector('.${name}')?.innerText`;
     await browser.value(`document.querySelector('.production').remove()`); // so that the form is that of staging
@@ -310,7 +310,7 @@ async function heard() {
         );
     has('navigation', 'What there is');
     has('heading', 'Jobs');
-    has('searchbox', 'Only jobs with');
+    has('searchbox', 'Filter jobs');
     has('columnheader', 'State');
     assert.ok(all.some((one) => one.role === 'table' && / of \d+ jobs$/.test(one.name)));
     assert.ok(all.some((one) => one.role === 'main'));
@@ -330,7 +330,7 @@ try {
     await small();
     await browser.open(root);
     await browser.until(`document.querySelector('#enter')?.hidden === false`);
-    await send('Enter', [token]);
+    await send('Sign in', [token]);
     await browser.until(`document.querySelector('#filter') !== null`);
     browser.errors = []; // it was told 401, as it should
     for (const part of [job, again, store, pages, data, deployment, unheardOf, many, away, heard]) {

@@ -111,6 +111,8 @@ export async function locks(at = '') {
     assert.equal((await ask('PUT', `${at}/locks/door`, { body: { session: mine } })).status, 200, 'repeated');
     const refused = await ask('PUT', `${at}/locks/door`, { body: { session: yours }, server: OTHER });
     assert.deepEqual([refused.status, refused.json.holder.session], [409, mine]);
+    const late = await ask('PUT', `${at}/locks/door?wait=1`, { body: { session: yours }, server: OTHER });
+    assert.deepEqual([late.status, late.json.holder.session], [409, mine], '`wait` counts, not --timeout');
     // Who waits gets it as soon as the holder's session ends, with a larger token. Who sends the
     // request again, since the answer does not come, waits in the place of the first one.
     const wait = (/** @type {string} */ server) =>

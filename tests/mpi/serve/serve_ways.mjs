@@ -1,10 +1,10 @@
-// Plain requests are answered by the server's own loop, all others by libmicrohttpd. Both must
-// answer the same, whatever is sent before and behind a request, and in how many parts it comes.
+// The response to a request does not depend on how the client ends the connection, on what it sends
+// before and after the request, or on the number of parts in which the request arrives.
 import assert from 'node:assert/strict';
 import { connect } from 'node:net';
 import { ask, ONE, tokens } from './serve_ask.mjs';
 
-const OTHER_WAY = 'Connection: close\r\n'; // that is not plain
+const CLOSE = 'Connection: close\r\n';
 
 /** @typedef {{body?: string, headers?: string, right?: string, host?: string}} More */
 
@@ -35,7 +35,7 @@ export async function exchange(...parts) {
             await ask('GET', '/health');
         }
     }
-    if (!parts.join('').includes(OTHER_WAY)) {
+    if (!parts.join('').includes(CLOSE)) {
         socket.end();
     }
     await closed;
@@ -61,6 +61,7 @@ const requests = [
     ['GET /v1/keys/wa%79s', { right: 'read' }],
     ['GET /v1/keys?prefix=ways&limit=1'],
     ['GET /v1/keys/none'],
+    ['GET /v1/keys/ways', { headers: 'If-None-Match: *\r\n' }],
     ['PUT /v1/keys/ways', { body: 'one' }],
     ['PUT /v1/keys/ways', { body: '' }],
     ['PUT /v1/keys/ways', { body: 'x', headers: 'If-None-Match: *\r\n' }],
@@ -82,31 +83,24 @@ const requests = [
     ['GET /ui/main.js'],
 ];
 
+/** The server closes after its response, whether the client asks for that or closes its own side. */
 export async function ways() {
     assert.ok((await ask('PUT', '/keys/ways', { body: 'one' })).status < 300);
     for (const [line, more = {}] of requests) {
-        const plain = await exchange(request(line, more));
-        const other = await exchange(request(line, { ...more, headers: (more.headers ?? '') + OTHER_WAY }));
-        assert.match(plain, /^HTTP\/1.1 \d+ /, line);
-        assert.equal(same(plain), same(other), line);
+        const halfClosed = await exchange(request(line, more));
+        const closed = await exchange(request(line, { ...more, headers: (more.headers ?? '') + CLOSE }));
+        assert.match(halfClosed, /^HTTP\/1.1 \d+ /, line);
+        assert.equal(same(halfClosed), same(closed), line);
     }
-    // The two ways differ here: a 304 has no length, or that of the value.
-    await ask('PUT', '/keys/ways', { body: 'one' });
-    const known = { headers: 'If-None-Match: *\r\n' };
-    const short = await exchange(request('GET /v1/keys/ways', known));
-    const long = await exchange(request('GET /v1/keys/ways', { headers: known.headers + OTHER_WAY }));
-    assert.match(short, /^HTTP\/1.1 304 /);
-    assert.doesNotMatch(short, /Content-Length/);
-    assert.equal(same(long).replace('Content-Length: 3\r\n', ''), same(short));
 }
 
-/** Requests that come together are answered in their order, and both ways take turns. */
+/** Pipelined requests get their responses in order. */
 export async function mixed() {
     const put = (/** @type {string} */ value) => request('PUT /v1/keys/turn', { body: value });
     const get = request('GET /v1/keys/turn');
     const chunked = request('PUT /v1/keys/turn', { headers: 'Transfer-Encoding: chunked\r\n' });
     let all = put('first') + get + put('second') + get + `${chunked}5\r\nthird\r\n0\r\n\r\n` + get + put('4th');
-    all += request('GET /v1/keys/turn', { headers: OTHER_WAY });
+    all += request('GET /v1/keys/turn', { headers: CLOSE });
     const values = (/** @type {string} */ text) => text.match(/first|second|third|4th/g);
     assert.deepEqual(values(await exchange(all)), ['first', 'second', 'third', '4th']);
     // In parts: within the head, and within the body.

@@ -1,0 +1,27 @@
+/* The descriptions of finished jobs, so that a long list need not read them all again. A finished job
+ * is described by its run record and its exit status. Both files are only ever replaced. */
+#ifndef CAIRN_SERVE_JOBS_CACHE_H
+#define CAIRN_SERVE_JOBS_CACHE_H
+
+#include "replication/common/map.h"
+
+#include <jansson.h>
+
+/* Begins as zeros. */
+typedef struct serve_job_cache {
+    tb_map jobs;
+} serve_job_cache;
+
+typedef struct serve_job_version {
+    uint64_t files[2][5]; /* inode, device, size and times */
+    bool settled;         /* any later change of the files gives another version */
+} serve_job_version;
+
+/* Take it before reading the files. */
+serve_job_version serve_job_version_of(const char *dir);
+/* Returns a new reference, or NULL if the cache does not have this version. */
+json_t *serve_job_cache_get(const serve_job_cache *cache, const char *id, const serve_job_version *version);
+void serve_job_cache_put(serve_job_cache *cache, const char *id, const serve_job_version *version, json_t *job);
+void serve_job_cache_clear(serve_job_cache *cache);
+
+#endif
