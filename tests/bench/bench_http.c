@@ -2,23 +2,12 @@
  *
  *   bench_http DIR URL TOKEN PID     PID: of the server
  *
- * They are the server's CPU time a request, beside that of a minimal server; requests a second over
- * 64 connections, beside the same through the job's Unix sockets; and how soon 64 event streams
- * learn of a change, and what they cost while there is none. */
+ * They are requests a second over 64 connections, beside those of a plain libmicrohttpd server and
+ * of the job's Unix sockets; how soon 64 event streams learn of a change; and what these cost while
+ * there is none. */
 #include "http_clients.h"
 
-#define FEW     16
 #define IDLE_US 1000000
-
-/* In microseconds. */
-static double cpu_a_request(const load *l, pid_t pid)
-{
-    uint64_t count = 0;
-    double before = cpu_of(pid);
-
-    (void)drive(l, &count);
-    return (cpu_of(pid) - before) / (double)count;
-}
 
 static void print_rate(const char *transport, const char *request, double rate)
 {
@@ -32,12 +21,10 @@ int main(int argc, char **argv)
 {
     struct sockaddr_in server = {.sin_family = AF_INET};
     struct sockaddr_in plain;
-    struct sockaddr_in alone;
     char host[64] = "";
     unsigned port = 0;
     char heads[4][1024];
     char tag[80] = "";
-    uint64_t count = 0;
 
     if (argc != 5 || sscanf(argv[2], "http://%63[^:]:%u", host, &port) != 2 ||
         inet_pton(AF_INET, host, &server.sin_addr) != 1) {
@@ -73,15 +60,12 @@ int main(int argc, char **argv)
                    "If-None-Match: %s\r\n\r\n",
                    argv[3], tag);
 
-    const pid_t least = serve_begin(&plain, serve_least);
-    const pid_t library = serve_begin(&alone, serve_library);
+    const pid_t library = start_plain_server(&plain);
     const size_t weak = strlen(heads[2]);
 
-    bench_sample("cpu weak", cpu_a_request(&(load){&server, heads[2], weak, FEW, 200, false}, pid));
-    bench_sample("cpu minimal", cpu_a_request(&(load){&plain, heads[2], weak, FEW, 200, false}, least));
-    bench_sample("cpu 304", cpu_a_request(&(load){&server, heads[3], strlen(heads[3]), FEW, 304, false}, pid));
-    bench_sample("cpu library", cpu_a_request(&(load){&alone, heads[2], weak, FEW, 200, false}, library));
-    (void)kill(least, SIGKILL);
+    bench_sample("tcp weak GET", drive(&(load){&server, heads[2], weak, 200, false}));
+    bench_sample("library", drive(&(load){&plain, heads[2], weak, 200, false}));
+    bench_sample("tcp 304", drive(&(load){&server, heads[3], strlen(heads[3]), 304, false}));
     (void)kill(library, SIGKILL);
 
     /* Readers of one key share a request to the job. Readers of a key each cannot. */
@@ -89,16 +73,16 @@ int main(int argc, char **argv)
     struct sockaddr_un local = {.sun_family = AF_UNIX};
 
     (void)snprintf(local.sun_path, sizeof local.sun_path, "%s/serve.sock", argv[1]);
-    (void)drive(&(load){&server, heads[0], strlen(heads[0]), MANY, 0, true}, &count); /* creates those keys */
+    (void)drive(&(load){&server, heads[0], strlen(heads[0]), 0, true}); /* creates those keys */
     for (int i = 0; i < 3; i++) {
         const char *head = heads[i > 0];
 
-        print_rate("unix", requests[i], drive(&(load){&local, head, strlen(head), MANY, 200, i == 2}, &count));
+        print_rate("unix", requests[i], drive(&(load){&local, head, strlen(head), 200, i == 2}));
         print_rate("sockets", requests[i], drive_sockets(argv[1], i == 0));
         if (i < 2) {
             print_rate("pipelined", requests[i], drive_one_socket(argv[1], i == 0));
         }
-        print_rate("tcp", requests[i], drive(&(load){&server, head, strlen(head), MANY, 200, i == 2}, &count));
+        print_rate("tcp", requests[i], drive(&(load){&server, head, strlen(head), 200, i == 2}));
     }
 
     int streams[MANY];

@@ -4,11 +4,16 @@
 
 #include "http_servers.h"
 
-#include "client/socket_client.h"
+#include "client/connection.h"
+#include "client/local.h"
+#include "coord/socket.h"
+#include "os/time.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <netinet/tcp.h>
+#include <sys/epoll.h>
+#include <sys/un.h>
 
 #define SECONDS 0.4
 
@@ -16,7 +21,6 @@ typedef struct load {
     const void *address; /* of TCP or a Unix socket */
     const char *request;
     size_t bytes;
-    unsigned connections;
     unsigned wanted; /* status; 0: any */
     bool own_keys;   /* each connection has its own, in the place of "bench" */
 } load;
@@ -51,9 +55,10 @@ static void send_request(const load *l, int fd, unsigned connection)
     (void)!send(fd, request, l->bytes, 0);
 }
 
-/* Requests a second, each connection asking when it has its answer. *count: how many. */
-static double drive(const load *l, uint64_t *count)
+/* Requests a second. Each connection sends its next request when it has a response. */
+static double drive(const load *l)
 {
+    uint64_t count = 0;
     static char texts[MANY][4096];
     size_t got[MANY] = {0};
     int fds[MANY];
@@ -61,7 +66,7 @@ static double drive(const load *l, uint64_t *count)
     double begin;
     double now;
 
-    for (unsigned i = 0; i < l->connections; i++) {
+    for (unsigned i = 0; i < MANY; i++) {
         struct epoll_event event = {.events = EPOLLIN, .data.u32 = i};
         const sa_family_t family = *(const sa_family_t *)l->address;
         const int on = 1;
@@ -77,7 +82,6 @@ static double drive(const load *l, uint64_t *count)
         (void)epoll_ctl(set, EPOLL_CTL_ADD, fds[i], &event);
         send_request(l, fds[i], i);
     }
-    *count = 0;
     begin = now = bench_now();
     while (now - begin < SECONDS) {
         struct epoll_event events[MANY];
@@ -94,17 +98,17 @@ static double drive(const load *l, uint64_t *count)
             texts[at][got[at]] = '\0';
             if (is_whole(texts[at], got[at], l->wanted)) {
                 got[at] = 0;
-                (*count)++;
+                count++;
                 send_request(l, fds[at], at);
             }
         }
         now = bench_now();
     }
-    for (unsigned i = 0; i < l->connections; i++) {
+    for (unsigned i = 0; i < MANY; i++) {
         (void)close(fds[i]);
     }
     (void)close(set);
-    return (double)*count / (now - begin);
+    return (double)count / (now - begin);
 }
 
 /* ---------------------------------------------------------------- the same through the job's Unix sockets */
@@ -117,15 +121,15 @@ static double drive_one_socket(const char *dir, bool put)
     const cairn_do put_it = {.kind = CAIRN_DO_PUT, .key = "bench", .value = value, .bytes = VALUE};
     cairn_question question = {
         .op = CAIRN_OP_OPEN, .ttl = 10.0, .nonce = (uint64_t)getpid() << 32 | (uint64_t)time(NULL)};
-    cairn_client *client = NULL;
+    cairn_connection *client = NULL;
     cairn_response response;
     uint64_t count = 0;
     uint64_t sequences[MANY + 1] = {0};
     unsigned slot = 0;
 
-    if (cairn_client_open_wide(&client, dir, MANY + 1, false, NULL) != CAIRN_OK ||
-        cairn_client_ask(client, 0, &question, false) != CAIRN_OK ||
-        cairn_client_wait(client, cairn_client_now() + 10.0, NULL, 0, &slot, &response) != CAIRN_OK) {
+    if (cairn_connection_open(&client, dir, MANY + 1, false, NULL) != CAIRN_OK ||
+        cairn_connection_submit(client, 0, &question, false) != CAIRN_OK ||
+        cairn_connection_wait(client, cairn_monotonic() + 10.0, NULL, 0, &slot, &response) != CAIRN_OK) {
         (void)fprintf(stderr, "bench_http: the job does not answer\n");
         exit(1);
     }
@@ -137,12 +141,12 @@ static double drive_one_socket(const char *dir, bool put)
     double now = begin;
     for (unsigned i = 1; i <= MANY; i++) {
         question.sequence = sequences[i] = put ? i : 0;
-        (void)cairn_client_ask(client, i, &question, false);
+        (void)cairn_connection_submit(client, i, &question, false);
     }
     for (uint64_t next = MANY + 1; now - begin < SECONDS; next++) {
-        if (cairn_client_wait(client, cairn_client_now() + 10.0, NULL, 0, &slot, &response) != CAIRN_OK ||
+        if (cairn_connection_wait(client, cairn_monotonic() + 10.0, NULL, 0, &slot, &response) != CAIRN_OK ||
             response.status != CAIRN_OK) {
-            (void)fprintf(stderr, "bench_http: the job refuses: %s\n", cairn_client_trouble(client));
+            (void)fprintf(stderr, "bench_http: the job refuses: %s\n", cairn_connection_problem(client));
             exit(1);
         }
         count++;
@@ -151,10 +155,10 @@ static double drive_one_socket(const char *dir, bool put)
         for (unsigned i = 1; i <= MANY && put; i++) {
             question.acknowledged = sequences[i] < question.acknowledged ? sequences[i] : question.acknowledged;
         }
-        (void)cairn_client_ask(client, slot, &question, false);
+        (void)cairn_connection_submit(client, slot, &question, false);
         now = bench_now();
     }
-    cairn_client_close(client);
+    cairn_connection_close(client);
     return (double)count / (now - begin);
 }
 
@@ -214,19 +218,14 @@ static double drive_sockets(const char *dir, bool put)
     cairn_response response;
     uint64_t count = 0;
     int set = epoll_create1(0);
-    int folder = open(dir, O_RDONLY | O_DIRECTORY);
 
     for (uint32_t i = 0; i < MANY; i++) {
         struct epoll_event event = {.events = EPOLLIN, .data.u32 = i};
-        char name[CAIRN_SOCKET_NAME_BYTES];
-        struct sockaddr_un address;
 
         askers[i] = (asker){
-            .fd = socket(AF_UNIX, SOCK_STREAM, 0),
+            .fd = cairn_local_connect_rank(dir, i % 3, NULL),
             .question = {.op = CAIRN_OP_OPEN, .ttl = 10.0, .nonce = (uint64_t)getpid() << 32 | (uint64_t)rand()}};
-        cairn_socket_name(name, i % 3);
-        if (cairn_socket_address(&address, folder, dir, name, NULL) != CAIRN_OK ||
-            connect(askers[i].fd, (struct sockaddr *)&address, sizeof address) != 0) {
+        if (askers[i].fd < 0 || fcntl(askers[i].fd, F_SETFL, 0) != 0) {
             die("connecting");
         }
         (void)epoll_ctl(set, EPOLL_CTL_ADD, askers[i].fd, &event);
@@ -268,7 +267,6 @@ static double drive_sockets(const char *dir, bool put)
         free(askers[i].got.data);
     }
     cairn_storage_free(&storage);
-    (void)close(folder);
     (void)close(set);
     return (double)count / (now - begin);
 }

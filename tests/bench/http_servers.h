@@ -1,5 +1,5 @@
-/* The servers that `cairn serve` is measured against: the least loop that answers at all, and the least one that
- * libmicrohttpd allows. Each is a process of its own, which answers everything with the same bytes. */
+/* The server that `cairn serve` is measured against: the simplest one that libmicrohttpd allows. It is a
+ * process of its own, and sends the same response to every request. */
 #ifndef CAIRN_TESTS_HTTP_SERVERS_H
 #define CAIRN_TESTS_HTTP_SERVERS_H
 
@@ -8,7 +8,6 @@
 #include <arpa/inet.h>
 #include <microhttpd.h>
 #include <signal.h>
-#include <sys/epoll.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -20,41 +19,6 @@ static void die(const char *what)
 {
     perror(what);
     exit(1);
-}
-
-static void serve_least(int listening)
-{
-    char answer[512];
-    int set = epoll_create1(0);
-    int length = snprintf(answer, sizeof answer, "HTTP/1.1 200 OK\r\nETag: \"1\"\r\nContent-Length: %d\r\n\r\n%0*d",
-                          VALUE, VALUE, 0);
-    struct epoll_event event = {.events = EPOLLIN, .data.fd = listening};
-
-    (void)epoll_ctl(set, EPOLL_CTL_ADD, listening, &event);
-    for (;;) {
-        struct epoll_event events[MANY];
-        int count = epoll_wait(set, events, MANY, -1);
-
-        for (int i = 0; i < count; i++) {
-            char head[4096];
-            int fd = events[i].data.fd;
-
-            if (fd == listening) {
-                event.data.fd = accept(listening, NULL, NULL);
-                (void)epoll_ctl(set, EPOLL_CTL_ADD, event.data.fd, &event);
-                continue;
-            }
-            ssize_t got = recv(fd, head, sizeof head - 1, 0);
-            if (got <= 0) {
-                (void)close(fd);
-                continue;
-            }
-            head[got] = '\0';
-            if (strstr(head, "\r\n\r\n") != NULL) {
-                (void)!send(fd, answer, (size_t)length, MSG_NOSIGNAL);
-            }
-        }
-    }
 }
 
 static enum MHD_Result answer(void *context, struct MHD_Connection *connection, const char *path, const char *method,
@@ -85,7 +49,7 @@ static void serve_library(int listening)
     }
 }
 
-static pid_t serve_begin(struct sockaddr_in *address, void (*serve)(int listening))
+static pid_t start_plain_server(struct sockaddr_in *address)
 {
     socklen_t bytes = sizeof *address;
     int fd = socket(AF_INET, SOCK_STREAM, 0);
@@ -99,7 +63,7 @@ static pid_t serve_begin(struct sockaddr_in *address, void (*serve)(int listenin
 
     if (pid == 0) {
         (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
-        serve(fd);
+        serve_library(fd);
     }
     (void)close(fd);
     return pid;

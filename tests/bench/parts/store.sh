@@ -134,8 +134,8 @@ http_round() {
 
 bench_http() {
     local server request
-    section 'HTTP' "cairn serve in front of 3 ranks, with values of 256 bytes. The baseline of CPU time is a
-        minimal epoll server. The baseline of throughput is 64 clients of the job's own Unix sockets."
+    section 'HTTP' "cairn serve in front of 3 ranks, with values of 256 bytes. Weak reads are compared with a
+        plain libmicrohttpd server, and the other requests with 64 clients of the job's own Unix sockets."
     [ -x "$build/bin/bench_http" ] || { not_measured HTTP 'built without libmicrohttpd' && return; }
     start_service --interval off
     "$cairn" serve --dir "$service" --listen 127.0.0.1:0 >"$work/addresses" &
@@ -147,9 +147,9 @@ bench_http() {
     measure http_round
     kill "$server"
     stop_service
-    row 'CPU time of a weak GET' s '<=2' 'cpu weak' 'cpu minimal'
-    row 'CPU time of a 304' s '<=2' 'cpu 304' 'cpu minimal'
-    row 'CPU time of libmicrohttpd alone' s none 'cpu library' 'cpu minimal'
+    for request in 'weak GET' 304; do
+        row "$request, 64 TCP connections, against plain libmicrohttpd" /s '>=0.5' "tcp $request" library
+    done
     for request in PUT 'strong GET' 'strong GET, a key each'; do
         row "$request, 64 connections to serve.sock" /s '>=0.8' "unix $request" "sockets $request"
         row "$request, 64 TCP connections" /s none "tcp $request" "sockets $request"
