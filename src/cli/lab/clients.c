@@ -1,26 +1,29 @@
-/* cairn lab partition: its clients. Each repeats one `cairn kv` command on its side. */
+/* cairn lab partition: the clients. Each repeats one `cairn kv` command on its side, which may be
+ * another host. */
 #include "cli/lab/lab.h"
 
 #include "base/parse.h"
 #include "base/text.h"
+#include "client/table.h"
 #include "os/durable.h"
 #include "os/file.h"
 #include "os/shell.h"
 
+#include <math.h>
 #include <unistd.h>
 
 #define PAUSE_SECONDS 0.15
-#define WORDS_MAX     20 /* of a command */
+#define POLL_SECONDS  0.4 /* between checks of result->stop, with --keys */
+#define AT_ONCE       64  /* writes of --keys */
+#define WORDS_MAX     20  /* of a command */
+#define AGE_PREFIX    "this may be "
 
-static pid_t clients[LAB_TABLES * LAB_SIDES * LAB_WHATS + LAB_SIDES];
+const char *const lab_names[] = {"lab-eager-primary", "lab-lazy-primary", "lab-eager-any", "lab-lazy-any"};
+const char *const lab_titles[] = {"eager, primary", "lazy, primary", "eager, any", "lazy, any", "store of the job"};
+const char *const lab_kinds[] = {"write", "strong", "session", "weak"};
+
+static pid_t clients[LAB_SIDES * (LAB_TABLES * LAB_KINDS + 1)];
 static unsigned client_count;
-
-const char *const lab_names[LAB_TABLES] = {"lab-eager-primary", "lab-lazy-primary", "lab-eager-any", "lab-lazy-any",
-                                           NULL};
-const char *const lab_titles[LAB_TABLES] = {"eager, primary", "lazy, primary", "eager, any", "lazy, any",
-                                            "store of the job"};
-
-/* --- one command ---------------------------------------------------------------------------------- */
 
 int lab_kv(const lab_plan *plan, unsigned side, char **output, const char *const *arguments)
 {
@@ -32,6 +35,9 @@ int lab_kv(const lab_plan *plan, unsigned side, char **output, const char *const
 
     for (size_t i = 0; arguments[i] != NULL; i++) {
         words[4 + i] = arguments[i];
+    }
+    if (output != NULL) {
+        free(*output);
     }
     if (is_local) {
         return cairn_child_run(&(cairn_child){.argv = words}, true, 0, output, NULL);
@@ -51,138 +57,184 @@ int lab_kv(const lab_plan *plan, unsigned side, char **output, const char *const
     return status;
 }
 
-/* --- what clients do ------------------------------------------------------------------------------ */
+const char *lab_key(char key[32], unsigned table, unsigned side, uint32_t number)
+{
+    (void)snprintf(key, 32, "%s%u-%u", table == LAB_STORE ? "lab/" : "", side, number);
+    return key;
+}
 
-static void session_file(const lab_plan *plan, unsigned table, unsigned side, char path[CAIRN_PATH_BYTES])
+/* --- The tables --- */
+
+static const char *session_file(char path[CAIRN_PATH_BYTES], const lab_plan *plan, unsigned table, unsigned side)
 {
     (void)cairn_path_format(path, NULL, "%s/session-%u-%u", plan->scratch, table, side);
+    return path;
 }
 
-/* The clients of all sides have seen the first write, and from then on what their side shows them. */
-static void share_session(const lab_plan *plan, unsigned table)
+/* The sessions of all sides have seen the first write, and from then on what their side shows them. */
+static int create_table(const lab_plan *plan, unsigned table, char **output)
 {
-    char path[CAIRN_PATH_BYTES], text[4096];
+    const char *timing = table == LAB_EAGER_PRIMARY || table == LAB_EAGER_ANY ? "--eager" : "--lazy";
+    const char *writers = table <= LAB_LAZY_PRIMARY ? "--primary" : "--any";
+    char path[CAIRN_PATH_BYTES], token[4096];
+    int status = lab_kv(plan, 0, output, CAIRN_ARGV("table", "create", lab_names[table], timing, writers));
 
-    session_file(plan, table, 0, path);
-    const ssize_t bytes = cairn_file_read_start(path, text, sizeof text);
+    (void)session_file(path, plan, table, 0);
+    if (status == 0) {
+        status =
+            lab_kv(plan, 0, output, CAIRN_ARGV("--table", lab_names[table], "--session", path, "put", "seed", "1"));
+    }
+    const ssize_t bytes = cairn_file_read_start(path, token, sizeof token);
 
     for (unsigned side = 1; side < plan->sides && bytes > 0; side++) {
-        session_file(plan, table, side, path);
-        (void)cairn_replace_file(path, text, (size_t)bytes, NULL);
+        (void)cairn_replace_file(session_file(path, plan, table, side), token, (size_t)bytes, NULL);
     }
+    return status;
 }
 
-bool lab_prepare(lab_plan *plan)
+bool lab_prepare(const lab_plan *plan)
 {
-    static const char *const modes[LAB_STORE][2] = {
-        {"--eager", "--primary"}, {"--lazy", "--primary"}, {"--eager", "--any"}, {"--lazy", "--any"}};
-    char session[CAIRN_PATH_BYTES];
     char *output = NULL;
+    int status = 0;
 
-    for (unsigned i = 0; i < LAB_TABLES; i++) {
-        int status = 0;
-
-        session_file(plan, i, 0, session);
-        if (i != LAB_STORE) {
-            status = lab_kv(plan, 0, &output, CAIRN_ARGV("table", "create", lab_names[i], modes[i][0], modes[i][1]));
-        }
-        if (status == 0) {
-            free(output);
-            output = NULL;
-            status = i == LAB_STORE
-                         ? lab_kv(plan, 0, &output, CAIRN_ARGV("put", "lab/seed", "1"))
-                         : lab_kv(plan, 0, &output,
-                                  CAIRN_ARGV("--table", lab_names[i], "--session", session, "put", "seed", "1"));
-        }
-        plan->absent[i] = status != 0 && output != NULL && strstr(output, "this version has no tables") != NULL;
+    for (unsigned table = 0; table < LAB_TABLES && status == 0; table++) {
+        status = table == LAB_STORE ? lab_kv(plan, 0, &output, CAIRN_ARGV("put", "lab/seed", "1"))
+                                    : create_table(plan, table, &output);
         if (status != 0) {
-            fprintf(stderr, "cairn: lab: %s: %s%s", lab_titles[i], plan->absent[i] ? "left out: " : "",
-                    output == NULL ? "cannot run cairn kv\n" : output);
+            fprintf(stderr, "cairn: lab: %s: %s", lab_titles[table], output == NULL ? "cannot run cairn kv\n" : output);
         }
-        if (status != 0 && !plan->absent[i]) {
-            free(output);
-            return false;
-        }
-        free(output);
-        output = NULL;
-        share_session(plan, i);
     }
-    return true;
+    free(output);
+    return status == 0;
 }
 
 void lab_clean(const lab_plan *plan)
 {
     char *keys = NULL, *rest = NULL;
 
-    for (unsigned i = 0; i < LAB_STORE; i++) {
-        (void)lab_kv(plan, 0, NULL, CAIRN_ARGV("table", "drop", lab_names[i]));
+    for (unsigned table = 0; table < LAB_STORE; table++) {
+        (void)lab_kv(plan, 0, NULL, CAIRN_ARGV("table", "drop", lab_names[table]));
     }
-    (void)lab_kv(plan, 0, &keys, CAIRN_ARGV("list", "lab/"));
-    for (char *key = keys == NULL ? NULL : strtok_r(keys, "\n", &rest); key != NULL;
-         key = strtok_r(NULL, "\n", &rest)) {
-        key[strcspn(key, "\t")] = '\0';
-        (void)lab_kv(plan, 0, NULL, CAIRN_ARGV("del", key));
+    if (lab_kv(plan, 0, &keys, CAIRN_ARGV("list", "lab/")) == 0) {
+        for (char *key = strtok_r(keys, "\n", &rest); key != NULL; key = strtok_r(NULL, "\n", &rest)) {
+            key[strcspn(key, "\t")] = '\0';
+            (void)lab_kv(plan, 0, NULL, CAIRN_ARGV("del", key));
+        }
     }
     free(keys);
 }
 
-static int request(const lab_plan *plan, unsigned table, unsigned side, lab_what what, uint32_t number, char **output)
-{
-    static const char *const levels[LAB_WHATS] = {
-        [LAB_STRONG] = "strong", [LAB_SESSION] = "session", [LAB_WEAK] = "weak"};
-    char key[40], session[CAIRN_PATH_BYTES];
+/* --- One request at a time --- */
 
-    session_file(plan, table, side, session);
-    (void)snprintf(key, sizeof key, "%s%u-%u", table == LAB_STORE ? "lab/" : "", side, number);
+static int request(const lab_plan *plan, unsigned table, unsigned side, unsigned kind, uint32_t number, char **output)
+{
+    char key[32], session[CAIRN_PATH_BYTES];
+
+    (void)lab_key(key, table, side, number);
     if (table == LAB_STORE) {
-        return what == LAB_WRITE ? lab_kv(plan, side, output, CAIRN_ARGV("--timeout", "1", "put", key, "1"))
+        return kind == LAB_WRITE ? lab_kv(plan, side, output, CAIRN_ARGV("--timeout", "1", "put", key, "1"))
                                  : lab_kv(plan, side, output, CAIRN_ARGV("--timeout", "1", "get", "lab/seed"));
     }
-    if (what == LAB_WRITE) {
+    if (kind == LAB_WRITE) {
         return lab_kv(plan, side, output,
                       CAIRN_ARGV("--timeout", "1", "--table", lab_names[table], "put",
-                                 table == LAB_MERGED && number == 0 ? "both" : key, key));
+                                 table == LAB_LAZY_ANY && number == 0 ? "both" : key, key));
     }
     return lab_kv(plan, side, output,
-                  CAIRN_ARGV("--timeout", "1", "--table", lab_names[table], "get", "seed", "--level", levels[what],
-                             what == LAB_SESSION ? "--session" : NULL, session));
+                  CAIRN_ARGV("--timeout", "1", "--table", lab_names[table], "get", "seed", "--level", lab_kinds[kind],
+                             kind == LAB_SESSION ? "--session" : NULL, session_file(session, plan, table, side)));
 }
 
-static void note(lab_cell *cell, bool done, double at)
+static void count_request(lab_cell *cell, bool done, double at)
 {
-    uint32_t *count = done ? &cell->done : &cell->refused;
-
-    if ((*count)++ == 0) {
-        *(done ? &cell->first_done : &cell->first_refused) = at;
+    if (done) {
+        cell->first_done = cell->done++ == 0 ? at : cell->first_done;
+        cell->last_done = at;
+    } else {
+        cell->first_refused = cell->refused++ == 0 ? at : cell->first_refused;
+        cell->last_refused = at;
     }
-    *(done ? &cell->last_done : &cell->last_refused) = at;
 }
 
-static void repeat_requests(const lab_plan *plan, lab_result *result, unsigned table, unsigned side, lab_what what)
+static void repeat_requests(const lab_plan *plan, lab_result *result, unsigned table, unsigned side, unsigned kind)
 {
-    lab_cell *cell = &result->cells[table][side][what];
+    lab_cell *cell = &result->cells[table][side][kind];
+    char *output = NULL;
 
     for (uint32_t i = 0; !atomic_load(&result->stop) && i < LAB_WRITES; i++) {
-        char *output = NULL;
-        int status = request(plan, table, side, what, i, &output);
-        const char *old = output == NULL ? NULL : strstr(output, "this may be ");
-        double age = old == NULL ? 0.0 : cairn_leading_real(old + strlen("this may be "), 0.0);
+        const bool done = request(plan, table, side, kind, i, &output) == 0;
+        const char *age = output == NULL ? NULL : strstr(output, AGE_PREFIX);
 
-        if (!atomic_load(&result->stop)) { /* what was answered after the healing says nothing of the cut */
-            note(cell, status == 0, cairn_monotonic() - result->cut_at);
-            cell->age = age > cell->age ? age : cell->age;
+        if (!atomic_load(&result->stop)) { /* a response after healing shows nothing about the partition */
+            count_request(cell, done, cairn_monotonic() - result->cut_at);
+            cell->age = fmax(cell->age, age == NULL ? 0.0 : cairn_leading_real(age + strlen(AGE_PREFIX), 0.0));
         }
-        cell->acknowledged[i] = what == LAB_WRITE && status == 0;
-        free(output);
+        cell->acknowledged[i] = kind == LAB_WRITE && done;
         cairn_sleep(PAUSE_SECONDS);
     }
+    free(output);
 }
 
-static bool began(pid_t child)
+/* --- --keys: many writes at once, by the library --- */
+
+static cairn_status submit_put(cairn_client *client, unsigned slot, unsigned side, uint32_t number, cairn_error *error)
 {
+    char key[40];
+    const size_t key_bytes = (size_t)snprintf(key, sizeof key, "many-%u-%u", side, number);
+    const tb_write put = {.kind = TB_PUT, .key = key, .key_bytes = key_bytes, .value = "1", .bytes = 1};
+
+    return cairn_client_table_submit(client, slot, lab_names[LAB_LAZY_ANY],
+                                     &(tb_request){.writes = true, .write = &put, .write_count = 1}, error);
+}
+
+static void write_keys(const lab_plan *plan, lab_result *result, unsigned side)
+{
+    char dir[CAIRN_PATH_BYTES];
+    cairn_client client;
+    cairn_error error;
+    uint32_t begun = 0;
+    cairn_status status = cairn_client_open(&client, lab_side_dir(dir, plan, side), INFINITY, &error);
+
+    for (unsigned slot = 0; status == CAIRN_OK && slot < AT_ONCE && begun < plan->keys; slot++) {
+        status = submit_put(&client, slot, side, ++begun, &error);
+    }
+    while (status == CAIRN_OK && client.pending > 0 && !atomic_load(&result->stop)) {
+        cairn_reply reply;
+
+        status = cairn_client_table_next(&client, cairn_monotonic() + POLL_SECONDS, &reply, &error);
+        if (status == CAIRN_E_TIMEOUT) {
+            status = CAIRN_OK;
+        } else if (status == CAIRN_OK && reply.table.status != CAIRN_OK) {
+            status = cairn_client_table_refusal(&reply.table, &error);
+        } else if (status == CAIRN_OK) {
+            atomic_fetch_add(&result->keys, 1);
+            status = begun < plan->keys ? submit_put(&client, reply.slot, side, ++begun, &error) : CAIRN_OK;
+        }
+    }
+    if (status != CAIRN_OK) {
+        fprintf(stderr, "cairn: lab: --keys: %s\n", error.text);
+    }
+    cairn_client_close(&client);
+}
+
+/* --- Their processes --- */
+
+/* A table of LAB_TABLES starts the writer of --keys. */
+static bool start_client(const lab_plan *plan, lab_result *result, unsigned table, unsigned side, unsigned kind)
+{
+    const pid_t child = cairn_fork(SIGKILL);
+
     if (child < 0) {
         perror("cairn: lab: fork");
         return false;
+    }
+    if (child == 0) {
+        if (table == LAB_TABLES) {
+            write_keys(plan, result, side);
+        } else {
+            repeat_requests(plan, result, table, side, kind);
+        }
+        _exit(0);
     }
     clients[client_count++] = child;
     return true;
@@ -190,37 +242,19 @@ static bool began(pid_t child)
 
 bool lab_start_clients(const lab_plan *plan, lab_result *result)
 {
-    for (unsigned side = 0; side < plan->sides && plan->keys > 0; side++) {
-        const pid_t child = cairn_fork(SIGKILL);
+    bool started = true;
 
-        if (child == 0) {
-            lab_write_keys(plan, result, side);
-            _exit(0);
-        }
-        if (!began(child)) {
-            return false;
-        }
-    }
-    for (unsigned table = 0; table < LAB_TABLES; table++) {
-        for (unsigned side = 0; side < plan->sides; side++) {
-            for (lab_what what = LAB_WRITE; what < LAB_WHATS; what++) {
-                pid_t child;
+    for (unsigned side = 0; side < plan->sides && started; side++) {
+        started = plan->keys == 0 || start_client(plan, result, LAB_TABLES, side, LAB_WRITE);
+        for (unsigned table = 0; table < LAB_TABLES; table++) {
+            const unsigned last = table == LAB_STORE ? LAB_STRONG : LAB_WEAK; /* the store has no levels */
 
-                if (plan->absent[table] || (table == LAB_STORE && what > LAB_STRONG)) {
-                    continue; /* the store has no levels */
-                }
-                child = cairn_fork(SIGKILL);
-                if (child == 0) {
-                    repeat_requests(plan, result, table, side, what);
-                    _exit(0);
-                }
-                if (!began(child)) {
-                    return false;
-                }
+            for (unsigned kind = LAB_WRITE; kind <= last && started; kind++) {
+                started = start_client(plan, result, table, side, kind);
             }
         }
     }
-    return true;
+    return started;
 }
 
 void lab_wait_for_clients(void)

@@ -1,13 +1,14 @@
-/* cairn lab partition: hosts on this machine, with a job on them.
+/* cairn lab partition: hosts simulated on this machine, with a job on them.
  *
- * A host has a network, a name, processes and a /dev/shm of its own. All are made from within one more,
- * the hub, which holds the bridge between them, mpirun and the drill. Its first process is the drill. So
- * when that ends, or whoever started it, the kernel ends all others, and their networks go with them.
- * What is on disk is removed by a process that outlives them all. */
+ * A host has its own network, name, processes and /dev/shm. All are created from within one more, the
+ * hub, which holds the bridge between them, mpirun and the drill. The drill is the hub's first process:
+ * when it or its parent ends, the kernel ends all others, and their networks go with them. A process
+ * that outlives them all removes the files. */
 #define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): unshare
 #include "cli/lab/lab.h"
 
 #include "os/dir.h"
+#include "os/file.h"
 #include "rundir/config.h"
 #include "rundir/paths.h"
 
@@ -17,14 +18,13 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mount.h>
-#include <sys/prctl.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 enum { SERVES_WITHIN = 60, ENDS_WITHIN = 20, HUB = 1, FIRST = 10 }; /* HUB, FIRST: last parts of addresses */
 
-/* --- commands ------------------------------------------------------------------------------------- */
+/* --- Commands --- */
 
 static bool run(const char *const *argv)
 {
@@ -48,7 +48,7 @@ static bool run_in(pid_t pid, const char *command)
                     : run(CAIRN_ARGV("nsenter", "--net", "--target", target, "/bin/sh", "-c", command));
 }
 
-static bool hears(const lab_plan *plan, unsigned from, unsigned to)
+static bool passes(const lab_plan *plan, unsigned from, unsigned to)
 {
     unsigned a = plan->side_of[from], b = plan->side_of[to];
 
@@ -62,12 +62,12 @@ bool lab_cut(const lab_plan *plan)
     if (plan->cut != NULL) {
         return run_in(0, plan->cut);
     }
-    for (unsigned to = 0; to < plan->processes; to++) {
-        for (unsigned from = 0; from < plan->processes && good; from++) {
+    for (unsigned to = 0; to < plan->ranks; to++) {
+        for (unsigned from = 0; from < plan->ranks && good; from++) {
             char command[120];
 
             (void)snprintf(command, sizeof command, "iptables -A INPUT -s 10.79.0.%u -j DROP", FIRST + from);
-            good = hears(plan, from, to) || run_in(plan->hosts[to], command);
+            good = passes(plan, from, to) || run_in(plan->hosts[to], command);
         }
     }
     return good;
@@ -80,31 +80,31 @@ bool lab_heal(const lab_plan *plan)
     if (plan->heal != NULL) {
         return run_in(0, plan->heal);
     }
-    for (unsigned i = 0; i < plan->processes; i++) {
+    for (unsigned i = 0; i < plan->ranks; i++) {
         good = run_in(plan->hosts[i], "iptables -F INPUT") && good;
     }
     return good;
 }
 
-/* --- hosts ---------------------------------------------------------------------------------------- */
+/* --- Hosts --- */
 
-/* Mounts of its own, and what a host does not share with others. */
+#define NAMESPACES (CLONE_NEWNET | CLONE_NEWUTS | CLONE_NEWNS | CLONE_NEWPID)
+
+/* Sets up new namespaces. */
 static bool settle(const char *name)
 {
     return sethostname(name, strlen(name)) == 0 && mount("none", "/", NULL, MS_REC | MS_PRIVATE, NULL) == 0 &&
            mount("proc", "/proc", "proc", 0, NULL) == 0 && mount("tmpfs", "/dev/shm", "tmpfs", 0, NULL) == 0;
 }
 
-/* The first process of a host takes in orphans. */
-static _Noreturn void be_host(const char *name, int ready)
+/* The first process of a host writes 0 to `report` when it is ready, and then reaps orphans. */
+static _Noreturn void be_host(const char *name, int report)
 {
-    (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (!settle(name)) {
         perror("cairn: lab: a host");
         _exit(1);
     }
-    (void)!write(ready, "+", 1);
-    (void)close(ready);
+    (void)!write(report, &(pid_t){0}, sizeof(pid_t));
     for (;;) {
         if (waitpid(-1, NULL, 0) < 0) {
             cairn_sleep(0.1);
@@ -112,57 +112,39 @@ static _Noreturn void be_host(const char *name, int ready)
     }
 }
 
-/* The process between the hub and a host's first one: it waits for that, and ends it by ending. */
-static _Noreturn void be_outer(const char *name, int told, int ready)
-{
-    pid_t first;
-
-    if (unshare(CLONE_NEWNET | CLONE_NEWUTS | CLONE_NEWNS | CLONE_NEWPID) != 0) {
-        perror("cairn: lab: a host");
-        _exit(1);
-    }
-    first = cairn_fork(0);
-    if (first == 0) {
-        (void)close(told);
-        be_host(name, ready);
-    }
-    (void)close(ready);
-    (void)!write(told, &first, sizeof first);
-    (void)close(told);
-    (void)cairn_child_wait(first);
-    _exit(0);
-}
-
-/* Its first process, as this one sees it; 0: none. */
+/* Returns the host's first process, or 0. Only its parent knows its id in the hub, and reports that. */
 static pid_t make_host(const char *name)
 {
-    int told[2], ready[2];
-    pid_t first = 0;
-    char word;
+    pid_t reports[2]; /* in either order */
+    int ends[2];
 
-    if (pipe2(told, O_CLOEXEC) != 0 || pipe2(ready, O_CLOEXEC) != 0) {
+    if (pipe2(ends, O_CLOEXEC) != 0) {
         return 0;
     }
     if (cairn_fork(SIGKILL) == 0) {
-        (void)close(told[0]);
-        (void)close(ready[0]);
-        be_outer(name, told[1], ready[1]);
+        const pid_t first = unshare(NAMESPACES) == 0 ? cairn_fork(SIGKILL) : -1;
+
+        if (first == 0) {
+            be_host(name, ends[1]);
+        }
+        if (first < 0 || !cairn_write_all(ends[1], &first, sizeof first) || close(ends[1]) != 0) {
+            perror("cairn: lab: a host");
+            _exit(1);
+        }
+        _exit(cairn_child_wait(first));
     }
-    (void)close(told[1]);
-    (void)close(ready[1]);
-    if (read(told[0], &first, sizeof first) != sizeof first || read(ready[0], &word, 1) != 1) {
-        first = 0;
-    }
-    (void)close(told[0]);
-    (void)close(ready[0]);
-    return first;
+    (void)close(ends[1]);
+    const bool ready = cairn_read_all(ends[0], reports, sizeof reports) == sizeof reports;
+
+    (void)close(ends[0]);
+    return ready ? reports[0] + reports[1] : 0;
 }
 
-/* After a long cut TCP would wait for seconds before it sends again what was lost. With shorter pauses it
- * must try more often before it gives a connection up. Linux has this from 6.15 on. */
-static bool repeat_soon(const lab_plan *plan, pid_t host)
+/* After a long partition TCP would wait for seconds before it retransmits. With a shorter timeout it
+ * must try more often before it gives up a connection. Linux has this setting from 6.15 on. */
+static bool limit_retransmission_timeout(const lab_plan *plan, pid_t host)
 {
-    const double tries = 255; /* the most that there can be */
+    const double tries = 255; /* the maximum */
     double pause = plan->seconds * 2000 / tries;
     char command[200];
 
@@ -184,7 +166,7 @@ static bool make_network(lab_plan *plan)
     if (!run_in(0, command)) {
         return false;
     }
-    for (unsigned i = 0; i < plan->processes; i++) {
+    for (unsigned i = 0; i < plan->ranks; i++) {
         char name[16];
 
         (void)snprintf(name, sizeof name, "lab%u", i);
@@ -197,14 +179,14 @@ static bool make_network(lab_plan *plan)
         }
         (void)snprintf(command, sizeof command,
                        "ip link set lo up && ip address add 10.79.0.%u/24 dev net && ip link set net up", FIRST + i);
-        if (!run_in(plan->hosts[i], command) || !repeat_soon(plan, plan->hosts[i])) {
+        if (!run_in(plan->hosts[i], command) || !limit_retransmission_timeout(plan, plan->hosts[i])) {
             return false;
         }
     }
     return true;
 }
 
-/* --- the job -------------------------------------------------------------------------------------- */
+/* --- The job --- */
 
 /* How mpirun starts a daemon on a host, in place of ssh; and the list of hosts. */
 static bool write_files(const lab_plan *plan)
@@ -220,7 +202,7 @@ static bool write_files(const lab_plan *plan)
         return false;
     }
     fprintf(enter, "#!/bin/sh\ncase $1 in\n");
-    for (unsigned i = 0; i < plan->processes; i++) {
+    for (unsigned i = 0; i < plan->ranks; i++) {
         fprintf(enter, "10.79.0.%u) pid=%d ;;\n", FIRST + i, (int)plan->hosts[i]);
         fprintf(hosts, "10.79.0.%u slots=1\n", FIRST + i);
     }
@@ -242,7 +224,7 @@ static pid_t start_job(const lab_plan *plan, const char *log)
     (void)setenv("OMPI_MCA_plm_rsh_agent", cairn_path_join(path, plan->scratch, "enter"), 1);
     (void)setenv("PRTE_MCA_plm_ssh_agent", path, 1);
     (void)setenv("TMPDIR", plan->scratch, 1); /* Open MPI leaves directories there when it is killed */
-    (void)snprintf(ranks, sizeof ranks, "%u", plan->processes);
+    (void)snprintf(ranks, sizeof ranks, "%u", plan->ranks);
     /* All hosts and clients share this machine, so a leader is often late. Each new leader gives all
      * leases their full time again, and many elections would keep a dead primary in its place. */
     cairn_config_set_default(CONFIG_ELECTION, "1.0");
@@ -268,7 +250,7 @@ bool lab_link_sides(const lab_plan *plan)
 {
     bool good = true;
 
-    for (unsigned i = 0; i < plan->processes && good; i++) {
+    for (unsigned i = 0; i < plan->ranks && good; i++) {
         char dir[CAIRN_PATH_BYTES], link[CAIRN_PATH_BYTES], target[CAIRN_PATH_BYTES];
 
         (void)cairn_rundir_numbered(link, lab_side_dir(dir, plan, plan->side_of[i]), RUNDIR_SOCKET, i, NULL);
@@ -308,7 +290,7 @@ static int drill_on_job(lab_plan *plan, int (*drill)(lab_plan *plan))
     return status;
 }
 
-/* --- around all of it ----------------------------------------------------------------------------- */
+/* --- Around all of it --- */
 
 void lab_sweep(const char *scratch)
 {
@@ -341,7 +323,6 @@ static _Noreturn void be_hub(lab_plan *plan, int (*drill)(lab_plan *plan))
 {
     int status = CAIRN_EXIT_FAILURE;
 
-    (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (!settle("lab") || !make_network(plan) || !write_files(plan) || !lab_link_sides(plan)) {
         fprintf(stderr, "cairn: lab: cannot set up network namespaces for the hosts\n");
     } else {
@@ -361,11 +342,11 @@ int lab_on_hosts(lab_plan *plan, int (*drill)(lab_plan *plan))
         return CAIRN_EXIT_CANNOT_WRITE;
     }
     plan->dir = cairn_path_join(dir, plan->scratch, "D");
-    if (unshare(CLONE_NEWNET | CLONE_NEWUTS | CLONE_NEWNS | CLONE_NEWPID) != 0) {
+    if (unshare(NAMESPACES) != 0) {
         fprintf(stderr, "cairn: lab: cannot set up network namespaces for the hosts: %s\n", strerror(errno));
         return CAIRN_EXIT_CANNOT_WRITE;
     }
-    hub = cairn_fork(0);
+    hub = cairn_fork(SIGKILL);
     if (hub == 0) {
         be_hub(plan, drill);
     }

@@ -7,7 +7,6 @@
 #include "cli/common.h"
 #include "cli/options.h"
 #include "os/proc.h"
-#include "rundir/config.h"
 
 #include <errno.h>
 #include <sys/mman.h>
@@ -74,16 +73,12 @@ static void interrupt(int number)
     interrupted = number;
 }
 
-static void wait_until(double end)
+/* Only simulated hosts stay partitioned for longer than was requested. */
+static void wait_out_partition(const lab_plan *plan, lab_result *result)
 {
-    while (cairn_monotonic() < end && interrupted == 0) {
+    while (cairn_monotonic() < result->cut_at + plan->seconds && interrupted == 0) {
         cairn_sleep(0.02);
     }
-}
-
-/* Only hosts of the drill stay cut for longer than was asked. */
-static void wait_for_majority(const lab_plan *plan, lab_result *result)
-{
     result->seconds = plan->seconds;
     if (plan->cut != NULL || lab_stalled(plan, result) == LAB_TABLES) {
         return;
@@ -96,64 +91,40 @@ static void wait_for_majority(const lab_plan *plan, lab_result *result)
     }
 }
 
-static int judge(const lab_plan *plan, const lab_result *result)
-{
-    unsigned stalled = lab_stalled(plan, result);
-
-    if (stalled != LAB_TABLES) {
-        fprintf(stderr,
-                "cairn: lab: %s: the majority did not get to write within %.1f s. Try a longer --for, or a "
-                "larger %s for the job if its hosts are busy\n",
-                lab_titles[stalled], result->seconds, cairn_config_name(CONFIG_ELECTION));
-    }
-    if (!lab_guarantees_held(result)) {
-        return CAIRN_EXIT_FAILURE;
-    }
-    return stalled == LAB_TABLES ? CAIRN_EXIT_OK : CAIRN_EXIT_AGAIN;
-}
-
-/* Cut, ask, heal, compare. */
+/* Partitions, runs the clients, heals, and evaluates. */
 static int drill(lab_plan *plan)
 {
     lab_result *result = mmap(NULL, sizeof *result, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-    int status = CAIRN_EXIT_FAILURE;
-    bool healed;
 
     if (result == MAP_FAILED || !lab_prepare(plan)) {
         return CAIRN_EXIT_FAILURE;
     }
     fprintf(stderr, "cairn: lab: partitioned for %g s\n", plan->seconds);
-    if (lab_cut(plan)) {
-        result->cut_at = cairn_monotonic();
-        if (lab_start_clients(plan, result)) {
-            wait_until(result->cut_at + plan->seconds);
-            wait_for_majority(plan, result);
-            status = CAIRN_EXIT_OK;
-        }
-    } else {
+    bool ran = lab_cut(plan);
+
+    result->cut_at = cairn_monotonic();
+    if (!ran) {
         fprintf(stderr, "cairn: lab: cannot partition the network\n");
+    } else if ((ran = lab_start_clients(plan, result))) {
+        wait_out_partition(plan, result);
     }
     atomic_store(&result->stop, true);
-    healed = lab_heal(plan);
-    if (healed && status == CAIRN_EXIT_OK && interrupted == 0) {
-        fprintf(stderr, "cairn: lab: healed\n");
-        lab_time_healing(plan, result);
-    }
-    lab_wait_for_clients();
+    const bool healed = lab_heal(plan);
+
     if (!healed) {
         fprintf(stderr, "cairn: lab: cannot heal the network\n");
-        return CAIRN_EXIT_FAILURE;
+    } else if (ran && interrupted == 0) { /* at once, while clients may still wait for responses */
+        fprintf(stderr, "cairn: lab: healed\n");
+        lab_await_convergence(plan, cairn_monotonic(), result->equal_after);
     }
-    if (status == CAIRN_EXIT_OK && interrupted == 0) {
-        lab_count_losses(plan, result);
-        status = lab_print(plan, result);
-        status = status == CAIRN_EXIT_OK ? judge(plan, result) : status;
-    }
-    return interrupted != 0 ? 128 + (int)interrupted : status;
+    lab_wait_for_clients();
+    const int code = healed && ran && interrupted == 0 ? lab_evaluate(plan, result) : CAIRN_EXIT_FAILURE;
+
+    return healed && interrupted != 0 ? 128 + (int)interrupted : code;
 }
 
-/* A job of the user: what was made in it is deleted. */
-static int drill_on_theirs(lab_plan *plan)
+/* On a job of the user. The tables and keys of the drill are deleted afterwards. */
+static int drill_on_running_job(lab_plan *plan)
 {
     struct sigaction action = {.sa_handler = interrupt};
     int status;
@@ -173,11 +144,11 @@ static int drill_on_theirs(lab_plan *plan)
 static bool read_sides(const char *at, lab_plan *plan)
 {
     for (uint32_t count; plan->sides < LAB_SIDES && cairn_take_spaces(&at) && cairn_take_u32(&at, &count); at++) {
-        if (count == 0 || count > LAB_PROCESSES - plan->processes) {
+        if (count == 0 || count > LAB_RANKS - plan->ranks) {
             return false;
         }
         while (count-- > 0) {
-            plan->side_of[plan->processes++] = plan->sides;
+            plan->side_of[plan->ranks++] = plan->sides;
         }
         plan->sides++;
         plan->one_way = plan->one_way || *at == '>';
@@ -204,7 +175,7 @@ static int start(lab_plan *plan)
         perror("cairn: lab");
         return CAIRN_EXIT_FAILURE;
     }
-    status = plan->dir == NULL ? lab_on_hosts(plan, drill) : drill_on_theirs(plan);
+    status = plan->dir == NULL ? lab_on_hosts(plan, drill) : drill_on_running_job(plan);
     lab_sweep(plan->scratch);
     return status;
 }
@@ -233,7 +204,7 @@ int cairn_cli_lab(int argc, char **argv)
     }
     if (!read_sides(argv[optind + 1], &plan)) {
         return cairn_cli_usage_error("lab", "%s: must be 2 to %d sides with at most %d ranks in all, such as 3|2",
-                                     argv[optind + 1], LAB_SIDES, LAB_PROCESSES);
+                                     argv[optind + 1], LAB_SIDES, LAB_RANKS);
     }
     if ((plan.dir == NULL) != (plan.cut == NULL) || (plan.dir == NULL) != (plan.heal == NULL) ||
         (plan.via_count > 0 && (plan.dir == NULL || plan.via_count != plan.sides))) {

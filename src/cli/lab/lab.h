@@ -1,4 +1,4 @@
-/* cairn lab partition: a cut through a running job, and what clients on each side can do then. */
+/* cairn lab partition: a network partition in a running job, and what clients on each side can do. */
 #ifndef CAIRN_CLI_LAB_H
 #define CAIRN_CLI_LAB_H
 
@@ -9,83 +9,84 @@
 #include <stdatomic.h>
 #include <stdio.h>
 
-#define LAB_PROCESSES 9
-#define LAB_SIDES     4
-#define LAB_ALL       LAB_SIDES /* a side: the whole job */
-#define LAB_TABLES    5         /* the store of the job is the last one */
-#define LAB_STORE     (LAB_TABLES - 1)
-#define LAB_MERGED    3    /* lazy, any: the first write of each side is to the same key */
-#define LAB_WRITES    4096 /* of one client */
+#define LAB_RANKS  9
+#define LAB_SIDES  4
+#define LAB_ALL    LAB_SIDES /* as a side: the whole job */
+#define LAB_WRITES 4096      /* of one client */
+
+/* The job's store counts as a table. In LAB_LAZY_ANY the first write of each side is to the same key. */
+enum { LAB_EAGER_PRIMARY, LAB_LAZY_PRIMARY, LAB_EAGER_ANY, LAB_LAZY_ANY, LAB_STORE, LAB_TABLES };
+/* Each table has a client of each kind on each side. */
+enum { LAB_WRITE, LAB_STRONG, LAB_SESSION, LAB_WEAK, LAB_KINDS };
+
+extern const char *const lab_names[LAB_STORE], *const lab_titles[LAB_TABLES], *const lab_kinds[LAB_KINDS];
 
 typedef struct lab_plan {
-    unsigned side_of[LAB_PROCESSES], processes, sides;
-    bool one_way; /* the first side hears nothing of the second one, which hears it */
+    unsigned side_of[LAB_RANKS], ranks, sides;
+    bool one_way; /* packets still pass from the first side to the second */
     double seconds;
-    uint32_t keys;              /* that each side writes to the lazy table of any copy, besides */
+    uint32_t keys;              /* further keys that each side writes to LAB_LAZY_ANY */
     const char *dir;            /* of the job */
-    const char *cut, *heal;     /* commands of the user; NULL: hosts are made */
-    const char *via[LAB_SIDES]; /* before the clients of a side, to run them there */
+    const char *cut, *heal;     /* the user's commands; NULL: hosts are simulated */
+    const char *via[LAB_SIDES]; /* prefixes of the clients' commands */
     unsigned via_count;
     bool json;
-    bool absent[LAB_TABLES];        /* the job is of a version without this mode */
     char self[CAIRN_PATH_BYTES];    /* this program */
-    char scratch[CAIRN_PATH_BYTES]; /* for files of the drill */
-    pid_t hosts[LAB_PROCESSES];     /* their first processes; 0: not made here */
+    char scratch[CAIRN_PATH_BYTES]; /* a temporary directory */
+    pid_t hosts[LAB_RANKS];         /* the first process of each simulated host */
 } lab_plan;
 
-typedef enum lab_what { LAB_WRITE, LAB_STRONG, LAB_SESSION, LAB_WEAK, LAB_WHATS } lab_what;
-
-/* What became of one client's requests. Times are seconds after the cut. */
+/* The requests of one client. Times are seconds after the partition began. */
 typedef struct lab_cell {
     uint32_t done, refused;
     double first_done, last_done, first_refused, last_refused;
-    double age; /* of the oldest that was read */
+    double age; /* of the oldest result that was read */
     bool acknowledged[LAB_WRITES];
 } lab_cell;
 
+/* Shared with the clients' processes. */
 typedef struct lab_result {
     atomic_bool stop;
-    double cut_at, seconds; /* of the cut */
-    lab_cell cells[LAB_TABLES][LAB_SIDES][LAB_WHATS];
-    /* After the healing. */
-    double equal_after[LAB_TABLES]; /* seconds; below 0: they never were */
+    double cut_at, seconds; /* of the partition */
+    lab_cell cells[LAB_TABLES][LAB_SIDES][LAB_KINDS];
+    atomic_uint keys;               /* acknowledged, of --keys */
+    double equal_after[LAB_TABLES]; /* seconds from healing to convergence; negative: never */
     uint32_t written[LAB_TABLES], missing[LAB_TABLES], reported[LAB_TABLES];
-    uint32_t siblings; /* of a key that all sides wrote */
-    atomic_uint keys[LAB_SIDES];
+    uint32_t siblings; /* of the key that all sides wrote */
 } lab_result;
 
-extern const char *const lab_names[LAB_TABLES], *const lab_titles[LAB_TABLES];
+/* --- hosts.c --- */
 
-/* hosts.c: make hosts and a job on them, and call the drill there. Whatever happens, nothing is
- * left of them. Returns its exit status. */
+/* Simulates hosts, starts a job on them, and returns the exit status of `drill`. Nothing is left of
+ * them, whatever happens. */
 int lab_on_hosts(lab_plan *plan, int (*drill)(lab_plan *plan));
-/* A process that removes the directory when this one and its children have ended in any way. */
+/* Starts a process that removes the directory when this one and its children have ended in any way. */
 bool lab_leave_sweeper(const char *scratch);
 void lab_sweep(const char *scratch);
-/* The sockets of each side in a directory of their own, so that its clients reach no other rank. */
+/* Links the sockets of each side into a directory, so that its clients reach no other rank. */
 bool lab_link_sides(const lab_plan *plan);
 const char *lab_side_dir(char path[CAIRN_PATH_BYTES], const lab_plan *plan, unsigned side);
 bool lab_cut(const lab_plan *plan);
 bool lab_heal(const lab_plan *plan);
 
-/* clients.c: `cairn kv ARGUMENTS` on a side; *output: what it printed, both streams, to free(); may
- * be NULL. The exit status. */
+/* --- clients.c --- */
+
+/* Runs `cairn kv` on a side, and returns its exit status. *output (may be NULL) gets both of its
+ * streams, or NULL, in place of what it pointed to, which is freed. */
 int lab_kv(const lab_plan *plan, unsigned side, char **output, const char *const *arguments);
-bool lab_prepare(lab_plan *plan);                                 /* tables, with a key */
-void lab_clean(const lab_plan *plan);                             /* and deletes them */
-bool lab_start_clients(const lab_plan *plan, lab_result *result); /* until result->stop */
+const char *lab_key(char key[32], unsigned table, unsigned side, uint32_t number); /* of a client's write */
+bool lab_prepare(const lab_plan *plan); /* creates the tables, with one key */
+void lab_clean(const lab_plan *plan);
+bool lab_start_clients(const lab_plan *plan, lab_result *result); /* they run until result->stop */
 void lab_wait_for_clients(void);
 
-/* keys.c: writes plan->keys keys to the table LAB_MERGED on a side, many at once, until result->stop. */
-void lab_write_keys(const lab_plan *plan, lab_result *result, unsigned side);
+/* --- results.c --- */
 
-/* after.c */
-/* At once after the healing, while the clients may still wait for their last answers. */
-void lab_time_healing(const lab_plan *plan, lab_result *result);
-void lab_count_losses(const lab_plan *plan, lab_result *result);
-bool lab_guarantees_held(const lab_result *result); /* false: a mode has violated its guarantee */
-/* A table that the side with the majority has not written to during the cut; LAB_TABLES: none. */
+/* Waits until the replicas of each table are equal, for a limited time, and sets `equal_after`. */
+void lab_await_convergence(const lab_plan *plan, double healed_at, double equal_after[LAB_TABLES]);
+/* After the clients have ended: counts the losses, prints the results, and returns the exit status. */
+int lab_evaluate(const lab_plan *plan, lab_result *result);
+/* Returns a table that the majority has not written to during the partition, or LAB_TABLES. */
 unsigned lab_stalled(const lab_plan *plan, const lab_result *result);
-int lab_print(const lab_plan *plan, const lab_result *result);
 
 #endif
