@@ -204,14 +204,10 @@ static void take_messages(int count, const MPI_Request *handles)
 static void await_any(int count, const MPI_Request *handles)
 {
     static uint32_t *senders; /* kept, since a recovery leaves the wait by longjmp */
-    static int capacity;
+    static size_t capacity;
     size_t sender_count = 0;
 
-    if (count > capacity) {
-        free(senders);
-        senders = memory_alloc((size_t)count * sizeof *senders);
-        capacity = count;
-    }
+    memory_require(CAIRN_RESERVE(senders, capacity, (size_t)count));
     for (int i = 0; i < count; i++) {
         if (is_idle(handles[i])) {
             continue;
@@ -223,7 +219,7 @@ static void await_any(int count, const MPI_Request *handles)
         senders[sender_count++] = request_awaits(of(handles[i]));
     }
     back_await_any_of(senders, sender_count);
-    message_wait(senders[0], 0);
+    message_wait(sender_count > 0 ? senders[0] : BACK_ANY, 0);
 }
 
 static int test_any(const char *call, int count, MPI_Request *handles, int *index, int *flag, MPI_Status *status)
