@@ -134,8 +134,9 @@ http_round() {
 
 bench_http() {
     local server request
-    section 'HTTP' "cairn serve in front of 3 ranks, with values of 256 bytes. Weak reads are compared with a
-        plain libmicrohttpd server, and the other requests with 64 clients of the job's own Unix sockets."
+    section 'HTTP' "cairn serve in front of 3 ranks, with values of 256 bytes. The baseline of weak GETs and 304s is
+        a plain libmicrohttpd server; that of other requests is 64 clients of the job's own Unix sockets. With
+        \"a key each\", every connection reads a different key."
     [ -x "$build/bin/bench_http" ] || { not_measured HTTP 'built without libmicrohttpd' && return; }
     start_service --interval off
     "$cairn" serve --dir "$service" --listen 127.0.0.1:0 >"$work/addresses" &
@@ -148,15 +149,15 @@ bench_http() {
     kill "$server"
     stop_service
     for request in 'weak GET' 304; do
-        row "$request, 64 TCP connections, against plain libmicrohttpd" /s '>=0.5' "tcp $request" library
+        row "$request, 64 TCP connections, vs. plain libmicrohttpd" /s '>=0.5' "tcp $request" library
     done
     for request in PUT 'strong GET' 'strong GET, a key each'; do
         row "$request, 64 connections to serve.sock" /s '>=0.8' "unix $request" "sockets $request"
         row "$request, 64 TCP connections" /s none "tcp $request" "sockets $request"
     done
     for request in PUT 'strong GET'; do
-        row "$request, TCP, against one socket with 64 pipelined" /s none "tcp $request" "pipelined $request"
+        row "$request, TCP, vs. 64 requests pipelined on one socket of the job" /s none "tcp $request" "pipelined $request"
     done
-    worst=yes row 'a change reaches 64 event streams, at worst' s '<=0.05' event
-    row 'share of a core for 64 idle event streams' '' '<=0.005' idle
+    worst=yes row 'worst latency of a change to 64 event streams' s '<=0.05' event
+    row 'fraction of a core used by 64 idle event streams' '' '<=0.005' idle
 }
