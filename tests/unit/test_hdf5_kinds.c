@@ -279,10 +279,10 @@ static void other_lengths_and_filters_are_named(void)
     CU_ASSERT_EQUAL(read_columns("b", NULL), CAIRN_OK);
     CU_ASSERT_STRING_EQUAL(text, "b\n1\n2\n");
     CU_ASSERT_EQUAL(read_columns("", "1001"), CAIRN_E_INVALID);
-    CU_ASSERT(strstr(error.text, "v is compressed by lzf (filter 32000), which this HDF5 library does not have") !=
+    CU_ASSERT(strstr(error.text, "v is compressed by lzf (filter 32000), which this HDF5 library has not loaded") !=
               NULL);
     CU_ASSERT_EQUAL(read_columns("v", NULL), CAIRN_E_INVALID);
-    CU_ASSERT(strstr(error.text, "v is compressed by lzf (filter 32000), which this HDF5 library does not have") !=
+    CU_ASSERT(strstr(error.text, "v is compressed by lzf (filter 32000), which this HDF5 library has not loaded") !=
               NULL);
     end();
 }

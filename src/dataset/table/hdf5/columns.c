@@ -70,7 +70,7 @@ static cairn_status check_filters(source *s, hid_t list)
             bool is_known = strcmp(filter_name(filter), "something unknown") != 0;
 
             status = hdf5_leave_out(&s->common,
-                                    "is compressed by %s (filter %d), which this HDF5 library does not have: put its "
+                                    "is compressed by %s (filter %d), which this HDF5 library has not loaded: put its "
                                     "plugin into a directory in HDF5_PLUGIN_PATH, or have the file written without it",
                                     is_known || name[0] == '\0' ? filter_name(filter) : name, (int)filter);
         }
