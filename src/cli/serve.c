@@ -5,7 +5,7 @@
 #include "cli/options.h"
 #include "os/path.h"
 #include "rundir/config.h"
-#include "supervisor/run.h"
+#include "supervisor/launcher/program.h"
 
 #include <errno.h>
 #include <string.h>
@@ -117,8 +117,7 @@ int cairn_cli_serve(int argc, char **argv)
     if (options.dir == NULL || options.dir[0] == '\0') {
         return cairn_cli_usage_error("serve", "no run directory; give --dir DIR, or set CAIRN_DIR");
     }
-    if (cairn_run_beside(CAIRN_LIBEXEC, "scan", scan, sizeof scan) ||
-        cairn_run_beside("../jobs", "scan", scan, sizeof scan)) {
+    if (cairn_find_own_job("scan", scan)) {
         options.scan = scan;
     }
     const cairn_status status = serve_until_stopped(&options, &error);

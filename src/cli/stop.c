@@ -1,41 +1,45 @@
-/* cairn stop: have the run of a folder take a last snapshot and end for good. */
-#include "rundir/stop_request.h"
+/* `cairn stop`: asks the run in DIR to take a last snapshot and end, and waits for that. */
 #include "cli/cli.h"
 #include "cli/common.h"
 #include "cli/options.h"
 #include "cli/remote.h"
-#include "os/paste.h"
-
+#include "os/shell.h"
+#include "os/time.h"
+#include "rundir/paths.h"
 #include "rundir/state.h"
+#include "rundir/stop_request.h"
+#include "supervisor/record.h"
 
 #include <errno.h>
+#include <float.h>
 #include <inttypes.h>
-#include <math.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
-#include <time.h>
-#include <unistd.h>
 
 #define TIMEOUT_SECONDS 120
 #define POLL_SECONDS    0.1
 
-static const cairn_usage_row option_rows[] = {
-    USAGE_OPTION("timeout", 't', 't', "S", USAGE_TEXT,
-                 "wait no longer than S seconds (default " USAGE_NUMBER(TIMEOUT_SECONDS) "); 0: do not wait"),
-    USAGE_FLAG("withdraw", 'w', 'w', "take the request back, as long as nobody has followed it"),
-    USAGE_OPTION("url", 0, 'u', "URL", USAGE_TEXT,
-                 "instead of DIR: of the `cairn serve` that serves it; CAIRN_TOKEN has the token"),
+typedef struct stop_settings {
+    double timeout;
+    bool withdraw;
+    const char *url;
+} stop_settings;
+
+static const cairn_usage_row rows[] = {
+    USAGE_DOUBLE("timeout", 't', stop_settings, timeout, "SECONDS", 0, DBL_MAX,
+                 "wait this long for the run to end (default " USAGE_NUMBER(TIMEOUT_SECONDS) "); 0: do not wait"),
+    USAGE_BOOL("withdraw", 'w', stop_settings, withdraw, "remove a request that no run has acted on yet"),
+    USAGE_STRING("url", 0, stop_settings, url, "URL", USAGE_TEXT,
+                 "instead of DIR: stop the job of the `cairn serve` at URL, with the bearer token in `CAIRN_TOKEN`"),
     USAGE_HELP('h'),
     USAGE_END,
 };
 
 static const cairn_usage_status statuses[] = {
-    {CAIRN_EXIT_OK, "the run has ended, or nobody runs, or (with --timeout 0) it was told"},
-    {CAIRN_EXIT_FAILURE, "nobody ever ran in DIR"},
+    {CAIRN_EXIT_OK, "the run has ended or was not running; with --timeout 0, the request was made"},
+    {CAIRN_EXIT_FAILURE, "DIR is not the directory of a run"},
     {CAIRN_EXIT_USAGE, "wrong usage"},
     {CAIRN_EXIT_CANNOT_WRITE, "DIR cannot be written"},
-    {CAIRN_EXIT_AGAIN, "still running after the timeout: the request stays"},
+    {CAIRN_EXIT_AGAIN, "still running after the timeout; the request remains"},
     {0, NULL},
 };
 
@@ -44,63 +48,51 @@ static const cairn_usage_entry files[] = {
     {NULL, NULL},
 };
 
+static const cairn_usage_entry examples[] = {
+    {"cairn stop cairn-heat", "Stop the run in ./cairn-heat after a last snapshot:"},
+    {"cairn stop --withdraw cairn-heat", "Let a queued Slurm job for that directory run after all:"},
+    {NULL, NULL},
+};
+
 const cairn_usage cairn_stop_takes = {
     .name = "stop",
-    .summary = "have the run of DIR take a last snapshot and end for good",
+    .summary = "stop a run after a last snapshot",
     .synopsis = "cairn stop [OPTIONS] DIR",
-    .about = "Have the `cairn run` of DIR take a last snapshot and end for good, with exit status 85. A batch script "
-             "of slurm/ then does not requeue its job. It works from any host that shares DIR: the request is the file "
-             "DIR/stop. It waits until the run has ended and says so in a line.\n"
-             "If nobody runs in DIR the request stays there: a job that is queued or requeued ends for good when it "
-             "starts. A start that was meant, by `cairn run` or sbatch after the request, clears it and runs.",
-    .rows = option_rows,
+    .about =
+        "Ask the `cairn run` that uses DIR to take a last snapshot and exit with status 85, and wait until it has. "
+        "Cairn's batch scripts then do not requeue the job. The request is the file DIR/stop, so it works from any "
+        "host that shares DIR.\n"
+        "If nothing is running in DIR, the request remains, and a queued or requeued job exits as soon as it "
+        "starts. Running `cairn run` or sbatch yourself clears the request; an automatic requeue does not.",
+    .rows = rows,
     .statuses = statuses,
     .operands = USAGE_FOLDER,
+    .examples = examples,
     .files = files,
     .see = "cairn-run",
 };
 
-static double now(void)
+static bool is_requested(const char *dir)
 {
-    struct timespec at;
+    char by[128];
 
-    (void)clock_gettime(CLOCK_MONOTONIC, &at);
-    return (double)at.tv_sec + 1e-9 * (double)at.tv_nsec;
+    return cairn_stop_read(dir, by, sizeof by) == CAIRN_STOP_FOR_GOOD;
 }
 
-/* What there is to go on from, 0: nothing. */
-static uint64_t newest_of(const char *dir, const cairn_run_record *record)
-{
-    cairn_entry *entries = NULL;
-    size_t count = 0;
-    uint64_t newest = 0;
-
-    if (cairn_store_list(dir, record->run, CAIRN_DEPTH_SEALS, &entries, &count, NULL) != CAIRN_OK) {
-        return 0;
-    }
-    for (size_t i = 0; i < count && newest == 0; i++) {
-        newest = entries[i].use == CAIRN_USE_YES ? entries[i].number : 0;
-    }
-    cairn_store_list_free(entries, count);
-    return newest;
-}
-
-/* The run has ended: how? The exit code. */
-static int tell_end(const char *dir, double seconds)
+static int report_end(const char *dir, double seconds)
 {
     cairn_run_record *record = NULL;
-    cairn_error error = {0};
-    uint64_t newest;
+    cairn_error error;
 
     if (cairn_run_record_read(dir, &record, &error) != CAIRN_OK) {
         return cairn_cli_fail("stop", &error);
     }
-    newest = newest_of(dir, record);
+    const uint64_t snapshot = cairn_restart_point_of(dir, record->run).snapshot;
     if (record->finished) {
         (void)cairn_stop_clear(dir);
         printf("%s: done after %.1f s, before it could be stopped\n", dir, seconds);
-    } else if (newest > 0) {
-        printf("%s: stopped after %.1f s; the newest committed snapshot is %" PRIu64 "\n", dir, seconds, newest);
+    } else if (snapshot > 0) {
+        printf("%s: stopped after %.1f s; the newest committed snapshot is %" PRIu64 "\n", dir, seconds, snapshot);
     } else {
         printf("%s: stopped after %.1f s; no snapshot was committed\n", dir, seconds);
     }
@@ -108,119 +100,92 @@ static int tell_end(const char *dir, double seconds)
     return CAIRN_EXIT_OK;
 }
 
-static int wait_for_end(const char *dir, double timeout)
+static int await_end(const char *dir, double timeout)
 {
-    const struct timespec pause = {.tv_nsec = (long)(POLL_SECONDS * 1e9)};
-    double began = now();
+    const double started = cairn_monotonic();
     cairn_rundir_holder holder;
-    char by[128];
-    cairn_error error = {0};
+    cairn_error error;
 
     while (cairn_rundir_is_held(dir, true, &holder)) {
-        if (now() - began > timeout) {
-            fprintf(stderr, "cairn: stop: %s: still running after %g s (%s); the request stays\n", dir, timeout,
+        if (cairn_monotonic() - started > timeout) {
+            fprintf(stderr, "cairn: stop: %s: still running after %g s (%s); the request remains\n", dir, timeout,
                     holder.text);
             return CAIRN_EXIT_AGAIN;
         }
-        /* A run that was just starting may have taken it for an old one; and one that is done removes it. */
-        if (cairn_stop_read(dir, by, sizeof by) != CAIRN_STOP_FOR_GOOD &&
-            cairn_stop_write(dir, CAIRN_STOP_FOR_GOOD, &error) != CAIRN_OK) {
+        /* A run that was just starting may have cleared the request as an earlier one. */
+        if (!is_requested(dir) && cairn_stop_write(dir, CAIRN_STOP_FOR_GOOD, &error) != CAIRN_OK) {
             return cairn_cli_fail("stop", &error);
         }
-        (void)nanosleep(&pause, NULL);
+        cairn_sleep(POLL_SECONDS);
     }
-    return tell_end(dir, now() - began);
+    return report_end(dir, cairn_monotonic() - started);
+}
+
+static void report_idle(const char *dir)
+{
+    cairn_run_record *record = NULL;
+    char quoted[CAIRN_PATH_BYTES];
+
+    if (cairn_run_record_read(dir, &record, NULL) == CAIRN_OK && record->finished) {
+        (void)cairn_stop_clear(dir);
+        printf("%s: nothing to stop: the run is done\n", dir);
+    } else {
+        (void)cairn_shell_quote(quoted, sizeof quoted, dir);
+        printf("%s: not running; a queued job will exit when it starts. To undo that: %s stop --withdraw %s\n", dir,
+               cairn_program_name(), quoted);
+    }
+    cairn_run_record_free(record);
 }
 
 static int stop(const char *dir, double timeout)
 {
-    cairn_run_record *record = NULL;
     cairn_rundir_holder holder;
-    cairn_error error = {0};
-    cairn_status status = cairn_stop_write(dir, CAIRN_STOP_FOR_GOOD, &error);
+    cairn_error error;
 
-    if (status != CAIRN_OK) {
+    if (cairn_stop_write(dir, CAIRN_STOP_FOR_GOOD, &error) != CAIRN_OK) {
         return cairn_cli_fail("stop", &error);
     }
-    if (cairn_rundir_is_held(dir, true, &holder)) {
-        if (timeout <= 0) {
-            printf("%s: told to stop (%s)\n", dir, holder.text);
-            return CAIRN_EXIT_OK;
-        }
-        return wait_for_end(dir, timeout);
-    }
-    status = cairn_run_record_read(dir, &record, &error);
-    if (status == CAIRN_OK && record->finished) {
-        (void)cairn_stop_clear(dir);
-        printf("%s: nothing to stop: the run is done\n", dir);
+    if (!cairn_rundir_is_held(dir, true, &holder)) {
+        report_idle(dir);
+    } else if (timeout <= 0) {
+        printf("%s: stop requested (%s)\n", dir, holder.text);
     } else {
-        char quoted[CAIRN_PATH_BYTES];
-
-        (void)cairn_cli_quote(quoted, sizeof quoted, dir);
-        printf(
-            "%s: nobody runs here; a job that is queued for it ends for good when it starts (`%s stop --withdraw %s` "
-            "takes that back)\n",
-            dir, cairn_cli_self(), quoted);
+        return await_end(dir, timeout);
     }
-    cairn_run_record_free(record);
     return CAIRN_EXIT_OK;
 }
 
 static int withdraw(const char *dir)
 {
-    char by[128];
-
-    if (cairn_stop_read(dir, by, sizeof by) != CAIRN_STOP_FOR_GOOD) {
+    if (!is_requested(dir)) {
         printf("%s: there was no request to stop\n", dir);
-        return CAIRN_EXIT_OK;
-    }
-    if (!cairn_stop_clear(dir)) {
-        fprintf(stderr, "cairn: stop: %s/stop: cannot be removed: %s\n", dir, strerror(errno));
+    } else if (cairn_stop_clear(dir)) {
+        printf("%s: the request to stop is withdrawn\n", dir);
+    } else {
+        fprintf(stderr, "cairn: stop: %s: the request cannot be removed: %s\n", dir, strerror(errno));
         return CAIRN_EXIT_CANNOT_WRITE;
     }
-    printf("%s: the request to stop is taken back\n", dir);
     return CAIRN_EXIT_OK;
 }
 
 int cairn_cli_stop(int argc, char **argv)
 {
-    cli_options o = cairn_cli_options(&cairn_stop_takes, argc, argv);
-    double timeout = TIMEOUT_SECONDS;
-    bool back = false;
-    char path[CAIRN_PATH_BYTES], *end;
-    const char *url = NULL;
+    stop_settings settings = {.timeout = TIMEOUT_SECONDS};
+    const int status = cairn_cli_parse(&cairn_stop_takes, argc, argv, &settings);
 
-    while (cairn_cli_next(&o)) {
-        switch (o.id) {
-        case 't':
-            timeout = strtod(o.value, &end);
-            if (end == o.value || *end != '\0' || !isfinite(timeout) || timeout < 0) {
-                return cairn_cli_usage_error("stop", "--timeout %s: seconds from 0 up are needed", o.value);
-            }
-            break;
-        case 'w':
-            back = true;
-            break;
-        case 'u':
-            url = o.value;
-            break;
-        }
+    if (status >= 0) {
+        return status;
     }
-    if (o.code >= 0) {
-        return o.code;
+    if (settings.url != NULL && argc == optind && !settings.withdraw) {
+        return cairn_cli_stop_remote(settings.url, settings.timeout);
     }
-    if (url != NULL && argc == optind && !back) {
-        return cairn_cli_stop_remote(url, timeout);
+    if (settings.url != NULL || argc - optind != 1) {
+        return cairn_cli_usage_error("stop", "give one DIR, or --url URL without --withdraw");
     }
-    if (url != NULL || argc - optind != 1) {
-        return cairn_cli_usage_error("stop", "one DIR is needed, or --url URL without --withdraw");
+    const char *const dir = argv[optind];
+    if (!cairn_rundir_has(dir, RUNDIR_RECORD) && !cairn_rundir_has(dir, RUNDIR_LOCK)) {
+        fprintf(stderr, "cairn: stop: %s: not the directory of a run\n", dir);
+        return CAIRN_EXIT_FAILURE;
     }
-    if (snprintf(path, sizeof path, "%s/run.json", argv[optind]) >= (int)sizeof path - 16 || access(path, F_OK) != 0) {
-        (void)snprintf(path, sizeof path, "%s/lock", argv[optind]);
-        if (access(path, F_OK) != 0) {
-            fprintf(stderr, "cairn: stop: %s: not a folder in which `cairn run` was at work\n", argv[optind]);
-            return CAIRN_EXIT_FAILURE;
-        }
-    }
-    return back ? withdraw(argv[optind]) : stop(argv[optind], timeout);
+    return settings.withdraw ? withdraw(dir) : stop(dir, settings.timeout);
 }

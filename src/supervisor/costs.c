@@ -1,115 +1,111 @@
-/* What a run has cost, for --costs: its response time, its throughput, and the number and size of
- * its messages. The processes say what they have sent with their signs of life (rundir/heartbeat.h), so
- * what one has sent before it was killed counts as well. */
-#include "cli/common.h"
-#include "supervisor/run.h"
+#include "supervisor/costs.h"
 
+#include "base/text.h"
+#include "os/durable.h"
+#include "rundir/paths.h"
+
+#include <jansson.h>
 #include <math.h>
-#include <string.h>
 
-#define MICROSECONDS 1e6
-
-void cairn_run_costs_add(cairn_run *run, const cairn_heartbeat *last)
+void cairn_costs_add_launch(cairn_costs *costs, const cairn_ranks *ranks, uint32_t cores)
 {
-    run->costs.messages += last->messages;
-    run->costs.bytes += last->bytes;
-}
+    bool all_finished = true;
 
-void cairn_run_costs_launch(cairn_run *run)
-{
-    const cairn_run_launch *launch = &run->launch;
-    bool all = launch->seen_count == launch->count;
+    costs->has_counts = costs->has_counts || ranks->joined > 0;
+    costs->messages += ranks->replaced_messages;
+    costs->bytes += ranks->replaced_bytes;
+    costs->cores = cores;
+    costs->work = 0;
+    costs->seconds = 0;
+    for (uint32_t i = 0; i < ranks->count; i++) {
+        const cairn_heartbeat *const rank = &ranks->of[i];
 
-    run->costs.took = 0;
-    run->costs.work = 0;
-    run->costs.counted = run->costs.counted || launch->seen_count > 0;
-    for (uint32_t i = 0; i < launch->count; i++) {
-        const cairn_heartbeat *beat = &launch->beats[i];
-
-        if (launch->seen[i]) {
-            cairn_run_costs_add(run, beat);
-            all = all && beat->took > 0;
-            run->costs.took = fmax(run->costs.took, (double)beat->took / MICROSECONDS);
-            run->costs.work = beat->done > run->costs.work ? beat->done : run->costs.work;
-        }
+        costs->messages += rank->messages;
+        costs->bytes += rank->bytes;
+        costs->work = rank->done > costs->work ? rank->done : costs->work;
+        costs->seconds = fmax(costs->seconds, (double)rank->took / 1e6);
+        all_finished = all_finished && rank->took > 0;
     }
-    run->costs.took = all ? run->costs.took : 0;
+    costs->seconds = all_finished ? costs->seconds : 0;
 }
 
-static json_t *real_or_null(bool known, double value)
+static json_t *real_or_null(bool is_known, double value)
 {
-    return known ? json_real(value) : json_null();
+    return is_known ? json_real(value) : json_null();
 }
 
-/* What nobody knows is null: of a program that runs without Cairn only the response time is known. */
-static json_t *describe(const cairn_run *run, double response)
+static json_t *integer_or_null(bool is_known, uint64_t value)
 {
-    const cairn_run_costs *c = &run->costs;
-    bool counted = c->counted;
-    double seconds = c->took > 0 ? c->took : response;
-
-    return json_pack("{s:i, s:i, s:i, s:f, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "processes", (int)run->options.count,
-                     "cores", (int)c->cores, "restarts", (int)run->failure_count, "response", response, "took",
-                     real_or_null(c->took > 0, c->took), "messages",
-                     counted ? json_integer((json_int_t)c->messages) : json_null(), "bytes",
-                     counted ? json_integer((json_int_t)c->bytes) : json_null(), "work",
-                     c->work > 0 ? json_integer((json_int_t)c->work) : json_null(), "messages_per_second",
-                     real_or_null(counted, (double)c->messages / seconds), "bytes_per_second",
-                     real_or_null(counted, (double)c->bytes / seconds), "work_per_second",
-                     real_or_null(c->work > 0, (double)c->work / seconds));
+    return is_known ? json_integer((json_int_t)value) : json_null();
 }
 
-static void say(cairn_run *run, double response)
+/* Returns a string to be freed, or NULL. */
+static char *format_json(const cairn_costs *costs, double response, uint32_t ranks, uint32_t restarts)
 {
-    const cairn_run_costs *c = &run->costs;
-    double seconds = c->took > 0 ? c->took : response;
-    char text[200];
-    char all[16];
-    char each[16];
-    char rate[16];
-    size_t used = (size_t)snprintf(text, sizeof text, "response time %.3f s", response);
+    const double seconds = costs->seconds > 0 ? costs->seconds : response;
+    json_t *const object = json_pack("{s:i, s:i, s:i, s:f}", "processes", (int)ranks, "cores", (int)costs->cores,
+                                     "restarts", (int)restarts, "response", response);
 
-    if (c->took > 0) {
-        (void)snprintf(text + used, sizeof text - used, ", of which the job took %.3f s", c->took);
+    (void)json_object_set_new(object, "took", real_or_null(costs->seconds > 0, costs->seconds));
+    (void)json_object_set_new(object, "messages", integer_or_null(costs->has_counts, costs->messages));
+    (void)json_object_set_new(object, "bytes", integer_or_null(costs->has_counts, costs->bytes));
+    (void)json_object_set_new(object, "work", integer_or_null(costs->work > 0, costs->work));
+    (void)json_object_set_new(object, "messages_per_second",
+                              real_or_null(costs->has_counts, (double)costs->messages / seconds));
+    (void)json_object_set_new(object, "bytes_per_second",
+                              real_or_null(costs->has_counts, (double)costs->bytes / seconds));
+    (void)json_object_set_new(object, "work_per_second", real_or_null(costs->work > 0, (double)costs->work / seconds));
+    char *const text = json_dumps(object, JSON_COMPACT | JSON_REAL_PRECISION(6));
+    json_decref(object);
+    return text;
+}
+
+static void print_costs(const cairn_costs *costs, double response, cairn_console *console)
+{
+    const double seconds = costs->seconds > 0 ? costs->seconds : response;
+    char sizes[2][CAIRN_SIZE_TEXT_BYTES];
+    char work[48] = "";
+
+    if (costs->seconds > 0) {
+        cairn_console_print(console, "response time %.3f s, of which the job took %.3f s", response, costs->seconds);
+    } else {
+        cairn_console_print(console, "response time %.3f s", response);
     }
-    cairn_run_say(run, "%s", text);
-    if (!c->counted) {
-        cairn_run_say(run, "messages: not known, since the program runs without Cairn");
+    if (!costs->has_counts) {
+        cairn_console_print(console, "messages: unknown, since the program runs without Cairn");
         return;
     }
-    cairn_cli_human(all, c->bytes);
-    cairn_cli_human(each, c->messages > 0 ? c->bytes / c->messages : 0);
-    cairn_cli_human(rate, (uint64_t)((double)c->bytes / seconds));
-    used = c->work == 0 ? 0 : (size_t)snprintf(text, sizeof text, "%.4g units of work/s, ", (double)c->work / seconds);
-    (void)snprintf(text + used, sizeof text - used, "%.4g messages/s, %s/s", (double)c->messages / seconds, rate);
-    cairn_run_say(run, "throughput %s", text);
-    cairn_run_say(run, "%llu messages of %s on average, %s in all", (unsigned long long)c->messages, each, all);
+    if (costs->work > 0) {
+        (void)snprintf(work, sizeof work, "%.4g units of work/s, ", (double)costs->work / seconds);
+    }
+    cairn_console_print(console, "throughput %s%.4g messages/s, %s/s", work, (double)costs->messages / seconds,
+                        cairn_format_bytes(sizes[0], (uint64_t)((double)costs->bytes / seconds)));
+    cairn_console_print(console, "%llu message%s of %s on average, %s in all", (unsigned long long)costs->messages,
+                        cairn_plural(costs->messages),
+                        cairn_format_bytes(sizes[0], costs->messages > 0 ? costs->bytes / costs->messages : 0),
+                        cairn_format_bytes(sizes[1], costs->bytes));
 }
 
-void cairn_run_costs_say(cairn_run *run)
+void cairn_costs_report(const cairn_costs *costs, double response, uint32_t restarts, const cairn_run_options *options,
+                        cairn_console *console)
 {
-    double response = cairn_run_now() - run->started;
-    json_t *costs = run->options.costs ? describe(run, response) : NULL;
-    char *text = costs == NULL ? NULL : json_dumps(costs, JSON_COMPACT | JSON_REAL_PRECISION(6));
-    char path[PATH_MAX];
+    char *const json = format_json(costs, response, options->ranks, restarts);
+    char path[CAIRN_PATH_BYTES];
     cairn_error error;
 
-    json_decref(costs);
-    if (!run->options.costs) {
+    if (json == NULL) {
+        cairn_console_print(console, "cannot report the costs: out of memory");
         return;
     }
-    if (text == NULL) {
-        cairn_run_say(run, "out of memory: what the run has cost is not said");
-        return;
+    if (cairn_rundir_path(path, options->dir, RUNDIR_COSTS, &error) != CAIRN_OK ||
+        cairn_replace_file(path, json, strlen(json), &error) != CAIRN_OK) {
+        cairn_console_print(console, "%s", error.text);
     }
-    if (cairn_run_path(run, path, sizeof path, "costs.json") &&
-        cairn_replace_file(path, text, strlen(text), &error) != CAIRN_OK) {
-        cairn_run_say(run, "%s", error.text);
-    }
-    if (run->options.json) {
-        fprintf(stderr, "%s\n", text);
+    if (options->json) {
+        cairn_console_write_err(console, json, strlen(json));
+        cairn_console_write_err(console, "\n", 1);
     } else {
-        say(run, response);
+        print_costs(costs, response, console);
     }
-    free(text);
+    free(json);
 }

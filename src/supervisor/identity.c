@@ -1,94 +1,93 @@
-/* What a run was started with: checksums of its standard input and of its program, in DIR/run.json.
- * A snapshot that is resumed with other input gives an answer that belongs to neither, so that is
- * refused. A rebuilt program is usually meant (a bug was fixed), and gets a warning. */
-#include "base/checksum.h"
-#include "supervisor/run.h"
+#include "supervisor/identity.h"
+
+#include "os/file.h"
 
 #include <fcntl.h>
 #include <string.h>
-#include <unistd.h>
 
-/* text is "" if the file cannot be read. */
-static void digest_file(int fd, off_t from, char text[CAIRN_DIGEST_TEXT_BYTES])
+/* Leaves `text` unchanged if the file cannot be read. */
+static void digest_file(int fd, off_t offset, char text[CAIRN_DIGEST_TEXT_BYTES])
 {
-    cairn_error error = {0};
+    cairn_error error;
     cairn_digest digest;
 
-    text[0] = '\0';
-    if (fd >= 0 && cairn_digest_fd(fd, (uint64_t)from, &digest, NULL, "", &error) == CAIRN_OK) {
+    if (fd >= 0 && cairn_digest_fd(fd, (uint64_t)offset, &digest, NULL, "", &error) == CAIRN_OK) {
         cairn_digest_print(digest, text);
     }
 }
 
-static void digest_nothing(char text[CAIRN_DIGEST_TEXT_BYTES])
+cairn_identity cairn_identity_of(const char *const *job, const cairn_program *program, const cairn_job_input *input)
 {
-    cairn_digest_print(cairn_digest_of("", 0), text);
+    char path[CAIRN_PATH_BYTES];
+    cairn_identity identity = {.job = job};
+    /* With a hostfile the program may exist only on the other hosts. */
+    int executable = cairn_find_in_path(program->path, path) ? open(path, O_RDONLY | O_CLOEXEC) : -1;
+
+    digest_file(executable, 0, identity.program);
+    cairn_close(&executable);
+    if (input->file >= 0) {
+        digest_file(input->file, input->offset, identity.input);
+    } else {
+        cairn_digest_print(cairn_digest_of("", 0), identity.input);
+    }
+    return identity;
 }
 
-void cairn_run_identity_take(cairn_run *run)
+bool cairn_identity_same_arguments(const cairn_identity *identity, const cairn_run_record *record)
 {
-    char path[PATH_MAX];
-    /* With a hostfile the program may exist on the other hosts only. */
-    const int program =
-        cairn_run_program_path(run->options.program, path, sizeof path) ? open(path, O_RDONLY | O_CLOEXEC) : -1;
-
-    digest_file(program, 0, run->identity.program);
-    if (program >= 0) {
-        (void)close(program);
+    for (uint32_t i = 0; i < record->argument_count; i++) {
+        if (identity->job[i] == NULL || strcmp(record->arguments[i], identity->job[i]) != 0) {
+            return false;
+        }
     }
-    if (run->input.file >= 0) {
-        digest_file(run->input.file, run->input.from, run->identity.input);
-    } else {
-        digest_nothing(run->identity.input);
-    }
+    return identity->job[record->argument_count] == NULL;
 }
 
 /* Earlier versions recorded no checksums. */
-static bool differ(const char *recorded, const char *now)
+static bool differ(const char *recorded, const char *current)
 {
-    return recorded[0] != '\0' && now[0] != '\0' && strcmp(recorded, now) != 0;
+    return recorded[0] != '\0' && current[0] != '\0' && strcmp(recorded, current) != 0;
 }
 
-bool cairn_run_same_input(const cairn_run *run, const cairn_run_record *record)
+const char *cairn_identity_input_difference(const cairn_identity *identity, const cairn_run_record *record)
 {
-    return !differ(record->input, run->identity.input);
-}
+    char empty[CAIRN_DIGEST_TEXT_BYTES];
 
-static const char *describe_difference(const cairn_run *run)
-{
-    char nothing[CAIRN_DIGEST_TEXT_BYTES];
-
-    digest_nothing(nothing);
-    if (strcmp(run->record->input, nothing) == 0) {
+    if (!differ(record->input, identity->input)) {
+        return NULL;
+    }
+    cairn_digest_print(cairn_digest_of("", 0), empty);
+    if (strcmp(record->input, empty) == 0) {
         return "it was started without standard input, and now has some";
     }
-    return strcmp(run->identity.input, nothing) == 0 ? "it was started with standard input, and now has none"
-                                                     : "it was started with other standard input";
+    return strcmp(identity->input, empty) == 0 ? "it was started with standard input, and now has none"
+                                               : "it was started with different standard input";
 }
 
-cairn_status cairn_run_identity_check(cairn_run *run, bool has_state, cairn_error *error)
+cairn_status cairn_identity_enter(const cairn_identity *identity, cairn_run_record *record, bool has_state,
+                                  const cairn_run_options *options, cairn_console *console, cairn_error *error)
 {
-    cairn_run_record *record = run->record;
+    const char *const difference = cairn_identity_input_difference(identity, record);
 
-    if (!cairn_run_same_input(run, record)) {
-        if (has_state && !run->options.other_input) {
-            return cairn_fail(error, CAIRN_E_STATE,
-                              "%s holds an unfinished run, but %s: give it the same input, use another --dir, "
-                              "--start-over to give the run up, or --other-input to resume it all the same",
-                              run->options.dir, describe_difference(run));
-        }
-        cairn_run_say(run, "warning: the run in %s continues with this input, although %s", run->options.dir,
-                      describe_difference(run));
+    if (difference != NULL && has_state && !options->other_input) {
+        return cairn_fail(error, CAIRN_E_STATE,
+                          "%s holds an unfinished run, but %s: give it the same input, use another --dir, discard the "
+                          "run with --start-over, or resume it anyway with --other-input",
+                          options->dir, difference);
     }
-    if (differ(record->program, run->identity.program)) {
-        cairn_run_say(run, "warning: %s has been rebuilt or changed since the last launch of this run%s",
-                      run->options.job[0], has_state ? "; it resumes from what the earlier program saved" : "");
+    if (difference != NULL) {
+        cairn_console_print(console, "warning: the run in %s continues with this input, although %s", options->dir,
+                            difference);
     }
-    if (run->identity.input[0] != '\0') {
-        memcpy(record->input, run->identity.input, sizeof record->input);
+    if (differ(record->program, identity->program)) {
+        cairn_console_print(console, "warning: %s has been rebuilt or changed since the last launch of this run%s",
+                            identity->job[0], has_state ? "; it resumes from what the earlier program saved" : "");
     }
-    if (run->identity.program[0] != '\0') {
-        memcpy(record->program, run->identity.program, sizeof record->program);
+    if (identity->input[0] != '\0') {
+        memcpy(record->input, identity->input, sizeof record->input);
+    }
+    if (identity->program[0] != '\0') {
+        memcpy(record->program, identity->program, sizeof record->program);
     }
     return CAIRN_OK;
 }

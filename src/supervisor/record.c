@@ -1,207 +1,241 @@
-/* Which run is in DIR, and what there is of it: DIR/run.json, and the newest committed snapshot. */
-#include "supervisor/run.h"
+#include "supervisor/record.h"
 
-#include <errno.h>
+#include "os/time.h"
+#include "rundir/paths.h"
+#include "rundir/stop_request.h"
+#include "snapshot/store/store.h"
+#include "supervisor/monitor/processes.h"
+
 #include <stdlib.h>
 #include <string.h>
-#include <sys/random.h>
 #include <sys/stat.h>
-#include <time.h>
+#include <unistd.h>
 
-bool cairn_run_same_arguments(const cairn_run *run, const cairn_run_record *record)
+cairn_restart_point cairn_restart_point_of(const char *dir, const char *run_id)
 {
-    if (record->argument_count != (uint32_t)run->options.job_count) {
-        return false;
-    }
-    for (uint32_t i = 0; i < record->argument_count; i++) {
-        if (strcmp(record->arguments[i], run->options.job[i]) != 0) {
-            return false;
-        }
-    }
-    return true;
-}
-
-uint64_t cairn_run_newest(const cairn_run *run, bool *unsure)
-{
+    cairn_restart_point point = {0};
     cairn_entry *entries = NULL;
     size_t count = 0;
-    uint64_t newest = 0;
 
-    *unsure = false;
-    if (cairn_store_list(run->options.dir, run->record->run, CAIRN_DEPTH_SEALS, &entries, &count, NULL) != CAIRN_OK) {
-        return 0;
+    if (cairn_store_list(dir, run_id, CAIRN_DEPTH_SEALS, &entries, &count, NULL) != CAIRN_OK) {
+        return point;
     }
-    for (size_t i = 0; i < count && newest == 0; i++) {
-        if (entries[i].use == CAIRN_USE_YES) {
-            newest = entries[i].number;
-        }
-        *unsure = *unsure || entries[i].use == CAIRN_USE_DAMAGED || entries[i].use == CAIRN_USE_UNREADABLE ||
-                  entries[i].use == CAIRN_USE_NEWER || entries[i].undecided;
+    for (size_t i = 0; i < count && point.snapshot == 0; i++) {
+        const cairn_entry *const entry = &entries[i];
+
+        point.snapshot = entry->use == CAIRN_USE_YES ? entry->number : 0;
+        point.may_exist = point.may_exist || entry->use == CAIRN_USE_YES || entry->use == CAIRN_USE_DAMAGED ||
+                          entry->use == CAIRN_USE_UNREADABLE || entry->use == CAIRN_USE_NEWER || entry->undecided;
     }
-    *unsure = *unsure && newest == 0;
     cairn_store_list_free(entries, count);
-    return newest;
+    return point;
 }
 
-static cairn_status new_record(cairn_run *run, cairn_error *error)
+const char *cairn_run_describe_start(const cairn_run *run, cairn_restart_point point)
 {
-    const uint64_t previous = run->record == NULL ? 0 : cairn_run_record_previous(run->options.dir, run->record);
+    if (point.may_exist) {
+        return "";
+    }
+    return cairn_run_uses_resume_arguments(run) ? "; with the arguments of --resume-with"
+                                                : "; no snapshot was committed yet: starting from the beginning";
+}
+
+/* ---------------------------------------------------------------- a new run */
+
+/* Returns NULL if there is no memory. */
+static cairn_run_record *new_record(const char *const *job)
+{
+    cairn_run_record *const record = calloc(1, sizeof *record);
+    uint32_t count = 0;
+
+    while (job[count] != NULL) {
+        count++;
+    }
+    bool is_complete = record != NULL && (record->arguments = calloc(count + 1, sizeof *record->arguments)) != NULL;
+    while (is_complete && record->argument_count < count) {
+        char *const argument = strdup(job[record->argument_count]);
+
+        record->arguments[record->argument_count++] = argument;
+        is_complete = argument != NULL;
+    }
+    if (!is_complete) {
+        cairn_run_record_free(record);
+        return NULL;
+    }
+    return record;
+}
+
+static cairn_status replace_record(cairn_run *run, const cairn_identity *identity, cairn_error *error)
+{
+    const uint64_t kept = run->record == NULL ? 0 : cairn_run_record_previous(run->options->dir, run->record);
     uint64_t id;
 
     cairn_run_record_free(run->record);
-    run->record = calloc(1, sizeof *run->record);
+    run->record = new_record(identity->job);
     if (run->record == NULL) {
         return cairn_fail(error, CAIRN_E_NOMEM, "the run's record");
     }
-    run->record->arguments = calloc((size_t)run->options.job_count + 1, sizeof *run->record->arguments);
-    if (run->record->arguments == NULL) {
-        return cairn_fail(error, CAIRN_E_NOMEM, "the run's record");
-    }
-    for (int i = 0; i < run->options.job_count; i++) {
-        run->record->arguments[i] = strdup(run->options.job[i]);
-        if (run->record->arguments[i] == NULL) {
-            return cairn_fail(error, CAIRN_E_NOMEM, "the run's record");
-        }
-        run->record->argument_count++;
-    }
-    if (getrandom(&id, sizeof id, 0) != (ssize_t)sizeof id) {
-        return cairn_fail(error, CAIRN_E_IO, "getrandom: %s", strerror(errno));
+    const cairn_status status = cairn_random(&id, sizeof id, error);
+    if (status != CAIRN_OK) {
+        return status;
     }
     (void)snprintf(run->record->run, sizeof run->record->run, "%016llx", (unsigned long long)id);
-    run->record->previous = previous;
-    return cairn_run_identity_check(run, false, error);
+    run->record->previous = kept;
+    return cairn_identity_enter(identity, run->record, false, run->options, run->console, error);
 }
 
-/* With --from-finished it begins with the snapshot that is kept of the last finished run. */
-static cairn_status begin_new_run(cairn_run *run, cairn_error *error)
+static cairn_status begin(cairn_run *run, const cairn_identity *identity, cairn_error *error)
 {
-    const char *dir = run->options.dir;
-    const bool was_finished = run->record != NULL && run->record->finished;
-    const cairn_status status = new_record(run, error);
+    const cairn_run_options *const options = run->options;
+    const bool follows_finished = run->record != NULL && run->record->finished && !options->start_over;
+    const cairn_status status = replace_record(run, identity, error);
 
     if (status != CAIRN_OK) {
         return status;
     }
-    const unsigned long long kept = run->record->previous;
-    run->newest = 0;
-    if (run->options.from_finished && kept == 0) {
-        return cairn_fail(error, CAIRN_E_CORRUPT, "--from-finished: %s holds no snapshot of a finished run", dir);
+    const unsigned long long kept = run->record->previous; /* the last snapshot of the last finished run */
+    if (options->from_finished) {
+        if (kept == 0) {
+            return cairn_fail(error, CAIRN_E_CORRUPT, "--from-finished: %s holds no snapshot of a finished run",
+                              options->dir);
+        }
+        cairn_console_print(run->console, "a new run starts in %s, from snapshot %llu of the finished one",
+                            options->dir, kept);
+        run->newest_snapshot = kept;
+        return cairn_store_adopt_here(options->dir, run->record->run, kept, error);
     }
-    if (run->options.from_finished) {
-        cairn_run_say(run, "a new run begins in %s, from snapshot %llu of the finished one", dir, kept);
-        run->newest = kept;
-        return cairn_store_adopt_here(dir, run->record->run, kept, error);
-    }
-    if (!was_finished || run->options.start_over) {
-        return CAIRN_OK;
-    }
-    if (kept > 0) {
-        cairn_run_say(
-            run,
-            "the run in %s was finished; a new run starts from the beginning. Snapshot %llu is kept; to start "
-            "from it instead, add --start-over --from-finished",
-            dir, kept);
-    } else if (!run->options.quiet) {
-        cairn_run_say(run, "the run in %s was finished; a new run starts from the beginning", dir);
+    if (follows_finished && kept > 0) {
+        cairn_console_print(
+            run->console,
+            "the run in %s was finished; a new run starts from the beginning. Snapshot %llu is kept; to "
+            "start from it instead, add --start-over --from-finished",
+            options->dir, kept);
+    } else if (follows_finished && !options->quiet) {
+        cairn_console_print(run->console, "the run in %s was finished; a new run starts from the beginning",
+                            options->dir);
     }
     return CAIRN_OK;
 }
 
-/* Besides the snapshots in DIR there may be some on the hosts, or the program's own restart files. */
-static bool has_state(const cairn_run *run, bool has_snapshot)
+/* ---------------------------------------------------------------- an existing run */
+
+/* Besides snapshots in DIR there may be some on the hosts, or the program's own restart files. */
+static cairn_status enter_identity(cairn_run *run, const cairn_identity *identity, bool has_snapshot,
+                                   cairn_error *error)
 {
-    return has_snapshot || run->record->local != NULL || cairn_run_resumes(run);
+    const bool has_state = has_snapshot || run->record->local != NULL || cairn_run_uses_resume_arguments(run);
+
+    return cairn_identity_enter(identity, run->record, has_state, run->options, run->console, error);
 }
 
-cairn_status cairn_run_settle_again(cairn_run *run, cairn_error *error)
+static cairn_status resume(cairn_run *run, const cairn_identity *identity, cairn_error *error)
 {
-    bool unsure = false;
+    const char *const dir = run->options->dir;
+    const cairn_restart_point point = cairn_restart_point_of(dir, run->record->run);
 
-    cairn_run_identity_take(run);
-    /* Listing the snapshots would delay every restart. */
-    const bool has_snapshot =
-        run->newest > 0 || (!cairn_run_same_input(run, run->record) && cairn_run_newest(run, &unsure) > 0) || unsure;
-    return cairn_run_identity_check(run, has_state(run, has_snapshot), error);
+    if (!cairn_identity_same_arguments(identity, run->record)) {
+        if (point.may_exist) {
+            return cairn_fail(error, CAIRN_E_STATE,
+                              "%s holds an unfinished run with different arguments (%s ...): use another --dir, or "
+                              "discard that run with --start-over",
+                              dir, run->record->argument_count > 0 ? run->record->arguments[0] : "?");
+        }
+        cairn_console_print(
+            run->console, "%s holds an unfinished run with different arguments and no snapshot; a new run starts", dir);
+        return begin(run, identity, error);
+    }
+    run->newest_snapshot = point.snapshot;
+    run->has_started = run->record->launches > 0;
+    const cairn_status status = enter_identity(run, identity, point.may_exist, error);
+    if (status == CAIRN_OK) {
+        cairn_console_print(run->console, "resuming the unfinished run in %s%s", dir,
+                            cairn_run_describe_start(run, point));
+    }
+    return status;
 }
 
-/* Somebody else has finished this very run since --unless-done. It is said. */
-static bool is_done_already(cairn_run *run)
+/* Whether this very run has been finished since the time of --unless-done. Prints it if so. */
+static bool is_done_already(const cairn_run *run, const cairn_identity *identity, const char *previous_holder)
 {
-    char path[PATH_MAX], when[32] = "";
+    const cairn_run_options *const options = run->options;
+    char path[CAIRN_PATH_BYTES];
+    char when[CAIRN_TIMESTAMP_BYTES];
     struct stat file;
-    struct tm utc;
 
-    if (!run->record->finished || run->options.start_over || run->options.unless_done < 0 ||
-        !cairn_run_same_arguments(run, run->record) || !cairn_run_same_input(run, run->record) ||
-        !cairn_run_path(run, path, sizeof path, "run.json") || stat(path, &file) != 0 ||
-        (double)file.st_mtime < run->options.unless_done) {
+    if (!run->record->finished || options->start_over || options->unless_done < 0 ||
+        !cairn_identity_same_arguments(identity, run->record) ||
+        cairn_identity_input_difference(identity, run->record) != NULL ||
+        cairn_rundir_path(path, options->dir, RUNDIR_RECORD, NULL) != CAIRN_OK || stat(path, &file) != 0 ||
+        (double)file.st_mtime < options->unless_done) {
         return false;
     }
-    if (gmtime_r(&file.st_mtime, &utc) != NULL) {
-        (void)strftime(when, sizeof when, "%Y-%m-%dT%H:%M:%SZ", &utc);
-    }
-    cairn_run_say(run, "the run in %s was finished at %s by %s, which has printed its answer: not begun again",
-                  run->options.dir, when, run->lock.last_holder[0] != '\0' ? run->lock.last_holder : "somebody");
+    cairn_console_print(run->console,
+                        "the run in %s was finished at %s by %s, whose output has the answer: not started again",
+                        options->dir, cairn_timestamp(when, file.st_mtime),
+                        previous_holder[0] != '\0' ? previous_holder : "another `cairn run`");
     return true;
 }
 
-const char *cairn_run_begins_with(const cairn_run *run)
+cairn_status cairn_run_resume_or_begin(cairn_run *run, const cairn_identity *identity, const char *previous_holder,
+                                       cairn_error *error)
 {
-    return cairn_run_resumes(run) ? "; with the arguments of --resume-with"
-                                  : "; no snapshot was committed yet: starting from the beginning";
-}
+    const cairn_run_options *const options = run->options;
+    char path[CAIRN_PATH_BYTES];
+    cairn_error cause;
+    const cairn_status status = cairn_run_record_read(options->dir, &run->record, &cause);
 
-cairn_status cairn_run_settle(cairn_run *run, bool *done_already, cairn_error *error)
-{
-    cairn_status status = cairn_run_record_read(run->options.dir, &run->record, error);
-    bool unsure;
-
-    *done_already = false;
-    if (status == CAIRN_E_NOT_FOUND && !run->options.start_over && cairn_store_has_committed(run->options.dir)) {
+    if (status == CAIRN_E_NOT_FOUND && !options->start_over && cairn_store_has_committed(options->dir)) {
+        (void)cairn_rundir_path(path, options->dir, RUNDIR_RECORD, NULL);
         return cairn_fail(error, CAIRN_E_CORRUPT,
-                          "%s/run.json is missing, but there are committed snapshots: put it back, or --start-over "
-                          "to begin a new run",
-                          run->options.dir);
+                          "%s is missing, but there are committed snapshots: restore it, or start a new run with "
+                          "--start-over",
+                          path);
     }
-    if (status == CAIRN_E_NOT_FOUND || (status == CAIRN_E_CORRUPT && run->options.start_over)) {
-        return begin_new_run(run, error);
-    }
-    if (status == CAIRN_E_CORRUPT) {
-        char why[sizeof error->text];
-
-        (void)snprintf(why, sizeof why, "%s", error->text);
-        return cairn_fail(error, status, "%.400s: put a good one back, or --start-over to begin a new run", why);
+    if (status == CAIRN_E_NOT_FOUND || (status == CAIRN_E_CORRUPT && options->start_over)) {
+        return begin(run, identity, error);
     }
     if (status != CAIRN_OK) {
-        return status;
+        return cairn_fail(error, status, "%.400s%s", cause.text,
+                          status == CAIRN_E_CORRUPT ? ": restore an intact copy, or start a new run with --start-over"
+                                                    : "");
     }
-    (void)cairn_run_sweep(run->record->run);
-    *done_already = is_done_already(run);
-    if (*done_already) {
+    cairn_processes_kill(run->record->run); /* left by a supervisor that was killed */
+    if (is_done_already(run, identity, previous_holder)) {
         return CAIRN_OK;
     }
-    if (run->record->finished || run->options.start_over) {
-        return begin_new_run(run, error);
+    return run->record->finished || options->start_over ? begin(run, identity, error) : resume(run, identity, error);
+}
+
+cairn_status cairn_run_recheck(cairn_run *run, const cairn_identity *identity, cairn_error *error)
+{
+    /* The snapshots are listed only if it matters, because that would delay every relaunch. */
+    const bool has_snapshot =
+        run->newest_snapshot > 0 || (cairn_identity_input_difference(identity, run->record) != NULL &&
+                                     cairn_restart_point_of(run->options->dir, run->record->run).may_exist);
+
+    return enter_identity(run, identity, has_snapshot, error);
+}
+
+cairn_status cairn_run_count_launch(cairn_run *run, cairn_error *error)
+{
+    run->record->launches++;
+    free(run->record->local);
+    run->record->local = run->options->local == NULL ? NULL : strdup(run->options->local);
+    return cairn_run_record_write(run->options->dir, run->record, error);
+}
+
+void cairn_run_finish(cairn_run *run)
+{
+    const char *const dir = run->options->dir;
+    char path[CAIRN_PATH_BYTES];
+    cairn_error error;
+
+    run->record->finished = true;
+    if (cairn_run_record_write(dir, run->record, &error) != CAIRN_OK) {
+        cairn_console_print(run->console, "the job is done, but that could not be recorded: %s", error.text);
     }
-    run->newest = cairn_run_newest(run, &unsure);
-    if (cairn_run_same_arguments(run, run->record)) {
-        run->has_run = run->record->launches > 0;
-        status = cairn_run_identity_check(run, has_state(run, run->newest > 0 || unsure), error);
-        if (status != CAIRN_OK) {
-            return status;
-        }
-        (void)snprintf(run->reason, sizeof run->reason, "the run was not finished");
-        cairn_run_say(run, "going on with the unfinished run in %s%s", run->options.dir,
-                      run->newest > 0 || unsure ? "" : cairn_run_begins_with(run));
-        return CAIRN_OK;
-    }
-    if (run->newest > 0 || unsure) {
-        return cairn_fail(error, CAIRN_E_STATE,
-                          "%s holds an unfinished run of other arguments (%s ...): use another --dir, or "
-                          "--start-over to give it up",
-                          run->options.dir, run->record->argument_count > 0 ? run->record->arguments[0] : "?");
-    }
-    cairn_run_say(run, "%s holds an unfinished run of other arguments without a snapshot: a new run begins",
-                  run->options.dir);
-    return begin_new_run(run, error);
+    cairn_rundir_clear_status(dir);
+    (void)cairn_rundir_path(path, dir, RUNDIR_STATUS, NULL);
+    (void)rmdir(path);
+    (void)cairn_stop_clear(dir);
 }

@@ -1,6 +1,8 @@
-/* What a launcher and a job print: the filter of `cairn run` survives everything, and what it lets through and learns does not
- * depend on how it was cut into pieces. Slurm's words, too. Input: flags, then what is printed. */
-#include "supervisor/run.h"
+/* The filter of the launcher's output survives any input, and neither what it passes on nor what it
+ * reports depends on how the input is cut into chunks. Slurm's parsers get the same input. The first
+ * byte holds flags. */
+#include "supervisor/launcher/filter.h"
+#include "supervisor/launcher/slurm.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -12,7 +14,7 @@
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 typedef struct outcome {
-    cairn_run_filter filter;
+    cairn_report report;
     char text[TEXT_MAX + 1];
     ssize_t bytes;
 } outcome;
@@ -24,37 +26,41 @@ static void run(outcome *o, const char *text, size_t bytes, bool srun, unsigned 
     if (out < 0) {
         abort();
     }
-    cairn_run_filter_begin(&o->filter, out, NULL, srun);
+    cairn_console console = {.err = out};
+    cairn_filter filter = {.console = &console, .report = &o->report};
+    if (!cairn_report_init(&o->report, 16, srun)) {
+        abort();
+    }
     for (size_t at = 0, next; at < bytes; at = next) {
         next = piece == 0 ? bytes : at + 1 + (at * 7 + piece) % piece;
         next = next < bytes ? next : bytes;
-        cairn_run_filter_feed(&o->filter, text + at, next - at, 1);
+        cairn_filter_feed(&filter, text + at, next - at, 1);
     }
-    cairn_run_filter_flush(&o->filter, 100, true);
+    cairn_filter_finish(&filter);
+    cairn_report_free(&o->report);
     o->bytes = pread(out, o->text, sizeof o->text, 0);
     (void)close(out);
-    if (o->filter.held_bytes != 0 || o->bytes < 0 || o->bytes > (ssize_t)bytes ||
-        memchr(o->filter.host, '\0', sizeof o->filter.host) == NULL ||
-        memchr(o->filter.first_host, '\0', sizeof o->filter.first_host) == NULL ||
-        memchr(o->filter.last_block, '\0', sizeof o->filter.last_block) == NULL || o->filter.process < -1) {
+    if (filter.pending_bytes != 0 || o->bytes < 0 || o->bytes > (ssize_t)bytes ||
+        memchr(o->report.lost_host, '\0', sizeof o->report.lost_host) == NULL ||
+        memchr(o->report.last_message, '\0', sizeof o->report.last_message) == NULL || o->report.failed_rank < -1) {
         abort();
     }
 }
 
 static bool same(const outcome *a, const outcome *b)
 {
-    const cairn_run_filter *f = &a->filter, *g = &b->filter;
+    const cairn_report *f = &a->report, *g = &b->report;
 
-    return a->bytes == b->bytes && memcmp(a->text, b->text, (size_t)a->bytes) == 0 && f->process == g->process &&
-           f->signal == g->signal && f->exit == g->exit && f->not_started == g->not_started &&
-           f->daemon_lost == g->daemon_lost && strcmp(f->host, g->host) == 0 &&
-           strcmp(f->first_host, g->first_host) == 0 && strcmp(f->last_block, g->last_block) == 0;
+    return a->bytes == b->bytes && memcmp(a->text, b->text, (size_t)a->bytes) == 0 &&
+           f->failed_rank == g->failed_rank && f->signal == g->signal && f->exit_status == g->exit_status &&
+           f->start_failed == g->start_failed && f->host_lost == g->host_lost &&
+           strcmp(f->lost_host, g->lost_host) == 0 && strcmp(f->last_message, g->last_message) == 0;
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static outcome whole, pieces;
-    char name[CAIRN_NODE_NAME_BYTES], state[64];
+    char name[CAIRN_HOST_NAME_BYTES], state[64];
     char line[256];
 
     if (size == 0 || size > TEXT_MAX) {
@@ -71,15 +77,15 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
             abort();
         }
     }
-    for (size_t at = 0; at < bytes; at += sizeof line - 1) { /* as fgets cuts it */
+    for (size_t at = 0; at < bytes; at += sizeof line - 1) {
         size_t part = bytes - at < sizeof line - 1 ? bytes - at : sizeof line - 1;
 
         memcpy(line, text + at, part);
         line[part] = '\0';
-        if (cairn_run_slurm_read_dead(line, name, state) && (strlen(name) == 0 || strlen(state) == 0)) {
+        if (cairn_slurm_parse_failed_node(line, name, state) && (strlen(name) == 0 || strlen(state) == 0)) {
             abort();
         }
-        (void)cairn_run_slurm_read_pmix(line);
+        (void)cairn_slurm_lists_pmix(line);
     }
     return 0;
 }

@@ -46,17 +46,17 @@ static void what_is_no_list_is_refused(void)
                                         "n[]",        "n[3-1]",   "n[1-]",        "n[-1]",   "n[a-b]",      "n[1,]",
                                         "n[,1]",      "n[1[2]]",  "a b",          "$(true)", "n[1-2]$HOME", "a;b",
                                         "n[0-99999]", "n[1-2]n[", "n[9999999999]"};
-    char longest[CAIRN_NODE_NAME_BYTES + 8];
+    char longest[CAIRN_HOST_NAME_BYTES + 8];
 
     for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++) {
         expect(wrong[i], "!");
     }
-    memset(longest, 'n', CAIRN_NODE_NAME_BYTES);
-    longest[CAIRN_NODE_NAME_BYTES] = '\0';
+    memset(longest, 'n', CAIRN_HOST_NAME_BYTES);
+    longest[CAIRN_HOST_NAME_BYTES] = '\0';
     expect(longest, "!");
-    longest[CAIRN_NODE_NAME_BYTES - 1] = '\0';
+    longest[CAIRN_HOST_NAME_BYTES - 1] = '\0';
     expect(longest, longest);
-    (void)strcpy(longest + CAIRN_NODE_NAME_BYTES - 2, "[10]");
+    (void)strcpy(longest + CAIRN_HOST_NAME_BYTES - 2, "[10]");
     expect(longest, "!");
 }
 

@@ -1,5 +1,7 @@
 /* What mpirun says, of Open MPI 4.1 and 5.0: which of it a user sees, and what `cairn run` learns from it. */
-#include "supervisor/run.h"
+#include "supervisor/launcher/filter.h"
+#include "supervisor/launcher/openmpi.h"
+#include "supervisor/launcher/slurm.h"
 #include "support/unit.h"
 
 #include <fcntl.h>
@@ -9,14 +11,24 @@
 
 #define RULE "--------------------------------------------------------------------------\n"
 
-static cairn_run_filter filter; /* large */
+static cairn_console console;
+static cairn_report report;
+static cairn_filter filter;
 static char seen[4096];
 static int ends[2];
+
+static void reset(int err, bool tasks_are_ranks)
+{
+    console = (cairn_console){.err = err};
+    filter = (cairn_filter){.console = &console, .report = &report};
+    cairn_report_free(&report);
+    CU_ASSERT_FATAL(cairn_report_init(&report, 16, tasks_are_ranks));
+}
 
 static void begin(void)
 {
     CU_ASSERT_EQUAL_FATAL(pipe(ends), 0);
-    cairn_run_filter_begin(&filter, ends[1], NULL, false);
+    reset(ends[1], false);
 }
 
 /* What came through goes to `seen`. */
@@ -24,7 +36,7 @@ static void end(void)
 {
     ssize_t got;
 
-    cairn_run_filter_flush(&filter, 100, true);
+    cairn_filter_finish(&filter);
     close(ends[1]);
     got = read(ends[0], seen, sizeof seen - 1);
     seen[got < 0 ? 0 : got] = '\0';
@@ -33,7 +45,7 @@ static void end(void)
 
 static void feed(const char *text)
 {
-    cairn_run_filter_feed(&filter, text, strlen(text), 1);
+    cairn_filter_feed(&filter, text, strlen(text), 1);
 }
 
 /* In one piece, and byte by byte. */
@@ -42,16 +54,16 @@ static void check(const char *text, const char *passes, int process, int signal,
     for (int whole = 0; whole < 2; whole++) {
         begin();
         for (const char *at = text; !whole && *at != '\0'; at++) {
-            cairn_run_filter_feed(&filter, at, 1, 1);
+            cairn_filter_feed(&filter, at, 1, 1);
         }
         if (whole) {
             feed(text);
         }
         end();
         CU_ASSERT_STRING_EQUAL(seen, passes);
-        CU_ASSERT_EQUAL(filter.process, process);
-        CU_ASSERT_EQUAL(filter.signal, signal);
-        CU_ASSERT_EQUAL(filter.exit, code);
+        CU_ASSERT_EQUAL(report.failed_rank, process);
+        CU_ASSERT_EQUAL(report.signal, signal);
+        CU_ASSERT_EQUAL(report.exit_status, code);
     }
 }
 
@@ -121,12 +133,11 @@ static void aborted(void)
 static void ended_anywhere(void)
 {
     check(SAYS("1],2", "RUNNING") SAYS("1],0", "NORMALLY TERMINATED") SAYS("0],1", "ABORTED"), "", -1, -1, -1);
-    CU_ASSERT_EQUAL(filter.ended, -1);
+    CU_ASSERT_EQUAL(report.first_abnormal_rank, -1);
     check("before\n" SAYS("1],13", "ABORTED BY SIGNAL") SAYS("1],2", "ABORTED BY SIGNAL") "after\n", "before\nafter\n",
           -1, -1, -1);
-    CU_ASSERT_EQUAL(filter.ended, 13);
-    CU_ASSERT_EQUAL(filter.ended_at, 1);
-    CU_ASSERT_TRUE(filter.ended_by_signal);
+    CU_ASSERT_EQUAL(report.first_abnormal_rank, 13);
+    CU_ASSERT_TRUE(report.first_abnormal_by_signal);
 }
 
 #define ENDED(RANK, CODE)                                                                                              \
@@ -134,7 +145,7 @@ static void ended_anywhere(void)
 
 static bool has_ended(int rank, int how, int status)
 {
-    return filter.ends[rank].how == how && filter.ends[rank].status == status;
+    return (int)report.ends[rank].how == how && report.ends[rank].exit_status == status;
 }
 
 /* How each rank has ended is kept, with its status if mpirun reports it. */
@@ -144,21 +155,21 @@ static void failed_ranks(void)
               SAYS("1],13", "NORMALLY TERMINATED") SAYS("1],2", "TERMINATED WITHOUT SYNC")
                   SAYS("1],3", "IOF COMPLETE") "after\n",
           "before\nafter\n", -1, -1, -1);
-    CU_ASSERT(has_ended(0, CAIRN_RUN_KILLED, 0));
-    CU_ASSERT(has_ended(13, CAIRN_RUN_EXITED, 0));
-    CU_ASSERT(has_ended(2, CAIRN_RUN_SUCCEEDED, 0));
-    CU_ASSERT(has_ended(3, CAIRN_RUN_UNREPORTED, 0));
+    CU_ASSERT(has_ended(0, CAIRN_END_SIGNAL, 0));
+    CU_ASSERT(has_ended(13, CAIRN_END_FAILURE, 0));
+    CU_ASSERT(has_ended(2, CAIRN_END_SUCCESS, 0));
+    CU_ASSERT(has_ended(3, CAIRN_END_UNREPORTED, 0));
     check(ENDED("0", "0") ENDED("2", "3") "after\n" ENDED("11", "75")
               ENDED("99999999", "1") "[stone:00017] [prterun-stone-17@0,0] odls:waitpid_fired child "
                                      "[prterun-stone-17@1,4] was already dead exit code 768\n"
                                      "[stone:00017] [prterun-stone-17@0,0] odls:waitpid_fired child process "
                                      "[prterun-stone-17@1,5] terminated with signal Killed\n",
           "after\n", -1, -1, -1);
-    CU_ASSERT(has_ended(0, CAIRN_RUN_SUCCEEDED, 0));
-    CU_ASSERT(has_ended(2, CAIRN_RUN_EXITED, 3));
-    CU_ASSERT(has_ended(11, CAIRN_RUN_EXITED, 75));
-    CU_ASSERT(has_ended(4, CAIRN_RUN_EXITED, 3));
-    CU_ASSERT(has_ended(5, CAIRN_RUN_KILLED, 0));
+    CU_ASSERT(has_ended(0, CAIRN_END_SUCCESS, 0));
+    CU_ASSERT(has_ended(2, CAIRN_END_FAILURE, 3));
+    CU_ASSERT(has_ended(11, CAIRN_END_FAILURE, 75));
+    CU_ASSERT(has_ended(4, CAIRN_END_FAILURE, 3));
+    CU_ASSERT(has_ended(5, CAIRN_END_SIGNAL, 0));
 }
 
 /* A daemon's report is not lost behind a line that the job has not finished. */
@@ -170,9 +181,9 @@ static void report_in_a_line(void)
     feed(", 60 % [a:12345] b" ENDED("2", "4") "\nhalf" ENDED("3", "5") "\n");
     end();
     CU_ASSERT_STRING_EQUAL(seen, "50 %, 60 % [a:12345] b\nhalf\n");
-    CU_ASSERT(has_ended(1, CAIRN_RUN_EXITED, 3));
-    CU_ASSERT(has_ended(2, CAIRN_RUN_EXITED, 4));
-    CU_ASSERT(has_ended(3, CAIRN_RUN_EXITED, 5));
+    CU_ASSERT(has_ended(1, CAIRN_END_FAILURE, 3));
+    CU_ASSERT(has_ended(2, CAIRN_END_FAILURE, 4));
+    CU_ASSERT(has_ended(3, CAIRN_END_FAILURE, 5));
 }
 
 static void mpi_error(void)
@@ -181,7 +192,7 @@ static void mpi_error(void)
           "[stone:00017] *** MPI_ERR_RMA_SYNC: error executing rma sync\n"
           "[stone:00018] *** An error occurred in MPI_Recv\n[stone:00018] *** MPI_ERR_OTHER: known error\n",
           "", -1, -1, -1);
-    CU_ASSERT_STRING_EQUAL(filter.mpi_error,
+    CU_ASSERT_STRING_EQUAL(report.mpi_error,
                            "*** An error occurred in MPI_Put\n*** MPI_ERR_RMA_SYNC: error executing rma sync\n");
 }
 
@@ -189,13 +200,13 @@ static void late_blank(void)
 {
     begin();
     feed("before\n ");
-    cairn_run_filter_flush(&filter, 50, false);
+    cairn_filter_poll(&filter, 50);
     feed(RULE "An MPI communication peer process has unexpectedly disconnected.\n" RULE "after\n");
     end();
     CU_ASSERT_STRING_EQUAL(seen, "before\nafter\n");
     begin();
     feed(" ");
-    cairn_run_filter_flush(&filter, 50, false);
+    cairn_filter_poll(&filter, 50);
     feed("of the job\n ");
     end();
     CU_ASSERT_STRING_EQUAL(seen, " of the job\n ");
@@ -208,12 +219,12 @@ static void zero_byte(void)
                                "\0peer: stone mca_btl_tcp_frag_send: writev failed: ... (104)\nafter\n";
 
     begin();
-    cairn_run_filter_feed(&filter, said, sizeof said - 1, 1);
+    cairn_filter_feed(&filter, said, sizeof said - 1, 1);
     end();
     CU_ASSERT_STRING_EQUAL(seen, "before\nafter\n");
     begin();
-    cairn_run_filter_feed(&filter, "last\n", sizeof "last\n", 1); /* with the zero byte */
-    cairn_run_filter_flush(&filter, 100, true);
+    cairn_filter_feed(&filter, "last\n", sizeof "last\n", 1); /* with the zero byte */
+    cairn_filter_finish(&filter);
     CU_ASSERT_EQUAL(write(ends[1], "cairn: run\n", 11), 11);
     end();
     CU_ASSERT_STRING_EQUAL(seen, "last\ncairn: run\n");
@@ -229,7 +240,7 @@ static void begun_line(void)
         begin();
         feed("before\n");
         feed(parts[i]);
-        cairn_run_filter_flush(&filter, 50, false);
+        cairn_filter_poll(&filter, 50);
         feed("after\n");
         feed(parts[i]);
         end();
@@ -243,14 +254,14 @@ static void lost_hosts(void)
     feed(RULE "ORTE has lost communication with a remote daemon.\n\n  HNP daemon   : [[1,0],0] on node a\n"
               "  Remote daemon: [[1,0],1] on node b\n\nThis is usually due to ...\n" RULE);
     end();
-    CU_ASSERT_TRUE(filter.daemon_lost);
-    CU_ASSERT_STRING_EQUAL(filter.host, "b");
+    CU_ASSERT_TRUE(report.host_lost);
+    CU_ASSERT_STRING_EQUAL(report.lost_host, "b");
     begin();
     feed(RULE "PRTE has lost communication with a remote daemon.\n\n  HNP daemon   : [prterun-a-9@0,0] on node a\n"
               "  Remote daemon: [prterun-a-9@0,1] on node c\n\nThis is usually due to ...\n" RULE);
     end();
-    CU_ASSERT_TRUE(filter.daemon_lost);
-    CU_ASSERT_STRING_EQUAL(filter.host, "c");
+    CU_ASSERT_TRUE(report.host_lost);
+    CU_ASSERT_STRING_EQUAL(report.lost_host, "c");
 }
 
 static void of_the_loader(void)
@@ -258,15 +269,15 @@ static void of_the_loader(void)
 #define OBJECT(NAME) "ERROR: ld.so: object '/usr/lib/" NAME "' from LD_PRELOAD cannot be preloaded ("
     check("before\n" OBJECT("libcairnmpi.so.0") "cannot open shared object file): ignored.\nafter\n", "before\nafter\n",
           -1, -1, -1);
-    CU_ASSERT_STRING_EQUAL(filter.not_loaded, "cannot open shared object file");
-    CU_ASSERT_TRUE(filter.not_preloaded);
+    CU_ASSERT_STRING_EQUAL(report.load_error, "cannot open shared object file");
+    CU_ASSERT_TRUE(report.preload_ignored);
     check(OBJECT("libother.so") "wrong ELF class: ELFCLASS32): ignored.\n",
           OBJECT("libother.so") "wrong ELF class: ELFCLASS32): ignored.\n", -1, -1, -1);
-    CU_ASSERT_STRING_EQUAL(filter.not_loaded, "");
+    CU_ASSERT_STRING_EQUAL(report.load_error, "");
     check("./a: error while loading shared libraries: libz.so: cannot open\n",
           "./a: error while loading shared libraries: libz.so: cannot open\n", -1, -1, -1);
-    CU_ASSERT_STRING_EQUAL(filter.not_loaded, "libz.so: cannot open");
-    CU_ASSERT_FALSE(filter.not_preloaded);
+    CU_ASSERT_STRING_EQUAL(report.load_error, "libz.so: cannot open");
+    CU_ASSERT_FALSE(report.preload_ignored);
 #undef OBJECT
 }
 
@@ -286,16 +297,16 @@ static void check_srun(const char *text, const char *passes, int process, int si
 {
     for (size_t piece = 1; piece < 64; piece += piece < 8 ? 1 : 13) {
         begin();
-        filter.srun = true;
+        report.tasks_are_ranks = true;
         for (size_t at = 0; at < strlen(text); at += piece) {
             size_t left = strlen(text) - at;
-            cairn_run_filter_feed(&filter, text + at, left < piece ? left : piece, 1);
+            cairn_filter_feed(&filter, text + at, left < piece ? left : piece, 1);
         }
         end();
         CU_ASSERT_STRING_EQUAL(seen, passes);
-        CU_ASSERT_EQUAL(filter.process, process);
-        CU_ASSERT_EQUAL(filter.signal, signal);
-        CU_ASSERT_EQUAL(filter.exit, code);
+        CU_ASSERT_EQUAL(report.failed_rank, process);
+        CU_ASSERT_EQUAL(report.signal, signal);
+        CU_ASSERT_EQUAL(report.exit_status, code);
     }
 }
 
@@ -323,40 +334,39 @@ static void of_srun(void)
 static void a_node_fails(void)
 {
     begin();
-    filter.srun = true;
+    report.tasks_are_ranks = true;
     feed("srun: error: Node failure on moss,cairn\n");
     end();
-    CU_ASSERT_TRUE(filter.daemon_lost);
-    CU_ASSERT_STRING_EQUAL(filter.host, "moss");
+    CU_ASSERT_TRUE(report.host_lost);
+    CU_ASSERT_STRING_EQUAL(report.lost_host, "moss");
     begin(); /* mpirun's srun: its tasks are daemons, and no processes */
     feed("srun: error: stone: task 1: Killed\nsrun: error: cairn: task 0: Killed\n");
     end();
-    CU_ASSERT_EQUAL(filter.process, -1);
-    CU_ASSERT_STRING_EQUAL(filter.first_host, "stone");
-    CU_ASSERT_FALSE(filter.not_started);
+    CU_ASSERT_EQUAL(report.failed_rank, -1);
+    CU_ASSERT_FALSE(report.start_failed);
     begin();
     feed("srun: error: Unable to create step for job 4: Requested nodes are busy\n");
     end();
-    CU_ASSERT_TRUE(filter.not_started);
+    CU_ASSERT_TRUE(report.start_failed);
 }
 
 /* Longer than what can be held back: it goes through, and what srun says behind it is read. */
 static void long_lines(void)
 {
-    static char text[3 * sizeof filter.held];
+    static char text[3 * sizeof filter.pending];
     static const char tail[] = "\nsrun: error: moss: task 1: Killed\n";
     static const char *const heads[] = {"x", "srun: error: moss: task 2: ", "[", "[vm:00012] ", RULE};
 
     for (size_t i = 0; i < sizeof heads / sizeof heads[0]; i++) {
         memset(text, 'y', sizeof text);
         memcpy(text, heads[i], strlen(heads[i]));
-        cairn_run_filter_begin(&filter, -1, NULL, true); /* nobody listens */
-        cairn_run_filter_feed(&filter, text, sizeof text, 1);
-        cairn_run_filter_feed(&filter, tail, sizeof tail - 1, 1);
-        cairn_run_filter_flush(&filter, 100, true);
-        CU_ASSERT_EQUAL(filter.held_bytes, 0);
-        CU_ASSERT_EQUAL(filter.process, 1);
-        CU_ASSERT_EQUAL(filter.signal, 9);
+        reset(-1, true); /* nobody listens */
+        cairn_filter_feed(&filter, text, sizeof text, 1);
+        cairn_filter_feed(&filter, tail, sizeof tail - 1, 1);
+        cairn_filter_finish(&filter);
+        CU_ASSERT_EQUAL(filter.pending_bytes, 0);
+        CU_ASSERT_EQUAL(report.failed_rank, 1);
+        CU_ASSERT_EQUAL(report.signal, 9);
     }
 }
 
@@ -380,8 +390,8 @@ static void slow_reader(void)
     }
     (void)fcntl(ends[1], F_SETFL, O_NONBLOCK);
     memset(text, 'y', sizeof text);
-    cairn_run_filter_feed(&filter, text, sizeof text, 1);
-    cairn_run_filter_flush(&filter, 100, true);
+    cairn_filter_feed(&filter, text, sizeof text, 1);
+    cairn_filter_finish(&filter);
     close(ends[0]);
     close(ends[1]);
     CU_ASSERT_EQUAL(waitpid(reader, &status, 0), reader);
@@ -404,56 +414,56 @@ static void of_sinfo(void)
         " \t\r\n"};
     static const char *const dead[] = {"stone down\n",          "stone down*\n", "stone allocated*\n",
                                        "  stone   failing\r\n", "stone fail",    "stone\tidle*\n"};
-    char name[CAIRN_NODE_NAME_BYTES], state[64], line[400];
+    char name[CAIRN_HOST_NAME_BYTES], state[64], line[400];
 
     for (size_t i = 0; i < sizeof living / sizeof living[0]; i++) {
-        CU_ASSERT_FALSE(cairn_run_slurm_read_dead(living[i], name, state));
+        CU_ASSERT_FALSE(cairn_slurm_parse_failed_node(living[i], name, state));
     }
     for (size_t i = 0; i < sizeof dead / sizeof dead[0]; i++) {
-        CU_ASSERT_TRUE(cairn_run_slurm_read_dead(dead[i], name, state));
+        CU_ASSERT_TRUE(cairn_slurm_parse_failed_node(dead[i], name, state));
         CU_ASSERT_STRING_EQUAL(name, "stone");
     }
     memset(line, 'n', sizeof line);
-    memcpy(line + CAIRN_NODE_NAME_BYTES - 1, " down*", 7); /* as long as a name may be */
-    CU_ASSERT_TRUE(cairn_run_slurm_read_dead(line, name, state));
-    CU_ASSERT_EQUAL(strlen(name), CAIRN_NODE_NAME_BYTES - 1);
-    memcpy(line + CAIRN_NODE_NAME_BYTES - 1, "n down*", 8);
-    CU_ASSERT_FALSE(cairn_run_slurm_read_dead(line, name, state));
+    memcpy(line + CAIRN_HOST_NAME_BYTES - 1, " down*", 7); /* as long as a name may be */
+    CU_ASSERT_TRUE(cairn_slurm_parse_failed_node(line, name, state));
+    CU_ASSERT_EQUAL(strlen(name), CAIRN_HOST_NAME_BYTES - 1);
+    memcpy(line + CAIRN_HOST_NAME_BYTES - 1, "n down*", 8);
+    CU_ASSERT_FALSE(cairn_slurm_parse_failed_node(line, name, state));
     memset(line, '*', sizeof line);
     memcpy(line, "stone ", 6);
     line[6 + 63] = '\0';
-    CU_ASSERT_TRUE(cairn_run_slurm_read_dead(line, name, state));
+    CU_ASSERT_TRUE(cairn_slurm_parse_failed_node(line, name, state));
     line[6 + 63] = '*';
     line[6 + 64] = '\0';
-    CU_ASSERT_FALSE(cairn_run_slurm_read_dead(line, name, state));
+    CU_ASSERT_FALSE(cairn_slurm_parse_failed_node(line, name, state));
 }
 
 static void of_the_list_of_mpis(void)
 {
-    CU_ASSERT_TRUE(cairn_run_slurm_read_pmix("MPI plugin types are...\n\tnone pmi2 pmix\n"));
-    CU_ASSERT_TRUE(cairn_run_slurm_read_pmix("\tpmix_v4\n"));
-    CU_ASSERT_TRUE(cairn_run_slurm_read_pmix("specific pmix plugin versions available: pmix_v4"));
-    CU_ASSERT_TRUE(cairn_run_slurm_read_pmix("none,cray_shasta,pmix,pmi2"));
-    CU_ASSERT_FALSE(cairn_run_slurm_read_pmix("\tnone\n\tpmi2\n"));
-    CU_ASSERT_FALSE(cairn_run_slurm_read_pmix("srun: error: /usr/lib/mpi_pmix.so: cannot open\n"));
-    CU_ASSERT_FALSE(cairn_run_slurm_read_pmix("pmixture\n"));
-    CU_ASSERT_FALSE(cairn_run_slurm_read_pmix(""));
+    CU_ASSERT_TRUE(cairn_slurm_lists_pmix("MPI plugin types are...\n\tnone pmi2 pmix\n"));
+    CU_ASSERT_TRUE(cairn_slurm_lists_pmix("\tpmix_v4\n"));
+    CU_ASSERT_TRUE(cairn_slurm_lists_pmix("specific pmix plugin versions available: pmix_v4"));
+    CU_ASSERT_TRUE(cairn_slurm_lists_pmix("none,cray_shasta,pmix,pmi2"));
+    CU_ASSERT_FALSE(cairn_slurm_lists_pmix("\tnone\n\tpmi2\n"));
+    CU_ASSERT_FALSE(cairn_slurm_lists_pmix("srun: error: /usr/lib/mpi_pmix.so: cannot open\n"));
+    CU_ASSERT_FALSE(cairn_slurm_lists_pmix("pmixture\n"));
+    CU_ASSERT_FALSE(cairn_slurm_lists_pmix(""));
 }
 
 static void which_mpirun(void)
 {
-    const cairn_run_dialect *four = cairn_run_dialect_read("mpirun (Open MPI) 4.1.4\n\nReport bugs to ...\n");
-    const cairn_run_dialect *five = cairn_run_dialect_read("mpirun (Open MPI) 5.0.7\n");
+    const cairn_openmpi *four = cairn_openmpi_of_version("mpirun (Open MPI) 4.1.4\n\nReport bugs to ...\n");
+    const cairn_openmpi *five = cairn_openmpi_of_version("mpirun (Open MPI) 5.0.7\n");
 
     CU_ASSERT_PTR_NOT_NULL_FATAL(four);
     CU_ASSERT_PTR_NOT_NULL_FATAL(five);
-    CU_ASSERT_EQUAL(four->major, 4);
-    CU_ASSERT_EQUAL(five->major, 5);
-    CU_ASSERT_PTR_EQUAL(cairn_run_dialect_read("mpirun (Open MPI) 3.1.6\n"), four);
-    CU_ASSERT_PTR_EQUAL(cairn_run_dialect_read("mpirun (Open MPI) 6.0.0rc1\n"), five);
-    CU_ASSERT_PTR_NULL(cairn_run_dialect_read("HYDRA build details:\n    Version: 4.0.2\n"));
-    CU_ASSERT_PTR_NULL(cairn_run_dialect_read("mpirun (Open MPI) git\n"));
-    CU_ASSERT_PTR_NULL(cairn_run_dialect_read(""));
+    CU_ASSERT_STRING_EQUAL(four->launcher_option, "--mca");
+    CU_ASSERT_STRING_EQUAL(five->launcher_option, "--prtemca");
+    CU_ASSERT_PTR_EQUAL(cairn_openmpi_of_version("mpirun (Open MPI) 3.1.6\n"), four);
+    CU_ASSERT_PTR_EQUAL(cairn_openmpi_of_version("mpirun (Open MPI) 6.0.0rc1\n"), five);
+    CU_ASSERT_PTR_NULL(cairn_openmpi_of_version("HYDRA build details:\n    Version: 4.0.2\n"));
+    CU_ASSERT_PTR_NULL(cairn_openmpi_of_version("mpirun (Open MPI) git\n"));
+    CU_ASSERT_PTR_NULL(cairn_openmpi_of_version(""));
 }
 
 UNIT_MAIN("what mpirun says", {"the job's own", of_the_job}, {"killed", killed}, {"exited", exited},

@@ -1,4 +1,4 @@
-/* cairn show DIR/deadlock: how the processes stood in a deadlock (supervisor/monitor/deadlock_states.c). */
+/* cairn show DIR/deadlock: how the processes stood in a deadlock (supervisor/monitor/deadlock.h). */
 #include "rundir/paths.h"
 #include "cli/cli.h"
 #include "cli/common.h"

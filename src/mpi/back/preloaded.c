@@ -19,7 +19,7 @@ typedef struct search {
     bool is_cairn;
 } search;
 
-/* AddressSanitizer calls this before it has set itself up. See supervisor/launcher/layer.c for the reason. */
+/* AddressSanitizer calls this before it has set itself up. See supervisor/launcher/environment.c for the reason. */
 /* NOLINTBEGIN(*-reserved-identifier,cert-dcl*,*-identifier-naming): the sanitizer's name */
 __attribute__((visibility("default"), no_sanitize_address)) const char *__asan_default_options(void);
 const char *__asan_default_options(void)

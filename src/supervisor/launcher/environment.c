@@ -1,145 +1,131 @@
-/* What the processes of one launch are told by their environment. */
-#include "rundir/environment.h"
-#include "supervisor/run.h"
+#include "supervisor/launcher/environment.h"
 
-#include <stdlib.h>
+#include "base/text.h"
+#include "rundir/config.h"
+#include "rundir/paths.h"
+
+#include <math.h>
 #include <unistd.h>
 
-/* The kills that have not happened yet, in seconds of this launch. */
-static void set_kills(const cairn_run *run)
+/* At most half a minute of work is lost, and a snapshot that takes 0.3 s costs 1 %. */
+#define DEFAULT_INTERVAL "30"
+
+/* An option that was not given (NULL, or 0) leaves the user's variable in effect. */
+static void pass_text(cairn_command *command, cairn_config variable, const char *value)
 {
-    char text[CAIRN_RUN_KILLS_MAX * 48 + 1], path[PATH_MAX], name[64];
-    size_t used = 0;
-
-    for (uint32_t i = 0; i < run->options.kill_count; i++) {
-        const cairn_run_kill *kill = &run->options.kills[i];
-        double at = kill->at - (kill->percent ? 0 : cairn_run_now() - run->started);
-
-        (void)snprintf(name, sizeof name, "status/killed-%u", i);
-        if (!cairn_run_path(run, path, sizeof path, name) || access(path, F_OK) == 0) {
-            continue;
-        }
-        used += (size_t)snprintf(text + used, sizeof text - used, "%s%u:%u@%.3f%s", used > 0 ? "," : "", i,
-                                 kill->process, at > 0 ? at : 0, kill->percent ? "%" : "");
+    if (value != NULL) {
+        cairn_command_setenv(command, cairn_config_name(variable), "%s", value);
     }
-    if (used > 0) {
-        (void)setenv(CAIRN_ENV_KILL, text, 1);
+}
+
+static void pass_number(cairn_command *command, cairn_config variable, double value)
+{
+    if (value > 0) {
+        cairn_command_setenv(command, cairn_config_name(variable), "%.15g", value);
+    }
+}
+
+static void pass_options(const cairn_run_options *options, cairn_command *command)
+{
+    pass_text(command, CONFIG_DIR, options->dir);
+    pass_text(command, CONFIG_INTERVAL, options->interval);
+    pass_text(command, CONFIG_LOCAL, options->local);
+    pass_text(command, CONFIG_CLOCK, options->clock);
+    pass_text(command, CONFIG_COPIES, options->copies);
+    pass_text(command, CONFIG_WATCH, options->watch);
+    pass_number(command, CONFIG_MTBF, options->mtbf);
+    pass_number(command, CONFIG_KEEP, options->keep);
+    pass_number(command, CONFIG_WAIT_TIMEOUT, options->wait_timeout);
+    pass_number(command, CONFIG_TRACE, options->trace);
+    pass_number(command, CONFIG_TRACE_SIZE, options->trace_size);
+    pass_number(command, CONFIG_QUIET, options->quiet);
+    cairn_command_default_env(command, cairn_config_name(CONFIG_INTERVAL), DEFAULT_INTERVAL);
+}
+
+/* For variables that must agree with the launch: "" removes a value that the user has set. */
+static void override(cairn_command *command, cairn_config variable, const char *value)
+{
+    if (value[0] != '\0') {
+        pass_text(command, variable, value);
     } else {
-        (void)unsetenv(CAIRN_ENV_KILL);
+        cairn_command_unsetenv(command, cairn_config_name(variable));
     }
 }
 
-/* What mpirun starts as its daemon on other hosts, unless the user has chosen that. */
-static void set_daemon(const cairn_run *run, const char *daemon)
+/* Passes on the orders of --kill that have not been carried out, timed from this launch. */
+static void set_kills(const cairn_launch_plan *plan, cairn_command *command)
 {
-    const cairn_run_dialect *dialect = run->dialect;
-    char name[64];
+    char orders[CAIRN_KILLS_MAX * 48] = "";
+    char path[CAIRN_PATH_BYTES];
 
-    if (!cairn_run_is_chosen(run, dialect->launch_agent)) {
-        (void)snprintf(name, sizeof name, "%s%s", dialect->launcher_environment, dialect->launch_agent);
-        (void)setenv(name, daemon, 1);
-    }
-}
+    for (uint32_t i = 0; i < plan->options->kill_count; i++) {
+        const cairn_kill_order *const order = &plan->options->kills[i];
 
-/* PMIx 4.2 may close the connection of a rank that has died without telling libevent. That then takes the next one with
- * this number for one that it watches already, so that a rank which is spawned waits in MPI_Init for ever, and who
- * spawned it in MPI_Comm_spawn. Only epoll forgets a connection that is closed; poll reports it, and PMIx tells
- * libevent. */
-static void set_poll(const cairn_run *run)
-{
-    if (!cairn_run_has_anchor(run)) {
-        return;
-    }
-    (void)setenv("EVENT_NOEPOLL", "1", 0);
-    if (!run->launch.is_local && !run->launcher_holds) {
-        set_daemon(run, run->dialect->daemon_polls);
-    }
-}
-
-/* When Slurm ends a job (scancel, requeue, preemption) it sends SIGTERM to all of its processes at once, and SIGKILL
- * KillWait seconds later. In between the job is to take a last snapshot, so what launches it has to live on. */
-static void set_term(const cairn_run *run)
-{
-    char text[32];
-
-    if (run->options.nodes.count == 0) {
-        return;
-    }
-    if (run->layer[0] == '\0') { /* the others have no last snapshot to take */
-        (void)snprintf(text, sizeof text, "%g", run->options.grace);
-        (void)setenv(CAIRN_ENV_TERM, text, 1);
-    }
-    if (run->launcher_holds) {
-        set_daemon(run, run->dialect->daemon_holds);
-    }
-}
-
-/* mpirun hands standard input to process 0. Who takes its place reads it anew. */
-static void set_input(const cairn_run *run)
-{
-    if (run->input.name[0] != '\0') {
-        (void)setenv(CAIRN_ENV_INPUT, run->input.name, 1);
-    } else {
-        (void)unsetenv(CAIRN_ENV_INPUT);
-    }
-}
-
-void cairn_run_environment_set(const cairn_run *run)
-{
-    const cairn_run_options *options = &run->options;
-    const char *const chosen[][2] = {{CAIRN_ENV_INTERVAL, options->interval},
-                                     {CAIRN_ENV_MTBF, options->mtbf},
-                                     {CAIRN_ENV_KEEP, options->keep},
-                                     {CAIRN_ENV_CLOCK, options->clock},
-                                     {CAIRN_ENV_TRACE, options->trace ? "1" : NULL},
-                                     {CAIRN_ENV_TRACE_SIZE, options->trace_size},
-                                     {CAIRN_ENV_WATCH, options->watch},
-                                     {CAIRN_ENV_COPIES, options->copies},
-                                     {CAIRN_ENV_LOCAL, options->local},
-                                     {CAIRN_ENV_WAIT_TIMEOUT, options->wait_timeout}};
-    char number[16];
-
-    (void)snprintf(number, sizeof number, "%u", run->launch.number);
-    (void)setenv(CAIRN_ENV_DIR, options->dir, 1);
-    (void)setenv(CAIRN_ENV_RUN, run->record->run, 1);
-    (void)setenv(CAIRN_ENV_LAUNCH, number, 1);
-    (void)snprintf(number, sizeof number, "%u", cairn_run_ranks(run));
-    (void)setenv(CAIRN_ENV_RANKS, number, 1);
-    if (run->launch.number > 0 && run->reason[0] != '\0') {
-        (void)setenv(CAIRN_ENV_REASON, run->reason, 1);
-    } else {
-        (void)unsetenv(CAIRN_ENV_REASON);
-    }
-    for (size_t i = 0; i < sizeof chosen / sizeof chosen[0]; i++) {
-        if (chosen[i][1] != NULL) {
-            (void)setenv(chosen[i][0], chosen[i][1], 1);
+        if (cairn_rundir_numbered(path, plan->options->dir, RUNDIR_KILLED, i, NULL) == CAIRN_OK &&
+            access(path, F_OK) != 0) {
+            (void)cairn_text_append(orders, sizeof orders, "%s%u:%u@%.3f%s", orders[0] != '\0' ? "," : "", i,
+                                    order->rank, order->is_percent ? order->at : fmax(order->at - plan->elapsed, 0),
+                                    order->is_percent ? "%" : "");
         }
     }
-    if (options->quiet) {
-        (void)setenv(CAIRN_ENV_QUIET, "1", 1);
+    override(command, CONFIG_KILL, orders);
+}
+
+static void describe_launch(const cairn_launch_plan *plan, cairn_command *command)
+{
+    char spares[16] = "";
+
+    if (plan->options->in_place) {
+        (void)snprintf(spares, sizeof spares, "%u", cairn_plan_ranks(plan) - plan->options->ranks);
     }
-    if (options->survive) {
-        (void)setenv(CAIRN_ENV_SURVIVE, "1", 1);
-    } else {
-        (void)unsetenv(CAIRN_ENV_SURVIVE);
+    cairn_command_setenv(command, cairn_config_name(CONFIG_LAUNCH), "%u", plan->number);
+    pass_text(command, CONFIG_RUN, plan->run_id);
+    pass_number(command, CONFIG_RANKS, cairn_plan_ranks(plan));
+    override(command, CONFIG_REASON, plan->number > 0 ? plan->reason : "");
+    override(command, CONFIG_SURVIVE, plan->options->survive ? "1" : "");
+    override(command, CONFIG_SPARES, spares);
+    override(command, CONFIG_ANCHOR, plan->traits->has_anchor ? "1" : "");
+    override(command, CONFIG_INPUT, plan->input->reference);
+    set_kills(plan, command);
+}
+
+static void set_for_slurm(const cairn_launch_plan *plan, cairn_command *command)
+{
+    /* Slurm keeps the step of the previous launch until a lost host responds. Do not wait for it. */
+    cairn_command_default_env(command, "SLURM_OVERLAP", "1");
+    /* Every srun would inherit sbatch --export=NONE, and mpirun's daemons would then not be found. */
+    cairn_command_setenv(command, "SLURM_EXPORT_ENV", "ALL");
+    /* Slurm sends SIGTERM to the ranks too. They use the grace period for a last snapshot. */
+    if (!plan->program->is_preloaded) {
+        cairn_command_setenv(command, cairn_config_name(CONFIG_TERM), "%g", plan->options->grace);
     }
-    (void)snprintf(number, sizeof number, "%u", cairn_run_ranks(run) - options->count);
-    if (options->in_place) {
-        (void)setenv(CAIRN_ENV_SPARES, number, 1);
-    } else {
-        (void)unsetenv(CAIRN_ENV_SPARES);
+}
+
+static void set_for_preloading(cairn_command *command)
+{
+    static const char any_order[] = "verify_asan_link_order=0";
+    const char *const sanitizer = getenv("ASAN_OPTIONS");
+
+    /* An unmodified program may compute for hours while other ranks wait for its message. */
+    cairn_command_default_env(command, cairn_config_name(CONFIG_WAIT_TIMEOUT), "1e9");
+    /* A shared AddressSanitizer refuses to start after a preloaded library, which might hide functions
+     * that it intercepts. libcairnmpi defines none of them. The library has this default as well
+     * (mpi/back/preloaded.c), but a program may have defaults of its own. */
+    if (sanitizer == NULL) {
+        cairn_command_setenv(command, "ASAN_OPTIONS", "%s", any_order);
+    } else if (strstr(sanitizer, any_order) == NULL) {
+        cairn_command_setenv(command, "ASAN_OPTIONS", "%s:%s", any_order, sanitizer);
     }
-    if (cairn_run_has_anchor(run)) {
-        (void)setenv(CAIRN_ENV_ANCHOR, "1", 1);
-    } else {
-        (void)unsetenv(CAIRN_ENV_ANCHOR);
+}
+
+void cairn_launch_environment(const cairn_launch_plan *plan, cairn_command *command)
+{
+    pass_options(plan->options, command);
+    describe_launch(plan, command);
+    if (plan->options->allocation.nodes.count > 0) {
+        set_for_slurm(plan, command);
     }
-    cairn_run_slurm_environment(run);
-    cairn_run_layer_environment(run);
-    set_term(run);
-    set_poll(run);
-    set_input(run);
-    /* Half a minute of work is the most that is lost, and a snapshot that takes 0.3 s costs 1 %. */
-    (void)setenv(CAIRN_ENV_INTERVAL, "30", 0);
-    set_kills(run);
+    if (plan->program->is_preloaded) {
+        set_for_preloading(command);
+    }
 }

@@ -1,406 +1,305 @@
-/* What comes out of mpirun's stderr is the job's, except for what mpirun and its libraries say themselves. That goes to
- * the log only, and learn.c reads it.
+/* mpirun prints most messages as a block between two rules of dashes. It does so with a single write,
+ * so a block that is not closed soon is the job's. Lines from Open MPI's libraries begin with
+ * "[host:pid]". An incomplete line is held back only while it might still become such a message.
  *
- * mpirun writes each of its messages with one write, between two lines of 74 dashes, so a block arrives whole; one that
- * is not closed soon was the job's after all. What the ranks' libraries print begins with "[host:pid]". A line is held
- * back only while its beginning might still become one of those, and never for longer than HOLD_SECONDS.
- *
- * Open MPI 5 calls itself prterun, breaks its sentences where they become long, and may leave a blank or a zero byte
- * behind a block. */
-#include "supervisor/run.h"
+ * Open MPI 5 calls itself prterun, and may print a space or a NUL before its next message. */
+#include "supervisor/launcher/filter.h"
+
+#include "base/array.h"
+#include "base/parse.h"
+#include "base/text.h"
 
 #include <ctype.h>
-#include <errno.h>
-#include <poll.h>
-#include <stdlib.h>
-#include <string.h>
-#include <time.h>
-#include <unistd.h>
 
-#define RULE_DASHES      74 /* from mpirun                                       */
-#define RULE_DASHES_RANK 66 /* from a rank that fails before it can tell mpirun */
-#define HOLD_SECONDS     0.15
-#define PID_DIGITS       5
-#define TAG_BYTES_MAX    256 /* of a name of a host, and the ids behind it */
+#define MPIRUN_RULE_DASHES 74
+#define RANK_RULE_DASHES   66 /* from a rank that fails before it can reach mpirun */
+#define HOLD_SECONDS       0.15
+#define PID_DIGITS_MIN     5
+#define TAG_BYTES_MAX      256
 
-void cairn_run_filter_begin(cairn_run_filter *filter, int out, FILE *log, bool srun)
+/* How mpirun's lines outside blocks begin. */
+static const char *const launcher_prefixes[] = {
+    "mpirun: Forwarding signal", "mpirun: abort is already in progress", "mpirun: killing job", "mpirun noticed that",
+    "PRTE: Forwarding signal", "prterun: abort is already in progress", "Abort is in progress...hit ctrl-c",
+    /* The second half of a line of Open MPI 5's TCP transport, after another line has cut into it. */
+    "Unable to find reachable pairing between local and remote interfaces", NULL};
+/* The same for lines that begin with a count. */
+static const char *const counted_prefixes[] = {" total process failed to start",
+                                               " total processes failed to start",
+                                               " total process killed (some",
+                                               " total processes killed (some",
+                                               " more process has sent help message",
+                                               " more processes have sent help message",
+                                               NULL};
+static const char *const slurm_prefixes[] = {"srun: ", "slurmstepd", NULL};
+static const char *const loader_prefixes[] = {"ERROR: ld.so: object '", NULL};
+
+/* ---------------------------------------------------------------- kinds of lines */
+
+/* Whether the first `bytes` of the line agree with one of the prefixes, as far as both go. */
+static bool agrees_with_any(const char *line, size_t bytes, const char *const *prefixes)
 {
-    memset(filter, 0, sizeof *filter);
-    filter->srun = srun;
-    filter->out = out;
-    filter->log = log;
-    filter->process = -1;
-    filter->unfinalized = -1;
-    filter->ended = -1;
-    filter->signal = -1;
-    filter->exit = -1;
-}
-
-const char *cairn_run_stamp(char text[CAIRN_RUN_STAMP_BYTES], bool wanted)
-{
-    time_t now = time(NULL);
-    struct tm utc;
-
-    if (!wanted || gmtime_r(&now, &utc) == NULL ||
-        strftime(text, CAIRN_RUN_STAMP_BYTES, "%Y-%m-%dT%H:%M:%SZ ", &utc) == 0) {
-        text[0] = '\0';
-    }
-    return text;
-}
-
-/* The user's terminal may be gone; then there is nobody to tell. Some programs leave theirs so that it
- * does not block: then a reader that is slow is waited for. */
-static void write_all(int out, const char *data, size_t bytes)
-{
-    while (bytes > 0) {
-        ssize_t done = write(out, data, bytes);
-        if (done < 0 && (errno == EAGAIN || errno == EINTR)) {
-            struct pollfd room = {.fd = out, .events = POLLOUT};
-
-            (void)poll(&room, 1, -1);
-            continue;
+    for (; *prefixes != NULL; prefixes++) {
+        if (strncmp(line, *prefixes, bytes < strlen(*prefixes) ? bytes : strlen(*prefixes)) == 0) {
+            return true;
         }
-        if (done <= 0) {
-            return;
-        }
-        data += done;
-        bytes -= (size_t)done;
     }
+    return false;
 }
 
-static void pass(cairn_run_filter *filter, const char *data, size_t bytes)
+static bool starts_with_any(const char *line, const char *const *prefixes)
 {
-    static const char ours[] = "cairn: ";
-    char stamp[CAIRN_RUN_STAMP_BYTES];
-
-    filter->behind_launcher = false;
-    if (bytes > 0) {
-        /* What the job says itself stays as it is. */
-        bool stamped =
-            filter->stamps && !filter->middle && bytes >= sizeof ours && memcmp(data, ours, sizeof ours - 1) == 0;
-        (void)cairn_run_stamp(stamp, stamped);
-        write_all(filter->out, stamp, strlen(stamp));
-        filter->middle = data[bytes - 1] != '\n';
-    }
-    write_all(filter->out, data, bytes);
+    return agrees_with_any(line, SIZE_MAX, prefixes);
 }
 
-static bool is_rule(const char *line, size_t bytes)
+/* `length` excludes the newline. */
+static bool is_rule(const char *line, size_t length)
 {
     size_t dashes = 0;
 
-    while (dashes < bytes && line[dashes] == '-') {
+    while (dashes < length && line[dashes] == '-') {
         dashes++;
     }
-    return (dashes == RULE_DASHES || dashes == RULE_DASHES_RANK) && dashes + 1 == bytes;
+    return dashes == length && (dashes == MPIRUN_RULE_DASHES || dashes == RANK_RULE_DASHES);
 }
 
-/* "[host][[20028,1],2][../../btl_tcp_frag.c:135:...] ...": a rank's own library, of a connection that broke. */
-static bool is_located(const char *line, size_t bytes)
+/* Returns what follows a tag such as "[host:00123]" at the start of the text, or NULL. Open MPI pads
+ * the pid, so "[12:30]" and "[solve.c:42]" are the job's. */
+static const char *skip_tag(const char *text)
 {
-    size_t host = strspn(line, "[") == 1 ? 1 + strcspn(line + 1, "[] ") : 0;
-    unsigned job, kind, rank;
-
-    return host > 1 && host + 3 < bytes && strncmp(line + host, "][[", 3) == 0 &&
-           sscanf(line + host, "][[%u,%u],%u][", &job, &kind, &rank) == 3;
+    if (text[0] != '[') {
+        return NULL;
+    }
+    const char *colon = text + 1;
+    while (isalnum((unsigned char)*colon) || *colon == '.' || *colon == '_' || *colon == '-') {
+        colon++;
+    }
+    if (colon == text + 1 || *colon != ':') {
+        return NULL;
+    }
+    const size_t digits = strspn(colon + 1, "0123456789");
+    return digits >= PID_DIGITS_MIN && colon[1 + digits] == ']' ? colon + 2 + digits : NULL;
 }
 
-/* "[host:00123]": Open MPI writes five digits at least. "[12:30]" and "[solve.c:42]" are the job's. */
-static bool is_tagged(const char *line, size_t bytes)
+/* Also "[host][[20028,1],2][btl_tcp_frag.c:135:...] ...", with which a rank reports a broken connection. */
+static bool is_library_line(const char *line)
 {
-    size_t i = 1;
+    const size_t host = line[0] == '[' ? strcspn(line + 1, "[] ") : 0;
+    const char *at = line + (host > 0) + host;
+    uint32_t id;
 
-    if (bytes < 5 || line[0] != '[') {
-        return false;
-    }
-    while (i < bytes && (isalnum((unsigned char)line[i]) || strchr("._-", line[i]) != NULL) && line[i] != '\0') {
-        i++;
-    }
-    if (i == 1 || i >= bytes || line[i] != ':') {
-        return false;
-    }
-    size_t digits = ++i;
-    while (i < bytes && isdigit((unsigned char)line[i])) {
-        i++;
-    }
-    return i >= digits + PID_DIGITS && i < bytes && line[i] == ']';
+    return skip_tag(line) != NULL ||
+           (host > 0 && cairn_take_text(&at, "][[") && cairn_take_u32(&at, &id) && cairn_take_text(&at, ",") &&
+            cairn_take_u32(&at, &id) && cairn_take_text(&at, "],") && cairn_take_u32(&at, &id));
 }
 
-/* Single lines of mpirun outside of blocks. */
-static const char *const loose[] = {
-    "mpirun: Forwarding signal", "mpirun: abort is already in progress", "mpirun: killing job", "mpirun noticed that",
-    "PRTE: Forwarding signal", "prterun: abort is already in progress", "Abort is in progress...hit ctrl-c",
-    /* The second half of a line of the 5.x TCP transport, when somebody else's comes in between. */
-    "Unable to find reachable pairing between local and remote interfaces"};
-static const char *const loose_inside[] = {
-    " total process failed to start", " total processes failed to start",    " total process killed (some",
-    " total processes killed (some",  " more process has sent help message", " more processes have sent help message"};
-
-static bool is_loose(const char *line)
+static bool is_launcher_line(const char *line)
 {
-    if (strstr(line, " mca_btl_tcp_frag_") != NULL) { /* also of a line that came in halves */
-        return true;
-    }
-    for (size_t i = 0; i < sizeof loose / sizeof loose[0]; i++) {
-        if (strncmp(line, loose[i], strlen(loose[i])) == 0) {
-            return true;
-        }
-    }
-    const char *behind = line + strspn(line, "0123456789");
-    for (size_t i = 0; behind != line && i < sizeof loose_inside / sizeof loose_inside[0]; i++) {
-        if (strncmp(behind, loose_inside[i], strlen(loose_inside[i])) == 0) {
-            return true;
-        }
-    }
-    return false;
+    const size_t digits = strspn(line, "0123456789");
+
+    return starts_with_any(line, launcher_prefixes) ||
+           (digits > 0 && starts_with_any(line + digits, counted_prefixes)) ||
+           strstr(line, " mca_btl_tcp_frag_") != NULL; /* also in the second half of a line */
 }
 
-/* What a line of Slurm's begins with: "srun: ...", and of its daemon of a step: "slurmstepd-moss: error: ...". */
-static const char *const of_slurm[] = {"srun: ", "slurmstepd"};
-
-/* What ld.so's line of a library in LD_PRELOAD begins with. */
-static const char of_loader[] = "ERROR: ld.so: object '";
-
-static bool is_slurm(const char *line)
+/* Whether a line is not the job's. Of the loader's warnings, only that about libcairnmpi is hidden. */
+static bool is_hidden(const char *line)
 {
-    for (size_t i = 0; i < sizeof of_slurm / sizeof of_slurm[0]; i++) {
-        if (strncmp(line, of_slurm[i], strlen(of_slurm[i])) == 0) {
-            return true;
-        }
-    }
-    return false;
+    return is_library_line(line) || is_launcher_line(line) || starts_with_any(line, slurm_prefixes) ||
+           (strstr(line, loader_prefixes[0]) != NULL && strstr(line, "/libcairnmpi.so") != NULL);
 }
 
-/* A rank's own library may write such a block in parts, and another process's line come in between. */
-static void pass_ours(cairn_run_filter *filter, const char *block, size_t bytes)
+/* Whether an incomplete line may still become a rule or a hidden line. */
+static bool may_become_hidden(const char *line, size_t bytes)
 {
-    static const char ours[] = "cairn: ";
-    const char *end;
-
-    for (; bytes > 0 && (end = memchr(block, '\n', bytes)) != NULL; block = end + 1) {
-        size_t line = (size_t)(end - block) + 1;
-
-        if (line >= sizeof ours && memcmp(block, ours, sizeof ours - 1) == 0) {
-            pass(filter, block, line);
-        }
-        bytes -= line;
-    }
+    return bytes == 0 || line[0] == '-' || line[0] == '[' || isdigit((unsigned char)line[0]) ||
+           agrees_with_any(line, bytes, launcher_prefixes) || agrees_with_any(line, bytes, slurm_prefixes) ||
+           agrees_with_any(line, bytes, loader_prefixes);
 }
 
-/* The bytes behind the closing rule of the block that begins at held[0], or 0 while it is open. */
-static size_t block_end(const cairn_run_filter *filter)
-{
-    const char *held = filter->held;
-    const char *first = memchr(held, '\n', filter->held_bytes);
-    size_t at = first == NULL ? filter->held_bytes : (size_t)(first - held) + 1;
-
-    while (at < filter->held_bytes) {
-        const char *end = memchr(held + at, '\n', filter->held_bytes - at);
-        if (end == NULL) {
-            return 0;
-        }
-        size_t next = (size_t)(end - held) + 1;
-        if (is_rule(held + at, next - at)) {
-            return next;
-        }
-        at = next;
-    }
-    return 0;
-}
-
-static void drop(cairn_run_filter *filter, size_t bytes)
-{
-    memmove(filter->held, filter->held + bytes, filter->held_bytes - bytes);
-    filter->held_bytes -= bytes;
-}
-
-/* Whether an unfinished line may still become mpirun's, or Slurm's. */
-static bool may_be_noise(const char *line, size_t bytes)
-{
-    for (size_t i = 0; i < sizeof of_slurm / sizeof of_slurm[0]; i++) {
-        size_t length = strlen(of_slurm[i]);
-        if (strncmp(line, of_slurm[i], bytes < length ? bytes : length) == 0) {
-            return true;
-        }
-    }
-    for (size_t i = 0; i < sizeof loose / sizeof loose[0]; i++) {
-        size_t length = strlen(loose[i]);
-        if (strncmp(line, loose[i], bytes < length ? bytes : length) == 0) {
-            return true;
-        }
-    }
-    if (strncmp(line, of_loader, bytes < sizeof of_loader - 1 ? bytes : sizeof of_loader - 1) == 0) {
-        return true;
-    }
-    return bytes == 0 || line[0] == '-' || line[0] == '[' || isdigit((unsigned char)line[0]);
-}
-
-/* A host has no libcairnmpi that its ld.so could put before the program. */
-static bool is_not_preloaded(const char *line)
-{
-    return strstr(line, of_loader) != NULL && strstr(line, "/libcairnmpi.so") != NULL;
-}
-
-/* A line without its end, "" behind it. */
-static bool is_noise(const char *line, size_t bytes)
-{
-    return is_tagged(line, bytes) || is_located(line, bytes) || is_loose(line) || is_slurm(line) ||
-           is_not_preloaded(line);
-}
-
-/* Open MPI writes some of its lines in parts, and its process may die after the first one. */
-static bool is_noise_begun(const char *part, size_t bytes)
-{
-    char begun[TAG_BYTES_MAX];
-    size_t kept = bytes < sizeof begun ? bytes : sizeof begun - 1;
-
-    memcpy(begun, part, kept);
-    begun[kept] = '\0';
-    return is_tagged(begun, kept) || is_located(begun, kept);
-}
-
-static bool is_blank(char c)
+static bool is_padding(char c)
 {
     return c == ' ' || c == '\0';
 }
 
-/* The blank that Open MPI 5 may put before whatever it says next. end: of the line; NULL: not yet there. */
-static bool is_stray_blank(const cairn_run_filter *filter, char *end)
+/* Finds a message of mpirun or of a daemon that has cut into a line of the job, as in
+ * "50 %[stone:00017] [prterun-stone-17@0,1] ...". The line may contain NULs, and ends with one. */
+static const char *find_interruption(const char *line, size_t length)
 {
-    const char *behind = filter->held + 1;
-    bool stray = filter->behind_launcher;
+    for (const char *at = line; (at = memchr(at, '[', length - (size_t)(at - line))) != NULL; at++) {
+        const char *const rest = skip_tag(at);
 
-    if (!is_blank(filter->held[0])) {
-        return false;
-    }
-    if (end != NULL) {
-        *end = '\0';
-        stray = stray || is_rule(behind, (size_t)(end - behind) + 1) || is_noise(behind, (size_t)(end - behind));
-        *end = '\n';
-    }
-    return stray;
-}
-
-/* Where a line of mpirun or a daemon begins behind an unfinished line of the job, as in
- * "50 %[stone:00017] [prterun-stone-17@0,1] ..."; NULL: nowhere. */
-static char *find_intruder(char *line, size_t bytes)
-{
-    for (char *at = line; (at = memchr(at, '[', bytes - (size_t)(at - line))) != NULL; at++) {
-        const size_t rest = bytes - (size_t)(at - line);
-        const char *behind = is_tagged(at, rest) ? memchr(at, ']', rest) : NULL;
-        const size_t left = behind == NULL ? 0 : bytes - (size_t)(behind - line);
-
-        if (left > 11 && (memcmp(behind, "] [[", 4) == 0 || memcmp(behind, "] [prterun-", 11) == 0)) {
+        if (rest != NULL && (cairn_starts_with(rest, " [[") || cairn_starts_with(rest, " [prterun-"))) {
             return at;
         }
     }
     return NULL;
 }
 
-/* Decide on the first line of what is held. false: it cannot be decided yet. */
-static bool decide(cairn_run_filter *filter, bool patience)
+/* ---------------------------------------------------------------- consuming input
+ * Each function classifies the start of `data`, and returns the number of bytes that it has consumed:
+ * 0 if it needs more input. */
+
+typedef enum urgency {
+    MAY_WAIT,
+    BUFFER_FULL,
+    NO_MORE_INPUT /* for now, or for good */
+} urgency;
+
+static size_t show(cairn_filter *filter, const char *data, size_t bytes)
 {
-    char *end = memchr(filter->held, '\n', filter->held_bytes);
-    size_t line = end == NULL ? filter->held_bytes : (size_t)(end - filter->held) + 1;
-    bool can_wait = patience && filter->held_bytes < sizeof filter->held;
-
-    char *intruder =
-        end == NULL || (!filter->middle && is_tagged(filter->held, line)) ? NULL : find_intruder(filter->held, line);
-    if (intruder != NULL && (filter->middle || intruder > filter->held + is_blank(filter->held[0]))) {
-        *end = '\0';
-        cairn_run_learn_line(filter, intruder);
-        pass(filter, filter->held, (size_t)(intruder - filter->held));
-        drop(filter, line);
-        return true;
-    }
-    if (filter->middle) { /* the rest of a line of the job */
-        pass(filter, filter->held, line);
-        drop(filter, line);
-        return true;
-    }
-    if (is_stray_blank(filter, end)) {
-        filter->behind_launcher = false;
-        drop(filter, 1);
-        return true;
-    }
-    if (end == NULL) {
-        size_t blank = is_blank(filter->held[0]);
-        if (can_wait && may_be_noise(filter->held + blank, line - blank)) {
-            return false;
-        }
-        if (!patience && is_noise_begun(filter->held + blank, line - blank)) {
-            drop(filter, line);
-            return true;
-        }
-    } else if (is_rule(filter->held, line)) {
-        size_t block = block_end(filter);
-        if (block > 0) {
-            const bool launchers = cairn_run_learn_block(filter, filter->held, block);
-
-            if (launchers) {
-                pass_ours(filter, filter->held, block);
-            } else {
-                pass(filter, filter->held, block);
-            }
-            drop(filter, block);
-            filter->behind_launcher = launchers;
-            return true;
-        }
-        if (can_wait) {
-            return false;
-        }
-    } else {
-        *end = '\0';
-        bool noise = is_noise(filter->held, line - 1);
-        bool launcher = is_loose(filter->held);
-        if (noise || strstr(filter->held, ": error while loading shared libraries: ") != NULL) {
-            cairn_run_learn_line(filter, filter->held);
-        }
-        *end = '\n';
-        if (noise) {
-            drop(filter, line);
-            filter->behind_launcher = launcher;
-            return true;
-        }
-    }
-    pass(filter, filter->held, line);
-    drop(filter, line);
-    return true;
+    filter->after_launcher = false;
+    cairn_console_write_err(filter->console, data, bytes);
+    return bytes;
 }
 
-void cairn_run_filter_feed(cairn_run_filter *filter, const char *data, size_t bytes, double now)
+static size_t consume_incomplete_line(cairn_filter *filter, const char *data, size_t bytes, urgency urgent)
 {
-    if (filter->log != NULL) {
-        (void)fwrite(data, 1, bytes, filter->log);
-        (void)fflush(filter->log);
+    const size_t padding = is_padding(data[0]);
+    char start[TAG_BYTES_MAX];
+
+    if (filter->console->err_mid_line) {
+        return show(filter, data, bytes);
     }
+    if (padding > 0 && filter->after_launcher) {
+        filter->after_launcher = false;
+        return padding;
+    }
+    if (urgent == MAY_WAIT && may_become_hidden(data + padding, bytes - padding)) {
+        return 0;
+    }
+    /* Open MPI writes some lines in parts, and its process may be killed after the first. */
+    (void)snprintf(start, sizeof start, "%.*s", (int)(bytes - padding), data + padding);
+    return urgent == NO_MORE_INPUT && is_library_line(start) ? bytes : show(filter, data, bytes);
+}
+
+/* A rank's library may write a block in parts, with a line of Cairn from another rank in between. */
+static void show_cairn_lines(cairn_filter *filter, const char *block, size_t bytes)
+{
+    for (const char *line = block, *next; line < block + bytes; line = next) {
+        next = (const char *)rawmemchr(line, '\n') + 1;
+        if (cairn_starts_with(line, "cairn: ")) {
+            (void)show(filter, line, (size_t)(next - line));
+        }
+    }
+}
+
+/* `data` begins with a rule of `rule_bytes`. */
+static size_t consume_block(cairn_filter *filter, const char *data, size_t bytes, size_t rule_bytes, urgency urgent)
+{
+    const char *newline;
+
+    for (const char *line = data + rule_bytes; (newline = memchr(line, '\n', bytes - (size_t)(line - data))) != NULL;
+         line = newline + 1) {
+        const size_t block_bytes = (size_t)(newline - data) + 1;
+
+        if (!is_rule(line, (size_t)(newline - line))) {
+            continue;
+        }
+        if (!cairn_report_parse_block(filter->report, data, block_bytes)) {
+            return show(filter, data, block_bytes);
+        }
+        show_cairn_lines(filter, data, block_bytes);
+        filter->after_launcher = true;
+        return block_bytes;
+    }
+    return urgent == MAY_WAIT ? 0 : show(filter, data, rule_bytes);
+}
+
+/* Consumes what is hidden in a line whose newline has been replaced by a NUL. Returns 0 if nothing is. */
+static size_t consume_hidden(cairn_filter *filter, const char *line, size_t length)
+{
+    const bool continues_line = filter->console->err_mid_line;
+    const char *const interruption = continues_line || skip_tag(line) == NULL ? find_interruption(line, length) : NULL;
+    const bool is_padded = length > 0 && is_padding(line[0]);
+
+    if (interruption != NULL && (continues_line || interruption > line + is_padded)) {
+        cairn_report_parse_line(filter->report, interruption);
+        (void)show(filter, line, (size_t)(interruption - line));
+        return length + 1;
+    }
+    if (continues_line) {
+        return 0;
+    }
+    if (is_padded && (filter->after_launcher || is_rule(line + 1, length - 1) || is_hidden(line + 1))) {
+        filter->after_launcher = false;
+        return 1;
+    }
+    if (is_hidden(line)) {
+        cairn_report_parse_line(filter->report, line);
+        filter->after_launcher = is_launcher_line(line);
+        return length + 1;
+    }
+    if (strstr(line, ": error while loading shared libraries: ") != NULL) { /* the user sees it as well */
+        cairn_report_parse_line(filter->report, line);
+    }
+    return 0;
+}
+
+static size_t consume(cairn_filter *filter, char *data, size_t bytes, urgency urgent)
+{
+    char *const newline = memchr(data, '\n', bytes);
+
+    if (newline == NULL) {
+        return consume_incomplete_line(filter, data, bytes, urgent);
+    }
+    const size_t length = (size_t)(newline - data);
+    if (!filter->console->err_mid_line && is_rule(data, length)) {
+        return consume_block(filter, data, bytes, length + 1, urgent);
+    }
+    *newline = '\0';
+    const size_t hidden = consume_hidden(filter, data, length);
+    *newline = '\n';
+    return hidden > 0 ? hidden : show(filter, data, length + 1);
+}
+
+static void consume_pending(cairn_filter *filter, urgency urgent)
+{
+    size_t done = 0;
+
+    for (size_t consumed = 1; consumed > 0 && done < filter->pending_bytes; done += consumed) {
+        const size_t left = filter->pending_bytes - done;
+
+        consumed = consume(filter, filter->pending + done, left,
+                           urgent == MAY_WAIT && left == sizeof filter->pending ? BUFFER_FULL : urgent);
+    }
+    filter->pending_bytes -= done;
+    memmove(filter->pending, filter->pending + done, filter->pending_bytes);
+}
+
+void cairn_filter_feed(cairn_filter *filter, const char *data, size_t bytes, double now)
+{
+    cairn_console_log(filter->console, data, bytes);
     while (bytes > 0) {
-        size_t room = sizeof filter->held - filter->held_bytes;
-        size_t part = bytes < room ? bytes : room;
+        const size_t capacity = sizeof filter->pending - filter->pending_bytes;
+        const size_t chunk = bytes < capacity ? bytes : capacity;
 
-        memcpy(filter->held + filter->held_bytes, data, part);
-        filter->held_bytes += part;
-        data += part;
-        bytes -= part;
-        while (filter->held_bytes > 0 && decide(filter, true)) {
-        }
+        memcpy(filter->pending + filter->pending_bytes, data, chunk);
+        filter->pending_bytes += chunk;
+        data += chunk;
+        bytes -= chunk;
+        consume_pending(filter, MAY_WAIT);
     }
-    filter->held_since = now;
-    if (filter->ended >= 0 && filter->ended_at <= 0) {
-        filter->ended_at = now;
+    filter->pending_since = now;
+}
+
+/* Only what follows a padding character shows whose it is, and Open MPI 5 may take its time. */
+static bool has_only_padding(const cairn_filter *filter)
+{
+    return !filter->console->err_mid_line && filter->pending_bytes == 1 && is_padding(filter->pending[0]);
+}
+
+void cairn_filter_poll(cairn_filter *filter, double now)
+{
+    if (!has_only_padding(filter) && now - filter->pending_since > HOLD_SECONDS) {
+        consume_pending(filter, NO_MORE_INPUT);
     }
 }
 
-void cairn_run_filter_flush(cairn_run_filter *filter, double now, bool all)
+void cairn_filter_finish(cairn_filter *filter)
 {
-    /* Of a single blank that begins a line only what follows tells whose it is, and Open MPI 5 may take its time. */
-    bool blank = !filter->middle && filter->held_bytes == 1 && is_blank(filter->held[0]);
-
-    if (all && blank && filter->held[0] == '\0') { /* Open MPI 5 has ended before it said more */
-        drop(filter, 1);
+    if (has_only_padding(filter) && filter->pending[0] == '\0') {
+        filter->pending_bytes = 0;
     }
-    if (filter->held_bytes > 0 && (all || (!blank && now - filter->held_since > HOLD_SECONDS))) {
-        while (filter->held_bytes > 0 && decide(filter, false)) {
-        }
-    }
+    consume_pending(filter, NO_MORE_INPUT);
 }

@@ -1,98 +1,115 @@
-/* Which hosts a launch may use: those of --hostfile or of the allocation, without those whose daemon was lost in this run. */
-#include "supervisor/run.h"
+#include "supervisor/launcher/hosts.h"
 
-#include <stdlib.h>
-#include <string.h>
+#include "base/array.h"
+#include "base/parse.h"
+#include "base/text.h"
+#include "rundir/paths.h"
 
-/* The host of a line of a hostfile; NULL for comments and blank lines. Changes the line. */
-static char *host_of(char *line)
+#include <errno.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+bool cairn_hosts_is_lost(const cairn_hosts *hosts, const char *name)
 {
-    char *rest, *host = strtok_r(line, " \t\r\n:", &rest);
+    for (uint32_t i = 0; i < hosts->lost.count; i++) {
+        const char *rest = name;
 
-    return host == NULL || *host == '#' ? NULL : host;
-}
-
-bool cairn_run_hosts_is_lost(const cairn_run *run, const char *host)
-{
-    for (uint32_t i = 0; i < run->hosts.lost_count; i++) {
-        size_t length = strlen(run->hosts.lost[i]);
-        /* mpirun strips the domain. */
-        if (strncmp(run->hosts.lost[i], host, length) == 0 && (host[length] == '\0' || host[length] == '.')) {
+        /* mpirun reports a host without its domain. */
+        if (cairn_take_text(&rest, hosts->lost.names[i]) && (*rest == '\0' || *rest == '.')) {
             return true;
         }
     }
     return false;
 }
 
-void cairn_run_hosts_lose(cairn_run *run, const char *host)
+void cairn_hosts_mark_lost(cairn_hosts *hosts, const char *name)
 {
-    if (run->options.hostfile != NULL && *host != '\0' && run->hosts.lost_count < CAIRN_RUN_LOST_MAX &&
-        !cairn_run_hosts_is_lost(run, host)) {
-        (void)snprintf(run->hosts.lost[run->hosts.lost_count++], sizeof run->hosts.lost[0], "%s", host);
+    if (hosts->hostfile != NULL && name[0] != '\0' && !cairn_hosts_is_lost(hosts, name)) {
+        (void)cairn_nodelist_add(&hosts->lost, name);
     }
 }
 
-/* Copy the lines of hosts that are left. How many there are. */
-static uint32_t copy_left(const cairn_run *run, FILE *from, FILE *to)
+/* Places ranks on the hosts of the hostfile that are not lost, and copies their lines to `copy`
+ * unless that is NULL. A host without "slots=" has one slot. */
+static void read_hostfile(const cairn_hosts *hosts, cairn_placement *placement, FILE *copy)
 {
-    char line[1024], copy[1024];
-    uint32_t left = 0;
-
-    while (fgets(line, sizeof line, from) != NULL) {
-        (void)snprintf(copy, sizeof copy, "%s", line);
-        const char *host = host_of(copy);
-        if (host != NULL && !cairn_run_hosts_is_lost(run, host)) {
-            fputs(line, to);
-            left++;
-        }
-    }
-    return left;
-}
-
-const char *cairn_run_hosts_file(cairn_run *run)
-{
-    FILE *from, *to;
-    uint32_t left = 0;
-
-    if (run->options.hostfile == NULL || run->hosts.lost_count == 0 ||
-        !cairn_run_path(run, run->hosts.left, sizeof run->hosts.left, "log/hosts-left")) {
-        return run->options.hostfile;
-    }
-    from = fopen(run->options.hostfile, "re");
-    to = fopen(run->hosts.left, "we");
-    if (from != NULL && to != NULL) {
-        left = copy_left(run, from, to);
-    }
-    if (from != NULL) {
-        fclose(from);
-    }
-    if (to != NULL && fclose(to) != 0) {
-        left = 0;
-    }
-    /* All lost: perhaps they are back. */
-    return left > 0 ? run->hosts.left : run->options.hostfile;
-}
-
-char *cairn_run_hosts_text(const char *hostfile)
-{
-    FILE *file = fopen(hostfile, "re");
-    char line[1024], *text = NULL;
-    size_t used = 0;
+    FILE *const file = fopen(hosts->hostfile, "re");
+    char line[1024];
+    char name[256];
 
     while (file != NULL && fgets(line, sizeof line, file) != NULL) {
-        const char *host = host_of(line);
-        char *longer = host == NULL ? NULL : realloc(text, used + strlen(host) + 2);
-        if (host == NULL) {
+        if (sscanf(line, " %255[^ \t\r\n:]", name) != 1 || name[0] == '#' || cairn_hosts_is_lost(hosts, name)) {
             continue;
         }
-        if (longer == NULL) {
-            break;
+        const char *slots = strstr(line, "slots");
+        slots = slots == NULL ? NULL : strchr(slots, '=');
+        placement->slots += slots == NULL ? 1 : (uint32_t)cairn_leading_u64(slots + 1, 0);
+        (void)cairn_nodelist_add(&placement->hosts, name);
+        if (copy != NULL) {
+            (void)fputs(line, copy);
         }
-        text = longer;
-        used += (size_t)sprintf(text + used, "%s%s", used > 0 ? "," : "", host);
     }
     if (file != NULL) {
-        fclose(file);
+        (void)fclose(file);
     }
-    return text;
+}
+
+/* Writes a hostfile without the lost hosts. Returns false if that fails or no host is left. */
+static bool place_on_remaining(const cairn_hosts *hosts, const char *dir, cairn_placement *placement)
+{
+    (void)cairn_rundir_path(placement->hostfile, dir, RUNDIR_HOSTS_LEFT, NULL);
+    FILE *const copy = fopen(placement->hostfile, "we");
+
+    if (copy == NULL) {
+        return false;
+    }
+    read_hostfile(hosts, placement, copy);
+    return fclose(copy) == 0 && placement->hosts.count > 0;
+}
+
+void cairn_hosts_place(const cairn_hosts *hosts, const char *dir, uint32_t cores, cairn_placement *placement)
+{
+    *placement = (cairn_placement){0};
+    if (hosts->hostfile == NULL) {
+        placement->slots = cairn_in_batch_job() ? (uint32_t)cairn_leading_u64(getenv("SLURM_NTASKS"), cores) : cores;
+    } else if (hosts->lost.count == 0 || !place_on_remaining(hosts, dir, placement)) {
+        /* When all hosts are lost, all are tried again: they may be back. */
+        placement->hosts.count = 0;
+        placement->slots = 0;
+        (void)cairn_path_format(placement->hostfile, NULL, "%s", hosts->hostfile);
+        read_hostfile(&(cairn_hosts){.hostfile = hosts->hostfile}, placement, NULL);
+    }
+}
+
+bool cairn_in_batch_job(void)
+{
+    static const char *const variables[] = {"SLURM_JOB_ID", "SLURM_JOBID", "PBS_JOBID", "LSB_JOBID", "PE_HOSTFILE"};
+
+    for (size_t i = 0; i < CAIRN_COUNT_OF(variables); i++) {
+        if (getenv(variables[i]) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+cairn_status cairn_hostfile_check(const char *path, cairn_error *error)
+{
+    cairn_placement placement = {0};
+    struct stat file;
+
+    if (access(path, R_OK) != 0 || stat(path, &file) != 0) {
+        return cairn_fail(error, CAIRN_E_INVALID, "%s: cannot be read: %s", path, strerror(errno));
+    }
+    if (S_ISDIR(file.st_mode)) {
+        return cairn_fail(error, CAIRN_E_INVALID, "%s: is a directory", path);
+    }
+    if (!S_ISREG(file.st_mode)) {
+        return CAIRN_OK; /* reading a pipe would empty it */
+    }
+    read_hostfile(&(cairn_hosts){.hostfile = path}, &placement, NULL);
+    const bool has_hosts = placement.hosts.count > 0;
+    cairn_nodelist_free(&placement.hosts);
+    return has_hosts ? CAIRN_OK : cairn_fail(error, CAIRN_E_INVALID, "%s: names no host", path);
 }

@@ -1,102 +1,93 @@
-/* Standard input of process 0, for each launch and for whoever takes its place.
- *
- * Nothing of ours is used up, so a script may start a job for each line that it reads. A file is
- * opened anew. A pipe is copied by tee(2), which leaves the data in it. So a pipe counts only if it
- * holds all of the input: its writer has closed it. */
+#include "supervisor/launcher/input.h"
+
 #include "os/elf.h"
-#include "rundir/environment.h"
-#include "supervisor/run.h"
+#include "os/file.h"
+#include "os/proc.h"
+#include "rundir/config.h"
+#include "rundir/paths.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define PIPE_BYTES (1 << 20) /* Linux lets anybody make a pipe so large */
-/* The writer of a pipe was started at the same moment as we were. It is given so long */
-#define BEGIN_MS 200  /* to say something, */
-#define END_MS   1000 /* and then to end.  */
-#define COPY     "status/input"
+#define PIPE_BYTES (1 << 20) /* the largest pipe that Linux allows an ordinary user */
+/* The writer of a pipe was started at the same moment as the supervisor. */
+#define FIRST_BYTE_MS 200  /* the wait for its first byte */
+#define CLOSE_MS      1000 /* the wait after that for it to close the pipe */
 
 typedef enum reader {
-    READER_OWN, /* a job that is written for Cairn's channels */
-    READER_MPI,
-    READER_HIDDEN /* a script, or another program */
+    READER_NATIVE, /* written for Cairn's channels; it gets a file only */
+    READER_MPI,    /* likely to read its input */
+    READER_UNKNOWN
 } reader;
 
-static reader reader_of(const cairn_run *run)
+/* Judges by the executable alone, since a wrapper around it may be what reads the input. */
+static reader reader_of(const cairn_program *program)
 {
-    char path[PATH_MAX];
-    cairn_elf program;
+    char path[CAIRN_PATH_BYTES];
     const char *library;
-    size_t at = 0;
-    bool has_layer = false, has_cairn, has_mpi = false;
+    cairn_elf file;
 
-    if (run->layer[0] != '\0') {
+    if (program->is_preloaded) {
         return READER_MPI;
     }
-    if (!cairn_run_program_path(run->options.program, path, sizeof path) || !cairn_elf_open(&program, path)) {
-        return READER_HIDDEN;
+    if (!cairn_find_in_path(program->path, path) || !cairn_elf_open(&file, path)) {
+        return READER_UNKNOWN;
     }
-    has_cairn = cairn_elf_holds(&program, CAIRN_ENV_LAUNCH); /* of the static libcairn */
-    while ((library = cairn_elf_needed(&program, &at)) != NULL) {
-        has_layer = has_layer || strstr(library, "libcairnmpi.") != NULL;
+    bool has_cairn = cairn_elf_holds(&file, CAIRN_CONFIG_MARKER);
+    bool has_cairnmpi = false;
+    bool has_mpi = false;
+    for (size_t at = 0; (library = cairn_elf_needed(&file, &at)) != NULL;) {
         has_cairn = has_cairn || strstr(library, "libcairn.") != NULL;
+        has_cairnmpi = has_cairnmpi || strstr(library, "libcairnmpi.") != NULL;
         has_mpi = has_mpi || strstr(library, "libmpi") != NULL;
     }
-    cairn_elf_close(&program);
-    if (has_cairn && !has_layer) {
-        return READER_OWN;
+    cairn_elf_close(&file);
+    if (has_cairn && !has_cairnmpi) {
+        return READER_NATIVE;
     }
-    return has_layer || has_mpi ? READER_MPI : READER_HIDDEN;
+    return has_cairnmpi || has_mpi ? READER_MPI : READER_UNKNOWN;
 }
 
-/* All up to the end of `from`. */
-static bool copy(int from, int to)
+static bool copy_all(int from, int to)
 {
     char data[65536];
-    ssize_t got;
+    ssize_t bytes;
 
-    while ((got = read(from, data, sizeof data)) > 0) {
-        for (ssize_t done = 0, part; done < got; done += part) {
-            part = write(to, data + done, (size_t)(got - done));
-            if (part < 0) {
-                return false;
-            }
-        }
+    while ((bytes = cairn_read_all(from, data, sizeof data)) > 0 && cairn_write_all(to, data, (size_t)bytes)) {
     }
-    return got == 0;
+    return bytes == 0;
 }
 
-/* ---------------------------------------------------------------- a pipe */
+/* ---------------------------------------------------------------- capturing */
 
-static int waiting_bytes(void)
+static int pending_bytes(void)
 {
     int bytes = 0;
 
     return ioctl(STDIN_FILENO, FIONREAD, &bytes) == 0 ? bytes : 0;
 }
 
-static bool pipe_has_ended(void)
+static bool await_writer_exit(void)
 {
-    struct pollfd ours = {.fd = STDIN_FILENO, .events = POLLIN};
+    struct pollfd input = {.fd = STDIN_FILENO, .events = POLLIN};
 
-    if (poll(&ours, 1, BEGIN_MS) > 0 && (ours.revents & POLLHUP) == 0) {
+    if (poll(&input, 1, FIRST_BYTE_MS) > 0 && (input.revents & POLLHUP) == 0) {
         if (fcntl(STDIN_FILENO, F_GETPIPE_SZ) < PIPE_BYTES) {
             (void)fcntl(STDIN_FILENO, F_SETPIPE_SZ, PIPE_BYTES);
         }
-        ours.events = 0;
-        (void)poll(&ours, 1, END_MS);
+        input.events = 0;
+        (void)poll(&input, 1, CLOSE_MS);
     }
-    return (ours.revents & POLLHUP) != 0;
+    return (input.revents & POLLHUP) != 0;
 }
 
-/* A file in memory with the bytes that the pipe holds. -1: there is none. */
+/* Returns a file in memory with the contents of the pipe, or -1. */
 static int copy_pipe(int bytes)
 {
     int ends[2];
@@ -105,141 +96,121 @@ static int copy_pipe(int bytes)
         return -1;
     }
     (void)fcntl(ends[1], F_SETPIPE_SZ, fcntl(STDIN_FILENO, F_GETPIPE_SZ));
-    const bool is_whole = tee(STDIN_FILENO, ends[1], (size_t)bytes, SPLICE_F_NONBLOCK) == bytes;
-    (void)close(ends[1]);
-    int file = is_whole ? memfd_create("cairn-input", MFD_CLOEXEC) : -1;
-    if (file >= 0 && !copy(ends[0], file)) {
-        (void)close(file);
-        file = -1;
+    const bool is_complete = tee(STDIN_FILENO, ends[1], (size_t)bytes, SPLICE_F_NONBLOCK) == bytes;
+    cairn_close(&ends[1]);
+    int file = is_complete ? memfd_create("cairn-input", MFD_CLOEXEC) : -1;
+    if (file >= 0 && !copy_all(ends[0], file)) {
+        cairn_close(&file);
     }
-    (void)close(ends[0]);
+    cairn_close(&ends[0]);
     return file;
 }
 
-static void say_unread(cairn_run *run, const char *what)
+/* Returns what is wrong with the pipe, or NULL if no warning is due. */
+static const char *capture_pipe(cairn_job_input *input, reader who)
 {
-    cairn_run_say(run, "process 0 gets no standard input, since that is %s: give it a file (< FILE, or < /dev/null)",
-                  what);
-}
+    const bool is_closed = await_writer_exit();
+    const int bytes = pending_bytes();
 
-static void take_pipe(cairn_run *run, reader who)
-{
-    const bool has_ended = pipe_has_ended();
-    const int bytes = waiting_bytes();
-
-    if (has_ended && bytes > 0) {
-        run->input.file = copy_pipe(bytes);
-        if (run->input.file < 0) {
-            say_unread(run, "a pipe that cannot be copied");
-        }
-    } else if (!has_ended && (bytes > 0 || who == READER_MPI)) {
-        say_unread(run, "a pipe whose writer has not ended");
+    if (is_closed && bytes > 0) {
+        input->file = copy_pipe(bytes);
+        return input->file < 0 ? "a pipe that cannot be copied" : NULL;
     }
+    return !is_closed && (bytes > 0 || who == READER_MPI) ? "a pipe whose writer has not ended" : NULL;
 }
 
-/* ---------------------------------------------------------------- for who takes a place */
-
-static bool find_name(const struct stat *ours, char *path, size_t bytes)
+void cairn_job_input_capture(cairn_job_input *input, const cairn_program *program, cairn_console *console)
 {
-    const ssize_t length = readlink("/proc/self/fd/0", path, bytes - 1);
-    struct stat named;
+    const char *unusable = NULL;
+    struct stat file;
 
-    path[length > 0 ? length : 0] = '\0';
-    return stat(path, &named) == 0 && ours->st_dev == named.st_dev && ours->st_ino == named.st_ino;
-}
-
-/* In DIR. false: errno says why not. */
-static bool make_copy(const cairn_run *run, const char *path, struct stat *made)
-{
-    const int from = cairn_run_input_open(run);
-    const int to = from < 0 ? -1 : open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-    bool is_made = to >= 0 && copy(from, to) && fstat(to, made) == 0;
-
-    is_made = (to < 0 || close(to) == 0) && is_made;
-    if (from >= 0) {
-        (void)close(from);
-    }
-    return is_made;
-}
-
-/* mpi/back/start.c reads this. */
-static void name_input(cairn_run *run)
-{
-    cairn_run_input *input = &run->input;
-    char path[PATH_MAX] = "";
-    struct stat status;
-    off_t from = input->from;
-
-    if (fstat(input->file, &status) != 0 || status.st_size <= from) {
+    if (fstat(STDIN_FILENO, &file) != 0) {
         return;
     }
-    if (!find_name(&status, path, sizeof path)) {
-        from = 0;
-        input->is_copied = cairn_run_path(run, path, sizeof path, COPY);
-        if (!input->is_copied || !make_copy(run, path, &status)) {
-            cairn_run_say(run, "%s: %s: if process 0 dies, all are launched anew", path, strerror(errno));
-            (void)unlink(path);
-            path[0] = '\0';
-        }
+    const reader who = reader_of(program);
+    if (S_ISREG(file.st_mode)) {
+        input->file = STDIN_FILENO;
+        input->offset = lseek(STDIN_FILENO, 0, SEEK_CUR);
+    } else if (who != READER_NATIVE && S_ISFIFO(file.st_mode)) {
+        unusable = capture_pipe(input, who);
+    } else if (who != READER_NATIVE && S_ISSOCK(file.st_mode) && pending_bytes() > 0) {
+        unusable = "a socket";
     }
-    (void)snprintf(input->name, sizeof input->name, "%lld:%llu:%s", (long long)from, (unsigned long long)status.st_ino,
-                   path);
-}
-
-/* ---------------------------------------------------------------- begin and end */
-
-void cairn_run_input_begin(cairn_run *run)
-{
-    struct stat status;
-
-    run->input.file = -1;
-    /* srun would hand it to all processes. */
-    if (run->options.srun || fstat(STDIN_FILENO, &status) != 0) {
-        return;
-    }
-    const reader who = reader_of(run);
-
-    if (S_ISREG(status.st_mode)) {
-        run->input.file = STDIN_FILENO;
-        run->input.from = lseek(STDIN_FILENO, 0, SEEK_CUR);
-    } else if (who != READER_OWN && S_ISFIFO(status.st_mode)) {
-        take_pipe(run, who);
-    } else if (who != READER_OWN && S_ISSOCK(status.st_mode) && waiting_bytes() > 0) {
-        say_unread(run, "a socket");
+    if (unusable != NULL) {
+        cairn_console_print(console, "rank 0 gets no standard input, because it is %s: use < FILE or < /dev/null",
+                            unusable);
     }
 }
 
-void cairn_run_input_share(cairn_run *run)
-{
-    if (run->input.file >= 0 && run->options.in_place && reader_of(run) != READER_OWN) {
-        name_input(run);
-    }
-}
+/* ---------------------------------------------------------------- reading it again */
 
-int cairn_run_input_open(const cairn_run *run)
+int cairn_job_input_open(const cairn_job_input *input)
 {
     char path[40];
 
-    if (run->input.file < 0) {
+    if (input->file < 0) {
         return -1;
     }
-    (void)snprintf(path, sizeof path, "/proc/self/fd/%d", run->input.file);
+    /* Unlike dup, this gives a file position of its own. */
+    (void)snprintf(path, sizeof path, "/proc/self/fd/%d", input->file);
     const int file = open(path, O_RDONLY | O_CLOEXEC);
     if (file >= 0) {
-        (void)lseek(file, run->input.from, SEEK_SET);
+        (void)lseek(file, input->offset, SEEK_SET);
     }
     return file;
 }
 
-void cairn_run_input_end(cairn_run *run)
+/* Finds a path under which other processes can open the file. */
+static bool find_path(int fd, const struct stat *file, char path[CAIRN_PATH_BYTES])
 {
-    char path[PATH_MAX];
+    struct stat named;
 
-    if (run->input.is_copied && cairn_run_path(run, path, sizeof path, COPY)) {
-        (void)unlink(path);
+    return cairn_proc_fd_path(fd, path) && stat(path, &named) == 0 && named.st_dev == file->st_dev &&
+           named.st_ino == file->st_ino;
+}
+
+/* Returns false with errno set. */
+static bool write_copy(const cairn_job_input *input, struct stat *copy)
+{
+    int from = cairn_job_input_open(input);
+    const int to = from < 0 ? -1 : open(input->copy, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    const bool is_written = to >= 0 && copy_all(from, to) && fstat(to, copy) == 0;
+
+    cairn_close(&from);
+    return to >= 0 && close(to) == 0 && is_written;
+}
+
+void cairn_job_input_share(cairn_job_input *input, const cairn_program *program, const char *dir,
+                           cairn_console *console)
+{
+    char original[CAIRN_PATH_BYTES];
+    const char *path = original;
+    off_t offset = input->offset;
+    struct stat file;
+
+    if (input->file < 0 || reader_of(program) == READER_NATIVE || fstat(input->file, &file) != 0 ||
+        file.st_size <= offset) {
+        return;
     }
-    if (run->input.file > STDIN_FILENO) {
-        (void)close(run->input.file);
+    if (!find_path(input->file, &file, original)) {
+        offset = 0;
+        path = input->copy;
+        if (cairn_rundir_path(input->copy, dir, RUNDIR_INPUT, NULL) != CAIRN_OK || !write_copy(input, &file)) {
+            cairn_console_print(console, "%s: %s: a failure of rank 0 will cause a relaunch", path, strerror(errno));
+            (void)unlink(path);
+            path = "";
+        }
     }
-    run->input = (cairn_run_input){.file = -1};
+    (void)snprintf(input->reference, sizeof input->reference, "%lld:%llu:%s", (long long)offset,
+                   (unsigned long long)file.st_ino, path);
+}
+
+void cairn_job_input_release(cairn_job_input *input)
+{
+    if (input->copy[0] != '\0') {
+        (void)unlink(input->copy);
+    }
+    if (input->file != STDIN_FILENO) {
+        cairn_close(&input->file);
+    }
 }

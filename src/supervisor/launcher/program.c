@@ -1,199 +1,178 @@
-/* Which file a job's name means: where a shell would look first, then Cairn's own jobs.
- *
- * These lie where they were put beside this very `cairn`: PREFIX/bin/cairn and
- * PREFIX/libexec/cairn/heat when it is installed, build/bin/cairn and build/jobs/heat when it is
- * not. */
-#include "supervisor/run.h"
+#include "supervisor/launcher/program.h"
+
+#include "base/array.h"
+#include "base/text.h"
+#include "os/file.h"
+#include "os/proc.h"
 #include "usage/usage.h"
 
-#include <dirent.h>
 #include <errno.h>
-#include <limits.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#ifndef CAIRN_LIBEXEC
-#define CAIRN_LIBEXEC "../libexec/cairn"
-#endif
+/* Relative to PREFIX/bin and to build/bin. */
+static const char *const job_directories[] = {CAIRN_LIBEXEC, "../jobs"};
 
-static bool is_program(const char *path)
+static bool is_executable(const char *path)
 {
-    struct stat status;
+    struct stat file;
 
-    return stat(path, &status) == 0 && S_ISREG(status.st_mode) && access(path, X_OK) == 0;
+    return stat(path, &file) == 0 && S_ISREG(file.st_mode) && access(path, X_OK) == 0;
 }
 
-bool cairn_run_program_path(const char *name, char *found, size_t bytes)
+bool cairn_find_in_path(const char *name, char path[CAIRN_PATH_BYTES])
 {
-    const char *path = getenv("PATH");
-
     if (strchr(name, '/') != NULL) {
-        return (size_t)snprintf(found, bytes, "%s", name) < bytes && is_program(found);
+        return cairn_path_format(path, NULL, "%s", name) == CAIRN_OK && is_executable(path);
     }
-    while (path != NULL && *path != '\0') {
-        size_t length = strcspn(path, ":");
-        int used = snprintf(found, bytes, "%.*s/%s", (int)length, length > 0 ? path : ".", name);
-        if (used > 0 && (size_t)used < bytes && is_program(found)) {
+    for (const char *at = getenv("PATH"); at != NULL && *at != '\0';) {
+        const int length = (int)strcspn(at, ":");
+
+        /* An empty entry is the working directory. */
+        (void)cairn_path_format(path, NULL, "%.*s/%s", length > 0 ? length : 1, length > 0 ? at : ".", name);
+        if (is_executable(path)) {
             return true;
         }
-        path += length + (path[length] == ':');
+        at += length + (at[length] == ':');
     }
     return false;
 }
 
-/* A folder beside that of this `cairn`, or NULL. The caller frees it. */
-static char *folder_beside(const char *folder)
+bool cairn_resolve_installed(const char *relative, char path[CAIRN_PATH_BYTES])
 {
-    char self[PATH_MAX], path[2 * PATH_MAX];
-    ssize_t length = readlink("/proc/self/exe", self, sizeof self - 1);
+    char self[CAIRN_PATH_BYTES];
+    char joined[CAIRN_PATH_BYTES];
 
-    self[length > 0 ? length : 0] = '\0';
-    char *slash = strrchr(self, '/');
-    if (slash == NULL) {
-        return NULL;
-    }
-    *slash = '\0';
-    (void)snprintf(path, sizeof path, "%s/%s", self, folder);
-    return realpath(path, NULL);
+    return cairn_proc_program(0, self) &&
+           realpath(cairn_path_join(joined, cairn_path_parent(path, self), relative), path) != NULL;
 }
 
-bool cairn_run_beside(const char *folder, const char *name, char *found, size_t bytes)
+bool cairn_find_own_job(const char *name, char path[CAIRN_PATH_BYTES])
 {
-    char *real = folder_beside(folder);
-    bool fits = real != NULL && (size_t)snprintf(found, bytes, "%s/%s", real, name) < bytes;
+    char directory[CAIRN_PATH_BYTES];
 
-    free(real);
-    return fits && access(found, R_OK) == 0;
-}
-
-/* places: the folders where it was looked, as a text. */
-static bool find_own(const char *name, char *found, size_t bytes, char *places, size_t places_bytes)
-{
-    static const char *const folders[] = {CAIRN_LIBEXEC, "../jobs"};
-    size_t used = 0;
-
-    for (size_t i = 0; i < sizeof folders / sizeof folders[0]; i++) {
-        char *real = folder_beside(folders[i]);
-
-        if (real != NULL && used < places_bytes) {
-            used += (size_t)snprintf(places + used, places_bytes - used, ", nor in %s", real);
-        }
-        free(real);
-        if (cairn_run_beside(folders[i], name, found, bytes) && is_program(found)) {
+    for (size_t i = 0; i < CAIRN_COUNT_OF(job_directories); i++) {
+        if (cairn_resolve_installed(job_directories[i], directory) &&
+            is_executable(cairn_path_join(path, directory, name))) {
             return true;
         }
     }
     return false;
 }
 
-/* What was meant by a name that is no job's: one of Cairn's own, or "". */
-static void find_near(const char *name, char *near, size_t bytes)
+/* ---------------------------------------------------------------- why a program cannot be started */
+
+/* Suggests a job in `directory` whose name is close to `name`, unless there is a hint already. */
+static void suggest_job(const char *directory, const char *name, char *hint, size_t capacity)
 {
-    static const char *const folders[] = {CAIRN_LIBEXEC, "../jobs"};
-    const char *names[64];
-    size_t some = 0;
+    char path[CAIRN_PATH_BYTES];
+    const char *jobs[64];
+    size_t count = 0;
+    cairn_names entries;
 
-    near[0] = '\0';
-    for (size_t i = 0; i < sizeof folders / sizeof folders[0] && near[0] == '\0'; i++, some = 0) {
-        char *real = folder_beside(folders[i]), path[PATH_MAX];
-        struct dirent **entries = NULL;
-        int count = real == NULL ? 0 : scandir(real, &entries, NULL, alphasort);
-
-        for (int k = 0; k < count && some < sizeof names / sizeof names[0]; k++) {
-            if (snprintf(path, sizeof path, "%s/%s", real, entries[k]->d_name) < (int)sizeof path && is_program(path)) {
-                names[some++] = entries[k]->d_name;
-            }
+    (void)cairn_dir_list(directory, NULL, &entries, NULL);
+    for (size_t i = 0; i < entries.count && count < CAIRN_COUNT_OF(jobs); i++) {
+        if (is_executable(cairn_path_join(path, directory, entries.names[i]))) {
+            jobs[count++] = entries.names[i];
         }
-        const char *found = cairn_usage_nearest(name, names, some);
-        (void)snprintf(near, bytes, "%s", found == NULL ? "" : found);
-        while (count-- > 0) {
-            free(entries[count]);
-        }
-        free(entries);
-        free(real);
     }
+    const char *const nearest = cairn_usage_nearest(name, jobs, count);
+    if (nearest != NULL && hint[0] == '\0') {
+        (void)snprintf(hint, capacity, "; did you mean %s?", nearest);
+    }
+    cairn_names_free(&entries);
 }
 
-/* Why a text that may be executed is no script for the kernel, which knows of nothing but its first
- * line. A shell would try it as one of its own; mpirun says only that it failed to start. NULL: it
- * is one, or no text. */
-static const char *fault_of_script(const char *path)
+static void print_not_found(const char *name, cairn_console *console)
+{
+    char directory[CAIRN_PATH_BYTES];
+    char searched[CAIRN_PATH_BYTES] = "";
+    char hint[400] = "";
+
+    if (access(name, F_OK) == 0) {
+        (void)snprintf(hint, sizeof hint, "; to run the file in this directory, write ./%s", name);
+    }
+    for (size_t i = 0; i < CAIRN_COUNT_OF(job_directories); i++) {
+        if (cairn_resolve_installed(job_directories[i], directory)) {
+            (void)cairn_text_append(searched, sizeof searched, ", nor in %s", directory);
+            suggest_job(directory, name, hint, sizeof hint);
+        }
+    }
+    cairn_console_print(console, "%s: not found in PATH%s%s", name, searched, hint);
+}
+
+static bool is_text(const char *data, size_t bytes)
+{
+    for (size_t i = 0; i < bytes; i++) {
+        if (data[i] == '\0' || ((unsigned char)data[i] < ' ' && strchr("\t\n\r\f\033", data[i]) == NULL)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Returns why the kernel would refuse an executable text file, or NULL. A shell would run such a file
+ * itself, but mpirun reports only that it failed to start. */
+static const char *diagnose_script(const char *path)
 {
     char head[256];
-    FILE *file = fopen(path, "re");
-    size_t got = file == NULL ? 0 : fread(head, 1, sizeof head - 1, file);
+    const ssize_t bytes = cairn_file_read_start(path, head, sizeof head);
 
-    if (file != NULL) {
-        fclose(file);
+    if (bytes < 2) {
+        return bytes == 0 ? "is empty" : NULL;
     }
-    head[got] = '\0';
-    if (got < 2 || memchr(head, '\0', got) != NULL || strncmp(head, "\177ELF", 4) == 0) {
-        return file != NULL && got == 0 ? "is empty" : NULL;
+    if (!cairn_starts_with(head, "#!")) {
+        /* The kernel may know a binary format that is not ELF. */
+        return is_text(head, (size_t)bytes) ? "is a text file without a first line such as #!/bin/sh" : NULL;
     }
-    if (strncmp(head, "#!", 2) != 0) {
-        for (size_t i = 0; i < got; i++) {
-            if ((unsigned char)head[i] < ' ' && strchr("\t\n\r\f\033", head[i]) == NULL) {
-                return NULL; /* of another kind, which the kernel may know */
-            }
-        }
-        return "is a text without a first line that says what runs it, such as #!/bin/sh";
-    }
-    char *interpreter = head + 2 + strspn(head + 2, " \t");
-    interpreter[strcspn(interpreter, " \t\n")] = '\0';
-    size_t length = strlen(interpreter);
+    char *const interpreter = head + 2 + strspn(head + 2, " \t");
+    const size_t length = strcspn(interpreter, " \t\n");
+    interpreter[length] = '\0';
     if (length > 0 && interpreter[length - 1] == '\r') {
-        return "its lines end as on Windows, and so there is nothing that its first line names (dos2unix mends it)";
+        return "has Windows line endings, which break its #! line (dos2unix fixes that)";
     }
-    return access(interpreter, X_OK) == 0 ? NULL : "there is no program that its first line (#!) names";
+    return access(interpreter, X_OK) == 0 ? NULL : "the interpreter in its #! line does not exist";
 }
 
-/* NULL: it can be started. */
-static const char *fault_of(const char *path)
+/* Returns why a file cannot be started, or NULL. */
+static const char *diagnose(const char *path)
 {
-    struct stat status;
+    struct stat file;
 
-    if (*path == '\0') {
+    if (path[0] == '\0') {
         return "the name is empty";
     }
-    if (stat(path, &status) != 0) {
+    if (stat(path, &file) != 0) {
         return strerror(errno);
     }
-    if (S_ISDIR(status.st_mode)) {
-        return "is a folder";
+    if (S_ISDIR(file.st_mode)) {
+        return "is a directory";
     }
-    if (access(path, X_OK) != 0) {
-        return "cannot be executed (chmod +x makes a program of it)";
-    }
-    return fault_of_script(path);
+    return access(path, X_OK) != 0 ? "is not executable (chmod +x fixes that)" : diagnose_script(path);
 }
 
-bool cairn_run_program_find(const char *name, char *found, size_t bytes, char *fault, size_t fault_bytes)
+bool cairn_program_find(cairn_program *program, const cairn_run_options *options, cairn_console *console)
 {
-    char places[3 * PATH_MAX] = "", near[NAME_MAX + 1];
-    const char *why;
+    const char *const name = options->job[0];
+    const bool is_path = name[0] == '\0' || strchr(name, '/') != NULL;
+    const bool is_in_path = !is_path && cairn_find_in_path(name, program->path);
 
-    if (*name == '\0' || strchr(name, '/') != NULL) {
-        (void)snprintf(found, bytes, "%s", name);
-        why = fault_of(name);
-        (void)snprintf(fault, fault_bytes, "%s", why == NULL ? "" : why);
-        return why == NULL;
-    }
-    /* The name is kept: other hosts may have the program elsewhere. */
-    if (cairn_run_program_path(name, found, bytes)) {
-        (void)snprintf(found, bytes, "%s", name);
+    program->name = name;
+    if (!is_path && !is_in_path && cairn_find_own_job(name, program->path)) {
         return true;
     }
-    if (find_own(name, found, bytes, places, sizeof places)) {
+    /* Other hosts may have the program elsewhere in their PATH, and with a hostfile only they need it. */
+    (void)cairn_path_format(program->path, NULL, "%s", name);
+    if (is_in_path || options->hostfile != NULL) {
         return true;
     }
-    find_near(name, near, sizeof near);
-    if (access(name, F_OK) == 0) {
-        (void)snprintf(fault, fault_bytes, "not found in PATH%s; the one in this folder is ./%s", places, name);
-    } else {
-        (void)snprintf(fault, fault_bytes, "not found in PATH%s%s%s%s", places,
-                       near[0] == '\0' ? "" : "; did you mean ", near, near[0] == '\0' ? "" : "?");
+    if (!is_path) {
+        print_not_found(name, console);
+        return false;
     }
-    return false;
+    const char *const fault = diagnose(name);
+    if (fault != NULL) {
+        cairn_console_print(console, "%s: %s", name[0] == '\0' ? "''" : name, fault);
+    }
+    return fault == NULL;
 }

@@ -1,255 +1,231 @@
-/* In a Slurm allocation: which hosts and how many processes, which of the hosts Slurm calls dead,
- * whether srun can start the job. Environment: SLURM_JOB_ID, SLURM_JOB_NODELIST,
- * SLURM_TASKS_PER_NODE, SLURM_NTASKS. */
-#include "os/durable.h"
-#include "supervisor/run.h"
+#include "supervisor/launcher/slurm.h"
 
+#include "base/fail.h"
+#include "base/parse.h"
+#include "base/text.h"
+#include "os/child.h"
+
+#include <ctype.h>
 #include <errno.h>
-#include <signal.h>
-#include <spawn.h>
-#include <stdlib.h>
-#include <string.h>
-#include <unistd.h>
 
-#define ASK "timeout 8 " /* slurmctld may be down, and its clients patient */
+#define JOB_NAME_BYTES 64
 
-int cairn_run_slurm_settle(cairn_run_options *options)
+/* ---------------------------------------------------------------- the allocation */
+
+cairn_status cairn_allocation_read(cairn_allocation *allocation, cairn_error *error)
 {
-    const char *list = getenv("SLURM_JOB_NODELIST"), *tasks = getenv("SLURM_TASKS_PER_NODE");
-    const char *count = getenv("SLURM_NTASKS");
-    bool inside = getenv("SLURM_JOB_ID") != NULL && list != NULL;
+    const char *const nodes = getenv("SLURM_JOB_NODELIST");
+    const char *const tasks = getenv("SLURM_TASKS_PER_NODE");
+    cairn_error cause;
     uint64_t total = 0;
-    cairn_error error = {0};
 
-    if (options->srun && !inside) {
-        return cairn_run_usage("--launcher srun: %s", "not in a Slurm allocation (SLURM_JOB_ID is not set)");
-    }
-    if (options->srun && options->survive) {
-        return cairn_run_usage("--launcher srun: %s", "--survive needs mpirun: srun ends all when one process dies");
-    }
-    if (options->srun && options->hostfile != NULL) {
-        return cairn_run_usage("--launcher srun: %s", "the hosts are the allocation's: not with --hostfile");
-    }
-    if (!inside || options->hostfile != NULL) {
-        return -1;
-    }
-    if (cairn_nodelist_parse(&options->nodes, list, &error) != CAIRN_OK) {
-        return cairn_run_usage("SLURM_JOB_NODELIST: %s", error.text);
-    }
-    options->tasks = calloc(options->nodes.count, sizeof *options->tasks);
-    if (options->tasks == NULL) {
-        return cairn_run_usage("%s", "out of memory");
-    }
-    if (tasks != NULL && cairn_tasks_parse(options->tasks, options->nodes.count, tasks, &error) != CAIRN_OK) {
-        return cairn_run_usage("SLURM_TASKS_PER_NODE: %s", error.text);
-    }
-    for (uint32_t i = 0; i < options->nodes.count; i++) {
-        options->tasks[i] = options->tasks[i] > 0 ? options->tasks[i] : 1;
-        total += options->tasks[i];
-    }
-    if (options->count == 0) {
-        unsigned long wanted = count != NULL ? strtoul(count, NULL, 10) : 0;
-        options->count = (uint32_t)(wanted > 0 && wanted < UINT32_MAX ? wanted : total);
-    }
-    return -1;
-}
-
-cairn_status cairn_run_slurm_hosts(cairn_run *run, cairn_error *error)
-{
-    cairn_run_options *options = &run->options;
-
-    if (options->nodes.count == 0) {
+    *allocation = (cairn_allocation){0};
+    if (getenv("SLURM_JOB_ID") == NULL || nodes == NULL) {
         return CAIRN_OK;
     }
-    if (!cairn_run_path(run, options->allocation, sizeof options->allocation, "log/hosts")) {
-        return cairn_fail(error, CAIRN_E_INVALID, "%s: the path is too long", options->dir);
+    if (cairn_nodelist_parse(&allocation->nodes, nodes, &cause) != CAIRN_OK) {
+        return cairn_fail(error, cause.status, "SLURM_JOB_NODELIST: %s", cause.text);
     }
-    FILE *file = fopen(options->allocation, "we");
-    if (file == NULL) {
-        return cairn_fail_errno(error, errno, options->allocation, "cannot be written");
+    allocation->tasks = calloc(allocation->nodes.count, sizeof *allocation->tasks);
+    if (allocation->tasks == NULL) {
+        return cairn_fail(error, CAIRN_E_NOMEM, "the list of hosts");
     }
-    fprintf(file, "# the allocation of Slurm job %s\n", getenv("SLURM_JOB_ID"));
-    for (uint32_t i = 0; i < options->nodes.count; i++) {
-        fprintf(file, "%s slots=%u\n", options->nodes.names[i], options->tasks[i]);
+    if (tasks != NULL && cairn_tasks_parse(allocation->tasks, allocation->nodes.count, tasks, &cause) != CAIRN_OK) {
+        return cairn_fail(error, cause.status, "SLURM_TASKS_PER_NODE: %s", cause.text);
     }
-    if (fclose(file) != 0) {
-        return cairn_fail_errno(error, errno, options->allocation, "cannot be written");
+    for (uint32_t i = 0; i < allocation->nodes.count; i++) {
+        allocation->tasks[i] = allocation->tasks[i] > 0 ? allocation->tasks[i] : 1;
+        total += allocation->tasks[i];
     }
-    options->hostfile = options->allocation;
+    const uint64_t requested = cairn_leading_u64(getenv("SLURM_NTASKS"), 0);
+    allocation->ranks = (uint32_t)(requested > 0 && requested < UINT32_MAX ? requested : total);
     return CAIRN_OK;
 }
 
-bool cairn_run_slurm_can_srun(char *text, size_t bytes)
+void cairn_allocation_free(cairn_allocation *allocation)
 {
-    char line[256];
-    bool found = false;
-    FILE *output = popen(ASK "srun --mpi=list 2>&1", "re");
+    cairn_nodelist_free(&allocation->nodes);
+    free(allocation->tasks);
+    allocation->tasks = NULL;
+}
 
-    while (output != NULL && fgets(line, sizeof line, output) != NULL) {
-        found = found || cairn_run_slurm_read_pmix(line);
+cairn_status cairn_allocation_write_hostfile(const cairn_allocation *allocation, const char *path, cairn_error *error)
+{
+    FILE *const file = fopen(path, "we");
+
+    if (file == NULL) {
+        return cairn_fail_errno(error, errno, path, "cannot be written");
     }
-    if (output != NULL) {
-        (void)pclose(output);
+    fprintf(file, "# the allocation of Slurm job %s\n", getenv("SLURM_JOB_ID"));
+    for (uint32_t i = 0; i < allocation->nodes.count; i++) {
+        fprintf(file, "%s slots=%u\n", allocation->nodes.names[i], allocation->tasks[i]);
     }
-    (void)snprintf(
-        text, bytes,
-        "srun has no PMIx here (srun --mpi=list), without which the processes of an Open MPI job do not find "
-        "each other: use --launcher mpirun");
-    return found;
+    return fclose(file) == 0 ? CAIRN_OK : cairn_fail_errno(error, errno, path, "cannot be written");
 }
 
-bool cairn_run_slurm_can_hold(const cairn_run *run)
+bool cairn_slurm_was_requeued(void)
 {
-    /* GNU env since coreutils 8.31. */
-    return run->options.nodes.count > 0 && !run->options.srun &&
-           system("env --block-signal=TERM true 2>/dev/null") == 0;
+    return getenv("SLURM_JOB_ID") != NULL && cairn_leading_u64(getenv("SLURM_RESTART_COUNT"), 0) > 0;
 }
 
-/* How Slurm's commands are to call this job. The last task of an array has the array's own number
- * as its SLURM_JOB_ID, which would mean all of its tasks. false: not in a job. */
-static bool name_job(char *name, size_t bytes)
+/* ---------------------------------------------------------------- the output of Slurm's commands */
+
+/* Copies the next word and moves *at past it. Returns false if there is none or it is too long. */
+static bool take_word(const char **at, char *word, size_t capacity)
 {
-    const char *array = getenv("SLURM_ARRAY_JOB_ID"), *task = getenv("SLURM_ARRAY_TASK_ID");
-    const char *id = getenv("SLURM_JOB_ID");
-    bool of_array = array != NULL && task != NULL;
-    int length = of_array ? snprintf(name, bytes, "%s_%s", array, task) : snprintf(name, bytes, "%s", id ? id : "");
+    *at += strspn(*at, " \t");
+    const size_t length = strcspn(*at, " \t\r\n");
 
-    return length > 0 && (size_t)length < bytes && name[strspn(name, "0123456789_")] == '\0';
+    if (length == 0 || length >= capacity) {
+        return false;
+    }
+    memcpy(word, *at, length);
+    word[length] = '\0';
+    *at += length;
+    return true;
 }
 
-/* Mark the hosts of the allocation that are in this list, which is in the same order as a rule. */
-static void mark(const cairn_nodelist *nodes, const cairn_nodelist *listed, bool *left)
+/* A state with "*" means that the node does not respond. A "draining" node keeps its jobs, and an
+ * "unknown" one has not been contacted since slurmctld started. */
+bool cairn_slurm_parse_failed_node(const char *line, char name[CAIRN_HOST_NAME_BYTES],
+                                   char state[CAIRN_NODE_STATE_BYTES])
+{
+    return take_word(&line, name, CAIRN_HOST_NAME_BYTES) && take_word(&line, state, CAIRN_NODE_STATE_BYTES) &&
+           line[strspn(line, " \t\r\n")] == '\0' &&
+           (strchr(state, '*') != NULL || cairn_starts_with(state, "down") || cairn_starts_with(state, "fail"));
+}
+
+/* "pmix" and "pmix_v4" count as words of their own, but not inside the path in an error message. */
+bool cairn_slurm_lists_pmix(const char *text)
+{
+    for (const char *at = text; (at = strstr(at, "pmix")) != NULL; at++) {
+        const unsigned char before = at == text ? ' ' : (unsigned char)at[-1];
+        const unsigned char after = (unsigned char)at[strlen("pmix")];
+
+        if ((isspace(before) || before == ',') && (isspace(after) || after == ',' || after == '_' || after == '\0')) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* ---------------------------------------------------------------- queries */
+
+/* Writes the name of this job for Slurm's commands. SLURM_JOB_ID is not enough in an array: the last
+ * task has the array's own id, which stands for all tasks. Returns false outside a job. */
+static bool name_job(char name[JOB_NAME_BYTES])
+{
+    const char *const array = getenv("SLURM_ARRAY_JOB_ID");
+    const char *const task = getenv("SLURM_ARRAY_TASK_ID");
+    const char *const id = getenv("SLURM_JOB_ID");
+    const int length = array != NULL && task != NULL ? snprintf(name, JOB_NAME_BYTES, "%s_%s", array, task)
+                                                     : snprintf(name, JOB_NAME_BYTES, "%s", id != NULL ? id : "");
+
+    return length > 0 && length < JOB_NAME_BYTES && name[strspn(name, "0123456789_")] == '\0';
+}
+
+/* Returns the output of a command that has succeeded, to be freed, or NULL. */
+static char *query(const char *const *argv)
+{
+    char *output = NULL;
+
+    if (cairn_child_run(&(cairn_child){.argv = argv}, false, CAIRN_SLURM_TIMEOUT, &output, NULL) != 0) {
+        free(output);
+        return NULL;
+    }
+    return output;
+}
+
+/* Sets is_listed[i] for each node i that is in `listed`. The two lists usually have the same order,
+ * so each search continues where the previous one ended. */
+static void mark_listed(const cairn_nodelist *nodes, const cairn_nodelist *listed, bool *is_listed)
 {
     uint32_t at = 0;
 
     for (uint32_t i = 0; i < listed->count; i++) {
         for (uint32_t tried = 0; tried < nodes->count; tried++, at = (at + 1) % nodes->count) {
             if (strcmp(nodes->names[at], listed->names[i]) == 0) {
-                left[at] = true;
+                is_listed[at] = true;
                 break;
             }
         }
     }
 }
 
-/* Which hosts the allocation still has. With --no-kill Slurm takes those away that are down, and
- * never gives them back to the job, even if they come back. false: Slurm does not say. */
-static bool ask_allocation(const cairn_run_options *options, bool *left)
+/* With --no-kill Slurm removes a failed node from the allocation, and never gives it back. Returns
+ * false if Slurm does not respond. */
+static bool find_removed(const cairn_nodelist *nodes, cairn_hosts *hosts, cairn_console *console)
 {
-    char name[64], command[160], *line = NULL;
-    size_t room = 0;
-    bool told = false;
-    cairn_nodelist listed;
+    char job[JOB_NAME_BYTES];
+    bool *const is_listed = calloc(nodes->count, sizeof *is_listed);
+    char *const output = is_listed != NULL && name_job(job)
+                             ? query(CAIRN_ARGV("squeue", "--noheader", "--jobs", job, "--format=%N"))
+                             : NULL;
+    bool has_responded = false;
 
-    if (!name_job(name, sizeof name)) {
-        return false;
-    }
-    (void)snprintf(command, sizeof command, ASK "squeue --noheader --jobs=%s --format=%%N 2>/dev/null", name);
-    FILE *output = popen(command, "re");
-    /* A line for each component of a heterogeneous job. */
-    while (output != NULL && getline(&line, &room, output) > 0) {
-        line[strcspn(line, " \r\n")] = '\0';
+    /* A heterogeneous job has a line for each component. */
+    for (char *rest = output, *line; (line = strsep(&rest, "\n")) != NULL;) {
+        cairn_nodelist listed;
+
+        line[strcspn(line, " \r")] = '\0';
         if (cairn_nodelist_parse(&listed, line, NULL) == CAIRN_OK) {
-            mark(&options->nodes, &listed, left);
+            mark_listed(nodes, &listed, is_listed);
             cairn_nodelist_free(&listed);
-            told = true;
+            has_responded = true;
         }
     }
-    free(line);
-    return output != NULL && pclose(output) == 0 && told;
-}
-
-/* Take away what Slurm has taken away. false: Slurm does not answer. */
-static bool look_for_removed(cairn_run *run)
-{
-    const cairn_nodelist *nodes = &run->options.nodes;
-    bool *left = calloc(nodes->count, sizeof *left);
-    bool told = left != NULL && ask_allocation(&run->options, left);
-
-    if (told) {
-        for (uint32_t i = 0; i < nodes->count; i++) {
-            if (!left[i] && !cairn_run_hosts_is_lost(run, nodes->names[i])) {
-                cairn_run_say(run, "host %s is not in the allocation any more, says Slurm", nodes->names[i]);
-                cairn_run_hosts_lose(run, nodes->names[i]);
-            }
+    for (uint32_t i = 0; has_responded && i < nodes->count; i++) {
+        if (!is_listed[i] && !cairn_hosts_is_lost(hosts, nodes->names[i])) {
+            cairn_console_print(console, "host %s is not in the allocation any more", nodes->names[i]);
+            cairn_hosts_mark_lost(hosts, nodes->names[i]);
         }
     }
-    free(left);
-    return told;
+    free(output);
+    free(is_listed);
+    return has_responded;
 }
 
-/* Hosts that do not answer. Slurm takes them away only when it has waited for them for long (SlurmdTimeout). */
-static void look_for_silent(cairn_run *run)
+/* A node that does not respond stays in the allocation until SlurmdTimeout, which is long. */
+static void find_unresponsive(cairn_hosts *hosts, cairn_console *console)
 {
-    const char *list = getenv("SLURM_JOB_NODELIST");
-    char line[256], command[64 + 32768], name[CAIRN_NODE_NAME_BYTES], state[64];
+    char *const output =
+        query(CAIRN_ARGV("sinfo", "--noheader", "--Node", "--format=%N %T", "--nodes", getenv("SLURM_JOB_NODELIST")));
+    char name[CAIRN_HOST_NAME_BYTES];
+    char state[CAIRN_NODE_STATE_BYTES];
 
-    /* It was parsed, so that no shell finds anything in it. */
-    if (list == NULL ||
-        snprintf(command, sizeof command, ASK "sinfo --noheader --Node --format='%%N %%T' --nodes='%s' 2>/dev/null",
-                 list) >= (int)sizeof command) {
-        return;
-    }
-    FILE *output = popen(command, "re");
-    while (output != NULL && fgets(line, sizeof line, output) != NULL) {
-        if (cairn_run_slurm_read_dead(line, name, state) && !cairn_run_hosts_is_lost(run, name)) {
-            cairn_run_say(run, "host %s is %s, says Slurm", name, state);
-            cairn_run_hosts_lose(run, name);
+    for (char *rest = output, *line; (line = strsep(&rest, "\n")) != NULL;) {
+        if (cairn_slurm_parse_failed_node(line, name, state) && !cairn_hosts_is_lost(hosts, name)) {
+            cairn_console_print(console, "Slurm reports host %s as %s", name, state);
+            cairn_hosts_mark_lost(hosts, name);
         }
     }
-    if (output != NULL) {
-        (void)pclose(output);
-    }
+    free(output);
 }
 
-uint32_t cairn_run_slurm_look(cairn_run *run)
+bool cairn_allocation_find_lost(const cairn_allocation *allocation, cairn_hosts *hosts, cairn_console *console)
 {
-    uint32_t before = run->hosts.lost_count;
+    const uint32_t known = hosts->lost.count;
 
-    if (run->options.nodes.count > 0 && look_for_removed(run)) {
-        look_for_silent(run);
+    if (allocation->nodes.count > 0 && find_removed(&allocation->nodes, hosts, console)) {
+        find_unresponsive(hosts, console);
     }
-    return run->hosts.lost_count - before;
+    return hosts->lost.count > known;
 }
 
-void cairn_run_slurm_environment(const cairn_run *run)
+void cairn_slurm_set_comment(const char *text)
 {
-    if (run->options.nodes.count == 0) {
-        return;
-    }
-    /* Slurm keeps the step of the launch before until a host that was lost has answered: it must not be waited for. */
-    (void)setenv("SLURM_OVERLAP", "1", 0);
-    /* sbatch --export=NONE holds for every srun below it, too, and then mpirun's daemons find no mpirun. */
-    (void)setenv("SLURM_EXPORT_ENV", "ALL", 1);
-    /* Otherwise Slurm ends mpirun's daemons on all hosts when one host is lost, and mpirun cannot
-     * tell which it was. srun's own processes are to end all at once. */
-    if (run->options.srun) {
-        (void)unsetenv("SLURM_NO_KILL");
-    } else {
-        (void)setenv("SLURM_NO_KILL", "set", 1);
-    }
-}
+    static const char script[] = "old=$(timeout $1 squeue --noheader --jobs=\"$2\" --format=%k) || exit; "
+                                 "case $old in '' | '(null)' | 'cairn: '*) "
+                                 "exec timeout $1 scontrol update JobId=\"$2\" Comment=\"cairn: $3\" ;; esac";
+    char job[JOB_NAME_BYTES];
+    char timeout[16];
+    pid_t pid;
 
-void cairn_run_slurm_tell(const char *text)
-{
-    static const char script[] = "exec >/dev/null 2>&1; "
-                                 "said=$(" ASK "squeue --noheader --jobs=\"$1\" --format=%k) || exit; "
-                                 "case $said in '' | '(null)' | 'cairn: '*) "
-                                 "exec " ASK "scontrol update JobId=\"$1\" Comment=\"cairn: $2\" ;; esac";
-    char name[64], shell[] = "sh", option[] = "-c", command[sizeof script], told[200];
-    char *arguments[] = {shell, option, command, shell, name, told, NULL};
-    posix_spawnattr_t attributes;
-    sigset_t none;
-    pid_t child;
+    (void)snprintf(timeout, sizeof timeout, "%d", CAIRN_SLURM_TIMEOUT);
+    if (name_job(job)) {
+        const cairn_child shell = {.argv = CAIRN_ARGV("sh", "-c", script, "sh", timeout, job, text),
+                                   .fds = {{0, CAIRN_CHILD_NULL}, {1, CAIRN_CHILD_NULL}, {2, CAIRN_CHILD_NULL}}};
 
-    if (!name_job(name, sizeof name) || posix_spawnattr_init(&attributes) != 0) {
-        return;
+        (void)cairn_child_start(&shell, &pid, NULL);
     }
-    memcpy(command, script, sizeof script);
-    (void)snprintf(told, sizeof told, "%s", text);
-    (void)sigemptyset(&none);
-    (void)posix_spawnattr_setsigmask(&attributes, &none);
-    (void)posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK);
-    (void)posix_spawnp(&child, shell, NULL, &attributes, arguments, environ); /* it is waited for with all children */
-    (void)posix_spawnattr_destroy(&attributes);
 }

@@ -1,17 +1,28 @@
-/* How a deadlock is told. */
-#ifndef CAIRN_CLI_RUN_DEADLOCK_H
-#define CAIRN_CLI_RUN_DEADLOCK_H
+/* The watchdog of --watch deadlock. It samples what every rank is waiting for (rundir/blocked.h), and
+ * gives each two consecutive samples to the detector (detector/deadlock.h). Before a deadlocked job is
+ * ended, its state is saved: in a snapshot if all ranks wait at safe points, and otherwise in one file
+ * for each rank, which the ranks write themselves (process/snapshot/deadlocked.c). */
+#ifndef CAIRN_SUPERVISOR_MONITOR_DEADLOCK_H
+#define CAIRN_SUPERVISOR_MONITOR_DEADLOCK_H
 
-#include "detector/deadlock.h"
+#include "supervisor/monitor/deadlock_report.h"
+#include "supervisor/monitor/evidence.h"
+#include "supervisor/monitor/requests.h"
 
-/* "0 waits for a message from 2", and the holder of a lock. Returns its length, as snprintf does. */
-size_t cairn_run_deadlock_wait(const cairn_blocked *blocked, const bool *stuck, uint32_t count, uint32_t who,
-                               char *text, size_t bytes);
+typedef struct cairn_deadlock_watch cairn_deadlock_watch;
 
-/* A file with what all processes wait for, the locks that they hold, and how many messages each
- * channel has had. All of them stood still together, so that is a consistent cut, without the states
- * of the processes. newest: the newest snapshot, or 0. false: it could not be written. */
-bool cairn_run_deadlock_write(const char *path, uint64_t newest, const cairn_deadlock_look *look, const bool *stuck,
-                              uint32_t count);
+/* Returns NULL if there is no memory. */
+cairn_deadlock_watch *cairn_deadlock_watch_new(const cairn_evidence *evidence, cairn_requests *requests);
+void cairn_deadlock_watch_free(cairn_deadlock_watch *watch); /* accepts NULL */
+
+/* Call it on every tick. */
+cairn_verdict cairn_deadlock_check(cairn_deadlock_watch *watch, double now);
+/* Whether a deadlock has been found and its state is being saved. */
+bool cairn_deadlock_is_saving(const cairn_deadlock_watch *watch);
+/* The deadlock for which a check has ended the launch, or NULL. `watch` may be NULL. */
+const cairn_deadlock *cairn_deadlock_found(const cairn_deadlock_watch *watch);
+
+/* Whether a rank may still write its state, `seconds` after the request. */
+bool cairn_deadlock_state_is_pending(const cairn_blocked *rank, bool is_stuck, double seconds);
 
 #endif

@@ -1,105 +1,59 @@
-/* Why did a launch end, and what follows? Evidence, best first: what mpirun says of the process that failed first, what
- * the processes noted of their own exit (beats), mpirun's own status.
- *
- *   - All processes say that they succeeded: done. mpirun's word is enough where it speaks for all.
- *   - A process ended by itself: its status is the job's own failure, and passed on; but 75 asks for a restart, and 85
- *     is a stop.
- *   - A process ended with 0 in the middle of the job, and so took the others along: the job's own failure, with 1.
- *     MPI_Abort with 0 in a program that does not know Cairn is done, as mpirun has it.
- *   - An MPI program ended without MPI_Finalize: its own failure, with mpirun's status.
- *   - The program left early with status 0 because it was told to stop: stopped, not done.
- *   - Nobody got into cairn_init: the job cannot be started, and the status is passed on.
- *   - Nobody reads standard output any more: passed on as 74.
- *   - A deadlock: the job's own failure, with 86.
- *   - Killed by a signal, a host or mpirun lost, a hang: restart.
- *   - Killed when all had left the job, but not all had said how it went: the job's own failure. Its answer may be out,
- *     and may be wrong: neither "done" nor a second answer would be right. */
-#include "supervisor/run.h"
+#include "supervisor/monitor/judge.h"
+
+#include "base/text.h"
+#include "supervisor/monitor/startup.h"
 
 #include <signal.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/wait.h>
-#include <unistd.h>
 
-/* Its own fault, and it will do the same again. */
+#define SIGNAL_STATUS 128 /* as in a shell, plus the signal's number */
+#define SIGNAL_MAX    64
+#define NAMED_MAX     4 /* ranks that have vanished */
+
+/* ---------------------------------------------------------------- questions about the evidence */
+
+static int launcher_status(const cairn_evidence *e)
+{
+    return WIFEXITED(e->wait_status) ? WEXITSTATUS(e->wait_status) : SIGNAL_STATUS + WTERMSIG(e->wait_status);
+}
+
+/* The signal that has ended a rank, or -1. Sometimes mpirun names no rank, and only its exit status
+ * shows the signal; its own errors always come with a message. */
+static int fatal_signal(const cairn_evidence *e)
+{
+    const int signal = launcher_status(e) - SIGNAL_STATUS;
+
+    if (e->report.signal > 0) {
+        return e->report.signal;
+    }
+    return e->report.failed_rank < 0 && e->report.last_message[0] == '\0' && signal > 0 && signal <= SIGNAL_MAX ? signal
+                                                                                                                : -1;
+}
+
+/* Whether a signal shows a fault of the program itself. */
 static bool is_crash(int signal)
 {
     return signal == SIGSEGV || signal == SIGABRT || signal == SIGBUS || signal == SIGFPE || signal == SIGILL ||
            signal == SIGSYS || signal == SIGTRAP;
 }
 
-static void describe_signal(int32_t process, int signal, char *text, size_t bytes)
+/* Whether a rank has left neither an exit status nor an earlier report of success. */
+static bool has_vanished(const cairn_heartbeat *rank)
 {
-    char who[128] = "a process";
-
-    if (process >= 0) {
-        (void)snprintf(who, sizeof who, "process %d", process);
-    }
-    if (is_crash(signal)) {
-        (void)snprintf(text, bytes, "%s crashed (signal %d, %s)", who, signal, strsignal(signal));
-    } else {
-        (void)snprintf(text, bytes, "%s was killed (signal %d)", who, signal);
-    }
+    return cairn_rank_has_joined(rank) && rank->exit < 0 && !cairn_heartbeat_succeeded(rank);
 }
 
-/* It left no exit status, nor had it said before that all is well. */
-static bool has_vanished(const cairn_run_launch *launch, uint32_t process)
-{
-    return launch->seen[process] && launch->beats[process].exit < 0 && !cairn_heartbeat_succeeded(&launch->beats[process]);
-}
-
-/* "process 1", "processes 1 and 3", "processes 1, 2, 5 and 9 more" of those that vanished. */
-static uint32_t list_vanished(const cairn_run_launch *launch, char *text, size_t bytes)
-{
-    uint32_t total = 0, named = 0;
-    size_t used;
-
-    for (uint32_t i = 0; i < launch->count; i++) {
-        total += has_vanished(launch, i);
-    }
-    used = (size_t)snprintf(text, bytes, total == 1 ? "process" : "processes");
-    for (uint32_t i = 0; i < launch->count && named < 4; i++) {
-        if (has_vanished(launch, i)) {
-            used += (size_t)snprintf(text + used, bytes - used, "%s %u", named > 0 ? "," : "", i);
-            named++;
-        }
-    }
-    if (total > named) {
-        (void)snprintf(text + used, bytes - used, " and %u more", total - named);
-    }
-    return total;
-}
-
-static cairn_run_verdict judge_exit(const cairn_run *run, int32_t process, int code, int *out, char *text, size_t bytes)
-{
-    *out = code;
-    if (code == CAIRN_EXIT_STOPPED) {
-        (void)snprintf(text, bytes, "stopped on request");
-        return CAIRN_RUN_STOPPED;
-    }
-    if (code == CAIRN_EXIT_AGAIN) {
-        (void)snprintf(text, bytes, "process %d gave up (exit status 75: a peer was lost or a wait was too long)",
-                       process);
-        return CAIRN_RUN_RESTART;
-    }
-    if (run->stop.is != CAIRN_RUN_GO) {
-        (void)snprintf(text, bytes, "process %d ended with exit status %d while it was to stop", process, code);
-    } else {
-        (void)snprintf(text, bytes, "process %d ended with exit status %d", process, code);
-    }
-    return CAIRN_RUN_OWN_FAILURE;
-}
-
-/* The exit status that says most: the job's own failure, before a stop, before "once more". */
-static int32_t find_exit(const cairn_run_launch *launch)
+/* The rank with the most telling nonzero exit status, or -1: a failure of the job's own comes before a
+ * stop, and a stop before a request to restart. */
+static int32_t find_nonzero_exit(const cairn_ranks *ranks)
 {
     int32_t found = -1;
     int best = 0;
 
-    for (uint32_t i = 0; i < launch->count; i++) {
-        int code = launch->seen[i] ? launch->beats[i].exit : -1;
-        int weight = code <= 0 ? 0 : code == CAIRN_EXIT_AGAIN ? 1 : code == CAIRN_EXIT_STOPPED ? 2 : 3;
+    for (uint32_t i = 0; i < ranks->count; i++) {
+        const int status = ranks->of[i].exit;
+        const int weight = status <= 0 ? 0 : status == CAIRN_EXIT_AGAIN ? 1 : status == CAIRN_EXIT_STOPPED ? 2 : 3;
+
         if (weight > best) {
             best = weight;
             found = (int32_t)i;
@@ -108,380 +62,329 @@ static int32_t find_exit(const cairn_run_launch *launch)
     return found;
 }
 
-/* The first process that exited with 0 before it had left the job, or -1. */
-static int32_t find_unfinalized(const cairn_run_launch *launch)
+/* The first rank that has exited with 0 before cairn_finalize returned, or -1. */
+static int32_t find_unfinalized(const cairn_ranks *ranks)
 {
-    for (uint32_t i = 0; i < launch->count; i++) {
-        if (launch->seen[i] && launch->beats[i].exit == 0 && launch->beats[i].phase != CAIRN_PHASE_FINISHED) {
+    for (uint32_t i = 0; i < ranks->count; i++) {
+        if (ranks->of[i].exit == 0 && ranks->of[i].phase != CAIRN_PHASE_FINISHED) {
             return (int32_t)i;
         }
     }
     return -1;
 }
 
-/* status: mpirun's, which is 0 where it outlives failures. */
-static cairn_run_verdict judge_unfinalized(int32_t process, int status, int *code, char *text, size_t bytes)
+/* Such a rank, if other ranks were ended because of it. mpirun then names no rank and no status. */
+static int32_t find_premature_exit(const cairn_ranks *ranks)
 {
-    *code = status != 0 ? status : CAIRN_EXIT_FAILURE;
-    (void)snprintf(text, bytes, "process %d exited without calling MPI_Finalize", process);
-    return CAIRN_RUN_OWN_FAILURE;
-}
-
-/* It has called exit(0) in the middle of the job. mpirun ends the others for that, and names nobody
- * by a status. -1: nobody did, or all did, and that is their end. */
-static int32_t find_deserter(const cairn_run_launch *launch)
-{
-    bool alone = false;
-
-    for (uint32_t i = 0; i < launch->count; i++) {
-        alone = alone || has_vanished(launch, i) || (launch->seen[i] && launch->beats[i].exit == CAIRN_EXIT_AGAIN);
+    for (uint32_t i = 0; i < ranks->count; i++) {
+        if (has_vanished(&ranks->of[i]) || ranks->of[i].exit == CAIRN_EXIT_AGAIN) {
+            return find_unfinalized(ranks);
+        }
     }
-    return alone ? find_unfinalized(launch) : -1;
+    return -1;
 }
 
-static cairn_run_verdict judge_deserter(const cairn_run *run, int *code, char *text, size_t bytes)
-{
-    const int32_t process = find_deserter(&run->launch);
+/* ---------------------------------------------------------------- verdicts on single causes */
 
-    if (run->kind == CAIRN_RUN_UNMODIFIED || run->kind == CAIRN_RUN_LINKED) {
-        return judge_unfinalized(process, 0, code, text, bytes);
+static cairn_verdict killed(int32_t rank, int signal)
+{
+    char who[32] = "a process";
+
+    if (rank >= 0) {
+        (void)snprintf(who, sizeof who, "process %d", rank);
     }
-    *code = CAIRN_EXIT_FAILURE;
-    (void)snprintf(text, bytes, "process %d ended with exit status 0 in the middle of the job, without cairn_leave",
-                   process);
-    return CAIRN_RUN_OWN_FAILURE;
+    return is_crash(signal) ? cairn_verdict_restart("%s crashed (signal %d, %s)", who, signal, strsignal(signal))
+                            : cairn_verdict_restart("%s was killed (signal %d)", who, signal);
 }
 
-/* Now and then mpirun names nobody, and only its status says that it was a signal; its own errors come with a block. */
-static int silent_signal(const cairn_run_filter *said, int status)
+static cairn_verdict host_lost(const cairn_report *report)
 {
-    return said->process < 0 && said->last_block[0] == '\0' && status > 128 && status <= 128 + 64 ? status - 128 : -1;
+    return cairn_verdict_restart("host %s was lost", report->lost_host[0] != '\0' ? report->lost_host : "(unnamed)");
 }
 
-/* No process can write its first sign of life, and so none can leave its exit status there. */
-static bool is_full(const cairn_run *run)
+static cairn_verdict exited(const cairn_evidence *e, int32_t rank, int status)
 {
-    return cairn_heartbeat_probe(run->options.dir) == CAIRN_E_FULL;
-}
-
-static cairn_run_verdict judge_silent(const cairn_run *run, int status, int *code, char *text, size_t bytes)
-{
-    const cairn_run_launch *launch = &run->launch;
-    const cairn_run_filter *said = &launch->filter;
-
-    int signal = said->signal > 0 ? said->signal : silent_signal(said, status);
-
-    if (signal > 0) {
-        describe_signal(said->process, signal, text, bytes);
-        *code = 128 + signal;
-        return is_crash(signal) ? CAIRN_RUN_OWN_FAILURE : CAIRN_RUN_RESTART;
+    if (status == CAIRN_EXIT_STOPPED) {
+        return CAIRN_VERDICT(STOPPED);
     }
-    /* mpirun counts such a one several times. It may take all for ended, and fail on its own way out. */
-    if (said->ended_by_signal && !launch->is_local) {
-        cairn_run_describe_early(run, said->ended, text, bytes);
-        return CAIRN_RUN_RESTART;
-    }
-    *code = status == 0 ? CAIRN_EXIT_FAILURE : status; /* 0: in survive mode */
     if (status == CAIRN_EXIT_AGAIN) {
-        (void)snprintf(text, bytes, "the job gave up while it was starting (exit status 75)");
-        return CAIRN_RUN_RESTART;
+        return cairn_verdict_restart("process %d gave up (exit status 75: a peer was lost or a wait timed out)", rank);
     }
-    if (run->kind == CAIRN_RUN_UNMODIFIED && said->exit > 0) { /* it was never going to join */
-        (void)snprintf(text, bytes, "process %d ended with exit status %d", said->process, said->exit);
-    } else if (status == 0 && is_full(run)) {
-        *code = cairn_exit_code(CAIRN_E_FULL);
-        (void)snprintf(text, bytes, "%s ended before it joined the job: the disk is full", run->options.job[0]);
-    } else if (status == 0) {
-        (void)snprintf(text, bytes, "%s ended before it joined the job", run->options.job[0]);
-    } else if (said->exit > 0 || said->last_block[0] == '\0') {
-        (void)snprintf(text, bytes, "%s ended with exit status %d%s", run->options.job[0], status,
-                       run->kind == CAIRN_RUN_UNMODIFIED ? "" : " before it joined the job");
-    } else {
-        (void)snprintf(text, bytes, "%s could not start %s (exit status %d)", run->options.srun ? "srun" : "mpirun",
-                       run->options.job[0], status);
-    }
-    return CAIRN_RUN_OWN_FAILURE;
+    return cairn_verdict_failed(status, "process %d ended with exit status %d%s", rank, status,
+                                e->shutdown->phase != CAIRN_SHUTDOWN_NONE ? " while the job was stopping" : "");
 }
 
-/* Across hosts the mpirun of Open MPI 5 may end with 0 after it has said who died. */
-static void describe_vanished(const cairn_run_filter *said, uint32_t process, char *text, size_t bytes)
+/* `status` is the launcher's, which is 0 while failures are tolerated. */
+static cairn_verdict unfinalized(int32_t rank, int status)
 {
-    if (said->daemon_lost) {
-        (void)snprintf(text, bytes, "host %s was lost", said->host[0] != '\0' ? said->host : "(unnamed)");
-    } else if (said->signal > 0) {
-        describe_signal(said->process, said->signal, text, bytes);
-    } else {
-        (void)snprintf(text, bytes, "process %u vanished without a word", process);
-    }
+    return cairn_verdict_failed(status != 0 ? status : CAIRN_EXIT_FAILURE,
+                                "process %d exited without calling MPI_Finalize", rank);
 }
 
-/* mpirun ended with 0, and so did all processes, it says: those who joined must also have left in order. */
-static cairn_run_verdict judge_success(const cairn_run *run, int *code, char *text, size_t bytes)
+static cairn_verdict exited_prematurely(const cairn_evidence *e, int32_t rank)
 {
-    const cairn_run_launch *launch = &run->launch;
-    int32_t failed = find_exit(launch);
+    const cairn_program_kind kind = e->plan->program->kind;
+
+    if (kind == CAIRN_PROGRAM_UNMODIFIED || kind == CAIRN_PROGRAM_LINKED) {
+        return unfinalized(rank, 0);
+    }
+    return cairn_verdict_failed(
+        CAIRN_EXIT_FAILURE, "process %d ended with exit status 0 in the middle of the job, without cairn_leave", rank);
+}
+
+/* Returns CAIRN_OUTCOME_NONE if no rank has vanished. */
+static cairn_verdict vanished(const cairn_evidence *e)
+{
+    char list[64] = "";
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < e->ranks.count; i++) {
+        if (has_vanished(&e->ranks.of[i]) && count++ < NAMED_MAX) {
+            (void)cairn_text_append(list, sizeof list, "%s %u", count > 1 ? "," : "", i);
+        }
+    }
+    if (count > NAMED_MAX) {
+        (void)cairn_text_append(list, sizeof list, " and %u more", count - NAMED_MAX);
+    }
+    return count == 0 ? CAIRN_VERDICT(NONE)
+                      : cairn_verdict_restart("%s%s vanished (%s ended with status %d)",
+                                              cairn_plural_of(count, "process", "processes"), list,
+                                              e->plan->options->launcher->name, launcher_status(e));
+}
+
+/* What the loss of a rank means depends on how far the job was. `signal` is 0 if it is unknown. */
+static cairn_verdict weigh_loss(const cairn_evidence *e, cairn_verdict loss, int signal)
+{
+    const int32_t failed = find_nonzero_exit(&e->ranks);
+
+    /* An unmodified program would start from the beginning, and crash again. */
+    if (e->plan->program->is_preloaded && is_crash(signal)) {
+        return cairn_verdict_failed(SIGNAL_STATUS + signal, "%s", loss.text);
+    }
+    if (!cairn_evidence_all_finishing(e)) {
+        return loss;
+    }
+    if (failed >= 0 && e->ranks.of[failed].exit != CAIRN_EXIT_AGAIN) { /* the loss came afterwards */
+        return exited(e, failed, e->ranks.of[failed].exit);
+    }
+    for (uint32_t i = 0; i < e->ranks.count; i++) {
+        if (!cairn_heartbeat_succeeded(&e->ranks.of[i])) {
+            return cairn_verdict_failed(signal > 0 ? SIGNAL_STATUS + signal : CAIRN_EXIT_FAILURE,
+                                        "%s while exiting, before the job had reported whether it succeeded",
+                                        loss.text);
+        }
+    }
+    loss.outcome = CAIRN_OUTCOME_DONE;
+    return loss;
+}
+
+/* ---------------------------------------------------------------- the four kinds of ending */
+
+/* Failures are tolerated, and `finished` stands for the job. */
+static cairn_verdict judge_survivors(const cairn_evidence *e, int32_t finished)
+{
+    const char *const program = e->plan->program->name;
+    bool has_succeeded = false;
+    int status = 0;
+
+    if (e->ranks.of[finished].exit > 0) {
+        return exited(e, finished, e->ranks.of[finished].exit);
+    }
+    for (uint32_t i = 0; i < e->ranks.count; i++) {
+        const cairn_heartbeat *const rank = &e->ranks.of[i];
+
+        has_succeeded = has_succeeded || (rank->phase == CAIRN_PHASE_FINISHED && cairn_heartbeat_succeeded(rank));
+    }
+    if (!has_succeeded) {
+        return cairn_verdict_failed(
+            CAIRN_EXIT_FAILURE, "all processes died while exiting, before the job had reported whether it succeeded");
+    }
+    int32_t rank = cairn_evidence_failed_wrapper(e, &status);
+    if (rank >= 0) {
+        return cairn_verdict_failed(status, "%s failed after process %d had ended with exit status 0", program, rank);
+    }
+    rank = cairn_evidence_pending_wrapper(e);
+    if (rank >= 0) {
+        return cairn_verdict_failed(CAIRN_EXIT_FAILURE,
+                                    "process %d ended with exit status 0, but mpirun did not report how %s ended there",
+                                    rank, program);
+    }
+    return CAIRN_VERDICT(DONE);
+}
+
+/* The launcher reports success. The ranks that have joined must confirm it. */
+static cairn_verdict judge_success(const cairn_evidence *e)
+{
+    const cairn_report *const report = &e->report;
+    const int32_t failed = find_nonzero_exit(&e->ranks);
+    const int32_t premature = find_premature_exit(&e->ranks);
 
     if (failed >= 0) {
-        return judge_exit(run, failed, launch->beats[failed].exit, code, text, bytes);
+        return exited(e, failed, e->ranks.of[failed].exit);
     }
-    *code = 0;
-    /* mpirun fails after exit(0) in the middle of a program, so this was MPI_Abort. */
-    if (find_deserter(launch) >= 0 && run->layer[0] != '\0' && launch->filter.signal <= 0) {
-        (void)snprintf(text, bytes, "done");
-        return CAIRN_RUN_DONE;
+    if (premature >= 0) {
+        /* mpirun would have failed after exit(0), so this was MPI_Abort with 0. */
+        return e->plan->program->is_preloaded && report->signal <= 0 ? CAIRN_VERDICT(DONE)
+                                                                     : exited_prematurely(e, premature);
     }
-    if (find_deserter(launch) >= 0) {
-        return judge_deserter(run, code, text, bytes);
-    }
-    for (uint32_t i = 0; i < launch->count; i++) {
-        const cairn_heartbeat *beat = &launch->beats[i];
-        if (launch->seen[i] && beat->exit < 0 && beat->phase != CAIRN_PHASE_FINISHED) {
-            describe_vanished(&launch->filter, i, text, bytes);
-            return CAIRN_RUN_RESTART;
+    for (uint32_t i = 0; i < e->ranks.count; i++) {
+        const cairn_heartbeat *const rank = &e->ranks.of[i];
+
+        /* Across hosts, Open MPI 5 may exit with 0 after it has reported a failure. */
+        if (cairn_rank_has_joined(rank) && rank->exit < 0 && rank->phase != CAIRN_PHASE_FINISHED) {
+            return report->host_lost    ? host_lost(report)
+                   : report->signal > 0 ? killed(report->failed_rank, report->signal)
+                                        : cairn_verdict_restart("process %u vanished without an exit status", i);
         }
     }
-    (void)snprintf(text, bytes, "done");
-    return CAIRN_RUN_DONE;
+    return CAIRN_VERDICT(DONE);
 }
 
-bool cairn_run_has_left(const cairn_run *run)
+/* The launch has failed, and there is no heartbeat. */
+static cairn_verdict judge_unjoined(const cairn_evidence *e)
 {
-    const cairn_run_launch *launch = &run->launch;
+    const cairn_report *const report = &e->report;
+    const char *const program = e->plan->program->name;
+    const bool is_unmodified = e->plan->program->kind == CAIRN_PROGRAM_UNMODIFIED; /* it need not join */
+    const int status = launcher_status(e);
+    const int signal = fatal_signal(e);
 
-    for (uint32_t i = 0; i < launch->count; i++) {
-        const cairn_heartbeat *beat = &launch->beats[i];
-        if (!launch->seen[i] || (beat->phase != CAIRN_PHASE_FINISHING && beat->phase != CAIRN_PHASE_FINISHED)) {
-            return false;
-        }
+    if (signal > 0) {
+        const cairn_verdict loss = killed(report->failed_rank, signal);
+
+        return is_crash(signal) ? cairn_verdict_failed(SIGNAL_STATUS + signal, "%s", loss.text) : loss;
     }
-    return run->stop.is == CAIRN_RUN_GO;
+    /* mpirun counts such a rank several times. It may then think that all have ended, and fail itself. */
+    if (report->first_abnormal_by_signal && !e->plan->traits->is_local) {
+        return cairn_startup_early_end(report->first_abnormal_rank);
+    }
+    if (status == CAIRN_EXIT_AGAIN) {
+        return cairn_verdict_restart("the job gave up while it was starting (exit status 75)");
+    }
+    if (is_unmodified && report->exit_status > 0) {
+        return cairn_verdict_failed(status != 0 ? status : CAIRN_EXIT_FAILURE, "process %d ended with exit status %d",
+                                    report->failed_rank, report->exit_status);
+    }
+    if (status == 0) { /* failures are tolerated; on a full disk no rank can record its exit status */
+        const bool is_full = cairn_heartbeat_probe(e->plan->options->dir) == CAIRN_E_FULL;
+
+        return cairn_verdict_failed(is_full ? cairn_exit_code(CAIRN_E_FULL) : CAIRN_EXIT_FAILURE,
+                                    "%s ended before it joined the job%s", program,
+                                    is_full ? ": the disk is full" : "");
+    }
+    if (report->exit_status > 0 || report->last_message[0] == '\0') {
+        return cairn_verdict_failed(status, "%s ended with exit status %d%s", program, status,
+                                    is_unmodified ? "" : " before it joined the job");
+    }
+    return cairn_verdict_failed(status, "%s could not start %s (exit status %d)", e->plan->options->launcher->name,
+                                program, status);
 }
 
-/* The launch did not end in order; text says why. What that means depends on how far the job was. */
-static cairn_run_verdict judge_death(const cairn_run *run, int signal, int *code, char *text, size_t bytes)
+/* Whether an exit status is an unmodified program's own: it has returned from MPI_Finalize. */
+static bool is_own_status(const cairn_evidence *e, int32_t rank)
 {
-    const cairn_run_launch *launch = &run->launch;
-    int32_t failed = find_exit(launch);
-    uint32_t silent = 0;
-    size_t used;
-
-    if (run->layer[0] != '\0' && is_crash(signal)) { /* it would begin from the beginning, and come to the same */
-        *code = 128 + signal;
-        return CAIRN_RUN_OWN_FAILURE;
-    }
-    if (!cairn_run_has_left(run)) {
-        return CAIRN_RUN_RESTART;
-    }
-    if (failed >= 0 && launch->beats[failed].exit != CAIRN_EXIT_AGAIN) { /* and then somebody died */
-        return judge_exit(run, failed, launch->beats[failed].exit, code, text, bytes);
-    }
-    for (uint32_t i = 0; i < launch->count; i++) {
-        silent += !cairn_heartbeat_succeeded(&launch->beats[i]);
-    }
-    if (silent == 0) {
-        *code = 0;
-        return CAIRN_RUN_DONE;
-    }
-    *code = signal > 0 ? 128 + signal : CAIRN_EXIT_FAILURE;
-    used = strlen(text);
-    (void)snprintf(text + used, bytes - used, " on its way out, before the job had said whether it succeeded");
-    return CAIRN_RUN_OWN_FAILURE;
+    return e->plan->program->is_preloaded && rank >= 0 && (uint32_t)rank < e->ranks.count &&
+           e->ranks.of[rank].phase == CAIRN_PHASE_FINISHED;
 }
 
-/* The program does not know Cairn, and had come back from MPI_Finalize. */
-static bool is_programs_status(const cairn_run *run, int32_t process)
+/* The launch has failed after ranks had joined. */
+static cairn_verdict judge_failure(const cairn_evidence *e)
 {
-    const cairn_run_launch *launch = &run->launch;
+    const cairn_report *const report = &e->report;
+    const cairn_ranks *const ranks = &e->ranks;
 
-    return run->layer[0] != '\0' && process >= 0 && (uint32_t)process < launch->count &&
-           launch->beats[process].phase == CAIRN_PHASE_FINISHED;
+    if (report->signal > 0) {
+        return weigh_loss(e, killed(report->failed_rank, report->signal), report->signal);
+    }
+    const int32_t rank = report->exit_status > 0 ? report->failed_rank : find_nonzero_exit(ranks);
+    const int status = report->exit_status > 0 ? report->exit_status : rank >= 0 ? ranks->of[rank].exit : 0;
+    if ((status == 0 || status == CAIRN_EXIT_AGAIN) && find_premature_exit(ranks) >= 0) {
+        return exited_prematurely(e, find_premature_exit(ranks));
+    }
+    /* That rank had done its work when it saw another one fail. */
+    if (status == CAIRN_EXIT_AGAIN && cairn_evidence_all_finishing(e) && !is_own_status(e, rank)) {
+        return weigh_loss(e, cairn_verdict_restart("a process was lost"), 0);
+    }
+    if (status > 0) {
+        return exited(e, rank, status);
+    }
+    if (fatal_signal(e) > 0) {
+        return weigh_loss(e, killed(-1, fatal_signal(e)), fatal_signal(e));
+    }
+    const cairn_verdict loss = vanished(e);
+    if (loss.outcome != CAIRN_OUTCOME_NONE) {
+        return weigh_loss(e, loss, 0);
+    }
+    if (ranks->joined < ranks->count) {
+        return cairn_verdict_restart("%u of %u ranks never joined (%s ended with status %d)",
+                                     ranks->count - ranks->joined, ranks->count, e->plan->options->launcher->name,
+                                     launcher_status(e));
+    }
+    if (find_unfinalized(ranks) >= 0 && e->plan->program->kind != CAIRN_PROGRAM_NATIVE) {
+        return unfinalized(find_unfinalized(ranks), launcher_status(e));
+    }
+    return CAIRN_VERDICT(DONE);
 }
 
-static cairn_run_verdict judge_failure(const cairn_run *run, int status, int *code, char *text, size_t bytes)
+static cairn_verdict judge_ending(const cairn_evidence *e)
 {
-    const cairn_run_launch *launch = &run->launch;
-    const cairn_run_filter *said = &launch->filter;
-    char who[128];
-    int32_t process;
+    const bool tolerates_failures = cairn_run_tolerates_failures(e->plan->options);
+    const int32_t finished = tolerates_failures ? cairn_evidence_finished_rank(e) : -1;
 
-    if (said->daemon_lost) {
-        (void)snprintf(text, bytes, "host %s was lost", said->host[0] != '\0' ? said->host : "(unnamed)");
-        return CAIRN_RUN_RESTART;
+    if (finished >= 0) {
+        return judge_survivors(e, finished);
     }
-    if (said->signal > 0) {
-        describe_signal(said->process, said->signal, text, bytes);
-        return judge_death(run, said->signal, code, text, bytes);
+    if (launcher_status(e) == 0 && !tolerates_failures) {
+        return judge_success(e);
     }
-    process = said->exit > 0 ? said->process : find_exit(launch);
-    int ended = said->exit > 0 ? said->exit : process >= 0 ? launch->beats[process].exit : CAIRN_EXIT_AGAIN;
-    if (ended == CAIRN_EXIT_AGAIN && find_deserter(launch) >= 0) {
-        return judge_deserter(run, code, text, bytes);
+    /* Even if all ranks had finished, their output may be lost. An answer twice is better than none. */
+    if (WIFSIGNALED(e->wait_status) && e->report.failed_rank < 0) {
+        return cairn_verdict_restart("%s was killed (signal %d)", e->plan->options->launcher->name,
+                                     WTERMSIG(e->wait_status));
     }
-    if (said->exit > 0 || process >= 0) {
-        /* It met a death when it was through itself. */
-        if (ended == CAIRN_EXIT_AGAIN && cairn_run_has_left(run) && !is_programs_status(run, process)) {
-            (void)snprintf(text, bytes, "a process was lost");
-            return judge_death(run, 0, code, text, bytes);
-        }
-        return judge_exit(run, process, ended, code, text, bytes);
+    if (e->report.host_lost) {
+        return host_lost(&e->report);
     }
-    if (silent_signal(said, status) > 0) {
-        describe_signal(-1, silent_signal(said, status), text, bytes);
-        return judge_death(run, silent_signal(said, status), code, text, bytes);
+    if (e->report.unfinalized_rank >= 0 && e->plan->program->kind != CAIRN_PROGRAM_NATIVE &&
+        find_nonzero_exit(&e->ranks) < 0) {
+        return unfinalized(e->report.unfinalized_rank, launcher_status(e));
     }
-    if (list_vanished(launch, who, sizeof who) > 0) {
-        (void)snprintf(text, bytes, "%s vanished (mpirun ended with status %d)", who, status);
-        return judge_death(run, 0, code, text, bytes);
-    }
-    if (launch->seen_count < launch->count) {
-        (void)snprintf(text, bytes, "%u of %u processes never joined (mpirun ended with status %d)",
-                       launch->count - launch->seen_count, launch->count, status);
-        return CAIRN_RUN_RESTART;
-    }
-    if (find_unfinalized(launch) >= 0 && run->kind != CAIRN_RUN_NATIVE) {
-        return judge_unfinalized(find_unfinalized(launch), status, code, text, bytes);
-    }
-    *code = 0;
-    (void)snprintf(text, bytes, "done");
-    return CAIRN_RUN_DONE;
+    return e->ranks.joined == 0 ? judge_unjoined(e) : judge_failure(e);
 }
 
-/* The processes have succeeded. What runs around them, a script or a debugger, must have too. */
-static cairn_run_verdict judge_wrappers(const cairn_run *run, int *code, char *text, size_t bytes)
+/* Whether the program may have cut its work short because of a request to stop. Slurm sends SIGTERM to
+ * the ranks as well as to the supervisor, and many programs then leave their loop and exit with 0. */
+static bool may_have_left_early(const cairn_evidence *e)
 {
-    int32_t process = cairn_run_wrapper_failed(run, code);
+    const bool by_signal = e->shutdown->by_signal;
+    bool was_asked = by_signal && (e->ranks.joined == 0 || e->plan->program->kind == CAIRN_PROGRAM_UNMODIFIED);
+    bool any_complete = false;
+    bool any_incomplete = false;
 
-    if (process >= 0) {
-        (void)snprintf(text, bytes, "%s failed after process %d had ended with exit status 0", run->options.job[0],
-                       process);
-        return CAIRN_RUN_OWN_FAILURE;
+    for (uint32_t i = 0; i < e->ranks.count; i++) {
+        const cairn_heartbeat *const rank = &e->ranks.of[i];
+
+        any_complete = any_complete || (rank->total > 0 && rank->done >= rank->total);
+        any_incomplete = any_incomplete || rank->done < rank->total;
+        was_asked = was_asked || rank->early == CAIRN_EARLY_TOLD || (rank->early == CAIRN_EARLY_ON_SIGNAL && by_signal);
     }
-    process = cairn_run_wrapper_pending(run);
-    if (process >= 0) {
-        *code = CAIRN_EXIT_FAILURE;
-        (void)snprintf(text, bytes, "process %d ended with exit status 0, but mpirun did not report how %s ended there",
-                       process, run->options.job[0]);
-        return CAIRN_RUN_OWN_FAILURE;
-    }
-    return CAIRN_RUN_DONE;
+    return was_asked && (any_incomplete || !any_complete);
 }
 
-/* Survive mode. false: nobody speaks for all, judge as usual. Whoever has left in order speaks for
- * the dead, but all who did must agree that the job succeeded, or have died before they could
- * say. */
-static bool judge_survivors(const cairn_run *run, cairn_run_verdict *verdict, int *code, char *text, size_t bytes)
+cairn_verdict cairn_judge(const cairn_evidence *evidence)
 {
-    const cairn_run_launch *launch = &run->launch;
-    int32_t one = cairn_run_spokesman(run);
-    bool succeeded = false;
+    const cairn_verdict verdict = judge_ending(evidence);
+    /* A signal handler may also call exit(0) or exit(128 + SIGTERM), without MPI_Finalize. */
+    const bool has_just_exited =
+        verdict.outcome == CAIRN_OUTCOME_FAILED &&
+        (verdict.exit_status == SIGNAL_STATUS + SIGTERM ||
+         (find_nonzero_exit(&evidence->ranks) < 0 &&
+          (find_unfinalized(&evidence->ranks) >= 0 || evidence->report.unfinalized_rank >= 0)));
 
-    if (one < 0) {
-        return false;
-    }
-    *code = 0;
-    *verdict = CAIRN_RUN_DONE;
-    (void)snprintf(text, bytes, "done");
-    if (launch->beats[one].exit > 0) {
-        *verdict = judge_exit(run, one, launch->beats[one].exit, code, text, bytes);
-        return true;
-    }
-    for (uint32_t i = 0; i < launch->count; i++) {
-        succeeded = succeeded || (launch->seen[i] && launch->beats[i].phase == CAIRN_PHASE_FINISHED &&
-                                  cairn_heartbeat_succeeded(&launch->beats[i]));
-    }
-    if (!succeeded) {
-        *code = CAIRN_EXIT_FAILURE;
-        *verdict = CAIRN_RUN_OWN_FAILURE;
-        (void)snprintf(text, bytes,
-                       "all processes died on their way out, before the job had said whether it succeeded");
-        return true;
-    }
-    *verdict = judge_wrappers(run, code, text, bytes);
-    return true;
-}
-
-static cairn_run_verdict judge_launch(const cairn_run *run, int *code, char *text, size_t bytes)
-{
-    const cairn_run_launch *launch = &run->launch;
-    cairn_run_verdict verdict;
-    int status = WIFEXITED(launch->status) ? WEXITSTATUS(launch->status) : 128 + WTERMSIG(launch->status);
-
-    *code = status;
-    if (launch->output_error != 0) { /* a full disk, or `cairn run ... | head`: every launch would end so */
-        *code = CAIRN_EXIT_IO;
-        (void)snprintf(text, bytes, "standard output: %s", strerror(launch->output_error));
-        return CAIRN_RUN_OWN_FAILURE;
-    }
-    if (launch->hung) {
-        (void)snprintf(text, bytes, "%s", launch->hung_text);
-        if (launch->deadlocked) { /* it would come to the same */
-            *code = CAIRN_EXIT_DEADLOCK;
-            return CAIRN_RUN_OWN_FAILURE;
-        }
-        if (launch->raw_looks == CAIRN_RUN_RAW_LOOKS || launch->lacks_layer) {
-            *code = CAIRN_EXIT_USAGE;
-            return CAIRN_RUN_OWN_FAILURE;
-        }
-        return CAIRN_RUN_RESTART;
-    }
-    if (cairn_run_outlives(&run->options) && judge_survivors(run, &verdict, code, text, bytes)) {
-        return verdict;
-    }
-    if (status == 0 && !cairn_run_outlives(&run->options)) { /* there mpirun ends with 0 whatever happened */
-        return judge_success(run, code, text, bytes);
-    }
-    if (WIFSIGNALED(launch->status) && launch->filter.process < 0) {
-        /* Even if all had ended: what they printed may have died with mpirun. Rather an answer twice than none. */
-        (void)snprintf(text, bytes, "mpirun was killed (signal %d)", WTERMSIG(launch->status));
-        return CAIRN_RUN_RESTART;
-    }
-    if (launch->filter.unfinalized >= 0 && !launch->filter.daemon_lost && run->kind != CAIRN_RUN_NATIVE &&
-        find_exit(launch) < 0) {
-        return judge_unfinalized(launch->filter.unfinalized, status, code, text, bytes);
-    }
-    if (launch->seen_count == 0 && !launch->filter.daemon_lost) {
-        return judge_silent(run, status, code, text, bytes);
-    }
-    return judge_failure(run, status, code, text, bytes);
-}
-
-/* Whether the program may have cut its work short because of a request to stop. Slurm sends SIGTERM
- * to the ranks as well as to us, and many programs then leave their loop and exit with 0. */
-static bool may_have_left_early(const cairn_run *run)
-{
-    const cairn_run_launch *launch = &run->launch;
-    bool may = run->stop.by_signal && (launch->seen_count == 0 || run->kind == CAIRN_RUN_UNMODIFIED);
-    bool complete = false;
-    bool short_of_total = false;
-
-    for (uint32_t i = 0; i < launch->count; i++) {
-        const cairn_heartbeat *beat = &launch->beats[i];
-
-        if (!launch->seen[i]) {
-            continue;
-        }
-        complete = complete || (beat->total > 0 && beat->done >= beat->total);
-        short_of_total = short_of_total || beat->done < beat->total;
-        may = may || beat->early == CAIRN_EARLY_TOLD || (beat->early == CAIRN_EARLY_ON_SIGNAL && run->stop.by_signal);
-    }
-    return may && (short_of_total || !complete);
-}
-
-cairn_run_verdict cairn_run_judge(const cairn_run *run, int *code, char *text, size_t bytes)
-{
-    const cairn_run_launch *launch = &run->launch;
-    const cairn_run_verdict verdict = judge_launch(run, code, text, bytes);
-    /* A signal handler may also call exit(0) or exit(128 + SIGTERM) without MPI_Finalize. */
-    const bool just_exited =
-        verdict == CAIRN_RUN_OWN_FAILURE && launch->output_error == 0 && !launch->hung &&
-        (*code == 128 + SIGTERM ||
-         (find_exit(launch) < 0 && (find_unfinalized(launch) >= 0 || launch->filter.unfinalized >= 0)));
-
-    if ((verdict == CAIRN_RUN_DONE || just_exited) && may_have_left_early(run)) {
-        *code = CAIRN_EXIT_STOPPED;
-        (void)snprintf(text, bytes,
-                       "the program ended after the request to stop, and had not reported all its work done");
-        return CAIRN_RUN_LEFT_EARLY;
+    if ((verdict.outcome == CAIRN_OUTCOME_DONE || has_just_exited) && may_have_left_early(evidence)) {
+        return (cairn_verdict){.outcome = CAIRN_OUTCOME_STOPPED,
+                               .text = "the program ended after the request to stop, and had not reported all its "
+                                       "work done"};
     }
     return verdict;
 }

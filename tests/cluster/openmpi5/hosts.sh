@@ -51,6 +51,6 @@ across_hosts() {
         expect_text "$out" ' 2 processes: 400$' "two hosts, a program that nobody changed, $host"
         expect_text "$room/$host-host/log/mpirun.log" 'LD_PRELOAD=.*/libcairnmpi' "two hosts, a program that nobody changed, $host"
     done
-    expect_text "$err" 'it begins again without libcairnmpi$' "a host lacks libcairnmpi"
+    expect_text "$err" 'restarting without libcairnmpi$' "a host lacks libcairnmpi"
     end_hosts
 }

@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2034,SC2154
-# A script of one's own with two jobs in it: the first is not begun again when the second is
+# A script of one's own with two jobs in it: the first is not started again when the second is
 # interrupted.
 
 comment_is_told() {
@@ -32,7 +32,7 @@ SCRIPT
     [ "$(grep -c '^first 0$' "$room/two.said")" -eq 2 ] || show=$room/two.said fail "$what: the first"
     [ "$(grep -c '^wrong 3$' "$room/two.said")" -eq 2 ] || show=$room/two.said fail "$what: wrong arguments"
     [ "$(grep -c '^second 0$' "$room/two.said")" -eq 1 ] || show=$room/two.said fail "$what: the second"
-    expect_text "$log" 'bank-.*-2.cairn was finished at .*: not begun again' "$what"
+    expect_text "$log" 'bank-.*-2.cairn was finished at .*: not started again' "$what"
     expect_text "$dir/log/mpirun.log" '--mca btl_base_verbose 0' "$what: quoted blanks"
     expect_no_text "$log" '^cairn: ' "$what: a line without its time"
 }

@@ -22,7 +22,7 @@ told_to_stop() {
     [ "$(on head scontrol show job "$id" | sed -n 's/.*ExitCode=\([0-9]*\):.*/\1/p')" = 85 ] || fail "stop: not 85"
     expect_text "$log" 'stopped for good, by cairn stop: not requeued' "stop"
     on head scontrol requeue "$id" # somebody hands it in again nevertheless
-    await 60 "stop" says 'was told to stop for good, by `cairn stop` .*: not started'
+    await 60 "stop" says 'has a stop request from `cairn stop` .*: not started'
     await 20 "stop" is_over
     run "$cairn" stop --withdraw "$dir"
     on head scontrol requeue "$id"
@@ -45,7 +45,7 @@ cancelled() {
     expect_code 0 "stop before the job has begun"
     on head scontrol release "$id"
     await 30 "queued" is_over
-    expect_text "$log" 'was told to stop for good, by .cairn stop. .*: not started' "queued"
+    expect_text "$log" 'has a stop request from .cairn stop. .*: not started' "queued"
     run "$cairn" stop --withdraw "$cancelled"
     CAIRN_REQUEUES=0 CAIRN_DIR=$cancelled submit bank -- "${slow[@]}"
     await 30 "in the same DIR" says 'restarted from snapshot'

@@ -28,7 +28,7 @@ SCRIPT
     release
     await 90 "$what" is_over
     [ "$(grep -c ' 3 processes: 630$' "$log")" -eq 4 ] || fail "$what: another answer"
-    [ "$(grep -c 'it begins again without libcairnmpi$' "$log")" -eq 2 ] || fail "$what: a host lacks libcairnmpi"
+    [ "$(grep -c 'restarting without libcairnmpi$' "$log")" -eq 2 ] || fail "$what: a host lacks libcairnmpi"
     expect_no_text "$log" 'ld\.so' "$what"
 }
 

@@ -46,7 +46,7 @@ killed 3 4 4 0 "${deaths[@]}"
 
 killed 2 1 0 1 1:0:start:0
 EARLY=1 killed 2 1 0 1
-expect_text "$err" 'process 1 ended before it had joined; restart ' "a death in MPI_Init"
+expect_text "$err" 'rank 1 ended before it had joined; restart ' "a death in MPI_Init"
 CAIRN_SPAWNS=4 killed 2 0 1 0 1:0:reduce:50
 CHANGED=1 killed 2 1 0 1 1:0:safe:50
 expect_text "$err" 'before cairn_restore this program sends other messages to process 0 than the first time' "another start"

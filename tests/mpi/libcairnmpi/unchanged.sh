@@ -78,7 +78,7 @@ launch 0 --trace -- "$room/cxx"
 traced 0
 if nm -D "$room/cxx" | grep -q MPI_Comm_spawn; then # Open MPI 5 has no C++ bindings
     launch 0 --trace --restarts 0 -- "$room/cxx" connect
-    expect_text "$err" 'has called MPI_Comm_connect, which libcairnmpi does not have: it begins again without' "$what"
+    expect_text "$err" 'has called MPI_Comm_connect, which libcairnmpi does not have; restarting without' "$what"
     launch 3 --spares 1 -- "$room/cxx" connect
 fi
 
@@ -98,11 +98,11 @@ launch 0 --mpi=auto -- "$tools/plain_lacks"
 expect_text "$out" '^2 processes$' "$what"
 expect_text "$err" "plain_lacks runs without libcairnmpi: libcairnmpi does not have MPI_Comm_join\$" "$what"
 launch 2 --spares 1 -- "$tools/plain_lacks"
-expect_text "$err" 'would see the spares as well, .*: libcairnmpi does not have MPI_Comm_join\. ' "$what"
+expect_text "$err" 'would use the spares as ranks, and libcairnmpi does not have MPI_Comm_join\. ' "$what"
 launch 2 --spares 1 --mpi=no -- "$ring" 20
-expect_text "$err" 'would see the spares as well, without libcairnmpi before it$' "$what"
+expect_text "$err" 'without libcairnmpi .* would use the spares as ranks$' "$what"
 launch 2 --spares 1 -- sh -c "exec $ring 20 $room/never"
-expect_text "$err" 'sh uses MPI without Cairn, and would see the spares as well: say --mpi=yes; not restarted' "$what"
+expect_text "$err" 'sh uses MPI without Cairn, and would use the spares as ranks: add --mpi=yes; not restarted' "$what"
 # A job of Cairn's own is not taken for such a program, however long it takes to load.
 : >"$room/gate"
 (sleep 5 && open_gate) & # `cairn run` looks three times, once a second
@@ -137,7 +137,7 @@ expect_text "$err" 'restart 1 of 10; with the arguments of --resume-with$' "a pr
 kill -TERM "$pid"
 finish
 expect_code 85 "SIGTERM"
-expect_text "$err" 'the program names no state, so there was no snapshot to take' "SIGTERM"
+expect_text "$err" 'without a snapshot, since the program protects no state' "SIGTERM"
 touch "$room/now"
 run "$cairn" run --dir "$dir" -n 2 --resume-with "10 '$room/now' \"a  \\\"b\" c\ d" -- "$ring" 20 "$room/never"
 expect_code 0 "gone on with other arguments"

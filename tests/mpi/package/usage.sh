@@ -26,10 +26,10 @@ says 2 'frobnicate: no such command (' frobnicate
 says 2 '--intervl: no such option; did you mean --interval?' run --intervl 3 -- true
 says 2 '--s: ambiguous; it could be --start-over, --spares, --survive, --srun-args' run --s -- true
 says 2 '-dir: no such option; did you mean --dir?' run -dir x -- true
-says 2 "-host: an option of mpirun's" run -host a -- true
-says 2 "--map-by: an option of mpirun's" run --map-by node -- true
+says 2 "-host is an option of mpirun" run -host a -- true
+says 2 "--map-by is an option of mpirun" run --map-by node -- true
 says 2 '--quiet takes no value' run --quiet=1 -- true
-says 2 '-np: how many processes?' run -np
+says 2 '-np: the number of ranks is missing' run -np
 says 2 '--dir: a value is missing' run --dir
 says 2 '--jsno: no such option; did you mean --json?' list --jsno .
 says 2 '-x: no such option' verify -x .
@@ -43,8 +43,8 @@ run "$jobs/stations" --row 3 --sede 4 -
 expect_code 3 "a job's option that does not exist"
 expect_text "$err" '--sede: unknown option; did you mean --seed\?' "a job's option that does not exist"
 left=$(find "$room" -mindepth 1 -maxdepth 1 ! -name tmp ! -name out ! -name err)
-says 2 "--kill ,,: PROCESS@SECONDS" run --kill ,, -- true
-says 2 "--hostfile /tmp: is a folder" run --hostfile /tmp -- true
+says 2 "--kill ,,: must be RANK@SECONDS" run --kill ,, -- true
+says 2 "--hostfile /tmp: is a directory" run --hostfile /tmp -- true
 says 2 "--ttl '0': not a number" kv lock name --ttl 0
 says 2 'table: 0 words, where at least 1 are needed' kv table
 says 2 'check-merge: which command?' kv table check-merge '' plain
@@ -69,16 +69,16 @@ says 2 'did you mean heat?' run -- heta
 says 2 "'': the name is empty" run -- ''
 says 2 './nosuch: No such file' run -- ./nosuch
 touch plain
-says 2 './plain: cannot be executed' run -- ./plain
-says 2 'the one in this folder is ./plain' run -- plain
+says 2 './plain: is not executable' run -- ./plain
+says 2 'in this directory, write ./plain' run -- plain
 chmod +x plain
 says 2 './plain: is empty' run -- ./plain
 echo 'echo a script of a shell' >plain
-says 2 './plain: is a text without a first line' run -- ./plain
+says 2 './plain: is a text file without a first line' run -- ./plain
 printf '#!/bin/sh\r\necho\r\n' >plain
-says 2 './plain: its lines end as on Windows' run -- ./plain
+says 2 './plain: has Windows line endings' run -- ./plain
 printf '#! /nowhere/sh -e\necho\n' >plain
-says 2 './plain: there is no program that its first line (#!) names' run -- ./plain
+says 2 './plain: the interpreter in its #! line does not exist' run -- ./plain
 printf '#!/bin/sh\nprintf "no \\000 end"\n' >plain
 run "$cairn" run --dir "$room/dir" -n 1 -- ./plain
 printf 'no \000 end' | cmp -s - "$out" || show=$out fail "binary output without a newline is changed"

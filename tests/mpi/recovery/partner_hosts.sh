@@ -80,5 +80,5 @@ echo "- a death in MPI_Init on the other host, of which only mpirun hears"
 EARLY=1 run "${start[@]}" --interval 0.02 -- "$tools/layer_recover" 20 500
 expect_code 0 "a death in MPI_Init"
 expect_text "$out" '^4 processes: the right answer$' "a death in MPI_Init"
-expect_text "$err" 'process 1 ended before it had joined; restart 1 ' "a death in MPI_Init"
+expect_text "$err" 'rank 1 ended before it had joined; restart 1 ' "a death in MPI_Init"
 report

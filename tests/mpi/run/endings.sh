@@ -20,7 +20,7 @@ for more in "" --survive; do
     echo "- it crashes before it has said how it went ${more}"
     ends unsaid ${more:+"$more"}
     [ "$code" -ne 0 ] || fail "a job that has not said that it succeeded is called done ${more}"
-    expect_text "$err" 'before the job had said whether it succeeded' "unsaid ${more}"
+    expect_text "$err" 'before the job had reported whether it succeeded' "unsaid ${more}"
     expect_no_text "$err" '; restart ' "unsaid ${more}"
 
     echo "- it has succeeded, and crashes on its way out ${more}"

@@ -77,7 +77,7 @@ what="a pipe that stays open"
 echo "- $what"
 fed "$open" "$cairn" run --quiet -n 1 --dir "$room/dir" -- "$tools/plain_ring" 1
 expect_code 0 "$what"
-expect_text "$err" 'process 0 gets no standard input, since that is a pipe whose writer has not ended' "$what"
+expect_text "$err" 'rank 0 gets no standard input, because it is a pipe whose writer has not ended' "$what"
 expect_text "$out" '^left: one$' "$what"
 fed "$open" "$cairn" run --quiet -n 1 --dir "$room/dir" -- "$jobs/heat" --size 10 --steps 1
 expect_code 0 "$what, and a job of Cairn's own"

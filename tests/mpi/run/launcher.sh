@@ -93,7 +93,7 @@ warned() {
     shift
     run "$@" "$cairn" run --dir "$user_dir" --interval local=5 --local "$folder" -n 1 -- true
     expect_code 0 "--local $folder"
-    grep -q 'systemd removes what is yours there when you log out' "$err"
+    grep -q 'systemd removes your files there, snapshots included, when you log out' "$err"
 }
 warned /dev/shm "${user[@]}" || fail "no warning"
 expect_text "$err" 'loginctl enable-linger.*RemoveIPC=no' "what to do"

@@ -28,7 +28,7 @@ expect_text "$err" 'another run is using this directory' "the second run"
 # shellcheck disable=SC2046
 run $(on_host second) "$cairn" run --quiet -n 2 --dir "$dir" -- "$tools/program_endings" steps
 expect_code 2 "cairn run beside it"
-expect_text "$err" 'another .cairn run. is at work here' "cairn run beside it"
+expect_text "$err" 'is in use by another .cairn run.' "cairn run beside it"
 
 echo "- clients on the second host see that the job is alive"
 mkdir "$room/view" && ln -s "$dir/lock" "$dir/lock.lease" "$room/view" # its sockets are out of reach

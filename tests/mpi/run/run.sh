@@ -91,14 +91,14 @@ echo "- hang"
 fresh
 run "$cairn" run --dir "$dir" -n 3 --hang-timeout "$slowness" -- "$fake" --at 5 2 hang
 expect_code 0 "hang"
-expect_text "$err" "no progress for $slowness s: process 2 \(.*\) stood still at step 4; restart 1" "hang"
+expect_text "$err" "no progress for $slowness s: rank 2 \(.*\) stalled at step 4; restart 1" "hang"
 
 echo "- gives up"
 fresh
 run "$cairn" run --dir "$dir" -n 2 --restarts 2 -- "$fake" --at 3 1 signal:9 --always
 expect_code 69 "gives up"
 expect_text "$err" 'still failing after 2 restarts' "gives up"
-expect_text "$err" "to go on: $cairn run --dir $dir -n 2 --restarts 2 -- $fake" "gives up"
+expect_text "$err" "To resume: $cairn run --dir $dir -n 2 --restarts 2 -- $fake" "gives up"
 [ "$(grep -c 'launch [0-9]: process 1 was killed' "$err")" -eq 3 ] || fail "gives up: three failures are not told"
 fresh
 run "$cairn" run --dir "$dir" -n 2 --restarts 0 -- "$fake" --at 3 1 signal:9
@@ -133,12 +133,12 @@ first=$pid
 ranks=$(ranks_of "$pid")
 timeout "$patience" "$cairn" run --dir "$dir" -n 2 -- "$fake" 2>"$room/second" >/dev/null
 [ $? -eq 2 ] || fail "a second run in one folder was not refused"
-expect_text "$room/second" "$dir: another .cairn run. is at work here \(process [0-9]+ on" "a second run"
+expect_text "$room/second" "$dir is in use by another .cairn run. \(process [0-9]+ on" "a second run"
 must_kill "$first"
 wait "$first" 2>/dev/null
 run "$cairn" run --dir "$dir" -n 3 -- "$fake" --ms 50
 expect_code 0 "going on after a killed supervisor"
-expect_text "$err" 'going on with the unfinished run' "going on after a killed supervisor"
+expect_text "$err" 'resuming the unfinished run' "going on after a killed supervisor"
 for rank in $ranks; do
     until_true 20 [ ! -e "/proc/$rank" ] || fail "a rank of the killed supervisor lives on"
 done
@@ -174,7 +174,7 @@ first=$(committed "$dir")
 kill -TERM "$pid"
 finish
 expect_code 85 "SIGTERM"
-expect_text "$err" "to go on from it: $cairn run --grace $patience --dir $dir -n 2 --interval off -- " "SIGTERM"
+expect_text "$err" "To resume: $cairn run --grace $patience --dir $dir -n 2 --interval off -- " "SIGTERM"
 [ "$(committed "$dir")" \> "$first" ] || fail "SIGTERM: no last snapshot was taken"
 run "$cairn" run --dir "$dir" -n 3 --interval off -- "$jobs/heat" --size 100
 expect_code 2 "other arguments"
@@ -185,7 +185,7 @@ expect_text "$err" 'restarted from snapshot' "going on"
 cmp -s "$out" "$room/expected" || fail "going on: another answer"
 run "$cairn" run --dir "$dir" -n 2 --interval off -- "${bank[@]}"
 expect_code 0 "after the end"
-expect_no_text "$err" 'restarted from|going on' "after the end a new run begins"
+expect_no_text "$err" 'restarted from|resuming' "after the end a new run begins"
 
 echo "- a run.json that is missing beside committed snapshots, output that cannot be written, a wrong environment"
 [ -n "$(committed "$dir")" ] || fail "no snapshot was left by the run before"

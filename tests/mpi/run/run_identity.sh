@@ -68,7 +68,7 @@ cp "$dir/run.json" "$room/newer.json"
 with "$room/two" --start-over
 expect_code 66 "a newer run.json"
 expect_text "$err" 'run.json.*newer' "a newer run.json"
-expect_no_text "$err" 'damaged|put a good one back' "a newer run.json"
+expect_no_text "$err" 'damaged|restore an intact copy' "a newer run.json"
 cmp -s "$dir/run.json" "$room/newer.json" || fail "a newer run.json has changed"
 tr -d '\n' <"$room/run.json" | sed -E 's/, *"(input|program)": "[0-9a-f]+"//g' >"$dir/run.json"
 touch "$room"/{hold,go}
@@ -79,7 +79,7 @@ expect_text "$err" 'restarted from snapshot' "an earlier run.json"
 echo "- a start after a finished run says so, and keeps its last snapshot"
 last=$(committed "$dir")
 with "$room/one" --unless-done 0
-expect_text "$err" 'not begun again' "--unless-done"
+expect_text "$err" 'not started again' "--unless-done"
 begin_with "$room/two" --keep 1 --unless-done 0 --quiet
 expect_text "$err" "was finished; a new run starts from the beginning. Snapshot $((10#$last)) is kept" "a second run"
 stop "a second run"

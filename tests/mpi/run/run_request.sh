@@ -46,7 +46,7 @@ until_true 20 pgrep -f "^sleep $nap$" || fail "sleep does not run"
 kill -INT "$pid"
 finish
 expect_code 85 "Ctrl-C on sleep"
-expect_text "$err" 'no process had called cairn_init' "Ctrl-C on sleep"
+expect_text "$err" 'without a snapshot, since no rank has joined' "Ctrl-C on sleep"
 rm -rf "$dir"
 
 cat >"$room/tidy" <<'TIDY'

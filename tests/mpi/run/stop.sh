@@ -48,20 +48,20 @@ expect_code 0 "stop"
 expect_text "$room/stop.out" 'stopped after [0-9.]* s; the newest committed snapshot is [0-9]' "stop"
 finish
 expect_code 85 "the run"
-expect_text "$err" 'told to stop for good, by `cairn stop` \(process [0-9]* on .*\)' "the run"
-expect_text "$err" 'stopped for good; the newest committed snapshot is [0-9]*; to go on from it:' "the run"
+expect_text "$err" 'stop requested by `cairn stop` \(process [0-9]* on .*\)' "the run"
+expect_text "$err" 'stopped at snapshot [0-9]+\. To resume:' "the run"
 [ -e "$dir/stop" ] || fail "the request went away with the run: a batch script would not know"
 
 echo "- the request counts for a job that Slurm restarts, or that was queued then, and for no other"
 SLURM_JOB_ID=7 SLURM_RESTART_COUNT=1 run "${go[@]}" -- "${job[@]}"
 expect_code 85 "restarted by Slurm"
-expect_text "$err" 'was told to stop for good, by `cairn stop` \(.*\): not started' "restarted by Slurm"
+expect_text "$err" 'has a stop request from `cairn stop` \(.*\): not started' "restarted by Slurm"
 run "${go[@]}" --obey-stop -- "${job[@]}"
 expect_code 85 "--obey-stop"
 newest=$(committed "$dir")
 SLURM_JOB_ID=7 begin "${go[@]}" -- "${job[@]}"
 until_true 30 grep -q 'restarted from snapshot' "$err" || fail "a start that was meant does not run"
-expect_text "$err" 'an old request of `cairn stop` .* is cleared: this start was meant' "a start that was meant"
+expect_text "$err" 'cleared an earlier stop request from `cairn stop`' "a start that was meant"
 [ ! -e "$dir/stop" ] || fail "the old request is still there"
 [[ $(committed "$dir") > $newest ]] || until_true 20 test -d "$dir/snapshots/$(printf %06d $((10#$newest + 1)))" || fail "it does not go on"
 
@@ -73,14 +73,14 @@ expect_text "$err" 'by `cairn stop` \(somebody\)' "touch DIR/stop"
 started "${go[@]}" -- "${job[@]}"
 stop --timeout 0 "$dir"
 expect_code 0 "--timeout 0"
-expect_text "$room/stop.out" 'told to stop \(process [0-9]* on ' "--timeout 0"
+expect_text "$room/stop.out" 'stop requested \(process [0-9]* on ' "--timeout 0"
 finish
 expect_code 85 "--timeout 0"
 
 echo "- nobody runs; the request is taken back"
 stop "$dir"
 expect_code 0 "nobody runs"
-expect_text "$room/stop.out" 'nobody runs here; a job that is queued' "nobody runs"
+expect_text "$room/stop.out" 'not running; a queued job will exit' "nobody runs"
 stop --withdraw "$dir"
 expect_code 0 "--withdraw"
 [ ! -e "$dir/stop" ] || fail "--withdraw left it"
@@ -146,7 +146,7 @@ first=$pid first_err=$room/first.err
 cp "$err" "$first_err"
 run "${go[@]}" -- "${job[@]}"
 expect_code 2 "without --take-over"
-expect_text "$err" 'another `cairn run` is at work here' "without --take-over"
+expect_text "$err" 'is in use by another `cairn run`' "without --take-over"
 out=$room/out2 err=$room/err2
 "${go[@]}" --take-over 30 -- "$jobs/bank" --accounts 10 --transfers 2000 --work 10000 >"$room/out2" 2>"$room/err2" &
 second=$!
@@ -156,7 +156,7 @@ finish
 expect_code 85 "the one that makes room"
 show=$room/err2
 until_true 30 grep -q 'restarted from snapshot' "$room/err2" || fail "the other does not go on"
-expect_text "$room/err2" 'another `cairn run` is at work in .*: it is asked to stop' "the other"
+expect_text "$room/err2" 'is in use by another `cairn run` .*: asking it to stop' "the other"
 [ ! -e "$dir/stop" ] || fail "the request to make room is still there"
 pid=$second
 kill -TERM "$pid"
@@ -182,7 +182,7 @@ expect_code 2 "a list of hosts that is none"
 expect_text "$err" "SLURM_JOB_NODELIST: 'a?\[1-" "a list of hosts that is none"
 SLURM_JOB_NODELIST='a[1-2]' SLURM_TASKS_PER_NODE='2(x3)' run "${go[@]}" -- "${job[@]}"
 expect_code 2 "tasks of other hosts"
-expect_text "$err" "SLURM_TASKS_PER_NODE: '2\(x3\)' are not the tasks of 2 hosts" "tasks of other hosts"
+expect_text "$err" "SLURM_TASKS_PER_NODE: '2\(x3\)' does not give the tasks of 2 hosts" "tasks of other hosts"
 SLURM_JOB_NODELIST=a run "${go[@]}" --launcher srun --survive -- "${job[@]}"
 expect_code 2 "srun and --survive"
 

@@ -47,21 +47,21 @@ echo "- a lost token: all are idle, at safe points, and the snapshot has how the
 watched -n 3 -- "$tools/program_deadlock" token
 expect_code 86 "a lost token"
 expect_text "$err" 'a token is lost' "a lost token"
-expect_text "$err" 'snapshot [1-9][0-9]* has how they stand' "a lost token"
+expect_text "$err" 'snapshot [1-9][0-9]* has the deadlocked state' "a lost token"
 [[ ! -e $room/dir/deadlock ]] || fail "the states are there twice"
 run "$cairn" verify "$room/dir"
 expect_code 0 "the last snapshot"
 
 echo "- waits for the coordination service"
-small_disk 3M && full='the states of 0 (.*[Ss]pace.*), 1 (.*[Ss]pace.*) are not there'
+small_disk 3M && full='no state was saved for ranks 0 (.*[Ss]pace.*), 1 (.*[Ss]pace.*)'
 run "$cairn" run --quiet --dir "$room/small/dir" --watch deadlock -n 2 -- "$tools/program_deadlock" semaphore large
 expect_code 86 "a semaphore"
 expect_text "$err" '1 waits for the semaphore `one` of which 0 has a permit' "a semaphore"
-expect_text "$err" "${full:-has their states}" "a full disk"
+expect_text "$err" "${full:-have saved their state}" "a full disk"
 watched -n 2 -- "$tools/program_deadlock" barrier
 expect_code 86 "a barrier"
 expect_text "$err" '0 waits in the barrier `all` for 1, 1 waits for a message from 0' "a barrier"
-expect_text "$err" "$room/dir/deadlock has their states in the middle of a step" "a barrier"
+expect_text "$err" "in the middle of a step.* cairn show $room/dir/deadlock" "a barrier"
 run "$cairn" show "$room/dir/deadlock"
 expect_code 0 "how they stood"
 expect_text "$out" '^process 0: step 7, Lamport clock [0-9]' "how they stood"
@@ -81,7 +81,7 @@ expect_text "$err" 'deadlock: 0 waits for the condition `served`, 1 waits for a 
 
 echo "- what only a client outside can end is said, and the job goes on"
 begin "$cairn" run --quiet --dir "$room/outside" --watch deadlock -n 2 -- "$tools/program_deadlock" monitor
-until_true 60 grep -q 'condition `served`.* Only `cairn kv` can end that' "$err" || fail "nobody says that it waits for a condition"
+until_true 60 grep -q 'condition `served`.* Only an outside client such as `cairn kv`' "$err" || fail "nobody says that it waits for a condition"
 "$cairn" kv notify kitchen served --dir "$room/outside" >/dev/null || fail "nobody can be notified"
 finish
 expect_code 86 "after the word"

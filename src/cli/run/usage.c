@@ -1,0 +1,174 @@
+/* The options and the help of `cairn run`. */
+#include "cli/cli.h"
+#include "cli/run/settings.h"
+#include "trace/trace.h"
+
+/* Rows that store into a field of cairn_run_options. */
+#define FLAG(name, field, help)               USAGE_BOOL(name, 0, run_settings, run.field, help)
+#define STRING(name, field, value, is, help)  USAGE_STRING(name, 0, run_settings, run.field, value, is, help)
+#define WORD(name, field, value, words, help) USAGE_WORD(name, 0, run_settings, run.field, value, words, help)
+#define INTEGER(name, field, value, min, max, help)                                                                    \
+    USAGE_UNSIGNED(name, 0, run_settings, run.field, value, min, max, help)
+#define SECONDS(name, field, min, max, help) USAGE_DOUBLE(name, 0, run_settings, run.field, "SECONDS", min, max, help)
+/* A string of which the shell offers some values, and that run.c checks. */
+#define PATTERN(name, field, value_, words_, help_)                                                                    \
+    USAGE_TYPED(STRING, name, 0, run_settings, run.field, .value = (value_), .words = (words_), .is_open = true,       \
+                .help = (help_))
+
+static const cairn_usage_row rows[] = {
+    USAGE_UNSIGNED("processes", 'n', run_settings, run.ranks, "N", 1, 1e6,
+                   "number of ranks, also -np N (default: the physical cores, or the tasks of the Slurm allocation); "
+                   "it may change when a run is resumed"),
+    INTEGER("np", ranks, "N", 1, 1e6, NULL),
+    STRING("dir", dir, "DIR", USAGE_FOLDER,
+           "directory for the run's snapshots, log and state (default: ./cairn-JOBNAME)"),
+    FLAG("start-over", start_over, "start a new run even if DIR holds an unfinished one"),
+    FLAG("other-input", other_input, "resume an unfinished run even if its standard input has changed"),
+    FLAG("from-finished", from_finished, "start a new run from the last snapshot of the finished run in DIR"),
+    FLAG("quiet", quiet, "print no progress and no summary"),
+    USAGE_HELP('h'),
+
+    USAGE_HEADING("Snapshots"),
+    PATTERN("interval", interval, "SECONDS", "auto off",
+            "time between snapshots (default 30); 0: back to back; auto: computed from their measured cost and "
+            "--mtbf; off: no snapshots"),
+    STRING("interval", interval, "LEVELS", USAGE_TEXT,
+           "an interval for each storage tier, as in shared=600,local=60,memory=10. shared is DIR, local is --local "
+           "on each host, and memory needs --copies. flush=SECONDS copies the newest local snapshot to DIR in the "
+           "background; shared is then off unless it is given"),
+    STRING("local", local, "PATH", USAGE_FOLDER,
+           "absolute path of a directory on each host, such as /dev/shm or a local disk, for --interval local=SECONDS"),
+    SECONDS("mtbf", mtbf, 1e-3, 1e12, "mean time between failures of the whole job, for --interval auto"),
+    INTEGER("keep", keep, "K", 1, 1e6, "number of snapshots to keep (default 2)"),
+    WORD("clock", clock, "KIND", "lamport vector", "logical clock: lamport (default) or vector"),
+
+    USAGE_HEADING("Failures"),
+    INTEGER("restarts", restarts, "K", 0, 1e6, "give up after K restarts (default 10)"),
+    INTEGER("spares", spares, "S", 0, 1e4,
+            "recover in place: replace a failed rank and roll back to the newest snapshot without a relaunch, if the "
+            "job supports it. S spare ranks wait for that; when none is left, a replacement is spawned"),
+    PATTERN("copies", copies, "partner", "partner xor none",
+            "with --spares: keep a copy of each rank's state in the memory of another rank, on another host if "
+            "possible, so that a replacement reads no file (default none)"),
+    STRING("copies", copies, "xor[=G]", USAGE_TEXT,
+           "keep parity in groups of about G ranks (default 4) instead: 1 / (G - 1) of the memory, and one failure "
+           "in each group"),
+    FLAG("survive", survive, "continue without a failed rank instead of restarting, if the job supports it (scan)"),
+    SECONDS("hang-timeout", hang_timeout, 0, 1e9,
+            "restart when no rank has sent, received, passed a safe point or reported progress for this long "
+            "(default 600; 0: never)"),
+    SECONDS("wait-timeout", wait_timeout, 1e-3, 1e9, "how long a call of the job waits for a message (default 600)"),
+    USAGE_OPTION("kill", 0, OPTION_KILL, "R@SECONDS", USAGE_TEXT,
+                 "for testing: send SIGKILL to rank R this long after the start, or"),
+    USAGE_OPTION("kill", 0, OPTION_KILL, "R@PERCENT%", USAGE_TEXT,
+                 "when the job reaches this progress. Each order is carried out once; repeat the option or separate "
+                 "orders by commas"),
+
+    USAGE_HEADING("Inspecting a run"),
+    FLAG("trace", trace, "record every message and snapshot in DIR/trace, for `cairn trace`"),
+    INTEGER("trace-size", trace_size, "MIB", 1, TRACE_MIB_MAX,
+            "size of each rank's trace (default " USAGE_NUMBER(TRACE_MIB_DEFAULT) "); the oldest events are dropped"),
+    WORD("watch", watch, "deadlock[,keys]", "deadlock deadlock,keys",
+         "detect a deadlock, explain it, and end the job with exit status 86. With `,keys`, waits for keys and "
+         "conditions count too: use it if no outside client changes them"),
+    FLAG("costs", costs,
+         "at the end, print the response time, the throughput, and the number and size of messages, and write them "
+         "to DIR/costs.json"),
+    FLAG("json", json, "print --costs as one line of JSON on standard error"),
+
+    USAGE_HEADING("Unmodified programs"),
+    USAGE_WORD("mpi", 0, run_settings, mpi, "yes|no|auto", "yes no auto",
+               "preload libcairnmpi, so that the program's MPI calls go through Cairn; auto: if the library has every "
+               "function that the program needs (default: auto with --trace, --watch, --costs, --clock, --spares, "
+               "--kill or a timeout, otherwise no)"),
+    USAGE_STRING("resume-with", 0, run_settings, resume_with, "ARGS", USAGE_TEXT,
+                 "arguments that replace the program's own in a relaunch, for example to read its own restart file; "
+                 "quoted as in a shell: --resume-with '-in \"my restart.in\"'"),
+
+    USAGE_HEADING("Launching"),
+    STRING("hostfile", hostfile, "FILE", USAGE_FILE, "hosts to run on, in mpirun's format"),
+    USAGE_WORD("launcher", 0, run_settings, launcher, "NAME", "mpirun srun",
+               "mpirun (default), or srun in a Slurm allocation with the PMIx plugin"),
+    USAGE_STRING("mpirun-args", 0, run_settings, mpirun_args, "ARGS", USAGE_TEXT,
+                 "additional arguments for mpirun, quoted as in a shell: --mpirun-args '--map-by node'"),
+    USAGE_STRING("srun-args", 0, run_settings, srun_args, "ARGS", USAGE_TEXT, "the same for --launcher srun"),
+    USAGE_PARAGRAPH(
+        "In a Slurm allocation the hosts and the number of ranks are the allocation's, unless --hostfile is "
+        "given."),
+
+    USAGE_HEADING("Stopping, and batch scripts"),
+    SECONDS("grace", grace, 0, 1e9, "time for a last snapshot after a request to stop (default 30)"),
+    FLAG("obey-stop", obey_stop,
+         "do not start if DIR holds an earlier request from `cairn stop`. This is the default in a requeued Slurm "
+         "job; any other start clears the request"),
+    SECONDS("take-over", take_over, 0, 1e9,
+            "if another `cairn run` is using DIR, perhaps on a host that was cut off, ask it to stop after a last "
+            "snapshot, and wait this long. Another Slurm job is only waited for"),
+    USAGE_DOUBLE("unless-done", 0, run_settings, run.unless_done, "TIME", 0, 1e12,
+                 "exit with status 0 instead of starting a new run if the run in DIR finished at TIME (seconds since "
+                 "1970) or later"),
+    USAGE_END,
+};
+
+static const cairn_usage_status statuses[] = {
+    {CAIRN_EXIT_OK, "the job is done"},
+    {CAIRN_EXIT_USAGE, "wrong usage"},
+    {CAIRN_EXIT_NO_SNAPSHOT, "snapshots exist but none can be used"},
+    {CAIRN_EXIT_GAVE_UP, "still failing after all restarts"},
+    {CAIRN_EXIT_CANNOT_WRITE, "DIR cannot be written"},
+    {CAIRN_EXIT_IO, "standard output cannot be written"},
+    {CAIRN_EXIT_STOPPED, "stopped on request; the same command resumes the run"},
+    {CAIRN_EXIT_DEADLOCK, "--watch has found a deadlock"},
+    {-1, "the job's own exit status, which never causes a restart"},
+    {0, NULL},
+};
+
+static const cairn_usage_entry environment[] = {
+    {"PATH", "is searched for the launcher and the job"},
+    {"TMPDIR", "holds mpirun's own files during a launch"},
+    {"SLURM_JOB_ID", "marks a Slurm allocation, whose hosts and tasks are read from Slurm's other variables"},
+    {"CAIRN_*", "configure the ranks, and are listed on the page of `cairn`; an option overrides its variable"},
+    {NULL, NULL},
+};
+
+static const cairn_usage_entry files[] = {
+    {"DIR/run.json", "the run: job, arguments, checksums of input and program, and whether it is done"},
+    {"DIR/snapshots/NUMBER/", "a snapshot: an HDF5 file for each rank, and the commit record"},
+    {"DIR/log/mpirun.log", "everything that the ranks and the launcher printed on standard error"},
+    {"DIR/trace/", "with --trace: the events of each rank"},
+    {"DIR/costs.json", "with --costs: the run's time, throughput and messages"},
+    {"DIR/stop", "a request from `cairn stop`"},
+    {NULL, NULL},
+};
+
+static const cairn_usage_entry examples[] = {
+    {"cairn run -n 4 --interval 10 -- ./my-job --steps 1000",
+     "Run on four ranks with a snapshot every 10 s. The same command resumes an unfinished run:"},
+    {"cairn run -n 4 --kill 2@50% -- heat", "Kill rank 2 halfway, to see that the answer stays the same:"},
+    {"cairn run -n 4 --spares 1 --copies partner -- heat", "Replace a failed rank without a relaunch:"},
+    {NULL, NULL},
+};
+
+const cairn_usage cairn_run_takes = {
+    .name = "run",
+    .summary = "run an MPI job with checkpoints, and restart it after a failure",
+    .synopsis = "cairn run [OPTIONS] -- JOB [ARGS]",
+    .about = "Launch a job, watch it, and restart it from its newest snapshot (a checkpoint of all ranks) when a rank "
+             "is killed, crashes or hangs, or a host is lost. If DIR holds an unfinished run with the same arguments "
+             "and input, resume it. JOB is a program, found as a shell finds it, or one of Cairn's own jobs: heat, "
+             "scan, bank, farm, coord, stations, philosophers, counter.",
+    .rows = rows,
+    .notes = "The job's standard output passes through unchanged. Rank 0 reads standard input from its beginning in "
+             "every launch, if that is a file or a pipe whose writer has ended (not with srun). The launcher's own "
+             "messages go to DIR/log/mpirun.log.\n"
+             "SIGUSR1 takes a snapshot now. SIGINT, SIGTERM, SIGUSR2 and `cairn stop DIR` take a last snapshot and "
+             "stop the run; a second SIGINT or SIGTERM kills the job. These requests reach the ranks through DIR, so a "
+             "program keeps its own signal handlers.",
+    .statuses = statuses,
+    .operands = USAGE_JOB,
+    .environment = environment,
+    .files = files,
+    .examples = examples,
+    .see = "cairn-stop cairn-list cairn-trace cairn-heat cairn-scan cairn-bank cairn-coord cairn-stations "
+           "cairn-philosophers cairn-counter cairn-farm cairn-scale mpirun",
+};

@@ -1,0 +1,30 @@
+/* Standard input for rank 0. Every launch reads it from the beginning, and so does a replacement of
+ * rank 0.
+ *
+ * The supervisor's own standard input is never consumed, so a script can start one job for each line
+ * that it reads. A file is reopened. A pipe is copied with tee(2), which leaves the data in it, and is
+ * therefore usable only if it holds the entire input: its writer must have closed it. */
+#ifndef CAIRN_SUPERVISOR_LAUNCHER_INPUT_H
+#define CAIRN_SUPERVISOR_LAUNCHER_INPUT_H
+
+#include "supervisor/launcher/program.h"
+
+#include <sys/types.h>
+
+typedef struct cairn_job_input {
+    int file;                              /* -1: the input is empty */
+    off_t offset;                          /* where the input begins in the file */
+    char copy[CAIRN_PATH_BYTES];           /* a copy in DIR, or "" */
+    char reference[CAIRN_PATH_BYTES + 48]; /* "OFFSET:INODE:PATH" for mpi/back/setup.c, or "" */
+} cairn_job_input;
+
+/* Takes hold of standard input, once. Warns if there may be input that rank 0 will not get. */
+void cairn_job_input_capture(cairn_job_input *input, const cairn_program *program, cairn_console *console);
+/* Makes the input available to a replacement of rank 0. Call it with the lock on DIR. */
+void cairn_job_input_share(cairn_job_input *input, const cairn_program *program, const char *dir,
+                           cairn_console *console);
+/* Returns a new descriptor at the beginning of the input, or -1 if the input is empty. */
+int cairn_job_input_open(const cairn_job_input *input);
+void cairn_job_input_release(cairn_job_input *input);
+
+#endif

@@ -1,0 +1,247 @@
+/* Open MPI's mpirun as the launcher. Whatever the user has set, in --mpirun-args or in the
+ * environment, takes precedence over what is chosen here. */
+#include "base/array.h"
+#include "rundir/config.h"
+#include "supervisor/launcher/launcher.h"
+#include "supervisor/launcher/openmpi.h"
+
+#include <unistd.h>
+
+#define VARIABLE_BYTES 128
+
+static bool is_in_environment(const char *prefix, const char *parameter)
+{
+    char variable[VARIABLE_BYTES];
+
+    (void)snprintf(variable, sizeof variable, "%s%s", prefix, parameter);
+    return getenv(variable) != NULL;
+}
+
+static bool is_in_arguments(const cairn_run_options *options, const char *text)
+{
+    return options->launcher_arguments != NULL && strstr(options->launcher_arguments, text) != NULL;
+}
+
+/* Whether the user has set this parameter or option. */
+static bool is_set(const cairn_run_options *options, const cairn_openmpi *openmpi, const char *name)
+{
+    return is_in_environment("OMPI_MCA_", name) || is_in_environment(openmpi->launcher_prefix, name) ||
+           is_in_arguments(options, name);
+}
+
+/* ---------------------------------------------------------------- probing */
+
+static cairn_status find_version(const cairn_openmpi **openmpi, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+    char *output = NULL;
+
+    if (!cairn_find_in_path("mpirun", path)) {
+        return cairn_fail(error, CAIRN_E_NOT_FOUND, "mpirun (of Open MPI): not found in PATH");
+    }
+    if (cairn_child_run(&(cairn_child){.argv = CAIRN_ARGV("mpirun", "--version")}, true, 0, &output, error) < 0) {
+        return error->status;
+    }
+    *openmpi = cairn_openmpi_of_version(output);
+    if (*openmpi == NULL) {
+        (void)cairn_fail(error, CAIRN_E_INVALID,
+                         "the mpirun in PATH is not Open MPI's: `mpirun --version` prints: %.*s",
+                         (int)strcspn(output, "\n"), output);
+    }
+    free(output);
+    return *openmpi == NULL ? CAIRN_E_INVALID : CAIRN_OK;
+}
+
+/* GNU env has this option since coreutils 8.31. */
+static bool can_block_sigterm(void)
+{
+    const cairn_child env = {.argv = CAIRN_ARGV("env", "--block-signal=TERM", "true")};
+
+    return cairn_child_run(&env, false, 0, NULL, NULL) == 0;
+}
+
+static cairn_status probe(const cairn_run_options *options, cairn_launcher_traits *traits, cairn_error *error)
+{
+    const cairn_openmpi *openmpi = NULL;
+    const cairn_status status = find_version(&openmpi, error);
+
+    if (openmpi == NULL) {
+        return status;
+    }
+    *traits = (cairn_launcher_traits){
+        .openmpi = openmpi,
+        .is_local = options->hostfile == NULL && !cairn_in_batch_job() && !is_in_arguments(options, "host") &&
+                    !is_in_environment(openmpi->launcher_prefix, openmpi->default_hostfile),
+        .has_anchor =
+            options->in_place && openmpi->agent_without_epoll != NULL && cairn_config_number(CONFIG_SPAWNS, 1) > 0,
+        /* When Slurm ends a job it sends SIGTERM to all processes at once, and SIGKILL after KillWait.
+         * In between the ranks take a last snapshot, so mpirun and its daemons must stay alive. */
+        .blocks_sigterm = options->allocation.nodes.count > 0 && can_block_sigterm(),
+        /* A user who sets the verbosity may have turned the reports off. */
+        .reports_rank_ends = !is_set(options, openmpi, openmpi->end_reports),
+    };
+    return CAIRN_OK;
+}
+
+/* ---------------------------------------------------------------- the command */
+
+typedef struct builder {
+    const cairn_launch_plan *plan;
+    const cairn_openmpi *openmpi;
+    cairn_command *command;
+} builder;
+
+static bool user_sets(const builder *b, const char *name)
+{
+    return is_set(b->plan->options, b->openmpi, name);
+}
+
+/* Adds the arguments unless `keyword` is NULL or shows that the user has made this choice. */
+static void add_default(const builder *b, const char *keyword, const char *const *arguments)
+{
+    if (keyword != NULL && !user_sets(b, keyword)) {
+        cairn_command_add(b->command, arguments);
+    }
+}
+
+static void add_rank_parameter(const builder *b, const char *name, const char *value)
+{
+    add_default(b, name, CAIRN_ARGV("--mca", name, value));
+}
+
+static void add_launcher_parameter(const builder *b, const char *name, const char *value)
+{
+    add_default(b, name, CAIRN_ARGV(b->openmpi->launcher_option, name, value));
+}
+
+/* mpirun binds each of up to two ranks to one core, and each of more ranks to at most a socket. That
+ * confines a rank's threads as well, the program's and those that write snapshots. So a rank that
+ * has a host (almost) to itself is not bound. */
+static void add_binding(const builder *b)
+{
+    static const char *const keywords[] = {"bind-to", "cpus-per-", "cpu-set", "cpu-list", "rankfile", "pe=", "PE="};
+    const uint32_t ranks = cairn_plan_ranks(b->plan);
+
+    for (size_t i = 0; i < CAIRN_COUNT_OF(keywords); i++) {
+        if (user_sets(b, keywords[i])) {
+            return;
+        }
+    }
+    if (ranks <= 2 || ranks < 2 * b->plan->placement.hosts.count) {
+        add_default(b, b->openmpi->binding_policy, CAIRN_ARGV("--bind-to", "none"));
+    }
+}
+
+static void add_failure_tolerance(const builder *b)
+{
+    const cairn_openmpi *const openmpi = b->openmpi;
+
+    add_default(b, openmpi->recovery_keyword, openmpi->recovery);
+    add_launcher_parameter(b, openmpi->end_reports, openmpi->end_reports_level);
+    if (!b->plan->traits->is_local) {
+        add_default(b, openmpi->attach_daemons, CAIRN_ARGV(openmpi->attach_daemons));
+    }
+}
+
+static void add_one_host(const builder *b, const cairn_scratch *scratch)
+{
+    const cairn_openmpi *const openmpi = b->openmpi;
+
+    /* Searching for networks takes 0.2 s of the 0.3 s that mpirun needs to start. */
+    if (!user_sets(b, "pml") && !user_sets(b, "btl") && !user_sets(b, "mtl")) {
+        add_rank_parameter(b, "pml", "ob1");
+        add_rank_parameter(b, "btl", openmpi->local_btl);
+        add_rank_parameter(b, "btl_tcp_if_include", "lo"); /* reaches ranks that are spawned later */
+    }
+    /* The default starter fails where ssh is missing, although it would not use it. */
+    if (openmpi->local_plm != NULL) {
+        add_launcher_parameter(b, "plm", openmpi->local_plm);
+    }
+    if (scratch->session.lock >= 0) {
+        add_launcher_parameter(b, openmpi->session_directory, scratch->session.path);
+    }
+    if (scratch->shared_memory.lock >= 0) {
+        add_rank_parameter(b, openmpi->shared_memory_directory, scratch->shared_memory.path);
+    }
+}
+
+static void add_several_hosts(const builder *b)
+{
+    /* A host that is cut off is noticed after 20 s of silence instead of 480 s. */
+    add_launcher_parameter(b, "oob_tcp_keepalive_time", "10");
+    add_launcher_parameter(b, "oob_tcp_keepalive_intvl", "2");
+    add_launcher_parameter(b, "oob_tcp_keepalive_probes", "5");
+    for (cairn_config variable = 0; variable < CONFIG_COUNT; variable++) {
+        if (cairn_config_is_forwarded(variable) && cairn_command_has_env(b->command, cairn_config_name(variable))) {
+            cairn_command_add(b->command, CAIRN_ARGV("-x", cairn_config_name(variable)));
+        }
+    }
+}
+
+static void set_environment(const builder *b)
+{
+    const cairn_launcher_traits *const traits = b->plan->traits;
+    const cairn_openmpi *const openmpi = b->openmpi;
+    const char *agent = traits->blocks_sigterm ? openmpi->agent_without_sigterm : NULL;
+    char variable[VARIABLE_BYTES];
+
+    /* PMIx 4.2 may close the connection of a failed rank without telling libevent, which then ignores
+     * the next connection with that descriptor: a spawned rank hangs in MPI_Init, and its parent in
+     * MPI_Comm_spawn. epoll silently drops a closed descriptor; poll reports it, and PMIx recovers. */
+    if (traits->has_anchor) {
+        cairn_command_default_env(b->command, "EVENT_NOEPOLL", "1");
+        agent = agent == NULL && !traits->is_local ? openmpi->agent_without_epoll : agent;
+    }
+    if (agent != NULL && !user_sets(b, openmpi->launch_agent)) {
+        (void)snprintf(variable, sizeof variable, "%s%s", openmpi->launcher_prefix, openmpi->launch_agent);
+        cairn_command_setenv(b->command, variable, "%s", agent);
+    }
+    /* Otherwise Slurm ends the daemons on all hosts when one host is lost, and mpirun cannot tell which. */
+    if (b->plan->options->allocation.nodes.count > 0) {
+        cairn_command_setenv(b->command, "SLURM_NO_KILL", "set");
+    }
+}
+
+static void build(const cairn_launch_plan *plan, const cairn_scratch *scratch, cairn_command *command)
+{
+    const cairn_openmpi *const openmpi = plan->traits->openmpi;
+    const builder b = {plan, openmpi, command};
+
+    set_environment(&b);
+    if (geteuid() == 0) {
+        cairn_command_add(command, CAIRN_ARGV("--allow-run-as-root"));
+    }
+    cairn_command_add(command, CAIRN_ARGV("-n"));
+    cairn_command_add_format(command, "%u", cairn_plan_ranks(plan));
+    if (plan->placement.hostfile[0] != '\0') {
+        cairn_command_add(command, CAIRN_ARGV("--hostfile", plan->placement.hostfile));
+    }
+    if ((plan->options->in_place || cairn_plan_ranks(plan) > plan->placement.slots) &&
+        !user_sets(&b, "oversubscribe")) {
+        add_default(&b, openmpi->oversubscribe[0], openmpi->oversubscribe);
+    }
+    add_default(&b, openmpi->raw_output[0], openmpi->raw_output);
+    /* The ranks of a failed job have nothing to clean up, and the default of 2 s delays the relaunch. */
+    add_launcher_parameter(&b, openmpi->kill_timeout, "0");
+    if (cairn_run_tolerates_failures(plan->options)) {
+        add_failure_tolerance(&b);
+    }
+    add_binding(&b);
+    if (plan->program->is_preloaded) { /* -x sets a variable for the ranks, and not for mpirun */
+        cairn_command_add(command, CAIRN_ARGV("-x"));
+        cairn_command_add_format(command, "LD_PRELOAD=%s", plan->program->preload_list);
+        add_default(&b, "ASAN_OPTIONS", CAIRN_ARGV("-x", "ASAN_OPTIONS"));
+    }
+    if (plan->traits->is_local) {
+        add_one_host(&b, scratch);
+    } else {
+        add_several_hosts(&b);
+    }
+}
+
+const cairn_launcher cairn_mpirun = {
+    .name = "mpirun",
+    .forwards_input = true,
+    .probe = probe,
+    .build = build,
+};

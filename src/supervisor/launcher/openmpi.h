@@ -1,0 +1,36 @@
+/* The names that differ between the mpirun of Open MPI 4 (ORTE) and that of Open MPI 5 (PRRTE).
+ * docs/internals/open-mpi.md explains the workarounds. */
+#ifndef CAIRN_SUPERVISOR_LAUNCHER_OPENMPI_H
+#define CAIRN_SUPERVISOR_LAUNCHER_OPENMPI_H
+
+/* A NULL string or an empty list means that this version has or needs no such thing. */
+typedef struct cairn_openmpi {
+    /* In Open MPI 5 the launcher has parameters of its own, apart from those of the ranks. */
+    const char *launcher_option; /* sets one on the command line */
+    const char *launcher_prefix; /* precedes its name in the environment */
+
+    /* Arguments. The lists end with NULL. */
+    const char *oversubscribe[3];
+    const char *raw_output[3];    /* passes the ranks' output on as it comes */
+    const char *recovery[4];      /* keeps the other ranks running when one fails */
+    const char *recovery_keyword; /* shows that the user has chosen that behaviour */
+    const char *attach_daemons;   /* forwards what the daemons on other hosts print */
+
+    /* Names of parameters. */
+    const char *end_reports; /* with the value end_reports_level, reports how each rank ends */
+    const char *shared_memory_directory, *session_directory;
+    const char *default_hostfile, *binding_policy;
+    const char *kill_timeout; /* seconds from SIGTERM to SIGKILL for the ranks of a failed job */
+    const char *launch_agent; /* the command that starts a daemon on another host */
+
+    /* Values of parameters. */
+    const char *end_reports_level;
+    const char *local_btl, *local_plm; /* the transports and the starter for one host */
+    const char *agent_without_epoll;   /* NULL: this version cannot spawn ranks that all can reach */
+    const char *agent_without_sigterm;
+} cairn_openmpi;
+
+/* Chooses by the output of `mpirun --version`. Returns NULL if that is not Open MPI's. */
+const cairn_openmpi *cairn_openmpi_of_version(const char *text);
+
+#endif

@@ -1,0 +1,209 @@
+#include "supervisor/launcher/preload.h"
+
+#include "base/array.h"
+#include "base/text.h"
+#include "os/file.h"
+#include "rundir/paths.h"
+#include "supervisor/launcher/inspect.h"
+
+#define LIBRARY_NAME "libcairnmpi.so." CAIRN_LIBRARY_VERSION
+
+/* Whether libcairnmpi can be preloaded into a program. */
+typedef enum fit {
+    FIT_YES,
+    FIT_LINKED,     /* it is linked with Cairn already */
+    FIT_INCOMPLETE, /* it may need something that the library lacks */
+    FIT_UNKNOWN,    /* nothing shows that it uses MPI: a script, for example */
+    FIT_STATIC
+} fit;
+
+static fit fit_of(const cairn_inspection *found)
+{
+    if (found->is_static) {
+        return FIT_STATIC;
+    }
+    if (found->uses_cairn) {
+        return FIT_LINKED;
+    }
+    if (!found->uses_mpi) {
+        return FIT_UNKNOWN;
+    }
+    return found->missing > 0 || found->uses_gpu ? FIT_INCOMPLETE : FIT_YES;
+}
+
+/* Whether the purpose of the run depends on the library, if the program is unmodified. */
+static bool is_required(const cairn_run_options *options)
+{
+    return options->trace || options->costs || options->watch != NULL || options->clock != NULL || options->in_place;
+}
+
+static bool is_wanted(const cairn_run_options *options)
+{
+    if (options->preload != CAIRN_PRELOAD_IF_NEEDED) {
+        return options->preload != CAIRN_PRELOAD_NO;
+    }
+    /* The other options would be ignored without the library. */
+    return is_required(options) || options->kill_count > 0 || options->hang_timeout > 0 || options->wait_timeout > 0;
+}
+
+static bool open_library(char path[CAIRN_PATH_BYTES], cairn_elf *library)
+{
+    static const char *const directories[] = {CAIRN_LIBRARIES, "../src"}; /* installed, and built */
+    char directory[CAIRN_PATH_BYTES];
+
+    for (size_t i = 0; i < CAIRN_COUNT_OF(directories); i++) {
+        if (cairn_resolve_installed(directories[i], directory) &&
+            cairn_elf_open(library, cairn_path_join(path, directory, LIBRARY_NAME))) {
+            if (cairn_needed_mpi(library) != NULL) {
+                return true;
+            }
+            cairn_elf_close(library);
+        }
+    }
+    return false;
+}
+
+/* Looks through `env NAME=VALUE... PROGRAM`, unless env has options or changes what is loaded. */
+static const char *skip_env(const cairn_program *program, const char *const *job)
+{
+    if (strcmp(cairn_path_base(job[0]), "env") != 0) {
+        return program->path;
+    }
+    for (job++; *job != NULL && **job != '-'; job++) {
+        if (strchr(*job, '=') == NULL) {
+            return *job;
+        }
+        if (cairn_starts_with(*job, "LD_")) {
+            break;
+        }
+    }
+    return NULL;
+}
+
+static void describe_gap(const cairn_inspection *found, char *text, size_t capacity)
+{
+    if (found->missing == 0) {
+        (void)snprintf(text, capacity, "libcairnmpi cannot read a GPU's memory");
+        return;
+    }
+    (void)snprintf(text, capacity, "libcairnmpi does not have %s", found->missing_names);
+    if (found->missing > CAIRN_MISSING_NAMED) {
+        (void)cairn_text_append(text, capacity, " and %u more", found->missing - CAIRN_MISSING_NAMED);
+    }
+}
+
+/* Refuses what would give a wrong result, and warns where an option will have no effect. Without the
+ * library MPI_COMM_WORLD includes the spares, so the program would compute another job's answer. */
+static cairn_status check_fit(const cairn_inspection *found, const cairn_run_options *options, cairn_console *console,
+                              cairn_error *error)
+{
+    const char *const name = options->job[0];
+    const fit fits = fit_of(found);
+    const bool is_forced = options->preload == CAIRN_PRELOAD_YES;
+    char gap[300];
+
+    describe_gap(found, gap, sizeof gap);
+    if (options->in_place && fits == FIT_YES && options->preload == CAIRN_PRELOAD_NO) {
+        return cairn_fail(error, CAIRN_E_INVALID, "--spares: without libcairnmpi %s would use the spares as ranks",
+                          name);
+    }
+    if (options->in_place && fits == FIT_INCOMPLETE && !is_forced) {
+        return cairn_fail(error, CAIRN_E_INVALID,
+                          "--spares: without libcairnmpi %s would use the spares as ranks, and %s. If the program "
+                          "never needs that, add --mpi=yes",
+                          name, gap);
+    }
+    if (fits == FIT_STATIC && is_forced) {
+        return cairn_fail(error, CAIRN_E_INVALID, "--mpi=yes: %s is linked statically, so nothing can be preloaded",
+                          name);
+    }
+    if (fits == FIT_INCOMPLETE && is_forced) {
+        cairn_console_print(console, "%s; %s", gap,
+                            found->missing > 0 ? "such a call ends the job" : "do not pass device memory to MPI");
+    } else if (fits == FIT_INCOMPLETE && is_wanted(options)) {
+        cairn_console_print(console, "%s runs without libcairnmpi: %s", name, gap);
+    } else if ((fits == FIT_UNKNOWN || fits == FIT_STATIC) && options->preload == CAIRN_PRELOAD_AUTO) {
+        cairn_console_print(console,
+                            "%s runs without libcairnmpi: nothing shows that it uses MPI; if it does, add "
+                            "--mpi=yes",
+                            name);
+    }
+    return CAIRN_OK;
+}
+
+static void announce_unmodified(const char *name, const cairn_run_options *options, cairn_console *console)
+{
+    const char *const recovery = options->restarts == 0              ? "does not restart it"
+                                 : options->resume_arguments != NULL ? "restarts it with the arguments of --resume-with"
+                                                                     : "restarts it from the beginning";
+
+    cairn_console_print(console, "%s runs unmodified: Cairn takes no snapshots of it, and %s after a failure",
+                        cairn_path_base(name), recovery);
+}
+
+static cairn_status list_libraries(cairn_program *program, cairn_error *error)
+{
+    const char *const others = getenv("LD_PRELOAD");
+    cairn_pack list = {0};
+
+    cairn_pack_printf(&list, "%s%s%s", program->library, others != NULL ? ":" : "", others != NULL ? others : "");
+    const bool is_complete = cairn_pack_string(&list) != NULL;
+    program->preload_list = (char *)list.data;
+    return is_complete ? CAIRN_OK : cairn_fail(error, CAIRN_E_NOMEM, "LD_PRELOAD");
+}
+
+cairn_status cairn_preload_choose(cairn_program *program, const cairn_run_options *options, cairn_console *console,
+                                  cairn_error *error)
+{
+    const char *const executable = skip_env(program, options->job);
+    const bool is_forced = options->preload == CAIRN_PRELOAD_YES;
+    cairn_elf library = {0};
+    const bool has_library = is_wanted(options) && open_library(program->library, &library);
+
+    if (!has_library && (is_forced || options->preload == CAIRN_PRELOAD_AUTO)) {
+        return cairn_fail(error, CAIRN_E_INVALID, "--mpi: this installation of Cairn has no " LIBRARY_NAME);
+    }
+    const cairn_inspection found = executable != NULL ? cairn_inspect(executable, &library) : (cairn_inspection){0};
+    const fit fits = fit_of(&found);
+    const cairn_status status = check_fit(&found, options, console, error);
+    cairn_elf_close(&library);
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    program->is_preloaded = has_library && fits != FIT_LINKED && (fits == FIT_YES || is_forced);
+    /* Only a call shows that the C++ bindings are in use. The program then runs as it would have if
+     * its symbols had shown that. */
+    program->may_drop_preload = found.may_spawn && !is_forced && !options->in_place;
+    if (fits == FIT_LINKED) {
+        program->kind = found.uses_cairnmpi ? CAIRN_PROGRAM_LINKED : CAIRN_PROGRAM_NATIVE;
+    } else if (program->is_preloaded || fits == FIT_YES || fits == FIT_INCOMPLETE) {
+        program->kind = CAIRN_PROGRAM_UNMODIFIED;
+    }
+    if (program->kind == CAIRN_PROGRAM_UNMODIFIED && !options->quiet) {
+        announce_unmodified(executable != NULL ? executable : program->name, options, console);
+    }
+    return program->is_preloaded ? list_libraries(program, error) : CAIRN_OK;
+}
+
+bool cairn_preload_drop(cairn_program *program, const cairn_run_options *options, const char *load_error,
+                        cairn_console *console)
+{
+    char path[CAIRN_PATH_BYTES];
+    char function[100];
+
+    if (!program->is_preloaded) {
+        return false;
+    }
+    (void)cairn_rundir_path(path, options->dir, RUNDIR_LACKS, NULL);
+    if (load_error != NULL && options->preload != CAIRN_PRELOAD_YES && !is_required(options)) {
+        cairn_console_print(console, "%s; restarting without libcairnmpi", load_error);
+    } else if (program->may_drop_preload && cairn_file_read_line(path, function, sizeof function)) {
+        cairn_console_print(console,
+                            "%s has called %s, which libcairnmpi does not have; restarting without libcairnmpi",
+                            program->name, function);
+    } else {
+        return false;
+    }
+    program->is_preloaded = false;
+    return true;
+}

@@ -1,0 +1,39 @@
+/* The program that the ranks run, and how it is found: first as a shell would find it, then among
+ * Cairn's own jobs. */
+#ifndef CAIRN_SUPERVISOR_LAUNCHER_PROGRAM_H
+#define CAIRN_SUPERVISOR_LAUNCHER_PROGRAM_H
+
+#include "supervisor/options.h"
+
+/* What the executable shows about its use of Cairn. */
+typedef enum cairn_program_kind {
+    CAIRN_PROGRAM_UNKNOWN,    /* a script, or a program without MPI */
+    CAIRN_PROGRAM_UNMODIFIED, /* an MPI program that protects no state */
+    CAIRN_PROGRAM_LINKED,     /* linked with libcairnmpi */
+    CAIRN_PROGRAM_NATIVE      /* linked with libcairn */
+} cairn_program_kind;
+
+typedef struct cairn_program {
+    const char *name;            /* as the user wrote it */
+    char path[CAIRN_PATH_BYTES]; /* for the launcher; a name in PATH stays a name */
+
+    /* Set by preload.h. */
+    cairn_program_kind kind;
+    bool is_preloaded;              /* with libcairnmpi */
+    bool may_drop_preload;          /* if it calls a function that libcairnmpi lacks */
+    char library[CAIRN_PATH_BYTES]; /* the path of libcairnmpi */
+    char *preload_list;             /* the library and the user's LD_PRELOAD; owned */
+} cairn_program;
+
+/* Sets `name` and `path`. If the program cannot be started, prints why and returns false. */
+bool cairn_program_find(cairn_program *program, const cairn_run_options *options, cairn_console *console);
+
+/* Finds the executable that a shell would start for `name`. */
+bool cairn_find_in_path(const char *name, char path[CAIRN_PATH_BYTES]);
+/* Finds one of Cairn's own jobs, such as "scan", in the installation or in the build tree. */
+bool cairn_find_own_job(const char *name, char path[CAIRN_PATH_BYTES]);
+/* Resolves a path that is relative to the directory of the running `cairn`. Returns false if it does
+ * not exist. */
+bool cairn_resolve_installed(const char *relative, char path[CAIRN_PATH_BYTES]);
+
+#endif

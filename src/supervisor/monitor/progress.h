@@ -1,0 +1,31 @@
+/* Shows the job's progress: as a bar on a terminal, as lines in a log, and in a Slurm job as the comment
+ * that squeue prints. Lines and comments come after 10 s and then at doubling intervals, so that a long
+ * job floods neither its log nor Slurm's controller. */
+#ifndef CAIRN_SUPERVISOR_MONITOR_PROGRESS_H
+#define CAIRN_SUPERVISOR_MONITOR_PROGRESS_H
+
+#include "supervisor/console.h"
+#include "supervisor/monitor/ranks.h"
+
+typedef struct cairn_backoff {
+    double last, interval; /* 0: not due yet for the first time */
+} cairn_backoff;
+
+/* Lasts for a run. Set the first four fields, and leave the others zero. */
+typedef struct cairn_progress_display {
+    cairn_console *console;
+    bool is_terminal;
+    void (*publish)(const char *text); /* to the batch system; may be NULL */
+    double started;
+
+    cairn_backoff printed, published;
+    char last_line[160];
+    /* The time left is estimated from the speed since `base_time`, which is 0 until there is a base. */
+    bool has_fraction;
+    uint32_t launch;
+    double fraction, base_time, base_fraction;
+} cairn_progress_display;
+
+void cairn_progress_display_update(cairn_progress_display *display, const cairn_ranks *ranks, double now);
+
+#endif
