@@ -99,6 +99,6 @@ mkdir "$room/theirs"
 echo mine >"$room/theirs/stop"
 run "$cairn" run --dir "$room/theirs" -n 1 --kill 0@1 -- true
 expect_code 0 "a program without Cairn"
-expect_text "$err" '--kill did nothing: true does not use Cairn' "a program without Cairn"
+expect_text "$err" '--kill did nothing, since true does not use Cairn' "a program without Cairn"
 expect_text "$room/theirs/stop" mine "a file of the user's own"
 report
