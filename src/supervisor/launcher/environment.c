@@ -1,4 +1,5 @@
-#include "supervisor/launcher/environment.h"
+/* The environment through which the supervisor configures the ranks. */
+#include "supervisor/launcher/launcher.h"
 
 #include "base/text.h"
 #include "rundir/config.h"

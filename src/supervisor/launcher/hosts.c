@@ -2,13 +2,14 @@
 
 #include "base/array.h"
 #include "base/parse.h"
-#include "base/text.h"
 #include "rundir/paths.h"
 
 #include <errno.h>
 #include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
+
+#define SEPARATORS " \t\r\n:" /* around the name in a line of a hostfile */
 
 bool cairn_hosts_is_lost(const cairn_hosts *hosts, const char *name)
 {
@@ -36,10 +37,13 @@ static void read_hostfile(const cairn_hosts *hosts, cairn_placement *placement, 
 {
     FILE *const file = fopen(hosts->hostfile, "re");
     char line[1024];
-    char name[256];
 
     while (file != NULL && fgets(line, sizeof line, file) != NULL) {
-        if (sscanf(line, " %255[^ \t\r\n:]", name) != 1 || name[0] == '#' || cairn_hosts_is_lost(hosts, name)) {
+        const char *const start = line + strspn(line, SEPARATORS);
+        char name[256];
+
+        (void)snprintf(name, sizeof name, "%.*s", (int)strcspn(start, SEPARATORS), start);
+        if (name[0] == '\0' || name[0] == '#' || cairn_hosts_is_lost(hosts, name)) {
             continue;
         }
         const char *slots = strstr(line, "slots");

@@ -6,7 +6,6 @@
 #include "os/shell.h"
 #include "os/time.h"
 #include "rundir/paths.h"
-#include "supervisor/launcher/environment.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -55,6 +55,9 @@ typedef struct cairn_launcher {
 
 extern const cairn_launcher cairn_mpirun, cairn_srun;
 
+/* Sets the variables that do not depend on the launcher (environment.c). */
+void cairn_launch_environment(const cairn_launch_plan *plan, cairn_command *command);
+
 /* The number of ranks that the launcher starts: the job's, the spares and the anchor. */
 static inline uint32_t cairn_plan_ranks(const cairn_launch_plan *plan)
 {
