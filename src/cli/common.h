@@ -14,7 +14,6 @@ int cairn_cli_usage_error(const char *command, const char *format, ...) CAIRN_PR
 /* Prints "cairn: COMMAND: message" on stderr. Returns the exit status that belongs to the error. */
 int cairn_cli_fail(const char *command, const cairn_error *error);
 
-#define cairn_cli_human (void)cairn_format_bytes
 /* Writes a step as text: "12", or "-" if the program counts none. */
 void cairn_cli_step(char text[24], uint64_t step);
 json_t *cairn_cli_json_step(uint64_t step);

@@ -42,7 +42,6 @@ sort -s -k1,1r "$work/names" | awk -v list="$2" -v source="${3-}" '
         }
     }
     function complain(what) {
-        if (what ~ /\((base|rundir|client|supervisor)\) (calls|includes)/) { return } # not cut yet
         print "layers: " what
         bad++
     }

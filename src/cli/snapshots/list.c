@@ -19,8 +19,8 @@ static const cairn_usage_row option_rows[] = {
                "check only commit records and checksum headers; faster, but misses damage inside a file"),
     USAGE_BOOL("json", 'j', list_options, json, "print a JSON array"),
     USAGE_STRING("url", 0, list_options, url, "URL", USAGE_TEXT,
-                 "query `cairn serve` at URL instead of reading DIR; implies --quick. The bearer token is taken from "
-                 "CAIRN_TOKEN"),
+                 "query `cairn serve` at URL instead of reading DIR; implies --quick. CAIRN_TOKEN holds the "
+                 "bearer token"),
     USAGE_HELP('h'),
     USAGE_HEADING("Columns"),
     USAGE_TERM("NUMBER", "* marks the snapshot that a restart would use"),
