@@ -78,7 +78,7 @@ typedef struct cairn_handlers {
 CAIRN_MUST_CHECK cairn_status cairn_serve(cairn_process *process, const cairn_handlers *handlers, void *context);
 
 /* Report progress in any unit. The job's progress is the largest fraction that any rank reports. It
- * drives the progress bar and `--kill P@PERCENT%`, and a change shows that the job does not
+ * drives the progress bar and `--kill R@PERCENT%`, and a change shows that the job does not
  * hang. */
 void cairn_progress(cairn_process *process, uint64_t done, uint64_t total);
 

@@ -60,8 +60,9 @@ seen() {
     sed -E '/^cairn: run: +([0-9]+%|step [0-9])/d; s/[[:space:]]+$//' "$1"
 }
 
+# A plural varies with its number.
 without_numbers() {
-    sed -E 's/0x[0-9a-f.p+-]+/N/g; s/[0-9]+([.:T-][0-9]+)*Z?/N/g; s/ +/ /g'
+    sed -E 's/0x[0-9a-f.p+-]+/N/g; s/[0-9]+([.:T-][0-9]+)*Z?/N/g; s/ +/ /g; s/N ([a-z]+[^s ])s\b/N \1/g'
 }
 
 compare() {
