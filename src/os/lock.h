@@ -33,8 +33,8 @@ void cairn_lock_release(cairn_lock *lock);
 cairn_status cairn_lock_probe(const char *path, double timeout, char *holder, size_t bytes);
 
 /* Timeouts of DIR/lock, and of the logs of acceptors, which must be replaced quickly. */
-#define CAIRN_LOCK_DIR_PATIENCE 16.0
-#define CAIRN_LOCK_LOG_PATIENCE 4.0
+#define CAIRN_LOCK_DIR_TIMEOUT 16.0
+#define CAIRN_LOCK_LOG_TIMEOUT 4.0
 
 /* The text of PATH: "process PID on HOST". */
 #define CAIRN_LOCK_TEXT_BYTES 160

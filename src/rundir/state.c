@@ -30,7 +30,7 @@ bool cairn_rundir_is_held(const char *dir, bool wait, cairn_rundir_holder *holde
     cairn_status status;
 
     (void)cairn_rundir_path(path, dir, RUNDIR_LOCK, NULL);
-    while ((status = cairn_lock_probe(path, CAIRN_LOCK_DIR_PATIENCE, text, sizeof text)) == CAIRN_E_AGAIN && wait) {
+    while ((status = cairn_lock_probe(path, CAIRN_LOCK_DIR_TIMEOUT, text, sizeof text)) == CAIRN_E_AGAIN && wait) {
         cairn_sleep(0.1);
     }
     if (holder != NULL) {

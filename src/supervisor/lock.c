@@ -113,7 +113,7 @@ static void ask_to_yield(const holder *other, const cairn_run_options *options, 
 static cairn_status try_lock(cairn_dir_lock *lock, const char *path, cairn_error *error)
 {
     if (cairn_flock(lock->file, LOCK_EX | LOCK_NB)) {
-        return cairn_lock_join(&lock->lease, lock->file, path, CAIRN_LOCK_DIR_PATIENCE, error);
+        return cairn_lock_join(&lock->lease, lock->file, path, CAIRN_LOCK_DIR_TIMEOUT, error);
     }
     return errno == EWOULDBLOCK ? CAIRN_E_BUSY
                                 : cairn_fail(error, CAIRN_E_IO, "%s: cannot lock: %s", path, strerror(errno));
@@ -135,7 +135,7 @@ static cairn_status await_lock(cairn_dir_lock *lock, const char *path, const cai
         if (status == CAIRN_E_AGAIN && !has_explained) {
             has_explained = true;
             cairn_console_print(console, "%s was in use by %s: checking for up to %.0f s whether it still is",
-                                options->dir, other.process.text, CAIRN_LOCK_DIR_PATIENCE);
+                                options->dir, other.process.text, CAIRN_LOCK_DIR_TIMEOUT);
         }
         if (options->take_over > 0 && waited > PROBE_SECONDS && !has_asked) {
             if (check_resumable(options, identity, error) != CAIRN_OK) {

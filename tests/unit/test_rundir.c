@@ -132,7 +132,7 @@ static void the_holder_is_named_while_it_holds(void)
 
     begin();
     CU_ASSERT_FALSE(cairn_rundir_is_held(dir, false, NULL) || exists("lock"));
-    CU_ASSERT_EQUAL(cairn_lock_take(&lock, path, CAIRN_LOCK_DIR_PATIENCE, NULL), CAIRN_OK);
+    CU_ASSERT_EQUAL(cairn_lock_take(&lock, path, CAIRN_LOCK_DIR_TIMEOUT, NULL), CAIRN_OK);
     CU_ASSERT_TRUE(cairn_rundir_is_held(dir, false, &holder) && holder.pid == getpid() && holder.is_local);
     cairn_lock_release(lock);
     CU_ASSERT_FALSE(cairn_rundir_is_held(dir, false, &holder) || holder.pid != 0);

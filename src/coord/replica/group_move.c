@@ -12,8 +12,8 @@
 #include <string.h>
 
 #define TICK_US    UINT64_C(1000)
-#define TICKS_MAX  600000                                        /* ten minutes of made-up time */
-#define BUSY_TRIES ((int)(3.0 * CAIRN_LOCK_LOG_PATIENCE / 0.05)) /* of 50 ms, for a log to be let go */
+#define TICKS_MAX  600000                                       /* ten minutes of made-up time */
+#define BUSY_TRIES ((int)(3.0 * CAIRN_LOCK_LOG_TIMEOUT / 0.05)) /* of 50 ms, for a log to be let go */
 
 typedef struct letter {
     struct letter *next;

@@ -36,7 +36,7 @@ typedef struct cairn_disk {
 
 /* The real one: files in `folder`, which is made if missing, and locked: CAIRN_E_BUSY if another process has it open
  * ("FOLDER: in use by another process"), or may have: where flock does not exclude other hosts,
- * that is known when this was tried for CAIRN_LOCK_LOG_PATIENCE seconds. Keeps files open between
+ * that is known when this was tried for CAIRN_LOCK_LOG_TIMEOUT seconds. Keeps files open between
  * calls. */
 cairn_status cairn_disk_open(cairn_disk *disk, const char *folder, cairn_error *error);
 void cairn_disk_close(cairn_disk *disk);

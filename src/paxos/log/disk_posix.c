@@ -424,7 +424,7 @@ static cairn_status take_lock(posix_disk *disk, cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
     const cairn_status status =
-        cairn_lock_take(&disk->lock, cairn_path_join(path, disk->folder, LOCK_NAME), CAIRN_LOCK_LOG_PATIENCE, error);
+        cairn_lock_take(&disk->lock, cairn_path_join(path, disk->folder, LOCK_NAME), CAIRN_LOCK_LOG_TIMEOUT, error);
 
     if (status == CAIRN_E_BUSY || status == CAIRN_E_AGAIN) {
         return cairn_fail(error, CAIRN_E_BUSY, "%s: in use by another process", disk->folder);

@@ -62,7 +62,7 @@ static void drive_idle(void *context)
 /* The log's holder of the launch before may have died on another host a moment ago. */
 static cairn_status open_patiently(cairn_process *p, cairn_error *error)
 {
-    double end = cairn_monotonic() + 3.0 * CAIRN_LOCK_LOG_PATIENCE;
+    double end = cairn_monotonic() + 3.0 * CAIRN_LOCK_LOG_TIMEOUT;
     cairn_status status;
 
     while ((status = consensus_open_replica(p, error)) == CAIRN_E_BUSY && cairn_monotonic() < end) {

@@ -13,7 +13,7 @@
 #include <unistd.h>
 
 /* For the log of the one before to be let go. */
-#define LOCK_SECONDS   (3.0 * CAIRN_LOCK_LOG_PATIENCE)
+#define LOCK_SECONDS   (3.0 * CAIRN_LOCK_LOG_TIMEOUT)
 #define SPARE_PAUSE_MS 2
 /* When nothing was agreed on of late: a spare costs a process a core now and then. */
 #define SPARE_DOZE_MS 10

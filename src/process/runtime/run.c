@@ -41,7 +41,7 @@ static cairn_status lock_dir(cairn_process *p, cairn_error *error)
     cairn_status status;
 
     (void)cairn_rundir_path(path, p->dir, RUNDIR_LOCK, NULL);
-    while ((status = cairn_lock_take(&own->dir_lock, path, CAIRN_LOCK_DIR_PATIENCE, error)) == CAIRN_E_AGAIN) {
+    while ((status = cairn_lock_take(&own->dir_lock, path, CAIRN_LOCK_DIR_TIMEOUT, error)) == CAIRN_E_AGAIN) {
         cairn_sleep(0.2); /* whether its holder lives is known after a while */
     }
     return status == CAIRN_E_BUSY ? cairn_fail(error, CAIRN_E_STATE, "%s: another run is using this directory", p->dir)
