@@ -81,4 +81,8 @@ echo "- it has begun MPI itself, with threads, and there are spares: a warning a
 ends own-threads --spares 1
 expect_code 0 "its own MPI beside spares"
 expect_text "$err" 'MPI_COMM_WORLD includes the spares \(2\)' "its own MPI beside spares"
+
+echo "- cairn run inherits an ignored SIGCHLD"
+run bash -c 'trap "" CHLD; exec "$@"' bash "$cairn" run --start-over -n 1 --dir "$room/dir" -- sh -c 'exit 7'
+expect_code 7 "an ignored SIGCHLD"
 report
