@@ -33,7 +33,7 @@ static const cairn_usage_row rows[] = {
             "time between snapshots (default 30); 0: back to back; auto: computed from their measured cost and "
             "--mtbf; off: no snapshots"),
     STRING("interval", interval, "LEVELS", USAGE_TEXT,
-           "an interval for each storage tier, as in shared=600,local=60,memory=10. shared is DIR, local is --local "
+           "an interval for each storage level, as in shared=600,local=60,memory=10. shared is DIR, local is --local "
            "on each host, and memory needs --copies. flush=SECONDS copies the newest local snapshot to DIR in the "
            "background; shared is then off unless it is given"),
     STRING("local", local, "PATH", USAGE_FOLDER,

@@ -30,7 +30,7 @@ survive() {
     same "$what"
     expect_text "$err" 'done in .* 0 restarts' "$what"
     expect_text "$err" 'is lost; the others continue; no more snapshots in this launch' "$what"
-    expect_text "$err" '(was|were) lost, and read by the others' "$what"
+    expect_text "$err" '(was|were) lost, and the others took over' "$what"
     expect_no_text "$err" 'PMIX|MPI_ABORT|errno|mpirun' "$what"
     rm -rf "$room/survive"
 }
@@ -71,7 +71,7 @@ for kill in 0@30% 2@70%; do
         "$jobs/scan" --format csv --read-rate 200K --group-by k --agg 'count,sum(v)' "$room/late.csv"
     expect_code 0 "late line breaks, killed $kill"
     cmp -s "$out" "$room/late.txt" || fail "late line breaks, killed $kill: another answer"
-    expect_text "$err" 'begun anew 1 time' "late line breaks, killed $kill"
+    expect_text "$err" 'restarted 1 time' "late line breaks, killed $kill"
     expect_text "$err" 'done in .* 0 restarts' "late line breaks, killed $kill"
     rm -rf "$room/late"
 done
