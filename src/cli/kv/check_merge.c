@@ -71,15 +71,14 @@ static bool same_key(const tb_value *a, const tb_value *b)
 }
 
 /* Siblings first, then other values. */
-static int add_from_table(trial *t, tb_record *record)
+static int add_from_table(trial *t)
 {
     kv *k = t->k;
     cairn_scan scan = {.prefix = "", .limit = TABLE_KEYS};
     tb_answer page;
     int code = CAIRN_EXIT_OK;
 
-    if (cairn_client_table_describe(&k->client, k->options.table, record, &k->error) != CAIRN_OK ||
-        cairn_client_table_scan(&k->client, k->options.table, TB_WEAK, NULL, &scan, &page, &k->error) != CAIRN_OK) {
+    if (cairn_client_table_scan(&k->client, k->options.table, TB_WEAK, NULL, &scan, &page, &k->error) != CAIRN_OK) {
         return kv_fail(k, k->options.table);
     }
     for (int pass = 0; pass < 2; pass++) {
@@ -212,9 +211,6 @@ static int print_verdict(const trial *t)
 
 static int judge(trial *t)
 {
-    if (t->command[0] == '\0') {
-        return cairn_cli_usage_error("kv", "table check-merge needs a COMMAND, or a --table that merges by one");
-    }
     if (t->count < 2) {
         return cairn_cli_usage_error("kv", "table check-merge needs at least two different values: name files, or a "
                                            "--table that has some");
@@ -240,10 +236,16 @@ int kv_check_merge(kv *k)
     trial t = {.k = k, .command = o->operand_count > 0 ? o->operands[0] : record.command};
     int code = CAIRN_EXIT_OK;
 
+    if (o->table != NULL && cairn_client_table_describe(&k->client, o->table, &record, &k->error) != CAIRN_OK) {
+        return kv_fail(k, o->table);
+    }
+    if (t.command[0] == '\0') {
+        return cairn_cli_usage_error("kv", "table check-merge needs a COMMAND, or a --table that merges by one");
+    }
     for (int i = 1; i < o->operand_count && code == CAIRN_EXIT_OK; i++) {
         code = add_file(&t, o->operands[i]);
     }
-    code = code == CAIRN_EXIT_OK && o->table != NULL ? add_from_table(&t, &record) : code;
+    code = code == CAIRN_EXIT_OK && o->table != NULL ? add_from_table(&t) : code;
     code = code == CAIRN_EXIT_OK ? judge(&t) : code;
     for (size_t i = 0; i < t.count; i++) {
         free((void *)t.samples[i].data);

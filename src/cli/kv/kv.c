@@ -225,19 +225,6 @@ typedef struct command_line {
     char name[32]; /* of the command, for messages: "get", "table list" */
 } command_line;
 
-int kv_word_index(const char *word, const char *list)
-{
-    for (int index = 1; *list != '\0'; index++) {
-        const size_t length = strcspn(list, " ");
-
-        if (length == strlen(word) && strncmp(list, word, length) == 0) {
-            return index;
-        }
-        list += length + strspn(list + length, " ");
-    }
-    return 0;
-}
-
 /* R, or for a table R.REPLICA, as get --revision prints it. */
 static bool parse_version(const char *at, tb_version *version)
 {

@@ -46,10 +46,10 @@ typedef struct kv {
     record_table recorded_table;
 } kv;
 
+/* --- common.c --- */
+
 /* The position of `word` in a list that spaces separate, from 1; 0: it is not in it. */
 int kv_word_index(const char *word, const char *list);
-
-/* --- output.c --- */
 
 /* Prints "cairn: kv: ..." on standard error, and returns `code`. */
 int kv_report(int code, const char *format, ...) CAIRN_PRINTF(2, 3);

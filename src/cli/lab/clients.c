@@ -25,6 +25,12 @@ const char *const lab_kinds[] = {"write", "strong", "session", "weak"};
 static pid_t clients[LAB_SIDES * (LAB_TABLES * LAB_KINDS + 1)];
 static unsigned client_count;
 
+const char *lab_side_dir(char path[CAIRN_PATH_BYTES], const lab_plan *plan, unsigned side)
+{
+    (void)cairn_path_format(path, NULL, "%s/side-%u", plan->scratch, side);
+    return path;
+}
+
 int lab_kv(const lab_plan *plan, unsigned side, char **output, const char *const *arguments)
 {
     char dir[CAIRN_PATH_BYTES];

@@ -240,12 +240,6 @@ static pid_t start_job(const lab_plan *plan, const char *log)
     return job;
 }
 
-const char *lab_side_dir(char path[CAIRN_PATH_BYTES], const lab_plan *plan, unsigned side)
-{
-    (void)cairn_path_format(path, NULL, "%s/side-%u", plan->scratch, side);
-    return path;
-}
-
 bool lab_link_sides(const lab_plan *plan)
 {
     bool good = true;

@@ -65,12 +65,12 @@ bool lab_leave_sweeper(const char *scratch);
 void lab_sweep(const char *scratch);
 /* Links the sockets of each side into a directory, so that its clients reach no other rank. */
 bool lab_link_sides(const lab_plan *plan);
-const char *lab_side_dir(char path[CAIRN_PATH_BYTES], const lab_plan *plan, unsigned side);
 bool lab_cut(const lab_plan *plan);
 bool lab_heal(const lab_plan *plan);
 
 /* --- clients.c --- */
 
+const char *lab_side_dir(char path[CAIRN_PATH_BYTES], const lab_plan *plan, unsigned side);
 /* Runs `cairn kv` on a side, and returns its exit status. *output (may be NULL) gets both of its
  * streams, or NULL, in place of what it pointed to, which is freed. */
 int lab_kv(const lab_plan *plan, unsigned side, char **output, const char *const *arguments);

@@ -45,9 +45,9 @@ expect_text "$err" '--sede: unknown option; did you mean --seed\?' "a job's opti
 left=$(find "$room" -mindepth 1 -maxdepth 1 ! -name tmp ! -name out ! -name err)
 says 2 "--kill ,,: must be RANK@SECONDS" run --kill ,, -- true
 says 2 "--hostfile /tmp: is a directory" run --hostfile /tmp -- true
-says 2 "--ttl '0': not a number" kv lock name --ttl 0
-says 2 'table: 0 words, where at least 1 are needed' kv table
-says 2 'check-merge: which command?' kv table check-merge '' plain
+says 2 "--ttl 0: must be a number from 0.1" kv lock name --ttl 0
+says 2 'table must be followed by create' kv table
+says 2 'check-merge needs a COMMAND' kv table check-merge '' plain
 says 2 '--trace-size is for --trace' run --trace-size 3 -- true
 says 2 '--srun-args is for --launcher srun' run --srun-args -v -- true
 says 2 '--mpirun-args is for --launcher mpirun' run --launcher srun --mpirun-args -v -- true

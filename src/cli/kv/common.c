@@ -1,9 +1,22 @@
-/* cairn kv: results on standard output, failures on standard error. */
+/* cairn kv: helpers of all commands. Results go to standard output, failures to standard error. */
 #include "cli/kv/kv.h"
 
 #include "base/parse.h"
 
 #include <errno.h>
+
+int kv_word_index(const char *word, const char *list)
+{
+    for (int index = 1; *list != '\0'; index++) {
+        const size_t length = strcspn(list, " ");
+
+        if (length == strlen(word) && strncmp(list, word, length) == 0) {
+            return index;
+        }
+        list += length + strspn(list + length, " ");
+    }
+    return 0;
+}
 
 int kv_report(int code, const char *format, ...)
 {
