@@ -1,15 +1,10 @@
-/* Names and addresses of the sockets. */
+/* Addresses of the sockets. */
 #include "coord/socket.h"
 
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
-
-void cairn_socket_name(char name[CAIRN_SOCKET_NAME_BYTES], uint32_t process)
-{
-    (void)snprintf(name, CAIRN_SOCKET_NAME_BYTES, "coord-%06u.sock", process);
-}
 
 cairn_status cairn_socket_address(struct sockaddr_un *address, int folder_fd, const char *folder, const char *name,
                                   cairn_error *error)

@@ -21,10 +21,6 @@
 #define CAIRN_SOCKET_HEAD        4u /* the length */
 #define CAIRN_SOCKET_ID          8u
 
-/* "coord-000003.sock" */
-#define CAIRN_SOCKET_NAME_BYTES 32
-void cairn_socket_name(char name[CAIRN_SOCKET_NAME_BYTES], uint32_t process);
-
 /* The address of folder/name. folder_fd: the folder, open; a path that is too long for an address goes through
  * /proc/self/fd, so that it needs no second name elsewhere. */
 cairn_status cairn_socket_address(struct sockaddr_un *address, int folder_fd, const char *folder, const char *name,

@@ -25,11 +25,6 @@ uint64_t cairn_blocked_lock(const char *key)
     return lock;
 }
 
-void cairn_blocked_path(char *path, size_t bytes, const char *dir, uint32_t process)
-{
-    (void)snprintf(path, bytes, "%s/status/blocked-%06" PRIu32, dir, process);
-}
-
 size_t cairn_blocked_text(const cairn_blocked *b, char *text, size_t bytes)
 {
     static const char *const words[] = {[BLOCKED_BY_LOCK] = "for the lock",

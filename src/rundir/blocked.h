@@ -60,7 +60,6 @@ typedef struct cairn_blocked_counts {
 } cairn_blocked_counts;
 
 uint64_t cairn_blocked_lock(const char *key);
-void cairn_blocked_path(char *path, size_t bytes, const char *dir, uint32_t process);
 /* Describes the wait: "waits for the lock `a`". Returns the length, as snprintf does. */
 size_t cairn_blocked_text(const cairn_blocked *blocked, char *text, size_t bytes);
 /* Returns false if the file could not be written. */

@@ -4,7 +4,8 @@
 #include "cli/common.h"
 #include "cli/options.h"
 
-#include "rundir/environment.h"
+#include "base/text.h"
+#include "rundir/config.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -13,7 +13,6 @@
  *   DIE_SLOW  if set, each sync of a log takes 0.1 s after the death.
  *   LINGER    what the job waits in each step, in microseconds (--work). In a launch that is to die it waits a hundred times as long
  *             until then: it cannot end before, and needs few steps after. */
-#include "rundir/environment.h"
 
 #include <fcntl.h>
 #include <signal.h>
@@ -32,7 +31,7 @@ static char last_path[4096];
 
 static long launch(void)
 {
-    const char *text = getenv(CAIRN_ENV_LAUNCH);
+    const char *text = getenv("CAIRN_LAUNCH");
 
     return text == NULL ? 0 : strtol(text, NULL, 10);
 }

@@ -6,7 +6,6 @@
  * An action is taken in the first launch only, unless --always. A request to stop ends all with 85.
  */
 #include "os/host.h"
-#include "rundir/environment.h"
 #include "rundir/heartbeat.h"
 #include "rundir/run_request.h"
 
@@ -25,7 +24,7 @@ static bool quiet;
 
 static bool is_to_stop(void)
 {
-    const char *dir = getenv(CAIRN_ENV_DIR);
+    const char *dir = getenv("CAIRN_DIR");
     cairn_run_request request;
 
     return dir != NULL && cairn_run_request_read(dir, beat.launch, &request) == CAIRN_OK && request.stop;
@@ -93,7 +92,7 @@ static int largest_of_all(int own)
 
 static void join(int process)
 {
-    const char *dir = getenv(CAIRN_ENV_DIR);
+    const char *dir = getenv("CAIRN_DIR");
 
     if (dir == NULL) {
         return;
@@ -110,7 +109,7 @@ static void join(int process)
 
 int main(int argc, char **argv)
 {
-    const char *action = NULL, *before = NULL, *launch = getenv(CAIRN_ENV_LAUNCH);
+    const char *action = NULL, *before = NULL, *launch = getenv("CAIRN_LAUNCH");
     int steps = 20, milliseconds = 20, at_step = -1, at_process = -1, process, all = 0;
     bool always = false, late = false;
 
