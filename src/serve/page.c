@@ -1,5 +1,5 @@
-/* Serves the web UI. It has a viewer script for each kind of resource, and loads each when a response
- * first links to it. */
+/* Serves the web UI. It has a viewer script for each kind of resource, and loads each when a
+ * response first links to it. */
 #include "serve/page.h"
 
 #include "serve/http/conditional.h"

@@ -1,4 +1,5 @@
-/* The files of the web UI, which are compiled into the command. page/Embed.cmake writes their table. */
+/* The files of the web UI, which are compiled into the command. page/Embed.cmake writes their
+ * table. */
 #ifndef CAIRN_SERVE_PAGE_H
 #define CAIRN_SERVE_PAGE_H
 

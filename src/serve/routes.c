@@ -1,6 +1,6 @@
-/* All resources of the server. Dispatch, authorization, Allow, the OpenAPI document and the tests are
- * derived from this table. To add a route, write its handler and add a row (http/route.h). The first
- * row that matches is used. */
+/* All resources of the server. Dispatch, authorization, Allow, the OpenAPI document and the tests
+ * are derived from this table. To add a route, write its handler and add a row (http/route.h). The
+ * first row that matches is used. */
 #include "serve/routes.h"
 
 #include "serve/data/handlers.h"
@@ -20,7 +20,8 @@
 #define API(method, path, ...) ROUTE(method, SERVE_API path, __VA_ARGS__, )
 /* A handler that reads or writes files. */
 #define FILES(method, path, ...) API(method, path, __VA_ARGS__, .flags = SERVE_BLOCKING)
-/* A resource of a store: that of DIR, that of any job, and that of a service's job in production. */
+/* A resource of a store: that of DIR, that of any job, and that of a service's job in
+ * production. */
 #define STORE(method, path, ...) \
     API(method, path, __VA_ARGS__), \
     API(method, "/jobs/{job}" path, __VA_ARGS__), \
@@ -65,14 +66,15 @@ const serve_route serve_routes[] = {
     STORE("DELETE", "/keys", WRITE, serve_keys_delete, "200 409 412", "delete all keys with a prefix",
           QUERY({"prefix", "the prefix of the keys to delete; an empty one selects all keys"}, KEY),
           .flags = SERVE_CONDITIONAL),
-    STORE("GET", "/keys/{key*}", READ, serve_key_get, "200 304", "read a value: as it is, or as JSON with its revisions",
-          .type = SERVE_OCTETS),
+    STORE("GET", "/keys/{key*}", READ, serve_key_get, "200 304",
+          "read a value: as it is, or as JSON with its revisions", .type = SERVE_OCTETS),
     STORE("PUT", "/keys/{key*}", WRITE, serve_key_put, "200 201 409 412", "set a key",
           RAW_BODY, .flags = SERVE_CONDITIONAL),
     STORE("DELETE", "/keys/{key*}", WRITE, serve_key_delete, "200 409 412", "delete a key", .flags = SERVE_CONDITIONAL),
     STORE("POST", "/transactions", WRITE, serve_transactions_post, "200", "compare and change several keys atomically",
           JSON_BODY({"if", "array", false, "of {key, and one of modified, created, version, value, exists}"},
-                    {"then", "array", false, "of {put, value}, {delete}, {delete-prefix} or {get}; run if all comparisons hold"},
+                    {"then", "array", false,
+                     "of {put, value}, {delete}, {delete-prefix} or {get}; run if all comparisons hold"},
                     {"else", "array", false, "like `then`; run otherwise"})),
     STORE("POST", "/sessions", WRITE, serve_sessions_post, "201", "open a session, which can hold locks",
           JSON_BODY({"ttl", "number", false, "seconds after which it expires without a PUT (default 30)"})),
@@ -91,7 +93,8 @@ const serve_route serve_routes[] = {
           QUERY(PREFIX, {"from", "the first revision to send; `Last-Event-ID` resumes after an event instead"}),
           .type = "text/event-stream"),
     STORE("GET", "/status", READ, serve_status_get, "200", "show the store's leader and revision"),
-    API("GET", "/socket", WRITE, serve_tunnel_get, "101 426", "open a tunnel for `cairn kv --url`", .type = SERVE_OCTETS),
+    API("GET", "/socket", WRITE, serve_tunnel_get, "101 426", "open a tunnel for `cairn kv --url`",
+        .type = SERVE_OCTETS),
     API("GET", "/jobs/{job}/socket", WRITE, serve_tunnel_get, "101 426", "open a tunnel to this job's store",
         .type = SERVE_OCTETS),
 
@@ -128,8 +131,8 @@ const serve_route serve_routes[] = {
               {"data", "string", true, "a name that GET /v1/data lists"},
               {"processes", "integer", false, "the number of ranks (default 1)"},
               {"format", "string", false, "csv, json, hdf5 or spreadsheet"}), SERVE_SCAN_PARAMETERS}),
-    FILES("GET", "/queries/{query}", READ, serve_query_get, "200 206 304 409 416", "read a query's result; supports `Range`",
-          .type = "text/csv"),
+    FILES("GET", "/queries/{query}", READ, serve_query_get, "200 206 304 409 416",
+          "read a query's result; supports `Range`", .type = "text/csv"),
     FILES("DELETE", "/queries/{query}", RUN, serve_query_delete, "200 202 409", "stop a query, or delete its result"),
 
     API("GET", "/services", READ, serve_services_get, "200 304", "list the services and their deployments",
@@ -142,7 +145,8 @@ const serve_route serve_routes[] = {
                   {"source", "string", true, "the deployment that is now in staging"}),
         .flags = SERVE_READS_FIRST),
     API("DELETE", "/services/{service}", RUN, serve_service_delete, "200 409", "delete a service without deployments"),
-    API("GET", "/services/{service}/slots/{slot}", READ, serve_deployment_get, "200 304", "show the deployment in a slot"),
+    API("GET", "/services/{service}/slots/{slot}", READ, serve_deployment_get, "200 304",
+        "show the deployment in a slot"),
     API("POST", "/services/{service}/slots/{slot}", RUN, serve_deployment_post, "202 429", "deploy a program to a slot",
         JSON_BODY({"name", "string", true, "of the deployment"},
                   {"ready", "string", false, "a key that the job sets when it is ready for production"}, JOB_MEMBERS),

@@ -63,8 +63,8 @@ static void run_once(event_loop *loop, double deadline)
     serve_links_progress(server->links, now);
 }
 
-/* Requests that wait for a job get a 503, streams and tunnels end, and the workers finish their tasks.
- * After that no connection is suspended, as libmicrohttpd requires before it stops. */
+/* Requests that wait for a job get a 503, streams and tunnels end, and the workers finish their
+ * tasks. After that no connection is suspended, as libmicrohttpd requires before it stops. */
 static void drain(event_loop *loop)
 {
     serve_server *server = &loop->server;

@@ -38,7 +38,8 @@ static bool is_whole(const char *text, size_t bytes, unsigned wanted)
         (void)fprintf(stderr, "bench_http: %.60s\n", text);
         exit(1);
     }
-    return bytes >= (size_t)(end + 4 - text) + (length == NULL || length > end ? 0 : (size_t)atoi(length + 15));
+    const bool bodiless = wanted == 304 || length == NULL || length > end;
+    return bytes >= (size_t)(end + 4 - text) + (bodiless ? 0 : (size_t)atoi(length + 15));
 }
 
 static void send_request(const load *l, int fd, unsigned connection)

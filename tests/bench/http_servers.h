@@ -1,5 +1,5 @@
-/* The server that `cairn serve` is measured against: the simplest one that libmicrohttpd allows. It is a
- * process of its own, and sends the same response to every request. */
+/* The server that `cairn serve` is measured against: the simplest one that libmicrohttpd allows. It
+ * is a process of its own, and sends the same response to every request. */
 #ifndef CAIRN_TESTS_HTTP_SERVERS_H
 #define CAIRN_TESTS_HTTP_SERVERS_H
 

@@ -1,6 +1,7 @@
-/* Requests to `cairn serve`, from admission to the response: targets, headers and bodies as a client
- * would write them. What a handler sends to the store must be valid in its protocol, and the handler
- * must cope with each kind of result. Every request ends with a status that its route documents.
+/* Requests to `cairn serve`, from admission to the response: targets, headers and bodies as a
+ * client would write them. What a handler sends to the store must be valid in its protocol, and the
+ * handler must cope with each kind of result. Every request ends with a status that its route
+ * documents.
  *
  * The job's store and the workers are replaced. There is no socket, no directory and no program. */
 #include "serve/http/admit.h"

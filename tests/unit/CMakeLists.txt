@@ -1,4 +1,7 @@
 file(GLOB tests CONFIGURE_DEPENDS test_*.c)
+if(NOT CAIRN_MICROHTTPD_FOUND)
+  list(FILTER tests EXCLUDE REGEX "test_serve[.]c$")
+endif()
 add_custom_target(units)
 # Most of these run for milliseconds: to optimise them takes longer than it saves. Not so where the test itself computes much.
 set(long_ones batch column_rows csv groups placement spill)
@@ -16,6 +19,9 @@ foreach(file ${tests})
   add_dependencies(units unit_${short})
   set_tests_properties(unit.${short} PROPERTIES TIMEOUT 3600 COST 200 LABELS unit)
 endforeach()
+if(TARGET unit_serve)
+  target_link_libraries(unit_serve PRIVATE PkgConfig::CAIRN_MICROHTTPD)
+endif()
 # These are in no library.
 target_sources(unit_fragment PRIVATE ${PROJECT_SOURCE_DIR}/src/channel/fragment.c)
 target_sources(unit_scale_fit PRIVATE ${PROJECT_SOURCE_DIR}/src/cli/scale/fit.c)

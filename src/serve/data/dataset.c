@@ -1,5 +1,5 @@
-/* The tag of an imported data set is a checksum of its catalogue, which has the checksums of all shards.
- * That of other files is a checksum of their names, sizes, inodes and times. */
+/* The tag of an imported data set is a checksum of its catalogue, which has the checksums of all
+ * shards. That of other files is a checksum of their names, sizes, inodes and times. */
 #include "serve/data/dataset.h"
 
 #include "base/array.h"

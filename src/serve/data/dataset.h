@@ -1,5 +1,5 @@
-/* The data sets that are served: imported ones in DIR, and in the directories of --data also text and
- * HDF5 files, and directories of such files. All of this blocks, so it belongs on a worker. */
+/* The data sets that are served: imported ones in DIR, and in the directories of --data also text
+ * and HDF5 files, and directories of such files. All of this blocks, so it belongs on a worker. */
 #ifndef CAIRN_SERVE_DATA_DATASET_H
 #define CAIRN_SERVE_DATA_DATASET_H
 

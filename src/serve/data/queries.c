@@ -1,5 +1,5 @@
-/* Queries that take long. Each is a job of its own, which survives failures and outlives the server.
- * Its result is a file in the job's directory. */
+/* Queries that take long. Each is a job of its own, which survives failures and outlives the
+ * server. Its result is a file in the job's directory. */
 #include "base/array.h"
 #include "base/fail.h"
 #include "os/file.h"

@@ -17,8 +17,9 @@
 #define WRITE_BYTES     65536
 #define SHELL_ARGUMENTS 9
 
-/* $1 is the time limit and $2 the size limit in MiB; the rest is the command. The limits hold, and the
- * spill directory is removed, even if the server is killed meanwhile. `ulimit -f` counts 512 bytes. */
+/* $1 is the time limit and $2 the size limit in MiB; the rest is the command. The limits hold, and
+ * the spill directory is removed, even if the server is killed meanwhile. `ulimit -f` counts 512
+ * bytes. */
 static const char limit_script[] =
     "seconds=$1; ulimit -c 0; ulimit -f $(($2 * 2048)); shift 2\n"
     "spill=$(mktemp -d) || exit 74\n"

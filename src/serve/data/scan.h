@@ -14,7 +14,8 @@ typedef struct serve_scan {
     size_t option_count;
 } serve_scan;
 
-/* Finds the data set, and reads the options from `body` or, if that is NULL, from the query. It blocks. */
+/* Finds the data set, and reads the options from `body` or, if that is NULL, from the query. It
+ * blocks. */
 bool serve_scan_prepare(serve_request *r, const char *dataset, const json_t *body, serve_scan *scan);
 /* Writes the options, the data set and a NULL: at most SERVE_SCAN_ARGUMENTS_MAX pointers. */
 void serve_scan_arguments(const serve_scan *scan, const char **argv);

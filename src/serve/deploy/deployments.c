@@ -97,8 +97,8 @@ static void undo_start(serve_request *r, void *state)
     }
 }
 
-/* An orphan was started for this slot by a server that was killed before it could update the service.
- * Now that another job has the slot, a retry of its request could only fail. */
+/* An orphan was started for this slot by a server that was killed before it could update the
+ * service. Now that another job has the slot, a retry of its request could only fail. */
 static void stop_orphans(serve_request *r, void *state)
 {
     const deployment *d = state;

@@ -18,12 +18,13 @@ typedef struct serve_service {
     serve_step *task, *then;
 } serve_service;
 
-/* Returns `bytes` zeroed bytes that begin with the service of the path, or NULL. A handler puts its own
- * state after the service, and the steps and callbacks below get all of it. */
+/* Returns `bytes` zeroed bytes that begin with the service of the path, or NULL. A handler puts its
+ * own state after the service, and the steps and callbacks below get all of it. */
 void *serve_service_new(serve_request *r, size_t bytes);
 /* Checks and sets the name. */
 bool serve_service_init(serve_request *r, serve_service *service, const char *name);
-/* Reads the service, runs `task` on the worker for files, and `then` on the loop. Either may be NULL. */
+/* Reads the service, runs `task` on the worker for files, and `then` on the loop. Either may be
+ * NULL. */
 void serve_service_load(serve_request *r, serve_service *service, serve_step *task, serve_step *then);
 /* Writes the slots, unless the service has changed since it was read. */
 void serve_service_store(serve_request *r, serve_service *service, serve_store_callback *callback);
@@ -39,7 +40,8 @@ json_t *serve_deployment_json(const serve_server *server, const json_t *slots, c
 
 /* Sets r->dir to the job that is in production, and calls `then`. */
 void serve_service_select_live(serve_request *r, serve_step *then);
-/* Whether another job has gone into production since that. It reads the mirror, so it may be late. */
+/* Whether another job has gone into production since that. It reads the mirror, so it may be
+ * late. */
 bool serve_service_was_swapped(const serve_request *r);
 
 #endif

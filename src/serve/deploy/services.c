@@ -199,7 +199,8 @@ static bool names_slot(const swap *s, const char *member, const char *slot)
                         : json_is_string(expected) && strcmp(json_string_value(expected), name) == 0;
 }
 
-/* The body names the deployments in both slots, so a swap that is repeated by mistake is rejected. */
+/* The body names the deployments in both slots, so a swap that is repeated by mistake is
+ * rejected. */
 static void check_swap(serve_request *r, void *state)
 {
     const swap *s = state;

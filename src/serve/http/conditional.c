@@ -96,7 +96,8 @@ void serve_respond_tagged_json(serve_request *r, json_t *value)
     serve_set_etag(r, tag);
 }
 
-/* Reads "bytes=100-", "bytes=100-199" or "bytes=-100". RFC 9110 lets a server ignore other forms. */
+/* Reads "bytes=100-", "bytes=100-199" or "bytes=-100". RFC 9110 lets a server ignore other
+ * forms. */
 static bool parse_range(const char *range, uint64_t size, uint64_t *first, uint64_t *last)
 {
     uint64_t suffix = 0;

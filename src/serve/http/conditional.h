@@ -9,8 +9,8 @@
 void serve_set_etag(serve_request *r, const char *tag);
 
 /* Evaluates the preconditions of a read against the response's ETag. Returns false if the response
- * has become a 304 or 412. This is done for every body in memory when it is sent; call it earlier to
- * avoid making an expensive one. */
+ * has become a 304 or 412. This is done for every body in memory when it is sent; call it earlier
+ * to avoid making an expensive one. */
 bool serve_preconditions_hold(serve_request *r);
 
 /* `list` is the value of If-Match or If-None-Match. With `strong`, its weak tags match nothing. */
@@ -20,8 +20,8 @@ bool serve_is_etag_list(const char *list);
 /* 200, with a checksum of the body as the ETag. Consumes `value`. */
 void serve_respond_tagged_json(serve_request *r, json_t *value);
 
-/* Responds with a file that the request owns (serve_own_fd), or with the range that the client wants.
- * Without a tag, caches must not store it. */
+/* Responds with a file that the request owns (serve_own_fd), or with the range that the client
+ * wants. Without a tag, caches must not store it. */
 void serve_respond_file(serve_request *r, const char *type, int fd, const char *tag);
 
 #endif

@@ -56,8 +56,9 @@ static void forget(serve_connections *all, serve_connection *c)
 }
 
 /* The client of a rejected request may still be sending its body. Closing now would reset the
- * connection: the client could lose the response, and a proxy would mark this server as failed. So a
- * duplicate of the socket stays open, and discards input until the client closes (RFC 9112, 9.6). */
+ * connection: the client could lose the response, and a proxy would mark this server as failed. So
+ * a duplicate of the socket stays open, and discards input until the client closes (RFC 9112,
+ * 9.6). */
 void serve_connection_close(serve_connection *c)
 {
     serve_connections *all = c->all;
@@ -112,9 +113,9 @@ bool serve_connection_at_eof(const serve_connection *c)
     return !receive(c->fd, &byte, 1, MSG_PEEK);
 }
 
-/* libmicrohttpd's own timeout restarts with every byte, so it never ends a request that trickles in.
- * And with edge-triggered epoll it overlooks an end of input that arrives with the last request. In
- * both cases, shutting the socket down makes it close the connection. */
+/* libmicrohttpd's own timeout restarts with every byte, so it never ends a request that trickles
+ * in. And with edge-triggered epoll it overlooks an end of input that arrives with the last
+ * request. In both cases, shutting the socket down makes it close the connection. */
 static void poll_open(serve_connection *c, double now)
 {
     if (now >= c->deadline) {

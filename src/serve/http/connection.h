@@ -32,7 +32,8 @@ typedef struct serve_connections {
     serve_connection *first;
     unsigned lingering;
     bool lingering_ready; /* one of those has input */
-    /* libmicrohttpd must run. In an external loop it does not signal a resumed connection itself. */
+    /* libmicrohttpd must run. In an external loop it does not signal a resumed connection
+     * itself. */
     bool library_ready;
     double next_poll;
 } serve_connections;
@@ -44,7 +45,8 @@ void serve_connection_close(serve_connection *c);
 void serve_connection_await_request(serve_connection *c);
 
 /* A suspended connection waits for the server, not for its client, and is never closed meanwhile.
- * Suspend it only from a callback of libmicrohttpd. Resuming one that is not suspended does nothing. */
+ * Suspend it only from a callback of libmicrohttpd. Resuming one that is not suspended does
+ * nothing. */
 void serve_connection_suspend(serve_connection *c);
 void serve_connection_resume(serve_connection *c);
 /* Whether the client has closed its side, and all that it sent has been read. */

@@ -24,8 +24,8 @@ static double range_quality(const char *at, const char *end)
     return 1.0;
 }
 
-/* How specific a media range is for `type`: 3 if it is that type, 2 if it has only its first half, 1
- * if it is for all types, and 0 if it does not match. */
+/* How specific a media range is for `type`: 3 if it is that type, 2 if it has only its first half,
+ * 1 if it is for all types, and 0 if it does not match. */
 static int range_precedence(const char *range, size_t length, const char *type)
 {
     const size_t half = strcspn(type, "/") + 1;

@@ -9,8 +9,8 @@
 
 #define HEAD_BYTES_MAX (16u << 10) /* the request line and the headers */
 #define FIELDS_MAX     256         /* header fields, cookies and query parameters */
-/* libmicrohttpd keeps the head of the request, its fields and the head of the response in a pool for
- * each connection. It closes the connection without a response if they do not fit. */
+/* libmicrohttpd keeps the head of the request, its fields and the head of the response in a pool
+ * for each connection. It closes the connection without a response if they do not fit. */
 #define POOL_BYTES ((size_t)4 * HEAD_BYTES_MAX)
 
 static void on_connection(void *context, struct MHD_Connection *library, void **connection,
@@ -90,9 +90,9 @@ static bool on_body(serve_request *r, const char *data, size_t bytes)
     return !r->body.failed;
 }
 
-/* libmicrohttpd calls this until a response is queued. The first call only returns: a connection that
- * is suspended in it still counts as reading, and would be closed at once on resumption if the client
- * has closed its own side. */
+/* libmicrohttpd calls this until a response is queued. The first call only returns: a connection
+ * that is suspended in it still counts as reading, and would be closed at once on resumption if the
+ * client has closed its own side. */
 static bool on_complete_request(const serve_daemon *daemon, serve_request *r)
 {
     if (r->connection->unread) {

@@ -23,7 +23,8 @@ typedef struct serve_body_schema {
 } serve_body_schema;
 
 enum serve_route_flag {
-    /* The handler reads or writes files, so it runs on a worker. It must set the response itself. */
+    /* The handler reads or writes files, so it runs on a worker. It must set the response
+     * itself. */
     SERVE_BLOCKING = 1,
     /* The handler of a write evaluates If-Match and If-None-Match. Other writes reject them. */
     SERVE_CONDITIONAL = 2,
@@ -33,8 +34,8 @@ enum serve_route_flag {
 
 typedef struct serve_route {
     const char *method;
-    /* "{name}" matches one segment, and "{name*}" the rest. Below "{job}/" and "{service}/live/", the
-     * handler finds that job's directory in r->dir. */
+    /* "{name}" matches one segment, and "{name*}" the rest. Below "{job}/" and "{service}/live/",
+     * the handler finds that job's directory in r->dir. */
     const char *path;
     serve_role role; /* the lowest one that may use the route */
     serve_handler *handler;

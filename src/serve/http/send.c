@@ -62,7 +62,8 @@ static void finish_response(serve_request *r)
     if (r->out_of_memory) {
         (void)serve_out_of_memory(r); /* undoes what was set since; the headers below need no memory */
     }
-    /* A stored value must never run as a page in a browser. A 304 leaves the client's copy as it is. */
+    /* A stored value must never run as a page in a browser. A 304 leaves the client's copy as it
+     * is. */
     if (response->status != 304) {
         serve_set_header(r, "X-Content-Type-Options", "nosniff");
         if (serve_response_header(r, "Content-Security-Policy") == NULL) {

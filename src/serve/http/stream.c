@@ -33,8 +33,8 @@ static void free_stream(void *resource)
     free(stream->out.data);
 }
 
-/* A client that has left is otherwise noticed only when a write fails. So at the limit, streams whose
- * clients have closed their side are ended, and do not count. */
+/* A client that has left is otherwise noticed only when a write fails. So at the limit, streams
+ * whose clients have closed their side are ended, and do not count. */
 static bool has_capacity(const serve_server *server)
 {
     unsigned count = 0;

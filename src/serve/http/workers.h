@@ -13,7 +13,8 @@ typedef enum serve_pool {
 } serve_pool;
 
 /* Runs `task` on a worker. It may set the response, but must start no asynchronous operation. If it
- * sets none, `then` runs on the loop's thread. The caller must not touch the request after this call. */
+ * sets none, `then` runs on the loop's thread. The caller must not touch the request after this
+ * call. */
 void serve_defer(serve_request *r, serve_pool pool, serve_step *task, serve_step *then, void *state);
 
 /* Sets server->workers. Call serve_workers_free also after a failure. */

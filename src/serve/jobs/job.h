@@ -1,5 +1,5 @@
-/* A job, as its directory describes it. The server has the job of DIR itself, and those that a server
- * has started in DIR/jobs. All of this blocks, so it belongs on a worker. */
+/* A job, as its directory describes it. The server has the job of DIR itself, and those that a
+ * server has started in DIR/jobs. All of this blocks, so it belongs on a worker. */
 #ifndef CAIRN_SERVE_JOBS_JOB_H
 #define CAIRN_SERVE_JOBS_JOB_H
 

@@ -19,11 +19,12 @@
 
 #define COMMAND_BYTES_MAX (4u << 20)
 #define KEEPER_FD         3 /* in the script */
-/* The low bits of a job's id are all set, unless they tell requests with an Idempotency-Key apart. */
+/* The low bits of a job's id are all set, unless they tell requests with an Idempotency-Key
+ * apart. */
 #define ID_LOW_BITS UINT64_C(0xfff)
 
-/* $1 is a file, or empty. Only the shell that creates it starts the job, so a repeated request starts
- * no second one. $2 receives the exit status. The rest is the command. */
+/* $1 is a file, or empty. Only the shell that creates it starts the job, so a repeated request
+ * starts no second one. $2 receives the exit status. The rest is the command. */
 static const char launch_script[] =
     "if [ -n \"$1\" ]; then (set -C; : >\"$1\") 2>/dev/null || exit 0; fi\n"
     "status=$2; shift 2; (\"$@\" 3>&-; echo $? >\"$status.new\"; mv \"$status.new\" \"$status\") &";
@@ -101,9 +102,9 @@ static bool fail_to_start(serve_request *r, int error_number)
     return serve_fail(r, SERVE_INTERNAL, "cannot start the job: %s", strerror(error_number));
 }
 
-/* `cairn run` takes its own lock only some moments after its start, and the job must not count as ended
- * until then. So the script inherits a lock on the keeper file, and holds it until it has written the
- * exit status. `type` is F_RDLCK or F_WRLCK. Returns -1 on failure. */
+/* `cairn run` takes its own lock only some moments after its start, and the job must not count as
+ * ended until then. So the script inherits a lock on the keeper file, and holds it until it has
+ * written the exit status. `type` is F_RDLCK or F_WRLCK. Returns -1 on failure. */
 static int lock_keeper(serve_request *r, const char *dir, short type)
 {
     char path[CAIRN_PATH_BYTES];
@@ -128,7 +129,8 @@ static bool spawn(serve_request *r, const char *dir, int keeper, const char *mar
     char self[CAIRN_PATH_BYTES];
     char exit_file[CAIRN_PATH_BYTES];
     char path[CAIRN_PATH_BYTES];
-    /* With --obey-stop, a request to stop counts even if it comes before `cairn run` has started. */
+    /* With --obey-stop, a request to stop counts even if it comes before `cairn run` has
+     * started. */
     const char *const start[] = {
         "sh", "-c",  launch_script, "sh",          marker,  serve_job_file(exit_file, dir, RUNDIR_JOB_EXIT),
         self, "run", "--quiet",     "--obey-stop", "--dir", dir};
@@ -243,7 +245,8 @@ bool serve_relaunch(serve_request *r, const serve_job *job)
     return launched;
 }
 
-/* ---------------------------------------------------------------- programs that the server waits for */
+/* ---------------------------------------------------------------- programs that the server waits
+ * for */
 
 int serve_run_program(const char *program, const char *const *argv, int output, int errors)
 {

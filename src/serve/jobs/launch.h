@@ -4,22 +4,23 @@
 
 #include "serve/jobs/job.h"
 
-/* Creates the directory of a new job, unless too many run. A retry with the same Idempotency-Key gets
- * the same one. */
+/* Creates the directory of a new job, unless too many run. A retry with the same Idempotency-Key
+ * gets the same one. */
 bool serve_launch_prepare(serve_request *r, char id[SERVE_JOB_ID_BYTES], char dir[CAIRN_PATH_BYTES]);
-/* Whether an earlier attempt of this request has launched its job. `id` is that job's in any case, if
- * the request has an Idempotency-Key. */
+/* Whether an earlier attempt of this request has launched its job. `id` is that job's in any case,
+ * if the request has an Idempotency-Key. */
 bool serve_launch_was_done(const serve_request *r, char id[SERVE_JOB_ID_BYTES]);
-/* Starts `cairn run` in the new directory, unless an earlier attempt has. The job outlives the server.
- * `arguments` are its options and then the program, and end with NULL. A failure removes the directory. */
+/* Starts `cairn run` in the new directory, unless an earlier attempt has. The job outlives the
+ * server. `arguments` are its options and then the program, and end with NULL. A failure removes
+ * the directory. */
 bool serve_launch(serve_request *r, const char *dir, const char *const *arguments);
 /* Removes a new directory, unless its job has been launched. */
 void serve_launch_abandon(const char *dir);
 /* Starts a job that has stopped or failed once more, with the same arguments. */
 bool serve_relaunch(serve_request *r, const serve_job *job);
 
-/* Runs a program to its end, without the server's CAIRN_* variables. `program` NULL is `cairn` itself.
- * Returns as cairn_child_wait. */
+/* Runs a program to its end, without the server's CAIRN_* variables. `program` NULL is `cairn`
+ * itself. Returns as cairn_child_wait. */
 int serve_run_program(const char *program, const char *const *argv, int output, int errors);
 /* Returns an empty file in memory that the request owns, or -1. */
 int serve_memory_file(serve_request *r);

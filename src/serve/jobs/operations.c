@@ -7,7 +7,8 @@
 
 #include <fcntl.h>
 
-/* A start that has succeeded stays so, whatever becomes of the job. A file records that for all servers. */
+/* A start that has succeeded stays so, whatever becomes of the job. A file records that for all
+ * servers. */
 static serve_outcome start_outcome(const serve_job *job)
 {
     const bool launched = job->record != NULL && job->record->launches > 0;

@@ -158,8 +158,8 @@ void serve_snapshots_post(serve_request *r)
     }
 }
 
-/* It has succeeded once a later snapshot is intact. The job is read before the list, because it takes
- * its last snapshot before it ends. */
+/* It has succeeded once a later snapshot is intact. The job is read before the list, because it
+ * takes its last snapshot before it ends. */
 void serve_snapshot_operation(serve_request *r, const char *id)
 {
     const char *dash = strchr(id, '-');

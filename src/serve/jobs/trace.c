@@ -1,5 +1,5 @@
-/* The trace of a job: a space-time diagram as SVG or as a page, or Chrome's trace format. A trace may
- * be large, so `cairn trace` converts it in a process of its own. */
+/* The trace of a job: a space-time diagram as SVG or as a page, or Chrome's trace format. A trace
+ * may be large, so `cairn trace` converts it in a process of its own. */
 #include "os/child.h"
 #include "serve/http/workers.h"
 #include "serve/jobs/handlers.h"

@@ -1,9 +1,9 @@
 /* Changes of keys as server-sent events. The id of an event is its revision, so a client that was
- * disconnected resumes after the last one that it has (Last-Event-ID). If a revision changes several
- * keys, all its events but the last have their number appended: "17.1".
+ * disconnected resumes after the last one that it has (Last-Event-ID). If a revision changes
+ * several keys, all its events but the last have their number appended: "17.1".
  *
- * The next job in production has a store of its own. So the ids of a service start with the job's id,
- * and the stream ends soon after a swap. */
+ * The next job in production has a store of its own. So the ids of a service start with the job's
+ * id, and the stream ends soon after a swap. */
 #include "base/parse.h"
 #include "os/path.h"
 #include "serve/deploy/service.h"
@@ -146,7 +146,8 @@ static void on_first_changes(serve_request *r, const cairn_response *result, voi
     if (result->status == CAIRN_E_RANGE) {
         serve_fail(r, SERVE_HISTORY_GONE, "%s", result->text);
     } else if (result->status == CAIRN_OK && s->first_revision > result->revision + 1) {
-        /* The revision is ahead of this rank. Any read shows whether it is ahead of the leader too. */
+        /* The revision is ahead of this rank. Any read shows whether it is ahead of the leader
+         * too. */
         serve_read_key(r, "-", on_store_revision, s);
     } else if (serve_store_ok(r, result)) {
         open_stream(r, s, result);

@@ -1,7 +1,7 @@
 /* Each Idempotency-Key has a record, for a day, in the store of the job that the request addresses:
  *
  *   {"request": CHECKSUM, "at": MICROSECONDS, "by": ATTEMPT}      in progress
- *   {"request": ..., "at": ..., "by": ..., "done": true}          serve_idempotent_update took effect
+ *   {"request": ..., "at": ..., "by": ..., "done": true}          its update took effect
  *   {"request": CHECKSUM, "status": N, "body": TEXT, ...}         complete
  *
  * The record belongs to a session that is not kept alive, so it expires by itself. The handler's
@@ -27,7 +27,8 @@
 #define RECORD_SECONDS 86400.0
 
 /* Sequence numbers in the record's session. The handler's commands are between these two. With
- * SERVE_READS_FIRST each attempt counts from its own "by", so it never gets another one's result. */
+ * SERVE_READS_FIRST each attempt counts from its own "by", so it never gets another one's
+ * result. */
 #define CLAIM_SEQUENCE  1u
 #define RECORD_SEQUENCE 1000000u
 
@@ -101,7 +102,8 @@ static cairn_compare record_is(const attempt *a, const char *text)
     return (cairn_compare){.kind = CAIRN_COMPARE_VALUE, .key = a->key, .value = text, .bytes = strlen(text)};
 }
 
-/* Runs the attempt's first comparisons and writes. If a comparison fails, the record is read instead. */
+/* Runs the attempt's first comparisons and writes. If a comparison fails, the record is read
+ * instead. */
 static void transact(serve_request *r, uint64_t sequence, size_t compare_count, size_t write_count,
                      serve_store_callback *callback, void *state)
 {
@@ -161,7 +163,8 @@ static void run_handler(serve_request *r, attempt *a)
 
 /* ---------------------------------------------------------------- claiming a request */
 
-/* Writes the record in this attempt's name, if it is still at `revision` (0: if it does not exist). */
+/* Writes the record in this attempt's name, if it is still at `revision` (0: if it does not
+ * exist). */
 static void claim(serve_request *r, attempt *a, uint64_t revision, serve_store_callback *callback)
 {
     if (!make_random(r, &a->id)) {

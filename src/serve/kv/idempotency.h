@@ -12,8 +12,8 @@ typedef struct serve_idempotency {
     uint64_t updated_at; /* the revision at which serve_idempotent_update took effect; 0: not yet */
 } serve_idempotency;
 
-/* Responds as the first time if the request has been completed. Otherwise sets r->idempotency, calls
- * `handle`, and records the response before it is sent. */
+/* Responds as the first time if the request has been completed. Otherwise sets r->idempotency,
+ * calls `handle`, and records the response before it is sent. */
 void serve_idempotency_begin(serve_request *r, const char *key, serve_handler *handle);
 
 /* A random number that is the same in every attempt. */
@@ -23,8 +23,8 @@ bool serve_idempotent_random(serve_request *r, uint64_t *number);
  * route with SERVE_READS_FIRST, the same transaction notes that the request has done so. */
 void serve_idempotent_update(serve_request *r, const char *key, uint64_t revision, const char *value,
                              serve_store_callback *callback, void *state);
-/* For the callback of that: returns false for an error of the store, or if another attempt has taken
- * over. Whether the key was written is then in result->held. */
+/* For the callback of that: returns false for an error of the store, or if another attempt has
+ * taken over. Whether the key was written is then in result->held. */
 bool serve_idempotent_update_ok(serve_request *r, const cairn_response *result);
 
 #endif

@@ -1,5 +1,5 @@
-/* Single keys. A value is served as application/octet-stream, so that no browser takes it for a page
- * of this server.
+/* Single keys. A value is served as application/octet-stream, so that no browser takes it for a
+ * page of this server.
  *
  * The ETag of a value is the revision of its last change and a checksum. The checksum is needed
  * because the job in production can change, and the next one's store has the same revisions. */
@@ -15,7 +15,8 @@
 
 #define TAG_BYTES 40
 
-/* The key is in the path or in `?key=`. The latter survives clients that normalize "a//b" and "..". */
+/* The key is in the path or in `?key=`. The latter survives clients that normalize "a//b" and
+ * "..". */
 static const char *requested_key(serve_request *r)
 {
     const char *in_path = serve_path_parameter(r, "key");
@@ -161,7 +162,8 @@ static void fail_precondition(serve_request *r, const cairn_kv *current)
     }
 }
 
-/* The store cannot compare a checksum. So the key is read, and written if it has not changed since. */
+/* The store cannot compare a checksum. So the key is read, and written if it has not changed
+ * since. */
 static void on_current_value(serve_request *r, const cairn_response *result, void *state)
 {
     const char *tags = serve_header(r, "If-Match");

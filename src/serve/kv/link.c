@@ -32,8 +32,8 @@ static bool reads_one_key(const serve_call *call)
     return call != NULL && call->request.op == CAIRN_OP_READ && call->request.flags == 0;
 }
 
-/* A read can join an equal one that has not been sent yet. The job then reads after both have begun,
- * so both see every write that was acknowledged before. */
+/* A read can join an equal one that has not been sent yet. The job then reads after both have
+ * begun, so both see every write that was acknowledged before. */
 static bool share_read(serve_link *link, serve_call *call, unsigned slot)
 {
     serve_call *first = link->calls[slot];

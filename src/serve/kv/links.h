@@ -1,5 +1,5 @@
-/* The links to the jobs that clients address, each with its mirror. They are opened on demand. At the
- * limit, the least recently used idle one is closed. */
+/* The links to the jobs that clients address, each with its mirror. They are opened on demand. At
+ * the limit, the least recently used idle one is closed. */
 #ifndef CAIRN_SERVE_KV_LINKS_H
 #define CAIRN_SERVE_KV_LINKS_H
 

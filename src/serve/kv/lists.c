@@ -54,8 +54,8 @@ void serve_keys_get(serve_request *r)
     }
 }
 
-/* Returns `count` + 1 operations, of which the first deletes the request's prefix. That must be given
- * even if it is empty, so that a mistake does not delete all keys. */
+/* Returns `count` + 1 operations, of which the first deletes the request's prefix. That must be
+ * given even if it is empty, so that a mistake does not delete all keys. */
 static cairn_do *new_prefix_write(serve_request *r, size_t count)
 {
     const char *prefix = serve_query(r, "prefix");

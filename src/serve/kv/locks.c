@@ -1,5 +1,5 @@
-/* Locks. A held lock is a key whose lease is the holder's session, and whose revision is the fencing
- * token. */
+/* Locks. A held lock is a key whose lease is the holder's session, and whose revision is the
+ * fencing token. */
 #include "base/checksum.h"
 #include "os/path.h"
 #include "os/time.h"

@@ -1,5 +1,6 @@
 /* A copy of a job's store in the server, kept current by a watch. It serves weak reads, and session
- * reads that it is recent enough for, without a message to the job. The first read starts loading it. */
+ * reads that it is recent enough for, without a message to the job. The first read starts loading
+ * it. */
 #ifndef CAIRN_SERVE_KV_MIRROR_H
 #define CAIRN_SERVE_KV_MIRROR_H
 

@@ -1,6 +1,6 @@
-/* The store takes a second command with the same sequence number for a repeat, so a session's numbers
- * must rise and must differ between servers. They are the time in microseconds, followed by a mark of
- * the server. The store may forget a result once it is older than any client waits. */
+/* The store takes a second command with the same sequence number for a repeat, so a session's
+ * numbers must rise and must differ between servers. They are the time in microseconds, followed by
+ * a mark of the server. The store may forget a result once it is older than any client waits. */
 #include "serve/kv/sessions.h"
 
 #include "os/host.h"

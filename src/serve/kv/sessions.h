@@ -1,4 +1,5 @@
-/* Sessions of HTTP clients. They are in the job's store, so a client can continue at another server. */
+/* Sessions of HTTP clients. They are in the job's store, so a client can continue at another
+ * server. */
 #ifndef CAIRN_SERVE_KV_SESSIONS_H
 #define CAIRN_SERVE_KV_SESSIONS_H
 

@@ -1,6 +1,8 @@
-/* A transaction runs the operations of `then` if all comparisons hold, and otherwise those of `else`.
+/* A transaction runs the operations of `then` if all comparisons hold, and otherwise those of
+ * `else`.
  *
- *   {"if":   [{"key": "a", "modified": "17"}, {"key": "b", "value": "x"}, {"key": "c", "exists": false}],
+ *   {"if":   [{"key": "a", "modified": "17"}, {"key": "b", "value": "x"},
+ *             {"key": "c", "exists": false}],
  *    "then": [{"put": "a", "value": "1"}, {"delete": "b"}, {"get": "c"}],
  *    "else": [{"get": "a"}]} */
 #include "base/array.h"

@@ -3,7 +3,7 @@
 # wide
 # `cairn serve`: each path with each method, and what the six constraints of REST ask for. One job,
 # which dies in between.
-# shellcheck source-path=SCRIPTDIR source=common.sh
+# shellcheck source-path=SCRIPTDIR source=../common.sh
 in_memory=yes
 . "$(dirname "$0")/../common.sh"
 . "$(dirname "$0")/serve_common.bash"

@@ -3,7 +3,7 @@
 # wide
 # kill -9 of `cairn serve`, of its job, and of both at once: nothing that was answered is lost, and an
 # Idempotency-Key is honoured.
-# shellcheck source-path=SCRIPTDIR source=common.sh
+# shellcheck source-path=SCRIPTDIR source=../common.sh
 in_memory=yes
 . "$(dirname "$0")/../common.sh"
 . "$(dirname "$0")/serve_common.bash"

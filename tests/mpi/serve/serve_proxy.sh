@@ -3,7 +3,7 @@
 # wide
 # `cairn serve` behind a proxy: another prefix, answers that it keeps, and two servers, each of which
 # gets every second request, until one is killed.
-# shellcheck source-path=SCRIPTDIR source=common.sh
+# shellcheck source-path=SCRIPTDIR source=../common.sh
 in_memory=yes
 . "$(dirname "$0")/../common.sh"
 . "$(dirname "$0")/serve_common.bash"
