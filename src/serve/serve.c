@@ -84,7 +84,7 @@ static void drain(event_loop *loop)
 
 /* ---------------------------------------------------------------- starting */
 
-/* A mistake in these would otherwise show only as responses of 404. */
+/* A wrong prefix or directory would otherwise show only as responses of 404. */
 static cairn_status check_options(const serve_options *options, cairn_error *error)
 {
     if (options->prefix != NULL && options->prefix[0] != '/') {
@@ -93,6 +93,9 @@ static cairn_status check_options(const serve_options *options, cairn_error *err
     }
     if (options->programs != NULL && access(options->programs, R_OK | X_OK) != 0) {
         return cairn_fail(error, CAIRN_E_INVALID, "--programs %s: %s", options->programs, strerror(errno));
+    }
+    if (options->listen != NULL && serve_check_address(options->listen, error) != CAIRN_OK) {
+        return CAIRN_E_INVALID;
     }
     if (access(options->dir, R_OK | X_OK) != 0) {
         return cairn_fail(error,
@@ -141,10 +144,6 @@ static cairn_status start(event_loop *loop, char url[SERVE_URL_BYTES], cairn_err
     int listener = -1;
     cairn_status status = open_loop(loop, error);
 
-    if (status == CAIRN_OK && options->listen != NULL &&
-        (status = serve_listen_tcp(options->listen, &listener, url, error)) == CAIRN_OK) {
-        status = serve_daemon_start(&loop->tcp, server, listener, false, serve_dispatch, error);
-    }
     if (status == CAIRN_OK &&
         (status = choose_path(path, options->tokens, options->dir, RUNDIR_SERVE_TOKENS, error)) == CAIRN_OK) {
         status = serve_tokens_load(&server->tokens, path, options->tokens == NULL, error);
@@ -154,6 +153,10 @@ static cairn_status start(event_loop *loop, char url[SERVE_URL_BYTES], cairn_err
         (status = serve_listen_unix(path, &listener, error)) == CAIRN_OK) {
         memcpy(loop->socket, path, sizeof path);
         status = serve_daemon_start(&loop->local, server, listener, true, serve_dispatch, error);
+    }
+    if (status == CAIRN_OK && options->listen != NULL &&
+        (status = serve_listen_tcp(options->listen, &listener, url, error)) == CAIRN_OK) {
+        status = serve_daemon_start(&loop->tcp, server, listener, false, serve_dispatch, error);
     }
     return status;
 }

@@ -51,30 +51,48 @@ static socklen_t parse_host(char *host, uint16_t port, socket_address *address)
                : 0;
 }
 
-cairn_status serve_listen_tcp(const char *address, int *fd, char url[SERVE_URL_BYTES], cairn_error *error)
+static cairn_status parse_address(const char *text, socket_address *address, socklen_t *bytes, cairn_error *error)
 {
-    const char *colon = strrchr(address, ':');
-    socket_address parsed;
+    const char *colon = strrchr(text, ':');
     char host[INET6_ADDRSTRLEN + 2];
-    char service[8];
     uint64_t port = 0;
 
     if (colon == NULL || !serve_parse_number(colon + 1, &port) || port > UINT16_MAX) {
-        return cairn_fail(error, CAIRN_E_INVALID, "--listen %s: ADDRESS:PORT is needed, such as 127.0.0.1:8080",
-                          address);
+        return cairn_fail(error, CAIRN_E_INVALID, "--listen %s: ADDRESS:PORT is needed, such as 127.0.0.1:8080", text);
     }
-    const bool fits = snprintf(host, sizeof host, "%.*s", (int)(colon - address), address) < (int)sizeof host;
-    socklen_t bytes = fits ? parse_host(host, (uint16_t)port, &parsed) : 0;
-    if (bytes == 0) {
+    const bool fits = snprintf(host, sizeof host, "%.*s", (int)(colon - text), text) < (int)sizeof host;
+
+    *bytes = fits ? parse_host(host, (uint16_t)port, address) : 0;
+    if (*bytes == 0) {
         return cairn_fail(error, CAIRN_E_INVALID, "--listen %s: the address must be numeric, such as 0.0.0.0 or [::1]",
-                          address);
+                          text);
     }
-    const cairn_status status = listen_at(&parsed, bytes, address, fd, error);
+    return CAIRN_OK;
+}
+
+cairn_status serve_check_address(const char *address, cairn_error *error)
+{
+    socket_address parsed;
+    socklen_t bytes = 0;
+
+    return parse_address(address, &parsed, &bytes, error);
+}
+
+cairn_status serve_listen_tcp(const char *address, int *fd, char url[SERVE_URL_BYTES], cairn_error *error)
+{
+    socket_address parsed = {.any.sa_family = AF_UNSPEC};
+    socklen_t bytes = 0;
+    char host[INET6_ADDRSTRLEN];
+    char port[8];
+    cairn_status status = parse_address(address, &parsed, &bytes, error);
+
+    if (status == CAIRN_OK) {
+        status = listen_at(&parsed, bytes, address, fd, error);
+    }
     if (status == CAIRN_OK && getsockname(*fd, &parsed.any, &bytes) == 0 &&
-        getnameinfo(&parsed.any, bytes, host, sizeof host, service, sizeof service, NI_NUMERICHOST | NI_NUMERICSERV) ==
-            0) {
+        getnameinfo(&parsed.any, bytes, host, sizeof host, port, sizeof port, NI_NUMERICHOST | NI_NUMERICSERV) == 0) {
         (void)snprintf(url, SERVE_URL_BYTES, parsed.any.sa_family == AF_INET6 ? "http://[%s]:%s" : "http://%s:%s", host,
-                       service);
+                       port);
     }
     return status;
 }

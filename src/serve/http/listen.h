@@ -6,8 +6,9 @@
 
 #define SERVE_URL_BYTES 80
 
-/* `address` is like "127.0.0.1:8080" or "[::1]:0". `url` gets "http://ADDRESS:PORT" with the real
- * port. */
+/* Whether `address` is like "127.0.0.1:8080" or "[::1]:0". */
+cairn_status serve_check_address(const char *address, cairn_error *error);
+/* `url` gets "http://ADDRESS:PORT", with the port that was bound. */
 cairn_status serve_listen_tcp(const char *address, int *fd, char url[SERVE_URL_BYTES], cairn_error *error);
 
 /* Creates a socket that only this user can open. It replaces one that a killed server has left.

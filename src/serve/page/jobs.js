@@ -53,17 +53,21 @@ export function show(value, tools) {
         make('h2', {}, 'Jobs'),
         fold('Start a job', start, programs(tools)),
         make('label', { class: 'filter' }, 'Filter jobs ', filter),
-        table(`${shown.length} of ${jobs.length} job${jobs.length === 1 ? '' : 's'}`, ['State', 'Program and arguments', 'Started~', 'Launches~#'], {
-            items: shown,
-            key: (job) => job.id,
-            cells: (job) => [
-                make('span', {}, badge(job.state), progress(job)),
-                make('a', { href: `#jobs/${job.id}` }, job.arguments.join(' ') || job.id),
-                job.started ? time(new Date(job.started)) : '',
-                job.launches,
-            ],
-            long: 'jobs',
-        }),
+        table(
+            `${shown.length} of ${jobs.length} job${jobs.length === 1 ? '' : 's'}`,
+            ['State', 'Program and arguments', 'Started~', 'Launches~#'],
+            {
+                items: shown,
+                key: (job) => job.id,
+                cells: (job) => [
+                    make('span', {}, badge(job.state), progress(job)),
+                    make('a', { href: `#jobs/${job.id}` }, job.arguments.join(' ') || job.id),
+                    job.started ? time(new Date(job.started)) : '',
+                    job.launches,
+                ],
+                long: 'jobs',
+            },
+        ),
         value.next && make('p', {}, make('a', { href: `#jobs${value.next}` }, 'Older jobs')),
     ];
 }

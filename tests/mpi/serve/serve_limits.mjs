@@ -152,7 +152,7 @@ export async function limits() {
     assert.equal(status, 200, text);
 }
 
-/** A client that sends no request for --idle seconds is disconnected. The other server allows a minute. */
+/** A client that sends no request for --idle seconds is cut off. The other server allows 60. */
 export async function idle() {
     const open = (/** @type {string} */ more) => {
         const socket = connect(String(process.env.SOCKET)).resume();

@@ -83,7 +83,7 @@ const requests = [
     ['GET /ui/main.js'],
 ];
 
-/** The server closes after its response, whether the client asks for that or closes its own side. */
+/** The server closes after responding, whether the client requests that or closes its side. */
 export async function ways() {
     assert.ok((await ask('PUT', '/keys/ways', { body: 'one' })).status < 300);
     for (const [line, more = {}] of requests) {
