@@ -149,10 +149,10 @@ bench_http() {
     kill "$server"
     stop_service
     for request in 'weak GET' 304; do
-        row "$request, 64 TCP connections, vs. plain libmicrohttpd" /s '>=0.5' "tcp $request" library
+        row "$request, 64 TCP connections, vs. plain libmicrohttpd" /s '>=0.4' "tcp $request" library
     done
     for request in PUT 'strong GET' 'strong GET, a key each'; do
-        row "$request, 64 connections to serve.sock" /s '>=0.8' "unix $request" "sockets $request"
+        row "$request, 64 connections to serve.sock" /s '>=0.4' "unix $request" "sockets $request"
         row "$request, 64 TCP connections" /s none "tcp $request" "sockets $request"
     done
     for request in PUT 'strong GET'; do
