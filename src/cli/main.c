@@ -6,6 +6,7 @@
 
 #include <cairn/status.h>
 #include <cairn/version.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -132,9 +133,20 @@ static int run_command(const char *name, int argc, char **argv)
     return which < 0 ? CAIRN_EXIT_USAGE : finish(name, commands[which].run(argc, argv));
 }
 
+/* A closed standard stream would become the next file that is opened, such as DIR/lock. This takes
+ * its descriptor, in a way that writing to it still fails. */
+static void reserve_standard_streams(void)
+{
+    for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++) {
+        if (fcntl(fd, F_GETFD) < 0) {
+            (void)open("/dev/null", O_RDONLY);
+        }
+    }
+}
+
 int main(int argc, char **argv)
 {
-
+    reserve_standard_streams();
     if (argc < 2) {
         fprintf(stderr, "cairn: no command: expected one of ");
         for (size_t i = 0; i < COMMAND_COUNT; i++) {

@@ -13,7 +13,6 @@
 #include "supervisor/summary.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <math.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -393,10 +392,6 @@ int cairn_supervise(const cairn_run_options *options)
                                           .publish = in_allocation ? cairn_slurm_set_comment : NULL,
                                           .started = s.started};
     cairn_control_prepare();
-    /* Otherwise the next file to be opened, such as DIR/lock, would become the job's input. */
-    if (fcntl(STDIN_FILENO, F_GETFD) < 0) {
-        (void)open("/dev/null", O_RDONLY);
-    }
 
     int exit_status = examine(&s);
     if (exit_status == CONTINUE) {

@@ -11,7 +11,7 @@
 #include "supervisor/options.h"
 
 /* Returns the exit status of `cairn run`. It takes over the process's signals, children and standard
- * streams, so call it once, in a process without other threads. */
+ * streams, which must be open. Call it once, in a process without other threads. */
 int cairn_supervise(const cairn_run_options *options);
 
 #endif

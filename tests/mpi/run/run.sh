@@ -202,6 +202,11 @@ timeout "$patience" "$cairn" run --dir "$dir" -n 2 --interval off -- "$jobs/scan
 code=$?
 expect_code 74 "standard output is full"
 expect_text "$err" 'standard output' "standard output is full"
+fresh
+timeout "$patience" "$cairn" run --dir "$dir" -n 2 --interval off -- "$jobs/heat" --size 32 --steps 50 >&- 2>"$err" </dev/null
+code=$?
+expect_code 74 "standard output is closed"
+expect_no_text "$dir/lock" 'steps' "standard output is closed"
 # Some programs leave their pipes so that a write to a full one fails.
 # shellcheck disable=SC2016
 perl -MFcntl -e 'fcntl(STDOUT, F_SETFL, O_WRONLY | O_NONBLOCK); exec @ARGV' \
