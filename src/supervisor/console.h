@@ -1,5 +1,5 @@
 /* The supervisor's standard output, standard error and log. The job's output, the supervisor's own
- * messages and the progress bar all pass through here, so that none of them cuts into another's line. */
+ * messages and the progress bar pass through here, so that none cuts into another's line. */
 #ifndef CAIRN_SUPERVISOR_CONSOLE_H
 #define CAIRN_SUPERVISOR_CONSOLE_H
 

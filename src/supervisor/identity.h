@@ -1,7 +1,7 @@
-/* What a run is computed from: its arguments, its standard input and its program. DIR/run.json has the
- * arguments, and checksums of the other two. A snapshot that is resumed with different input gives an
- * answer that belongs to neither input, so that is refused. A rebuilt program is usually intended (a
- * bug was fixed), and gets a warning. */
+/* What a run is computed from: its arguments, its standard input and its program. DIR/run.json has
+ * the arguments, and checksums of the other two. A snapshot that is resumed with different input
+ * gives an answer that belongs to neither input, so that is refused. A rebuilt program is usually
+ * intended (a bug was fixed), and gets a warning. */
 #ifndef CAIRN_SUPERVISOR_IDENTITY_H
 #define CAIRN_SUPERVISOR_IDENTITY_H
 
@@ -21,8 +21,8 @@ bool cairn_identity_same_arguments(const cairn_identity *identity, const cairn_r
 /* Describes how the input differs from the record's, or returns NULL. */
 const char *cairn_identity_input_difference(const cairn_identity *identity, const cairn_run_record *record);
 
-/* Enters the checksums in the record, and warns of differences. `has_state`: the next launch resumes
- * saved state. CAIRN_E_STATE: that state was computed from different input. */
+/* Enters the checksums in the record, and warns of differences. `has_state`: the next launch
+ * resumes saved state. CAIRN_E_STATE: that state was computed from different input. */
 cairn_status cairn_identity_enter(const cairn_identity *identity, cairn_run_record *record, bool has_state,
                                   const cairn_run_options *options, cairn_console *console, cairn_error *error);
 

@@ -3,9 +3,9 @@
  *   process PID on HOST
  *   slurm job ID of CLUSTER        (only in a Slurm job)
  *
- * With --take-over the holder is asked to yield. It may be an earlier start of the same Slurm job, on a
- * host that was cut off. Another Slurm job is only waited for, in case it is about to end: if it yielded
- * it would requeue itself, and then ask this one to yield. */
+ * With --take-over the holder is asked to yield. It may be an earlier start of the same Slurm job,
+ * on a host that was cut off. Another Slurm job is only waited for, in case it is about to end: if
+ * it yielded it would requeue itself, and then ask this one to yield. */
 #ifndef CAIRN_SUPERVISOR_LOCK_H
 #define CAIRN_SUPERVISOR_LOCK_H
 

@@ -1,5 +1,5 @@
-/* The run that the supervisor continues or begins in DIR, and its record, DIR/run.json. A run lasts until
- * the job is done, through any number of launches and of supervisors. All functions need the lock on DIR. */
+/* The run that the supervisor continues or begins in DIR, and its record, DIR/run.json. A run lasts
+ * until the job is done, through any number of launches and of supervisors. Hold DIR's lock. */
 #ifndef CAIRN_SUPERVISOR_RECORD_H
 #define CAIRN_SUPERVISOR_RECORD_H
 
@@ -14,9 +14,9 @@ typedef struct cairn_run {
     bool has_started;         /* an earlier launch got as far as the program */
 } cairn_run;
 
-/* Resumes the unfinished run in DIR, or begins a new one. CAIRN_E_STATE: it belongs to another command.
- * With --unless-done, `previous_holder` of the lock may have finished this very run: then the record
- * says so, and there is nothing to do. */
+/* Resumes the unfinished run in DIR, or begins a new one. CAIRN_E_STATE: it belongs to another
+ * command. With --unless-done, `previous_holder` of the lock may have finished this very run: then
+ * the record says so, and there is nothing to do. */
 cairn_status cairn_run_resume_or_begin(cairn_run *run, const cairn_identity *identity, const char *previous_holder,
                                        cairn_error *error);
 /* Before a relaunch, checks that the input has not been overwritten meanwhile. */

@@ -70,7 +70,7 @@ static int examine(supervisor *s)
     if (options->hang_timeout < 0) {
         options->hang_timeout = s->program.is_preloaded ? 0 : HANG_TIMEOUT_DEFAULT;
     }
-    /* Without Cairn it cannot continue after a failure, and mpirun would leave the other ranks waiting. */
+    /* Without Cairn it cannot survive a failure, and mpirun would leave the others waiting. */
     if (s->program.kind == CAIRN_PROGRAM_UNMODIFIED && !s->program.is_preloaded) {
         options->survive = false;
     }
@@ -160,7 +160,7 @@ static int set_up(supervisor *s)
 
 /* ---------------------------------------------------------------- after a launch */
 
-/* Turns a failure into a restart if the cluster, and not the job, is to blame. Notes the lost hosts. */
+/* Turns a failure into a restart if the cluster is to blame, and notes the lost hosts. */
 static void blame_cluster(supervisor *s, const cairn_evidence *evidence, cairn_verdict *verdict)
 {
     const cairn_allocation *const allocation = &s->options.allocation;
@@ -170,7 +170,7 @@ static void blame_cluster(supervisor *s, const cairn_evidence *evidence, cairn_v
     if (verdict->outcome != CAIRN_OUTCOME_RESTART && !has_failed_to_start) {
         return;
     }
-    /* Slurm knows better than mpirun: it may have ended the daemon that mpirun names because of another. */
+    /* Slurm knows better: mpirun may name a daemon that Slurm ended because of another. */
     const bool has_lost_nodes = cairn_allocation_find_lost(allocation, &s->hosts, &s->console);
     if (!has_lost_nodes && report->host_lost) {
         cairn_hosts_mark_lost(&s->hosts, report->lost_host);
@@ -213,8 +213,8 @@ static int stop(supervisor *s, const char *failure)
     return CAIRN_EXIT_STOPPED;
 }
 
-/* Waits, longer each time, if no rank got as far as running the job. The file system takes a while to
- * release the locks of a lost host, and Slurm to come back. */
+/* Waits, longer each time, if no rank got as far as running the job. The file system takes a while
+ * to release the locks of a lost host, and Slurm to come back. */
 static void back_off(supervisor *s, const cairn_evidence *evidence)
 {
     if (cairn_ranks_in_phases(&evidence->ranks, CAIRN_PHASE_RUNNING, CAIRN_PHASE_FINISHED) > 0 ||

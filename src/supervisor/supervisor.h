@@ -1,5 +1,5 @@
-/* The supervisor runs a job to its end. It launches the job, watches it, and after a failure launches it
- * again, so that the ranks resume from their newest snapshot.
+/* The supervisor runs a job to its end. It launches the job, watches it, and after a failure
+ * launches it again, so that the ranks resume from their newest snapshot.
  *
  *   supervisor.c   the setup and the launch loop, with the policy for restarts
  *   launcher/      turns a launch plan into a running mpirun or srun, and reads what that prints

@@ -79,7 +79,8 @@ static void a_killed_rank(void)
     CU_ASSERT(is_judged(CAIRN_OUTCOME_RESTART, 0, "was lost"));
 }
 
-/* The answer may be out, so the job is never run again, and is done only if all ranks have said so. */
+/* The answer may be out, so the job is never run again, and is done only if all ranks have said
+ * so. */
 static void a_rank_is_killed_while_all_are_finishing(void)
 {
     begin(CAIRN_PHASE_FINISHING, NONE, 128 + SIGKILL);

@@ -49,7 +49,8 @@ static void progress_becomes_rare(void)
     CU_ASSERT(published > DAYS * 24 && published < DAYS * 24 * 13); /* one in five minutes */
 }
 
-/* The job has 1000 steps of a second each, and resumes at step 600 after it has reported `first`. */
+/* The job has 1000 steps of a second each, and resumes at step 600 after it has reported
+ * `first`. */
 static void check_resumed(cairn_heartbeat first)
 {
     cairn_heartbeat heartbeats[COUNT] = {CAIRN_NO_HEARTBEAT, first};

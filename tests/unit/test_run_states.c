@@ -1,4 +1,5 @@
-/* The ranks' states in a deadlock: which ones the supervisor waits for, and how it reports missing ones. */
+/* The ranks' states in a deadlock: which ones the supervisor waits for, and how it reports missing
+ * ones. */
 #include "supervisor/monitor/deadlock.h"
 #include "support/snapshots.h"
 #include "support/unit.h"

@@ -67,8 +67,8 @@ static int add_kill_orders(cairn_run_options *options, const char *text)
     return CONTINUE;
 }
 
-/* getopt_long, except for words with one dash and several letters. It would read mpirun's "-np 4" as
- * "-n p", and "-host" as "-h". */
+/* getopt_long, except for words with one dash and several letters. It would read mpirun's "-np 4"
+ * as "-n p", and "-host" as "-h". */
 static int next_option(int argc, char **argv, const cairn_getopt *known)
 {
     char *const word = optind < argc ? argv[optind] : NULL;

@@ -92,9 +92,9 @@ static void describe_launch(const cairn_launch_plan *plan, cairn_command *comman
 
 static void set_for_slurm(const cairn_launch_plan *plan, cairn_command *command)
 {
-    /* Slurm keeps the step of the previous launch until a lost host responds. Do not wait for it. */
+    /* Do not wait for the previous step, which Slurm keeps until a lost host responds. */
     cairn_command_default_env(command, "SLURM_OVERLAP", "1");
-    /* Every srun would inherit sbatch --export=NONE, and mpirun's daemons would then not be found. */
+    /* Every srun would inherit sbatch --export=NONE, and not find mpirun's daemons. */
     cairn_command_setenv(command, "SLURM_EXPORT_ENV", "ALL");
     /* Slurm sends SIGTERM to the ranks too. They use the grace period for a last snapshot. */
     if (!plan->program->is_preloaded) {
@@ -109,9 +109,9 @@ static void set_for_preloading(cairn_command *command)
 
     /* An unmodified program may compute for hours while other ranks wait for its message. */
     cairn_command_default_env(command, cairn_config_name(CONFIG_WAIT_TIMEOUT), "1e9");
-    /* A shared AddressSanitizer refuses to start after a preloaded library, which might hide functions
-     * that it intercepts. libcairnmpi defines none of them. The library has this default as well
-     * (mpi/back/preloaded.c), but a program may have defaults of its own. */
+    /* A shared AddressSanitizer refuses to start after a preloaded library, which might hide
+     * functions that it intercepts. libcairnmpi defines none of them. The library has this default
+     * as well (mpi/back/preloaded.c), but a program may have defaults of its own. */
     if (sanitizer == NULL) {
         cairn_command_setenv(command, "ASAN_OPTIONS", "%s", any_order);
     } else if (strstr(sanitizer, any_order) == NULL) {

@@ -1,6 +1,7 @@
-/* mpirun prints most messages as a block between two rules of dashes. It does so with a single write,
- * so a block that is not closed soon is the job's. Lines from Open MPI's libraries begin with
- * "[host:pid]". An incomplete line is held back only while it might still become such a message.
+/* mpirun prints most messages as a block between two rules of dashes. It does so with a single
+ * write, so a block that is not closed soon is the job's. Lines from Open MPI's libraries begin
+ * with "[host:pid]". An incomplete line is held back only while it might still become such a
+ * message.
  *
  * Open MPI 5 calls itself prterun, and may print a space or a NUL before its next message. */
 #include "supervisor/launcher/filter.h"
@@ -21,7 +22,7 @@
 static const char *const launcher_prefixes[] = {
     "mpirun: Forwarding signal", "mpirun: abort is already in progress", "mpirun: killing job", "mpirun noticed that",
     "PRTE: Forwarding signal", "prterun: abort is already in progress", "Abort is in progress...hit ctrl-c",
-    /* The second half of a line of Open MPI 5's TCP transport, after another line has cut into it. */
+    /* The second half of an interrupted line of Open MPI 5's TCP transport. */
     "Unable to find reachable pairing between local and remote interfaces", NULL};
 /* The same for lines that begin with a count. */
 static const char *const counted_prefixes[] = {" total process failed to start",
@@ -63,8 +64,8 @@ static bool is_rule(const char *line, size_t length)
     return dashes == length && (dashes == MPIRUN_RULE_DASHES || dashes == RANK_RULE_DASHES);
 }
 
-/* Returns what follows a tag such as "[host:00123]" at the start of the text, or NULL. Open MPI pads
- * the pid, so "[12:30]" and "[solve.c:42]" are the job's. */
+/* Returns what follows a tag such as "[host:00123]" at the start of the text, or NULL. Open MPI
+ * pads the pid, so "[12:30]" and "[solve.c:42]" are the job's. */
 static const char *skip_tag(const char *text)
 {
     if (text[0] != '[') {
@@ -81,7 +82,7 @@ static const char *skip_tag(const char *text)
     return digits >= PID_DIGITS_MIN && colon[1 + digits] == ']' ? colon + 2 + digits : NULL;
 }
 
-/* Also "[host][[20028,1],2][btl_tcp_frag.c:135:...] ...", with which a rank reports a broken connection. */
+/* Also "[host][[20028,1],2][btl_tcp_frag.c:135:...] ...", about a broken connection. */
 static bool is_library_line(const char *line)
 {
     const size_t host = line[0] == '[' ? strcspn(line + 1, "[] ") : 0;
@@ -102,7 +103,7 @@ static bool is_launcher_line(const char *line)
            strstr(line, " mca_btl_tcp_frag_") != NULL; /* also in the second half of a line */
 }
 
-/* Whether a line is not the job's. Of the loader's warnings, only that about libcairnmpi is hidden. */
+/* Whether a line is not the job's. The loader's warnings count only for libcairnmpi. */
 static bool is_hidden(const char *line)
 {
     return is_library_line(line) || is_launcher_line(line) || starts_with_any(line, slurm_prefixes) ||
@@ -137,7 +138,7 @@ static const char *find_interruption(const char *line, size_t length)
 }
 
 /* ---------------------------------------------------------------- consuming input
- * Each function classifies the start of `data`, and returns the number of bytes that it has consumed:
+ * Each function classifies the start of `data`, and returns the number of bytes consumed:
  * 0 if it needs more input. */
 
 typedef enum urgency {
@@ -173,7 +174,7 @@ static size_t consume_incomplete_line(cairn_filter *filter, const char *data, si
     return urgent == NO_MORE_INPUT && is_library_line(start) ? bytes : show(filter, data, bytes);
 }
 
-/* A rank's library may write a block in parts, with a line of Cairn from another rank in between. */
+/* A rank's library may write a block in parts, with another rank's line in between. */
 static void show_cairn_lines(cairn_filter *filter, const char *block, size_t bytes)
 {
     for (const char *line = block, *next; line < block + bytes; line = next) {
@@ -206,7 +207,7 @@ static size_t consume_block(cairn_filter *filter, const char *data, size_t bytes
     return urgent == MAY_WAIT ? 0 : show(filter, data, rule_bytes);
 }
 
-/* Consumes what is hidden in a line whose newline has been replaced by a NUL. Returns 0 if nothing is. */
+/* Consumes what is hidden in a line that ends with a NUL. Returns 0 if nothing is. */
 static size_t consume_hidden(cairn_filter *filter, const char *line, size_t length)
 {
     const bool continues_line = filter->console->err_mid_line;

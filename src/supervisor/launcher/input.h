@@ -1,9 +1,9 @@
 /* Standard input for rank 0. Every launch reads it from the beginning, and so does a replacement of
  * rank 0.
  *
- * The supervisor's own standard input is never consumed, so a script can start one job for each line
- * that it reads. A file is reopened. A pipe is copied with tee(2), which leaves the data in it, and is
- * therefore usable only if it holds the entire input: its writer must have closed it. */
+ * The supervisor's own standard input is never consumed, so a script can start one job for each
+ * line that it reads. A file is reopened. A pipe is copied with tee(2), which leaves the data in
+ * it, and is therefore usable only if it holds the entire input: its writer must have closed it. */
 #ifndef CAIRN_SUPERVISOR_LAUNCHER_INPUT_H
 #define CAIRN_SUPERVISOR_LAUNCHER_INPUT_H
 

@@ -54,8 +54,8 @@ static bool is_missing(const cairn_elf *cairnmpi, const char *symbol)
     return false;
 }
 
-/* Open MPI's mpi.h gives C++ code the classes of the namespace MPI, with inline virtual methods. The
- * compiler emits all of those, used or not, and some call functions that libcairnmpi lacks. */
+/* Open MPI's mpi.h gives C++ code the classes of the namespace MPI, with inline virtual methods.
+ * The compiler emits all of those, used or not, and some call functions that libcairnmpi lacks. */
 static bool is_from_cxx_bindings(const cairn_elf *file, const char *symbol)
 {
     cairn_elf_symbol other;
@@ -111,8 +111,8 @@ static void inspect_library(const char *path, const cairn_elf *cairnmpi, cairn_i
     }
 }
 
-/* The program's loader lists the libraries that it would load, those of LD_PRELOAD included, in lines
- * such as "\tlibm.so.6 => /lib/libm.so.6 (0x00007f5d)". Returns false if it fails. */
+/* The program's loader lists the libraries that it would load, those of LD_PRELOAD included, in
+ * lines such as "\tlibm.so.6 => /lib/libm.so.6 (0x00007f5d)". Returns false if it fails. */
 static bool inspect_libraries(const char *loader, const char *program, const cairn_elf *cairnmpi,
                               cairn_inspection *found)
 {

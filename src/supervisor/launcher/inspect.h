@@ -1,5 +1,5 @@
-/* What the dynamic symbols of a program and of its libraries show about its use of MPI and of Cairn.
- * The program is not run. */
+/* What the dynamic symbols of a program and of its libraries show about its use of MPI and of
+ * Cairn. The program is not run. */
 #ifndef CAIRN_SUPERVISOR_LAUNCHER_INSPECT_H
 #define CAIRN_SUPERVISOR_LAUNCHER_INSPECT_H
 

@@ -30,8 +30,8 @@ static bool build_command(const cairn_launch_plan *plan, const cairn_scratch *sc
     return !command->is_out_of_memory;
 }
 
-/* Records the command with which ranks spawn a replacement (process/recovery/origin.c). A failure is
- * not reported here: with a full disk the launch fails anyway. */
+/* Records the command with which ranks spawn a replacement (process/recovery/origin.c). A failure
+ * is not reported here: with a full disk the launch fails anyway. */
 static void write_spawn_command(const cairn_launch_plan *plan)
 {
     char path[CAIRN_PATH_BYTES];

@@ -36,7 +36,7 @@ typedef struct cairn_launch_plan {
 
 typedef struct cairn_launcher {
     const char *name; /* of the executable, and for --launcher */
-    /* Its standard input goes to rank 0 alone. A launcher that would copy it to all ranks gets none. */
+    /* Its standard input goes to rank 0 alone. Otherwise it gets none. */
     bool forwards_input;
     /* The tasks in Slurm's messages are the ranks, and not the launcher's daemons. */
     bool tasks_are_ranks;

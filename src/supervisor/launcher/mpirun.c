@@ -74,8 +74,8 @@ static cairn_status probe(const cairn_run_options *options, cairn_launcher_trait
                     !is_in_environment(openmpi->launcher_prefix, openmpi->default_hostfile),
         .has_anchor =
             options->in_place && openmpi->agent_without_epoll != NULL && cairn_config_number(CONFIG_SPAWNS, 1) > 0,
-        /* When Slurm ends a job it sends SIGTERM to all processes at once, and SIGKILL after KillWait.
-         * In between the ranks take a last snapshot, so mpirun and its daemons must stay alive. */
+        /* When Slurm ends a job it sends SIGTERM to all processes at once, and SIGKILL after
+         * KillWait. The ranks need mpirun and its daemons for a last snapshot in between. */
         .blocks_sigterm = options->allocation.nodes.count > 0 && can_block_sigterm(),
         /* A user who sets the verbosity may have turned the reports off. */
         .reports_rank_ends = !is_set(options, openmpi, openmpi->end_reports),
@@ -114,9 +114,9 @@ static void add_launcher_parameter(const builder *b, const char *name, const cha
     add_default(b, name, CAIRN_ARGV(b->openmpi->launcher_option, name, value));
 }
 
-/* mpirun binds each of up to two ranks to one core, and each of more ranks to at most a socket. That
- * confines a rank's threads as well, the program's and those that write snapshots. So a rank that
- * has a host (almost) to itself is not bound. */
+/* mpirun binds each of up to two ranks to one core, and each of more ranks to at most a socket.
+ * That confines a rank's threads as well, the program's and those that write snapshots. So a rank
+ * that has a host (almost) to itself is not bound. */
 static void add_binding(const builder *b)
 {
     static const char *const keywords[] = {"bind-to", "cpus-per-", "cpu-set", "cpu-list", "rankfile", "pe=", "PE="};
@@ -185,9 +185,10 @@ static void set_environment(const builder *b)
     const char *agent = traits->blocks_sigterm ? openmpi->agent_without_sigterm : NULL;
     char variable[VARIABLE_BYTES];
 
-    /* PMIx 4.2 may close the connection of a failed rank without telling libevent, which then ignores
-     * the next connection with that descriptor: a spawned rank hangs in MPI_Init, and its parent in
-     * MPI_Comm_spawn. epoll silently drops a closed descriptor; poll reports it, and PMIx recovers. */
+    /* PMIx 4.2 may close the connection of a failed rank without telling libevent, which then
+     * ignores the next connection with that descriptor: a spawned rank hangs in MPI_Init, and its
+     * parent in MPI_Comm_spawn. Unlike epoll, poll reports a closed descriptor, and PMIx
+     * recovers. */
     if (traits->has_anchor) {
         cairn_command_default_env(b->command, "EVENT_NOEPOLL", "1");
         agent = agent == NULL && !traits->is_local ? openmpi->agent_without_epoll : agent;
@@ -196,7 +197,7 @@ static void set_environment(const builder *b)
         (void)snprintf(variable, sizeof variable, "%s%s", openmpi->launcher_prefix, openmpi->launch_agent);
         cairn_command_setenv(b->command, variable, "%s", agent);
     }
-    /* Otherwise Slurm ends the daemons on all hosts when one host is lost, and mpirun cannot tell which. */
+    /* Otherwise Slurm ends all daemons when one host is lost, and mpirun cannot tell which. */
     if (b->plan->options->allocation.nodes.count > 0) {
         cairn_command_setenv(b->command, "SLURM_NO_KILL", "set");
     }
@@ -221,7 +222,7 @@ static void build(const cairn_launch_plan *plan, const cairn_scratch *scratch, c
         add_default(&b, openmpi->oversubscribe[0], openmpi->oversubscribe);
     }
     add_default(&b, openmpi->raw_output[0], openmpi->raw_output);
-    /* The ranks of a failed job have nothing to clean up, and the default of 2 s delays the relaunch. */
+    /* The ranks of a failed job have nothing to clean up, but get 2 s for it by default. */
     add_launcher_parameter(&b, openmpi->kill_timeout, "0");
     if (cairn_run_tolerates_failures(plan->options)) {
         add_failure_tolerance(&b);

@@ -92,8 +92,8 @@ static void describe_gap(const cairn_inspection *found, char *text, size_t capac
     }
 }
 
-/* Refuses what would give a wrong result, and warns where an option will have no effect. Without the
- * library MPI_COMM_WORLD includes the spares, so the program would compute another job's answer. */
+/* Refuses what would give a wrong result, and warns where an option will have no effect. Without
+ * the library MPI_COMM_WORLD includes the spares, so the program would solve another problem. */
 static cairn_status check_fit(const cairn_inspection *found, const cairn_run_options *options, cairn_console *console,
                               cairn_error *error)
 {

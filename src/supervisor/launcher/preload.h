@@ -1,5 +1,5 @@
-/* Whether libcairnmpi is preloaded into the program: only if --mpi or an option that needs the library
- * asks for it, and never into a program that is linked with Cairn. */
+/* Whether libcairnmpi is preloaded into the program: only if --mpi or an option that needs the
+ * library asks for it, and never into a program that is linked with Cairn. */
 #ifndef CAIRN_SUPERVISOR_LAUNCHER_PRELOAD_H
 #define CAIRN_SUPERVISOR_LAUNCHER_PRELOAD_H
 
@@ -10,8 +10,9 @@
 cairn_status cairn_preload_choose(cairn_program *program, const cairn_run_options *options, cairn_console *console,
                                   cairn_error *error);
 
-/* After a failed launch: if the library was the cause and the run can do without it, stops preloading,
- * prints why and returns true. `load_error` describes a host that could not load it, or is NULL. */
+/* After a failed launch: if the library was the cause and the run can do without it, stops
+ * preloading, prints why and returns true. `load_error` says why a host cannot load it, or is
+ * NULL. */
 bool cairn_preload_drop(cairn_program *program, const cairn_run_options *options, const char *load_error,
                         cairn_console *console);
 

@@ -60,7 +60,7 @@ bool cairn_find_own_job(const char *name, char path[CAIRN_PATH_BYTES])
     return false;
 }
 
-/* ---------------------------------------------------------------- why a program cannot be started */
+/* ---------------------------------------------------------------- diagnosis */
 
 /* Suggests a job in `directory` whose name is close to `name`, unless there is a hint already. */
 static void suggest_job(const char *directory, const char *name, char *hint, size_t capacity)
@@ -111,8 +111,8 @@ static bool is_text(const char *data, size_t bytes)
     return true;
 }
 
-/* Returns why the kernel would refuse an executable text file, or NULL. A shell would run such a file
- * itself, but mpirun reports only that it failed to start. */
+/* Returns why the kernel would refuse an executable text file, or NULL. A shell would run such a
+ * file itself, but mpirun reports only that it failed to start. */
 static const char *diagnose_script(const char *path)
 {
     char head[256];
@@ -161,7 +161,7 @@ bool cairn_program_find(cairn_program *program, const cairn_run_options *options
     if (!is_path && !is_in_path && cairn_find_own_job(name, program->path)) {
         return true;
     }
-    /* Other hosts may have the program elsewhere in their PATH, and with a hostfile only they need it. */
+    /* The path may differ on other hosts. With a hostfile only they need the program. */
     (void)cairn_path_format(program->path, NULL, "%s", name);
     if (is_in_path || options->hostfile != NULL) {
         return true;

@@ -32,8 +32,7 @@ bool cairn_program_find(cairn_program *program, const cairn_run_options *options
 bool cairn_find_in_path(const char *name, char path[CAIRN_PATH_BYTES]);
 /* Finds one of Cairn's own jobs, such as "scan", in the installation or in the build tree. */
 bool cairn_find_own_job(const char *name, char path[CAIRN_PATH_BYTES]);
-/* Resolves a path that is relative to the directory of the running `cairn`. Returns false if it does
- * not exist. */
+/* Resolves an existing path that is relative to the directory of the running `cairn`. */
 bool cairn_resolve_installed(const char *relative, char path[CAIRN_PATH_BYTES]);
 
 #endif

@@ -27,7 +27,7 @@ void cairn_report_free(cairn_report *report)
     report->ends = NULL;
 }
 
-/* Returns what follows the first `marker` in `text`, or NULL. `text` may be NULL, so calls can nest. */
+/* Returns what follows the first `marker` in `text`, or NULL. `text` may be NULL too. */
 static const char *after(const char *text, const char *marker)
 {
     const char *const found = text == NULL ? NULL : strstr(text, marker);
@@ -107,7 +107,7 @@ static void parse_exit(cairn_report *report, const char *text)
     }
 }
 
-/* "MPI_ABORT was invoked on rank 1 in ... with errorcode 75", or in Open MPI 5 "... Errorcode: 75". */
+/* "MPI_ABORT was invoked on rank 1 ... with errorcode 75"; Open MPI 5: "Errorcode: 75". */
 static void parse_abort(cairn_report *report, const char *text)
 {
     const char *const rank = after(text, "MPI_ABORT was invoked on rank ");
@@ -138,7 +138,7 @@ static void parse_lost_daemon(cairn_report *report, const char *text)
     }
 }
 
-/* Replaces each run of white space by one space: where a sentence wraps depends on the names in it. */
+/* Replaces each run of white space by one space: where a sentence wraps depends on names. */
 static void unwrap(const char *text, char *unwrapped)
 {
     char *to = unwrapped;
@@ -190,8 +190,8 @@ static void note_end(cairn_report *report, uint32_t rank, cairn_rank_end end)
     }
 }
 
-/* Open MPI 4: "[stone:00017] [[18942,0],0] ACTIVATE PROC [[18942,1],3] STATE ABORTED BY SIGNAL AT ...".
- * The ranks are job 1; job 0 is the daemons. */
+/* Open MPI 4: "[stone:00017] [[18942,0],0] ACTIVATE PROC [[18942,1],3] STATE ABORTED BY SIGNAL AT
+ * ...". The ranks are job 1; job 0 is the daemons. */
 static void parse_orte_state(cairn_report *report, const char *line)
 {
     static const struct {
@@ -262,7 +262,7 @@ static int signal_described_as(const char *text)
     return found;
 }
 
-/* "moss: task 1: Killed", or "moss: tasks 3-5,7: Exited with exit code 3", of which the first counts. */
+/* "moss: task 1: Killed", or "moss: tasks 3-5,7: Exited with exit code 3" (3 counts). */
 static void parse_task_end(cairn_report *report, const char *at)
 {
     const size_t host_length = strcspn(at, ": ");
@@ -301,8 +301,8 @@ static void parse_srun_error(cairn_report *report, const char *line)
     }
 }
 
-/* "ERROR: ld.so: object '/usr/lib/libcairnmpi.so.0' from LD_PRELOAD cannot be preloaded (REASON): ignored."
- * If a dependency is missing instead: "./program: error while loading shared libraries: REASON". */
+/* "ERROR: ld.so: object '...' from LD_PRELOAD cannot be preloaded (REASON): ignored."
+ * For a dependency: "./program: error while loading shared libraries: REASON". */
 static void parse_loader(cairn_report *report, const char *line)
 {
     const char *reason = after(line, " cannot be preloaded (");
@@ -320,8 +320,8 @@ static void parse_loader(cairn_report *report, const char *line)
     }
 }
 
-/* "[stone:00017] *** An error occurred in MPI_Put", and later "[stone:00017] *** MPI_ERR_RMA_SYNC: ...".
- * Only the first error is kept; those of other ranks follow from it. */
+/* "[stone:00017] *** An error occurred in MPI_Put", and later "[stone:00017] *** MPI_ERR_RMA_SYNC:
+ * ...". Only the first error is kept; those of other ranks follow from it. */
 static void parse_mpi_error(cairn_report *report, const char *line)
 {
     const char *const at =

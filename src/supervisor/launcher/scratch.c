@@ -17,7 +17,7 @@
 #define ID_DIGITS 16
 #define ATTEMPTS  10
 
-/* Locks a directory of this user. Returns its descriptor, or -1 if it is in use or has been removed. */
+/* Locks a directory of this user. Returns its descriptor, or -1 if it is in use or gone. */
 static int lock_directory(const char *path, int operation)
 {
     int fd = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);

@@ -68,7 +68,7 @@ bool cairn_slurm_was_requeued(void)
     return getenv("SLURM_JOB_ID") != NULL && cairn_leading_u64(getenv("SLURM_RESTART_COUNT"), 0) > 0;
 }
 
-/* ---------------------------------------------------------------- the output of Slurm's commands */
+/* ---------------------------------------------------------------- parsing */
 
 /* Copies the next word and moves *at past it. Returns false if there is none or it is too long. */
 static bool take_word(const char **at, char *word, size_t capacity)
@@ -111,8 +111,8 @@ bool cairn_slurm_lists_pmix(const char *text)
 
 /* ---------------------------------------------------------------- queries */
 
-/* Writes the name of this job for Slurm's commands. SLURM_JOB_ID is not enough in an array: the last
- * task has the array's own id, which stands for all tasks. Returns false outside a job. */
+/* Writes the name of this job for Slurm's commands. SLURM_JOB_ID is not enough in an array: the
+ * last task has the array's own id, which stands for all tasks. Returns false outside a job. */
 static bool name_job(char name[JOB_NAME_BYTES])
 {
     const char *const array = getenv("SLURM_ARRAY_JOB_ID");

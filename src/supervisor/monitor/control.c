@@ -25,9 +25,9 @@ void cairn_control_prepare(void)
     (void)signal(SIGCHLD, SIG_DFL);
 }
 
-/* A request to yield was made for this very supervisor. A request of `cairn stop` applies to a job that
- * was queued or requeued at the time: one that Slurm has restarted, or one whose batch script says so
- * with --obey-stop. Any other start is deliberate. */
+/* A request to yield was made for this very supervisor. A request of `cairn stop` applies to a job
+ * that was queued or requeued at the time: one that Slurm has restarted, or one whose batch script
+ * says so with --obey-stop. Any other start is deliberate. */
 bool cairn_control_forbids_start(const cairn_run_options *options, cairn_console *console)
 {
     char by[REQUESTER_BYTES];

@@ -1,5 +1,5 @@
-/* Requests that reach the supervisor from outside, during launches and between them: signals, and the
- * file DIR/stop (rundir/stop_request.h). */
+/* Requests that reach the supervisor from outside, during launches and between them: signals, and
+ * the file DIR/stop (rundir/stop_request.h). */
 #ifndef CAIRN_SUPERVISOR_MONITOR_CONTROL_H
 #define CAIRN_SUPERVISOR_MONITOR_CONTROL_H
 

@@ -1,7 +1,7 @@
-/* The watchdog of --watch deadlock. It samples what every rank is waiting for (rundir/blocked.h), and
- * gives each two consecutive samples to the detector (detector/deadlock.h). Before a deadlocked job is
- * ended, its state is saved: in a snapshot if all ranks wait at safe points, and otherwise in one file
- * for each rank, which the ranks write themselves (process/snapshot/deadlocked.c). */
+/* The watchdog of --watch deadlock. It samples what every rank is waiting for (rundir/blocked.h),
+ * and gives each two consecutive samples to the detector (detector/deadlock.h). Before a deadlocked
+ * job is ended, its state is saved: in a snapshot if all ranks wait at safe points, and otherwise
+ * in one file for each rank, which the ranks write themselves (process/snapshot/deadlocked.c). */
 #ifndef CAIRN_SUPERVISOR_MONITOR_DEADLOCK_H
 #define CAIRN_SUPERVISOR_MONITOR_DEADLOCK_H
 

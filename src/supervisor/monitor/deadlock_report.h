@@ -1,5 +1,5 @@
-/* Explains a deadlock to the user: in messages, in DIR/deadlock.json and, if the run was traced, in the
- * diagram DIR/deadlock.html. */
+/* Explains a deadlock: in messages, in DIR/deadlock.json and, with a trace, in
+ * DIR/deadlock.html. */
 #ifndef CAIRN_SUPERVISOR_MONITOR_DEADLOCK_REPORT_H
 #define CAIRN_SUPERVISOR_MONITOR_DEADLOCK_REPORT_H
 
@@ -14,13 +14,13 @@ typedef struct cairn_deadlock {
     uint32_t stuck_count;
     uint32_t *cycle; /* each of these ranks waits for the next, and the last for the first */
     uint32_t cycle_length;
-    /* For each rank, what became of the request for its state. NULL: a snapshot was taken instead. */
+    /* What became of the request for each rank's state. NULL: a snapshot was taken. */
     const cairn_blocked *states;
 } cairn_deadlock;
 
 /* Writes "deadlock: 0 waits for a message from 1, 1 waits for ...". */
 void cairn_deadlock_describe(const cairn_deadlock *deadlock, char *text, size_t capacity);
-/* Prints the details and writes the files, after the launch has ended. `snapshot` is the newest one. */
+/* Prints the details and writes the files, after the launch. `snapshot` is the newest one. */
 void cairn_deadlock_report(const cairn_deadlock *deadlock, const cairn_launch_plan *plan, uint64_t snapshot,
                            cairn_console *console);
 /* The part of that which says where the ranks' states are, and which of them are missing. */

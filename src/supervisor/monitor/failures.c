@@ -55,8 +55,8 @@ cairn_awaited cairn_failures_wait(const cairn_ranks *ranks, bool in_place)
     if (sum.failed > 0 || (sum.finished > 0 && sum.exited + gone >= ranks->count)) {
         return (cairn_awaited){CAIRN_WAIT_FOR_LAUNCHER, EXIT_SECONDS, -1};
     }
-    /* A finished rank knew that no work was left anywhere. If a rank on another host dies after that,
-     * it leaves no exit status, and no other rank misses it. */
+    /* A finished rank knew that no work was left anywhere. If a rank on another host dies after
+     * that, it leaves no exit status, and no other rank misses it. */
     if (sum.finished > 0 && sum.finished == sum.exited) {
         return (cairn_awaited){CAIRN_WAIT_FOR_LAUNCHER, LAST_SECONDS, -1};
     }

@@ -43,8 +43,8 @@ static bool has_vanished(const cairn_heartbeat *rank)
     return cairn_rank_has_joined(rank) && rank->exit < 0 && !cairn_heartbeat_succeeded(rank);
 }
 
-/* The rank with the most telling nonzero exit status, or -1: a failure of the job's own comes before a
- * stop, and a stop before a request to restart. */
+/* The rank with the most telling nonzero exit status, or -1: a failure of the job's own comes
+ * before a stop, and a stop before a request to restart. */
 static int32_t find_nonzero_exit(const cairn_ranks *ranks)
 {
     int32_t found = -1;
@@ -254,7 +254,7 @@ static cairn_verdict judge_unjoined(const cairn_evidence *e)
 
         return is_crash(signal) ? cairn_verdict_failed(SIGNAL_STATUS + signal, "%s", loss.text) : loss;
     }
-    /* mpirun counts such a rank several times. It may then think that all have ended, and fail itself. */
+    /* mpirun counts such a rank several times. It may think that all have ended, and fail. */
     if (report->first_abnormal_by_signal && !e->plan->traits->is_local) {
         return cairn_startup_early_end(report->first_abnormal_rank);
     }
@@ -337,7 +337,7 @@ static cairn_verdict judge_ending(const cairn_evidence *e)
     if (launcher_status(e) == 0 && !tolerates_failures) {
         return judge_success(e);
     }
-    /* Even if all ranks had finished, their output may be lost. An answer twice is better than none. */
+    /* Even finished ranks' output may be lost with it. An answer twice is better than none. */
     if (WIFSIGNALED(e->wait_status) && e->report.failed_rank < 0) {
         return cairn_verdict_restart("%s was killed (signal %d)", e->plan->options->launcher->name,
                                      WTERMSIG(e->wait_status));
@@ -352,8 +352,8 @@ static cairn_verdict judge_ending(const cairn_evidence *e)
     return e->ranks.joined == 0 ? judge_unjoined(e) : judge_failure(e);
 }
 
-/* Whether the program may have cut its work short because of a request to stop. Slurm sends SIGTERM to
- * the ranks as well as to the supervisor, and many programs then leave their loop and exit with 0. */
+/* Whether the program may have cut its work short because of a request to stop. Slurm sends SIGTERM
+ * to the ranks as well as to the supervisor, and many programs then exit early with 0. */
 static bool may_have_left_early(const cairn_evidence *e)
 {
     const bool by_signal = e->shutdown->by_signal;

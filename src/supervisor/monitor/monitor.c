@@ -129,7 +129,7 @@ static void announce_shutdown(cairn_monitor *m)
     cairn_control_announce(m->control, plan);
 }
 
-/* An unmodified program has no snapshots, so it gets SIGUSR1 as it would under the launcher alone. */
+/* An unmodified program has no snapshots, so it gets SIGUSR1 as it would without Cairn. */
 static void forward_sigusr1(const cairn_monitor *m)
 {
     const cairn_launch_plan *const plan = m->evidence.plan;
@@ -144,8 +144,8 @@ static void forward_sigusr1(const cairn_monitor *m)
 }
 
 /* Stops ranks that have nothing to save like any program: with SIGTERM and time to clean up. mpirun
- * would give them none, and would kill the others as soon as one has ended. So it is suspended until no
- * rank is left on this host, and then ends those on other hosts. */
+ * would give them none, and would kill the others as soon as one has ended. So it is suspended
+ * until no rank is left on this host, and then ends those on other hosts. */
 static void terminate_ranks(cairn_monitor *m)
 {
     const cairn_launch_plan *const plan = m->evidence.plan;
@@ -231,8 +231,8 @@ static cairn_verdict run_watchdogs(cairn_monitor *m, double now)
                                                  : cairn_stall_check_hang(&m->stall, evidence, m->console, now);
 }
 
-/* Ends the transactions of coordinators that have died. A table may be slow to respond and this loop
- * must not block, so a child does the work. If that cannot start, the next tick tries again. */
+/* Ends the transactions of coordinators that have died. A table may be slow to respond and this
+ * loop must not block, so a child does the work. The next tick retries a failed start. */
 static void resolve_transactions(cairn_monitor *m)
 {
     const cairn_child resolver = {
@@ -291,7 +291,7 @@ static void pass_output(cairn_monitor *m, double now)
         cairn_filter_feed(&m->filter, data, bytes, now);
     }
     while ((bytes = read_pipe(&m->launch->out, data)) > 0) {
-        /* A full disk, or `cairn run ... | head`: the job would compute in vain, and so would a relaunch. */
+        /* A full disk, or `cairn run ... | head`: this launch is in vain, and so is another. */
         if (!m->output_has_failed && !cairn_console_write_out(m->console, data, bytes)) {
             m->output_has_failed = true;
             m->verdict = cairn_verdict_failed(CAIRN_EXIT_IO, "standard output: %s", strerror(errno));
@@ -335,9 +335,9 @@ static void handle_events(cairn_monitor *m, double deadline)
     }
 }
 
-/* Reads the output that is left. A rank that has outlived the launcher may keep the pipes open, so there
- * is a timeout. The daemons of other hosts report the ends of their ranks through connections of their
- * own, which may lag behind the launcher. */
+/* Reads the output that is left. A rank that has outlived the launcher may keep the pipes open, so
+ * there is a timeout. The daemons of other hosts report the ends of their ranks through connections
+ * of their own, which may lag behind the launcher. */
 static void drain(cairn_monitor *m)
 {
     const double ended = cairn_monotonic();

@@ -1,6 +1,6 @@
-/* Watches one launch until it has ended. One poll loop passes the job's output on, forwards requests to
- * the ranks, and on every tick reads the heartbeats and runs the watchdogs. A watchdog that returns a
- * verdict ends the launch; otherwise the judge gives the verdict afterwards. */
+/* Watches one launch until it has ended. One poll loop passes the job's output on, forwards
+ * requests to the ranks, and on every tick reads the heartbeats and runs the watchdogs. A watchdog
+ * that returns a verdict ends the launch; otherwise the judge gives the verdict afterwards. */
 #ifndef CAIRN_SUPERVISOR_MONITOR_MONITOR_H
 #define CAIRN_SUPERVISOR_MONITOR_MONITOR_H
 

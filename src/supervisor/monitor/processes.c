@@ -35,8 +35,8 @@ static bool matches(const search *s, pid_t pid)
            (!s->ranks_only || cairn_proc_has_env(pid, RANK_VARIABLE, NULL));
 }
 
-/* Sets s->found. Must be called until it returns false, which frees the search. A process is checked
- * again after its handle has been opened, so a reused pid is never signalled. */
+/* Sets s->found. Must be called until it returns false, which frees the search. A process is
+ * checked again after its handle has been opened, so a reused pid is never signalled. */
 static bool find_next(search *s)
 {
     for (pid_t pid; cairn_pid_close(&s->found), (pid = cairn_proc_next(&s->all)) > 0;) {
@@ -124,7 +124,7 @@ bool cairn_processes_ranks_catch(const char *run_id, int signal)
 void cairn_processes_end_late_ranks(const char *run_id)
 {
     for (search s = search_for(run_id, true); find_next(&s);) {
-        /* Cairn would catch SIGTERM and wait for the launcher, although there is nothing to save. */
+        /* Cairn would catch SIGTERM and wait for the launcher, with nothing to save. */
         if (has_loaded_cairn(s.found.pid)) {
             (void)cairn_pid_signal(&s.found, SIGKILL);
         } else if (!cairn_proc_catches(s.found.pid, SIGTERM)) {

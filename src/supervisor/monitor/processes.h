@@ -1,6 +1,6 @@
-/* The processes of a run on this host. A process belongs to the run if its environment has the run's
- * random id, so the ranks' own children are included. On other hosts the launcher's daemons end their
- * ranks when they lose the launcher. */
+/* The processes of a run on this host. A process belongs to the run if its environment has the
+ * run's random id, so the ranks' own children are included. On other hosts the launcher's daemons
+ * end their ranks when they lose the launcher. */
 #ifndef CAIRN_SUPERVISOR_MONITOR_PROCESSES_H
 #define CAIRN_SUPERVISOR_MONITOR_PROCESSES_H
 
@@ -10,8 +10,8 @@
 
 /* Whether the run has any process here. */
 bool cairn_processes_exist(const char *run_id);
-/* Kills them all, and waits until they have ended. A rank that has lost its launcher would otherwise
- * keep writing into DIR beside the next launch. */
+/* Kills them all, and waits until they have ended. A rank that has lost its launcher would
+ * otherwise keep writing into DIR beside the next launch. */
 void cairn_processes_kill(const char *run_id);
 
 /* These three concern the ranks and their children, but not the launcher. */
@@ -20,7 +20,7 @@ void cairn_processes_kill(const char *run_id);
 unsigned cairn_processes_signal_ranks(const char *run_id, int signal);
 /* Whether there are ranks, and all of them have a handler for the signal. */
 bool cairn_processes_ranks_catch(const char *run_id, int signal);
-/* Ends the ranks that the launcher, now suspended, was still starting when the others got SIGTERM. */
+/* Ends the ranks that the suspended launcher was still starting when the others got SIGTERM. */
 void cairn_processes_end_late_ranks(const char *run_id);
 
 /* What has been loaded into the processes other than the launcher. */

@@ -29,8 +29,8 @@ static double estimate_time_left(cairn_progress_display *display, uint32_t launc
     return display->base_time > 0 && gained > 0.005 && elapsed > 1 ? (1 - fraction) * elapsed / gained : -1;
 }
 
-/* The job is as far as its furthest rank. Writes ", 62%, step 629, snapshot 4, 6 min left" or a part of
- * it. Returns false if no rank has reported a fraction or a step. */
+/* The job is as far as its furthest rank. Writes ", 62%, step 629, snapshot 4, 6 min left" or a
+ * part of it. Returns false if no rank has reported a fraction or a step. */
 static bool describe(cairn_progress_display *display, const cairn_ranks *ranks, double now, char *text, size_t capacity)
 {
     double fraction = -1;

@@ -1,6 +1,6 @@
-/* Shows the job's progress: as a bar on a terminal, as lines in a log, and in a Slurm job as the comment
- * that squeue prints. Lines and comments come after 10 s and then at doubling intervals, so that a long
- * job floods neither its log nor Slurm's controller. */
+/* Shows the job's progress: as a bar on a terminal, as lines in a log, and in a Slurm job as the
+ * comment that squeue prints. Lines and comments come after 10 s and then at doubling intervals, so
+ * that a long job floods neither its log nor Slurm's controller. */
 #ifndef CAIRN_SUPERVISOR_MONITOR_PROGRESS_H
 #define CAIRN_SUPERVISOR_MONITOR_PROGRESS_H
 
@@ -20,7 +20,7 @@ typedef struct cairn_progress_display {
 
     cairn_backoff printed, published;
     char last_line[160];
-    /* The time left is estimated from the speed since `base_time`, which is 0 until there is a base. */
+    /* The time left is estimated from the speed since `base_time`; 0: there is no base yet. */
     bool has_fraction;
     uint32_t launch;
     double fraction, base_time, base_fraction;

@@ -1,5 +1,5 @@
 /* The ranks of a launch, as their latest heartbeats show them (rundir/heartbeat.h). Spares and the
- * anchor are not among them; a replacement continues under the number of the rank that it replaces. */
+ * anchor are not among them; a replacement has the number of the rank that it replaces. */
 #ifndef CAIRN_SUPERVISOR_MONITOR_RANKS_H
 #define CAIRN_SUPERVISOR_MONITOR_RANKS_H
 
@@ -32,8 +32,8 @@ static inline bool cairn_rank_has_joined(const cairn_heartbeat *rank)
 bool cairn_rank_is_dead(const cairn_heartbeat *rank);
 /* The number of ranks whose phase is between `first` and `last`, inclusive. */
 uint32_t cairn_ranks_in_phases(const cairn_ranks *ranks, cairn_phase first, cairn_phase last);
-/* Whether the acceptors' disks are full or have failed. Then no snapshot can be committed, and no rank
- * can be declared lost. */
+/* Whether the acceptors' disks are full or have failed. Then no snapshot can be committed, and no
+ * rank can be declared lost. */
 bool cairn_ranks_lack_consensus(const cairn_ranks *ranks);
 
 #endif

@@ -1,6 +1,6 @@
-/* The supervisor's requests to the ranks of a launch. They go through a file (rundir/run_request.h),
- * which works on every host and under every launcher. A signal would not: the program may have its own
- * handler, and a shell script around it would be killed. */
+/* The supervisor's requests to the ranks of a launch. They go through a file
+ * (rundir/run_request.h), which works on every host and under every launcher. A signal would not:
+ * the program may have its own handler, and a shell script around it would be killed. */
 #ifndef CAIRN_SUPERVISOR_MONITOR_REQUESTS_H
 #define CAIRN_SUPERVISOR_MONITOR_REQUESTS_H
 

@@ -1,5 +1,5 @@
-/* Watchdogs for a job that makes no progress: a hang, in which no rank does anything, and a livelock,
- * in which the ranks are busy but the job's reported progress stands still. */
+/* Watchdogs for a job that makes no progress: a hang, in which no rank does anything, and a
+ * livelock, in which the ranks are busy but the job's reported progress stands still. */
 #ifndef CAIRN_SUPERVISOR_MONITOR_STALL_H
 #define CAIRN_SUPERVISOR_MONITOR_STALL_H
 

@@ -53,9 +53,9 @@ static bool track_ranks(cairn_startup_watch *watch, const cairn_evidence *eviden
     return uses_cairn;
 }
 
-/* A rank that ends during MPI_Init leaves no heartbeat, and while failures are tolerated mpirun lets
- * the others wait for it forever. Returns such a rank, or -1. Those of this host are looked up in the
- * process table; for the others there is only mpirun's report. */
+/* A rank that ends during MPI_Init leaves no heartbeat, and while failures are tolerated mpirun
+ * lets the others wait for it forever. Returns such a rank, or -1. Those of this host are looked up
+ * in the process table; for the others there is only mpirun's report. */
 static int32_t find_early_end(cairn_startup_watch *watch, const cairn_evidence *evidence, double now)
 {
     const uint32_t count = cairn_plan_ranks(evidence->plan);

@@ -1,4 +1,4 @@
-/* A watchdog for the time before the ranks have joined the job, when there are no heartbeats yet. */
+/* A watchdog for the time before the ranks have joined the job and sent heartbeats. */
 #ifndef CAIRN_SUPERVISOR_MONITOR_STARTUP_H
 #define CAIRN_SUPERVISOR_MONITOR_STARTUP_H
 

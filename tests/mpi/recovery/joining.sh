@@ -3,7 +3,7 @@
 # With spares mpirun ends nobody for another one's sake. A launch in which not all can join ends
 # all the same.
 in_memory=yes
-# shellcheck source-path=SCRIPTDIR source=common.sh
+# shellcheck source-path=SCRIPTDIR source=../common.sh
 . "$(dirname "$0")/../common.sh"
 limit=30
 job=("$jobs/heat" --size 10 --steps 1)

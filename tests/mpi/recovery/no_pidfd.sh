@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Without pidfd_open and pidfd_send_signal (Linux 4.18, old container profiles) `cairn run` still
 # stops a job with a last snapshot, signals a plain program, and kills what a launch leaves behind.
-# shellcheck source-path=SCRIPTDIR source=common.sh
+# shellcheck source-path=SCRIPTDIR source=../common.sh
 in_memory=yes
 . "$(dirname "$0")/../common.sh"
 old_kernel=$tools/preload_no_pidfd.so

@@ -2,7 +2,7 @@
 # The process that commits snapshots dies in the middle of a commit, and a spare takes its place.
 # All go back to the newest snapshot that was chosen, also if nobody who lives had heard of it.
 in_memory=yes
-# shellcheck source-path=SCRIPTDIR source=common.sh
+# shellcheck source-path=SCRIPTDIR source=../common.sh
 . "$(dirname "$0")/../common.sh"
 export CAIRN_SPAWNS=0
 dir=$room/dir said=$room/said

@@ -4,7 +4,7 @@
 # that is to carry the process can learn so from the anchor alone. Whether it has heard of the view
 # before the anchor follows it is a race, so several jobs run at once.
 in_memory=yes
-# shellcheck source-path=SCRIPTDIR source=common.sh
+# shellcheck source-path=SCRIPTDIR source=../common.sh
 . "$(dirname "$0")/../common.sh"
 export CAIRN_SPAWNS=4
 [ ${#raw[@]} -eq 0 ] || skip "Open MPI 5 cannot spawn"

@@ -2,7 +2,7 @@
 # timeout: 200
 # What a job that crashes on its way out is called: done only if all processes had said that they
 # succeeded. And faults that the next launch would have again are not followed by one.
-# shellcheck source-path=SCRIPTDIR source=common.sh
+# shellcheck source-path=SCRIPTDIR source=../common.sh
 in_memory=yes
 . "$(dirname "$0")/../common.sh"
 

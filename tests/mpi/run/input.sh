@@ -4,7 +4,7 @@
 # and who takes the place of process 0. A script that reads the same input loses nothing of it.
 # shellcheck disable=SC2016 # other shells expand these words
 in_memory=yes
-# shellcheck source-path=SCRIPTDIR source=common.sh
+# shellcheck source-path=SCRIPTDIR source=../common.sh
 . "$(dirname "$0")/../common.sh"
 export CAIRN_SPAWNS=0
 in_place='^cairn: process 0 recovered in place'

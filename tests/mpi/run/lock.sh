@@ -3,7 +3,7 @@
 # wide
 # Two runs on different hosts in one DIR, on a file system whose flock does not exclude other hosts:
 # the second one is refused.
-# shellcheck source-path=SCRIPTDIR source=common.sh
+# shellcheck source-path=SCRIPTDIR source=../common.sh
 in_memory=yes
 . "$(dirname "$0")/../common.sh"
 . "$(dirname "$0")/../serve/serve_common.bash"

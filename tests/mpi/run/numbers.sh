@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 60
 # A number in the environment is used as it was validated, or is refused.
-# shellcheck source-path=SCRIPTDIR source=common.sh
+# shellcheck source-path=SCRIPTDIR source=../common.sh
 in_memory=yes
 . "$(dirname "$0")/../common.sh"
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # A run knows its standard input and its program, and a finished run is not replaced in silence.
-# shellcheck source-path=SCRIPTDIR source=common.sh
+# shellcheck source-path=SCRIPTDIR source=../common.sh
 in_memory=yes
 . "$(dirname "$0")/../common.sh"
 dir=$room/dir
