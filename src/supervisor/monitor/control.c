@@ -125,8 +125,8 @@ void cairn_control_announce(const cairn_control *control, const char *plan)
 {
     const char *const requester = control->shutdown.requester;
 
-    cairn_console_print(control->console, "%s%s (the job is killed after %g s%s)", requester, plan,
-                        control->options->grace, requester[0] == '\0' ? ", or on a second signal" : "");
+    cairn_console_print(control->console, "%s%s (grace period %g s%s)", requester, plan, control->options->grace,
+                        requester[0] == '\0' ? "; a second signal kills the job" : "");
 }
 
 void cairn_control_pause(cairn_control *control, double seconds)
