@@ -63,7 +63,7 @@ static bool open_library(char path[CAIRN_PATH_BYTES], cairn_elf *library)
     return false;
 }
 
-/* Looks through `env NAME=VALUE... PROGRAM`, unless env has options or changes what is loaded. */
+/* Looks through `env NAME=VALUE... PROGRAM`. Returns "" if env has options or sets LD_*. */
 static const char *skip_env(const cairn_program *program, const char *const *job)
 {
     if (strcmp(cairn_path_base(job[0]), "env") != 0) {
@@ -77,7 +77,7 @@ static const char *skip_env(const cairn_program *program, const char *const *job
             break;
         }
     }
-    return NULL;
+    return "";
 }
 
 static void describe_gap(const cairn_inspection *found, char *text, size_t capacity)
@@ -163,7 +163,7 @@ cairn_status cairn_preload_choose(cairn_program *program, const cairn_run_option
     if (!has_library && (is_forced || options->preload == CAIRN_PRELOAD_AUTO)) {
         return cairn_fail(error, CAIRN_E_INVALID, "--mpi: this installation of Cairn has no " LIBRARY_NAME);
     }
-    const cairn_inspection found = executable != NULL ? cairn_inspect(executable, &library) : (cairn_inspection){0};
+    const cairn_inspection found = cairn_inspect(executable, &library);
     const fit fits = fit_of(&found);
     const cairn_status status = check_fit(&found, options, console, error);
     cairn_elf_close(&library);
@@ -180,7 +180,7 @@ cairn_status cairn_preload_choose(cairn_program *program, const cairn_run_option
         program->kind = CAIRN_PROGRAM_UNMODIFIED;
     }
     if (program->kind == CAIRN_PROGRAM_UNMODIFIED && !options->quiet) {
-        announce_unmodified(executable != NULL ? executable : program->name, options, console);
+        announce_unmodified(executable[0] != '\0' ? executable : program->name, options, console);
     }
     return program->is_preloaded ? list_libraries(program, error) : CAIRN_OK;
 }
