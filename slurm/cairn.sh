@@ -32,7 +32,7 @@ cairn_find() {
         fi
     done
     if [[ $2 == */* ]]; then
-        cairn_log "$2 is not there, or no program"
+        cairn_log "$2 does not exist or is not executable"
     else
         cairn_log "$2 is not in CAIRN_HOME ($CAIRN_HOME), nor in PATH"
     fi
@@ -141,7 +141,7 @@ cairn_again() {
 cairn_told= # a signal has come: the time limit is near, or the job is to leave
 cairn_on_signal() {
     if [ -z "$cairn_told" ]; then
-        cairn_log "told to leave: a last snapshot is taken"
+        cairn_log "asked to stop: taking a last snapshot"
     fi
     cairn_told=1
     # USR2, since it may have got the signal as well, and a second TERM would kill at once.
@@ -155,12 +155,12 @@ cairn_requeue() {
     restarts=$(cairn_ask Restarts)
     if [ -n "$state" ] && { [ "$state" != RUNNING ] || [ "${restarts:-$count}" != "$count" ]; }; then
         cairn_log "$why; Slurm has taken the job already (${state}, restart ${restarts:-?}): nothing to do here"
-        [ "${restarts:-$count}" != "$count" ] || cairn_log "if it does not start again: $(cairn_again) goes on with it"
+        [ "${restarts:-$count}" != "$count" ] || cairn_log "if it does not start again: $(cairn_again) resumes it"
         return 0
     fi
     if [ "$count" -ge "$most" ]; then
         cairn_log "$why; not requeued: it was restarted $count times, and CAIRN_REQUEUES is $most"
-        cairn_log "$(cairn_again) goes on with it"
+        cairn_log "$(cairn_again) resumes it"
         return 69
     fi
     cairn_log "$why; requeueing, restart $((count + 1)) of at most $most"
@@ -171,7 +171,7 @@ cairn_requeue() {
         fi
         sleep 5
     done
-    cairn_log "it could not be requeued: $(cairn_again) goes on with it"
+    cairn_log "it could not be requeued: $(cairn_again) resumes it"
     return 75
 }
 
@@ -264,11 +264,11 @@ cairn_batch() {
     85)
         # A request to make room may be gone by now, with whoever made it at work.
         if wish=$(cat "$CAIRN_DIR/stop" 2>/dev/null) && [[ $wish != 'cairn-stop 1 yield'* ]]; then
-            cairn_log "stopped for good, by cairn stop: not requeued"
+            cairn_log "stopped by cairn stop: not requeued"
             exit 85
         fi
         if cairn_is_taken "$wish" "$pid"; then
-            cairn_log "another cairn run goes on in $CAIRN_DIR: not requeued"
+            cairn_log "another cairn run has taken over $CAIRN_DIR: not requeued"
             exit 85
         fi
         cairn_requeue "stopped after a last snapshot"

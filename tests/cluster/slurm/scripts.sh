@@ -20,7 +20,7 @@ limited() {
     await 60 "time limit" on head scontrol update JobId="$id" TimeLimit=60
     await 100 "time limit" says 'start 1 on'
     ends_well "time limit"
-    expect_text "$log" 'told to leave: a last snapshot is taken' "time limit"
+    expect_text "$log" 'asked to stop: taking a last snapshot' "time limit"
     expect_text "$log" 'stopped after a last snapshot; requeueing, restart 1 of at most 100' "time limit"
     expect_text "$log" 'restarted from snapshot' "time limit"
 }

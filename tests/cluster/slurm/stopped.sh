@@ -20,7 +20,7 @@ told_to_stop() {
     expect_text "$out" 'stopped after .* s; the newest committed snapshot is [0-9]' "stop"
     await 20 "stop" is_over
     [ "$(on head scontrol show job "$id" | sed -n 's/.*ExitCode=\([0-9]*\):.*/\1/p')" = 85 ] || fail "stop: not 85"
-    expect_text "$log" 'stopped for good, by cairn stop: not requeued' "stop"
+    expect_text "$log" 'stopped by cairn stop: not requeued' "stop"
     on head scontrol requeue "$id" # somebody hands it in again nevertheless
     await 60 "stop" says 'has a stop request from `cairn stop` .*: not started'
     await 20 "stop" is_over
@@ -37,7 +37,7 @@ cancelled() {
     on head scancel "$id"
     await 30 "cancelled" is_over
     await 20 "cancelled" says 'Slurm has taken the job already \(.*\): nothing to do here'
-    await 20 "cancelled" says "CAIRN_DIR=$dir sbatch $top/slurm/bank.sbatch ${slow[*]} goes on with it"
+    await 20 "cancelled" says "CAIRN_DIR=$dir sbatch $top/slurm/bank.sbatch ${slow[*]} resumes it"
     [ "$(state_of "$id")" = CANCELLED ] || fail "cancelled: $(state_of "$id")"
     cancelled=$dir
     CAIRN_DIR=$cancelled submit bank --hold -- "${slow[@]}"
