@@ -65,7 +65,7 @@ static const cairn_usage_row option_rows[] = {
     USAGE_UNSIGNED("seed", 0, bank, plan[PLAN_SEED], "S", 0, 0x1p64, "seed of the random transfers (default 1)"),
     USAGE_UNSIGNED("work", 0, bank, work, "MICROSECONDS", 0, 1e7,
                    "sleep before each transfer, to make the run last (default 0)"),
-    USAGE_STRING("audit", 0, bank, audit, "DIR", USAGE_FOLDER,
+    USAGE_STRING("audit", 0, bank, audit, "DIR", USAGE_DIRECTORY,
                  "instead of running, check for each committed snapshot in DIR that its accounts and its messages in "
                  "flight add up to the initial total"),
     USAGE_HELP(0),

@@ -493,7 +493,7 @@ static const cairn_usage usage = {
         "and so on.",
     .rows = option_rows,
     .statuses = statuses,
-    .operands = USAGE_FOLDER,
+    .operands = USAGE_DIRECTORY,
     .examples = examples,
     .see = "cairn-scan",
 };

@@ -224,7 +224,8 @@ static cairn_status share_plan(scan *s, uint32_t source, cairn_error *error)
     }
     told.exit_code = (uint64_t)scan_exit_code(made);
     cairn_status status = cairn_broadcast(s->process, source, &told, sizeof told);
-    if (status == CAIRN_OK && told.bytes > 0 && s->id != source && cairn_pack_room(&pack, (size_t)told.bytes) == NULL) {
+    if (status == CAIRN_OK && told.bytes > 0 && s->id != source &&
+        cairn_pack_extend(&pack, (size_t)told.bytes) == NULL) {
         status = CAIRN_E_NOMEM;
     }
     if (status == CAIRN_OK && told.bytes > 0) {

@@ -55,7 +55,7 @@ static const cairn_usage_row option_rows[] = {
                  "root); a dataset, whose columns are c0, c1, ... if it has two dimensions; or NAME[], a grid, with a "
                  "row for each cell and its coordinates"),
     USAGE_OPTION(
-        "replica", 0, 'R', "DIRECTORY", USAGE_FOLDER,
+        "replica", 0, 'R', "DIRECTORY", USAGE_DIRECTORY,
         "a directory with copies of the files, under the same names; may be repeated. A file is read from the next "
         "replica, with a warning, if it is missing or unreadable, differs in its size or its first or last bytes, or "
         "is damaged (detected in compressed files and in data sets of cairn data). HOST:DIRECTORY exists only on that "

@@ -24,8 +24,8 @@ typedef struct cairn_unpack {
     bool bad;
 } cairn_unpack;
 
-/* Room for `bytes` more bytes, or NULL. */
-static inline uint8_t *cairn_pack_room(cairn_pack *pack, size_t bytes)
+/* Appends `bytes` uninitialised bytes and returns their address, or NULL. */
+static inline uint8_t *cairn_pack_extend(cairn_pack *pack, size_t bytes)
 {
     if (pack->failed || bytes > SIZE_MAX / 4 - pack->bytes) {
         pack->failed = true;
@@ -52,7 +52,7 @@ static inline bool cairn_pack_ok(const cairn_pack *pack)
 
 static inline void cairn_pack_bytes(cairn_pack *pack, const void *data, size_t bytes)
 {
-    uint8_t *at = cairn_pack_room(pack, bytes);
+    uint8_t *at = cairn_pack_extend(pack, bytes);
     if (at != NULL && bytes > 0) {
         memcpy(at, data, bytes);
     }
@@ -60,7 +60,7 @@ static inline void cairn_pack_bytes(cairn_pack *pack, const void *data, size_t b
 
 static inline void cairn_pack_uint(cairn_pack *pack, uint64_t value, size_t bytes)
 {
-    uint8_t *at = cairn_pack_room(pack, bytes);
+    uint8_t *at = cairn_pack_extend(pack, bytes);
 #if __BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__
     if (at != NULL) {
         memcpy(at, &value, bytes);

@@ -34,7 +34,7 @@ void cairn_pack_vprintf(cairn_pack *pack, const char *format, va_list arguments)
     const int length = vsnprintf(NULL, 0, format, copy);
     va_end(copy);
     pack->failed = pack->failed || length < 0;
-    char *at = (char *)cairn_pack_room(pack, (size_t)length + 1);
+    char *at = (char *)cairn_pack_extend(pack, (size_t)length + 1);
     if (at != NULL) {
         (void)vsnprintf(at, (size_t)length + 1, format, arguments);
         pack->bytes--;

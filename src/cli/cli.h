@@ -19,8 +19,8 @@ int cairn_cli_serve(int argc, char **argv);
 int cairn_cli_lab(int argc, char **argv);
 
 /* What they take. */
-extern const cairn_usage cairn_run_takes, cairn_list_takes, cairn_show_takes, cairn_verify_takes, cairn_prune_takes,
-    cairn_stop_takes, cairn_data_takes, cairn_kv_takes, cairn_trace_takes, cairn_scale_takes, cairn_serve_takes,
-    cairn_lab_takes;
+extern const cairn_usage cairn_run_usage, cairn_list_usage, cairn_show_usage, cairn_verify_usage, cairn_prune_usage,
+    cairn_stop_usage, cairn_data_usage, cairn_kv_usage, cairn_trace_usage, cairn_scale_usage, cairn_serve_usage,
+    cairn_lab_usage;
 
 #endif

@@ -59,7 +59,7 @@ static const cairn_usage_entry examples[] = {
     {NULL, NULL},
 };
 
-const cairn_usage cairn_data_takes = {
+const cairn_usage cairn_data_usage = {
     .name = "data",
     .summary = "import CSV files into a columnar data set, and check it",
     .synopsis = "cairn data import [OPTIONS] DATASET PATH...\n"
@@ -385,7 +385,7 @@ static const char *take_option(data_options *o, const cli_options *given)
 /* Returns -1 to continue, or the exit status. */
 static int parse(data_options *o, int argc, char **argv)
 {
-    cli_options given = cairn_cli_options(&cairn_data_takes, argc, argv);
+    cli_options given = cairn_cli_options(&cairn_data_usage, argc, argv);
 
     given.settings = o;
     given.part = argv[0];
@@ -408,7 +408,7 @@ int cairn_cli_data(int argc, char **argv)
     int code;
 
     if (!imports && !checks && !places) {
-        return cairn_cli_no_subcommand(&cairn_data_takes, what, "import, check or place");
+        return cairn_cli_no_subcommand(&cairn_data_usage, what, "import, check or place");
     }
     argc--;
     argv++;

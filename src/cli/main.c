@@ -15,14 +15,14 @@ static const struct command {
     const cairn_usage *takes;
     int (*run)(int argc, char **argv);
 } commands[] = {
-    {&cairn_run_takes, cairn_cli_run},     {&cairn_list_takes, cairn_cli_list},
-    {&cairn_show_takes, cairn_cli_show},   {&cairn_verify_takes, cairn_cli_verify},
-    {&cairn_prune_takes, cairn_cli_prune}, {&cairn_stop_takes, cairn_cli_stop},
-    {&cairn_data_takes, cairn_cli_data},   {&cairn_kv_takes, cairn_cli_kv},
-    {&cairn_trace_takes, cairn_cli_trace}, {&cairn_scale_takes, cairn_cli_scale},
-    {&cairn_lab_takes, cairn_cli_lab},
+    {&cairn_run_usage, cairn_cli_run},     {&cairn_list_usage, cairn_cli_list},
+    {&cairn_show_usage, cairn_cli_show},   {&cairn_verify_usage, cairn_cli_verify},
+    {&cairn_prune_usage, cairn_cli_prune}, {&cairn_stop_usage, cairn_cli_stop},
+    {&cairn_data_usage, cairn_cli_data},   {&cairn_kv_usage, cairn_cli_kv},
+    {&cairn_trace_usage, cairn_cli_trace}, {&cairn_scale_usage, cairn_cli_scale},
+    {&cairn_lab_usage, cairn_cli_lab},
 #ifdef CAIRN_HAVE_SERVE
-    {&cairn_serve_takes, cairn_cli_serve},
+    {&cairn_serve_usage, cairn_cli_serve},
 #endif
 };
 

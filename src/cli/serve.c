@@ -17,7 +17,7 @@
 #define IDLE_SECONDS    60
 
 static const cairn_usage_row option_rows[] = {
-    USAGE_STRING("dir", 0, serve_options, dir, "DIR", USAGE_FOLDER, "the job's run directory (default: $CAIRN_DIR)"),
+    USAGE_STRING("dir", 0, serve_options, dir, "DIR", USAGE_DIRECTORY, "the job's run directory (default: $CAIRN_DIR)"),
     USAGE_STRING(
         "listen", 'l', serve_options, listen, "ADDRESS:PORT", USAGE_TEXT,
         "also listen on TCP, where clients need a bearer token; port 0 picks a free port. For clients on other "
@@ -31,10 +31,10 @@ static const cairn_usage_row option_rows[] = {
                  "comma-separated host names to accept in the Host header, besides localhost, 127.0.0.1 and [::1]"),
     USAGE_STRING("prefix", 0, serve_options, prefix, "PATH", USAGE_TEXT,
                  "a path prefix that a proxy passes on, such as /cairn"),
-    USAGE_STRING("programs", 0, serve_options, programs, "DIRECTORY", USAGE_FOLDER,
+    USAGE_STRING("programs", 0, serve_options, programs, "DIRECTORY", USAGE_DIRECTORY,
                  "let clients start the programs in this directory as jobs (default: none)"),
     USAGE_OPTION(
-        "data", 0, 'D', "DIRECTORY", USAGE_FOLDER,
+        "data", 0, 'D', "DIRECTORY", USAGE_DIRECTORY,
         "let clients query the data sets, data files and subdirectories in it; may be repeated. Data sets in DIR "
         "are always served"),
     USAGE_UNSIGNED("jobs", 0, serve_options, jobs_max, "N", 1, 10000,
@@ -65,7 +65,7 @@ static const cairn_usage_entry examples[] = {
     {NULL, NULL},
 };
 
-const cairn_usage cairn_serve_takes = {
+const cairn_usage cairn_serve_usage = {
     .name = "serve",
     .summary = "serve a job's keys, locks, events and snapshots over HTTP",
     .synopsis = "cairn serve [OPTIONS]",
@@ -99,7 +99,7 @@ int cairn_cli_serve(int argc, char **argv)
                              .jobs_max = JOBS_MAX,
                              .max_age = MAX_AGE_SECONDS,
                              .idle = IDLE_SECONDS};
-    cli_options o = cairn_cli_options(&cairn_serve_takes, argc, argv);
+    cli_options o = cairn_cli_options(&cairn_serve_usage, argc, argv);
     char scan[CAIRN_PATH_BYTES];
     cairn_error error;
 

@@ -54,7 +54,7 @@ static const cairn_usage_entry examples[] = {
     {NULL, NULL},
 };
 
-const cairn_usage cairn_stop_takes = {
+const cairn_usage cairn_stop_usage = {
     .name = "stop",
     .summary = "stop a run after a last snapshot",
     .synopsis = "cairn stop [OPTIONS] DIR",
@@ -66,7 +66,7 @@ const cairn_usage cairn_stop_takes = {
         "starts. Running `cairn run` or sbatch yourself clears the request; an automatic requeue does not.",
     .rows = rows,
     .statuses = statuses,
-    .operands = USAGE_FOLDER,
+    .operands = USAGE_DIRECTORY,
     .examples = examples,
     .files = files,
     .see = "cairn-run",
@@ -171,7 +171,7 @@ static int withdraw(const char *dir)
 int cairn_cli_stop(int argc, char **argv)
 {
     stop_settings settings = {.timeout = TIMEOUT_SECONDS};
-    const int status = cairn_cli_parse(&cairn_stop_takes, argc, argv, &settings);
+    const int status = cairn_cli_parse(&cairn_stop_usage, argc, argv, &settings);
 
     if (status >= 0) {
         return status;

@@ -298,7 +298,7 @@ static void receive(cairn_connection *c)
         c->in.bytes -= c->consumed;
         c->consumed = 0;
     }
-    uint8_t *at = cairn_pack_room(&c->in, READ_BYTES);
+    uint8_t *at = cairn_pack_extend(&c->in, READ_BYTES);
     if (at == NULL) {
         return;
     }

@@ -35,8 +35,9 @@ typedef enum cairn_request_op {
                         /* from what it has applied: answer.changes (at most CAIRN_CHANGES_MAX, unless one         */
                         /* revision has more), number: ask from here next                                          */
     CAIRN_OP_STATUS,    /* answer.kvs: "leader", "ballot", "chosen", "applied", "revision", "acceptors" ... as text */
-    CAIRN_OP_TABLE /* value: a tb_question of replication/common/bytes.h; the value of answer.kvs[0]: its tb_answer.     */
-                   /* Only of the Unix socket                                                                 */
+    /* On the Unix socket only. value: a tb_question of replication/common/bytes.h; the value of
+     * answer.kvs[0] is its tb_answer. */
+    CAIRN_OP_TABLE
 } cairn_request_op;
 
 enum {

@@ -10,7 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-cairn_status cairn_sync_folder(const char *path, cairn_error *error)
+cairn_status cairn_sync_directory(const char *path, cairn_error *error)
 {
     cairn_status status = CAIRN_OK;
     int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -26,7 +26,7 @@ cairn_status cairn_sync_folder(const char *path, cairn_error *error)
     return status;
 }
 
-static cairn_status make_folder(const char *path, unsigned *made, cairn_error *error)
+static cairn_status make_directory(const char *path, unsigned *made, cairn_error *error)
 {
     struct stat found;
     int why;
@@ -42,7 +42,7 @@ static cairn_status make_folder(const char *path, unsigned *made, cairn_error *e
     return cairn_fail_errno(error, why, path, "create the directory");
 }
 
-cairn_status cairn_make_folders_unsynced(const char *path, unsigned *made, cairn_error *error)
+cairn_status cairn_make_directories_unsynced(const char *path, unsigned *made, cairn_error *error)
 {
     char part[CAIRN_PATH_BYTES];
     cairn_status status = CAIRN_OK;
@@ -59,11 +59,11 @@ cairn_status cairn_make_folders_unsynced(const char *path, unsigned *made, cairn
     for (size_t i = 1; i < length && status == CAIRN_OK; i++) {
         if (part[i] == '/' && part[i - 1] != '/') {
             part[i] = '\0';
-            status = make_folder(part, made, error);
+            status = make_directory(part, made, error);
             part[i] = '/';
         }
     }
-    return status == CAIRN_OK ? make_folder(part, made, error) : status;
+    return status == CAIRN_OK ? make_directory(part, made, error) : status;
 }
 
 cairn_status cairn_sync_above(const char *path, unsigned made, cairn_error *error)
@@ -75,15 +75,15 @@ cairn_status cairn_sync_above(const char *path, unsigned made, cairn_error *erro
         for (size_t length = strlen(directory); length > 1 && directory[length - 1] == '/';) {
             directory[--length] = '\0';
         }
-        status = cairn_sync_folder(cairn_path_parent(directory, directory), error);
+        status = cairn_sync_directory(cairn_path_parent(directory, directory), error);
     }
     return status;
 }
 
-cairn_status cairn_make_folders(const char *path, cairn_error *error)
+cairn_status cairn_make_directories(const char *path, cairn_error *error)
 {
     unsigned made = 0;
-    cairn_status status = cairn_make_folders_unsynced(path, &made, error);
+    cairn_status status = cairn_make_directories_unsynced(path, &made, error);
 
     return status == CAIRN_OK ? cairn_sync_above(path, made, error) : status;
 }
@@ -145,5 +145,5 @@ cairn_status cairn_replace_file(const char *path, const void *data, size_t bytes
         (void)unlink(temporary);
         return status;
     }
-    return cairn_sync_folder(cairn_path_parent(temporary, path), error);
+    return cairn_sync_directory(cairn_path_parent(temporary, path), error);
 }

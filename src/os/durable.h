@@ -9,13 +9,13 @@
 #include <stdint.h>
 
 /* Creates a directory and its missing parents, and syncs each new entry into its parent. */
-cairn_status cairn_make_folders(const char *path, cairn_error *error);
+cairn_status cairn_make_directories(const char *path, cairn_error *error);
 /* The same without syncing; *made is the number of new directories. They are durable after
  * cairn_sync_above(path, made), which is cheapest once the files in them have been synced. */
-cairn_status cairn_make_folders_unsynced(const char *path, unsigned *made, cairn_error *error);
+cairn_status cairn_make_directories_unsynced(const char *path, unsigned *made, cairn_error *error);
 cairn_status cairn_sync_above(const char *path, unsigned made, cairn_error *error);
 /* Syncs a directory: the entries that were created, renamed and removed in it are durable. */
-cairn_status cairn_sync_folder(const char *path, cairn_error *error);
+cairn_status cairn_sync_directory(const char *path, cairn_error *error);
 
 /* Transfer all bytes or fail; `path` is for the message. Reading past the end is CAIRN_E_CORRUPT. */
 cairn_status cairn_write_at(int fd, const void *data, size_t bytes, uint64_t offset, const char *path,

@@ -81,7 +81,7 @@ cairn_status cairn_file_read_fd(int fd, const char *path, size_t max, char **dat
 
     for (bool ended = false; !ended && status == CAIRN_OK; chunk = content.bytes) {
         chunk = chunk < CHUNK_BYTES ? CHUNK_BYTES : chunk;
-        uint8_t *end = cairn_pack_room(&content, chunk);
+        uint8_t *end = cairn_pack_extend(&content, chunk);
         const ssize_t got = end == NULL ? -1 : cairn_read_all(fd, end, chunk);
 
         if (got < 0) {

@@ -167,7 +167,8 @@ cairn_status cairn_run_record_write(const char *dir, const cairn_run_record *rec
     good = good && root != NULL && put_digest(root, "input", record->input) &&
            put_digest(root, "program", record->program);
     text = good ? json_dumps(root, JSON_INDENT(2)) : NULL;
-    status = text != NULL ? cairn_make_folders(dir, error) : cairn_fail(error, CAIRN_E_NOMEM, "%s: no memory", path);
+    status =
+        text != NULL ? cairn_make_directories(dir, error) : cairn_fail(error, CAIRN_E_NOMEM, "%s: no memory", path);
     if (text != NULL && status == CAIRN_OK) {
         status = cairn_replace_file(path, text, strlen(text), error);
     }

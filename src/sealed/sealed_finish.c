@@ -179,7 +179,7 @@ cairn_status cairn_sealed_finish(cairn_sealed_writer *writer, cairn_sealed_kind 
     if (status == CAIRN_OK) {
         writer->temporary[0] = '\0';
         (void)cairn_path_parent(folder, writer->path);
-        status = cairn_sync_folder(folder, error);
+        status = cairn_sync_directory(folder, error);
         if (status != CAIRN_OK) {
             (void)unlink(writer->path);
         } else {

@@ -85,7 +85,7 @@ static cairn_status make_directory(const char *path, cairn_error *error)
 {
     unsigned made;
 
-    if (cairn_make_folders_unsynced(path, &made, error) != CAIRN_OK) {
+    if (cairn_make_directories_unsynced(path, &made, error) != CAIRN_OK) {
         return CAIRN_E_ACCESS;
     }
     return access(path, R_OK | W_OK | X_OK) == 0

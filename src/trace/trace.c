@@ -292,7 +292,7 @@ cairn_status cairn_trace_open(cairn_trace **out, const cairn_trace_options *o, c
     (void)cairn_rundir_path(t->folder, o->dir, RUNDIR_TRACE, NULL);
     status = make_ring(t, o) ? check_old(t, error) : cairn_fail(error, CAIRN_E_NOMEM, "a trace");
     if (status == CAIRN_OK) {
-        status = cairn_make_folders(t->folder, error);
+        status = cairn_make_directories(t->folder, error);
     }
     if (status == CAIRN_OK) {
         status = cairn_trace_frame_make(&t->frame, t->folder, &(cairn_trace_names){o->run, o->job}, t->piece_bytes,

@@ -267,7 +267,7 @@ static void put_others(const cairn_usage *usage)
         printf("\\fR(1)");
         see += length + (see[length] != '\0');
     }
-    printf("\n.PP\nThe manual is in \\fIshare/doc/cairn/docs\\fR, beside the folder of this page.\n");
+    printf("\n.PP\nThe manual is in \\fIshare/doc/cairn/docs\\fR, beside the directory of this page.\n");
 }
 
 void cairn_usage_page(const cairn_usage *usage)

@@ -13,7 +13,7 @@
 #include <string.h>
 
 static const char *const value_names[] = {
-    [USAGE_TEXT] = "text", [USAGE_FILE] = "file", [USAGE_FOLDER] = "folder", [USAGE_JOB] = "job"};
+    [USAGE_TEXT] = "text", [USAGE_FILE] = "file", [USAGE_DIRECTORY] = "folder", [USAGE_JOB] = "job"};
 
 static bool is_option(const cairn_usage_row *row)
 {

@@ -25,7 +25,7 @@
 typedef enum cairn_usage_value {
     USAGE_TEXT, /* only the user knows it */
     USAGE_FILE,
-    USAGE_FOLDER,
+    USAGE_DIRECTORY,
     USAGE_JOB, /* a program, and then what that takes */
     USAGE_NOTHING
 } cairn_usage_value;

@@ -187,7 +187,7 @@ static void ask_socket(asker *a)
 /* true: the answer is whole, and in *response. */
 static bool hear_socket(asker *a, cairn_response *response, cairn_storage *storage)
 {
-    uint8_t *at = cairn_pack_room(&a->got, 4096);
+    uint8_t *at = cairn_pack_extend(&a->got, 4096);
     ssize_t more = recv(a->fd, at, 4096, 0);
     cairn_unpack from = {.data = a->got.data};
 

@@ -37,7 +37,7 @@ static void prepare(void)
     (void)atexit(remove_folder);
     cairn_store_part_path(part_path, folder, 7, 1);
     cairn_store_snapshot_path(record_path, folder, 7);
-    if (cairn_make_folders(record_path, &error) != CAIRN_OK) {
+    if (cairn_make_directories(record_path, &error) != CAIRN_OK) {
         fprintf(stderr, "%s\n", error.text);
         exit(2);
     }

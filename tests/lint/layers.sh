@@ -21,7 +21,10 @@ sort -s -k1,1r "$work/names" | awk -v list="$2" -v source="${3-}" '
     function directory(path) { return path ~ /\// ? substr(path, 1, match(path, /\/[^\/]*$/) - 1) : "." }
     function module_of(path, of_directory) {
         sub(/\.[ch]$/, "", path)
-        return path in file_module ? file_module[path] : directory(path) in of_directory ? of_directory[directory(path)] : ""
+        if (path in file_module) {
+            return file_module[path]
+        }
+        return directory(path) in of_directory ? of_directory[directory(path)] : ""
     }
     BEGIN {
         while ((getline line <list) > 0) {

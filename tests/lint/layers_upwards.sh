@@ -46,7 +46,8 @@ if sh "$check" "$2" "$work/list" "$work/src" >"$work/output"; then
     exit 1
 fi
 expect_output() {
-    grep -qF "$1" "$work/output" || { cat "$work/output" >&2 && echo "layers_upwards: it does not say: $1" >&2 && exit 1; }
+    grep -qF "$1" "$work/output" || { cat "$work/output" >&2 && echo "layers_upwards: it does not say: $1" >&2 &&
+        exit 1; }
 }
 for name in $lower; do
     expect_output "($name) calls cairn_init of process, which"

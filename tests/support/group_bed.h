@@ -142,7 +142,7 @@ static bed *bed_open(const char *dir, const cairn_group *group, uint64_t image_a
         o.paxos.seed = m->process;
         o.paxos.first = i == 0;
         cairn_group_folder(m->folder, dir, group, m->process);
-        if (cairn_make_folders(m->folder, &error) != CAIRN_OK ||
+        if (cairn_make_directories(m->folder, &error) != CAIRN_OK ||
             cairn_disk_open(&m->disk, m->folder, &error) != CAIRN_OK ||
             cairn_replica_open(&m->replica, &o, &host, b->now, &error) != CAIRN_OK) {
             fprintf(stderr, "bed_open: %s\n", error.text);

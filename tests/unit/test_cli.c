@@ -326,7 +326,7 @@ static void dir_named_as_a_snapshot(void)
 
     begin();
     (void)snprintf(path, sizeof path, "%.4000s/snapshots/7", dir);
-    CU_ASSERT_EQUAL(cairn_make_folders(path, &error), CAIRN_OK);
+    CU_ASSERT_EQUAL(cairn_make_directories(path, &error), CAIRN_OK);
     sample_snapshot(path, SAMPLE_RUN, 3, 1);
     CU_ASSERT_EQUAL(cairn_run_record_write(path, &record, &error), CAIRN_OK);
     CU_ASSERT_EQUAL(run("list", path, NULL, NULL), 0);

@@ -19,7 +19,7 @@ static void put(const char *name, const char *text)
 
     (void)snprintf(path, sizeof path, "%s/%s", root, name);
     (void)cairn_path_parent(parent, path);
-    CU_ASSERT_FATAL(cairn_make_folders(parent, &error) == CAIRN_OK);
+    CU_ASSERT_FATAL(cairn_make_directories(parent, &error) == CAIRN_OK);
     CU_ASSERT_FATAL(cairn_replace_file(path, text, strlen(text), &error) == CAIRN_OK);
 }
 

@@ -152,7 +152,7 @@ static void directories(void)
     int fd = -1;
 
     enter_new_directory();
-    CU_ASSERT(cairn_make_folders("d/b/deep", NULL) == CAIRN_OK && mkdir("kept", 0777) == 0);
+    CU_ASSERT(cairn_make_directories("d/b/deep", NULL) == CAIRN_OK && mkdir("kept", 0777) == 0);
     put("d/c", "");
     put("d/.a", "");
     put("kept/f", "");

@@ -1,4 +1,5 @@
-/* Who keeps whose copy: the rules of recovery/partner/placement.h, for every way to put up to 7 processes on up to 7 hosts, and for
+/* Who keeps whose copy: the rules of recovery/partner/placement.h, for every way to put up to 7
+ * processes on up to 7 hosts, and for
  * random ones of hundreds. */
 #include "recovery/partner/placement.h"
 

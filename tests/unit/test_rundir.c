@@ -17,7 +17,7 @@ static char path[CAIRN_PATH_BYTES];
 static void begin(void)
 {
     sample_folder(dir);
-    CU_ASSERT_EQUAL(cairn_make_folders(cairn_path_join(path, dir, "status"), NULL), CAIRN_OK);
+    CU_ASSERT_EQUAL(cairn_make_directories(cairn_path_join(path, dir, "status"), NULL), CAIRN_OK);
 }
 
 static void put(const char *name, const char *text)

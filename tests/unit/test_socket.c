@@ -336,7 +336,7 @@ static void socket_in_a_deep_folder(void)
 
     begin();
     (void)snprintf(deep, sizeof deep, "%.200s/%0120d/%0120d", dir, 1, 2);
-    CU_ASSERT_EQUAL_FATAL(cairn_make_folders(deep, &error), CAIRN_OK);
+    CU_ASSERT_EQUAL_FATAL(cairn_make_directories(deep, &error), CAIRN_OK);
     CU_ASSERT_EQUAL_FATAL(cairn_server_start(&there, deep, 3, on_news, NULL, &error), CAIRN_OK);
     CU_ASSERT_EQUAL_FATAL(cairn_connection_open(&client, deep, 4, false, &error), CAIRN_OK);
     CU_ASSERT_EQUAL(cairn_connection_submit(client, 2, &request, false), CAIRN_OK);

@@ -266,7 +266,7 @@ static void prune_case(const char *given, uint32_t keep, const char *left)
         given_count++;
         cairn_store_snapshot_path(path, dir, number);
         if (c[1] == 'e') {
-            CU_ASSERT_EQUAL(cairn_make_folders(path, &error), CAIRN_OK);
+            CU_ASSERT_EQUAL(cairn_make_directories(path, &error), CAIRN_OK);
             continue;
         }
         sample_snapshot(dir, c[1] == 'o' ? OTHER_RUN : SAMPLE_RUN, number, 2);

@@ -19,7 +19,7 @@ static const cairn_usage_row option_rows[] = {
     USAGE_FLAG("quiet", 0, 'q', ".hidden 'text' with a \\ and `code -x`"),
     USAGE_HELP('h'),
     USAGE_PART("make"),
-    USAGE_OPTION("where", 0, 'w', "FOLDER", USAGE_FOLDER, "there"),
+    USAGE_OPTION("where", 0, 'w', "FOLDER", USAGE_DIRECTORY, "there"),
     USAGE_END,
 };
 

@@ -63,7 +63,7 @@ static const cairn_usage_row rows[] = {
     USAGE_COMMAND("check", "HISTORY", "check a history of --record against a consistency --model"),
 
     USAGE_HEADING("Options"),
-    TEXT("dir", target, "DIR", USAGE_FOLDER, "the job's directory, as given to cairn run (default: $CAIRN_DIR)"),
+    TEXT("dir", target, "DIR", USAGE_DIRECTORY, "the job's directory, as given to cairn run (default: $CAIRN_DIR)"),
     USAGE_OPTION("url", 0, 'u', "URL", USAGE_TEXT,
                  "reach the job through `cairn serve`, at http://HOST:PORT or https://HOST:PORT, with the bearer "
                  "token in CAIRN_TOKEN"),
@@ -147,7 +147,7 @@ static const cairn_usage_entry examples[] = {
     {NULL, NULL},
 };
 
-const cairn_usage cairn_kv_takes = {
+const cairn_usage cairn_kv_usage = {
     .name = "kv",
     .summary = "read, write, lock and watch the key-value store of a running job",
     .synopsis = "cairn kv COMMAND ... [--dir DIR] [--timeout S] [--json]",
@@ -282,11 +282,11 @@ static void replace_signs(int argc, char **argv, char from, char to)
 static int parse_options(command_line *line, int argc, char **argv)
 {
     const char hidden = '\1';
-    cli_options all = cairn_cli_options(&cairn_kv_takes, argc, argv);
+    cli_options all = cairn_cli_options(&cairn_kv_usage, argc, argv);
 
     replace_signs(argc, argv, '-', hidden);
     while (cairn_cli_next(&all)) {
-        const cairn_usage_row *row = cairn_usage_option(&cairn_kv_takes, all.id);
+        const cairn_usage_row *row = cairn_usage_option(&cairn_kv_usage, all.id);
 
         if (optarg != NULL && *optarg == hidden) {
             *optarg = '-';

@@ -27,7 +27,7 @@ static const cairn_usage_row rows[] = {
     USAGE_BOOL("json", 'j', lab_plan, json, "print the results as JSON"),
     USAGE_HELP('h'),
     USAGE_HEADING("Options for a job that is already running"),
-    USAGE_STRING("dir", 0, lab_plan, dir, "DIR", USAGE_FOLDER, "the job's directory"),
+    USAGE_STRING("dir", 0, lab_plan, dir, "DIR", USAGE_DIRECTORY, "the job's directory"),
     USAGE_STRING("cut", 0, lab_plan, cut, "COMMAND", USAGE_TEXT, "a shell command that partitions its hosts"),
     USAGE_STRING("heal", 0, lab_plan, heal, "COMMAND", USAGE_TEXT,
                  "a shell command that reconnects them; it is also run after SIGINT and SIGTERM"),
@@ -52,7 +52,7 @@ static const cairn_usage_entry examples[] = {
     {NULL, NULL},
 };
 
-const cairn_usage cairn_lab_takes = {
+const cairn_usage cairn_lab_usage = {
     .name = "lab",
     .summary = "partition a job's network, and see what still works",
     .synopsis = "cairn lab partition SIDES [OPTIONS]",
@@ -184,7 +184,7 @@ int cairn_cli_lab(int argc, char **argv)
 {
     lab_plan plan = {.seconds = SECONDS};
     char dir[CAIRN_PATH_BYTES];
-    cli_options o = cairn_cli_options(&cairn_lab_takes, argc, argv);
+    cli_options o = cairn_cli_options(&cairn_lab_usage, argc, argv);
 
     o.settings = &plan;
     while (cairn_cli_next(&o)) {

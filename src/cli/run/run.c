@@ -127,15 +127,15 @@ static int read_options(command_line *line, int argc, char **argv)
     cairn_error error;
     int status = CONTINUE;
 
-    cairn_usage_getopt(&known, &cairn_run_takes, "+:");
+    cairn_usage_getopt(&known, &cairn_run_usage, "+:");
     (void)snprintf(line->resume_command, sizeof line->resume_command, "%s run", cairn_program_name());
     optind = 1;
     opterr = 0;
     for (int first = optind, id; status == CONTINUE && (id = next_option(argc, argv, &known)) != -1; first = optind) {
         if (id == 'h' || id == '?' || id == ':') {
-            return id == 'h' ? cairn_usage_help(&cairn_run_takes, optarg) : refuse_option(&known, id, argv);
+            return id == 'h' ? cairn_usage_help(&cairn_run_usage, optarg) : refuse_option(&known, id, argv);
         }
-        const cairn_usage_row *const row = cairn_usage_option(&cairn_run_takes, id);
+        const cairn_usage_row *const row = cairn_usage_option(&cairn_run_usage, id);
         if (id == OPTION_KILL) {
             status = add_kill_orders(&line->settings.run, optarg);
         } else if (cairn_usage_store(row, optarg, &line->settings, &error) != CAIRN_OK) {

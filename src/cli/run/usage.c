@@ -20,7 +20,7 @@ static const cairn_usage_row rows[] = {
                    "number of ranks, also -np N (default: the physical cores, or the tasks of the Slurm allocation); "
                    "it may change when a run is resumed"),
     INTEGER("np", ranks, "N", 1, 1e6, NULL),
-    STRING("dir", dir, "DIR", USAGE_FOLDER,
+    STRING("dir", dir, "DIR", USAGE_DIRECTORY,
            "directory for the run's snapshots, log and state (default: ./cairn-JOBNAME)"),
     FLAG("start-over", start_over, "start a new run even if DIR holds an unfinished one"),
     FLAG("other-input", other_input, "resume an unfinished run even if its standard input has changed"),
@@ -36,7 +36,7 @@ static const cairn_usage_row rows[] = {
            "an interval for each storage level, as in shared=600,local=60,memory=10. shared is DIR, local is --local "
            "on each host, and memory needs --copies. flush=SECONDS copies the newest local snapshot to DIR in the "
            "background; shared is then off unless it is given"),
-    STRING("local", local, "PATH", USAGE_FOLDER,
+    STRING("local", local, "PATH", USAGE_DIRECTORY,
            "absolute path of a directory on each host, such as /dev/shm or a local disk, for --interval local=SECONDS"),
     SECONDS("mtbf", mtbf, 1e-3, 1e12, "mean time between failures of the whole job, for --interval auto"),
     INTEGER("keep", keep, "K", 1, 1e6, "number of snapshots to keep (default 2)"),
@@ -149,7 +149,7 @@ static const cairn_usage_entry examples[] = {
     {NULL, NULL},
 };
 
-const cairn_usage cairn_run_takes = {
+const cairn_usage cairn_run_usage = {
     .name = "run",
     .summary = "run an MPI job with checkpoints, and restart it after a failure",
     .synopsis = "cairn run [OPTIONS] -- JOB [ARGS]",

@@ -152,7 +152,7 @@ static int run_command(const scale_options *o, const command *c, uint32_t proces
     const struct sigaction passing = {.sa_handler = pass_on};
     cairn_error error;
 
-    if (cairn_make_folders(o->dir, &error) != CAIRN_OK) {
+    if (cairn_make_directories(o->dir, &error) != CAIRN_OK) {
         return cairn_cli_fail("scale", &error);
     }
     (void)cairn_path_format(path, NULL, "%s/output-%u", o->dir, processes);

@@ -20,7 +20,7 @@ static const cairn_usage_row option_rows[] = {
                "is replaced by its first number for the first rank count, and so on"),
     USAGE_UNSIGNED("repeat", 'r', scale_options, repeat, "R", 1, SCALE_REPEAT_MAX, "runs per rank count (default 3)"),
     USAGE_BOOL("no-trace", 0, scale_options, no_trace, "skip the traced runs, which show what limits the speed-up"),
-    USAGE_STRING("dir", 0, scale_options, dir, "DIR", USAGE_FOLDER,
+    USAGE_STRING("dir", 0, scale_options, dir, "DIR", USAGE_DIRECTORY,
                  "keep the runs in DIR/N and their output in DIR/output-N (default: ./cairn-scale)"),
     USAGE_OPTION("run-args", 0, OPTION_RUN_ARGS, "ARGS", USAGE_TEXT,
                  "further options for `cairn run`, such as --run-args '--hostfile hosts'"),
@@ -46,7 +46,7 @@ static const cairn_usage_entry examples[] = {
     {NULL, NULL},
 };
 
-const cairn_usage cairn_scale_takes = {
+const cairn_usage cairn_scale_usage = {
     .name = "scale",
     .summary = "measure the speed-up of a job, and what limits it",
     .synopsis = "cairn scale -n N,N,... [OPTIONS] -- JOB [ARGS]",
@@ -94,7 +94,7 @@ static int take_run_args(scale_options *o, const char *value)
 
 static int parse(scale_options *o, int argc, char **argv)
 {
-    cli_options given = cairn_cli_options(&cairn_scale_takes, argc, argv);
+    cli_options given = cairn_cli_options(&cairn_scale_usage, argc, argv);
 
     *o = (scale_options){.repeat = 3, .dir = "cairn-scale"};
     given.settings = o;

@@ -47,7 +47,7 @@ static const cairn_usage_status statuses[] = {
     {0, NULL},
 };
 
-const cairn_usage cairn_list_takes = {
+const cairn_usage cairn_list_usage = {
     .name = "list",
     .summary = "list snapshots, and show which a restart would use",
     .synopsis = "cairn list [OPTIONS] DIR",
@@ -57,7 +57,7 @@ const cairn_usage cairn_list_takes = {
              "node-local snapshots (cairn run --local), the files on this host are listed too. In JSON their \"level\" "
              "is local and \"usable\" is null, because only the job's consensus log knows whether they are committed.",
     .statuses = statuses,
-    .operands = USAGE_FOLDER,
+    .operands = USAGE_DIRECTORY,
     .examples = examples,
     .see = "cairn-show cairn-verify cairn-prune cairn-run",
 };
@@ -321,7 +321,7 @@ int cairn_cli_list(int argc, char **argv)
 {
     list_options options = {0};
     char dir[CAIRN_PATH_BYTES];
-    int code = cairn_cli_parse(&cairn_list_takes, argc, argv, &options);
+    int code = cairn_cli_parse(&cairn_list_usage, argc, argv, &options);
 
     if (code >= 0) {
         return code;

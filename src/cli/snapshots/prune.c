@@ -20,7 +20,7 @@ typedef struct prune_options {
 static const cairn_usage_row option_rows[] = {
     USAGE_UNSIGNED("keep", 'k', prune_options, keep, "K", 1, UINT32_MAX,
                    "number of usable snapshots to keep (default " USAGE_NUMBER(CAIRN_KEEP_DEFAULT) ")"),
-    USAGE_STRING("local", 'l', prune_options, local, "DIRECTORY", USAGE_FOLDER,
+    USAGE_STRING("local", 'l', prune_options, local, "DIRECTORY", USAGE_DIRECTORY,
                  "clean up a directory of this host, such as /dev/shm, after your jobs that have no process here: "
                  "remove their local snapshots, and the shared memory of killed Open MPI ranks. An unfinished run "
                  "then resumes from its newest snapshot in DIR. See slurm/epilog.sh"),
@@ -47,7 +47,7 @@ static const cairn_usage_status statuses[] = {
     {0, NULL},
 };
 
-const cairn_usage cairn_prune_takes = {
+const cairn_usage cairn_prune_usage = {
     .name = "prune",
     .summary = "remove old snapshots",
     .synopsis = "cairn prune [OPTIONS] DIR\ncairn prune --local DIRECTORY",
@@ -59,7 +59,7 @@ const cairn_usage cairn_prune_takes = {
     .examples = examples,
     .rows = option_rows,
     .statuses = statuses,
-    .operands = USAGE_FOLDER,
+    .operands = USAGE_DIRECTORY,
     .see = "cairn-list cairn-run",
 };
 
@@ -172,7 +172,7 @@ int cairn_cli_prune(int argc, char **argv)
 {
     prune_options options = {0};
     char dir[CAIRN_PATH_BYTES];
-    int code = cairn_cli_parse(&cairn_prune_takes, argc, argv, &options);
+    int code = cairn_cli_parse(&cairn_prune_usage, argc, argv, &options);
 
     if (code >= 0) {
         return code;

@@ -30,7 +30,7 @@ static const cairn_usage_entry examples[] = {
     {NULL, NULL},
 };
 
-const cairn_usage cairn_show_takes = {
+const cairn_usage cairn_show_usage = {
     .name = "show",
     .summary = "show the contents of a snapshot",
     .synopsis = "cairn show [OPTIONS] DIR [NUMBER] | DIR/snapshots/NUMBER | DIR/deadlock",
@@ -39,7 +39,7 @@ const cairn_usage cairn_show_takes = {
              "DIR/deadlock holds the state of the ranks in a deadlock. It can be shown, but is not a snapshot.",
     .rows = option_rows,
     .statuses = statuses,
-    .operands = USAGE_FOLDER,
+    .operands = USAGE_DIRECTORY,
     .examples = examples,
     .see = "cairn-list cairn-verify",
 };
@@ -157,7 +157,7 @@ int cairn_cli_show(int argc, char **argv)
 {
     cli_snapshot which;
     cairn_error error;
-    int code = cairn_cli_which(&cairn_show_takes, argc, argv, &which);
+    int code = cairn_cli_which(&cairn_show_usage, argc, argv, &which);
 
     if (code >= 0) {
         return code;

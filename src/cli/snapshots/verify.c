@@ -30,7 +30,7 @@ static const cairn_usage_entry examples[] = {
     {NULL, NULL},
 };
 
-const cairn_usage cairn_verify_takes = {
+const cairn_usage cairn_verify_usage = {
     .name = "verify",
     .summary = "check the checksums of snapshots",
     .synopsis = "cairn verify [OPTIONS] DIR | DIR/snapshots/NUMBER | DIR NUMBER",
@@ -38,7 +38,7 @@ const cairn_usage cairn_verify_takes = {
              "uncommitted snapshot is reported, but does not count as damage.",
     .rows = option_rows,
     .statuses = statuses,
-    .operands = USAGE_FOLDER,
+    .operands = USAGE_DIRECTORY,
     .examples = examples,
     .see = "cairn-list cairn-show",
 };
@@ -189,7 +189,7 @@ int cairn_cli_verify(int argc, char **argv)
     uint64_t *numbers = NULL;
     size_t count = 0;
     cairn_error error;
-    int code = cairn_cli_which(&cairn_verify_takes, argc, argv, &which);
+    int code = cairn_cli_which(&cairn_verify_usage, argc, argv, &which);
 
     if (code >= 0) {
         return code;

@@ -59,7 +59,7 @@ static const cairn_usage_entry examples[] = {
     {NULL, NULL},
 };
 
-const cairn_usage cairn_trace_takes = {
+const cairn_usage cairn_trace_usage = {
     .name = "trace",
     .summary = "check, explain and draw the trace of a run",
     .synopsis = "cairn trace check [--races] DIR\n"
@@ -72,7 +72,7 @@ const cairn_usage cairn_trace_takes = {
              "incarnation 1, after a recovery.",
     .rows = option_rows,
     .statuses = statuses,
-    .operands = USAGE_FOLDER,
+    .operands = USAGE_DIRECTORY,
     .files = files,
     .examples = examples,
     .see = "cairn-run",
@@ -98,7 +98,7 @@ static const struct action {
 
 static int parse(trace_options *o, const struct action *action, int argc, char **argv)
 {
-    cli_options given = cairn_cli_options(&cairn_trace_takes, argc, argv);
+    cli_options given = cairn_cli_options(&cairn_trace_usage, argc, argv);
 
     *o = (trace_options){.process = UINT64_MAX};
     while (cairn_cli_next(&given)) {
@@ -162,7 +162,7 @@ int cairn_cli_trace(int argc, char **argv)
         action = strcmp(what, actions[i].name) == 0 ? &actions[i] : action;
     }
     if (action == NULL) {
-        return cairn_cli_no_subcommand(&cairn_trace_takes, what, "check, why, list, draw or export");
+        return cairn_cli_no_subcommand(&cairn_trace_usage, what, "check, why, list, draw or export");
     }
     code = parse(&options, action, argc - 1, argv + 1);
     if (code >= 0) {

@@ -138,7 +138,7 @@ cairn_status txn_log_open(txn_log **out, const char *dir, uint32_t *number, cair
     cairn_status status = cairn_rundir_path(directory, dir, RUNDIR_TRANSACTIONS, error);
 
     *out = NULL;
-    status = status == CAIRN_OK && access(directory, F_OK) != 0 ? cairn_make_folders(directory, error) : status;
+    status = status == CAIRN_OK && access(directory, F_OK) != 0 ? cairn_make_directories(directory, error) : status;
     status = status == CAIRN_OK ? cairn_format_claim_directory(directory, FORMAT, error) : status;
     if (status != CAIRN_OK) {
         return status;
@@ -148,7 +148,7 @@ cairn_status txn_log_open(txn_log **out, const char *dir, uint32_t *number, cair
 
         status = lock_and_open(out, dir, *number, O_CREAT, error);
         if (status == CAIRN_OK && (*out)->bytes == 0) { /* a commit is durable only if the log's name is */
-            return is_new ? cairn_sync_folder(directory, error) : CAIRN_OK;
+            return is_new ? cairn_sync_directory(directory, error) : CAIRN_OK;
         }
         if (status != CAIRN_OK && status != CAIRN_E_BUSY && status != CAIRN_E_AGAIN) {
             return status;

@@ -118,7 +118,7 @@ cairn_status cairn_group_write(const char *dir, const cairn_group *group, cairn_
         return cairn_fail(error, CAIRN_E_NOMEM, "%s: no memory for the record of the acceptors", dir);
     }
     (void)cairn_rundir_path(path, dir, RUNDIR_GROUP_RECORD, NULL);
-    status = cairn_make_folders(cairn_path_parent(folder, path), error);
+    status = cairn_make_directories(cairn_path_parent(folder, path), error);
     if (status == CAIRN_OK) {
         status = cairn_replace_file(path, text, strlen(text), error);
     }

@@ -193,7 +193,7 @@ static cairn_status write_images(const char *dir, const cairn_group *fresh, cair
         char folder[CAIRN_PATH_BYTES];
 
         cairn_group_folder(folder, dir, fresh, fresh->acceptors[i]);
-        status = cairn_make_folders(folder, error);
+        status = cairn_make_directories(folder, error);
         if (status == CAIRN_OK) {
             status = cairn_image_write(folder, &image, error);
         }

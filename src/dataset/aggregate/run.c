@@ -40,7 +40,7 @@ cairn_status cairn_run_begin(cairn_run_writer *writer, int fd, const char *path,
 
     *writer = (cairn_run_writer){.fd = fd, .run = {.path = strdup(path), .bytes = HEADER_BYTES}};
     put_header(&header, shape);
-    (void)cairn_pack_room(&writer->frame, FRAME_HEAD);
+    (void)cairn_pack_extend(&writer->frame, FRAME_HEAD);
     cairn_status status = writer->run.path != NULL && cairn_pack_ok(&header)
                               ? cairn_write_at(fd, header.data, header.bytes, 0, path, error)
                               : cairn_fail(error, CAIRN_E_NOMEM, "%s: writing groups", path);

@@ -81,7 +81,7 @@ cairn_status cairn_runs_sync(cairn_runs *runs, cairn_error *error)
         }
         (void)cairn_path_parent(folder, run->path);
         if (status == CAIRN_OK && strcmp(folder, synced) != 0) {
-            status = cairn_sync_folder(folder, error);
+            status = cairn_sync_directory(folder, error);
             memcpy(synced, folder, sizeof synced);
         }
         run->durable = status == CAIRN_OK;

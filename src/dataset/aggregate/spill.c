@@ -26,7 +26,7 @@ static cairn_status new_file(cairn_spill *spill, int *fd, char *path, cairn_erro
         return temporary_file(fd, path, error);
     }
     if (!spill->made) {
-        cairn_status status = cairn_make_folders(spill->folder, error);
+        cairn_status status = cairn_make_directories(spill->folder, error);
         if (status != CAIRN_OK) {
             return status;
         }

@@ -4,8 +4,9 @@
 
 #include <stdint.h>
 
-/* Bytes that are free, or filled with what can be read again: on this host, or in the tightest of this process's control
- * groups, v1 and v2, where these are mounted as everywhere. root: "", or in tests a folder that stands for /. 0: nobody says. */
+/* Bytes that are free or reclaimable on this host, or in the tightest of this process's control
+ * groups (v1 or v2, at their usual mount points). `root` is "", or in tests a directory that stands
+ * for /. Returns 0 if that is unknown. */
 uint64_t cairn_memory_available(const char *root);
 
 #endif

@@ -253,7 +253,7 @@ static cairn_status posix_create(void *context, const char *name, uint64_t bytes
         (void)close(fd); /* opened again when it is needed */
     }
     (void)pthread_mutex_unlock(&disk->mutex);
-    return cairn_sync_folder(disk->folder, error);
+    return cairn_sync_directory(disk->folder, error);
 }
 
 static cairn_status posix_read(void *context, const char *name, uint64_t offset, void *data, size_t bytes,
@@ -399,7 +399,7 @@ static cairn_status posix_rename(void *context, const char *from, const char *to
         (void)snprintf(file->name, NAME_BYTES, "%s", to);
     }
     (void)pthread_mutex_unlock(&disk->mutex);
-    return cairn_sync_folder(disk->folder, error);
+    return cairn_sync_directory(disk->folder, error);
 }
 
 static cairn_status posix_remove(void *context, const char *name, cairn_error *error)
@@ -417,7 +417,7 @@ static cairn_status posix_remove(void *context, const char *name, cairn_error *e
     if (unlink(path) != 0) {
         return cairn_fail_errno(error, errno, path, "remove");
     }
-    return cairn_sync_folder(disk->folder, error);
+    return cairn_sync_directory(disk->folder, error);
 }
 
 static cairn_status take_lock(posix_disk *disk, cairn_error *error)
@@ -439,7 +439,7 @@ static cairn_status take_lock(posix_disk *disk, cairn_error *error)
 cairn_status cairn_disk_open(cairn_disk *disk, const char *folder, cairn_error *error)
 {
     posix_disk *real = NULL;
-    cairn_status status = cairn_make_folders(folder, error);
+    cairn_status status = cairn_make_directories(folder, error);
 
     *disk = (cairn_disk){0};
     if (status != CAIRN_OK) {

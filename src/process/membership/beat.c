@@ -124,7 +124,7 @@ cairn_status cairn_beat_start(cairn_process *p, cairn_error *error)
         (void)snprintf(own->beat.host, sizeof own->beat.host, "unknown");
     }
     (void)cairn_rundir_numbered(path, p->dir, RUNDIR_HEARTBEAT, p->self, NULL);
-    if (cairn_make_folders(cairn_path_parent(folder, path), error) != CAIRN_OK) {
+    if (cairn_make_directories(cairn_path_parent(folder, path), error) != CAIRN_OK) {
         return error->status;
     }
     own->has_beat = true;

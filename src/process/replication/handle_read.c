@@ -24,7 +24,7 @@ static cairn_status make_cells(cairn_table *t, const tb_value *values, size_t co
         bytes += values[i].bytes + values[i].key_bytes + 1;
     }
     t->texts.bytes = 0;
-    at = (char *)cairn_pack_room(&t->texts, bytes);
+    at = (char *)cairn_pack_extend(&t->texts, bytes);
     if (at == NULL || !CAIRN_RESERVE(t->cells, t->cell_capacity, count)) {
         t->texts.failed = false;
         return out_of_memory(t);

@@ -101,7 +101,7 @@ static cairn_status find_run(cairn_process *p, uint64_t *latest)
     cairn_status status;
 
     (void)cairn_rundir_path(path, p->dir, RUNDIR_SNAPSHOTS, NULL);
-    status = cairn_make_folders(path, &p->error);
+    status = cairn_make_directories(path, &p->error);
     if (status == CAIRN_OK) {
         status = cairn_store_latest(p->dir, latest, &p->error);
     }

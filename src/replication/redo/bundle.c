@@ -14,7 +14,7 @@ bool redo_compress(redo_compressor *c, const void *data, size_t bytes)
 
     c->context = c->context == NULL ? ZSTD_createCCtx() : c->context;
     c->frame.bytes = 0;
-    room = c->context == NULL ? NULL : cairn_pack_room(&c->frame, most);
+    room = c->context == NULL ? NULL : cairn_pack_extend(&c->frame, most);
     if (room == NULL) {
         return false;
     }

@@ -179,5 +179,5 @@ cairn_status redo_image_set_aside(const char *folder, cairn_error *error)
     if (rename(path, aside) != 0 && errno != ENOENT) {
         return cairn_fail_errno(error, errno, path, "rename");
     }
-    return cairn_sync_folder(folder, error);
+    return cairn_sync_directory(folder, error);
 }

@@ -106,7 +106,7 @@ static cairn_status add_line(const redo_whose *whose, cairn_rundir_entry kind, j
     }
     (void)sprintf(whole, "%s\n", text);
     folder_of(path, whose->dir, whose->table);
-    status = cairn_make_folders(path, error);
+    status = cairn_make_directories(path, error);
     status = status == CAIRN_OK ? cairn_format_claim_directory(path, FORMAT, error) : status;
     path_of(path, whose, kind);
     status = status == CAIRN_OK ? append(path, whole, error) : status;
@@ -148,7 +148,7 @@ cairn_status redo_sync_lost(const redo_whose *whose, cairn_error *error)
 
     folder_of(folder, whose->dir, whose->table);
     status = status == CAIRN_OK ? sync_file(whose, RUNDIR_LOST_NOTES, error) : status;
-    return status == CAIRN_OK ? cairn_sync_folder(folder, error) : status;
+    return status == CAIRN_OK ? cairn_sync_directory(folder, error) : status;
 }
 
 /* ---------------------------------------------------------------- reading */

@@ -101,7 +101,7 @@ cairn_status cairn_part_copy(const char *source, const char *dir, uint32_t proce
     }
     status = cairn_seal_check(c.from, source, CAIRN_SEALED_PART, expected, false, &seal, error);
     if (status == CAIRN_OK) {
-        status = cairn_make_folders_unsynced(dir, &made, error);
+        status = cairn_make_directories_unsynced(dir, &made, error);
     }
     if (status == CAIRN_OK) {
         c.to = open(c.temporary, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0666);
@@ -114,7 +114,7 @@ cairn_status cairn_part_copy(const char *source, const char *dir, uint32_t proce
             (void)rmdir(dir); /* if nobody else has a part there */
         }
     }
-    if (status == CAIRN_OK && ((status = cairn_sync_folder(dir, error)) != CAIRN_OK ||
+    if (status == CAIRN_OK && ((status = cairn_sync_directory(dir, error)) != CAIRN_OK ||
                                (status = cairn_sync_above(dir, made, error)) != CAIRN_OK)) {
         (void)unlink(c.path);
     }

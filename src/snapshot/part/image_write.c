@@ -311,7 +311,7 @@ cairn_status cairn_part_write(const char *dir, const cairn_part_head *head, cons
         status = cairn_fail(error, CAIRN_E_NOMEM, "%s: no memory", path);
         goto out;
     }
-    status = cairn_make_folders_unsynced(dir, &made, error);
+    status = cairn_make_directories_unsynced(dir, &made, error);
     if (status == CAIRN_OK) {
         status = cairn_sealed_begin(writer, path, error);
     }

@@ -101,7 +101,7 @@ cairn_status cairn_store_adopt(const char *dir, const char *run, const char *fro
         return status;
     }
     (void)cairn_rundir_path(snapshots, dir, RUNDIR_SNAPSHOTS, NULL);
-    status = cairn_make_folders(snapshots, error);
+    status = cairn_make_directories(snapshots, error);
     if (status == CAIRN_OK) {
         status = CAIRN_E_NOT_FOUND;
     }

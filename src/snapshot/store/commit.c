@@ -430,7 +430,7 @@ cairn_status cairn_store_confirm(const char *dir, uint64_t number, const cairn_p
     if (status == CAIRN_OK && rename(proposed, record) != 0) {
         status = cairn_fail_errno(error, errno, record, "rename into place");
     }
-    return status == CAIRN_OK ? cairn_sync_folder(cairn_path_parent(record, record), error) : status;
+    return status == CAIRN_OK ? cairn_sync_directory(cairn_path_parent(record, record), error) : status;
 }
 
 cairn_status cairn_store_commit(const char *dir, const cairn_commit *commit, cairn_error *error)

@@ -44,7 +44,7 @@ cairn_status cairn_store_remove(const char *dir, uint64_t number, bool *any, cai
     }
     cairn_status status = remove_name(entry.fd, path, cairn_rundir_name(record, RUNDIR_COMMIT, 0), any, error);
     if (status == CAIRN_OK && *any) {
-        status = cairn_sync_folder(path, error);
+        status = cairn_sync_directory(path, error);
     }
     while (status == CAIRN_OK && cairn_dir_next(&entry)) {
         if (cairn_store_is_ours(entry.name)) {
@@ -60,7 +60,7 @@ cairn_status cairn_store_remove(const char *dir, uint64_t number, bool *any, cai
     } else if (errno != ENOTEMPTY && errno != EEXIST && errno != ENOENT) {
         return cairn_fail_errno(error, errno, path, "remove the directory");
     }
-    return cairn_sync_folder(cairn_path_parent(path, path), error);
+    return cairn_sync_directory(cairn_path_parent(path, path), error);
 }
 
 /* May this one go, given how many usable ones are newer? What cannot be judged stays until `keep` newer ones can be

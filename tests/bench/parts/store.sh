@@ -156,7 +156,8 @@ bench_http() {
         row "$request, 64 TCP connections" /s none "tcp $request" "sockets $request"
     done
     for request in PUT 'strong GET'; do
-        row "$request, TCP, vs. 64 requests pipelined on one socket of the job" /s none "tcp $request" "pipelined $request"
+        row "$request, TCP, vs. 64 requests pipelined on one socket of the job" /s none "tcp $request" \
+            "pipelined $request"
     done
     worst=yes row 'worst latency of a change to 64 event streams' s '<=0.05' event
     row 'fraction of a core used by 64 idle event streams' '' '<=0.005' idle

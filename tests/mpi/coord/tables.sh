@@ -180,7 +180,8 @@ until_true 20 has_left_out accounts || fail "the one that was killed is not left
 until_true 20 has_left_out metrics || fail "the same of a lazy table: $(view metrics)"
 kv put coord/stop now >"$room/number"
 finish
-[ "$(grep -c 'table broken: siblings are not merged' "$err")" -le 3 ] || fail "a process says again and again that a program fails"
+[ "$(grep -c 'table broken: siblings are not merged' "$err")" -le 3 ] ||
+    fail "a process says again and again that a program fails"
 
 # --- dropped, and created again ---
 

@@ -25,8 +25,8 @@ int main(int argc, char **argv)
 C
 mpicc -fsanitize=address program.c -o plain || skip "$OMPI_CC has no AddressSanitizer"
 mpicc -fsanitize=address -DDEFAULTS program.c -o defaults || give_up "defaults"
-mpicc -fsanitize=address -I "$top/include" "$top/tests/mpi/libcairnmpi/layer_recover.c" -o linked -L "$build/src" -lcairnmpi \
-    "-Wl,-rpath,$build/src" || give_up "linked"
+mpicc -fsanitize=address -I "$top/include" "$top/tests/mpi/libcairnmpi/layer_recover.c" -o linked -L "$build/src" \
+    -lcairnmpi "-Wl,-rpath,$build/src" || give_up "linked"
 
 # launch STATUS WHAT ARGUMENTS
 launch() {

@@ -9,7 +9,8 @@ program=$room/fortran
 for way in 1:mpif.h '2:use mpi' '3:use mpi_f08'; do
     what=${way#*:}
     echo "- $what"
-    run mpif90 -fallow-argument-mismatch -DWAY="${way%%:*}" -J "$room" "$top/tests/mpi/libcairnmpi/fortran.F90" -o "$program"
+    run mpif90 -fallow-argument-mismatch -DWAY="${way%%:*}" -J "$room" "$top/tests/mpi/libcairnmpi/fortran.F90" -o \
+        "$program"
     expect_code 0 "$what: built"
     run mpirun --oversubscribe "${raw[@]}" -n 4 "$program"
     expect_code 0 "$what: Open MPI alone"

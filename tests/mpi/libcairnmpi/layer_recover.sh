@@ -53,11 +53,12 @@ expect_text "$err" 'before cairn_restore this program sends other messages to pr
 
 AWAY=1 killed 2 1 0 1 0:0:wait:20
 expect_text "$err" 'the function that called cairn_mpi_restore has returned' "another function"
-expect_text "$err" 'this program cannot roll back in place \(it needs cairn_mpi_restore\): a process was lost' "another function"
+expect_text "$err" 'this program cannot roll back in place \(it needs cairn_mpi_restore\): a process was lost' \
+    "another function"
 
 echo "- in C++, by an exception"
-if mpicxx -O1 -I "$top/include" "$top/tests/mpi/libcairnmpi/layer_unwind.cpp" -o "$room/unwind" -L "$build/src" -lcairnmpi \
-    -Wl,-rpath,"$build/src"; then
+if mpicxx -O1 -I "$top/include" "$top/tests/mpi/libcairnmpi/layer_unwind.cpp" -o "$room/unwind" -L "$build/src" \
+    -lcairnmpi -Wl,-rpath,"$build/src"; then
     run "$cairn" run --quiet -n 2 --spares 1 --dir "$room/dir" --interval 0.02 -- "$room/unwind"
     expect_code 0 "C++"
     expect_text "$out" '^right, all ended$' "C++"

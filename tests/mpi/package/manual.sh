@@ -287,7 +287,8 @@ done < <(sed -nE 's/^ *CAIRN_EXIT_[A-Z_]+ = ([0-9]+).*/\1/p' include/cairn/statu
 # The API reference has every public function and status, and every procedure of the Fortran module.
 while IFS= read -r name; do
     grep -qw "$name" docs/api.md || fail "docs/api.md does not describe $name"
-done < <(grep -ohP '\bcairn_\w+(?=\()' include/cairn/*.h | sort -u && sed -nE 's/^ +X\((\w+),.*/CAIRN_\1/p' include/cairn/status.h)
+done < <(grep -ohP '\bcairn_\w+(?=\()' include/cairn/*.h | sort -u && sed -nE 's/^ +X\((\w+),.*/CAIRN_\1/p' \
+    include/cairn/status.h)
 sed -n '/^## Fortran/,/^## /p' docs/api.md >"$room/fortran"
 while IFS= read -r name; do
     grep -qw "$name" "$room/fortran" || fail "docs/api.md does not describe $name in Fortran"

@@ -66,7 +66,8 @@ find_package(Cairn REQUIRED)
 add_executable(exchange ${SOURCE})
 target_link_libraries(exchange PRIVATE Cairn::cairnmpi)
 TEXT
-run cmake -S "$room/exchange" -B "$room/exchange/build" -DCMAKE_PREFIX_PATH="$prefix" -DSOURCE="$top/tests/mpi/libcairnmpi/layer_exchange.c"
+run cmake -S "$room/exchange" -B "$room/exchange/build" -DCMAKE_PREFIX_PATH="$prefix" \
+    -DSOURCE="$top/tests/mpi/libcairnmpi/layer_exchange.c"
 expect_code 0 "find_package(Cairn) for libcairnmpi"
 run cmake --build "$room/exchange/build"
 expect_code 0 "a program with libcairnmpi"

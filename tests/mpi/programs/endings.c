@@ -75,7 +75,7 @@ static cairn_status outlive_child(const cairn_process *p)
     if (child < 0 || waitpid(child, NULL, 0) != child) {
         return CAIRN_E_IO;
     }
-    while (cairn_heartbeat_read(getenv("CAIRN_DIR"), cairn_id(p), 0, &beat) != CAIRN_OK) { /* one is just being written */
+    while (cairn_heartbeat_read(getenv("CAIRN_DIR"), cairn_id(p), 0, &beat) != CAIRN_OK) { /* torn read */
     }
     return beat.exit < 0 ? CAIRN_OK : CAIRN_E_BUG;
 }

@@ -141,7 +141,8 @@ rm -f "$dir"/snapshots/*/process-000003.h5
 kill -STOP "$(pid_of 2)" "$(pid_of 3)" # so that neither is noticed before the other
 must_kill "$(pid_of 2)" "$(pid_of 3)"
 answered -
-expect_text "$err" 'process 2: no copy of its part of snapshot [0-9]+ is in memory; it was read from its file' "what is said"
+expect_text "$err" 'process 2: no copy of its part of snapshot [0-9]+ is in memory; it was read from its file' \
+    "what is said"
 expect_text "$err" '2 from its file' "the sources"
 expect_text "$err" 'from the memory of process 0' "the sources"
 

@@ -91,7 +91,8 @@ until_true 30 in_memory || fail "$what: no snapshot in memory"
 durable=$((10#$(committed "$dir")))
 must_kill "$(mpirun_of "$pid")"
 answered 0 1
-expect_text "$err" 'cairn: snapshot [0-9]+ was in memory only, and was lost when the previous launch ended' "what is said"
+expect_text "$err" 'cairn: snapshot [0-9]+ was in memory only, and was lost when the previous launch ended' \
+    "what is said"
 expect_text "$err" "restarted from snapshot [0-9]+ " "the restart"
 [ "$(sed -n 's/.*restarted from snapshot \([0-9]*\) .*/\1/p' "$err")" -ge "$durable" ] || fail "$what: not from the newest in DIR"
 

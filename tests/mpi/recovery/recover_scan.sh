@@ -30,7 +30,8 @@ replaced() {
 # A relaunch is right when there was nothing to go back to, when the spares are used up, when a majority of those that
 # vote died at about the same time (they are three, of 3 or 4 processes), or when all were leaving.
 is_right_to_relaunch() { # SPARES KILLS
-    grep -Eq 'no snapshot is committed to roll back to|no snapshot was committed yet|while others were exiting' "$err" ||
+    grep -Eq 'no snapshot is committed to roll back to|no snapshot was committed yet|while others were exiting' \
+        "$err" ||
         { [ "$2" -gt "$1" ] && grep -q 'there is no spare left' "$err"; } ||
         { [ "$2" -ge 2 ] && grep -q 'too few are left to agree' "$err"; }
 }

@@ -203,7 +203,8 @@ code=$?
 expect_code 74 "standard output is full"
 expect_text "$err" 'standard output' "standard output is full"
 fresh
-timeout "$patience" "$cairn" run --dir "$dir" -n 2 --interval off -- "$jobs/heat" --size 32 --steps 50 >&- 2>"$err" </dev/null
+timeout "$patience" "$cairn" run --dir "$dir" -n 2 --interval off -- "$jobs/heat" --size 32 --steps 50 >&- 2>"$err" \
+    </dev/null
 code=$?
 expect_code 74 "standard output is closed"
 expect_no_text "$dir/lock" 'steps' "standard output is closed"

@@ -14,7 +14,8 @@ echo "- every function of the headers is asked about"
 find "$top/include/cairn" -name '*.h' ! -name mpi.h -exec sed -nE 's/^[a-zA-Z].*[ *](cairn_[a-z_0-9]+)\(.*/\1/p' {} + | sort -u >"$room/offered"
 # These are inline.
 sed -nE 's/^static inline .*[ *](cairn_[a-z_0-9]+)\(.*/\1/p' "$top"/include/cairn/*.h | sort -u >"$room/inline"
-grep -oE 'ASK\(.*' "$top/tests/mpi/programs/registers.c" | grep -oE 'cairn_[a-z_0-9]+\(' | tr -d '(' | sort -u >"$room/asked"
+grep -oE 'ASK\(.*' "$top/tests/mpi/programs/registers.c" | grep -oE 'cairn_[a-z_0-9]+\(' | tr -d '(' | sort -u \
+    >"$room/asked"
 [ "$(wc -l <"$room/offered")" -gt 60 ] || fail "the headers were not understood"
 comm -23 "$room/offered" "$room/inline" | comm -23 - "$room/asked" >"$room/left_out"
 [ ! -s "$room/left_out" ] || show=$room/left_out fail "functions that are not asked about"

@@ -131,7 +131,8 @@ expect_code 0 "types"
 expect_text "$out" '^k: i64$' "whole numbers"
 expect_text "$out" '^v: f64$' "numbers"
 expect_text "$out" '^m: f64, 2 missing$' "missing ones"
-expect_text "$out" "^z: text of up to 3 bytes: would change if printed as a number: '007' in row 1 of .*types.csv" "zeros in front"
+expect_text "$out" "^z: text of up to 3 bytes: would change if printed as a number: '007' in row 1 of .*types.csv" \
+    "zeros in front"
 expect_text "$out" "^w: text of up to 20 bytes: not representable as a double: '12345678901234567890'" "too many digits"
 same "types" "$room/types.csv" "$room/types" --agg 'count,sum(k),sum(v),max(v),sum(m),sum(z),sum(w)'
 printf 'a,stra\337e\n1,2\n' >"$room/latin.csv"

@@ -58,7 +58,8 @@ texts=(--group-by user --agg 'count,sum(amount)' --order-by 'count,user')
 awk 'BEGIN { printf "user,country,amount\n"; for (i = 0; i < 9000; i++) printf "%01000dx,a,1\n", i }' >"$room/wide.csv"
 run mpirun "${raw[@]}" -n 1 "$jobs/scan" --memory 16M --format hdf5 --output "$room/answer.h5" "${texts[@]}" "$room/wide.csv"
 expect_code 3 "hdf5 of long texts of one length"
-expect_text "$err" '8192 rows of the result take [0-9]+ MB as columns, which --memory does not allow' "hdf5 of long texts of one length"
+expect_text "$err" '8192 rows of the result take [0-9]+ MB as columns, which --memory does not allow' \
+    "hdf5 of long texts of one length"
 [ ! -e "$room/answer.h5" ] || fail "hdf5 of long texts of one length: something is there"
 awk 'BEGIN { printf "user,country,amount\n"; for (i = 0; i < 20000; i++) printf "x"; print ",a,1" }' >"$room/long.csv"
 scan_on 2 --format csv "${texts[@]}" "$room/long.csv"

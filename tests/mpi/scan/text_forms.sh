@@ -65,7 +65,8 @@ scan --select b "$room/behind.csv"
 answer "text behind quotes" b xy '"Li, Wu"'
 expect_text "$err" 'warning: 1 row has quotes .*behind.csv: row 1: "x"y' "text behind quotes"
 run "$cairn" data import "$room/behind" "$room/behind.csv"
-expect_text "$err" 'warning: 1 field has text after the closing quote; the first: .*behind.csv: row 1;' "import of text behind quotes"
+expect_text "$err" 'warning: 1 field has text after the closing quote; the first: .*behind.csv: row 1;' \
+    "import of text behind quotes"
 
 echo "- decimals with commas"
 printf '2024-01-01;3,5;7,25\n2024-01-02;4,5;1.008,75\n' >"$room/german.csv"
@@ -104,7 +105,8 @@ answer "types on three processes" 'max(late),max(number)' pear,100
 printf 'a,b\n10,9\n9,10\nfew,10\n' >"$room/na.csv"
 scan --select a --where 'a > b' "$room/na.csv"
 answer "a text among numbers" a 10
-expect_text "$err" 'warning: 1 value of a is not a number, as --where needs; the first: .*: row 3: few' "a text among numbers"
+expect_text "$err" 'warning: 1 value of a is not a number, as --where needs; the first: .*: row 3: few' \
+    "a text among numbers"
 awk 'BEGIN { print "v"; for (i = 0; i < 20000; i++) print 1000 + i % 9; for (i = 0; i < 30000; i++) print "x" }' >"$room/turns.csv"
 scan --agg 'max(v)' "$room/turns.csv"
 answer "texts behind numbers" 'max(v)' 1008

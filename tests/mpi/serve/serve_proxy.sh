@@ -79,7 +79,8 @@ shopt -s extglob
 until_true 60 proxy || give_up "the proxy does not start: $(cat "$room/nginx.err")"
 
 export SWAPS=20 TOKENS=$dir/serve.tokens SERVERS="${servers[*]}" VICTIM=$victim
-ONE=http://127.0.0.1:$port/cairn/v1 OTHER=http://127.0.0.1:$port/cairn/v1 run node "$top/tests/mpi/serve/serve.mjs" behind
+ONE=http://127.0.0.1:$port/cairn/v1 OTHER=http://127.0.0.1:$port/cairn/v1 run node "$top/tests/mpi/serve/serve.mjs" \
+    behind
 expect_code 0 "behind a proxy"
 cat "$out" "$err"
 kill -QUIT "$proxy" && wait "$proxy"

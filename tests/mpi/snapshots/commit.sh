@@ -66,7 +66,8 @@ one() {
             env "LD_PRELOAD=$tools/preload_die.so" "DIE_PLAN=$plan" "DIE_SAID=$said" LINGER=500 "${command[@]}"
         expect_code 0 "$what"
         cmp -s "$out" "$expected" || fail "$what: another answer"
-        expect_no_text "$err" 'has no commit of it|not the record that was committed|starting from the beginning' "$what"
+        expect_no_text "$err" 'has no commit of it|not the record that was committed|starting from the beginning' \
+            "$what"
         what_died 0 && ! grep -q 'done in .* 0 restarts' "$err" && break
         expect_text "$err" 'done in .* 0 restarts' "$what: nobody died, and it"
         [ "$turn" -lt 3 ] || { fail "$what: nobody died" && return; }

@@ -86,7 +86,8 @@ until_true 30 newer || fail "$what: no local snapshot"
 until_true 30 is_listed || fail "$what: cairn list does not know it"
 die true
 answered 0 1
-expect_text "$err" 'restarted from snapshot [0-9]+ \(step [0-9]+, taken 20[-0-9T:Z]+\) from node-local storage' "what is said"
+expect_text "$err" 'restarted from snapshot [0-9]+ \(step [0-9]+, taken 20[-0-9T:Z]+\) from node-local storage' \
+    "what is said"
 [ -z "$(ls "$dir/snapshots")" ] || fail "$what: something is in DIR"
 
 echo "- a part is lost: from the newest in DIR"
@@ -152,7 +153,8 @@ expect_text "$err" 'process 1 .* \(from the memory of process 2\)' "the source"
 echo "- the folder cannot be written: the next one is in DIR"
 place shared=1000,local=0.2
 block_folder
-until_true 30 grep -q 'was not written on the hosts: the next one will be written to DIR' "$err" || fail "$what: nothing is said"
+until_true 30 grep -q 'was not written on the hosts: the next one will be written to DIR' "$err" ||
+    fail "$what: nothing is said"
 until_true 30 has_committed "$dir" || fail "$what: no snapshot in DIR"
 answered 0 0
 

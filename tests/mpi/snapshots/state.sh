@@ -89,7 +89,8 @@ buffered_output() {
     finish
     expect_lines "$room/lines" stdio
 
-    run mpif90 "$top/tests/mpi/libcairnmpi/buffered.F90" -o "$room/buffered" -L"$build/src" -Wl,-rpath,"$build/src" -lcairnmpi
+    run mpif90 "$top/tests/mpi/libcairnmpi/buffered.F90" -o "$room/buffered" -L"$build/src" -Wl,-rpath,"$build/src" \
+        -lcairnmpi
     expect_code 0 "Fortran: built"
     for where in '' inside; do
         rm -rf "$dir" "$room/fixed" "$room/new"

@@ -81,7 +81,8 @@ expect_text "$err" 'deadlock: 0 waits for the condition `served`, 1 waits for a 
 
 echo "- what only a client outside can end is said, and the job goes on"
 begin "$cairn" run --quiet --dir "$room/outside" --watch deadlock -n 2 -- "$tools/program_deadlock" monitor
-until_true 60 grep -q 'condition `served`.* Only an outside client such as `cairn kv`' "$err" || fail "nobody says that it waits for a condition"
+until_true 60 grep -q 'condition `served`.* Only an outside client such as `cairn kv`' "$err" ||
+    fail "nobody says that it waits for a condition"
 "$cairn" kv notify kitchen served --dir "$room/outside" >/dev/null || fail "nobody can be notified"
 finish
 expect_code 86 "after the word"

@@ -7,7 +7,8 @@
  * committed snapshot, each rank learns it with its own delay, and who takes a place wants its part back. If that snapshot
  * was in memory only and somebody cannot have its part, the next view goes back to the newest one that has files. Messages of one
  * rank to another come in order, all else may overtake; those of another view are dropped. Pieces are damaged on their
- * way and in a holder's memory, and a holder may have no room. Around each core stands what src/process/recovery/partner/partner.c does.
+ * way and in a holder's memory, and a holder may have no room. Around each core stands what
+ * src/process/recovery/partner/partner.c does.
  *
  * In half of the histories there are groups instead of partners, which each rank learns of at its own time. A parity cell is
  * the pieces that are in it; adding one that is in it takes it out.

@@ -9,7 +9,8 @@
  * others; several at once, spares, leaders, in a recovery. They pause, wake up in an old view and believe in it, and are
  * cut off. Meanwhile processes send each other messages, and snapshots are recorded and committed, or not, some of
  * them long after the view that they are of. In some worlds most are in memory only, with who recorded them and with one
- * partner of each, and a part can be lost with both. Around each core stands what src/process/recovery does in production.
+ * partner of each, and a part can be lost with both. Around each core stands what
+ * src/process/recovery does in production.
  *
  * After every event:
  *   agreed     all that installed view v have the same v, and it is the one that was chosen; numbers only grow
