@@ -1,6 +1,7 @@
 /* Splits the launcher's standard error into the job's own output, which the user sees, and the
  * messages of the launcher, of Open MPI's libraries and of Slurm, which report.h parses. The log
- * gets both. The result does not depend on how the input is cut into chunks. */
+ * gets both. A message that cuts into a line of the job is hidden only if it arrives in one
+ * chunk. */
 #ifndef CAIRN_SUPERVISOR_LAUNCHER_FILTER_H
 #define CAIRN_SUPERVISOR_LAUNCHER_FILTER_H
 
