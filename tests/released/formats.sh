@@ -13,7 +13,7 @@
 # shellcheck source-path=SCRIPTDIR source=../mpi/common.sh
 in_memory=yes
 . "$(dirname "$0")/../mpi/common.sh"
-# shellcheck source=../mpi/serve_common.bash
+# shellcheck source=../mpi/serve/serve_common.bash
 . "$(dirname "$0")/../mpi/serve/serve_common.bash"
 
 samples=$top/tests/released/a81aea3
