@@ -1,7 +1,7 @@
-#include "rundir/paths.h"
 #include "cli/common.h"
 #include "base/parse.h"
 #include "cli/options.h"
+#include "rundir/paths.h"
 
 #include <errno.h>
 #include <inttypes.h>

@@ -4,6 +4,11 @@
 #   sim.NAME_mutants      bugs put into the cores on purpose (mutants.txt), each of which must be found
 #   sim.explore_*         every state of Paxos, within bounds
 
+set(sanitized 0)
+if(CAIRN_SANITIZE)
+  set(sanitized 1)
+endif()
+
 # The time limits are long: ./dev test gives these tests what the others leave of the cores.
 function(sim_test name)
   add_test(NAME sim.${name} COMMAND ${ARGN})
@@ -27,10 +32,10 @@ function(sim_program name)
 endfunction()
 
 # sim_seeds(NAME SEEDS_WITH_SANITIZERS SEEDS_RUN_TWICE COMMAND...). Sanitizers cost a factor of ten.
-function(sim_seeds name sanitized twice)
+function(sim_seeds name few twice)
   set(seeds 10000)
   if(CAIRN_SANITIZE)
-    set(seeds ${sanitized})
+    set(seeds ${few})
     set(twice 50)
   endif()
   sim_test(${name} ${ARGN} --seeds ${seeds})
@@ -46,10 +51,10 @@ function(sim_mutants name list seeds)
 endfunction()
 
 # simulator(NAME SEEDS_WITH_SANITIZERS SEEDS_FOR_A_MUTANT OBJECT...): all of the above for NAME/*.c.
-function(simulator name sanitized mutant_seeds)
+function(simulator name few mutant_seeds)
   file(GLOB sources CONFIGURE_DEPENDS ${name}/*.c)
   sim_program(${name} ${sources} ${ARGN})
-  sim_seeds(${name} ${sanitized} 200 sim_${name})
+  sim_seeds(${name} ${few} 200 sim_${name})
   sim_mutants(${name} ${name}/mutants.txt ${mutant_seeds} ${name}=$<TARGET_FILE:sim_${name}_world>)
 endfunction()
 
@@ -65,7 +70,7 @@ simulator(exclusion 1000 3000 $<TARGET_OBJECTS:cairn_exclusion>)
 simulator(commit 1000 1000 $<TARGET_OBJECTS:cairn_paxos> $<TARGET_OBJECTS:cairn_replication_txn>)
 
 # Snapshots during which a process dies.
-sim_test(lost sim_snapshot --lose --seeds $<IF:$<BOOL:${CAIRN_SANITIZE}>,1000,10000> --first 30001)
+sim_test(lost sim_snapshot --lose --seeds $<IF:${sanitized},1000,10000> --first 30001)
 # Without locks, the check of sums must fail.
 sim_test(commit_unlocked sim_commit --seeds 200 --unlocked)
 set_tests_properties(sim.commit_unlocked PROPERTIES PASS_REGULAR_EXPRESSION "FAILED seed [0-9]+ .*: sum: ")
@@ -110,7 +115,7 @@ sim_program(tables_small ${parts} ${limited} "$<FILTER:$<TARGET_OBJECTS:cairn_re
 target_compile_definitions(sim_tables_small_world PRIVATE TB_SMALL)
 foreach(mode primary_eager primary_lazy any_eager any_lazy)
   sim_seeds(tables_${mode} 300 50 sim_tables --mode ${mode})
-  sim_test(tables_${mode}_small sim_tables_small --mode ${mode} --seeds $<IF:$<BOOL:${CAIRN_SANITIZE}>,100,1000>)
+  sim_test(tables_${mode}_small sim_tables_small --mode ${mode} --seeds $<IF:${sanitized},100,1000>)
   sim_mutants(tables_${mode} tables/mutants_${mode}.txt 3000 ${mode}=$<TARGET_FILE:sim_tables_small_world> -- -DTB_SMALL)
   if(NOT CAIRN_SANITIZE)
     set_tests_properties(sim.tables_${mode}_mutants PROPERTIES ENVIRONMENT TABLES_MODE=${mode})

@@ -1,9 +1,9 @@
 /* cairn show DIR/deadlock: how the processes stood in a deadlock (supervisor/monitor/deadlock.h). */
-#include "rundir/paths.h"
 #include "cli/cli.h"
 #include "cli/common.h"
 #include "cli/snapshots/show.h"
 #include "os/dir.h"
+#include "rundir/paths.h"
 
 #include <stdio.h>
 

@@ -2,7 +2,7 @@
 # timeout: 60
 # wide
 # `cairn kv check` refuses what exceeds its limits, names the limit, and takes little memory for that.
-# shellcheck source-path=SCRIPTDIR source=common.sh
+# shellcheck source-path=SCRIPTDIR source=../common.sh
 in_memory=yes
 . "$(dirname "$0")/../common.sh"
 

@@ -2,7 +2,7 @@
 # A table that no copy can serve refuses at once and says why: its copies are gone, they are with
 # processes of a larger launch, or their disks are full. `cairn kv lost` knows of the first.
 in_memory=yes
-# shellcheck source-path=SCRIPTDIR source=common.sh
+# shellcheck source-path=SCRIPTDIR source=../common.sh
 . "$(dirname "$0")/../common.sh"
 
 declare -A modes=([ep]='--eager --primary' [lp]='--lazy --primary' [ea]='--eager --any' [la]='--lazy --any')

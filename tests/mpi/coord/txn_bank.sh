@@ -3,7 +3,7 @@
 # two of its messages, and an auditor reads all accounts. The auditor waits, or finds the same sum.
 # With the locks switched off (mutant_unlocked.c) it must find another sum.
 in_memory=yes
-# shellcheck source-path=SCRIPTDIR source=common.sh
+# shellcheck source-path=SCRIPTDIR source=../common.sh
 . "$(dirname "$0")/../common.sh"
 export CAIRN_DIR=$room/dir
 tables=(north south west)

@@ -8,7 +8,7 @@
 #
 # SEED repeats the choices, and FIRST is the trial to begin with.
 in_memory=yes
-# shellcheck source-path=SCRIPTDIR source=common.sh
+# shellcheck source-path=SCRIPTDIR source=../common.sh
 . "$(dirname "$0")/../common.sh"
 count=${COUNT:-3} first=${FIRST:-0}
 seed=${SEED:-$RANDOM}

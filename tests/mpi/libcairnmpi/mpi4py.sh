@@ -12,7 +12,7 @@
 # PROCESSES="1 2 3 4" has the numbers of processes. KEEP=DIR keeps the output of what differs.
 # Without an index, PIP_FIND_LINKS=DIR may have the archive mpi4py-VERSION.tar.gz.
 in_memory=yes
-# shellcheck source-path=SCRIPTDIR source=common.sh
+# shellcheck source-path=SCRIPTDIR source=../common.sh
 . "$(dirname "$0")/../common.sh"
 for python in python3 /usr/bin/python3 none; do
     [ $python != none ] || skip "no Python here has mpi4py"

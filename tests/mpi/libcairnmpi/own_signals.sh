@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # A program keeps the signals that it handles, and gets none that was not sent to it. Snapshots and
 # stops work all the same. A program that leaves early after a request to stop is stopped, not done.
-# shellcheck source-path=SCRIPTDIR source=common.sh
+# shellcheck source-path=SCRIPTDIR source=../common.sh
 in_memory=yes
 . "$(dirname "$0")/../common.sh"
 dir=$room/dir

@@ -2,7 +2,7 @@
 # timeout: 60
 # Processes that were launched together, and whose MPI does not know it: each would give the whole
 # answer. They end, and say what to do.
-# shellcheck source-path=SCRIPTDIR source=common.sh
+# shellcheck source-path=SCRIPTDIR source=../common.sh
 in_memory=yes
 . "$(dirname "$0")/../common.sh"
 

@@ -2,7 +2,7 @@
 # timeout: 60
 # A job in a locale with a decimal comma reads CAIRN_INTERVAL=2.5 and the other numbers of its
 # environment as they are written.
-# shellcheck source-path=SCRIPTDIR source=common.sh
+# shellcheck source-path=SCRIPTDIR source=../common.sh
 in_memory=yes
 . "$(dirname "$0")/../common.sh"
 

@@ -3,7 +3,7 @@
 # No call of Cairn returns with the upper halves of vector registers in use, whatever library it has
 # called: the job would compute several times slower from then on. Asked of the processor, after
 # each function of the headers.
-# shellcheck source-path=SCRIPTDIR source=common.sh
+# shellcheck source-path=SCRIPTDIR source=../common.sh
 in_memory=yes
 . "$(dirname "$0")/../common.sh"
 

@@ -3,7 +3,7 @@
 # A snapshot that is no consistent cut is never committed: the process that is to do it ends and
 # says why, and the run goes on from what was there before. mutant_bank is the job bank with a core
 # that forgets the messages in flight (CMakeLists.txt).
-# shellcheck source-path=SCRIPTDIR source=common.sh
+# shellcheck source-path=SCRIPTDIR source=../common.sh
 in_memory=yes
 . "$(dirname "$0")/../common.sh"
 

@@ -2,7 +2,7 @@
 # timeout: 90
 # Signs of life on a file system that shows what was written only when the file was closed, as NFS
 # does.
-# shellcheck source-path=SCRIPTDIR source=common.sh
+# shellcheck source-path=SCRIPTDIR source=../common.sh
 in_memory=yes
 . "$(dirname "$0")/../common.sh"
 dir=$room/dir

@@ -2,7 +2,7 @@
 # timeout: 60
 # A job that never calls cairn_restore has no snapshots, and is told so once, when the first one
 # would have been due.
-# shellcheck source-path=SCRIPTDIR source=common.sh
+# shellcheck source-path=SCRIPTDIR source=../common.sh
 in_memory=yes
 . "$(dirname "$0")/../common.sh"
 
