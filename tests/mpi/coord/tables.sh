@@ -214,7 +214,7 @@ until_true 20 has_written $((before / 8 + 100)) 001 || fail "the others do not g
 must_kill "${ranks[1]}" "${ranks[2]}"
 finish
 run "$cairn" kv table redo eager
-expect_text "$out" 'image    [0-9]+ keys' "what a restart finds"
+expect_text "$out" 'image    [0-9]+ keys?' "what a restart finds"
 run "$cairn" run --quiet -n 3 --dir "$CAIRN_DIR" -- "$tools/program_tables" "$room/notes" verify
 expect_code 0 "what was written is looked at"
 sed 's/^/  /' "$out"

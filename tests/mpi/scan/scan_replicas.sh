@@ -54,7 +54,8 @@ answer 3 "all is there" a b c
 expect_text "$err" '; 0 B from replicas, 0 times a file was read elsewhere$' "all is there"
 expect_text "$err" 'process 0: [0-9]+ blocks?, .*; process 2: [0-9]+ blocks?, [0-9.]+ [kM]?B, busy [0-9.]+ s' \
     "what each did"
-[ "$(grep -o '[0-9]* blocks, [0-9.]* [kM]*B, busy' "$err" | awk '{ n += $1 } END { print n }')" -eq 61 ] || fail "the blocks of all are not all"
+[ "$(grep -oE '[0-9]* blocks?, [0-9.]* [kM]*B, busy' "$err" | awk '{ n += $1 } END { print n }')" -eq 61 ] ||
+    fail "the blocks of all are not all"
 
 echo "- missing, another size, a folder that is gone"
 rm "$room/a/2001-01-01.csv"

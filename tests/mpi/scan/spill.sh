@@ -8,7 +8,7 @@ in_memory=yes
 export OMPI_ALLOW_RUN_AS_ROOT=1 OMPI_ALLOW_RUN_AS_ROOT_CONFIRM=1
 mkdir "$room/data"
 clean_up_more() { umount "$room/small" 2>/dev/null; }
-spilled='the groups did not fit in --memory 16.0 MB: [0-9.]+ MB were written to disk, in [0-9]+ runs'
+spilled='the groups did not fit in --memory 16.0 MB: [0-9.]+ MB were written to disk, in [0-9]+ runs?'
 
 # Many keys, in no order, most of them in more than one file; some longer than 16 bytes.
 for file in 0 1 2; do

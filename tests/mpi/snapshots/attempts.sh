@@ -48,7 +48,7 @@ audit() {
     expect_text "$out" '^[0-9]+ committed snapshots? audited: all right$' "audit"
     [ "$(grep -c ' right: ' "$out")" -ge "$1" ] || fail "audit: $1 were committed, $(grep -c ' right: ' "$out") are right"
     # A cut with nothing in flight would prove little.
-    grep -qE '\([1-9][0-9]* messages\)' "$out" || fail "audit: no message in flight in any cut"
+    grep -qE '\([1-9][0-9]* messages?\)' "$out" || fail "audit: no message in flight in any cut"
     echo "  $(tail -n 1 "$out")"
 }
 

@@ -215,7 +215,7 @@ fresh
 truncate -s 700 "$dir/snapshots/$newest/snapshot.h5"
 goes_on "damaged" "$older"
 expect_text "$err" "snapshot $((10#$newest)) not used: .*$newest/snapshot.h5" "damaged"
-expect_no_text "$err" 'never chose' "damaged"
+expect_no_text "$err" 'has no commit of it' "damaged"
 
 echo "- a snapshot that these processes never chose"
 fresh

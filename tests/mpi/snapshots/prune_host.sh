@@ -55,7 +55,7 @@ left=$(folder_of "$dir")
 : >"$(find "$left" -mindepth 1 -type d | head -n 1)/process-000001.h5.tmp" # what a process was at when it was killed
 run "$cairn" prune --local "$local"
 expect_code 0 "prune --local"
-expect_text "$out" '^removed [0-9]+ files of this host' "prune --local"
+expect_text "$out" '^removed [0-9]+ files? of this host' "prune --local"
 [ ! -e "$left" ] || fail "left: $(find "$left")"
 has_local "$alive" || fail "those of the run that lives are gone"
 

@@ -17,8 +17,8 @@ expect_code 0 "check"
 expect_text "$out" "messages: [1-9][0-9]* received, 0 on their way" "check"
 expect_text "$out" "vectors: [1-9][0-9]* compared" "check"
 expect_text "$out" "^gaps: clocks do not show them: .* apart with nothing between, and .* with [1-9]" "check"
-expect_text "$out" "snapshots: [1-9][0-9]* cuts, crossed by [1-9][0-9]* messages" "check"
-expect_text "$out" "consensus: [1-9][0-9]* slots chosen" "check"
+expect_text "$out" "snapshots: [1-9][0-9]* cuts?, crossed by [1-9][0-9]* messages?" "check"
+expect_text "$out" "consensus: [1-9][0-9]* slots? chosen" "check"
 expect_text "$out" "broken rules: 0" "check"
 joined=$(sed -n 's/^messages: \([0-9]*\) received.*/\1/p' "$out") # a killed process may have lost its last sends
 

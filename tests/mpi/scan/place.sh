@@ -28,7 +28,7 @@ scan_on() {
 
 # "own elsewhere stolen" of the closing lines
 places() {
-    sed -nE 's/.*; ([0-9.]+ [kM]?B) read on the own host, ([0-9.]+ [kM]?B) elsewhere, ([0-9]+) blocks? stolen$/\1, \2, \3/p' "$err"
+    sed -nE 's/.*; ([0-9.]+ [kM]?B) read locally, ([0-9.]+ [kM]?B) elsewhere, ([0-9]+) blocks? stolen$/\1, \2, \3/p' "$err"
 }
 
 answer() {
@@ -57,7 +57,7 @@ expect_code 0 "forget"
 expect_no_text "$out" "^$room/even" "forget"
 run "$cairn" data place "$room/table" "$room/empty"
 expect_code 3 "an empty place"
-expect_text "$err" "empty: no shard of this table is there$" "an empty place"
+expect_text "$err" "empty: holds no shard of this data set$" "an empty place"
 run "$cairn" data place --forget "$room/table" host9:/data
 expect_code 3 "forget what is none"
 run "$cairn" data place "$room/table" host9:data
@@ -68,7 +68,7 @@ scan_on 4 --read-rate 500K "$room/table"
 answer "two hosts"
 [ -n "$(places)" ] || fail "nothing is said of hosts"
 read -r own _ <<<"$(places)"
-awk -v own="$own" 'BEGIN { exit !(own > 0) }' || fail "nothing was read on the own host: $(places)"
+awk -v own="$own" 'BEGIN { exit !(own > 0) }' || fail "nothing was read locally: $(places)"
 scan_on 2 --read-rate 500K "$room/table"
 answer "two hosts, a process each"
 rm "$room/table/shard-000006.h5" # process 0, which makes the plan, sees the one of its host
@@ -90,7 +90,7 @@ answer "one replica"
 [ -n "$(places)" ] || fail "nothing is said of hosts"
 scan_on 4 --replica "host7:$room/odd" "$room/table"
 answer "a replica on another host"
-expect_text "$err" '; 0 B read on the own host, ' "a replica on another host"
+expect_text "$err" '; 0 B read locally, ' "a replica on another host"
 
 echo "- one host has a single shard: its process waits before it steals, but not for ever"
 mkdir "$room/most"
@@ -107,7 +107,8 @@ for wait in 0 0.05; do
     expect_text "$err" ' ([1-9]|[1-9][0-9]+) blocks? stolen$' "it waits $wait s"
 done
 scan_on 2 --near-wait 0.25 --explain "${unequal[@]}"
-expect_text "$out" '^what lies on its own host first; then it waits 0.25 s before it reads elsewhere$' "--explain"
+expect_text "$out" '^blocks on its own host come first; it waits 0.25 s before it reads from another host$' \
+    "--explain"
 scan_on 1 --near-wait soon "$room/table"
 expect_code 3 "no such time"
 
@@ -122,17 +123,18 @@ mkdir "$room/apart"
 cp "$room/table/catalogue.json" "$room/apart/"
 scan_on 4 "$room/apart"
 answer "apart"
-expect_text "$err" '; [0-9.]+ [kM]B read on the own host, 0 B elsewhere, 0 blocks stolen$' "apart"
+expect_text "$err" '; [0-9.]+ [kM]B read locally, 0 B elsewhere, 0 blocks stolen$' "apart"
 scan_on 1 "$room/apart"
 expect_code 3 "nobody on the other host"
-expect_text "$err" '^scan: .*shard-000001.h5: no process of this job runs on a host that has it$' "nobody on the other host"
+expect_text "$err" '^scan: .*shard-000001.h5: no rank of this job runs on a host that has this file$' \
+    "nobody on the other host"
 run "$cairn" data check --quiet "$room/apart"
 expect_code 0 "a check on a third host"
-expect_text "$out" '^not looked at: 12 shards, which are not on this host$' "a check on a third host"
+expect_text "$out" '^not checked: 12 shards on other hosts$' "a check on a third host"
 run unshare --uts sh -c 'hostname host0 && exec "$@"' sh "$cairn" data check "$room/apart"
 expect_code 0 "a check on the first host"
 expect_text "$out" "^$room/even/shard-000004.h5: whole, " "a check on the first host"
-expect_text "$out" '^not looked at: 6 shards, which are not on this host$' "a check on the first host"
+expect_text "$out" '^not checked: 6 shards on other hosts$' "a check on the first host"
 export EXCHANGED=$room/apart.dir
 for mode in "" "--spares 1" --survive; do
     rm -rf "$EXCHANGED"
