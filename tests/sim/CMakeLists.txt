@@ -149,3 +149,9 @@ else()
   endforeach()
 endif()
 
+# These run in `./dev test wide` only: the mutants, which test the simulators and not Cairn, and the
+# longest runs of seeds and states. Their shorter twins (_determinism, _small) check the same properties.
+get_directory_property(wide_tests TESTS)
+list(FILTER wide_tests INCLUDE REGEX
+     "mutants|^sim[.](paxos|paxos_core|detector|explore_single_refusals|tables_[a-z]+_(eager|lazy))$")
+set_property(TEST ${wide_tests} APPEND PROPERTY LABELS wide)
