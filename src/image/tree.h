@@ -1,0 +1,88 @@
+/* A process tree that can be saved as an image, and restored from one. It needs no privilege and
+ * knows nothing of MPI. x86-64 Linux only.
+ *
+ * The tree is a program and all its descendants, so a wrapper script is saved with what it runs.
+ * The caller, its owner, stays outside. When the owner dies, the whole tree is killed.
+ *
+ * One thread at a time may use a tree. */
+#ifndef CAIRN_IMAGE_TREE_H
+#define CAIRN_IMAGE_TREE_H
+
+#include <cairn/status.h>
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <sys/types.h>
+
+typedef struct cairn_tree cairn_tree;
+
+/* A file, pipe or terminal that the owner provides, and whose contents are the owner's to save. An
+ * image has only the id of a descriptor or a shared mapping that refers to it. A restore connects
+ * these to the descriptor that has this id then. Ids 0, 1 and 2 are the standard streams. */
+typedef struct cairn_tree_external {
+    uint64_t id;
+    int fd;
+} cairn_tree_external;
+
+typedef struct cairn_tree_externals {
+    const cairn_tree_external *items;
+    size_t count;
+} cairn_tree_externals;
+
+/* Shared mappings of a memfd with this name are not saved, and are restored as private zeros. */
+#define CAIRN_TREE_DISPOSABLE "cairn-disposable"
+
+typedef struct cairn_tree_options {
+    const char *tools; /* the directory of the agent, the loader and the keeper */
+    const char *files; /* a directory for copies of mapped files, which all hosts can reach */
+    cairn_tree_externals externals;
+    /* Runs in the tree's first process before it executes anything, and must be async-signal-safe.
+     * Returns 0 or an errno. May be NULL. */
+    int (*before_exec)(void *context);
+    void *context;
+} cairn_tree_options;
+
+/* Starts a program with exactly this environment, plus the agent in LD_PRELOAD. Of the externals it
+ * inherits the standard streams only. */
+cairn_status cairn_tree_start(cairn_tree **out, const cairn_tree_options *options, const char *const *argv,
+                              const char *const *environment, cairn_error *error);
+
+/* Restores an image, which is not needed afterwards. The tree is stopped until cairn_tree_resume.
+ * CAIRN_E_MISMATCH: this host cannot run it, and the error says what it lacks. CAIRN_E_CORRUPT,
+ * CAIRN_E_VERSION: the image cannot be read. */
+cairn_status cairn_tree_restore(cairn_tree **out, const cairn_tree_options *options, const void *image, size_t bytes,
+                                cairn_error *error);
+
+/* Stops all threads of all processes, at whatever instruction they are. After an error they run.
+ * CAIRN_E_AGAIN: it is not possible now, and the error says why. CAIRN_E_STATE: the program has
+ * something that cannot be saved, which the error names. CAIRN_E_PEER: the program has ended. */
+cairn_status cairn_tree_stop(cairn_tree *tree, cairn_error *error);
+
+/* Returns memory for an image of this size, or NULL. It is called once for each capture. */
+typedef void *(*cairn_tree_reserve)(void *context, size_t bytes);
+
+/* Copies the image of a stopped tree into reserved memory. The errors are those of cairn_tree_stop
+ * and CAIRN_E_NOMEM; the tree stays stopped. */
+cairn_status cairn_tree_capture(cairn_tree *tree, cairn_tree_externals externals, cairn_tree_reserve reserve,
+                                void *context, cairn_error *error);
+
+void cairn_tree_resume(cairn_tree *tree);
+
+/* Makes durable, in the directory `files`, the mapped files of the newest capture. Its image is
+ * complete only then. It may run in another thread, also while the tree is freed. */
+typedef struct cairn_tree_files cairn_tree_files;
+cairn_tree_files *cairn_tree_take_files(cairn_tree *tree);
+cairn_status cairn_tree_files_keep(cairn_tree_files *files, cairn_error *error);
+void cairn_tree_files_free(cairn_tree_files *files);
+
+/* Becomes readable when the program has ended. */
+int cairn_tree_descriptor(const cairn_tree *tree);
+/* If the program has ended, sets its status as waitpid does. */
+bool cairn_tree_has_ended(cairn_tree *tree, int *wait_status);
+/* The program's present process id. */
+pid_t cairn_tree_pid(const cairn_tree *tree);
+
+/* Kills all processes of the tree, and returns when they are gone. Accepts NULL. */
+void cairn_tree_free(cairn_tree *tree);
+
+#endif
