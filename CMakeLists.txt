@@ -16,6 +16,9 @@ include(CheckSymbolExists)
 option(CAIRN_MPI "build the runtime, the jobs and their tests (needs MPI)" ON)
 option(CAIRN_JOBS "build the jobs: heat, scan and others" ${PROJECT_IS_TOP_LEVEL})
 option(CAIRN_INSTALL "cmake --install installs Cairn" ${PROJECT_IS_TOP_LEVEL})
+include(CMakeDependentOption)
+cmake_dependent_option(CAIRN_TRANSPARENT "cairn run --transparent (x86-64 Linux only)" ON
+  "CMAKE_SYSTEM_NAME STREQUAL Linux;CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64;CMAKE_SIZEOF_VOID_P EQUAL 8" OFF)
 option(CAIRN_WERROR "warnings are errors" OFF)
 set(CAIRN_SANITIZE "" CACHE STRING "for -fsanitize=, such as address,undefined")
 

@@ -50,6 +50,25 @@ function(cairn_embed_page module directory script)
   target_sources(cairn_serial PRIVATE $<TARGET_OBJECTS:cairn_${module}_page>)
 endfunction()
 
+# cairn_tool(TARGET NAME) makes an executable or a preloaded library one of the tools of --transparent. It
+# is built as libexec/cairn/NAME (libNAME.so for a library) by the target `transparent`, and is installed in
+# a directory below the jobs, so that it cannot be started by name like them.
+set(CAIRN_TOOLS_DIRECTORY ${PROJECT_BINARY_DIR}/libexec/cairn CACHE INTERNAL "")
+if(CAIRN_TRANSPARENT)
+  add_custom_target(transparent)
+  add_dependencies(transparent cairn_command)
+endif()
+function(cairn_tool target name)
+  set_target_properties(${target} PROPERTIES OUTPUT_NAME ${name} RUNTIME_OUTPUT_DIRECTORY ${CAIRN_TOOLS_DIRECTORY}
+                        LIBRARY_OUTPUT_DIRECTORY ${CAIRN_TOOLS_DIRECTORY})
+  add_dependencies(transparent ${target})
+  if(CAIRN_INSTALL AND CAIRN_MPI)
+    install(TARGETS ${target} DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/cairn/transparent COMPONENT runtime)
+  elseif(NOT PROJECT_IS_TOP_LEVEL)
+    set_target_properties(${target} PROPERTIES EXCLUDE_FROM_ALL ON)
+  endif()
+endfunction()
+
 # All modules that need no MPI, for the command, the jobs and the tests. It is an archive, so each of
 # these links only the files that it calls.
 add_library(cairn_serial STATIC EXCLUDE_FROM_ALL)
@@ -132,7 +151,8 @@ cairn_module(supervisor USES ${jansson})
 file(RELATIVE_PATH libexec ${CMAKE_INSTALL_FULL_BINDIR} ${CMAKE_INSTALL_FULL_LIBEXECDIR}/cairn)
 file(RELATIVE_PATH libraries ${CMAKE_INSTALL_FULL_BINDIR} ${CMAKE_INSTALL_FULL_LIBDIR})
 target_compile_definitions(cairn_supervisor PRIVATE CAIRN_LIBEXEC="${libexec}" CAIRN_LIBRARIES="${libraries}"
-                           CAIRN_LIBRARY_VERSION="${PROJECT_VERSION_MAJOR}")
+                           CAIRN_LIBRARY_VERSION="${PROJECT_VERSION_MAJOR}"
+                           CAIRN_HAVE_TRANSPARENT=$<BOOL:${CAIRN_TRANSPARENT}>)
 
 if(CAIRN_MICROHTTPD_FOUND)
   cairn_module(serve USES ${jansson})

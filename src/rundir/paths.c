@@ -58,6 +58,13 @@ cairn_status cairn_rundir_numbered(char path[CAIRN_PATH_BYTES], const char *dir,
     return build(path, dir, entries[entry].pattern, number, error);
 }
 
+cairn_status cairn_rundir_of_run(char path[CAIRN_PATH_BYTES], const char *dir, const char *run_id,
+                                 cairn_rundir_entry entry, cairn_error *error)
+{
+    return cairn_path_format(path, error, "%s/%s/%s/%s", dir, entries[RUNDIR_TRANSPARENT].pattern, run_id,
+                             last_component(entry));
+}
+
 cairn_status cairn_rundir_child(char path[CAIRN_PATH_BYTES], const char *parent, cairn_rundir_entry entry,
                                 uint64_t number, cairn_error *error)
 {

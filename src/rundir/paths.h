@@ -27,6 +27,9 @@ cairn_status cairn_rundir_path(char path[CAIRN_PATH_BYTES], const char *dir, cai
 /* The path of an entry whose pattern has one number. */
 cairn_status cairn_rundir_numbered(char path[CAIRN_PATH_BYTES], const char *dir, cairn_rundir_entry entry,
                                    uint64_t number, cairn_error *error);
+/* The path of an entry that lies directly in a run's directory under RUNDIR_TRANSPARENT. */
+cairn_status cairn_rundir_of_run(char path[CAIRN_PATH_BYTES], const char *dir, const char *run_id,
+                                 cairn_rundir_entry entry, cairn_error *error);
 /* The path of any entry, given the directory that holds it, which may be `path` itself. */
 cairn_status cairn_rundir_child(char path[CAIRN_PATH_BYTES], const char *parent, cairn_rundir_entry entry,
                                 uint64_t number, cairn_error *error);
