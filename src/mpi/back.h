@@ -146,6 +146,24 @@ const void *back_deferred_bytes(const back_deferred *deferred);
 /* Replaces back_fetch after a rollback or a restart. */
 void back_discard(back_deferred *deferred);
 
+/* ---------------------------------------------------------------- shared memory */
+
+/* The ranks that share a piece of memory. */
+typedef struct back_sharers {
+    const uint32_t *ranks;
+    uint32_t count;
+    uint32_t own; /* this rank's index in `ranks` */
+    /* Collective over these ranks: the largest of their values. It calls the back. */
+    uint64_t (*maximum)(void *context, uint64_t value);
+    void *context;
+} back_sharers;
+
+/* Maps the same zeroed memory in all sharers. Collective. NULL on all of them: they are on several
+ * hosts, or there is no memory. */
+void *back_shared_map(const back_sharers *sharers, size_t bytes);
+/* Collective, when no sharer uses the memory any more. After a rollback `maximum` may be NULL. */
+void back_shared_unmap(const back_sharers *sharers, void *memory, size_t bytes);
+
 /* ---------------------------------------------------------------- hints, which a back may ignore */
 
 /* The next back_receive waits for any of these ranks, or BACK_ANY. The list is kept until then. */

@@ -145,6 +145,21 @@ bool back_serve_in_background(void)
     return back_serve();
 }
 
+/* ---------------------------------------------------------------- shared memory */
+
+void *back_shared_map(const back_sharers *sharers, size_t bytes)
+{
+    (void)sharers;
+    return calloc(1, bytes);
+}
+
+void back_shared_unmap(const back_sharers *sharers, void *memory, size_t bytes)
+{
+    (void)sharers;
+    (void)bytes;
+    free(memory);
+}
+
 /* ---------------------------------------------------------------- what this back does without */
 
 #pragma GCC diagnostic ignored "-Wunused-parameter"

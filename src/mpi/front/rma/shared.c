@@ -1,17 +1,11 @@
-/* Memory that all processes of a host have. Its name is gone as soon as all have mapped it, so that
- * nothing is left behind when they die. */
+/* Windows in memory that all their ranks map. The back provides it, and this file divides it. */
 #include "mpi/front/rma/window.h"
 
 #include "mpi/front/coll/collective.h"
 #include "mpi/front/coll/schedule.h"
 
-#include <fcntl.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
-#include <time.h>
-#include <unistd.h>
 
 #define LINE 64 /* bytes of the processor's cache that two processes better do not share */
 
@@ -27,58 +21,22 @@ struct shared_memory {
     segment segments[]; /* of each rank */
 };
 
-static bool all_have(communicator *c, bool mine)
+static uint64_t maximum(void *context, uint64_t value)
 {
-    schedule *s = schedule_new(c);
-    int have = mine;
+    schedule *s = schedule_new(context);
 
-    collective_allreduce(s, MPI_IN_PLACE, &have, 1, MPI_INT, MPI_MIN);
+    collective_allreduce(s, MPI_IN_PLACE, &value, 1, MPI_UINT64_T, MPI_MAX);
     (void)schedule_do(s, "MPI_Win_allocate_shared");
-    return have != 0;
+    return value;
 }
 
-/* NULL: this process cannot have it. */
-static char *map(const char *name, size_t size, bool makes)
+static back_sharers sharers_of(communicator *all)
 {
-    const int descriptor = shm_open(name, makes ? O_RDWR | O_CREAT | O_EXCL : O_RDWR, 0600);
-    char *all = NULL;
-
-    if (descriptor >= 0) {
-        if (!makes || posix_fallocate(descriptor, 0, (off_t)size) == 0) {
-            all = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_SHARED, descriptor, 0);
-        }
-        (void)close(descriptor);
-    }
-    return all == MAP_FAILED ? NULL : all;
-}
-
-/* In turn: the first process makes it, and the others open it. */
-static char *map_in_turn(communicator *c, size_t size)
-{
-    static unsigned made;
-    uint64_t unique = (uint64_t)time(NULL) << 32 ^ (uint64_t)getpid() << 10 ^ made++;
-    char name[60];
-    char *all = NULL;
-    schedule *s = schedule_new(c);
-    bool have;
-
-    collective_broadcast(s, &unique, 1, MPI_UINT64_T, 0);
-    (void)schedule_do(s, "MPI_Win_allocate_shared");
-    (void)snprintf(name, sizeof name, "/cairn-window-%016llx", (unsigned long long)unique);
-    if (c->rank == 0) {
-        all = map(name, size, true);
-    }
-    if (all_have(c, c->rank != 0 || all != NULL) && c->rank != 0) {
-        all = map(name, size, false);
-    }
-    have = all_have(c, all != NULL);
-    if (c->rank == 0) {
-        (void)shm_unlink(name);
-    }
-    if (!have && all != NULL) {
-        (void)munmap(all, size);
-    }
-    return have ? all : NULL;
+    return (back_sharers){.ranks = all->members,
+                          .count = (uint32_t)all->size,
+                          .own = (uint32_t)all->rank,
+                          .maximum = all->is_void ? NULL : maximum,
+                          .context = all};
 }
 
 /* Among segments that do not adjoin, an empty one has no address. */
@@ -92,6 +50,7 @@ struct shared_memory *shared_make(const window *w, bool apart, char **own)
     communicator *all = w->all;
     struct shared_memory *s = memory_alloc(sizeof *s + (size_t)all->size * sizeof *s->segments);
     const segment mine = {.size = (uint64_t)w->size, .unit = (uint64_t)w->unit};
+    const back_sharers sharers = sharers_of(all);
 
     if (back_is_replaying()) {
         back_abort(
@@ -110,7 +69,7 @@ struct shared_memory *shared_make(const window *w, bool apart, char **own)
         }
     }
     s->size += s->size == 0;
-    s->all = map_in_turn(all, s->size);
+    s->all = back_shared_map(&sharers, s->size);
     if (s->all == NULL) {
         free(s);
         return NULL;
@@ -119,10 +78,12 @@ struct shared_memory *shared_make(const window *w, bool apart, char **own)
     return s;
 }
 
-void shared_free(struct shared_memory *s)
+void shared_free(const window *w)
 {
-    (void)munmap(s->all, s->size);
-    free(s);
+    const back_sharers sharers = sharers_of(w->all);
+
+    back_shared_unmap(&sharers, w->shared->all, w->shared->size);
+    free(w->shared);
 }
 
 int MPI_Win_shared_query(MPI_Win handle, int rank, MPI_Aint *size, int *unit, void *base)

@@ -173,10 +173,10 @@ static void destroy(window *w)
     back_mpi_begin();
     (void)PMPI_Win_free(&w->handle);
     back_mpi_end();
-    (void)MPI_Comm_free(&(MPI_Comm){w->all->own});
     if (w->shared != NULL) {
-        shared_free(w->shared);
+        shared_free(w);
     }
+    (void)MPI_Comm_free(&(MPI_Comm){w->all->own});
     free(w->allocated);
     free(w->memories);
     free(w->peers);

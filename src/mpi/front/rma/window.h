@@ -147,6 +147,7 @@ void progress_end(void);
 
 /* Collective. NULL: the ranks are on several hosts, or there is no memory. */
 struct shared_memory *shared_make(const window *w, bool apart, char **own);
-void shared_free(struct shared_memory *s);
+/* Collective. */
+void shared_free(const window *w);
 
 #endif
