@@ -29,6 +29,8 @@ cairn_status cairn_descriptors_describe(cairn_descriptors **out, const cairn_des
 size_t cairn_descriptors_bytes(const cairn_descriptors *descriptors);
 /* Fills the section, which needs no alignment. The tree must still be stopped. */
 cairn_status cairn_descriptors_write(const cairn_descriptors *descriptors, void *section, cairn_error *error);
+/* Whether a process holds a lock on a named file. */
+bool cairn_descriptors_hold_locks(const cairn_descriptors *descriptors);
 /* Whether the section has the contents of this deleted file or memfd. If so, a shared mapping of it
  * needs only *index. Device and inode are those of /proc/PID/maps. */
 bool cairn_descriptors_find_unnamed(const cairn_descriptors *descriptors, dev_t device, uint64_t inode,
