@@ -1,5 +1,5 @@
-/* Captured state: bytes that their owner copies straight into a snapshot's memory, such as the image
- * of a process. Parts store it compressed. A rank has at most one such state. */
+/* Captured state: bytes that their owner copies straight into a snapshot's memory, such as the
+ * image of a process. Parts store it compressed. A rank has at most one such state. */
 #ifndef CAIRN_PROCESS_SNAPSHOT_CAPTURED_H
 #define CAIRN_PROCESS_SNAPSHOT_CAPTURED_H
 
@@ -7,14 +7,21 @@
 
 typedef struct cairn_capture cairn_capture;
 
-/* Memory for the state, which is warm if an earlier snapshot has used it. NULL: there is none. */
+/* Memory for the state, aligned to 64 bytes; call it once in `capture`. Its pages are present
+ * already, up to the size that `estimate` gave or that the last state had. NULL: there is not
+ * enough memory, which the runtime reports. */
 void *cairn_capture_reserve(cairn_capture *capture, size_t bytes);
 
 /* None of these may call Cairn. They run in the job's thread, unless their comment says otherwise.
- * The runtime does not report a failure of `begin` or `capture`, which abandons the attempt. */
+ *
+ * A failure of `begin` or `capture` abandons the attempt, after all ranks have recorded it.
+ * CAIRN_E_AGAIN is temporary: another attempt follows soon, without a message. Any other status is
+ * lasting: attempts become rarer, and a stop goes ahead without a last snapshot and reports what
+ * is lost. The owner prints the cause. */
 typedef struct cairn_capturer {
     /* The rank records. This comes before any of its states is saved. */
     cairn_status (*begin)(void *context, uint64_t attempt);
+    /* Runs after all other states are saved. */
     cairn_status (*capture)(void *context, cairn_capture *capture);
     /* All states are saved, or one has failed. It follows every `begin`. */
     void (*end)(void *context);
@@ -24,13 +31,20 @@ typedef struct cairn_capturer {
     cairn_status (*sync)(void *context, cairn_error *error);
     /* No snapshot before this one can be restored any more. In the writer's thread. */
     void (*pruned)(void *context, uint64_t oldest_snapshot);
-    /* A snapshot is loaded. The bytes stay valid until the rank next records or recovers. */
+    /* A snapshot is loaded. The bytes stay valid until cairn_captured_unload, or until the rank
+     * next records or recovers. */
     void (*load)(void *context, const void *data, size_t bytes);
+    /* About how many bytes a capture would take now, or 0 if that is unknown. It is called once a
+     * second and before `begin`, in any thread. May be NULL. */
+    size_t (*estimate)(void *context);
 } cairn_capturer;
 
-/* `capturer` is kept. Such snapshots restore only on the same number of ranks, and their files have
- * mode 0600. */
+/* `capturer` is kept, and is used until cairn_finalize returns. Such snapshots restore only on the
+ * same number of ranks, and their parts have mode 0600. */
 CAIRN_MUST_CHECK cairn_status cairn_protect_captured(cairn_process *process, const char *name,
                                                      const cairn_capturer *capturer, void *context);
+
+/* The bytes that `load` got are not needed any more, so their memory may be given back. */
+void cairn_captured_unload(cairn_process *process);
 
 #endif
