@@ -1,0 +1,72 @@
+#include "rundir/ending.h"
+
+#include "base/parse.h"
+#include "os/durable.h"
+#include "os/file.h"
+#include "rundir/paths.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#define LINE_BYTES 768
+#define STATUS_MAX 255
+#define PREFIX     "cairn-ending 1 launch "
+
+static cairn_status write_line(const char *text, cairn_error *error, const char *dir)
+{
+    char path[CAIRN_PATH_BYTES];
+    char line[LINE_BYTES + 1];
+
+    (void)cairn_rundir_path(path, dir, RUNDIR_ENDING, NULL);
+    (void)snprintf(line, sizeof line, "%-*.*s\n", LINE_BYTES - 1, LINE_BYTES - 1, text);
+    const int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
+    if (fd < 0) {
+        return cairn_fail_errno(error, errno, path, "open");
+    }
+    const cairn_status status = cairn_write_at(fd, line, LINE_BYTES, 0, path, error);
+    return close(fd) != 0 && status == CAIRN_OK ? cairn_fail_errno(error, errno, path, "close") : status;
+}
+
+cairn_status cairn_ending_clear(const char *dir, cairn_error *error)
+{
+    return write_line("", error, dir);
+}
+
+cairn_status cairn_ending_write(const char *dir, uint32_t launch, const cairn_ending *ending, cairn_error *error)
+{
+    char text[LINE_BYTES];
+    cairn_ending earlier;
+
+    if (cairn_ending_read(dir, launch, &earlier)) {
+        return CAIRN_OK;
+    }
+    (void)snprintf(text, sizeof text, PREFIX "%" PRIu32 " status %d %s", launch, ending->status, ending->text);
+    return write_line(text, error, dir);
+}
+
+bool cairn_ending_read(const char *dir, uint32_t launch, cairn_ending *ending)
+{
+    char path[CAIRN_PATH_BYTES];
+    char line[LINE_BYTES + 2];
+    const char *at = line;
+    uint32_t found = 0;
+    uint32_t status = 0;
+
+    (void)cairn_rundir_path(path, dir, RUNDIR_ENDING, NULL);
+    if (cairn_file_read_start(path, line, sizeof line) != LINE_BYTES || line[LINE_BYTES - 1] != '\n' ||
+        !cairn_take_text(&at, PREFIX) || !cairn_take_u32(&at, &found) || !cairn_take_text(&at, " status ") ||
+        !cairn_take_u32(&at, &status) || !cairn_take_text(&at, " ") || found != launch || status > STATUS_MAX) {
+        return false;
+    }
+    size_t length = strlen(at);
+    while (length > 0 && (at[length - 1] == ' ' || at[length - 1] == '\n')) {
+        length--;
+    }
+    ending->status = (int)status;
+    (void)snprintf(ending->text, sizeof ending->text, "%.*s", (int)length, at);
+    return true;
+}

@@ -1,0 +1,27 @@
+/* The final word of a launch: a rank ends the run with an exit status and a message, and `cairn run`
+ * does not relaunch it. Exit statuses alone cannot carry this, since a program under --transparent
+ * may use those that mean "restart" or "stopped" to Cairn.
+ *
+ * RUNDIR_ENDING holds one line of fixed length, padded with spaces:
+ *   cairn-ending 1 launch L status S TEXT
+ * The supervisor writes it blank before each launch, and a rank overwrites it in place. So it works
+ * on a full disk, and on NFS, where other hosts see a new name late. */
+#ifndef CAIRN_RUNDIR_ENDING_H
+#define CAIRN_RUNDIR_ENDING_H
+
+#include <cairn/status.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+typedef struct cairn_ending {
+    int status; /* 0 to 255 */
+    char text[700];
+} cairn_ending;
+
+cairn_status cairn_ending_clear(const char *dir, cairn_error *error);
+/* Keeps an ending that this launch has already. Of simultaneous ones, any one stays. */
+cairn_status cairn_ending_write(const char *dir, uint32_t launch, const cairn_ending *ending, cairn_error *error);
+/* Returns false if this launch has none. */
+bool cairn_ending_read(const char *dir, uint32_t launch, cairn_ending *ending);
+
+#endif
