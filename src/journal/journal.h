@@ -1,6 +1,6 @@
 /* The file journal of one rank: it records how to undo each change that the rank's program makes to
- * a file, before the kernel makes it. A snapshot stores a position in every rank's journal, and
- * files roll back with it.
+ * a file, before the kernel makes it. A snapshot stores a position in the journal, and files roll
+ * back with it. core/entry.h explains the method.
  *
  * A thread of the journal serves the program's system calls. Unless a comment says otherwise, the
  * functions are for one other thread. */
@@ -10,50 +10,67 @@
 #include <cairn/status.h>
 #include <stdatomic.h>
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 typedef struct cairn_journal cairn_journal;
 
-/* All zeros is the start of the run. It is stored in snapshots. */
+/* It is stored in snapshots, and is the same on all ranks. All zeros is the start of the run. */
 typedef struct cairn_journal_position {
-    uint64_t attempt; /* the snapshot attempt that was cut here */
-    uint64_t offset;
+    uint64_t attempt;    /* the snapshot attempt that was cut here */
+    uint64_t generation; /* the number of calls of cairn_journal_undo before it */
 } cairn_journal_position;
 
+/* The strings are copied. */
 typedef struct cairn_journal_options {
-    const char *directory; /* of all journals of this run; all hosts can reach it */
-    uint32_t rank;
-    /* The rank's Lamport clock, which its messages carry too. It orders the entries of all ranks. */
+    const char *directory; /* of this run's journal; all hosts can reach it */
+    const char *tools;     /* the directory of cairn-tracer */
+    uint32_t rank, ranks;
+    /* The rank's Lamport clock, which its messages carry too. The journal raises it to the time of
+     * day in nanoseconds, so all 64 bits count. */
     _Atomic uint64_t *clock;
+    /* Replaces each value by its maximum over all ranks. Only cairn_journal_undo calls it. */
+    cairn_status (*maximum)(void *context, uint64_t *values, size_t count, cairn_error *error);
+    /* Shows the user a warning, which is one line. Any thread may call it. */
+    void (*warn)(void *context, const char *text);
+    void *context;
 } cairn_journal_options;
 
-/* Opens or creates the rank's journal. An earlier process of this rank adds no entry afterwards. */
 cairn_status cairn_journal_open(cairn_journal **out, const cairn_journal_options *options, cairn_error *error);
+/* Accepts NULL. */
 void cairn_journal_close(cairn_journal *journal);
 
-/* Prepares to record a new process and its descendants, from this position on. That process must
- * call cairn_journal_attach with the journal before it executes anything; the call is
- * async-signal-safe, and returns 0 or an errno. */
-cairn_status cairn_journal_watch(cairn_journal *journal, cairn_journal_position position, cairn_error *error);
+/* Rolls the job's files back to a position. It is collective, and comes before every start or
+ * restore of the program, the first one too, when this rank's earlier program is gone. Rank 0 undoes
+ * shared files, and one rank of each host those on the host's own disks. If it is interrupted, the
+ * next call completes it. Programs of ranks that were taken for dead can change no file afterwards.
+ *
+ * A failure of `maximum` is returned as it is. Otherwise all ranks return the same status, and the
+ * error has a text only on the ranks that found the cause.
+ * CAIRN_E_MISMATCH: something other than the job has changed a file, or the journal does not reach
+ * back to the position. No file was touched, and the error says what the user can do. */
+cairn_status cairn_journal_undo(cairn_journal *journal, cairn_journal_position position, cairn_error *error);
+
+/* After cairn_journal_undo: prepares to record a new process and its descendants. That process must
+ * call cairn_journal_attach with the journal before it executes anything, while it still has this
+ * process's descriptors. The call is async-signal-safe, and returns 0 or an errno. */
+cairn_status cairn_journal_watch(cairn_journal *journal, cairn_error *error);
 int cairn_journal_attach(void *journal);
-/* The recorded processes are gone. After this call the journal may be undone. */
+/* The recorded processes are gone. Does nothing if the journal does not watch. */
 void cairn_journal_unwatch(cairn_journal *journal);
 
 /* The program is stopped for a snapshot. From now until cairn_journal_release, its calls that change
  * a file wait. CAIRN_E_STATE: its changes cannot be undone, and the error says why. */
 cairn_status cairn_journal_cut(cairn_journal *journal, uint64_t attempt, cairn_journal_position *position,
                                cairn_error *error);
+/* Thread-safe. Does nothing without a cut before it. */
 void cairn_journal_release(cairn_journal *journal);
 
-/* Makes durable all that the program has written before the newest cut. Thread-safe. */
+/* Makes durable all that the program has written before the newest cut, or before
+ * cairn_journal_unwatch. Thread-safe. */
 cairn_status cairn_journal_sync(cairn_journal *journal, cairn_error *error);
-/* No snapshot before this one will be restored, so older entries are removed. Thread-safe. */
+/* No snapshot before this one will be restored, so older entries are removed. Only rank 0 acts, for
+ * all ranks. Thread-safe. */
 void cairn_journal_prune(cairn_journal *journal, uint64_t oldest_snapshot);
-
-/* Rolls the files of all ranks back to these positions. One process calls it while no program runs.
- * If it is interrupted, the next call completes it. CAIRN_E_MISMATCH: something other than the job
- * has changed a file, which the error names, and no file was touched. */
-cairn_status cairn_journal_undo(const char *directory, const cairn_journal_position *positions, uint32_t count,
-                                cairn_error *error);
 
 #endif
