@@ -5,6 +5,7 @@
 #include <stddef.h>
 
 static atomic_uint arrived; /* bit N: signal N */
+static atomic_uint taken;
 
 static void on_signal(int number)
 {
@@ -45,8 +46,18 @@ bool cairn_signal_take(int number)
 {
     const unsigned bit = 1U << (unsigned)number;
 
-    return (atomic_load_explicit(&arrived, memory_order_relaxed) & bit) != 0 &&
-           (atomic_fetch_and(&arrived, ~bit) & bit) != 0;
+    if ((atomic_load_explicit(&arrived, memory_order_relaxed) & bit) == 0) {
+        return false;
+    }
+    (void)atomic_fetch_or(&taken, bit);
+    return (atomic_fetch_and(&arrived, ~bit) & bit) != 0;
+}
+
+bool cairn_signal_has_arrived(int number)
+{
+    const unsigned bit = 1U << (unsigned)number;
+
+    return (atomic_load(&arrived) & bit) != 0 || (atomic_load(&taken) & bit) != 0;
 }
 
 void cairn_signals_discard(void)

@@ -15,6 +15,8 @@ void cairn_signals_claim(bool term);
 bool cairn_signal_is_ours(int number);
 /* Whether this signal has arrived since the last call. */
 bool cairn_signal_take(int number);
+/* Whether it has ever arrived, unless it was discarded. */
+bool cairn_signal_has_arrived(int number);
 void cairn_signals_discard(void);
 /* Whether the program has a handler for a signal with which jobs are told to end. With
  * `program_thread`, a signal that the calling thread blocks counts too, as for sigwait. */
