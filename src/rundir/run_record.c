@@ -15,7 +15,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define RECORD_FORMAT    1
+#define RECORD_FORMAT    2
 #define RECORD_BYTES_MAX ((off_t)64 << 20)
 
 /* The member is optional. */
@@ -49,6 +49,7 @@ static cairn_status take_record(const json_t *root, const char *path, cairn_run_
     const json_t *format = json_object_get(root, "format");
     const json_t *previous = json_object_get(root, "previous");
     const json_t *local = json_object_get(root, "local");
+    const json_t *transparent = json_object_get(root, "transparent");
 
     if (!json_is_integer(format) || json_integer_value(format) < 1) {
         return cairn_fail(error, CAIRN_E_CORRUPT, "%s: format is missing or wrong", path);
@@ -61,6 +62,10 @@ static cairn_status take_record(const json_t *root, const char *path, cairn_run_
         return cairn_fail(error, CAIRN_E_CORRUPT, "%s: input, program or previous is wrong", path);
     }
     record->previous = (uint64_t)json_integer_value(previous);
+    if (transparent != NULL && (json_integer_value(transparent) < 1 || json_integer_value(transparent) > UINT32_MAX)) {
+        return cairn_fail(error, CAIRN_E_CORRUPT, "%s: transparent is not a number of ranks", path);
+    }
+    record->transparent = (uint32_t)json_integer_value(transparent);
     if (!json_is_string(run) || json_string_length(run) != CAIRN_RUN_BYTES - 1 ||
         strspn(json_string_value(run), "0123456789abcdef") != CAIRN_RUN_BYTES - 1) {
         return cairn_fail(error, CAIRN_E_CORRUPT, "%s: run is not 16 hex digits", path);
@@ -156,13 +161,17 @@ cairn_status cairn_run_record_write(const char *dir, const cairn_run_record *rec
     for (uint32_t i = 0; i < record->argument_count && good; i++) {
         good = json_array_append_new(arguments, cairn_json_text(record->arguments[i])) == 0;
     }
-    root = json_pack("{s:i, s:s, s:b, s:I, s:O}", "format", RECORD_FORMAT, "run", record->run, "finished",
-                     record->finished ? 1 : 0, "launches", (json_int_t)record->launches, "arguments", arguments);
+    root = json_pack("{s:i, s:s, s:b, s:I, s:O}", "format", record->transparent > 0 ? RECORD_FORMAT : 1, "run",
+                     record->run, "finished", record->finished ? 1 : 0, "launches", (json_int_t)record->launches,
+                     "arguments", arguments);
     if (root != NULL && record->local != NULL) {
         good = good && json_object_set_new(root, "local", cairn_json_text(record->local)) == 0;
     }
     if (root != NULL && record->previous > 0) {
         good = good && json_object_set_new(root, "previous", json_integer((json_int_t)record->previous)) == 0;
+    }
+    if (root != NULL && record->transparent > 0) {
+        good = good && json_object_set_new(root, "transparent", json_integer(record->transparent)) == 0;
     }
     good = good && root != NULL && put_digest(root, "input", record->input) &&
            put_digest(root, "program", record->program);

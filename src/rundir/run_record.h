@@ -3,7 +3,8 @@
  *   {"format":1, "run":"0123456789abcdef", "finished":false, "launches":1, "arguments":["scan",...]}
  *
  * The members "local", "input", "program" and "previous" are optional. A string that is not UTF-8
- * is stored as the array of its bytes. */
+ * is stored as the array of its bytes. Only a record with the member "transparent" has format 2, so
+ * that earlier releases refuse it and still read the others. */
 #ifndef CAIRN_RUNDIR_RUN_RECORD_H
 #define CAIRN_RUNDIR_RUN_RECORD_H
 
@@ -22,6 +23,7 @@ typedef struct cairn_run_record {
     char *local;                 /* owned; the directory on each host for local snapshots, or NULL */
     char input[33], program[33]; /* XXH3-128 in hex of standard input and of the program; "": unknown */
     uint64_t previous;           /* the last snapshot of the previous, finished run, which is kept; 0: none */
+    uint32_t transparent;        /* the number of ranks of a run with --transparent; 0: it is another run */
 } cairn_run_record;
 
 /* CAIRN_E_NOT_FOUND: there is none. CAIRN_E_CORRUPT names the fault. */

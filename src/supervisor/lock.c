@@ -76,8 +76,8 @@ static cairn_status check_resumable(const cairn_run_options *options, const cair
     if (!options->start_over && cairn_run_record_read(options->dir, &record, NULL) == CAIRN_OK && !record->finished) {
         const bool has_same_arguments = cairn_identity_same_arguments(identity, record);
 
-        if (!has_same_arguments ||
-            (!options->other_input && cairn_identity_input_difference(identity, record) != NULL)) {
+        status = cairn_identity_check_mode(record, options, error);
+        if (!has_same_arguments || cairn_identity_refuses_input(identity, record, options)) {
             status =
                 cairn_fail(error, CAIRN_E_STATE, "%s is in use by a run with different %s (%s ...): use another --dir",
                            options->dir, has_same_arguments ? "standard input" : "arguments",

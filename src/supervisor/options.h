@@ -33,6 +33,7 @@ typedef struct cairn_run_options {
     const char *dir;                     /* absolute, since ranks on other hosts start elsewhere */
     uint32_t ranks;                      /* without spares */
     cairn_preload_mode preload;
+    bool transparent; /* whole processes are saved */
 
     /* What to do about an earlier run in DIR. */
     bool start_over, other_input, from_finished, obey_stop;

@@ -67,7 +67,10 @@ static cairn_run_record *new_record(const char *const *job)
 
 static cairn_status replace_record(cairn_run *run, const cairn_identity *identity, cairn_error *error)
 {
-    const uint64_t kept = run->record == NULL ? 0 : cairn_run_record_previous(run->options->dir, run->record);
+    /* No run can begin with the snapshot of a transparent one. */
+    const uint64_t kept = run->record == NULL || run->record->transparent > 0
+                              ? 0
+                              : cairn_run_record_previous(run->options->dir, run->record);
     uint64_t id;
 
     cairn_run_record_free(run->record);
@@ -81,6 +84,7 @@ static cairn_status replace_record(cairn_run *run, const cairn_identity *identit
     }
     (void)snprintf(run->record->run, sizeof run->record->run, "%016llx", (unsigned long long)id);
     run->record->previous = kept;
+    run->record->transparent = run->options->transparent ? run->options->ranks : 0;
     return cairn_identity_enter(identity, run->record, false, run->options, run->console, error);
 }
 
@@ -104,7 +108,7 @@ static cairn_status begin(cairn_run *run, const cairn_identity *identity, cairn_
         run->newest_snapshot = kept;
         return cairn_store_adopt_here(options->dir, run->record->run, kept, error);
     }
-    if (follows_finished && kept > 0) {
+    if (follows_finished && kept > 0 && !options->transparent) {
         cairn_console_print(
             run->console,
             "the run in %s was finished; a new run starts from the beginning. Snapshot %llu is kept; to "
@@ -142,6 +146,14 @@ static cairn_status resume(cairn_run *run, const cairn_identity *identity, cairn
         }
         cairn_console_print(
             run->console, "%s holds an unfinished run with different arguments and no snapshot; a new run starts", dir);
+        return begin(run, identity, error);
+    }
+    if (cairn_identity_check_mode(run->record, run->options, error) != CAIRN_OK) {
+        if (point.may_exist || run->record->local != NULL) {
+            return CAIRN_E_STATE;
+        }
+        cairn_console_print(run->console,
+                            "%s holds an unfinished run with different options and no snapshot; a new run starts", dir);
         return begin(run, identity, error);
     }
     run->newest_snapshot = point.snapshot;
@@ -224,18 +236,20 @@ cairn_status cairn_run_count_launch(cairn_run *run, cairn_error *error)
     return cairn_run_record_write(run->options->dir, run->record, error);
 }
 
-void cairn_run_finish(cairn_run *run)
+bool cairn_run_finish(cairn_run *run)
 {
     const char *const dir = run->options->dir;
     char path[CAIRN_PATH_BYTES];
     cairn_error error;
 
     run->record->finished = true;
-    if (cairn_run_record_write(dir, run->record, &error) != CAIRN_OK) {
+    const bool is_recorded = cairn_run_record_write(dir, run->record, &error) == CAIRN_OK;
+    if (!is_recorded) {
         cairn_console_print(run->console, "the job is done, but that could not be recorded: %s", error.text);
     }
     cairn_rundir_clear_status(dir);
     (void)cairn_rundir_path(path, dir, RUNDIR_STATUS, NULL);
     (void)rmdir(path);
     (void)cairn_stop_clear(dir);
+    return is_recorded;
 }

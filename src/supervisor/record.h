@@ -23,8 +23,9 @@ cairn_status cairn_run_resume_or_begin(cairn_run *run, const cairn_identity *ide
 cairn_status cairn_run_recheck(cairn_run *run, const cairn_identity *identity, cairn_error *error);
 /* Counts a launch before it starts. One that was not counted could be mistaken for a later one. */
 cairn_status cairn_run_count_launch(cairn_run *run, cairn_error *error);
-/* Records that the job is done, and removes what only a resumed run would need. */
-void cairn_run_finish(cairn_run *run);
+/* Records that the job is done, and removes what only a resumed run would need. Returns false
+ * if that cannot be recorded, which is printed. */
+bool cairn_run_finish(cairn_run *run);
 
 /* Whether the next launch gets the arguments of --resume-with. */
 static inline bool cairn_run_uses_resume_arguments(const cairn_run *run)

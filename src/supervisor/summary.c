@@ -54,7 +54,7 @@ void cairn_summary_failed(const cairn_run *run, const cairn_evidence *evidence, 
 
     cairn_console_write_err(run->console, report->mpi_error, strlen(report->mpi_error));
     /* The launcher's last message is shown only where it adds to the supervisor's. */
-    if (has_joined ? report->unfinalized_rank >= 0 && evidence->plan->program->kind != CAIRN_PROGRAM_NATIVE
+    if (has_joined ? report->unfinalized_rank >= 0 && !cairn_program_is_native(evidence->plan->program)
                    : report->exit_status < 0) {
         cairn_console_write_err(run->console, report->last_message, strlen(report->last_message));
     }

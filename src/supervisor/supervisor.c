@@ -5,12 +5,14 @@
 #include "os/time.h"
 #include "rundir/paths.h"
 #include "supervisor/costs.h"
+#include "supervisor/launcher/companion.h"
 #include "supervisor/launcher/preload.h"
 #include "supervisor/lock.h"
 #include "supervisor/logind.h"
 #include "supervisor/monitor/monitor.h"
 #include "supervisor/monitor/processes.h"
 #include "supervisor/summary.h"
+#include "supervisor/transparent.h"
 
 #include <errno.h>
 #include <math.h>
@@ -28,6 +30,7 @@ typedef struct supervisor {
     cairn_program program;
     cairn_launcher_traits traits;
     cairn_job_input input;
+    cairn_output *output; /* with --transparent */
     cairn_hosts hosts;
     char allocation_hostfile[CAIRN_PATH_BYTES];
     cairn_dir_lock lock;
@@ -57,25 +60,38 @@ static int examine(supervisor *s)
     cairn_run_options *const options = &s->options;
     cairn_error error;
 
-    if (!cairn_program_find(&s->program, options, &s->console)) {
+    if (options->transparent && cairn_companion_find(s->program.companion, &error) != CAIRN_OK) {
+        return fail(s, &error, CAIRN_EXIT_USAGE);
+    }
+    /* Images need nothing of the program's file, which may have been replaced or removed. */
+    const bool resumes_images = options->transparent && cairn_transparent_resumes(options);
+    if (resumes_images) {
+        s->program.name = options->job[0];
+        s->program.kind = CAIRN_PROGRAM_TRANSPARENT;
+        (void)cairn_path_format(s->program.path, NULL, "%s", options->job[0]);
+    } else if (!cairn_program_find(&s->program, options, &s->console)) {
         return CAIRN_EXIT_USAGE;
     }
     if (options->launcher->probe(options, &s->traits, &error) != CAIRN_OK) {
         return fail(s, &error, CAIRN_EXIT_FAILURE);
     }
-    if (cairn_preload_choose(&s->program, options, &s->console, &error) != CAIRN_OK) {
+    if (!resumes_images &&
+        (options->transparent ? cairn_companion_choose(&s->program, options, &s->console, &error)
+                              : cairn_preload_choose(&s->program, options, &s->console, &error)) != CAIRN_OK) {
         return fail(s, &error, CAIRN_EXIT_USAGE);
     }
+    options->transparent = s->program.kind == CAIRN_PROGRAM_TRANSPARENT;
     /* An unmodified program may compute for hours without an MPI call. */
     if (options->hang_timeout < 0) {
-        options->hang_timeout = s->program.is_preloaded ? 0 : HANG_TIMEOUT_DEFAULT;
+        options->hang_timeout = s->program.is_preloaded || options->transparent ? 0 : HANG_TIMEOUT_DEFAULT;
     }
     /* Without Cairn it cannot survive a failure, and mpirun would leave the others waiting. */
     if (s->program.kind == CAIRN_PROGRAM_UNMODIFIED && !s->program.is_preloaded) {
         options->survive = false;
     }
-    if (options->launcher->forwards_input) {
-        cairn_job_input_capture(&s->input, &s->program, &s->console);
+    if ((options->launcher->forwards_input || options->transparent) &&
+        cairn_job_input_capture(&s->input, &s->program, &s->console, &error) != CAIRN_OK) {
+        return fail(s, &error, CAIRN_EXIT_USAGE);
     }
     return CONTINUE;
 }
@@ -142,6 +158,9 @@ static int set_up(supervisor *s)
     if (status == CAIRN_OK && s->run.record->finished) {
         return CAIRN_EXIT_OK;
     }
+    if (status == CAIRN_OK && options->transparent) {
+        status = cairn_transparent_prepare(&s->run, &identity, &s->input, &s->output, &error);
+    }
     s->control = (cairn_control){.options = options, .console = &s->console, .lease = s->lock.lease};
     status = status == CAIRN_OK ? cairn_control_open(&s->control, &error) : status;
     if (status != CAIRN_OK) {
@@ -152,7 +171,7 @@ static int set_up(supervisor *s)
     if (options->local != NULL) {
         cairn_logind_warn(options->local, &s->console);
     }
-    if (options->in_place) {
+    if (options->in_place && !options->transparent) {
         cairn_job_input_share(&s->input, &s->program, options->dir, &s->console);
     }
     return CONTINUE;
@@ -198,7 +217,9 @@ static int finish(supervisor *s, const cairn_evidence *evidence, const cairn_ver
     if (verdict->text[0] != '\0' && evidence->wait_status != 0) {
         cairn_console_print(&s->console, "%s, but the job had ended by then", verdict->text);
     }
-    cairn_run_finish(&s->run);
+    if (cairn_run_finish(&s->run) && s->options.transparent) {
+        cairn_transparent_finish(&s->run);
+    }
     const double seconds = cairn_monotonic() - s->started;
     cairn_summary_done(&s->run, evidence, seconds, s->failure_count);
     if (s->options.costs) {
@@ -227,6 +248,16 @@ static void back_off(supervisor *s, const cairn_evidence *evidence)
     cairn_control_pause(&s->control, s->backoff);
 }
 
+/* A transparent run reads its own copy. */
+static cairn_status recheck_input(supervisor *s, cairn_error *error)
+{
+    if (s->options.transparent) {
+        return CAIRN_OK;
+    }
+    const cairn_identity identity = cairn_identity_of(s->options.job, &s->program, &s->input);
+    return cairn_run_recheck(&s->run, &identity, error);
+}
+
 static int prepare_restart(supervisor *s, const cairn_evidence *evidence, const cairn_verdict *verdict)
 {
     cairn_failed_launch *const failure = CAIRN_APPEND(s->failures, s->failure_count, s->failure_capacity);
@@ -237,6 +268,9 @@ static int prepare_restart(supervisor *s, const cairn_evidence *evidence, const 
     }
     *failure = (cairn_failed_launch){.number = evidence->plan->number, .verdict = *verdict};
     if (s->failure_count > s->options.restarts) {
+        if (s->output != NULL) {
+            (void)cairn_transparent_show_rest(s->output, &s->control, CAIRN_VERDICT(STOPPED));
+        }
         failure->snapshot = cairn_restart_point_of(s->options.dir, s->run.record->run).snapshot;
         cairn_summary_gave_up(&s->run, s->failures, s->failure_count);
         return CAIRN_EXIT_GAVE_UP;
@@ -245,8 +279,7 @@ static int prepare_restart(supervisor *s, const cairn_evidence *evidence, const 
     if (s->control.shutdown.phase != CAIRN_SHUTDOWN_NONE) {
         return stop(s, NULL);
     }
-    const cairn_identity identity = cairn_identity_of(s->options.job, &s->program, &s->input);
-    if (cairn_run_recheck(&s->run, &identity, &error) != CAIRN_OK) {
+    if (recheck_input(s, &error) != CAIRN_OK) {
         cairn_console_print(&s->console, "%s; not restarted, since the input file has changed", verdict->text);
         return fail(s, &error, CAIRN_EXIT_USAGE);
     }
@@ -262,6 +295,14 @@ static int conclude(supervisor *s, const cairn_monitor *monitor, cairn_verdict v
     const cairn_shutdown *const shutdown = &s->control.shutdown;
 
     blame_cluster(s, evidence, &verdict);
+    if (s->output != NULL) {
+        verdict = cairn_transparent_show_rest(s->output, &s->control, verdict);
+    }
+    if (verdict.outcome == CAIRN_OUTCOME_ENDED) {
+        cairn_console_print(&s->console, "%s", verdict.text);
+        cairn_transparent_fail(&s->run, s->output, verdict.exit_status);
+        return verdict.exit_status;
+    }
     if (verdict.outcome == CAIRN_OUTCOME_FAILED && shutdown->phase == CAIRN_SHUTDOWN_NONE &&
         drop_preload(s, evidence)) {
         return CONTINUE;
@@ -302,6 +343,7 @@ static void plan_launch(supervisor *s, cairn_launch_plan *plan)
         .program = &s->program,
         .arguments = cairn_run_uses_resume_arguments(&s->run) ? options->resume_arguments : options->job + 1,
         .input = &s->input,
+        .output = s->output,
         .run_id = s->run.record->run,
         .number = s->run.record->launches,
         .reason = s->failure_count > 0 ? s->failures[s->failure_count - 1].verdict.text : first_reason,
@@ -315,6 +357,9 @@ static cairn_status count_launch(supervisor *s, cairn_error *error)
 {
     const cairn_status status = cairn_run_count_launch(&s->run, error);
 
+    if (status == CAIRN_OK && s->failure_count == 0) {
+        cairn_transparent_remove_earlier(&s->run);
+    }
     if (status == CAIRN_E_FULL && s->failure_count > 0) {
         cairn_console_print(&s->console, "restarting, although that cannot be recorded: %s", error->text);
         return CAIRN_OK;
@@ -401,6 +446,7 @@ int cairn_supervise(const cairn_run_options *options)
         exit_status = launch_once(&s);
     }
 
+    cairn_output_close(s.output);
     cairn_job_input_release(&s.input);
     cairn_lock_release(s.lock.lease);
     cairn_console_close_log(&s.console);

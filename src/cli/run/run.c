@@ -266,6 +266,64 @@ static int check_snapshots(command_line *line)
     return CONTINUE;
 }
 
+/* Returns an option of the launcher that acts on the ranks' standard streams, or NULL. */
+static const char *find_stream_option(char *const *arguments)
+{
+    static const char *const names[] = {
+        "output", "output-filename", "tag-output", "timestamp-output", "xml", "xterm", "stdin", "label", "input", NULL};
+    char name[32];
+
+    for (; arguments != NULL && *arguments != NULL; arguments++) {
+        const char *const word = *arguments + strspn(*arguments, "-");
+
+        (void)snprintf(name, sizeof name, "%.*s", (int)strcspn(word, "="), word);
+        if (word != *arguments && (is_one_of(name, names) || is_one_of(*arguments, CAIRN_ARGV("-l", "-o", "-i")))) {
+            return *arguments;
+        }
+    }
+    return NULL;
+}
+
+static int check_transparent(command_line *line)
+{
+    const cairn_run_options *const options = &line->settings.run;
+    bool kills_by_progress = false;
+
+    if (!options->transparent) {
+        return CONTINUE;
+    }
+    for (uint32_t i = 0; i < options->kill_count; i++) {
+        kills_by_progress = kills_by_progress || options->kills[i].is_percent;
+    }
+    const struct {
+        bool is_given;
+        const char *option, *reason;
+    } conflicts[] = {
+        {options->survive, "--survive", "an MPI program cannot continue without a rank; use --spares"},
+        {options->watch != NULL, "--watch", "Cairn does not see what the program waits for"},
+        {options->wait_timeout > 0, "--wait-timeout", "Cairn does not see what the program waits for"},
+        {options->costs, "--costs", "messages within a host are not counted"},
+        {kills_by_progress, "--kill RANK@PERCENT%", "the program reports no progress; use RANK@SECONDS"},
+        {line->settings.mpi != NULL, "--mpi", "the program's MPI calls always go through Cairn"},
+        {options->resume_arguments != NULL, "--resume-with", "a restored program keeps its arguments"},
+        {options->from_finished, "--from-finished", "a new run cannot begin with the processes of another"},
+    };
+    for (size_t i = 0; i < CAIRN_COUNT_OF(conflicts); i++) {
+        if (conflicts[i].is_given) {
+            return REFUSE("%s does not work with --transparent: %s", conflicts[i].option, conflicts[i].reason);
+        }
+    }
+    char **const arguments =
+        cairn_shell_split_leniently(options->launcher_arguments != NULL ? options->launcher_arguments : "");
+    const char *const option = find_stream_option(arguments);
+    const int status = option == NULL ? CONTINUE
+                                      : REFUSE("%s's %s does not work with --transparent: standard input and output go "
+                                               "through DIR, which has a file for each rank's output",
+                                               options->launcher->name, option);
+    free(arguments);
+    return status;
+}
+
 static int check_others(command_line *line)
 {
     const cairn_run_options *const options = &line->settings.run;
@@ -287,8 +345,8 @@ static int check_others(command_line *line)
 
 int cairn_cli_run(int argc, char **argv)
 {
-    static int (*const steps[])(command_line *) = {resolve_job, resolve_dir, resolve_launcher, check_snapshots,
-                                                   check_others};
+    static int (*const steps[])(command_line *) = {resolve_job,     resolve_dir,       resolve_launcher,
+                                                   check_snapshots, check_transparent, check_others};
     command_line line = {
         .settings = {.run = {.spares = NO_SPARES, .restarts = 10, .hang_timeout = -1, .grace = 30, .unless_done = -1},
                      .launcher = cairn_mpirun.name}};

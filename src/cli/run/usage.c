@@ -18,8 +18,11 @@
 static const cairn_usage_row rows[] = {
     USAGE_UNSIGNED("processes", 'n', run_settings, run.ranks, "N", 1, 1e6,
                    "number of ranks, also -np N (default: the physical cores, or the tasks of the Slurm allocation); "
-                   "it may change when a run is resumed"),
+                   "it may change when a run is resumed, except with --transparent"),
     INTEGER("np", ranks, "N", 1, 1e6, NULL),
+    FLAG("transparent", transparent,
+         "checkpoint an unmodified program: save its whole processes, and roll its files and standard output back "
+         "with them (x86-64 Linux)"),
     STRING("dir", dir, "DIR", USAGE_DIRECTORY,
            "directory for the run's snapshots, log and state (default: ./cairn-JOBNAME)"),
     FLAG("start-over", start_over, "start a new run even if DIR holds an unfinished one"),

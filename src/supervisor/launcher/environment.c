@@ -126,7 +126,7 @@ void cairn_launch_environment(const cairn_launch_plan *plan, cairn_command *comm
     if (plan->options->allocation.nodes.count > 0) {
         set_for_slurm(plan, command);
     }
-    if (plan->program->is_preloaded) {
+    if (plan->program->is_preloaded || plan->options->transparent) {
         set_for_preloading(command);
     }
 }

@@ -1,5 +1,6 @@
 #include "supervisor/launcher/input.h"
 
+#include "os/durable.h"
 #include "os/elf.h"
 #include "os/file.h"
 #include "os/proc.h"
@@ -19,6 +20,9 @@
 /* The writer of a pipe was started at the same moment as the supervisor. */
 #define FIRST_BYTE_MS 200  /* the wait for its first byte */
 #define CLOSE_MS      1000 /* the wait after that for it to close the pipe */
+/* For input that is read to its end, into memory. */
+#define STREAM_MIB        256
+#define STREAM_SILENCE_MS 10000
 
 typedef enum reader {
     READER_NATIVE, /* written for Cairn's channels; it gets a file only */
@@ -33,7 +37,7 @@ static reader reader_of(const cairn_program *program)
     const char *library;
     cairn_elf file;
 
-    if (program->is_preloaded) {
+    if (program->is_preloaded || program->kind == CAIRN_PROGRAM_TRANSPARENT) {
         return READER_MPI;
     }
     if (!cairn_find_in_path(program->path, path) || !cairn_elf_open(&file, path)) {
@@ -119,13 +123,41 @@ static const char *capture_pipe(cairn_job_input *input, reader who)
     return !is_closed && (bytes > 0 || who == READER_MPI) ? "a pipe whose writer has not ended" : NULL;
 }
 
-void cairn_job_input_capture(cairn_job_input *input, const cairn_program *program, cairn_console *console)
+static cairn_status consume_stream(cairn_job_input *input, cairn_error *error)
+{
+    struct pollfd stream = {.fd = STDIN_FILENO, .events = POLLIN};
+    char data[65536];
+    char cause[100] = "";
+
+    input->file = memfd_create("cairn-input", MFD_CLOEXEC);
+    for (size_t total = 0; cause[0] == '\0';) {
+        const int ready = poll(&stream, 1, STREAM_SILENCE_MS);
+        const ssize_t bytes = ready > 0 ? read(STDIN_FILENO, data, sizeof data) : -1;
+
+        if (bytes == 0) {
+            return CAIRN_OK;
+        }
+        if (ready == 0) {
+            (void)snprintf(cause, sizeof cause, "its writer has been silent for %d s", STREAM_SILENCE_MS / 1000);
+        } else if (bytes < 0 || !cairn_write_all(input->file, data, (size_t)bytes)) {
+            (void)snprintf(cause, sizeof cause, "%s", strerror(errno));
+        } else if ((total += (size_t)bytes) > (size_t)STREAM_MIB << 20) {
+            (void)snprintf(cause, sizeof cause, "it has more than %d MiB", STREAM_MIB);
+        }
+    }
+    return cairn_fail(error, CAIRN_E_INVALID,
+                      "--transparent needs all of standard input before the start, but %s: use < FILE or < /dev/null",
+                      cause);
+}
+
+cairn_status cairn_job_input_capture(cairn_job_input *input, const cairn_program *program, cairn_console *console,
+                                     cairn_error *error)
 {
     const char *unusable = NULL;
     struct stat file;
 
     if (fstat(STDIN_FILENO, &file) != 0) {
-        return;
+        return CAIRN_OK;
     }
     const reader who = reader_of(program);
     if (S_ISREG(file.st_mode)) {
@@ -136,10 +168,14 @@ void cairn_job_input_capture(cairn_job_input *input, const cairn_program *progra
     } else if (who != READER_NATIVE && S_ISSOCK(file.st_mode) && pending_bytes() > 0) {
         unusable = "a socket";
     }
+    if (unusable != NULL && program->kind == CAIRN_PROGRAM_TRANSPARENT && pending_bytes() > 0) {
+        return consume_stream(input, error);
+    }
     if (unusable != NULL) {
         cairn_console_print(console, "rank 0 gets no standard input, because it is %s: use < FILE or < /dev/null",
                             unusable);
     }
+    return CAIRN_OK;
 }
 
 /* ---------------------------------------------------------------- reading it again */
@@ -170,14 +206,25 @@ static bool find_path(int fd, const struct stat *file, char path[CAIRN_PATH_BYTE
 }
 
 /* Returns false with errno set. */
-static bool write_copy(const cairn_job_input *input, struct stat *copy)
+static bool write_copy(const cairn_job_input *input, const char *path, bool is_durable, struct stat *copy)
 {
     int from = cairn_job_input_open(input);
-    const int to = from < 0 ? -1 : open(input->copy, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-    const bool is_written = to >= 0 && copy_all(from, to) && fstat(to, copy) == 0;
+    const int to = from < 0 ? -1 : open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    const bool is_written = to >= 0 && copy_all(from, to) && (!is_durable || fsync(to) == 0) && fstat(to, copy) == 0;
 
     cairn_close(&from);
     return to >= 0 && close(to) == 0 && is_written;
+}
+
+cairn_status cairn_job_input_keep(const cairn_job_input *input, const char *path, cairn_error *error)
+{
+    char directory[CAIRN_PATH_BYTES];
+    struct stat copy;
+
+    if (input->file < 0 ? unlink(path) != 0 && errno != ENOENT : !write_copy(input, path, true, &copy)) {
+        return cairn_fail_errno(error, errno, path, "copy standard input");
+    }
+    return cairn_sync_directory(cairn_path_parent(directory, path), error);
 }
 
 void cairn_job_input_share(cairn_job_input *input, const cairn_program *program, const char *dir,
@@ -195,7 +242,8 @@ void cairn_job_input_share(cairn_job_input *input, const cairn_program *program,
     if (!find_path(input->file, &file, original)) {
         offset = 0;
         path = input->copy;
-        if (cairn_rundir_path(input->copy, dir, RUNDIR_INPUT, NULL) != CAIRN_OK || !write_copy(input, &file)) {
+        if (cairn_rundir_path(input->copy, dir, RUNDIR_INPUT, NULL) != CAIRN_OK ||
+            !write_copy(input, path, false, &file)) {
             cairn_console_print(console, "%s: %s: a failure of rank 0 will cause a relaunch", path, strerror(errno));
             (void)unlink(path);
             path = "";

@@ -3,7 +3,10 @@
  *
  * The supervisor's own standard input is never consumed, so a script can start one job for each
  * line that it reads. A file is reopened. A pipe is copied with tee(2), which leaves the data in
- * it, and is therefore usable only if it holds the entire input: its writer must have closed it. */
+ * it, and is therefore usable only if it holds the entire input: its writer must have closed it.
+ *
+ * With --transparent the run has a copy in DIR, which the companion of rank 0 reads. A pipe that has
+ * data and a writer is then read to its end, as mpirun would read it. */
 #ifndef CAIRN_SUPERVISOR_LAUNCHER_INPUT_H
 #define CAIRN_SUPERVISOR_LAUNCHER_INPUT_H
 
@@ -18,8 +21,12 @@ typedef struct cairn_job_input {
     char reference[CAIRN_PATH_BYTES + 48]; /* "OFFSET:INODE:PATH" for mpi/back/setup.c, or "" */
 } cairn_job_input;
 
-/* Takes hold of standard input, once. Warns if there may be input that rank 0 will not get. */
-void cairn_job_input_capture(cairn_job_input *input, const cairn_program *program, cairn_console *console);
+/* Takes hold of standard input, once. Warns if there may be input that rank 0 will not get.
+ * With --transparent that is CAIRN_E_INVALID if some of it has arrived. */
+cairn_status cairn_job_input_capture(cairn_job_input *input, const cairn_program *program, cairn_console *console,
+                                     cairn_error *error);
+/* Writes a durable copy, which may be torn after a failure. */
+cairn_status cairn_job_input_keep(const cairn_job_input *input, const char *path, cairn_error *error);
 /* Makes the input available to a replacement of rank 0. Call it with the lock on DIR. */
 void cairn_job_input_share(cairn_job_input *input, const cairn_program *program, const char *dir,
                            cairn_console *console);

@@ -100,6 +100,9 @@ static void inspect_library(const char *path, const cairn_elf *cairnmpi, cairn_i
     cairn_elf library;
 
     found->uses_mpi = found->uses_mpi || cairn_starts_with(name, mpi != NULL ? mpi : "libmpi.");
+    if (!found->uses_mpi && starts_with_any(name, CAIRN_ARGV("libmpi.", "libmpich.", "libmpi_cray.", "libmpi_ibm."))) {
+        (void)snprintf(found->other_mpi, sizeof found->other_mpi, "%s", name);
+    }
     found->uses_cairn = found->uses_cairn || cairn_starts_with(name, "libcairn");
     found->uses_cairnmpi = found->uses_cairnmpi || cairn_starts_with(name, "libcairnmpi.");
     found->uses_gpu =
@@ -149,4 +152,16 @@ cairn_inspection cairn_inspect(const char *name, const cairn_elf *cairnmpi)
         cairn_elf_close(&program);
     }
     return found;
+}
+
+void cairn_inspection_describe_gap(const cairn_inspection *found, char *text, size_t capacity)
+{
+    if (found->missing == 0) {
+        (void)snprintf(text, capacity, "libcairnmpi cannot read a GPU's memory");
+        return;
+    }
+    (void)snprintf(text, capacity, "libcairnmpi does not have %s", found->missing_names);
+    if (found->missing > CAIRN_MISSING_NAMED) {
+        (void)cairn_text_append(text, capacity, " and %u more", found->missing - CAIRN_MISSING_NAMED);
+    }
 }

@@ -5,6 +5,7 @@
 #include "os/file.h"
 #include "os/shell.h"
 #include "os/time.h"
+#include "rundir/ending.h"
 #include "rundir/paths.h"
 
 #include <errno.h>
@@ -24,6 +25,9 @@ static bool build_command(const cairn_launch_plan *plan, const cairn_scratch *sc
     cairn_command_add(command, CAIRN_ARGV(options->launcher->name));
     options->launcher->build(plan, scratch, command);
     cairn_command_add(command, (const char *const *)user_arguments);
+    if (options->transparent) {
+        cairn_command_add(command, CAIRN_ARGV(plan->program->companion));
+    }
     cairn_command_add(command, CAIRN_ARGV(plan->program->path));
     cairn_command_add(command, plan->arguments);
     free(user_arguments);
@@ -37,6 +41,9 @@ static void write_spawn_command(const cairn_launch_plan *plan)
     char path[CAIRN_PATH_BYTES];
     cairn_pack words = {0};
 
+    if (plan->options->transparent) {
+        cairn_pack_bytes(&words, plan->program->companion, strlen(plan->program->companion) + 1);
+    }
     cairn_pack_bytes(&words, plan->program->path, strlen(plan->program->path) + 1);
     for (const char *const *argument = plan->arguments; *argument != NULL; argument++) {
         cairn_pack_bytes(&words, *argument, strlen(*argument) + 1);
@@ -90,7 +97,7 @@ static cairn_child_fd inherit_lock(int lock)
 static cairn_status start_launcher(cairn_launch *launch, const cairn_launch_plan *plan, const cairn_command *command,
                                    cairn_error *error)
 {
-    int input = cairn_job_input_open(plan->input);
+    int input = plan->options->transparent ? -1 : cairn_job_input_open(plan->input);
     int out = -1;
     int err = -1;
     cairn_status status;
@@ -136,6 +143,9 @@ cairn_status cairn_launch_start(cairn_launch *launch, const cairn_launch_plan *p
                              .out = -1,
                              .err = -1,
                              .scratch = CAIRN_SCRATCH_NONE};
+    if (plan->options->transparent && (status = cairn_ending_clear(plan->options->dir, error)) != CAIRN_OK) {
+        return status;
+    }
     if (plan->traits->is_local) {
         cairn_scratch_create(&launch->scratch, plan->run_id);
     }

@@ -231,6 +231,8 @@ static void build(const cairn_launch_plan *plan, const cairn_scratch *scratch, c
     if (plan->program->is_preloaded) { /* -x sets a variable for the ranks, and not for mpirun */
         cairn_command_add(command, CAIRN_ARGV("-x"));
         cairn_command_add_format(command, "LD_PRELOAD=%s", plan->program->preload_list);
+    }
+    if (plan->program->is_preloaded || plan->options->transparent) {
         add_default(&b, "ASAN_OPTIONS", CAIRN_ARGV("-x", "ASAN_OPTIONS"));
     }
     if (plan->traits->is_local) {

@@ -63,35 +63,6 @@ static bool open_library(char path[CAIRN_PATH_BYTES], cairn_elf *library)
     return false;
 }
 
-/* Looks through `env NAME=VALUE... PROGRAM`. Returns "" if env has options or sets LD_*. */
-static const char *skip_env(const cairn_program *program, const char *const *job)
-{
-    if (strcmp(cairn_path_base(job[0]), "env") != 0) {
-        return program->path;
-    }
-    for (job++; *job != NULL && **job != '-'; job++) {
-        if (strchr(*job, '=') == NULL) {
-            return *job;
-        }
-        if (cairn_starts_with(*job, "LD_")) {
-            break;
-        }
-    }
-    return "";
-}
-
-static void describe_gap(const cairn_inspection *found, char *text, size_t capacity)
-{
-    if (found->missing == 0) {
-        (void)snprintf(text, capacity, "libcairnmpi cannot read a GPU's memory");
-        return;
-    }
-    (void)snprintf(text, capacity, "libcairnmpi does not have %s", found->missing_names);
-    if (found->missing > CAIRN_MISSING_NAMED) {
-        (void)cairn_text_append(text, capacity, " and %u more", found->missing - CAIRN_MISSING_NAMED);
-    }
-}
-
 /* Refuses what would give a wrong result, and warns where an option will have no effect. Without
  * the library MPI_COMM_WORLD includes the spares, so the program would solve another problem. */
 static cairn_status check_fit(const cairn_inspection *found, const cairn_run_options *options, cairn_console *console,
@@ -102,7 +73,7 @@ static cairn_status check_fit(const cairn_inspection *found, const cairn_run_opt
     const bool is_forced = options->preload == CAIRN_PRELOAD_YES;
     char gap[300];
 
-    describe_gap(found, gap, sizeof gap);
+    cairn_inspection_describe_gap(found, gap, sizeof gap);
     if (options->in_place && fits == FIT_YES && options->preload == CAIRN_PRELOAD_NO) {
         return cairn_fail(error, CAIRN_E_INVALID, "--spares: without libcairnmpi %s would use the spares as ranks",
                           name);
@@ -155,7 +126,7 @@ static cairn_status list_libraries(cairn_program *program, cairn_error *error)
 cairn_status cairn_preload_choose(cairn_program *program, const cairn_run_options *options, cairn_console *console,
                                   cairn_error *error)
 {
-    const char *const executable = skip_env(program, options->job);
+    const char *const executable = cairn_program_behind_env(program, options->job);
     const bool is_forced = options->preload == CAIRN_PRELOAD_YES;
     cairn_elf library = {0};
     const bool has_library = is_wanted(options) && open_library(program->library, &library);

@@ -47,17 +47,39 @@ bool cairn_resolve_installed(const char *relative, char path[CAIRN_PATH_BYTES])
            realpath(cairn_path_join(joined, cairn_path_parent(path, self), relative), path) != NULL;
 }
 
+/* In the build tree, the tools of --transparent lie where installed jobs would. */
+static bool is_job_name(const char *name)
+{
+    return strstr(name, "cairn-") == NULL;
+}
+
 bool cairn_find_own_job(const char *name, char path[CAIRN_PATH_BYTES])
 {
     char directory[CAIRN_PATH_BYTES];
 
-    for (size_t i = 0; i < CAIRN_COUNT_OF(job_directories); i++) {
+    for (size_t i = 0; is_job_name(name) && i < CAIRN_COUNT_OF(job_directories); i++) {
         if (cairn_resolve_installed(job_directories[i], directory) &&
             is_executable(cairn_path_join(path, directory, name))) {
             return true;
         }
     }
     return false;
+}
+
+const char *cairn_program_behind_env(const cairn_program *program, const char *const *job)
+{
+    if (strcmp(cairn_path_base(job[0]), "env") != 0) {
+        return program->path;
+    }
+    for (job++; *job != NULL && **job != '-'; job++) {
+        if (strchr(*job, '=') == NULL) {
+            return *job;
+        }
+        if (cairn_starts_with(*job, "LD_")) {
+            break;
+        }
+    }
+    return "";
 }
 
 /* ---------------------------------------------------------------- diagnosis */
@@ -70,7 +92,7 @@ static void suggest_job(const char *directory, const char *name, char *hint, siz
     size_t count = 0;
     cairn_names entries;
 
-    (void)cairn_dir_list(directory, NULL, &entries, NULL);
+    (void)cairn_dir_list(directory, is_job_name, &entries, NULL);
     for (size_t i = 0; i < entries.count && count < CAIRN_COUNT_OF(jobs); i++) {
         if (is_executable(cairn_path_join(path, directory, entries.names[i]))) {
             jobs[count++] = entries.names[i];

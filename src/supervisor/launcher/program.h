@@ -10,7 +10,8 @@ typedef enum cairn_program_kind {
     CAIRN_PROGRAM_UNKNOWN,    /* a script, or a program without MPI */
     CAIRN_PROGRAM_UNMODIFIED, /* an MPI program that protects no state */
     CAIRN_PROGRAM_LINKED,     /* linked with libcairnmpi */
-    CAIRN_PROGRAM_NATIVE      /* linked with libcairn */
+    CAIRN_PROGRAM_NATIVE,     /* linked with libcairn */
+    CAIRN_PROGRAM_TRANSPARENT /* run by the companion, which is linked with libcairn */
 } cairn_program_kind;
 
 typedef struct cairn_program {
@@ -23,10 +24,21 @@ typedef struct cairn_program {
     bool may_drop_preload;          /* if it calls a function that libcairnmpi lacks */
     char library[CAIRN_PATH_BYTES]; /* the path of libcairnmpi */
     char *preload_list;             /* the library and the user's LD_PRELOAD; owned */
+
+    char companion[CAIRN_PATH_BYTES]; /* set by companion.h */
 } cairn_program;
 
 /* Sets `name` and `path`. If the program cannot be started, prints why and returns false. */
 bool cairn_program_find(cairn_program *program, const cairn_run_options *options, cairn_console *console);
+
+/* Looks through `env NAME=VALUE... PROGRAM`. Returns "" if env has options or sets LD_*. */
+const char *cairn_program_behind_env(const cairn_program *program, const char *const *job);
+
+/* Whether the launcher's ranks are jobs of libcairn, and not of MPI. */
+static inline bool cairn_program_is_native(const cairn_program *program)
+{
+    return program->kind == CAIRN_PROGRAM_NATIVE || program->kind == CAIRN_PROGRAM_TRANSPARENT;
+}
 
 /* Finds the executable that a shell would start for `name`. */
 bool cairn_find_in_path(const char *name, char path[CAIRN_PATH_BYTES]);

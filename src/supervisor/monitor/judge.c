@@ -320,7 +320,7 @@ static cairn_verdict judge_failure(const cairn_evidence *e)
                                      ranks->count - ranks->joined, ranks->count, e->plan->options->launcher->name,
                                      launcher_status(e));
     }
-    if (find_unfinalized(ranks) >= 0 && e->plan->program->kind != CAIRN_PROGRAM_NATIVE) {
+    if (find_unfinalized(ranks) >= 0 && !cairn_program_is_native(e->plan->program)) {
         return unfinalized(find_unfinalized(ranks), launcher_status(e));
     }
     return CAIRN_VERDICT(DONE);
@@ -345,7 +345,7 @@ static cairn_verdict judge_ending(const cairn_evidence *e)
     if (e->report.host_lost) {
         return host_lost(&e->report);
     }
-    if (e->report.unfinalized_rank >= 0 && e->plan->program->kind != CAIRN_PROGRAM_NATIVE &&
+    if (e->report.unfinalized_rank >= 0 && !cairn_program_is_native(e->plan->program) &&
         find_nonzero_exit(&e->ranks) < 0) {
         return unfinalized(e->report.unfinalized_rank, launcher_status(e));
     }

@@ -3,6 +3,7 @@
 #include "client/txn/log.h"
 #include "os/file.h"
 #include "os/time.h"
+#include "rundir/ending.h"
 #include "supervisor/launcher/filter.h"
 #include "supervisor/monitor/deadlock.h"
 #include "supervisor/monitor/failures.h"
@@ -10,6 +11,7 @@
 #include "supervisor/monitor/processes.h"
 #include "supervisor/monitor/stall.h"
 #include "supervisor/monitor/startup.h"
+#include "supervisor/output.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -282,20 +284,30 @@ static size_t read_pipe(int *pipe, char data[CHUNK_BYTES])
     return bytes > 0 ? (size_t)bytes : 0;
 }
 
+/* A full disk, or `cairn run ... | head`: this launch is in vain, and so is another. */
+static void fail_output(cairn_monitor *m, const cairn_error *error, double now)
+{
+    m->output_has_failed = true;
+    m->verdict = cairn_verdict_failed(CAIRN_EXIT_IO, "%s", error->text);
+    abort_launch(m, now);
+}
+
 static void pass_output(cairn_monitor *m, double now)
 {
+    cairn_output *const output = m->evidence.plan->output;
     char data[CHUNK_BYTES];
+    cairn_error error;
     size_t bytes;
 
     while ((bytes = read_pipe(&m->launch->err, data)) > 0) {
         cairn_filter_feed(&m->filter, data, bytes, now);
     }
     while ((bytes = read_pipe(&m->launch->out, data)) > 0) {
-        /* A full disk, or `cairn run ... | head`: this launch is in vain, and so is another. */
-        if (!m->output_has_failed && !cairn_console_write_out(m->console, data, bytes)) {
-            m->output_has_failed = true;
-            m->verdict = cairn_verdict_failed(CAIRN_EXIT_IO, "standard output: %s", strerror(errno));
-            abort_launch(m, now);
+        if (output != NULL) {
+            cairn_output_take_notices(output, data, bytes);
+        } else if (!m->output_has_failed && !cairn_console_write_out(m->console, data, bytes)) {
+            (void)cairn_fail(&error, CAIRN_E_IO, "standard output: %s", strerror(errno));
+            fail_output(m, &error, now);
         }
     }
 }
@@ -318,14 +330,22 @@ static void reap_children(cairn_monitor *m)
 /* Waits for output or a signal, at most until the deadline, and handles it. */
 static void handle_events(cairn_monitor *m, double deadline)
 {
+    cairn_output *const output = m->evidence.plan->output;
+    const bool has_output =
+        output != NULL && !m->output_has_failed && cairn_output_is_pending(output, cairn_monotonic());
     struct pollfd fds[] = {{.fd = m->control->signals, .events = POLLIN},
                            {.fd = m->launch->err, .events = POLLIN},
-                           {.fd = m->launch->out, .events = POLLIN}};
+                           {.fd = m->launch->out, .events = POLLIN},
+                           {.fd = has_output ? m->console->out : -1, .events = POLLOUT}};
+    cairn_error error;
 
     (void)poll(fds, sizeof fds / sizeof fds[0], cairn_ms_until(deadline));
     const double now = cairn_monotonic();
     if (fds[1].revents != 0 || fds[2].revents != 0) {
         pass_output(m, now);
+    }
+    if (fds[3].revents != 0 && cairn_output_show(output, now, &error) != CAIRN_OK) {
+        fail_output(m, &error, now);
     }
     if (fds[0].revents != 0) {
         if (cairn_control_read_signals(m->control, now)) {
@@ -375,6 +395,14 @@ cairn_verdict cairn_monitor_watch(cairn_monitor *monitor, cairn_launch *launch)
     }
     drain(monitor);
 
+    const cairn_launch_plan *const plan = monitor->evidence.plan;
+    cairn_ending ending;
+    if (plan->options->transparent && cairn_ending_read(plan->options->dir, plan->number, &ending)) {
+        cairn_verdict verdict = cairn_verdict_failed(ending.status, "%s", ending.text);
+
+        verdict.outcome = CAIRN_OUTCOME_ENDED;
+        return ending.status == 0 ? CAIRN_VERDICT(DONE) : verdict;
+    }
     const cairn_outcome outcome = monitor->verdict.outcome;
     return outcome == CAIRN_OUTCOME_NONE || outcome == CAIRN_OUTCOME_LINGERING ? cairn_judge(&monitor->evidence)
                                                                                : monitor->verdict;

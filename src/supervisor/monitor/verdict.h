@@ -10,14 +10,15 @@ typedef enum cairn_outcome {
     CAIRN_OUTCOME_DONE,
     CAIRN_OUTCOME_STOPPED, /* on request; the run can be resumed */
     CAIRN_OUTCOME_FAILED,  /* a relaunch would fail in the same way */
+    CAIRN_OUTCOME_ENDED,   /* a rank has ended the run with a failure (rundir/ending.h) */
     CAIRN_OUTCOME_RESTART
 } cairn_outcome;
 
 typedef struct cairn_verdict {
     cairn_outcome outcome;
-    int exit_status; /* of CAIRN_OUTCOME_FAILED */
+    int exit_status; /* of CAIRN_OUTCOME_FAILED and CAIRN_OUTCOME_ENDED */
     /* What has happened, such as "process 2 was killed (signal 9)". Empty after an ordinary end. */
-    char text[300];
+    char text[700];
 } cairn_verdict;
 
 #define CAIRN_VERDICT(kind) ((cairn_verdict){.outcome = CAIRN_OUTCOME_##kind})

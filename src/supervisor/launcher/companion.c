@@ -1,0 +1,88 @@
+#include "supervisor/launcher/companion.h"
+
+#include "base/array.h"
+#include "supervisor/launcher/inspect.h"
+
+#include <unistd.h>
+
+#define COMPANION   "cairn-companion"
+#define MPI_LIBRARY "libcairn-remote.so"
+
+cairn_status cairn_companion_find(char path[CAIRN_PATH_BYTES], cairn_error *error)
+{
+    static const char *const directories[] = {CAIRN_LIBEXEC "/transparent", "../libexec/cairn"}; /* installed, built */
+    char tools[CAIRN_PATH_BYTES];
+
+    if (!CAIRN_HAVE_TRANSPARENT) {
+#if defined(__x86_64__) && defined(__LP64__)
+        return cairn_fail(error, CAIRN_E_INVALID, "--transparent: this Cairn was built with CAIRN_TRANSPARENT=OFF");
+#else
+        return cairn_fail(error, CAIRN_E_INVALID, "--transparent: process images exist for x86-64 Linux only");
+#endif
+    }
+    for (size_t i = 0; i < CAIRN_COUNT_OF(directories); i++) {
+        if (!cairn_resolve_installed(directories[i], tools) ||
+            access(cairn_path_join(path, tools, COMPANION), X_OK) != 0) {
+            continue;
+        }
+        return strpbrk(tools, " :") == NULL
+                   ? CAIRN_OK
+                   : cairn_fail(error, CAIRN_E_INVALID,
+                                "--transparent: LD_PRELOAD cannot name the libraries in %s: move Cairn to a path "
+                                "without a space or a colon",
+                                tools);
+    }
+    return cairn_fail(error, CAIRN_E_INVALID, "--transparent: this installation of Cairn has no " COMPANION);
+}
+
+static cairn_inspection inspect(const cairn_program *program, const char *executable)
+{
+    char tools[CAIRN_PATH_BYTES];
+    char path[CAIRN_PATH_BYTES];
+    cairn_elf library = {0};
+
+    (void)cairn_elf_open(&library, cairn_path_join(path, cairn_path_parent(tools, program->companion), MPI_LIBRARY));
+    const cairn_inspection found = cairn_inspect(executable, &library);
+    cairn_elf_close(&library);
+    return found;
+}
+
+cairn_status cairn_companion_choose(cairn_program *program, const cairn_run_options *options, cairn_console *console,
+                                    cairn_error *error)
+{
+    const char *const executable = cairn_program_behind_env(program, options->job);
+    const char *const name = executable[0] != '\0' ? cairn_path_base(executable) : program->name;
+    const cairn_inspection found = inspect(program, executable);
+    char gap[300];
+
+    if (found.uses_cairn) {
+        return cairn_fail(error, CAIRN_E_INVALID,
+                          "--transparent: %s is linked with Cairn, and saves its own state: run it without this option",
+                          name);
+    }
+    if (found.other_mpi[0] != '\0' && !found.uses_mpi) {
+        return cairn_fail(error, CAIRN_E_INVALID,
+                          "--transparent: %s is linked with %s, which is not the Open MPI that Cairn was built with",
+                          name, found.other_mpi);
+    }
+    if (found.is_static && options->in_place) {
+        return cairn_fail(error, CAIRN_E_INVALID,
+                          "--spares: %s is linked statically, so it cannot be saved, and would use the spares as ranks",
+                          name);
+    }
+    if (found.is_static) {
+        program->kind = CAIRN_PROGRAM_UNMODIFIED;
+        cairn_console_print(console,
+                            "%s is linked statically, so --transparent cannot save it: it runs without snapshots, and "
+                            "%s after a failure",
+                            name, options->restarts > 0 ? "starts from the beginning" : "is not restarted");
+        return CAIRN_OK;
+    }
+    if (found.missing > 0 || found.uses_gpu) {
+        cairn_inspection_describe_gap(&found, gap, sizeof gap);
+        cairn_console_print(console, "%s; %s", gap,
+                            found.missing > 0 ? "such a call ends the job" : "do not pass device memory to MPI");
+    }
+    program->kind = CAIRN_PROGRAM_TRANSPARENT;
+    return CAIRN_OK;
+}

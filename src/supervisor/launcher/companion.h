@@ -1,0 +1,15 @@
+/* With --transparent the launcher starts the companion, which runs the program (src/companion). */
+#ifndef CAIRN_SUPERVISOR_LAUNCHER_COMPANION_H
+#define CAIRN_SUPERVISOR_LAUNCHER_COMPANION_H
+
+#include "supervisor/launcher/program.h"
+
+/* Whether this build and installation have --transparent; the error says why not. */
+cairn_status cairn_companion_find(char path[CAIRN_PATH_BYTES], cairn_error *error);
+
+/* Inspects the program, and makes it CAIRN_PROGRAM_TRANSPARENT unless it can only run without
+ * snapshots, which is printed. program->companion is set. CAIRN_E_INVALID: it cannot run this way. */
+cairn_status cairn_companion_choose(cairn_program *program, const cairn_run_options *options, cairn_console *console,
+                                    cairn_error *error);
+
+#endif

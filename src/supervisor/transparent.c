@@ -1,0 +1,198 @@
+#include "supervisor/transparent.h"
+
+#include "base/array.h"
+#include "os/dir.h"
+#include "os/durable.h"
+#include "os/time.h"
+#include "rundir/paths.h"
+#include "snapshot/store/store.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+static const char *path_of(char path[CAIRN_PATH_BYTES], const cairn_run *run, cairn_rundir_entry entry)
+{
+    (void)cairn_rundir_of_run(path, run->options->dir, run->record->run, entry, NULL);
+    return path;
+}
+
+static void remove_tree(const cairn_run *run, const char *path)
+{
+    cairn_error error;
+
+    if (cairn_remove_tree(path, &error) != CAIRN_OK) {
+        cairn_console_print(run->console, "warning: %s", error.text);
+    }
+}
+
+bool cairn_transparent_resumes(const cairn_run_options *options)
+{
+    const cairn_identity identity = {.job = options->job};
+    cairn_run_record *record = NULL;
+    const bool resumes = !options->start_over && cairn_run_record_read(options->dir, &record, NULL) == CAIRN_OK &&
+                         !record->finished && record->transparent > 0 &&
+                         cairn_identity_same_arguments(&identity, record) &&
+                         cairn_restart_point_of(options->dir, record->run).may_exist;
+
+    cairn_run_record_free(record);
+    return resumes;
+}
+
+/* ---------------------------------------------------------------- the directory */
+
+/* The journal and the input hold the contents of files that may be private. */
+static cairn_status make_directories(const cairn_run *run, cairn_error *error)
+{
+    static const cairn_rundir_entry entries[] = {RUNDIR_JOURNAL, RUNDIR_MAPPED, RUNDIR_OUTPUT};
+    char path[CAIRN_PATH_BYTES];
+    char parent[CAIRN_PATH_BYTES];
+    cairn_status status = cairn_make_directories(cairn_path_parent(parent, path_of(path, run, RUNDIR_OUTPUT)), error);
+
+    /* Some file systems have no modes. */
+    if (status == CAIRN_OK && chmod(parent, 0700) != 0) {
+        cairn_console_print(run->console, "warning: %s cannot be made private: %s", parent, strerror(errno));
+    }
+    for (size_t i = 0; status == CAIRN_OK && i < CAIRN_COUNT_OF(entries); i++) {
+        status = cairn_make_directories(path_of(path, run, entries[i]), error);
+    }
+    return status;
+}
+
+/* The record has the checksum of the input that the program reads. The copy must match it, and can
+ * be made again only from the same input. */
+static cairn_status keep_input(const cairn_run *run, const cairn_identity *identity, const cairn_job_input *input,
+                               cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    if (cairn_identity_is_input_kept(run->record, path_of(path, run, RUNDIR_KEPT_INPUT))) {
+        return CAIRN_OK;
+    }
+    if (cairn_identity_input_difference(identity, run->record) != NULL) {
+        return cairn_fail(error, CAIRN_E_CORRUPT,
+                          "%s, the copy of the run's standard input, is missing or damaged: resume the run with the "
+                          "input that it was started with",
+                          path);
+    }
+    const cairn_status status = cairn_job_input_keep(input, path, error);
+    return status != CAIRN_OK || cairn_identity_is_input_kept(run->record, path)
+               ? status
+               : cairn_fail(error, CAIRN_E_INVALID, "standard input has changed while it was copied to %s", path);
+}
+
+cairn_status cairn_transparent_prepare(const cairn_run *run, const cairn_identity *identity,
+                                       const cairn_job_input *input, cairn_output **output, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+    cairn_status status = make_directories(run, error);
+
+    status = status == CAIRN_OK ? keep_input(run, identity, input, error) : status;
+    if (status == CAIRN_OK) {
+        status = cairn_output_open(output, path_of(path, run, RUNDIR_OUTPUT), run->options->ranks, run->console, error);
+    }
+    if (status == CAIRN_OK && !run->options->quiet && cairn_output_has_shown(*output)) {
+        cairn_console_print(run->console, "the run's earlier output is in %s", path);
+    }
+    return status;
+}
+
+/* Their snapshots cannot be resumed any more, and go when this run commits one. */
+void cairn_transparent_remove_earlier(const cairn_run *run)
+{
+    char all[CAIRN_PATH_BYTES];
+    char path[CAIRN_PATH_BYTES];
+
+    (void)cairn_rundir_path(all, run->options->dir, RUNDIR_TRANSPARENT, NULL);
+    CAIRN_DIR_EACH(entry, all) {
+        /* DIR may be a directory in which the user has other files. */
+        const bool is_run_id =
+            strlen(entry.name) == CAIRN_RUN_BYTES - 1 && strspn(entry.name, "0123456789abcdef") == CAIRN_RUN_BYTES - 1;
+
+        if (is_run_id && strcmp(entry.name, run->record->run) != 0) {
+            remove_tree(run, cairn_path_join(path, all, entry.name));
+        }
+    }
+}
+
+/* ---------------------------------------------------------------- the end of a launch */
+
+/* CAIRN_E_STOPPED: a signal has ended the wait. */
+static cairn_status show_all(cairn_output *output, cairn_control *control, cairn_output_phase phase, bool waits,
+                             cairn_error *error)
+{
+    const cairn_shutdown_phase before = control->shutdown.phase;
+    cairn_status status = cairn_output_enter(output, phase, error);
+
+    while (status == CAIRN_OK && cairn_output_is_pending(output, 0)) {
+        struct pollfd fds[] = {{.fd = control->console->out, .events = POLLOUT},
+                               {.fd = control->signals, .events = POLLIN}};
+
+        (void)poll(fds, CAIRN_COUNT_OF(fds), waits ? (int)(CAIRN_TICK_SECONDS * 1000) : 0);
+        (void)cairn_control_read_signals(control, cairn_monotonic());
+        if (fds[0].revents == 0 && (control->shutdown.phase != before || before == CAIRN_SHUTDOWN_FORCED)) {
+            return CAIRN_E_STOPPED;
+        }
+        status = cairn_output_show(output, 0, error);
+        if (!waits) {
+            break;
+        }
+    }
+    return status;
+}
+
+cairn_verdict cairn_transparent_show_rest(cairn_output *output, cairn_control *control, cairn_verdict verdict)
+{
+    const bool has_ended = verdict.outcome == CAIRN_OUTCOME_DONE || verdict.outcome == CAIRN_OUTCOME_ENDED;
+    cairn_error error;
+    /* Complete lines come first, so that none is appended to another rank's incomplete one. */
+    cairn_status status =
+        show_all(output, control, CAIRN_OUTPUT_PAUSED, verdict.outcome != CAIRN_OUTCOME_RESTART, &error);
+
+    if (status == CAIRN_OK && has_ended) {
+        status = show_all(output, control, CAIRN_OUTPUT_ENDED, true, &error);
+    }
+    if (status == CAIRN_OK && has_ended) {
+        cairn_output_check_end(output);
+    }
+    (void)cairn_output_enter(output, CAIRN_OUTPUT_RUNNING, NULL);
+    if (status == CAIRN_E_STOPPED) {
+        return (cairn_verdict){.outcome = CAIRN_OUTCOME_STOPPED,
+                               .text = "standard output is not being read; the resumed run shows the rest"};
+    }
+    const bool has_failed = verdict.outcome == CAIRN_OUTCOME_FAILED || verdict.outcome == CAIRN_OUTCOME_ENDED;
+    return status == CAIRN_OK || has_failed ? verdict : cairn_verdict_failed(CAIRN_EXIT_IO, "%s", error.text);
+}
+
+/* The journal has hard links to files that the program has removed. */
+void cairn_transparent_finish(const cairn_run *run)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    remove_tree(run, path_of(path, run, RUNDIR_JOURNAL));
+    remove_tree(run, path_of(path, run, RUNDIR_KEPT_INPUT));
+}
+
+void cairn_transparent_fail(const cairn_run *run, cairn_output *output, int exit_status)
+{
+    const cairn_restart_point point = cairn_restart_point_of(run->options->dir, run->record->run);
+    char path[CAIRN_PATH_BYTES];
+
+    /* These may be Cairn's own failures, after which the run continues exactly. */
+    if (exit_status == CAIRN_EXIT_NO_SNAPSHOT || exit_status == CAIRN_EXIT_CANNOT_WRITE ||
+        exit_status == CAIRN_EXIT_IO) {
+        return;
+    }
+    cairn_output_allow_repeats(output);
+    if (point.snapshot > 0 && !run->options->quiet) {
+        cairn_console_print(run->console, "the same command resumes from snapshot %llu; --start-over begins a new run",
+                            (unsigned long long)point.snapshot);
+    }
+    /* With nothing to resume, the next attempt finds the files as the program and the user have left
+     * them, as it would without Cairn. */
+    if (!point.may_exist && run->record->local == NULL) {
+        remove_tree(run, path_of(path, run, RUNDIR_JOURNAL));
+        remove_tree(run, path_of(path, run, RUNDIR_CRASH));
+    }
+}

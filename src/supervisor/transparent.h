@@ -1,0 +1,29 @@
+/* What the supervisor keeps for a run with --transparent: the run's directory under
+ * RUNDIR_TRANSPARENT, the copy of standard input there, and the output. */
+#ifndef CAIRN_SUPERVISOR_TRANSPARENT_H
+#define CAIRN_SUPERVISOR_TRANSPARENT_H
+
+#include "supervisor/monitor/control.h"
+#include "supervisor/monitor/verdict.h"
+#include "supervisor/output.h"
+#include "supervisor/record.h"
+
+/* Whether DIR has a snapshot that this command would resume. It needs no lock, and is only a hint. */
+bool cairn_transparent_resumes(const cairn_run_options *options);
+
+/* Creates what is missing of the run's directory, and opens its output. */
+cairn_status cairn_transparent_prepare(const cairn_run *run, const cairn_identity *identity,
+                                       const cairn_job_input *input, cairn_output **output, cairn_error *error);
+/* Removes the directories of earlier runs. Call it for any run, once its record is written. */
+void cairn_transparent_remove_earlier(const cairn_run *run);
+
+/* Shows the rest of the output after a launch, and waits for a slow reader unless a relaunch
+ * follows. Returns the verdict, or another one if the output could not be shown. */
+cairn_verdict cairn_transparent_show_rest(cairn_output *output, cairn_control *control, cairn_verdict verdict);
+
+/* The job is done, and that is recorded. */
+void cairn_transparent_finish(const cairn_run *run);
+/* A rank has ended the run with this status, which is not 0. */
+void cairn_transparent_fail(const cairn_run *run, cairn_output *output, int exit_status);
+
+#endif
