@@ -42,6 +42,15 @@ foreach(name calls lacks ring)
   set_target_properties(plain_${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests)
 endforeach()
 
+# Those for --transparent: transparent/plain_NAME.c becomes build/tests/plain_NAME.
+file(GLOB programs CONFIGURE_DEPENDS transparent/plain_*.c)
+foreach(file ${programs})
+  get_filename_component(name ${file} NAME_WE)
+  add_executable(${name} ${file})
+  target_link_libraries(${name} PRIVATE cairn_flags MPI::MPI_C Threads::Threads m)
+  set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests)
+endforeach()
+
 # The front of libcairnmpi over another back, for front.sh. It must link without the rest of Cairn.
 add_library(ground_floor STATIC $<TARGET_OBJECTS:cairn_base> $<TARGET_OBJECTS:cairn_os>)
 set_target_properties(ground_floor PROPERTIES LINKER_LANGUAGE C)
@@ -84,6 +93,7 @@ foreach(file ${preloads})
 endforeach()
 
 file(GLOB scripts CONFIGURE_DEPENDS */*.sh)
+list(FILTER scripts EXCLUDE REGEX "/common[.]sh$")
 foreach(file ${scripts})
   get_filename_component(name ${file} NAME_WE)
   cairn_timeout(${file} timeout)

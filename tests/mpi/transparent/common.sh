@@ -1,0 +1,194 @@
+# shellcheck shell=bash disable=SC2034,SC2154 # the variables are shared with ../common.sh and the tests
+# Read by the tests of --transparent, instead of ../common.sh. Their runs are an ordinary user's,
+# with $work as the working directory and $dir as DIR.
+# shellcheck source=tests/mpi/common.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../common.sh"
+
+[ -x "$build/libexec/cairn/cairn-companion" ] || skip "this build has no --transparent"
+has_ordinary_user /bin/sh || skip "there is no ordinary user"
+work=$room/work
+dir=$room/state/run
+input=/dev/null # of the runs
+
+# reachable FILE: prints its path, or that of a copy if the ordinary user cannot run it.
+reachable() {
+    if "${ordinary[@]}" test -x "$1"; then
+        echo "$1"
+    else
+        mkdir -p "$room/programs" && cp "$1" "$room/programs/" && echo "$room/programs/${1##*/}"
+    fi
+}
+
+if ! "${ordinary[@]}" test -x "$cairn"; then
+    mkdir -p "$room/tree/bin" && cp "$cairn" "$room/tree/bin/" && cp -R "$build/libexec" "$room/tree/"
+    chmod -R a+rX "$room/tree"
+    cairn=$room/tree/bin/cairn
+fi
+
+# The prefix of a command that the user runs. The variable marks its processes for expect_none_left.
+as_user=("${ordinary[@]}" env -C "$work" "HOME=$room/home" "TEST_OWNER=$room")
+
+# give PATH...: they become the user's.
+give() {
+    [ "${#ordinary[@]}" -eq 0 ] || chown -R 65534:65534 "$@"
+}
+
+# An empty $work, and no $dir.
+fresh() {
+    rm -rf "$work" "$room/state"
+    mkdir -p "$work" "$room/state" "$room/home" && give "$work" "$room/state" "$room/home"
+}
+fresh
+
+# begin_transparent OPTION... -- PROGRAM ARG...: as `begin`. $pid is that of `cairn run`.
+begin_transparent() {
+    out=$room/out err=$room/err
+    : >"$out" && : >"$err"
+    "${as_user[@]}" "$cairn" run --transparent --dir "$dir" --grace "$patience" "$@" >"$out" 2>"$err" <"$input" &
+    pid=$!
+    started+=("$pid")
+    show=$err
+}
+
+# The same to its end: sets $code.
+run_transparent() {
+    begin_transparent "$@"
+    finish
+}
+
+# --- waiting: each of these gives the test up if the run ends first ---
+
+holds_or_ended() {
+    "$@" || ! still_lives "$pid"
+}
+
+# await WHAT command...
+await() {
+    until_true "$limit" holds_or_ended "${@:2}"
+    "${@:2}" >/dev/null 2>&1 || give_up "waited in vain for $1"
+}
+
+# has_lines FILE PATTERN COUNT: at least so many.
+has_lines() {
+    [ "$(grep -Ec -- "$2" "$1")" -ge "$3" ]
+}
+
+# await_text FILE PATTERN [COUNT]
+await_text() {
+    await "'$2' in ${1##*/}" has_lines "$1" "$2" "${3:-1}"
+}
+
+# The number of the newest committed snapshot, or 0.
+newest_snapshot() {
+    local name
+    name=$(committed "$dir")
+    echo $((10#${name:-0}))
+}
+
+has_snapshot_above() {
+    [ "$(newest_snapshot)" -gt "$1" ]
+}
+
+# Waits until one more snapshot is committed. It may have been recorded before the call.
+await_snapshot() {
+    await "a new snapshot" has_snapshot_above "$(newest_snapshot)"
+}
+
+# Requests a snapshot and waits for it, in a run with `--interval off`.
+take_snapshot() {
+    local before
+    before=$(newest_snapshot)
+    kill -USR1 "$pid"
+    await "the requested snapshot" has_snapshot_above "$before"
+}
+
+# await_recoveries COUNT: so many deaths of this `cairn run` are over, in place or by a relaunch.
+await_recoveries() {
+    await_text "$err" '; restart [0-9]+ of |recovered in place' "$1"
+}
+
+# --- the processes of the run on this host ---
+
+# below PID: its descendants, parents first.
+below() {
+    local file children child
+    for file in /proc/"$1"/task/*/children; do
+        children=()
+        { read -ra children <"$file"; } 2>/dev/null
+        for child in "${children[@]}"; do
+            echo "$child"
+            below "$child"
+        done
+    done
+}
+
+# Each of the next takes a rank, and fails if there is no such process now.
+companion_of() {
+    local words
+    { read -ra words <"$dir/status/process-$(printf %06d "$1")"; } 2>/dev/null && ! is_dead "${words[5]}" &&
+        echo "${words[5]}"
+}
+
+keeper_of() {
+    local words
+    { read -ra words <"$dir/status/keeper-$(printf %06d "$1")"; } 2>/dev/null && ! is_dead $((10#${words[5]})) &&
+        echo $((10#${words[5]}))
+}
+
+# All processes of the rank's program. The first is the one that the command names.
+processes_of() {
+    local keeper
+    keeper=$(keeper_of "$1") && below "$keeper" | grep .
+}
+
+# program_of RANK [NAME]: the first of them, or the first with this name (of at most 15 characters).
+program_of() {
+    local id name
+    for id in $(processes_of "$1"); do
+        { read -r name <"/proc/$id/comm"; } 2>/dev/null || continue
+        if [ "$name" = "${2:-$name}" ]; then
+            echo "$id"
+            return
+        fi
+    done
+    return 1
+}
+
+# kill_program RANK [NAME]: waits until it exists.
+kill_program() {
+    await "the program of rank $1" program_of "$@"
+    must_kill "$(program_of "$@")"
+}
+
+job_processes() {
+    echo "$pid"
+    below "$pid"
+}
+
+left_over() {
+    grep -lzxF "TEST_OWNER=$room" /proc/[0-9]*/environ 2>/dev/null | cut -d/ -f3
+    find /proc/[0-9]*/cwd -maxdepth 0 \( -lname "$work" -o -lname "$work/*" \) 2>/dev/null | cut -d/ -f3
+}
+
+is_none_left() {
+    [ -z "$(left_over)" ]
+}
+
+# expect_none_left WHAT: no process of the user's runs is left. The test itself must not be in $work.
+expect_none_left() {
+    until_true 10 is_none_left || fail "$1: processes are left: $(left_over | xargs -r ps -o pid,stat,args -p)"
+}
+
+# As a power failure does: `cairn run` and all below it get SIGKILL at once.
+kill_job() {
+    local all
+    mapfile -t all < <(job_processes)
+    kill -KILL "${all[@]}" 2>/dev/null
+    wait "$pid" 2>/dev/null
+    expect_none_left "a killed job"
+}
+
+# What a failed test has left would keep the machine busy.
+clean_up_more() {
+    left_over | grep -vx "$$" | xargs -r kill -KILL 2>/dev/null
+}
