@@ -123,6 +123,11 @@ if(CAIRN_OTF2_FOUND)
   target_link_libraries(cairn_trace_export PRIVATE PkgConfig::CAIRN_OTF2)
 endif()
 
+if(CAIRN_TRANSPARENT)
+  cairn_module(image WITHOUT agent keeper loader USES ${xxhash})
+  include(image/Tools.cmake)
+endif()
+
 # The data set engine of scan.
 foreach(module number table function query aggregate schedule plan read answer import)
   set(pure)

@@ -40,6 +40,9 @@ typedef struct cairn_tree_options {
      * Returns 0 or an errno. May be NULL. */
     int (*before_exec)(void *context);
     void *context;
+    /* The processes drop SIGTERM, SIGUSR1 and SIGUSR2 unless the tree or its owner has sent them. A
+     * batch system sends these to every process of a job, and the owner is to answer them. */
+    bool shielded;
 } cairn_tree_options;
 
 /* Starts a program with exactly this environment, plus the agent in LD_PRELOAD. Of the externals it
@@ -53,7 +56,11 @@ cairn_status cairn_tree_start(cairn_tree **out, const cairn_tree_options *option
 cairn_status cairn_tree_restore(cairn_tree **out, const cairn_tree_options *options, const void *image, size_t bytes,
                                 cairn_error *error);
 
+/* Makes the checks of cairn_tree_restore that start no process and open none of the program's files. */
+cairn_status cairn_tree_check(const cairn_tree_options *options, const void *image, size_t bytes, cairn_error *error);
+
 /* Stops all threads of all processes, at whatever instruction they are. After an error they run.
+ * A tree that this call has stopped stays so; one that was restored and not resumed runs for a moment.
  * CAIRN_E_AGAIN: it is not possible now, and the error says why. CAIRN_E_STATE: the program has
  * something that cannot be saved, which the error names. CAIRN_E_PEER: the program has ended. */
 cairn_status cairn_tree_stop(cairn_tree *tree, cairn_error *error);
@@ -68,6 +75,9 @@ cairn_status cairn_tree_capture(cairn_tree *tree, cairn_tree_externals externals
 
 void cairn_tree_resume(cairn_tree *tree);
 
+/* Whether a process held a lock on a named file at the newest capture. */
+bool cairn_tree_holds_locks(const cairn_tree *tree);
+
 /* Makes durable, in the directory `files`, the mapped files of the newest capture. Its image is
  * complete only then. It may run in another thread, also while the tree is freed. */
 typedef struct cairn_tree_files cairn_tree_files;
@@ -75,12 +85,29 @@ cairn_tree_files *cairn_tree_take_files(cairn_tree *tree);
 cairn_status cairn_tree_files_keep(cairn_tree_files *files, cairn_error *error);
 void cairn_tree_files_free(cairn_tree_files *files);
 
-/* Becomes readable when the program has ended. */
+/* Becomes readable when the program has ended, and for cairn_tree_take_death. Call both then. */
 int cairn_tree_descriptor(const cairn_tree *tree);
 /* If the program has ended, sets its status as waitpid does. */
 bool cairn_tree_has_ended(cairn_tree *tree, int *wait_status);
 /* The program's present process id. */
 pid_t cairn_tree_pid(const cairn_tree *tree);
+/* The program's parent, which ends only when the tree is empty, unless it is killed. */
+pid_t cairn_tree_keeper(const cairn_tree *tree);
+/* The present id of the process to which getpid returns `known`, before and after any restore. 0 if
+ * that process has ended or is not in the tree. */
+pid_t cairn_tree_find(const cairn_tree *tree, pid_t known);
+/* Sends a signal to the program's process group, as mpirun does. */
+void cairn_tree_signal(cairn_tree *tree, int signal);
+
+typedef struct cairn_tree_death {
+    pid_t pid; /* as getpid returned it there */
+    int signal;
+} cairn_tree_death;
+
+/* Returns the next descendant of the program that a signal has killed, other than SIGPIPE, one that a
+ * process of the tree has sent with kill(2), and one of cairn_tree_signal. It is known here before
+ * its parent can act on it. No stop succeeds until it is taken. */
+bool cairn_tree_take_death(cairn_tree *tree, cairn_tree_death *death);
 
 /* Kills all processes of the tree, and returns when they are gone. Accepts NULL. */
 void cairn_tree_free(cairn_tree *tree);

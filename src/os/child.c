@@ -104,7 +104,8 @@ exec_child(const cairn_child *child, char **environment, pid_t parent, int repor
     (void)sigemptyset(&none);
     reset_handlers(child->default_signals);
     set_death_signal(child->death_signal, parent);
-    if ((child->new_session ? setsid() >= 0 : !child->new_group || setpgid(0, 0) == 0) &&
+    errno = child->before_exec != NULL ? child->before_exec(child->context) : 0;
+    if (errno == 0 && (child->new_session ? setsid() >= 0 : !child->new_group || setpgid(0, 0) == 0) &&
         (!child->close_others || close_all_on_exec()) && place_fds(child->fds, &report) &&
         sigprocmask(SIG_SETMASK, child->blocked != NULL ? child->blocked : &none, NULL) == 0) {
         (void)execvpe(child->program != NULL ? child->program : child->argv[0], (char *const *)child->argv,

@@ -38,6 +38,10 @@ typedef struct cairn_child {
     bool default_signals;    /* signals that the parent ignores get their default action too */
     const sigset_t *blocked; /* NULL: none */
     int death_signal;        /* is sent to the child when the calling THREAD ends */
+    /* Runs first in the child, which shares the parent's memory and has all its descriptors. It must be
+     * async-signal-safe, and returns 0 or an errno. */
+    int (*before_exec)(void *context);
+    void *context;
 } cairn_child;
 
 /* Returns once the program runs. If it cannot be executed, the error says why (CAIRN_E_NOT_FOUND,

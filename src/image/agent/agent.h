@@ -1,0 +1,28 @@
+/* What the agent exports to other libraries in a process of a tree. Link with libcairn-agent.so.
+ * All of it is async-signal-safe.
+ *
+ * The agent makes getpid, fork, kill and the like use ids that stay the same over restores. The ids
+ * here are the kernel's, which a restore changes. */
+#ifndef CAIRN_IMAGE_AGENT_AGENT_H
+#define CAIRN_IMAGE_AGENT_AGENT_H
+
+#include <stdint.h>
+#include <sys/types.h>
+
+#pragma GCC visibility push(default)
+
+/* The calling thread is not stopped between these two calls, which nest and make no system call.
+ * Other threads may be stopped already, so it should not wait for them meanwhile. */
+void cairn_agent_defer(void);
+void cairn_agent_allow(void);
+
+/* How often this process has been restored. */
+uint32_t cairn_agent_restores(void);
+/* The process that owns the tree now, or 0 outside a tree. */
+pid_t cairn_agent_owner(void);
+/* This process. */
+pid_t cairn_agent_pid(void);
+
+#pragma GCC visibility pop
+
+#endif

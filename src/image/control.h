@@ -1,0 +1,179 @@
+/* The control block: memory that the owner, the keeper and all agents of one tree share.
+ *
+ * An image contains its agent, so a change to a layout or a protocol in this file needs a new
+ * CAIRN_IMAGE_VERSION. */
+#ifndef CAIRN_IMAGE_CONTROL_H
+#define CAIRN_IMAGE_CONTROL_H
+
+#include <signal.h>
+#include <stdatomic.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#define CAIRN_IMAGE_VERSION 1
+
+/* The signal that stops a thread is the one with which glibc runs setuid in all threads. glibc lets
+ * no program handle or block it, and leaves it unblocked in its own threads. */
+#define CAIRN_CUT_SIGNAL 33
+
+#define CAIRN_AGENT_NAME   "libcairn-agent.so"
+#define CAIRN_KEEPER_NAME  "cairn-keeper"
+#define CAIRN_CONTROL_NAME "cairn-control" /* of the memfd */
+
+/* The keeper's descriptors. An agent finds the control block as that of its nearest keeper. */
+enum {
+    CAIRN_KEEPER_SOCKET = 3,
+    CAIRN_KEEPER_CONTROL = 4,
+    CAIRN_KEEPER_COMMAND = 5 /* the number of arguments, the arguments, the environment; each ends with NUL */
+};
+
+#define CAIRN_CONTROL_THREADS     32768 /* in all processes together */
+#define CAIRN_CONTROL_RING        64
+#define CAIRN_CONTROL_CLOCK_BYTES 64
+#define CAIRN_ID_LIMIT            (1 << 22) /* the kernel's ids are lower */
+#define CAIRN_VDSO_FUNCTIONS      6
+
+/* The ids of a restored thread or process. */
+typedef struct cairn_control_id {
+    int32_t stable;   /* as the program knows it */
+    int32_t real;     /* the kernel's */
+    int32_t previous; /* the kernel's when the image was taken */
+    int32_t library;  /* glibc's, which it stores in the locks that the thread holds */
+} cairn_control_id;
+
+/* The newest events. Each is a signal times CAIRN_ID_LIMIT plus a process id. */
+typedef struct cairn_control_ring {
+    _Atomic uint32_t count;
+    _Atomic uint32_t events[CAIRN_CONTROL_RING];
+} cairn_control_ring;
+
+/* A stop has two steps. The owner writes cairn_slot_wanted into a slot and sends its index with the
+ * signal; the thread replaces it by the address of its cairn_stopped_thread. When all have done so
+ * the owner sets `saving`, and each thread saves what only the kernel knows and adds CAIRN_SLOT_SAVED.
+ * They continue when `round` changes. */
+#define CAIRN_SLOT_WANTED   1U
+#define CAIRN_SLOT_SAVED    2U
+#define CAIRN_SLOT_DECLINED 4U /* with WANTED: the signal must be sent again */
+#define CAIRN_SLOT_FLAGS    7U
+
+#define CAIRN_LEND_MEMORY (-1)
+
+typedef struct cairn_control {
+    uint32_t version;
+    int32_t owner, keeper;
+    int32_t is_shielded;
+    _Atomic int32_t program;
+    _Atomic int32_t start_error; /* the errno of executing the program */
+    _Atomic int32_t has_ended, wait_status;
+
+    _Atomic uint32_t round, saving;
+    _Atomic uint32_t to_threads, to_owner; /* futexes, which count changes */
+
+    /* A request to one stopped thread: send a descriptor, or CAIRN_LEND_MEMORY, to this abstract socket. */
+    _Atomic int32_t lender;
+    int32_t lent;
+    uint32_t address_bytes;
+    char address[16];
+
+    _Atomic uint32_t restored; /* counts the threads and processes that are ready */
+    _Atomic int32_t restore_error;
+    char restore_step[64];
+
+    cairn_control_ring sent;    /* signals from processes of the tree; id 0: to a group */
+    cairn_control_ring senders; /* of these signals */
+    cairn_control_ring deaths;  /* by other signals */
+    _Alignas(8) unsigned char clocks[CAIRN_CONTROL_CLOCK_BYTES];
+
+    uint32_t id_count; /* the ids do not change while the tree runs */
+    cairn_control_id ids[CAIRN_CONTROL_THREADS];
+    _Atomic uint64_t slots[CAIRN_CONTROL_THREADS];
+} cairn_control;
+
+/* What the owner reads in the memory of a stopped process. */
+typedef struct cairn_stopped_process {
+    uint64_t entry; /* void entry(vdso, vdso_bytes), which the loader calls */
+    uint64_t brk;
+    uint64_t first_vdso; /* the one that glibc knows */
+    uint64_t vdso_functions[CAIRN_VDSO_FUNCTIONS];
+    char refusal[128]; /* what it has that cannot be saved, or "" */
+} cairn_stopped_process;
+
+typedef struct cairn_stopped_thread {
+    uint64_t process; /* the address of its cairn_stopped_process */
+    uint64_t thread_pointer;
+    int32_t id, library_id;
+} cairn_stopped_thread;
+
+static inline uint64_t cairn_slot_wanted(uint32_t round, int32_t thread)
+{
+    return (uint64_t)round << 32 | (uint64_t)thread << 3 | CAIRN_SLOT_WANTED;
+}
+
+static inline int32_t cairn_id_real(const cairn_control *control, int32_t stable)
+{
+    for (uint32_t i = 0; i < control->id_count; i++) {
+        if (control->ids[i].stable == stable) {
+            return control->ids[i].real;
+        }
+    }
+    return stable % CAIRN_ID_LIMIT;
+}
+
+/* A new process has the kernel's id, unless that is the stable id of a restored one. It then gets an
+ * id that the kernel never gives. */
+static inline int32_t cairn_id_stable(const cairn_control *control, int32_t real)
+{
+    for (uint32_t i = 0; i < control->id_count; i++) {
+        if (control->ids[i].real == real) {
+            return control->ids[i].stable;
+        }
+    }
+    int32_t stable = real;
+    while (cairn_id_real(control, stable) != real && stable < INT32_MAX - CAIRN_ID_LIMIT) {
+        stable += CAIRN_ID_LIMIT;
+    }
+    return stable;
+}
+
+/* Whether a restore must not use this id, so that a system call with an old id reaches no other
+ * thread of the tree. */
+static inline bool cairn_id_is_taken(const cairn_control *control, int32_t real)
+{
+    for (uint32_t i = 0; i < control->id_count; i++) {
+        const cairn_control_id *id = &control->ids[i];
+
+        if (id->stable == real || id->previous == real || id->library == real) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static inline void cairn_ring_add(cairn_control_ring *ring, int32_t pid, int signal)
+{
+    ring->events[ring->count++ % CAIRN_CONTROL_RING] = ((uint32_t)signal * CAIRN_ID_LIMIT) + (uint32_t)pid;
+}
+
+static inline bool cairn_ring_has(const cairn_control_ring *ring, int32_t pid, int signal)
+{
+    for (uint32_t i = 0; i < CAIRN_CONTROL_RING; i++) {
+        if (ring->events[i] == ((uint32_t)signal * CAIRN_ID_LIMIT) + (uint32_t)pid) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Records that a signal has killed a process, unless that is the program's own business. Returns
+ * whether it is news, of which the keeper must be told by SIGCHLD. */
+static inline bool cairn_control_note_death(cairn_control *control, int32_t pid, int signal)
+{
+    if (signal == SIGPIPE || cairn_ring_has(&control->sent, pid, signal) || cairn_ring_has(&control->sent, 0, signal) ||
+        cairn_ring_has(&control->deaths, pid, signal)) {
+        return false;
+    }
+    cairn_ring_add(&control->deaths, pid, signal);
+    return true;
+}
+
+#endif
