@@ -16,10 +16,10 @@
 #define TAIL_BYTES 23 /* "xxh64 " 16 digits "\n" */
 #define BODY_BYTES (CAIRN_SEAL_BYTES - TAIL_BYTES)
 
-static const char *const kind_texts[] = {"part", "snapshot", "image", "shard", "deadlock"};
-static const char *const kind_names[] = {"part of a snapshot", "commit record of a snapshot",
-                                         "image of the coordination service", "shard of a table",
-                                         "state of a process in a deadlock"};
+static const char *const kind_texts[] = {"part", "snapshot", "image", "shard", "deadlock", "part"};
+static const char *const kind_names[] = {
+    "part of a snapshot", "commit record of a snapshot",      "image of the coordination service",
+    "shard of a table",   "state of a process in a deadlock", "part of a snapshot"};
 
 static void end_block(char block[CAIRN_SEAL_BYTES], size_t length)
 {
@@ -37,8 +37,8 @@ void cairn_seal_make(char block[CAIRN_SEAL_BYTES], cairn_sealed_kind kind, cairn
     int length;
 
     cairn_digest_print(seal.digest, digest);
-    length = snprintf(body, sizeof body, "cairn %s %d\nbytes %" PRIu64 "\nxxh3 %s\n", kind_texts[kind], CAIRN_FORMAT,
-                      seal.bytes, digest);
+    length = snprintf(body, sizeof body, "cairn %s %d\nbytes %" PRIu64 "\nxxh3 %s\n", kind_texts[kind],
+                      kind == CAIRN_SEALED_CAPTURED_PART ? CAIRN_FORMAT_CAPTURED : CAIRN_FORMAT, seal.bytes, digest);
     memcpy(block, body, (size_t)length);
     end_block(block, (size_t)length);
 }
@@ -92,8 +92,10 @@ static cairn_status parse(const char block[CAIRN_SEAL_BYTES], const char *path, 
     if (!cairn_take_u64(&at, &version) || version == 0 || !cairn_take_text(&at, "\n")) {
         return cairn_fail(error, CAIRN_E_CORRUPT, "%s: its seal names no format", path);
     }
-    if (version != CAIRN_FORMAT) {
-        return cairn_format_check(path, version, CAIRN_FORMAT, error);
+    const unsigned known = kind == CAIRN_SEALED_PART ? CAIRN_FORMAT_CAPTURED : CAIRN_FORMAT;
+
+    if (version > known) {
+        return cairn_format_check(path, version, known, error);
     }
     if (!cairn_take_text(&at, "bytes ") || !cairn_take_u64(&at, &seal->bytes)) {
         return cairn_fail(error, CAIRN_E_CORRUPT, "%s: its seal tells no size", path);
@@ -101,11 +103,19 @@ static cairn_status parse(const char block[CAIRN_SEAL_BYTES], const char *path, 
     if (!cairn_take_text(&at, "\nxxh3 ") || !cairn_digest_parse(at, &seal->digest)) {
         return cairn_fail(error, CAIRN_E_CORRUPT, "%s: its seal tells no checksum", path);
     }
-    cairn_seal_make(again, kind, *seal);
+    cairn_seal_make(again, version == CAIRN_FORMAT_CAPTURED ? CAIRN_SEALED_CAPTURED_PART : kind, *seal);
     if (memcmp(again, block, CAIRN_SEAL_BYTES) != 0) {
         return cairn_fail(error, CAIRN_E_CORRUPT, "%s: its seal is not as Cairn writes it", path);
     }
     return CAIRN_OK;
+}
+
+int cairn_seal_create(const char *path, bool is_private)
+{
+    if (!is_private) {
+        return open(path, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0666);
+    }
+    return unlink(path) != 0 && errno != ENOENT ? -1 : open(path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 }
 
 cairn_status cairn_seal_open(int *fd, const char *path, cairn_error *error)

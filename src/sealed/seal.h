@@ -8,6 +8,7 @@
  *   xxh64 16 hex digits\n       XXH64 of the block up to here; it ends the block
  *
  * The other kinds are "cairn snapshot 1", "cairn image 1", "cairn shard 1" and "cairn deadlock 1".
+ * A part with captured state is "cairn part 2", so that earlier releases leave it alone.
  *
  * A file has exactly one valid seal. A reader makes the block anew from what it read, and compares
  * all 512 bytes. */
@@ -20,8 +21,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define CAIRN_FORMAT     1 /* of all sealed files */
-#define CAIRN_SEAL_BYTES 512
+#define CAIRN_FORMAT          1 /* of all sealed files */
+#define CAIRN_FORMAT_CAPTURED 2 /* but for parts with captured state */
+#define CAIRN_SEAL_BYTES      512
 
 /* What the commit record says of a part: it binds exactly these bytes. */
 typedef struct cairn_part_seal {
@@ -30,13 +32,15 @@ typedef struct cairn_part_seal {
 } cairn_part_seal;
 
 /* IMAGE: of the coordination service (coord/replica/image.h). SHARD: of a table (dataset/table/shard.h).
- * DEADLOCK: how a process stood in one (snapshot/part/image.h). */
+ * DEADLOCK: how a process stood in one (snapshot/part/image.h).
+ * CAPTURED_PART is for writing only: readers ask for a PART, and get either format. */
 typedef enum cairn_sealed_kind {
     CAIRN_SEALED_PART,
     CAIRN_SEALED_SNAPSHOT,
     CAIRN_SEALED_IMAGE,
     CAIRN_SEALED_SHARD,
-    CAIRN_SEALED_DEADLOCK
+    CAIRN_SEALED_DEADLOCK,
+    CAIRN_SEALED_CAPTURED_PART
 } cairn_sealed_kind;
 
 void cairn_seal_make(char block[CAIRN_SEAL_BYTES], cairn_sealed_kind kind, cairn_part_seal seal);
@@ -56,6 +60,10 @@ cairn_status cairn_seal_check(int fd, const char *path, cairn_sealed_kind kind, 
 
 /* The file is sealed in a newer format, and must be left as it is. error may be NULL. */
 bool cairn_seal_is_newer(const char *path, cairn_sealed_kind kind, cairn_error *error);
+
+/* Creates or empties a temporary file. A private one is always a new file, of mode 0600. Returns
+ * the descriptor, or -1 with errno. */
+int cairn_seal_create(const char *path, bool is_private);
 
 /* Open for reading, without following what is no file (a pipe would block). */
 cairn_status cairn_seal_open(int *fd, const char *path, cairn_error *error);

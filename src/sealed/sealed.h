@@ -73,6 +73,8 @@ cairn_status cairn_sealed_begin(cairn_sealed_writer *writer, const char *path, c
 /* The same, and the root knows in which order its links were made, but not when: the same contents
  * make the same bytes. */
 cairn_status cairn_sealed_begin_ordered(cairn_sealed_writer *writer, const char *path, cairn_error *error);
+/* The same as cairn_sealed_begin, for a file that has mode 0600 from its creation. */
+cairn_status cairn_sealed_begin_private(cairn_sealed_writer *writer, const char *path, cairn_error *error);
 /* Seal it, make it durable and rename it to path. On error nothing is left under either name. */
 cairn_status cairn_sealed_finish(cairn_sealed_writer *writer, cairn_sealed_kind kind, cairn_part_seal *seal,
                                  cairn_error *error);
@@ -111,6 +113,11 @@ cairn_status cairn_put_dataset(cairn_sealed_writer *writer, hid_t parent, const 
 /* The same for data that may be freed as soon as the call returns. */
 cairn_status cairn_put_transient(cairn_sealed_writer *writer, hid_t parent, const char *name, hid_t type, uint32_t rank,
                                  const uint64_t *shape, const void *data, uint64_t bytes, cairn_error *error);
+
+/* Fails if the limit on file sizes does not allow one more object of this size. */
+cairn_status cairn_sealed_check_size(const cairn_sealed_writer *writer, uint64_t bytes, cairn_error *error);
+/* Writes bytes at a place that HDF5 has allocated for them. They may be freed afterwards. */
+cairn_status cairn_sealed_put_bytes(cairn_sealed_writer *writer, cairn_extent extent, cairn_error *error);
 
 /* Reading. */
 typedef struct cairn_sealed_reader {
@@ -175,6 +182,8 @@ cairn_status cairn_get_table(const cairn_sealed_reader *reader, hid_t parent, co
 cairn_status cairn_group_names(const cairn_sealed_reader *reader, hid_t parent, const char *group, uint64_t most,
                                char ***names, size_t *count, cairn_error *error);
 void cairn_h5_names_free(char **names, size_t count);
+/* A dataset below parent that is a hard link; negative when there is none. */
+hid_t cairn_dataset_open(hid_t parent, const char *name);
 /* A group below parent that is a hard link. Negative with error set when there is none. */
 hid_t cairn_group_open(const cairn_sealed_reader *reader, hid_t parent, const char *name, cairn_error *error);
 

@@ -262,6 +262,11 @@ static hid_t open_object(hid_t parent, const char *name, H5I_type_t type)
     return object;
 }
 
+hid_t cairn_dataset_open(hid_t parent, const char *name)
+{
+    return open_object(parent, name, H5I_DATASET);
+}
+
 hid_t cairn_group_open(const cairn_sealed_reader *reader, hid_t parent, const char *name, cairn_error *error)
 {
     hid_t group = open_object(parent, name, H5I_GROUP);
@@ -275,7 +280,7 @@ hid_t cairn_group_open(const cairn_sealed_reader *reader, hid_t parent, const ch
 cairn_status cairn_input_open(const cairn_sealed_reader *reader, hid_t parent, const char *parent_name,
                               const char *name, cairn_input *input, hid_t *dataset, cairn_error *error)
 {
-    hid_t opened = open_object(parent, name, H5I_DATASET);
+    hid_t opened = cairn_dataset_open(parent, name);
     cairn_status status;
 
     memset(input, 0, sizeof *input);

@@ -27,7 +27,7 @@
 #define ALIGNMENT       64                /* so that elements can be used where they are mapped */
 #define WRITEBACK_BYTES ((uint64_t)32 << 20)
 #define PACED_BYTES     ((uint64_t)4 << 20)
-#define SLACK_BYTES     ((uint64_t)8 << 10) /* see check_size */
+#define SLACK_BYTES     ((uint64_t)8 << 10) /* see cairn_sealed_check_size */
 #define SLACK_MAX_BYTES ((uint64_t)256 << 10)
 #define PAUSE_SECONDS   0.002
 
@@ -97,7 +97,7 @@ static cairn_status open_file(cairn_sealed_writer *writer, cairn_error *error)
 
 /* The file may grow by so many bytes, and by the metadata that comes with one more object. HDF5's
  * heaps grow in blocks that double up to 64 KiB, so small files need less slack for that. */
-static cairn_status check_size(const cairn_sealed_writer *writer, uint64_t bytes, cairn_error *error)
+cairn_status cairn_sealed_check_size(const cairn_sealed_writer *writer, uint64_t bytes, cairn_error *error)
 {
     hsize_t size = 0;
     uint64_t slack;
@@ -113,7 +113,7 @@ static cairn_status check_size(const cairn_sealed_writer *writer, uint64_t bytes
     return CAIRN_OK;
 }
 
-static cairn_status create_file(cairn_sealed_writer *writer, bool ordered, cairn_error *error)
+static cairn_status create_file(cairn_sealed_writer *writer, bool ordered, bool is_private, cairn_error *error)
 {
     struct rlimit limit;
     cairn_status status;
@@ -124,7 +124,7 @@ static cairn_status create_file(cairn_sealed_writer *writer, bool ordered, cairn
         return cairn_fail_errno(error, EFBIG, writer->temporary, "write");
     }
     writer->metadata = memfd_create("cairn-metadata", MFD_CLOEXEC);
-    writer->fd = writer->metadata < 0 ? -1 : open(writer->temporary, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0666);
+    writer->fd = writer->metadata < 0 ? -1 : cairn_seal_create(writer->temporary, is_private);
     if (writer->fd < 0) {
         return cairn_fail_errno(error, errno, writer->temporary, "create");
     }
@@ -132,7 +132,8 @@ static cairn_status create_file(cairn_sealed_writer *writer, bool ordered, cairn
     return status == CAIRN_OK ? open_file(writer, error) : status;
 }
 
-static cairn_status begin(cairn_sealed_writer *writer, const char *path, bool ordered, cairn_error *error)
+static cairn_status begin(cairn_sealed_writer *writer, const char *path, bool ordered, bool is_private,
+                          cairn_error *error)
 {
     cairn_status status = CAIRN_E_BUG;
 
@@ -144,7 +145,7 @@ static cairn_status begin(cairn_sealed_writer *writer, const char *path, bool or
         cairn_path_format(writer->temporary, error, "%s.tmp", path) != CAIRN_OK) {
         return CAIRN_E_INVALID;
     }
-    status = create_file(writer, ordered, error);
+    status = create_file(writer, ordered, is_private, error);
     if (status != CAIRN_OK) {
         cairn_sealed_abandon(writer);
     }
@@ -153,12 +154,17 @@ static cairn_status begin(cairn_sealed_writer *writer, const char *path, bool or
 
 cairn_status cairn_sealed_begin(cairn_sealed_writer *writer, const char *path, cairn_error *error)
 {
-    return begin(writer, path, false, error);
+    return begin(writer, path, false, false, error);
 }
 
 cairn_status cairn_sealed_begin_ordered(cairn_sealed_writer *writer, const char *path, cairn_error *error)
 {
-    return begin(writer, path, true, error);
+    return begin(writer, path, true, false, error);
+}
+
+cairn_status cairn_sealed_begin_private(cairn_sealed_writer *writer, const char *path, cairn_error *error)
+{
+    return begin(writer, path, false, true, error);
 }
 
 static void let_go(cairn_sealed_writer *writer)
@@ -198,7 +204,7 @@ static cairn_status put_attribute(cairn_sealed_writer *writer, hid_t object, con
     hsize_t length = count != NULL ? *count : 1;
     hid_t space;
     hid_t attribute;
-    cairn_status status = check_size(writer, length * H5Tget_size(type), error);
+    cairn_status status = cairn_sealed_check_size(writer, length * H5Tget_size(type), error);
 
     if (status != CAIRN_OK) {
         return status;
@@ -295,7 +301,7 @@ cairn_status cairn_output_begin(cairn_sealed_writer *writer, cairn_output *outpu
     for (uint32_t i = 0; i < rank; i++) {
         output->bytes *= shape[i];
     }
-    status = check_size(writer, output->bytes, error);
+    status = cairn_sealed_check_size(writer, output->bytes, error);
     output->dataset =
         status == CAIRN_OK ? create_dataset(writer, parent, name, type, rank, shape, &status, error) : H5I_INVALID_HID;
     if (status != CAIRN_OK) {
@@ -367,13 +373,26 @@ static cairn_status write_elements(cairn_sealed_writer *writer, cairn_output *ou
             return cairn_fail(error, CAIRN_E_STOPPED, "%s: not wanted any more", writer->temporary);
         }
         status = cairn_write_at(writer->fd, at, piece, output->offset + output->at, writer->temporary, error);
-        (void)XXH3_128bits_update(output->state, at, piece);
+        if (output->state != NULL) {
+            (void)XXH3_128bits_update(output->state, at, piece);
+        }
         begin_writeback(writer, piece, output->offset + output->at + piece);
         output->at += piece;
         at += piece;
         bytes -= piece;
     }
     return status;
+}
+
+cairn_status cairn_sealed_put_bytes(cairn_sealed_writer *writer, cairn_extent extent, cairn_error *error)
+{
+    cairn_output output = {.offset = extent.offset};
+    const unsigned held = cairn_quiet_pause();
+    const cairn_status status = write_elements(writer, &output, extent.data, (size_t)extent.bytes, error);
+
+    cairn_quiet_resume(held);
+    extent.data = NULL;
+    return status == CAIRN_OK ? remember(writer, &writer->elements, &writer->element_count, extent, error) : status;
 }
 
 cairn_status cairn_output_append(cairn_sealed_writer *writer, cairn_output *output, const void *data, size_t bytes,

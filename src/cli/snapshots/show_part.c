@@ -7,7 +7,7 @@
 
 #define VALUES_MOST 8
 
-static const char *const kind_texts[] = {"array", "replicated", "slab", "bytes"};
+static const char *const kind_texts[] = {"array", "replicated", "slab", "bytes", "captured"};
 
 /* "[3][4]", or "scalar" */
 static void shape_text(char *text, size_t bytes, uint32_t rank, const uint64_t *shape)
@@ -66,10 +66,16 @@ static void print_values(cairn_part *part, const cairn_state *state)
 static void print_state(cairn_part *part, const cairn_state *state)
 {
     char shape[200];
+    uint64_t stored = 0;
     char bytes[16];
 
     shape_text(shape, sizeof shape, state->rank, state->shape);
     cairn_format_bytes(bytes, state->bytes);
+    if (state == cairn_part_captured(part, &stored)) {
+        printf("  state %s: process image, %s", state->name, bytes);
+        printf(", stored in %s\n", cairn_format_bytes(bytes, stored));
+        return;
+    }
     printf("  state %s: %s %s %s, %s", state->name, kind_texts[state->kind], cairn_type_text(state->type), shape,
            bytes);
     if (state->kind == CAIRN_STATE_SLAB) {
@@ -142,12 +148,16 @@ static json_t *json_numbers(const uint64_t *values, size_t count)
     return array;
 }
 
-static json_t *json_state(const cairn_state *state)
+static json_t *json_state(const cairn_part *part, const cairn_state *state)
 {
+    uint64_t stored = 0;
     json_t *value = json_pack("{s:s, s:s, s:s, s:I, s:b, s:o}", "name", state->name, "kind", kind_texts[state->kind],
                               "type", cairn_type_text(state->type), "bytes", (json_int_t)state->bytes, "redivide",
                               (state->flags & CAIRN_REDIVIDE) != 0, "shape", json_numbers(state->shape, state->rank));
 
+    if (value != NULL && state == cairn_part_captured(part, &stored)) {
+        (void)json_object_set_new(value, "stored_bytes", json_integer((json_int_t)stored));
+    }
     if (value != NULL && state->kind == CAIRN_STATE_SLAB) {
         (void)json_object_set_new(value, "global_shape", json_numbers(state->global_shape, state->rank));
         (void)json_object_set_new(value, "offset", json_numbers(state->offset, state->rank));
@@ -164,7 +174,7 @@ json_t *cairn_show_json_part(const cairn_part *part, uint64_t file_bytes)
     size_t end;
 
     for (size_t i = 0; i < cairn_part_state_count(part); i++) {
-        (void)json_array_append_new(states, json_state(cairn_part_state(part, i)));
+        (void)json_array_append_new(states, json_state(part, cairn_part_state(part, i)));
     }
     for (size_t at = 0; at < cairn_part_message_count(part); at = end) {
         uint64_t bytes = 0;

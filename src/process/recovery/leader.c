@@ -48,7 +48,7 @@ static void end_if_heard(cairn_process *p)
 static double patience(const cairn_process *p)
 {
     return rc_running(p->recovery->core) ? cairn_checkpoint_patience(p)
-                                         : RECOVERING_SECONDS + (double)cairn_array_bytes(p) / READ_PER_SECOND;
+                                         : RECOVERING_SECONDS + (double)cairn_copied_bytes(p) / READ_PER_SECOND;
 }
 
 static void tell_committed(cairn_process *p)

@@ -25,7 +25,9 @@ typedef struct cairn_capturer {
     cairn_status (*capture)(void *context, cairn_capture *capture);
     /* All states are saved, or one has failed. It follows every `begin`. */
     void (*end)(void *context);
-    /* All ranks have recorded, or the attempt is over. Once after every `end`, in any thread. */
+    /* All ranks have recorded, or the attempt is over. Once after every `end`, in any thread. If
+     * `capture` has succeeded, the reserved memory may still be written here: nothing reads or frees
+     * it before this returns. */
     void (*all_recorded)(void *context);
     /* In the writer's thread, before the rank's part counts, on any level. */
     cairn_status (*sync)(void *context, cairn_error *error);
@@ -34,7 +36,7 @@ typedef struct cairn_capturer {
     /* A snapshot is loaded. The bytes stay valid until cairn_captured_unload, or until the rank
      * next records or recovers. */
     void (*load)(void *context, const void *data, size_t bytes);
-    /* About how many bytes a capture would take now, or 0 if that is unknown. It is called once a
+    /* About how many bytes a capture would take now, or 0 if that is unknown. It is called twice a
      * second and before `begin`, in any thread. May be NULL. */
     size_t (*estimate)(void *context);
 } cairn_capturer;

@@ -1,5 +1,5 @@
 /* What checkpoint/ does as a whole: beginning, going back, ending. */
-#include "process/snapshot/checkpoint_parts.h"
+#include "process/snapshot/captured/parts.h"
 
 #include <stdlib.h>
 
@@ -49,7 +49,7 @@ void cairn_checkpoint_drive(cairn_process *p)
 
 double cairn_checkpoint_patience(const cairn_process *p)
 {
-    return p->is_active ? 4.0 * p->checkpoint->stats.blocked + (double)cairn_array_bytes(p) / COPIED_PER_SECOND : 0.0;
+    return p->is_active ? 4.0 * p->checkpoint->stats.blocked + (double)cairn_copied_bytes(p) / COPIED_PER_SECOND : 0.0;
 }
 
 /* ---------------------------------------------------------------- lost processes */
@@ -84,6 +84,9 @@ void cairn_checkpoint_rolled_back(cairn_process *p, uint64_t snapshot)
     checkpoint *own = p->checkpoint;
 
     cairn_unfreed_open(&own->unfreed); /* the view's carriers wait for the disk */
+    if (own->captured != NULL) {
+        cairn_captured_recorded(p);
+    }
     end_cut(p, snapshot);
     cairn_checkpoint_skip(p, 0);
     cairn_set_active(p, false);
@@ -91,6 +94,7 @@ void cairn_checkpoint_rolled_back(cairn_process *p, uint64_t snapshot)
     own->can_snapshot = false;
     own->undecided = false;
     own->stop_begun = false;
+    own->retry_due = false;
 }
 
 void cairn_checkpoint_rest(cairn_process *p, double seconds)
@@ -133,7 +137,13 @@ void cairn_checkpoint_free(cairn_process *p)
         cairn_local_sweep(p, UINT64_MAX, 0, 0);
     }
     cairn_part_free(p);
+    if (own->captured != NULL) {
+        cairn_captured_recorded(p);
+    }
     cairn_cuts_free(p);
+    if (own->captured != NULL) {
+        cairn_captured_free(p);
+    }
     cairn_regions_free(p);
     free(own->reports);
     free(own->report_vectors);

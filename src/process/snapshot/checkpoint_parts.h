@@ -5,6 +5,7 @@
  *   results.c      results of what was begun, for core.c
  *   cut.c          memory for what is recorded
  *   local.c        parts in a folder on the host of their process
+ *   captured/      state that its owner copies into a cut (captured.h)
  *   levels.c       where a snapshot is; committing those that are not in DIR
  *   record.c       state and channels, copied into a cut
  *   deadlocked.c   how this process stands in a deadlock, before `cairn run` ends the job
@@ -167,6 +168,8 @@ typedef struct checkpoint {
     bool undecided;
     cairn_region *regions; /* the first one's `previous` is the last */
     region_index index;
+    struct captured *captured; /* NULL: no state is of that kind */
+    const cairn_region *captured_region;
     absence absence;
     cut *cut;  /* of the attempt that is under way */
     cut *kept; /* recover: of the newest committed snapshot */
@@ -200,6 +203,9 @@ typedef struct checkpoint {
     double recorded_at;       /* cairn_monotonic() of the newest recording           */
     double not_before;        /* after a failed write: no snapshot by itself before */
     uint32_t failures;        /* attempts in a row that could not be written   */
+    uint32_t retries;         /* attempts in a row that a rank has refused for the moment */
+    bool retry_due;           /* ... and the last one is to be repeated, on level.wanted */
+    char why_unsaved[160];    /* a rank has refused the last snapshot; "": none has */
     double cost;              /* seconds that the last snapshot took from the job, measured */
     bool stop_requested;      /* SIGUSR2 */
     double stop_requested_at; /* what is recorded later is the last snapshot */

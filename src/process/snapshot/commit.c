@@ -11,7 +11,7 @@
  *
  * With recovery in place each commit also changes the key "cairn/shared/RUN/LAUNCH". A view
  * compares it, so none is chosen that misses a snapshot (recover/view.c). */
-#include "process/snapshot/checkpoint_parts.h"
+#include "process/snapshot/captured/parts.h"
 
 #include "base/parse.h"
 #include "process/coord/keys.h"
@@ -328,6 +328,7 @@ typedef struct prune_task {
     uint32_t keep;
     uint64_t *removed; /* the snapshots that went, malloc'ed */
     size_t removed_count;
+    uint64_t oldest; /* with captured state: that is left in DIR; 0: not known */
 } prune_task;
 
 static void prune(cairn_process *p, cairn_task *base)
@@ -336,6 +337,25 @@ static void prune(cairn_process *p, cairn_task *base)
 
     base->status =
         cairn_store_prune(p->dir, p->run, t->keep, CAIRN_DEPTH_SEALS, &t->removed, &t->removed_count, &base->error);
+    if (p->checkpoint->captured != NULL) {
+        t->oldest = cairn_store_oldest(p->dir, p->run);
+    }
+}
+
+/* Without a snapshot in DIR a launch may start from the beginning, so nothing is given up. One in
+ * memory is restored only if it is newer than those in DIR. */
+static void announce_oldest(cairn_process *p, uint64_t oldest_in_dir)
+{
+    const checkpoint *own = p->checkpoint;
+    const uint64_t others[] = {own->level.local, own->flush.number};
+    uint64_t oldest = oldest_in_dir;
+
+    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++) {
+        oldest = others[i] != 0 && others[i] < oldest ? others[i] : oldest;
+    }
+    if (oldest != 0 && own->can_snapshot && !p->stopped && !p->finishing) {
+        cairn_notice_send(p, NOTICE_PRUNED, oldest, REFUSAL_NONE);
+    }
 }
 
 static void pruned(cairn_process *p, cairn_task *base)
@@ -350,6 +370,7 @@ static void pruned(cairn_process *p, cairn_task *base)
         forget_key(p, t->removed[i]);
     }
     free(t->removed);
+    announce_oldest(p, t->oldest);
 }
 
 void cairn_commit_prune(cairn_process *p)

@@ -1,7 +1,7 @@
 /* The shell of the snapshot core (snapshot/chandy_lamport.h): tells it what happens, and carries
  * out what it says. Nothing that is begun here calls back: its result is put into a queue
  * (results.c), which is worked off between two events. */
-#include "process/snapshot/checkpoint_parts.h"
+#include "process/snapshot/captured/parts.h"
 
 #include "base/invariant.h"
 #include "os/time.h"
@@ -124,6 +124,13 @@ static void begin_commit(cairn_process *p, uint64_t attempt, uint64_t cut_step)
     cairn_levels_commit(p, attempt, cut_step);
 }
 
+static void end_recording(cairn_process *p)
+{
+    if (p->checkpoint->captured != NULL) {
+        cairn_captured_recorded(p);
+    }
+}
+
 /* For CL_DATA it returns hold and in_cut. */
 static void step(cairn_process *p, const cl_event *event, bool *hold, bool *in_cut)
 {
@@ -136,6 +143,9 @@ static void step(cairn_process *p, const cl_event *event, bool *hold, bool *in_c
     if (hold != NULL) {
         *hold = out.hold;
         *in_cut = out.in_cut;
+    }
+    if (out.discard || out.record) {
+        end_recording(p);
     }
     if (out.discard && own->cut != NULL && own->cut->head.number == out.ended) {
         cairn_cut_forget(p);
@@ -152,6 +162,9 @@ static void step(cairn_process *p, const cl_event *event, bool *hold, bool *in_c
         cl_message marker = {.kind = CL_MSG_MARKER, .attempt = out.attempt, .step = out.cut_step};
 
         send_snapshot(p, CAIRN_TO_ALL, NULL, &marker, sizeof marker);
+    }
+    if (out.complete) {
+        end_recording(p);
     }
     if (out.complete && own->cut != NULL) {
         own->cut->complete = true;
@@ -207,6 +220,20 @@ void cairn_core_event(cairn_process *p, cl_event_kind kind, uint64_t step_or_att
     cairn_checkpoint_settle(p);
 }
 
+/* A rank that is told to record initiates the same attempt, as the core allows. Otherwise it records
+ * at the marker. */
+static void take_notice(cairn_process *p, uint32_t from, const cl_message *notice)
+{
+    const checkpoint *own = p->checkpoint;
+
+    if (notice->kind != NOTICE_RECORD) {
+        cairn_notice_take(p, from, notice);
+    } else if (own->can_snapshot && cl_idle(own->core) && cl_seen(own->core) &&
+               cl_latest(own->core) + 1 == notice->attempt) {
+        cairn_core_event(p, CL_INITIATE, 0);
+    }
+}
+
 void cairn_checkpoint_frame(cairn_process *p, const cairn_frame *frame)
 {
     checkpoint *own = p->checkpoint;
@@ -217,6 +244,10 @@ void cairn_checkpoint_frame(cairn_process *p, const cairn_frame *frame)
         return;
     }
     memcpy(&event.message, frame->payload, sizeof event.message);
+    if (own->captured != NULL && event.message.kind >= NOTICE_PREPARE) {
+        take_notice(p, frame->from, &event.message);
+        return;
+    }
     if (event.message.kind == CL_MSG_MARKER) {
         cairn_note(p, TRACE_MARKER, frame->from, 0, event.message.attempt);
     }

@@ -5,7 +5,7 @@
  * neither is about to deliver one nor holds the pages of an abandoned one. */
 #include "base/array.h"
 #include "process/runtime/tracing.h"
-#include "process/snapshot/checkpoint_parts.h"
+#include "process/snapshot/captured/parts.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -73,6 +73,11 @@ void cairn_cut_recycle(cairn_process *p, cut *c)
     if (c->emptied) { /* another cut has taken its place */
         cut_free(c);
         return;
+    }
+    if (own->captured != NULL) {
+        cairn_stock_put(&own->captured->stock, (sized_arena){c->arena, c->arena_bytes});
+        c->arena = NULL;
+        c->arena_bytes = 0;
     }
     own->abandoned = own->abandoned == c ? NULL : own->abandoned;
     c->complete = false;
@@ -290,6 +295,9 @@ void cairn_prepare_cuts(cairn_process *p)
     checkpoint *own = p->checkpoint;
     const uint32_t count = p->recover && own->kept == NULL ? 2 : 1; /* one is kept, the next is recorded */
 
+    if (own->captured != NULL) { /* its size is not known yet */
+        return;
+    }
     own->reserve.wanted = count; /* the writer has no such task yet */
     for (uint32_t i = 0; i < count; i++) {
         reserve_task *t = calloc(1, sizeof *t);

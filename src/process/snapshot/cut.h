@@ -20,6 +20,7 @@ typedef struct cut {
     bool refused;         /* the job did not save a state, and a line has said so */
     atomic_bool unwanted; /* the writer may give it up */
     double recorded_at, blocked;
+    size_t estimate; /* of its captured state, by the owner */
 } cut;
 
 /* Memory that is there: every page touched, in huge pages where the kernel has them, so that

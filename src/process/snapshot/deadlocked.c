@@ -86,6 +86,8 @@ static bool record_states(cairn_process *p, state_task *t, bool safe)
         *s = r->state;
         if (r->save != NULL) {
             there = safe && cairn_region_save(r, s) == CAIRN_OK;
+        } else if (s->kind == CAIRN_STATE_CAPTURED) {
+            there = false;
         } else {
             there = s->bytes == 0 || cairn_read_at(memory, at, (size_t)s->bytes, (uint64_t)(uintptr_t)r->data,
                                                    OWN_MEMORY, NULL) == CAIRN_OK;

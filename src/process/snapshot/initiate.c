@@ -1,5 +1,5 @@
 /* Who asks for a snapshot: the clock, signals, the job; and the last one before the job stops. */
-#include "process/snapshot/checkpoint_parts.h"
+#include "process/snapshot/captured/parts.h"
 
 #include "os/time.h"
 
@@ -44,6 +44,9 @@ static const char *why_no_last(const cairn_process *p, double now)
     if (!own->restored_once) {
         return cannot_restore(p, now) ? "the job has not reached cairn_restore yet" : NULL;
     }
+    if (own->why_unsaved[0] != '\0') {
+        return own->why_unsaved;
+    }
     if (p->consensus == NULL) {
         return "DIR was full when the job began";
     }
@@ -53,12 +56,32 @@ static const char *why_no_last(const cairn_process *p, double now)
     return own->undecided ? "whether the previous snapshot is committed will be known after a restart" : NULL;
 }
 
+/* When the coordinator will begin the next attempt; 0: it will not, or this is another rank. */
+static double next_due(const cairn_process *p)
+{
+    const checkpoint *own = p->checkpoint;
+    double due = cairn_snapshot_period(p) >= 0.0 ? own->next_snapshot : 0.0;
+
+    for (int i = CAIRN_LEVEL_LOCAL; own->level.on && i < CAIRN_LEVELS; i++) {
+        if (own->level.interval[i] >= 0.0 && (due <= 0.0 || own->level.next[i] < due)) {
+            due = own->level.next[i];
+        }
+    }
+    if (p->self != COORDINATOR || due <= 0.0) {
+        return 0.0;
+    }
+    return due > own->not_before ? due : own->not_before;
+}
+
 void cairn_schedule_drive(cairn_process *p, double now)
 {
     checkpoint *own = p->checkpoint;
     const char *why;
 
     cairn_absence_drive(p, now);
+    if (own->captured != NULL) {
+        cairn_captured_drive(p, now, next_due(p));
+    }
     /* In cairn_init all agree on many things, which takes seconds on a busy machine. A process that
      * stopped there would leave the others waiting for it. */
     if (p->self != cairn_coordinator(p) || cairn_job_began(p) <= 0.0) {
@@ -84,6 +107,7 @@ void cairn_schedule_drive(cairn_process *p, double now)
     }
     if (own->stop_requested && !own->stop_begun) {
         /* Merged into an attempt that is not recorded yet, or the one after. */
+        own->retries = own->stop_requested_at > 0.0 ? own->retries : 0;
         own->stop_begun = true;
         own->stop_requested_at = now;
         own->level.wanted = CAIRN_LEVEL_SHARED;
@@ -92,7 +116,10 @@ void cairn_schedule_drive(cairn_process *p, double now)
         cairn_send_control(p, CAIRN_TO_ALL, CONTROL_STOP_REQUEST, 0);
         cairn_core_event(p, CL_HURRY, 0);
     } else if (!own->stop_requested && cl_attempt(own->core) == 0 && !p->is_active) {
-        if (cairn_snapshot_period(p) >= 0.0 && now >= own->next_snapshot) {
+        if (own->retry_due) {
+            own->retry_due = false;
+            cairn_snapshot_begin(p);
+        } else if (cairn_snapshot_period(p) >= 0.0 && now >= own->next_snapshot) {
             own->level.wanted = CAIRN_LEVEL_SHARED;
             cairn_snapshot_begin(p);
         } else if (cairn_levels_due(p, now)) {

@@ -38,8 +38,8 @@ static cairn_status open_shared(cairn_process *p, uint64_t number, opened *o)
     for (uint32_t i = 0; status == CAIRN_OK && i < o->commit->count; i++) {
         char path[CAIRN_PATH_BYTES];
 
-        if (o->commit->count == p->count && i != p->self) {
-            continue;
+        if (o->commit->count == p->count ? i != p->self : i > 0 && cairn_part_captured(o->parts[0], NULL) != NULL) {
+            continue; /* captured state is not divided anew, which its first part is enough to tell */
         }
         cairn_store_part_path(path, p->dir, number, i);
         status = cairn_part_open_depth(&o->parts[i], path, &o->commit->parts[i], CAIRN_PART_FILE, &p->error);

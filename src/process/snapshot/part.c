@@ -1,5 +1,5 @@
 /* This process's part of a snapshot, on its way to where it belongs. */
-#include "process/snapshot/checkpoint_parts.h"
+#include "process/snapshot/captured/parts.h"
 
 #include <fcntl.h>
 #include <stdlib.h>
@@ -25,6 +25,18 @@ typedef struct part_task {
     uint64_t stay, stay_too; /* ... and the local parts of these snapshots stay */
 } part_task;
 
+/* What captured state refers to must be durable first: a part that has its name may be restored. */
+static void sync_captured(cairn_process *p, cairn_task *base)
+{
+    const struct captured *captured = p->checkpoint->captured;
+
+    if (captured != NULL) {
+        base->status = atomic_load(&((part_task *)base)->cut->unwanted)
+                           ? CAIRN_E_STOPPED
+                           : captured->hooks->sync(captured->context, &base->error);
+    }
+}
+
 static void write_part(cairn_process *p, cairn_task *base)
 {
     part_task *t = (part_task *)base;
@@ -37,6 +49,11 @@ static void write_part(cairn_process *p, cairn_task *base)
         base->status = cairn_fail(&base->error, CAIRN_E_NOMEM, "%zu messages in flight", c->node_count);
         return;
     }
+    sync_captured(p, base);
+    if (base->status != CAIRN_OK) {
+        free(messages);
+        return;
+    }
     if (t->local) {
         cairn_local_sweep(p, c->head.number, t->stay, t->stay_too);
         cairn_store_local_snapshot(path, p->checkpoint->local, p->run, c->head.number);
@@ -46,6 +63,13 @@ static void write_part(cairn_process *p, cairn_task *base)
     base->status =
         cairn_part_write(path, &c->head, c->states, c->state_count, messages, c->node_count, &t->seal, &base->error);
     free(messages);
+}
+
+static void keep_in_memory(cairn_process *p, const cut *c)
+{
+    if (!p->hooks->recorded(p, c)) {
+        cairn_levels_held(p, c->head.number, false);
+    }
 }
 
 static void part_written(cairn_process *p, cairn_task *base)
@@ -64,6 +88,10 @@ static void part_written(cairn_process *p, cairn_task *base)
         fprintf(stderr, "cairn: process %u: snapshot %llu not written: %s\n", p->self,
                 (unsigned long long)c->head.number, base->error.text);
         cairn_result_put(p, base->status == CAIRN_E_FULL ? RESULT_NO_SPACE : RESULT_PART, c->head.number, false);
+        return;
+    }
+    if (base->work == sync_captured) {
+        keep_in_memory(p, c);
         return;
     }
     own->stats.bytes = t->seal.bytes;
@@ -89,11 +117,11 @@ static void begin_writing(cairn_process *p)
     if (!c->dead && (!cut_is_whole(c) || !cairn_levels_known(p, c->head.number))) {
         return;
     }
-    if (!c->dead && cairn_level_of(p, c->head.number) == CAIRN_LEVEL_MEMORY) {
+    const bool in_memory = cairn_level_of(p, c->head.number) == CAIRN_LEVEL_MEMORY;
+
+    if (!c->dead && in_memory && own->captured == NULL) {
         c->complete = false;
-        if (!p->hooks->recorded(p, c)) {
-            cairn_levels_held(p, c->head.number, false);
-        }
+        keep_in_memory(p, c);
         return;
     }
     t = c->dead ? NULL : calloc(1, sizeof *t);
@@ -106,7 +134,7 @@ static void begin_writing(cairn_process *p)
         cairn_result_put(p, RESULT_PART, c->head.number, false);
         return;
     }
-    *t = (part_task){.base = {.work = write_part, .done = part_written},
+    *t = (part_task){.base = {.work = in_memory ? sync_captured : write_part, .done = part_written},
                      .cut = c,
                      .local = cairn_level_of(p, c->head.number) == CAIRN_LEVEL_LOCAL,
                      .stay = own->level.local,
@@ -114,7 +142,9 @@ static void begin_writing(cairn_process *p)
     c->complete = false; /* written once */
     c->writing = true;
     cairn_writer_post(&p->writer, &t->base);
-    (void)p->hooks->recorded(p, c);
+    if (!in_memory) {
+        (void)p->hooks->recorded(p, c);
+    }
 }
 
 void cairn_part_drive(cairn_process *p)

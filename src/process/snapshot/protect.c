@@ -3,7 +3,7 @@
  * The next launch will protect what this one had protected when it called cairn_restore, and can
  * load only a snapshot of that layout. So these initial regions are remembered when they are
  * dropped, and every snapshot is compared with them. */
-#include "process/snapshot/checkpoint_parts.h"
+#include "process/snapshot/captured/parts.h"
 
 #include "base/checksum.h"
 
@@ -124,7 +124,7 @@ bool cairn_same_layout(const cairn_state *a, const cairn_state *b)
 {
     const size_t bytes = a->rank * sizeof a->shape[0];
 
-    if (a->kind != b->kind || a->kind == CAIRN_STATE_BYTES) {
+    if (a->kind != b->kind || a->kind == CAIRN_STATE_BYTES || a->kind == CAIRN_STATE_CAPTURED) {
         return a->kind == b->kind;
     }
     return a->type == b->type && a->rank == b->rank && memcmp(a->shape, b->shape, bytes) == 0 &&
@@ -293,9 +293,47 @@ cairn_status cairn_protect_callbacks(cairn_process *p, const char *name, cairn_s
     return add(p, name, &model, region);
 }
 
+cairn_status cairn_protect_captured(cairn_process *p, const char *name, const cairn_capturer *capturer, void *context)
+{
+    const cairn_region model = {.state = {.kind = CAIRN_STATE_CAPTURED, .type = CAIRN_U8, .rank = 1}};
+    checkpoint *own = p->checkpoint;
+    cairn_region *region = NULL;
+
+    cairn_enter(p);
+    if (own->captured != NULL || own->restored_once) {
+        return cairn_say(p, CAIRN_E_STATE, "protect: only one captured state is possible, before cairn_restore");
+    }
+    struct captured *captured = calloc(1, sizeof *captured);
+
+    if (captured == NULL) {
+        return cairn_say(p, CAIRN_E_NOMEM, "protect: no memory for captured state");
+    }
+    const cairn_status status = add(p, name, &model, &region);
+
+    if (status != CAIRN_OK) {
+        free(captured);
+        return status;
+    }
+    captured->hooks = capturer;
+    captured->context = context;
+    cairn_stock_init(&captured->stock);
+    cairn_enter(p);
+    own->captured = captured;
+    own->captured_region = region;
+    cairn_exit_call(p);
+    return CAIRN_OK;
+}
+
 size_t cairn_array_bytes(const cairn_process *p)
 {
     return p->checkpoint->index.array_bytes;
+}
+
+size_t cairn_copied_bytes(const cairn_process *p)
+{
+    const struct captured *captured = p->checkpoint->captured;
+
+    return cairn_array_bytes(p) + (captured == NULL ? 0 : captured->expected);
 }
 
 void cairn_region_move(cairn_region *region, void *data)

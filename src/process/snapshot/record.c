@@ -1,6 +1,6 @@
 /* Recording: the state of the job and of its in-channels, copied aside. */
 #include "process/runtime/tracing.h"
-#include "process/snapshot/checkpoint_parts.h"
+#include "process/snapshot/captured/parts.h"
 
 #include "base/array.h"
 #include "os/rank/buffered.h"
@@ -62,6 +62,9 @@ static bool record_states(cairn_process *p, cut *c)
     for (const cairn_region *r = p->checkpoint->regions; r != NULL; r = r->next) {
         cairn_state *s = &c->states[c->state_count];
 
+        if (r->state.kind == CAIRN_STATE_CAPTURED) {
+            continue;
+        }
         *s = r->state;
         if (r->save != NULL) {
             const cairn_status status = cairn_region_save(r, s);
@@ -112,6 +115,17 @@ void cairn_record_head(cairn_process *p, cut *c, uint64_t attempt, uint64_t step
     }
 }
 
+/* The owner's hooks run even without a cut: it has to know of every attempt. */
+static void record_with_captured(cairn_process *p, cut *c, uint64_t attempt)
+{
+    const cairn_status status = cairn_captured_begin(p, c, attempt);
+
+    if (c != NULL && status == CAIRN_OK && !record_states(p, c)) {
+        c->dead = true;
+    }
+    cairn_captured_finish(p, c, attempt, status);
+}
+
 void cairn_record(cairn_process *p, uint64_t attempt, uint64_t step)
 {
     checkpoint *own = p->checkpoint;
@@ -119,13 +133,17 @@ void cairn_record(cairn_process *p, uint64_t attempt, uint64_t step)
     cut *c = cairn_cut_new(p, own->index.count);
 
     own->cut = c;
+    if (c != NULL) {
+        cairn_record_head(p, c, attempt, step);
+        cairn_note(p, TRACE_RECORD, 0, 0, attempt);
+    }
+    if (own->captured != NULL) {
+        record_with_captured(p, c, attempt);
+    } else if (c != NULL && !record_states(p, c)) {
+        c->dead = true;
+    }
     if (c == NULL) {
         return; /* said to the core when the part would be written */
-    }
-    cairn_record_head(p, c, attempt, step);
-    cairn_note(p, TRACE_RECORD, 0, 0, attempt);
-    if (!record_states(p, c)) {
-        c->dead = true;
     }
     cairn_regions_check(p, attempt);
     cairn_flush_buffered_output();          /* a restart does not write it again */

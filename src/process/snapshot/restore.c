@@ -1,5 +1,5 @@
 /* Putting the state of a snapshot back into protected memory and channels. */
-#include "process/snapshot/checkpoint_parts.h"
+#include "process/snapshot/captured/parts.h"
 
 #include "os/memory/populate.h"
 
@@ -50,6 +50,9 @@ static cairn_status load_own(cairn_process *p, cairn_region *r, const opened *o)
     }
     if (!cairn_same_layout(s, &r->state)) {
         return misfit(p, s->name, "has another kind, type or shape in the snapshot");
+    }
+    if (s->kind == CAIRN_STATE_CAPTURED) {
+        return cairn_captured_load_part(p, part, s);
     }
     pages = cairn_populate_begin(r->data, (size_t)s->bytes);
     status = cairn_part_read(part, s, r->data, &p->error);
@@ -112,6 +115,23 @@ static cairn_status load_divided(cairn_process *p, cairn_region *r, const opened
     return status;
 }
 
+static cairn_status check_captured(cairn_process *p, const cairn_part *part)
+{
+    const cairn_part_head *h = cairn_part_get_head(part);
+    const bool is_captured = cairn_part_captured(part, NULL) != NULL;
+
+    if (is_captured != (p->checkpoint->captured != NULL)) {
+        return cairn_fail(&p->error, CAIRN_E_MISMATCH, "snapshot %llu was taken %s --transparent, and resumes only so",
+                          (unsigned long long)h->number, is_captured ? "with" : "without");
+    }
+    if (is_captured && h->count != p->count) {
+        return cairn_fail(&p->error, CAIRN_E_MISMATCH,
+                          "snapshot %llu holds process images, so it resumes only with -n %u, not with -n %u",
+                          (unsigned long long)h->number, h->count, p->count);
+    }
+    return CAIRN_OK;
+}
+
 /* Every state of the snapshot must be somebody's. */
 static cairn_status check_names(cairn_process *p, cairn_part *part)
 {
@@ -148,9 +168,11 @@ cairn_status cairn_snapshot_apply(cairn_process *p, const opened *o, cairn_resto
     bool same = o->commit->count == p->count;
     bool redivides = false;
     uint64_t latest = p->lamport;
-    cairn_status status = check_names(p, o->parts[same ? p->self : 0]);
-    const cairn_part_head *h = cairn_part_get_head(o->parts[same ? p->self : 0]);
+    cairn_part *part = o->parts[same ? p->self : 0];
+    const cairn_part_head *h = cairn_part_get_head(part);
+    cairn_status status = check_captured(p, part);
 
+    status = status == CAIRN_OK ? check_names(p, part) : status;
     for (cairn_region *r = p->checkpoint->regions; status == CAIRN_OK && r != NULL; r = r->next) {
         redivides = redivides || (r->state.flags & CAIRN_REDIVIDE) != 0;
         status = same ? load_own(p, r, o) : load_divided(p, r, o);
@@ -254,7 +276,9 @@ static cairn_status load_copy(cairn_process *p, cairn_region *r, const cut *c)
     if (!cairn_same_layout(s, &r->state)) {
         return misfit(p, s->name, "has another kind, type or shape in the snapshot");
     }
-    if (s->bytes != 0) {
+    if (s->kind == CAIRN_STATE_CAPTURED) {
+        cairn_captured_load(p, s->data, (size_t)s->bytes);
+    } else if (s->bytes != 0) {
         cairn_populate *pages = fresh ? cairn_populate_begin(r->data, (size_t)s->bytes) : NULL;
 
         memcpy(r->data, s->data, (size_t)s->bytes);

@@ -1,14 +1,17 @@
 /* When snapshots are due, and what follows when an attempt has ended. */
-#include "process/snapshot/checkpoint_parts.h"
+#include "process/snapshot/captured/parts.h"
 
 #include "base/text.h"
 #include "os/time.h"
 #include "rundir/config.h"
 #include "snapshot/interval.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 
 #define FAILED_PAUSE_SECONDS 1.0 /* doubled with every further failure, up to 64 s */
+#define RETRY_PAUSE_SECONDS  0.05 /* after a temporary refusal; doubled with each further one */
+#define RETRIES_MAX          8    /* then it counts as a lasting one, after 13 s */
 #define AUTO_FIRST_SECONDS   1.0 /* the first snapshot of a run measures what one costs */
 
 double cairn_snapshot_period(const cairn_process *p)
@@ -77,6 +80,47 @@ static void note_number(cairn_process *p)
     }
 }
 
+static refusal refusal_of(const cairn_process *p, uint64_t attempt)
+{
+    const struct captured *captured = p->checkpoint->captured;
+
+    return captured != NULL && captured->refused.attempt == attempt ? captured->refused : (refusal){0};
+}
+
+/* Each attempt stops the other ranks' programs, so the pause is at least as long as it took. */
+static void schedule_retry(cairn_process *p, uint64_t attempt, double now)
+{
+    checkpoint *own = p->checkpoint;
+    const double pause = RETRY_PAUSE_SECONDS * (double)(1U << own->retries++);
+    const double took = now - own->attempt_began;
+
+    own->not_before = now + (took > pause ? took : pause);
+    own->level.wanted = cairn_level_of(p, attempt);
+    own->retry_due = true;
+    own->stop_begun = false;
+}
+
+static void note_lasting_refusal(cairn_process *p, refusal refused)
+{
+    checkpoint *own = p->checkpoint;
+    char lost[64] = "nothing was saved";
+
+    if (refused.kind == REFUSAL_TEMPORARY && own->failures == 0) {
+        fprintf(stderr,
+                "cairn: snapshot %" PRIu64 " not taken: the program of rank %" PRIu32
+                " could not be saved in %d attempts; trying again later\n",
+                refused.attempt, refused.rank, RETRIES_MAX + 1);
+    }
+    if (!own->stop_begun || own->recorded_at < own->stop_requested_at) {
+        return;
+    }
+    if (own->stats.last != 0) {
+        (void)snprintf(lost, sizeof lost, "the work since snapshot %" PRIu64 " is lost", own->stats.last);
+    }
+    (void)snprintf(own->why_unsaved, sizeof own->why_unsaved, "the program of rank %" PRIu32 " cannot be saved; %s",
+                   refused.rank, lost);
+}
+
 void cairn_snapshot_ended(cairn_process *p, bool committed, bool failed, uint64_t attempt)
 {
     checkpoint *own = p->checkpoint;
@@ -86,11 +130,22 @@ void cairn_snapshot_ended(cairn_process *p, bool committed, bool failed, uint64_
     if (p->self != COORDINATOR) {
         return;
     }
+    const refusal refused = refusal_of(p, attempt);
+
     note_number(p);
+    if (refused.kind == REFUSAL_TEMPORARY && own->retries < RETRIES_MAX) {
+        schedule_retry(p, attempt, now);
+        return;
+    }
+    own->retries = 0;
+    own->retry_due = false;
+    if (refused.kind != REFUSAL_NONE) {
+        note_lasting_refusal(p, refused);
+    }
     own->next_snapshot = shared ? own->attempt_began + cairn_snapshot_period(p) : own->next_snapshot;
     cairn_levels_ended(p, attempt);
     own->failures = failed ? own->failures + 1 : 0;
-    if (failed && !shared && own->interval >= 0.0) {
+    if (failed && !shared && own->interval >= 0.0 && refused.kind == REFUSAL_NONE) {
         fprintf(stderr, "cairn: snapshot %llu was not %s: the next one will be written to DIR\n",
                 (unsigned long long)attempt,
                 cairn_level_of(p, attempt) == CAIRN_LEVEL_LOCAL ? "written on the hosts" : "kept in memory");

@@ -14,6 +14,9 @@
  *   /channels/received   u64[count][2]: messages sent to / consumed from each process per stream, up to the cut
  *   Every dataset has an attribute xxh3: 32 hex digits, XXH3-128 of its elements as they lie in the file.
  *
+ * A part with captured state has format 2 and mode 0600, and two more groups: /captured/NAME is the
+ * state, compressed, and /chunks/NAME the table of its chunks (sealed/compressed.h).
+ *
  * DIR/deadlock/process-000003.h5 is how a process stood in a deadlock, in the middle of a step: to look into, and
  * not to go on from. So its seal says "cairn deadlock 1", and whoever reads parts refuses it. It has the same
  * contents, number 0, and two more attributes of /: waits, what for, and left_out, the names of the states that
@@ -37,7 +40,8 @@ typedef enum cairn_state_kind {
     CAIRN_STATE_ARRAY,
     CAIRN_STATE_REPLICATED,
     CAIRN_STATE_SLAB,
-    CAIRN_STATE_BYTES /* from callbacks: type U8, rank 1 */
+    CAIRN_STATE_BYTES,   /* from callbacks: type U8, rank 1 */
+    CAIRN_STATE_CAPTURED /* the same, but stored compressed; a part has at most one */
 } cairn_state_kind;
 
 typedef struct cairn_state {
@@ -120,6 +124,8 @@ size_t cairn_part_state_count(const cairn_part *part);
 const cairn_state *cairn_part_state(const cairn_part *part, size_t index);
 /* NULL when there is none of that name. */
 const cairn_state *cairn_part_find(const cairn_part *part, const char *name);
+/* The captured state, or NULL. *stored_bytes (may be NULL) is what it takes in the file. */
+const cairn_state *cairn_part_captured(const cairn_part *part, uint64_t *stored_bytes);
 size_t cairn_part_message_count(const cairn_part *part);
 const cairn_in_flight *cairn_part_message(const cairn_part *part, size_t index);
 

@@ -12,6 +12,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define PIECE_BYTES     ((size_t)1 << 18)
@@ -83,6 +84,13 @@ static cairn_status copy_whole(const copying *c, cairn_error *error)
     return status;
 }
 
+static bool is_private(int fd)
+{
+    struct stat about;
+
+    return fstat(fd, &about) != 0 || (about.st_mode & (S_IRWXG | S_IRWXO)) == 0;
+}
+
 cairn_status cairn_part_copy(const char *source, const char *dir, uint32_t process, const cairn_part_seal *expected,
                              const atomic_bool *unwanted, cairn_error *error)
 {
@@ -104,7 +112,7 @@ cairn_status cairn_part_copy(const char *source, const char *dir, uint32_t proce
         status = cairn_make_directories_unsynced(dir, &made, error);
     }
     if (status == CAIRN_OK) {
-        c.to = open(c.temporary, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0666);
+        c.to = cairn_seal_create(c.temporary, is_private(c.from));
         status = c.to < 0 ? cairn_fail_errno(error, errno, c.temporary, "create") : copy_whole(&c, error);
         if (status == CAIRN_OK && rename(c.temporary, c.path) != 0) {
             status = cairn_fail_errno(error, errno, c.path, "rename into place");

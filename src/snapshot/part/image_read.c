@@ -11,14 +11,14 @@
 
 static const char *const kind_texts[] = {"array", "replicated", "slab", "bytes"};
 
-static cairn_status get_head(cairn_part *part, cairn_error *error)
+static cairn_status get_head(cairn_part *part, unsigned known_format, cairn_error *error)
 {
     const cairn_sealed_reader *reader = &part->reader;
     cairn_part_head *head = &part->head;
     hid_t root = reader->file;
     cairn_status status = CAIRN_E_BUG;
 
-    if ((status = cairn_get_format(reader, CAIRN_FORMAT, error)) != CAIRN_OK) {
+    if ((status = cairn_get_format(reader, known_format, error)) != CAIRN_OK) {
         return status;
     }
     if ((status = cairn_get_text(reader, root, "job", head->job, sizeof head->job, error)) != CAIRN_OK ||
@@ -178,6 +178,57 @@ static cairn_status get_states(cairn_part *part, bool check, cairn_error *error)
         part->state_count++;
     }
     cairn_h5_names_free(names, count);
+    (void)H5Gclose(group);
+    return status;
+}
+
+/* Inserts it in the order of names. The arrays have one more element for that. */
+static cairn_status add_captured(cairn_part *part, const char *name, cairn_error *error)
+{
+    size_t at = 0;
+
+    if (!is_name(name) || cairn_part_find(part, name) != NULL) {
+        return cairn_fail(error, CAIRN_E_CORRUPT, "%s: captured: a name that this state cannot have", part->path);
+    }
+    while (at < part->state_count && strcmp(part->states[at].name, name) < 0) {
+        at++;
+    }
+    memmove(&part->states[at + 1], &part->states[at], (part->state_count - at) * sizeof *part->states);
+    memmove(&part->inputs[at + 1], &part->inputs[at], (part->state_count - at) * sizeof *part->inputs);
+    part->states[at] = (cairn_state){.kind = CAIRN_STATE_CAPTURED,
+                                     .type = CAIRN_U8,
+                                     .rank = 1,
+                                     .shape = {part->compressed.bytes},
+                                     .bytes = part->compressed.bytes};
+    memcpy(part->states[at].name, name, strlen(name) + 1);
+    part->captured = &part->states[at];
+    part->state_count++;
+    return CAIRN_OK;
+}
+
+static cairn_status get_captured(cairn_part *part, cairn_error *error)
+{
+    const cairn_sealed_reader *reader = &part->reader;
+    uint32_t format = 0;
+    char **names = NULL;
+    size_t count = 0;
+    cairn_status status = cairn_get_u32(reader, reader->file, "format", &format, error);
+
+    if (status != CAIRN_OK || format != CAIRN_FORMAT_CAPTURED) {
+        return status;
+    }
+    const hid_t group = cairn_group_open(reader, reader->file, "captured", error);
+    const hid_t tables = group < 0 ? H5I_INVALID_HID : cairn_group_open(reader, reader->file, "chunks", error);
+
+    status = tables < 0 ? CAIRN_E_CORRUPT : cairn_group_names(reader, group, "captured", 1, &names, &count, error);
+    if (status == CAIRN_OK && count == 0) {
+        status = cairn_fail(error, CAIRN_E_CORRUPT, "%s: its captured state is missing", part->path);
+    } else if (status == CAIRN_OK) {
+        status = cairn_compressed_open(reader, group, tables, names[0], &part->compressed, error);
+        status = status == CAIRN_OK ? add_captured(part, names[0], error) : status;
+    }
+    cairn_h5_names_free(names, count);
+    (void)H5Gclose(tables);
     (void)H5Gclose(group);
     return status;
 }
@@ -353,7 +404,7 @@ static cairn_status open_kind(cairn_part **out, const char *path, cairn_sealed_k
     quiet = cairn_quiet_begin();
     status = cairn_sealed_open(&part->reader, part->path, kind, expected, depth != CAIRN_PART_SEAL, NULL, error);
     if (status == CAIRN_OK) {
-        status = get_head(part, error);
+        status = get_head(part, kind == CAIRN_SEALED_PART ? CAIRN_FORMAT_CAPTURED : CAIRN_FORMAT, error);
     }
     if (status == CAIRN_OK && kind == CAIRN_SEALED_DEADLOCK) {
         status = get_wait(part, error);
@@ -362,10 +413,16 @@ static cairn_status open_kind(cairn_part **out, const char *path, cairn_sealed_k
         status = get_states(part, depth == CAIRN_PART_ALL, error);
     }
     if (status == CAIRN_OK) {
+        status = get_captured(part, error);
+    }
+    if (status == CAIRN_OK) {
         status = get_channels(part, error);
     }
     cairn_sealed_release(&part->reader);
     cairn_quiet_end(quiet);
+    if (status == CAIRN_OK && depth == CAIRN_PART_ALL && part->captured != NULL) {
+        status = cairn_compressed_read(&part->reader, &part->compressed, NULL, error);
+    }
     if (status != CAIRN_OK) {
         cairn_part_close(part);
         return status;
@@ -404,6 +461,7 @@ void cairn_part_close(cairn_part *part)
     }
     free(part->payloads);
     free(part->messages);
+    free(part->compressed.table);
     free(part->inputs);
     free(part->states);
     free(part->vector);
@@ -436,6 +494,14 @@ static int by_name(const void *name, const void *state)
 const cairn_state *cairn_part_find(const cairn_part *part, const char *name)
 {
     return bsearch(name, part->states, part->state_count, sizeof *part->states, by_name);
+}
+
+const cairn_state *cairn_part_captured(const cairn_part *part, uint64_t *stored_bytes)
+{
+    if (stored_bytes != NULL) {
+        *stored_bytes = part->compressed.stored_bytes;
+    }
+    return part->captured;
 }
 
 size_t cairn_part_message_count(const cairn_part *part)

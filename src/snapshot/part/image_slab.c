@@ -14,7 +14,7 @@ static const cairn_input *input_of(const cairn_part *part, const cairn_state *st
 }
 
 /* In pieces, which are hashed while they are in the cache. */
-cairn_status cairn_part_read(cairn_part *part, const cairn_state *state, void *data, cairn_error *error)
+static cairn_status read_plain(const cairn_part *part, const cairn_state *state, void *data, cairn_error *error)
 {
     const cairn_input *input = input_of(part, state);
     XXH3_state_t *hashing = XXH3_createState();
@@ -37,6 +37,12 @@ cairn_status cairn_part_read(cairn_part *part, const cairn_state *state, void *d
         status = cairn_fail(error, CAIRN_E_CORRUPT, "%s: %s: changed while it was read", part->path, input->name);
     }
     return status;
+}
+
+cairn_status cairn_part_read(cairn_part *part, const cairn_state *state, void *data, cairn_error *error)
+{
+    return state == part->captured ? cairn_compressed_read(&part->reader, &part->compressed, data, error)
+                                   : read_plain(part, state, data, error);
 }
 
 /* The elements are visited in the order of the file; short runs come out of a window that moves along with them. */

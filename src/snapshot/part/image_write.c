@@ -1,7 +1,7 @@
 /* Writing a process's part: image.h has the format. */
 #include "os/time.h"
 #include "rundir/paths.h"
-#include "sealed/sealed.h"
+#include "sealed/compressed.h"
 #include "snapshot/part/image.h"
 
 #include <inttypes.h>
@@ -15,13 +15,14 @@
 
 static const char *const kind_texts[] = {"array", "replicated", "slab", "bytes"};
 
-static cairn_status put_head(cairn_sealed_writer *writer, const cairn_part_head *head, cairn_error *error)
+static cairn_status put_head(cairn_sealed_writer *writer, const cairn_part_head *head, uint32_t format,
+                             cairn_error *error)
 {
     hid_t root = writer->file;
     char written[CAIRN_TIMESTAMP_BYTES];
     cairn_status status;
 
-    if ((status = cairn_put_u32(writer, root, "format", CAIRN_FORMAT, error)) != CAIRN_OK ||
+    if ((status = cairn_put_u32(writer, root, "format", format, error)) != CAIRN_OK ||
         (status = cairn_put_text(writer, root, "job", head->job, error)) != CAIRN_OK ||
         (status = cairn_put_text(writer, root, "run", head->run, error)) != CAIRN_OK ||
         (status = cairn_put_u64(writer, root, "number", head->number, error)) != CAIRN_OK ||
@@ -69,6 +70,30 @@ static cairn_status put_state(cairn_sealed_writer *writer, hid_t group, const ca
     return cairn_output_end(writer, &output, status, error);
 }
 
+static cairn_status put_captured(cairn_sealed_writer *writer, const cairn_state *state, cairn_error *error)
+{
+    const hid_t group = H5Gcreate2(writer->file, "captured", H5P_DEFAULT, H5P_DEFAULT, H5P_DEFAULT);
+    const hid_t tables =
+        group < 0 ? H5I_INVALID_HID : H5Gcreate2(writer->file, "chunks", H5P_DEFAULT, H5P_DEFAULT, H5P_DEFAULT);
+    const cairn_status status =
+        tables < 0 ? cairn_h5_fail(error, CAIRN_E_IO, writer->temporary, "captured")
+                   : cairn_put_compressed(writer, group, tables, state->name, state->data, state->bytes, error);
+
+    (void)H5Gclose(tables);
+    (void)H5Gclose(group);
+    return status;
+}
+
+static bool has_captured(const cairn_state *states, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (states[i].kind == CAIRN_STATE_CAPTURED) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static cairn_status put_states(cairn_sealed_writer *writer, const cairn_state *states, size_t count, cairn_error *error)
 {
     hid_t group = H5Gcreate2(writer->file, "state", H5P_DEFAULT, H5P_DEFAULT, H5P_DEFAULT);
@@ -78,7 +103,8 @@ static cairn_status put_states(cairn_sealed_writer *writer, const cairn_state *s
         return cairn_h5_fail(error, CAIRN_E_IO, writer->temporary, "state");
     }
     for (size_t i = 0; i < count && status == CAIRN_OK; i++) {
-        status = put_state(writer, group, &states[i], error);
+        status = states[i].kind == CAIRN_STATE_CAPTURED ? put_captured(writer, &states[i], error)
+                                                        : put_state(writer, group, &states[i], error);
     }
     (void)H5Gclose(group);
     return status;
@@ -283,7 +309,8 @@ static cairn_status put_part(cairn_sealed_writer *writer, const cairn_part_head 
                              size_t state_count, const cairn_in_flight *messages, size_t message_count,
                              cairn_error *error)
 {
-    cairn_status status = put_head(writer, head, error);
+    cairn_status status =
+        put_head(writer, head, has_captured(states, state_count) ? CAIRN_FORMAT_CAPTURED : CAIRN_FORMAT, error);
 
     if (status == CAIRN_OK) {
         status = put_states(writer, states, state_count, error);
@@ -301,6 +328,8 @@ cairn_status cairn_part_write(const char *dir, const cairn_part_head *head, cons
     char path[CAIRN_PATH_BYTES];
     cairn_sealed_writer *writer = malloc(sizeof *writer);
     unsigned made = 0;
+    const bool is_captured = has_captured(states, state_count);
+    const cairn_sealed_kind kind = is_captured ? CAIRN_SEALED_CAPTURED_PART : CAIRN_SEALED_PART;
     cairn_quiet quiet = cairn_quiet_begin();
     cairn_status status = cairn_rundir_child(path, dir, RUNDIR_PART, head->process, error);
 
@@ -313,7 +342,8 @@ cairn_status cairn_part_write(const char *dir, const cairn_part_head *head, cons
     }
     status = cairn_make_directories_unsynced(dir, &made, error);
     if (status == CAIRN_OK) {
-        status = cairn_sealed_begin(writer, path, error);
+        status =
+            is_captured ? cairn_sealed_begin_private(writer, path, error) : cairn_sealed_begin(writer, path, error);
     }
     if (status != CAIRN_OK) {
         goto out;
@@ -326,7 +356,7 @@ cairn_status cairn_part_write(const char *dir, const cairn_part_head *head, cons
         cairn_sealed_abandon(writer);
         goto out;
     }
-    status = cairn_sealed_finish(writer, head->waits != NULL ? CAIRN_SEALED_DEADLOCK : CAIRN_SEALED_PART, seal, error);
+    status = cairn_sealed_finish(writer, head->waits != NULL ? CAIRN_SEALED_DEADLOCK : kind, seal, error);
     if (status == CAIRN_OK) {
         unsigned held = cairn_quiet_pause();
 

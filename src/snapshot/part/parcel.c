@@ -217,7 +217,7 @@ static bool is_sound(const cairn_state *s)
     uint64_t elements = 1;
     uint64_t size;
 
-    if (s->kind > CAIRN_STATE_BYTES || s->type > CAIRN_F64 || s->rank > CAIRN_DIMENSIONS_MAX || s->name[0] == '\0') {
+    if (s->kind > CAIRN_STATE_CAPTURED || s->type > CAIRN_F64 || s->rank > CAIRN_DIMENSIONS_MAX || s->name[0] == '\0') {
         return false;
     }
     size = cairn_type_bytes(s->type);

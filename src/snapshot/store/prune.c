@@ -147,6 +147,32 @@ cairn_status cairn_store_prune(const char *dir, const char *run, uint32_t keep, 
     return status;
 }
 
+uint64_t cairn_store_oldest(const char *dir, const char *run)
+{
+    uint64_t *numbers = NULL;
+    size_t count = 0;
+    uint64_t oldest = 0;
+
+    if (cairn_store_numbers(dir, &numbers, &count, NULL) != CAIRN_OK) {
+        return 0;
+    }
+    for (size_t i = count; i-- > 0 && oldest == 0;) {
+        char path[CAIRN_PATH_BYTES];
+        cairn_commit *commit = NULL;
+        const cairn_status status = cairn_store_read(dir, numbers[i], &commit, NULL);
+
+        if (status == CAIRN_OK) {
+            oldest = strcmp(commit->run, run) == 0 || cairn_store_is_adopted(dir, numbers[i], run) ? numbers[i] : 0;
+        } else if (status != CAIRN_E_NOT_FOUND || access(cairn_store_part_path(path, dir, numbers[i], 0), F_OK) == 0 ||
+                   errno != ENOENT) { /* a lost record may be rebuilt from the parts */
+            oldest = numbers[i];
+        }
+        cairn_store_free(commit);
+    }
+    free(numbers);
+    return oldest;
+}
+
 /* ---------------------------------------------------------------- a full disk */
 
 /* Entries are newest first. */

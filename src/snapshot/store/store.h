@@ -159,6 +159,10 @@ void cairn_store_note_number(const char *dir, uint64_t number);
 cairn_status cairn_store_prune(const char *dir, const char *run, uint32_t keep, cairn_depth depth, uint64_t **removed,
                                size_t *removed_count, cairn_error *error);
 
+/* The oldest snapshot in dir that is not known to be of another run, in whatever condition; 0: there is none, or the
+ * directory cannot be read. */
+uint64_t cairn_store_oldest(const char *dir, const char *run);
+
 /* Free space for a snapshot that did not fit. Only numbers below `failed` are considered. Uncommitted leftovers go if
  * there are any, since the caller has rebuilt every record that it can; else the oldest snapshot goes. Snapshot `needed`
  * always stays; if it is 0, or no longer usable, the newest usable one of any run does. */
