@@ -152,14 +152,14 @@ static void other_versions(void)
     begin();
     data = sample_load(part_path, &bytes);
     CU_ASSERT_EQUAL(memcmp(data, "cairn part 1\n", 13), 0);
-    data[11] = '2';
+    data[11] = '3';
     sample_save(part_path, data, bytes);
     CU_ASSERT_EQUAL(open_part(part_path, NULL, &error), CAIRN_E_CORRUPT); /* the seal does not match itself */
     CU_ASSERT_PTR_NOT_NULL(strstr(error.text, "seal"));
     cairn_seal_end(data);
     sample_save(part_path, data, bytes);
     CU_ASSERT_EQUAL(open_part(part_path, NULL, &error), CAIRN_E_VERSION);
-    CU_ASSERT_PTR_NOT_NULL(strstr(error.text, "format 2"));
+    CU_ASSERT_PTR_NOT_NULL(strstr(error.text, "format 3"));
     CU_ASSERT_EQUAL(use_of(CAIRN_DEPTH_FULL, why), CAIRN_USE_NEWER);
     free(data);
     end();

@@ -67,7 +67,8 @@ void cairn_absence_drive(cairn_process *p, double now)
     double limit = own->interval > LATER_WAIT_SECONDS ? own->interval : LATER_WAIT_SECONDS;
     char what[100];
 
-    if (own->absence.warned || !is_awaited(p)) {
+    /* The safe points of a job with captured state are not its user's matter. */
+    if (own->absence.warned || own->captured != NULL || !is_awaited(p)) {
         own->absence.awaited_since = 0.0;
         return;
     }

@@ -1,4 +1,4 @@
-/* Makes sealed files look as if the next format version had written them. For history.sh.
+/* Makes sealed files look as if a later format version had written them. For history.sh.
  *
  *   program_newer FILE... */
 #include "sealed/seal.h"
@@ -16,7 +16,7 @@ static bool raise_version(int fd)
     if (end == NULL || end == block) {
         return false;
     }
-    end[-1]++;
+    end[-1] = '9';
     cairn_seal_end(block);
     return pwrite(fd, block, sizeof block, 0) == sizeof block;
 }

@@ -1,0 +1,230 @@
+/* A job with captured state of changing size, which checks the runtime's promises about the hooks
+ * (process/snapshot/captured.h) and aborts if one is broken. For captured.sh.
+ *
+ *   program_captured CONTROL MIB
+ *
+ * Files in the directory CONTROL steer it: `end` ends it, and rank 1 refuses attempts while `again`
+ * or `never` exists, asks for all memory while `huge` does, and fails to sync while `unsynced`
+ * does. It appends what happens to CONTROL/log. */
+#include "process/snapshot/captured.h"
+#include "base/parse.h"
+#include "os/memory/available.h"
+#include "os/path.h"
+#include "os/time.h"
+
+#include <cairn/cairn.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+enum phase { IDLE, BEGUN, ENDED };
+
+typedef struct job {
+    cairn_process *process;
+    const char *control;
+    int log;
+    size_t bytes;
+    _Atomic uint32_t rank;
+    _Atomic uint64_t captures;
+    uint64_t saved[2]; /* protected: the attempt, and `captures` then */
+    enum phase phase;
+    uint64_t *words;
+    long faults;
+    const uint64_t *loaded;
+    size_t loaded_bytes;
+} job;
+
+static void require(bool holds, const char *what)
+{
+    if (!holds) {
+        fprintf(stderr, "program_captured: BROKEN: %s\n", what);
+        abort();
+    }
+}
+
+static bool exists(const job *j, const char *name)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    return access(cairn_path_join(path, j->control, name), F_OK) == 0;
+}
+
+static bool is_told(const job *j, const char *name)
+{
+    return j->rank == 1 && exists(j, name);
+}
+
+/* A quarter, the whole, and a half of the full size, in turn. */
+static size_t size_of(const job *j, uint64_t captures)
+{
+    static const size_t quarters[] = {1, 4, 2};
+
+    return (j->bytes / 4 * quarters[captures % 3]) + ((size_t)j->rank * 8);
+}
+
+static uint64_t word_at(const job *j, size_t index)
+{
+    return (j->saved[0] << 40) ^ ((uint64_t)j->rank << 32) ^ (index / 64);
+}
+
+static long page_faults(void)
+{
+    struct rusage usage;
+
+    return getrusage(RUSAGE_THREAD, &usage) == 0 ? usage.ru_minflt : 0;
+}
+
+static cairn_status begin(void *context, uint64_t attempt)
+{
+    job *j = context;
+
+    require(j->phase == IDLE, "begin before all_recorded");
+    j->phase = BEGUN;
+    j->saved[0] = attempt;
+    j->saved[1] = j->captures;
+    j->words = NULL;
+    if (is_told(j, "again") || is_told(j, "never")) {
+        (void)dprintf(j->log, "%" PRIu32 " refused %" PRIu64 "\n", j->rank, attempt);
+        return is_told(j, "never") ? CAIRN_E_STATE : CAIRN_E_AGAIN;
+    }
+    return CAIRN_OK;
+}
+
+static cairn_status capture(void *context, cairn_capture *into)
+{
+    job *j = context;
+    const size_t bytes =
+        is_told(j, "huge") ? (size_t)cairn_memory_available("") + (64U << 20) : size_of(j, j->captures);
+    const long faults = page_faults();
+
+    require(j->phase == BEGUN, "capture without begin");
+    j->words = cairn_capture_reserve(into, bytes);
+    if (j->words == NULL) {
+        return CAIRN_E_NOMEM;
+    }
+    for (size_t i = 1; i < bytes / 8; i++) {
+        j->words[i] = word_at(j, i);
+    }
+    j->words[0] = ~word_at(j, 0);
+    j->faults = page_faults() - faults;
+    j->captures++;
+    (void)dprintf(j->log, "%" PRIu32 " captured %" PRIu64 " faults %ld\n", j->rank, j->saved[0], j->faults);
+    return CAIRN_OK;
+}
+
+static void end(void *context)
+{
+    job *j = context;
+
+    require(j->phase == BEGUN, "end without begin");
+    j->phase = ENDED;
+}
+
+static void all_recorded(void *context)
+{
+    job *j = context;
+
+    require(j->phase == ENDED, "all_recorded without end");
+    if (j->words != NULL) {
+        j->words[0] = word_at(j, 0);
+    }
+    j->phase = IDLE;
+}
+
+static cairn_status sync_files(void *context, cairn_error *error)
+{
+    return is_told(context, "unsynced") ? cairn_fail(error, CAIRN_E_IO, "the journal cannot be synced") : CAIRN_OK;
+}
+
+static void pruned(void *context, uint64_t oldest)
+{
+    const job *j = context;
+
+    (void)dprintf(j->log, "%" PRIu32 " pruned %" PRIu64 "\n", j->rank, oldest);
+}
+
+static void load(void *context, const void *data, size_t bytes)
+{
+    job *j = context;
+
+    j->loaded = data;
+    j->loaded_bytes = bytes;
+}
+
+static size_t estimate(void *context)
+{
+    const job *j = context;
+
+    return size_of(j, j->captures);
+}
+
+static void check_loaded(job *j, const cairn_restored *restored)
+{
+    j->rank = cairn_id(j->process);
+    require(j->phase == IDLE, "a rollback without all_recorded");
+    if (restored->restored) {
+        require(j->saved[0] == restored->number, "the array is of another snapshot");
+        require(j->loaded != NULL && j->loaded_bytes == size_of(j, j->saved[1]), "the state has another size");
+        for (size_t i = 0; i < j->loaded_bytes / 8; i++) {
+            require(j->loaded[i] == word_at(j, i), "the state has other bytes");
+        }
+        j->loaded = NULL;
+        cairn_captured_unload(j->process);
+    }
+    (void)dprintf(j->log, "%" PRIu32 " began %" PRIu64 " pid %d\n", j->rank, restored->number, (int)getpid());
+}
+
+/* NOLINTNEXTLINE(readability-non-const-parameter): the type of a handler */
+static cairn_next on_idle(cairn_process *process, void *context, cairn_status *status)
+{
+    (void)process;
+    (void)status;
+    cairn_sleep(0.005);
+    return exists(context, "end") ? CAIRN_STOP : CAIRN_CONTINUE;
+}
+
+static cairn_status run(job *j)
+{
+    static const cairn_capturer hooks = {begin, capture, end, all_recorded, sync_files, pruned, load, estimate};
+    static const cairn_handlers handlers = {.on_idle = on_idle};
+    cairn_restored restored = {0};
+    cairn_status status = cairn_protect_array(j->process, "saved", CAIRN_U64, 1, (uint64_t[]){2}, j->saved, NULL);
+
+    if (status == CAIRN_OK && j->bytes != 0) {
+        status = cairn_protect_captured(j->process, "image", &hooks, j);
+    }
+    status = status == CAIRN_OK ? cairn_restore(j->process, &restored) : status;
+    while (status == CAIRN_OK) {
+        check_loaded(j, &restored);
+        status = cairn_serve(j->process, &handlers, j);
+        if (status != CAIRN_E_ROLLBACK) {
+            break;
+        }
+        status = cairn_recover(j->process, &restored);
+    }
+    return status;
+}
+
+int main(int argc, char **argv)
+{
+    char path[CAIRN_PATH_BYTES];
+    job j = {0};
+    uint32_t mib = 0;
+
+    if (argc != 3 || !cairn_parse_u32(argv[2], 0, 1U << 20, &mib)) {
+        return CAIRN_EXIT_JOB_USAGE;
+    }
+    j.control = argv[1];
+    j.bytes = (size_t)mib << 20;
+    j.log = open(cairn_path_join(path, j.control, "log"), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0666);
+    cairn_status status = cairn_init(&j.process, &argc, &argv);
+
+    if (status != CAIRN_OK) {
+        return cairn_exit_code(status);
+    }
+    return cairn_leave(j.process, run(&j), "running");
+}

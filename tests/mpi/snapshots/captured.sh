@@ -1,0 +1,111 @@
+#!/usr/bin/env bash
+# timeout: 180
+# Captured state in the runtime, with a job that checks its hooks and the bytes that it gets back:
+# all levels, recovery in place, refusals, lack of memory, and what `pruned` is told.
+in_memory=yes
+# shellcheck source-path=SCRIPTDIR source=../common.sh
+. "$(dirname "$0")/../common.sh"
+
+dir=$room/dir control=$room/control log=$room/control/log
+job=("$tools/program_captured" "$control" 8)
+
+# start WHAT OPTION...: a new run.
+start() {
+    what=$1
+    echo "- $what"
+    rm -rf "$dir" "$control" && mkdir "$control"
+    begin "$cairn" run --dir "$dir" "${@:2}" -- "${job[@]}"
+}
+has_logged() {
+    [ "$(grep -cE "$2" "$log")" -ge "$1" ]
+}
+# await COUNT PATTERN: lines of the job's log.
+await() {
+    until_true 30 has_logged "$@" || give_up "$what: the log lacks $1 lines of '$2'"
+}
+await_more() {
+    await $(($(grep -cE "$2" "$log") + $1)) "$2"
+}
+await_message() {
+    until_true 30 grep -qE "$1" "$err" || give_up "$what: no message '$1'"
+}
+kill_rank() {
+    must_kill "$(awk -v rank="$1" '$1 == rank && $2 == "began" { pid = $5 } END { print pid }' "$log")"
+}
+end_job() {
+    touch "$control/end"
+    finish
+    expect_code 0 "$what"
+    expect_no_text "$err" BROKEN "$what"
+}
+stop_job() {
+    "$cairn" stop "$dir" >/dev/null 2>&1
+    finish
+    expect_code 85 "$what"
+}
+
+start "a relaunch, page faults and pruning" -n 2 --interval 0.05 --keep 3
+await 2 '^1 pruned [2-9]'
+kill_rank 1
+await 2 ' began [1-9]'
+await_more 3 '^1 captured'
+stop_job
+awk '$2 == "captured" && $5 > 2 { exit 1 }' "$log" || show=$log fail "$what: a capture took page faults"
+oldest=$(find "$dir/snapshots" -name snapshot.h5 | sort | head -n 1 | grep -oE '[0-9]{6}/snapshot' | tr -dc 0-9)
+awk -v oldest="$oldest" '$2 == "pruned" && $3 > oldest + 0 { exit 1 }' "$log" ||
+    show=$log fail "$what: pruned beyond snapshot $oldest"
+
+echo "- another number of ranks, and a job without such state"
+run "$cairn" run -n 3 --dir "$dir" -- "${job[@]}"
+expect_text "$err" 'resumes only with -n 2, not with -n 3' "another number of ranks"
+expect_no_text "$err" 'restart [0-9]' "another number of ranks"
+[ "$code" -ne 0 ] || fail "another number of ranks: status 0"
+run "$cairn" run -n 2 --dir "$dir" -- "${job[@]:0:2}" 0
+expect_text "$err" 'was taken with --transparent' "a job without captured state"
+
+start "refusals" -n 2 --interval 0.05
+await 1 '^1 captured'
+touch "$control/again"
+await 3 '^1 refused'
+rm "$control/again"
+await_more 2 '^1 captured'
+expect_no_text "$err" 'snapshot [0-9]+' "$what: temporary ones are quiet"
+touch "$control/unsynced"
+await_message 'not written: the journal cannot be synced'
+failed=$(sed -n 's/.*snapshot \([0-9]*\) not written.*/\1/p' "$err" | head -n 1)
+[ ! -e "$dir/snapshots/$(printf %06d "$failed")/process-000001.h5" ] || fail "$what: a part without its sync"
+mv "$control/unsynced" "$control/huge"
+"$cairn" stop "$dir" >/dev/null 2>&1
+finish
+expect_text "$err" 'rank 1: snapshot [0-9]+ not taken: not enough memory for a copy' "$what"
+expect_text "$err" 'without a last snapshot: the program of rank 1 cannot be saved; the work since snapshot' "$what"
+
+start "a stop when nothing can be saved" -n 2 --interval off
+await 2 ' began'
+touch "$control/never"
+"$cairn" stop "$dir" >/dev/null 2>&1
+finish
+expect_text "$err" 'without a last snapshot: the program of rank 1 cannot be saved; nothing was saved' "$what"
+
+for copies in none partner xor; do
+    interval=shared=off,memory=0.05
+    [ $copies != none ] || interval=0.05
+    start "recovery in place, copies: $copies" -n 3 --spares 2 --copies $copies --interval $interval
+    for rank in 1 0; do
+        await_more 3 "^$rank captured"
+        kill_rank $rank
+        await $((3 * (2 - rank))) ' began [1-9]'
+    done
+    await_more 4 '^0 captured'
+    end_job
+    expect_no_text "$err" 'restart [0-9]' "$what"
+    [ $copies = none ] || expect_no_text "$log" pruned "$what: a launch may start from the beginning"
+done
+
+start "local snapshots that are flushed" -n 2 --local "$room/local" --interval shared=off,local=0.05,flush=0.1 --keep 1
+await 2 '^1 pruned'
+kill_rank 0
+await 2 ' began [1-9]'
+[ -z "$(find "$room/local" "$dir" -name 'process-*.h5*' ! -perm 600 2>/dev/null)" ] || fail "$what: a part is not private"
+end_job
+report
