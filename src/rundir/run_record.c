@@ -15,8 +15,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define RECORD_FORMAT    2
-#define RECORD_BYTES_MAX ((off_t)64 << 20)
+#define RECORD_FORMAT      1
+#define TRANSPARENT_FORMAT 2
+#define RECORD_BYTES_MAX   ((off_t)64 << 20)
 
 /* The member is optional. */
 static bool take_digest(const json_t *root, const char *name, char text[CAIRN_DIGEST_TEXT_BYTES])
@@ -54,7 +55,8 @@ static cairn_status take_record(const json_t *root, const char *path, cairn_run_
     if (!json_is_integer(format) || json_integer_value(format) < 1) {
         return cairn_fail(error, CAIRN_E_CORRUPT, "%s: format is missing or wrong", path);
     }
-    if (cairn_format_check(path, (uint64_t)json_integer_value(format), RECORD_FORMAT, error) != CAIRN_OK) {
+    const unsigned known = transparent != NULL ? TRANSPARENT_FORMAT : RECORD_FORMAT;
+    if (cairn_format_check(path, (uint64_t)json_integer_value(format), known, error) != CAIRN_OK) {
         return CAIRN_E_VERSION;
     }
     if (!take_digest(root, "input", record->input) || !take_digest(root, "program", record->program) ||
@@ -161,9 +163,9 @@ cairn_status cairn_run_record_write(const char *dir, const cairn_run_record *rec
     for (uint32_t i = 0; i < record->argument_count && good; i++) {
         good = json_array_append_new(arguments, cairn_json_text(record->arguments[i])) == 0;
     }
-    root = json_pack("{s:i, s:s, s:b, s:I, s:O}", "format", record->transparent > 0 ? RECORD_FORMAT : 1, "run",
-                     record->run, "finished", record->finished ? 1 : 0, "launches", (json_int_t)record->launches,
-                     "arguments", arguments);
+    root = json_pack("{s:i, s:s, s:b, s:I, s:O}", "format",
+                     record->transparent > 0 ? TRANSPARENT_FORMAT : RECORD_FORMAT, "run", record->run, "finished",
+                     record->finished ? 1 : 0, "launches", (json_int_t)record->launches, "arguments", arguments);
     if (root != NULL && record->local != NULL) {
         good = good && json_object_set_new(root, "local", cairn_json_text(record->local)) == 0;
     }

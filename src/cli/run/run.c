@@ -302,6 +302,7 @@ static int check_transparent(command_line *line)
         {options->survive, "--survive", "an MPI program cannot continue without a rank; use --spares"},
         {options->watch != NULL, "--watch", "Cairn does not see what the program waits for"},
         {options->wait_timeout > 0, "--wait-timeout", "Cairn does not see what the program waits for"},
+        {options->hang_timeout > 0, "--hang-timeout", "Cairn cannot tell a hang from a long computation"},
         {options->costs, "--costs", "messages within a host are not counted"},
         {kills_by_progress, "--kill RANK@PERCENT%", "the program reports no progress; use RANK@SECONDS"},
         {line->settings.mpi != NULL, "--mpi", "the program's MPI calls always go through Cairn"},

@@ -138,6 +138,8 @@ static const cairn_usage_entry files[] = {
     {"DIR/run.json", "the run: job, arguments, checksums of input and program, and whether it is done"},
     {"DIR/snapshots/NUMBER/", "a snapshot: an HDF5 file for each rank, and the commit record"},
     {"DIR/log/mpirun.log", "everything that the ranks and the launcher printed on standard error"},
+    {"DIR/transparent/RUN/", "with --transparent: each rank's exact output, the file journal, and copies of the "
+                             "program, its libraries and its input"},
     {"DIR/trace/", "with --trace: the events of each rank"},
     {"DIR/costs.json", "with --costs: the run's time, throughput and messages"},
     {"DIR/stop", "a request from `cairn stop`"},
@@ -147,6 +149,8 @@ static const cairn_usage_entry files[] = {
 static const cairn_usage_entry examples[] = {
     {"cairn run -n 4 --interval 10 -- ./my-job --steps 1000",
      "Run on four ranks with a snapshot every 10 s. The same command resumes an unfinished run:"},
+    {"cairn run --transparent -n 4 --spares 1 -- lmp -in melt.in",
+     "Checkpoint an unmodified program, and replace a failed rank in place:"},
     {"cairn run -n 4 --kill 2@50% -- heat", "Kill rank 2 halfway, to see that the answer stays the same:"},
     {"cairn run -n 4 --spares 1 --copies partner -- heat", "Replace a failed rank without a relaunch:"},
     {NULL, NULL},
@@ -163,7 +167,8 @@ const cairn_usage cairn_run_usage = {
     .rows = rows,
     .notes = "The job's standard output passes through unchanged. Rank 0 reads standard input from its beginning in "
              "every launch, if that is a file or a pipe whose writer has ended (not with srun). The launcher's own "
-             "messages go to DIR/log/mpirun.log.\n"
+             "messages go to DIR/log/mpirun.log. With --transparent, standard output has each line once, and standard "
+             "input keeps its position.\n"
              "SIGUSR1 takes a snapshot now. SIGINT, SIGTERM, SIGUSR2 and `cairn stop DIR` take a last snapshot and "
              "stop the run; a second SIGINT or SIGTERM kills the job. These requests reach the ranks through DIR, so a "
              "program keeps its own signal handlers.",

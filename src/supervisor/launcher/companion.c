@@ -35,6 +35,13 @@ cairn_status cairn_companion_find(char path[CAIRN_PATH_BYTES], cairn_error *erro
     return cairn_fail(error, CAIRN_E_INVALID, "--transparent: this installation of Cairn has no " COMPANION);
 }
 
+const char *cairn_companion_hint(void)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    return cairn_companion_find(path, NULL) == CAIRN_OK ? "; add --transparent to checkpoint it" : "";
+}
+
 static cairn_inspection inspect(const cairn_program *program, const char *executable)
 {
     char tools[CAIRN_PATH_BYTES];

@@ -4,6 +4,7 @@
 #include "base/text.h"
 #include "os/file.h"
 #include "rundir/paths.h"
+#include "supervisor/launcher/companion.h"
 #include "supervisor/launcher/inspect.h"
 
 #define LIBRARY_NAME "libcairnmpi.so." CAIRN_LIBRARY_VERSION
@@ -108,8 +109,8 @@ static void announce_unmodified(const char *name, const cairn_run_options *optio
                                  : options->resume_arguments != NULL ? "restarts it with the arguments of --resume-with"
                                                                      : "restarts it from the beginning";
 
-    cairn_console_print(console, "%s runs unmodified: Cairn takes no snapshots of it, and %s after a failure",
-                        cairn_path_base(name), recovery);
+    cairn_console_print(console, "%s runs unmodified: Cairn takes no snapshots of it, and %s after a failure%s",
+                        cairn_path_base(name), recovery, cairn_companion_hint());
 }
 
 static cairn_status list_libraries(cairn_program *program, cairn_error *error)

@@ -1,6 +1,7 @@
 #include "supervisor/monitor/stall.h"
 
 #include "base/text.h"
+#include "supervisor/launcher/companion.h"
 #include "supervisor/monitor/processes.h"
 
 #include <math.h>
@@ -55,15 +56,16 @@ static bool lacks_cairn(const cairn_evidence *evidence, cairn_console *console, 
     if (program->kind == CAIRN_PROGRAM_UNMODIFIED) {
         return !program->is_preloaded; /* the user has been told at the start */
     }
-    if (idle <= (timeout > 0 ? fmin(timeout, SILENT_SECONDS) : SILENT_SECONDS)) {
+    if (program->kind == CAIRN_PROGRAM_TRANSPARENT ||
+        idle <= (timeout > 0 ? fmin(timeout, SILENT_SECONDS) : SILENT_SECONDS)) {
         return false;
     }
     const cairn_survey survey = cairn_processes_survey(evidence->plan->run_id, evidence->launcher);
     if (!survey.any || survey.any_with_cairn) { /* nothing is known about ranks on other hosts */
         return false;
     }
-    cairn_console_print(console, "%s does not use Cairn: it has no snapshots, and a hang will not be detected",
-                        program->name);
+    cairn_console_print(console, "%s does not use Cairn: it has no snapshots, and a hang will not be detected%s",
+                        program->name, cairn_companion_hint());
     return true;
 }
 
