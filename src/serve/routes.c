@@ -37,6 +37,7 @@
     {"spares", "integer", false, "extra processes that replace failed ranks (default 0)"}, \
     {"interval", "number", false, "seconds between snapshots"}, \
     {"trace", "boolean", false, "record a trace"}, \
+    {"transparent", "boolean", false, "checkpoint an unmodified program"}, \
     {"from", "string", false, "the id of a job: start from its newest snapshot, without its keys"}
 
 const serve_route serve_routes[] = {

@@ -86,6 +86,7 @@ static bool add_options(serve_request *r, run_command *command, const json_t *bo
 {
     const json_t *interval = json_object_get(body, "interval");
     const json_t *trace = json_object_get(body, "trace");
+    const json_t *transparent = json_object_get(body, "transparent");
 
     if (interval != NULL && !(json_is_number(interval) && json_number_value(interval) >= 0)) {
         return serve_fail(r, SERVE_BAD_REQUEST, "`interval` must be a number of seconds");
@@ -93,8 +94,15 @@ static bool add_options(serve_request *r, run_command *command, const json_t *bo
     if (trace != NULL && !json_is_boolean(trace)) {
         return serve_fail(r, SERVE_BAD_REQUEST, "`trace` must be true or false");
     }
+    if (transparent != NULL && !json_is_boolean(transparent)) {
+        return serve_fail(r, SERVE_BAD_REQUEST, "`transparent` must be true or false");
+    }
+    if (json_is_true(transparent) && json_object_get(body, "from") != NULL) {
+        return serve_fail(r, SERVE_BAD_REQUEST, "a `transparent` job cannot start `from` the snapshot of another");
+    }
     return add_count(r, command, body, "processes", 1, "-n") && add_count(r, command, body, "spares", 0, "--spares") &&
            (!json_is_true(trace) || add(command, "--trace")) &&
+           (!json_is_true(transparent) || add(command, "--transparent")) &&
            (interval == NULL ||
             (add(command, "--interval") && add(command, serve_printf(r, "%.15g", json_number_value(interval)))));
 }
