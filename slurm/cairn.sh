@@ -216,15 +216,22 @@ cairn_is_taken() {
         { [[ $1 == 'cairn-stop 1 yield'* ]] || [ "$(head -n 1 "$CAIRN_DIR/lock")" != "process $2 on $(uname -n)" ]; }
 }
 
-# cairn_batch JOB [ARGS]: run JOB, one of Cairn's by name or any program by its path. Returns when it is over: 0 when it is done, or its own
+# Whether the program has itself ended the run with status $1. Under --transparent that may be any status, also one that means "stopped".
+cairn_is_own_status() {
+    grep -qs "^cairn-ending 1 launch [0-9]* status $1 " "$CAIRN_DIR/status/ending"
+}
+
+# cairn_batch [--transparent] JOB [ARGS]: run JOB, one of Cairn's by name or any program by its path. Returns when it is over: 0 when it is done, or its own
 # status. When it is to go on in another start of this batch script, or was stopped for good, the script ends here.
 cairn_batch() {
-    local cairn job code again wish submitted pid options=()
+    local cairn job code again wish submitted pid input options=() transparent=()
+    [ "$1" != --transparent ] || { transparent=("$1") && shift; }
     CAIRN_HOME=${CAIRN_HOME:-${SLURM_SUBMIT_DIR:-.}}
     cairn_settle_dir "$1"
     cairn=$(cairn_find bin cairn) && job=$(cairn_find jobs "$1") && cairn_split || exit 2
+    cairn_arguments=(${transparent:+"$1"} "${@:2}")
+    cairn_words+=("${transparent[@]}")
     shift
-    cairn_arguments=("$@")
     trap cairn_on_signal TERM USR1 HUP INT
     options=(--dir "$CAIRN_DIR" --launcher "${CAIRN_LAUNCHER:-mpirun}" --grace "${CAIRN_GRACE:-90}" --take-over 120)
     submitted=$(cairn_submitted)
@@ -240,8 +247,14 @@ cairn_batch() {
     fi
     cairn_log "start ${SLURM_RESTART_COUNT:-0} on ${SLURM_JOB_NODELIST:-this host}, in $CAIRN_DIR"
     cairn_guard
-    "$cairn" run "${options[@]}" "${cairn_words[@]}" -- "$job" "$@" >>"${CAIRN_OUTPUT:-$CAIRN_DIR.out}" &
+    if [[ " ${cairn_words[*]} " == *' --transparent '* ]]; then
+        exec {input}<&0
+    else
+        exec {input}</dev/null
+    fi
+    "$cairn" run "${options[@]}" "${cairn_words[@]}" -- "$job" "$@" <&"$input" {input}<&- >>"${CAIRN_OUTPUT:-$CAIRN_DIR.out}" &
     cairn_pid=$! pid=$!
+    exec {input}<&-
     [ -z "$cairn_told" ] || cairn_on_signal
     wait "$cairn_pid"
     code=$?
@@ -257,7 +270,10 @@ cairn_batch() {
     if [ "$code" -eq 0 ] && [ -n "${CAIRN_SERVICE-}" ] && [ -n "$cairn_told" ] && [ ! -e "$CAIRN_DIR/stop" ]; then
         code=85 # a service has no end of its own
     fi
-    case $code in
+    case $code$([ "$code" -eq 0 ] || ! cairn_is_own_status "$code" || echo ' own') in
+    *own)
+        cairn_log "failed with status $code: not requeued"
+        ;;
     0)
         cairn_log "done; the answer is in ${CAIRN_OUTPUT:-$CAIRN_DIR.out}"
         ;;

@@ -11,3 +11,8 @@ target_link_libraries(ring PRIVATE Cairn::cairn)
 add_executable(primes primes.cpp)
 target_compile_features(primes PRIVATE cxx_std_17)
 target_link_libraries(primes PRIVATE Cairn::cairn)
+
+# A plain MPI program, for `cairn run --transparent`.
+find_package(MPI REQUIRED COMPONENTS C)
+add_executable(nbody nbody.c)
+target_link_libraries(nbody PRIVATE MPI::MPI_C m)

@@ -1,6 +1,6 @@
 # cmake --install, in two components:
 #   runtime      bin/cairn, libexec/cairn/JOB, share/cairn/{slurm,examples,data}, share/doc/cairn, share/man, what bash completes, a
-#                shared libcairn
+#                shared libcairn, libexec/cairn/transparent (cairn_tool in ../CMakeLists.txt)
 #   development  headers, what links libcairn, and where find_package(Cairn) and pkg-config cairn find it
 # Everything is found from where the rest lies, so the folder can be moved as a whole.
 include(CMakePackageConfigHelpers)

@@ -16,6 +16,12 @@ class Cairn(CMakePackage):
     version("0.2.0")
 
     variant("shared", default=False, description="Build a shared libcairn")
+    variant(
+        "transparent",
+        default=True,
+        description="Checkpoint unmodified programs",
+        when="platform=linux target=x86_64:",
+    )
     variant("uring", default=True, description="Read ahead by io_uring")
     variant("serve", default=True, description="Build cairn serve")
     variant("curl", default=True, description="Reach a job over HTTP with --url")
@@ -41,6 +47,7 @@ class Cairn(CMakePackage):
         return [
             self.define("BUILD_TESTING", False),
             self.define_from_variant("BUILD_SHARED_LIBS", "shared"),
+            self.define("CAIRN_TRANSPARENT", self.spec.satisfies("+transparent")),
             self.define_from_variant("CAIRN_WITH_URING", "uring"),
             self.define_from_variant("CAIRN_WITH_MICROHTTPD", "serve"),
             self.define_from_variant("CAIRN_WITH_CURL", "curl"),
