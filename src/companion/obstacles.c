@@ -1,0 +1,68 @@
+/* Rank 0 reports what keeps snapshots from being taken: once, however many ranks and attempts meet
+ * it. A lasting obstacle is reported at once. A temporary one is reported if it stays, and so is one
+ * that was reported before and has come back, since a program may open a socket in every step. */
+#include "companion/companion.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#define TEMPORARY_SECONDS 10.0
+
+static uint64_t newest_snapshot(const companion *c)
+{
+    cairn_snapshot_stats stats;
+
+    cairn_snapshot_get_stats(c->process, &stats);
+    return stats.last;
+}
+
+void obstacles_review(companion *c)
+{
+    obstacle_log *const log = &c->obstacles;
+    const uint64_t newest = log->attempt == 0 ? 0 : newest_snapshot(c);
+
+    if (newest <= log->attempt) {
+        return;
+    }
+    if (log->is_reported) {
+        fprintf(stderr, "cairn: snapshots are taken again: snapshot %" PRIu64 " is committed\n", newest);
+    }
+    *log = (obstacle_log){.last_reported = log->last_reported};
+}
+
+static void report(const companion *c, uint32_t rank, const cairn_error *cause)
+{
+    const uint64_t newest = newest_snapshot(c);
+    char then[64] = "starts from the beginning";
+
+    if (newest > 0) {
+        (void)snprintf(then, sizeof then, "resumes from snapshot %" PRIu64, newest);
+    }
+    fprintf(stderr,
+            "cairn: rank %u cannot be saved: %s. While that lasts, the program runs on without snapshots; after a "
+            "failure it %s\n",
+            rank, cause->text, then);
+}
+
+void obstacles_add(companion *c, uint32_t rank, const obstacle *found)
+{
+    obstacle_log *const log = &c->obstacles;
+    const bool is_lasting = found->cause.status != CAIRN_E_AGAIN;
+    const double now = cairn_monotonic();
+
+    obstacles_review(c);
+    if (found->attempt < newest_snapshot(c)) {
+        return;
+    }
+    log->since = log->attempt == 0 ? now : log->since;
+    log->attempt = found->attempt > log->attempt ? found->attempt : log->attempt;
+    if (log->is_reported_as_lasting || (log->is_reported && !is_lasting)) {
+        return;
+    }
+    if ((is_lasting && log->last_reported.status == CAIRN_OK) || now - log->since > TEMPORARY_SECONDS) {
+        report(c, rank, &found->cause);
+        log->is_reported = true;
+        log->is_reported_as_lasting = is_lasting;
+        log->last_reported = found->cause;
+    }
+}

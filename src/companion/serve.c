@@ -1,0 +1,328 @@
+/* The event loop, from one start or rollback until the next.
+ *
+ * A rank whose program has ended stays in it, so that snapshots and recovery continue for the others.
+ * Rank 0 collects the ranks' notes, and tells all when to leave. Notes are no state: a snapshot may
+ * bring some back as messages in flight, and these are dropped. */
+#include "companion/companion.h"
+
+#include "base/array.h"
+#include "os/file.h"
+#include "process/membership/membership.h"
+
+#include <errno.h>
+#include <stddef.h>
+#include <string.h>
+#include <sys/timerfd.h>
+#include <unistd.h>
+
+#define TICK_SECONDS     0.25
+#define TICKS_PER_SAMPLE 4
+/* When the run ends, the other programs may be about to print why. mpirun gives them as long. */
+#define LAST_WORDS_SECONDS 1.0
+#define NO_RANK            UINT32_MAX
+
+enum note_tag {
+    /* To rank 0. */
+    NOTE_OBSTACLE,
+    NOTE_USES_MPI,
+    NOTE_DONE, /* number: its program_state */
+    /* To rank 0, and from there to all. number: the exit status. */
+    NOTE_ENDING,
+    /* From rank 0: all programs have ended, and their output is durable. */
+    NOTE_FINISH
+};
+_Static_assert(NOTE_FINISH < CAIRN_RELAY_FIRST_TAG, "tags of notes");
+
+typedef struct note {
+    uint32_t launch, incarnation;
+    uint64_t number;
+    obstacle obstacle; /* only in NOTE_OBSTACLE */
+} note;
+
+enum { POLL_TICK, POLL_OUTPUT, POLL_TREE, POLL_COUNT };
+
+typedef struct loop {
+    companion *c;
+    int timer;
+    uint64_t ticks;
+    cairn_relay_phase phase; /* when it was last looked at */
+    bool has_told_mpi, has_told_done;
+    double leave_at; /* the run is ending, and the others are told; 0: it is not */
+    bool is_finished;
+
+    /* On rank 0. */
+    uint32_t done;
+    uint32_t with_mpi, done_without_mpi; /* any such rank */
+} loop;
+
+/* ---------------------------------------------------------------- notes */
+
+static cairn_status tell(const loop *l, uint32_t to, enum note_tag tag, uint64_t number)
+{
+    const companion *const c = l->c;
+    note n = {.launch = c->process->launch, .incarnation = c->incarnation, .number = number};
+
+    if (tag == NOTE_OBSTACLE) {
+        n.obstacle = c->obstacle;
+    }
+    return cairn_send(c->process, to, tag, &n, tag == NOTE_OBSTACLE ? sizeof n : offsetof(note, obstacle));
+}
+
+static cairn_status tell_others(const loop *l, enum note_tag tag, uint64_t number)
+{
+    cairn_status status = CAIRN_OK;
+
+    for (uint32_t i = 1; i < l->c->count && status == CAIRN_OK; i++) {
+        status = tell(l, i, tag, number);
+    }
+    return status;
+}
+
+static cairn_status tell_obstacle(const loop *l)
+{
+    companion *const c = l->c;
+    cairn_status status = CAIRN_OK;
+
+    if (c->obstacle.attempt != 0 && c->rank == 0) {
+        obstacles_add(c, 0, &c->obstacle);
+    } else if (c->obstacle.attempt != 0) {
+        status = tell(l, 0, NOTE_OBSTACLE, 0);
+    }
+    c->obstacle.attempt = 0;
+    return status;
+}
+
+/* The others would wait for that rank for ever. mpirun ends such a job too. */
+static void check_use_of_mpi(const loop *l)
+{
+    cairn_ending ending = {.status = CAIRN_EXIT_FAILURE};
+
+    if (l->with_mpi != NO_RANK && l->done_without_mpi != NO_RANK) {
+        (void)snprintf(ending.text, sizeof ending.text,
+                       "rank %u exited without calling MPI_Init, although rank %u has called it: the program's own "
+                       "failure, not restarted",
+                       l->done_without_mpi, l->with_mpi);
+        ending_declare(l->c, &ending);
+    }
+}
+
+static cairn_status take_done(loop *l, uint32_t rank, uint64_t state)
+{
+    *(state == PROGRAM_DONE ? &l->with_mpi : &l->done_without_mpi) = rank;
+    check_use_of_mpi(l);
+    l->is_finished = ++l->done == l->c->count && !l->c->is_ending;
+    return l->is_finished ? tell_others(l, NOTE_FINISH, 0) : CAIRN_OK;
+}
+
+static cairn_status take_note(loop *l, const cairn_message *message, const void *payload)
+{
+    companion *const c = l->c;
+    note n = {0};
+
+    memcpy(&n, payload, message->bytes < sizeof n ? message->bytes : sizeof n);
+    if (n.launch != c->process->launch || n.incarnation != c->incarnation) {
+        return CAIRN_OK;
+    }
+    switch ((enum note_tag)message->tag) {
+    case NOTE_OBSTACLE:
+        obstacles_add(c, message->from, &n.obstacle);
+        break;
+    case NOTE_USES_MPI:
+        l->with_mpi = message->from;
+        check_use_of_mpi(l);
+        break;
+    case NOTE_DONE:
+        return take_done(l, message->from, n.number);
+    case NOTE_ENDING:
+        ending_join(c, (int)n.number);
+        break;
+    case NOTE_FINISH:
+        l->is_finished = true;
+        break;
+    }
+    return CAIRN_OK;
+}
+
+/* ---------------------------------------------------------------- the program */
+
+static void fail_on_output(companion *c, const cairn_error *cause)
+{
+    cairn_ending ending = {.status = cairn_exit_code(cause->status)};
+
+    if (cause->status == CAIRN_E_PEER) {
+        (void)program_end(c, NULL);
+        cairn_fenced(c->process);
+    }
+    (void)snprintf(ending.text, sizeof ending.text,
+                   "the output of rank %u cannot be stored: %s. The same command resumes the run", c->rank,
+                   cause->text);
+    ending_declare(c, &ending);
+}
+
+static cairn_status finish_program(loop *l)
+{
+    companion *const c = l->c;
+    cairn_error error;
+
+    if (c->program.tree != NULL &&
+        (program_end(c, &error) != CAIRN_OK || cairn_streams_sync(c->streams, &error) != CAIRN_OK ||
+         cairn_journal_sync(c->journal, &error) != CAIRN_OK)) {
+        fail_on_output(c, &error);
+    }
+    if (c->is_ending || l->has_told_done || !cairn_relay_is_drained(c->relay)) {
+        return CAIRN_OK;
+    }
+    l->has_told_done = true;
+    return tell(l, 0, NOTE_DONE, c->program.state);
+}
+
+static cairn_status act_on_program(loop *l)
+{
+    companion *const c = l->c;
+
+    switch (c->program.state) {
+    case PROGRAM_DONE:
+    case PROGRAM_DONE_WITHOUT_MPI:
+        return finish_program(l);
+    case PROGRAM_KILLED:
+        ending_die(c);
+        break;
+    case PROGRAM_FAILED:
+        ending_declare(c, &c->program.failure);
+        break;
+    case PROGRAM_RUNS:
+    case PROGRAM_LINGERS:
+        break;
+    }
+    return CAIRN_OK;
+}
+
+static cairn_status tick(loop *l)
+{
+    companion *const c = l->c;
+    uint64_t expirations = 0;
+
+    (void)!read(l->timer, &expirations, sizeof expirations);
+    if (l->ticks++ % TICKS_PER_SAMPLE == 0) {
+        program_sample(c);
+    }
+    (void)program_observe(c);
+    obstacles_review(c);
+    if (l->has_told_mpi || l->phase == CAIRN_RELAY_NO_MPI) {
+        return CAIRN_OK;
+    }
+    l->has_told_mpi = true;
+    return tell(l, 0, NOTE_USES_MPI, 0);
+}
+
+static cairn_status wait_for_events(loop *l)
+{
+    companion *const c = l->c;
+    const program *const own = &c->program;
+    struct pollfd fds[POLL_COUNT] = {
+        [POLL_TICK] = {.fd = l->timer, .events = POLLIN},
+        [POLL_OUTPUT] = {.fd = c->is_ending ? -1 : cairn_streams_descriptor(c->streams), .events = POLLIN},
+        [POLL_TREE] = {.fd = own->tree == NULL || own->has_exited ? -1 : cairn_tree_descriptor(own->tree),
+                       .events = POLLIN}};
+    const cairn_status status = cairn_relay_wait(c->relay, fds, POLL_COUNT);
+    cairn_error error;
+
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    if (fds[POLL_OUTPUT].revents != 0 && cairn_streams_drain(c->streams, &error) != CAIRN_OK) {
+        (void)program_end(c, NULL);
+        fail_on_output(c, &error);
+    }
+    const cairn_relay_phase phase = cairn_relay_get_report(c->relay).phase;
+    if (fds[POLL_TREE].revents != 0 || phase != l->phase) {
+        l->phase = phase;
+        (void)program_observe(c);
+    }
+    return fds[POLL_TICK].revents != 0 ? tick(l) : CAIRN_OK;
+}
+
+/* ---------------------------------------------------------------- the handlers */
+
+static cairn_status act(loop *l)
+{
+    companion *const c = l->c;
+    cairn_status status = tell_obstacle(l);
+
+    if (status == CAIRN_OK && !c->is_ending) {
+        status = act_on_program(l);
+    }
+    if (status == CAIRN_OK && c->is_ending && l->leave_at <= 0) {
+        l->leave_at = cairn_monotonic() + LAST_WORDS_SECONDS;
+        status = c->rank == 0 ? tell_others(l, NOTE_ENDING, (uint64_t)c->exit_status)
+                              : tell(l, 0, NOTE_ENDING, (uint64_t)c->exit_status);
+    }
+    return status;
+}
+
+static bool may_leave(const loop *l)
+{
+    const companion *const c = l->c;
+
+    if (!c->is_ending) {
+        return l->is_finished;
+    }
+    return c->program.tree == NULL || cairn_monotonic() > l->leave_at ||
+           (c->program.has_exited && !program_has_writers(c));
+}
+
+static cairn_next conclude(loop *l, cairn_status *status)
+{
+    if (*status == CAIRN_OK) {
+        *status = act(l);
+    }
+    if (*status != CAIRN_OK) {
+        return CAIRN_FAIL;
+    }
+    return may_leave(l) ? CAIRN_STOP : CAIRN_CONTINUE;
+}
+
+static cairn_next on_message(cairn_process *process, const cairn_message *message, const void *payload, void *context,
+                             cairn_status *status)
+{
+    loop *const l = context;
+
+    (void)process;
+    *status = message->tag >= CAIRN_RELAY_FIRST_TAG ? cairn_relay_receive(l->c->relay, message, payload)
+                                                    : take_note(l, message, payload);
+    return conclude(l, status);
+}
+
+static cairn_next on_idle(cairn_process *process, void *context, cairn_status *status)
+{
+    loop *const l = context;
+
+    (void)process;
+    *status = tell_obstacle(l);
+    if (*status == CAIRN_OK) {
+        *status = wait_for_events(l);
+    }
+    return conclude(l, status);
+}
+
+cairn_status serve_program(companion *c)
+{
+    static const cairn_handlers handlers = {.on_message = on_message, .on_idle = on_idle};
+    const struct itimerspec period = {.it_interval = cairn_timespec(TICK_SECONDS),
+                                      .it_value = cairn_timespec(TICK_SECONDS)};
+    loop l = {.c = c,
+              .timer = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC | TFD_NONBLOCK),
+              .with_mpi = NO_RANK,
+              .done_without_mpi = NO_RANK};
+
+    if (l.timer < 0 || timerfd_settime(l.timer, 0, &period, NULL) != 0) {
+        const int cause = errno;
+
+        cairn_close(&l.timer);
+        cairn_enter(c->process);
+        return cairn_say(c->process, CAIRN_E_IO, "timerfd: %s", strerror(cause));
+    }
+    const cairn_status status = cairn_serve(c->process, &handlers, &l);
+    cairn_close(&l.timer);
+    return status;
+}
