@@ -3,7 +3,8 @@
  * A random change to a snapshot never gets past its seal, so this target seals what it is given, and reading goes on
  * behind it. Two kinds of input: a whole file (a part, or a commit record), and "recipe" followed by bytes, which steer
  * the making of an HDF5 file that is nearly a part: the right names, with attributes and datasets of wrong types,
- * shapes and layouts. HDF5's own checksums stop most changed files; what a recipe makes gets past them as well. */
+ * shapes and layouts. HDF5's own checksums stop most changed files; what a recipe makes gets past them as well.
+ * A recipe that begins with "chunks" instead makes a part with captured state. */
 #include "sealed/sealed.h"
 #include "support/snapshots.h"
 
@@ -328,7 +329,39 @@ static void cook_channels(recipe *from, hid_t file)
     (void)H5Gclose(channels);
 }
 
-static void cook(recipe *from)
+/* Cairn reads the chunks by its own table, so any dataset can hold them. */
+static void cook_captured(recipe *from, hid_t file)
+{
+    static const hsize_t size[1] = {7};
+    static const hsize_t rows[2] = {2, 2};
+    /* Two zstd frames of one raw block each: "imag" and "es\0\0". */
+    char frames[] = "\x28\xb5\x2f\xfd\x20\x04\x21\0\0imag\x28\xb5\x2f\xfd\x20\x04\x21\0\0es\0";
+    const hsize_t frame_bytes[1] = {sizeof frames};
+    const hid_t group = H5Gcreate2(file, "captured", H5P_DEFAULT, H5P_DEFAULT, H5P_DEFAULT);
+    const hid_t tables = H5Gcreate2(file, "chunks", H5P_DEFAULT, H5P_DEFAULT, H5P_DEFAULT);
+    const char *name = next(from) == 1 ? "field" : "image";
+
+    frames[next(from) % sizeof frames] ^= (char)(next(from) & 0x7f);
+    const hid_t holder = dataset(from, file, "frames", H5T_STD_U8LE, 1, frame_bytes, frames, sizeof frames);
+    const uint64_t at = H5Dget_offset(holder);
+    uint64_t table[4] = {at, sizeof frames / 2, at + (sizeof frames / 2), sizeof frames / 2};
+
+    for (size_t i = 0; i < 4; i++) {
+        table[i] = number(from, table[i]);
+    }
+    const hid_t made = dataset(from, group, name, H5T_STD_U8LE, 1, size, "images", 7);
+
+    if (made >= 0) {
+        unsigned64(from, made, "chunk_bytes", 4);
+    }
+    (void)H5Dclose(dataset(from, tables, name, H5T_STD_U64LE, 2, rows, table, sizeof table));
+    (void)H5Dclose(made);
+    (void)H5Dclose(holder);
+    (void)H5Gclose(tables);
+    (void)H5Gclose(group);
+}
+
+static void cook(recipe *from, bool is_captured)
 {
     static const hsize_t three[1] = {3};
     uint64_t vector[3] = {1, 2, 3};
@@ -342,7 +375,10 @@ static void cook(recipe *from)
     (void)H5Pset_fclose_degree(list, H5F_CLOSE_STRONG);
     (void)unlink(part_path);
     file = H5Fcreate(part_path, H5F_ACC_TRUNC, creation, list);
-    unsigned32(from, file, "format", 1);
+    if (is_captured) {
+        cook_captured(from, file);
+    }
+    unsigned32(from, file, "format", is_captured ? CAIRN_FORMAT_CAPTURED : CAIRN_FORMAT);
     text(from, file, "job", "a job");
     text(from, file, "run", SAMPLE_RUN);
     unsigned64(from, file, "number", 7);
@@ -370,10 +406,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
     prepare();
     quiet = cairn_quiet_begin();
-    if (size >= 6 && memcmp(data, "recipe", 6) == 0) {
+    if (size >= 6 && (memcmp(data, "recipe", 6) == 0 || memcmp(data, "chunks", 6) == 0)) {
         recipe from = {data + 6, size - 6};
 
-        cook(&from);
+        cook(&from, data[0] == 'c');
         file = (uint8_t *)sample_load(part_path, &bytes);
         if (file != NULL && bytes >= CAIRN_SEAL_BYTES && bytes < 1u << 24) {
             seal_and_save(part_path, CAIRN_SEALED_PART, file, bytes);

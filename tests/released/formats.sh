@@ -160,6 +160,13 @@ if has_serve; then
     refused store/serve.tokens 66 "$cairn" serve
 fi
 
+echo "- parts of format 2, as 0.2.0 writes them"
+zstd -dqc "$top/tests/released/format-2/captured.tar.zst" | tar -x --no-same-owner
+run "$cairn" verify captured
+expect_code 0 "format 2"
+run "$cairn" show captured
+expect_text "$out" 'state image: process image, 1[.0]* MiB, stored in' "format 2"
+
 echo "- last-number, as 0.2.0 writes it"
 mkdir numbered
 cp "$top/tests/released/last-number" numbered

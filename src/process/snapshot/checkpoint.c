@@ -52,6 +52,11 @@ double cairn_checkpoint_patience(const cairn_process *p)
     return p->is_active ? 4.0 * p->checkpoint->stats.blocked + (double)cairn_copied_bytes(p) / COPIED_PER_SECOND : 0.0;
 }
 
+bool cairn_checkpoint_affords(const cairn_process *p, uint64_t bytes)
+{
+    return p->checkpoint->captured == NULL || bytes == 0 || cairn_arena_fits(bytes);
+}
+
 /* ---------------------------------------------------------------- lost processes */
 
 void cairn_checkpoint_lost(cairn_process *p)

@@ -5,7 +5,7 @@
  *
  * Files in the directory CONTROL steer it: `end` ends it, and rank 1 refuses attempts while `again`
  * or `never` exists, asks for all memory while `huge` does, and fails to sync while `unsynced`
- * does. It appends what happens to CONTROL/log. */
+ * does. With `plain` it has no captured state. It appends what happens to CONTROL/log. */
 #include "process/snapshot/captured.h"
 #include "base/parse.h"
 #include "os/memory/available.h"
@@ -97,8 +97,7 @@ static cairn_status begin(void *context, uint64_t attempt)
 static cairn_status capture(void *context, cairn_capture *into)
 {
     job *j = context;
-    const size_t bytes =
-        is_told(j, "huge") ? (size_t)cairn_memory_available("") + (64U << 20) : size_of(j, j->captures);
+    const size_t bytes = is_told(j, "huge") ? (size_t)cairn_memory_available("") / 16 * 17 : size_of(j, j->captures);
     const long faults = page_faults();
 
     require(j->phase == BEGUN, "capture without begin");
@@ -194,7 +193,7 @@ static cairn_status run(job *j)
     cairn_restored restored = {0};
     cairn_status status = cairn_protect_array(j->process, "saved", CAIRN_U64, 1, (uint64_t[]){2}, j->saved, NULL);
 
-    if (status == CAIRN_OK && j->bytes != 0) {
+    if (status == CAIRN_OK && !exists(j, "plain")) {
         status = cairn_protect_captured(j->process, "image", &hooks, j);
     }
     status = status == CAIRN_OK ? cairn_restore(j->process, &restored) : status;
@@ -215,7 +214,7 @@ int main(int argc, char **argv)
     job j = {0};
     uint32_t mib = 0;
 
-    if (argc != 3 || !cairn_parse_u32(argv[2], 0, 1U << 20, &mib)) {
+    if (argc != 3 || !cairn_parse_u32(argv[2], 1, 1U << 20, &mib)) {
         return CAIRN_EXIT_JOB_USAGE;
     }
     j.control = argv[1];

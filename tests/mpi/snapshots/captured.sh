@@ -7,13 +7,14 @@ in_memory=yes
 . "$(dirname "$0")/../common.sh"
 
 dir=$room/dir control=$room/control log=$room/control/log
-job=("$tools/program_captured" "$control" 8)
+mib=24
+job=("$tools/program_captured" "$control" "$mib")
 
 # start WHAT OPTION...: a new run.
 start() {
     what=$1
     echo "- $what"
-    rm -rf "$dir" "$control" && mkdir "$control"
+    rm -rf "$dir" "$control" && mkdir "$control" && : >"$log"
     begin "$cairn" run --dir "$dir" "${@:2}" -- "${job[@]}"
 }
 has_logged() {
@@ -60,7 +61,8 @@ run "$cairn" run -n 3 --dir "$dir" -- "${job[@]}"
 expect_text "$err" 'resumes only with -n 2, not with -n 3' "another number of ranks"
 expect_no_text "$err" 'restart [0-9]' "another number of ranks"
 [ "$code" -ne 0 ] || fail "another number of ranks: status 0"
-run "$cairn" run -n 2 --dir "$dir" -- "${job[@]:0:2}" 0
+touch "$control/plain"
+run "$cairn" run -n 2 --dir "$dir" -- "${job[@]}"
 expect_text "$err" 'was taken with --transparent' "a job without captured state"
 
 start "refusals" -n 2 --interval 0.05
@@ -79,6 +81,20 @@ mv "$control/unsynced" "$control/huge"
 finish
 expect_text "$err" 'rank 1: snapshot [0-9]+ not taken: not enough memory for a copy' "$what"
 expect_text "$err" 'without a last snapshot: the program of rank 1 cannot be saved; the work since snapshot' "$what"
+
+start "the memory of a rank, and the cost of a snapshot" -n 1 --interval auto --mtbf 1
+await 1 ' began'
+rank=$(awk '{ print $5; exit }' "$log")
+peak() {
+    awk '$1 == "VmHWM:" { print $2 }' "/proc/$rank/status"
+}
+await 1 ' captured' # a quarter of the size, and all that writing a part needs
+await 1 ' pruned'
+before=$(peak)
+await 4 ' captured'
+[ $(($(peak) - before)) -le $((mib * 1024 * 3 / 4 + 4096)) ] || fail "$what: it grew from $before to $(peak) KiB"
+end_job
+expect_text "$err" 'the last one cost the job 0[.]0*[1-9]' "$what"
 
 start "a stop when nothing can be saved" -n 2 --interval off
 await 2 ' began'

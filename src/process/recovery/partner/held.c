@@ -149,6 +149,17 @@ static bool make_copy(copies *c, uint32_t owner, uint64_t number, uint64_t total
     return true;
 }
 
+uint64_t held_growth(const copies *c, uint32_t owner, uint64_t number, uint64_t total)
+{
+    const held_copy *h = held_of(c, owner, number);
+    const uint64_t needed = c->group_size != 0 && c->members > 1 ? total / (c->members - 1) : total;
+
+    h = h != NULL ? h : held_of(c, owner, 0);
+    const uint64_t capacity = h != NULL ? h->capacity : 0;
+
+    return needed > capacity ? needed - capacity : 0;
+}
+
 /* Pages come as they are written to. All at once would keep the job waiting. */
 bool held_make(copies *c, uint32_t owner, uint64_t number, uint64_t total)
 {

@@ -113,6 +113,8 @@ static inline size_t piece_bytes(uint64_t total, uint32_t index)
 }
 
 /* --- held.c --- */
+/* Bytes of memory that held_make would add for this part. */
+uint64_t held_growth(const copies *c, uint32_t owner, uint64_t number, uint64_t total);
 /* Memory for the copy of this part. false: there is none. */
 bool held_make(copies *c, uint32_t owner, uint64_t number, uint64_t total);
 /* Bytes of the owner's part of this snapshot; 0: there is no copy. */

@@ -173,7 +173,8 @@ static void begin_copy(cairn_process *p, uint32_t owner, uint64_t number, uint64
     bool wanted =
         pc_copy(c->core, owner, false) == number || (c->group_size != 0 && pc_copy(c->core, owner, true) == number);
 
-    if (number != 0 && wanted && !held_make(c, owner, number, total)) {
+    if (number != 0 && wanted &&
+        (!cairn_checkpoint_affords(p, held_growth(c, owner, number, total)) || !held_make(c, owner, number, total))) {
         (void)copies_step(p, &none);
     }
 }

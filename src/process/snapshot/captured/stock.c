@@ -62,6 +62,11 @@ static size_t next_step(size_t missing)
     return missing < step ? missing : step;
 }
 
+bool cairn_arena_fits(size_t bytes)
+{
+    return next_step(bytes) != 0;
+}
+
 /* If `wanted` becomes false, the arena keeps the size that it has reached. */
 static bool grow_while(sized_arena *arena, size_t bytes, const atomic_bool *wanted)
 {

@@ -21,6 +21,7 @@ typedef struct sized_arena {
  * cairn_arena_extend only maps; cairn_arena_grow brings the pages in, if memory is available. */
 bool cairn_arena_extend(sized_arena *arena, size_t bytes);
 bool cairn_arena_grow(sized_arena *arena, size_t bytes);
+bool cairn_arena_fits(size_t bytes);
 /* Shrinks an arena that is much larger than `used`. It does not move. */
 void cairn_arena_trim(sized_arena *arena, size_t used);
 
