@@ -15,7 +15,7 @@
  *   Every dataset has an attribute xxh3: 32 hex digits, XXH3-128 of its elements as they lie in the file.
  *
  * A part with captured state has format 2 and mode 0600, and two more groups: /captured/NAME is the
- * state, compressed, and /chunks/NAME the table of its chunks (sealed/compressed.h).
+ * state, compressed, and /chunks/NAME the table of its chunks (sealed/chunked.h).
  *
  * DIR/deadlock/process-000003.h5 is how a process stood in a deadlock, in the middle of a step: to look into, and
  * not to go on from. So its seal says "cairn deadlock 1", and whoever reads parts refuses it. It has the same

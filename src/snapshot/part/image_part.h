@@ -2,7 +2,7 @@
 #ifndef CAIRN_SNAPSHOT_IMAGE_PART_H
 #define CAIRN_SNAPSHOT_IMAGE_PART_H
 
-#include "sealed/compressed.h"
+#include "sealed/chunked.h"
 #include "snapshot/part/image.h"
 
 struct cairn_part {
@@ -15,7 +15,7 @@ struct cairn_part {
     cairn_input *inputs; /* [state_count], where their bytes lie  */
     size_t state_count;
     const cairn_state *captured; /* one of them, or NULL */
-    cairn_compressed compressed; /* where its bytes lie */
+    cairn_chunked compressed;    /* where its bytes lie */
     cairn_in_flight *messages;
     size_t message_count;
     void **payloads; /* one for each sender that has any */

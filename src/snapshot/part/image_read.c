@@ -224,7 +224,7 @@ static cairn_status get_captured(cairn_part *part, cairn_error *error)
     if (status == CAIRN_OK && count == 0) {
         status = cairn_fail(error, CAIRN_E_CORRUPT, "%s: its captured state is missing", part->path);
     } else if (status == CAIRN_OK) {
-        status = cairn_compressed_open(reader, group, tables, names[0], &part->compressed, error);
+        status = cairn_chunked_open(reader, group, tables, names[0], &part->compressed, error);
         status = status == CAIRN_OK ? add_captured(part, names[0], error) : status;
     }
     cairn_h5_names_free(names, count);
@@ -421,7 +421,7 @@ static cairn_status open_kind(cairn_part **out, const char *path, cairn_sealed_k
     cairn_sealed_release(&part->reader);
     cairn_quiet_end(quiet);
     if (status == CAIRN_OK && depth == CAIRN_PART_ALL && part->captured != NULL) {
-        status = cairn_compressed_read(&part->reader, &part->compressed, NULL, error);
+        status = cairn_chunked_read(&part->reader, &part->compressed, NULL, error);
     }
     if (status != CAIRN_OK) {
         cairn_part_close(part);

@@ -41,7 +41,7 @@ static cairn_status read_plain(const cairn_part *part, const cairn_state *state,
 
 cairn_status cairn_part_read(cairn_part *part, const cairn_state *state, void *data, cairn_error *error)
 {
-    return state == part->captured ? cairn_compressed_read(&part->reader, &part->compressed, data, error)
+    return state == part->captured ? cairn_chunked_read(&part->reader, &part->compressed, data, error)
                                    : read_plain(part, state, data, error);
 }
 

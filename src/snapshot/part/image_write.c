@@ -1,7 +1,7 @@
 /* Writing a process's part: image.h has the format. */
 #include "os/time.h"
 #include "rundir/paths.h"
-#include "sealed/compressed.h"
+#include "sealed/chunked.h"
 #include "snapshot/part/image.h"
 
 #include <inttypes.h>
@@ -77,7 +77,7 @@ static cairn_status put_captured(cairn_sealed_writer *writer, const cairn_state 
         group < 0 ? H5I_INVALID_HID : H5Gcreate2(writer->file, "chunks", H5P_DEFAULT, H5P_DEFAULT, H5P_DEFAULT);
     const cairn_status status =
         tables < 0 ? cairn_h5_fail(error, CAIRN_E_IO, writer->temporary, "captured")
-                   : cairn_put_compressed(writer, group, tables, state->name, state->data, state->bytes, error);
+                   : cairn_put_chunked(writer, group, tables, state->name, state->data, state->bytes, error);
 
     (void)H5Gclose(tables);
     (void)H5Gclose(group);

@@ -1,4 +1,4 @@
-#include "sealed/compressed.h"
+#include "sealed/chunked.h"
 
 #include "base/xxh3.h"
 
@@ -161,8 +161,8 @@ static cairn_status put_attributes(const compressor *c, cairn_error *error)
     return status == CAIRN_OK ? cairn_put_u64(c->writer, c->dataset, "chunk_bytes", c->chunk_bytes, error) : status;
 }
 
-cairn_status cairn_put_compressed(cairn_sealed_writer *writer, hid_t parent, hid_t tables, const char *name,
-                                  const void *data, uint64_t bytes, cairn_error *error)
+cairn_status cairn_put_chunked(cairn_sealed_writer *writer, hid_t parent, hid_t tables, const char *name,
+                               const void *data, uint64_t bytes, cairn_error *error)
 {
     const size_t chunk_bytes = choose_chunk_bytes(bytes);
     const uint64_t shape[2] = {count_chunks(bytes, chunk_bytes), 2};
@@ -201,7 +201,7 @@ cairn_status cairn_put_compressed(cairn_sealed_writer *writer, hid_t parent, hid
 
 /* ---------------------------------------------------------------- reading */
 
-static cairn_status damaged(const cairn_sealed_reader *reader, const cairn_compressed *dataset, const char *what,
+static cairn_status damaged(const cairn_sealed_reader *reader, const cairn_chunked *dataset, const char *what,
                             cairn_error *error)
 {
     return cairn_fail(error, CAIRN_E_CORRUPT, "%s: %s: %s", reader->path, dataset->name, what);
@@ -221,7 +221,7 @@ static bool get_size(hid_t dataset, uint64_t *bytes)
     return is_bytes && size <= PTRDIFF_MAX;
 }
 
-static cairn_status check_table(const cairn_sealed_reader *reader, cairn_compressed *out, cairn_error *error)
+static cairn_status check_table(const cairn_sealed_reader *reader, cairn_chunked *out, cairn_error *error)
 {
     for (uint64_t i = 0; i < out->chunk_count; i++) {
         const uint64_t offset = out->table[2 * i];
@@ -242,7 +242,7 @@ static cairn_status check_table(const cairn_sealed_reader *reader, cairn_compres
 }
 
 static cairn_status inspect(const cairn_sealed_reader *reader, hid_t dataset, hid_t tables, const char *name,
-                            cairn_compressed *out, cairn_error *error)
+                            cairn_chunked *out, cairn_error *error)
 {
     char digest[CAIRN_DIGEST_TEXT_BYTES];
     cairn_status status = cairn_get_text(reader, dataset, "xxh3", digest, sizeof digest, error);
@@ -265,12 +265,12 @@ static cairn_status inspect(const cairn_sealed_reader *reader, hid_t dataset, hi
     return status == CAIRN_OK ? check_table(reader, out, error) : status;
 }
 
-cairn_status cairn_compressed_open(const cairn_sealed_reader *reader, hid_t parent, hid_t tables, const char *name,
-                                   cairn_compressed *out, cairn_error *error)
+cairn_status cairn_chunked_open(const cairn_sealed_reader *reader, hid_t parent, hid_t tables, const char *name,
+                                cairn_chunked *out, cairn_error *error)
 {
     const hid_t opened = cairn_dataset_open(parent, name);
 
-    *out = (cairn_compressed){0};
+    *out = (cairn_chunked){0};
     (void)snprintf(out->name, sizeof out->name, "compressed dataset %s", name);
     if (opened < 0) {
         return damaged(reader, out, "it is missing", error);
@@ -287,8 +287,8 @@ typedef struct decompressor {
     XXH3_state_t *hash;
 } decompressor;
 
-static cairn_status read_chunks(const cairn_sealed_reader *reader, const cairn_compressed *dataset,
-                                const decompressor *d, char *data, cairn_error *error)
+static cairn_status read_chunks(const cairn_sealed_reader *reader, const cairn_chunked *dataset, const decompressor *d,
+                                char *data, cairn_error *error)
 {
     const size_t chunk_bytes = (size_t)dataset->chunk_bytes;
 
@@ -317,8 +317,8 @@ static cairn_status read_chunks(const cairn_sealed_reader *reader, const cairn_c
                : damaged(reader, dataset, "checksum does not match", error);
 }
 
-cairn_status cairn_compressed_read(const cairn_sealed_reader *reader, const cairn_compressed *dataset, void *data,
-                                   cairn_error *error)
+cairn_status cairn_chunked_read(const cairn_sealed_reader *reader, const cairn_chunked *dataset, void *data,
+                                cairn_error *error)
 {
     const decompressor d = {.plain = malloc((size_t)dataset->chunk_bytes),
                             .frame = malloc(ZSTD_compressBound((size_t)dataset->chunk_bytes)),
