@@ -59,11 +59,16 @@ static cairn_status agree(const companion *c, const failure *own, uint64_t *wors
 static cairn_status check(companion *c, failure *own, uint64_t *worst)
 {
     cairn_error error;
+    const cairn_status status = cairn_windows_begin(c->windows, c->image, &c->image_bytes, &error);
 
-    if (c->snapshot == 0) {
-        return CAIRN_OK;
+    if (status != CAIRN_OK) {
+        return status;
     }
-    if (program_check(c, &error) != CAIRN_OK) {
+    if (error.status != CAIRN_OK && c->incarnation != c->process->launch) {
+        /* The spare may be on another host, which a relaunch corrects. */
+        (void)snprintf(own->ending.text, sizeof own->ending.text, "cannot recover in place: %s", error.text);
+        set_number(c, own, false);
+    } else if (error.status != CAIRN_OK || program_check(c, &error) != CAIRN_OK) {
         fail_to_launch(c, &error, own);
     }
     return agree(c, own, worst);
@@ -97,6 +102,7 @@ static cairn_status launch(companion *c, failure *own, uint64_t *worst)
     if (status != CAIRN_OK) {
         return status;
     }
+    cairn_relay_offer(c->relay, cairn_windows_external(c->windows).fd);
     if (program_launch(c, &error) != CAIRN_OK) {
         fail_to_launch(c, &error, own);
     }

@@ -1,5 +1,6 @@
 /* What a snapshot saves of the program, beside the states of the relay and the streams: the captured
- * state "image", which is empty once the program has ended, and the small state "program". */
+ * state "image" and the small state "program". The first has the process image, unless the program has
+ * ended, and then the rank's slices of shared windows. */
 #include "companion/companion.h"
 
 #include "base/format.h"
@@ -107,9 +108,13 @@ static cairn_status begin(void *context, uint64_t attempt)
     saved_program now = {0};
     cairn_error error;
 
+    hold_release(c); /* the last attempt is over */
     c->attempt = attempt;
     cairn_status status = c->is_ending ? cairn_fail(&error, CAIRN_E_PEER, "the run ends") : stop_program(c, &error);
     cairn_relay_cut(c->relay, attempt);
+    if (status == CAIRN_OK) {
+        status = cairn_windows_cut(c->windows, attempt, &error);
+    }
     if (status == CAIRN_OK) {
         status = check_program(c, &error);
     }
@@ -127,15 +132,18 @@ static cairn_status begin(void *context, uint64_t attempt)
 
 typedef struct reservation {
     cairn_capture *capture;
+    size_t slice_bytes;
+    char *slices;
     bool has_failed;
 } reservation;
 
 static void *reserve(void *context, size_t bytes)
 {
     reservation *const r = context;
-    void *const memory = cairn_capture_reserve(r->capture, bytes);
+    char *const memory = cairn_capture_reserve(r->capture, bytes + r->slice_bytes);
 
     r->has_failed = memory == NULL;
+    r->slices = memory == NULL ? NULL : memory + bytes;
     return memory;
 }
 
@@ -152,33 +160,31 @@ static cairn_tree_files *exchange_files(companion *c, cairn_tree_files *files)
 static cairn_status capture(void *context, cairn_capture *into)
 {
     companion *const c = context;
-    reservation r = {.capture = into};
+    reservation r = {.capture = into, .slice_bytes = cairn_windows_slice_bytes(c->windows)};
     cairn_error error;
 
     if (c->program.tree == NULL) {
-        return CAIRN_OK;
+        c->hold.slices = r.slice_bytes == 0 ? NULL : reserve(&r, 0);
+        return r.has_failed ? CAIRN_E_NOMEM : CAIRN_OK;
     }
     const cairn_status status = program_capture(c, reserve, &r, &error);
     if (status != CAIRN_OK) {
         return r.has_failed ? status : refuse(c, &error); /* the runtime reports a lack of memory */
     }
+    c->hold.slices = r.slices;
     cairn_tree_files_free(exchange_files(c, cairn_tree_take_files(c->program.tree)));
     return CAIRN_OK;
 }
 
 static void end(void *context)
 {
-    companion *const c = context;
-
-    if (c->is_stopped_for_it) {
-        c->is_stopped_for_it = false;
-        cairn_tree_resume(c->program.tree);
-    }
+    hold_after_cut(context);
 }
 
 static void all_recorded(void *context)
 {
     cairn_journal_release(((companion *)context)->journal);
+    hold_all_recorded(context);
 }
 
 /* The writer may be late, and meet the files of the next attempt. So they stay until they are kept. */

@@ -8,6 +8,7 @@
  *   program.c    starting, watching and ending the program; what its end means
  *   ending.c     a rank dies, or ends the run
  *   obstacles.c  reporting what keeps snapshots from being taken
+ *   hold.c       when the program resumes after its cut
  *   capture.c    what a snapshot saves and loads
  *   begin.c      the collective part of a start or rollback
  *   serve.c      the event loop, and the notes that companions exchange
@@ -17,6 +18,7 @@
 
 #include "companion/relay/relay.h"
 #include "companion/streams.h"
+#include "companion/windows.h"
 #include "image/tree.h"
 #include "journal/journal.h"
 #include "os/path.h"
@@ -71,6 +73,13 @@ typedef struct obstacle_log {
     cairn_error last_reported;
 } obstacle_log;
 
+/* A program that stays stopped after its cut. */
+typedef struct hold {
+    atomic_bool is_on;
+    int timer;    /* readable: call hold_review */
+    void *slices; /* the snapshot's memory for shared windows, until it is filled */
+} hold;
+
 typedef struct companion {
     cairn_process *process;
     uint32_t rank, count;
@@ -87,6 +96,7 @@ typedef struct companion {
     cairn_relay *relay;
     cairn_streams *streams;
     cairn_journal *journal;
+    cairn_windows *windows;
     cairn_status collective; /* of the journal's last collective call */
     program program;
 
@@ -98,7 +108,8 @@ typedef struct companion {
 
     uint64_t attempt;       /* that is being recorded, or was last */
     bool is_stopped_for_it; /* the tree is */
-    obstacle obstacle;      /* of which rank 0 has not been told */
+    hold hold;
+    obstacle obstacle; /* of which rank 0 has not been told */
     obstacle_log obstacles;
     pthread_mutex_t files_mutex; /* the writer's thread takes `files` */
     cairn_tree_files *files;     /* mapped by the newest image, and not yet copied */
@@ -153,6 +164,15 @@ void ending_abort(companion *c) __attribute__((noreturn));
 void obstacles_add(companion *c, uint32_t rank, const obstacle *found);
 /* Reports that snapshots are taken again, if so. */
 void obstacles_review(companion *c);
+
+/* --- hold.c --- */
+/* The program's states are saved: it resumes, or is held. */
+void hold_after_cut(companion *c);
+/* In any thread. */
+void hold_all_recorded(companion *c);
+void hold_review(companion *c);
+/* Resumes the program if it is stopped for an attempt. */
+void hold_release(companion *c);
 
 /* --- capture.c --- */
 cairn_status capture_protect(companion *c);

@@ -5,9 +5,11 @@
 #include "rundir/config.h"
 #include "rundir/paths.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
+#include <sys/timerfd.h>
 #include <unistd.h>
 
 #define FOREVER_SECONDS 1e9 /* a program may compute, and files may be rolled back, for any time */
@@ -70,6 +72,12 @@ static cairn_status open_parts(companion *c, cairn_error *error)
     }
     if (status == CAIRN_OK) {
         status = cairn_streams_open(&c->streams, c->process, error);
+    }
+    if (status == CAIRN_OK) {
+        status = cairn_windows_open(&c->windows, c->process, error);
+    }
+    if (status == CAIRN_OK && (c->hold.timer = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC)) < 0) {
+        status = cairn_fail(error, CAIRN_E_IO, "timerfd: %s", strerror(errno));
     }
     if (status != CAIRN_OK) {
         return status;

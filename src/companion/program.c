@@ -24,7 +24,8 @@
 /* Returns false without memory. The caller frees the items. */
 static bool list_externals(const companion *c, cairn_tree_externals *all)
 {
-    const cairn_tree_externals parts[] = {c->program.streams, cairn_relay_externals(c->relay)};
+    const cairn_tree_external windows = cairn_windows_external(c->windows);
+    const cairn_tree_externals parts[] = {c->program.streams, cairn_relay_externals(c->relay), {&windows, 1}};
     cairn_tree_external *items = NULL;
     size_t count = 0;
 

@@ -39,7 +39,7 @@ typedef struct note {
     obstacle obstacle; /* only in NOTE_OBSTACLE */
 } note;
 
-enum { POLL_TICK, POLL_OUTPUT, POLL_TREE, POLL_COUNT };
+enum { POLL_TICK, POLL_OUTPUT, POLL_TREE, POLL_HOLD, POLL_COUNT };
 
 typedef struct loop {
     companion *c;
@@ -221,6 +221,7 @@ static cairn_status wait_for_events(loop *l)
     const program *const own = &c->program;
     struct pollfd fds[POLL_COUNT] = {
         [POLL_TICK] = {.fd = l->timer, .events = POLLIN},
+        [POLL_HOLD] = {.fd = c->hold.timer, .events = POLLIN},
         [POLL_OUTPUT] = {.fd = c->is_ending ? -1 : cairn_streams_descriptor(c->streams), .events = POLLIN},
         [POLL_TREE] = {.fd = own->tree == NULL || own->has_exited ? -1 : cairn_tree_descriptor(own->tree),
                        .events = POLLIN}};
@@ -229,6 +230,9 @@ static cairn_status wait_for_events(loop *l)
 
     if (status != CAIRN_OK) {
         return status;
+    }
+    if (fds[POLL_HOLD].revents != 0) {
+        hold_review(c);
     }
     if (fds[POLL_OUTPUT].revents != 0 && cairn_streams_drain(c->streams, &error) != CAIRN_OK) {
         (void)program_end(c, NULL);
