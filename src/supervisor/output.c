@@ -43,7 +43,7 @@ struct cairn_output {
     bool is_terminal;
     size_t write_bytes; /* that standard output takes without blocking, once it is writable */
     cairn_output_phase phase;
-    bool has_warned_of_difference, has_warned_of_record;
+    bool has_warned_of_difference, has_warned_of_record, has_warned_of_removal;
 
     uint32_t count;
     rank_output *ranks;
@@ -201,6 +201,10 @@ static cairn_status read_chunk(cairn_output *o, uint32_t rank, size_t *bytes, ca
     cairn_close(&fd);
     if (got < 0 && errno != ENOENT) {
         return cairn_fail_errno(error, errno, path, "read");
+    }
+    if (got < 0 && !o->has_warned_of_removal) {
+        o->has_warned_of_removal = true;
+        cairn_console_print(o->console, "warning: %s was removed, so that rank's output cannot be shown", path);
     }
     /* The reader's epoch was read earlier, and no epoch returns. */
     const cairn_status status = cairn_output_read_rollback(o->directory, rank, &rollback, error);
