@@ -97,7 +97,7 @@ __attribute__((noreturn)) static void die_of(int signal)
 void ending_die(companion *c)
 {
     const int signal = c->program.signal;
-    cairn_ending ending = {.status = SIGNAL_STATUS + signal};
+    cairn_ending ending = {.status = SIGNAL_STATUS + signal, .is_own = true};
 
     (void)program_end(c, NULL); /* its last words on standard error may tell why */
     if (crash_is_signal(signal) && crash_repeats(c)) {

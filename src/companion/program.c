@@ -210,6 +210,7 @@ static program_state failed(companion *c, int status, const char *what, const in
         (void)snprintf(value, sizeof value, " %d", *number);
     }
     failure->status = status & STATUS_MASK;
+    failure->is_own = true;
     (void)snprintf(failure->text, sizeof failure->text, "rank %u %s%s: the program's own %s, not restarted", c->rank,
                    what, value, failure->status == 0 ? "decision" : "failure");
     return PROGRAM_FAILED;

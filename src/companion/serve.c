@@ -95,7 +95,7 @@ static cairn_status tell_obstacle(const loop *l)
 /* The others would wait for that rank for ever. mpirun ends such a job too. */
 static void check_use_of_mpi(const loop *l)
 {
-    cairn_ending ending = {.status = CAIRN_EXIT_FAILURE};
+    cairn_ending ending = {.status = CAIRN_EXIT_FAILURE, .is_own = true};
 
     if (l->with_mpi != NO_RANK && l->done_without_mpi != NO_RANK) {
         (void)snprintf(ending.text, sizeof ending.text,

@@ -44,7 +44,8 @@ cairn_status cairn_ending_write(const char *dir, uint32_t launch, const cairn_en
     if (cairn_ending_read(dir, launch, &earlier)) {
         return CAIRN_OK;
     }
-    (void)snprintf(text, sizeof text, PREFIX "%" PRIu32 " status %d %s", launch, ending->status, ending->text);
+    (void)snprintf(text, sizeof text, PREFIX "%" PRIu32 " status %d %s %s", launch, ending->status,
+                   ending->is_own ? "own" : "cairn", ending->text);
     return write_line(text, error, dir);
 }
 
@@ -62,11 +63,16 @@ bool cairn_ending_read(const char *dir, uint32_t launch, cairn_ending *ending)
         !cairn_take_u32(&at, &status) || !cairn_take_text(&at, " ") || found != launch || status > STATUS_MAX) {
         return false;
     }
+    const bool is_own = cairn_take_text(&at, "own ");
+    if (!is_own && !cairn_take_text(&at, "cairn ")) {
+        return false;
+    }
     size_t length = strlen(at);
     while (length > 0 && (at[length - 1] == ' ' || at[length - 1] == '\n')) {
         length--;
     }
     ending->status = (int)status;
+    ending->is_own = is_own;
     (void)snprintf(ending->text, sizeof ending->text, "%.*s", (int)length, at);
     return true;
 }

@@ -3,7 +3,7 @@
  * may use those that mean "restart" or "stopped" to Cairn.
  *
  * RUNDIR_ENDING holds one line of fixed length, padded with spaces:
- *   cairn-ending 1 launch L status S TEXT
+ *   cairn-ending 1 launch L status S own|cairn TEXT
  * The supervisor writes it blank before each launch, and a rank overwrites it in place. So it works
  * on a full disk, and on NFS, where other hosts see a new name late. */
 #ifndef CAIRN_RUNDIR_ENDING_H
@@ -14,7 +14,8 @@
 #include <stdint.h>
 
 typedef struct cairn_ending {
-    int status; /* 0 to 255 */
+    int status;  /* 0 to 255 */
+    bool is_own; /* the program's doing, and no failure of Cairn's */
     char text[700];
 } cairn_ending;
 
