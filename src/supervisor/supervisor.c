@@ -300,7 +300,9 @@ static int conclude(supervisor *s, const cairn_monitor *monitor, cairn_verdict v
     }
     if (verdict.outcome == CAIRN_OUTCOME_ENDED) {
         cairn_console_print(&s->console, "%s", verdict.text);
-        cairn_transparent_fail(&s->run, s->output, verdict.exit_status);
+        if (verdict.is_own) {
+            cairn_transparent_fail(&s->run, s->output);
+        }
         return verdict.exit_status;
     }
     if (verdict.outcome == CAIRN_OUTCOME_FAILED && shutdown->phase == CAIRN_SHUTDOWN_NONE &&

@@ -174,16 +174,11 @@ void cairn_transparent_finish(const cairn_run *run)
     remove_tree(run, path_of(path, run, RUNDIR_KEPT_INPUT));
 }
 
-void cairn_transparent_fail(const cairn_run *run, cairn_output *output, int exit_status)
+void cairn_transparent_fail(const cairn_run *run, cairn_output *output)
 {
     const cairn_restart_point point = cairn_restart_point_of(run->options->dir, run->record->run);
     char path[CAIRN_PATH_BYTES];
 
-    /* These may be Cairn's own failures, after which the run continues exactly. */
-    if (exit_status == CAIRN_EXIT_NO_SNAPSHOT || exit_status == CAIRN_EXIT_CANNOT_WRITE ||
-        exit_status == CAIRN_EXIT_IO) {
-        return;
-    }
     cairn_output_allow_repeats(output);
     if (point.snapshot > 0 && !run->options->quiet) {
         cairn_console_print(run->console, "the same command resumes from snapshot %llu; --start-over begins a new run",

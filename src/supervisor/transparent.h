@@ -23,7 +23,7 @@ cairn_verdict cairn_transparent_show_rest(cairn_output *output, cairn_control *c
 
 /* The job is done, and that is recorded. */
 void cairn_transparent_finish(const cairn_run *run);
-/* A rank has ended the run with this status, which is not 0. */
-void cairn_transparent_fail(const cairn_run *run, cairn_output *output, int exit_status);
+/* The program has failed by itself. */
+void cairn_transparent_fail(const cairn_run *run, cairn_output *output);
 
 #endif

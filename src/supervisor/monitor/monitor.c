@@ -401,6 +401,7 @@ cairn_verdict cairn_monitor_watch(cairn_monitor *monitor, cairn_launch *launch)
         cairn_verdict verdict = cairn_verdict_failed(ending.status, "%s", ending.text);
 
         verdict.outcome = CAIRN_OUTCOME_ENDED;
+        verdict.is_own = ending.is_own;
         return ending.status == 0 ? CAIRN_VERDICT(DONE) : verdict;
     }
     const cairn_outcome outcome = monitor->verdict.outcome;

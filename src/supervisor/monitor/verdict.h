@@ -3,6 +3,7 @@
 #define CAIRN_SUPERVISOR_MONITOR_VERDICT_H
 
 #include <cairn/status.h>
+#include <stdbool.h>
 
 typedef enum cairn_outcome {
     CAIRN_OUTCOME_NONE,      /* the launch continues */
@@ -17,6 +18,7 @@ typedef enum cairn_outcome {
 typedef struct cairn_verdict {
     cairn_outcome outcome;
     int exit_status; /* of CAIRN_OUTCOME_FAILED and CAIRN_OUTCOME_ENDED */
+    bool is_own;     /* CAIRN_OUTCOME_ENDED: the program has failed, and not Cairn */
     /* What has happened, such as "process 2 was killed (signal 9)". Empty after an ordinary end. */
     char text[700];
 } cairn_verdict;
