@@ -36,10 +36,15 @@ void cairn_set_newest(cairn_process *p, uint64_t number)
 
 /* ---------------------------------------------------------------- what the core says */
 
-/* To a process, or CAIRN_TO_ALL of them. vector: the cut's for a PART; NULL: the current one. */
+/* To a process, or CAIRN_TO_ALL of them. vector: the cut's for a PART; NULL: the current one. The
+ * frame's number is the newest snapshot that the sender knows to be committed. */
 static void send_snapshot(cairn_process *p, uint32_t to, const uint64_t *vector, const void *payload, size_t bytes)
 {
-    const cairn_outgoing frame = {.kind = CAIRN_KIND_SNAPSHOT, .payload = payload, .bytes = bytes, .vector = vector};
+    const cairn_outgoing frame = {.kind = CAIRN_KIND_SNAPSHOT,
+                                  .number = p->checkpoint->stats.last,
+                                  .payload = payload,
+                                  .bytes = bytes,
+                                  .vector = vector};
 
     if (cairn_send_frame(p, to == CAIRN_TO_ALL ? CAIRN_TO_PROCESSES : to, &frame) != CAIRN_OK) {
         cairn_set_fatal(p, CAIRN_E_MPI, "sending a message of the snapshot protocol");
@@ -234,6 +239,18 @@ static void take_notice(cairn_process *p, uint32_t from, const cl_message *notic
     }
 }
 
+/* Another rank's marker of the next attempt may overtake the coordinator's COMMITTED. The cut would
+ * be discarded as superseded then, although it is the one to roll back to. */
+static void learn_of_commit(cairn_process *p, uint64_t committed)
+{
+    const cl_event event = {
+        .kind = CL_MESSAGE, .peer = COORDINATOR, .message = {.kind = CL_MSG_COMMITTED, .attempt = committed}};
+
+    if (committed != 0 && committed == cl_attempt(p->checkpoint->core)) {
+        step(p, &event, NULL, NULL);
+    }
+}
+
 void cairn_checkpoint_frame(cairn_process *p, const cairn_frame *frame)
 {
     checkpoint *own = p->checkpoint;
@@ -244,6 +261,7 @@ void cairn_checkpoint_frame(cairn_process *p, const cairn_frame *frame)
         return;
     }
     memcpy(&event.message, frame->payload, sizeof event.message);
+    learn_of_commit(p, frame->envelope->sequence);
     if (own->captured != NULL && event.message.kind >= NOTICE_PREPARE) {
         take_notice(p, frame->from, &event.message);
         return;
