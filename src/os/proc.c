@@ -71,6 +71,17 @@ bool cairn_proc_has_ended(int64_t pid)
     return cairn_proc_read_stat(pid, pid, &stat) == CAIRN_E_NOT_FOUND || stat.ended;
 }
 
+const char *cairn_proc_path(char path[static CAIRN_PATH_BYTES], int64_t pid, const char *format, ...)
+{
+    va_list arguments;
+
+    va_start(arguments, format);
+    (void)cairn_path_vformat(path, NULL, format, arguments);
+    va_end(arguments);
+    (void)cairn_path_format(path, NULL, "/proc/%" PRId64 "/%s", pid, path);
+    return path;
+}
+
 char *cairn_proc_read(int64_t pid, const char *file, size_t *bytes)
 {
     char path[CAIRN_PATH_BYTES];

@@ -32,6 +32,9 @@ typedef struct cairn_proc_stat {
 cairn_status cairn_proc_read_stat(int64_t pid, int64_t thread, cairn_proc_stat *stat);
 /* Whether the process is gone, or is a zombie whose threads have all ended. False if that is unknown. */
 bool cairn_proc_has_ended(int64_t pid);
+/* Writes "/proc/PID/" and the formatted rest, and returns `path`. */
+const char *cairn_proc_path(char path[static CAIRN_PATH_BYTES], int64_t pid, const char *format, ...)
+    CAIRN_PRINTF(3, 4);
 /* Returns /proc/PID/FILE with a NUL appended, to be freed, or NULL. `bytes` may be NULL. */
 char *cairn_proc_read(int64_t pid, const char *file, size_t *bytes);
 /* Copies a variable of the environment with which the process began. False: absent, or too long. */
