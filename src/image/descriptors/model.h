@@ -1,0 +1,145 @@
+/* The open files of a tree, in the kernel's three levels: a slot is a number in a process, and
+ * refers to a description, which has flags and a position, and refers to an object.
+ *
+ *     scan.c      reads /proc, and finds the descriptors that share a description
+ *     describe.c  makes the model of them        section.c  writes and reads it
+ *     restore.c   opens it, and sends it         receive.c  runs in the restored process
+ *     named.c, unnamed.c, pipes.c, sockets.c, events.c, locks.c: describe and open one kind each */
+#ifndef CAIRN_IMAGE_DESCRIPTORS_MODEL_H
+#define CAIRN_IMAGE_DESCRIPTORS_MODEL_H
+
+#include "base/checksum.h"
+#include "base/pack.h"
+#include "image/descriptors/descriptors.h"
+#include "os/host.h"
+
+#include <fcntl.h>
+
+#define FD_NONE       UINT32_MAX
+#define FD_BOOT_BYTES 40
+/* The flags of a description that are saved, and that open(2) accepts again. */
+#define FD_SAVED_FLAGS (O_ACCMODE | O_APPEND | O_NONBLOCK | O_DSYNC | O_SYNC | O_DIRECT | O_NOATIME | O_PATH)
+
+/* These numbers are stored. */
+typedef enum fd_kind {
+    FD_EXTERNAL,
+    FD_NAMED,   /* a file, a directory or a stateless device */
+    FD_PROC,    /* a file of /proc/PID for a process of the tree */
+    FD_UNNAMED, /* a deleted file or a memfd */
+    FD_PIPE,    /* or a FIFO, which has a path */
+    FD_SOCKET,  /* one end of a pair */
+    FD_EVENT,
+    FD_TIMER,
+    FD_SIGNAL,
+    FD_EPOLL,
+    FD_KINDS
+} fd_kind;
+
+/* What a restore requires of a named file, besides its type. These numbers are stored. */
+typedef enum fd_check {
+    FD_CHECK_NOTHING,
+    FD_CHECK_SCRATCH, /* it is on the same local disk */
+    FD_CHECK_TIME,    /* the same size and modification time */
+    FD_CHECK_DIGEST,  /* the same contents */
+    FD_CHECKS
+} fd_check;
+
+#define FD_WORDS 8
+
+typedef struct fd_object {
+    fd_kind kind;
+    char *path; /* never NULL */
+    union {
+        uint64_t words[FD_WORDS]; /* as they are stored */
+        struct {
+            uint64_t id, reopened;
+        } external;
+        struct {
+            uint64_t mode, check, size, modified_ns, inode;
+            cairn_digest digest;
+        } named;
+        struct {
+            uint64_t process, in_task;
+        } proc;
+        struct {
+            uint64_t mode, size, seals, device, inode;
+        } unnamed;
+        struct {
+            uint64_t capacity;
+        } pipe;
+        struct {
+            uint64_t type, peer, input_closed, send_buffer, receive_buffer, passes_credentials, send_us, receive_us;
+        } socket;
+        struct {
+            uint64_t count, semaphore;
+        } event;
+        struct {
+            uint64_t clock, flags, ticks, value_ns, interval_ns;
+        } timer;
+        struct {
+            uint64_t mask;
+        } signal;
+    };
+    /* A pipe's bytes, a socket's messages as texts, or an unnamed file's extents as offset and length. */
+    cairn_pack content;
+    const uint8_t *stored; /* the bytes of those extents, in a section that was read */
+    int fd;                /* the object in this process, or -1 */
+} fd_object;
+
+typedef struct fd_description {
+    uint32_t object, flags;
+    uint64_t position;
+    int fd; /* in this process at a restore, or -1 */
+} fd_description;
+
+typedef struct fd_slot {
+    uint32_t process, number, description, close_on_exec;
+} fd_slot;
+
+/* An entry of an epoll set. The kernel knows it by the number that its target has in a process. */
+typedef struct fd_watch {
+    uint32_t process, set, target, events;
+    uint64_t data;
+} fd_watch;
+
+typedef enum fd_lock_kind { FD_LOCK_FLOCK, FD_LOCK_DESCRIPTION, FD_LOCK_PROCESS, FD_LOCK_KINDS } fd_lock_kind;
+
+typedef struct fd_lock {
+    uint32_t slot, kind, exclusive;
+    uint64_t start, length; /* as in struct flock */
+} fd_lock;
+
+struct cairn_descriptors {
+    fd_object *objects;
+    fd_description *descriptions;
+    fd_slot *slots;
+    fd_watch *watches;
+    fd_lock *locks;
+    uint32_t object_count, description_count, slot_count, watch_count, lock_count;
+    uint32_t object_capacity, description_capacity, slot_capacity, watch_capacity, lock_capacity;
+    size_t process_count;
+    char host[CAIRN_HOST_NAME_BYTES], boot[FD_BOOT_BYTES];
+    cairn_pack head;        /* the section, but for the bytes of unnamed files */
+    uint64_t earlier_limit; /* see image/host/limit.h */
+};
+
+/* Appends an object, or returns NULL. The result is valid until the next call. */
+fd_object *cairn_fd_add_object(cairn_descriptors *model, fd_kind kind, const char *path, size_t length);
+/* Opens a file even if its mode denies that to its owner, who may have opened it before the mode was
+ * set. Never waits for the other end of a FIFO. Returns -1 with errno set. */
+int cairn_fd_open(const char *path, int flags);
+/* The same for the file that this process has open as `fd`. The result is a new description. */
+int cairn_fd_reopen(int fd, int flags);
+cairn_status cairn_fd_no_memory(cairn_error *error);
+
+static inline bool cairn_fd_writes(uint32_t flags)
+{
+    return (flags & O_PATH) == 0 && (flags & O_ACCMODE) != O_RDONLY;
+}
+
+static inline bool cairn_fd_reads(uint32_t flags)
+{
+    return (flags & O_PATH) == 0 && (flags & O_ACCMODE) != O_WRONLY;
+}
+
+#endif

@@ -1,0 +1,90 @@
+#include "image/descriptors/receive.h"
+
+#include "image/descriptors/request.h"
+
+#include <errno.h>
+#include <stddef.h>
+#include <sys/socket.h>
+#include <sys/syscall.h>
+
+/* Returns the result, or a negative errno. */
+static long call(long number, long a, long b, long c, long d)
+{
+    register long r10 __asm__("r10") = d;
+    register long r8 __asm__("r8") = 0;
+    register long r9 __asm__("r9") = 0;
+    long result;
+
+    do {
+        result = number;
+        __asm__ volatile("syscall"
+                         : "+a"(result)
+                         : "D"(a), "S"(b), "d"(c), "r"(r10), "r"(r8), "r"(r9)
+                         : "rcx", "r11", "memory");
+    } while (result == -EINTR);
+    return result;
+}
+
+static long place(int *socket, int fd, const fd_request *request)
+{
+    long result = 0;
+
+    if (fd < 0) {
+        return -EMFILE;
+    }
+    if (request->number == *socket) {
+        result = call(SYS_fcntl, *socket, F_DUPFD_CLOEXEC, 0, 0);
+        *socket = result < 0 ? *socket : (int)result;
+    }
+    if (fd != request->number) {
+        result = result < 0 ? result : call(SYS_dup2, fd, request->number, 0, 0);
+        (void)call(SYS_close, fd, 0, 0, 0);
+    }
+    return result < 0 ? result : call(SYS_fcntl, request->number, F_SETFD, request->argument, 0);
+}
+
+static long serve(int *socket, int fd, const fd_request *request)
+{
+    if (request->operation == FD_PLACE) {
+        return place(socket, fd, request);
+    }
+    if (request->operation == FD_WATCH) {
+        return call(SYS_epoll_ctl, request->number, EPOLL_CTL_ADD, request->argument, (long)&request->event);
+    }
+    return request->operation == FD_LOCK ? call(SYS_fcntl, request->number, F_SETLK, (long)&request->range, 0) : 0;
+}
+
+int cairn_descriptors_receive(int socket)
+{
+    fd_request request;
+    struct {
+        size_t length; /* these three are a struct cmsghdr */
+        int level, type;
+        int fd;
+    } control;
+    struct iovec buffer = {&request, sizeof request};
+    struct msghdr message;
+
+    do {
+        /* Field by field, because an initialiser may become a call of memset. */
+        message.msg_name = NULL;
+        message.msg_namelen = 0;
+        message.msg_iov = &buffer;
+        message.msg_iovlen = 1;
+        message.msg_control = &control;
+        message.msg_controllen = sizeof control;
+        message.msg_flags = 0;
+        control.type = 0;
+        control.fd = -1;
+        if (call(SYS_recvmsg, socket, (long)&message, MSG_WAITALL, 0) != (long)sizeof request) {
+            return -1;
+        }
+        const long result = serve(&socket, control.type == SCM_RIGHTS ? control.fd : -1, &request);
+        const int32_t reply = result < 0 ? (int32_t)-result : 0;
+
+        if (call(SYS_sendto, socket, (long)&reply, sizeof reply, MSG_NOSIGNAL) != (long)sizeof reply || reply != 0) {
+            return -1;
+        }
+    } while (request.operation != FD_DONE);
+    return socket;
+}

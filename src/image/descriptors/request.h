@@ -1,0 +1,27 @@
+/* What cairn_descriptors_send asks of cairn_descriptors_receive. Each request is answered by an
+ * int32_t: 0 or an errno. Both sides are of the same build. */
+#ifndef CAIRN_IMAGE_DESCRIPTORS_REQUEST_H
+#define CAIRN_IMAGE_DESCRIPTORS_REQUEST_H
+
+#include <fcntl.h>
+#include <stdint.h>
+#include <sys/epoll.h>
+
+typedef enum fd_operation {
+    FD_PLACE, /* the descriptor that comes with the request gets `number` */
+    FD_WATCH, /* `number` is the epoll set */
+    FD_LOCK,
+    FD_DONE
+} fd_operation;
+
+typedef struct fd_request {
+    fd_operation operation;
+    int number;
+    int argument; /* FD_PLACE: the flags of F_SETFD. FD_WATCH: the target */
+    union {
+        struct flock range;
+        struct epoll_event event;
+    };
+} fd_request;
+
+#endif

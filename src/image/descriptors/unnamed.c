@@ -1,0 +1,188 @@
+/* Deleted files, those of O_TMPFILE, and memfds. The image has their contents, without the holes. */
+#include "base/fail.h"
+#include "base/text.h"
+#include "image/descriptors/kinds.h"
+#include "image/host/caches.h"
+#include "os/durable.h"
+#include "os/file.h"
+#include "os/path.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define DELETED " (deleted)"
+#define MEMFD   "/memfd:"
+
+static size_t length_without_suffix(const char *link)
+{
+    const size_t length = strlen(link);
+    const size_t suffix = strlen(DELETED);
+
+    return length > suffix && strcmp(link + length - suffix, DELETED) == 0 ? length - suffix : length;
+}
+
+bool cairn_fd_is_deleted(const fd_entry *entry)
+{
+    struct stat about;
+
+    /* A name may really end like that. */
+    return entry->link[length_without_suffix(entry->link)] != '\0' &&
+           (lstat(entry->link, &about) != 0 || about.st_ino != entry->inode);
+}
+
+/* A client of NFS renames an open file that is removed, until it is closed. */
+static bool is_removed_on_nfs(const char *path)
+{
+    const char *base = cairn_path_base(path);
+
+    return cairn_starts_with(base, ".nfs") && strlen(base) >= 20 &&
+           base[4 + strspn(base + 4, "0123456789abcdef")] == '\0';
+}
+
+bool cairn_fd_is_unnamed(const fd_entry *entry)
+{
+    return S_ISREG(entry->mode) && !cairn_path_is_within(entry->link, "/proc") &&
+           (cairn_fd_is_deleted(entry) || is_removed_on_nfs(entry->link) || cairn_is_name_cache(entry->link));
+}
+
+static bool find_extents(fd_object *object)
+{
+    const off_t size = (off_t)object->unnamed.size;
+
+    for (off_t begin = 0, end = 0; end < size;) {
+        begin = lseek(object->fd, end, SEEK_DATA);
+        if (begin < 0 || begin >= size) {
+            return begin >= 0 || errno == ENXIO;
+        }
+        end = lseek(object->fd, begin, SEEK_HOLE);
+        if (end <= begin) {
+            return false;
+        }
+        end = end < size ? end : size;
+        cairn_pack_u64(&object->content, (uint64_t)begin);
+        cairn_pack_u64(&object->content, (uint64_t)(end - begin));
+    }
+    return true;
+}
+
+cairn_status cairn_fd_describe_unnamed(fd_scan *scan, const fd_entry *entry, cairn_error *error)
+{
+    const bool is_cache = cairn_is_name_cache(entry->link);
+    const char *path = is_cache ? MEMFD "name-cache" : entry->link;
+
+    /* The kernel names a file of O_TMPFILE "#INODE", also after linkat(2) has given it a name. */
+    if (entry->links > 0 && (entry->flags & O_TMPFILE) == O_TMPFILE) {
+        return cairn_fd_refuse(entry, error, "the temporary file %s that was linked to an unknown name", entry->link);
+    }
+    fd_object *object = cairn_fd_add_object(scan->model, FD_UNNAMED, path, length_without_suffix(path));
+    if (object == NULL) {
+        return cairn_fd_no_memory(error);
+    }
+    object->unnamed.mode = entry->mode & ACCESSPERMS;
+    if (is_cache) {
+        return CAIRN_OK; /* its library finds it deleted, and opens the present one */
+    }
+    object->unnamed.size = entry->size;
+    object->unnamed.device = entry->device;
+    object->unnamed.inode = entry->inode;
+    object->fd = cairn_fd_open_entry(entry, O_RDONLY);
+    if (object->fd < 0 || (strcmp(object->path, MEMFD CAIRN_TREE_DISPOSABLE) != 0 && !find_extents(object))) {
+        return cairn_fd_fail(entry, "read it", error);
+    }
+    const int seals = cairn_starts_with(object->path, MEMFD) ? fcntl(object->fd, F_GET_SEALS) : 0;
+    object->unnamed.seals = seals > 0 ? (uint64_t)seals : 0;
+    return CAIRN_OK;
+}
+
+static cairn_unpack extents_of(const fd_object *object)
+{
+    return (cairn_unpack){.data = object->content.data, .bytes = object->content.bytes};
+}
+
+uint64_t cairn_fd_unnamed_bytes(const fd_object *object)
+{
+    const uint64_t size = object->unnamed.size;
+    cairn_unpack extents = extents_of(object);
+    uint64_t sum = 0;
+
+    for (uint64_t end = 0; cairn_unpack_left(&extents) > 0;) {
+        const uint64_t offset = cairn_unpack_u64(&extents);
+        const uint64_t length = cairn_unpack_u64(&extents);
+
+        extents.bad = extents.bad || offset < end || offset > size || length > size - offset;
+        end = offset + length;
+        sum += length;
+    }
+    return extents.bad || size > INT64_MAX ? UINT64_MAX : sum;
+}
+
+cairn_status cairn_fd_save_unnamed(const fd_object *object, uint8_t *into, cairn_error *error)
+{
+    for (cairn_unpack extents = extents_of(object); cairn_unpack_left(&extents) > 0;) {
+        const uint64_t offset = cairn_unpack_u64(&extents);
+        const uint64_t length = cairn_unpack_u64(&extents);
+        cairn_error why;
+
+        if (cairn_read_at(object->fd, into, length, offset, object->path, &why) != CAIRN_OK) {
+            return cairn_fail(error, CAIRN_E_STATE, "a deleted file of the program cannot be saved: %s", why.text);
+        }
+        into += length;
+    }
+    return CAIRN_OK;
+}
+
+static int create_in(const char *directory)
+{
+    char path[CAIRN_PATH_BYTES];
+    int fd = open(directory, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
+
+    if (fd < 0 && (errno == EOPNOTSUPP || errno == EISDIR)) {
+        cairn_path_join(path, directory, ".cairn-XXXXXX");
+        fd = mkostemp(path, O_CLOEXEC);
+        if (fd >= 0 && unlink(path) != 0) {
+            cairn_close(&fd);
+        }
+    }
+    return fd;
+}
+
+/* Where the file was, so that a large one stays on its disk. Another host may lack that directory. */
+static int create(const fd_object *object)
+{
+    char directory[CAIRN_PATH_BYTES];
+    const char *temporary = getenv("TMPDIR");
+
+    if (cairn_starts_with(object->path, MEMFD)) {
+        return memfd_create(object->path + strlen(MEMFD), MFD_CLOEXEC | MFD_ALLOW_SEALING);
+    }
+    int fd = create_in(cairn_path_parent(directory, object->path));
+    fd = fd < 0 && temporary != NULL ? create_in(temporary) : fd;
+    return fd < 0 ? create_in(P_tmpdir) : fd;
+}
+
+cairn_status cairn_fd_make_unnamed(fd_object *object, cairn_error *error)
+{
+    const uint8_t *from = object->stored;
+    cairn_status status = CAIRN_OK;
+
+    object->fd = create(object);
+    if (object->fd < 0 || ftruncate(object->fd, (off_t)object->unnamed.size) != 0) {
+        status = cairn_fail_errno(error, errno, object->path, "create");
+    }
+    for (cairn_unpack extents = extents_of(object); cairn_unpack_left(&extents) > 0 && status == CAIRN_OK;) {
+        const uint64_t offset = cairn_unpack_u64(&extents);
+        const uint64_t length = cairn_unpack_u64(&extents);
+
+        status = cairn_write_at(object->fd, from, length, offset, object->path, error);
+        from += length;
+    }
+    if (status == CAIRN_OK &&
+        (fchmod(object->fd, (mode_t)(object->unnamed.mode & ACCESSPERMS)) != 0 ||
+         (object->unnamed.seals != 0 && fcntl(object->fd, F_ADD_SEALS, (int)object->unnamed.seals) != 0))) {
+        status = cairn_fail_errno(error, errno, object->path, "set its mode and seals");
+    }
+    return status == CAIRN_OK ? status : cairn_wrap(error, status, "cannot restore a deleted file of the program");
+}
