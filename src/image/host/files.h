@@ -24,10 +24,11 @@ void cairn_files_pack(cairn_tree_files *files, cairn_pack *pack);
 typedef struct cairn_files_opened {
     int *fds;
     uint32_t count;
+    uint64_t earlier_limit; /* for cairn_files_close */
 } cairn_files_opened;
 
 /* CAIRN_E_CORRUPT: the section is damaged, or a needed copy is damaged or missing.
- * CAIRN_E_MISMATCH: a data file that was too large to copy has changed. */
+ * CAIRN_E_MISMATCH: a data file that was not copied has changed. */
 cairn_status cairn_files_open(cairn_files_opened *out, const char *directory, const void *section, size_t bytes,
                               cairn_error *error);
 void cairn_files_close(cairn_files_opened *opened);
