@@ -190,7 +190,8 @@ cairn_status cairn_link_open(cairn_link **out, int *argc, char ***argv, const ca
     if (link == NULL) {
         return cairn_fail(error, CAIRN_E_NOMEM, "link");
     }
-    link->rests = link->alone;
+    link->bell = &link->private_bell;
+    link->bell_fd = -1;
     status = begin_mpi(link, argc, argv, error);
     if (status == CAIRN_OK && options->in_place) {
         MPI_Comm_get_parent(&parent);

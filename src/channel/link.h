@@ -151,6 +151,10 @@ void cairn_link_rouse(cairn_link *link); /* ends that, or the next one if there 
 /* Whatever comes ends it, and nothing else is to be looked after: none of the first `count` peers
  * is on another host, and nothing is on its way to them. */
 bool cairn_link_may_rest(const cairn_link *link, uint32_t count);
+/* Frames or long payloads are under way that advance only while the link is polled. */
+bool cairn_link_has_transfers(const cairn_link *link);
+/* The file of this process's bell (bell.h), which stays the link's. -1: there is none, and errno says why. */
+int cairn_link_share_bell(cairn_link *link);
 
 /* What is to be done while an agreement (below) waits for the others; NULL: nothing. */
 void cairn_link_set_idle(cairn_link *link, void (*idle)(void *context), void *context);

@@ -152,7 +152,7 @@ static void resend_to(cairn_link *link, const outlet *o)
 
 void link_resend_refused(cairn_link *link)
 {
-    atomic_store(&link->rests[1], 0);
+    atomic_store(&link_bell(link)->refused, 0);
     for (uint32_t i = 0; i < link->count; i++) {
         outlet *o = &link->outlets[i];
 

@@ -6,6 +6,7 @@
  * other's memory exchange their frames through MPI. */
 #include "channel/link_parts.h"
 
+#include "os/file.h"
 #include "os/host.h"
 #include "rundir/config.h"
 
@@ -19,8 +20,7 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
-#define HEAD_BYTES 4096U /* its key, and from RESTS_AT on whether its owner sleeps */
-#define RESTS_AT   64U
+#define HEAD_BYTES CAIRN_BELL_FILE_BYTES /* its key, and its owner's bell */
 #define FEW        32 /* processes of a host: they get more room */
 #define LINES      128U
 #define LINES_MANY 16U
@@ -115,9 +115,9 @@ static lane_end lane_at(const piece *p, int place, lane_shape shape)
     return lane_open((char *)p->memory + HEAD_BYTES + (size_t)place * lane_bytes(shape), shape);
 }
 
-static _Atomic uint32_t *rests_at(const piece *p)
+static cairn_bell *bell_at(const piece *p)
 {
-    return (_Atomic uint32_t *)(void *)((char *)p->memory + RESTS_AT);
+    return (cairn_bell *)(void *)((char *)p->memory + CAIRN_BELL_AT);
 }
 
 static bool read_there(const card *other, uint64_t address, void *data, size_t bytes)
@@ -188,7 +188,7 @@ pulled link_pull(const cairn_link *link, uint32_t from, const lane_offer *offer,
         atomic_store_explicit(&shared->copied, offer->number, memory_order_release);
     } else if (outcome == PULL_REFUSED) {
         atomic_store(&shared->refused, true);
-        atomic_store(&link->outlets[from].rests[1], 1);
+        atomic_store(&link->outlets[from].bell->refused, 1);
     }
     return outcome;
 }
@@ -225,13 +225,15 @@ static void join(cairn_link *link, MPI_Comm host, int self, char *can, char *the
             r->lane = lane_at(&near->pieces[self], i, shape);
             r->of = &cards[i];
             o->lane = lane_at(&near->pieces[i], self, shape);
-            o->rests = rests_at(&near->pieces[i]);
-            link->rests = rests_at(&near->pieces[self]);
+            o->bell = bell_at(&near->pieces[i]);
             o->pulls = (theirs[i] & CAN_READ) != 0;
         }
     }
-    if (own.file >= 0) {
-        (void)close(own.file);
+    if (own.key != 0) {
+        link->bell = bell_at(&near->pieces[self]);
+        link->bell_fd = own.file;
+    } else {
+        cairn_close(&own.file);
     }
 }
 
@@ -271,9 +273,28 @@ bool cairn_link_is_one_host(const cairn_link *link)
     return link->one_host;
 }
 
+int cairn_link_share_bell(cairn_link *link)
+{
+    card own = {.file = -1};
+    piece page = {0};
+
+    if (link->bell_fd >= 0) {
+        return link->bell_fd;
+    }
+    make_own(&own, &page, HEAD_BYTES); /* it stays mapped until the process ends */
+    if (own.key == 0) {
+        cairn_close(&own.file);
+        return -1;
+    }
+    link->bell = bell_at(&page);
+    link->bell_fd = own.file;
+    return link->bell_fd;
+}
+
 void link_close_near(cairn_link *link)
 {
-    link->rests = link->alone;
+    link->bell = &link->private_bell;
+    cairn_close(&link->bell_fd);
     for (int i = 0; link->near != NULL && i < link->near->count; i++) {
         if (link->near->pieces[i].memory != NULL) {
             (void)munmap(link->near->pieces[i].memory, link->near->pieces[i].bytes);

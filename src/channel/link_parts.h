@@ -2,6 +2,7 @@
 #ifndef CAIRN_CHANNEL_LINK_PARTS_H
 #define CAIRN_CHANNEL_LINK_PARTS_H
 
+#include "channel/bell.h"
 #include "channel/lane.h"
 #include "channel/link.h"
 #include "os/time.h"
@@ -45,7 +46,7 @@ typedef struct outlet {
     MPI_Comm comm;           /* the launch's, or one with a rank that was born later */
     int rank;                /* of the peer in it */
     lane_end lane;           /* instead of that, if it is on this host */
-    _Atomic uint32_t *rests; /* there is a lane: 1 while the peer sleeps (link_rest.c) */
+    cairn_bell *bell;        /* the peer's, if there is a lane */
     bool pulls;              /* it can read this process's memory */
     uint64_t offered;        /* to it: payloads so far */
     bool open;               /* there is a peer, and it is not lost */
@@ -85,10 +86,10 @@ struct cairn_link {
     outlet *outlets;           /* [count] */
     struct near *near;         /* link_near.c; NULL: no lanes */
     uint32_t near_top;         /* no lane at or above */
-    _Atomic uint32_t *rests;   /* 1 while this process sleeps: in its shared memory, or `alone` */
-    _Atomic uint32_t alone[2]; /* behind `rests` comes a word that is 1 when a peer has set lane.refused */
+    cairn_bell *_Atomic bell;  /* in this process's shared memory, or else the private one */
+    cairn_bell private_bell;
+    int bell_fd;               /* of that memory, or -1 */
     cairn_transfer *offers;    /* payloads that peers are to copy and that are not known to be done; newest first */
-    atomic_bool roused;        /* by another thread, while it was awake: it does not sleep next time */
     uint32_t turn;             /* whose lane is looked at first */
     uint32_t polls;            /* of lanes alone */
     uint32_t transfers;        /* long payloads on their way */
@@ -122,8 +123,10 @@ cairn_status link_open_alone(cairn_link *link, uint32_t peer, MPI_Comm comm, cai
 /* Lanes from and to the peers of this host. Collective, at the start of a launch. */
 void link_open_near(cairn_link *link);
 void link_close_near(cairn_link *link);
-/* The process sleeps, of which this is `rests`. */
-void link_wake(_Atomic uint32_t *rests);
+static inline cairn_bell *link_bell(const cairn_link *link)
+{
+    return atomic_load_explicit(&link->bell, memory_order_acquire);
+}
 typedef enum pulled { PULLED, PULL_GONE, PULL_FAILED, PULL_REFUSED } pulled;
 /* Copy what this peer has offered. PULL_GONE: it has ended. */
 pulled link_pull(const cairn_link *link, uint32_t from, const lane_offer *offer, void *data, size_t bytes);
@@ -131,7 +134,7 @@ pulled link_pull(const cairn_link *link, uint32_t from, const lane_offer *offer,
 void link_resend_refused(cairn_link *link);
 static inline void link_heed_refusals(cairn_link *link)
 {
-    if (__builtin_expect(atomic_load_explicit(&link->rests[1], memory_order_relaxed) != 0, 0)) {
+    if (__builtin_expect(atomic_load_explicit(&link_bell(link)->refused, memory_order_relaxed) != 0, 0)) {
         link_resend_refused(link);
     }
 }

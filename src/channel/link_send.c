@@ -15,8 +15,8 @@
 
 static inline void wake(const outlet *o)
 {
-    if (__builtin_expect(atomic_load_explicit(o->rests, memory_order_relaxed) != 0, 0)) {
-        link_wake(o->rests);
+    if (__builtin_expect(atomic_load_explicit(&o->bell->sleeps, memory_order_relaxed) != 0, 0)) {
+        cairn_futex_wake(&o->bell->sleeps);
     }
 }
 

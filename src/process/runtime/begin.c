@@ -15,6 +15,7 @@ cairn_process *cairn_process_new(const cairn_hooks *hooks)
         return NULL;
     }
     own->wake_fd = -1;
+    own->watched.lock = (pthread_mutex_t)PTHREAD_MUTEX_INITIALIZER;
     own->process.hooks = hooks;
     own->process.started = cairn_monotonic();
     own->process.step = CAIRN_NO_STEP;
@@ -97,4 +98,5 @@ void cairn_process_free(cairn_process *p)
     free(p->arguments);
     free(p->ranks);
     free(p->vector);
+    free(runtime_of(p)->watched.fds);
 }

@@ -1,4 +1,5 @@
 /* The thread that drives while the job computes. */
+#include "base/array.h"
 #include "os/thread.h"
 #include "process/runtime/gate.h"
 #include "process/runtime/runtime_parts.h"
@@ -16,29 +17,81 @@
 #define SLEEP_SLACK_NS  1000
 #define PERIOD_MS       5
 #define PERIOD_BUSY_MS  1
+#define PERIOD_IDLE_MS  25  /* longer than CAIRN_IDLE_SECONDS, so that the job's thread has driven */
 #define PERIOD_SPARE_MS 100 /* its own thread looks after all */
 
+enum { FD_ENDS, FD_WAKE, FD_WATCHED };
+
+/* What the thread polls: its own two descriptors, then a copy of those of cairn_idle. */
+typedef struct polled {
+    struct pollfd own[FD_WATCHED];
+    struct pollfd *all;
+    size_t capacity;
+    bool had_event; /* the job's thread gets a period to handle it */
+} polled;
+
+/* Returns how many are watched. Without memory the job's thread polls them after each period. */
+static size_t copy_watched(watched_set *set, polled *fds)
+{
+    size_t count = 0;
+
+    (void)pthread_mutex_lock(&set->lock);
+    if (set->count > 0 && CAIRN_RESERVE(fds->all, fds->capacity, FD_WATCHED + set->count)) {
+        count = set->count;
+        memcpy(fds->all + FD_WATCHED, set->fds, count * sizeof *set->fds);
+    } else if (set->count > 0) {
+        atomic_store(&set->has_event, true);
+    }
+    (void)pthread_mutex_unlock(&set->lock);
+    return count;
+}
+
+static int period_ms(cairn_process *p, const polled *fds)
+{
+    const runtime *own = runtime_of(p);
+
+    if (fds->had_event) {
+        return PERIOD_BUSY_MS;
+    }
+    if (atomic_load_explicit(&own->is_idle, memory_order_relaxed)) {
+        return PERIOD_IDLE_MS;
+    }
+    return p->is_active || own->hurries ? PERIOD_BUSY_MS : PERIOD_MS;
+}
+
 /* Sleeps for a period, or until somebody wants the thread. false: the period is over. */
-static bool sleep_a_while(cairn_process *p)
+static bool sleep_a_while(cairn_process *p, polled *fds)
 {
     runtime *own = runtime_of(p);
-    struct pollfd wake = {.fd = own->wake_fd, .events = POLLIN};
-    bool woken = own->dozes ? poll(&wake, 1, PERIOD_SPARE_MS) > 0
-                            : cairn_wait_for_ends(p, p->is_active || own->hurries ? PERIOD_BUSY_MS : PERIOD_MS, &wake);
+    const size_t watched = fds->had_event ? 0 : copy_watched(&own->watched, fds);
+    struct pollfd *all = watched > 0 ? fds->all : fds->own;
     uint64_t count;
 
-    if (wake.revents != 0) {
+    all[FD_WAKE] = (struct pollfd){.fd = own->wake_fd, .events = POLLIN};
+    const bool woken = own->dozes ? poll(&all[FD_WAKE], 1, PERIOD_SPARE_MS) > 0
+                                  : cairn_poll_with_ends(p, period_ms(p, fds), all, FD_WATCHED + watched);
+
+    fds->had_event = false;
+    for (size_t i = 0; i < watched; i++) {
+        fds->had_event = fds->had_event || all[FD_WATCHED + i].revents != 0;
+    }
+    if (fds->had_event) {
+        atomic_store(&own->watched.has_event, true);
+        cairn_link_rouse(p->link);
+    }
+    if (all[FD_WAKE].revents != 0) {
         (void)!read(own->wake_fd, &count, sizeof count);
     }
-    return woken || wake.revents != 0;
+    return woken || all[FD_WAKE].revents != 0;
 }
 
 static void *driver_main(void *argument)
 {
     cairn_process *p = argument;
+    polled fds = {0};
 
     while (!atomic_load(&runtime_of(p)->driver_stop)) {
-        bool woken = sleep_a_while(p);
+        bool woken = sleep_a_while(p, &fds);
 
         /* A job that has driven since the last round does without help, unless somebody asked for
          * it. */
@@ -51,6 +104,7 @@ static void *driver_main(void *argument)
             cairn_link_rouse(p->link);
         }
     }
+    free(fds.all);
     return NULL;
 }
 

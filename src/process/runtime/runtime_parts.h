@@ -14,6 +14,7 @@
  *   drive.c        driving and waiting
  *   log_thread.c   writing a log in groups, in a thread of its own
  *   driver.c       the thread that drives while the job computes
+ *   idle.c         waiting in one place, for a companion
  *   call.c         how a call about messages begins, and how it ends in vain
  * + send.c         sending
  * + arrived.c      which message is next, and taking it out of its channel
@@ -29,6 +30,7 @@
 
 #include "process/runtime/messages/flow.h"
 
+#include <poll.h>
 #include <pthread.h>
 #include <stdlib.h>
 #include <sys/types.h>
@@ -98,6 +100,14 @@ typedef struct pending_recv {
     node *got;
 } pending_recv;
 
+/* The descriptors of cairn_idle, for the driver thread. */
+typedef struct watched_set {
+    pthread_mutex_t lock;
+    struct pollfd *fds;
+    size_t count, capacity;
+    atomic_bool has_event;
+} watched_set;
+
 typedef struct runtime {
     cairn_process process; /* first: what the modules above know of this */
 
@@ -130,6 +140,8 @@ typedef struct runtime {
     bool dozes, hurries; /* the driver thread looks seldom, often */
     atomic_int ends_fd;  /* readable when a kernel says that somebody has ended; 0: none yet */
     atomic_bool has_seen_end;
+    atomic_bool is_idle; /* the job's thread sleeps in cairn_idle, and will drive by itself */
+    watched_set watched;
 } runtime;
 
 /* The same address: no way to a channel is longer for it. */
@@ -178,6 +190,10 @@ static inline void release(cairn_process *p, node *n)
         free(n);
     }
 }
+
+/* --- wake.c --- */
+/* cairn_wait_for_ends with several descriptors. It fills in fds[0] itself. */
+bool cairn_poll_with_ends(cairn_process *p, int milliseconds, struct pollfd *fds, size_t count);
 
 /* --- flow.c --- */
 bool cairn_flow_open(cairn_process *p); /* false: no memory */

@@ -39,27 +39,37 @@ bool cairn_has_seen_end(cairn_process *p)
     return atomic_load_explicit(&own->has_seen_end, memory_order_relaxed) && atomic_exchange(&own->has_seen_end, false);
 }
 
-bool cairn_wait_for_ends(cairn_process *p, int milliseconds, struct pollfd *other)
+bool cairn_poll_with_ends(cairn_process *p, int milliseconds, struct pollfd *fds, size_t count)
 {
     runtime *own = runtime_of(p);
-    struct pollfd fds[2] = {{.fd = -1}, {.fd = -1}};
     int ends = atomic_load_explicit(&own->ends_fd, memory_order_acquire);
     struct epoll_event event;
-    int count;
 
-    fds[0].fd = ends > 0 ? ends : -1;
-    fds[0].events = POLLIN;
-    if (other != NULL) {
-        fds[1] = *other;
-    }
-    count = poll(fds, 2, milliseconds);
-    if (other != NULL) {
-        other->revents = count > 0 ? fds[1].revents : 0;
+    fds[0] = (struct pollfd){.fd = ends > 0 ? ends : -1, .events = POLLIN};
+    if (poll(fds, count, milliseconds) <= 0) {
+        for (size_t i = 0; i < count; i++) {
+            fds[i].revents = 0;
+        }
     }
     /* An edge: said once, whether or not it is heard out at once. */
-    if (count > 0 && fds[0].revents != 0 && epoll_wait(ends, &event, 1, 0) > 0) {
+    if (fds[0].revents != 0 && epoll_wait(ends, &event, 1, 0) > 0) {
         atomic_store(&own->has_seen_end, true);
         return true;
     }
     return false;
+}
+
+bool cairn_wait_for_ends(cairn_process *p, int milliseconds, struct pollfd *other)
+{
+    struct pollfd fds[2] = {{.fd = -1}, {.fd = -1}};
+
+    if (other != NULL) {
+        fds[1] = *other;
+    }
+    const bool has_end = cairn_poll_with_ends(p, milliseconds, fds, 2);
+
+    if (other != NULL) {
+        other->revents = fds[1].revents;
+    }
+    return has_end;
 }
