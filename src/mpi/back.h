@@ -170,6 +170,9 @@ void back_shared_unmap(const back_sharers *sharers, void *memory, size_t bytes);
 void back_await_any_of(const uint32_t *senders, size_t count);
 /* The front has yielded the core, so the next BACK_POLL that finds nothing need not. */
 void back_yielded(void);
+/* A BACK_POLL has found nothing, and the program's only thread in MPI waits for a send or another
+ * request that needs no message. The back may wait a moment for something to happen. */
+void back_idle(void);
 
 /* Which message a receive or a probe of the program has matched. */
 typedef struct back_match {

@@ -424,6 +424,10 @@ void back_yielded(void)
     has_yielded = true;
 }
 
+void back_idle(void)
+{
+}
+
 /* Spin, then yield, then sleep in longer and longer steps, which a message from this host ends. On a
  * busy machine a yield costs a whole time slice, so after a slow one the waits sleep instead. */
 static void rest(unsigned round)

@@ -139,6 +139,9 @@ bool request_borrows(const request *r)
 void request_idle(void)
 {
     if (!message_look(back_rank())) { /* no snapshot holds back what a process sends to itself */
+        if (!threads_many) {
+            back_idle();
+        }
         threads_rest();
     }
 }
