@@ -29,6 +29,8 @@ RULES
 # Columns: the rule, a file that may break it, and why.
 cat >"$work/exceptions" <<'EXCEPTIONS'
 proc src/channel/link_near.c opens another rank's memfd, which has no other name
+proc src/mpi/port/port.c opens another process's memfd
+proc src/mpi/remote/attach.c finds the companion's memfd, and may not allocate meanwhile
 proc src/cli/lab/hosts.c mounts /proc in a new namespace
 variables src/cli/kv/kv.c names them in its man page
 EXCEPTIONS

@@ -19,7 +19,8 @@ cairn_status cairn_relay_open(cairn_relay **out, cairn_process *process, cairn_e
 void cairn_relay_close(cairn_relay *relay);
 
 /* The environment for the program, made of the one that the companion had before cairn_init: it
- * preloads the MPI library from `tools`, and hides the launcher. One block to free; NULL: no memory. */
+ * preloads the MPI library from `tools`, and hides the launcher. One block to free; NULL: no memory.
+ * It and the externals are valid from cairn_relay_begin until the next one. */
 char **cairn_relay_environment(const cairn_relay *relay, const char *const *original, const char *tools);
 cairn_tree_externals cairn_relay_externals(const cairn_relay *relay);
 /* The Lamport clock that the program's messages carry. The address never changes. */
@@ -28,13 +29,18 @@ _Atomic uint64_t *cairn_relay_clock(cairn_relay *relay);
 /* Prepares for a program that is about to start or be restored. Collective, after cairn_restore and
  * each cairn_recover, when this rank's earlier program is gone. */
 cairn_status cairn_relay_begin(cairn_relay *relay);
+/* Names the program's tree, once it is started or restored, and NULL before it is freed. */
+void cairn_relay_watch(cairn_relay *relay, cairn_tree *tree);
+/* Lets the program open this file (remote_open_offered). Call it after cairn_relay_begin. */
+void cairn_relay_offer(cairn_relay *relay, int fd);
 /* The rank records this attempt. Call it for every attempt, after stopping the program. */
 void cairn_relay_cut(cairn_relay *relay, uint64_t attempt);
 
 /* For cairn_handlers.on_message, with the relay's tags. */
 cairn_status cairn_relay_receive(cairn_relay *relay, const cairn_message *message, const void *payload);
 /* For cairn_handlers.on_idle, and the only place where a companion waits. It carries messages until
- * the runtime needs the thread, or one of these descriptors has an event. */
+ * the runtime needs the thread, one of these descriptors has an event, or the report changes; and
+ * for at most some hundredths of a second. */
 cairn_status cairn_relay_wait(cairn_relay *relay, struct pollfd *others, size_t count);
 /* All that the program has sent has left this rank. */
 bool cairn_relay_is_drained(const cairn_relay *relay);
@@ -42,13 +48,15 @@ bool cairn_relay_is_drained(const cairn_relay *relay);
 typedef enum cairn_relay_phase {
     CAIRN_RELAY_NO_MPI, /* no process has called MPI_Init */
     CAIRN_RELAY_INITIALIZED,
-    CAIRN_RELAY_FINALIZED,
-    CAIRN_RELAY_ABORTED
+    CAIRN_RELAY_FINALIZED, /* a script may start another MPI program afterwards */
+    CAIRN_RELAY_ABORTED,
+    CAIRN_RELAY_EXITED, /* the MPI process has called exit without MPI_Finalize, and is gone */
+    CAIRN_RELAY_DIED    /* it is gone without either: killed, or by _exit */
 } cairn_relay_phase;
 
 typedef struct cairn_relay_report {
     cairn_relay_phase phase;
-    int abort_status;
+    int abort_status; /* also of CAIRN_RELAY_EXITED */
 } cairn_relay_report;
 
 cairn_relay_report cairn_relay_get_report(const cairn_relay *relay);

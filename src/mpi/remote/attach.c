@@ -1,0 +1,210 @@
+#include "mpi/remote/attach.h"
+
+#include "base/parse.h"
+#include "base/text.h"
+#include "channel/bell.h"
+#include "image/agent/agent.h"
+#include "image/tree.h"
+#include "mpi/back.h"
+#include "os/file.h"
+
+#include <errno.h>
+#include <pthread.h>
+#include <stdio.h>
+#include <sys/mman.h>
+
+port remote_port;
+
+static char *bell_file;
+static uint32_t rank, size; /* they outlast the port */
+
+/* ---------------------------------------------------------------- the job */
+
+uint32_t back_rank(void)
+{
+    return rank;
+}
+
+uint32_t back_size(void)
+{
+    return size;
+}
+
+void remote_ring_companion(void)
+{
+    cairn_bell_ring((cairn_bell *)(void *)(bell_file + CAIRN_BELL_AT));
+}
+
+static void report(port_phase phase, int status)
+{
+    atomic_store(&remote_port.header->status, status);
+    atomic_store(&remote_port.header->phase, phase);
+    remote_ring_companion();
+}
+
+void back_abort(int exit_status, const char *format, ...)
+{
+    if (format != NULL) {
+        char why[1000]; /* one write, so that the lines of several ranks do not mix */
+        va_list arguments;
+
+        va_start(arguments, format);
+        (void)vsnprintf(why, sizeof why, format, arguments);
+        va_end(arguments);
+        if (size > 0) {
+            (void)fprintf(stderr, "cairn: process %u: %s\n", rank, why);
+        } else {
+            (void)fprintf(stderr, "cairn: %s\n", why);
+        }
+    }
+    (void)fflush(NULL);
+    if (remote_port.header != NULL) {
+        report(PORT_ABORTED, exit_status);
+    }
+    _exit(exit_status); /* as Open MPI does: an exit handler might wait for other ranks */
+}
+
+/* A later exit handler may still call MPI_Finalize. */
+static void report_exit(int status, void *unused)
+{
+    (void)unused;
+    if (remote_port.header != NULL) {
+        report(PORT_EXITED, status);
+    }
+}
+
+/* ---------------------------------------------------------------- attaching */
+
+/* The size of a process's table of descriptors. */
+static int descriptors_of(pid_t pid)
+{
+    static const char field[] = "\nFDSize:";
+    char path[64];
+    char text[1024];
+
+    (void)snprintf(path, sizeof path, "/proc/%d/status", (int)pid);
+    const char *at = cairn_file_read_start(path, text, sizeof text) > 0 ? strstr(text, field) : NULL;
+
+    return at == NULL ? 0 : (int)cairn_leading_i64(at + strlen(field), 0);
+}
+
+/* Returns a descriptor of the companion's port and the start of its header, or -1. No variable can
+ * name it, because the environment may be older than the companion. */
+static int open_port(pid_t companion, port_header *header)
+{
+    const size_t bytes = offsetof(port_header, phase);
+    const int count = descriptors_of(companion);
+
+    for (int number = 0; number < count; number++) {
+        char path[64];
+        char target[64] = "";
+
+        (void)snprintf(path, sizeof path, "/proc/%d/fd/%d", (int)companion, number);
+        if (readlink(path, target, sizeof target - 1) < 0 ||
+            !cairn_starts_with(target, "/memfd:" CAIRN_TREE_DISPOSABLE)) {
+            continue;
+        }
+        int fd = cairn_port_open_file(companion, number);
+
+        if (fd < 0 || (cairn_pread_all(fd, header, bytes, 0) == (ssize_t)bytes && header->magic == PORT_MAGIC)) {
+            return fd;
+        }
+        cairn_close(&fd);
+    }
+    errno = ENOENT;
+    return -1;
+}
+
+static void unmap(void)
+{
+    port_header *header = remote_port.header;
+
+    remote_port.header = NULL;
+    if (header != NULL) {
+        (void)munmap(header, remote_port.layout.bytes);
+    }
+    if (bell_file != NULL) {
+        (void)munmap(bell_file, CAIRN_BELL_FILE_BYTES);
+        bell_file = NULL;
+    }
+}
+
+static bool map(int fd, const port_header *header)
+{
+    void *memory = port_map(NULL, fd, 0, port_layout_for(header->count).bytes);
+
+    if (memory == NULL) {
+        return false;
+    }
+    remote_port = port_at(memory, header->count);
+    int bell_fd = cairn_port_open_file(header->companion, header->bell_fd);
+
+    bell_file = bell_fd < 0 ? NULL : port_map(NULL, bell_fd, 0, CAIRN_BELL_FILE_BYTES);
+    cairn_close(&bell_fd);
+    return bell_file != NULL;
+}
+
+/* Returns NULL, or why it has failed, with errno set or 0. */
+static const char *connect_to(pid_t companion)
+{
+    port_header header;
+    int32_t nobody = 0;
+    int fd = open_port(companion, &header);
+
+    if (fd < 0) {
+        return "cannot reach the rank's companion";
+    }
+    errno = 0;
+    const bool is_mapped = header.version == PORT_VERSION && map(fd, &header);
+
+    cairn_close(&fd);
+    if (!is_mapped) {
+        return errno != 0 ? "cannot map the companion's memory" : "the companion is of another release of Cairn";
+    }
+    rank = header.rank;
+    size = header.count;
+    errno = 0;
+    if (!atomic_compare_exchange_strong(&remote_port.header->pid, &nobody, getpid())) {
+        return "another process of this rank has called MPI_Init, and not MPI_Finalize";
+    }
+    atomic_fetch_add(&remote_port.header->session, 1);
+    report(PORT_INITIALIZED, 0);
+    return NULL;
+}
+
+void remote_attach(void)
+{
+    cairn_agent_defer();
+    const pid_t companion = cairn_agent_owner();
+
+    errno = 0;
+    const char *failure =
+        companion > 0 ? connect_to(companion) : "this library works only under cairn run --transparent";
+    const int cause = errno;
+
+    if (failure != NULL) {
+        unmap();
+    }
+    cairn_agent_allow();
+    if (failure != NULL) {
+        back_abort(CAIRN_EXIT_FAILURE, "MPI_Init: %s%s%s", failure, cause != 0 ? ": " : "",
+                   cause != 0 ? strerror(cause) : "");
+    }
+    if (pthread_atfork(NULL, NULL, unmap) != 0 || on_exit(report_exit, NULL) != 0) {
+        back_abort(CAIRN_EXIT_FAILURE, "MPI_Init: out of memory");
+    }
+}
+
+void remote_detach(void)
+{
+    report(PORT_FINALIZED, 0);
+    atomic_store(&remote_port.header->pid, 0);
+    unmap();
+}
+
+int remote_open_offered(void)
+{
+    const port_header *header = remote_port.header;
+
+    return header == NULL || header->offered_fd < 0 ? -1 : cairn_port_open_file(header->companion, header->offered_fd);
+}
