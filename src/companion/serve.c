@@ -176,6 +176,20 @@ static cairn_status finish_program(loop *l)
     return tell(l, 0, NOTE_DONE, c->program.state);
 }
 
+static void end_on_failure(companion *c)
+{
+    cairn_error cause;
+
+    if (cairn_windows_are_misplaced(c->windows, &cause)) {
+        if (c->incarnation != c->process->launch) { /* a relaunch brings the replaced rank back */
+            fprintf(stderr, "cairn: cannot continue after the recovery in place: %s\n", cause.text);
+            ending_abort(c);
+        }
+        c->program.failure = ending_of_refusal(c, &cause);
+    }
+    ending_declare(c, &c->program.failure);
+}
+
 static cairn_status act_on_program(loop *l)
 {
     companion *const c = l->c;
@@ -188,7 +202,7 @@ static cairn_status act_on_program(loop *l)
         ending_die(c);
         break;
     case PROGRAM_FAILED:
-        ending_declare(c, &c->program.failure);
+        end_on_failure(c);
         break;
     case PROGRAM_RUNS:
     case PROGRAM_LINGERS:

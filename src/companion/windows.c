@@ -346,6 +346,19 @@ cairn_tree_external cairn_windows_external(const cairn_windows *windows)
     return (cairn_tree_external){.id = WINDOW_EXTERNAL, .fd = windows->fd};
 }
 
+bool cairn_windows_are_misplaced(const cairn_windows *windows, cairn_error *cause)
+{
+    const uint32_t missed = windows->host->ranks[windows->rank].missed;
+
+    if (missed != 0) {
+        (void)cairn_fail(cause, CAIRN_E_MISMATCH,
+                         "ranks %" PRIu32 " and %" PRIu32 " call MPI_Win_allocate_shared, and must be on one host as "
+                         "they were when the run began",
+                         missed - 1, windows->rank);
+    }
+    return missed != 0;
+}
+
 /* ---------------------------------------------------------------- a snapshot */
 
 static cairn_status read_memory(const cairn_windows *windows, slice from, void *data, cairn_error *error)

@@ -40,6 +40,10 @@ static bool attach(void)
     if (host->region_bytes > WINDOW_TABLE_BYTES) {
         table = map(window_region(host, back_rank()), WINDOW_TABLE_BYTES);
     }
+    /* An earlier MPI program of this rank may have left windows behind. */
+    for (size_t i = 0; table != NULL && i < host->ranks[back_rank()].entries; i++) {
+        table[i].address = 0;
+    }
     return table != NULL;
 }
 
@@ -86,9 +90,8 @@ static bool is_beside(uint32_t first)
         return true;
     }
     if (host->ranks[first].first_host == host->ranks[back_rank()].first_host) {
-        back_abort(CAIRN_EXIT_AGAIN,
-                   "MPI_Win_allocate_shared: ranks %u and %u shared a host when the run began, and no longer do", first,
-                   back_rank());
+        host->ranks[back_rank()].missed = first + 1;
+        back_abort(CAIRN_EXIT_NO_SNAPSHOT, NULL);
     }
     return false;
 }

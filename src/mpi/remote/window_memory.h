@@ -24,6 +24,7 @@ typedef struct window_rank {
     /* The program's. */
     _Atomic uint32_t is_in_use; /* set before it reads region_bytes, which then never changes */
     _Atomic uint32_t entries;   /* the rest of its table is free */
+    _Atomic uint32_t missed;    /* it aborts, because the rank before this number has left its host */
 } window_rank;
 
 typedef struct window_host {
