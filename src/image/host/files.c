@@ -94,7 +94,7 @@ static int open_regular(const char *path, cairn_file_identity *identity)
     int fd = stat(path, &about) == 0 && S_ISREG(about.st_mode) ? open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK) : -1;
 
     if (fd >= 0 && fstat(fd, &about) == 0) {
-        *identity = cairn_identity_of(&about);
+        *identity = cairn_file_identity_of(&about);
     } else {
         cairn_close(&fd);
     }
@@ -134,7 +134,7 @@ cairn_status cairn_files_add(cairn_tree_files *files, const char *path, uint64_t
     if (path[0] != '/' || cairn_is_name_cache(path) || stat(path, &about) != 0 || !S_ISREG(about.st_mode)) {
         return CAIRN_OK;
     }
-    cairn_file_identity identity = cairn_identity_of(&about);
+    cairn_file_identity identity = cairn_file_identity_of(&about);
     /* The device in /proc/PID/maps is not that of stat(2) on overlayfs and btrfs. */
     if ((!cairn_identity_recall(&identity, &digest) && (fd = open_regular(path, &identity)) < 0) ||
         identity.inode != inode) {

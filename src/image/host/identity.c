@@ -27,7 +27,7 @@ static uint64_t ns_of(struct timespec time)
     return ((uint64_t)time.tv_sec * 1000000000) + (uint64_t)time.tv_nsec;
 }
 
-cairn_file_identity cairn_identity_of(const struct stat *about)
+cairn_file_identity cairn_file_identity_of(const struct stat *about)
 {
     (void)pthread_once(&once, find_host);
     return (cairn_file_identity){.host = this_host,
@@ -94,7 +94,7 @@ cairn_status cairn_identity_digest(int fd, const char *path, cairn_digest *diges
     if (fstat(fd, &about) != 0) {
         return cairn_fail_errno(error, errno, path, "read its attributes");
     }
-    const cairn_file_identity identity = cairn_identity_of(&about);
+    const cairn_file_identity identity = cairn_file_identity_of(&about);
     if (cairn_identity_recall(&identity, digest)) {
         return CAIRN_OK;
     }

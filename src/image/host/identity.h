@@ -11,7 +11,7 @@ typedef struct cairn_file_identity {
     uint64_t host, device, inode, size, modified_ns, changed_ns;
 } cairn_file_identity;
 
-cairn_file_identity cairn_identity_of(const struct stat *about);
+cairn_file_identity cairn_file_identity_of(const struct stat *about);
 bool cairn_identity_equal(const cairn_file_identity *a, const cairn_file_identity *b);
 /* Whether the open file has this size and modification time. Removing or renaming it keeps them. */
 bool cairn_identity_is_unwritten(const cairn_file_identity *identity, int fd);
