@@ -1,5 +1,5 @@
 /* What a snapshot saves of the program, beside the states of the relay and the streams: the captured
- * state "image" and the small state "program". The first has the process image, unless the program has
+ * state "image" and the small states "program" and "journal". The first has the process image, unless the program has
  * ended, and then the rank's slices of shared windows. */
 #include "companion/companion.h"
 
@@ -25,8 +25,6 @@ static cairn_status save_program(void *context, cairn_sink *sink)
     cairn_pack_text(&pack, c->process->run, strlen(c->process->run));
     cairn_pack_u8(&pack, (uint8_t)c->saved.state);
     cairn_pack_u64(&pack, c->saved.age_ms);
-    cairn_pack_u64(&pack, c->saved.position.attempt);
-    cairn_pack_u64(&pack, c->saved.position.generation);
     const cairn_status status = cairn_pack_ok(&pack) ? cairn_sink_write(sink, pack.data, pack.bytes) : CAIRN_E_NOMEM;
     free(pack.data);
     return status;
@@ -51,8 +49,7 @@ static cairn_status load_program(void *context, const void *data, size_t bytes, 
     const uint8_t state = cairn_unpack_u8(&unpack);
     saved_program saved = {.state = (program_state)state, .age_ms = cairn_unpack_u64(&unpack)};
 
-    saved.position.attempt = cairn_unpack_u64(&unpack);
-    saved.position.generation = cairn_unpack_u64(&unpack);
+    saved.position = c->saved.position; /* the state "journal" */
     if (unpack.bad || cairn_unpack_left(&unpack) != 0 || state > PROGRAM_DONE_WITHOUT_MPI) {
         return cairn_fail(&c->refusal, CAIRN_E_CORRUPT, "its state \"program\" is damaged");
     }
@@ -242,7 +239,11 @@ cairn_status capture_protect(companion *c)
                                             .pruned = pruned,
                                             .load = load_image,
                                             .estimate = estimate};
-    const cairn_status status = cairn_protect_callbacks(c->process, "program", save_program, load_program, c, 0, NULL);
+    const uint64_t words = sizeof c->saved.position / sizeof(uint64_t);
+    cairn_status status = cairn_protect_callbacks(c->process, "program", save_program, load_program, c, 0, NULL);
 
+    if (status == CAIRN_OK) { /* `cairn verify` reads it too */
+        status = cairn_protect_array(c->process, "journal", CAIRN_U64, 1, &words, &c->saved.position, NULL);
+    }
     return status == CAIRN_OK ? cairn_protect_captured(c->process, "image", &capturer, c) : status;
 }
