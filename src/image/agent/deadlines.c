@@ -1,0 +1,278 @@
+/* Calls with an absolute deadline, which is a time of the program's clock (clocks.c). */
+#include "image/agent/parts.h"
+#include "image/agent/timing.h"
+
+#include <linux/futex.h>
+#include <pthread.h>
+#include <semaphore.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/timerfd.h>
+#include <unistd.h>
+
+/* Returns the result of `call`, in which `kernel` is the translated deadline. */
+#define UNTIL(clock, given, call)                                                                                      \
+    __extension__({                                                                                                    \
+        cairn_deadline outer_deadline_;                                                                                \
+        const struct timespec *kernel = cairn_deadline_begin(&outer_deadline_, clock, given);                          \
+        const __typeof__(call) returned_ = (call);                                                                     \
+        cairn_deadline_end(&outer_deadline_);                                                                          \
+        returned_;                                                                                                     \
+    })
+
+/* dlsym would find the oldest version of these functions, which has other types. */
+#define NEXT_VERSION(name, version)                                                                                    \
+    __extension__({                                                                                                    \
+        static __typeof__(&(name)) next_;                                                                              \
+        next_ != NULL ? next_ : (next_ = (__typeof__(&(name)))dlvsym(RTLD_NEXT, #name, version));                      \
+    })
+
+CAIRN_EARLY(clock_nanosleep);
+
+static int sleep_once(clockid_t clock, int flags, const struct timespec *time, struct timespec *left)
+{
+    const int failure = next_clock_nanosleep()(cairn_clock_real_id(clock), flags, time, left);
+
+    errno = failure != 0 ? failure : errno;
+    return failure != 0 ? -1 : 0;
+}
+
+CAIRN_WRAPPER int clock_nanosleep(clockid_t clock, int flags, const struct timespec *time, struct timespec *left)
+{
+    const int before = errno;
+    int result = 0;
+
+    if ((flags & TIMER_ABSTIME) != 0) {
+        result = UNTIL(clock, time, CAIRN_REPEAT(sleep_once(clock, flags, kernel, NULL)));
+    } else if (clock == CLOCK_PROCESS_CPUTIME_ID || clock < 0) {
+        struct timespec rest = *time; /* of processor time, which only the kernel can count down */
+
+        result = CAIRN_REPEAT(sleep_once(clock, flags, &rest, &rest));
+        if (result != 0 && left != NULL) {
+            *left = rest;
+        }
+    } else {
+        cairn_countdown countdown = CAIRN_COUNTDOWN(time);
+
+        result = CAIRN_REPEAT(sleep_once(clock, flags, cairn_countdown_next(&countdown), left));
+    }
+    result = result == 0 ? 0 : errno;
+    errno = before;
+    return result;
+}
+
+/* No function tells the clock of a condition variable, and its layout differs between releases of
+ * glibc. So this compares two new ones, to find the bit that does. */
+static clockid_t clock_of(const pthread_cond_t *condition)
+{
+    static _Atomic size_t known; /* the index of a byte times 256, plus the bit */
+
+    if (known == 0) {
+        union {
+            pthread_cond_t condition;
+            unsigned char bytes[sizeof(pthread_cond_t)];
+        } plain, monotonic;
+        pthread_condattr_t attributes;
+
+        (void)pthread_condattr_init(&attributes);
+        (void)pthread_cond_init(&plain.condition, &attributes);
+        (void)pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC);
+        (void)pthread_cond_init(&monotonic.condition, &attributes);
+        for (size_t i = 0; i < sizeof plain.bytes; i++) {
+            if (plain.bytes[i] != monotonic.bytes[i]) {
+                known = (i * 256) + (plain.bytes[i] ^ monotonic.bytes[i]);
+            }
+        }
+    }
+    return (((const volatile unsigned char *)condition)[known / 256] & known) != 0 ? CLOCK_MONOTONIC : CLOCK_REALTIME;
+}
+
+CAIRN_WRAPPER int pthread_cond_timedwait(pthread_cond_t *condition, pthread_mutex_t *mutex, const struct timespec *time)
+{
+    return UNTIL(clock_of(condition), time,
+                 NEXT_VERSION(pthread_cond_timedwait, "GLIBC_2.3.2")(condition, mutex, kernel));
+}
+
+CAIRN_WRAPPER int sem_timedwait(sem_t *semaphore, const struct timespec *time)
+{
+    return CAIRN_REPEAT(CAIRN_NEXT(sem_timedwait)(semaphore, time));
+}
+
+#if __GLIBC_PREREQ(2, 30)
+CAIRN_WRAPPER int sem_clockwait(sem_t *semaphore, clockid_t clock, const struct timespec *time)
+{
+    return UNTIL(clock, time, CAIRN_REPEAT(CAIRN_NEXT(sem_clockwait)(semaphore, clock, kernel)));
+}
+
+CAIRN_WRAPPER int pthread_cond_clockwait(pthread_cond_t *condition, pthread_mutex_t *mutex, clockid_t clock,
+                                         const struct timespec *time)
+{
+    return UNTIL(clock, time, CAIRN_NEXT(pthread_cond_clockwait)(condition, mutex, clock, kernel));
+}
+
+CAIRN_WRAPPER int pthread_mutex_clocklock(pthread_mutex_t *mutex, clockid_t clock, const struct timespec *time)
+{
+    return UNTIL(clock, time, CAIRN_NEXT(pthread_mutex_clocklock)(mutex, clock, kernel));
+}
+
+CAIRN_WRAPPER int pthread_rwlock_clockrdlock(pthread_rwlock_t *lock, clockid_t clock, const struct timespec *time)
+{
+    return UNTIL(clock, time, CAIRN_NEXT(pthread_rwlock_clockrdlock)(lock, clock, kernel));
+}
+
+CAIRN_WRAPPER int pthread_rwlock_clockwrlock(pthread_rwlock_t *lock, clockid_t clock, const struct timespec *time)
+{
+    return UNTIL(clock, time, CAIRN_NEXT(pthread_rwlock_clockwrlock)(lock, clock, kernel));
+}
+#endif
+
+#if __GLIBC_PREREQ(2, 31)
+CAIRN_WRAPPER int pthread_clockjoin_np(pthread_t thread, void **value, clockid_t clock, const struct timespec *time)
+{
+    return UNTIL(clock, time, CAIRN_NEXT(pthread_clockjoin_np)(thread, value, clock, kernel));
+}
+#endif
+
+static clockid_t clock_of_timerfd(int fd)
+{
+    static const char field[] = "clockid: ";
+    char path[48];
+    char text[256];
+
+    (void)snprintf(path, sizeof path, "/proc/thread-self/fdinfo/%d", fd);
+    const char *at = cairn_agent_read(path, text, sizeof text) > 0 ? strstr(text, field) : NULL;
+    return at == NULL ? CLOCK_REALTIME : (clockid_t)cairn_agent_number(at + strlen(field), 10);
+}
+
+/* Zero would disarm the timer. */
+static struct itimerspec translate(clockid_t clock, const struct itimerspec *times)
+{
+    struct itimerspec kernel = {times->it_interval, cairn_time_plus(times->it_value, -cairn_clock_offset(clock))};
+
+    if (times->it_value.tv_sec == 0 && times->it_value.tv_nsec == 0) {
+        return *times;
+    }
+    kernel.it_value.tv_nsec += kernel.it_value.tv_sec == 0 && kernel.it_value.tv_nsec == 0;
+    return kernel;
+}
+
+CAIRN_WRAPPER int timerfd_settime(int fd, int flags, const struct itimerspec *times, struct itimerspec *before)
+{
+    struct itimerspec kernel = *times;
+
+    cairn_agent_defer();
+    if ((flags & TFD_TIMER_ABSTIME) != 0 && cairn_clock_offset(CLOCK_MONOTONIC) != 0) {
+        kernel = translate(clock_of_timerfd(fd), times);
+    }
+    const long result = CAIRN_SYSTEM_CALL(SYS_timerfd_settime, fd, flags, &kernel, before);
+    cairn_agent_allow();
+    return (int)cairn_agent_result(result);
+}
+
+typedef int timer_setter(timer_t timer, int flags, const struct itimerspec *times, struct itimerspec *before);
+
+static timer_setter *next_timer_settime(void)
+{
+    static timer_setter *next;
+
+    if (next == NULL) {
+        void *library = __GLIBC_PREREQ(2, 34) ? RTLD_NEXT : dlopen("librt.so.1", RTLD_NOW);
+
+        next = (timer_setter *)dlvsym(library, "timer_settime", "GLIBC_2.3.3");
+    }
+    return next;
+}
+
+/* No function tells the clock of a POSIX timer. So this sets the timer to a distant deadline, and
+ * finds the clock that is as far from that as the timer is. Returns false with errno set. */
+static bool find_clock(timer_t timer, clockid_t *clock, struct itimerspec *before)
+{
+    static const clockid_t clocks[] = {CLOCK_MONOTONIC, CLOCK_BOOTTIME, CLOCK_REALTIME, CLOCK_PROCESS_CPUTIME_ID};
+    const struct itimerspec distant = {.it_value.tv_sec = INT64_C(1) << 32};
+    struct itimerspec left = {0};
+    int64_t nearest = INT64_MAX;
+
+    if (next_timer_settime()(timer, TIMER_ABSTIME, &distant, before) != 0 ||
+        next_timer_settime()(timer, TIMER_ABSTIME, &distant, &left) != 0) {
+        return false;
+    }
+    for (size_t i = 0; i < sizeof clocks / sizeof clocks[0]; i++) {
+        struct timespec now = {0};
+
+        (void)CAIRN_SYSTEM_CALL(SYS_clock_gettime, clocks[i], &now);
+        const int64_t distance = llabs(now.tv_sec + left.it_value.tv_sec - distant.it_value.tv_sec) / 3;
+        if (distance < nearest) {
+            nearest = distance;
+            *clock = clocks[i];
+        }
+    }
+    return true;
+}
+
+CAIRN_WRAPPER int timer_settime(timer_t timer, int flags, const struct itimerspec *times, struct itimerspec *before)
+{
+    timer_setter *const next = next_timer_settime();
+    clockid_t clock = CLOCK_REALTIME;
+    int result = -1;
+
+    cairn_agent_defer();
+    if ((flags & TIMER_ABSTIME) == 0 || cairn_clock_offset(CLOCK_MONOTONIC) == 0) {
+        result = next(timer, flags, times, before);
+    } else if (find_clock(timer, &clock, before)) {
+        const struct itimerspec kernel = translate(clock, times);
+
+        result = next(timer, flags, &kernel, NULL);
+    }
+    cairn_agent_allow();
+    return result;
+}
+
+static long call_futex(const long *a, const struct timespec *time)
+{
+    return cairn_agent_result(CAIRN_SYSTEM_CALL(SYS_futex, a[0], a[1], a[2], time, a[4], a[5]));
+}
+
+/* The C++ library, Rust and others wait on futexes through syscall(2). */
+static long futex(const long *a)
+{
+    const struct timespec *time = (const struct timespec *)a[3];
+    const int operation = (int)a[1] & ~FUTEX_PRIVATE_FLAG;
+
+    if (operation == FUTEX_WAIT && time != NULL) {
+        cairn_countdown countdown = CAIRN_COUNTDOWN(time);
+
+        return CAIRN_REPEAT(call_futex(a, cairn_countdown_next(&countdown)));
+    }
+    if ((operation & ~FUTEX_CLOCK_REALTIME) == FUTEX_WAIT_BITSET && time != NULL) {
+        return UNTIL(operation == FUTEX_WAIT_BITSET ? CLOCK_MONOTONIC : CLOCK_REALTIME, time,
+                     CAIRN_REPEAT(call_futex(a, kernel)));
+    }
+    return call_futex(a, time);
+}
+
+CAIRN_WRAPPER long syscall(long number, ...)
+{
+    long a[6];
+    long result = 0;
+    va_list arguments;
+
+    va_start(arguments, number);
+    for (int i = 0; i < 6; i++) {
+        a[i] = va_arg(arguments, long);
+    }
+    va_end(arguments);
+    switch (number) {
+    case SYS_futex:
+        return futex(a);
+    case SYS_clock_gettime:
+        return clock_gettime((clockid_t)a[0], (struct timespec *)a[1]);
+    case SYS_nanosleep:
+        return nanosleep((const struct timespec *)a[0], (struct timespec *)a[1]);
+    default:
+        return cairn_agent_syscall(number, a, &result)
+                   ? result
+                   : cairn_agent_result(cairn_system_call(number, a[0], a[1], a[2], a[3], a[4], a[5]));
+    }
+}

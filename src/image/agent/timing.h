@@ -1,0 +1,82 @@
+/* What clocks.c gives to the wrappers of waits (waits.c) and of deadlines (deadlines.c).
+ *
+ * The program's monotonic clocks are the kernel's plus an offset, which a restore sets. */
+#ifndef CAIRN_IMAGE_AGENT_TIMING_H
+#define CAIRN_IMAGE_AGENT_TIMING_H
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <time.h>
+
+#define CAIRN_NS 1000000000
+
+/* Nanoseconds to add to the kernel's clock; 0 for the calendar. */
+int64_t cairn_clock_offset(clockid_t clock);
+/* The kernel's id for a clock that names a thread or a process. */
+clockid_t cairn_clock_real_id(clockid_t clock);
+/* The program's CLOCK_MONOTONIC. */
+int64_t cairn_clock_now(void);
+/* Adds nanoseconds. The result is never negative, and does not overflow. An invalid time stays so. */
+struct timespec cairn_time_plus(struct timespec time, int64_t ns);
+
+typedef struct cairn_deadline {
+    clockid_t clock;
+    struct timespec given;
+} cairn_deadline;
+
+/* Returns the kernel's time for a deadline of the program, in memory of this thread that a restore
+ * corrects. So a C library that repeats its system call reads the right time. Passes NULL on. */
+const struct timespec *cairn_deadline_begin(cairn_deadline *outer, clockid_t clock, const struct timespec *given);
+void cairn_deadline_end(const cairn_deadline *outer);
+
+/* Set when a cut has come as a system call of this thread returned, and no handler of the program. */
+extern _Thread_local volatile bool cairn_was_cut;
+
+/* Evaluates `call`, and sets `cut` to whether a cut has ended it. Signal handlers may nest this. */
+#define CAIRN_WATCH(cut, call)                                                                                         \
+    do {                                                                                                               \
+        const bool outer_ = cairn_was_cut;                                                                             \
+        cairn_was_cut = false;                                                                                         \
+        call;                                                                                                          \
+        (cut) = cairn_was_cut;                                                                                         \
+        cairn_was_cut = outer_;                                                                                        \
+    } while (0)
+
+/* Returns the result of `call`, which is repeated while it fails with EINTR because of a cut. */
+#define CAIRN_REPEAT(call)                                                                                             \
+    __extension__({                                                                                                    \
+        const int errno_ = errno;                                                                                      \
+        __typeof__(call) result_;                                                                                      \
+        for (bool cut_ = true; cut_;) {                                                                                \
+            errno = errno_;                                                                                            \
+            CAIRN_WATCH(cut_, result_ = (call));                                                                       \
+            cut_ = cut_ && result_ == -1 && errno == EINTR;                                                            \
+        }                                                                                                              \
+        result_;                                                                                                       \
+    })
+
+/* A relative timeout, over the repetitions of a call. */
+typedef struct cairn_countdown {
+    const struct timespec *total; /* NULL: none */
+    struct timespec left;
+    int64_t began; /* -1: not yet */
+} cairn_countdown;
+
+#define CAIRN_COUNTDOWN(timeout) ((cairn_countdown){.total = (timeout), .began = -1})
+/* Returns the timeout for the next call: at first the program's own, and then what is left of it. */
+const struct timespec *cairn_countdown_next(cairn_countdown *countdown);
+
+/* Defines next_NAME(), which returns the C library's function, and looks that up when the agent is
+ * loaded: the program may call it first in a signal handler. */
+#define CAIRN_EARLY(name)                                                                                              \
+    static __typeof__(&(name)) next_##name(void)                                                                       \
+    {                                                                                                                  \
+        return CAIRN_NEXT(name);                                                                                       \
+    }                                                                                                                  \
+    __attribute__((constructor)) static void find_##name(void)                                                         \
+    {                                                                                                                  \
+        (void)next_##name();                                                                                           \
+    }                                                                                                                  \
+    extern int cairn_semicolon
+
+#endif
