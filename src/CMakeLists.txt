@@ -127,6 +127,11 @@ endif()
 if(CAIRN_TRANSPARENT)
   cairn_module(image WITHOUT agent keeper loader USES ${xxhash})
   include(image/Tools.cmake)
+  cairn_module(journal PURE core/ WITHOUT tracer USES ${xxhash})
+  add_executable(cairn_tracer journal/tracer/main.c)
+  target_link_libraries(cairn_tracer PRIVATE cairn_serial)
+  target_link_options(cairn_tracer PRIVATE LINKER:--as-needed)
+  cairn_tool(cairn_tracer cairn-tracer)
 endif()
 
 # The data set engine of scan.

@@ -73,4 +73,9 @@ cairn_status cairn_journal_sync(cairn_journal *journal, cairn_error *error);
  * all ranks. Thread-safe. */
 void cairn_journal_prune(cairn_journal *journal, uint64_t oldest_snapshot);
 
+/* Reads all entries that an undo to this position needs, of all ranks. It changes nothing, and the job
+ * may be running. CAIRN_E_CORRUPT, CAIRN_E_VERSION: they cannot be read. CAIRN_E_MISMATCH: the journal
+ * does not reach back to the position. */
+cairn_status cairn_journal_verify(const char *directory, cairn_journal_position position, cairn_error *error);
+
 #endif

@@ -32,6 +32,8 @@ proc src/channel/link_near.c opens another rank's memfd, which has no other name
 proc src/mpi/port/port.c opens another process's memfd
 proc src/mpi/remote/attach.c finds the companion's memfd, and may not allocate meanwhile
 proc src/cli/lab/hosts.c mounts /proc in a new namespace
+proc src/journal/store/disk.h the journal opens the descriptors and directories of the calling threads
+proc src/journal/tracer/main.c examines the descriptor of an interrupted write
 variables src/cli/kv/kv.c names them in its man page
 EXCEPTIONS
 

@@ -1,0 +1,187 @@
+/* The entries of the journal, and what the pure core needs of a file system.
+ *
+ * An entry describes the state before a call, and not the call. It is written before the kernel
+ * runs the call, so it does not matter whether the call then fails, or is never made. The undo does
+ * not replay entries backwards either. It computes the state at the snapshot, compares it with the
+ * present one, and removes the difference. An interrupted undo is therefore simply run again.
+ *
+ * A node is a file, directory or link, whatever its names are. A slot is a name in a directory
+ * node. At the snapshot
+ *   a slot held    what the oldest JN_NAME entry found in it;
+ *   a file's size  was the least that JN_FILE entries found, up to its first truncation;
+ *   a byte was     what the first rank to change it had saved in JN_BYTES.
+ * Only calls that conflict need an order for this. Their stamps give it: a Lamport clock that never
+ * lags behind the time of day. Ranks may extend one file, or write disjoint parts of it, at the same
+ * time and with any skew between their clocks.
+ *
+ * A rank starts afresh at every cut, so the entries after a cut need none before it.
+ *
+ * JN_CHANGE entries also say what the job has left in a file. The undo refuses any other content. */
+#ifndef CAIRN_JOURNAL_CORE_ENTRY_H
+#define CAIRN_JOURNAL_CORE_ENTRY_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <sys/stat.h>
+
+#define JN_END           ((uint64_t)INT64_MAX) /* beyond every offset */
+#define JN_PAYLOAD_BYTES ((size_t)1 << 20)     /* at most, of one entry; and what one digest covers */
+
+/* The same on all hosts, unlike a device number. All zeros: no node. A file system may give the id
+ * of a removed node to a new one. The undo then takes the two for one that was emptied and renamed. */
+typedef struct jn_id {
+    uint64_t volume; /* a digest of the mount point's path; the low four bits are the file type */
+    uint64_t inode;
+} jn_id;
+
+typedef enum jn_kind {
+    JN_ROOT = 1, /* `node` is the mount point whose path is the payload; `digest` is its host */
+    JN_SEEN,     /* the slot (`parent`, payload) holds `node` */
+    JN_NAME,     /* the same, and that is about to change */
+    JN_KEPT,     /* a hard link in the journal's directory keeps `node` */
+    JN_MODE,     /* `node` has `mode`, and that is about to change */
+    JN_FILE,     /* `node` has `size`, `mtime` and a sample with `digest` */
+    JN_BYTES,    /* `node` has the payload at `offset`; a symbolic link has it as its target */
+    JN_CHANGE,   /* `length` bytes at `offset` are about to change, in a file of `size` */
+    JN_ALIAS,    /* an undo has created `node` anew, with the id `parent` */
+    JN_PROCESS,  /* the process `offset`, started at `length`, may be changing files */
+    JN_KINDS
+} jn_kind;
+
+enum {
+    /* JN_ROOT */
+    JN_PRIVATE = 1 << 0, /* other hosts have other files under this path */
+    JN_REMOTE = 1 << 1,  /* a network file system, which may set modification times late */
+    /* JN_NAME, and the JN_SEEN that shows the result */
+    JN_CREATES = 1 << 2,
+    JN_FREES = 1 << 3,   /* JN_NAME: the node loses its last name */
+    JN_REMOVES = 1 << 4, /* JN_NAME: the journal has all that is needed to create the node anew */
+    /* JN_FILE */
+    JN_GUARD = 1 << 5,    /* no change follows; the file is open for writing in a snapshot */
+    JN_STILL = 1 << 6,    /* a guard that was taken while no program ran */
+    JN_NAMELESS = 1 << 7, /* the program has removed the name by which it opened the file */
+    JN_DIGEST = 1 << 8,   /* also JN_CHANGE: `digest` is valid */
+    /* JN_BYTES */
+    JN_ZEROS = 1 << 9, /* there is no payload */
+    /* JN_CHANGE: the call */
+    JN_WRITE = 1 << 10,    /* the file grows to the end of the range */
+    JN_APPEND = 1 << 11,   /* `offset` is right only if nobody else appends */
+    JN_POSITION = 1 << 12, /* `offset` is a file position, which threads may share */
+    JN_RESIZE = 1 << 13,   /* the size becomes `offset` */
+    JN_ANY_SIZE = 1 << 14, /* nothing is known of the new size */
+    JN_UNTIMED = 1 << 15,  /* nor of the new modification time */
+    JN_MAPPED = 1 << 16,   /* the range may change at any time until the next cut */
+    JN_BORN = 1 << 17,     /* the job has created the file */
+    JN_SHRINKS = 1 << 18,  /* bytes that are older than the cut may be cut off */
+    /* JN_CHANGE: added later, in place */
+    JN_DONE = 1 << 19,    /* the call has succeeded entirely */
+    JN_SETTLED = 1 << 20, /* `size` and `mtime` were read after the call */
+    /* JN_CHANGE: of this and earlier changes */
+    JN_OVERLAPPED = 1 << 21, /* another thread's call was unfinished */
+    JN_RESIZED_BY_OTHER = 1 << 22,
+    JN_TOUCHED_BY_OTHER = 1 << 23,
+    JN_MIXED = 1 << 24 /* the entries that this one has replaced were more than writes at offsets */
+};
+
+typedef struct jn_range {
+    uint64_t from, to;
+} jn_range;
+
+typedef struct jn_entry {
+    uint32_t kind, flags;
+    uint64_t stamp;
+    jn_id node, parent;
+    uint64_t offset, length;
+    jn_range replaced; /* JN_CHANGE: covers the ranges of the entries that this one has replaced */
+    uint64_t size;
+    int64_t mtime; /* nanoseconds */
+    uint64_t digest;
+    uint32_t mode;
+    uint32_t payload_bytes;
+} jn_entry;
+
+/* What lstat tells. `mode` is 0 if there is nothing. The `inode` of a symbolic link is combined with
+ * its target, which cannot be changed. */
+typedef struct jn_state {
+    uint64_t device, inode, size;
+    int64_t mtime;
+    uint32_t mode, links;
+} jn_state;
+
+/* A file system. Paths are absolute and of any length. The functions return 0 or an errno. */
+typedef struct jn_files {
+    void *context;
+    uint64_t host;
+    uint64_t (*digest)(const void *data, size_t bytes);
+    /* `fresh`: bypass the caches of a network file system. */
+    int (*look)(void *context, const char *path, bool fresh, jn_state *state);
+    /* Sets JN_PRIVATE and JN_REMOTE for a mount point. */
+    int (*classify)(void *context, const char *path, uint32_t *flags);
+    /* Of a regular file, or the target of a symbolic link. Fewer bytes are read only at the end. */
+    int (*read)(void *context, const char *path, uint64_t offset, void *data, size_t bytes, size_t *got);
+    /* The rest is for the undo. `list` stops when `each` returns false. */
+    int (*list)(void *context, const char *path, bool (*each)(void *argument, const char *name), void *argument);
+    int (*write)(void *context, const char *path, uint64_t offset, const void *data, size_t bytes);
+    int (*resize)(void *context, const char *path, uint64_t size);
+    int (*set_mode)(void *context, const char *path, uint32_t mode);
+    int (*set_time)(void *context, const char *path, int64_t mtime);
+    int (*make)(void *context, const char *path, uint32_t mode, const char *target);
+    int (*link)(void *context, const char *from, const char *to);
+    int (*rename)(void *context, const char *from, const char *to);
+    int (*remove)(void *context, const char *path);
+    int (*sync)(void *context, const char *path);
+} jn_files;
+
+/* Where entries go. After a failure of `put`, `commit` fails. */
+typedef struct jn_log {
+    void *context;
+    uint64_t (*stamp)(void *context);
+    /* Appends if `place` is 0, and otherwise replaces an entry without payload. Returns its place. */
+    uint64_t (*put)(void *context, const jn_entry *entry, const void *payload, uint64_t place);
+    /* Precedes every change of a file. Fails if this writer was fenced. It syncs if it is told to, or if
+     * its last sync is older than JN_LEASE. */
+    int (*commit)(void *context, bool sync);
+    /* Makes a durable hard link to the file with this inode, and returns its path, or NULL. The path
+     * is valid until the next call. */
+    const char *(*keep)(void *context, const char *path, uint64_t inode);
+} jn_log;
+
+#define JN_LEASE INT64_C(10000000000) /* a writer changes files for this long after its last durable entry */
+#define JN_SLACK INT64_C(60000000000) /* for delayed writing, and for the clock of a file server */
+
+static inline jn_id jn_id_of(jn_id volume, const jn_state *state)
+{
+    return state->mode == 0 ? (jn_id){0} : (jn_id){(volume.volume & ~UINT64_C(15)) | (state->mode >> 12), state->inode};
+}
+
+static inline uint32_t jn_type(jn_id id)
+{
+    return (uint32_t)(id.volume & 15) << 12;
+}
+
+static inline uint64_t jn_min(uint64_t a, uint64_t b)
+{
+    return a < b ? a : b;
+}
+
+static inline uint64_t jn_max(uint64_t a, uint64_t b)
+{
+    return a > b ? a : b;
+}
+
+static inline jn_range jn_range_of(const jn_entry *entry)
+{
+    return (jn_range){entry->offset, entry->offset + entry->length};
+}
+
+/* Whether a file can have this size after the change, if there was no other. */
+bool jn_size_follows(const jn_entry *change, uint64_t size);
+
+/* The parts of a file that the digest of JN_FILE covers: all of a small one, and else both ends. */
+void jn_sample(uint64_t size, uint64_t limit, jn_range parts[static 2]);
+
+/* Whether the fields and the payload of a stored entry are possible. */
+bool jn_entry_is_valid(const jn_entry *entry, const char *payload);
+
+#endif

@@ -1,0 +1,322 @@
+/* Finds the nodes of the history in the file system, and checks that the undo can bring back the
+ * snapshot's names without destroying anything that is not the job's. */
+#include "base/array.h"
+#include "journal/core/plan.h"
+
+#include <errno.h>
+
+static jn_reach reach_of(const jn_plan *plan, const jn_node *node)
+{
+    return node->root_item == 0 ? JN_ELSEWHERE : plan->reach(plan->context, &plan->items[node->root_item].entry);
+}
+
+static void report(const jn_plan *plan, jn_fault *fault, uint32_t index, const char *why, char *path)
+{
+    const jn_node *node = &plan->nodes[index];
+
+    if (fault->count++ == 0) {
+        fault->why = why;
+        fault->path = path;
+        fault->source = reach_of(plan, node) == JN_NOWHERE ? plan->items[node->root_item].source + 1 : 0;
+    } else {
+        free(path);
+    }
+}
+
+void jn_blame(jn_plan *plan, uint32_t node, const char *why)
+{
+    if (!plan->nodes[node].is_foreign) {
+        plan->nodes[node].is_foreign = true;
+        report(plan, &plan->fault, node, why, jn_node_path(plan, node));
+    }
+}
+
+static bool enqueue(jn_plan *plan, uint32_t node)
+{
+    uint32_t *last = CAIRN_APPEND(plan->order, plan->order_count, plan->order_capacity);
+
+    if (last == NULL) {
+        return jn_fail(plan, ENOMEM, "plan the undo", NULL);
+    }
+    *last = node;
+    return true;
+}
+
+/* Takes the path over. */
+static bool look(jn_plan *plan, char *path, jn_state *state)
+{
+    const int failure = path == NULL ? ENOMEM : plan->files->look(plan->files->context, path, true, state);
+
+    if (failure != 0) {
+        return jn_fail(plan, failure, "examine", path);
+    }
+    free(path);
+    return true;
+}
+
+static bool locate_in(jn_plan *plan, uint32_t at)
+{
+    jn_slot *slot = &plan->slots[at];
+    jn_state state = {0};
+
+    if (!look(plan, jn_slot_path(plan, at), &state)) {
+        return false;
+    }
+    const jn_id id = jn_id_of(plan->nodes[slot->parent].id, &state);
+
+    if (state.mode == 0 || S_ISSOCK(state.mode)) {
+        return true;
+    }
+    slot->occupant = slot->is_changed ? jn_node_of(plan, id) : jn_table_get(&plan->by_id, id.volume, id.inode);
+    if (slot->occupant == 0) {
+        return !slot->is_changed;
+    }
+    jn_node *node = &plan->nodes[slot->occupant];
+    const bool is_new = node->state.mode == 0;
+
+    node->names += slot->is_changed;
+    node->may_be_new |= slot->creating > 0;
+    node->lost_until = slot->lost_until > node->lost_until ? slot->lost_until : node->lost_until;
+    if (is_new) {
+        node->state = state;
+        node->place = at;
+    }
+    if (node->is_freed && !slot->is_changed) { /* a stranger has the inode of a node that is gone */
+        jn_blame(plan, slot->occupant, "was created by something other than the job");
+    }
+    return !is_new || !S_ISDIR(state.mode) || enqueue(plan, slot->occupant);
+}
+
+static bool locate_kept(jn_plan *plan, jn_node *node, const char *directory)
+{
+    char name[17] = "";
+    jn_state state = {0};
+
+    for (int i = 0; i < 16; i++) {
+        name[i] = "0123456789abcdef"[(node->id.inode >> (60 - (4 * i))) & 15];
+    }
+    if (!look(plan, jn_join(directory, name), &state)) {
+        return false;
+    }
+    if (S_ISREG(state.mode) && state.inode == node->id.inode) {
+        node->names++;
+        node->state = node->state.mode == 0 ? state : node->state;
+        if (node->path == NULL) {
+            node->path = jn_join(directory, name);
+            return node->path != NULL || jn_fail(plan, ENOMEM, "plan the undo", NULL);
+        }
+    }
+    return true;
+}
+
+static bool is_root(const jn_node *node)
+{
+    return jn_type(node->id) == S_IFDIR && node->path != NULL;
+}
+
+static bool locate_root(jn_plan *plan, uint32_t index)
+{
+    jn_node *node = &plan->nodes[index];
+
+    for (uint32_t at = node->first_item; at != 0 && node->path == NULL; at = plan->items[at].next) {
+        if (plan->items[at].entry.kind != JN_ROOT) {
+            continue;
+        }
+        node->path = jn_copy(plan->items[at].text);
+        if (reach_of(plan, node) == JN_HERE && !look(plan, jn_copy(plan->items[at].text), &node->state)) {
+            return false;
+        }
+        node->state.mode = S_ISDIR(node->state.mode) ? node->state.mode : 0;
+        return node->state.mode == 0 || enqueue(plan, index);
+    }
+    return true;
+}
+
+static bool locate(jn_plan *plan)
+{
+    bool ok = true;
+
+    for (uint32_t i = 1; ok && i <= plan->node_count; i++) {
+        ok = locate_root(plan, i);
+    }
+    for (uint32_t i = 0; ok && i < plan->order_count; i++) {
+        for (uint32_t at = plan->nodes[plan->order[i]].first_slot; ok && at != 0; at = plan->slots[at].next) {
+            ok = locate_in(plan, at);
+        }
+    }
+    for (uint32_t i = 1; ok && i <= plan->node_count; i++) {
+        jn_node *node = &plan->nodes[i];
+        uint32_t previous = UINT32_MAX;
+
+        for (uint32_t at = node->first_item; ok && at != 0; at = plan->items[at].next) {
+            const uint32_t source = plan->items[at].source;
+
+            if (plan->items[at].entry.kind == JN_KEPT && source != previous && reach_of(plan, node) == JN_HERE) {
+                ok = locate_kept(plan, node, plan->sources[source].kept);
+                previous = source;
+            }
+        }
+    }
+    return ok;
+}
+
+static bool can_recreate(const jn_plan *plan, const jn_node *node)
+{
+    bool has_target = jn_type(node->id) != S_IFLNK;
+
+    for (uint32_t at = node->first_item; at != 0; at = plan->items[at].next) {
+        has_target |= plan->items[at].entry.kind == JN_BYTES && plan->items[at].text != NULL;
+    }
+    return node->is_removed && node->has_mode && has_target;
+}
+
+/* Lists the nodes of the snapshot's tree in plan->order. */
+static bool find_survivors(jn_plan *plan)
+{
+    bool ok = true;
+
+    plan->order_count = 0;
+    for (uint32_t i = 1; ok && i <= plan->node_count; i++) {
+        jn_node *node = &plan->nodes[i];
+
+        node->survives = node->state.mode != 0 && (is_root(node) || (node->is_nameless && !node->is_target));
+        ok = !node->survives || enqueue(plan, i);
+    }
+    for (uint32_t i = 0; ok && i < plan->order_count; i++) {
+        for (uint32_t at = plan->nodes[plan->order[i]].first_slot; ok && at != 0; at = plan->slots[at].next) {
+            const uint32_t index = plan->slots[at].is_changed ? plan->slots[at].target : plan->slots[at].occupant;
+            jn_node *node = &plan->nodes[index];
+
+            if (index != 0 && !node->survives && (node->state.mode != 0 || can_recreate(plan, node))) {
+                node->survives = true;
+                ok = enqueue(plan, index);
+            }
+        }
+    }
+    return ok;
+}
+
+/* Whether the snapshot has the node, and the undo has work to do on it. Scratch directories on a
+ * host's own disk are often removed when a job ends, and new files in them may go with them. */
+static bool is_needed(const jn_plan *plan, const jn_node *node)
+{
+    if (node->is_target ||
+        (node->is_fixed && node->has_changed_slot && (jn_volume_flags(plan, node) & JN_PRIVATE) == 0)) {
+        return true;
+    }
+    for (uint32_t at = node->first_item; at != 0 && node->is_fixed; at = plan->items[at].next) {
+        if (plan->items[at].entry.kind == JN_FILE) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Whether the file was empty when the job first saw it, or has a name that the undo leaves. */
+static bool may_discard(const jn_plan *plan, const jn_node *node)
+{
+    bool is_born = node->has_size ? node->size == 0 : node->state.size == 0;
+
+    for (uint32_t at = node->first_item; at != 0; at = plan->items[at].next) {
+        is_born |= plan->items[at].entry.kind == JN_CHANGE && (plan->items[at].entry.flags & JN_BORN) != 0;
+    }
+    return is_born || node->state.links > node->names;
+}
+
+static bool check_node(jn_plan *plan, uint32_t index)
+{
+    jn_node *node = &plan->nodes[index];
+    const bool is_found = node->state.mode != 0;
+    const bool is_regular = jn_type(node->id) == S_IFREG;
+    const char *why = NULL;
+    bool is_whole = true;
+
+    node->lost_until = plan->lost_until > node->lost_until ? plan->lost_until : node->lost_until;
+    if (is_regular && (is_found || node->survives) && !jn_find_pieces(plan, node, &is_whole)) {
+        return false;
+    }
+    if (!node->survives && is_needed(plan, node)) {
+        why = is_found ? "was put there or moved by something other than the job"
+                       : "was removed, moved or replaced by something other than the job";
+    } else if (node->survives && !is_whole) {
+        why = "was shortened or removed by something other than the job";
+    } else if (is_found && is_regular && !jn_verify(plan, index, &why)) {
+        return false;
+    }
+    if (why == NULL && is_found && !node->survives && node->place != 0 && node->state.mtime > node->lost_until &&
+        ((node->first_item == 0 && !node->may_be_new) || (is_regular && !may_discard(plan, node)))) {
+        why = "was created or replaced by something other than the job";
+    }
+    if (why != NULL) {
+        jn_blame(plan, index, why);
+    }
+    return true;
+}
+
+typedef struct listing {
+    jn_plan *plan;
+    uint32_t directory;
+} listing;
+
+static bool check_name(void *argument, const char *name)
+{
+    const listing *list = argument;
+    jn_plan *plan = list->plan;
+    const uint32_t slot = jn_slot_of(plan, list->directory, name, false);
+
+    if (slot != 0 && plan->slots[slot].is_changed) {
+        return true;
+    }
+    char *directory = jn_node_path(plan, list->directory);
+
+    plan->nodes[list->directory].is_foreign = true;
+    report(plan, &plan->fault, list->directory, "is not the job's, and lies in a directory that the job has created",
+           directory == NULL ? NULL : jn_join(directory, name));
+    free(directory);
+    return false;
+}
+
+/* A directory that the undo removes must hold only what the undo takes out of it. */
+static bool check_directory(jn_plan *plan, uint32_t index)
+{
+    const jn_node *node = &plan->nodes[index];
+
+    if (!S_ISDIR(node->state.mode) || node->survives || node->names == 0) {
+        return true;
+    }
+    char *path = jn_node_path(plan, index);
+    const int failure =
+        path == NULL ? ENOMEM : plan->files->list(plan->files->context, path, check_name, &(listing){plan, index});
+
+    if (failure != 0) {
+        return jn_fail(plan, failure, "list", path);
+    }
+    free(path);
+    return true;
+}
+
+bool jn_plan_check(jn_plan *plan)
+{
+    plan->buffer = malloc(plan->sample);
+    plan->payload = malloc(JN_PAYLOAD_BYTES);
+    bool ok = (plan->buffer != NULL && plan->payload != NULL) || jn_fail(plan, ENOMEM, "plan the undo", NULL);
+
+    for (size_t i = 0; i < plan->source_count; i++) {
+        const jn_source *source = &plan->sources[i];
+
+        if (source->is_undo && source->is_distant && jn_deadline(source) > plan->lost_until) {
+            plan->lost_until = jn_deadline(source);
+        }
+    }
+    ok = ok && jn_build_history(plan) && locate(plan) && find_survivors(plan);
+    for (uint32_t i = 1; ok && i <= plan->node_count; i++) {
+        const jn_node *node = &plan->nodes[i];
+        const jn_reach reach = reach_of(plan, node);
+
+        ok = reach == JN_ELSEWHERE || (check_node(plan, i) && check_directory(plan, i));
+        if (ok && reach == JN_NOWHERE && !node->is_foreign && !node->is_fixed && !node->is_freed && node->hint != 0) {
+            report(plan, &plan->skipped, i, "stays", jn_node_path(plan, i));
+        }
+    }
+    return ok && (plan->fault.count == 0 || plan->force);
+}

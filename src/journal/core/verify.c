@@ -1,0 +1,378 @@
+/* Tells whether something other than the job has changed a regular file. It compares the file's
+ * size, the digests of what the job has written, the digest of the rest, and the modification time. */
+#include "base/array.h"
+#include "journal/core/plan.h"
+
+#include <errno.h>
+
+#define VERIFIED_BYTES ((uint64_t)16 << 20) /* of the newest writes to a file */
+#define NS_PER_BYTE    1000                 /* the slowest write */
+
+#define RESIZED  "has another size than the job left, so something else has changed it"
+#define EDITED   "has other contents than the job left, so something else has changed it"
+#define MODIFIED "was modified by something other than the job"
+
+typedef struct review {
+    jn_plan *plan;
+    const jn_node *node;
+    char *path;
+    uint32_t *items; /* those that count, the oldest first */
+    size_t count, capacity;
+    bool has_rank, is_shared; /* one rank has changed it; several have */
+    uint32_t rank;
+    uint32_t flags;       /* of all changes */
+    const jn_entry *undo; /* the last step of an interrupted undo */
+    bool is_remote;
+    int64_t deadline;   /* the job has not changed it later */
+    int64_t lost_until; /* data may be lost, of changes before this time */
+    int64_t open_until; /* and entries too */
+    const char *why;
+    bool is_too_long, is_touched;
+    uint64_t verified; /* bytes */
+} review;
+
+static int64_t later(int64_t a, int64_t b)
+{
+    return a > b ? a : b;
+}
+
+static const jn_entry *entry_at(const review *r, size_t i)
+{
+    return &r->plan->items[r->items[i]].entry;
+}
+
+static bool has(const jn_entry *entry, uint32_t flags)
+{
+    return (entry->flags & flags) != 0;
+}
+
+static void add_writer(review *r, const jn_entry *entry, const jn_source *source)
+{
+    const uint64_t duration = has(entry, JN_WRITE) ? jn_min(entry->length, INT32_MAX) * NS_PER_BYTE : 0;
+
+    r->deadline = later(r->deadline, jn_deadline(source) + (int64_t)duration);
+    r->lost_until = later(r->lost_until, source->is_distant ? r->deadline : 0);
+    r->open_until = later(r->open_until, source->is_distant && !source->is_ended ? r->deadline : 0);
+    if (source->is_undo) {
+        r->undo = entry;
+        return;
+    }
+    r->is_shared |= r->has_rank && r->rank != source->rank;
+    r->has_rank = true;
+    r->rank = source->rank;
+    r->flags |= entry->flags;
+}
+
+/* A rank's guard may have been taken while another rank was writing again, so only the writer's count. */
+static bool collect(review *r)
+{
+    const jn_plan *plan = r->plan;
+
+    for (uint32_t at = r->node->first_item; at != 0; at = plan->items[at].next) {
+        const jn_entry *entry = &plan->items[at].entry;
+
+        if (entry->kind == JN_CHANGE || (entry->kind == JN_NAME && has(entry, JN_FREES)) ||
+            (entry->kind == JN_FILE && !has(entry, JN_GUARD))) {
+            add_writer(r, entry, &plan->sources[plan->items[at].source]);
+        }
+    }
+    for (uint32_t at = r->node->first_item; at != 0; at = plan->items[at].next) {
+        const jn_entry *entry = &plan->items[at].entry;
+        const bool is_own = !r->has_rank || (!r->is_shared && plan->sources[plan->items[at].source].rank == r->rank);
+
+        if (entry->kind == JN_CHANGE || (entry->kind == JN_NAME && has(entry, JN_FREES)) ||
+            (entry->kind == JN_FILE && (is_own || !has(entry, JN_GUARD) || has(entry, JN_STILL)))) {
+            if (!CAIRN_RESERVE(r->items, r->capacity, r->count + 1)) {
+                return jn_fail(r->plan, ENOMEM, "plan the undo", NULL);
+            }
+            r->items[r->count++] = at;
+        }
+    }
+    return true;
+}
+
+static bool is_settled(const jn_entry *entry)
+{
+    return entry->kind == JN_FILE || has(entry, JN_SETTLED);
+}
+
+static void compare_size(review *r, const jn_entry *last, uint64_t size)
+{
+    if (last->kind == JN_FILE ? size != last->size : !jn_size_follows(last, size)) {
+        r->why = RESIZED;
+    }
+}
+
+static bool has_exact_time(const review *r, const jn_entry *last)
+{
+    return is_settled(last) && !r->is_remote && (r->flags & JN_MAPPED) == 0;
+}
+
+static void compare_final_time(review *r, const jn_entry *last)
+{
+    const int64_t mtime = r->node->state.mtime;
+
+    if (has_exact_time(r, last)) {
+        r->is_touched |= mtime != last->mtime;
+    } else if ((r->flags & JN_MAPPED) == 0 && mtime > JN_SLACK) {
+        r->is_touched |=
+            is_settled(last) ? mtime - JN_SLACK > last->mtime : mtime > r->deadline && !has(last, JN_UNTIMED);
+    }
+}
+
+/* Reads bytes of the file into `data`. *is_read is false if they are not there, or may not be read. */
+static bool read_range(review *r, jn_range range, char *data, bool *is_read)
+{
+    const jn_files *files = r->plan->files;
+    size_t got = 0;
+    const int failure = files->read(files->context, r->path, range.from, data, range.to - range.from, &got);
+
+    *is_read = failure == 0;
+    memset(data + got, 0, range.to - range.from - got);
+    return failure == 0 || failure == EACCES || jn_fail(r->plan, failure, "read", jn_copy(r->path));
+}
+
+static bool compare_written(review *r, const jn_entry *write)
+{
+    const jn_range range = {write->offset, write->offset + jn_min(write->length, r->plan->sample)};
+    bool is_read = false;
+
+    if (r->verified >= VERIFIED_BYTES || r->why != NULL) {
+        return true;
+    }
+    if (!read_range(r, range, r->plan->buffer, &is_read)) {
+        return false;
+    }
+    if (is_read && (range.to > r->node->state.size ||
+                    r->plan->files->digest(r->plan->buffer, range.to - range.from) != write->digest)) {
+        r->why = EDITED;
+    }
+    r->verified += is_read ? range.to - range.from : 0;
+    return true;
+}
+
+/* The changes of one writer form a chain, in which each finds what the one before has left. */
+static bool review_chain(review *r)
+{
+    const uint64_t size = r->node->state.size;
+    const jn_entry *last = NULL;
+    size_t first = 0; /* entries before it are about an earlier node with this id */
+    bool was_freed = false;
+
+    for (size_t i = 0; i < r->count; i++) {
+        const jn_entry *entry = entry_at(r, i);
+
+        if (entry->kind == JN_NAME) {
+            was_freed = true;
+            continue;
+        }
+        if (was_freed || has(entry, JN_BORN)) {
+            first = i;
+        } else if (entry->kind == JN_FILE && last != NULL) {
+            compare_size(r, last, entry->size);
+            r->is_touched |= has_exact_time(r, last) && entry->mtime != last->mtime;
+        }
+        r->why = has(entry, JN_RESIZED_BY_OTHER) ? RESIZED : r->why;
+        r->is_touched |= has(entry, JN_TOUCHED_BY_OTHER);
+        was_freed = false;
+        last = entry;
+    }
+    if (last == NULL) {
+        return true;
+    }
+    compare_size(r, last, size);
+    compare_final_time(r, last);
+
+    jn_ranges newer = {0};
+    bool ok = true;
+
+    for (size_t i = r->count; ok && (r->flags & JN_MAPPED) == 0 && i-- > first;) {
+        const jn_entry *entry = entry_at(r, i);
+        const bool has_grown = entry == last && !is_settled(entry) && entry->offset >= entry->size &&
+                               size == entry->offset + entry->length;
+
+        if (entry->kind != JN_CHANGE) {
+            continue;
+        }
+        if (has(entry, JN_DIGEST) && (has(entry, JN_DONE) || has_grown) &&
+            !jn_ranges_overlap(&newer, jn_range_of(entry))) {
+            ok = compare_written(r, entry);
+        }
+        if (!jn_ranges_add(&newer, jn_range_of(entry)) || !jn_ranges_add(&newer, entry->replaced)) {
+            ok = jn_fail(r->plan, ENOMEM, "plan the undo", NULL);
+        }
+    }
+    free(newer.items);
+    return ok;
+}
+
+/* Compares the writes that no other change overlaps. */
+static bool review_disjoint(review *r)
+{
+    jn_ranges once = {0};
+    jn_ranges twice = {0};
+    bool ok = true;
+
+    for (size_t i = 0; ok && i < 2 * r->count; i++) {
+        const jn_entry *entry = entry_at(r, i / 2);
+        const jn_range range = i % 2 == 0 ? jn_range_of(entry) : entry->replaced;
+
+        ok = ((!jn_ranges_overlap(&once, range) || jn_ranges_add(&twice, range)) && jn_ranges_add(&once, range)) ||
+             jn_fail(r->plan, ENOMEM, "plan the undo", NULL);
+    }
+    for (size_t i = r->count; ok && i-- > 0;) {
+        const jn_entry *entry = entry_at(r, i);
+
+        if (has(entry, JN_DIGEST) && has(entry, JN_DONE) && !jn_ranges_overlap(&twice, jn_range_of(entry))) {
+            ok = compare_written(r, entry);
+        }
+    }
+    free(once.items);
+    free(twice.items);
+    return ok;
+}
+
+/* Whether the size is within what all calls together can have made of it. */
+static void review_bounds(review *r, uint64_t unfinished_appends)
+{
+    const bool is_positional = (r->flags & (JN_APPEND | JN_MIXED | JN_FREES)) == 0;
+    uint64_t most = r->node->size;
+
+    for (size_t i = 0; i < r->count; i++) {
+        const jn_entry *entry = entry_at(r, i);
+
+        most = jn_max(most, has(entry, JN_WRITE) ? entry->offset + entry->length : 0);
+        most = jn_max(most, has(entry, JN_MIXED) ? 0 : entry->replaced.to);
+        most = jn_max(most, has(entry, JN_RESIZE) ? entry->offset : 0);
+        most = jn_max(most, has(entry, JN_ANY_SIZE) && !is_settled(entry) ? JN_END : 0);
+        most = jn_max(most, is_positional && (r->flags & JN_ANY_SIZE) == 0 && !has(entry, JN_BORN) ? 0 : entry->size);
+    }
+    r->is_too_long = r->node->state.size > most + unfinished_appends;
+}
+
+/* Several ranks or threads have changed the file, in an order that is known only in part. When all
+ * their calls have returned, the last of them has seen the file as it must be now. */
+static bool review_writers(review *r, bool is_chain)
+{
+    const jn_state *state = &r->node->state;
+    jn_table seen = {0};
+    uint64_t appends = 0;
+    bool all_settled = !r->node->may_be_new;
+    bool has_size = false;
+    bool has_time = false;
+    bool ok = true;
+
+    for (size_t i = r->count; ok && i-- > 0;) {
+        const jn_entry *entry = entry_at(r, i);
+        const jn_source *source = &r->plan->sources[r->plan->items[r->items[i]].source];
+
+        if (entry->kind == JN_CHANGE && jn_table_get(&seen, source->rank, 0) == 0) {
+            ok = jn_table_set(&seen, source->rank, 0, 1) || jn_fail(r->plan, ENOMEM, "plan the undo", NULL);
+            all_settled = all_settled && is_settled(entry);
+            appends = jn_min(appends + (has(entry, JN_APPEND) && !is_settled(entry) ? entry->length : 0), JN_END);
+        }
+        has_size |= entry->kind != JN_NAME && is_settled(entry) && entry->size == state->size;
+        has_time |= entry->kind != JN_NAME && is_settled(entry) && entry->mtime == state->mtime;
+    }
+    free(seen.cells);
+    review_bounds(r, appends);
+    if (is_chain) {
+        return ok;
+    }
+    r->why = r->is_too_long || (all_settled && !r->is_remote && !has_size) ? RESIZED : NULL;
+    if ((r->flags & JN_MAPPED) == 0) {
+        r->is_touched =
+            all_settled && !r->is_remote ? !has_time : state->mtime > r->deadline && !(r->flags & JN_UNTIMED);
+    }
+    const bool is_ordered = (r->flags & (JN_APPEND | JN_MIXED | JN_FREES | JN_RESIZE | JN_MAPPED)) == 0 &&
+                            !r->node->is_contended && !r->node->may_be_new;
+
+    return ok && (!is_ordered || review_disjoint(r));
+}
+
+static void review_undo(review *r)
+{
+    const jn_entry *step = r->undo;
+    const uint64_t size = r->node->state.size;
+
+    if (is_settled(step) ? size != step->size
+                         : size != step->size && size != step->offset && (size < step->size || size > step->offset)) {
+        r->why = RESIZED;
+    }
+    compare_final_time(r, step);
+}
+
+/* Compares the file as the undo will leave it with the digest from before the first change. */
+static bool review_rest(review *r, const char **why, bool *is_all)
+{
+    const jn_node *node = r->node;
+    const jn_entry *first = r->count > 0 ? entry_at(r, 0) : NULL;
+    char *data = r->plan->buffer;
+    bool is_read = true;
+    jn_range parts[2];
+
+    if (first == NULL || first->kind != JN_FILE || !has(first, JN_DIGEST) || r->is_shared || !node->survives ||
+        (node->has_size && first->size != node->size)) {
+        return true;
+    }
+    jn_sample(first->size, r->plan->sample, parts);
+    for (size_t i = 0; i < 2 && is_read && parts[i].from < parts[i].to; i++) {
+        if (!read_range(r, parts[i], data, &is_read)) {
+            return false;
+        }
+        for (size_t k = 0; k < node->piece_count; k++) {
+            const jn_range range = node->pieces[k].range;
+            const jn_piece common = {{jn_max(range.from, parts[i].from), jn_min(range.to, parts[i].to)},
+                                     node->pieces[k].item};
+
+            if (common.range.from < common.range.to) {
+                const char *old = jn_read_piece(r->plan, &common);
+
+                if (old == NULL) {
+                    return false;
+                }
+                memcpy(data + (common.range.from - parts[i].from), old, common.range.to - common.range.from);
+            }
+        }
+        data += parts[i].to - parts[i].from;
+    }
+    if (is_read && r->plan->files->digest(r->plan->buffer, (size_t)(data - r->plan->buffer)) != first->digest) {
+        *why = EDITED;
+    }
+    *is_all = is_read && first->size <= r->plan->sample && node->piece_count == 0 &&
+              first->size + r->verified == node->state.size;
+    return true;
+}
+
+bool jn_verify(jn_plan *plan, uint32_t index, const char **why)
+{
+    const jn_node *node = &plan->nodes[index];
+    review r = {.plan = plan,
+                .node = node,
+                .path = jn_node_path(plan, index),
+                .is_remote = (jn_volume_flags(plan, node) & JN_REMOTE) != 0,
+                .open_until = node->lost_until};
+    bool ok = r.path != NULL ? collect(&r) : jn_fail(plan, ENOMEM, "plan the undo", NULL);
+    bool is_all = false;
+
+    if (ok && r.undo != NULL) {
+        review_undo(&r);
+    } else if (ok && r.count > 0) {
+        const bool is_chain =
+            !r.has_rank || (!r.is_shared && (r.flags & JN_OVERLAPPED) == 0 && !node->is_contended && !node->may_be_new);
+
+        ok = review_writers(&r, is_chain) && (!is_chain || review_chain(&r));
+        is_all = is_chain && !node->survives && r.verified == node->state.size;
+    }
+    ok = ok && review_rest(&r, why, &is_all);
+
+    /* A new time alone is no change if every byte is as the job left it. */
+    const char *found = r.why != NULL ? r.why : r.is_touched && !is_all ? MODIFIED : NULL;
+    const bool is_fresh = node->may_be_new && node->state.size == 0;
+    const bool is_lost = node->state.mtime <= r.open_until || (node->state.mtime <= r.lost_until && !r.is_too_long);
+
+    *why = *why != NULL || is_fresh || is_lost ? *why : found;
+    free(r.items);
+    free(r.path);
+    return ok;
+}

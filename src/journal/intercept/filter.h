@@ -1,0 +1,52 @@
+/* The seccomp filter that stops every call which may change a file. */
+#ifndef CAIRN_JOURNAL_INTERCEPT_FILTER_H
+#define CAIRN_JOURNAL_INTERCEPT_FILTER_H
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <sys/syscall.h>
+
+/* Calls that the headers of Linux 4.18 lack, on x86-64. */
+enum { JN_SYS_IO_URING_SETUP = 425, JN_SYS_OPENAT2 = 437, JN_SYS_FCHMODAT2 = 452 };
+#define JN_X32_BIT      0x40000000
+#define JN_FICLONE      0x40049409 /* linux/fs.h cannot be included beside the C library's headers */
+#define JN_FICLONERANGE 0x4020940d
+
+/* The calls that are always stopped, and that never wait for a pipe or a socket. */
+/* clang-format off */
+#define JN_FILE_CALLS(X)                                                                                               \
+    X(SYS_pwrite64) X(SYS_pwritev) X(SYS_copy_file_range) X(SYS_io_submit) X(JN_SYS_IO_URING_SETUP)                    \
+    X(SYS_creat) X(JN_SYS_OPENAT2) X(SYS_truncate) X(SYS_ftruncate) X(SYS_fallocate)                                   \
+    X(SYS_rename) X(SYS_renameat) X(SYS_renameat2) X(SYS_link) X(SYS_linkat) X(SYS_symlink) X(SYS_symlinkat)           \
+    X(SYS_mkdir) X(SYS_mkdirat) X(SYS_mknod) X(SYS_mknodat) X(SYS_unlink) X(SYS_unlinkat) X(SYS_rmdir)                 \
+    X(SYS_chmod) X(SYS_fchmod) X(SYS_fchmodat) X(JN_SYS_FCHMODAT2)                                                     \
+    X(SYS_utime) X(SYS_utimes) X(SYS_futimesat) X(SYS_utimensat)
+/* clang-format on */
+
+/* A call that waits for the journal, laid out as the kernel's seccomp_notif. The messages between the
+ * journal and cairn-tracer have this form too. */
+typedef struct jn_call {
+    uint64_t id;
+    int32_t thread;
+    uint32_t flags;
+    int32_t number;
+    uint32_t architecture;
+    uint64_t instruction;
+    uint64_t arguments[6];
+} jn_call;
+
+/* `flags` of a message to the tracer. It returns the last two when they are done, with an errno in
+ * `number`. */
+enum {
+    JN_RESUME = 1, /* let the thread make its call */
+    JN_TRACE,      /* report the calls of this process and its descendants */
+    JN_SHIELD      /* keep signals from failing the calls of this process that wait for the listener */
+};
+
+/* These install it in the calling thread, and are async-signal-safe. They return -1 with errno set. */
+/* Returns the listener. It needs Linux 5.5, and no other listener among the thread's filters. */
+int jn_filter_with_listener(void);
+/* The calls stop for the thread's tracer. */
+int jn_filter_with_tracer(void);
+
+#endif

@@ -1,0 +1,330 @@
+/* The life of a rank's journal between two undos: watching, cuts and syncs. */
+#include "base/fail.h"
+#include "base/parse.h"
+#include "journal/state.h"
+#include "os/durable.h"
+#include "os/file.h"
+#include "os/proc.h"
+#include "os/thread.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/eventfd.h>
+#include <unistd.h>
+
+cairn_status cairn_journal_open(cairn_journal **out, const cairn_journal_options *options, cairn_error *error)
+{
+    cairn_status status = cairn_make_directories(options->directory, error);
+    cairn_journal *journal = calloc(1, sizeof *journal);
+    char *data = malloc(JN_PAYLOAD_BYTES);
+    char link[JN_LINK_BYTES];
+    struct stat about;
+
+    if (status != CAIRN_OK || journal == NULL || data == NULL ||
+        realpath(options->directory, journal->directory) == NULL || stat(journal->directory, &about) != 0 ||
+        (status = cairn_path_absolute(journal->tools, options->tools, error)) != CAIRN_OK) {
+        status = status != CAIRN_OK ? status : cairn_fail_errno(error, errno, options->directory, "open the journal");
+        free(journal);
+        free(data);
+        return status;
+    }
+    journal->options = *options;
+    journal->data = data;
+    journal->caller = JN_CALLER_CACHE;
+    jn_disk_init(&journal->disk, about.st_dev);
+    journal->recorder = (jn_recorder){.files = &journal->disk.files, .limits = jn_default_limits};
+    for (int i = 0; i < 2; i++) {
+        (void)jn_look_through(jn_link_of(link, getpid(), STDOUT_FILENO + i), false, &journal->streams[i]);
+    }
+    (void)pthread_mutex_init(&journal->syncing, NULL);
+    (void)pthread_mutex_init(&journal->lock, NULL);
+    *out = journal;
+    return CAIRN_OK;
+}
+
+/* Records how the program has left its files, and hands them and the segment over to the next sync. */
+static bool retire_segment(cairn_journal *journal)
+{
+    jn_recorder *recorder = &journal->recorder;
+    bool ok = true;
+
+    jn_finish_calls(journal, true);
+    jn_settle(recorder, true);
+    for (uint32_t i = 0; i < recorder->known_count; i++) {
+        const jn_known *known = &recorder->known[i];
+        const jn_state state = {.device = known->device, .inode = known->id.inode};
+
+        if (jn_type(known->id) == S_IFREG || jn_type(known->id) == S_IFDIR) {
+            ok &= jn_add_named(&journal->unsynced, known->path, &state, known->is_removed || known->is_kept);
+        }
+    }
+    if (!ok) {
+        return false;
+    }
+    jn_recorder_reset(recorder);
+    free(journal->mapped.cells);
+    free(journal->threads.cells);
+    journal->mapped = journal->threads = (jn_table){0};
+    jn_writer_end(journal->retired);
+    journal->retired = journal->writer;
+    journal->writer = NULL;
+    return true;
+}
+
+bool jn_begin_segment(cairn_journal *journal, uint64_t generation, uint64_t attempt)
+{
+    const jn_name name = {"segment", generation, attempt, journal->options.rank};
+    jn_writer *writer = jn_writer_new(journal->directory, name, journal->options.clock, &journal->disk.files);
+
+    if (writer == NULL || !retire_segment(journal)) {
+        free(writer);
+        return false;
+    }
+    journal->writer = writer;
+    journal->recorder.log = &writer->log;
+    return true;
+}
+
+cairn_status cairn_journal_watch(cairn_journal *journal, cairn_error *error)
+{
+    if (journal->writer == NULL || journal->is_watching) {
+        return cairn_fail(error, CAIRN_E_STATE, "the journal watches only once after each undo");
+    }
+    cairn_status status = jn_channel_open(&journal->channel, journal->tools, error);
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    journal->blindness.status = CAIRN_OK;
+    journal->is_closing = false;
+    journal->wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    const int failure = journal->wake < 0 ? errno : cairn_thread_start(&journal->thread, jn_serve, journal);
+    if (failure != 0) {
+        cairn_close(&journal->wake);
+        jn_channel_close(&journal->channel);
+        return cairn_fail_errno(error, failure, "the journal", "start its thread");
+    }
+    journal->is_watching = true;
+    return CAIRN_OK;
+}
+
+int cairn_journal_attach(void *journal)
+{
+    return jn_channel_attach(&((const cairn_journal *)journal)->channel);
+}
+
+void cairn_journal_unwatch(cairn_journal *journal)
+{
+    cairn_journal_release(journal);
+    (void)pthread_mutex_lock(&journal->syncing);
+    (void)pthread_mutex_lock(&journal->lock);
+    if (journal->is_watching) {
+        journal->is_closing = true;
+        (void)eventfd_write(journal->wake, 1);
+        (void)pthread_mutex_unlock(&journal->lock);
+        (void)pthread_join(journal->thread, NULL);
+        (void)pthread_mutex_lock(&journal->lock);
+        journal->is_watching = false;
+        journal->held_count = 0;
+        cairn_close(&journal->wake);
+        jn_channel_close(&journal->channel);
+    }
+    if (!retire_segment(journal)) {
+        sync(); /* there is no memory for the list of files */
+        jn_recorder_reset(&journal->recorder);
+        (void)retire_segment(journal);
+    }
+    jn_writer_end(journal->retired);
+    journal->retired = NULL;
+    jn_caller_forget(&journal->caller);
+    (void)pthread_mutex_unlock(&journal->lock);
+    (void)pthread_mutex_unlock(&journal->syncing);
+}
+
+void cairn_journal_close(cairn_journal *journal)
+{
+    if (journal == NULL) {
+        return;
+    }
+    cairn_journal_unwatch(journal);
+    jn_disk_forget(&journal->disk);
+    jn_free_named(&journal->unsynced);
+    jn_free_named(&journal->open_files);
+    jn_free_named(&journal->long_paths);
+    (void)pthread_mutex_destroy(&journal->syncing);
+    (void)pthread_mutex_destroy(&journal->lock);
+    free(journal->held);
+    free(journal->running);
+    free(journal->data);
+    free(journal);
+}
+
+typedef struct inspection {
+    cairn_journal *journal;
+    cairn_status status;
+    cairn_error *error;
+} inspection;
+
+/* A line of maps has the addresses, permissions, offset, device, inode and path. */
+static void inspect_mappings(inspection *found, pid_t process)
+{
+    char *maps = cairn_proc_read(process, "maps", NULL);
+    char *rest = maps;
+
+    for (char *line; found->status == CAIRN_OK && (line = strsep(&rest, "\n")) != NULL;) {
+        const char *fields[5];
+        uint64_t inode;
+
+        for (size_t i = 0; i < 5; i++) {
+            fields[i] = strsep(&line, " ");
+        }
+        if (line != NULL && strchr(fields[1], 's') != NULL && cairn_take_u64(&fields[4], &inode) &&
+            jn_table_get(&found->journal->mapped, inode, 0) != 0 && strstr(line, " (deleted)") == NULL) {
+            found->status =
+                cairn_fail(found->error, CAIRN_E_STATE,
+                           "the program has mapped %s shared and may write to it, which the journal cannot see",
+                           line + strspn(line, " "));
+        }
+    }
+    free(maps);
+}
+
+static void inspect(void *context, pid_t process)
+{
+    inspection *found = context;
+    cairn_journal *journal = found->journal;
+    char directory[JN_LINK_BYTES];
+    char link[CAIRN_PATH_BYTES];
+
+    if (journal->mapped.count > 0) {
+        inspect_mappings(found, process);
+    }
+    (void)snprintf(directory, sizeof directory, JN_PROC "/%d/fd", process);
+    CAIRN_DIR_EACH(entry, directory) {
+        jn_place place = {0};
+        struct stat about;
+
+        /* The mode of the link is that of the descriptor. */
+        if (fstatat(entry.fd, entry.name, &about, AT_SYMLINK_NOFOLLOW) == 0 && (about.st_mode & S_IWUSR) != 0 &&
+            jn_look_through(cairn_path_join(link, directory, entry.name), false, &place.state) == 0 &&
+            S_ISREG(place.state.mode) && jn_find_open_file(journal, link, &place) == 0 && place.path != NULL &&
+            jn_rolls_back(journal, &place) && !jn_add_named(&journal->open_files, place.path, &place.state, false)) {
+            found->status = cairn_fail(found->error, CAIRN_E_NOMEM, "no memory for the journal");
+        }
+        jn_place_free(&place);
+    }
+}
+
+static cairn_status cut(cairn_journal *journal, uint64_t attempt, cairn_error *error)
+{
+    inspection found = {journal, CAIRN_OK, error};
+
+    if (journal->writer == NULL || attempt <= journal->writer->name.attempt) {
+        return cairn_fail(error, CAIRN_E_INVALID, "the journal cannot be cut for attempt %" PRIu64 " now", attempt);
+    }
+    if (journal->is_watching && journal->blindness.status != CAIRN_OK) {
+        return cairn_fail(error, CAIRN_E_STATE, "%s", journal->blindness.text);
+    }
+    jn_free_named(&journal->open_files);
+    if (journal->is_watching && journal->channel.first > 0) {
+        jn_each_process(journal->channel.first, inspect, &found);
+    }
+    if (found.status == CAIRN_OK && !jn_begin_segment(journal, journal->writer->name.generation, attempt)) {
+        return cairn_fail(error, CAIRN_E_NOMEM, "no memory for the journal");
+    }
+    return found.status;
+}
+
+cairn_status cairn_journal_cut(cairn_journal *journal, uint64_t attempt, cairn_journal_position *position,
+                               cairn_error *error)
+{
+    cairn_journal_release(journal);
+    (void)pthread_mutex_lock(&journal->lock);
+    const cairn_status status = cut(journal, attempt, error);
+    if (status == CAIRN_OK) {
+        journal->is_holding = true;
+        *position = (cairn_journal_position){attempt, journal->writer->name.generation};
+    }
+    (void)pthread_mutex_unlock(&journal->lock);
+    return status;
+}
+
+/* Only now do the files that other ranks write stand still too. A guard that cannot be taken leaves
+ * its file unchecked until the rank changes it; one that cannot be written fails the next change. */
+void cairn_journal_release(cairn_journal *journal)
+{
+    (void)pthread_mutex_lock(&journal->lock);
+    if (journal->is_holding) {
+        for (size_t i = 0; i < journal->open_files.count; i++) {
+            (void)jn_note_guard(&journal->recorder, journal->open_files.items[i].path, 0);
+        }
+        jn_disk_forget(&journal->disk);
+        journal->is_holding = false;
+        if (journal->is_watching) {
+            (void)eventfd_write(journal->wake, 1);
+        }
+    }
+    (void)pthread_mutex_unlock(&journal->lock);
+}
+
+/* A file that is no longer under its path has been renamed, and is synced with its file system. */
+static cairn_status sync_files(const jn_files *files, const jn_named_list *list, cairn_error *error)
+{
+    jn_table volumes = {0};
+    cairn_status status = CAIRN_OK;
+
+    for (size_t i = 0; status == CAIRN_OK && i < list->count; i++) {
+        const jn_named *file = &list->items[i];
+        jn_state state;
+        int failure = 0;
+
+        if (jn_table_get(&volumes, file->device, 0) != 0) {
+            continue;
+        }
+        if (files->look(files->context, file->path, false, &state) == 0 && state.mode != 0 &&
+            state.inode == file->inode) {
+            failure = jn_sync_path(file->path);
+        }
+        /* It may also have been renamed just now. */
+        if (failure == 0 && !file->may_be_gone &&
+            (files->look(files->context, file->path, false, &state) != 0 || state.mode == 0 ||
+             state.inode != file->inode)) {
+            failure = jn_sync_volume(file->path, file->device);
+            (void)jn_table_set(&volumes, file->device, 0, 1);
+        }
+        status = failure == 0 ? CAIRN_OK : cairn_fail_errno(error, failure, file->path, "sync");
+    }
+    free(volumes.cells);
+    return status;
+}
+
+cairn_status cairn_journal_sync(cairn_journal *journal, cairn_error *error)
+{
+    (void)pthread_mutex_lock(&journal->syncing);
+    (void)pthread_mutex_lock(&journal->lock);
+    jn_named_list list = journal->unsynced;
+    jn_writer *retired = journal->retired;
+    journal->unsynced = (jn_named_list){0};
+    journal->retired = NULL;
+    (void)pthread_mutex_unlock(&journal->lock);
+
+    jn_writer_end(retired);
+    const cairn_status status = sync_files(&journal->disk.files, &list, error);
+
+    (void)pthread_mutex_lock(&journal->lock);
+    for (size_t i = 0; status != CAIRN_OK && i < list.count; i++) { /* for the next attempt */
+        const jn_state state = {.device = list.items[i].device, .inode = list.items[i].inode};
+
+        if (!jn_add_named(&journal->unsynced, list.items[i].path, &state, list.items[i].may_be_gone)) {
+            sync();
+            break;
+        }
+    }
+    (void)pthread_mutex_unlock(&journal->lock);
+    (void)pthread_mutex_unlock(&journal->syncing);
+    jn_free_named(&list);
+    return status;
+}

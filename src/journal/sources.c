@@ -1,0 +1,230 @@
+/* Chooses the files of the journal that an undo needs, reads them, and removes them. */
+#include "base/fail.h"
+#include "base/parse.h"
+#include "journal/state.h"
+#include "os/dir.h"
+#include "os/durable.h"
+#include "os/file.h"
+#include "os/path.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+jn_name jn_name_of(const jn_source *source)
+{
+    return (jn_name){source->is_undo ? "undo" : "segment", source->generation, source->attempt, source->rank};
+}
+
+static jn_source source_of(jn_name name)
+{
+    return (jn_source){
+        .generation = name.generation, .attempt = name.attempt, .rank = name.rank, .is_undo = jn_is(name, "undo")};
+}
+
+static cairn_status add_source(jn_sources *sources, jn_name name, const uint64_t *boots, size_t boot_count,
+                               cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+    jn_source *source = &sources->items[sources->count];
+    jn_header *header = &sources->headers[sources->count];
+
+    *source = source_of(name);
+    const cairn_status status = jn_read_header(sources->directory, name, header, &source->mtime, error);
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    source->is_started = (header->flags & JN_STARTED) != 0;
+    source->is_done = (header->flags & JN_FINISHED) != 0;
+    source->is_ended = (header->flags & JN_ENDED) != 0;
+    source->is_distant = true;
+    for (size_t i = 0; i < boot_count; i++) {
+        source->is_distant &= boots[i] != header->boot;
+    }
+    name.kind = "kept";
+    source->kept = jn_copy(jn_path(path, sources->directory, name));
+    sources->count++;
+    return source->kept != NULL ? CAIRN_OK : cairn_fail_errno(error, ENOMEM, sources->directory, "read");
+}
+
+static cairn_status read_pruned(const char *directory, uint64_t *oldest, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+    char line[32];
+
+    *oldest = 0;
+    if (!cairn_file_read_line(cairn_path_join(path, directory, "pruned"), line, sizeof line)) {
+        return errno == ENOENT ? CAIRN_OK : cairn_fail_errno(error, errno, path, "read");
+    }
+    return cairn_parse_u64(line, 0, UINT64_MAX, oldest) ? CAIRN_OK
+                                                        : cairn_fail(error, CAIRN_E_CORRUPT, "%s: damaged", path);
+}
+
+static cairn_status check_reach(const jn_sources *sources, const jn_listing *listing, size_t undos, cairn_error *error)
+{
+    const cairn_journal_position position = sources->position;
+    char path[CAIRN_PATH_BYTES];
+    uint64_t oldest;
+    const cairn_status status = read_pruned(sources->directory, &oldest, error);
+    bool has_begun = position.generation == 0;
+
+    for (size_t i = 0; i < undos; i++) {
+        has_begun |= sources->items[i].generation == position.generation && sources->items[i].is_done;
+    }
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    if (!has_begun || position.attempt < oldest) {
+        return cairn_fail(error, CAIRN_E_MISMATCH,
+                          "the journal of the program's files no longer reaches back that far");
+    }
+    if (jn_is_abandoned(position.generation, position.attempt, sources->items, undos)) {
+        return cairn_fail(error, CAIRN_E_MISMATCH, "the program's files were rolled back to an older snapshot before");
+    }
+    for (size_t i = 0; i < listing->count; i++) {
+        const jn_source source = source_of(listing->names[i]);
+        char reason[300];
+
+        if (jn_is(listing->names[i], "broken") &&
+            jn_use_of(&source, position.attempt, sources->items, undos) != JN_USE_NOTHING) {
+            (void)cairn_file_read_line(jn_path(path, sources->directory, listing->names[i]), reason, sizeof reason);
+            return cairn_fail(error, CAIRN_E_MISMATCH, "rank %" PRIu32 " has changed files without a record (%s)",
+                              source.rank, reason[0] != '\0' ? reason : "the journal could not be written");
+        }
+    }
+    return CAIRN_OK;
+}
+
+cairn_status jn_find_sources(jn_sources *sources, const uint64_t *boots, size_t boot_count, cairn_error *error)
+{
+    jn_listing listing;
+    cairn_status status = jn_list(sources->directory, &listing, error);
+    const size_t most = listing.count + 1;
+
+    sources->items = calloc(most, sizeof *sources->items);
+    sources->headers = calloc(most, sizeof *sources->headers);
+    sources->uses = calloc(most, sizeof *sources->uses);
+    if (sources->items == NULL || sources->headers == NULL || sources->uses == NULL) {
+        free(listing.names);
+        return cairn_fail_errno(error, ENOMEM, sources->directory, "read");
+    }
+    for (size_t i = 0; status == CAIRN_OK && i < listing.count; i++) {
+        if (jn_is(listing.names[i], "undo") && listing.names[i].generation < sources->generation) {
+            status = add_source(sources, listing.names[i], boots, boot_count, error);
+        }
+    }
+    const size_t undos = sources->count;
+
+    for (size_t i = 0; status == CAIRN_OK && i < listing.count; i++) {
+        const jn_source source = source_of(listing.names[i]);
+
+        if (jn_is(listing.names[i], "segment") && source.generation < sources->generation &&
+            jn_use_of(&source, sources->position.attempt, sources->items, undos) != JN_USE_NOTHING) {
+            status = add_source(sources, listing.names[i], boots, boot_count, error);
+        }
+    }
+    for (size_t i = 0; i < sources->count; i++) {
+        sources->uses[i] = jn_use_of(&sources->items[i], sources->position.attempt, sources->items, undos);
+    }
+    status = status == CAIRN_OK ? check_reach(sources, &listing, undos, error) : status;
+    free(listing.names);
+    return status;
+}
+
+cairn_status jn_read_source(const jn_sources *sources, size_t index, jn_each each, void *context, cairn_error *error)
+{
+    const jn_source *source = &sources->items[index];
+
+    return sources->uses[index] == JN_USE_NOTHING
+               ? CAIRN_OK
+               : jn_read_entries(sources->directory, jn_name_of(source), &sources->headers[index],
+                                 source->is_distant && !source->is_ended, each, context, error);
+}
+
+void jn_free_sources(jn_sources *sources)
+{
+    for (size_t i = 0; i < sources->count; i++) {
+        free(sources->items[i].kept);
+    }
+    free(sources->items);
+    free(sources->headers);
+    free(sources->uses);
+    *sources =
+        (jn_sources){.directory = sources->directory, .position = sources->position, .generation = sources->generation};
+}
+
+void jn_remove_segments(const char *directory, const jn_listing *listing, uint64_t generation, uint64_t first,
+                        uint64_t end)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    for (size_t i = 0; i < listing->count; i++) {
+        const jn_name name = listing->names[i];
+
+        if (!jn_is(name, "undo") && name.generation < generation && name.attempt >= first && name.attempt < end) {
+            (void)cairn_remove_tree(jn_path(path, directory, name), NULL);
+        }
+    }
+}
+
+static bool write_pruned(const char *directory, uint64_t oldest)
+{
+    char path[CAIRN_PATH_BYTES];
+    char line[32];
+    const int bytes = snprintf(line, sizeof line, "%" PRIu64 "\n", oldest);
+
+    return cairn_replace_file(cairn_path_join(path, directory, "pruned"), line, (size_t)bytes, NULL) == CAIRN_OK;
+}
+
+void jn_forget_pruning(const char *directory, uint64_t attempt)
+{
+    (void)write_pruned(directory, attempt); /* and no further, as the older entries may no longer fit */
+}
+
+/* What fails here is tried again after the next snapshot. */
+void cairn_journal_prune(cairn_journal *journal, uint64_t oldest_snapshot)
+{
+    jn_listing listing = {0};
+    uint64_t oldest = 0;
+    uint64_t end = 0;
+
+    if (journal->options.rank != 0) {
+        return;
+    }
+    (void)pthread_mutex_lock(&journal->syncing);
+    if (read_pruned(journal->directory, &oldest, NULL) == CAIRN_OK) {
+        (void)jn_list(journal->directory, &listing, NULL);
+    }
+    for (size_t i = 0; i < listing.count; i++) {
+        if (!jn_is(listing.names[i], "undo") && listing.names[i].attempt < oldest_snapshot) {
+            end = jn_max(end, listing.names[i].attempt + 1);
+        }
+    }
+    if (end > oldest && !write_pruned(journal->directory, end)) {
+        end = oldest;
+    }
+    jn_remove_segments(journal->directory, &listing, UINT64_MAX, 0, end);
+    (void)pthread_mutex_unlock(&journal->syncing);
+    free(listing.names);
+}
+
+static cairn_status ignore(void *context, const jn_entry *entry, const char *payload, uint64_t place,
+                           cairn_error *error)
+{
+    (void)context, (void)entry, (void)payload, (void)place, (void)error;
+    return CAIRN_OK;
+}
+
+cairn_status cairn_journal_verify(const char *directory, cairn_journal_position position, cairn_error *error)
+{
+    jn_sources sources = {.directory = directory, .position = position, .generation = UINT64_MAX};
+    cairn_status status = jn_find_sources(&sources, NULL, 0, error);
+
+    for (size_t i = 0; status == CAIRN_OK && i < sources.count; i++) {
+        status = jn_read_source(&sources, i, ignore, NULL, error);
+    }
+    jn_free_sources(&sources);
+    return status;
+}
