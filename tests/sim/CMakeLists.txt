@@ -66,6 +66,8 @@ simulator(deadlock 1000 3000 ${detectors})
 simulator(recovery 1000 10000 $<TARGET_OBJECTS:cairn_recovery>)
 simulator(partner 1000 10000 $<TARGET_OBJECTS:cairn_recovery>)
 simulator(match 1000 3000 $<TARGET_OBJECTS:cairn_mpi_match>)
+cairn_objects(stamped mpi_port /stamped)
+simulator(lanes 500 2000 ${stamped})
 simulator(exclusion 1000 3000 $<TARGET_OBJECTS:cairn_exclusion>)
 simulator(commit 1000 1000 $<TARGET_OBJECTS:cairn_paxos> $<TARGET_OBJECTS:cairn_replication_txn>)
 

@@ -127,9 +127,7 @@ static cairn_status forward(cairn_relay *relay)
 
 bool cairn_relay_is_drained(const cairn_relay *relay)
 {
-    stamped_record record;
-
-    return relay->send_count == 0 && stamped_peek(&relay->own.up, relay->cursor, &record) == STAMPED_EMPTY;
+    return relay->send_count == 0 && stamped_head(&relay->own.up) == relay->cursor;
 }
 
 /* ---------------------------------------------------------------- to the program */

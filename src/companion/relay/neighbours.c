@@ -30,10 +30,10 @@ void relay_stamp(cairn_relay *relay, uint64_t attempt)
 
     relay->stamp = attempt;
     for (size_t i = 0; i < relay->neighbour_count; i++) {
-        const relay_neighbour *other = &relay->neighbours[i];
+        relay_neighbour *other = &relay->neighbours[i];
 
-        stamped_stamp(port_control(other->front, layout, relay->rank), STAMPED_WRITER, attempt);
-        stamped_stamp(port_control(relay->own.header, layout, other->rank), STAMPED_READER, attempt);
+        (void)stamped_stamp(port_control(other->front, layout, relay->rank), STAMPED_WRITER, attempt);
+        other->head = stamped_stamp(port_control(relay->own.header, layout, other->rank), STAMPED_READER, attempt);
     }
 }
 
@@ -79,9 +79,8 @@ static void list_lanes(cairn_relay *relay)
 
     for (uint32_t i = 0; i < relay->count; i++) {
         const stamped_lane lane = port_lane(&relay->own, i);
-        stamped_record record;
 
-        if (relay->own.cards[i].pid != 0 || stamped_peek(&lane, stamped_tail(&lane), &record) != STAMPED_EMPTY) {
+        if (relay->own.cards[i].pid != 0 || stamped_tail(&lane) != stamped_head(&lane)) {
             relay->own.polled[header->polled_count++] = i;
         }
     }

@@ -18,6 +18,7 @@ enum { RELAY_PORT, RELAY_BELL, RELAY_EXTERNALS };
 typedef struct relay_neighbour {
     uint32_t rank;
     port_header *front; /* of its port */
+    uint32_t head;      /* of the lane from it, at the last stamp */
 } relay_neighbour;
 
 /* A piece that MPI still reads from `up`. */
@@ -46,7 +47,7 @@ struct cairn_relay {
     cairn_tree_external externals[RELAY_EXTERNALS];
 
     /* neighbours.c */
-    relay_neighbour *neighbours;
+    relay_neighbour *neighbours; /* by rising rank */
     size_t neighbour_count, neighbour_capacity;
     uint32_t local_rank, local_count; /* among the ranks of this host */
     uint64_t stamp;

@@ -161,8 +161,8 @@ cairn_status cairn_relay_begin(cairn_relay *relay)
 
     /* A put into `up` that the cut has interrupted fails at these new stamps, and starts again. */
     for (stamped_side side = STAMPED_WRITER; side <= STAMPED_READER; side++) {
-        stamped_stamp(&header->up, side, header->epoch);
-        stamped_stamp(&header->down, side, header->epoch);
+        (void)stamped_stamp(&header->up, side, header->epoch);
+        (void)stamped_stamp(&header->down, side, header->epoch);
     }
     relay_stamp(relay, passed_attempt(relay->process));
     return CAIRN_OK;

@@ -32,16 +32,32 @@ static void write_u32(writer *out, uint32_t value)
     write_bytes(out, &value, sizeof value);
 }
 
-static void write_lane(writer *out, const stamped_lane *lane, uint32_t from)
+static void write_lane(writer *out, const stamped_lane *lane, uint32_t tail, uint32_t head)
 {
     stamped_contents contents;
 
-    if (!stamped_describe(lane, from, &contents)) {
+    if (!stamped_describe(lane, tail, head, &contents)) {
         out->status = CAIRN_E_CORRUPT;
     }
     write_bytes(out, &contents, sizeof contents);
     write_bytes(out, lane->data + contents.tail, contents.first);
     write_bytes(out, lane->data, contents.second);
+}
+
+static void write_lanes(writer *out, const cairn_relay *relay)
+{
+    size_t next = 0; /* neighbour */
+
+    for (uint32_t i = 0; i < relay->count; i++) {
+        const stamped_lane lane = port_lane(&relay->own, i);
+        const bool is_neighbour = next < relay->neighbour_count && relay->neighbours[next].rank == i;
+        const uint32_t head = is_neighbour ? relay->neighbours[next++].head : stamped_head(&lane);
+
+        if (head != 0) {
+            write_u32(out, i);
+            write_lane(out, &lane, stamped_tail(&lane), head);
+        }
+    }
 }
 
 cairn_status relay_save(void *context, cairn_sink *sink)
@@ -58,17 +74,9 @@ cairn_status relay_save(void *context, cairn_sink *sink)
     write_u32(&out, (uint32_t)header->pid);
     write_u32(&out, header->session);
     write_bytes(&out, &clock, sizeof clock);
-    write_lane(&out, &relay->own.up, relay->cursor);
-    write_lane(&out, &relay->own.down, stamped_tail(&relay->own.down));
-    for (uint32_t i = 0; i < relay->count; i++) {
-        const stamped_lane lane = port_lane(&relay->own, i);
-        stamped_record record;
-
-        if (stamped_tail(&lane) != 0 || stamped_peek(&lane, 0, &record) != STAMPED_EMPTY) {
-            write_u32(&out, i);
-            write_lane(&out, &lane, stamped_tail(&lane));
-        }
-    }
+    write_lane(&out, &relay->own.up, relay->cursor, stamped_head(&relay->own.up));
+    write_lane(&out, &relay->own.down, stamped_tail(&relay->own.down), stamped_head(&relay->own.down));
+    write_lanes(&out, relay);
     write_u32(&out, END);
     for (const relay_parcel *parcel = relay->backlog; parcel != NULL; parcel = parcel->next) {
         write_u32(&out, parcel->bytes);

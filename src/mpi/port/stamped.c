@@ -164,7 +164,7 @@ stamped_peek_stage stamped_peek(const stamped_lane *lane, uint32_t at, stamped_r
 
 /* ---------------------------------------------------------------- the companions */
 
-void stamped_stamp(stamped_control *control, stamped_side side, uint64_t attempt)
+uint32_t stamped_stamp(stamped_control *control, stamped_side side, uint64_t attempt)
 {
     const unsigned shift = side == STAMPED_WRITER ? HEAD_BITS : HEAD_BITS + STAMP_BITS;
     const uint64_t stamp = 1 + (attempt % STAMP_MASK);
@@ -172,23 +172,31 @@ void stamped_stamp(stamped_control *control, stamped_side side, uint64_t attempt
 
     while (!atomic_compare_exchange_weak(&control->state, &state, (state & ~(STAMP_MASK << shift)) | stamp << shift)) {
     }
+    return head_of(state);
 }
 
-bool stamped_describe(const stamped_lane *lane, uint32_t at, stamped_contents *contents)
+uint32_t stamped_head(const stamped_lane *lane)
+{
+    return head_of(atomic_load(&lane->control->state));
+}
+
+bool stamped_describe(const stamped_lane *lane, uint32_t tail, uint32_t head, stamped_contents *contents)
 {
     stamped_record record;
     bool has_wrapped = false;
 
-    *contents = (stamped_contents){.tail = at};
-    for (; stamped_peek(lane, at, &record) == STAMPED_FOUND; at = record.end) {
+    *contents = (stamped_contents){.tail = tail, .head = head};
+    for (uint32_t at = tail; at != head; at = record.end) {
+        if (stamped_peek(lane, at, &record) != STAMPED_FOUND || (record.at != at && has_wrapped)) {
+            return false;
+        }
         if (record.at != at) {
             contents->first += LENGTH_BYTES;
             has_wrapped = true;
         }
         *(has_wrapped ? &contents->second : &contents->first) += record.end - record.at;
     }
-    contents->head = at;
-    return record.stage == STAMPED_EMPTY;
+    return true;
 }
 
 bool stamped_restore(const stamped_lane *lane, const stamped_contents *contents, const void *bytes)
@@ -204,5 +212,6 @@ bool stamped_restore(const stamped_lane *lane, const stamped_contents *contents,
     memcpy(lane->data, (const char *)bytes + contents->first, contents->second);
     atomic_store(&lane->control->tail, contents->tail);
     atomic_store(&lane->control->state, contents->head);
-    return stamped_describe(lane, contents->tail, &found) && memcmp(&found, contents, sizeof found) == 0;
+    return stamped_describe(lane, contents->tail, contents->head, &found) &&
+           memcmp(&found, contents, sizeof found) == 0;
 }

@@ -113,8 +113,9 @@ static inline void stamped_release(const stamped_lane *lane, uint32_t end)
 
 typedef enum stamped_side { STAMPED_WRITER, STAMPED_READER } stamped_side;
 
-/* This side has recorded the attempt, or will never record it or an earlier one. */
-void stamped_stamp(stamped_control *control, stamped_side side, uint64_t attempt);
+/* This side has recorded the attempt, or will never record it or an earlier one. Returns the head at
+ * that instant, where the reader's cut ends: a writer that has recorded already may put more at once. */
+uint32_t stamped_stamp(stamped_control *control, stamped_side side, uint64_t attempt);
 
 /* The records from `tail` to `head`: `first` bytes at the tail, then `second` bytes at offset 0. */
 typedef struct stamped_contents {
@@ -122,8 +123,9 @@ typedef struct stamped_contents {
     uint32_t first, second;
 } stamped_contents;
 
-/* Describes the records from `at` on, while none can be published. false: the lane is damaged. */
-bool stamped_describe(const stamped_lane *lane, uint32_t at, stamped_contents *contents);
+uint32_t stamped_head(const stamped_lane *lane);
+/* Describes the records between these two, while none is released. false: the lane is damaged. */
+bool stamped_describe(const stamped_lane *lane, uint32_t tail, uint32_t head, stamped_contents *contents);
 /* Fills a lane that is all zeros with the bytes of both parts; it stays shut. false: they are not
  * valid contents. */
 bool stamped_restore(const stamped_lane *lane, const stamped_contents *contents, const void *bytes);
