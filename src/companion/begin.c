@@ -3,6 +3,7 @@
  * is reported once, and one that the check finds leaves the files untouched. */
 #include "companion/companion.h"
 
+#include "process/runtime/messages/maximum.h"
 #include "process/snapshot/captured.h"
 
 #include <signal.h>
@@ -52,7 +53,8 @@ static void fail_to_launch(companion *c, const cairn_error *cause, failure *own)
 
 static cairn_status agree(const companion *c, const failure *own, uint64_t *worst)
 {
-    return cairn_allreduce(c->process, &own->number, worst, 1, CAIRN_U64, CAIRN_MAX);
+    *worst = own->number;
+    return cairn_maximum(c->process, worst, 1);
 }
 
 /* Each step sets *worst on all ranks, and returns the status of its communication. */
@@ -81,7 +83,7 @@ static cairn_status undo(companion *c, failure *own, uint64_t *worst)
     c->collective = CAIRN_OK;
     const cairn_status status = cairn_journal_undo(c->journal, c->saved.position, &error);
     if (status == CAIRN_OK || c->collective != CAIRN_OK) {
-        return c->collective;
+        return c->collective != CAIRN_OK ? c->collective : agree(c, own, worst);
     }
     error.status = status;
     own->ending = ending_of_refusal(c, &error);

@@ -1,5 +1,6 @@
 /* Collectives over channels, in the second stream of each. Linear where the order of folding is
  * promised; a binomial tree where only arrival counts. */
+#include "process/runtime/messages/maximum.h"
 #include "process/runtime/runtime_parts.h"
 
 #include <stdlib.h>
@@ -181,6 +182,31 @@ cairn_status cairn_allreduce(cairn_process *p, const void *in, void *out, size_t
     cairn_status status = cairn_reduce(p, 0, in, out, count, type, op);
 
     return status != CAIRN_OK ? status : cairn_broadcast(p, 0, out, count * cairn_type_bytes(type));
+}
+
+/* Up the tree of cairn_broadcast, and down again. */
+cairn_status cairn_maximum(cairn_process *p, uint64_t *values, size_t count)
+{
+    const size_t bytes = count * sizeof *values;
+    uint64_t *piece = malloc(bytes + 1);
+    cairn_status status = CAIRN_OK;
+    uint32_t bit = 1;
+
+    if (piece == NULL) {
+        cairn_enter(p);
+        return cairn_say(p, CAIRN_E_NOMEM, "cairn_maximum: %zu bytes", bytes);
+    }
+    for (; status == CAIRN_OK && (p->self & bit) == 0 && bit < p->count; bit *= 2) {
+        if (p->self + bit < p->count &&
+            (status = receive(p, p->self + bit, TAG_REDUCE, piece, bytes, "cairn_maximum")) == CAIRN_OK) {
+            fold(values, piece, count, CAIRN_U64, CAIRN_MAX);
+        }
+    }
+    free(piece);
+    if (status == CAIRN_OK && p->self != 0) {
+        status = send(p, p->self - bit, TAG_REDUCE, values, bytes);
+    }
+    return status != CAIRN_OK ? status : cairn_broadcast(p, 0, values, bytes);
 }
 
 static cairn_status gather_at_root(cairn_process *p, const void *data, size_t bytes, void **out, uint64_t *sizes)
