@@ -179,6 +179,8 @@ endif()
 add_executable(cairn_command ${cli_files})
 set_target_properties(cairn_command PROPERTIES OUTPUT_NAME cairn)
 target_link_libraries(cairn_command PRIVATE cairn_serial)
+set_source_files_properties(cli/snapshots/verify.c PROPERTIES COMPILE_DEFINITIONS
+                            CAIRN_HAVE_TRANSPARENT=$<BOOL:${CAIRN_TRANSPARENT}>)
 if(CAIRN_MICROHTTPD_FOUND)
   target_compile_definitions(cairn_command PRIVATE CAIRN_HAVE_SERVE)
   target_link_libraries(cairn_command PRIVATE PkgConfig::CAIRN_MICROHTTPD)

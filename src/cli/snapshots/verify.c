@@ -3,9 +3,15 @@
 #include "cli/common.h"
 #include "snapshot/store/files.h"
 
+#if CAIRN_HAVE_TRANSPARENT
+#include "image/host/copies.h"
+#include "journal/journal.h"
+#endif
+
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 static const cairn_usage_row option_rows[] = {
@@ -35,7 +41,8 @@ const cairn_usage cairn_verify_usage = {
     .summary = "check the checksums of snapshots",
     .synopsis = "cairn verify [OPTIONS] DIR | DIR/snapshots/NUMBER | DIR NUMBER",
     .about = "Read every byte of the snapshots in DIR, or of one of them, and name each damaged or missing file. An "
-             "uncommitted snapshot is reported, but does not count as damage.",
+             "uncommitted snapshot is reported, but does not count as damage. For an unfinished run with "
+             "--transparent, the file journal and the copies of the program and its libraries are checked too.",
     .rows = option_rows,
     .statuses = statuses,
     .operands = USAGE_DIRECTORY,
@@ -63,6 +70,43 @@ static void add_fault(verdict *found, const cairn_error *error)
     (void)json_array_append_new(found->faults, cairn_json_text(error->text));
 }
 
+#if CAIRN_HAVE_TRANSPARENT
+static bool is_unfinished(const char *dir, const char *run)
+{
+    cairn_run_record *record = NULL;
+    const bool unfinished =
+        cairn_run_record_read(dir, &record, NULL) == CAIRN_OK && !record->finished && strcmp(record->run, run) == 0;
+
+    cairn_run_record_free(record);
+    return unfinished;
+}
+
+/* What a snapshot of --transparent needs beside its parts. A run keeps it only until it finishes. */
+static void verify_transparent(const char *dir, cairn_part *part, verdict *found)
+{
+    const cairn_state *state = cairn_part_find(part, "journal");
+    const char *run = cairn_part_get_head(part)->run;
+    char path[CAIRN_PATH_BYTES];
+    cairn_journal_position position;
+    cairn_error error;
+
+    if (cairn_part_captured(part, NULL) == NULL || state == NULL || state->bytes != sizeof position ||
+        !is_unfinished(dir, run)) {
+        return;
+    }
+    if (cairn_part_read(part, state, &position, &error) != CAIRN_OK ||
+        cairn_rundir_of_run(path, dir, run, RUNDIR_JOURNAL, &error) != CAIRN_OK ||
+        cairn_journal_verify(path, position, &error) != CAIRN_OK) {
+        error.status = error.status == CAIRN_E_MISMATCH ? CAIRN_E_CORRUPT : error.status;
+        add_fault(found, &error);
+    }
+    if (cairn_rundir_of_run(path, dir, run, RUNDIR_MAPPED, &error) != CAIRN_OK ||
+        cairn_copies_verify(path, &error) != CAIRN_OK) {
+        add_fault(found, &error);
+    }
+}
+#endif
+
 static void verify_part(const char *dir, const cairn_commit *commit, uint32_t process, verdict *found)
 {
     char path[CAIRN_PATH_BYTES];
@@ -75,6 +119,11 @@ static void verify_part(const char *dir, const cairn_commit *commit, uint32_t pr
     if (status == CAIRN_OK) {
         status = cairn_store_match(commit, process, cairn_part_get_head(part), path, &error);
     }
+#if CAIRN_HAVE_TRANSPARENT
+    if (status == CAIRN_OK && process == 0) {
+        verify_transparent(dir, part, found);
+    }
+#endif
     cairn_part_close(part);
     if (status != CAIRN_OK) {
         add_fault(found, &error);
