@@ -4,6 +4,7 @@
 #include "base/parse.h"
 #include "base/text.h"
 #include "os/time.h"
+#include "process/coord/keys.h"
 #include "rundir/config.h"
 
 #include <stdlib.h>
@@ -282,6 +283,19 @@ bool cairn_restore_begins(cairn_process *p)
     return first;
 }
 
+/* Captured state refers to files, which now roll back to before the local snapshot. A later launch
+ * on the hosts that still have it must not choose it. */
+static void forget_local(cairn_process *p)
+{
+    char key[CAIRN_LOST_KEY_BYTES];
+    uint64_t number;
+
+    p->checkpoint->level.local = 0;
+    if (p->self == COORDINATOR && cairn_levels_key(p, CAIRN_LEVEL_LOCAL, key, &number) != 0) {
+        cairn_forget_key(p, key);
+    }
+}
+
 cairn_status cairn_restore_newest(cairn_process *p, cairn_restored *out)
 {
     checkpoint *own = p->checkpoint;
@@ -299,6 +313,9 @@ cairn_status cairn_restore_newest(cairn_process *p, cairn_restored *out)
     free(value);
     if (status != CAIRN_OK) {
         return status;
+    }
+    if (own->captured != NULL && c.local > (out->restored ? out->number : 0)) {
+        forget_local(p);
     }
     if (out->restored) {
         cairn_set_newest(p, out->number);

@@ -124,4 +124,24 @@ kill_rank 0
 await 2 ' began [1-9]'
 [ -z "$(find "$room/local" "$dir" -name 'process-*.h5*' ! -perm 600 2>/dev/null)" ] || fail "$what: a part is not private"
 end_job
+
+local=(-n 2 --local "$room/local" --interval)
+start "a local snapshot that a launch has passed over" "${local[@]}" shared=off,local=0.05
+await 3 '^1 captured'
+kill_launch() {
+    local ranks
+    mapfile -t ranks < <(mpirun_of "$pid" && ranks_of "$pid")
+    must_kill "$pid" "${ranks[@]}" 2>/dev/null
+}
+kill_launch
+mv "$room/local" "$room/away"
+begin "$cairn" run --dir "$dir" "${local[@]}" shared=off,local=1000 -- "${job[@]}"
+await 4 ' began 0'
+"$cairn" kv --dir "$dir" put written after >/dev/null || fail "$what: the log takes no writes"
+kill_launch
+rm -rf "$room/local" && mv "$room/away" "$room/local"
+begin "$cairn" run --dir "$dir" "${local[@]}" shared=off,local=1000 -- "${job[@]}"
+await 6 ' began'
+end_job
+expect_no_text "$log" 'began [1-9]' "$what"
 report
