@@ -237,6 +237,39 @@ static void pair_by_probe(cairn_descriptors *model, uint32_t index)
     }
 }
 
+/* Sends the contents of `object` from its peer. */
+static bool fill(const fd_object *object, int from)
+{
+    cairn_unpack messages = {.data = object->content.data, .bytes = object->content.bytes};
+    bool ok = messages.bytes == 0 || set_option(from, SO_SNDBUF, INT_MAX / 2);
+
+    for (size_t bytes = 0; ok && cairn_unpack_left(&messages) > 0;) {
+        const uint8_t *message = cairn_unpack_text(&messages, &bytes);
+
+        errno = ENOBUFS;
+        ok = send(from, message, bytes, MSG_DONTWAIT | MSG_NOSIGNAL) == (ssize_t)bytes;
+    }
+    return ok;
+}
+
+/* The kernel shows an empty message only to the first peek. But it charges the sender for the memory
+ * of all messages, so those that were found must cost as much in a new pair. */
+static bool has_all_messages(const cairn_descriptors *model, const fd_object *object)
+{
+    int ends[2] = {-1, -1};
+
+    if (object->socket.type == SOCK_STREAM || object->socket.peer == FD_NONE) {
+        return true;
+    }
+    const int charged = queued(model->objects[object->socket.peer].fd, SIOCOUTQ);
+    const bool complete = charged == 0 || (socketpair(AF_UNIX, (int)object->socket.type | SOCK_CLOEXEC, 0, ends) == 0 &&
+                                           fill(object, ends[1]) && queued(ends[1], SIOCOUTQ) >= charged);
+
+    cairn_close(&ends[0]);
+    cairn_close(&ends[1]);
+    return complete;
+}
+
 cairn_status cairn_fd_pair_sockets(fd_scan *scan, const fd_entry *const *entries, cairn_error *error)
 {
     cairn_descriptors *model = scan->model;
@@ -262,26 +295,11 @@ cairn_status cairn_fd_pair_sockets(fd_scan *scan, const fd_entry *const *entries
                        ? cairn_fd_refuse(entries[i], error, "a Unix socket whose other end was not found")
                        : refuse(entries[i], object->fd, error);
         }
-        if (object->kind == FD_SOCKET) {
-            cairn_close(&object->fd);
+        if (object->kind == FD_SOCKET && !has_all_messages(model, object)) {
+            return cairn_fd_refuse(entries[i], error, "a socket that holds an empty message");
         }
     }
     return CAIRN_OK;
-}
-
-/* Sends the contents of `object` from its peer. */
-static bool fill(const fd_object *object, int from)
-{
-    cairn_unpack messages = {.data = object->content.data, .bytes = object->content.bytes};
-    bool ok = messages.bytes == 0 || set_option(from, SO_SNDBUF, INT_MAX / 2);
-
-    for (size_t bytes = 0; ok && cairn_unpack_left(&messages) > 0;) {
-        const uint8_t *message = cairn_unpack_text(&messages, &bytes);
-
-        errno = ENOBUFS;
-        ok = send(from, message, bytes, MSG_DONTWAIT | MSG_NOSIGNAL) == (ssize_t)bytes;
-    }
-    return ok;
 }
 
 /* The kernel doubles the size of a buffer that is set. */

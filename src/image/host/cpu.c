@@ -218,13 +218,15 @@ static bool host_has(const char *name, size_t length)
 static cairn_status check_layout(const xsave_layout *saved, cairn_error *error)
 {
     static const char other[] = "this host's processor differs from the one on which the program ran";
+    /* By masks, because gcc 12.2 inverts a comparison of two extracted bits. */
+    const uint64_t lacking = saved->components & ~host_layout.components;
+    const uint64_t added = host_layout.components & ~saved->components & ~MAY_BE_NEW;
 
     for (unsigned i = 0; i < XSAVE_COMPONENTS; i++) {
         const bool had = (saved->components >> i & 1) != 0;
-        const bool has = (host_layout.components >> i & 1) != 0;
         const char *name = COMPONENTS[i] != NULL ? COMPONENTS[i] : "some";
 
-        if (had != has && (had || (MAY_BE_NEW >> i & 1) == 0)) {
+        if (((lacking | added) >> i & 1) != 0) {
             return cairn_fail(error, CAIRN_E_MISMATCH, "%s: it %s %s registers (XSAVE component %u)", other,
                               had ? "lacks the" : "has, in addition,", name, i);
         }
