@@ -3,7 +3,7 @@ if(NOT CAIRN_MICROHTTPD_FOUND)
   list(FILTER tests EXCLUDE REGEX "test_serve[.]c$")
 endif()
 if(NOT CAIRN_TRANSPARENT)
-  list(FILTER tests EXCLUDE REGEX "test_journal_[a-z]+[.]c$")
+  list(FILTER tests EXCLUDE REGEX "test_(journal_|descriptors|host_)[a-z_]*[.]c$")
 endif()
 add_custom_target(units)
 # Most of these run for milliseconds: to optimise them takes longer than it saves. Not so where the test itself computes much.

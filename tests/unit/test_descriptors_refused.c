@@ -1,0 +1,293 @@
+/* image/descriptors: what cannot be saved, and what cannot be restored, is named. */
+#include "support/open_files.h"
+
+#include <arpa/inet.h>
+#include <sys/epoll.h>
+#include <sys/eventfd.h>
+#include <sys/file.h>
+#include <sys/inotify.h>
+#include <sys/resource.h>
+#include <sys/un.h>
+
+#define SYS_IO_URING_SETUP 425
+
+static struct sockaddr_in server;
+static const struct sockaddr_un local_server = {AF_UNIX, "server"};
+
+static int listen_on_loopback(struct sockaddr_in *address)
+{
+    const int fd = socket(AF_INET, SOCK_STREAM, 0);
+
+    *address = (struct sockaddr_in){.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
+    MUST(bind(fd, (struct sockaddr *)address, sizeof *address) == 0 && listen(fd, 4) == 0);
+    MUST(getsockname(fd, (struct sockaddr *)address, &(socklen_t){sizeof *address}) == 0);
+    return fd;
+}
+
+static void open_listener(void)
+{
+    put(listen_on_loopback(&server), 10);
+}
+
+static void open_connection(void)
+{
+    put(socket(AF_INET, SOCK_STREAM, 0), 10);
+    MUST(connect(10, (struct sockaddr *)&server, sizeof server) == 0);
+}
+
+static void open_local_connection(void)
+{
+    put(socket(AF_UNIX, SOCK_STREAM, 0), 10);
+    MUST(connect(10, (const struct sockaddr *)&local_server, sizeof local_server) == 0);
+}
+
+static void open_datagram_socket(void)
+{
+    put(socket(AF_INET, SOCK_DGRAM, 0), 10);
+}
+
+static void send_descriptor(void)
+{
+    int ends[2];
+
+    MUST(socketpair(AF_UNIX, SOCK_STREAM, 0, ends) == 0 && takes(ends[0], "first") && bed_send_descriptor(ends[0], 2));
+}
+
+static void send_empty_message(void)
+{
+    int ends[2];
+
+    MUST(socketpair(AF_UNIX, SOCK_DGRAM, 0, ends) == 0 && takes(ends[0], "first") && takes(ends[0], ""));
+}
+
+static void sockets(void)
+{
+    const int listener = listen_on_loopback(&server);
+    const int local = socket(AF_UNIX, SOCK_STREAM, 0);
+    char text[64];
+
+    MUST(bind(local, (const struct sockaddr *)&local_server, sizeof local_server) == 0 && listen(local, 4) == 0);
+    (void)snprintf(text, sizeof text, "is a TCP socket connected to 127.0.0.1:%u,", ntohs(server.sin_port));
+    bed_refuses(open_connection, text);
+    bed_refuses(open_connection, "descriptor 10 of unit_descriptor");
+    bed_refuses(open_listener, "is a TCP socket that listens on 127.0.0.1:");
+    bed_refuses(open_local_connection, "is a Unix socket connected to server,");
+    bed_refuses(open_datagram_socket, "is a UDP socket");
+    bed_refuses(send_descriptor, "descriptors in transit");
+    bed_refuses(send_empty_message, "an empty message"); /* at the second capture */
+    MUST(close(listener) == 0 && close(local) == 0);
+}
+
+/* The test keeps its pipe at 60 and 61. */
+static void open_owners_pipe(int number, int flags)
+{
+    char path[64];
+
+    (void)snprintf(path, sizeof path, "/proc/%d/fd/%d", (int)getppid(), number);
+    put(open(path, flags), 10);
+}
+
+static void read_from_outside(void)
+{
+    open_owners_pipe(60, O_RDONLY);
+}
+
+static void write_to_outside(void)
+{
+    open_owners_pipe(61, O_WRONLY);
+}
+
+static void open_fifo(void)
+{
+    MUST(mkfifo("commands", 0600) == 0);
+    put(open("commands", O_RDONLY | O_NONBLOCK), 10);
+}
+
+static void write_packets(void)
+{
+    int ends[2];
+
+    MUST(pipe2(ends, O_DIRECT) == 0 && takes(ends[1], "a") && takes(ends[1], "b") && close(ends[1]) == 0);
+}
+
+static void pipes(void)
+{
+    int ends[2];
+
+    MUST(pipe(ends) == 0);
+    put(ends[0], 60);
+    put(ends[1], 61);
+    bed_refuses(read_from_outside, "is a pipe whose other end is outside the program");
+    bed_refuses(write_to_outside, "is a pipe whose other end is outside the program");
+    bed_refuses(open_fifo, "/commands whose other end is outside the program");
+    bed_refuses(write_packets, "packets");
+    MUST(close(60) == 0 && close(61) == 0);
+}
+
+static void open_terminal(void)
+{
+    put(open("/dev/ptmx", O_RDWR | O_NOCTTY), 10);
+}
+
+static void open_inotify(void)
+{
+    put(inotify_init(), 10);
+}
+
+static int create_ring(void)
+{
+    return (int)syscall(SYS_IO_URING_SETUP, 1, (uint64_t[32]){0});
+}
+
+static void open_ring(void)
+{
+    put(create_ring(), 10);
+}
+
+static void watch_closed(void)
+{
+    put(epoll_create1(0), 10);
+    put(eventfd(0, 0), 11);
+    MUST(epoll_ctl(10, EPOLL_CTL_ADD, 11, &(struct epoll_event){EPOLLIN, {0}}) == 0);
+    put(11, 12);
+    put(eventfd(0, 0), 11);
+}
+
+static void open_other_process(void)
+{
+    char path[64];
+
+    (void)snprintf(path, sizeof path, "/proc/%d/stat", (int)getppid());
+    put(open(path, O_RDONLY), 10);
+}
+
+static void open_removed_directory(void)
+{
+    MUST(mkdir("removed", 0700) == 0);
+    put(open("removed", O_RDONLY), 10);
+    MUST(rmdir("removed") == 0);
+}
+
+static void link_temporary_file(void)
+{
+    put(open(".", O_TMPFILE | O_WRONLY, 0600), 10);
+    MUST(linkat(AT_FDCWD, "/proc/self/fd/10", AT_FDCWD, "linked", AT_SYMLINK_FOLLOW) == 0);
+}
+
+static void take_lease(void)
+{
+    make_file("leased", "");
+    put(open("leased", O_RDONLY), 10);
+    MUST(fcntl(10, F_SETLEASE, F_RDLCK) == 0);
+}
+
+static void others(void)
+{
+    int ring = create_ring();
+
+    if (ring >= 0) {
+        bed_refuses(open_ring, "is an io_uring,");
+    }
+    cairn_close(&ring);
+    bed_refuses(open_terminal, "is the device /dev/p");
+    bed_refuses(open_inotify, "is an inotify instance,");
+    bed_refuses(watch_closed, "watches the closed descriptor 11");
+    bed_refuses(open_other_process, "of another program");
+    bed_refuses(open_removed_directory, "a directory that is no longer at its path");
+    bed_refuses(link_temporary_file, "linked to an unknown name");
+    bed_refuses(take_lease, "lease");
+}
+
+static void open_inputs(void)
+{
+    put(open("small", O_RDONLY), 10);
+    put(open("large", O_RDONLY), 11);
+    put(open("output", O_WRONLY | O_CREAT, 0600), 12);
+}
+
+static void set_time(const char *path, time_t seconds)
+{
+    MUST(utimensat(AT_FDCWD, path, (struct timespec[]){{seconds, 0}, {seconds, 0}}, 0) == 0);
+}
+
+static void make_large(time_t modified)
+{
+    (void)unlink("large");
+    make_file("large", "");
+    MUST(truncate("large", 2 << 20) == 0);
+    set_time("large", modified);
+}
+
+static void changed_files(void)
+{
+    bed b = {.prepare = open_inputs};
+
+    make_file("small", "steps 100");
+    set_time("small", 1000);
+    make_large(1000);
+    bed_expect(&b, bed_save(&b, false), CAIRN_OK, NULL);
+    make_file("small", "steps 200");
+    set_time("small", 1000);
+    bed_expect(&b, bed_restore(&b), CAIRN_E_MISMATCH, "/small has changed since the snapshot");
+    make_file("small", "steps 1000");
+    bed_expect(&b, bed_restore(&b), CAIRN_E_MISMATCH, "its size was 9 and is 10");
+    MUST(unlink("small") == 0);
+    bed_expect(&b, bed_restore(&b), CAIRN_E_MISMATCH, "/small, which the program had open on ");
+    MUST(mkfifo("small", 0600) == 0);
+    bed_expect(&b, bed_restore(&b), CAIRN_E_MISMATCH, "is now another type of file");
+    MUST(unlink("small") == 0);
+    make_file("small", "steps 100");
+    make_large(1001);
+    bed_expect(&b, bed_restore(&b), CAIRN_E_MISMATCH, "its modification time differs");
+    /* As after an undo: new inodes, and the old contents. */
+    make_large(1000);
+    MUST(rename("output", "moved") == 0);
+    bed_expect(&b, bed_restore(&b), CAIRN_E_MISMATCH, "/output, which the program had open on ");
+    make_file("output", "");
+    bed_expect(&b, bed_restore(&b), CAIRN_OK, NULL);
+
+    /* The section begins with the host's name and the id of its boot. */
+    b.section[4] ^= 1;
+    b.section[4 + b.section[0] + 4] ^= 1;
+    bed_expect(&b, bed_restore(&b), CAIRN_E_MISMATCH,
+               "/output, which the program has open for writing, is on a local disk");
+    MUST(rename("moved", "output") == 0);
+    bed_expect(&b, bed_restore(&b), CAIRN_OK, NULL);
+    free(b.section);
+}
+
+static void take_lock(void)
+{
+    put(open("locked", O_RDWR | O_CREAT, 0600), 10);
+    MUST(flock(10, LOCK_SH) == 0);
+}
+
+static void foreign_lock(void)
+{
+    bed b = {.prepare = take_lock};
+
+    bed_expect(&b, bed_save(&b, false), CAIRN_OK, NULL);
+    const int fd = open("locked", O_RDONLY);
+    MUST(flock(fd, LOCK_EX) == 0);
+    bed_expect(&b, bed_restore(&b), CAIRN_E_MISMATCH, "/locked is locked by another process");
+    MUST(close(fd) == 0);
+    free(b.section);
+}
+
+static void open_high_number(void)
+{
+    put(open("/dev/null", O_RDONLY), 900);
+}
+
+static void lower_limit(void)
+{
+    bed b = {.prepare = open_high_number};
+
+    bed_expect(&b, bed_save(&b, false), CAIRN_OK, NULL);
+    MUST(setrlimit(RLIMIT_NOFILE, &(struct rlimit){500, 500}) == 0);
+    bed_expect(&b, bed_restore(&b), CAIRN_E_MISMATCH, "the descriptor 900, and the limit of open files");
+    free(b.section);
+}
+
+UNIT_MAIN("descriptors refused", {"begin", bed_enter}, {"sockets", sockets}, {"pipes", pipes}, {"others", others},
+          {"changed files", changed_files}, {"a foreign lock", foreign_lock}, {"a lower limit", lower_limit})
