@@ -22,6 +22,7 @@ void cairn_link_rest(cairn_link *link, long nanoseconds)
     atomic_store(&bell->sleeps, 1);
     if (atomic_exchange(&bell->rung, 0) == 0 && !has_come(link)) {
         cairn_futex_sleep(&bell->sleeps, nanoseconds);
+        (void)atomic_exchange(&bell->rung, 0); /* the caller looks at everything next */
     }
     atomic_store_explicit(&bell->sleeps, 0, memory_order_relaxed);
 }

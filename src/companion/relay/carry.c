@@ -158,6 +158,10 @@ static bool is_unwanted(const cairn_relay *relay, const port_piece *piece)
 static bool put_down(cairn_relay *relay, const port_piece *piece, const void *body, uint32_t bytes)
 {
     stamped_writer *down = &relay->down;
+
+    while (down->limit / 4 < bytes) {
+        down->limit *= 2;
+    }
     stamped_put_stage outcome = stamped_put(down, piece, sizeof *piece, body, bytes);
 
     if (outcome != STAMPED_DONE && atomic_exchange(&down->lane.control->writer_waits, 1) == 0) {

@@ -109,7 +109,8 @@ cairn_status relay_meet(cairn_relay *relay)
     if (status == CAIRN_OK) {
         list_lanes(relay);
         header->is_oversubscribed = relay->local_count > sysconf(_SC_NPROCESSORS_ONLN);
-        header->needs_polling = relay->neighbour_count + 1 < relay->count || cairn_idle_needs_polling(relay->process);
+        relay->polls_link = cairn_idle_needs_polling(relay->process);
+        header->needs_polling = relay->neighbour_count + 1 < relay->count || relay->polls_link;
     }
     return status;
 }

@@ -51,6 +51,7 @@ struct cairn_relay {
     size_t neighbour_count, neighbour_capacity;
     uint32_t local_rank, local_count; /* among the ranks of this host */
     uint64_t stamp;
+    bool polls_link; /* the frames of some companion wake nobody */
 
     /* carry.c */
     uint32_t cursor; /* in `up`: all before it is sent */

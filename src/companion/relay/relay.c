@@ -8,17 +8,23 @@
 #include "process/snapshot/checkpoint.h"
 
 #include <errno.h>
+#include <malloc.h>
+#include <sched.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
 #define CHECK_SECONDS 0.1 /* between two looks at the MPI process */
 /* While its program waits, a companion polls without a pause at first. Then it sleeps for a share of the
  * time that has passed, which bounds the delay that it adds. */
-#define SPIN_SECONDS         0.001
-#define SLEEP_SHARE          (1.0 / 32)
-#define SPIN_SECONDS_CROWDED 20e-6
-#define SLEEP_SHARE_CROWDED  (1.0 / 4)
-#define POLL_SECONDS         0.005 /* at most, and while the program computes */
+#define YIELD_SECONDS       100e-6
+#define SPIN_SECONDS        0.01
+#define SLEEP_MIN_SECONDS   20e-6
+#define SLEEP_MAX_SECONDS   0.005
+#define SLEEP_SHARE         (1.0 / 64)
+#define SLEEP_SHARE_CROWDED (1.0 / 4) /* the program computes, or other ranks need the core */
+
+/* A buffer for a piece is allocated and freed all the time, and must not cost page faults. */
+#define HEAP_KEPT_BYTES (16 << 20)
 
 /* ---------------------------------------------------------------- the port */
 
@@ -88,6 +94,8 @@ cairn_status cairn_relay_open(cairn_relay **out, cairn_process *process, cairn_e
         cairn_relay_close(relay);
         return status;
     }
+    (void)mallopt(M_MMAP_THRESHOLD, 2 * PORT_PIECE_MAX);
+    (void)mallopt(M_TRIM_THRESHOLD, HEAP_KEPT_BYTES);
     *out = relay;
     return CAIRN_OK;
 }
@@ -226,10 +234,12 @@ void cairn_relay_cut(cairn_relay *relay, uint64_t attempt)
 
 /* ---------------------------------------------------------------- waiting */
 
-static double poll_seconds(cairn_relay *relay, double now)
+static cairn_idling plan_idling(cairn_relay *relay, double now)
 {
     const port_header *header = relay->own.header;
     const uint32_t waits = header->waits;
+    const bool program_waits = header->sleeps != 0;
+    cairn_idling idling = {.seconds = CAIRN_IDLE_SECONDS, .has_core = program_waits && !header->is_oversubscribed};
 
     if (relay->has_moved || waits != relay->waits) {
         relay->has_moved = false;
@@ -238,17 +248,20 @@ static double poll_seconds(cairn_relay *relay, double now)
     }
     const double quiet = now - relay->quiet_since;
 
-    if (header->sleeps == 0 && cairn_relay_is_drained(relay)) {
-        return POLL_SECONDS;
+    if (cairn_relay_is_drained(relay) && !(program_waits && relay->polls_link)) {
+        return idling;
     }
-    if (header->sleeps != 0 && quiet < (header->is_oversubscribed ? SPIN_SECONDS_CROWDED : SPIN_SECONDS)) {
-        return 0;
+    if (idling.has_core && quiet < SPIN_SECONDS) {
+        if (quiet > YIELD_SECONDS) {
+            (void)sched_yield();
+        }
+        idling.seconds = 0;
+        return idling;
     }
-    /* The program computes while its pieces wait, or it has waited for long. */
-    const bool has_core = header->sleeps != 0 && !header->is_oversubscribed;
-    const double seconds = SPIN_SECONDS_CROWDED + (quiet * (has_core ? SLEEP_SHARE : SLEEP_SHARE_CROWDED));
+    const double seconds = SLEEP_MIN_SECONDS + (quiet * (idling.has_core ? SLEEP_SHARE : SLEEP_SHARE_CROWDED));
 
-    return seconds < POLL_SECONDS ? seconds : POLL_SECONDS;
+    idling.seconds = seconds < SLEEP_MAX_SECONDS ? seconds : SLEEP_MAX_SECONDS;
+    return idling;
 }
 
 static bool has_event(const struct pollfd *fds, size_t count)
@@ -280,9 +293,12 @@ cairn_status cairn_relay_wait(cairn_relay *relay, struct pollfd *others, size_t 
         if (status != CAIRN_OK) {
             return status;
         }
+        cairn_idling idling = plan_idling(relay, now);
+
+        idling.fds = others;
+        idling.count = count;
         returns = now - start >= CAIRN_IDLE_SECONDS || cairn_relay_get_report(relay).phase != relay->told ||
-                  cairn_idle(relay->process,
-                             &(cairn_idling){.poll_seconds = poll_seconds(relay, now), .fds = others, .count = count});
+                  cairn_idle(relay->process, &idling);
     }
     if (has_event(others, count) || start - relay->checked_at > CHECK_SECONDS) {
         relay->checked_at = start;

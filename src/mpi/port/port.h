@@ -18,9 +18,8 @@
 #define PORT_MAGIC   UINT64_C(0x74726f706e726163) /* "carnport" */
 #define PORT_VERSION 1U
 
-#define PORT_RELAY_SPAN (4U << 20) /* of `up` and `down` */
-/* The longest body of a piece. With its headers it is an eager message of Open MPI's TCP transport. */
-#define PORT_PIECE_MAX (63U << 10)
+#define PORT_RELAY_SPAN (4U << 20)   /* of `up` and `down` */
+#define PORT_PIECE_MAX  (512U << 10) /* the longest body of a piece */
 
 /* Messages travel in pieces, which are numbered for each pair of ranks: one may take the lane, and
  * the next one the way through the companions. */

@@ -10,6 +10,7 @@
 
 #include <errno.h>
 #include <pthread.h>
+#include <sched.h>
 #include <stdio.h>
 #include <sys/mman.h>
 
@@ -30,9 +31,22 @@ uint32_t back_size(void)
     return size;
 }
 
+static cairn_bell *bell(void)
+{
+    return (cairn_bell *)(void *)(bell_file + CAIRN_BELL_AT);
+}
+
 void remote_ring_companion(void)
 {
-    cairn_bell_ring((cairn_bell *)(void *)(bell_file + CAIRN_BELL_AT));
+    cairn_bell_ring(bell());
+}
+
+void remote_run_companion(void)
+{
+    cairn_bell_ring(bell());
+    if (atomic_load(&bell()->rung) != 0) {
+        (void)sched_yield();
+    }
 }
 
 static void report(port_phase phase, int status)

@@ -12,6 +12,8 @@ void remote_attach(void);
 /* For MPI_Finalize. Another process of the rank may attach afterwards. */
 void remote_detach(void);
 void remote_ring_companion(void);
+/* The same, and lets it run now: on a shared core it might otherwise wait for a whole time slice. */
+void remote_run_companion(void);
 
 /* A new descriptor of the file that the companion has given to cairn_relay_offer, or -1. Call it
  * between cairn_agent_defer and cairn_agent_allow. */

@@ -32,9 +32,13 @@ static void *run(void *unused)
             continue;
         }
         if (!has_ended && has_work()) {
+            if (remote_port.header->needs_polling) {
+                remote_ring_companion();
+            }
             const bool has_taken = inbox_poll(NULL);
 
             pause = outbox_push() || has_taken ? PAUSE_MIN_SECONDS : pause;
+            routes_settle(false);
         } else if (!has_ended) {
             is_parked = true;
             (void)pthread_cond_wait(&is_needed, &lock);

@@ -147,6 +147,7 @@ static void send_payload(const port_piece *request, const void *body)
     back_sending *sending = (back_sending *)(uintptr_t)request->value; // NOLINT(performance-no-int-to-ptr): own handle
 
     memcpy(&sending->value, body, sizeof sending->value);
+    sending->is_requested = true;
     open_offers--;
     end_stall();
     if (!outbox_try(sending)) {

@@ -100,6 +100,7 @@ bool back_send_complete(back_sending **sending, bool wait)
         free(s);
         *sending = NULL;
     }
+    routes_settle(false);
     leave();
     return is_done;
 }
@@ -157,6 +158,7 @@ static bool receive(claim *wanted, uint32_t from, bool waits)
     if (wanted->is_taken) {
         flow_received(wanted->message);
     }
+    routes_settle(false);
     leave();
     return wanted->is_complete;
 }
@@ -207,6 +209,7 @@ void back_count_buffered(uint32_t from, size_t bytes, bool begins)
 {
     remote_enter();
     flow_buffered(from, bytes, begins);
+    routes_settle(false);
     remote_leave();
 }
 

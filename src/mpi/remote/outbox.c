@@ -21,7 +21,7 @@ void outbox_open(void)
 /* Returns whether a piece was put. */
 static bool put_pieces(back_sending *s)
 {
-    const uint32_t longest = routes_prepare(s->to, s->left);
+    const uint32_t longest = routes_prepare(s->to, s->left, s->is_requested);
     bool has_put = false;
 
     while (s->state != SENDING_DONE) {

@@ -36,11 +36,13 @@ uint16_t routes_session(void);
 /* Whether pieces between this rank and the other one, or any, all go through the companions. */
 bool routes_are_relayed(uint32_t rank);
 /* Prepares for a message of this length, and returns the longest body of its pieces. */
-uint32_t routes_prepare(uint32_t to, size_t bytes);
+uint32_t routes_prepare(uint32_t to, size_t bytes, bool is_requested);
 /* Numbers a piece and puts it. false: there is no space, and the reader will wake this process. */
 bool routes_put(uint32_t to, port_piece *piece, const void *body, uint32_t bytes);
-/* Lets the companion forward what has been put for it. */
+/* Lets the companion forward what has been put for it: now, or at routes_settle. */
 void routes_flush(void);
+/* The program waits, polls or has received. `rings_itself`: the caller rings the companion next. */
+void routes_settle(bool rings_itself);
 /* Adds to the credit that the next piece for this rank carries, and returns the sum. */
 int64_t routes_add_credit(uint32_t to, int64_t bytes);
 void routes_wake(uint32_t rank);
@@ -57,7 +59,8 @@ struct back_sending {
     uint64_t value;
     const char *data;
     size_t left;
-    bool is_copy; /* the outbox frees it */
+    bool is_copy;      /* the outbox frees it */
+    bool is_requested; /* the payload of an offer */
 };
 
 void outbox_open(void);

@@ -7,6 +7,7 @@
 
 #include "channel/bell.h"
 #include "image/agent/agent.h"
+#include "os/time.h"
 
 #include <sys/mman.h>
 
@@ -17,6 +18,13 @@
 #define LIMITS_OF_FEW  (32U << 20)  /* among few: this, divided by their number */
 #define GROWTH_BUDGET  (8U << 20)
 #define LANE_PIECE_MAX (32U << 10) /* the reader copies one piece while the writer copies the next */
+/* With its headers this is an eager message of Open MPI's TCP transport. A longer one has to wait until
+ * the other companion polls, which it does anyway for a payload that its program has requested. */
+#define EAGER_PIECE_MAX (63U << 10)
+#define PIECE_MARGIN    1024U /* more than the headers of a piece */
+
+#define PROMPT_SECONDS 50e-6
+#define STREAK_FIRST   16U
 
 typedef struct route {
     stamped_writer writer;
@@ -31,6 +39,15 @@ static stamped_writer up;
 static uint32_t budget = GROWTH_BUDGET;
 static uint16_t session;
 static bool must_flush;
+
+/* A hand-over to the companion costs two context switches. Most programs wait right after they have sent,
+ * which hands over anyway. So after a streak of such sends, a send leaves its pieces for that wait. If none
+ * follows, the companion finds them at its timeout, and the next streak has to be twice as long. */
+static struct {
+    double flushed_at; /* 0: it is settled */
+    uint64_t streak, needed;
+    bool is_postponed;
+} handover = {.needed = STREAK_FIRST};
 
 void routes_open(void)
 {
@@ -115,7 +132,7 @@ static bool grow(stamped_writer *writer)
     return true;
 }
 
-uint32_t routes_prepare(uint32_t to, size_t bytes)
+uint32_t routes_prepare(uint32_t to, size_t bytes, bool is_requested)
 {
     if (bytes <= REMOTE_SHORT_BYTES) {
         return REMOTE_SHORT_BYTES;
@@ -123,10 +140,11 @@ uint32_t routes_prepare(uint32_t to, size_t bytes)
     route *r = route_to(to);
     stamped_writer *writer = r->neighbour != NULL ? &r->writer : &up;
 
-    while (writer->limit / 2 < bytes && grow(writer)) { /* then the sender need not wait for the receiver */
+    while (writer->limit / 2 < bytes + PIECE_MARGIN &&
+           grow(writer)) { /* then the sender need not wait for the receiver */
     }
     if (r->neighbour == NULL) {
-        return PORT_PIECE_MAX;
+        return is_requested ? PORT_PIECE_MAX : EAGER_PIECE_MAX;
     }
     return writer->limit / 4 < LANE_PIECE_MAX ? writer->limit / 4 : LANE_PIECE_MAX;
 }
@@ -172,11 +190,42 @@ bool routes_put(uint32_t to, port_piece *piece, const void *body, uint32_t bytes
     return true;
 }
 
+static void judge_handover(double now)
+{
+    if (now - handover.flushed_at < PROMPT_SECONDS) {
+        handover.streak++;
+    } else {
+        handover.needed *= handover.is_postponed ? 2 : 1;
+        handover.streak = 0;
+    }
+}
+
 void routes_flush(void)
 {
-    if (must_flush) {
-        must_flush = false;
-        remote_ring_companion();
+    if (!must_flush) {
+        return;
+    }
+    must_flush = false;
+    const double now = cairn_monotonic();
+
+    if (handover.flushed_at > 0) {
+        judge_handover(now);
+    }
+    handover.is_postponed = handover.streak >= handover.needed && remote_port.header->needs_polling;
+    if (!handover.is_postponed) {
+        remote_run_companion();
+    }
+    handover.flushed_at = handover.is_postponed ? now : cairn_monotonic();
+}
+
+void routes_settle(bool rings_itself)
+{
+    if (handover.flushed_at > 0) {
+        judge_handover(cairn_monotonic());
+        handover.flushed_at = 0;
+        if (handover.is_postponed && !rings_itself) {
+            remote_run_companion();
+        }
     }
 }
 

@@ -79,10 +79,13 @@ static void sleep_soon(waiter *w, long nanoseconds)
         w->is_armed = true;
         return;
     }
+    routes_settle(true);
     if (header->needs_polling) {
         remote_ring_companion();
     }
-    cairn_futex_sleep(&header->sleeps, nanoseconds);
+    if (atomic_load(&header->sleeps) != 0) { /* or the companion has taken the core, and is done */
+        cairn_futex_sleep(&header->sleeps, nanoseconds);
+    }
     w->has_slept = true;
     wait_end(w);
 }
@@ -121,6 +124,9 @@ void wait_step(waiter *w)
     const bool is_full = !may_spin || w->is_armed || w->has_slept || (round % FULL_ROUND == 0);
     bool has_moved = outbox_push();
 
+    if (may_spin) {
+        routes_settle(false);
+    }
     if (needs_one && may_spin && !w->is_armed && !w->has_slept && (round < QUICK_ROUNDS || !is_full)) {
         has_moved = inbox_poll_lane(w->awaited, w->wanted) || w->wanted->is_complete || has_moved;
     } else {
@@ -152,6 +158,7 @@ void wait_missed(const back_sending *offer)
 {
     const port_header *header = remote_port.header;
 
+    routes_settle(false);
     polls.offer = offer != NULL ? offer : polls.offer;
     if (polls.misses++ < polls.next_clock) {
         return;

@@ -5,10 +5,9 @@
 #include "base/array.h"
 #include "process/runtime/runtime_parts.h"
 
-#include <sched.h>
-
-#define ACTIVE_SECONDS   0.001  /* the longest sleep during a snapshot */
-#define TRANSFER_SECONDS 0.0001 /* and while a long payload is under way */
+#define ACTIVE_SECONDS 0.001 /* the longest sleep during a snapshot */
+#define SPIN_SECONDS   0.001
+#define PAUSE_SECONDS  50e-6
 
 static bool is_same_set(const watched_set *set, const cairn_idling *idling)
 {
@@ -55,21 +54,25 @@ static bool has_event(watched_set *set, const cairn_idling *idling)
     return false;
 }
 
-static double sleep_seconds(const cairn_process *p, double poll_seconds)
+/* Long payloads move only while both sides poll. The other side may take long, so the pauses grow. */
+static double sleep_seconds(cairn_process *p, const cairn_idling *idling)
 {
-    const bool has_transfers = runtime_of(p)->incoming_count > 0 || cairn_link_has_transfers(p->link);
-    const double longest = has_transfers ? TRANSFER_SECONDS : p->is_active ? ACTIVE_SECONDS : CAIRN_IDLE_SECONDS;
+    runtime *own = runtime_of(p);
+    double seconds = p->is_active ? ACTIVE_SECONDS : CAIRN_IDLE_SECONDS;
 
-    return poll_seconds < longest && !cairn_link_may_rest(p->link, p->count) ? poll_seconds : longest;
-}
+    if (own->incoming_count > 0 || cairn_link_has_transfers(p->link)) {
+        const double now = cairn_monotonic();
 
-static void sleep_once(cairn_process *p, double seconds)
-{
-    if (seconds > 0) {
-        cairn_link_rest(p->link, (long)(seconds * 1e9));
-    } else {
-        (void)sched_yield();
+        if (own->idle_progress != own->progress + p->sent) {
+            own->idle_progress = own->progress + p->sent;
+            own->idle_since = now;
+        }
+        const double quiet = now - own->idle_since;
+        const double pause = idling->has_core && quiet < SPIN_SECONDS ? 0 : PAUSE_SECONDS + (quiet / 2);
+
+        seconds = pause < seconds ? pause : seconds;
     }
+    return idling->seconds < seconds ? idling->seconds : seconds;
 }
 
 bool cairn_idle(cairn_process *p, const cairn_idling *idling)
@@ -88,12 +91,14 @@ bool cairn_idle(cairn_process *p, const cairn_idling *idling)
     bool returns = has_event(&own->watched, idling) || own->progress != progress || p->is_active != was_active ||
                    p->fatal != CAIRN_OK || p->stopped || cairn_has_message(p);
 
-    if (!returns) {
+    const double seconds = returns ? 0 : sleep_seconds(p, idling);
+
+    if (seconds > 0) {
         atomic_store_explicit(&own->is_idle, true, memory_order_relaxed);
-        sleep_once(p, sleep_seconds(p, idling->poll_seconds));
+        cairn_link_rest(p->link, (long)(seconds * 1e9));
         atomic_store_explicit(&own->is_idle, false, memory_order_relaxed);
-        returns = p->is_active; /* the snapshot may be waiting for a safe point */
     }
+    returns = returns || p->is_active; /* the snapshot may be waiting for a safe point */
     cairn_exit_call(p);
     return returns;
 }

@@ -11,8 +11,8 @@
 #define CAIRN_IDLE_SECONDS 0.02 /* the longest sleep */
 
 typedef struct cairn_idling {
-    /* How long a frame from another host may wait. 0: the core is only yielded. */
-    double poll_seconds;
+    double seconds; /* the longest sleep that the caller allows; 0: it only polls */
+    bool has_core;  /* the other process waits, so a long payload is polled for without a pause */
     struct pollfd *fds;
     size_t count;
 } cairn_idling;
@@ -23,7 +23,7 @@ bool cairn_idle(cairn_process *p, const cairn_idling *idling);
 
 /* The file of the rank's bell, which stays the runtime's. -1: errno says why there is none. */
 int cairn_idle_bell(cairn_process *p);
-/* Whether some process's frames do not end a sleep. */
+/* Whether the frames of some process do not end a sleep. */
 bool cairn_idle_needs_polling(cairn_process *p);
 
 #endif

@@ -142,6 +142,8 @@ typedef struct runtime {
     atomic_bool has_seen_end;
     atomic_bool is_idle; /* the job's thread sleeps in cairn_idle, and will drive by itself */
     watched_set watched;
+    uint64_t idle_progress; /* frames in and messages out, and since when there were no more */
+    double idle_since;
 } runtime;
 
 /* The same address: no way to a channel is longer for it. */
