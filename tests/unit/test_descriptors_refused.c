@@ -244,6 +244,9 @@ static void changed_files(void)
     MUST(rename("output", "moved") == 0);
     bed_expect(&b, bed_restore(&b), CAIRN_E_MISMATCH, "/output, which the program had open on ");
     make_file("output", "");
+    MUST(chmod("output", 0400) == 0);
+    bed_expect(&b, bed_restore(&b), CAIRN_E_MISMATCH, "Permission denied");
+    MUST(chmod("output", 0600) == 0);
     bed_expect(&b, bed_restore(&b), CAIRN_OK, NULL);
 
     /* The section begins with the host's name and the id of its boot. */

@@ -29,19 +29,23 @@ fd_object *cairn_fd_add_object(cairn_descriptors *model, fd_kind kind, const cha
 
 int cairn_fd_open(const char *path, int flags)
 {
-    struct stat about;
+    return (int)TEMP_FAILURE_RETRY(open(path, flags | O_CLOEXEC | O_NOCTTY | O_NONBLOCK));
+}
 
-    flags |= O_CLOEXEC | O_NOCTTY | O_NONBLOCK;
-    int fd = (int)TEMP_FAILURE_RETRY(open(path, flags));
+int cairn_fd_open_own(const char *path, int flags, uint64_t mode)
+{
+    struct stat about;
+    int fd = cairn_fd_open(path, flags);
+
     if (fd >= 0 || errno != EACCES) {
         return fd;
     }
-    if (stat(path, &about) != 0 || !S_ISREG(about.st_mode) || about.st_uid != geteuid() ||
+    if (stat(path, &about) != 0 || !S_ISREG(about.st_mode) || about.st_mode != mode || about.st_uid != geteuid() ||
         chmod(path, about.st_mode | S_IRUSR | S_IWUSR) != 0) {
         errno = EACCES;
         return -1;
     }
-    fd = (int)TEMP_FAILURE_RETRY(open(path, flags));
+    fd = cairn_fd_open(path, flags);
     const int why = errno;
     if (chmod(path, about.st_mode) != 0) {
         cairn_close(&fd);
@@ -54,8 +58,11 @@ int cairn_fd_open(const char *path, int flags)
 int cairn_fd_reopen(int fd, int flags)
 {
     char path[CAIRN_PATH_BYTES];
+    struct stat about;
 
-    return cairn_fd_open(cairn_proc_path(path, getpid(), "fd/%d", fd), flags);
+    return fstat(fd, &about) != 0
+               ? -1
+               : cairn_fd_open_own(cairn_proc_path(path, getpid(), "fd/%d", fd), flags, about.st_mode);
 }
 
 bool cairn_descriptors_hold_locks(const cairn_descriptors *descriptors)

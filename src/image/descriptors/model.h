@@ -125,9 +125,11 @@ struct cairn_descriptors {
 
 /* Appends an object, or returns NULL. The result is valid until the next call. */
 fd_object *cairn_fd_add_object(cairn_descriptors *model, fd_kind kind, const char *path, size_t length);
-/* Opens a file even if its mode denies that to its owner, who may have opened it before the mode was
- * set. Never waits for the other end of a FIFO. Returns -1 with errno set. */
+/* Never waits for the other end of a FIFO. Returns -1 with errno set. */
 int cairn_fd_open(const char *path, int flags);
+/* The same, but a file of this user that still has `mode` is opened even if that mode denies it. A
+ * program can write to a read-only file that it has created. */
+int cairn_fd_open_own(const char *path, int flags, uint64_t mode);
 /* The same for the file that this process has open as `fd`. The result is a new description. */
 int cairn_fd_reopen(int fd, int flags);
 cairn_status cairn_fd_no_memory(cairn_error *error);

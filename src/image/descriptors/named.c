@@ -207,13 +207,13 @@ cairn_status cairn_fd_open_named(const cairn_descriptors *model, fd_description 
     const int flags = (int)description->flags | (S_ISLNK(object->named.mode) ? O_NOFOLLOW : 0);
     char parent[CAIRN_PATH_BYTES];
 
-    description->fd = cairn_fd_open(object->path, flags);
+    description->fd = cairn_fd_open_own(object->path, flags, object->named.mode);
     if (description->fd < 0 && (errno == ENOENT || errno == ESTALE)) {
         /* Another host may just have rolled it back. Opening the directory makes NFS look again. */
         int directory = open(cairn_path_parent(parent, object->path), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
         cairn_close(&directory);
-        description->fd = cairn_fd_open(object->path, flags);
+        description->fd = cairn_fd_open_own(object->path, flags, object->named.mode);
     }
     if (description->fd >= 0) {
         return check(model, object, description->fd, error);

@@ -1,27 +1,20 @@
 #include "image/descriptors/receive.h"
 
 #include "image/descriptors/request.h"
+#include "image/system_call.h"
 
 #include <errno.h>
 #include <stddef.h>
 #include <sys/socket.h>
-#include <sys/syscall.h>
 
 /* Returns the result, or a negative errno. */
 static long call(long number, long a, long b, long c, long d)
 {
-    register long r10 __asm__("r10") = d;
-    register long r8 __asm__("r8") = 0;
-    register long r9 __asm__("r9") = 0;
-    long result;
+    long result = -EINTR;
 
-    do {
-        result = number;
-        __asm__ volatile("syscall"
-                         : "+a"(result)
-                         : "D"(a), "S"(b), "d"(c), "r"(r10), "r"(r8), "r"(r9)
-                         : "rcx", "r11", "memory");
-    } while (result == -EINTR);
+    while (result == -EINTR) {
+        result = CAIRN_SYSTEM_CALL(number, a, b, c, d);
+    }
     return result;
 }
 
@@ -74,6 +67,7 @@ int cairn_descriptors_receive(int socket)
         message.msg_control = &control;
         message.msg_controllen = sizeof control;
         message.msg_flags = 0;
+        request.operation = FD_DONE;
         control.type = 0;
         control.fd = -1;
         if (call(SYS_recvmsg, socket, (long)&message, MSG_WAITALL, 0) != (long)sizeof request) {

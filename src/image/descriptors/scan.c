@@ -97,7 +97,7 @@ int cairn_fd_open_entry(const fd_entry *entry, int flags)
 {
     char path[CAIRN_PATH_BYTES];
 
-    return cairn_fd_open(cairn_proc_path(path, entry->pid, "fd/%d", entry->number), flags);
+    return cairn_fd_open_own(cairn_proc_path(path, entry->pid, "fd/%d", entry->number), flags, entry->mode);
 }
 
 /* Reads the entry's information, also again. Returns false with errno set. */

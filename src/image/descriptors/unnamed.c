@@ -44,7 +44,7 @@ static bool is_removed_on_nfs(const char *path)
 
 bool cairn_fd_is_unnamed(const fd_entry *entry)
 {
-    return S_ISREG(entry->mode) && !cairn_path_is_within(entry->link, "/proc") &&
+    return S_ISREG(entry->mode) && !cairn_starts_with(entry->link, "/proc/") &&
            (cairn_fd_is_deleted(entry) || is_removed_on_nfs(entry->link) || cairn_is_name_cache(entry->link));
 }
 
