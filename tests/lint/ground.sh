@@ -34,6 +34,10 @@ proc src/mpi/remote/attach.c finds the companion's memfd, and may not allocate m
 proc src/cli/lab/hosts.c mounts /proc in a new namespace
 proc src/journal/store/disk.h the journal opens the descriptors and directories of the calling threads
 proc src/journal/tracer/main.c examines the descriptor of an interrupted write
+proc src/image/descriptors/named.c recognises the files of /proc that a program has open
+clocks src/image/agent/clocks.c wraps the C library's clocks
+clocks src/image/agent/deadlines.c wraps the C library's clocks
+clocks src/image/agent/waits.c wraps the C library's sleeps
 variables src/cli/kv/kv.c names them in its man page
 EXCEPTIONS
 

@@ -350,13 +350,12 @@ static void let_main_thread_choose(uint64_t blocked)
 /* Lets the program's pending signals in, and returns whether a handler ran in this thread. */
 static bool run_handlers(uint64_t blocked)
 {
-    bool cut = true;
-    long result = 0;
-
-    while (cut && has_signal(blocked)) {
+    for (bool cut = true; cut && has_signal(blocked);) {
         struct timespec no_time = {0};
+        const cairn_watch watch = cairn_watch_begin();
+        const long result = CAIRN_SYSTEM_CALL(SYS_ppoll, NULL, 0, &no_time, &blocked, sizeof blocked);
 
-        CAIRN_WATCH(cut, result = CAIRN_SYSTEM_CALL(SYS_ppoll, NULL, 0, &no_time, &blocked, sizeof blocked));
+        cut = cairn_watch_end(&watch);
         if (result == -EINTR && !cut) {
             return true;
         }

@@ -15,18 +15,18 @@
 /* Returns the result of `call`, in which `kernel` is the translated deadline. */
 #define UNTIL(clock, given, call)                                                                                      \
     __extension__({                                                                                                    \
-        cairn_deadline outer_deadline_;                                                                                \
-        const struct timespec *kernel = cairn_deadline_begin(&outer_deadline_, clock, given);                          \
-        const __typeof__(call) returned_ = (call);                                                                     \
-        cairn_deadline_end(&outer_deadline_);                                                                          \
-        returned_;                                                                                                     \
+        cairn_deadline outer;                                                                                          \
+        const struct timespec *kernel = cairn_deadline_begin(&outer, clock, given);                                    \
+        const __typeof__(call) returned = (call);                                                                      \
+        cairn_deadline_end(&outer);                                                                                    \
+        returned;                                                                                                      \
     })
 
 /* dlsym would find the oldest version of these functions, which has other types. */
 #define NEXT_VERSION(name, version)                                                                                    \
     __extension__({                                                                                                    \
-        static __typeof__(&(name)) next_;                                                                              \
-        next_ != NULL ? next_ : (next_ = (__typeof__(&(name)))dlvsym(RTLD_NEXT, #name, version));                      \
+        static __typeof__(&(name)) found;                                                                              \
+        found != NULL ? found : (found = (__typeof__(&(name)))dlvsym(RTLD_NEXT, #name, version));                      \
     })
 
 CAIRN_EARLY(clock_nanosleep);

@@ -4,6 +4,7 @@
 #ifndef CAIRN_IMAGE_AGENT_TIMING_H
 #define CAIRN_IMAGE_AGENT_TIMING_H
 
+#include <errno.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <time.h>
@@ -32,27 +33,48 @@ void cairn_deadline_end(const cairn_deadline *outer);
 /* Set when a cut has come as a system call of this thread returned, and no handler of the program. */
 extern _Thread_local volatile bool cairn_was_cut;
 
-/* Evaluates `call`, and sets `cut` to whether a cut has ended it. Signal handlers may nest this. */
-#define CAIRN_WATCH(cut, call)                                                                                         \
-    do {                                                                                                               \
-        const bool outer_ = cairn_was_cut;                                                                             \
-        cairn_was_cut = false;                                                                                         \
-        call;                                                                                                          \
-        (cut) = cairn_was_cut;                                                                                         \
-        cairn_was_cut = outer_;                                                                                        \
-    } while (0)
+/* Tells whether a cut ends the calls up to cairn_watch_end. Signal handlers may nest this. */
+typedef struct cairn_watch {
+    bool outer;
+    int error_number;
+} cairn_watch;
 
-/* Returns the result of `call`, which is repeated while it fails with EINTR because of a cut. */
+static inline cairn_watch cairn_watch_begin(void)
+{
+    const cairn_watch watch = {cairn_was_cut, errno};
+
+    cairn_was_cut = false;
+    return watch;
+}
+
+static inline bool cairn_watch_end(const cairn_watch *watch)
+{
+    const bool cut = cairn_was_cut;
+
+    cairn_was_cut = watch->outer;
+    return cut;
+}
+
+/* Ends the watch, unless the call has failed with EINTR because of a cut. */
+static inline bool cairn_watch_repeats(const cairn_watch *watch, long result)
+{
+    if (!cairn_watch_end(watch) || result != -1 || errno != EINTR) {
+        return false;
+    }
+    errno = watch->error_number;
+    cairn_was_cut = false;
+    return true;
+}
+
+/* Returns the result of `call`, which is repeated while a cut interrupts it. */
 #define CAIRN_REPEAT(call)                                                                                             \
     __extension__({                                                                                                    \
-        const int errno_ = errno;                                                                                      \
-        __typeof__(call) result_;                                                                                      \
-        for (bool cut_ = true; cut_;) {                                                                                \
-            errno = errno_;                                                                                            \
-            CAIRN_WATCH(cut_, result_ = (call));                                                                       \
-            cut_ = cut_ && result_ == -1 && errno == EINTR;                                                            \
-        }                                                                                                              \
-        result_;                                                                                                       \
+        const cairn_watch watch = cairn_watch_begin();                                                                 \
+        __typeof__(call) repeated;                                                                                     \
+        do {                                                                                                           \
+            repeated = (call);                                                                                         \
+        } while (cairn_watch_repeats(&watch, repeated));                                                               \
+        repeated;                                                                                                      \
     })
 
 /* A relative timeout, over the repetitions of a call. */

@@ -239,11 +239,11 @@ static ssize_t write_whole(int fd, const char *data, size_t bytes, int flags)
     const int before = errno;
 
     for (size_t done = 0;;) {
-        ssize_t result = 0;
-        bool cut = false;
+        const cairn_watch watch = cairn_watch_begin();
+        const ssize_t result =
+            flags < 0 ? next_write()(fd, data + done, bytes - done) : next_send()(fd, data + done, bytes - done, flags);
+        const bool cut = cairn_watch_end(&watch);
 
-        CAIRN_WATCH(cut, result = flags < 0 ? next_write()(fd, data + done, bytes - done)
-                                            : next_send()(fd, data + done, bytes - done, flags));
         done += result > 0 ? (size_t)result : 0;
         if (!cut || (result < 0 ? errno != EINTR : result == 0 || done == bytes)) {
             errno = done > 0 || result == 0 ? before : errno;
@@ -264,11 +264,11 @@ CAIRN_WRAPPER ssize_t send(int fd, const void *data, size_t bytes, int flags)
 
 CAIRN_WRAPPER ssize_t writev(int fd, const struct iovec *parts, int count)
 {
-    ssize_t done = 0;
-    bool cut = false;
-
-    CAIRN_WATCH(cut, done = next_writev()(fd, parts, count));
+    const cairn_watch watch = cairn_watch_begin();
+    ssize_t done = next_writev()(fd, parts, count);
+    bool cut = cairn_watch_end(&watch);
     size_t skipped = done > 0 ? (size_t)done : 0;
+
     for (int i = 0; cut && done > 0 && i < count; i++) {
         if (skipped >= parts[i].iov_len) {
             skipped -= parts[i].iov_len;

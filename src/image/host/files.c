@@ -19,6 +19,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdatomic.h>
+#include <stdio.h>
 #include <sys/mman.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
@@ -304,13 +305,14 @@ static cairn_status read_section(cairn_tree_files *files, const void *section, s
 static cairn_status make_executable(mapped_file *file, cairn_error *error)
 {
     struct statvfs mount;
-    char name[200] = "";
+    char name[200];
 
     if (fstatvfs(file->fd, &mount) != 0 || (mount.f_flag & ST_NOEXEC) == 0 || !is_elf(file->fd)) {
         return CAIRN_OK;
     }
     int copy = file->fd;
-    file->fd = memfd_create(strncat(name, cairn_path_base(file->path), sizeof name - 1), MFD_CLOEXEC);
+    (void)snprintf(name, sizeof name, "%.199s", cairn_path_base(file->path));
+    file->fd = memfd_create(name, MFD_CLOEXEC);
     const bool copied = file->fd >= 0 && cairn_copy_contents(copy, file->fd);
     cairn_close(&copy);
     return copied ? CAIRN_OK : cairn_fail_errno(error, errno, file->path, "copy it into memory");
