@@ -22,3 +22,13 @@ target_compile_options(cairn_agent PRIVATE -ftls-model=initial-exec -fasynchrono
 target_link_options(cairn_agent PRIVATE LINKER:-z,now LINKER:-z,defs)
 target_link_libraries(cairn_agent PRIVATE Threads::Threads ${CMAKE_DL_LIBS})
 cairn_tool(cairn_agent cairn-agent)
+
+add_executable(cairn_loader image/loader/main.c image/descriptors/receive.c)
+cairn_without_sanitizers(cairn_loader)
+set_target_properties(cairn_loader PROPERTIES POSITION_INDEPENDENT_CODE OFF)
+target_compile_options(cairn_loader PRIVATE -ffreestanding -fno-pie -fno-stack-protector)
+include(CheckLinkerFlag)
+check_linker_flag(C "-no-pie;LINKER:-Ttext-segment=0x100000" CAIRN_HAVE_TEXT_SEGMENT)
+target_link_options(cairn_loader PRIVATE -static -nostdlib
+  "LINKER:$<IF:$<BOOL:${CAIRN_HAVE_TEXT_SEGMENT}>,-Ttext-segment,--image-base>=0x100000") # CAIRN_LOADER_START
+cairn_tool(cairn_loader cairn-loader)

@@ -11,12 +11,20 @@
 #include <errno.h>
 #include <linux/futex.h>
 #include <sys/mman.h>
+#include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #define PRELOAD "LD_PRELOAD="
+
+bool cairn_tree_is_supported(void)
+{
+    unsigned bytes = 0;
+
+    return prctl(PR_SET_MM, PR_SET_MM_MAP_SIZE, &bytes, 0, 0) == 0;
+}
 
 cairn_status cairn_tree_create(cairn_tree **out, const cairn_tree_options *options, cairn_error *error)
 {
@@ -355,6 +363,10 @@ void cairn_tree_free(cairn_tree *tree)
         (void)munmap(tree->control, sizeof *tree->control);
     }
     cairn_tree_forget(tree);
+    if (tree->files != NULL) {
+        cairn_tree_files_free(tree->files);
+    }
+    free(tree->unshared);
     free(tree->processes);
     free(tree->threads);
     free(tree->files_directory);

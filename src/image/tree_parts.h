@@ -10,11 +10,10 @@
 
 typedef struct cairn_tree_process {
     pid_t pid;
-    pid_t live;      /* a thread that has not exited, through which /proc shows the process */
-    uint32_t parent; /* an earlier index, or CAIRN_TREE_NONE for the keeper */
-    bool has_agent;
+    pid_t live;                  /* a thread that has not exited, through which /proc shows the process */
+    uint32_t parent;             /* an earlier index, or CAIRN_TREE_NONE for the keeper */
+    bool has_agent, lacks_agent; /* neither: it was not looked for */
     bool is_zombie;
-    bool is_listed; /* in the newest pass over the tree */
     int wait_status;
     int memory; /* its /proc/PID/mem once that is needed, or -1 */
 } cairn_tree_process;
@@ -23,8 +22,13 @@ typedef struct cairn_tree_process {
 typedef struct cairn_tree_thread {
     pid_t id;
     uint32_t process;
-    bool is_listed;
+    bool is_listed; /* in the newest pass over the tree; otherwise it has exited */
+    bool was_stopped;
 } cairn_tree_thread;
+
+typedef struct cairn_tree_inode {
+    uint64_t device, number;
+} cairn_tree_inode;
 
 typedef enum cairn_tree_state { CAIRN_TREE_RUNNING, CAIRN_TREE_STOPPED, CAIRN_TREE_RESTORED } cairn_tree_state;
 
@@ -44,10 +48,18 @@ struct cairn_tree {
     cairn_tree_thread *threads;
     size_t thread_count, thread_capacity;
 
+    /* Shared memory without a name of which it is known that no other process has it mapped. */
+    cairn_tree_inode *unshared;
+    size_t unshared_count, unshared_capacity;
+
     /* Of the newest capture. */
     cairn_tree_files *files;
     bool holds_locks;
 };
+
+/* Whether the kernel has what a capture and a restore need. */
+bool cairn_tree_is_supported(void);
+#define CAIRN_TREE_UNSUPPORTED "this kernel cannot restore a process: it lacks CONFIG_CHECKPOINT_RESTORE"
 
 /* Returns a tree with a control block, and no process yet. */
 cairn_status cairn_tree_create(cairn_tree **out, const cairn_tree_options *options, cairn_error *error);

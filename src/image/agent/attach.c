@@ -11,6 +11,17 @@ _Static_assert(CAIRN_KEEPER_CONTROL == 4, "map_control has the number in a path"
 cairn_agent_process cairn_self;
 _Thread_local cairn_agent_thread cairn_this_thread;
 
+/* An unwinder recognises a signal frame by exactly these instructions, if no frame description covers
+ * the byte before them. */
+__asm__(".pushsection .text\n"
+        ".globl cairn_agent_sigreturn\n"
+        ".hidden cairn_agent_sigreturn\n"
+        "    nop\n"
+        "cairn_agent_sigreturn:\n"
+        "    movq $15, %rax\n"
+        "    syscall\n"
+        ".popsection\n");
+
 long cairn_agent_read(const char *path, char *text, size_t capacity)
 {
     const long fd = CAIRN_SYSTEM_CALL(SYS_open, path, O_RDONLY | O_CLOEXEC);
@@ -27,19 +38,39 @@ long cairn_agent_read(const char *path, char *text, size_t capacity)
     return got < 0 ? got : bytes;
 }
 
-char *cairn_agent_proc_path(char *path, int32_t id, const char *rest)
+char *cairn_agent_digits(char *at, int32_t number)
 {
-    char *at = stpcpy(path, "/proc/");
     int32_t power = 1;
 
-    while (id / power >= 10) {
+    while (number / power >= 10) {
         power *= 10;
     }
     for (; power > 0; power /= 10) {
-        *at++ = (char)('0' + (id / power % 10));
+        *at++ = (char)('0' + (number / power % 10));
     }
-    (void)stpcpy(at, rest);
+    return at;
+}
+
+char *cairn_agent_proc_path(char *path, int32_t id, const char *rest)
+{
+    (void)stpcpy(cairn_agent_digits(stpcpy(path, "/proc/"), id), rest);
     return path;
+}
+
+bool cairn_agent_reserve(cairn_agent_buffer *buffer, size_t bytes)
+{
+    if (bytes <= buffer->capacity) {
+        return true;
+    }
+    const size_t capacity = ((2 * bytes) + 4095) & ~(size_t)4095;
+    const long address =
+        buffer->data == NULL
+            ? CAIRN_SYSTEM_CALL(SYS_mmap, 0, capacity, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1)
+            : CAIRN_SYSTEM_CALL(SYS_mremap, buffer->data, buffer->capacity, capacity, MREMAP_MAYMOVE);
+    if (address > 0) {
+        *buffer = (cairn_agent_buffer){(void *)address, capacity};
+    }
+    return address > 0;
 }
 
 static cairn_control *map_control(int32_t keeper)
@@ -148,4 +179,27 @@ void *cairn_agent_clock_state(void)
     cairn_control *control = cairn_agent_attach();
 
     return control != NULL ? control->clocks : NULL;
+}
+
+void cairn_agent_require(long result, const char *step)
+{
+    cairn_control *control = cairn_self.control;
+
+    if (result < 0) {
+        (void)strncpy(control->restore_step, step, sizeof control->restore_step - 1);
+        control->restore_error = (int32_t)-result;
+        (void)CAIRN_SYSTEM_CALL(SYS_exit_group, 1);
+    }
+}
+
+cairn_control_id *cairn_agent_entry(int32_t previous)
+{
+    cairn_control *control = cairn_self.control;
+    uint32_t i = 0;
+
+    while (i < control->id_count && control->ids[i].previous != previous) {
+        i++;
+    }
+    cairn_agent_require(i < control->id_count ? 0 : -ESRCH, "the image lacks a thread");
+    return &control->ids[i];
 }

@@ -5,7 +5,8 @@
  *     state.c    what only the kernel knows      shell.c     system and popen
  *     timers.c   POSIX timers                    exec.c      keeps the signal from a new program
  *     lend.c     descriptors for the owner       threads.c   pthread functions that use a thread's id
- *     shield.c   signals from a batch system     paths.c     process ids in paths
+ *     shield.c   signals from a batch system     robust.c    robust mutexes
+ *                                                paths.c     process ids in paths
  *
  * It uses only the C library. Its handler runs at any instruction, so that part makes its system
  * calls itself and allocates by mmap. */
@@ -59,11 +60,85 @@ static inline long cairn_agent_result(long result)
     return result;
 }
 
+/* Where a handler returns to that is installed without the C library. */
+#define CAIRN_SA_RESTORER 0x04000000
+void cairn_agent_sigreturn(void);
+
 /* Reads the start of a file as a string. Returns its length, or a negative errno. */
 long cairn_agent_read(const char *path, char *text, size_t capacity);
 /* The digits with which the text begins, in a base up to 16. */
 uint64_t cairn_agent_number(const char *text, unsigned base);
+/* Writes a positive number without a terminator, and returns its end. */
+char *cairn_agent_digits(char *at, int32_t number);
 /* Writes "/proc/ID" and `rest` as a string. `path` needs 17 bytes more than the length of `rest`. */
 char *cairn_agent_proc_path(char *path, int32_t id, const char *rest);
+
+/* Memory that a signal handler can allocate. It is never released. */
+typedef struct cairn_agent_buffer {
+    void *data;
+    size_t capacity;
+} cairn_agent_buffer;
+
+bool cairn_agent_reserve(cairn_agent_buffer *buffer, size_t bytes);
+
+/* Tells the owner that a restore has failed, if `result` is a negative errno, and exits then. */
+void cairn_agent_require(long result, const char *step);
+/* The entry of the thread that had this id when the image was taken. */
+cairn_control_id *cairn_agent_entry(int32_t previous);
+
+/* cut.c: makes the agent's handler that of the signal, and passes glibc's uses of it on. */
+void cairn_cut_claim(void);
+
+/* state.c: what is saved of a thread, on its own stack. */
+typedef struct cairn_thread_state {
+    cairn_stopped_thread shown;
+    struct cairn_thread_state *next;
+    void *stack; /* where it waits */
+    uint32_t round;
+    uint32_t slot;
+    bool is_main;
+    bool has_tiles;
+    int death_signal;
+    int32_t *id_word;
+    uint64_t gs_base, robust_list, robust_list_bytes;
+    char name[16];
+} cairn_thread_state;
+
+extern cairn_stopped_process cairn_shown_process;
+
+/* One thread at a time saves, and the first one saves the process too. */
+void cairn_state_save(cairn_thread_state *thread, bool is_first);
+void cairn_state_restore_process(void);
+void cairn_state_restore_thread(const cairn_thread_state *thread);
+
+/* timers.c: returns what cannot be saved, or NULL. They are restored when all threads exist. */
+const char *cairn_timers_save(void);
+void cairn_timers_restore(void);
+
+/* lend.c: serves the request in the control block. */
+void cairn_lend(const cairn_control *control);
+
+/* shield.c */
+void cairn_shield_install(void);
+bool cairn_shield_drops(const siginfo_t *info);
+
+/* children.c: a wait that has returned must learn its child's stable id before a stop. */
+void cairn_children_settle(void);
+
+/* robust.c: makes the kernel release the robust mutexes of this restored thread when it exits. */
+void cairn_robust_restore(void);
+
+/* paths.c: a restored process's /proc/self/exe is the loader. */
+void cairn_paths_save(void);
+#define CAIRN_PROC_PATH_BYTES 256
+/* Returns `path`, or what it means now. */
+const char *cairn_paths_translate(const char *path, char buffer[static CAIRN_PROC_PATH_BYTES]);
+
+/* ids.c: these keep the sign, which stands for a process group. Call them while no stop is possible. */
+int32_t cairn_ids_real(int32_t stable);
+int32_t cairn_ids_stable(int32_t real);
+
+/* exec.c: makes execve or execveat, and returns -1 with errno set. */
+int cairn_exec(long number, const long arguments[6]);
 
 #endif

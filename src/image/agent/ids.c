@@ -1,0 +1,267 @@
+/* Gives the program the same process ids and thread ids after a restore, and the kernel its own. The
+ * control block has the table; it is empty in a tree that has not been restored. */
+#include "image/agent/parts.h"
+
+#include <sched.h>
+#include <string.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#define SYSTEM_CALL_PIDFD_OPEN 434 /* the headers of Linux 4.18 lack it */
+
+/* Where a system call has ids. */
+enum { FIRST = 1, SECOND = 2, RESULT = 4 };
+
+int32_t cairn_ids_real(int32_t stable)
+{
+    const cairn_control *control = cairn_agent_attach();
+
+    if (control == NULL || control->id_count == 0 || stable == 0 || stable == -1 || stable == INT32_MIN) {
+        return stable;
+    }
+    return stable > 0 ? cairn_id_real(control, stable) : -cairn_id_real(control, -stable);
+}
+
+int32_t cairn_ids_stable(int32_t real)
+{
+    const cairn_control *control = cairn_agent_attach();
+
+    return control != NULL && real > 0 ? cairn_id_stable(control, real) : real;
+}
+
+static unsigned ids_in(long number, const long arguments[6])
+{
+    switch (number) {
+    case SYS_getpid:
+    case SYS_gettid:
+    case SYS_getppid:
+    case SYS_getpgrp:
+        return RESULT;
+    case SYS_getpgid:
+    case SYS_getsid:
+        return FIRST | RESULT;
+    case SYS_setpgid:
+    case SYS_tgkill:
+    case SYS_rt_tgsigqueueinfo:
+        return FIRST | SECOND;
+    case SYS_kill:
+    case SYS_tkill:
+    case SYS_rt_sigqueueinfo:
+    case SYS_sched_setaffinity:
+    case SYS_sched_getaffinity:
+    case SYS_sched_setscheduler:
+    case SYS_sched_getscheduler:
+    case SYS_sched_setparam:
+    case SYS_sched_getparam:
+    case SYS_sched_setattr:
+    case SYS_sched_getattr:
+    case SYS_prlimit64:
+    case SYS_migrate_pages:
+    case SYS_move_pages:
+    case SYSTEM_CALL_PIDFD_OPEN:
+        return FIRST;
+    case SYS_getpriority:
+    case SYS_setpriority:
+        return (int)arguments[0] == PRIO_USER ? 0 : SECOND;
+    default:
+        return 0;
+    }
+}
+
+/* A process that the tree kills is not reported as a death, unless it kills itself. */
+static void note_signal(int32_t target, int signal)
+{
+    cairn_control *control = cairn_self.control;
+
+    if (control != NULL && signal > 0 && signal < NSIG) {
+        const int32_t sender = (int32_t)CAIRN_SYSTEM_CALL(SYS_getpid);
+
+        if (!cairn_ring_has(&control->senders, sender, signal)) {
+            cairn_ring_add(&control->senders, sender, signal);
+        }
+        if (target != sender) {
+            cairn_ring_add(&control->sent, target > 0 ? target % CAIRN_ID_LIMIT : 0, signal);
+        }
+    }
+}
+
+static long own_id(long number)
+{
+    for (;;) {
+        const uint32_t restores = cairn_self.restores;
+        const int32_t id = cairn_ids_stable((int32_t)CAIRN_SYSTEM_CALL(number));
+
+        if (restores == cairn_self.restores) {
+            return id;
+        }
+    }
+}
+
+/* The signal is blocked instead of deferred, because a call may run a handler that never returns. */
+static long translate(long number, const long given[6])
+{
+    const uint64_t signal = CAIRN_SIGNAL_BIT(CAIRN_CUT_SIGNAL);
+    const unsigned ids = ids_in(number, given);
+    uint64_t mask = 0;
+
+    (void)CAIRN_SYSTEM_CALL(SYS_rt_sigprocmask, SIG_BLOCK, &signal, &mask, 8);
+    const long first = (ids & FIRST) != 0 ? cairn_ids_real((int32_t)given[0]) : given[0];
+    const long second = (ids & SECOND) != 0 ? cairn_ids_real((int32_t)given[1]) : given[1];
+    if (number == SYS_kill || number == SYS_rt_sigqueueinfo) {
+        note_signal((int32_t)first, (int)second);
+    }
+    long result = cairn_system_call(number, first, second, given[2], given[3], given[4], given[5]);
+    if ((ids & RESULT) != 0) {
+        result = cairn_ids_stable((int32_t)result);
+    }
+    if ((mask & signal) == 0) {
+        (void)CAIRN_SYSTEM_CALL(SYS_rt_sigprocmask, SIG_UNBLOCK, &signal, NULL, 8);
+    }
+    return cairn_agent_result(result);
+}
+
+#define TRANSLATE(number, ...) ((int)translate(number, (const long[6]){__VA_ARGS__}))
+
+bool cairn_agent_syscall(long number, const long arguments[6], long *result)
+{
+    const unsigned ids = ids_in(number, arguments);
+
+    if (number == SYS_execve || number == SYS_execveat) {
+        *result = cairn_exec(number, arguments);
+        return true;
+    }
+    if (ids != 0) {
+        *result = ids == RESULT ? own_id(number) : translate(number, arguments);
+    }
+    return ids != 0;
+}
+
+#if !__GLIBC_PREREQ(2, 30)
+pid_t gettid(void);
+int tgkill(pid_t pid, pid_t thread, int signal);
+#endif
+
+CAIRN_WRAPPER pid_t getpid(void)
+{
+    return (pid_t)own_id(SYS_getpid);
+}
+
+CAIRN_WRAPPER pid_t gettid(void)
+{
+    return (pid_t)own_id(SYS_gettid);
+}
+
+CAIRN_WRAPPER pid_t getppid(void)
+{
+    return (pid_t)own_id(SYS_getppid);
+}
+
+CAIRN_WRAPPER pid_t getpgrp(void)
+{
+    return (pid_t)own_id(SYS_getpgrp);
+}
+
+CAIRN_WRAPPER pid_t getpgid(pid_t pid)
+{
+    return TRANSLATE(SYS_getpgid, pid);
+}
+
+CAIRN_WRAPPER int setpgid(pid_t pid, pid_t group)
+{
+    return TRANSLATE(SYS_setpgid, pid, group);
+}
+
+CAIRN_WRAPPER pid_t getsid(pid_t pid)
+{
+    return TRANSLATE(SYS_getsid, pid);
+}
+
+CAIRN_WRAPPER pid_t setsid(void)
+{
+    return TRANSLATE(SYS_setsid, 0) < 0 ? -1 : getpid();
+}
+
+CAIRN_WRAPPER int kill(pid_t pid, int signal)
+{
+    return TRANSLATE(SYS_kill, pid, signal);
+}
+
+CAIRN_WRAPPER int killpg(pid_t group, int signal)
+{
+    return group < 0 ? (int)cairn_agent_result(-EINVAL) : TRANSLATE(SYS_kill, -group, signal);
+}
+
+CAIRN_WRAPPER int tgkill(pid_t pid, pid_t thread, int signal)
+{
+    return TRANSLATE(SYS_tgkill, pid, thread, signal);
+}
+
+CAIRN_WRAPPER int sigqueue(pid_t pid, int signal, const union sigval value)
+{
+    siginfo_t info = {.si_signo = signal, .si_code = SI_QUEUE};
+
+    info.si_pid = getpid();
+    info.si_uid = getuid();
+    info.si_value = value;
+    return TRANSLATE(SYS_rt_sigqueueinfo, pid, signal, (long)&info);
+}
+
+CAIRN_WRAPPER int sched_setaffinity(pid_t thread, size_t bytes, const cpu_set_t *set)
+{
+    return TRANSLATE(SYS_sched_setaffinity, thread, (long)bytes, (long)set);
+}
+
+CAIRN_WRAPPER int sched_getaffinity(pid_t thread, size_t bytes, cpu_set_t *set)
+{
+    const int filled =
+        TRANSLATE(SYS_sched_getaffinity, thread, (long)(bytes < INT32_MAX ? bytes : INT32_MAX), (long)set);
+
+    if (filled < 0) {
+        return -1;
+    }
+    memset((char *)set + filled, 0, bytes - (size_t)filled);
+    return 0;
+}
+
+CAIRN_WRAPPER int sched_setscheduler(pid_t thread, int policy, const struct sched_param *parameters)
+{
+    return TRANSLATE(SYS_sched_setscheduler, thread, policy, (long)parameters);
+}
+
+CAIRN_WRAPPER int sched_getscheduler(pid_t thread)
+{
+    return TRANSLATE(SYS_sched_getscheduler, thread);
+}
+
+CAIRN_WRAPPER int sched_setparam(pid_t thread, const struct sched_param *parameters)
+{
+    return TRANSLATE(SYS_sched_setparam, thread, (long)parameters);
+}
+
+CAIRN_WRAPPER int sched_getparam(pid_t thread, struct sched_param *parameters)
+{
+    return TRANSLATE(SYS_sched_getparam, thread, (long)parameters);
+}
+
+CAIRN_WRAPPER int setpriority(__priority_which_t which, id_t id, int priority)
+{
+    return TRANSLATE(SYS_setpriority, which, id, priority);
+}
+
+CAIRN_WRAPPER int getpriority(__priority_which_t which, id_t id)
+{
+    const int inverse = TRANSLATE(SYS_getpriority, which, id);
+
+    return inverse < 0 ? -1 : 20 - inverse;
+}
+
+CAIRN_WRAPPER int prlimit(pid_t pid, enum __rlimit_resource resource, const struct rlimit *limit, struct rlimit *old)
+{
+    return TRANSLATE(SYS_prlimit64, pid, resource, (long)limit, (long)old);
+}
+
+CAIRN_WRAPPER int prlimit64(pid_t pid, enum __rlimit_resource resource, const struct rlimit64 *limit,
+                            struct rlimit64 *old)
+{
+    return TRANSLATE(SYS_prlimit64, pid, resource, (long)limit, (long)old);
+}

@@ -1,0 +1,270 @@
+/* glibc keeps the old id of a restored thread, because locks name their owner by it. These wrappers keep
+ * that id from the kernel, where it may be another process's, and from new threads. */
+#include "image/agent/parts.h"
+
+#include <linux/futex.h>
+#include <pthread.h>
+#include <string.h>
+#include <threads.h>
+#include <time.h>
+
+#define CANCEL_SIGNAL 32
+
+/* ---------------------------------------------------------------- new threads */
+
+enum { UNDECIDED, ACCEPTED, REJECTED };
+
+typedef struct thread_start {
+    void *(*function)(void *);
+    void *argument;
+    _Atomic uint32_t verdict;
+    long id;
+} thread_start;
+
+static _Atomic bool has_threads;
+
+/* Two threads with one id would both own a recursive mutex, and pthread_cancel could hit the wrong one. */
+static bool shares_id(void)
+{
+    const cairn_control *control = cairn_self.control;
+    const int32_t real = (int32_t)CAIRN_SYSTEM_CALL(SYS_gettid);
+    const int32_t library = cairn_this_thread.real_id != 0 ? cairn_this_thread.library_id : real;
+
+    for (uint32_t i = 0; i < control->id_count; i++) {
+        if (control->ids[i].library == library && control->ids[i].real != real) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void *begin_thread(void *context)
+{
+    thread_start *start = context;
+    void *(*function)(void *) = start->function;
+    void *argument = start->argument;
+
+    cairn_cut_claim();
+    cairn_agent_defer();
+    const bool is_rejected = shares_id();
+    start->id = CAIRN_SYSTEM_CALL(SYS_gettid);
+    start->verdict = is_rejected ? REJECTED : ACCEPTED;
+    (void)CAIRN_SYSTEM_CALL(SYS_futex, &start->verdict, FUTEX_WAKE_PRIVATE, 1);
+    if (is_rejected) {
+        return NULL; /* it is not stopped any more */
+    }
+    cairn_agent_allow();
+    return function(argument);
+}
+
+/* A detached thread cannot be joined, and may be on a stack of the caller's that is about to be used again. */
+static void await_rejected(pthread_t thread, const pthread_attr_t *attributes, long id)
+{
+    int state = PTHREAD_CREATE_JOINABLE;
+
+    if (attributes != NULL && pthread_attr_getdetachstate(attributes, &state) == 0 &&
+        state == PTHREAD_CREATE_DETACHED) {
+        while (CAIRN_SYSTEM_CALL(SYS_tgkill, cairn_self.pid, id, 0) == 0) {
+            (void)sched_yield();
+        }
+        return;
+    }
+    (void)pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &state);
+    (void)pthread_join(thread, NULL);
+    (void)pthread_setcancelstate(state, NULL);
+}
+
+/* glibc installs its own handler of the agent's signal with the first thread, and gives the new thread's
+ * id to the kernel when it sets the attributes. */
+static int create(pthread_t *thread, const pthread_attr_t *attributes, void *(*function)(void *), void *argument)
+{
+    const __typeof__(&pthread_create) next = CAIRN_NEXT(pthread_create);
+    const cairn_control *control = cairn_agent_attach();
+
+    for (;;) {
+        thread_start start = {.function = function, .argument = argument};
+
+        cairn_agent_defer();
+        const bool is_plain = control == NULL || (has_threads && control->id_count == 0);
+        const int failure =
+            is_plain ? next(thread, attributes, function, argument) : next(thread, attributes, begin_thread, &start);
+        if (!is_plain) {
+            cairn_cut_claim();
+            has_threads = true;
+        }
+        cairn_agent_allow();
+        if (is_plain || failure != 0) {
+            return failure;
+        }
+        while (start.verdict == UNDECIDED) {
+            (void)CAIRN_SYSTEM_CALL(SYS_futex, &start.verdict, FUTEX_WAIT_PRIVATE, UNDECIDED);
+        }
+        if (start.verdict == ACCEPTED) {
+            return 0;
+        }
+        await_rejected(*thread, attributes, start.id);
+    }
+}
+
+/* An OpenMP library binds new threads to the processors of the allocation in which it has started. */
+static int create_unbound(pthread_t *thread, const pthread_attr_t *given, void *(*function)(void *), void *argument)
+{
+    pthread_attr_t attributes;
+    size_t stack_bytes = 0;
+    int state = 0;
+
+    if (pthread_attr_getstacksize(given, &stack_bytes) != 0 || pthread_attr_getdetachstate(given, &state) != 0 ||
+        pthread_attr_init(&attributes) != 0) {
+        return EINVAL;
+    }
+    const int failure =
+        pthread_attr_setstacksize(&attributes, stack_bytes) == 0 && pthread_attr_setdetachstate(&attributes, state) == 0
+            ? create(thread, &attributes, function, argument)
+            : EINVAL;
+    (void)pthread_attr_destroy(&attributes);
+    return failure;
+}
+
+CAIRN_WRAPPER int pthread_create(pthread_t *thread, const pthread_attr_t *attributes, void *(*function)(void *),
+                                 void *argument)
+{
+    const int failure = create(thread, attributes, function, argument);
+
+    return failure == EINVAL && attributes != NULL && cairn_self.control != NULL && cairn_self.control->id_count != 0
+               ? create_unbound(thread, attributes, function, argument)
+               : failure;
+}
+
+/* The two kinds of function return their result in the same register. */
+CAIRN_WRAPPER int thrd_create(thrd_t *thread, thrd_start_t function, void *argument)
+{
+    const int failure = create(thread, NULL, (void *(*)(void *))(void (*)(void))function, argument);
+
+    return failure == 0 ? thrd_success : failure == ENOMEM ? thrd_nomem : thrd_error;
+}
+
+/* With SIGEV_THREAD it creates a thread, which may be the first. */
+CAIRN_WRAPPER int timer_create(clockid_t clock, struct sigevent *event, timer_t *timer)
+{
+    const __typeof__(&timer_create) next = (__typeof__(next))dlvsym(RTLD_NEXT, "timer_create", "GLIBC_2.3.3");
+
+    cairn_agent_defer();
+    const int result = next != NULL ? next(clock, event, timer) : (int)cairn_agent_result(-ENOSYS);
+    cairn_cut_claim();
+    cairn_agent_allow();
+    return result;
+}
+
+/* The kernel looks up the owner of such a mutex by the id in it. */
+CAIRN_WRAPPER int pthread_mutexattr_setprotocol(pthread_mutexattr_t *attributes, int protocol)
+{
+    if (protocol != PTHREAD_PRIO_NONE) {
+        cairn_self.refusal = "uses mutexes with priority inheritance or a priority ceiling";
+    }
+    return CAIRN_NEXT(pthread_mutexattr_setprotocol)(attributes, protocol);
+}
+
+/* ---------------------------------------------------------------- restored threads */
+
+/* A pthread_t is the thread pointer, from which the agent's variables are equally far in all threads. */
+static const cairn_agent_thread *variables_of(pthread_t thread)
+{
+    return (const cairn_agent_thread *)(thread + ((uintptr_t)&cairn_this_thread - pthread_self()));
+}
+
+/* The kernel's id of a thread that was restored and has not exited, or 0. */
+static int32_t restored_id(pthread_t thread)
+{
+    const cairn_agent_thread *variables = variables_of(thread);
+
+    return variables->real_id != 0 && *variables->id_word > 0 ? variables->real_id : 0;
+}
+
+static __typeof__(&pthread_kill) next_kill(void)
+{
+    return CAIRN_NEXT(pthread_kill);
+}
+
+/* Signal handlers call it. */
+__attribute__((constructor)) static void resolve(void)
+{
+    (void)next_kill();
+}
+
+CAIRN_WRAPPER int pthread_kill(pthread_t thread, int signal)
+{
+    /* The handler runs before the call returns, and may never return. */
+    if (pthread_equal(thread, pthread_self())) {
+        return raise(signal) == 0 ? 0 : errno;
+    }
+    cairn_agent_defer();
+    const int32_t id = restored_id(thread);
+    const int failure = id == 0 || signal == CANCEL_SIGNAL || signal == CAIRN_CUT_SIGNAL
+                            ? next_kill()(thread, signal)
+                            : (int)-CAIRN_SYSTEM_CALL(SYS_tgkill, cairn_self.pid, id, signal);
+    cairn_agent_allow();
+    return id != 0 && failure == ESRCH ? 0 : failure;
+}
+
+/* glibc's signal to the old id reaches no thread, because none of this process has it. */
+CAIRN_WRAPPER int pthread_cancel(pthread_t thread)
+{
+    const __typeof__(&pthread_cancel) next = CAIRN_NEXT(pthread_cancel);
+
+    if (pthread_equal(thread, pthread_self()) && cairn_this_thread.real_id == 0) {
+        return next(thread);
+    }
+    cairn_agent_defer();
+    const int32_t id = restored_id(thread);
+    int failure = next(thread);
+    if (failure == ESRCH && id != 0) {
+        (void)CAIRN_SYSTEM_CALL(SYS_tgkill, cairn_self.pid, id, CANCEL_SIGNAL);
+        failure = 0;
+    }
+    cairn_agent_allow();
+    return failure;
+}
+
+/* The other functions only read glibc's structure of the thread, so they get a copy with the kernel's id.
+ * All that they use is in its first 2 KiB, and it is longer than that in every release. The lock in it
+ * stays free, because after the thread's creation only these functions take it. */
+typedef struct stand_in {
+    _Alignas(64) uintptr_t words[2048 / sizeof(uintptr_t)];
+} stand_in;
+
+static pthread_t substitute(pthread_t thread, stand_in *copy)
+{
+    const int32_t id = restored_id(thread);
+
+    if (id == 0) {
+        return thread;
+    }
+    memcpy(copy, (const void *)thread, sizeof *copy);
+    for (size_t i = 0; i < sizeof copy->words / sizeof *copy->words; i++) {
+        copy->words[i] = copy->words[i] == thread ? (uintptr_t)copy : copy->words[i]; /* so "detached" is stored */
+    }
+    memcpy((char *)copy + ((uintptr_t)variables_of(thread)->id_word - thread), &id, sizeof id);
+    return (pthread_t)copy;
+}
+
+#define WRAP(name, parameters, ...)                                                                                    \
+    CAIRN_WRAPPER int name parameters                                                                                  \
+    {                                                                                                                  \
+        const __typeof__(&(name)) next = CAIRN_NEXT(name);                                                             \
+        stand_in copy;                                                                                                 \
+        cairn_agent_defer();                                                                                           \
+        const int failure = next(substitute(thread, &copy), __VA_ARGS__);                                              \
+        cairn_agent_allow();                                                                                           \
+        return failure;                                                                                                \
+    }
+
+WRAP(pthread_setaffinity_np, (pthread_t thread, size_t bytes, const cpu_set_t *set), bytes, set)
+WRAP(pthread_getaffinity_np, (pthread_t thread, size_t bytes, cpu_set_t *set), bytes, set)
+WRAP(pthread_getattr_np, (pthread_t thread, pthread_attr_t *attributes), attributes)
+WRAP(pthread_setname_np, (pthread_t thread, const char *name), name)
+WRAP(pthread_getname_np, (pthread_t thread, char *name, size_t capacity), name, capacity)
+WRAP(pthread_getcpuclockid, (pthread_t thread, clockid_t *clock), clock)
+WRAP(pthread_sigqueue, (pthread_t thread, int signal, const union sigval value), signal, value)
+WRAP(pthread_setschedparam, (pthread_t thread, int policy, const struct sched_param *parameters), policy, parameters)
+WRAP(pthread_getschedparam, (pthread_t thread, int *policy, struct sched_param *parameters), policy, parameters)
+WRAP(pthread_setschedprio, (pthread_t thread, int priority), priority)

@@ -1,0 +1,393 @@
+/* Makes the image of a stopped tree. Everything but the pages is described first, so that the size is
+ * known; the pages are then copied once, straight into the image. */
+#include "base/array.h"
+#include "image/capture/parts.h"
+#include "image/host/cpu.h"
+#include "image/host/files.h"
+#include "os/proc.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <sched.h>
+#include <sys/resource.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+static cairn_status no_memory(cairn_error *error)
+{
+    return cairn_fail(error, CAIRN_E_NOMEM, "no memory for the image of the program");
+}
+
+/* ---------------------------------------------------------------- threads */
+
+/* Returns its index. A thread of which it is unknown gets the keeper's. */
+static uint32_t add_affinity(cairn_image_capture *capture, pid_t id)
+{
+    cairn_pack *all = &capture->sections[CAIRN_SECTION_AFFINITIES];
+    cairn_image_affinity affinity = {0};
+    uint32_t index = 0;
+
+    if (sched_getaffinity(id, sizeof affinity, (cpu_set_t *)(void *)&affinity) != 0 && all->bytes > 0) {
+        return 0;
+    }
+    while (index < all->bytes / sizeof affinity &&
+           memcmp(all->data + (index * sizeof affinity), &affinity, sizeof affinity) != 0) {
+        index++;
+    }
+    if (index == all->bytes / sizeof affinity) {
+        cairn_pack_bytes(all, &affinity, sizeof affinity);
+    }
+    return index;
+}
+
+static void add_thread(cairn_image_capture *capture, cairn_image_process *process, pid_t id, int32_t library_id)
+{
+    const cairn_image_thread thread = {.stable = cairn_id_stable(capture->tree->control, id),
+                                       .previous = id,
+                                       .library = library_id,
+                                       .affinity = library_id != 0 ? add_affinity(capture, id) : 0};
+
+    cairn_pack_bytes(&capture->sections[CAIRN_SECTION_THREADS], &thread, sizeof thread);
+    process->thread_count++;
+}
+
+/* /proc lists the main thread first, so it has the process's first slot unless it has exited. */
+static cairn_status add_threads(cairn_image_capture *capture, size_t index, cairn_image_process *process,
+                                cairn_stopped_process *shown)
+{
+    cairn_tree *tree = capture->tree;
+    const cairn_tree_process *member = &tree->processes[index];
+    cairn_stopped_thread thread = {0};
+
+    if (member->live != member->pid) {
+        process->flags |= CAIRN_PROCESS_MAIN_EXITED;
+        add_thread(capture, process, member->pid, 0);
+    }
+    for (size_t slot = 0; slot < tree->thread_count; slot++) {
+        if (!tree->threads[slot].is_listed || tree->threads[slot].process != index) {
+            continue;
+        }
+        if (!cairn_tree_read(tree, index, &thread, tree->control->slots[slot] & ~(uint64_t)CAIRN_SLOT_FLAGS,
+                             sizeof thread)) {
+            return cairn_capture_fail_reading(capture, index, "memory");
+        }
+        if (thread.id != tree->threads[slot].id || (process->thread_count == 0 && thread.id != member->pid)) {
+            return cairn_tree_fail(capture->error, CAIRN_E_AGAIN, member->pid, "has changed while it was stopped");
+        }
+        process->thread_pointer = process->thread_pointer != 0 ? process->thread_pointer : thread.thread_pointer;
+        add_thread(capture, process, thread.id, thread.library_id);
+    }
+    if (!cairn_tree_read(tree, index, shown, thread.process, sizeof *shown)) {
+        return cairn_capture_fail_reading(capture, index, "memory");
+    }
+    if (shown->refusal[0] != '\0') {
+        return cairn_tree_fail(capture->error, CAIRN_E_STATE, member->pid, "%.*s", (int)sizeof shown->refusal,
+                               shown->refusal);
+    }
+    return CAIRN_OK;
+}
+
+/* ---------------------------------------------------------------- processes */
+
+/* Most limits are the batch system's, and the next allocation has its own. The program keeps those that
+ * it has set itself, and the two on which its layout of memory and descriptors depends. */
+static bool read_limits(const cairn_tree *tree, pid_t pid, cairn_image_process *process)
+{
+    for (unsigned resource = 0; resource < CAIRN_IMAGE_LIMITS; resource++) {
+        struct rlimit own;
+        struct rlimit given;
+
+        if (prlimit(pid, resource, NULL, &own) != 0 || prlimit(tree->keeper, resource, NULL, &given) != 0) {
+            return false;
+        }
+        process->limits[resource][0] = own.rlim_cur;
+        process->limits[resource][1] = own.rlim_max != given.rlim_max ? own.rlim_max : RLIM_INFINITY;
+        if (resource == RLIMIT_STACK || resource == RLIMIT_NOFILE || memcmp(&own, &given, sizeof own) != 0) {
+            process->own_limits |= 1U << resource;
+        }
+    }
+    return true;
+}
+
+static cairn_status read_directory(const cairn_image_capture *capture, size_t index, cairn_image_process *process)
+{
+    const cairn_tree_process *member = &capture->tree->processes[index];
+    char link[CAIRN_PATH_BYTES];
+    struct stat open_one;
+    struct stat named;
+
+    if (readlink(cairn_proc_path(link, member->live, "cwd"), process->directory, sizeof process->directory - 1) < 0) {
+        return cairn_capture_fail_reading(capture, index, "working directory");
+    }
+    /* A directory that cannot be reached by its name could not be entered again. */
+    if (stat(link, &open_one) != 0 || stat(process->directory, &named) != 0 || named.st_ino != open_one.st_ino) {
+        return cairn_tree_fail(capture->error, CAIRN_E_STATE, member->pid,
+                               "has a working directory that was removed or cannot be reached: %s", process->directory);
+    }
+    return CAIRN_OK;
+}
+
+static cairn_status describe_running(cairn_image_capture *capture, size_t index, cairn_image_process *process)
+{
+    /* The fields of /proc/PID/stat in the order of struct prctl_mm_map, which has brk too. */
+    static const unsigned bounds[CAIRN_IMAGE_BOUNDS] = {26, 27, 45, 46, 47, 0, 28, 48, 49, 50, 51};
+    const pid_t live = capture->tree->processes[index].live;
+    cairn_stopped_process shown = {0};
+    cairn_tree_stat stat;
+    size_t bytes = 0;
+
+    cairn_status status = add_threads(capture, index, process, &shown);
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    char *auxv = cairn_proc_read(live, "auxv", &bytes);
+    if (auxv == NULL || !cairn_tree_read_stat(live, &stat) || !read_limits(capture->tree, live, process)) {
+        status = cairn_capture_fail_reading(capture, index, "attributes");
+        free(auxv);
+        return status;
+    }
+    process->auxv_bytes = bytes <= sizeof process->auxv ? (uint32_t)bytes : 0;
+    memcpy(process->auxv, auxv, process->auxv_bytes);
+    free(auxv);
+    for (size_t i = 0; i < CAIRN_IMAGE_BOUNDS; i++) {
+        process->bounds[i] = bounds[i] != 0 ? stat.fields[bounds[i]] : shown.brk;
+    }
+    process->entry = shown.entry;
+    process->first_vdso = shown.first_vdso;
+    memcpy(process->vdso_functions, shown.vdso_functions, sizeof shown.vdso_functions);
+    status = read_directory(capture, index, process);
+    return status == CAIRN_OK ? cairn_capture_mappings(capture, index, process) : status;
+}
+
+static cairn_status add_process(cairn_image_capture *capture, size_t index)
+{
+    const cairn_tree *tree = capture->tree;
+    const cairn_tree_process *member = &tree->processes[index];
+    const pid_t group = getpgid(member->pid);
+    cairn_image_process process = {.parent = member->parent,
+                                   .group = CAIRN_IMAGE_NONE,
+                                   .flags = getsid(member->pid) == member->pid ? CAIRN_PROCESS_LEADS_SESSION : 0};
+    cairn_status status = CAIRN_OK;
+
+    for (uint32_t i = 0; i < tree->process_count; i++) {
+        process.group = tree->processes[i].pid == group ? i : process.group;
+    }
+    if (member->is_zombie) {
+        process.flags |= CAIRN_PROCESS_ZOMBIE;
+        process.wait_status = member->wait_status;
+        add_thread(capture, &process, member->pid, 0);
+    } else {
+        status = describe_running(capture, index, &process);
+    }
+    cairn_pack_bytes(&capture->sections[CAIRN_SECTION_PROCESSES], &process, sizeof process);
+    return status;
+}
+
+/* ---------------------------------------------------------------- the tree */
+
+/* The section of descriptors counts only the processes that run. */
+typedef struct running_processes {
+    cairn_tree *tree;
+    size_t *indexes;
+} running_processes;
+
+static int borrow(void *context, size_t process, int number)
+{
+    const running_processes *running = context;
+
+    return cairn_tree_borrow(running->tree, running->indexes[process], number);
+}
+
+static cairn_status describe_descriptors(cairn_image_capture *capture, cairn_tree_externals externals)
+{
+    cairn_tree *tree = capture->tree;
+    cairn_descriptors_process *processes = calloc(tree->process_count, sizeof *processes);
+    running_processes running = {tree, calloc(tree->process_count, sizeof(size_t))};
+    cairn_descriptors_tree described = {
+        .processes = processes, .externals = externals, .borrow = borrow, .context = &running};
+    const bool has_memory = processes != NULL && running.indexes != NULL;
+
+    for (size_t i = 0; has_memory && i < tree->process_count; i++) {
+        if (!tree->processes[i].is_zombie) {
+            running.indexes[described.count] = i;
+            processes[described.count++].pid = tree->processes[i].live;
+        }
+    }
+    const cairn_status status = has_memory
+                                    ? cairn_descriptors_describe(&capture->descriptors, &described, capture->error)
+                                    : no_memory(capture->error);
+    free(processes);
+    free(running.indexes);
+    return status;
+}
+
+static cairn_tree_inode inode_of(int fd)
+{
+    struct stat status;
+
+    return fstat(fd, &status) == 0 ? (cairn_tree_inode){status.st_dev, status.st_ino}
+                                   : (cairn_tree_inode){0, UINT64_MAX};
+}
+
+static cairn_status describe(cairn_image_capture *capture, cairn_tree_externals externals)
+{
+    cairn_tree *tree = capture->tree;
+    cairn_image_tree whole = {.keeper = cairn_id_stable(tree->control, tree->keeper)};
+    cairn_kernel_vdso vdso;
+
+    capture->control = inode_of(tree->control_fd);
+    capture->externals = calloc(externals.count + 1, sizeof *capture->externals);
+    if (capture->externals == NULL) {
+        return no_memory(capture->error);
+    }
+    for (const cairn_tree_external *given = externals.items; capture->external_count < externals.count; given++) {
+        capture->externals[capture->external_count++] = (cairn_capture_external){inode_of(given->fd), given->id};
+    }
+    (void)add_affinity(capture, tree->keeper);
+    cairn_status status = cairn_kernel_vdso_read(&vdso, capture->error);
+    status = status == CAIRN_OK ? cairn_files_begin(&capture->files, tree->files_directory, capture->error) : status;
+    status = status == CAIRN_OK ? describe_descriptors(capture, externals) : status;
+    for (size_t i = 0; status == CAIRN_OK && i < tree->process_count; i++) {
+        status = add_process(capture, i);
+    }
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    whole.vdso = vdso.digest;
+    memcpy(whole.clocks, tree->control->clocks, sizeof whole.clocks);
+    cairn_pack_bytes(&capture->sections[CAIRN_SECTION_TREE], &whole, sizeof whole);
+    cairn_cpu_pack(&capture->sections[CAIRN_SECTION_CPU]);
+    cairn_files_pack(capture->files, &capture->sections[CAIRN_SECTION_FILES]);
+    for (size_t i = 0; i < CAIRN_COUNT_OF(capture->sections); i++) {
+        status = cairn_pack_ok(&capture->sections[i]) ? status : no_memory(capture->error);
+    }
+    return status;
+}
+
+/* Returns where the next process's pages go, or NULL. */
+static unsigned char *copy_runs(cairn_tree *tree, size_t index, const cairn_image_run *runs, size_t count,
+                                unsigned char *into)
+{
+    struct iovec ranges[IOV_MAX];
+    size_t range_count = 0;
+    size_t bytes = 0;
+
+    for (size_t i = 0; i < count; i++) {
+        if (!runs[i].is_guard) {
+            ranges[range_count] = (struct iovec){(void *)runs[i].start, runs[i].end - runs[i].start};
+            bytes += ranges[range_count++].iov_len;
+        }
+        if (range_count == IOV_MAX || i + 1 == count) {
+            if (!cairn_tree_read_ranges(tree, index, into, ranges, range_count)) {
+                return NULL;
+            }
+            into += bytes;
+            range_count = bytes = 0;
+        }
+    }
+    return into;
+}
+
+/* The pages come last. So a process that was killed at any time of the capture is noticed here. */
+static cairn_status copy_pages(const cairn_image_capture *capture, const cairn_image *image, unsigned char *into)
+{
+    const cairn_image_mapping *mapping = image->mappings;
+    const cairn_image_run *runs = image->runs;
+
+    for (size_t i = 0; i < image->process_count; i++) {
+        size_t count = 0;
+
+        for (uint32_t k = 0; k < image->processes[i].mapping_count; k++) {
+            count += mapping++->run_count;
+        }
+        into = copy_runs(capture->tree, i, runs, count, into);
+        if (into == NULL) {
+            return cairn_capture_fail_reading(capture, i, "memory");
+        }
+        runs += count;
+    }
+    return CAIRN_OK;
+}
+
+static cairn_status write_image(const cairn_image_capture *capture, cairn_tree_reserve reserve, void *context)
+{
+    cairn_image_header header = {.version = CAIRN_IMAGE_VERSION};
+    uint64_t offsets[CAIRN_SECTIONS] = {0};
+    cairn_image image;
+    cairn_error invalid;
+
+    memcpy(header.magic, CAIRN_IMAGE_MAGIC, sizeof header.magic);
+    for (size_t i = 0; i < CAIRN_COUNT_OF(capture->sections); i++) {
+        header.bytes[i] = capture->sections[i].bytes;
+    }
+    header.bytes[CAIRN_SECTION_DESCRIPTORS] = cairn_descriptors_bytes(capture->descriptors);
+    header.bytes[CAIRN_SECTION_PAGES] = capture->page_bytes;
+    const uint64_t bytes = cairn_image_layout(&header, offsets);
+    unsigned char *data = bytes > 0 ? reserve(context, bytes) : NULL;
+    if (data == NULL) {
+        return no_memory(capture->error);
+    }
+    memcpy(data, &header, sizeof header);
+    for (size_t i = 0, end = sizeof header; i < CAIRN_SECTIONS; end = offsets[i] + header.bytes[i], i++) {
+        memset(data + end, 0, offsets[i] - end);
+        if (i < CAIRN_COUNT_OF(capture->sections) && header.bytes[i] > 0) {
+            memcpy(data + offsets[i], capture->sections[i].data, header.bytes[i]);
+        }
+    }
+    /* What a restore would reject must not become a snapshot. */
+    cairn_status status = cairn_image_read(&image, data, bytes, &invalid);
+    if (status != CAIRN_OK) {
+        return status == CAIRN_E_NOMEM ? no_memory(capture->error)
+                                       : cairn_fail(capture->error, CAIRN_E_STATE,
+                                                    "the program's image would be unreadable (%s)", invalid.text);
+    }
+    status = cairn_descriptors_write(capture->descriptors, data + offsets[CAIRN_SECTION_DESCRIPTORS], capture->error);
+    status = status == CAIRN_OK ? copy_pages(capture, &image, data + offsets[CAIRN_SECTION_PAGES]) : status;
+    cairn_image_free(&image);
+    return status;
+}
+
+/* A process that is killed meanwhile causes all kinds of errors, of which none is the program's fault. */
+static cairn_status blame_death(cairn_tree *tree, cairn_status status, cairn_error *error)
+{
+    char byte = 0;
+
+    for (size_t slot = 0; slot < tree->thread_count; slot++) {
+        const size_t index = tree->threads[slot].process;
+
+        if (tree->threads[slot].is_listed && tree->threads[slot].id == tree->processes[index].live &&
+            !cairn_tree_read(tree, index, &byte, tree->control->slots[slot], 1) &&
+            (errno == ESRCH || errno == ENOENT)) {
+            return index == 0 ? cairn_fail(error, CAIRN_E_PEER, "the program has ended")
+                              : cairn_fail(error, CAIRN_E_AGAIN, "a process of the program has been killed");
+        }
+    }
+    return status;
+}
+
+cairn_status cairn_tree_capture(cairn_tree *tree, cairn_tree_externals externals, cairn_tree_reserve reserve,
+                                void *context, cairn_error *error)
+{
+    cairn_image_capture capture = {.tree = tree, .error = error};
+
+    if (tree->state != CAIRN_TREE_STOPPED) {
+        return cairn_fail(error, CAIRN_E_INVALID, "the program has not been stopped");
+    }
+    cairn_status status = describe(&capture, externals);
+    status = status == CAIRN_OK ? write_image(&capture, reserve, context) : status;
+    if (status == CAIRN_OK) {
+        cairn_tree_files *older = tree->files;
+
+        tree->files = capture.files;
+        tree->holds_locks = cairn_descriptors_hold_locks(capture.descriptors);
+        capture.files = older;
+    }
+    cairn_tree_files_free(capture.files);
+    cairn_descriptors_free(capture.descriptors);
+    for (size_t i = 0; i < CAIRN_COUNT_OF(capture.sections); i++) {
+        free(capture.sections[i].data);
+    }
+    free(capture.externals);
+    free(capture.shares);
+    return status == CAIRN_OK ? status : blame_death(tree, status, error);
+}
