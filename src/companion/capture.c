@@ -12,7 +12,9 @@
 
 /* An image has the code of its release's preloaded libraries, which share memory with the companion.
  * So this number changes with the layout of any such memory or state, and only an equal one loads. */
+#ifndef LAYOUT_VERSION /* a test builds another */
 #define LAYOUT_VERSION 1
+#endif
 
 /* ---------------------------------------------------------------- the state "program" */
 

@@ -231,7 +231,8 @@ static bool has_lost_process(program *own, const cairn_relay_report *report, int
         }
     }
     *signal = own->child_signal;
-    return *signal != 0 && (exit_status == SIGNAL_STATUS + *signal || report->phase == CAIRN_RELAY_DIED);
+    return *signal != 0 && (exit_status == SIGNAL_STATUS + *signal || report->phase == CAIRN_RELAY_DIED ||
+                            (own->has_exited && report->phase == CAIRN_RELAY_INITIALIZED));
 }
 
 /* The MPI process is gone, and neither called exit nor is known to have got a signal. */

@@ -75,6 +75,16 @@ add_executable(mutant_bank ${PROJECT_SOURCE_DIR}/jobs/bank.c ${CMAKE_CURRENT_BIN
 target_link_libraries(mutant_bank PRIVATE cairn_inside cairn_flags MPI::MPI_C m)
 set_target_properties(mutant_bank PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests)
 
+# The companion of a release with another layout, for transparent_interrupted.sh.
+if(CAIRN_TRANSPARENT)
+  add_executable(mutant_companion ${PROJECT_SOURCE_DIR}/src/companion/capture.c $<TARGET_OBJECTS:cairn_companion_relay>
+                 "$<FILTER:$<TARGET_OBJECTS:cairn_companion>,EXCLUDE,/capture[.]c[.]o$>")
+  target_compile_definitions(mutant_companion PRIVATE LAYOUT_VERSION=0)
+  target_include_directories(mutant_companion PRIVATE ${PROJECT_SOURCE_DIR}/src)
+  target_link_libraries(mutant_companion PRIVATE cairn_inside cairn_flags MPI::MPI_C m)
+  set_target_properties(mutant_companion PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests)
+endif()
+
 # The cairn command with transactions that take no locks, for txn_bank.sh.
 get_target_property(libraries cairn_command LINK_LIBRARIES)
 add_executable(mutant_unlocked coord/mutant_unlocked.c $<TARGET_OBJECTS:cairn_command>)

@@ -1,0 +1,129 @@
+#!/bin/bash
+# wide
+# Failures under --transparent at the worst moments: during a snapshot, during a recovery, during the
+# undo; frozen processes; a spare that is unfit; a full DIR; a snapshot of another layout.
+in_memory=yes
+# shellcheck source=tests/mpi/transparent/steps.bash
+. "$(dirname "$0")/steps.bash"
+make_reference 3
+gate_library=$(reachable "$tools/preload_gate.so")
+
+# begin_with_gate PATTERN OPTION...: after shut_gate, a companion that opens such a file waits there.
+begin_with_gate() {
+    GATE=$room/gate GATE_AT=$1 LD_PRELOAD=$gate_library begin_transparent "${@:2}"
+}
+
+shut_gate() {
+    : >"$room/gate"
+}
+
+# has_open RANK PATTERN: its companion has.
+has_open() {
+    local companion
+    companion=$(companion_of "$1") && find "/proc/$companion/fd" -lname "$2" | grep -q .
+}
+
+afresh "during a snapshot, with 16 MiB a rank"
+begin_with_gate '*/process-000001.h5.tmp' -n 3 --spares 1 --interval off -- "${steps[@]}" all@0:memory=16
+reach 1 && take_snapshot
+reach 2 && shut_gate && kill -USR1 "$pid"
+await "the writer of rank 1" has_open 1 '*/process-000001.h5.tmp'
+reach 3 && kill_program 1 && await_recoveries 1
+open_gate
+expect_text "$err" 'recovered in place .* from snapshot 1,' "$what"
+reach 4 && take_snapshot
+expect_completion
+
+afresh "during a recovery, and during the undo; the last rank is spawned"
+begin_with_gate '*/log.2' -n 3 --spares 2 --interval off -- "${steps[@]}"
+reach 1 && take_snapshot
+reach 3 && shut_gate && kill_program 1
+await "the undo" has_open 0 '*/log.2'
+must_kill "$(companion_of 0)" && await_recoveries 2
+await "the second undo" has_open 0 '*/log.2'
+must_kill "$(companion_of 2)"
+open_gate
+await_recoveries 3
+expect_completion
+
+afresh "the whole job during the undo"
+command=(-n 3 --interval off -- "${steps[@]}")
+begin_with_gate '*/log.2' "${command[@]}"
+reach 1 && take_snapshot
+reach 3 && shut_gate && kill_program 1
+await "the undo" has_open 0 '*/log.2'
+kill_job && collect_output && open_gate
+begin_transparent "${command[@]}"
+expect_completion
+
+afresh "a frozen companion with its tree, a frozen program, and --kill"
+begin_transparent -n 3 --spares 2 --interval off -- "${steps[@]}"
+reach 1 && take_snapshot && reach 2
+mapfile -t frozen < <(companion_of 1 && keeper_of 1 && processes_of 1)
+kill -STOP "${frozen[@]}" && await_recoveries 1
+reach 3
+for id in "${frozen[@]}"; do
+    is_dead "$id" || fail "$what: process id $id has outlived its replacement"
+done
+kill -STOP "$(program_of 2)" && await_recoveries 2
+expect_text "$err" 'rank 2: the program is frozen' "$what"
+expect_completion
+
+afresh "--kill"
+begin_transparent -n 3 --interval 0.2 --kill 1@1 -- "${steps[@]}"
+reach 2 && await_recoveries 1
+expect_completion
+
+afresh "a spare that cannot restore its rank"
+echo input >"$room/input" && chmod 644 "$room/input"
+command=(-n 3 --spares 1 --interval off -- "${steps[@]}" "1@0:open=$room/input")
+begin_transparent "${command[@]}"
+reach 1 && take_snapshot && reach 2
+mv "$room/input" "$room/hidden"
+kill_program 1 && finish && collect_output
+expect_code 66 "$what"
+expect_count "$err" '^cairn: the spare cannot restore rank 1: .*input' 1
+expect_count "$err" '; restart ' 1
+expect_count "$err" '^cairn: run: snapshot 1 cannot be resumed \(rank 1 on ' 1
+mv "$room/hidden" "$room/input"
+
+what="a snapshot of another layout"
+mkdir -p "$room/other/bin" && cp "$cairn" "$room/other/bin/" && cp -R "$build/libexec" "$room/other/"
+cp "$tools/mutant_companion" "$room/other/libexec/cairn/cairn-companion" && chmod -R a+rX "$room/other"
+cairn=$room/other/bin/cairn run_transparent "${command[@]}"
+expect_code 66 "$what"
+expect_count "$err" '^cairn: .*another release of Cairn' 1
+expect_count "$err" '; restart ' 0
+
+what="damage in the only snapshot"
+part=$dir/snapshots/000001/process-000002.h5
+cp -p "$part" "$room/part" && printf x | dd of="$part" bs=1 seek=9000 conv=notrunc status=none
+run_transparent "${command[@]}"
+expect_code 66 "$what"
+expect_count "$err" 'no snapshot of 1 can be used' 1
+expect_count "$err" '; restart |beginning' 0
+cp -p "$room/part" "$part"
+
+what="resumed after the refusals"
+begin_transparent "${command[@]}"
+expect_completion
+
+afresh "--start-over"
+begin_transparent "${command[@]}"
+reach 1 && take_snapshot && reach 2 && kill_job
+rm "$work"/*
+begin_transparent --start-over "${command[@]}"
+expect_completion
+expect_no_text "$err" 'restarted from' "$what"
+
+small_disk 160m || report
+afresh "a full DIR"
+give "$room/small" && dir=$room/small/run
+begin_transparent -n 3 --spares 1 --interval off -- "${steps[@]}"
+reach 1 && take_snapshot && reach 2
+cat /dev/zero >"$room/small/ballast" 2>/dev/null
+kill -USR1 "$pid" && await_text "$err" 'space'
+rm "$room/small/ballast"
+reach 3 && kill_program 1 && await_recoveries 1
+expect_completion
+report
