@@ -266,7 +266,7 @@ static cairn_status read_header(cairn_image *image, const unsigned char *data, s
     return CAIRN_OK;
 }
 
-cairn_status cairn_image_read(cairn_image *image, const void *data, size_t bytes, cairn_error *error)
+cairn_status cairn_image_parse(cairn_image *image, const void *data, size_t bytes, cairn_error *error)
 {
     cairn_image read = {0};
     cairn_status status = read_header(&read, data, bytes, error);
@@ -288,12 +288,12 @@ cairn_status cairn_image_read(cairn_image *image, const void *data, size_t bytes
         *image = read;
         return CAIRN_OK;
     }
-    cairn_image_free(&read);
+    cairn_image_release(&read);
     return status == CAIRN_E_NOMEM ? cairn_fail(error, status, "no memory to read a process image")
                                    : damaged(error, wrong);
 }
 
-void cairn_image_free(cairn_image *image)
+void cairn_image_release(cairn_image *image)
 {
     free(image->tree);
     free(image->processes);

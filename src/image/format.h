@@ -128,7 +128,7 @@ uint64_t cairn_image_layout(const cairn_image_header *header, uint64_t offsets[C
 
 /* Trusts nothing: every count, index and address of the sections up to AFFINITIES is checked. The other
  * sections have their own readers. CAIRN_E_CORRUPT, CAIRN_E_VERSION. */
-cairn_status cairn_image_read(cairn_image *image, const void *data, size_t bytes, cairn_error *error);
-void cairn_image_free(cairn_image *image);
+cairn_status cairn_image_parse(cairn_image *image, const void *data, size_t bytes, cairn_error *error);
+void cairn_image_release(cairn_image *image);
 
 #endif

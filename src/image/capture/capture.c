@@ -335,7 +335,7 @@ static cairn_status write_image(const cairn_image_capture *capture, cairn_tree_r
         }
     }
     /* What a restore would reject must not become a snapshot. */
-    cairn_status status = cairn_image_read(&image, data, bytes, &invalid);
+    cairn_status status = cairn_image_parse(&image, data, bytes, &invalid);
     if (status != CAIRN_OK) {
         return status == CAIRN_E_NOMEM ? no_memory(capture->error)
                                        : cairn_fail(capture->error, CAIRN_E_STATE,
@@ -343,7 +343,7 @@ static cairn_status write_image(const cairn_image_capture *capture, cairn_tree_r
     }
     status = cairn_descriptors_write(capture->descriptors, data + offsets[CAIRN_SECTION_DESCRIPTORS], capture->error);
     status = status == CAIRN_OK ? copy_pages(capture, &image, data + offsets[CAIRN_SECTION_PAGES]) : status;
-    cairn_image_free(&image);
+    cairn_image_release(&image);
     return status;
 }
 

@@ -37,7 +37,7 @@ static rlim_t lower(rlim_t a, rlim_t b)
 static cairn_status check(cairn_image_restore *restore, const void *data, size_t bytes, cairn_error *error)
 {
     const cairn_image *image = &restore->image;
-    cairn_status status = cairn_image_read(&restore->image, data, bytes, error);
+    cairn_status status = cairn_image_parse(&restore->image, data, bytes, error);
 
     if (status != CAIRN_OK) {
         return status;
@@ -406,7 +406,7 @@ static void release(cairn_image_restore *restore)
     free(restore->objects);
     cairn_files_close(&restore->files);
     cairn_descriptors_free(restore->descriptors);
-    cairn_image_free(&restore->image);
+    cairn_image_release(&restore->image);
 }
 
 cairn_status cairn_tree_check(const cairn_tree_options *options, const void *image, size_t bytes, cairn_error *error)
