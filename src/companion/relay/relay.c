@@ -11,6 +11,7 @@
 #include <malloc.h>
 #include <sched.h>
 #include <sys/mman.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #define CHECK_SECONDS 0.1 /* between two looks at the MPI process */
@@ -34,6 +35,12 @@ static cairn_status make_port(cairn_relay *relay, cairn_error *error)
     static const char name[] = "the memory for the program's messages";
     const size_t bytes = port_layout_for(relay->count).bytes;
     const uint64_t clock = relay->own.header != NULL ? relay->own.header->clock : 0;
+    struct rlimit limit;
+
+    if (getrlimit(RLIMIT_FSIZE, &limit) == 0 && limit.rlim_cur < bytes) { /* ftruncate would raise SIGXFSZ */
+        return cairn_fail(error, CAIRN_E_INVALID, "%s needs a limit on file sizes (ulimit -f) of at least %zu KiB", name,
+                          bytes / 1024);
+    }
     int fd = memfd_create(CAIRN_TREE_DISPOSABLE, MFD_CLOEXEC);
     void *memory = fd >= 0 && ftruncate(fd, (off_t)bytes) == 0 ? port_map(relay->own.header, fd, 0, bytes) : NULL;
 

@@ -168,9 +168,7 @@ void wait_missed(const back_sending *offer)
     const bool rings = header->needs_polling && now >= polls.ring_at;
 
     polls.since = polls.since > 0 ? polls.since : now;
-    if (polls.idle.since <= 0) {
-        flow_stalled(&(flow_stall){.awaited = BACK_ANY, .offer = polls.offer, .now = now});
-    }
+    flow_stalled(&(flow_stall){.awaited = BACK_ANY, .offer = polls.offer, .now = now});
     if (rings) {
         const double pause = (now - polls.since) / 4;
 
@@ -196,6 +194,7 @@ void wait_idle(void)
 {
     waiter *w = &polls.idle;
 
+    polls.next_clock = polls.misses + CLOCK_MISSES; /* these polls are part of the wait */
     w->offer = polls.offer;
     w->awaited = w->offer != NULL ? w->offer->to : BACK_ANY;
     rest(w, has_own_core_for(w->awaited), w->offer != NULL ? SLEEP_NS : SLEEP_IDLE_NS);
