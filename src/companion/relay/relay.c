@@ -14,7 +14,9 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#define CHECK_SECONDS 0.1 /* between two looks at the MPI process */
+#define CHECK_SECONDS  0.1  /* between two looks at the MPI process */
+#define RETURN_SECONDS 0.05 /* the longest call of cairn_relay_wait, but for its last sleep */
+#define POLL_SECONDS   0.02 /* while the program computes: for markers from other hosts, and postponed pieces */
 /* While its program waits, a companion polls without a pause at first. Then it sleeps for a share of the
  * time that has passed, which bounds the delay that it adds. */
 #define YIELD_SECONDS       100e-6
@@ -38,8 +40,8 @@ static cairn_status make_port(cairn_relay *relay, cairn_error *error)
     struct rlimit limit;
 
     if (getrlimit(RLIMIT_FSIZE, &limit) == 0 && limit.rlim_cur < bytes) { /* ftruncate would raise SIGXFSZ */
-        return cairn_fail(error, CAIRN_E_INVALID, "%s needs a limit on file sizes (ulimit -f) of at least %zu KiB", name,
-                          bytes / 1024);
+        return cairn_fail(error, CAIRN_E_INVALID, "%s needs a limit on file sizes (ulimit -f) of at least %zu KiB",
+                          name, bytes / 1024);
     }
     int fd = memfd_create(CAIRN_TREE_DISPOSABLE, MFD_CLOEXEC);
     void *memory = fd >= 0 && ftruncate(fd, (off_t)bytes) == 0 ? port_map(relay->own.header, fd, 0, bytes) : NULL;
@@ -246,7 +248,8 @@ static cairn_idling plan_idling(cairn_relay *relay, double now)
     const port_header *header = relay->own.header;
     const uint32_t waits = header->waits;
     const bool program_waits = header->sleeps != 0;
-    cairn_idling idling = {.seconds = CAIRN_IDLE_SECONDS, .has_core = program_waits && !header->is_oversubscribed};
+    cairn_idling idling = {.seconds = header->needs_polling ? POLL_SECONDS : RETURN_SECONDS,
+                           .has_core = program_waits && !header->is_oversubscribed};
 
     if (relay->has_moved || waits != relay->waits) {
         relay->has_moved = false;
@@ -304,7 +307,7 @@ cairn_status cairn_relay_wait(cairn_relay *relay, struct pollfd *others, size_t 
 
         idling.fds = others;
         idling.count = count;
-        returns = now - start >= CAIRN_IDLE_SECONDS || cairn_relay_get_report(relay).phase != relay->told ||
+        returns = now - start >= RETURN_SECONDS || cairn_relay_get_report(relay).phase != relay->told ||
                   cairn_idle(relay->process, &idling);
     }
     if (has_event(others, count) || start - relay->checked_at > CHECK_SECONDS) {

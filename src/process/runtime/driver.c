@@ -17,7 +17,7 @@
 #define SLEEP_SLACK_NS  1000
 #define PERIOD_MS       5
 #define PERIOD_BUSY_MS  1
-#define PERIOD_IDLE_MS  25  /* longer than CAIRN_IDLE_SECONDS, so that the job's thread has driven */
+#define PERIOD_IDLE_MS  100 /* the job's thread wakes more often than that in cairn_idle */
 #define PERIOD_SPARE_MS 100 /* its own thread looks after all */
 
 enum { FD_ENDS, FD_WAKE, FD_WATCHED };
@@ -54,7 +54,7 @@ static int period_ms(cairn_process *p, const polled *fds)
         return PERIOD_BUSY_MS;
     }
     if (atomic_load_explicit(&own->is_idle, memory_order_relaxed)) {
-        return PERIOD_IDLE_MS;
+        return p->survive ? PERIOD_IDLE_MS / 2 : PERIOD_IDLE_MS; /* a longer pause would count as a stall */
     }
     return p->is_active || own->hurries ? PERIOD_BUSY_MS : PERIOD_MS;
 }

@@ -4,10 +4,17 @@
 
 #include "base/array.h"
 #include "process/runtime/runtime_parts.h"
+#include "rundir/config.h"
 
-#define ACTIVE_SECONDS 0.001 /* the longest sleep during a snapshot */
-#define SPIN_SECONDS   0.001
-#define PAUSE_SECONDS  50e-6
+/* The longest sleep. Heartbeats and the failure detector set its limit. */
+#define IDLE_SECONDS    0.05
+#define SURVIVE_SECONDS 0.02
+#define ELECTION_SHARE  (1.0 / 8)
+#define BUSY_SECONDS    0.001 /* during a snapshot, and after the end of a rank */
+#define ALERT_SECONDS   0.3   /* for this long */
+#define TIMERS_SECONDS  0.005 /* their period, which the driver thread does not keep meanwhile */
+#define SPIN_SECONDS    0.001
+#define PAUSE_SECONDS   50e-6
 
 static bool is_same_set(const watched_set *set, const cairn_idling *idling)
 {
@@ -54,11 +61,27 @@ static bool has_event(watched_set *set, const cairn_idling *idling)
     return false;
 }
 
+static double longest_sleep(cairn_process *p)
+{
+    runtime *own = runtime_of(p);
+
+    if (own->idle_longest <= 0) {
+        const double usual = p->survive ? SURVIVE_SECONDS : IDLE_SECONDS;
+        const double share = cairn_config_number(CONFIG_ELECTION, usual / ELECTION_SHARE) * ELECTION_SHARE;
+
+        own->idle_longest = share < usual ? share : usual;
+    }
+    const bool is_alert =
+        cairn_monotonic() < atomic_load_explicit(&own->end_seen_at, memory_order_relaxed) + ALERT_SECONDS;
+
+    return p->is_active || own->hurries || is_alert ? BUSY_SECONDS : own->idle_longest;
+}
+
 /* Long payloads move only while both sides poll. The other side may take long, so the pauses grow. */
 static double sleep_seconds(cairn_process *p, const cairn_idling *idling)
 {
     runtime *own = runtime_of(p);
-    double seconds = p->is_active ? ACTIVE_SECONDS : CAIRN_IDLE_SECONDS;
+    double seconds = longest_sleep(p);
 
     if (own->incoming_count > 0 || cairn_link_has_transfers(p->link)) {
         const double now = cairn_monotonic();
@@ -91,12 +114,16 @@ bool cairn_idle(cairn_process *p, const cairn_idling *idling)
     bool returns = has_event(&own->watched, idling) || own->progress != progress || p->is_active != was_active ||
                    p->fatal != CAIRN_OK || p->stopped || cairn_has_message(p);
 
-    const double seconds = returns ? 0 : sleep_seconds(p, idling);
+    const double seconds = returns || idling->seconds <= 0 ? 0 : sleep_seconds(p, idling);
 
     if (seconds > 0) {
         atomic_store_explicit(&own->is_idle, true, memory_order_relaxed);
         cairn_link_rest(p->link, (long)(seconds * 1e9));
         atomic_store_explicit(&own->is_idle, false, memory_order_relaxed);
+    }
+    if (seconds >= TIMERS_SECONDS && cairn_monotonic() - own->timers_at >= TIMERS_SECONDS) {
+        own->timers_at = cairn_monotonic();
+        atomic_store_explicit(&p->gate.is_due, true, memory_order_relaxed);
     }
     returns = returns || p->is_active; /* the snapshot may be waiting for a safe point */
     cairn_exit_call(p);

@@ -8,8 +8,6 @@
 
 #include <poll.h>
 
-#define CAIRN_IDLE_SECONDS 0.02 /* the longest sleep */
-
 typedef struct cairn_idling {
     double seconds; /* the longest sleep that the caller allows; 0: it only polls */
     bool has_core;  /* the other process waits, so a long payload is polled for without a pause */

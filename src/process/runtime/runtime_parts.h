@@ -140,10 +140,12 @@ typedef struct runtime {
     bool dozes, hurries; /* the driver thread looks seldom, often */
     atomic_int ends_fd;  /* readable when a kernel says that somebody has ended; 0: none yet */
     atomic_bool has_seen_end;
+    _Atomic double end_seen_at;
     atomic_bool is_idle; /* the job's thread sleeps in cairn_idle, and will drive by itself */
     watched_set watched;
     uint64_t idle_progress; /* frames in and messages out, and since when there were no more */
     double idle_since;
+    double idle_longest, timers_at;
 } runtime;
 
 /* The same address: no way to a channel is longer for it. */

@@ -53,6 +53,7 @@ bool cairn_poll_with_ends(cairn_process *p, int milliseconds, struct pollfd *fds
     }
     /* An edge: said once, whether or not it is heard out at once. */
     if (fds[0].revents != 0 && epoll_wait(ends, &event, 1, 0) > 0) {
+        atomic_store(&own->end_seen_at, cairn_monotonic());
         atomic_store(&own->has_seen_end, true);
         return true;
     }
