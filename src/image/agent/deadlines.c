@@ -252,8 +252,6 @@ static long futex(const long *a)
     return call_futex(a, time);
 }
 
-#pragma weak cairn_agent_syscall
-
 CAIRN_WRAPPER long syscall(long number, ...)
 {
     long a[6];
@@ -273,7 +271,7 @@ CAIRN_WRAPPER long syscall(long number, ...)
     case SYS_nanosleep:
         return nanosleep((const struct timespec *)a[0], (struct timespec *)a[1]);
     default:
-        return cairn_agent_syscall != NULL && cairn_agent_syscall(number, a, &result)
+        return cairn_agent_syscall(number, a, &result)
                    ? result
                    : cairn_agent_result(cairn_system_call(number, a[0], a[1], a[2], a[3], a[4], a[5]));
     }

@@ -21,6 +21,10 @@ CAIRN_EARLY(ppoll);
 CAIRN_EARLY(select);
 CAIRN_EARLY(pselect);
 CAIRN_EARLY(sigsuspend);
+CAIRN_EARLY(read);
+CAIRN_EARLY(recv);
+CAIRN_EARLY(recvfrom);
+CAIRN_EARLY(recvmsg);
 CAIRN_EARLY(write);
 CAIRN_EARLY(writev);
 CAIRN_EARLY(send);
@@ -230,6 +234,27 @@ CAIRN_WRAPPER int semtimedop(int id, struct sembuf *operations, size_t count, co
 CAIRN_WRAPPER int semop(int id, struct sembuf *operations, size_t count)
 {
     return semtimedop(id, operations, count, NULL);
+}
+
+/* These are interrupted on a socket with SO_RCVTIMEO. Its timeout then begins anew. */
+CAIRN_WRAPPER ssize_t read(int fd, void *data, size_t bytes)
+{
+    return CAIRN_REPEAT(next_read()(fd, data, bytes));
+}
+
+CAIRN_WRAPPER ssize_t recv(int fd, void *data, size_t bytes, int flags)
+{
+    return CAIRN_REPEAT(next_recv()(fd, data, bytes, flags));
+}
+
+CAIRN_WRAPPER ssize_t recvfrom(int fd, void *data, size_t bytes, int flags, __SOCKADDR_ARG address, socklen_t *length)
+{
+    return CAIRN_REPEAT(next_recvfrom()(fd, data, bytes, flags, address, length));
+}
+
+CAIRN_WRAPPER ssize_t recvmsg(int fd, struct msghdr *message, int flags)
+{
+    return CAIRN_REPEAT(next_recvmsg()(fd, message, flags));
 }
 
 /* A blocking write to a pipe, a terminal or a socket returns what it has written when a signal
