@@ -165,6 +165,20 @@ static void sleep_until_signal(void)
     MUST(by_nanosleep(ENDLESS_MS) == EINTR && signals == 1 && takes(1, "woken\n"));
 }
 
+/* The owner cuts while this handler is blocked in a write that no wrapper sees. */
+static void write_in_handler(int signal)
+{
+    static char bytes[1 << 17];
+
+    signals += signal == SIGALRM && syscall(SYS_write, 1, bytes, sizeof bytes) > 0;
+}
+
+static void sleep_with_busy_handler(void)
+{
+    MUST(sigaction(SIGALRM, &(struct sigaction){.sa_handler = write_in_handler}, NULL) == 0 && takes(1, "waiting\n"));
+    MUST(by_nanosleep(ENDLESS_MS) == EINTR && signals == 1);
+}
+
 static char text[1 << 20];
 
 static void write_much(void)
@@ -183,6 +197,8 @@ static int run_program(char **argv)
         await_owner();
     } else if (strcmp(argv[1], "signals") == 0) {
         run_waits(ENDLESS_MS, sleep_until_signal);
+    } else if (strcmp(argv[1], "handler") == 0) {
+        sleep_with_busy_handler();
     } else if (strcmp(argv[1], "writes") == 0) {
         write_much();
         await_owner();
@@ -291,6 +307,18 @@ static void signal_while_stopped(void)
     send_signals(true);
 }
 
+static void cut_in_handler(void)
+{
+    saved_tree t;
+
+    tree_start(&t, CAIRN_ARGV("./program", "handler"));
+    tree_expect(&t, "waiting\n");
+    await_sleep(&t);
+    MUST(kill(cairn_tree_pid(t.tree), SIGALRM) == 0 && tree_has_news(&t, -1));
+    cut(&t);
+    tree_expect_success(&t);
+}
+
 static void cut_writes(void)
 {
     static char piece[100000];
@@ -379,6 +407,7 @@ static void own_signals(void)
 {
     CU_ASSERT(in_child(signal_while_running));
     CU_ASSERT(in_child(signal_while_stopped));
+    CU_ASSERT(in_child(cut_in_handler));
 }
 
 static void whole_writes(void)

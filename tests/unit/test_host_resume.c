@@ -93,7 +93,7 @@ static void run_script(void)
     saved_tree t;
 
     make_file("lines", "one\ntwo\nthree\n");
-    MUST(mkfifo("fifo", 0600) == 0);
+    MUST(mkfifo("fifo", 0600) == 0 || errno == EEXIST);
     tree_start(&t, CAIRN_ARGV("/bin/sh", "-c", SCRIPT));
     tree_expect(&t, "ready\n");
     tree_save(&t);
@@ -106,9 +106,16 @@ static void run_script(void)
     tree_expect_success(&t);
 }
 
+static void run_script_on_old_kernel(void)
+{
+    bed_imitate_old_kernel();
+    run_script();
+}
+
 static void open_files_of_a_script(void)
 {
     CU_ASSERT(in_child(run_script));
+    CU_ASSERT(in_child(run_script_on_old_kernel));
 }
 
 int main(int argc, char **argv)

@@ -42,7 +42,7 @@ static _Thread_local struct {
     struct timespec kernel;
 } deadline;
 
-_Thread_local volatile bool cairn_was_cut;
+_Thread_local volatile long cairn_cut_result;
 
 CAIRN_EARLY(clock_gettime);
 
@@ -355,7 +355,7 @@ static bool run_handlers(uint64_t blocked)
         const cairn_watch watch = cairn_watch_begin();
         const long result = CAIRN_SYSTEM_CALL(SYS_ppoll, NULL, 0, &no_time, &blocked, sizeof blocked);
 
-        cut = cairn_watch_end(&watch);
+        cut = cairn_watch_end(&watch, result);
         if (result == -EINTR && !cut) {
             return true;
         }
@@ -377,13 +377,15 @@ void cairn_clocks_leave(ucontext_t *context, bool restored)
     } else {
         let_main_thread_choose(blocked);
     }
-    /* The instruction `syscall` leaves the address behind it in RCX. A signal that came during the
-     * stop would have ended the call too, so its handler runs here, where that can be seen. */
-    if (registers[REG_RCX] == registers[REG_RIP]) {
-        cairn_was_cut = !run_handlers(blocked);
-        /* Another cut may come before the next instruction, and must not undo that. */
-        if (!cairn_was_cut && registers[REG_RAX] == -EINTR && registers[REG_R11] == registers[REG_EFL]) {
-            registers[REG_RCX] = 0;
-        }
+    /* The instruction `syscall` leaves the address behind it in RCX. */
+    const long result = registers[REG_RAX];
+    if (registers[REG_RCX] != registers[REG_RIP] || (result != -EINTR && result <= 0)) {
+        return;
+    }
+    /* A signal that came during the stop would have ended the call too. */
+    cairn_cut_result = run_handlers(blocked) ? 0 : result;
+    /* Another cut may come before the next instruction, and must not undo that. */
+    if (cairn_cut_result == 0 && result == -EINTR && registers[REG_R11] == registers[REG_EFL]) {
+        registers[REG_RCX] = 0;
     }
 }

@@ -30,39 +30,42 @@ typedef struct cairn_deadline {
 const struct timespec *cairn_deadline_begin(cairn_deadline *outer, clockid_t clock, const struct timespec *given);
 void cairn_deadline_end(const cairn_deadline *outer);
 
-/* Set when a cut has come as a system call of this thread returned, and no handler of the program. */
-extern _Thread_local volatile bool cairn_was_cut;
+/* Set if a cut, and no handler of the program, has come as a system call of this thread returned.
+ * It is that call's result: -EINTR or a count. */
+extern _Thread_local volatile long cairn_cut_result;
 
-/* Tells whether a cut ends the calls up to cairn_watch_end. Signal handlers may nest this. */
+/* Tells whether a cut ends the call before cairn_watch_end. Signal handlers may nest this. */
 typedef struct cairn_watch {
-    bool outer;
+    long outer;
     int error_number;
 } cairn_watch;
 
 static inline cairn_watch cairn_watch_begin(void)
 {
-    const cairn_watch watch = {cairn_was_cut, errno};
+    const cairn_watch watch = {cairn_cut_result, errno};
 
-    cairn_was_cut = false;
+    cairn_cut_result = 0;
     return watch;
 }
 
-static inline bool cairn_watch_end(const cairn_watch *watch)
+/* `result` is the C library's. It must be that of the cut, which may also have come at another
+ * call, in the handler of a signal that has ended this one. */
+static inline bool cairn_watch_end(const cairn_watch *watch, long result)
 {
-    const bool cut = cairn_was_cut;
+    const long cut = cairn_cut_result;
 
-    cairn_was_cut = watch->outer;
-    return cut;
+    cairn_cut_result = watch->outer;
+    return cut != 0 && cut == (result == -1 ? -errno : result);
 }
 
 /* Ends the watch, unless the call has failed with EINTR because of a cut. */
 static inline bool cairn_watch_repeats(const cairn_watch *watch, long result)
 {
-    if (!cairn_watch_end(watch) || result != -1 || errno != EINTR) {
+    if (!cairn_watch_end(watch, result) || result != -1) {
         return false;
     }
     errno = watch->error_number;
-    cairn_was_cut = false;
+    cairn_cut_result = 0;
     return true;
 }
 

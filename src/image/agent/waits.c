@@ -267,10 +267,10 @@ static ssize_t write_whole(int fd, const char *data, size_t bytes, int flags)
         const cairn_watch watch = cairn_watch_begin();
         const ssize_t result =
             flags < 0 ? next_write()(fd, data + done, bytes - done) : next_send()(fd, data + done, bytes - done, flags);
-        const bool cut = cairn_watch_end(&watch);
+        const bool cut = cairn_watch_end(&watch, result);
 
         done += result > 0 ? (size_t)result : 0;
-        if (!cut || (result < 0 ? errno != EINTR : result == 0 || done == bytes)) {
+        if (!cut || done == bytes) {
             errno = done > 0 || result == 0 ? before : errno;
             return done > 0 ? (ssize_t)done : result;
         }
@@ -291,7 +291,7 @@ CAIRN_WRAPPER ssize_t writev(int fd, const struct iovec *parts, int count)
 {
     const cairn_watch watch = cairn_watch_begin();
     ssize_t done = next_writev()(fd, parts, count);
-    bool cut = cairn_watch_end(&watch);
+    bool cut = cairn_watch_end(&watch, done);
     size_t skipped = done > 0 ? (size_t)done : 0;
 
     for (int i = 0; cut && done > 0 && i < count; i++) {
