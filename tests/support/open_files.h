@@ -313,7 +313,8 @@ static inline void bed_expect(const bed *b, cairn_status status, cairn_status ex
     CU_ASSERT(as_expected);
 }
 
-/* The check must pass in the saved process, which shows that saving changes nothing, and in the restored one. */
+/* The check must pass in the saved process, which shows that saving changes nothing, and in the
+ * restored one. */
 static inline void bed_round_trip(void (*prepare)(void), void (*check)(void))
 {
     bed b = {.prepare = prepare, .check = check};

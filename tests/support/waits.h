@@ -1,5 +1,5 @@
-/* All the ways in which a thread can wait for some time, for the tests of the agent's wrappers. Each
- * function waits for `ms`, and returns 0 if that time is over, or else an errno. */
+/* All the ways in which a thread can wait for some time, for the tests of the agent's wrappers.
+ * Each function waits for `ms`, and returns 0 if that time is over, or else an errno. */
 #ifndef CAIRN_TESTS_SUPPORT_WAITS_H
 #define CAIRN_TESTS_SUPPORT_WAITS_H
 

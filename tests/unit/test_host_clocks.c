@@ -1,5 +1,5 @@
-/* The agent's clocks and waits, in a real tree. A time namespace imitates a host with another uptime.
- * A wait that is too long by that difference, or that each cut begins anew, never ends. */
+/* The agent's clocks and waits, in a real tree. A time namespace imitates a host with another
+ * uptime. A wait that is too long by that difference, or that each cut begins anew, never ends. */
 #include "base/array.h"
 #include "os/time.h"
 #include "support/saved_tree.h"
@@ -265,7 +265,8 @@ static void signal_threads(pid_t pid)
     cairn_dir_close(&threads);
 }
 
-/* A signal to the process ends only the main thread's wait, and one to each thread ends the others. */
+/* A signal to the process ends only the main thread's wait, and one to each thread ends the
+ * others. */
 static void send_signals(bool while_stopped)
 {
     saved_tree t;
@@ -372,7 +373,8 @@ static void third_host(void)
     tree_expect_success(&t);
 }
 
-/* The children of this process get clocks that are ahead by so many days; the two by different times. */
+/* The children of this process get clocks that are ahead by so many days; the two by different
+ * times. */
 static bool age_children(int days)
 {
     const uid_t user = getuid();

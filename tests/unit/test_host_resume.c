@@ -1,4 +1,5 @@
-/* A real tree resumes after its executable and its library have changed, and with its open files. */
+/* A real tree resumes after its executable and its library have changed, and with its open
+ * files. */
 #include "base/array.h"
 #include "support/saved_tree.h"
 

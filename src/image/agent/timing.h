@@ -17,7 +17,8 @@ int64_t cairn_clock_offset(clockid_t clock);
 clockid_t cairn_clock_real_id(clockid_t clock);
 /* The program's CLOCK_MONOTONIC. */
 int64_t cairn_clock_now(void);
-/* Adds nanoseconds. The result is never negative, and does not overflow. An invalid time stays so. */
+/* Adds nanoseconds. The result is never negative, and does not overflow. An invalid time stays
+ * so. */
 struct timespec cairn_time_plus(struct timespec time, int64_t ns);
 
 typedef struct cairn_deadline {
@@ -88,7 +89,8 @@ typedef struct cairn_countdown {
 } cairn_countdown;
 
 #define CAIRN_COUNTDOWN(timeout) ((cairn_countdown){.total = (timeout), .began = -1})
-/* Returns the timeout for the next call: at first the program's own, and then what is left of it. */
+/* Returns the timeout for the next call: at first the program's own, and then what is left of
+ * it. */
 const struct timespec *cairn_countdown_next(cairn_countdown *countdown);
 
 /* Defines next_NAME(), which returns the C library's function, and looks that up when the agent is

@@ -46,7 +46,8 @@ cairn_status cairn_descriptors_open(cairn_descriptors *descriptors, cairn_tree_e
 /* The recreated file of cairn_descriptors_find_unnamed, open to read and write, or -1. */
 int cairn_descriptors_unnamed(const cairn_descriptors *descriptors, uint32_t index);
 /* Gives one process its descriptors through a blocking Unix socket, at whose other end it calls
- * cairn_descriptors_receive. Returns when that call does. `pids` has the new ids of all processes. */
+ * cairn_descriptors_receive. Returns when that call does. `pids` has the new ids of all
+ * processes. */
 cairn_status cairn_descriptors_send(cairn_descriptors *descriptors, size_t process, const pid_t *pids, int socket,
                                     cairn_error *error);
 

@@ -131,7 +131,8 @@ cairn_status cairn_fd_describe_event(fd_scan *scan, const fd_entry *entry, cairn
     return ok ? CAIRN_OK : cairn_fd_fail(entry, "read its state", error);
 }
 
-/* Whether the process of `set` still has the watched file under the number by which it was added. */
+/* Whether the process of `set` still has the watched file under the number by which it was
+ * added. */
 static bool has_target(const fd_scan *scan, const fd_entry *set, uint32_t number, uint64_t inode)
 {
     struct kcmp_epoll_slot slot = {.efd = (uint32_t)set->number, .tfd = number};

@@ -80,7 +80,8 @@ typedef struct fd_object {
             uint64_t mask;
         } signal;
     };
-    /* A pipe's bytes, a socket's messages as texts, or an unnamed file's extents as offset and length. */
+    /* A pipe's bytes, a socket's messages as texts, or an unnamed file's extents as offset and
+     * length. */
     cairn_pack content;
     const uint8_t *stored; /* the bytes of those extents, in a section that was read */
     int fd;                /* the object in this process, or -1 */

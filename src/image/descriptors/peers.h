@@ -8,7 +8,8 @@
 
 #define FD_ADDRESS_BYTES 128
 
-/* Writes the socket's own address or its peer's, or "" if that has no name. False: it has no peer. */
+/* Writes the socket's own address or its peer's, or "" if that has no name. False: it has no
+ * peer. */
 bool cairn_fd_socket_address(int fd, bool of_peer, char text[static FD_ADDRESS_BYTES]);
 /* Such as "TCP", "Unix" or "netlink". */
 const char *cairn_fd_socket_kind(int domain, int type);

@@ -123,7 +123,8 @@ cairn_status cairn_fd_make_pipe(fd_object *object, cairn_error *error)
         cairn_close(&ends[0]);
         cairn_close(&ends[1]);
     }
-    /* A host may grant less capacity than the pipe had. That matters only if the contents do not fit. */
+    /* A host may grant less capacity than the pipe had. That matters only if the contents do not
+     * fit. */
     if (object->fd >= 0) {
         (void)fcntl(object->fd, F_SETPIPE_SZ, (int)object->pipe.capacity);
         errno = ENOBUFS;

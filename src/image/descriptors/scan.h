@@ -32,8 +32,8 @@ void cairn_fd_scan_free(fd_scan *scan);
 /* Returns what follows "KEY:" and white space in a line of the entry's information, or NULL. */
 const char *cairn_fd_field(const fd_entry *entry, const char *key);
 bool cairn_fd_take_octal(const char **at, uint32_t *value);
-/* Return a descriptor in this process, or -1 with errno set: of the entry's own description, or of a
- * new one for the same file. */
+/* Return a descriptor in this process, or -1 with errno set: of the entry's own description, or of
+ * a new one for the same file. */
 int cairn_fd_borrow(const fd_scan *scan, const fd_entry *entry);
 int cairn_fd_open_entry(const fd_entry *entry, int flags);
 

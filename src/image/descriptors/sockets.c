@@ -78,7 +78,8 @@ static cairn_status refuse(const fd_entry *entry, int fd, cairn_error *error)
     return cairn_fd_refuse(entry, error, "a %s socket%s%s", kind, own[0] != '\0' ? " bound to " : "", own);
 }
 
-/* Appends the message at the peek offset, which advances. Returns its size, or -1 with errno set. */
+/* Appends the message at the peek offset, which advances. Returns its size, or -1 with errno
+ * set. */
 static ssize_t peek_message(fd_object *object, size_t capacity, bool *has_control)
 {
     cairn_pack *content = &object->content;
@@ -252,8 +253,8 @@ static bool fill(const fd_object *object, int from)
     return ok;
 }
 
-/* The kernel shows an empty message only to the first peek. But it charges the sender for the memory
- * of all messages, so those that were found must cost as much in a new pair. */
+/* The kernel shows an empty message only to the first peek. But it charges the sender for the
+ * memory of all messages, so those that were found must cost as much in a new pair. */
 static bool has_all_messages(const cairn_descriptors *model, const fd_object *object)
 {
     int ends[2] = {-1, -1};

@@ -1,4 +1,5 @@
-/* Deleted files, those of O_TMPFILE, and memfds. The image has their contents, without the holes. */
+/* Deleted files, those of O_TMPFILE, and memfds. The image has their contents, without the
+ * holes. */
 #include "base/fail.h"
 #include "base/text.h"
 #include "image/descriptors/kinds.h"
@@ -149,7 +150,8 @@ static int create_in(const char *directory)
     return fd;
 }
 
-/* Where the file was, so that a large one stays on its disk. Another host may lack that directory. */
+/* Where the file was, so that a large one stays on its disk. Another host may lack that
+ * directory. */
 static int create(const fd_object *object)
 {
     char directory[CAIRN_PATH_BYTES];

@@ -24,7 +24,8 @@
 #define DIGEST_BYTES   16
 #define PIECE_BYTES    ((size_t)1 << 20)
 #define NAME_BYTES     80
-/* A claim only saves work, so it is safe to pass over one whose copy has not grown for this long. */
+/* A claim only saves work, so it is safe to pass over one whose copy has not grown for this
+ * long. */
 #define STALL_TIMEOUT 10.0
 
 const char *cairn_copy_path(char path[static CAIRN_PATH_BYTES], const char *directory, cairn_digest digest)

@@ -28,8 +28,8 @@ cairn_status cairn_copy_list_write(const char *directory, cairn_digest id, const
 cairn_status cairn_copy_list_read(const char *directory, cairn_digest id, cairn_digest *digests, size_t count,
                                   cairn_error *error);
 
-/* Reads all copies and lists. CAIRN_E_CORRUPT: one is damaged, or a list names a copy that is missing.
- * A directory that does not exist is in order. */
+/* Reads all copies and lists. CAIRN_E_CORRUPT: one is damaged, or a list names a copy that is
+ * missing. A directory that does not exist is in order. */
 cairn_status cairn_copies_verify(const char *directory, cairn_error *error);
 
 #endif

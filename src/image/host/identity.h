@@ -1,4 +1,5 @@
-/* The identity of a file's present contents on one host, and the digests that this process knows. */
+/* The identity of a file's present contents on one host, and the digests that this process
+ * knows. */
 #ifndef CAIRN_IMAGE_HOST_IDENTITY_H
 #define CAIRN_IMAGE_HOST_IDENTITY_H
 

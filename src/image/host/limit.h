@@ -5,7 +5,8 @@
 #include <stdint.h>
 #include <sys/resource.h>
 
-/* Lets this process open as many files as it may. Returns the earlier limit, or 0 if it has not changed. */
+/* Lets this process open as many files as it may. Returns the earlier limit, or 0 if it has not
+ * changed. */
 static inline uint64_t cairn_open_limit_raise(void)
 {
     struct rlimit limit;
