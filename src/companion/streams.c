@@ -25,6 +25,9 @@
 #define CHUNK_BYTES  65536
 /* More than a pipe or a terminal holds, so that a drain ends even if the program still prints. */
 #define DRAIN_BYTES ((uint64_t)4 << 20)
+/* After so little output the thread pauses, or it would take the program's core for every line. */
+#define GATHER_BYTES   1024
+#define GATHER_SECONDS 0.001
 /* Less than the silence after which a rank is replaced. */
 #define FENCE_SECONDS 0.04
 /* The time between two notices of a rank grows with the number of ranks, to spare the file system. */
@@ -273,6 +276,7 @@ static void open_input(cairn_streams *s)
 static void *serve(void *context)
 {
     cairn_streams *const s = context;
+    bool gathers = false;
     eventfd_t count;
 
     (void)pthread_mutex_lock(&s->mutex);
@@ -283,11 +287,16 @@ static void *serve(void *context)
         const int timeout = s->owes_notice ? cairn_ms_until(s->notified_at + s->notice_interval) : -1;
 
         (void)pthread_mutex_unlock(&s->mutex);
+        if (gathers) {
+            cairn_sleep(GATHER_SECONDS);
+        }
         if (poll(fds, sizeof fds / sizeof fds[0], timeout) > 0 && fds[0].revents != 0) {
             (void)eventfd_read(s->wake, &count);
         }
         (void)pthread_mutex_lock(&s->mutex);
+        const uint64_t before = s->written.bytes;
         move_output(s, CHUNK_BYTES);
+        gathers = s->written.bytes > before && s->written.bytes - before < GATHER_BYTES;
         if (fds[2].revents != 0) {
             move_input(s);
         }

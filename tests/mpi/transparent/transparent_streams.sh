@@ -122,8 +122,8 @@ expect_lines "$all" 2 5010 "a reader that is gone"
 
 echo "- input keeps its position; a resumed run needs the same input or none"
 fresh
-seq 300000 >"$room/input" # more than a pipe holds
-command=(-n 2 --spares 0 --interval off -- "$program" copy=1000 gate=1 copy=1000 gate=2 copy=1000000)
+seq -f %200g 6000 >"$room/input" # more than a pipe holds
+command=(-n 2 --spares 0 --interval off -- "$program" copy=1000 gate=1 copy=1000 gate=2 copy=9000)
 input=<(cat "$room/input") begin_transparent "${command[@]}"
 at_gate 1
 take_snapshot
