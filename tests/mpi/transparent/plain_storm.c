@@ -139,14 +139,14 @@ int main(int argc, char **argv)
         channels[i].out = allocate(WORDS_MAX, sizeof(uint64_t));
         channels[i].in = allocate(WORDS_MAX, sizeof(uint64_t));
     }
-    for (int ends = 0, is_first = 1; !ends; is_first = 0) {
+    for (int ends = 0, round = 1; !ends; round++) {
         blocking_round();
         polling_round();
         for (int i = 0; i < BURST; i++) {
             nonblocking_round(requests, statuses);
         }
-        if (rank == 0 && is_first) {
-            puts("the storm has begun");
+        if (rank == 0) {
+            printf("round %d\n", round);
             (void)fflush(stdout);
         }
         ends = rank == 0 && (argc < 2 || access(argv[1], F_OK) == 0);

@@ -1,7 +1,7 @@
 #!/bin/bash
 # wide
 # A message of more than 2 GiB, by a lane and through the companions.
-# shellcheck source=tests/mpi/transparent/common.sh
+# shellcheck source-path=SCRIPTDIR source=common.sh
 . "$(dirname "$0")/common.sh"
 
 [ "$(awk '$1 == "MemAvailable:" { print $2 }' /proc/meminfo)" -gt 3000000 ] || skip "it needs 3 GB of memory"
