@@ -181,6 +181,18 @@ static void take_lease(void)
     MUST(fcntl(10, F_SETLEASE, F_RDLCK) == 0);
 }
 
+/* The second process stands for another rank, because it is left out of the tree. */
+static void share_deleted_file(void)
+{
+    int alive[2];
+
+    put(open("common", O_RDWR | O_CREAT, 0600), 10);
+    MUST(unlink("common") == 0 && pipe(alive) == 0);
+    if (fork() == 0) {
+        _exit(close(alive[1]) != 0 || read(alive[0], &(char){0}, 1) != 0);
+    }
+}
+
 static void others(void)
 {
     int ring = create_ring();
@@ -195,6 +207,7 @@ static void others(void)
     bed_refuses(open_other_process, "of another program");
     bed_refuses(open_removed_directory, "a directory that is no longer at its path");
     bed_refuses(link_temporary_file, "linked to an unknown name");
+    bed_refuses(share_deleted_file, "/common (deleted) that it shares with process ");
     bed_refuses(take_lease, "lease");
 }
 

@@ -184,7 +184,7 @@ static cairn_status describe_all(fd_scan *scan, cairn_error *error)
     }
     status = status == CAIRN_OK ? cairn_fd_pair_sockets(scan, by_object, error) : status;
     free((void *)by_object);
-    return status;
+    return status == CAIRN_OK ? cairn_fd_check_unshared(scan, error) : status;
 }
 
 cairn_status cairn_descriptors_describe(cairn_descriptors **out, const cairn_descriptors_tree *tree, cairn_error *error)

@@ -15,6 +15,9 @@ cairn_status cairn_fd_open_proc(const fd_object *object, pid_t pid, fd_descripti
 bool cairn_fd_is_deleted(const fd_entry *entry);
 bool cairn_fd_is_unnamed(const fd_entry *entry);
 cairn_status cairn_fd_describe_unnamed(fd_scan *scan, const fd_entry *entry, cairn_error *error);
+/* Refuses a deleted file that the tree writes and another process of this host has open. Ranks that
+ * share one would each get their own at a restore. */
+cairn_status cairn_fd_check_unshared(const fd_scan *scan, cairn_error *error);
 /* The sum of its extents, or UINT64_MAX if they are not valid. */
 uint64_t cairn_fd_unnamed_bytes(const fd_object *object);
 cairn_status cairn_fd_save_unnamed(const fd_object *object, uint8_t *into, cairn_error *error);

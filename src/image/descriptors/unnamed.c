@@ -6,7 +6,7 @@
 #include "image/host/caches.h"
 #include "os/durable.h"
 #include "os/file.h"
-#include "os/path.h"
+#include "os/proc.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -95,6 +95,79 @@ cairn_status cairn_fd_describe_unnamed(fd_scan *scan, const fd_entry *entry, cai
     }
     const int seals = cairn_starts_with(object->path, MEMFD) ? fcntl(object->fd, F_GET_SEALS) : 0;
     object->unnamed.seals = seals > 0 ? (uint64_t)seals : 0;
+    return CAIRN_OK;
+}
+
+/* Only a file that had a name can have been opened by others. */
+static bool may_be_shared(const fd_scan *scan, const fd_entry *entry)
+{
+    uint32_t object = 0;
+
+    return entry->process != FD_NONE && S_ISREG(entry->mode) && cairn_fd_writes(entry->flags) &&
+           (entry->flags & O_TMPFILE) != O_TMPFILE && !cairn_starts_with(entry->link, MEMFD) &&
+           cairn_descriptors_find_unnamed(scan->model, entry->device, entry->inode, &object);
+}
+
+static bool is_outside(const fd_scan *scan, pid_t pid)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    for (size_t i = 0; i < scan->tree->count; i++) {
+        const pid_t own = scan->tree->processes[i].pid; /* may be that of a thread */
+
+        if (access(cairn_proc_path(path, own, "task/%d", (int)pid), F_OK) == 0) {
+            return false;
+        }
+    }
+    return pid != getpid();
+}
+
+/* Compares paths first, because stat(2) could wait for some other file system. */
+static const fd_entry *find_shared(const fd_scan *scan, pid_t pid)
+{
+    char path[CAIRN_PATH_BYTES];
+    char link[CAIRN_PATH_BYTES];
+    struct stat about;
+
+    CAIRN_DIR_EACH(fd, cairn_proc_path(path, pid, "fd")) {
+        const ssize_t length = readlinkat(fd.fd, fd.name, link, sizeof link - 1);
+
+        link[length > 0 ? length : 0] = '\0';
+        if (link[length_without_suffix(link)] == '\0' && !is_removed_on_nfs(link)) {
+            continue;
+        }
+        for (const fd_entry *entry = scan->entries; entry < scan->entries + scan->count; entry++) {
+            if (strcmp(entry->link, link) == 0 && may_be_shared(scan, entry) && is_outside(scan, pid) &&
+                fstatat(fd.fd, fd.name, &about, 0) == 0 && about.st_ino == entry->inode) {
+                return entry;
+            }
+        }
+    }
+    return NULL;
+}
+
+cairn_status cairn_fd_check_unshared(const fd_scan *scan, cairn_error *error)
+{
+    /* The search is long, and a deleted file gets no new users, so it is not repeated. */
+    static _Thread_local uint64_t searched;
+    uint64_t files = 0;
+
+    for (const fd_entry *entry = scan->entries; entry < scan->entries + scan->count; entry++) {
+        if (may_be_shared(scan, entry)) {
+            files += cairn_digest_of(entry->link, strlen(entry->link)).low + entry->inode + (uint64_t)entry->pid;
+        }
+    }
+    if (files == 0 || files == searched) {
+        return CAIRN_OK;
+    }
+    CAIRN_PROC_EACH(pid) {
+        const fd_entry *shared = find_shared(scan, pid);
+
+        if (shared != NULL) {
+            return cairn_fd_refuse(shared, error, "the file %s that it shares with process %d", shared->link, (int)pid);
+        }
+    }
+    searched = files;
     return CAIRN_OK;
 }
 
