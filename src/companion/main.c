@@ -152,6 +152,7 @@ static cairn_status run(companion *c)
             status = serve_program(c);
         }
         (void)program_end(c, NULL); /* output that is lost here is printed again after a rollback */
+        cairn_journal_unwatch(c->journal);
         if (status == CAIRN_OK && c->is_ending) {
             status = ending_confirm(c);
         }
@@ -169,9 +170,13 @@ static cairn_status run(companion *c)
 
 static int leave(companion *c, cairn_status status)
 {
-    if (status != CAIRN_OK && status != CAIRN_E_STOPPED) {
-        const cairn_error error = error_of(c, status);
+    cairn_error error = error_of(c, status);
 
+    if (status != CAIRN_OK && status != CAIRN_E_STOPPED) {
+        fail(c, &error);
+    }
+    /* A finished run loses its journal, so the program's files must be durable by then. */
+    if (status == CAIRN_OK && !c->is_ending && cairn_journal_sync(c->journal, &error) != CAIRN_OK) {
         fail(c, &error);
     }
     if (!c->is_ending) {

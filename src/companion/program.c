@@ -139,9 +139,6 @@ cairn_status program_end(companion *c, cairn_error *error)
     c->program.tree = NULL;
     c->program.memory = 0;
     c->is_stopped_for_it = false;
-    if (c->journal != NULL) {
-        cairn_journal_unwatch(c->journal);
-    }
     return had_tree ? cairn_streams_drain(c->streams, error) : CAIRN_OK;
 }
 
