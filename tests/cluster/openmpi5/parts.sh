@@ -111,7 +111,19 @@ over_the_layer() {
     expect_text "$err" 'process 1 recovered in place on a spare' "libcairnmpi: in place"
 }
 
-parts=(heat_killed stopped own_failures survived in_place over_the_layer)
+# The lone Open MPI in each program is this one too, and so is saved and restored.
+transparent() {
+    local name
+    echo "- --transparent: all calls, files and shared windows, killed in all five ways"
+    has_ordinary_user "$(command -v mpirun)" || return
+    for name in calls windows; do
+        limit=300 KILLS=5 run bash "$top/tests/mpi/transparent/transparent_$name.sh"
+        [ "$code" -eq 0 ] || [ "$code" -eq 77 ] || show=$out fail "--transparent: $name"
+        grep -E '^(SKIPPED|SEED|  [0-9]+ kills)' "$out"
+    done
+}
+
+parts=(heat_killed stopped own_failures survived in_place over_the_layer transparent)
 
 run_parts() {
     local part began

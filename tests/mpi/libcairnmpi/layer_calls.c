@@ -1,7 +1,8 @@
 /* Calls of MPI whose outcome the standard fixes, on communicators of 1, 2, 3, 5 and 8 processes. A
  * line says what every process got. layer.sh runs this with Open MPI alone and with libcairnmpi:
  * the lines must be the same. With a word it asks for what libcairnmpi does not have: a function, or
- * ("long") so long a datatype; "nobody" sends to a process that is not there. */
+ * ("long") so long a datatype; "nobody" sends to a process that is not there.
+ * CALLS_ROUNDS=N repeats all calls N times. */
 #include "calls/calls.h"
 
 #include <mpi.h>
@@ -662,7 +663,10 @@ static void clean_up_at_the_end(void)
 
 int main(int argc, char **argv)
 {
-    static const int sizes[] = {1, 2, 3, 5, 8};
+    enum { SIZES = 5 };
+    static const int sizes[SIZES] = {1, 2, 3, 5, 8};
+    const char *repeat = getenv("CALLS_ROUNDS");
+    const long rounds = repeat == NULL ? 1 : strtol(repeat, NULL, 10);
     int everybody;
 
     MPI_Init(&argc, &argv);
@@ -682,7 +686,12 @@ int main(int argc, char **argv)
         return 0;
     }
     MPI_Comm_size(MPI_COMM_WORLD, &everybody);
-    for (size_t i = 0; i < sizeof sizes / sizeof sizes[0] && sizes[i] <= everybody; i++) {
+    for (long step = 0; step < rounds * SIZES; step++) {
+        const long i = step % SIZES;
+
+        if (sizes[i] > everybody) {
+            continue;
+        }
         MPI_Comm_rank(MPI_COMM_WORLD, &rank);
         MPI_Comm_split(MPI_COMM_WORLD, rank < sizes[i] ? 0 : MPI_UNDEFINED, rank, &on);
         if (on != MPI_COMM_NULL) {

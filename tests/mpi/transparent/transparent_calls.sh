@@ -1,0 +1,20 @@
+#!/usr/bin/env bash
+# timeout: 300
+# All calls of libcairnmpi under `cairn run --transparent`, with kills at random moments: messages,
+# collectives, communicators, windows and MPI-IO give what they give undisturbed. KILLS=N kills more.
+in_memory=yes
+# shellcheck source-path=SCRIPTDIR source=common.sh
+. "$(dirname "$0")/common.sh"
+# shellcheck source-path=SCRIPTDIR source=kills.bash
+. "$(dirname "$0")/kills.bash"
+cp "$tools/plain_calls" "$tools/plain_files" "$room/"
+
+program calls 3 env CALLS_ROUNDS=6 "$room/plain_calls"
+under_mpirun
+survives "${KILLS:-3}"
+
+# OMPIO's own atomic mode does not pass this program's checks.
+program files 3 "$room/plain_files" 60
+undisturbed
+survives "${KILLS:-3}"
+report_kills

@@ -1,0 +1,30 @@
+#!/usr/bin/env bash
+# timeout: 600
+# wide
+# Fortran (mpif.h, mpi, mpi_f08), C++ and Python under `cairn run --transparent`, with OpenMP, threads
+# and child processes, and with kills at random moments. KILLS=N kills each program N times.
+in_memory=yes
+# shellcheck source-path=SCRIPTDIR source=common.sh
+. "$(dirname "$0")/common.sh"
+# shellcheck source-path=SCRIPTDIR source=kills.bash
+. "$(dirname "$0")/kills.bash"
+sources=$top/tests/mpi/transparent
+
+# compile COMMAND...
+compile() {
+    run "$@"
+    [ "$code" -eq 0 ] || give_up "$*"
+}
+
+for way_of_use in 1:mpif.h 2:mpi 3:mpi_f08; do
+    compile mpif90 -O1 -fopenmp -fallow-argument-mismatch -DWAY="${way_of_use%:*}" "$sources/plain_relax.F90" -o "$room/relax"
+    program "${way_of_use#*:}" 2 "$room/relax" 1500
+    under_mpirun
+    survives "${KILLS:-2}"
+done
+
+compile mpicxx -O1 -fopenmp -DOMPI_SKIP_MPICXX "$sources/plain_tasks.cpp" -o "$room/tasks"
+program c++ 2 "$room/tasks" 800
+under_mpirun
+survives "${KILLS:-3}"
+report_kills
