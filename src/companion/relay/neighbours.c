@@ -98,7 +98,7 @@ cairn_status relay_meet(cairn_relay *relay)
 
     relay->local_rank = 0;
     relay->local_count = 0;
-    for (uint32_t i = 0; i < relay->count && status == CAIRN_OK; i++) {
+    for (uint32_t i = 0; all != NULL && i < relay->count && status == CAIRN_OK; i++) {
         relay->local_rank += all[i].host == own.host && i < relay->rank;
         relay->local_count += all[i].host == own.host;
         if (i != relay->rank && has_lanes && all[i].place == own.place && !add_neighbour(relay, i, &all[i].card)) {

@@ -199,17 +199,19 @@ void flow_fetched(back_deferred *deferred, void *data)
     end_stall();
 }
 
-/* Requests offers for which there is capacity. An older one that is too long is passed over only
- * when the sender has enlarged the window for it. */
+/* Requests each sender's oldest offers, as far as its window has capacity for them. */
 static void prefetch(void)
 {
     for (account **at = &offering; *at != NULL;) {
         account *a = *at;
 
         while (a->offers != NULL && a->buffered + cost_of(a->offers->bytes) <= a->granted) {
-            a->buffered += cost_of(a->offers->bytes);
-            a->offers->is_prefetched = true;
-            flow_request(a->offers, memory_alloc(a->offers->bytes));
+            back_deferred *first = a->offers;
+
+            a->buffered += cost_of(first->bytes);
+            first->is_prefetched = true;
+            first->data = memory_alloc(first->bytes);
+            flow_request(first, first->data);
         }
         a->is_offering = a->offers != NULL;
         if (a->is_offering) {

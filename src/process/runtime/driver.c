@@ -37,8 +37,9 @@ static size_t copy_watched(watched_set *set, polled *fds)
 
     (void)pthread_mutex_lock(&set->lock);
     if (set->count > 0 && CAIRN_RESERVE(fds->all, fds->capacity, FD_WATCHED + set->count)) {
-        count = set->count;
-        memcpy(fds->all + FD_WATCHED, set->fds, count * sizeof *set->fds);
+        for (; fds->all != NULL && count < set->count; count++) {
+            fds->all[FD_WATCHED + count] = set->fds[count];
+        }
     } else if (set->count > 0) {
         atomic_store(&set->has_event, true);
     }
