@@ -13,6 +13,7 @@
 #define MASS      (1.0 / STARS)
 #define SOFTENING 0.01
 #define TIME_STEP 0.002
+#define REPORTS   10
 
 static double position[STARS][3], velocity[STARS][3];
 
@@ -73,7 +74,7 @@ static void fail(const char *what)
 
 int main(int argc, char **argv)
 {
-    const long steps = argc > 2 ? strtol(argv[2], NULL, 10) : 1500;
+    const long steps = argc > 2 ? strtol(argv[2], NULL, 10) : 1000;
     FILE *orbit = NULL;
     int rank;
     int ranks;
@@ -102,7 +103,7 @@ int main(int argc, char **argv)
             fprintf(orbit, "%ld %.17g %.17g %.17g\n", step, position[0][0], position[0][1], position[0][2]) < 0) {
             fail(argv[1]);
         }
-        if (rank == 0 && (step % 150 == 0 || step == steps)) {
+        if (rank == 0 && step * REPORTS / steps != (step - 1) * REPORTS / steps) {
             printf("step %5ld  energy %.9f\n", step, energy);
         }
     }
