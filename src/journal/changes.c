@@ -271,14 +271,14 @@ void jn_create_place(jn_request *request, const jn_place *place, bool truncates)
         return;
     }
     char *parent = parent_of(place->path);
-    const jn_running running = {.thread = request->call->thread,
-                                .number = request->call->number,
-                                .path = jn_copy(place->path),
-                                .truncates = truncates};
+    jn_running running = {.thread = request->call->thread,
+                          .number = request->call->number,
+                          .path = jn_copy(place->path),
+                          .creation.truncates = truncates};
     bool is_added = false;
 
     if (is_writable(parent) && may_note(request, place->path)) {
-        request->failure = jn_note_create(&request->journal->recorder, place->path, truncates);
+        request->failure = jn_note_create(&request->journal->recorder, place->path, &running.creation);
         is_added = request->failure == 0 && running.path != NULL && jn_add_running(request->journal, running);
     }
     free(is_added ? NULL : running.path);

@@ -25,7 +25,8 @@ typedef struct jn_running {
     int number;
     uint32_t file;
     char *path;
-    bool truncates, is_counted;
+    jn_creation creation;
+    bool is_counted;
     jn_counters before;
     uint64_t bytes;
 } jn_running;

@@ -120,11 +120,15 @@ static cairn_status kill_writer(void *context, const jn_entry *entry, const char
 static cairn_status stop_writers(undo *u)
 {
     const uint64_t here = cairn_place();
+    char path[CAIRN_PATH_BYTES];
     bool must_wait = false;
 
     for (size_t i = 0; i < u->sources.count; i++) {
         if (u->sources.items[i].is_ended || u->sources.uses[i] != JN_USE_ALL) {
             continue;
+        }
+        if (u->sources.headers[i].boot == u->boots[0]) { /* the undo must not rest on entries that may yet be lost */
+            (void)jn_sync_path(jn_path(path, u->sources.directory, jn_name_of(&u->sources.items[i])));
         }
         must_wait |= u->sources.headers[i].place != here;
         if (u->sources.headers[i].place == here &&

@@ -70,6 +70,10 @@ cairn_objects(stamped mpi_port /stamped)
 simulator(lanes 500 2000 ${stamped})
 simulator(exclusion 1000 3000 $<TARGET_OBJECTS:cairn_exclusion>)
 simulator(commit 1000 1000 $<TARGET_OBJECTS:cairn_paxos> $<TARGET_OBJECTS:cairn_replication_txn>)
+if(CAIRN_TRANSPARENT)
+  cairn_objects(journal_core journal /core/)
+  simulator(journal 500 10000 ${journal_core})
+endif()
 
 # Snapshots during which a process dies.
 sim_test(lost sim_snapshot --lose --seeds $<IF:${sanitized},1000,10000> --first 30001)

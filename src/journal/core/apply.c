@@ -109,6 +109,26 @@ static void spread_foreign(jn_plan *plan, uint32_t index)
     }
 }
 
+/* The check has accepted some nodes only for the slot that they are in, which they may leave now. */
+static void vouch_for(const jn_plan *plan, uint32_t index)
+{
+    const jn_node *node = &plan->nodes[index];
+
+    if (node->place == 0 || node->is_foreign || (!node->may_be_new && node->lost_until == 0)) {
+        return;
+    }
+    put_slot(plan, node->place, JN_SEEN, 0, node->id);
+    if (S_ISREG(node->state.mode)) {
+        const jn_entry entry = {.kind = JN_CHANGE,
+                                .flags = JN_SETTLED | (node->survives ? 0 : JN_BORN),
+                                .node = node->id,
+                                .size = node->state.size,
+                                .mtime = node->state.mtime};
+
+        (void)put(plan, entry, NULL, 0);
+    }
+}
+
 /* Writes the steps that only a durable entry makes recognisable. `asides` gets, for each slot, the one
  * to which its occupant moves. */
 static bool announce(jn_plan *plan, uint32_t slots, uint32_t *asides)
@@ -117,6 +137,7 @@ static bool announce(jn_plan *plan, uint32_t slots, uint32_t *asides)
         jn_node *node = &plan->nodes[i];
 
         spread_foreign(plan, i);
+        vouch_for(plan, i);
         if (missing_permissions(plan, node) != 0 && !node->has_mode) {
             node->has_mode = true;
             node->mode = node->state.mode & 07777;
@@ -199,7 +220,9 @@ static bool recreate(jn_plan *plan, uint32_t index, uint32_t at)
     }
     const jn_id id = jn_id_of(node->id, &node->state);
 
-    (void)put(plan, (jn_entry){.kind = JN_ALIAS, .node = node->id, .parent = id}, NULL, 0);
+    (void)put(plan,
+              (jn_entry){.kind = JN_ALIAS, .flags = node->is_freed ? JN_FREES : 0, .node = node->id, .parent = id},
+              NULL, 0);
     if (type == S_IFREG) {
         (void)put(plan, (jn_entry){.kind = JN_CHANGE, .flags = JN_UNTIMED, .node = id}, NULL, 0);
     }

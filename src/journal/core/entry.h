@@ -38,7 +38,7 @@ typedef struct jn_id {
 typedef enum jn_kind {
     JN_ROOT = 1, /* `node` is the mount point whose path is the payload; `digest` is its host */
     JN_SEEN,     /* the slot (`parent`, payload) holds `node` */
-    JN_NAME,     /* the same, and that is about to change */
+    JN_NAME,     /* the same, and that is about to change; `digest`: the inode that is moved there */
     JN_KEPT,     /* a hard link in the journal's directory keeps `node` */
     JN_MODE,     /* `node` has `mode`, and that is about to change */
     JN_FILE,     /* `node` has `size`, `mtime` and a sample with `digest` */

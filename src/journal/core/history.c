@@ -48,6 +48,7 @@ int64_t jn_deadline(const jn_source *source)
 bool jn_plan_add(jn_plan *plan, uint32_t source, const jn_entry *entry, const char *payload, uint64_t place)
 {
     jn_source *from = &plan->sources[source];
+    const bool is_still = entry->kind == JN_FILE && (entry->flags & JN_STILL) != 0;
     char *text = NULL;
 
     from->mtime = (int64_t)jn_min(jn_max(from->mtime > 0 ? (uint64_t)from->mtime : 0, entry->stamp), JN_END);
@@ -61,8 +62,11 @@ bool jn_plan_add(jn_plan *plan, uint32_t source, const jn_entry *entry, const ch
         }
         memcpy(text, payload, entry->payload_bytes);
     }
-    plan->items[++plan->item_count] = (jn_item){
-        .entry = *entry, .place = place, .text = text, .source = source, .era = (2 * from->generation) - from->is_undo};
+    plan->items[++plan->item_count] = (jn_item){.entry = *entry,
+                                                .place = place,
+                                                .text = text,
+                                                .source = source,
+                                                .era = (3 * from->generation) - (from->is_undo ? 2 : is_still)};
     return true;
 }
 
@@ -184,6 +188,13 @@ static bool add_to_slot(jn_plan *plan, jn_item *item, uint32_t index)
     jn_slot *slot = &plan->slots[item->slot];
     jn_node *node = &plan->nodes[index];
 
+    item->birth = index != 0 ? slot->creation : 0;
+    if (item->birth != 0 && (entry->flags & JN_CREATES) != 0) {
+        plan->items[item->birth].node = index;
+    }
+    if (entry->kind == JN_NAME) {
+        slot->creation = (entry->flags & JN_CREATES) != 0 ? (uint32_t)(item - plan->items) : 0;
+    }
     if (entry->kind == JN_NAME && !slot->is_changed) {
         slot->is_changed = plan->nodes[parent].has_changed_slot = true;
         slot->target = index;
@@ -215,6 +226,7 @@ static bool add_item(jn_plan *plan, uint32_t at, jn_table *saved)
         ((entry->kind == JN_SEEN || entry->kind == JN_NAME) && !add_to_slot(plan, item, index))) {
         return false;
     }
+    plan->nodes[item->slot != 0 ? plan->slots[item->slot].parent : index].is_ambiguous |= item->is_ambiguous;
     if (index == 0) {
         return true;
     }
@@ -222,7 +234,11 @@ static bool add_item(jn_plan *plan, uint32_t at, jn_table *saved)
 
     *(node->last_item != 0 ? &plan->items[node->last_item].next : &node->first_item) = at;
     node->last_item = at;
+    item->node = index;
+    item->next = 0;
     item->saved = jn_table_get(saved, index, item->source);
+    node->is_modified |= (entry->kind == JN_MODE || entry->kind == JN_CHANGE) && (entry->flags & JN_REMOVES) == 0 &&
+                         !plan->sources[item->source].is_undo;
     if (entry->kind == JN_MODE && !node->has_mode) {
         node->has_mode = true;
         node->mode = entry->mode & 07777;
@@ -235,7 +251,24 @@ static bool add_item(jn_plan *plan, uint32_t at, jn_table *saved)
     return true;
 }
 
-bool jn_build_history(jn_plan *plan)
+/* From a slot that has held the node. If the result of its creation is lost, so may be the creator's changes. */
+static void inherit(jn_node *node, const jn_slot *slot)
+{
+    node->is_fixed |= !slot->is_changed;
+    if (slot->creating > 0 && slot->lost_until > node->lost_until) {
+        node->lost_until = slot->lost_until;
+    }
+}
+
+static bool add_alias(jn_plan *plan, const jn_entry *entry)
+{
+    jn_node *node = &plan->nodes[jn_table_get(&plan->by_id, entry->node.volume, entry->node.inode)];
+
+    node->is_split |= node->is_modified && (entry->flags & JN_FREES) == 0;
+    return jn_swap_ids(plan, entry->node, entry->parent);
+}
+
+static bool build(jn_plan *plan)
 {
     jn_table saved = {0};
     bool ok = CAIRN_RESERVE_ZEROED(plan->nodes, plan->node_capacity, 1) || no_memory(plan);
@@ -252,15 +285,111 @@ bool jn_build_history(jn_plan *plan)
     for (uint32_t at = 1; ok && at <= plan->item_count; at++) {
         const jn_entry *entry = &plan->items[at].entry;
 
-        ok = entry->kind == JN_ALIAS ? jn_swap_ids(plan, entry->node, entry->parent) : add_item(plan, at, &saved);
+        ok = entry->kind == JN_ALIAS ? add_alias(plan, entry) : add_item(plan, at, &saved);
     }
     for (uint32_t i = 1; ok && i <= plan->node_count; i++) {
         for (uint32_t at = plan->nodes[i].first_item; at != 0; at = plan->items[at].next) {
-            plan->nodes[i].is_fixed |= plan->items[at].slot != 0 && !plan->slots[plan->items[at].slot].is_changed;
+            if (plan->items[at].slot != 0) {
+                inherit(&plan->nodes[i], &plan->slots[plan->items[at].slot]);
+            }
         }
     }
     free(saved.cells);
     return ok;
+}
+
+/* A rank learns late what it has created, and may by then find a node that was moved into the slot. */
+static bool was_moved_to_birthplace(const jn_plan *plan, const jn_node *node)
+{
+    for (uint32_t at = node->first_item; at != 0; at = plan->items[at].next) {
+        const uint32_t slot = plan->items[at].birth != 0 ? plan->items[at].slot : 0;
+
+        for (uint32_t i = 1; slot != 0 && i <= plan->item_count; i++) {
+            if (plan->items[i].slot == slot && plan->items[i].entry.digest == node->id.inode) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+/* The first creation of a node with this id, by the rank or (UINT32_MAX) by any. UINT32_MAX: none. */
+static uint32_t first_birth(const jn_plan *plan, const jn_node *node, uint32_t rank)
+{
+    uint32_t first = UINT32_MAX;
+
+    for (uint32_t at = node->first_item; at != 0; at = plan->items[at].next) {
+        const uint32_t birth = plan->items[at].birth;
+        const uint32_t created = birth != 0 ? plan->items[birth].node : 0;
+
+        if (birth != 0 && birth < first && (created == 0 || &plan->nodes[created] == node) &&
+            (rank == UINT32_MAX || plan->sources[plan->items[birth].source].rank == rank)) {
+            first = birth;
+        }
+    }
+    return first;
+}
+
+/* No message orders the removal of a snapshot's node before the creation of another one that gets its
+ * inode. If skewed clocks have put the creation first, this moves the creator's entries behind the
+ * removal. Entries of a third rank could be about either node. Returns whether it has moved any. */
+static bool reorder_reuse(jn_plan *plan, uint32_t index)
+{
+    jn_node *node = &plan->nodes[index];
+    const uint32_t birth = first_birth(plan, node, UINT32_MAX);
+    uint32_t death = 0;
+
+    for (uint32_t at = node->first_item; at != 0 && death == 0; at = plan->items[at].next) {
+        const jn_item *item = &plan->items[at];
+
+        if ((item->entry.flags & JN_FREES) != 0 && first_birth(plan, node, plan->sources[item->source].rank) > at) {
+            death = at;
+        }
+    }
+    if (birth > death || plan->items[birth].era != plan->items[death].era) {
+        return false;
+    }
+    const bool is_doubtful = was_moved_to_birthplace(plan, node);
+
+    for (uint32_t at = birth; at < death; at++) {
+        jn_item *item = &plan->items[at];
+        const uint32_t rank = plan->sources[item->source].rank;
+
+        if (item->entry.kind == JN_SEEN || (item->entry.flags & JN_GUARD) != 0 ||
+            (item->slot != 0 ? plan->slots[item->slot].parent : item->node) != index ||
+            rank == plan->sources[plan->items[death].source].rank) {
+            continue;
+        }
+        if (!is_doubtful && first_birth(plan, node, rank) <= at) {
+            item->entry.stamp = plan->items[death].entry.stamp + 1;
+        } else {
+            item->is_ambiguous = true;
+        }
+    }
+    return true;
+}
+
+bool jn_build_history(jn_plan *plan)
+{
+    bool is_reordered = false;
+
+    if (!build(plan)) {
+        return false;
+    }
+    for (uint32_t i = 1; i <= plan->node_count; i++) {
+        const jn_node *node = &plan->nodes[i];
+
+        is_reordered |= node->is_target && node->is_freed && (jn_volume_flags(plan, node) & JN_REMOTE) != 0 &&
+                        reorder_reuse(plan, i);
+    }
+    if (!is_reordered) {
+        return true;
+    }
+    free(plan->by_id.cells);
+    free(plan->by_name.cells);
+    plan->by_id = plan->by_name = (jn_table){0};
+    plan->node_count = plan->slot_count = 0;
+    return build(plan);
 }
 
 void jn_plan_free(jn_plan *plan)

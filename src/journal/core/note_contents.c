@@ -66,7 +66,12 @@ static int identify(jn_recorder *recorder, const jn_target *target, jn_known **k
         jn_put(recorder, (jn_entry){.kind = JN_KEPT, .node = id}, NULL, 0);
     }
     *known = jn_know(recorder, path, &target->state, id, flags);
-    return *known == NULL ? ENOMEM : failure;
+    if (*known == NULL) {
+        return ENOMEM;
+    }
+    recorder->must_sync |= (*known)->needs_name;
+    (*known)->needs_name = false;
+    return failure;
 }
 
 static int touch(jn_recorder *recorder, const jn_target *target, jn_known *known, jn_state *state)
@@ -148,7 +153,7 @@ static uint32_t compare(jn_known *known, const jn_state *state)
 {
     jn_entry *last = &known->last;
     const bool is_timed = (last->flags & (JN_SETTLED | JN_MAPPED)) == JN_SETTLED && !known->is_remote;
-    const bool has_grown = last->offset >= last->size && state->size == last->offset + last->length;
+    const bool has_grown = state->size > last->size && state->size == last->offset + last->length;
 
     if ((last->flags & (JN_DIGEST | JN_SETTLED | JN_OVERLAPPED)) == JN_DIGEST && has_grown) {
         last->flags |= JN_DONE;
@@ -231,6 +236,7 @@ int jn_note_change(jn_recorder *recorder, const jn_target *target, jn_entry chan
     const bool stays = is_first || (shrinks && !known->has_shrunk);
 
     change.flags |= shrinks ? JN_SHRINKS : 0;
+    recorder->must_sync |= shrinks && !known->has_shrunk; /* other ranks find the file shorter from now on */
     known->has_shrunk |= shrinks;
     *file = (uint32_t)(known - recorder->known);
     if (failure == 0 && !known->is_listed) {

@@ -49,14 +49,16 @@ static int know_parent(jn_recorder *recorder, const slot *found)
 }
 
 /* Only a slot's first entry says what it held at the cut, so only that one must be durable. */
-static int note_slot(jn_recorder *recorder, const slot *found, uint32_t flags)
+static int note_slot(jn_recorder *recorder, const slot *found, uint32_t flags, uint64_t incoming)
 {
     const char *name = jn_base(found->path);
     const size_t bytes = strlen(name);
     const uint64_t key = recorder->files->digest(name, bytes) ^ found->parent.volume;
 
-    jn_put(recorder, (jn_entry){.kind = JN_NAME, .flags = flags, .node = found->node, .parent = found->parent}, name,
-           bytes);
+    jn_put(
+        recorder,
+        (jn_entry){.kind = JN_NAME, .flags = flags, .node = found->node, .parent = found->parent, .digest = incoming},
+        name, bytes);
     if (jn_table_get(&recorder->slots, key, found->parent.inode) != 0) {
         return 0;
     }
@@ -64,12 +66,12 @@ static int note_slot(jn_recorder *recorder, const slot *found, uint32_t flags)
     return jn_table_set(&recorder->slots, key, found->parent.inode, 1) ? know_parent(recorder, found) : ENOMEM;
 }
 
-static void note_mode(jn_recorder *recorder, jn_known *known, uint32_t mode)
+static void note_mode(jn_recorder *recorder, jn_known *known, uint32_t mode, uint32_t flags)
 {
     if (!known->has_mode) {
         known->has_mode = true;
         recorder->must_sync |= !known->is_born;
-        jn_put(recorder, (jn_entry){.kind = JN_MODE, .node = known->id, .mode = mode & 07777}, NULL, 0);
+        jn_put(recorder, (jn_entry){.kind = JN_MODE, .flags = flags, .node = known->id, .mode = mode & 07777}, NULL, 0);
     }
 }
 
@@ -106,7 +108,7 @@ static int preserve(jn_recorder *recorder, const slot *found, uint32_t *flags)
         known->is_kept = true;
         return 0;
     }
-    note_mode(recorder, known, found->state.mode);
+    note_mode(recorder, known, found->state.mode, JN_REMOVES);
     if (is_regular && !known->is_born) {
         const jn_target target = {.path = found->path, .access = found->path, .state = found->state};
         uint32_t file;
@@ -115,10 +117,16 @@ static int preserve(jn_recorder *recorder, const slot *found, uint32_t *flags)
         if (failure == 0) {
             jn_finish(recorder, file, JN_UNKNOWN);
         }
+    } else if (is_regular && !known->is_touched) { /* in case it is an old empty file that was moved here */
+        const jn_entry entry = {
+            .kind = JN_FILE, .node = found->node, .size = found->state.size, .mtime = found->state.mtime};
+
+        jn_put(recorder, entry, NULL, 0);
     } else if (S_ISLNK(found->state.mode)) {
         failure = copy_target(recorder, found);
     }
     *flags = JN_REMOVES | (S_ISDIR(found->state.mode) || found->state.links <= 1 ? JN_FREES : 0);
+    recorder->known[index].needs_name = true;
     if ((*flags & JN_FREES) != 0) { /* the next node with this inode is another one */
         recorder->known[index].is_removed = true;
         if (!jn_table_set(&recorder->by_inode, found->state.device, found->state.inode, 0)) {
@@ -129,36 +137,37 @@ static int preserve(jn_recorder *recorder, const slot *found, uint32_t *flags)
 }
 
 /* The slot is about to lose what it holds, if anything. */
-static int note_loss(jn_recorder *recorder, const slot *found)
+static int note_loss(jn_recorder *recorder, const slot *found, uint64_t incoming)
 {
     uint32_t flags = 0;
     const int failure = found->state.mode != 0 ? preserve(recorder, found, &flags) : 0;
 
-    return failure != 0 ? failure : note_slot(recorder, found, flags);
+    return failure != 0 ? failure : note_slot(recorder, found, flags, incoming);
 }
 
-int jn_note_create(jn_recorder *recorder, const char *path, bool truncates)
+int jn_note_create(jn_recorder *recorder, const char *path, jn_creation *creation)
 {
     slot found = {.path = path};
     const int failure = jn_find_parent(recorder, path, true, &found.parent, &found.flags);
 
-    return failure != 0 ? failure : note_slot(recorder, &found, JN_CREATES | (truncates ? JN_RESIZE : 0));
+    creation->parent = found.parent;
+    return failure != 0 ? failure : note_slot(recorder, &found, JN_CREATES | (creation->truncates ? JN_RESIZE : 0), 0);
 }
 
 /* Several ranks may have created the file at once, and one of them may have written to it since. */
+
 static int note_birth(jn_recorder *recorder, const slot *found, uint32_t flags)
 {
     const bool is_regular = S_ISREG(found->state.mode);
-    const bool is_new = !is_regular || found->state.size == 0;
     jn_known *known = know(recorder, found);
 
     if (known == NULL) {
         return ENOMEM;
     }
-    known->is_born |= is_new && is_regular;
+    known->is_born |= is_regular && found->state.size == 0;
     if (is_regular && !known->is_touched) {
         const jn_entry entry = {.kind = JN_CHANGE,
-                                .flags = flags | JN_SETTLED | (is_new ? JN_BORN : 0),
+                                .flags = flags | JN_SETTLED | (found->state.size == 0 ? JN_BORN : 0),
                                 .node = found->node,
                                 .size = found->state.size,
                                 .mtime = found->state.mtime};
@@ -168,20 +177,20 @@ static int note_birth(jn_recorder *recorder, const slot *found, uint32_t flags)
     return 0;
 }
 
-int jn_created(jn_recorder *recorder, const char *path, bool truncates)
+int jn_created(jn_recorder *recorder, const char *path, const jn_creation *creation)
 {
-    const uint32_t flags = JN_CREATES | (truncates ? JN_RESIZE : 0);
+    const uint32_t flags = JN_CREATES | (creation->truncates ? JN_RESIZE : 0);
     slot found;
     int failure = examine(recorder, path, &found);
 
-    if (failure == 0 && found.state.mode != 0) {
-        failure = note_birth(recorder, &found, flags);
+    if (failure != 0 || found.parent.inode != creation->parent.inode) { /* another rank has renamed the directory */
+        return failure;
     }
-    if (failure == 0) {
-        const jn_entry entry = {.kind = JN_SEEN, .flags = flags, .node = found.node, .parent = found.parent};
+    const jn_entry entry = {.kind = JN_SEEN, .flags = flags, .node = found.node, .parent = found.parent};
 
-        jn_put(recorder, entry, jn_base(path), strlen(jn_base(path)));
-    }
+    /* This entry ends the doubt about the slot, so it must not be the only one that a crash leaves. */
+    failure = found.state.mode != 0 ? note_birth(recorder, &found, flags) : 0;
+    jn_put(recorder, entry, jn_base(path), strlen(jn_base(path)));
     return failure;
 }
 
@@ -190,11 +199,11 @@ int jn_note_remove(jn_recorder *recorder, const char *path)
     slot found;
     const int failure = examine(recorder, path, &found);
 
-    return failure != 0 || found.state.mode == 0 ? failure : note_loss(recorder, &found);
+    return failure != 0 || found.state.mode == 0 ? failure : note_loss(recorder, &found, 0);
 }
 
 /* The undo must find a node of a snapshot in its new slot. */
-static int note_move(jn_recorder *recorder, const slot *found, const char *to)
+static int note_move(jn_recorder *recorder, const slot *found, const char *to, uint64_t incoming)
 {
     const jn_known *known = jn_know(recorder, NULL, &found->state, found->node, 0);
 
@@ -202,7 +211,7 @@ static int note_move(jn_recorder *recorder, const slot *found, const char *to)
     if (known != NULL && jn_know(recorder, to, &found->state, found->node, found->flags) == NULL) {
         return ENOMEM;
     }
-    return note_slot(recorder, found, 0);
+    return note_slot(recorder, found, 0, incoming);
 }
 
 int jn_note_rename(jn_recorder *recorder, const char *from, const char *to, bool exchanges)
@@ -219,13 +228,14 @@ int jn_note_rename(jn_recorder *recorder, const char *from, const char *to, bool
         (source.node.volume == goal.node.volume && source.node.inode == goal.node.inode)) {
         return failure; /* the call fails, or does nothing */
     }
-    failure = exchanges ? note_move(recorder, &goal, from) : note_loss(recorder, &goal);
-    return failure != 0 ? failure : note_move(recorder, &source, to);
+    failure =
+        exchanges ? note_move(recorder, &goal, from, source.node.inode) : note_loss(recorder, &goal, source.node.inode);
+    return failure != 0 ? failure : note_move(recorder, &source, to, exchanges ? goal.node.inode : 0);
 }
 
 int jn_note_link(jn_recorder *recorder, const char *from, const jn_state *state, const char *to)
 {
-    slot source;
+    slot source = {0};
     slot goal;
     int failure = examine(recorder, to, &goal);
 
@@ -245,7 +255,7 @@ int jn_note_link(jn_recorder *recorder, const char *from, const jn_state *state,
         jn_put(recorder, entry, NULL, 0);
         failure = jn_know(recorder, to, state, entry.node, goal.flags) == NULL ? ENOMEM : 0;
     }
-    return failure != 0 ? failure : note_slot(recorder, &goal, 0);
+    return failure != 0 ? failure : note_slot(recorder, &goal, 0, source.node.inode);
 }
 
 int jn_note_mode(jn_recorder *recorder, const char *path)
@@ -261,6 +271,6 @@ int jn_note_mode(jn_recorder *recorder, const char *path)
     if (known == NULL) {
         return ENOMEM;
     }
-    note_mode(recorder, known, found.state.mode);
+    note_mode(recorder, known, found.state.mode, 0);
     return failure;
 }

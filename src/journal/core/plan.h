@@ -36,7 +36,10 @@ typedef struct jn_item {
     uint32_t next;  /* the next item of its node; indexes of items, slots and nodes begin at 1 */
     uint32_t saved; /* the newest JN_BYTES of this node and source before it */
     uint32_t slot;
-    uint64_t era; /* orders generations and the undos between them */
+    uint32_t node;     /* for a JN_NAME that creates: the node that has resulted */
+    uint32_t birth;    /* the JN_NAME by which the node seems to have been created in this slot */
+    bool is_ambiguous; /* it may be about either of two nodes with one id */
+    uint64_t era;      /* a generation has three: its undo, the guards after that, and the program */
 } jn_item;
 
 typedef struct jn_slot {
@@ -44,6 +47,7 @@ typedef struct jn_slot {
     char *own_name; /* `name`, if no item has it */
     uint32_t parent, next;
     uint32_t target, occupant; /* nodes: at the snapshot, and now */
+    uint32_t creation;         /* its newest JN_NAME, if that creates a node */
     int32_t creating;          /* calls whose result is unknown */
     bool is_changed;           /* by the job; otherwise it only leads to a node */
     bool is_contended;         /* several calls were creating a node in it at once */
@@ -70,7 +74,9 @@ typedef struct jn_node {
     uint32_t hint;      /* a slot that has held it */
     bool is_target;     /* a changed slot held it at the snapshot */
     bool is_fixed;      /* a slot that the job has not changed held it */
-    bool is_removed, is_freed, is_nameless, is_guarded, is_contended;
+    bool is_removed, is_freed, is_nameless, is_guarded, is_contended, is_ambiguous;
+    bool is_modified; /* its contents or mode, by the job */
+    bool is_split;    /* it is a copy, and the modified original still has another name */
     bool has_changed_slot, has_mode;
     uint32_t mode;
 

@@ -137,7 +137,7 @@ const jn_known *jn_knows(const jn_recorder *recorder, const jn_state *state)
 {
     const jn_known *known = find(recorder, state);
 
-    return known != NULL && known->is_touched ? known : NULL;
+    return known != NULL && known->is_touched && !known->needs_name ? known : NULL;
 }
 
 jn_known *jn_know(jn_recorder *recorder, const char *path, const jn_state *state, jn_id id, uint32_t flags)

@@ -26,6 +26,7 @@ typedef struct jn_known {
     bool is_remote;
     bool is_born; /* no snapshot has it */
     bool is_kept, is_removed, has_mode, has_shrunk;
+    bool needs_name;    /* the one that the journal knows is gone, and no link keeps it */
     bool is_touched;    /* it has its JN_FILE entry */
     bool is_listed;     /* in `unsettled` */
     uint64_t floor;     /* bytes from here on are newer than the cut, or were saved when they were cut off */
@@ -63,6 +64,11 @@ typedef struct jn_target {
     jn_state state;     /* `mtime` is 0 if it is expensive to get */
 } jn_target;
 
+typedef struct jn_creation {
+    bool truncates; /* the call empties the file if another one has just created it */
+    jn_id parent;   /* jn_note_create sets it */
+} jn_creation;
+
 typedef enum jn_outcome { JN_UNKNOWN, JN_SUCCEEDED, JN_FELL_SHORT } jn_outcome;
 
 /* The file's record if its contents were changed since the cut, and else NULL. */
@@ -77,8 +83,8 @@ void jn_finish(jn_recorder *recorder, uint32_t file, jn_outcome outcome);
 void jn_settle(jn_recorder *recorder, bool remote);
 
 /* The slot is empty, and the call creates a node in it. Call jn_created afterwards. */
-int jn_note_create(jn_recorder *recorder, const char *path, bool truncates);
-int jn_created(jn_recorder *recorder, const char *path, bool truncates);
+int jn_note_create(jn_recorder *recorder, const char *path, jn_creation *creation);
+int jn_created(jn_recorder *recorder, const char *path, const jn_creation *creation);
 int jn_note_remove(jn_recorder *recorder, const char *path);
 int jn_note_rename(jn_recorder *recorder, const char *from, const char *to, bool exchanges);
 /* `from` is NULL for a file without a name. */

@@ -235,12 +235,16 @@ static bool check_node(jn_plan *plan, uint32_t index)
     if (is_regular && (is_found || node->survives) && !jn_find_pieces(plan, node, &is_whole)) {
         return false;
     }
-    if (!node->survives && is_needed(plan, node)) {
+    if (node->is_ambiguous) {
+        why = "was removed, and the clocks of the hosts differ too much to tell its changes from a new file's";
+    } else if (!node->survives && is_needed(plan, node)) {
         why = is_found ? "was put there or moved by something other than the job"
                        : "was removed, moved or replaced by something other than the job";
+    } else if (node->survives && (node->is_split || (!is_found && node->is_modified && !node->is_freed))) {
+        why = "was changed and removed by the job, and has another hard link that the journal cannot find";
     } else if (node->survives && !is_whole) {
         why = "was shortened or removed by something other than the job";
-    } else if (is_found && is_regular && !jn_verify(plan, index, &why)) {
+    } else if (is_found && is_regular && (node->survives || node->place != 0) && !jn_verify(plan, index, &why)) {
         return false;
     }
     if (why == NULL && is_found && !node->survives && node->place != 0 && node->state.mtime > node->lost_until &&

@@ -188,8 +188,8 @@ static bool review_chain(review *r)
 
     for (size_t i = r->count; ok && (r->flags & JN_MAPPED) == 0 && i-- > first;) {
         const jn_entry *entry = entry_at(r, i);
-        const bool has_grown = entry == last && !is_settled(entry) && entry->offset >= entry->size &&
-                               size == entry->offset + entry->length;
+        const bool has_grown =
+            entry == last && !is_settled(entry) && size > entry->size && size == entry->offset + entry->length;
 
         if (entry->kind != JN_CHANGE) {
             continue;
@@ -245,7 +245,9 @@ static void review_bounds(review *r, uint64_t unfinished_appends)
         most = jn_max(most, has(entry, JN_MIXED) ? 0 : entry->replaced.to);
         most = jn_max(most, has(entry, JN_RESIZE) ? entry->offset : 0);
         most = jn_max(most, has(entry, JN_ANY_SIZE) && !is_settled(entry) ? JN_END : 0);
-        most = jn_max(most, is_positional && (r->flags & JN_ANY_SIZE) == 0 && !has(entry, JN_BORN) ? 0 : entry->size);
+        most = jn_max(most, is_positional && (r->flags & JN_ANY_SIZE) == 0 && !has(entry, JN_BORN | JN_CREATES)
+                                ? 0
+                                : entry->size);
     }
     r->is_too_long = r->node->state.size > most + unfinished_appends;
 }
@@ -368,8 +370,9 @@ bool jn_verify(jn_plan *plan, uint32_t index, const char **why)
 
     /* A new time alone is no change if every byte is as the job left it. */
     const char *found = r.why != NULL ? r.why : r.is_touched && !is_all ? MODIFIED : NULL;
-    const bool is_fresh = node->may_be_new && node->state.size == 0;
-    const bool is_lost = node->state.mtime <= r.open_until || (node->state.mtime <= r.lost_until && !r.is_too_long);
+    const bool is_fresh = (node->may_be_new || node->is_freed) && node->state.size == 0;
+    const bool is_lost = node->state.mtime <= r.open_until ||
+                         (node->state.mtime <= r.lost_until && (!r.is_too_long || (r.flags & JN_MIXED) != 0));
 
     *why = *why != NULL || is_fresh || is_lost ? *why : found;
     free(r.items);

@@ -1,0 +1,432 @@
+/* The ranks. A call is recorded, made and noticed to have returned, in three steps. Other ranks take
+ * theirs in between, and even while the recorder reads a file.
+ *
+ * The programs are free of races: calls that conflict do not overlap, and a message carries the Lamport
+ * clock from one to the next. All others are in no order: appends, writes to different bytes,
+ * creations of one file, and a change inside a directory that is being renamed. */
+#include "world.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+typedef enum kind { WRITE, APPEND, RESIZE, CHMOD, CREATE, MKDIR, SYMLINK, LINK, REMOVE, RENAME, EXCHANGE, KINDS } kind;
+typedef enum phase { IDLE, RECORDING, RECORDED, RETURNED } phase;
+
+typedef struct call {
+    kind kind;
+    uint32_t nodes[2], parents[2]; /* 0: not involved */
+    char names[2][2];
+    char paths[2][PATH_BYTES];
+    uint64_t offset, length;
+    char data[FILE_BYTES];
+    uint32_t file;
+    jn_creation creation;
+    jn_outcome outcome;
+} call;
+
+typedef struct rank {
+    uint64_t clock;
+    jn_recorder recorder;
+    source *segment;
+    phase phase;
+    bool is_held;
+    call call;
+} rank;
+
+/* The clocks of the last calls on a node: all, those that needed it alone, and by byte or by name. */
+typedef struct history {
+    uint64_t any, alone, parts[FILE_BYTES];
+    uint32_t writers;
+    bool is_unsure;      /* the user could change it in a way that looks like the job */
+    bool may_be_resized; /* so that an append could bring it back to its old size */
+} history;
+
+static rank ranks[RANKS_MAX];
+static history histories[NODES_MAX];
+static bool unsynced[NODES_MAX];
+static uint64_t generation;
+
+static void begin_segment(uint32_t id, uint64_t attempt)
+{
+    rank *r = &ranks[id];
+
+    jn_recorder_reset(&r->recorder);
+    r->segment =
+        source_new((jn_source){.generation = generation, .attempt = attempt, .rank = id}, id % the.hosts, &r->clock);
+    r->recorder = (jn_recorder){.files = &model_files, .log = &r->segment->log, .limits = the.limits};
+}
+
+void job_begin(uint64_t number, uint64_t attempt)
+{
+    generation = number;
+    memset(histories, 0, sizeof histories);
+    memset(unsynced, 0, sizeof unsynced);
+    for (uint32_t id = 0; id < the.ranks; id++) {
+        begin_segment(id, attempt);
+        ranks[id].clock = 0;
+        ranks[id].phase = IDLE;
+        ranks[id].is_held = false;
+    }
+}
+
+jn_recorder *job_recorder(uint32_t id)
+{
+    return &ranks[id].recorder;
+}
+
+static bool is_shared_use(const call *c)
+{
+    return c->kind == WRITE || c->kind == APPEND;
+}
+
+static bool conflicts(const call *a, const call *b)
+{
+    for (size_t i = 0; i < 4; i++) {
+        const size_t x = i / 2;
+        const size_t y = i % 2;
+        const bool overlap = a->kind != b->kind || (a->kind == WRITE && a->offset < b->offset + b->length &&
+                                                    b->offset < a->offset + a->length);
+
+        if ((a->nodes[x] != 0 && a->nodes[x] == b->nodes[y] && (!is_shared_use(a) || !is_shared_use(b) || overlap)) ||
+            (a->parents[x] != 0 && a->parents[x] == b->nodes[y]) ||
+            (a->nodes[x] != 0 && a->nodes[x] == b->parents[y]) ||
+            (a->parents[x] != 0 && a->parents[x] == b->parents[y] && a->names[x][0] == b->names[y][0] &&
+             (a->kind != CREATE || b->kind != CREATE))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void meet(uint64_t *own, uint64_t *other, bool receives)
+{
+    *(receives ? own : other) = jn_max(*own, *other);
+}
+
+/* Receives the clock from the earlier calls that conflict with this one, or sends it to the later ones. */
+static void exchange_clocks(rank *r, bool receives)
+{
+    const call *c = &r->call;
+
+    for (size_t i = 0; i < 2; i++) {
+        history *own = &histories[c->nodes[i]];
+        history *parent = &histories[c->parents[i]];
+
+        if (c->nodes[i] != 0) {
+            meet(&r->clock, is_shared_use(c) == receives ? &own->alone : &own->any, receives);
+            meet(&r->clock, !receives ? &own->any : &own->alone, receives);
+        }
+        for (uint64_t at = c->offset; i == 0 && is_shared_use(c) && at < jn_min(c->offset + c->length, FILE_BYTES);
+             at++) {
+            meet(&r->clock, &own->parts[at], receives);
+        }
+        if (c->parents[i] != 0) {
+            meet(&r->clock, receives ? &parent->alone : &parent->any, receives);
+            meet(&r->clock, &parent->parts[c->names[i][0] - 'a'], receives);
+        }
+    }
+}
+
+/* Picks a name in a directory under "/w". Returns its node, or 0. */
+static uint32_t pick_slot(call *c, size_t i)
+{
+    uint32_t parent = WORK;
+
+    for (int depth = 0;; depth++) {
+        c->names[i][0] = (char)('a' + below(3));
+        const name *found = fs_name(parent, c->names[i]);
+
+        if (found == NULL || !S_ISDIR(the.fs.nodes[found->node].mode) || depth == 3 || one_in(3)) {
+            (void)fs_path(parent, c->paths[i]);
+            (void)snprintf(c->paths[i] + strlen(c->paths[i]), 3, "/%c", c->names[i][0]);
+            c->parents[i] = parent;
+            return c->nodes[i] = found == NULL ? 0 : found->node;
+        }
+        parent = found->node;
+    }
+}
+
+static bool pick_call(call *c)
+{
+    *c = (call){.kind = one_in(2) ? (kind)below(3) : (kind)below(KINDS)};
+    const uint32_t inode = pick_slot(c, 0);
+    const node *file = &the.fs.nodes[inode];
+
+    c->kind = inode == 0 && c->kind < CREATE ? CREATE : c->kind;
+    c->offset = c->kind == APPEND ? file->now.size : below(jn_min(file->now.size + 4, FILE_BYTES - 8));
+    c->length = 1 + below(6);
+    for (size_t i = 0; i < c->length; i++) {
+        c->data[i] = (char)('a' + below(26));
+    }
+    if (c->kind < CREATE) {
+        c->parents[0] = 0;
+        return c->kind == CHMOD ? !S_ISLNK(file->mode)
+                                : S_ISREG(file->mode) && c->offset < FILE_BYTES - (6 * RANKS_MAX);
+    }
+    if (c->kind <= SYMLINK) {
+        return inode == 0;
+    }
+    if (c->kind != REMOVE) {
+        (void)pick_slot(c, 1);
+    }
+    return inode != 0 && (c->kind != LINK || (S_ISREG(file->mode) && the.has_links));
+}
+
+static int record_call(rank *r)
+{
+    call *c = &r->call;
+    jn_recorder *recorder = &r->recorder;
+    jn_target target = {.path = c->paths[0], .access = c->paths[0]};
+    jn_entry change = {.flags = JN_RESIZE, .offset = c->offset, .length = JN_END};
+
+    switch (c->kind) {
+    case WRITE:
+    case APPEND:
+        change = (jn_entry){.flags = JN_WRITE | JN_DIGEST | (c->kind == APPEND ? JN_APPEND : 0),
+                            .offset = c->offset,
+                            .length = c->length};
+        change.digest = model_files.digest(c->data, jn_min(c->length, the.limits.sample));
+        /* fall through */
+    case RESIZE:
+        (void)model_files.look(NULL, c->paths[0], true, &target.state);
+        target.path = jn_knows(recorder, &target.state) != NULL ? NULL : target.path;
+        return jn_note_change(recorder, &target, change, &c->file);
+    case CHMOD:
+        return jn_note_mode(recorder, c->paths[0]);
+    case LINK:
+        return jn_note_link(recorder, c->paths[0], NULL, c->paths[1]);
+    case REMOVE:
+        return jn_note_remove(recorder, c->paths[0]);
+    case RENAME:
+    case EXCHANGE:
+        return jn_note_rename(recorder, c->paths[0], c->paths[1], c->kind == EXCHANGE);
+    default:
+        return jn_note_create(recorder, c->paths[0], &c->creation);
+    }
+}
+
+static void make_call(uint32_t id)
+{
+    static const uint32_t modes[] = {[CREATE] = S_IFREG | 0644, [MKDIR] = S_IFDIR | 0755, [SYMLINK] = S_IFLNK | 0777};
+    rank *r = &ranks[id];
+    call *c = &r->call;
+    const uint32_t inode = c->nodes[0];
+    const bool fails = one_in(12);
+
+    tell("  rank %u %s its call", id, fails ? "fails" : "makes");
+    the.host = id % the.hosts;
+    c->outcome = the.hosts == 1 && one_in(8) ? JN_UNKNOWN : fails ? JN_FELL_SHORT : JN_SUCCEEDED;
+    c->offset = c->kind == APPEND ? the.fs.nodes[inode].now.size : c->offset;
+    c->outcome = c->kind == RESIZE ? JN_UNKNOWN : c->outcome;
+    if (fails) {
+        histories[inode].is_unsure = true;
+    } else if (is_shared_use(c)) {
+        fs_write(inode, c->offset, c->data, c->length);
+    } else if (c->kind == RESIZE) {
+        fs_resize(inode, c->offset);
+    } else if (c->kind == CHMOD) {
+        fs_set_mode(inode, (S_ISDIR(the.fs.nodes[inode].mode) ? 0700
+                            : one_in(2)                       ? 0400
+                                                              : 0600) |
+                               (uint32_t)below(0100));
+    } else if (c->kind == LINK) {
+        (void)fs_link(inode, c->parents[1], c->names[1]);
+    } else if (c->kind == REMOVE) {
+        (void)fs_remove(c->parents[0], c->names[0]);
+    } else if (c->kind >= RENAME) {
+        (void)fs_rename(c->parents[0], c->names[0], c->parents[1], c->names[1], c->kind == EXCHANGE);
+    } else if (fs_make(c->parents[0], c->names[0], modes[c->kind], c->kind == SYMLINK ? c->data : NULL) == 0) {
+        history *made = &histories[fs_name(c->parents[0], c->names[0])->node];
+
+        /* A message tells of the new node, but none of an earlier one with its inode. */
+        *made = (history){
+            .any = r->clock + 9, .alone = r->clock + 9, .writers = made->writers, .is_unsure = made->is_unsure};
+    }
+    exchange_clocks(r, false);
+    r->phase = RETURNED;
+}
+
+static void notice_return(rank *r)
+{
+    const call *c = &r->call;
+
+    if (r->phase == RETURNED && c->kind <= RESIZE) {
+        jn_finish(&r->recorder, c->file, c->outcome);
+    } else if (r->phase == RETURNED && c->kind >= CREATE && c->kind <= SYMLINK) {
+        (void)jn_created(&r->recorder, c->paths[0], &c->creation);
+    }
+    r->phase = IDLE;
+}
+
+static void write_meanwhile(void)
+{
+    const uint32_t id = (uint32_t)below(the.ranks);
+
+    if (ranks[id].phase == RECORDED && is_shared_use(&ranks[id].call) && one_in(2)) {
+        make_call(id);
+    }
+}
+
+static void begin_call(uint32_t id)
+{
+    rank *r = &ranks[id];
+    call *c = &r->call;
+
+    if (!pick_call(c)) {
+        return;
+    }
+    for (uint32_t other = 0; other < the.ranks; other++) {
+        if (ranks[other].phase == RECORDED && conflicts(c, &ranks[other].call)) {
+            return;
+        }
+    }
+    tell("rank %u: call %d on %s (%u) %s (%u) at %" PRIu64 " '%s'", id, c->kind, c->paths[0], c->nodes[0], c->paths[1],
+         c->nodes[1], c->offset, c->data);
+    the.totals->calls++;
+    exchange_clocks(r, true);
+    r->phase = RECORDING;
+    the.meanwhile = write_meanwhile;
+    const int failure = record_call(r);
+    the.meanwhile = NULL;
+
+    histories[c->nodes[0]].writers |= c->kind <= RESIZE && the.steps_left != 0 ? 1U << id : 0;
+    histories[c->nodes[c->kind == RENAME]].is_unsure |= c->kind == REMOVE || c->kind == RENAME;
+    histories[c->nodes[0]].may_be_resized =
+        c->kind <= RESIZE && the.steps_left != 0 ? c->kind == RESIZE : histories[c->nodes[0]].may_be_resized;
+    for (size_t i = 0; i < NODES_MAX && c->kind >= REMOVE && (the.ranks > 1 || c->kind != REMOVE); i++) {
+        histories[i].is_unsure = true; /* its writer may not find it any more, to record its time */
+    }
+    if ((failure != 0 || jn_commit(&r->recorder) != 0) && the.steps_left != 0) {
+        fail("record", "rank %u cannot record its call: error %d", id, failure);
+    }
+    r->phase = the.steps_left != 0 ? RECORDED : IDLE;
+}
+
+void job_step(void)
+{
+    const uint32_t id = (uint32_t)below(the.ranks);
+    rank *r = &ranks[id];
+
+    bool may_pause = one_in(20); /* no call waits for a minute to be made */
+
+    for (uint32_t other = 0; other < the.ranks; other++) {
+        may_pause = may_pause && ranks[other].phase != RECORDED;
+    }
+    the.now += may_pause ? 4 * JN_LEASE : 1000;
+    if (r->phase == RECORDED) {
+        make_call(id);
+        return;
+    }
+    notice_return(r);
+    if (one_in(6)) {
+        jn_settle(&r->recorder, one_in(2));
+    } else if (!r->is_held) {
+        begin_call(id);
+    }
+}
+
+static void stop(rank *r)
+{
+    if (r->phase == RECORDED) { /* a signal interrupts the call */
+        r->call.outcome = JN_FELL_SHORT;
+        r->phase = RETURNED;
+        exchange_clocks(r, false);
+    }
+    notice_return(r);
+    jn_settle(&r->recorder, true);
+}
+
+bool job_cut(uint32_t id, uint64_t attempt)
+{
+    rank *r = &ranks[id];
+
+    if (r->segment->about.attempt == attempt || r->is_held) {
+        return false;
+    }
+    tell("rank %u cuts for attempt %" PRIu64, id, attempt);
+    stop(r);
+    for (uint32_t i = 0; i < r->recorder.known_count; i++) {
+        const jn_known *known = &r->recorder.known[i];
+
+        unsynced[jn_type(known->id) == S_IFLNK ? ROOT : known->id.inode] = true;
+    }
+    begin_segment(id, attempt);
+    r->is_held = true;
+    return true;
+}
+
+void job_release(uint32_t id)
+{
+    call open_file;
+
+    if (ranks[id].is_held) {
+        memset(&open_file, 0, sizeof open_file);
+        (void)pick_slot(&open_file, 0);
+        (void)jn_note_guard(&ranks[id].recorder, open_file.paths[0], 0);
+        ranks[id].is_held = false;
+    }
+}
+
+void job_sync(void)
+{
+    for (uint32_t inode = ROOT; inode < NODES_MAX; inode++) {
+        if (unsynced[inode]) {
+            fs_sync(inode);
+        }
+        unsynced[inode] = false;
+    }
+    for (source *s = the.sources; s < the.sources + the.source_count; s++) {
+        if (s->about.generation == generation && !s->about.is_undo && s != ranks[s->about.rank].segment) {
+            source_end(s);
+        }
+    }
+}
+
+void job_pause(void)
+{
+    for (uint32_t id = 0; id < the.ranks; id++) {
+        if (ranks[id].phase == RECORDED) {
+            make_call(id);
+        }
+    }
+    for (uint32_t id = 0; id < the.ranks; id++) {
+        stop(&ranks[id]);
+    }
+}
+
+void job_end(uint32_t killed)
+{
+    for (uint32_t id = 0; id < the.ranks; id++) {
+        if ((killed >> id & 1) == 0) {
+            stop(&ranks[id]);
+            source_end(ranks[id].segment);
+        }
+        jn_recorder_reset(&ranks[id].recorder);
+    }
+}
+
+uint32_t job_writers(uint32_t inode)
+{
+    return histories[inode].writers;
+}
+
+bool job_is_unsure_of(uint32_t inode, bool is_quiet)
+{
+    for (uint32_t id = 0; id < the.ranks; id++) {
+        const call *c = &ranks[id].call;
+        const bool is_append =
+            c->kind == APPEND || (c->kind == WRITE && c->offset + c->length <= the.fs.nodes[inode].now.size);
+
+        if (ranks[id].phase != IDLE && (c->kind == CREATE || (c->nodes[0] == inode && !is_append))) {
+            return true;
+        }
+    }
+    return histories[inode].is_unsure || (histories[inode].may_be_resized && !is_quiet);
+}
+
+void job_forget(void)
+{
+    for (size_t i = 0; i < NODES_MAX; i++) {
+        histories[i].writers = 0;
+    }
+}

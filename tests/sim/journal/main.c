@@ -1,0 +1,454 @@
+/* The recorder and the undo of src/journal/core, on a model of a file system.
+ *
+ * 1 to 4 ranks on as many hosts change shared files at random. They take snapshots, abandon attempts and
+ * prune. A crash comes between any two steps, also of a recorder or an undo, and may lose all that a
+ * host has not synced. The job then rolls back to any of its snapshots.
+ *
+ *   files      after an undo, names, modes, contents and times are those of the snapshot
+ *   alarm      the undo refuses nothing that only the job has changed
+ *   foreign    it refuses what the user has changed, and touches no file then
+ *   abandoned  a snapshot counts as lost exactly if an undo has gone back behind it
+ *   record     every call can be recorded
+ *   format     every entry is one that the reader accepts
+ *
+ * Two refusals are no false alarms: for a hard link that the journal cannot find if it keeps copies, and
+ * for a reused inode whose entries skewed clocks have mixed up.
+ * Clocks are skewed by up to 20 s. With lost hosts they are so only if no bytes are saved ahead. */
+#include "base/array.h"
+#include "world.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+
+#define PICTURE_BYTES 6000
+#define SNAPSHOTS_MAX 4
+#define LAUNCHES      4
+
+typedef struct snapshot {
+    uint64_t generation, attempt;
+    bool is_abandoned;
+    char picture[PICTURE_BYTES];
+} snapshot;
+
+world the;
+static snapshot snapshots[SNAPSHOTS_MAX + 1]; /* the oldest first; one more for the attempt under way */
+static uint32_t snapshot_count;
+static uint64_t generation, last_attempt;
+static bool is_over;
+
+void fail(const char *property, const char *format, ...)
+{
+    va_list arguments;
+
+    if (the.outcome->broken == NULL) {
+        the.outcome->broken = property;
+        va_start(arguments, format);
+        (void)vsnprintf(the.outcome->detail, sizeof the.outcome->detail, format, arguments);
+        va_end(arguments);
+    }
+    is_over = true;
+}
+
+void tell(const char *format, ...)
+{
+    va_list arguments;
+
+    if (the.trace != NULL) {
+        va_start(arguments, format);
+        (void)vfprintf(the.trace, format, arguments);
+        va_end(arguments);
+        (void)fputc('\n', the.trace);
+    }
+}
+
+bool one_in(uint64_t n)
+{
+    return chance_one_in(&the.random, n);
+}
+
+uint64_t below(uint64_t bound)
+{
+    return chance_below(&the.random, bound);
+}
+
+static void prune(void)
+{
+    memmove(snapshots, snapshots + 1, --snapshot_count * sizeof *snapshots);
+    for (source *s = the.sources; s < the.sources + the.source_count; s++) {
+        if (!s->about.is_undo && s->about.attempt < snapshots[0].attempt) {
+            source_remove(s);
+        }
+    }
+}
+
+static bool run_steps(uint64_t most)
+{
+    for (uint64_t steps = below(most + 1); steps > 0 && the.steps_left != 0 && !is_over; steps--) {
+        job_step();
+    }
+    return the.steps_left != 0 && !is_over;
+}
+
+static void attempt_snapshot(void)
+{
+    snapshot *next = &snapshots[snapshot_count];
+    const uint32_t needed = one_in(4) ? (uint32_t)below(the.ranks) : the.ranks;
+
+    *next = (snapshot){.generation = generation, .attempt = ++last_attempt};
+    for (uint32_t cut = 0; cut < needed && run_steps(3);) {
+        cut += job_cut((uint32_t)below(the.ranks), next->attempt);
+    }
+    fs_picture(next->picture, sizeof next->picture);
+    if (needed == the.ranks) {
+        job_forget();
+    }
+    for (uint32_t id = 0; id < the.ranks && run_steps(3); id++) {
+        job_release(id);
+    }
+    if (needed == the.ranks && run_steps(6)) {
+
+        job_sync();
+        if (the.steps_left == 0) {
+            return;
+        }
+        tell("snapshot %" PRIu64 " is committed:\n%s", next->attempt, next->picture);
+        the.totals->snapshots++;
+        if (++snapshot_count == SNAPSHOTS_MAX) {
+            prune();
+        }
+    }
+}
+
+static void lose_hosts(uint32_t hosts)
+{
+    tell("hosts %x are lost", hosts);
+    the.totals->lost++;
+    fs_lose(hosts);
+    for (source *s = the.sources; s < the.sources + the.source_count; s++) {
+        if ((hosts >> s->host & 1) != 0) {
+            source_lose(s);
+        }
+    }
+}
+
+static int read_payload(void *context, const jn_item *item, void *data)
+{
+    const source *const *chosen = context;
+
+    memcpy(data, chosen[item->source]->records[item->place - 1].payload, item->entry.payload_bytes);
+    return 0;
+}
+
+static jn_reach reach(void *context, const jn_entry *root)
+{
+    (void)context, (void)root;
+    return JN_HERE;
+}
+
+static size_t list_undos(jn_source *undos)
+{
+    size_t count = 0;
+
+    for (const source *s = the.sources; s < the.sources + the.source_count; s++) {
+        if (s->about.is_undo) {
+            undos[count++] = s->about;
+        }
+    }
+    return count;
+}
+
+static void load(jn_plan *plan, const snapshot *goal)
+{
+    static jn_source undos[SOURCES_MAX];
+    static jn_source abouts[SOURCES_MAX];
+    static const source *chosen[SOURCES_MAX];
+    const size_t undo_count = list_undos(undos);
+
+    *plan = (jn_plan){.files = &model_files,
+                      .sample = the.limits.sample,
+                      .generation = ++generation,
+                      .attempt = goal->attempt,
+                      .sources = abouts,
+                      .context = (void *)chosen,
+                      .read_payload = read_payload,
+                      .reach = reach};
+    for (source *s = the.sources; s < the.sources + the.source_count; s++) {
+        const jn_use use = s->is_pruned ? JN_USE_NOTHING : jn_use_of(&s->about, goal->attempt, undos, undo_count);
+        const uint32_t index = (uint32_t)plan->source_count;
+
+        if (s->host == 0) {
+            source_sync(s);
+        }
+        chosen[index] = s;
+        abouts[index] = s->about;
+        abouts[index].is_distant &= use == JN_USE_ALL;
+        plan->source_count += use != JN_USE_NOTHING;
+        for (size_t i = 0; use != JN_USE_NOTHING && i < s->count; i++) {
+            if (use == JN_USE_ALL || s->records[i].entry.kind == JN_ALIAS) {
+                (void)jn_plan_add(plan, index, &s->records[i].entry, s->records[i].payload, i + 1);
+            }
+        }
+    }
+}
+
+static bool is_ambiguous(const jn_plan *plan)
+{
+    for (uint32_t i = 1; i <= plan->node_count; i++) {
+        if (plan->nodes[i].is_ambiguous) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Returns false if it was interrupted. */
+static bool undo(uint32_t index)
+{
+    static uint64_t clock;
+    static char picture[PICTURE_BYTES];
+    const snapshot *goal = &snapshots[index];
+    jn_plan plan;
+
+    tell("undo to %" PRIu64 " with %" PRId64 " steps", goal->attempt, the.steps_left);
+    the.host = 0;
+    clock = 0;
+    load(&plan, goal);
+    job_begin(generation, goal->attempt);
+    bool is_done = jn_plan_check(&plan);
+    if (is_done) {
+        const jn_source about = {
+            .generation = generation, .attempt = goal->attempt, .is_undo = true, .is_started = true};
+        source *log = source_new(about, 0, &clock);
+
+        for (uint32_t later = index + 1; later < snapshot_count; later++) {
+            snapshots[later].is_abandoned = true;
+        }
+        is_done = jn_plan_apply(&plan, &log->log) && jn_plan_guard(&plan, job_recorder(0));
+        source_end(log);
+        is_done = log->about.is_done = is_done && log->about.is_ended;
+    }
+    fs_picture(picture, sizeof picture);
+    if (!is_done && the.steps_left != 0 && plan.fault.error == 0 &&
+        ((the.has_links && !the.can_keep) || (the.hosts > 1 && is_ambiguous(&plan)))) {
+        the.totals->ambiguous++;
+        is_over = true;
+    } else if (!is_done && the.steps_left != 0) {
+        fail("alarm", "%s: %s (error %d)\n%s", plan.fault.path, plan.fault.why, plan.fault.error, picture);
+    } else if (is_done && strcmp(picture, goal->picture) != 0) {
+        fail("files", "expected\n%sfound\n%s", goal->picture, picture);
+    }
+    jn_plan_free(&plan);
+    return is_done;
+}
+
+static uint32_t pick_snapshot(uint32_t before)
+{
+    static jn_source undos[SOURCES_MAX];
+    const size_t undo_count = list_undos(undos);
+    uint32_t picked = SNAPSHOTS_MAX;
+
+    for (uint32_t i = 0; i < before; i++) {
+        if (jn_is_abandoned(snapshots[i].generation, snapshots[i].attempt, undos, undo_count) !=
+            snapshots[i].is_abandoned) {
+            fail("abandoned", "snapshot %" PRIu64, snapshots[i].attempt);
+        }
+        picked = !snapshots[i].is_abandoned && (picked == SNAPSHOTS_MAX || !one_in(3)) ? i : picked;
+    }
+    return picked;
+}
+
+/* Makes a change that the undo must notice. Returns false if there is none to make. */
+static bool interfere(bool is_quiet)
+{
+    char path[PATH_BYTES];
+    const uint32_t inode = WORK + 1 + (uint32_t)below(12);
+    const node *file = &the.fs.nodes[inode];
+    const uint32_t writers = job_writers(inode);
+    const bool is_exact = is_quiet && the.hosts == 1;
+
+    if (!S_ISREG(file->mode) || writers == 0 || !fs_path(inode, path) || job_is_unsure_of(inode, is_quiet)) {
+        return false;
+    }
+    tell("the user changes %s", path);
+    if (is_exact && file->now.size > 0 && one_in(2)) {
+        fs_write(inode, below(file->now.size), "!", 1);
+    } else if (is_exact || ((writers & (writers - 1)) == 0 && the.ranks == 1)) {
+        fs_write(inode, file->now.size, "!!!!!!", 1 + below(jn_min(6, FILE_BYTES - file->now.size)));
+    } else {
+        return false;
+    }
+    return true;
+}
+
+/* The user puts a file into a directory that is in no snapshot. */
+static bool intrude(const snapshot *goal)
+{
+    const name *found = fs_name(WORK, "a");
+
+    return found != NULL && strstr(goal->picture, " 4") == NULL && S_ISDIR(the.fs.nodes[found->node].mode) &&
+           fs_make(found->node, "mine", S_IFREG | 0644, NULL) == 0;
+}
+
+static void try_foreign(const snapshot *goal, bool is_quiet)
+{
+    static file_system before;
+    static file_system changed;
+    jn_plan plan;
+
+    before = the.fs;
+    if (one_in(4) ? intrude(goal) : interfere(is_quiet)) {
+        changed = the.fs;
+        load(&plan, goal);
+        /* NOLINTNEXTLINE(bugprone-suspicious-memory-comparison): a copy has the same padding */
+        if (jn_plan_check(&plan) || plan.fault.error != 0 || memcmp(&changed, &the.fs, sizeof changed) != 0) {
+            fail("foreign", "the user's change is not refused");
+        }
+        the.totals->refused++;
+        jn_plan_free(&plan);
+    }
+    the.fs = before;
+}
+
+static void recover(bool is_quiet)
+{
+    uint32_t index = pick_snapshot(snapshot_count);
+
+    if (index == SNAPSHOTS_MAX) { /* all that are left were abandoned */
+        is_over = true;
+        return;
+    }
+    the.totals->older += index + 1 < snapshot_count;
+    if (!the.loses_hosts) {
+        try_foreign(&snapshots[index], is_quiet);
+    }
+    for (int tries = 0; !is_over; tries++) {
+        the.steps_left = tries < 3 && one_in(2) ? 1 + (int64_t)below(60) : -1;
+        const bool is_done = undo(index);
+
+        the.steps_left = -1;
+        the.totals->undos += is_done;
+        the.totals->interrupted += !is_done;
+        if (is_done) {
+            break;
+        }
+        if (the.loses_hosts && one_in(2)) {
+            lose_hosts(1);
+        }
+        index = one_in(4) ? pick_snapshot(index + 1) : index;
+    }
+    for (source *s = the.sources; s < the.sources + the.source_count && !is_over; s++) {
+        if (!s->about.is_undo && s->about.generation < generation && s->about.attempt >= snapshots[index].attempt &&
+            one_in(2)) {
+            source_remove(s);
+        }
+    }
+}
+
+static void launch(void)
+{
+    the.steps_left = one_in(3) ? -1 : 1 + (int64_t)below(400);
+    for (uint64_t attempts = below(4); run_steps(50) && attempts > 0; attempts--) {
+        attempt_snapshot();
+    }
+    const bool is_quiet = the.steps_left < 0 && one_in(2);
+    const uint32_t all = (1U << the.ranks) - 1;
+    const uint32_t killed = the.steps_left == 0 || one_in(2) ? all : (uint32_t)below(all + 1);
+
+    if (is_quiet) {
+        job_pause();
+    }
+    tell("ranks %x are killed", killed);
+    the.steps_left = -1;
+    job_end(killed);
+    if (the.loses_hosts && !one_in(4)) {
+        lose_hosts(1 + (uint32_t)below((1U << the.hosts) - 1));
+    }
+    the.now += one_in(2) ? 1000 * SECOND : 0;
+    if (!is_over) {
+        recover(is_quiet);
+    }
+}
+
+static void create_files(void)
+{
+    uint32_t directory = WORK;
+
+    fs_begin();
+    for (uint64_t left = below(10); left > 0; left--) {
+        const char text[] = {(char)('a' + below(3)), '\0'};
+        const bool is_directory = one_in(3);
+
+        if (fs_make(directory, text, is_directory ? S_IFDIR | 0755 : S_IFREG | 0644, NULL) != 0) {
+            directory = WORK;
+        } else if (is_directory) {
+            directory = fs_name(directory, text)->node;
+        } else {
+            fs_write(fs_name(directory, text)->node, 0, &"ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"[left], below(20));
+        }
+    }
+    for (uint32_t inode = ROOT; inode < NODES_MAX; inode++) {
+        fs_sync(the.fs.nodes[inode].links > 0 ? inode : ROOT);
+    }
+}
+
+static void run(uint64_t seed, FILE *trace, void *one, seeds_outcome *outcome)
+{
+    the = (world){.random = chance_begin(seed), .trace = trace, .totals = one, .outcome = outcome, .steps_left = -1};
+    the.now = 1000 * SECOND;
+    the.ranks = 1 + (uint32_t)below(RANKS_MAX);
+    the.hosts = one_in(2) ? 1 : the.ranks;
+    the.can_keep = one_in(2);
+    the.has_links = the.can_keep || one_in(4);
+    the.reuses_inodes = !one_in(3);
+    the.loses_hosts = one_in(2);
+    the.is_skewed = the.hosts > 1 && !one_in(3);
+    const bool saves_ahead = !the.is_skewed || !the.loses_hosts;
+    the.limits =
+        (jn_limits){saves_ahead ? 8 : 1, saves_ahead ? 32 : 0, one_in(2) ? 4 : FILE_BYTES, one_in(2) ? 2 : 100};
+    for (uint32_t host = 0; the.is_skewed && host < the.hosts; host++) {
+        the.skew[host] = (int64_t)below(20 * SECOND) - (10 * SECOND);
+    }
+    (void)snprintf(outcome->world, sizeof outcome->world, "%u ranks, %u hosts%s%s%s%s", the.ranks, the.hosts,
+                   the.can_keep ? ", links" : "", the.reuses_inodes ? ", reuse" : "", the.loses_hosts ? ", losses" : "",
+                   the.is_skewed ? ", skew" : "");
+    generation = last_attempt = 0;
+    is_over = false;
+    create_files();
+    snapshot_count = 1;
+    snapshots[0] = (snapshot){0};
+    fs_picture(snapshots[0].picture, PICTURE_BYTES);
+    (void)undo(0);
+    for (int i = 0; i < LAUNCHES && !is_over; i++) {
+        launch();
+    }
+    job_end(UINT32_MAX);
+    for (source *s = the.sources; s < the.sources + the.source_count; s++) {
+        outcome->digest = (outcome->digest * 31) + s->count;
+        free(s->records);
+    }
+}
+
+static void add(void *sum, const void *one)
+{
+    for (size_t i = 0; i < sizeof(totals) / sizeof(uint64_t); i++) {
+        ((uint64_t *)sum)[i] += ((const uint64_t *)one)[i];
+    }
+}
+
+static void print(const void *sum)
+{
+    const totals *t = sum;
+
+    printf("%" PRIu64 " calls, %" PRIu64 " snapshots, %" PRIu64 " undos (%" PRIu64 " to older snapshots, %" PRIu64
+           " more interrupted), %" PRIu64 " lost hosts, %" PRIu64 " nodes created anew, %" PRIu64
+           " foreign changes refused, %" PRIu64 " refusals for skew or hard links\n",
+           t->calls, t->snapshots, t->undos, t->older, t->interrupted, t->lost, t->recreated, t->refused, t->ambiguous);
+}
+
+int main(int argc, char **argv)
+{
+    static const seeds_kind kind = {
+        .name = "sim_journal", .help = "", .totals_bytes = sizeof(totals), .run = run, .add = add, .print = print};
+
+    return seeds_main(&kind, argc, argv);
+}
