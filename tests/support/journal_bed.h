@@ -145,6 +145,7 @@ static inline _Noreturn void bed_obey(int socket)
 {
     bed_request request;
 
+    bed.socket = socket;
     if ((bed.flags & BED_TRACER) != 0) {
         bed_forbid(SYS_seccomp, 1, 1U << 3, EINVAL); /* as Linux 4.18 answers the flag for a listener */
     }
@@ -320,9 +321,11 @@ static inline void bed_kill_job(void (*job)(void))
 
     if (pid == 0) {
         (void)setpgid(0, 0);
+        const unsigned failures = CU_get_number_of_failures();
+
         bed_open();
         job();
-        MUST(CU_get_number_of_failures() == 0 && kill(0, SIGKILL) == 0);
+        MUST(CU_get_number_of_failures() == failures && kill(0, SIGKILL) == 0);
     }
     CU_ASSERT_EQUAL(cairn_child_wait(pid), 128 + SIGKILL);
     while (wait(NULL) > 0) { /* its orphans */

@@ -33,7 +33,7 @@ target_sources(unit_fragment PRIVATE ${PROJECT_SOURCE_DIR}/src/channel/fragment.
 target_sources(unit_scale_fit PRIVATE ${PROJECT_SOURCE_DIR}/src/cli/scale/fit.c)
 target_sources(unit_scan_guard PRIVATE ${PROJECT_SOURCE_DIR}/jobs/scan/guard.c)
 target_include_directories(unit_scan_guard PRIVATE ${PROJECT_SOURCE_DIR}/jobs)
-foreach(short journal_calls journal_undo)
+foreach(short journal_calls journal_hosts journal_undo)
   if(TARGET unit_${short})
     target_compile_definitions(unit_${short} PRIVATE CAIRN_TOOLS="${CAIRN_TOOLS_DIRECTORY}")
     add_dependencies(unit_${short} cairn_tracer)

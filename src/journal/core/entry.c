@@ -2,8 +2,6 @@
 
 #include <string.h>
 
-#define SECTOR 512 /* a signal or a full disk ends a write at a multiple of this */
-
 bool jn_size_follows(const jn_entry *change, uint64_t size)
 {
     const uint32_t flags = change->flags;
@@ -19,7 +17,7 @@ bool jn_size_follows(const jn_entry *change, uint64_t size)
         return size == change->offset || (!done && size == change->size);
     }
     const uint64_t end = jn_max(change->size, change->offset + change->length);
-    const bool is_partial = size > change->size && size < end && ((flags & JN_DIGEST) == 0 || size % SECTOR == 0);
+    const bool is_partial = size > change->size && size < end && ((flags & JN_DIGEST) == 0 || size % JN_SECTOR == 0);
 
     return size == end || (!done && (size == change->size || is_partial));
 }

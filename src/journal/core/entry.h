@@ -26,6 +26,7 @@
 #include <sys/stat.h>
 
 #define JN_END           ((uint64_t)INT64_MAX) /* beyond every offset */
+#define JN_SECTOR        512                   /* a signal or a full disk ends a write at a multiple of this */
 #define JN_PAYLOAD_BYTES ((size_t)1 << 20)     /* at most, of one entry; and what one digest covers */
 
 /* The same on all hosts, unlike a device number. All zeros: no node. A file system may give the id

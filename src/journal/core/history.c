@@ -251,11 +251,11 @@ static bool add_item(jn_plan *plan, uint32_t at, jn_table *saved)
     return true;
 }
 
-/* From a slot that has held the node. If the result of its creation is lost, so may be the creator's changes. */
+/* From a slot that has held the node. Its creation there may be among the lost entries. */
 static void inherit(jn_node *node, const jn_slot *slot)
 {
     node->is_fixed |= !slot->is_changed;
-    if (slot->creating > 0 && slot->lost_until > node->lost_until) {
+    if (!node->is_target && slot->lost_until > node->lost_until) {
         node->lost_until = slot->lost_until;
     }
 }
@@ -271,7 +271,9 @@ static bool add_alias(jn_plan *plan, const jn_entry *entry)
 static bool build(jn_plan *plan)
 {
     jn_table saved = {0};
-    bool ok = CAIRN_RESERVE_ZEROED(plan->nodes, plan->node_capacity, 1) || no_memory(plan);
+    bool ok = (CAIRN_RESERVE_ZEROED(plan->nodes, plan->node_capacity, 1) &&
+               CAIRN_RESERVE_ZEROED(plan->slots, plan->slot_capacity, 1)) ||
+              no_memory(plan);
 
     if (plan->item_count > 0) {
         qsort(plan->items + 1, plan->item_count, sizeof *plan->items, oldest_first);
@@ -298,77 +300,6 @@ static bool build(jn_plan *plan)
     return ok;
 }
 
-/* A rank learns late what it has created, and may by then find a node that was moved into the slot. */
-static bool was_moved_to_birthplace(const jn_plan *plan, const jn_node *node)
-{
-    for (uint32_t at = node->first_item; at != 0; at = plan->items[at].next) {
-        const uint32_t slot = plan->items[at].birth != 0 ? plan->items[at].slot : 0;
-
-        for (uint32_t i = 1; slot != 0 && i <= plan->item_count; i++) {
-            if (plan->items[i].slot == slot && plan->items[i].entry.digest == node->id.inode) {
-                return true;
-            }
-        }
-    }
-    return false;
-}
-
-/* The first creation of a node with this id, by the rank or (UINT32_MAX) by any. UINT32_MAX: none. */
-static uint32_t first_birth(const jn_plan *plan, const jn_node *node, uint32_t rank)
-{
-    uint32_t first = UINT32_MAX;
-
-    for (uint32_t at = node->first_item; at != 0; at = plan->items[at].next) {
-        const uint32_t birth = plan->items[at].birth;
-        const uint32_t created = birth != 0 ? plan->items[birth].node : 0;
-
-        if (birth != 0 && birth < first && (created == 0 || &plan->nodes[created] == node) &&
-            (rank == UINT32_MAX || plan->sources[plan->items[birth].source].rank == rank)) {
-            first = birth;
-        }
-    }
-    return first;
-}
-
-/* No message orders the removal of a snapshot's node before the creation of another one that gets its
- * inode. If skewed clocks have put the creation first, this moves the creator's entries behind the
- * removal. Entries of a third rank could be about either node. Returns whether it has moved any. */
-static bool reorder_reuse(jn_plan *plan, uint32_t index)
-{
-    jn_node *node = &plan->nodes[index];
-    const uint32_t birth = first_birth(plan, node, UINT32_MAX);
-    uint32_t death = 0;
-
-    for (uint32_t at = node->first_item; at != 0 && death == 0; at = plan->items[at].next) {
-        const jn_item *item = &plan->items[at];
-
-        if ((item->entry.flags & JN_FREES) != 0 && first_birth(plan, node, plan->sources[item->source].rank) > at) {
-            death = at;
-        }
-    }
-    if (birth > death || plan->items[birth].era != plan->items[death].era) {
-        return false;
-    }
-    const bool is_doubtful = was_moved_to_birthplace(plan, node);
-
-    for (uint32_t at = birth; at < death; at++) {
-        jn_item *item = &plan->items[at];
-        const uint32_t rank = plan->sources[item->source].rank;
-
-        if (item->entry.kind == JN_SEEN || (item->entry.flags & JN_GUARD) != 0 ||
-            (item->slot != 0 ? plan->slots[item->slot].parent : item->node) != index ||
-            rank == plan->sources[plan->items[death].source].rank) {
-            continue;
-        }
-        if (!is_doubtful && first_birth(plan, node, rank) <= at) {
-            item->entry.stamp = plan->items[death].entry.stamp + 1;
-        } else {
-            item->is_ambiguous = true;
-        }
-    }
-    return true;
-}
-
 bool jn_build_history(jn_plan *plan)
 {
     bool is_reordered = false;
@@ -380,7 +311,7 @@ bool jn_build_history(jn_plan *plan)
         const jn_node *node = &plan->nodes[i];
 
         is_reordered |= node->is_target && node->is_freed && (jn_volume_flags(plan, node) & JN_REMOTE) != 0 &&
-                        reorder_reuse(plan, i);
+                        jn_reorder_reuse(plan, i);
     }
     if (!is_reordered) {
         return true;

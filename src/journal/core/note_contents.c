@@ -185,7 +185,7 @@ static void put_change(jn_recorder *recorder, jn_known *known, jn_entry change, 
         change.flags |= (last->flags & (JN_APPEND | JN_RESIZE | JN_ANY_SIZE | JN_MIXED)) != 0 ? JN_MIXED : 0;
     } else {
         known->changes++;
-        if ((last->flags & (JN_DONE | JN_SETTLED)) == JN_DONE) {
+        if ((last->flags & JN_SETTLED) == 0 && ((last->flags & JN_DONE) != 0 || known->last_fell_short)) {
             rewrite_last(recorder, known);
         }
     }
@@ -193,6 +193,7 @@ static void put_change(jn_recorder *recorder, jn_known *known, jn_entry change, 
     known->last_place = log->put(log->context, &change, NULL, place);
     known->last = change;
     known->last_stays = stays;
+    known->last_fell_short = false;
 }
 
 int jn_note_change(jn_recorder *recorder, const jn_target *target, jn_entry change, uint32_t *file)
@@ -266,6 +267,7 @@ void jn_finish(jn_recorder *recorder, uint32_t file, jn_outcome outcome)
         known->last.flags |= JN_DONE;
     } else if (outcome == JN_FELL_SHORT) {
         known->last.flags &= ~(uint32_t)JN_DIGEST;
+        known->last_fell_short = true;
     }
 }
 

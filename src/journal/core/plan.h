@@ -142,6 +142,8 @@ void jn_plan_free(jn_plan *plan);
 
 /* Between the files of the undo. */
 bool jn_build_history(jn_plan *plan);
+/* Returns whether stamps have changed, so that the history must be built again. */
+bool jn_reorder_reuse(jn_plan *plan, uint32_t index);
 uint32_t jn_node_of(jn_plan *plan, jn_id id);
 uint32_t jn_slot_of(jn_plan *plan, uint32_t parent, const char *name, bool adds);
 bool jn_swap_ids(jn_plan *plan, jn_id a, jn_id b);

@@ -35,7 +35,7 @@ typedef struct jn_known {
     jn_range last_save; /* where writing continues if it is sequential */
     jn_entry last;      /* its newest JN_CHANGE */
     uint64_t last_place;
-    bool last_stays;
+    bool last_stays, last_fell_short;
     uint32_t changes;
     uint32_t unfinished; /* calls */
     uint64_t unfinished_bytes;

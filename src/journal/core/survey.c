@@ -74,6 +74,11 @@ static bool locate_in(jn_plan *plan, uint32_t at)
     jn_node *node = &plan->nodes[slot->occupant];
     const bool is_new = node->state.mode == 0;
 
+    if (!is_new && S_ISDIR(state.mode)) { /* it is mounted twice, or is being moved */
+        slot->occupant = 0;
+        return !(slot->is_changed || plan->slots[node->place].is_changed) ||
+               jn_fail(plan, ELOOP, "examine", jn_slot_path(plan, at));
+    }
     node->names += slot->is_changed;
     node->may_be_new |= slot->creating > 0;
     node->lost_until = slot->lost_until > node->lost_until ? slot->lost_until : node->lost_until;
@@ -84,7 +89,7 @@ static bool locate_in(jn_plan *plan, uint32_t at)
     if (node->is_freed && !slot->is_changed) { /* a stranger has the inode of a node that is gone */
         jn_blame(plan, slot->occupant, "was created by something other than the job");
     }
-    return !is_new || !S_ISDIR(state.mode) || enqueue(plan, slot->occupant);
+    return !S_ISDIR(state.mode) || enqueue(plan, slot->occupant);
 }
 
 static bool locate_kept(jn_plan *plan, jn_node *node, const char *directory)
@@ -107,11 +112,6 @@ static bool locate_kept(jn_plan *plan, jn_node *node, const char *directory)
         }
     }
     return true;
-}
-
-static bool is_root(const jn_node *node)
-{
-    return jn_type(node->id) == S_IFDIR && node->path != NULL;
 }
 
 static bool locate_root(jn_plan *plan, uint32_t index)
@@ -170,7 +170,8 @@ static bool can_recreate(const jn_plan *plan, const jn_node *node)
     return node->is_removed && node->has_mode && has_target;
 }
 
-/* Lists the nodes of the snapshot's tree in plan->order. */
+/* Lists the nodes of the snapshot's tree in plan->order. It begins with the mount points, and with the
+ * files that only a link of the journal keeps. */
 static bool find_survivors(jn_plan *plan)
 {
     bool ok = true;
@@ -179,7 +180,8 @@ static bool find_survivors(jn_plan *plan)
     for (uint32_t i = 1; ok && i <= plan->node_count; i++) {
         jn_node *node = &plan->nodes[i];
 
-        node->survives = node->state.mode != 0 && (is_root(node) || (node->is_nameless && !node->is_target));
+        node->survives = node->state.mode != 0 && node->path != NULL &&
+                         (jn_type(node->id) == S_IFDIR || (node->is_nameless && !node->is_target));
         ok = !node->survives || enqueue(plan, i);
     }
     for (uint32_t i = 0; ok && i < plan->order_count; i++) {
@@ -187,7 +189,11 @@ static bool find_survivors(jn_plan *plan)
             const uint32_t index = plan->slots[at].is_changed ? plan->slots[at].target : plan->slots[at].occupant;
             jn_node *node = &plan->nodes[index];
 
-            if (index != 0 && !node->survives && (node->state.mode != 0 || can_recreate(plan, node))) {
+            if (index != 0 && node->survives && jn_type(node->id) == S_IFDIR) { /* a directory has one name */
+                jn_blame(plan, index, "was moved by something other than the job");
+                plan->slots[at].target = 0;
+                plan->slots[at].is_changed = true;
+            } else if (index != 0 && !node->survives && (node->state.mode != 0 || can_recreate(plan, node))) {
                 node->survives = true;
                 ok = enqueue(plan, index);
             }

@@ -1,49 +1,18 @@
 /* Tells whether something other than the job has changed a regular file. It compares the file's
  * size, the digests of what the job has written, the digest of the rest, and the modification time. */
 #include "base/array.h"
-#include "journal/core/plan.h"
+#include "journal/core/review.h"
 
 #include <errno.h>
 
-#define VERIFIED_BYTES ((uint64_t)16 << 20) /* of the newest writes to a file */
-#define NS_PER_BYTE    1000                 /* the slowest write */
+#define NS_PER_BYTE 1000 /* the slowest write */
 
 #define RESIZED  "has another size than the job left, so something else has changed it"
-#define EDITED   "has other contents than the job left, so something else has changed it"
 #define MODIFIED "was modified by something other than the job"
-
-typedef struct review {
-    jn_plan *plan;
-    const jn_node *node;
-    char *path;
-    uint32_t *items; /* those that count, the oldest first */
-    size_t count, capacity;
-    bool has_rank, is_shared; /* one rank has changed it; several have */
-    uint32_t rank;
-    uint32_t flags;       /* of all changes */
-    const jn_entry *undo; /* the last step of an interrupted undo */
-    bool is_remote;
-    int64_t deadline;   /* the job has not changed it later */
-    int64_t lost_until; /* data may be lost, of changes before this time */
-    int64_t open_until; /* and entries too */
-    const char *why;
-    bool is_too_long, is_touched;
-    uint64_t verified; /* bytes */
-} review;
 
 static int64_t later(int64_t a, int64_t b)
 {
     return a > b ? a : b;
-}
-
-static const jn_entry *entry_at(const review *r, size_t i)
-{
-    return &r->plan->items[r->items[i]].entry;
-}
-
-static bool has(const jn_entry *entry, uint32_t flags)
-{
-    return (entry->flags & flags) != 0;
 }
 
 static void add_writer(review *r, const jn_entry *entry, const jn_source *source)
@@ -91,11 +60,6 @@ static bool collect(review *r)
     return true;
 }
 
-static bool is_settled(const jn_entry *entry)
-{
-    return entry->kind == JN_FILE || has(entry, JN_SETTLED);
-}
-
 static void compare_size(review *r, const jn_entry *last, uint64_t size)
 {
     if (last->kind == JN_FILE ? size != last->size : !jn_size_follows(last, size)) {
@@ -118,37 +82,6 @@ static void compare_final_time(review *r, const jn_entry *last)
         r->is_touched |=
             is_settled(last) ? mtime - JN_SLACK > last->mtime : mtime > r->deadline && !has(last, JN_UNTIMED);
     }
-}
-
-/* Reads bytes of the file into `data`. *is_read is false if they are not there, or may not be read. */
-static bool read_range(review *r, jn_range range, char *data, bool *is_read)
-{
-    const jn_files *files = r->plan->files;
-    size_t got = 0;
-    const int failure = files->read(files->context, r->path, range.from, data, range.to - range.from, &got);
-
-    *is_read = failure == 0;
-    memset(data + got, 0, range.to - range.from - got);
-    return failure == 0 || failure == EACCES || jn_fail(r->plan, failure, "read", jn_copy(r->path));
-}
-
-static bool compare_written(review *r, const jn_entry *write)
-{
-    const jn_range range = {write->offset, write->offset + jn_min(write->length, r->plan->sample)};
-    bool is_read = false;
-
-    if (r->verified >= VERIFIED_BYTES || r->why != NULL) {
-        return true;
-    }
-    if (!read_range(r, range, r->plan->buffer, &is_read)) {
-        return false;
-    }
-    if (is_read && (range.to > r->node->state.size ||
-                    r->plan->files->digest(r->plan->buffer, range.to - range.from) != write->digest)) {
-        r->why = EDITED;
-    }
-    r->verified += is_read ? range.to - range.from : 0;
-    return true;
 }
 
 /* The changes of one writer form a chain, in which each finds what the one before has left. */
@@ -182,54 +115,7 @@ static bool review_chain(review *r)
     }
     compare_size(r, last, size);
     compare_final_time(r, last);
-
-    jn_ranges newer = {0};
-    bool ok = true;
-
-    for (size_t i = r->count; ok && (r->flags & JN_MAPPED) == 0 && i-- > first;) {
-        const jn_entry *entry = entry_at(r, i);
-        const bool has_grown =
-            entry == last && !is_settled(entry) && size > entry->size && size == entry->offset + entry->length;
-
-        if (entry->kind != JN_CHANGE) {
-            continue;
-        }
-        if (has(entry, JN_DIGEST) && (has(entry, JN_DONE) || has_grown) &&
-            !jn_ranges_overlap(&newer, jn_range_of(entry))) {
-            ok = compare_written(r, entry);
-        }
-        if (!jn_ranges_add(&newer, jn_range_of(entry)) || !jn_ranges_add(&newer, entry->replaced)) {
-            ok = jn_fail(r->plan, ENOMEM, "plan the undo", NULL);
-        }
-    }
-    free(newer.items);
-    return ok;
-}
-
-/* Compares the writes that no other change overlaps. */
-static bool review_disjoint(review *r)
-{
-    jn_ranges once = {0};
-    jn_ranges twice = {0};
-    bool ok = true;
-
-    for (size_t i = 0; ok && i < 2 * r->count; i++) {
-        const jn_entry *entry = entry_at(r, i / 2);
-        const jn_range range = i % 2 == 0 ? jn_range_of(entry) : entry->replaced;
-
-        ok = ((!jn_ranges_overlap(&once, range) || jn_ranges_add(&twice, range)) && jn_ranges_add(&once, range)) ||
-             jn_fail(r->plan, ENOMEM, "plan the undo", NULL);
-    }
-    for (size_t i = r->count; ok && i-- > 0;) {
-        const jn_entry *entry = entry_at(r, i);
-
-        if (has(entry, JN_DIGEST) && has(entry, JN_DONE) && !jn_ranges_overlap(&twice, jn_range_of(entry))) {
-            ok = compare_written(r, entry);
-        }
-    }
-    free(once.items);
-    free(twice.items);
-    return ok;
+    return (r->flags & JN_MAPPED) != 0 || jn_review_newest(r, first);
 }
 
 /* Whether the size is within what all calls together can have made of it. */
@@ -259,6 +145,7 @@ static bool review_writers(review *r, bool is_chain)
     const jn_state *state = &r->node->state;
     jn_table seen = {0};
     uint64_t appends = 0;
+    uint64_t era = 0; /* of the last change; calls of earlier launches have returned */
     bool all_settled = !r->node->may_be_new;
     bool has_size = false;
     bool has_time = false;
@@ -266,9 +153,11 @@ static bool review_writers(review *r, bool is_chain)
 
     for (size_t i = r->count; ok && i-- > 0;) {
         const jn_entry *entry = entry_at(r, i);
-        const jn_source *source = &r->plan->sources[r->plan->items[r->items[i]].source];
+        const jn_item *item = &r->plan->items[r->items[i]];
+        const jn_source *source = &r->plan->sources[item->source];
 
-        if (entry->kind == JN_CHANGE && jn_table_get(&seen, source->rank, 0) == 0) {
+        era = era == 0 && entry->kind == JN_CHANGE ? item->era : era;
+        if (entry->kind == JN_CHANGE && item->era == era && jn_table_get(&seen, source->rank, 0) == 0) {
             ok = jn_table_set(&seen, source->rank, 0, 1) || jn_fail(r->plan, ENOMEM, "plan the undo", NULL);
             all_settled = all_settled && is_settled(entry);
             appends = jn_min(appends + (has(entry, JN_APPEND) && !is_settled(entry) ? entry->length : 0), JN_END);
@@ -289,7 +178,7 @@ static bool review_writers(review *r, bool is_chain)
     const bool is_ordered = (r->flags & (JN_APPEND | JN_MIXED | JN_FREES | JN_RESIZE | JN_MAPPED)) == 0 &&
                             !r->node->is_contended && !r->node->may_be_new;
 
-    return ok && (!is_ordered || review_disjoint(r));
+    return ok && (!is_ordered || jn_review_disjoint(r));
 }
 
 static void review_undo(review *r)
@@ -302,48 +191,6 @@ static void review_undo(review *r)
         r->why = RESIZED;
     }
     compare_final_time(r, step);
-}
-
-/* Compares the file as the undo will leave it with the digest from before the first change. */
-static bool review_rest(review *r, const char **why, bool *is_all)
-{
-    const jn_node *node = r->node;
-    const jn_entry *first = r->count > 0 ? entry_at(r, 0) : NULL;
-    char *data = r->plan->buffer;
-    bool is_read = true;
-    jn_range parts[2];
-
-    if (first == NULL || first->kind != JN_FILE || !has(first, JN_DIGEST) || r->is_shared || !node->survives ||
-        (node->has_size && first->size != node->size)) {
-        return true;
-    }
-    jn_sample(first->size, r->plan->sample, parts);
-    for (size_t i = 0; i < 2 && is_read && parts[i].from < parts[i].to; i++) {
-        if (!read_range(r, parts[i], data, &is_read)) {
-            return false;
-        }
-        for (size_t k = 0; k < node->piece_count; k++) {
-            const jn_range range = node->pieces[k].range;
-            const jn_piece common = {{jn_max(range.from, parts[i].from), jn_min(range.to, parts[i].to)},
-                                     node->pieces[k].item};
-
-            if (common.range.from < common.range.to) {
-                const char *old = jn_read_piece(r->plan, &common);
-
-                if (old == NULL) {
-                    return false;
-                }
-                memcpy(data + (common.range.from - parts[i].from), old, common.range.to - common.range.from);
-            }
-        }
-        data += parts[i].to - parts[i].from;
-    }
-    if (is_read && r->plan->files->digest(r->plan->buffer, (size_t)(data - r->plan->buffer)) != first->digest) {
-        *why = EDITED;
-    }
-    *is_all = is_read && first->size <= r->plan->sample && node->piece_count == 0 &&
-              first->size + r->verified == node->state.size;
-    return true;
 }
 
 bool jn_verify(jn_plan *plan, uint32_t index, const char **why)
@@ -366,7 +213,7 @@ bool jn_verify(jn_plan *plan, uint32_t index, const char **why)
         ok = review_writers(&r, is_chain) && (!is_chain || review_chain(&r));
         is_all = is_chain && !node->survives && r.verified == node->state.size;
     }
-    ok = ok && review_rest(&r, why, &is_all);
+    ok = ok && jn_review_rest(&r, why, &is_all);
 
     /* A new time alone is no change if every byte is as the job left it. */
     const char *found = r.why != NULL ? r.why : r.is_touched && !is_all ? MODIFIED : NULL;

@@ -290,11 +290,14 @@ static void begin_call(uint32_t id)
     the.meanwhile = NULL;
 
     histories[c->nodes[0]].writers |= c->kind <= RESIZE && the.steps_left != 0 ? 1U << id : 0;
-    histories[c->nodes[c->kind == RENAME]].is_unsure |= c->kind == REMOVE || c->kind == RENAME;
+
     histories[c->nodes[0]].may_be_resized =
         c->kind <= RESIZE && the.steps_left != 0 ? c->kind == RESIZE : histories[c->nodes[0]].may_be_resized;
-    for (size_t i = 0; i < NODES_MAX && c->kind >= REMOVE && (the.ranks > 1 || c->kind != REMOVE); i++) {
-        histories[i].is_unsure = true; /* its writer may not find it any more, to record its time */
+    const bool moves_directory =
+        c->kind >= RENAME && (S_ISDIR(the.fs.nodes[c->nodes[0]].mode) || S_ISDIR(the.fs.nodes[c->nodes[1]].mode));
+    for (size_t i = 0; i < NODES_MAX && c->kind >= REMOVE; i++) {
+        histories[i].is_unsure |= moves_directory || i == c->nodes[0] ||
+                                  i == c->nodes[1]; /* its writer may not find it any more, to record its time */
     }
     if ((failure != 0 || jn_commit(&r->recorder) != 0) && the.steps_left != 0) {
         fail("record", "rank %u cannot record its call: error %d", id, failure);

@@ -247,21 +247,21 @@ static uint32_t pick_snapshot(uint32_t before)
     const size_t undo_count = list_undos(undos);
     uint32_t picked = SNAPSHOTS_MAX;
 
-    for (uint32_t i = 0; i < before; i++) {
+    for (uint32_t i = 0; i < snapshot_count; i++) {
         if (jn_is_abandoned(snapshots[i].generation, snapshots[i].attempt, undos, undo_count) !=
             snapshots[i].is_abandoned) {
             fail("abandoned", "snapshot %" PRIu64, snapshots[i].attempt);
         }
-        picked = !snapshots[i].is_abandoned && (picked == SNAPSHOTS_MAX || !one_in(3)) ? i : picked;
+        picked = i < before && !snapshots[i].is_abandoned && (picked == SNAPSHOTS_MAX || !one_in(3)) ? i : picked;
     }
     return picked;
 }
 
 /* Makes a change that the undo must notice. Returns false if there is none to make. */
-static bool interfere(bool is_quiet)
+static bool interfere(uint32_t inode, bool is_quiet)
 {
     char path[PATH_BYTES];
-    const uint32_t inode = WORK + 1 + (uint32_t)below(12);
+
     const node *file = &the.fs.nodes[inode];
     const uint32_t writers = job_writers(inode);
     const bool is_exact = is_quiet && the.hosts == 1;
@@ -296,7 +296,11 @@ static void try_foreign(const snapshot *goal, bool is_quiet)
     jn_plan plan;
 
     before = the.fs;
-    if (one_in(4) ? intrude(goal) : interfere(is_quiet)) {
+    bool is_changed = one_in(4) && intrude(goal);
+    for (uint32_t inode = WORK + 1; !is_changed && inode < NODES_MAX; inode++) {
+        is_changed = interfere(inode, is_quiet);
+    }
+    if (is_changed) {
         changed = the.fs;
         load(&plan, goal);
         /* NOLINTNEXTLINE(bugprone-suspicious-memory-comparison): a copy has the same padding */

@@ -1,0 +1,203 @@
+/* The journal on several hosts, and on a full disk. A host is a process with its own name and its own
+ * disk, in a user namespace. Where the kernel allows none, only the fence on one host is tested. */
+#include "support/journal_bed.h"
+
+#include <sched.h>
+#include <sys/mount.h>
+
+static int pair[2]; /* between two processes of a test */
+
+static void write_map(const char *path, unsigned id)
+{
+    const int fd = open(path, O_WRONLY | O_CLOEXEC);
+
+    MUST(dprintf(fd, id == UINT32_MAX ? "deny" : "%u %u 1", id, id) > 0 && close(fd) == 0);
+}
+
+static bool enter_namespaces(void)
+{
+    const uid_t user = geteuid();
+    const gid_t group = getegid();
+
+    if (unshare(CLONE_NEWUSER | CLONE_NEWNS | CLONE_NEWUTS) != 0) {
+        return false;
+    }
+    write_map("/proc/self/setgroups", UINT32_MAX);
+    write_map("/proc/self/uid_map", user);
+    write_map("/proc/self/gid_map", group);
+    return mount("none", "/", NULL, MS_REC | MS_PRIVATE, NULL) == 0;
+}
+
+/* Starts a process that runs `job` on a host with this name, or on this host. */
+static pid_t start(const char *host, void (*job)(void))
+{
+    bed_close();
+    const pid_t pid = cairn_fork(SIGKILL);
+
+    if (pid == 0) {
+        if (host != NULL && !enter_namespaces()) {
+            printf("(skipped: no user namespaces) ");
+            exit(0);
+        }
+        MUST(host == NULL || sethostname(host, strlen(host)) == 0);
+        job();
+        bed_kill();
+        _exit(CU_get_number_of_failures() != 0);
+    }
+    return pid;
+}
+
+static void fill_the_disk(void)
+{
+    MUST(mount("none", bed.directory, "tmpfs", 0, "size=256k") == 0);
+    bed_open();
+    bed_resume(START);
+    const cairn_journal_position first = bed_snapshot();
+
+    SHELL("seq 5 100000 >large");
+    USER("seq 5 100000 | cmp - large");
+    CU_ASSERT_TRUE(bed_contains(bed.warning, "No space left on device; the program continues"));
+    const cairn_journal_position second = bed_snapshot();
+    char *picture = bed_picture();
+
+    SHELL("echo more >>large");
+    CU_ASSERT_TRUE(bed_refuses(first, CAIRN_E_MISMATCH, "rank 0 has changed files without a record"));
+    USER("! head -c 1000000 /dev/zero >$JOURNAL/filler 2>/dev/null");
+    CU_ASSERT_TRUE(bed_refuses(second, CAIRN_E_FULL, "No space left"));
+    USER("rm $JOURNAL/filler");
+    bed_resume(second);
+    CU_ASSERT_TRUE(bed_shows(picture));
+
+    /* Without an inode the journal cannot even say that it is incomplete, so the change is not made. */
+    MUST(mount("none", bed.directory, NULL, MS_REMOUNT, "nr_inodes=40") == 0);
+    USER("i=0; while touch $JOURNAL/filler$i 2>/dev/null; do i=$((i + 1)); done");
+    SHELL("! sh -c 'echo more >>large' 2>/dev/null");
+    CU_ASSERT_TRUE(bed_contains(bed.warning, "the program is killed") && bed_shows(picture));
+    free(picture);
+}
+
+static void full_disk(void)
+{
+    bed_begin(0, "seq 100000 >large");
+    CU_ASSERT_EQUAL(cairn_child_wait(start("full", fill_the_disk)), 0);
+    bed_end();
+}
+
+static cairn_status maximum_of_two(void *context, uint64_t *values, size_t count, cairn_error *error)
+{
+    uint64_t others[8];
+    const int socket = pair[bed.options.rank];
+
+    (void)context, (void)error;
+    MUST(send(socket, values, count * sizeof *values, 0) > 0 && recv(socket, others, sizeof others, 0) > 0);
+    for (size_t i = 0; i < count; i++) {
+        values[i] = others[i] > values[i] ? others[i] : values[i];
+    }
+    return CAIRN_OK;
+}
+
+static void meet(void)
+{
+    (void)maximum_of_two(NULL, &(uint64_t){0}, 1, NULL);
+}
+
+/* Both hosts have a file own/scratch, with different contents. */
+static void run_rank(void)
+{
+    const uint32_t rank = bed.options.rank;
+
+    cairn_close(&pair[1 - rank]);
+    MUST(mount("none", "own", "tmpfs", 0, "") == 0);
+    USER("hostname >own/scratch");
+    bed.options.ranks = 2;
+    bed.options.maximum = maximum_of_two;
+    bed_open();
+    bed_resume(START);
+    char *picture = bed_picture();
+
+    meet();
+    SHELL("echo line >>shared; echo overwritten >own/scratch; echo >own/new");
+    meet();
+    USER(rank == 1 ? "echo mine >>own/scratch" : "");
+    CU_ASSERT_TRUE(bed_refuses(START, CAIRN_E_MISMATCH, rank == 1 ? "own/scratch has another size" : ""));
+    CU_ASSERT_TRUE(rank == 1 || bed.error.text[0] == '\0');
+    USER(rank == 1 ? "truncate -s -5 own/scratch; touch $JOURNAL/force" : "");
+    bed_resume(START);
+    CU_ASSERT_TRUE(bed_shows(picture));
+    meet();
+    SHELL(rank == 1 ? "echo appended >>own/scratch; echo >own/new" : "");
+    free(picture);
+}
+
+static void own_disks(void)
+{
+    pid_t ranks[2];
+
+    bed_begin(0, "mkdir own; echo >shared");
+    MUST(socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) == 0);
+    for (uint32_t rank = 0; rank < 2; rank++) {
+        bed.options.rank = rank;
+        ranks[rank] = start(rank == 0 ? "first" : "second", run_rank);
+    }
+    cairn_close(&pair[0]);
+    cairn_close(&pair[1]);
+    CU_ASSERT_TRUE((cairn_child_wait(ranks[0]) | cairn_child_wait(ranks[1])) == 0);
+    if (bed_system("ls $JOURNAL | grep -q segment") == 0) {
+        USER("echo 'another host has this name too' >own/scratch");
+        bed.options.rank = 0;
+        bed_open();
+        CU_ASSERT_TRUE(bed_refuses(START, CAIRN_E_MISMATCH, "own/scratch is on the own disk of host second"));
+    }
+    bed_end();
+}
+
+static void append_for_ever(void)
+{
+    const int fd = open("log", O_WRONLY | O_APPEND);
+
+    for (int i = 0; write(fd, "line\n", 5) == 5; i++) {
+        (void)(i == 3 && send(bed.socket, "", 1, 0));
+    }
+    _exit(1);
+}
+
+/* Its program writes until it is killed. */
+static void run_forgotten_rank(void)
+{
+    bed_open();
+    bed_resume(START);
+    CALL(append_for_ever);
+    MUST(send(pair[1], "", 1, 0) == 1);
+    CU_ASSERT_EQUAL(cairn_child_wait(bed.program), 128 + SIGKILL);
+    bed.program = 0;
+}
+
+static void fence_on(const char *host)
+{
+    char started;
+
+    bed_begin(0, "echo first >log");
+    char *picture = bed_picture();
+    MUST(socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) == 0);
+    const pid_t rank = start(host, run_forgotten_rank);
+
+    cairn_close(&pair[1]);
+    if (recv(pair[0], &started, 1, 0) == 1) {
+        MUST(host != NULL || kill(rank, SIGSTOP) == 0); /* here even a rank that hangs is fenced */
+        bed_open();
+        CU_ASSERT_TRUE(bed_undo(START) == CAIRN_OK || bed_contains("", bed.error.text));
+        MUST(kill(rank, SIGCONT) == 0);
+    }
+    CU_ASSERT_TRUE(cairn_child_wait(rank) == 0 && bed_shows(picture));
+    cairn_close(&pair[0]);
+    free(picture);
+    bed_end();
+}
+
+static void fence(void)
+{
+    fence_on(NULL);
+    fence_on("other");
+}
+
+UNIT_MAIN("journal_hosts", {"a full disk", full_disk}, {"the hosts' own disks", own_disks}, {"the fence", fence})

@@ -1,0 +1,439 @@
+/* The undo on real processes: after SIGKILL, beside a user who changes files, interrupted at every
+ * step, and with a damaged journal. */
+
+#include "os/path.h"
+#include "support/journal_bed.h"
+
+#include <sched.h>
+#include <sys/mman.h>
+#include <sys/ptrace.h>
+#include <sys/user.h>
+
+#define SETUP              "mkdir d; for f in log state old d/f; do seq -f \"$f %g\" 300 >$f; done"
+#define FIRST              ((cairn_journal_position){.attempt = 1, .generation = 1})
+#define EDIT(file, offset) "printf X | dd of=" file " bs=1 seek=" offset " conv=notrunc status=none"
+
+static int log_fd;
+
+static void open_log(void)
+{
+    MUST((log_fd = open("log", O_WRONLY | O_APPEND | O_CLOEXEC)) >= 0);
+}
+
+static void append(void)
+{
+    MUST(write(log_fd, "a line of the job\n", 18) == 18);
+}
+
+static void snapshot_and_change(void)
+{
+    bed_resume(START);
+    CALL(open_log);
+    (void)bed_snapshot();
+    SHELL("echo overwritten 1<>state; mkdir made; echo new >made/new; rm old; mv d/f d/g");
+    CALL(append);
+    CALL(append);
+}
+
+static void changes_after_a_kill(void)
+{
+    static const char *const cases[][2] = {
+        {"echo mine >>log", "work/log has another size"},
+        {EDIT("log", "3"), "work/log has other contents"},
+        {EDIT("log", "$(($(wc -c <log) - 3))"), "work/log has other contents"},
+        {EDIT("log", "$(($(wc -c <log) - 30))"), "work/log has other contents"},
+        {EDIT("state", "2"), "work/state has other contents"},
+        {": >log", "work/log was shortened"},
+        {"sed -i s/1/2/ log", "work/log was removed, moved or replaced"},
+        {"rm made/new; echo own >made/new", "work/made/new "},
+        {"echo mine >old", "work/old "},
+        {"rm d/g", "work/d/f was removed"},
+        {"mkdir made/mine", "work/made/mine is not the job's"},
+    };
+
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        bed_begin(i % 2 == 0 ? 0 : BED_APART, SETUP);
+        bed_kill_job(snapshot_and_change);
+        USER(cases[i][0]);
+        CU_ASSERT_TRUE(bed_refuses(FIRST, CAIRN_E_MISMATCH, cases[i][1]) && bed_contains(bed.error.text, "/force"));
+        bed_end();
+    }
+}
+
+static void append_for_ever(void)
+{
+    for (int i = 0;; i++) {
+        append();
+        (void)(i == 50 && send(bed.socket, "", 1, 0));
+    }
+}
+
+static void kill_while_writing(void)
+{
+    bed_resume(START);
+    CALL(open_log);
+    CALL(append_for_ever);
+}
+
+static void kills_in_a_write(void)
+{
+    for (unsigned flags = 0; flags <= BED_TRACER; flags++) {
+        bed_begin(flags, SETUP);
+        char *picture = bed_picture();
+
+        for (int i = 0; i < 6; i++) {
+            bed_kill_job(kill_while_writing);
+            USER("echo mine >>log");
+            CU_ASSERT_TRUE(bed_refuses(START, CAIRN_E_MISMATCH, "work/log "));
+            USER("truncate -s -5 log");
+            CU_ASSERT_TRUE(bed_undo(START) == CAIRN_OK && bed_shows(picture));
+        }
+        free(picture);
+        bed_end();
+    }
+}
+
+static void changes_while_it_runs(void)
+{
+    static const char *const changes[] = {"echo mine >>log", EDIT("log", "3"), EDIT("log", "$(($(wc -c <log) - 3))")};
+
+    for (size_t i = 0; i < sizeof changes / sizeof changes[0]; i++) {
+        bed_begin(0, SETUP);
+        snapshot_and_change();
+        USER(changes[i]);
+        CALL(append);
+        CU_ASSERT_TRUE(bed_refuses(FIRST, CAIRN_E_MISMATCH, "work/log has "));
+        bed_end();
+    }
+}
+
+/* The file is too large for its digest to cover the edit. */
+static void changes_after_a_stop(void)
+{
+    bed_begin(0, "seq 400000 >log; touch -d yesterday log; echo >closed");
+    bed_resume(START);
+    CALL(open_log);
+    SHELL("echo done >>closed");
+    const cairn_journal_position position = bed_snapshot();
+
+    for (int i = 0; i < 2; i++) { /* and again after a resumed program that has written nothing */
+        USER("cp -p log ../saved; echo mine >>closed; " EDIT("log", "1000000"));
+        CU_ASSERT_TRUE(bed_refuses(position, CAIRN_E_MISMATCH, "work/log was modified"));
+        USER("cp -p ../saved log");
+        bed_resume(position);
+    }
+    bed_end();
+}
+
+static void harmless_changes(void)
+{
+    bed_begin(0, SETUP);
+    char *picture = bed_picture();
+
+    bed_kill_job(snapshot_and_change);
+    USER("touch log; mv made/new ..");
+    CU_ASSERT_TRUE(bed_undo(FIRST) == CAIRN_OK && bed_shows(picture));
+    free(picture);
+    bed_end();
+}
+
+static void force(void)
+{
+    bed_begin(0, SETUP "; cp log ..");
+    bed_kill_job(snapshot_and_change);
+    USER("echo mine >>log; echo mine >made/mine; echo mine >old; touch $JOURNAL/force");
+    CU_ASSERT_TRUE(bed_undo(FIRST) == CAIRN_OK && bed_contains(bed.warning, "(and 2 more)"));
+    USER("cmp log ../log; grep -q 'old 300' old; grep -q mine old.cairn-aside-*; grep -q mine made.cairn-aside-*/mine; "
+         "test ! -e made; test ! -e $JOURNAL/force");
+    bed_end();
+}
+
+static bool is_change(const struct user_regs_struct *r)
+{
+    static const unsigned long calls[] = {SYS_write,    SYS_pwritev,  SYS_ftruncate, SYS_renameat2, SYS_linkat,
+                                          SYS_unlinkat, SYS_fchmodat, SYS_mkdirat,   SYS_symlinkat, SYS_utimensat};
+    bool found = r->orig_rax == SYS_openat && (r->rdx & O_CREAT) != 0;
+
+    for (size_t i = 0; i < sizeof calls / sizeof calls[0]; i++) {
+        found |= r->orig_rax == calls[i];
+    }
+    return found && (long)r->rax == -ENOSYS;
+}
+
+/* Kills an undo just before its change number `count`. Returns false if it has made fewer. */
+static bool interrupt_undo(int count)
+{
+    const pid_t pid = cairn_fork(SIGKILL);
+    struct user_regs_struct registers;
+    int status;
+
+    if (pid == 0) {
+        MUST(ptrace(PTRACE_TRACEME, 0, NULL, NULL) == 0 && raise(SIGSTOP) == 0);
+        _exit(bed_undo(FIRST) != CAIRN_OK && puts(bed.error.text) >= 0 && fflush(stdout) == 0);
+    }
+    while (waitpid(pid, &status, 0) == pid && WIFSTOPPED(status)) {
+        MUST(ptrace(PTRACE_GETREGS, pid, NULL, &registers) == 0);
+        MUST((is_change(&registers) && --count == 0 ? kill(pid, SIGKILL) : ptrace(PTRACE_SYSCALL, pid, NULL, NULL)) ==
+             0);
+    }
+    CU_ASSERT_TRUE(WIFSIGNALED(status) || status == 0);
+    return WIFSIGNALED(status);
+}
+
+static void change_much(void)
+{
+    snapshot_and_change();
+    SHELL("mv log t; mv state log; mv t state; chmod 444 log; rm -r d link; echo file >d");
+}
+
+static void kills_during_the_undo(void)
+{
+    int count = 0;
+
+    for (bool is_killed = true; is_killed;) {
+        bed_begin(++count % 3 == 0 ? 0 : BED_APART, SETUP "; ln -s log link");
+        char *picture = bed_picture();
+
+        bed_kill_job(change_much);
+        is_killed = interrupt_undo(count) || count % 3 == 0;
+        (void)interrupt_undo(count / 2 + 4);
+        CU_ASSERT_TRUE(bed_undo(START) == CAIRN_OK && bed_shows(picture));
+        free(picture);
+        bed_end();
+    }
+    CU_ASSERT_TRUE(count > 30);
+}
+
+static void older_snapshots(void)
+{
+    cairn_journal_position positions[4];
+    char *pictures[4];
+
+    bed_begin(BED_APART, SETUP);
+    bed_resume(START);
+    for (size_t i = 0; i < 4; i++) {
+        SHELL("echo line >>log; mv d e; cp -r e d; rm -r e; echo $$ 1<>d/f");
+        positions[i] = bed_snapshot();
+        pictures[i] = bed_picture();
+    }
+    SHELL("rm -r d log");
+    cairn_journal_prune(bed.journal, positions[1].attempt);
+    USER("test $(ls $JOURNAL | grep -c segment) = 3");
+    CU_ASSERT_TRUE(bed_refuses(positions[0], CAIRN_E_MISMATCH, "no longer reaches back"));
+    CU_ASSERT_EQUAL(cairn_journal_verify(bed.directory, positions[0], NULL), CAIRN_E_MISMATCH);
+    for (size_t i = 4; i-- > 1;) {
+        CU_ASSERT_EQUAL(cairn_journal_verify(bed.directory, positions[i], NULL), CAIRN_OK);
+        bed_resume(positions[i]);
+        CU_ASSERT_TRUE(bed_shows(pictures[i]));
+        SHELL("echo again >>d/f");
+    }
+    CU_ASSERT_TRUE(bed_refuses(positions[2], CAIRN_E_MISMATCH, "rolled back to an older snapshot before"));
+    USER("rm $JOURNAL/*");
+    CU_ASSERT_TRUE(bed_refuses(positions[1], CAIRN_E_MISMATCH, "no longer reaches back"));
+    for (size_t i = 0; i < 4; i++) {
+        free(pictures[i]);
+    }
+    bed_end();
+}
+
+static void write_to_a_pipe(void)
+{
+    int ends[2];
+
+    MUST(pipe(ends) == 0 && write(ends[1], "x", 1) == 1);
+}
+
+static bool is_in_call(long number)
+{
+    char path[64];
+    char text[16];
+
+    (void)snprintf(path, sizeof path, "/proc/%d/syscall", bed.program);
+    return cairn_file_read_start(path, text, sizeof text) > 0 && text[0] != 'r' && strtol(text, NULL, 10) == number;
+}
+
+static void calls_wait_after_a_cut(void)
+{
+    cairn_journal_position position;
+
+    bed_begin(0, SETUP);
+    char *picture = bed_picture();
+    bed_resume(START);
+    CALL(open_log);
+    CU_ASSERT_EQUAL(cairn_journal_cut(bed.journal, 1, &position, NULL), CAIRN_OK);
+    CALL(write_to_a_pipe);
+    bed_send(append, NULL);
+    while (!is_in_call(SYS_write) && bed_shows(picture)) {
+        (void)sched_yield();
+    }
+    USER("! ls $JOURNAL | grep -q segment");
+    CU_ASSERT_TRUE(bed_shows(picture));
+    cairn_journal_release(bed.journal);
+    CU_ASSERT_TRUE(bed_await());
+    USER("grep -q 'a line' log");
+    CU_ASSERT_TRUE(bed_undo(position) == CAIRN_OK && bed_shows(picture));
+    free(picture);
+    bed_end();
+}
+
+static bool refuses_cut(const char *part)
+{
+    cairn_journal_position position;
+
+    return cairn_journal_cut(bed.journal, ++bed.attempt, &position, &bed.error) == CAIRN_E_STATE &&
+           bed_contains(bed.error.text, part);
+}
+
+static void map_or_unmap(void)
+{
+    static char *memory;
+
+    MUST(memory != NULL ? munmap(memory, 100) == 0
+                        : (memory = mmap(NULL, 100, PROT_WRITE, MAP_SHARED, open("state", O_RDWR), 0)) != MAP_FAILED &&
+                              (*memory = '!'));
+}
+
+static void use_io_uring(void)
+{
+    (void)syscall(425, 0, NULL);
+}
+
+static void use_x32(void)
+{
+    (void)syscall(0x40000000 | SYS_getpid);
+}
+
+static void what_cannot_be_undone(void)
+{
+    bed_begin(0, SETUP);
+    char *picture = bed_picture();
+    bed_resume(START);
+    CALL(map_or_unmap);
+    CU_ASSERT_TRUE(refuses_cut("work/state shared"));
+    CALL(map_or_unmap);
+    (void)bed_snapshot();
+    bed_resume(START);
+    CU_ASSERT_TRUE(bed_shows(picture));
+
+    CALL(use_io_uring);
+    SHELL("echo on >>log");
+    CU_ASSERT_TRUE(refuses_cut("io_uring") && bed_contains(bed.warning, "cannot be rolled back any more"));
+    CU_ASSERT_TRUE(bed_refuses(START, CAIRN_E_MISMATCH, "io_uring"));
+    USER("touch $JOURNAL/force");
+    bed_resume(START);
+    CALL(use_x32);
+    CU_ASSERT_TRUE(refuses_cut("32-bit") && bed_refuses(START, CAIRN_E_MISMATCH, "32-bit"));
+    free(picture);
+    bed_end();
+}
+
+/* As under WSL, or in some containers. */
+static void under_a_listener(void)
+{
+    struct sock_filter allow = BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW);
+
+    MUST(prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) == 0);
+    const int listener = (int)syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER, 1 << 3, &(struct sock_fprog){1, &allow});
+    MUST(listener >= 0 || errno == EINVAL);
+    snapshot_and_change();
+    SHELL("grep -q '^TracerPid:.[1-9]' /proc/self/status");
+}
+
+static void without_ptrace(void)
+{
+    bed_forbid(SYS_ptrace, 0, UINT32_MAX, EPERM);
+    bed.flags = BED_TRACER;
+    bed.attempt = FIRST.attempt;
+    bed_resume(FIRST);
+    SHELL("echo unseen >>log");
+    CU_ASSERT_TRUE(refuses_cut("neither a seccomp listener nor ptrace (Operation not permitted)"));
+}
+
+static void fallbacks(void)
+{
+    bed_begin(0, SETUP);
+    char *picture = bed_picture();
+
+    bed_kill_job(under_a_listener);
+    CU_ASSERT_TRUE(bed_undo(FIRST) == CAIRN_OK && bed_shows(picture));
+    bed_kill_job(without_ptrace);
+    CU_ASSERT_TRUE(bed_refuses(FIRST, CAIRN_E_MISMATCH, "neither a seccomp listener nor ptrace"));
+    free(picture);
+    bed_end();
+}
+
+static void moved_and_copied(void)
+{
+    bed_begin(0, SETUP);
+    char *picture = bed_picture();
+
+    bed_kill_job(snapshot_and_change);
+    bed_close();
+    USER("cp -a ../journal ../copy");
+    strcpy(strrchr(bed.directory, '/'), "/copy");
+    bed_open();
+    CU_ASSERT_TRUE(bed_refuses(FIRST, CAIRN_E_MISMATCH, "is a copy of"));
+    bed_close();
+    USER("mv ../journal ../moved; mv ../work ../elsewhere");
+    strcpy(strrchr(bed.directory, '/'), "/moved");
+    bed_open();
+    CU_ASSERT_TRUE(bed_refuses(FIRST, CAIRN_E_MISMATCH, "was removed, moved or replaced"));
+    USER("mv ../elsewhere ../work");
+    CU_ASSERT_TRUE(bed_undo(FIRST) == CAIRN_OK && bed_shows(picture));
+    free(picture);
+    bed_end();
+}
+
+static void overwrite(void)
+{
+    MUST(pwrite(open("state", O_WRONLY), "new", 3, 1) == 3);
+}
+
+static void change_little(void)
+{
+    bed_resume(START);
+    CALL(overwrite);
+}
+
+/* No flipped bit is applied. One that is not reported lies in padding. */
+static void damage(void)
+{
+    char path[CAIRN_PATH_BYTES];
+    char *data;
+    size_t bytes;
+    size_t unreported = 0;
+
+    bed_begin(BED_APART, "seq 40 >state");
+    char *picture = bed_picture();
+    bed_kill_job(change_little);
+    MUST(cairn_file_read(cairn_path_join(path, bed.directory, "segment-1-0-0"), SIZE_MAX, &data, &bytes, NULL) ==
+         CAIRN_OK);
+    int fd = open(path, O_WRONLY | O_CLOEXEC);
+
+    for (size_t at = 0; at < bytes; at++) {
+        MUST(pwrite(fd, &(char){(char)(data[at] ^ (1 << (at % 8)))}, 1, (off_t)at) == 1);
+        if (cairn_journal_verify(bed.directory, START, NULL) != CAIRN_E_CORRUPT) {
+            CU_ASSERT_EQUAL(data[at], 0);
+            unreported++;
+        } else if (at % 97 == 0) {
+            CU_ASSERT_TRUE(bed_refuses(START, CAIRN_E_CORRUPT, "segment-1-0-0: damaged at byte"));
+        }
+        MUST(pwrite(fd, data + at, 1, (off_t)at) == 1);
+    }
+    CU_ASSERT_TRUE(unreported < bytes / 2);
+    MUST(ftruncate(fd, (off_t)bytes - 200) == 0);
+    CU_ASSERT_TRUE(bed_refuses(START, CAIRN_E_CORRUPT, "damaged"));
+    MUST(pwrite(fd, data, bytes, 0) == (ssize_t)bytes && pwrite(fd, data + 512, 70, (off_t)bytes) == 70);
+    CU_ASSERT_TRUE(bed_undo(START) == CAIRN_OK && bed_shows(picture)); /* a torn record is no damage */
+    cairn_close(&fd);
+    free(picture);
+    free(data);
+    bed_end();
+}
+
+UNIT_MAIN("journal_undo", {"changes after a kill", changes_after_a_kill}, {"kills in a write", kills_in_a_write},
+          {"changes while it runs", changes_while_it_runs}, {"changes after a stop", changes_after_a_stop},
+          {"harmless changes", harmless_changes}, {"force", force}, {"kills during the undo", kills_during_the_undo},
+          {"older snapshots", older_snapshots}, {"calls wait after a cut", calls_wait_after_a_cut},
+          {"what cannot be undone", what_cannot_be_undone}, {"fallbacks", fallbacks},
+          {"moved and copied", moved_and_copied}, {"damage", damage})
