@@ -17,6 +17,10 @@ if [ "${1-}" = --root ]; then
             scan --read-rate 300K "${query[@]}" data/flights >/tmp/answer || exit 1
         cat /tmp/answer
         rm -r /tmp/dir
+        if [ "$(uname -m)" = x86_64 ]; then
+            [ "$($prefix/bin/cairn run --transparent -n 1 --dir /tmp/dir -- cat <<<input)" = input ] || exit 1
+            rm -r /tmp/dir
+        fi
     done
     exit
 fi

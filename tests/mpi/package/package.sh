@@ -11,7 +11,7 @@ limit=120
 run cmake --install "$build" --prefix "$room/first"
 expect_code 0 "cmake --install"
 mv "$room/first" "$prefix"
-for file in bin/cairn libexec/cairn/{heat,scan,bank,coord,stations,philosophers,counter,farm} share/cairn/slurm/{cairn.sh,heat.sbatch} share/cairn/examples/ring.c \
+for file in bin/cairn libexec/cairn/{heat,scan,bank,coord,stations,philosophers,counter,farm} share/cairn/slurm/{cairn.sh,heat.sbatch,transparent.sbatch} share/cairn/examples/ring.c \
     share/cairn/data/flights/2001-01-01.csv include/cairn/{cairn,coord}.h share/man/man1/cairn{,-run,-kv,-scan,-stations}.1 \
     share/bash-completion/completions/cairn; do
     [ -f "$prefix/$file" ] || fail "$file was not installed"
@@ -83,6 +83,26 @@ echo "- a job of Cairn's own, by its name"
 run "$prefix/bin/cairn" run -n 2 -- heat --size 40 --steps 5
 expect_code 0 "cairn run -- heat"
 expect_text "$out" '^steps +5$' "cairn run -- heat"
+if [ -d "$build/libexec/cairn" ]; then
+    echo "- --transparent, on the plain example"
+    [ "$(ls "$prefix/libexec/cairn/transparent")" = "$(ls "$build/libexec/cairn")" ] || fail "not all its tools were installed"
+    run "$prefix/bin/cairn" run -n 2 --dir "$room/dir" -- "$room/cmake/nbody" expected.orbit 100
+    expect_text "$out" '^step +100 +energy' "nbody"
+    cp "$out" "$room/expected"
+    # The gate holds the script until it has been restored.
+    # shellcheck disable=SC2016
+    begin "$prefix/bin/cairn" run --transparent -n 2 --dir "$room/dir" --interval 0.1 -- \
+        sh -c '"$0" orbit 100 && until [ -e gate ]; do sleep 0.1; done' "$room/cmake/nbody"
+    until_true 60 has_committed "$room/dir" || give_up "--transparent took no snapshot"
+    must_kill "$(ranks_of "$pid" | head -n 1)"
+    touch gate
+    finish
+    expect_code 0 "--transparent"
+    expect_text "$err" 'restarted from snapshot' "--transparent"
+    expect_text "$room/dir/log/mpirun.log" "$prefix/libexec/cairn/transparent/cairn-companion" "--transparent"
+    cmp -s "$out" "$room/expected" && cmp -s orbit expected.orbit || fail "--transparent: another answer"
+    rm -rf "$room/dir"
+fi
 for job in "$room/cmake/ring" "$room/cmake/primes" "$room/by-pkg-config"; do
     echo "- $(basename "$job") under the installed cairn"
     run "$prefix/bin/cairn" run -n 3 --dir "$room/dir" --interval 0.1 -- "$job"

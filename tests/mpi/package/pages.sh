@@ -87,6 +87,7 @@ completes 'cairn _' 'run list show verify prune stop data kv trace scale lab ser
 completes 'cairn help ve' 'verify version'
 completes 'cairn --ver' '--version'
 completes 'cairn run --sp' '--spares'
+completes 'cairn run --tran' '--transparent'
 completes 'cairn run --clock _' 'lamport vector'
 completes 'cairn run --clock = v' 'vector'
 completes 'cairn run --clock =' 'lamport vector'

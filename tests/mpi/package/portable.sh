@@ -2,7 +2,8 @@
 # timeout: 900
 # wide
 # The sources compile without warnings against glibc 2.28, Linux 4.18 and HDF5 1.10.5 (RHEL 8), and
-# for aarch64. The old headers come from conda-forge, and are kept in ~/.cache/cairn/portable.
+# for aarch64, there without the parts of --transparent. The old headers come from conda-forge, and are
+# kept in ~/.cache/cairn/portable.
 . "$(dirname "$0")/../common.sh"
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/cairn/portable
 err=$room/err show=$room/err
@@ -25,11 +26,27 @@ for directory in $(mpicc --showme:incdirs); do
     flags+=(-isystem "$directory")
 done
 
-# compiles WHAT COMPILER ARGUMENTS
+find src jobs -name '*.c' | sort >"$room/all"
+transparent='src/(image|journal|companion|mpi/remote)/'
+grep -Ev "^$transparent" "$room/all" >"$room/portable"
+
+# compiles WHAT LIST COMPILER ARGUMENTS
 compiles() {
     echo "- $1"
-    find src jobs -name '*.c' -print0 | xargs -0 -n 50 -P 2 "${@:2}" "${flags[@]}" 2>"$err" || fail "$1"
+    xargs -a "$2" -n 50 -P 2 "${@:3}" "${flags[@]}" 2>"$err" || fail "$1"
 }
+
+echo "- a build with CAIRN_TRANSPARENT=OFF needs none of its parts, also for its tests"
+if cmake -S "$top" -B "$room/off" -G Ninja -DCAIRN_TRANSPARENT=OFF -DCMAKE_EXPORT_COMPILE_COMMANDS=ON >"$err" 2>&1; then
+    sed -n 's/^ *"file": "\(.*\)",\?$/\1/p' "$room/off/compile_commands.json" | sort -u >"$room/built"
+    expect_text "$room/built" '/src/supervisor/supervisor[.]c$' "the build without --transparent"
+    grep -F "$top/" "$room/built" | sed "s|^$top/||" | grep -E '^(src|jobs|tests)/' >"$room/ours"
+    grep -E "^$transparent" "$room/ours" >"$err"
+    xargs -a "$room/ours" grep -L '^#if CAIRN_HAVE_TRANSPARENT' | xargs grep -lE "^#include \"${transparent#src/}" >>"$err"
+    [ ! -s "$err" ] || fail "the build without --transparent has these files"
+else
+    fail "cmake -DCAIRN_TRANSPARENT=OFF"
+fi
 
 # from_conda NAME PACKAGE: installs it in $cache/NAME, unless it is there.
 from_conda() {
@@ -50,13 +67,13 @@ else
     flags+=("${hdf5[@]/#-I/-isystem}")
 fi
 if [ "$(uname -m)" = x86_64 ] && from_conda glibc-2.28 sysroot_linux-64=2.28; then
-    compiles "glibc 2.28" gcc -nostdinc -isystem "$(gcc -print-file-name=include)" \
+    compiles "glibc 2.28" "$room/all" gcc -DCAIRN_HAVE_TRANSPARENT=1 -nostdinc -isystem "$(gcc -print-file-name=include)" \
         -isystem "$cache/glibc-2.28/x86_64-conda-linux-gnu/sysroot/usr/include"
 else
     left_out "glibc 2.28: it needs x86-64, and micromamba to install it"
 fi
 if command -v aarch64-linux-gnu-gcc >/dev/null; then
-    compiles aarch64 aarch64-linux-gnu-gcc
+    compiles aarch64 "$room/portable" aarch64-linux-gnu-gcc -DCAIRN_HAVE_TRANSPARENT=0
 else
     left_out "aarch64: aarch64-linux-gnu-gcc is not installed"
 fi
