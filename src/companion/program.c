@@ -13,6 +13,7 @@
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
+#include <unistd.h>
 
 #define SIGNAL_STATUS  128 /* as in a shell, plus the signal's number */
 #define STATUS_MASK    0xff

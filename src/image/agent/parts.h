@@ -19,6 +19,7 @@
 
 #include <dlfcn.h>
 #include <errno.h>
+#include <stddef.h>
 
 #define CAIRN_WRAPPER __attribute__((visibility("default")))
 
