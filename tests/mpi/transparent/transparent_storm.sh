@@ -41,6 +41,8 @@ survive() {
 
 survive 1
 survive 0
+# Ranks 0 and 1 share a host, and rank 2 has its own.
+as_user+=(PLACEMENT=aab "LD_PRELOAD=$(reachable "$build/tests/preload_placement.so")")
 begin_storm 1
 await_rounds
 : >"$work/enough"
