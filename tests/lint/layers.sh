@@ -49,7 +49,8 @@ sort -s -k1,1r "$work/names" | awk -v list="$2" -v source="${3-}" '
         bad++
     }
     $2 ~ /^MPI_/ { next } # libcairnmpi has them too, for others
-    $1 == "has" { home[$2] = $3 }
+    # The backs of mpi/back.h have the same functions, which count where they come first.
+    $1 == "has" && !($2 ~ /^back_/ && $2 in home && height[home[$2]] < height[$3]) { home[$2] = $3 }
     $1 == "calls" { calls++ }
     $1 == "calls" && $2 in home && height[home[$2]] > height[$3] {
         sub(/:$/, "", $4)
