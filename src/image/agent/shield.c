@@ -46,6 +46,8 @@ static void on_signal(int signal, siginfo_t *info, void *context)
         if ((action.flags & SA_RESETHAND) != 0) {
             program_actions[signal].handler = (uint64_t)SIG_DFL;
         }
+        (void)CAIRN_SYSTEM_CALL(SYS_rt_sigprocmask, SIG_UNBLOCK, &(uint64_t){CAIRN_SIGNAL_BIT(CAIRN_CUT_SIGNAL)}, NULL,
+                                8);
         ((void (*)(int, siginfo_t *, void *))action.handler)(signal, info, context);
     }
 }
@@ -64,6 +66,8 @@ static void install(int signal)
     program_actions[signal] = action;
     action.flags &= ~(uint64_t)SA_RESETHAND;
     action.flags |= SA_SIGINFO | CAIRN_SA_RESTORER | (action.handler == (uint64_t)SIG_DFL ? SA_RESTART : 0);
+    /* An image must not hold a signal that is yet to be judged: its next launch may have no shield. */
+    action.mask |= CAIRN_SIGNAL_BIT(CAIRN_CUT_SIGNAL);
     action.handler = (uint64_t)on_signal;
     action.restorer = (uint64_t)cairn_agent_sigreturn;
     (void)CAIRN_SYSTEM_CALL(SYS_rt_sigaction, signal, &action, NULL, 8);
