@@ -6,8 +6,8 @@
  *   crash.c      whether a crash repeats an earlier one
  *   fence.c      the tree of this rank's previous companion is gone
  *   program.c    starting, watching and ending the program; what its end means
- *   ending.c     a rank dies, or ends the run
  *   obstacles.c  reporting what keeps snapshots from being taken
+ *   ending.c     a rank dies, or ends the run
  *   hold.c       when the program resumes after its cut
  *   capture.c    what a snapshot saves and loads
  *   begin.c      the collective part of a start or rollback
@@ -65,12 +65,16 @@ typedef struct obstacle {
     cairn_error cause;
 } obstacle;
 
+#define WARNING_BYTES 700
+
 /* What rank 0 knows of all ranks' obstacles. */
 typedef struct obstacle_log {
     uint64_t attempt; /* the last that has failed; 0: a snapshot was committed since */
     double since;
     bool is_reported, is_reported_as_lasting; /* since then */
-    cairn_error last_reported;
+    bool was_ever_reported;
+    char warning[WARNING_BYTES]; /* the last that was printed, */
+    uint64_t warned_at;          /* and the newest snapshot then */
 } obstacle_log;
 
 /* A program that stays stopped after its cut. */
@@ -111,6 +115,8 @@ typedef struct companion {
     hold hold;
     obstacle obstacle; /* of which rank 0 has not been told */
     obstacle_log obstacles;
+    pthread_mutex_t warning_mutex;
+    char warning[WARNING_BYTES]; /* of the journal, for rank 0 to print; "": none */
     pthread_mutex_t files_mutex; /* the writer's thread takes `files` */
     cairn_tree_files *files;     /* mapped by the newest image, and not yet copied */
 
@@ -144,6 +150,18 @@ bool program_has_writers(const companion *c);
 /* Kills what is left of it, and stores its last output. */
 cairn_status program_end(companion *c, cairn_error *error);
 
+/* --- obstacles.c --- */
+/* In any thread: keeps a warning that all ranks may have, for obstacles_take_warning. */
+void obstacles_warn(companion *c, const char *text);
+bool obstacles_take_warning(companion *c, char text[WARNING_BYTES]);
+/* Prints the kept warning here, since it may not reach rank 0 any more. */
+void obstacles_flush_warning(companion *c);
+/* The rest is for rank 0. */
+void obstacles_add_warning(companion *c, const char *text);
+void obstacles_add(companion *c, uint32_t rank, const obstacle *found);
+/* Reports that snapshots are taken again, if so. */
+void obstacles_review(companion *c);
+
 /* --- ending.c --- */
 /* The run is to end with this status and message, and not to be relaunched. */
 void ending_declare(companion *c, const cairn_ending *ending);
@@ -159,11 +177,6 @@ cairn_ending ending_of_refusal(const companion *c, const cairn_error *cause);
 void ending_die(companion *c);
 /* Ends the launch at once: for good if c->is_ending, and otherwise for a relaunch. */
 void ending_abort(companion *c) __attribute__((noreturn));
-
-/* --- obstacles.c: on rank 0 --- */
-void obstacles_add(companion *c, uint32_t rank, const obstacle *found);
-/* Reports that snapshots are taken again, if so. */
-void obstacles_review(companion *c);
 
 /* --- hold.c --- */
 /* The program's states are saved: it resumes, or is held. */

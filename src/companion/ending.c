@@ -100,6 +100,7 @@ void ending_die(companion *c)
     cairn_ending ending = {.status = SIGNAL_STATUS + signal, .is_own = true};
 
     (void)program_end(c, NULL); /* its last words on standard error may tell why */
+    obstacles_flush_warning(c);
     if (crash_is_signal(signal) && crash_repeats(c)) {
         (void)snprintf(ending.text, sizeof ending.text,
                        "rank %u crashed (signal %d, %s) at the same place as before the rollback: the program's own "

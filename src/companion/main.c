@@ -53,8 +53,7 @@ static cairn_status maximum(void *context, uint64_t *values, size_t count, cairn
 
 static void warn(void *context, const char *text)
 {
-    (void)context;
-    fprintf(stderr, "cairn: %s\n", text);
+    obstacles_warn(context, text);
 }
 
 static cairn_status open_parts(companion *c, cairn_error *error)
@@ -153,6 +152,7 @@ static cairn_status run(companion *c)
         }
         (void)program_end(c, NULL); /* output that is lost here is printed again after a rollback */
         cairn_journal_unwatch(c->journal);
+        obstacles_flush_warning(c);
         if (status == CAIRN_OK && c->is_ending) {
             status = ending_confirm(c);
         }
@@ -193,7 +193,8 @@ static int leave(companion *c, cairn_status status)
 
 int main(int argc, char **argv)
 {
-    static companion c = {.files_mutex = PTHREAD_MUTEX_INITIALIZER}; /* Cairn's threads outlive main's frame */
+    /* Static, since Cairn's threads outlive this frame. */
+    static companion c = {.warning_mutex = PTHREAD_MUTEX_INITIALIZER, .files_mutex = PTHREAD_MUTEX_INITIALIZER};
     cairn_error error;
 
     if (argc < 2 || !cairn_config_is_set(CONFIG_RUN) || !cairn_config_is_set(CONFIG_DIR)) {

@@ -1,6 +1,6 @@
 /* Rank 0 reports what keeps snapshots from being taken: once, however many ranks and attempts meet
- * it. A lasting obstacle is reported at once. A temporary one is reported if it stays, and so is one
- * that was reported before and has come back, since a program may open a socket in every step. */
+ * it. A lasting obstacle is reported at once. A temporary one is reported if it stays, and so is
+ * any that comes after an earlier report, since a program may open a socket in every step. */
 #include "companion/companion.h"
 
 #include <inttypes.h>
@@ -27,7 +27,9 @@ void obstacles_review(companion *c)
     if (log->is_reported) {
         fprintf(stderr, "cairn: snapshots are taken again: snapshot %" PRIu64 " is committed\n", newest);
     }
-    *log = (obstacle_log){.last_reported = log->last_reported};
+    log->attempt = 0;
+    log->is_reported = false;
+    log->is_reported_as_lasting = false;
 }
 
 static void report(const companion *c, uint32_t rank, const cairn_error *cause)
@@ -59,10 +61,52 @@ void obstacles_add(companion *c, uint32_t rank, const obstacle *found)
     if (log->is_reported_as_lasting || (log->is_reported && !is_lasting)) {
         return;
     }
-    if ((is_lasting && log->last_reported.status == CAIRN_OK) || now - log->since > TEMPORARY_SECONDS) {
+    if ((is_lasting && !log->was_ever_reported) || now - log->since > TEMPORARY_SECONDS) {
         report(c, rank, &found->cause);
         log->is_reported = true;
         log->is_reported_as_lasting = is_lasting;
-        log->last_reported = found->cause;
+        log->was_ever_reported = log->was_ever_reported || is_lasting;
+    }
+}
+
+/* ---------------------------------------------------------------- warnings */
+
+void obstacles_warn(companion *c, const char *text)
+{
+    (void)pthread_mutex_lock(&c->warning_mutex);
+    if (c->warning[0] != '\0' && strncmp(c->warning, text, sizeof c->warning - 1) != 0) {
+        fprintf(stderr, "cairn: %s\n", c->warning);
+    }
+    (void)snprintf(c->warning, sizeof c->warning, "%s", text);
+    (void)pthread_mutex_unlock(&c->warning_mutex);
+}
+
+bool obstacles_take_warning(companion *c, char text[WARNING_BYTES])
+{
+    (void)pthread_mutex_lock(&c->warning_mutex);
+    memcpy(text, c->warning, WARNING_BYTES);
+    c->warning[0] = '\0';
+    (void)pthread_mutex_unlock(&c->warning_mutex);
+    return text[0] != '\0';
+}
+
+void obstacles_flush_warning(companion *c)
+{
+    char text[WARNING_BYTES];
+
+    if (obstacles_take_warning(c, text)) {
+        fprintf(stderr, "cairn: %s\n", text);
+    }
+}
+
+void obstacles_add_warning(companion *c, const char *text)
+{
+    obstacle_log *const log = &c->obstacles;
+    const uint64_t newest = newest_snapshot(c);
+
+    if (newest != log->warned_at || strcmp(text, log->warning) != 0) {
+        fprintf(stderr, "cairn: %s\n", text);
+        (void)snprintf(log->warning, sizeof log->warning, "%s", text);
+        log->warned_at = newest;
     }
 }

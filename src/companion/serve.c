@@ -24,6 +24,7 @@
 enum note_tag {
     /* To rank 0. */
     NOTE_OBSTACLE,
+    NOTE_WARNING,
     NOTE_USES_MPI,
     NOTE_DONE, /* number: its program_state */
     /* To rank 0, and from there to all. number: the exit status. */
@@ -36,7 +37,10 @@ _Static_assert(NOTE_FINISH < CAIRN_RELAY_FIRST_TAG, "tags of notes");
 typedef struct note {
     uint32_t launch, incarnation;
     uint64_t number;
-    obstacle obstacle; /* only in NOTE_OBSTACLE */
+    union { /* only in NOTE_OBSTACLE and NOTE_WARNING */
+        obstacle obstacle;
+        char warning[WARNING_BYTES];
+    };
 } note;
 
 enum { POLL_TICK, POLL_OUTPUT, POLL_TREE, POLL_HOLD, POLL_COUNT };
@@ -57,15 +61,23 @@ typedef struct loop {
 
 /* ---------------------------------------------------------------- notes */
 
+static note new_note(const companion *c, uint64_t number)
+{
+    return (note){.launch = c->process->launch, .incarnation = c->incarnation, .number = number};
+}
+
 static cairn_status tell(const loop *l, uint32_t to, enum note_tag tag, uint64_t number)
 {
-    const companion *const c = l->c;
-    note n = {.launch = c->process->launch, .incarnation = c->incarnation, .number = number};
+    const note n = new_note(l->c, number);
 
-    if (tag == NOTE_OBSTACLE) {
-        n.obstacle = c->obstacle;
-    }
-    return cairn_send(c->process, to, tag, &n, tag == NOTE_OBSTACLE ? sizeof n : offsetof(note, obstacle));
+    return cairn_send(l->c->process, to, tag, &n, offsetof(note, obstacle));
+}
+
+static cairn_status tell_warning(companion *c)
+{
+    note n = new_note(c, 0);
+
+    return obstacles_take_warning(c, n.warning) ? cairn_send(c->process, 0, NOTE_WARNING, &n, sizeof n) : CAIRN_OK;
 }
 
 static cairn_status tell_others(const loop *l, enum note_tag tag, uint64_t number)
@@ -86,7 +98,10 @@ static cairn_status tell_obstacle(const loop *l)
     if (c->obstacle.attempt != 0 && c->rank == 0) {
         obstacles_add(c, 0, &c->obstacle);
     } else if (c->obstacle.attempt != 0) {
-        status = tell(l, 0, NOTE_OBSTACLE, 0);
+        note n = new_note(c, 0);
+
+        n.obstacle = c->obstacle;
+        status = cairn_send(c->process, 0, NOTE_OBSTACLE, &n, sizeof n);
     }
     c->obstacle.attempt = 0;
     return status;
@@ -126,6 +141,9 @@ static cairn_status take_note(loop *l, const cairn_message *message, const void 
     switch ((enum note_tag)message->tag) {
     case NOTE_OBSTACLE:
         obstacles_add(c, message->from, &n.obstacle);
+        break;
+    case NOTE_WARNING:
+        obstacles_add_warning(c, n.warning);
         break;
     case NOTE_USES_MPI:
         l->with_mpi = message->from;
@@ -172,7 +190,8 @@ static cairn_status finish_program(loop *l)
         return CAIRN_OK;
     }
     l->has_told_done = true;
-    return tell(l, 0, NOTE_DONE, c->program.state);
+    const cairn_status status = tell_warning(c);
+    return status == CAIRN_OK ? tell(l, 0, NOTE_DONE, c->program.state) : status;
 }
 
 static void end_on_failure(companion *c)
@@ -221,8 +240,9 @@ static cairn_status tick(loop *l)
     }
     (void)program_observe(c);
     obstacles_review(c);
-    if (l->has_told_mpi || l->phase == CAIRN_RELAY_NO_MPI) {
-        return CAIRN_OK;
+    const cairn_status status = c->program.state == PROGRAM_KILLED ? CAIRN_OK : tell_warning(c);
+    if (status != CAIRN_OK || l->has_told_mpi || l->phase == CAIRN_RELAY_NO_MPI) {
+        return status;
     }
     l->has_told_mpi = true;
     return tell(l, 0, NOTE_USES_MPI, 0);

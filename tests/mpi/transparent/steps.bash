@@ -53,7 +53,7 @@ expect_completion() {
     collect_output
     expect_code 0 "$what"
     diff "$room/reference.out" "$room/shown" || fail "$what: the output differs"
-    diff -r "$room/reference" "$work" || fail "$what: the files differ"
+    diff -rq "$room/reference" "$work" || fail "$what: the files differ"
     expect_none_left "$what"
 }
 

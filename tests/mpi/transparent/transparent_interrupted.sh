@@ -56,7 +56,7 @@ kill_job && collect_output && open_gate
 begin_transparent "${command[@]}"
 expect_completion
 
-afresh "a frozen companion with its tree, a frozen program, and --kill"
+afresh "a frozen companion with its tree, and a frozen program"
 begin_transparent -n 3 --spares 2 --interval off -- "${steps[@]}"
 reach 1 && take_snapshot && reach 2
 mapfile -t frozen < <(companion_of 1 && keeper_of 1 && processes_of 1)
@@ -124,6 +124,8 @@ reach 1 && take_snapshot && reach 2
 cat /dev/zero >"$room/small/ballast" 2>/dev/null
 kill -USR1 "$pid" && await_text "$err" 'space'
 rm "$room/small/ballast"
-reach 3 && kill_program 1 && await_recoveries 1
+reach 3 && take_snapshot
+reach 4 && kill_program 1 && await_recoveries 1
 expect_completion
+[ "$(grep 'the journal' "$err" | sort | uniq -d)" = "" ] || fail "$what: a warning is repeated"
 report

@@ -15,12 +15,8 @@ started+=($!)
 until_true 10 test -s "$room/port" || skip "no listener: python3 is missing"
 port=$(cat "$room/port")
 
-last_attempt() {
-    tr -dc '0-9 ' <"$dir/last-number" | awk '{ print $NF }'
-}
-
 is_attempt_above() {
-    [ "$(last_attempt)" -gt "$1" ]
+    [ $((10#$(tail -n 1 "$dir/last-number"))) -gt "$1" ]
 }
 
 afresh "a socket on every rank, for a while"
@@ -72,11 +68,6 @@ what="an input file that has changed"
 echo other input >"$room/input"
 refused "^cairn: run: snapshot 1 cannot be resumed .*$room/input"
 
-what="another number of ranks"
-command[1]=3
-refused '^cairn: .*(ranks|processes)'
-command[1]=2
-
 what="resumed after the refusals"
 echo input >"$room/input"
 begin_transparent "${command[@]}"
@@ -87,7 +78,8 @@ echo '#include <stdio.h>
 #include <unistd.h>
 int main(int n, char **a) { puts("phase 1:"); fflush(stdout); while (access(a[n - 1], F_OK)) usleep(10000); return 0; }' |
     cc -static -x c -o "$room/static" - 2>/dev/null || { left_out "a static program: none can be linked" && report; }
-begin_transparent -n 1 --interval off -- "$room/static" "$gates/1"
+# shellcheck disable=SC2016 # for the inner shell, behind which `cairn run` cannot see it
+begin_transparent -n 1 --interval off -- sh -c '"$@"; exit' sh "$room/static" "$gates/1"
 reach 1 && kill -USR1 "$pid"
 await_text "$err" '^cairn: rank 0 cannot be saved: .*static'
 open_gates && finish

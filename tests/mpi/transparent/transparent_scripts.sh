@@ -23,8 +23,12 @@ expect_code 134 "$what"
 expect_count "$err" '^cairn: run: rank 1 crashed \(signal 6, .* at the same place' 1
 
 afresh "a script that survives a tool's crash, and leaves a child to write its last line"
-run_transparent -n 1 --interval off -- bash -c 'ulimit -c 0; bash -c "kill -SEGV \$\$"; parent=$$
-    (while kill -0 $parent 2>/dev/null; do :; done; echo late) &'
+has_exited() { [ -z "$1" ] || is_dead "$1"; }
+begin_transparent -n 1 --interval off -- bash -c 'ulimit -c 0; bash -c "kill -SEGV \$\$"
+    (until [ -e "$1/1" ]; do sleep 0.02; done; echo late) &
+    echo "phase 1:"' bash "$gates"
+reach 1 && await "the end of the script" has_exited "$(program_of 0)"
+open_gates && finish
 expect_code 0 "$what"
 expect_count "$out" '^late$' 1
 expect_count "$err" '; restart ' 0
