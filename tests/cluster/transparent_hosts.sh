@@ -1,0 +1,212 @@
+#!/usr/bin/env bash
+# timeout: 600
+# --transparent on several hosts, without a batch system: an ordinary user's LAMMPS moves between
+# hosts and loses some, and its files are those of an undisturbed run. hosts.sh says what the hosts
+# are. `bash transparent_hosts.sh NAME...` runs only those of the functions at the end.
+# shellcheck source-path=SCRIPTDIR source=../mpi/transparent/common.sh
+. "$(dirname "$0")/../mpi/transparent/common.sh"
+# shellcheck source=transparent/melt.sh
+. "$(dirname "$0")/transparent/melt.sh"
+melt=(sh ./follow "${melt[@]}")
+run_undisturbed
+# shellcheck source=hosts.sh
+. "$(dirname "$0")/hosts.sh"
+require_cluster
+clean_up_more() {
+    end_hosts
+}
+nodes=(stone moss fern reed)
+limit=30
+
+# In the place of sshd, each host runs the scripts that are named in its pipe, as the user.
+make_hosts() {
+    local name number=1
+    mkdir -p "$room/local" "$room/remote" && give "$room/remote"
+    printf '127.0.0.1 localhost\n10.78.1.1 head\n' >"$room/hosts"
+    make_host head 1
+    for name in "${nodes[@]}"; do
+        echo "10.78.1.$((number += 1)) $name" >>"$room/hosts"
+        make_host "$name" "$number"
+        mkfifo -m 666 "$room/remote/$name"
+        # shellcheck disable=SC2016 # for the shell on the host
+        on "$name" setsid --fork bash -c 'while read -r script; do "$@" sh "$script" </dev/null & done' \
+            remote "${ordinary[@]}" env "HOME=$room/home" <>"$room/remote/$name" >"$room/remote-$name.log" 2>&1
+    done
+    cat >"$room/agent" <<AGENT
+#!/bin/sh
+while [ "\${1#-}" != "\$1" ]; do shift; done
+host=\$1 script=\$(mktemp -p '$room/remote')
+shift
+printf '%s\n' "\$*" >"\$script" && echo "\$script" >"$room/remote/\$host"
+AGENT
+    chmod 755 "$room/agent"
+    export OMPI_MCA_plm_rsh_agent=$room/agent PRTE_MCA_plm_ssh_agent=$room/agent
+    as_user=(nsenter --net --uts --mount --pid --target "${host_of[head]}" -- "${as_user[@]}")
+}
+
+# The user's processes on these hosts, by their ids outside.
+processes_on() {
+    local name id
+    for name; do
+        for id in $(below "${host_of[$name]}"); do
+            ! grep -qs '^Uid:.65534' "/proc/$id/status" || is_dead "$id" || echo "$id"
+        done
+    done
+}
+
+is_empty() {
+    [ -z "$(processes_on "$@")" ]
+}
+
+# signal_hosts SIGNAL HOST...
+signal_hosts() {
+    processes_on "${@:2}" | xargs -r kill "-$1" 2>/dev/null
+}
+
+# start 'HOST:SLOTS...' OPTION...
+start() {
+    tr ' ' '\n' <<<"$1" | sed 's/:/ slots=/' >"$room/hostfile"
+    begin_transparent -n 3 --hostfile "$room/hostfile" --interval off "${@:2}" -- "${melt[@]}"
+}
+
+new_run() {
+    what=$1
+    echo "- $what"
+    fresh && prepare_melt
+    : >"$room/shown"
+    start "${@:2}"
+    await "the first phase" is_at_gate
+}
+
+# The snapshot is requested while a phase is computed. One more phase changes the files after it.
+advance() {
+    local before
+    before=$(newest_snapshot)
+    open_next_gate
+    kill -USR1 "$(pgrep -P "$pid")"
+    await "a snapshot" has_snapshot_above "$before"
+    open_next_gate
+    await "phase $((opened + 1))" is_at_gate
+}
+
+# A rollback has shortened the files by now, and the program has caught up again.
+catch_up() {
+    open_next_gate
+    await "phase $((opened + 1))" is_at_gate
+}
+
+rank_hosts() {
+    sed -n 's/.* host \([a-z]*\) .*/\1/p' "$dir"/status/process-* | xargs
+}
+
+expect_hosts() {
+    [ "$(rank_hosts)" = "$1" ] || fail "$what: the ranks are on $(rank_hosts) instead of $1"
+}
+
+fail_all() {
+    local all
+    mapfile -t all < <(job_processes && processes_on head "${nodes[@]}")
+    kill -KILL "${all[@]}" 2>/dev/null
+    wait "$pid" 2>/dev/null
+    until_true 10 is_empty head "${nodes[@]}" || give_up "$what: processes have survived"
+    cat "$out" >>"$room/shown"
+}
+
+finish_run() {
+    open_all_gates
+    finish
+    expect_code 0 "$what"
+    cat "$out" >>"$room/shown"
+    expect_undisturbed "$what" "$room/shown"
+    until_true 30 is_empty head "${nodes[@]}" || fail "$what: processes are left"
+}
+
+moves() {
+    new_run "killed, and resumed with other hosts and placements" 'stone:1 moss:1 fern:1'
+    advance
+    expect_hosts 'stone moss fern'
+    fail_all
+    start 'reed:3'
+    catch_up
+    expect_text "$err" 'restarted from snapshot' "$what"
+    advance
+    expect_hosts 'reed reed reed'
+    fail_all
+    start 'fern:1 stone:2'
+    catch_up
+    expect_hosts 'fern stone stone'
+    advance
+    finish_run
+}
+
+# The host's daemon lives on, since mpirun ends a job that loses one. The last slot is the anchor's.
+ranks_are_lost() {
+    local id
+    new_run "the ranks of a host are replaced in place on another one" 'stone:1 moss:1 fern:1 reed:2' --spares 1
+    advance
+    for id in $(processes_on moss); do
+        grep -qsxE 'orted|prted|sh' "/proc/$id/comm" || kill -KILL "$id" 2>/dev/null
+    done
+    await_text "$err" 'process 1 recovered in place on a spare'
+    catch_up
+    expect_hosts 'stone reed fern'
+    advance
+    finish_run
+    expect_no_text "$err" 'restart [0-9]' "$what"
+}
+
+# The host hangs. When it runs again, DIR is in its reach, and its follower finds a gate open. Its
+# rank has no vote, like most of a large job: a voter is not replaced while it locks its log.
+comes_back() {
+    local id
+    CAIRN_ACCEPTORS=1 new_run "a host is cut off, is replaced in place, and comes back" \
+        'stone:1 moss:1 fern:1 reed:2' --spares 1
+    advance
+    signal_hosts STOP fern
+    signal_hosts STOP fern # what was being forked
+    cut_off fern
+    await_text "$err" 'process 2 recovered in place on a spare'
+    catch_up
+    expect_hosts 'stone moss reed'
+    await_text "$work/followed" "^$opened$"
+    cp -r "$work" "$room/before"
+    for id in $(processes_on fern); do # first, or its companion might end it before it tries
+        ! grep -qsxE 'sh|sleep' "/proc/$id/comm" || kill -CONT "$id"
+    done
+    await "the old follower's write" is_writing fern
+    signal_hosts CONT fern
+    heal fern
+    await "the end of the old program" has_no_program fern
+    diff -r "$room/before" "$work" >"$work.diff" || show=$work.diff fail "$what: the old program has changed files"
+    advance
+    finish_run
+}
+
+# A process of the host is held in write(1, ...), or one line too many has got through.
+is_writing() {
+    local id
+    for id in $(processes_on "$1"); do
+        ! grep -qs '^1 0x1 ' "/proc/$id/syscall" || return 0
+    done
+    has_lines "$work/followed" . $((opened + 1))
+}
+
+has_no_program() {
+    ! on "$1" pgrep -x lmp
+}
+
+host_is_lost() {
+    new_run "a host fails with its daemon" 'stone:1 moss:1 fern:1 reed:1'
+    advance
+    signal_hosts KILL moss
+    await_recoveries 1
+    catch_up
+    finish_run
+}
+
+make_hosts
+[ $# -gt 0 ] || set -- moves ranks_are_lost comes_back host_is_lost
+for scenario; do
+    "$scenario"
+done
+report
