@@ -65,12 +65,13 @@ time_limit() {
 }
 
 requeue() {
-    CAIRN_RUN_OPTIONS="--interval off" submit_melt requeue && advance || return
+    CAIRN_RUN_OPTIONS="--interval off" submit_melt requeue --partition=rough --nodes=2 --ntasks=3 --ntasks-per-node=2 \
+        --exclude="${rough[2]}" && advance || return
     on head scontrol requeuehold "$id"
-    await 60 "$what" on head scontrol update JobId="$id" Partition=rough NumNodes=3
+    await 60 "$what" on head scontrol update JobId="$id" Partition=main
     await 60 "$what" on head scontrol release "$id"
     await 100 "$what" says 'start 1 on' && advance || return
-    [ "$(rank_hosts | sort | xargs)" = "${rough[*]}" ] || fail "$what: the ranks are on $(rank_hosts | xargs)"
+    ! rank_hosts | grep -qx -e "${rough[0]}" -e "${rough[1]}" || fail "$what: the ranks are on $(rank_hosts | xargs)"
     expect_survival
 }
 
@@ -88,16 +89,18 @@ both_are_ready() {
     [ "$(find "$room" -maxdepth 1 -name 'ready-*' | wc -l)" -eq 2 ]
 }
 
-# The time limit is mostly a wait, so it runs beside the others.
+lose_node() {
+    await 100 "a lost node" both_are_ready && cut_off "${rough[2]}"
+}
+
+# They mostly wait, so all run at once. Only the jobs that are to lose a node use the last one.
+most=8
 beside time_limit
 beside by_srun time_limit
 beside requeue
 beside by_srun requeue
-together
 beside lost_node
 beside by_srun lost_node
-if await 100 "a lost node" both_are_ready; then
-    cut_off "${rough[2]}"
-fi
+beside lose_node
 together
 report

@@ -11,10 +11,12 @@ melt=(lmp -var phases "$phases" -in melt.in)
 prepare_melt() {
     rm -rf "$work" "$work.gates" && mkdir -p "$work" "$work.gates"
     cp "$top/tests/cluster/transparent/melt.in" "$work"
+    # It waits without `sleep`: Slurm's SIGTERM ends a process that is just being executed.
     cat >"$work/pace" <<'PACE'
-echo "reached $1" >>paces
-until [ -e "$PWD.gates/$1" ]; do sleep 0.1; done
-echo "passed $1" >>paces
+open(my $paces, '>>', 'paces') or die;
+syswrite($paces, "reached $ARGV[0]\n");
+select(undef, undef, undef, 0.1) until -e "$ENV{PWD}.gates/$ARGV[0]";
+syswrite($paces, "passed $ARGV[0]\n");
 PACE
     # A wrapper script, which on rank 2 also notes each gate that opens, without any message.
     cat >"$work/follow" <<FOLLOW
