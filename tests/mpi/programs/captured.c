@@ -5,7 +5,8 @@
  *
  * Files in the directory CONTROL steer it: `end` ends it, and rank 1 refuses attempts while `again`
  * or `never` exists, asks for all memory while `huge` does, and fails to sync while `unsynced`
- * does. With `plain` it has no captured state. It appends what happens to CONTROL/log. */
+ * does. With `plain` it has no captured state, and with `together` rank 0 waits for rank 1 in
+ * `begin`. It appends what happens to CONTROL/log. */
 #include "process/snapshot/captured.h"
 #include "base/parse.h"
 #include "os/memory/available.h"
@@ -78,6 +79,20 @@ static long page_faults(void)
     return getrusage(RUSAGE_THREAD, &usage) == 0 ? usage.ru_minflt : 0;
 }
 
+/* Rank 1 must begin without rank 0's marker, which leaves only after rank 0 has captured. */
+static void meet(const job *j)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    (void)cairn_path_format(path, NULL, "%s/begun-%" PRIu64, j->control, j->saved[0]);
+    if (j->rank == 1) {
+        (void)close(open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0666));
+    }
+    while (j->rank == 0 && exists(j, "together") && access(path, F_OK) != 0) {
+        cairn_sleep(0.005);
+    }
+}
+
 static cairn_status begin(void *context, uint64_t attempt)
 {
     job *j = context;
@@ -87,6 +102,7 @@ static cairn_status begin(void *context, uint64_t attempt)
     j->saved[0] = attempt;
     j->saved[1] = j->captures;
     j->words = NULL;
+    meet(j);
     if (is_told(j, "again") || is_told(j, "never")) {
         (void)dprintf(j->log, "%" PRIu32 " refused %" PRIu64 "\n", j->rank, attempt);
         return is_told(j, "never") ? CAIRN_E_STATE : CAIRN_E_AGAIN;

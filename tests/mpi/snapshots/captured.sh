@@ -47,6 +47,9 @@ stop_job() {
 
 start "a relaunch, page faults and pruning" -n 2 --interval 0.05 --keep 3
 await 2 '^1 pruned [2-9]'
+touch "$control/together"
+await_more 3 '^0 captured'
+rm "$control/together"
 kill_rank 1
 await 2 ' began [1-9]'
 await_more 3 '^1 captured'
