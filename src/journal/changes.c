@@ -147,7 +147,9 @@ static void note_change(jn_request *request, jn_target *target, jn_entry change,
         request->failure = journal->disk.files.look(&journal->disk, target->access, with_time, &target->state);
         request->failure = request->failure == 0 && target->state.inode != inode ? ESTALE : request->failure;
     }
-    running.is_counted = is_counted && jn_read_counters(&journal->caller, call->thread, &running.before);
+    running.before = journal->counters;
+    running.is_counted = is_counted && (journal->waiting == call->thread ||
+                                        jn_read_counters(&journal->caller, call->thread, &running.before));
     if (request->failure == 0) {
         request->failure = jn_note_change(&journal->recorder, target, change, &running.file);
     }

@@ -49,6 +49,8 @@ static bool finish(cairn_journal *journal, size_t index, bool has_returned)
     jn_counters now;
 
     if (call.is_counted && jn_read_counters(&journal->caller, call.thread, &now)) {
+        journal->waiting = has_returned ? call.thread : journal->waiting;
+        journal->counters = has_returned ? now : journal->counters;
         const bool is_whole = now.calls == call.before.calls + 1 && now.bytes - call.before.bytes == call.bytes;
 
         outcome = is_whole ? JN_SUCCEEDED : JN_FELL_SHORT;
@@ -73,6 +75,7 @@ static bool finish(cairn_journal *journal, size_t index, bool has_returned)
 
 void jn_thread_has_returned(cairn_journal *journal, pid_t thread)
 {
+    journal->waiting = 0;
     for (size_t i = 0; i < journal->running_count;) {
         i += journal->running[i].thread != thread || !finish(journal, i, true);
     }

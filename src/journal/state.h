@@ -65,6 +65,8 @@ struct cairn_journal {
     int wake; /* an eventfd */
     jn_channel channel;
     jn_caller_cache caller;
+    pid_t waiting; /* the thread whose call is being recorded, if these are its counters */
+    jn_counters counters;
     jn_call *held;
     size_t held_count, held_capacity;
     jn_running *running;

@@ -42,7 +42,9 @@ static void leave(spot *at)
 
 static spot reach(const char *path)
 {
-    spot at = {AT_FDCWD, path};
+    spot at = {path[0] == '/' ? AT_FDCWD : -1, path};
+
+    errno = EINVAL;
 
     while (at.directory != -1 && strlen(at.rest) >= CAIRN_PATH_BYTES) {
         char part[CAIRN_PATH_BYTES];
