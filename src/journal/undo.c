@@ -243,6 +243,10 @@ static cairn_status check(undo *u)
         describe(u, &u->plan.fault, text, sizeof text);
         warn(u, text, "files are rolled back all the same, and what is in the way is renamed to NAME.cairn-aside-*");
     }
+    if (u->plan.assumed.count > 0) {
+        describe(u, &u->plan.assumed, text, sizeof text);
+        warn(u, text, "its time is that of the failure of a host, so it is taken for the job's, and is rolled back");
+    }
     if (u->plan.skipped.count > 0) {
         describe(u, &u->plan.skipped, text, sizeof text);
         warn(u, text, "what the job has created there after the snapshot is not removed");

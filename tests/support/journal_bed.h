@@ -307,10 +307,11 @@ static inline bool bed_refuses(cairn_journal_position position, cairn_status sta
 {
     bed_kill();
     char *before = bed_picture();
-    const bool is_refused = (bed_undo(position) == status) & bed_contains(bed.error.text, part) & bed_shows(before);
+    const bool is_refused = bed_undo(position) == status;
+    const bool is_right = bed_contains(bed.error.text, part) && bed_shows(before);
 
     free(before);
-    return is_refused;
+    return is_refused && is_right;
 }
 
 /* Runs a job in a process of its own, and kills it and its program with SIGKILL when `job` has returned. */

@@ -200,4 +200,31 @@ static void fence(void)
     fence_on("other");
 }
 
-UNIT_MAIN("journal_hosts", {"a full disk", full_disk}, {"the hosts' own disks", own_disks}, {"the fence", fence})
+static void write_and_vanish(void)
+{
+    bed_open();
+    bed_resume(START);
+    SHELL("echo one >>log; echo two >>log");
+}
+
+/* The host has written more to the file than to its journal, and a sector of that is zeros. */
+static void lost_host(void)
+{
+    bed_begin(0, "echo first >log");
+    char *picture = bed_picture();
+
+    CU_ASSERT_EQUAL(cairn_child_wait(start("lost", write_and_vanish)), 0);
+    if (bed_system("ls $JOURNAL | grep -q segment") == 0) {
+        bed_open();
+        USER("{ head -c 512 /dev/zero; seq 100; } >>$JOURNAL/segment-1-0-0; echo three >>log; touch -d '+5 min' log");
+        CU_ASSERT_TRUE(bed_refuses(START, CAIRN_E_MISMATCH, "work/log has another size"));
+        USER("touch log");
+        CU_ASSERT_TRUE(bed_undo(START) == CAIRN_OK && bed_shows(picture));
+        CU_ASSERT_TRUE(bed_contains(bed.warning, "work/log is not as the journal last saw it"));
+    }
+    free(picture);
+    bed_end();
+}
+
+UNIT_MAIN("journal_hosts", {"a lost host", lost_host}, {"a full disk", full_disk}, {"the hosts' own disks", own_disks},
+          {"the fence", fence})

@@ -335,9 +335,9 @@ void jn_plan_free(jn_plan *plan)
         free(plan->nodes[i].path);
         free(plan->nodes[i].pieces);
     }
-    void *const blocks[] = {plan->items,         plan->slots,           plan->nodes,       plan->by_id.cells,
-                            plan->by_name.cells, plan->by_volume.cells, plan->order,       plan->buffer,
-                            plan->payload,       plan->fault.path,      plan->skipped.path};
+    void *const blocks[] = {plan->items,         plan->slots,           plan->nodes,        plan->by_id.cells,
+                            plan->by_name.cells, plan->by_volume.cells, plan->order,        plan->buffer,
+                            plan->payload,       plan->fault.path,      plan->skipped.path, plan->assumed.path};
     for (size_t i = 0; i < CAIRN_COUNT_OF(blocks); i++) {
         free(blocks[i]);
     }

@@ -89,7 +89,7 @@ typedef struct jn_node {
     int64_t lost_until;
 
     /* What becomes of it. */
-    bool survives, is_foreign;
+    bool survives, is_foreign, is_assumed;
     bool has_size;
     uint64_t size;
     int64_t mtime;
@@ -119,6 +119,7 @@ typedef struct jn_plan {
 
     jn_fault fault;   /* why a call has failed */
     jn_fault skipped; /* files that the job has created on hosts that take no part */
+    jn_fault assumed; /* differences that are put down to a lost host */
     jn_item *items;
     jn_slot *slots;
     jn_node *nodes;

@@ -259,6 +259,8 @@ static bool check_node(jn_plan *plan, uint32_t index)
     }
     if (why != NULL) {
         jn_blame(plan, index, why);
+    } else if (node->is_assumed) {
+        report(plan, &plan->assumed, index, "is not as the journal last saw it", jn_node_path(plan, index));
     }
     return true;
 }

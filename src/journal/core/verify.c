@@ -221,6 +221,7 @@ bool jn_verify(jn_plan *plan, uint32_t index, const char **why)
     const bool is_lost = node->state.mtime <= r.open_until ||
                          (node->state.mtime <= r.lost_until && (!r.is_too_long || (r.flags & JN_MIXED) != 0));
 
+    plan->nodes[index].is_assumed = found != NULL && !is_fresh && is_lost;
     *why = *why != NULL || is_fresh || is_lost ? *why : found;
     free(r.items);
     free(r.path);

@@ -67,9 +67,9 @@ void jn_channel_close(jn_channel *channel)
     end_tracer(channel);
 }
 
-static int greet(int socket, step said, int error, int fd)
+static int greet(int socket, step which, int error, int fd)
 {
-    greeting message = {said, (int32_t)syscall(SYS_getpid), error};
+    greeting message = {(int32_t)which, (int32_t)syscall(SYS_getpid), error};
     one_descriptor control = {
         .header = {.cmsg_len = CMSG_LEN(sizeof fd), .cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS}};
     const struct msghdr header = {.msg_iov = &(struct iovec){&message, sizeof message},

@@ -152,11 +152,9 @@ static int walk_path(walk *w, bool follows, const char **name)
         target[bytes > 0 ? bytes : 0] = '\0';
         if (!is_link && is_last && !is_dots) {
             *name = component;
-        } else if (!is_link || fstatfs(w->fd, &about) != 0) {
-            failure = enter(w, component);
-        } else if (about.f_type != PROC_TYPE) {
+        } else if (is_link && fstatfs(w->fd, &about) == 0 && about.f_type != PROC_TYPE) {
             failure = bytes < 0 ? ENOENT : redirect(w, target);
-        } else if (strcmp(component, "self") == 0 || strcmp(component, "thread-self") == 0) {
+        } else if (is_link && (strcmp(component, "self") == 0 || strcmp(component, "thread-self") == 0)) {
             (void)snprintf(target, sizeof target, "%d", w->thread);
             failure = redirect(w, target);
         } else {

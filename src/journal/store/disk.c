@@ -252,14 +252,15 @@ static int set_mode(void *context, const char *path, uint32_t mode)
     return at.directory == -1 ? errno : result_of(fchmodat(at.directory, at.rest, mode, 0));
 }
 
-/* Data that is written later would set the time again, on a network file system. */
+/* The file is closed first: NFS writes it then, which sets the time, and may fail. */
 static int set_time(void *context, const char *path, int64_t mtime)
 {
     jn_disk *disk = context;
     const int64_t rest = ((mtime % NS) + NS) % NS;
     const struct timespec times[] = {{.tv_nsec = UTIME_OMIT}, {(mtime / NS) - (mtime % NS < 0), rest}};
-    const int failure = disk->fd >= 0 && disk->is_writable ? result_of(fdatasync(disk->fd)) : 0;
+    const int failure = disk->fd >= 0 ? result_of(close(disk->fd)) : 0;
 
+    disk->fd = -1;
     jn_disk_forget(disk);
     SPOT(at, path);
     if (failure != 0 || at.directory == -1) {

@@ -74,6 +74,7 @@ typedef struct jn_writer {
     uint64_t end;
     int failure;                  /* the errno of a failed write */
     bool is_named, has_kept;      /* the file's name is durable; the directory of links is */
+    bool is_dirty;                /* something was written since the last sync */
     bool is_broken;               /* entries are dropped */
     double synced_at, checked_at; /* by cairn_monotonic; 0: never */
     char kept[CAIRN_PATH_BYTES];

@@ -77,6 +77,7 @@ static uint64_t put(void *context, const jn_entry *entry, const void *payload, u
         place = writer->end;
         writer->end += jn_record_bytes(entry);
     }
+    writer->is_dirty = true;
     if (!writer->is_broken) {
         record.check = jn_record_check(&record, place);
         create(writer);
@@ -95,6 +96,7 @@ static void sync_file(jn_writer *writer)
         writer->failure = jn_sync_path(writer->directory);
         writer->is_named = true;
     }
+    writer->is_dirty = false;
     writer->synced_at = cairn_monotonic();
     writer->header.durable = writer->end;
     write_header(writer);
@@ -104,8 +106,8 @@ static int commit(void *context, bool sync)
 {
     jn_writer *writer = context;
 
-    if (!writer->is_broken &&
-        (sync || writer->synced_at == 0 || cairn_monotonic() - writer->synced_at > JN_LEASE / 1e9)) {
+    if (!writer->is_broken && ((sync && writer->is_dirty) || writer->synced_at == 0 ||
+                               cairn_monotonic() - writer->synced_at > JN_LEASE / 1e9)) {
         sync_file(writer);
     }
     const double now = cairn_monotonic();
@@ -208,6 +210,7 @@ int jn_writer_mark(jn_writer *writer, uint32_t flags)
 {
     create(writer);
     writer->header.flags |= flags;
+    writer->is_dirty = true;
     write_header(writer);
     writer->checked_at = 0;
     return commit(writer, true);
@@ -237,7 +240,9 @@ int jn_writer_break(jn_writer *writer, const char *reason)
 void jn_writer_end(jn_writer *writer)
 {
     if (writer != NULL && writer->fd >= 0) {
-        sync_file(writer);
+        if (writer->is_dirty) {
+            sync_file(writer);
+        }
         writer->header.flags |= JN_ENDED;
         write_header(writer);
         cairn_close(&writer->fd);

@@ -96,11 +96,11 @@ void source_lose(source *s)
 
 void source_remove(source *s)
 {
-    const size_t length = strlen(s->kept + 1);
+    char prefix[NAME_BYTES + 1];
+    const size_t length = (size_t)snprintf(prefix, sizeof prefix, "%s/", s->kept + 1);
 
     for (const name *at = the.fs.names; at < the.fs.names + the.fs.name_count; at++) {
-        if (at->node != 0 && at->parent == ROOT && strncmp(at->text, s->kept + 1, length) == 0 &&
-            at->text[length] == '/') {
+        if (at->node != 0 && at->parent == ROOT && strncmp(at->text, prefix, length) == 0) {
             (void)fs_remove(ROOT, at->text);
         }
     }
