@@ -15,6 +15,11 @@ bench_channel() {
     row 'message rate, 8 B, 64 in flight' /s '>=0.7' cairn:rate raw:rate
 }
 
+# The samples that a program has printed, and the time of the main loop of LAMMPS.
+loop_times() {
+    sed -En '/^SAMPLE/p; s/^Loop time of ([0-9.e-]+) on .*/SAMPLE\tLAMMPS\t\1/p' "$work/out"
+}
+
 # Runs the command in ${program[@]} on $ranks ranks, over libcairnmpi (cairn) or not (plain).
 program_round() {
     local preload=()
@@ -25,7 +30,7 @@ program_round() {
         sed -n 's/^HPL_time=/SAMPLE\tHPL\t/p' "$work/hpccoutf.txt"
         rm "$work/hpccoutf.txt"
     fi
-    sed -En '/^SAMPLE/p; s/^Loop time of ([0-9.e-]+) on .*/SAMPLE\tLAMMPS\t\1/p' "$work/out"
+    loop_times
 }
 
 # program_row GOAL NAME [DETAIL]
@@ -46,8 +51,8 @@ hpl_row() {
     program_row '<=1.15' HPL '1000 unknowns'
 }
 
-lammps_row() {
-    command -v lmp >/dev/null || { not_measured "LAMMPS, $ranks ranks" 'no lmp' && return; }
+# write_melt STEPS: an input of LAMMPS with 32,000 atoms.
+write_melt() {
     cat >"$work/melt.in" <<TEXT
 units lj
 lattice fcc 0.8442
@@ -61,8 +66,13 @@ pair_coeff 1 1 1.0 1.0 2.5
 neighbor 0.3 bin
 neigh_modify delay 0 every 20 check no
 fix 1 all nve
-run 60
+run $1
 TEXT
+}
+
+lammps_row() {
+    command -v lmp >/dev/null || { not_measured "LAMMPS, $ranks ranks" 'no lmp' && return; }
+    write_melt 60
     measure_program lmp -log none -in "$work/melt.in"
     program_row '<=1.05' LAMMPS '32,000 atoms'
 }
