@@ -188,9 +188,10 @@ static bool open_terminal(connection *c)
     }
     modes.c_oflag &= ~(tcflag_t)OPOST;
     c->ours = posix_openpt(O_RDWR | O_NOCTTY | O_NONBLOCK | O_CLOEXEC);
-    if (c->ours < 0 || unlockpt(c->ours) != 0 ||
-        (c->theirs = ioctl(c->ours, TIOCGPTPEER, O_RDWR | O_NOCTTY | O_CLOEXEC)) < 0 ||
-        tcsetattr(c->theirs, TCSANOW, &modes) != 0) {
+    /* If the peer were opened with O_CLOEXEC, /proc would show that flag for the program's copies
+     * too, and a restore would set it. */
+    if (c->ours < 0 || unlockpt(c->ours) != 0 || (c->theirs = ioctl(c->ours, TIOCGPTPEER, O_RDWR | O_NOCTTY)) < 0 ||
+        fcntl(c->theirs, F_SETFD, FD_CLOEXEC) != 0 || tcsetattr(c->theirs, TCSANOW, &modes) != 0) {
         disconnect(c); /* mpirun also takes a pipe when the terminals run out */
     }
     return c->ours >= 0;
