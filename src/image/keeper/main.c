@@ -20,6 +20,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+/* Between two looks at the owner. */
+#define RUNNING_MS   1000
+#define SUSPENDED_MS 50
+
 /* A byte that does not fit is not missed, because the socket is readable then. */
 static void notify_owner(void)
 {
@@ -91,13 +95,30 @@ static void reap(cairn_control *control)
     }
 }
 
+/* mpirun suspends a job by SIGSTOP to each rank's process group, which the program is not in. Returns
+ * whether the program is suspended now. */
+static bool follow_owner(const cairn_control *control, bool is_suspended)
+{
+    cairn_proc_stat owner;
+    const bool is_stopped =
+        cairn_proc_read_stat(control->owner, control->owner, &owner) == CAIRN_OK && owner.state == 'T';
+
+    if (is_stopped != is_suspended && control->program > 0) {
+        (void)kill(-control->program, is_stopped ? SIGSTOP : SIGCONT);
+    }
+    return is_stopped;
+}
+
 static void serve(cairn_control *control, int signals)
 {
     struct pollfd events[] = {{.fd = CAIRN_KEEPER_SOCKET, .events = POLLIN}, {.fd = signals, .events = POLLIN}};
     struct signalfd_siginfo signal;
     uint32_t deaths = 0;
+    bool is_suspended = false;
 
-    while ((poll(events, 2, -1) >= 0 || errno == EINTR) && events[0].revents == 0) {
+    while ((poll(events, 2, is_suspended ? SUSPENDED_MS : RUNNING_MS) >= 0 || errno == EINTR) &&
+           events[0].revents == 0) {
+        is_suspended = follow_owner(control, is_suspended);
         (void)!read(signals, &signal, sizeof signal);
         reap(control);
         if (deaths != control->deaths.count) {
