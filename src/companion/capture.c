@@ -11,7 +11,8 @@
 #include <string.h>
 
 /* An image has the code of its release's preloaded libraries, which share memory with the companion.
- * So this number changes with the layout of any such memory or state, and only an equal one loads. */
+ * So only a snapshot with an equal number loads. It changes with any state of this directory; the
+ * relay and the image have numbers of their own for the memory. */
 #ifndef LAYOUT_VERSION /* a test builds another */
 #define LAYOUT_VERSION 1
 #endif

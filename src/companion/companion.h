@@ -105,8 +105,9 @@ typedef struct companion {
     program program;
 
     saved_program saved;
-    uint64_t snapshot; /* that is loaded; 0: none */
-    const void *image; /* in it */
+    uint64_t committed_age_ms; /* in the newest snapshot that is known to be committed */
+    uint64_t snapshot;         /* that is loaded; 0: none */
+    const void *image;         /* in it */
     size_t image_bytes;
     cairn_error refusal; /* why it cannot be loaded */
 

@@ -1,6 +1,6 @@
 /* A crash may come from a failing host, so the first one is treated as a death. A crash of the
  * program's own comes again after the rollback, at about the same age. So a second crash with the
- * same signal ends the run, unless a snapshot was recorded in between that is well past the first.
+ * same signal ends the run, unless a snapshot was committed in between that is well past the first.
  * The ranks may differ: where all crash, any may be first.
  *
  * RUNDIR_CRASH holds the last one, as a line:
@@ -30,7 +30,7 @@ typedef struct crash {
 bool crash_is_signal(int signal)
 {
     return signal != SIGKILL && signal != SIGTERM && signal != SIGINT && signal != SIGHUP && signal != SIGQUIT &&
-           signal != SIGUSR1 && signal != SIGUSR2 && signal != SIGSTOP && signal != SIGXCPU;
+           signal != SIGUSR1 && signal != SIGUSR2 && signal != SIGSTOP;
 }
 
 static bool read_crash(const char *path, crash *out)
@@ -54,11 +54,11 @@ bool crash_repeats(const companion *c)
     crash last;
 
     (void)cairn_rundir_of_run(path, p->dir, p->run, RUNDIR_CRASH, NULL);
-    if (read_crash(path, &last) && last.signal == (uint32_t)c->program.signal && c->saved.age_ms <= last.until_ms) {
+    if (read_crash(path, &last) && last.signal == (uint32_t)c->program.signal && c->committed_age_ms <= last.until_ms) {
         return last.launch != p->launch || last.incarnation != c->incarnation;
     }
-    /* The way from the last cut to the crash may take twice as long the next time. */
-    const uint64_t until = age + (age > c->saved.age_ms ? age - c->saved.age_ms : 0) + MARGIN_MS;
+    /* The way from the snapshot to the crash may take twice as long the next time. */
+    const uint64_t until = age + (age > c->committed_age_ms ? age - c->committed_age_ms : 0) + MARGIN_MS;
     (void)snprintf(line, sizeof line, PREFIX "%" PRIu32 " incarnation %" PRIu32 " signal %d until %" PRIu64 "\n",
                    p->launch, c->incarnation, c->program.signal, until);
     (void)cairn_replace_file(path, line, strlen(line), NULL); /* without it, --restarts is the limit */

@@ -89,6 +89,7 @@ cairn_status program_launch(companion *c, cairn_error *error)
     program *const own = &c->program;
     cairn_tree_options options = options_of(c);
 
+    c->committed_age_ms = c->saved.age_ms;
     own->state = c->saved.state;
     own->has_exited = own->state != PROGRAM_RUNS;
     own->child_signal = 0;

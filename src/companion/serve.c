@@ -208,6 +208,16 @@ static void end_on_failure(companion *c)
     ending_declare(c, &c->program.failure);
 }
 
+static void note_commit(companion *c)
+{
+    cairn_snapshot_stats stats;
+
+    cairn_snapshot_get_stats(c->process, &stats);
+    if (stats.last == c->saved.position.attempt) {
+        c->committed_age_ms = c->saved.age_ms;
+    }
+}
+
 static cairn_status act_on_program(loop *l)
 {
     companion *const c = l->c;
@@ -217,6 +227,7 @@ static cairn_status act_on_program(loop *l)
     case PROGRAM_DONE_WITHOUT_MPI:
         return finish_program(l);
     case PROGRAM_KILLED:
+        note_commit(c);
         ending_die(c);
         break;
     case PROGRAM_FAILED:
@@ -239,6 +250,7 @@ static cairn_status tick(loop *l)
         program_sample(c);
     }
     (void)program_observe(c);
+    note_commit(c);
     obstacles_review(c);
     const cairn_status status = c->program.state == PROGRAM_KILLED ? CAIRN_OK : tell_warning(c);
     if (status != CAIRN_OK || l->has_told_mpi || l->phase == CAIRN_RELAY_NO_MPI) {

@@ -69,6 +69,18 @@ kill -STOP "$(program_of 2)" && await_recoveries 2
 expect_text "$err" 'rank 2: the program is frozen' "$what"
 expect_completion
 
+afresh "crashes at different places, on one rank"
+begin_transparent -n 1 --spares 3 --interval off -- sh -c 'ulimit -c 0 && exec "$@"' sh "${steps[@]}"
+reach 1 && take_snapshot
+kill -SEGV "$(program_of 0)" && await_recoveries 1
+reach 2 && kill -BUS "$(program_of 0)" && await_recoveries 2
+reach 3 && nap $(($(sed 's/.* until //' "$dir"/transparent/*/crash) / 1000 + 1)) # the program gets older
+take_snapshot && reach 4 && kill -BUS "$(program_of 0)" && await_recoveries 3
+open_gates && finish
+expect_code 0 "$what"
+expect_count "$err" 'the program crashed' 3
+expect_count "$out" '^phase' "$phases"
+
 afresh "--kill"
 begin_transparent -n 3 --interval 0.2 --kill 1@1 -- "${steps[@]}"
 reach 2 && await_recoveries 1

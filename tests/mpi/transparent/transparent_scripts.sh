@@ -22,9 +22,10 @@ run_transparent -n 2 --interval off -- bash -c '"$@"; exit 0' bash "${steps[@]}"
 expect_code 134 "$what"
 expect_count "$err" '^cairn: run: rank 1 crashed \(signal 6, .* at the same place' 1
 
-afresh "a script that survives a tool's crash, and leaves a child to write its last line"
+afresh "a script that survives a tool's crash, kills others, and leaves a child to write its last line"
 has_exited() { [ -z "$1" ] || is_dead "$1"; }
 begin_transparent -n 1 --interval off -- bash -c 'ulimit -c 0; bash -c "kill -SEGV \$\$"
+    timeout -s KILL 0.01 sleep 100; sleep 100 & kill $!; wait
     (until [ -e "$1/1" ]; do sleep 0.02; done; echo late) &
     echo "phase 1:"' bash "$gates"
 reach 1 && await "the end of the script" has_exited "$(program_of 0)"
@@ -71,6 +72,9 @@ begin_transparent "${command[@]}"
 reach 3
 before=$(newest_snapshot)
 kill -USR1 "$(mpirun_of "$pid")" && await "a snapshot" has_snapshot_above "$before"
+is_stopped() { grep -q '^State:.T' "/proc/$1/status"; }
+kill -TSTP "$(mpirun_of "$pid")" && await "a suspended program" is_stopped "$(program_of 1)"
+kill -CONT "$(mpirun_of "$pid")"
 expect_completion
 expect_count "$err" '; restart ' 0
 report
