@@ -195,6 +195,7 @@ int main(int argc, char **argv)
 {
     /* Static, since Cairn's threads outlive this frame. */
     static companion c = {.warning_mutex = PTHREAD_MUTEX_INITIALIZER, .files_mutex = PTHREAD_MUTEX_INITIALIZER};
+    cairn_process *process = NULL;
     cairn_error error;
 
     if (argc < 2 || !cairn_config_is_set(CONFIG_RUN) || !cairn_config_is_set(CONFIG_DIR)) {
@@ -211,10 +212,11 @@ int main(int argc, char **argv)
     }
     argc--; /* snapshots and traces name the program */
     argv++;
-    const cairn_status status = cairn_init(&c.process, &argc, &argv);
+    const cairn_status status = cairn_init(&process, &argc, &argv);
     if (status != CAIRN_OK) {
         return cairn_exit_code(status);
     }
+    c.process = process;
     cairn_enter(c.process);
     c.rank = cairn_id(c.process);
     c.count = cairn_count(c.process);
