@@ -333,9 +333,11 @@ cairn_status cairn_output_open(cairn_output **out, const char *directory, uint32
     (void)cairn_path_format(o->directory, NULL, "%s", directory);
     (void)cairn_rundir_child(o->shown_path, directory, RUNDIR_SHOWN, 0, NULL);
 
-    cairn_status status = o->ranks == NULL || o->queue == NULL
-                              ? cairn_fail(error, CAIRN_E_NOMEM, "no memory for the output of %u ranks", ranks)
-                              : cairn_format_claim_directory(directory, CAIRN_OUTPUT_FORMAT, error);
+    if (o->ranks == NULL || o->queue == NULL) {
+        cairn_output_close(o);
+        return cairn_fail(error, CAIRN_E_NOMEM, "no memory for the output of %u ranks", ranks);
+    }
+    cairn_status status = cairn_format_claim_directory(directory, CAIRN_OUTPUT_FORMAT, error);
     status = status == CAIRN_OK ? load_readers(o, error) : status;
     if (status != CAIRN_OK) {
         cairn_output_close(o);

@@ -144,7 +144,7 @@ static cairn_status show_all(cairn_output *output, cairn_control *control, cairn
 
 cairn_verdict cairn_transparent_show_rest(cairn_output *output, cairn_control *control, cairn_verdict verdict)
 {
-    const bool has_ended = verdict.outcome == CAIRN_OUTCOME_DONE || verdict.outcome == CAIRN_OUTCOME_ENDED;
+    const bool has_ended = verdict.outcome == CAIRN_OUTCOME_DONE || verdict.is_own;
     cairn_error error;
     /* Complete lines come first, so that none is appended to another rank's incomplete one. */
     cairn_status status =

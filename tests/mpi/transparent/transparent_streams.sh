@@ -6,7 +6,7 @@ in_memory=yes
 # shellcheck source=tests/mpi/transparent/common.sh
 . "$(dirname "$0")/common.sh"
 program=$(reachable "$tools/plain_streams")
-all=$room/all # the output of all starts of a run
+joined=$room/joined # the output of all starts of a run
 
 at_gate() {
     await_text "$err" "^at $1\$" "${2:-1}"
@@ -53,17 +53,17 @@ touch "$work/2"
 await_text "$out" ' line 900 ' 3
 take_snapshot # cairn run has handled a signal, so it has recorded what it has shown
 kill_job
-cp "$out" "$all"
+cp "$out" "$joined"
 expect_no_text "$err" 'warning' "repeated lines that differ in their times"
 rm -r "$dir/snapshots/$(committed "$dir")"/process-000001.h5 # so the run resumes from the older one
 touch "$work/3"
 run_transparent "${command[@]}"
 expect_code 0 "the resumed run"
 expect_text "$err" '^at 2$' "the resumed run repeats work"
-cat "$out" >>"$all"
-expect_lines "$all" 3 1200 "what was shown"
-cat "$dir"/transparent/*/output/rank-* >"$all"
-expect_lines "$all" 3 1200 "the files in DIR"
+cat "$out" >>"$joined"
+expect_lines "$joined" 3 1200 "what was shown"
+cat "$dir"/transparent/*/output/rank-* >"$joined"
+expect_lines "$joined" 3 1200 "the files in DIR"
 
 echo "- binary output and incomplete lines, through a stop and a relaunch"
 fresh
@@ -74,7 +74,7 @@ rm "$work"/{1,2}
 begin_transparent "${command[@]}"
 at_gate 1
 stop_run
-cp "$out" "$all"
+cp "$out" "$joined"
 touch "$work/1"
 begin_transparent "${command[@]}"
 at_gate 2
@@ -83,7 +83,7 @@ touch "$work/2"
 finish
 expect_code 0 "binary output"
 expect_deaths 1 "binary output"
-cat "$all" "$out" | cmp -s - "$room/expected" || fail "binary output differs from that under mpirun"
+cat "$joined" "$out" | cmp -s - "$room/expected" || fail "binary output differs from that under mpirun"
 
 echo "- nothing is lost at an abort, and a failed run shows its message again"
 fresh
@@ -108,7 +108,7 @@ kill_program 1
 await_text "$err" 'restarted from snapshot'
 kill -STOP "$pid" # so that the pipe is empty when it is closed
 await "cairn run to be suspended" grep -q '^State:.T' "/proc/$pid/status"
-dd iflag=nonblock bs=1M status=none <&"$reader" >"$all" 2>/dev/null
+dd iflag=nonblock bs=1M status=none <&"$reader" >"$joined" 2>/dev/null
 exec {reader}<&-
 kill -CONT "$pid"
 finish
@@ -117,8 +117,8 @@ expect_text "$err" 'standard output: Broken pipe' "a reader that is gone"
 touch "$work/1"
 run_transparent "${command[@]}"
 expect_code 0 "the run after a reader that is gone"
-cat "$out" >>"$all"
-expect_lines "$all" 2 5010 "a reader that is gone"
+cat "$out" >>"$joined"
+expect_lines "$joined" 2 5010 "a reader that is gone"
 
 echo "- input keeps its position; a resumed run needs the same input or none"
 fresh
@@ -132,7 +132,7 @@ at_gate 2
 kill_program 0
 at_gate 2 2
 stop_run
-cp "$out" "$all"
+cp "$out" "$joined"
 seq 5 >"$room/other"
 input=$room/other run_transparent "${command[@]}"
 expect_code 2 "other input"
@@ -147,7 +147,7 @@ stop_run
 touch "$work/2"
 run_transparent "${command[@]}"
 expect_code 0 "a resumed run without input"
-cat "$all" "$out" | cmp -s - "$room/input" || fail "the program has not read its input once"
+cat "$joined" "$out" | cmp -s - "$room/input" || fail "the program has not read its input once"
 
 if small_disk 4M; then
     echo "- a full DIR"

@@ -1,0 +1,57 @@
+#!/usr/bin/env bash
+# What 0.2.0 stored for --transparent is still read. The sample is the DIR of a one-rank run that was
+# killed once and then stopped. Its program has read a line of input, printed it and "incomplete",
+# and keeps overwriting a file. The copies of the program and its libraries are left out, so a resumed
+# run reads everything else, and is then refused.
+in_memory=yes
+# shellcheck source=tests/mpi/common.sh
+. "$(dirname "$0")/../mpi/common.sh"
+[ -x "$build/libexec/cairn/cairn-companion" ] || skip "this build has no --transparent"
+cd "$room" || exit 1
+
+unpack() {
+    rm -rf transparent
+    zstd -dqc "$top/tests/released/transparent.tar.zst" | tar -x --no-same-owner || give_up "it cannot be unpacked"
+}
+resume() {
+    run "$cairn" run --transparent -n "${1:-1}" --dir transparent -- ./tiny
+}
+
+echo "- the parts, the journal and the lists of mapped files"
+unpack
+run "$cairn" list transparent
+expect_text "$out" ' yes' "cairn list"
+run "$cairn" verify transparent
+cat "$out" "$err" | grep -F "transparent/transparent" >faults
+expect_text faults 'the copy of a mapped file is missing' "cairn verify"
+! grep -v 'the copy of a mapped file is missing' faults || fail "cairn verify finds other faults"
+rm -r transparent/transparent/*/mapped
+run "$cairn" verify transparent
+expect_code 0 "cairn verify without the lists"
+
+echo "- run.json, the companion's states, the image, the input and the output"
+unpack
+resume 2
+expect_code 2 "another number of ranks"
+expect_text "$err" 'started with --transparent -n 1' "another number of ranks"
+resume
+expect_code 66 "resuming"
+# The processor is checked after the image has been read, and before the copies.
+expect_text "$err" 'cannot be resumed \(rank 0 on .*(copy|processor)' "resuming"
+expect_no_text "$err" 'newer Cairn|warning' "resuming"
+[ ! -s "$out" ] || show=$out fail "output was shown again"
+rm transparent/transparent/*/output/shown
+resume
+[ "$(cat "$out")" = first ] || show=$out fail "the output is not read"
+
+echo "- newer formats are refused"
+cp /bin/true tiny
+for file in run.json 'transparent/*/output/format'; do
+    unpack
+    # shellcheck disable=SC2086 # a pattern
+    sed -i 's/"format": 2/"format": 3/; s/^cairn output 1/cairn output 2/' transparent/$file
+    resume
+    expect_code 66 "a newer $file"
+    expect_text "$err" 'written by a newer Cairn' "a newer $file"
+done
+report
