@@ -174,7 +174,8 @@ static void rename_or_link(jn_request *request, bool links, const uint64_t a[sta
     }
 }
 
-/* Handlers of other signals end the program, or are installed by nearly every runtime just in case. */
+/* Handlers of other signals end the program, or are installed by nearly every runtime just in
+ * case. */
 static void install_handler(jn_request *request, int signal, uint64_t address)
 {
     const bool recurs = signal == SIGALRM || signal == SIGVTALRM || signal == SIGPROF || signal == SIGCHLD ||

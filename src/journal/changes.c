@@ -139,7 +139,8 @@ static void note_change(jn_request *request, jn_target *target, jn_entry change,
     }
     const jn_known *known = jn_knows(&journal->recorder, &target->state);
 
-    /* Other calls may just have been found to have returned. The time is needed only after a pause. */
+    /* Other calls may just have been found to have returned. The time is needed only after a
+     * pause. */
     if (known != NULL && (target->path != NULL || (known->last.flags & JN_SETTLED) != 0)) {
         const bool with_time = !known->is_remote;
         const uint64_t inode = target->state.inode;
@@ -251,7 +252,8 @@ static bool is_named(const jn_request *request, const jn_place *place)
     return place->path != NULL && jn_rolls_back(request->journal, place);
 }
 
-/* Spares the entries and syncs of calls that fail, as when Python tries to cache a module in /usr. */
+/* Spares the entries and syncs of calls that fail, as when Python tries to cache a module in
+ * /usr. */
 static bool is_writable(const char *path)
 {
     return path == NULL || access(path, W_OK) == 0 || (errno != EACCES && errno != EROFS);

@@ -46,7 +46,8 @@ cairn_status cairn_journal_open(cairn_journal **out, const cairn_journal_options
     return CAIRN_OK;
 }
 
-/* Records how the program has left its files, and hands them and the segment over to the next sync. */
+/* Records how the program has left its files, and hands them and the segment over to the next
+ * sync. */
 static bool retire_segment(cairn_journal *journal)
 {
     jn_recorder *recorder = &journal->recorder;
@@ -253,7 +254,8 @@ cairn_status cairn_journal_cut(cairn_journal *journal, uint64_t attempt, cairn_j
 }
 
 /* Only now do the files that other ranks write stand still too. A guard that cannot be taken leaves
- * its file unchecked until the rank changes it; one that cannot be written fails the next change. */
+ * its file unchecked until the rank changes it; one that cannot be written fails the next
+ * change. */
 void cairn_journal_release(cairn_journal *journal)
 {
     (void)pthread_mutex_lock(&journal->lock);

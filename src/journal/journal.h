@@ -41,14 +41,15 @@ cairn_status cairn_journal_open(cairn_journal **out, const cairn_journal_options
 void cairn_journal_close(cairn_journal *journal);
 
 /* Rolls the job's files back to a position. It is collective, and comes before every start or
- * restore of the program, the first one too, when this rank's earlier program is gone. Rank 0 undoes
- * shared files, and one rank of each host those on the host's own disks. If it is interrupted, the
- * next call completes it. Programs of ranks that were taken for dead can change no file afterwards.
+ * restore of the program, the first one too, when this rank's earlier program is gone. Rank 0
+ * undoes shared files, and one rank of each host those on the host's own disks. If it is
+ * interrupted, the next call completes it. Programs of ranks that were taken for dead can change no
+ * file afterwards.
  *
  * A failure of `maximum` is returned as it is. Otherwise all ranks return the same status, and the
- * error has a text only on the ranks that found the cause.
- * CAIRN_E_MISMATCH: something other than the job has changed a file, or the journal does not reach
- * back to the position. No file was touched, and the error says what the user can do. */
+ * error has a text only on the ranks that found the cause. CAIRN_E_MISMATCH: something other than
+ * the job has changed a file, or the journal does not reach back to the position. No file was
+ * touched, and the error says what the user can do. */
 cairn_status cairn_journal_undo(cairn_journal *journal, cairn_journal_position position, cairn_error *error);
 
 /* After cairn_journal_undo: prepares to record a new process and its descendants. That process must
@@ -59,8 +60,8 @@ int cairn_journal_attach(void *journal);
 /* The recorded processes are gone. Does nothing if the journal does not watch. */
 void cairn_journal_unwatch(cairn_journal *journal);
 
-/* The program is stopped for a snapshot. From now until cairn_journal_release, its calls that change
- * a file wait. CAIRN_E_STATE: its changes cannot be undone, and the error says why. */
+/* The program is stopped for a snapshot. From now until cairn_journal_release, its calls that
+ * change a file wait. CAIRN_E_STATE: its changes cannot be undone, and the error says why. */
 cairn_status cairn_journal_cut(cairn_journal *journal, uint64_t attempt, cairn_journal_position *position,
                                cairn_error *error);
 /* Thread-safe. Does nothing without a cut before it. */
@@ -73,9 +74,9 @@ cairn_status cairn_journal_sync(cairn_journal *journal, cairn_error *error);
  * all ranks. Thread-safe. */
 void cairn_journal_prune(cairn_journal *journal, uint64_t oldest_snapshot);
 
-/* Reads all entries that an undo to this position needs, of all ranks. It changes nothing, and the job
- * may be running. CAIRN_E_CORRUPT, CAIRN_E_VERSION: they cannot be read. CAIRN_E_MISMATCH: the journal
- * does not reach back to the position. */
+/* Reads all entries that an undo to this position needs, of all ranks. It changes nothing, and the
+ * job may be running. CAIRN_E_CORRUPT, CAIRN_E_VERSION: they cannot be read. CAIRN_E_MISMATCH: the
+ * journal does not reach back to the position. */
 cairn_status cairn_journal_verify(const char *directory, cairn_journal_position position, cairn_error *error);
 
 #endif

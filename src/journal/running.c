@@ -1,5 +1,5 @@
-/* The journal lets the kernel make a call, and is not told when it returns. It finds that out from the
- * thread's next call, or from /proc. */
+/* The journal lets the kernel make a call, and is not told when it returns. It finds that out from
+ * the thread's next call, or from /proc. */
 #include "base/array.h"
 #include "journal/state.h"
 

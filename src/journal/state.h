@@ -74,7 +74,8 @@ struct cairn_journal {
     char *data; /* JN_PAYLOAD_BYTES, for the digest of a write */
 };
 
-/* A call that is being decoded. The functions that take it do nothing once it has failed or must wait. */
+/* A call that is being decoded. The functions that take it do nothing once it has failed or must
+ * wait. */
 typedef struct jn_request {
     cairn_journal *journal;
     const jn_call *call;
@@ -103,9 +104,11 @@ typedef struct jn_data {
 bool jn_rolls_back(const cairn_journal *journal, const jn_place *place);
 /* Finds the file of a descriptor of the program. */
 int jn_find_open_file(cairn_journal *journal, const char *link, jn_place *place);
-/* With JN_POSITION the offset is the descriptor's. `data` may be NULL, and else gives the length. */
+/* With JN_POSITION the offset is the descriptor's. `data` may be NULL, and else gives the
+ * length. */
 void jn_change_descriptor(jn_request *request, int fd, jn_entry change, const jn_data *data);
-/* Sets the request's failure, unless the call itself fails for this reason. Returns `failure == 0`. */
+/* Sets the request's failure, unless the call itself fails for this reason. Returns `failure ==
+ * 0`. */
 bool jn_succeeds(jn_request *request, int failure);
 bool jn_find_place(jn_request *request, int directory, uint64_t address, int at_flags, jn_place *place);
 void jn_change_place(jn_request *request, const jn_place *place, jn_entry change);
@@ -121,7 +124,8 @@ void jn_decode(jn_request *request);
 
 /* serve.c */
 void *jn_serve(void *journal);
-/* Gives up rolling back to the last cut, and tells the user. False: not even that can be recorded. */
+/* Gives up rolling back to the last cut, and tells the user. False: not even that can be
+ * recorded. */
 bool jn_give_up(cairn_journal *journal, const char *reason);
 
 /* sources.c: the files that an undo to `position` reads. */
@@ -141,7 +145,8 @@ cairn_status jn_find_sources(jn_sources *sources, const uint64_t *boots, size_t 
 jn_name jn_name_of(const jn_source *source);
 cairn_status jn_read_source(const jn_sources *sources, size_t index, jn_each each, void *context, cairn_error *error);
 void jn_free_sources(jn_sources *sources);
-/* Removes the segments of generations before `generation`, with attempts from `first` to before `end`. */
+/* Removes the segments of generations before `generation`, with attempts from `first` to before
+ * `end`. */
 void jn_remove_segments(const char *directory, const jn_listing *listing, uint64_t generation, uint64_t first,
                         uint64_t end);
 

@@ -1,6 +1,6 @@
-/* The undo, on all ranks together. Rank 0 fences the earlier writers, and undoes the shared files and
- * those of its own host. If other hosts have files on their own disks, the lowest rank of each takes
- * part, and all check before any touches a file. */
+/* The undo, on all ranks together. Rank 0 fences the earlier writers, and undoes the shared files
+ * and those of its own host. If other hosts have files on their own disks, the lowest rank of each
+ * takes part, and all check before any touches a file. */
 #include "base/fail.h"
 #include "base/text.h"
 #include "journal/state.h"

@@ -1,6 +1,6 @@
-/* An undo over any entries that pass their checksums, on a file system that answers anything: never a
- * fault, never a hang, and no path that leaves its mount point. tests/unit/test_journal_undo.c flips
- * the bits of a real segment.
+/* An undo over any entries that pass their checksums, on a file system that answers anything: never
+ * a fault, never a hang, and no path that leaves its mount point. tests/unit/test_journal_undo.c
+ * flips the bits of a real segment.
  *
  * The input is a byte that decides the file system's answers, and entries of ten bytes each. */
 #include "base/checksum.h"

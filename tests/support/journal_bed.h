@@ -1,6 +1,6 @@
-/* For tests of the file journal on real processes. The test stands for a rank's companion. Its program
- * is a child under the journal's filter, which runs functions and shell commands on request. All of it
- * runs as an ordinary user, in a working directory of its own. */
+/* For tests of the file journal on real processes. The test stands for a rank's companion. Its
+ * program is a child under the journal's filter, which runs functions and shell commands on
+ * request. All of it runs as an ordinary user, in a working directory of its own. */
 #ifndef CAIRN_TESTS_SUPPORT_JOURNAL_BED_H
 #define CAIRN_TESTS_SUPPORT_JOURNAL_BED_H
 
@@ -126,7 +126,8 @@ static inline void bed_begin(unsigned flags, const char *setup)
     bed_open();
 }
 
-/* Makes the calls with this number fail in this process and its children, if an argument has these bits. */
+/* Makes the calls with this number fail in this process and its children, if an argument has these
+ * bits. */
 static inline void bed_forbid(uint32_t call, uint32_t argument, uint32_t bits, uint32_t error)
 {
     struct sock_filter rules[] = {
@@ -314,7 +315,8 @@ static inline bool bed_refuses(cairn_journal_position position, cairn_status sta
     return is_refused && is_right;
 }
 
-/* Runs a job in a process of its own, and kills it and its program with SIGKILL when `job` has returned. */
+/* Runs a job in a process of its own, and kills it and its program with SIGKILL when `job` has
+ * returned. */
 static inline void bed_kill_job(void (*job)(void))
 {
     bed_close();

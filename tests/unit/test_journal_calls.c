@@ -1,5 +1,5 @@
-/* Every kind of call that changes a file is undone: through the listener and through the tracer, with
- * removed files kept by hard links and by copies. */
+/* Every kind of call that changes a file is undone: through the listener and through the tracer,
+ * with removed files kept by hard links and by copies. */
 #include "support/journal_bed.h"
 
 #include <linux/aio_abi.h>

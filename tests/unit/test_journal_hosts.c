@@ -1,5 +1,6 @@
-/* The journal on several hosts, and on a full disk. A host is a process with its own name and its own
- * disk, in a user namespace. Where the kernel allows none, only the fence on one host is tested. */
+/* The journal on several hosts, and on a full disk. A host is a process with its own name and its
+ * own disk, in a user namespace. Where the kernel allows none, only the fence on one host is
+ * tested. */
 #include "support/journal_bed.h"
 
 #include <sched.h>
@@ -68,7 +69,8 @@ static void fill_the_disk(void)
     bed_resume(second);
     CU_ASSERT_TRUE(bed_shows(picture));
 
-    /* Without an inode the journal cannot even say that it is incomplete, so the change is not made. */
+    /* Without an inode the journal cannot even say that it is incomplete, so the change is not
+     * made. */
     MUST(mount("none", bed.directory, NULL, MS_REMOUNT, "nr_inodes=40") == 0);
     USER("i=0; while touch $JOURNAL/filler$i 2>/dev/null; do i=$((i + 1)); done");
     SHELL("! sh -c 'echo more >>large' 2>/dev/null");

@@ -86,7 +86,8 @@ static bool set_mode(jn_plan *plan, uint32_t index, uint32_t mode)
                  "restore the mode", path);
 }
 
-/* The job may have made read-only what it has written. Returns the permissions that the undo lacks. */
+/* The job may have made read-only what it has written. Returns the permissions that the undo
+ * lacks. */
 static uint32_t missing_permissions(const jn_plan *plan, const jn_node *node)
 {
     bool is_changed = S_ISREG(node->state.mode) && node->survives && node->has_size;
@@ -100,7 +101,8 @@ static uint32_t missing_permissions(const jn_plan *plan, const jn_node *node)
     return is_changed ? (S_ISDIR(node->state.mode) ? 0700U : 0600U) & ~node->state.mode : 0;
 }
 
-/* With `force`: a directory that would be removed is moved aside if something foreign stays in it. */
+/* With `force`: a directory that would be removed is moved aside if something foreign stays in
+ * it. */
 static void spread_foreign(jn_plan *plan, uint32_t index)
 {
     while (plan->nodes[index].is_foreign && !plan->nodes[index].survives && plan->nodes[index].place != 0) {
@@ -109,7 +111,8 @@ static void spread_foreign(jn_plan *plan, uint32_t index)
     }
 }
 
-/* The check has accepted some nodes only for the slot that they are in, which they may leave now. */
+/* The check has accepted some nodes only for the slot that they are in, which they may leave
+ * now. */
 static void vouch_for(const jn_plan *plan, uint32_t index)
 {
     const jn_node *node = &plan->nodes[index];
@@ -129,8 +132,8 @@ static void vouch_for(const jn_plan *plan, uint32_t index)
     }
 }
 
-/* Writes the steps that only a durable entry makes recognisable. `asides` gets, for each slot, the one
- * to which its occupant moves. */
+/* Writes the steps that only a durable entry makes recognisable. `asides` gets, for each slot, the
+ * one to which its occupant moves. */
 static bool announce(jn_plan *plan, uint32_t slots, uint32_t *asides)
 {
     for (uint32_t i = 1; i <= plan->node_count; i++) {
@@ -164,7 +167,8 @@ static bool announce(jn_plan *plan, uint32_t slots, uint32_t *asides)
     return ok;
 }
 
-/* Gives a node the name of an empty slot: by a rename from the slot `from`, or else by a hard link. */
+/* Gives a node the name of an empty slot: by a rename from the slot `from`, or else by a hard
+ * link. */
 static bool move(jn_plan *plan, uint32_t index, uint32_t from, uint32_t to)
 {
     const jn_files *files = plan->files;

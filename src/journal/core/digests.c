@@ -9,7 +9,8 @@
 #define DOUBTS_MAX     64                   /* of the newest writes whose result is unknown */
 #define EDITED         "has other contents than the job left, so something else has changed it"
 
-/* Reads bytes of the file into `data`. *is_read is false if they are not there, or may not be read. */
+/* Reads bytes of the file into `data`. *is_read is false if they are not there, or may not be
+ * read. */
 static bool read_range(review *r, jn_range range, char *data, bool *is_read)
 {
     const jn_files *files = r->plan->files;
@@ -40,7 +41,8 @@ static bool compare_written(review *r, const jn_entry *write)
     return true;
 }
 
-/* Replaces `data`, the present bytes of a range, by those of the snapshot. Sets *differs if any do. */
+/* Replaces `data`, the present bytes of a range, by those of the snapshot. Sets *differs if any
+ * do. */
 static bool overlay(review *r, jn_range range, char *data, bool *differs)
 {
     for (size_t i = 0; i < r->node->piece_count; i++) {
@@ -79,7 +81,8 @@ static const jn_entry *change_below(const review *r, size_t i)
     return NULL;
 }
 
-/* A write that is not known to have succeeded must be there, or else its last sector must be as before. */
+/* A write that is not known to have succeeded must be there, or else its last sector must be as
+ * before. */
 static bool compare_doubtful(review *r, size_t i)
 {
     const jn_entry *write = entry_at(r, i);

@@ -11,12 +11,13 @@
  *   a file's size  was the least that JN_FILE entries found, up to its first truncation;
  *   a byte was     what the first rank to change it had saved in JN_BYTES.
  * Only calls that conflict need an order for this. Their stamps give it: a Lamport clock that never
- * lags behind the time of day. Ranks may extend one file, or write disjoint parts of it, at the same
- * time and with any skew between their clocks.
+ * lags behind the time of day. Ranks may extend one file, or write disjoint parts of it, at the
+ * same time and with any skew between their clocks.
  *
  * A rank starts afresh at every cut, so the entries after a cut need none before it.
  *
- * JN_CHANGE entries also say what the job has left in a file. The undo refuses any other content. */
+ * JN_CHANGE entries also say what the job has left in a file. The undo refuses any other
+ * content. */
 #ifndef CAIRN_JOURNAL_CORE_ENTRY_H
 #define CAIRN_JOURNAL_CORE_ENTRY_H
 
@@ -30,7 +31,8 @@
 #define JN_PAYLOAD_BYTES ((size_t)1 << 20)     /* at most, of one entry; and what one digest covers */
 
 /* The same on all hosts, unlike a device number. All zeros: no node. A file system may give the id
- * of a removed node to a new one. The undo then takes the two for one that was emptied and renamed. */
+ * of a removed node to a new one. The undo then takes the two for one that was emptied and
+ * renamed. */
 typedef struct jn_id {
     uint64_t volume; /* a digest of the mount point's path; the low four bits are the file type */
     uint64_t inode;
@@ -102,8 +104,8 @@ typedef struct jn_entry {
     uint32_t payload_bytes;
 } jn_entry;
 
-/* What lstat tells. `mode` is 0 if there is nothing. The `inode` of a symbolic link is combined with
- * its target, which cannot be changed. */
+/* What lstat tells. `mode` is 0 if there is nothing. The `inode` of a symbolic link is combined
+ * with its target, which cannot be changed. */
 typedef struct jn_state {
     uint64_t device, inode, size;
     int64_t mtime;
@@ -138,13 +140,14 @@ typedef struct jn_files {
 typedef struct jn_log {
     void *context;
     uint64_t (*stamp)(void *context);
-    /* Appends if `place` is 0, and otherwise replaces an entry without payload. Returns its place. */
+    /* Appends if `place` is 0, and otherwise replaces an entry without payload. Returns its
+     * place. */
     uint64_t (*put)(void *context, const jn_entry *entry, const void *payload, uint64_t place);
-    /* Precedes every change of a file. Fails if this writer was fenced. It syncs if it is told to, or if
-     * its last sync is older than JN_LEASE. */
+    /* Precedes every change of a file. Fails if this writer was fenced. It syncs if it is told to,
+     * or if its last sync is older than JN_LEASE. */
     int (*commit)(void *context, bool sync);
-    /* Makes a durable hard link to the file with this inode, and returns its path, or NULL. The path
-     * is valid until the next call. */
+    /* Makes a durable hard link to the file with this inode, and returns its path, or NULL. The
+     * path is valid until the next call. */
     const char *(*keep)(void *context, const char *path, uint64_t inode);
 } jn_log;
 

@@ -87,8 +87,8 @@ static int copy_target(jn_recorder *recorder, const slot *found)
     return failure;
 }
 
-/* Keeps a node that is about to lose a name: by a hard link if possible, and else by a copy. Sets the
- * flags of its JN_NAME entry. */
+/* Keeps a node that is about to lose a name: by a hard link if possible, and else by a copy. Sets
+ * the flags of its JN_NAME entry. */
 static int preserve(jn_recorder *recorder, const slot *found, uint32_t *flags)
 {
     const jn_log *log = recorder->log;
@@ -188,7 +188,8 @@ int jn_created(jn_recorder *recorder, const char *path, const jn_creation *creat
     }
     const jn_entry entry = {.kind = JN_SEEN, .flags = flags, .node = found.node, .parent = found.parent};
 
-    /* This entry ends the doubt about the slot, so it must not be the only one that a crash leaves. */
+    /* This entry ends the doubt about the slot, so it must not be the only one that a crash
+     * leaves. */
     failure = found.state.mode != 0 ? note_birth(recorder, &found, flags) : 0;
     jn_put(recorder, entry, jn_base(path), strlen(jn_base(path)));
     return failure;

@@ -57,8 +57,8 @@ static int by_item(const void *left, const void *right)
 }
 
 /* A rank saves more than it overwrites, and may so have saved another rank's new bytes, in no order
- * that a clock must show. So a byte is taken from the first rank that changed it. If a source may have
- * lost its last JN_CHANGE entries, all that it has saved counts, by the time of saving. */
+ * that a clock must show. So a byte is taken from the first rank that changed it. If a source may
+ * have lost its last JN_CHANGE entries, all that it has saved counts, by the time of saving. */
 bool jn_find_pieces(jn_plan *plan, jn_node *node, bool *is_whole)
 {
     jn_ranges taken = {0};

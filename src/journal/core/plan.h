@@ -8,7 +8,8 @@
 
 #include "journal/core/recorder.h"
 
-/* One file of the journal: a segment, with the entries of one rank after one cut, or an undo's log. */
+/* One file of the journal: a segment, with the entries of one rank after one cut, or an undo's
+ * log. */
 typedef struct jn_source {
     uint64_t generation; /* the number of the undo that came before it, or that it is the log of */
     uint64_t attempt;    /* of the cut before it, or that the undo rolls back to */
@@ -137,7 +138,8 @@ typedef struct jn_plan {
 bool jn_plan_add(jn_plan *plan, uint32_t source, const jn_entry *entry, const char *payload, uint64_t place);
 bool jn_plan_check(jn_plan *plan);
 bool jn_plan_apply(jn_plan *plan, const jn_log *log);
-/* Guards again the files that are open in the snapshot, as its old guards go with their segments. */
+/* Guards again the files that are open in the snapshot, as its old guards go with their
+ * segments. */
 bool jn_plan_guard(jn_plan *plan, jn_recorder *recorder);
 void jn_plan_free(jn_plan *plan);
 

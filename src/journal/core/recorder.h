@@ -99,7 +99,8 @@ void jn_recorder_reset(jn_recorder *recorder);
 
 /* Between the recorder's files. */
 void jn_put(jn_recorder *recorder, jn_entry entry, const void *payload, size_t bytes);
-/* Finds the directory of `path`, and records the slots that lead to it. Sets JN_REMOTE in *flags. */
+/* Finds the directory of `path`, and records the slots that lead to it. Sets JN_REMOTE in
+ * *flags. */
 int jn_find_parent(jn_recorder *recorder, const char *path, bool with_slots, jn_id *parent, uint32_t *flags);
 /* Records a slot with JN_SEEN, unless that was done. */
 int jn_see(jn_recorder *recorder, jn_id parent, const char *name, jn_id node);

@@ -1,9 +1,10 @@
-/* No message orders the removal of a snapshot's node before the creation of another one that gets its
- * inode. If skewed clocks have put the creation first, this moves the creator's entries behind the
- * removal. Entries of a third rank could be about either node. */
+/* No message orders the removal of a snapshot's node before the creation of another one that gets
+ * its inode. If skewed clocks have put the creation first, this moves the creator's entries behind
+ * the removal. Entries of a third rank could be about either node. */
 #include "journal/core/plan.h"
 
-/* A rank learns late what it has created, and may by then find a node that was moved into the slot. */
+/* A rank learns late what it has created, and may by then find a node that was moved into the
+ * slot. */
 static bool was_moved_to_birthplace(const jn_plan *plan, const jn_node *node)
 {
     for (uint32_t at = node->first_item; at != 0; at = plan->items[at].next) {
@@ -18,7 +19,8 @@ static bool was_moved_to_birthplace(const jn_plan *plan, const jn_node *node)
     return false;
 }
 
-/* The first creation of a node with this id, by the rank or (UINT32_MAX) by any. UINT32_MAX: none. */
+/* The first creation of a node with this id, by the rank or (UINT32_MAX) by any. UINT32_MAX:
+ * none. */
 static uint32_t first_birth(const jn_plan *plan, const jn_node *node, uint32_t rank)
 {
     uint32_t first = UINT32_MAX;

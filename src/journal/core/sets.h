@@ -1,5 +1,5 @@
-/* The containers of the core. All zeros is an empty one. Functions that add return false if there is
- * no memory. */
+/* The containers of the core. All zeros is an empty one. Functions that add return false if there
+ * is no memory. */
 #ifndef CAIRN_JOURNAL_CORE_SETS_H
 #define CAIRN_JOURNAL_CORE_SETS_H
 

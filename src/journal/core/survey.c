@@ -170,8 +170,8 @@ static bool can_recreate(const jn_plan *plan, const jn_node *node)
     return node->is_removed && node->has_mode && has_target;
 }
 
-/* Lists the nodes of the snapshot's tree in plan->order. It begins with the mount points, and with the
- * files that only a link of the journal keeps. */
+/* Lists the nodes of the snapshot's tree in plan->order. It begins with the mount points, and with
+ * the files that only a link of the journal keeps. */
 static bool find_survivors(jn_plan *plan)
 {
     bool ok = true;

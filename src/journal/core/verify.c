@@ -1,5 +1,6 @@
 /* Tells whether something other than the job has changed a regular file. It compares the file's
- * size, the digests of what the job has written, the digest of the rest, and the modification time. */
+ * size, the digests of what the job has written, the digest of the rest, and the modification
+ * time. */
 #include "base/array.h"
 #include "journal/core/review.h"
 
@@ -32,7 +33,8 @@ static void add_writer(review *r, const jn_entry *entry, const jn_source *source
     r->flags |= entry->flags;
 }
 
-/* A rank's guard may have been taken while another rank was writing again, so only the writer's count. */
+/* A rank's guard may have been taken while another rank was writing again, so only the writer's
+ * count. */
 static bool collect(review *r)
 {
     const jn_plan *plan = r->plan;

@@ -1,5 +1,5 @@
-/* What the journal learns about a calling thread from /proc and from its memory. Functions that return
- * an int return 0 or an errno. */
+/* What the journal learns about a calling thread from /proc and from its memory. Functions that
+ * return an int return 0 or an errno. */
 #ifndef CAIRN_JOURNAL_INTERCEPT_CALLER_H
 #define CAIRN_JOURNAL_INTERCEPT_CALLER_H
 
@@ -35,7 +35,8 @@ pid_t jn_process_of(pid_t thread);
 int jn_read_memory(pid_t thread, uint64_t address, void *data, size_t bytes);
 int jn_read_string(pid_t thread, uint64_t address, char text[static CAIRN_PATH_BYTES]);
 
-/* Writes the link in /proc of a descriptor, or of the working directory for AT_FDCWD. Returns it. */
+/* Writes the link in /proc of a descriptor, or of the working directory for AT_FDCWD. Returns
+ * it. */
 const char *jn_link_of(char link[static JN_LINK_BYTES], pid_t thread, int fd);
 
 /* Where a path of the caller leads. */
@@ -46,8 +47,9 @@ typedef struct jn_place {
     char link[JN_LINK_BYTES]; /* to the node, if the path has led through a descriptor */
 } jn_place;
 
-/* Resolves a path as the kernel will for the caller. EPERM: the caller cannot be examined. EXDEV: it
- * sees other files under the path than this process. Other errors of a path fail its call too. */
+/* Resolves a path as the kernel will for the caller. EPERM: the caller cannot be examined. EXDEV:
+ * it sees other files under the path than this process. Other errors of a path fail its call
+ * too. */
 int jn_resolve(const jn_files *files, pid_t thread, int directory, const char *text, bool follows, jn_place *place);
 /* The same for the node of a descriptor. ENAMETOOLONG leaves place->state valid. */
 int jn_resolve_link(const jn_files *files, const char *link, jn_place *place);

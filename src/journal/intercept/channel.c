@@ -28,8 +28,8 @@ typedef struct response {
 #define CONTINUE        1
 #define SYNC_WAKE_UP    1 /* the two threads hand the processor to each other */
 
-/* The messages of the attaching process. The reply is a negative errno, or else 0; or to the second,
- * the tracer's pid. */
+/* The messages of the attaching process. The reply is a negative errno, or else 0; or to the
+ * second, the tracer's pid. */
 typedef enum step { HAS_LISTENER, NEEDS_TRACER, ALLOWS_TRACER, HAS_NO_FILTER } step;
 
 typedef struct greeting {

@@ -23,8 +23,8 @@ enum { JN_SYS_IO_URING_SETUP = 425, JN_SYS_OPENAT2 = 437, JN_SYS_FCHMODAT2 = 452
     X(SYS_utime) X(SYS_utimes) X(SYS_futimesat) X(SYS_utimensat)
 /* clang-format on */
 
-/* A call that waits for the journal, laid out as the kernel's seccomp_notif. The messages between the
- * journal and cairn-tracer have this form too. */
+/* A call that waits for the journal, laid out as the kernel's seccomp_notif. The messages between
+ * the journal and cairn-tracer have this form too. */
 typedef struct jn_call {
     uint64_t id;
     int32_t thread;
@@ -43,7 +43,8 @@ enum {
     JN_SHIELD      /* keep signals from failing the calls of this process that wait for the listener */
 };
 
-/* These install it in the calling thread, and are async-signal-safe. They return -1 with errno set. */
+/* These install it in the calling thread, and are async-signal-safe. They return -1 with errno
+ * set. */
 /* Returns the listener. It needs Linux 5.5, and no other listener among the thread's filters. */
 int jn_filter_with_listener(void);
 /* The calls stop for the thread's tracer. */

@@ -1,5 +1,5 @@
-/* Resolves the paths of another process. It goes one component at a time, because /proc/self, and so
- * /dev/stdout and /dev/fd, would otherwise lead to this process. */
+/* Resolves the paths of another process. It goes one component at a time, because /proc/self, and
+ * so /dev/stdout and /dev/fd, would otherwise lead to this process. */
 #include "journal/core/sets.h"
 #include "journal/intercept/caller.h"
 #include "os/dir.h"
@@ -51,7 +51,8 @@ static int climb(int *fd, char **path)
     return EXDEV;
 }
 
-/* The kernel names no file whose path is longer than a page; a directory is then found from below. */
+/* The kernel names no file whose path is longer than a page; a directory is then found from
+ * below. */
 static int read_path(const char *link, bool is_directory, char **path)
 {
     char text[CAIRN_PATH_BYTES + 1];

@@ -21,7 +21,8 @@
 /* Types of statfs(2): ext4, XFS, btrfs, F2FS, ZFS, bcachefs, tmpfs, ramfs, hugetlbfs, overlayfs. */
 static const uint32_t local_types[] = {0xef53,     0x58465342, 0x9123683e, 0xf2f52010, 0x2fc12fc1,
                                        0xca451a4e, 0x01021994, 0x858458f6, 0x958458f6, 0x794c7630};
-/* proc, sysfs, cgroup, cgroup2, devpts, debugfs, tracefs, securityfs, selinuxfs, mqueue, resctrl. */
+/* proc, sysfs, cgroup, cgroup2, devpts, debugfs, tracefs, securityfs, selinuxfs, mqueue,
+ * resctrl. */
 static const uint32_t virtual_types[] = {0x9fa0,     0x62656572, 0x27e0eb,   0x63677270, 0x1cd1,   0x64626720,
                                          0x74726163, 0x73636673, 0xf97cff8c, 0x19800202, 0x7655821};
 
@@ -313,7 +314,8 @@ static int rename_file(void *context, const char *from, const char *to)
                : failure;
 }
 
-/* The journal does not see how sockets and Open MPI's directory are created, and they hold no data. */
+/* The journal does not see how sockets and Open MPI's directory are created, and they hold no
+ * data. */
 static bool is_litter(const cairn_dir *dir)
 {
     struct stat about;

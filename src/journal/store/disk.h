@@ -16,14 +16,17 @@ typedef struct jn_disk {
 } jn_disk;
 
 void jn_disk_init(jn_disk *disk, uint64_t shared_device);
-/* Closes the file that was read last. On NFS an open file would keep its directory from being removed. */
+/* Closes the file that was read last. On NFS an open file would keep its directory from being
+ * removed. */
 void jn_disk_forget(jn_disk *disk);
 
 /* open(2) for a path of any length. */
 int jn_open(const char *path, int flags);
-/* Follows a link of /proc. Without `with_time` it does not make NFS flush the file. Returns 0 or an errno. */
+/* Follows a link of /proc. Without `with_time` it does not make NFS flush the file. Returns 0 or an
+ * errno. */
 int jn_look_through(const char *link, bool with_time, jn_state *state);
-/* Syncs a file or directory, or its whole file system if it cannot be opened. Returns 0 or an errno. */
+/* Syncs a file or directory, or its whole file system if it cannot be opened. Returns 0 or an
+ * errno. */
 int jn_sync_path(const char *path);
 /* Syncs the file system with this device, on which `path` is or was. Returns 0 or an errno. */
 int jn_sync_volume(const char *path, uint64_t device);

@@ -9,9 +9,10 @@
  *   origin         the directory's own path, which tells a copy from the original
  *   force          made by the user: the next undo does not stop for anything
  *
- * A segment or log is a header of one sector, and records. A record is a jn_entry with two checksums,
- * 128 bytes together, and a payload that is padded to a multiple of that. So neither a header nor a
- * record without payload can be torn when it is rewritten. Numbers are little-endian. */
+ * A segment or log is a header of one sector, and records. A record is a jn_entry with two
+ * checksums, 128 bytes together, and a payload that is padded to a multiple of that. So neither a
+ * header nor a record without payload can be torn when it is rewritten. Numbers are
+ * little-endian. */
 #ifndef CAIRN_JOURNAL_STORE_SEGMENT_H
 #define CAIRN_JOURNAL_STORE_SEGMENT_H
 
@@ -25,7 +26,8 @@
 #define JN_VERSION 1
 #define JN_MAGIC   "CAIRNJNL"
 
-/* A writer looks for its fence if it has not for this many seconds. An undo waits a little longer. */
+/* A writer looks for its fence if it has not for this many seconds. An undo waits a little
+ * longer. */
 #define JN_FENCE_SECONDS 0.2
 
 enum { JN_ENDED = 1, JN_STARTED = 2, JN_FINISHED = 4 };
@@ -108,8 +110,8 @@ cairn_status jn_read_header(const char *directory, jn_name name, jn_header *head
 /* `payload` is valid during the call. */
 typedef cairn_status (*jn_each)(void *context, const jn_entry *entry, const char *payload, uint64_t place,
                                 cairn_error *error);
-/* A last record may be incomplete. If the writer's host may have failed (`may_be_torn`), reading ends
- * at the first damaged record that was not synced. Any other damage is CAIRN_E_CORRUPT. */
+/* A last record may be incomplete. If the writer's host may have failed (`may_be_torn`), reading
+ * ends at the first damaged record that was not synced. Any other damage is CAIRN_E_CORRUPT. */
 cairn_status jn_read_entries(const char *directory, jn_name name, const jn_header *header, bool may_be_torn,
                              jn_each each, void *context, cairn_error *error);
 /* Reads a payload again, and checks it. Returns 0 or an errno. */

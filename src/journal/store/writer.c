@@ -159,7 +159,8 @@ static const char *keep(void *context, const char *path, uint64_t inode)
         (void)unlink(writer->kept);
         return NULL;
     }
-    /* The link is to a file of this device: one of another device cannot be linked, but may have this inode. */
+    /* The link is to a file of this device: one of another device cannot be linked, but may have
+     * this inode. */
     jn_state original;
     if (files->look(files->context, path, false, &original) != 0 ||
         (original.mode != 0 && original.device != state.device)) {
@@ -192,7 +193,8 @@ jn_writer *jn_writer_new(const char *directory, jn_name name, _Atomic uint64_t *
     return writer;
 }
 
-/* The fence is checked after the entry: either the undo finds the entry, or the writer the fence. */
+/* The fence is checked after the entry: either the undo finds the entry, or the writer the
+ * fence. */
 void jn_writer_add_process(jn_writer *writer, int64_t pid)
 {
     cairn_proc_stat about;

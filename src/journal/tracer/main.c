@@ -3,8 +3,8 @@
  * It is a process of its own, since a tracer's waitpid would disturb that of the companion.
  *
  * Beside a listener it shields processes with signal handlers that lack SA_RESTART. A signal ends a
- * thread's wait for the listener with EINTR, which no program expects of a write to a file. The tracer
- * sees the signal first, and makes the call restart.
+ * thread's wait for the listener with EINTR, which no program expects of a write to a file. The
+ * tracer sees the signal first, and makes the call restart.
  *
  * Its standard input is a socket to the journal, and it ends when that is closed. */
 #include "journal/intercept/filter.h"

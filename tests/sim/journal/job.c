@@ -1,9 +1,9 @@
-/* The ranks. A call is recorded, made and noticed to have returned, in three steps. Other ranks take
- * theirs in between, and even while the recorder reads a file.
+/* The ranks. A call is recorded, made and noticed to have returned, in three steps. Other ranks
+ * take theirs in between, and even while the recorder reads a file.
  *
- * The programs are free of races: calls that conflict do not overlap, and a message carries the Lamport
- * clock from one to the next. All others are in no order: appends, writes to different bytes,
- * creations of one file, and a change inside a directory that is being renamed. */
+ * The programs are free of races: calls that conflict do not overlap, and a message carries the
+ * Lamport clock from one to the next. All others are in no order: appends, writes to different
+ * bytes, creations of one file, and a change inside a directory that is being renamed. */
 #include "world.h"
 
 #include <inttypes.h>
@@ -33,7 +33,8 @@ typedef struct rank {
     call call;
 } rank;
 
-/* The clocks of the last calls on a node: all, those that needed it alone, and by byte or by name. */
+/* The clocks of the last calls on a node: all, those that needed it alone, and by byte or by
+ * name. */
 typedef struct history {
     uint64_t any, alone, parts[FILE_BYTES];
     uint32_t writers;
@@ -103,7 +104,8 @@ static void meet(uint64_t *own, uint64_t *other, bool receives)
     *(receives ? own : other) = jn_max(*own, *other);
 }
 
-/* Receives the clock from the earlier calls that conflict with this one, or sends it to the later ones. */
+/* Receives the clock from the earlier calls that conflict with this one, or sends it to the later
+ * ones. */
 static void exchange_clocks(rank *r, bool receives)
 {
     const call *c = &r->call;

@@ -1,8 +1,8 @@
 /* The recorder and the undo of src/journal/core, on a model of a file system.
  *
- * 1 to 4 ranks on as many hosts change shared files at random. They take snapshots, abandon attempts and
- * prune. A crash comes between any two steps, also of a recorder or an undo, and may lose all that a
- * host has not synced. The job then rolls back to any of its snapshots.
+ * 1 to 4 ranks on as many hosts change shared files at random. They take snapshots, abandon
+ * attempts and prune. A crash comes between any two steps, also of a recorder or an undo, and may
+ * lose all that a host has not synced. The job then rolls back to any of its snapshots.
  *
  *   files      after an undo, names, modes, contents and times are those of the snapshot
  *   alarm      the undo refuses nothing that only the job has changed
@@ -11,9 +11,9 @@
  *   record     every call can be recorded
  *   format     every entry is one that the reader accepts
  *
- * Two refusals are no false alarms: for a hard link that the journal cannot find if it keeps copies, and
- * for a reused inode whose entries skewed clocks have mixed up.
- * Clocks are skewed by up to 20 s. With lost hosts they are so only if no bytes are saved ahead. */
+ * Two refusals are no false alarms: for a hard link that the journal cannot find if it keeps
+ * copies, and for a reused inode whose entries skewed clocks have mixed up. Clocks are skewed by up
+ * to 20 s. With lost hosts they are so only if no bytes are saved ahead. */
 #include "base/array.h"
 #include "world.h"
 
