@@ -4,7 +4,7 @@
 #include "base/text.h"
 #include "os/file.h"
 #include "rundir/paths.h"
-#include "supervisor/launcher/companion.h"
+#include "supervisor/companion.h"
 #include "supervisor/launcher/inspect.h"
 
 #define LIBRARY_NAME "libcairnmpi.so." CAIRN_LIBRARY_VERSION

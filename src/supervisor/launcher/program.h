@@ -25,7 +25,7 @@ typedef struct cairn_program {
     char library[CAIRN_PATH_BYTES]; /* the path of libcairnmpi */
     char *preload_list;             /* the library and the user's LD_PRELOAD; owned */
 
-    char companion[CAIRN_PATH_BYTES]; /* set by companion.h */
+    char companion[CAIRN_PATH_BYTES]; /* set by supervisor/companion.h */
 } cairn_program;
 
 /* Sets `name` and `path`. If the program cannot be started, prints why and returns false. */

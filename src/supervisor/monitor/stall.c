@@ -1,7 +1,7 @@
 #include "supervisor/monitor/stall.h"
 
 #include "base/text.h"
-#include "supervisor/launcher/companion.h"
+#include "supervisor/companion.h"
 #include "supervisor/monitor/processes.h"
 
 #include <math.h>

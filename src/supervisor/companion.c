@@ -1,4 +1,4 @@
-#include "supervisor/launcher/companion.h"
+#include "supervisor/companion.h"
 
 #include "base/array.h"
 #include "supervisor/launcher/inspect.h"

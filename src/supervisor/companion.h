@@ -1,6 +1,6 @@
 /* With --transparent the launcher starts the companion, which runs the program (src/companion). */
-#ifndef CAIRN_SUPERVISOR_LAUNCHER_COMPANION_H
-#define CAIRN_SUPERVISOR_LAUNCHER_COMPANION_H
+#ifndef CAIRN_SUPERVISOR_COMPANION_H
+#define CAIRN_SUPERVISOR_COMPANION_H
 
 #include "supervisor/launcher/program.h"
 
