@@ -336,7 +336,7 @@ cairn_status cairn_windows_begin(cairn_windows *windows, const void *data, size_
         (void)cairn_fail(refusal, CAIRN_E_CORRUPT, "its shared windows are incomplete");
     } else if (status == CAIRN_OK) {
         *bytes -= slice_bytes;
-        refusal->status = prepare(windows, cards, slice_bytes == 0 ? NULL : (const char *)data + *bytes, refusal);
+        refusal->status = prepare(windows, cards, slice_bytes == 0 ? "" : (const char *)data + *bytes, refusal);
     }
     free(cards);
     return status;

@@ -153,6 +153,7 @@ kill_whole_job() {
     local program since
     program=$(program_of 0) && kill -STOP "$program" 2>/dev/null && still_lives "$program" || return 1
     kill_job
+    find "$TMPDIR" -mindepth 1 -delete # as on another host
     note_messages
     start_for $((done + 1))
     expect_resume restarted

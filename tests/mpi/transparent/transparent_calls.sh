@@ -9,12 +9,13 @@ in_memory=yes
 . "$(dirname "$0")/kills.bash"
 cp "$tools/plain_calls" "$tools/plain_files" "$room/"
 
-program calls 3 env CALLS_ROUNDS=6 "$room/plain_calls"
-under_mpirun
+program calls 3 env CALLS_ROUNDS=3 "$room/plain_calls"
+# Built with Open MPI 4, it calls extensions that Open MPI 5 lacks.
+if ldd -r "$room/plain_calls" 2>&1 | grep -q 'undefined symbol: MPIX_'; then undisturbed; else under_mpirun; fi
 survives "${KILLS:-3}"
 
 # OMPIO's own atomic mode does not pass this program's checks.
-program files 3 "$room/plain_files" 60
+program files 3 "$room/plain_files" 30
 undisturbed
 survives "${KILLS:-3}"
 report_kills

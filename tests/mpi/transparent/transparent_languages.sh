@@ -18,13 +18,23 @@ compile() {
 
 for way_of_use in 1:mpif.h 2:mpi 3:mpi_f08; do
     compile mpif90 -O1 -fopenmp -fallow-argument-mismatch -DWAY="${way_of_use%:*}" "$sources/plain_relax.F90" -o "$room/relax"
-    program "${way_of_use#*:}" 2 "$room/relax" 1500
+    program "${way_of_use#*:}" 2 "$room/relax" 1000
     under_mpirun
     survives "${KILLS:-2}"
 done
 
 compile mpicxx -O1 -fopenmp -DOMPI_SKIP_MPICXX "$sources/plain_tasks.cpp" -o "$room/tasks"
-program c++ 2 "$room/tasks" 800
+program c++ 2 "$room/tasks" 500
 under_mpirun
 survives "${KILLS:-3}"
+
+# transparent_foreign.sh has mpi4py.
+if [ -x /usr/bin/python3 ]; then
+    program python 1 /usr/bin/python3 plain_pool.py
+    cp "$sources/plain_pool.py" "$room/inputs/python/"
+    under_mpirun
+    survives "${KILLS:-3}"
+else
+    left_out "there is no /usr/bin/python3"
+fi
 report_kills

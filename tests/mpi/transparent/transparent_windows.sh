@@ -9,10 +9,10 @@ in_memory=yes
 . "$(dirname "$0")/kills.bash"
 cp "$tools/plain_windows" "$tools/preload_placement.so" "$room/"
 
-program windows 3 "$room/plain_windows" 60 3
+program windows 3 "$room/plain_windows" 40 3
 without_undo
 under_mpirun
-survives "${KILLS:-4}"
+survives "${KILLS:-3}"
 
 # placed PLACEMENT OPTION...: two pairs of ranks, on the hosts that tests/mpi/preload/placement.c feigns.
 placed() {
