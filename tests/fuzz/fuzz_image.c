@@ -1,0 +1,68 @@
+/* The reader of process images. What it accepts must be safe for a restore, which does not check again. */
+#include "image/descriptors/descriptors.h"
+#include "image/format.h"
+#include "image/host/cpu.h"
+#include "image/loader/orders.h"
+
+#include <stdlib.h>
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+static void require(bool condition)
+{
+    if (!condition) {
+        abort();
+    }
+}
+
+/* Walks the image as a restore does, and returns the number of processes that run. */
+static size_t walk(const cairn_image *image, const uint8_t *end)
+{
+    const cairn_image_mapping *mapping = image->mappings;
+    const cairn_image_thread *thread = image->threads;
+    const cairn_image_run *run = image->runs;
+    const uint8_t *pages = image->sections[CAIRN_SECTION_PAGES];
+    size_t running = 0;
+
+    for (size_t i = 0; i < image->process_count; i++) {
+        const cairn_image_process *process = &image->processes[i];
+        uint64_t low = 0;
+
+        running += (process->flags & CAIRN_PROCESS_ZOMBIE) == 0;
+        require(process->parent == CAIRN_IMAGE_NONE || process->parent < i);
+        for (uint32_t k = 0; k < process->thread_count; k++, thread++) {
+            require(thread->affinity < image->affinity_count);
+        }
+        for (uint32_t k = 0; k < process->mapping_count; k++, mapping++) {
+            require(mapping->start >= low && mapping->end > mapping->start);
+            require(mapping->end <= CAIRN_LOADER_START || mapping->start >= CAIRN_LOADER_END);
+            require(mapping->kind != CAIRN_MAPPING_OBJECT || mapping->source < image->object_count);
+            low = mapping->end;
+            for (uint32_t n = 0; n < mapping->run_count; n++, run++) {
+                require(run->start >= mapping->start && run->end <= mapping->end && run->start < run->end);
+                require(run->is_guard || run->end - run->start <= (uint64_t)(end - pages));
+                pages += run->is_guard ? 0 : run->end - run->start;
+            }
+        }
+    }
+    require(pages == end && running > 0);
+    return running;
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    cairn_descriptors *descriptors = NULL;
+    cairn_image image;
+    const cairn_status status = cairn_image_parse(&image, data, size, NULL);
+
+    if (status != CAIRN_OK) {
+        require(status == CAIRN_E_CORRUPT || status == CAIRN_E_VERSION);
+        return 0;
+    }
+    (void)cairn_descriptors_read(&descriptors, image.sections[CAIRN_SECTION_DESCRIPTORS],
+                                 image.bytes[CAIRN_SECTION_DESCRIPTORS], walk(&image, data + size), NULL);
+    (void)cairn_cpu_check(image.sections[CAIRN_SECTION_CPU], image.bytes[CAIRN_SECTION_CPU], NULL);
+    cairn_descriptors_free(descriptors);
+    cairn_image_release(&image);
+    return 0;
+}

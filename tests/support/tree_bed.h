@@ -1,0 +1,198 @@
+/* Runs a program in a process tree, as an ordinary user in a directory of its own, and saves and restores it
+ * when it waits at a gate (unit/subject/subject.h). */
+#ifndef CAIRN_TESTS_SUPPORT_TREE_BED_H
+#define CAIRN_TESTS_SUPPORT_TREE_BED_H
+
+#include "base/text.h"
+#include "image/tree.h"
+#include "os/child.h"
+#include "os/dir.h"
+#include "os/file.h"
+#include "os/path.h"
+#include "support/unit.h"
+
+#include <fcntl.h>
+#include <grp.h>
+#include <poll.h>
+#include <sys/mman.h>
+#include <sys/prctl.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#define BED_EXTERNAL  99 /* its id and its descriptor */
+#define BED_NOBODY    65534
+#define SUBJECT(name) CAIRN_ARGV("./image_subject", name)
+
+typedef struct tree_bed {
+    cairn_tree *tree;
+    cairn_tree_options options;
+    cairn_tree_external externals[4];
+    int input[2], output[2];
+    char text[1000]; /* the output but for the gates */
+    unsigned char *image;
+    size_t bytes;
+    cairn_error error;
+} tree_bed;
+
+static char bed_directory[CAIRN_PATH_BYTES];
+static pid_t bed_owner;
+
+static inline void bed_remove_directory(void)
+{
+    if (getpid() == bed_owner) {
+        (void)cairn_remove_tree(bed_directory, NULL);
+    }
+}
+
+/* The build tree may be out of an ordinary user's reach, so the programs are copied. */
+static inline void bed_prepare(void)
+{
+    if (bed_owner != 0) {
+        return;
+    }
+    bed_owner = getpid();
+    (void)cairn_path_join(bed_directory, getenv("TMPDIR") != NULL ? getenv("TMPDIR") : "/tmp", "cairn-tree-XXXXXX");
+    CU_ASSERT_FATAL(mkdtemp(bed_directory) != NULL && chdir(bed_directory) == 0 && atexit(bed_remove_directory) == 0);
+    const cairn_child copy = {.argv = CAIRN_ARGV("install", CAIRN_TOOLS "/cairn-keeper", CAIRN_TOOLS "/cairn-loader",
+                                                 CAIRN_TOOLS "/libcairn-agent.so", CAIRN_SUBJECT, CAIRN_STATIC_SUBJECT,
+                                                 ".")};
+    CU_ASSERT_FATAL(cairn_child_run(&copy, false, 0, NULL, NULL) == 0);
+    if (getuid() == 0 && chown(".", BED_NOBODY, BED_NOBODY) == 0) {
+        CU_ASSERT_FATAL(setgroups(0, NULL) == 0 && setgid(BED_NOBODY) == 0 && setuid(BED_NOBODY) == 0);
+        CU_ASSERT_FATAL(prctl(PR_SET_DUMPABLE, 1) == 0);
+    }
+    CU_ASSERT_FATAL(mkdir("files", 0700) == 0);
+}
+
+/* Every tree gets a new external, which is sparse. */
+static inline void bed_new_external(void)
+{
+    const int fd = memfd_create("external", MFD_CLOEXEC);
+
+    CU_ASSERT_FATAL(fd >= 0 && ftruncate(fd, (off_t)1 << 41) == 0 && dup3(fd, BED_EXTERNAL, O_CLOEXEC) >= 0 &&
+                    close(fd) == 0);
+}
+
+static inline bool bed_is(const tree_bed *bed, cairn_status status, cairn_status expected, const char *text)
+{
+    const bool is = status == expected && (status == CAIRN_OK || strstr(bed->error.text, text) != NULL);
+
+    if (!is) {
+        (void)fprintf(stderr, "\n%s: %s\n", cairn_status_text(status), status != CAIRN_OK ? bed->error.text : "");
+    }
+    return is;
+}
+
+#define BED_OK(bed, call) CU_ASSERT_FATAL(bed_is(bed, call, CAIRN_OK, ""))
+
+/* `variable` is one more for the program, or NULL. */
+static inline void bed_start_with(tree_bed *bed, const char *const *argv, const char *variable, bool shielded)
+{
+    bed_prepare();
+    bed_new_external();
+    *bed = (tree_bed){
+        .options = {.tools = bed_directory, .files = "files", .externals = {bed->externals, 4}, .shielded = shielded}};
+    CU_ASSERT_FATAL(pipe2(bed->input, O_CLOEXEC) == 0 && pipe2(bed->output, O_CLOEXEC) == 0);
+    bed->externals[0] = (cairn_tree_external){0, bed->input[0]};
+    bed->externals[1] = (cairn_tree_external){1, bed->output[1]};
+    bed->externals[2] = (cairn_tree_external){2, STDERR_FILENO};
+    bed->externals[3] = (cairn_tree_external){BED_EXTERNAL, BED_EXTERNAL};
+    BED_OK(bed, cairn_tree_start(&bed->tree, &bed->options, argv,
+                                 CAIRN_ARGV("PATH=/usr/bin:/bin", "EXTERNAL=99", variable), &bed->error));
+}
+
+static inline void bed_start(tree_bed *bed, const char *const *argv)
+{
+    bed_start_with(bed, argv, NULL, false);
+}
+
+/* Returns true when the program is at a gate, and false when it has ended. */
+static inline bool bed_await_gate(tree_bed *bed)
+{
+    struct pollfd events[] = {{.fd = bed->output[0], .events = POLLIN},
+                              {.fd = cairn_tree_descriptor(bed->tree), .events = POLLIN}};
+    size_t length = strlen(bed->text);
+    int status = 0;
+
+    while (poll(events, 2, -1) > 0 && length + 1 < sizeof bed->text) {
+        if (events[0].revents == 0) {
+            if (cairn_tree_has_ended(bed->tree, &status) && poll(events, 1, 0) == 0) {
+                break;
+            }
+            continue;
+        }
+        CU_ASSERT_FATAL(read(bed->output[0], bed->text + length++, 1) == 1);
+        bed->text[length] = '\0';
+        if (length >= 5 && strcmp(bed->text + length - 5, "gate\n") == 0) {
+            bed->text[length - 5] = '\0';
+            return true;
+        }
+    }
+    return false;
+}
+
+static inline void bed_open_gate(const tree_bed *bed)
+{
+    CU_ASSERT(write(bed->input[1], "\n", 1) == 1);
+}
+
+static inline void *bed_reserve(void *context, size_t bytes)
+{
+    tree_bed *bed = context;
+
+    free(bed->image);
+    bed->bytes = bytes;
+    return bed->image = malloc(bytes);
+}
+
+/* After a failure the program runs. */
+static inline cairn_status bed_save(tree_bed *bed)
+{
+    cairn_status status = cairn_tree_stop(bed->tree, &bed->error);
+
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    status = cairn_tree_capture(bed->tree, bed->options.externals, bed_reserve, bed, &bed->error);
+    if (status != CAIRN_OK) {
+        cairn_tree_resume(bed->tree);
+        return status;
+    }
+    cairn_tree_files *files = cairn_tree_take_files(bed->tree);
+    status = cairn_tree_files_keep(files, &bed->error);
+    cairn_tree_files_free(files);
+    return status;
+}
+
+static inline void bed_restore(tree_bed *bed)
+{
+    cairn_tree_free(bed->tree);
+    bed->tree = NULL;
+    bed_new_external();
+    BED_OK(bed, cairn_tree_restore(&bed->tree, &bed->options, bed->image, bed->bytes, &bed->error));
+    cairn_tree_resume(bed->tree);
+}
+
+static inline void bed_free(tree_bed *bed)
+{
+    cairn_tree_free(bed->tree);
+    free(bed->image);
+    for (int i = 0; i < 2; i++) {
+        cairn_close(&bed->input[i]);
+        cairn_close(&bed->output[i]);
+    }
+}
+
+/* Lets the program run from its last gate to its end, and returns its status as waitpid does. */
+static inline int bed_finish(tree_bed *bed)
+{
+    int status = -1;
+
+    bed_open_gate(bed);
+    CU_ASSERT(!bed_await_gate(bed) && cairn_tree_has_ended(bed->tree, &status));
+    bed_free(bed);
+    return status;
+}
+
+#endif

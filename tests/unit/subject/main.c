@@ -1,0 +1,159 @@
+#include "image/agent/agent.h"
+#include "subject.h"
+
+#include <dlfcn.h>
+#include <sys/prctl.h>
+#include <sys/shm.h>
+#include <sys/stat.h>
+
+void fail(const char *file, int line, const char *condition)
+{
+    (void)dprintf(STDERR_FILENO, "%s:%d: %s (errno %d)\n", file, line, condition, errno);
+    _exit(1);
+}
+
+void gate(void)
+{
+    char byte = 0;
+
+    CHECK(write(STDOUT_FILENO, "gate\n", 5) == 5);
+    CHECK(read(STDIN_FILENO, &byte, 1) == 1);
+}
+
+_Atomic uint64_t *map_external(size_t page)
+{
+    const __typeof__(&cairn_agent_owner) owner = (__typeof__(owner))dlsym(RTLD_DEFAULT, "cairn_agent_owner");
+    char path[64];
+
+    CHECK(owner != NULL);
+    (void)snprintf(path, sizeof path, "/proc/%d/fd/%s", (int)owner(), getenv("EXTERNAL"));
+    const int fd = open(path, O_RDWR);
+    void *address = mmap(NULL, PAGE, PROT_READ | PROT_WRITE, MAP_SHARED, fd, (off_t)(page * PAGE));
+    CHECK(address != MAP_FAILED && close(fd) == 0);
+    return address;
+}
+
+pthread_t start_thread(void *(*function)(void *), void *argument)
+{
+    pthread_t thread;
+
+    CHECK(pthread_create(&thread, NULL, function, argument) == 0);
+    return thread;
+}
+
+void *join_thread(pthread_t thread)
+{
+    void *result = NULL;
+
+    CHECK(pthread_join(thread, &result) == 0);
+    return result;
+}
+
+int reap(pid_t pid)
+{
+    int status = -1;
+
+    CHECK(waitpid(pid, &status, 0) == pid);
+    return status;
+}
+
+/* ---------------------------------------------------------------- what cannot be saved */
+
+static void *map_file(const char *path)
+{
+    const int fd = open(path, O_RDWR | O_CREAT, 0600);
+
+    CHECK(fd >= 0 && ftruncate(fd, PAGE) == 0);
+    void *address = mmap(NULL, PAGE, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+    CHECK(address != MAP_FAILED && close(fd) == 0);
+    return address;
+}
+
+/* The second gate shows that a refusal ends with its cause. */
+static void case_written_file(void)
+{
+    void *address = map_file("written");
+
+    gate();
+    CHECK(munmap(address, PAGE) == 0);
+    gate();
+}
+
+/* The test has mapped it too. */
+static void case_shared_outside(void)
+{
+    (void)map_file("both");
+    CHECK(unlink("both") == 0);
+    gate();
+}
+
+static void case_system_v(void)
+{
+    const int id = shmget(IPC_PRIVATE, PAGE, 0600);
+
+    CHECK(id >= 0 && (intptr_t)shmat(id, NULL, 0) != -1 && shmctl(id, IPC_RMID, NULL) == 0);
+    gate();
+}
+
+static void case_inheritance(void)
+{
+    pthread_mutexattr_t attributes;
+
+    CHECK(pthread_mutexattr_init(&attributes) == 0 &&
+          pthread_mutexattr_setprotocol(&attributes, PTHREAD_PRIO_INHERIT) == 0);
+    gate();
+}
+
+static void case_thread_timer(void)
+{
+    timer_t timer;
+
+    CHECK(timer_create(CLOCK_THREAD_CPUTIME_ID, &(struct sigevent){.sigev_notify = SIGEV_NONE}, &timer) == 0);
+    gate();
+}
+
+static void case_no_directory(void)
+{
+    CHECK(mkdir("gone", 0700) == 0 && chdir("gone") == 0 && rmdir("../gone") == 0);
+    gate();
+}
+
+static void case_undumpable(void)
+{
+    CHECK(prctl(PR_SET_DUMPABLE, 0) == 0);
+    gate();
+}
+
+static void case_deaf(void)
+{
+    const uint64_t all = UINT64_MAX;
+
+    CHECK(syscall(SYS_rt_sigprocmask, SIG_BLOCK, &all, NULL, sizeof all) == 0);
+    gate();
+    CHECK(syscall(SYS_rt_sigprocmask, SIG_UNBLOCK, &all, NULL, sizeof all) == 0);
+    gate();
+}
+
+int main(int argc, char **argv)
+{
+#define CASE(name)                                                                                                     \
+    {                                                                                                                  \
+#name, case_##name                                                                                             \
+    }
+    static const struct {
+        const char *name;
+        void (*run)(void);
+    } cases[] = {CASE(memory),       CASE(sparse),         CASE(shared),     CASE(attributes),  CASE(locks),
+                 CASE(thread_ids),   CASE(affinity),       CASE(main_exits), CASE(busy),        CASE(signals),
+                 CASE(timers),       CASE(shield),         CASE(children),   CASE(shell),       CASE(new_ids),
+                 CASE(written_file), CASE(shared_outside), CASE(system_v),   CASE(inheritance), CASE(thread_timer),
+                 CASE(no_directory), CASE(undumpable),     CASE(deaf),       {"gate", gate}};
+
+    for (size_t i = 0; argc > 1 && i < sizeof cases / sizeof *cases; i++) {
+        if (strcmp(argv[1], cases[i].name) == 0) {
+            cases[i].run();
+            return 0;
+        }
+    }
+    return 2;
+}

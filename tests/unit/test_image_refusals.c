@@ -1,0 +1,244 @@
+/* What cannot be saved or restored is named, and the program is unharmed. Also the keeper, and deaths. */
+#include "base/array.h"
+#include "base/parse.h"
+#include "image/format.h"
+#include "os/proc.h"
+#include "support/tree_bed.h"
+
+static void check_refusal(const char *const *argv, const char *text)
+{
+    tree_bed bed;
+
+    bed_start(&bed, argv);
+    CU_ASSERT_FATAL(bed_await_gate(&bed));
+    CU_ASSERT(bed_is(&bed, bed_save(&bed), CAIRN_E_STATE, text));
+    CU_ASSERT_EQUAL(bed_finish(&bed), 0);
+}
+
+static void refusals(void)
+{
+    check_refusal(CAIRN_ARGV("./static_subject"), "is statically linked");
+    check_refusal(CAIRN_ARGV("sh", "-c", "./static_subject; exit $?"), "static_subject (process");
+    check_refusal(CAIRN_ARGV("env", "-i", "./image_subject", "gate"), "without libcairn-agent.so in LD_PRELOAD");
+    check_refusal(SUBJECT("system_v"), "System V shared memory");
+    check_refusal(SUBJECT("inheritance"), "priority inheritance");
+    check_refusal(SUBJECT("thread_timer"), "POSIX timer");
+    check_refusal(SUBJECT("no_directory"), "working directory");
+    check_refusal(SUBJECT("undumpable"), "undumpable");
+
+    const int fd = open("both", O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    void *address = mmap(NULL, 4096, PROT_READ, MAP_SHARED, fd, 0);
+    check_refusal(SUBJECT("shared_outside"), "shares with another process");
+    CU_ASSERT(munmap(address, 4096) == 0 && close(fd) == 0);
+}
+
+static void check_temporary(const char *name, cairn_status status, const char *text)
+{
+    tree_bed bed;
+
+    bed_start(&bed, SUBJECT(name));
+    CU_ASSERT_FATAL(bed_await_gate(&bed));
+    CU_ASSERT(bed_is(&bed, bed_save(&bed), status, text));
+    bed_open_gate(&bed);
+    CU_ASSERT_FATAL(bed_await_gate(&bed));
+    BED_OK(&bed, bed_save(&bed));
+    bed_restore(&bed);
+    CU_ASSERT_EQUAL(bed_finish(&bed), 0);
+}
+
+static void temporary_obstacles(void)
+{
+    check_temporary("written_file", CAIRN_E_STATE, "a file for writing");
+    check_temporary("deaf", CAIRN_E_AGAIN, "has a thread that does not stop");
+}
+
+static void *reserve_nothing(void *context, size_t bytes)
+{
+    (void)context;
+    (void)bytes;
+    return NULL;
+}
+
+static void failures(void)
+{
+    cairn_tree *tree = NULL;
+    tree_bed bed;
+
+    bed_start(&bed, SUBJECT("gate"));
+    CU_ASSERT(bed_is(&bed, cairn_tree_start(&tree, &bed.options, CAIRN_ARGV("./absent"), CAIRN_ARGV("A=1"), &bed.error),
+                     CAIRN_E_NOT_FOUND, "absent"));
+    CU_ASSERT_FATAL(bed_await_gate(&bed));
+    CU_ASSERT(cairn_tree_capture(bed.tree, bed.options.externals, bed_reserve, &bed, NULL) == CAIRN_E_INVALID);
+    BED_OK(&bed, cairn_tree_stop(bed.tree, &bed.error));
+    CU_ASSERT(cairn_tree_capture(bed.tree, bed.options.externals, reserve_nothing, NULL, NULL) == CAIRN_E_NOMEM);
+    CU_ASSERT(kill(cairn_tree_pid(bed.tree), SIGKILL) == 0 && !bed_await_gate(&bed));
+    CU_ASSERT(bed_is(&bed, bed_save(&bed), CAIRN_E_PEER, "has ended"));
+    CU_ASSERT(bed_is(&bed, bed_save(&bed), CAIRN_E_PEER, "has ended"));
+    CU_ASSERT_EQUAL(bed_finish(&bed), SIGKILL);
+}
+
+static cairn_status restore_changed(tree_bed *bed, size_t offset, uint32_t value)
+{
+    cairn_tree *tree = NULL;
+    uint32_t old = 0;
+
+    memcpy(&old, bed->image + offset, sizeof old);
+    memcpy(bed->image + offset, &value, sizeof value);
+    const cairn_status status = cairn_tree_restore(&tree, &bed->options, bed->image, bed->bytes, &bed->error);
+    memcpy(bed->image + offset, &old, sizeof old);
+    cairn_tree_free(tree);
+    return status;
+}
+
+static void unusable_images(void)
+{
+    static const struct {
+        cairn_image_section section;
+        uint32_t offset, value;
+    } changes[] = {{CAIRN_SECTION_PROCESSES, offsetof(cairn_image_process, parent), 0},
+                   {CAIRN_SECTION_PROCESSES, offsetof(cairn_image_process, thread_count), 2},
+                   {CAIRN_SECTION_PROCESSES, offsetof(cairn_image_process, mapping_count), 1},
+                   {CAIRN_SECTION_PROCESSES, offsetof(cairn_image_process, entry) + 4, 1},
+                   {CAIRN_SECTION_PROCESSES, offsetof(cairn_image_process, vdso_functions), 1 << 20},
+                   {CAIRN_SECTION_THREADS, offsetof(cairn_image_thread, affinity), 5},
+                   {CAIRN_SECTION_MAPPINGS, offsetof(cairn_image_mapping, end) + 4, 0x7fff},
+                   {CAIRN_SECTION_MAPPINGS, offsetof(cairn_image_mapping, kind), CAIRN_MAPPING_OBJECT},
+                   {CAIRN_SECTION_MAPPINGS, offsetof(cairn_image_mapping, source), 1000},
+                   {CAIRN_SECTION_RUNS, offsetof(cairn_image_run, start), 1},
+                   {CAIRN_SECTION_RUNS, offsetof(cairn_image_run, is_guard), 1}};
+    uint64_t offsets[CAIRN_SECTIONS];
+    cairn_image_header header;
+    tree_bed bed;
+
+    bed_start(&bed, SUBJECT("attributes"));
+    CU_ASSERT_FATAL(bed_await_gate(&bed));
+    BED_OK(&bed, bed_save(&bed));
+    memcpy(&header, bed.image, sizeof header);
+    CU_ASSERT_FATAL(cairn_image_layout(&header, offsets) == bed.bytes);
+    for (size_t i = 0; i < CAIRN_COUNT_OF(changes); i++) {
+        CU_ASSERT(bed_is(&bed, restore_changed(&bed, offsets[changes[i].section] + changes[i].offset, changes[i].value),
+                         CAIRN_E_CORRUPT, "damaged"));
+    }
+    CU_ASSERT(
+        bed_is(&bed, restore_changed(&bed, offsetof(cairn_image_header, version), 2), CAIRN_E_VERSION, "newer Cairn"));
+    CU_ASSERT(cairn_tree_check(&bed.options, bed.image, bed.bytes - 1, NULL) == CAIRN_E_CORRUPT);
+    CU_ASSERT(cairn_tree_check(&bed.options, bed.image, 3, NULL) == CAIRN_E_CORRUPT);
+    BED_OK(&bed, cairn_tree_check(&bed.options, bed.image, bed.bytes, &bed.error));
+    CU_ASSERT(rename("inner", "moved") == 0);
+    CU_ASSERT(bed_is(&bed, restore_changed(&bed, offsetof(cairn_image_header, zero), 0), CAIRN_E_MISMATCH,
+                     "/inner: No such"));
+    CU_ASSERT(rename("moved", "inner") == 0);
+    bed_restore(&bed);
+    CU_ASSERT_EQUAL(bed_finish(&bed), 0);
+}
+
+/* The script prints the id of a process before its gate. */
+static pid_t start_printing(tree_bed *bed, const char *script)
+{
+    bed_start(bed, CAIRN_ARGV("sh", "-c", script));
+    CU_ASSERT_FATAL(bed_await_gate(bed));
+    const pid_t pid = (pid_t)cairn_leading_u64(bed->text, 0);
+    CU_ASSERT_FATAL(pid > 1);
+    return pid;
+}
+
+static void await_end(pid_t pid)
+{
+    while (!cairn_proc_has_ended(pid)) {
+        (void)poll(NULL, 0, 1);
+    }
+}
+
+static void check_death(const char *script, bool is_reaped)
+{
+    cairn_tree_death death = {0};
+    tree_bed bed;
+    const pid_t known = start_printing(&bed, script);
+
+    BED_OK(&bed, bed_save(&bed));
+    bed_restore(&bed);
+    const pid_t pid = cairn_tree_find(bed.tree, known);
+    CU_ASSERT_FATAL(pid > 1 && kill(pid, SIGKILL) == 0);
+    await_end(pid);
+    CU_ASSERT(!is_reaped ||
+              poll(&(struct pollfd){.fd = cairn_tree_descriptor(bed.tree), .events = POLLIN}, 1, -1) == 1);
+    CU_ASSERT(bed_is(&bed, bed_save(&bed), CAIRN_E_AGAIN, "has been killed"));
+    CU_ASSERT(cairn_tree_take_death(bed.tree, &death) && death.pid == known && death.signal == SIGKILL);
+    CU_ASSERT(!cairn_tree_take_death(bed.tree, &death));
+    BED_OK(&bed, bed_save(&bed));
+    bed_free(&bed);
+}
+
+static void deaths(void)
+{
+    check_death("sh -c 'echo $$; exec ./image_subject gate'; read line", true);
+    check_death("(sleep 1000 & echo $!); ./image_subject gate", true);
+    check_death("sleep 1000 & echo $!; exec ./image_subject gate", false);
+}
+
+#define LEAVES_ITS_GROUP "setsid sh -c 'echo $$; exec ./image_subject gate'; exit"
+
+static void the_tree_ends_with_its_owner(void)
+{
+    tree_bed bed;
+    int ends[2];
+    pid_t pid = start_printing(&bed, LEAVES_ITS_GROUP);
+
+    bed_free(&bed);
+    CU_ASSERT(cairn_proc_has_ended(pid));
+
+    CU_ASSERT_FATAL(pipe2(ends, O_CLOEXEC) == 0);
+    const pid_t owner = cairn_fork(SIGKILL);
+    if (owner == 0) {
+        pid = start_printing(&bed, LEAVES_ITS_GROUP);
+        (void)cairn_tree_stop(bed.tree, NULL);
+        (void)cairn_write_all(ends[1], &pid, sizeof pid);
+        (void)raise(SIGKILL);
+    }
+    CU_ASSERT_FATAL(close(ends[1]) == 0 && cairn_read_all(ends[0], &pid, sizeof pid) == sizeof pid &&
+                    close(ends[0]) == 0);
+    CU_ASSERT_EQUAL(cairn_child_wait(owner), 128 + SIGKILL);
+    await_end(pid);
+}
+
+static void a_killed_keeper(void)
+{
+    tree_bed bed;
+    const pid_t pid = start_printing(&bed, "sleep 1000 & echo $!; ./image_subject gate");
+
+    CU_ASSERT(kill(cairn_tree_keeper(bed.tree), SIGKILL) == 0 && !bed_await_gate(&bed));
+    CU_ASSERT_EQUAL(bed_finish(&bed), SIGKILL);
+    await_end(pid);
+}
+
+static void shield(void)
+{
+    tree_bed bed;
+
+    bed_start_with(&bed, SUBJECT("shield"), NULL, true);
+    CU_ASSERT_FATAL(bed_await_gate(&bed));
+    for (int i = 0; i < 2; i++) {
+        const pid_t program = cairn_tree_pid(bed.tree);
+        const pid_t sender = cairn_fork(0);
+
+        if (sender == 0) {
+            _exit(kill(program, SIGTERM) | kill(program, SIGUSR1) | kill(program, SIGUSR2));
+        }
+        CU_ASSERT_EQUAL(cairn_child_wait(sender), 0);
+        BED_OK(&bed, bed_save(&bed));
+        bed_restore(&bed);
+    }
+    bed_open_gate(&bed);
+    CU_ASSERT_FATAL(bed_await_gate(&bed));
+    BED_OK(&bed, cairn_tree_stop(bed.tree, &bed.error));
+    cairn_tree_signal(bed.tree, SIGUSR1);
+    cairn_tree_resume(bed.tree);
+    BED_OK(&bed, bed_save(&bed));
+    bed_restore(&bed);
+    CU_ASSERT_EQUAL(bed_finish(&bed), SIGTERM);
+}
+
+UNIT_MAIN("image refusals", {"refusals", refusals}, {"temporary obstacles", temporary_obstacles},
+          {"failures", failures}, {"unusable images", unusable_images}, {"deaths", deaths},
+          {"the tree ends with its owner", the_tree_ends_with_its_owner}, {"a killed keeper", a_killed_keeper},
+          {"shield", shield})

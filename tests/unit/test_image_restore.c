@@ -1,0 +1,294 @@
+/* Process trees are saved and restored, several times in a row. The programs check themselves. */
+#include "image/capture/parts.h"
+#include "image/restore/parts.h"
+#include "os/proc.h"
+#include "support/tree_bed.h"
+
+#include <errno.h>
+#include <linux/filter.h>
+#include <linux/seccomp.h>
+#include <sched.h>
+#include <sys/ioctl.h>
+#include <sys/mount.h>
+
+/* Makes the image one of another kernel. */
+static void change_kernel(tree_bed *bed)
+{
+    cairn_image_header header;
+    uint64_t offsets[CAIRN_SECTIONS];
+
+    memcpy(&header, bed->image, sizeof header);
+    CU_ASSERT_FATAL(cairn_image_layout(&header, offsets) == bed->bytes);
+    bed->image[offsets[CAIRN_SECTION_TREE] + offsetof(cairn_image_tree, vdso)] ^= 1;
+}
+
+/* One snapshot that is not used, then three restores, of which the second is under another kernel. */
+static void cycle(tree_bed *bed)
+{
+    CU_ASSERT_FATAL(bed_await_gate(bed));
+    BED_OK(bed, bed_save(bed));
+    cairn_tree_resume(bed->tree);
+    for (int i = 0; i < 3; i++) {
+        const pid_t before = cairn_tree_pid(bed->tree);
+
+        BED_OK(bed, bed_save(bed));
+        if (i == 1) {
+            change_kernel(bed);
+        }
+        bed_restore(bed);
+        CU_ASSERT(cairn_tree_pid(bed->tree) != before);
+    }
+}
+
+static void run_case(const char *name)
+{
+    tree_bed bed;
+
+    bed_start(&bed, SUBJECT(name));
+    cycle(&bed);
+    CU_ASSERT_EQUAL(bed_finish(&bed), 0);
+}
+
+#define CASE(name)                                                                                                     \
+    static void name(void)                                                                                             \
+    {                                                                                                                  \
+        run_case(#name);                                                                                               \
+    }
+
+CASE(memory)
+CASE(shared)
+CASE(attributes)
+CASE(locks)
+CASE(thread_ids)
+CASE(main_exits)
+CASE(signals)
+CASE(timers)
+CASE(children)
+CASE(shell)
+
+static bool has_page_scan(void)
+{
+    const int fd = open("/proc/self/pagemap", O_RDONLY | O_CLOEXEC);
+    uint64_t request[12] = {sizeof request};
+    const bool has = ioctl(fd, _IOWR('f', 16, uint64_t[12]), request) == 0;
+
+    (void)close(fd);
+    return has;
+}
+
+static void sparse(void)
+{
+    tree_bed bed;
+
+    bed_start(&bed, SUBJECT("sparse"));
+    cycle(&bed);
+    /* Older kernels do not tell the page of zeros from others. */
+    CU_ASSERT(bed.bytes < (size_t)(has_page_scan() ? 8 : 72) << 20);
+    CU_ASSERT_EQUAL(bed_finish(&bed), 0);
+}
+
+static void at_any_instruction(void)
+{
+    tree_bed bed;
+
+    bed_start(&bed, SUBJECT("busy"));
+    CU_ASSERT_FATAL(bed_await_gate(&bed));
+    for (int i = 0; i < 24; i++) {
+        uint64_t steps = 0;
+        int status = 0;
+
+        while (steps < (uint64_t)i % 4 && !cairn_tree_has_ended(bed.tree, &status)) {
+            CU_ASSERT_FATAL(pread(BED_EXTERNAL, &steps, sizeof steps, 0) == sizeof steps);
+            (void)poll(NULL, 0, 1);
+        }
+        BED_OK(&bed, bed_save(&bed));
+        if (i % 8 == 7) {
+            change_kernel(&bed);
+        }
+        bed_restore(&bed);
+    }
+    CU_ASSERT_EQUAL(bed_finish(&bed), 0);
+}
+
+static void check_script(const char *const *argv, const char *expected)
+{
+    cairn_tree_death death;
+    tree_bed bed;
+
+    bed_start(&bed, argv);
+    cycle(&bed);
+    bed_open_gate(&bed);
+    cycle(&bed);
+    CU_ASSERT(!cairn_tree_take_death(bed.tree, &death));
+    CU_ASSERT_EQUAL(bed_finish(&bed), W_EXITCODE(7, 0));
+    CU_ASSERT_STRING_EQUAL(bed.text, expected);
+}
+
+/* The second program is started by a shell that has been restored. */
+static void wrapper_scripts(void)
+{
+    static const char script[] = "echo before; sleep 1000 & monitor=$!; trap 'echo trapped' USR1\n"
+                                 "./image_subject attributes 2>errors | tee log; echo status $? $(wc -l <log)\n"
+                                 "kill $monitor; wait $monitor 2>/dev/null; echo monitor $?; kill -USR1 $$\n"
+                                 "timeout 1000 ./image_subject thread_ids; echo status $?; exit 7";
+    static const char expected[] = "before\nstatus 0 1\nmonitor 143\ntrapped\nstatus 0\n";
+
+    check_script(CAIRN_ARGV("bash", "-c", script), expected);
+    check_script(CAIRN_ARGV("sh", "-c", script), expected);
+    check_script(CAIRN_ARGV("python3", "-c",
+                            "import multiprocessing, os, subprocess\n"
+                            "with multiprocessing.get_context('fork').Pool(2) as pool:\n"
+                            "    status = subprocess.run(['./image_subject', 'gate']).returncode\n"
+                            "    print(status, pool.map(abs, [-1, -2]), flush=True)\n"
+                            "print(os.system('./image_subject gate'))\n"
+                            "exit(7)"),
+                 "0 [1, 2]\n0\n");
+}
+
+static void one_image_twice(void)
+{
+    tree_bed bed;
+
+    bed_start(&bed, SUBJECT("children"));
+    CU_ASSERT_FATAL(bed_await_gate(&bed));
+    const pid_t known = cairn_tree_pid(bed.tree);
+    BED_OK(&bed, bed_save(&bed));
+    BED_OK(&bed, cairn_tree_stop(bed.tree, &bed.error));
+    bed_restore(&bed);
+    bed_open_gate(&bed);
+    CU_ASSERT(!bed_await_gate(&bed) && cairn_tree_find(bed.tree, known) == 0);
+    bed_restore(&bed);
+    CU_ASSERT(cairn_tree_find(bed.tree, known) == cairn_tree_pid(bed.tree) && cairn_tree_find(bed.tree, getpid()) == 0);
+    CU_ASSERT_EQUAL(bed_finish(&bed), 0);
+}
+
+static void affinities(void)
+{
+    const cairn_image_affinity before = {{0xf0}};
+    const cairn_image_affinity now = {{0, 0x501}};
+    cairn_image_affinity result;
+
+    cairn_affinity_translate(&(cairn_image_affinity){{0x60}}, &before, &now, &result);
+    CU_ASSERT(result.words[0] == 0 && result.words[1] == 0x500);
+    cairn_affinity_translate(&(cairn_image_affinity){{0x80}}, &before, &now, &result);
+    CU_ASSERT(result.words[0] == 0 && result.words[1] == 1);
+    cairn_affinity_translate(&(cairn_image_affinity){{0x11}}, &before, &now, &result);
+    CU_ASSERT(result.words[0] == 0x11 && result.words[1] == 0);
+    run_case("affinity");
+}
+
+/* Runs a part of a test that changes its process for good. */
+static void in_child(void (*part)(void))
+{
+    bed_prepare();
+    const unsigned failures = CU_get_number_of_failures();
+    const pid_t pid = cairn_fork(SIGKILL);
+    if (pid == 0) {
+        jmp_buf fatal;
+
+        CU_get_current_test()->pJumpBuf = &fatal;
+        if (setjmp(fatal) == 0) {
+            part();
+        }
+        (void)fflush(NULL);
+        _exit(CU_get_number_of_failures() != failures);
+    }
+    CU_ASSERT_EQUAL(cairn_child_wait(pid), 0);
+}
+
+static void refuse_call(uint32_t number, uint32_t error_number)
+{
+    struct sock_filter code[] = {BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, nr)),
+                                 BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, number, 0, 1),
+                                 BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | error_number),
+                                 BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW)};
+
+    CU_ASSERT_FATAL(prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) == 0 &&
+                    prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &(struct sock_fprog){4, code}) == 0);
+}
+
+static void with_few_calls(void)
+{
+    tree_bed bed;
+
+    refuse_call(SYS_process_vm_readv, EPERM);
+    refuse_call(SYS_vmsplice, EPERM);
+    refuse_call(SYS_ioctl, ENOTTY);
+    bed_start_with(&bed, SUBJECT("memory"), "NO_GUARDS=1", false);
+    cycle(&bed);
+    /* What Yama would make necessary. */
+    BED_OK(&bed, cairn_tree_stop(bed.tree, &bed.error));
+    bed.tree->processes[0].memory = cairn_tree_borrow(bed.tree, 0, CAIRN_LEND_MEMORY);
+    CU_ASSERT(bed.tree->processes[0].memory >= 0);
+    BED_OK(&bed, bed_save(&bed));
+    bed_restore(&bed);
+    CU_ASSERT_EQUAL(bed_finish(&bed), 0);
+}
+
+static void on_an_old_kernel(void)
+{
+    in_child(with_few_calls);
+}
+
+/* This is the test's own namespace of process ids. */
+static void give_out_ids_after(int id)
+{
+    const int fd = open("/proc/sys/kernel/ns_last_pid", O_WRONLY | O_CLOEXEC);
+
+    CU_ASSERT_FATAL(fd >= 0 && dprintf(fd, "%d", id) > 0 && close(fd) == 0);
+}
+
+static void with_repeated_ids(void)
+{
+    tree_bed bed;
+
+    if (mount("proc", "/proc", "proc", MS_NOSUID | MS_NODEV | MS_NOEXEC, NULL) != 0) {
+        (void)puts("\nSKIPPED: repeated process ids: cannot mount /proc");
+        return;
+    }
+    give_out_ids_after(20);
+    bed_start(&bed, SUBJECT("new_ids"));
+    for (int gate = 0; gate < 2; gate++) {
+        CU_ASSERT_FATAL(bed_await_gate(&bed));
+        BED_OK(&bed, bed_save(&bed));
+        cairn_tree_free(bed.tree);
+        bed.tree = NULL;
+        give_out_ids_after(19); /* so that the restore meets them */
+        bed_restore(&bed);
+        give_out_ids_after(10);
+        if (gate == 0) {
+            bed_open_gate(&bed);
+        }
+    }
+    CU_ASSERT_EQUAL(bed_finish(&bed), 0);
+}
+
+static bool map_id(const char *path, unsigned id)
+{
+    const int fd = open(path, O_WRONLY | O_CLOEXEC);
+
+    return fd >= 0 && dprintf(fd, "%u %u 1", id, id) > 0 && close(fd) == 0;
+}
+
+static void in_namespace(void)
+{
+    const unsigned user = getuid();
+
+    if (unshare(CLONE_NEWUSER | CLONE_NEWPID | CLONE_NEWNS) != 0 || !map_id("/proc/self/uid_map", user)) {
+        (void)puts("\nSKIPPED: repeated process ids: no user namespaces");
+        return;
+    }
+    in_child(with_repeated_ids);
+}
+
+static void repeated_ids(void)
+{
+    in_child(in_namespace);
+}
+
+UNIT_MAIN("image restore", {"memory", memory}, {"sparse memory", sparse}, {"shared memory", shared},
+          {"attributes", attributes}, {"held locks", locks}, {"old thread ids", thread_ids}, {"affinities", affinities},
+          {"a main thread that has exited", main_exits}, {"signals", signals}, {"timers", timers},
+          {"children", children}, {"system and popen", shell}, {"wrapper scripts", wrapper_scripts},
+          {"one image twice", one_image_twice}, {"at any instruction", at_any_instruction},
+          {"an old kernel", on_an_old_kernel}, {"repeated ids", repeated_ids})
