@@ -20,7 +20,7 @@ cairn_without_sanitizers(cairn_agent)
 # A signal handler can resolve no symbol and allocate no thread-local storage.
 target_compile_options(cairn_agent PRIVATE -ftls-model=initial-exec -fasynchronous-unwind-tables)
 target_link_options(cairn_agent PRIVATE LINKER:-z,now LINKER:-z,defs)
-target_link_libraries(cairn_agent PRIVATE Threads::Threads ${CMAKE_DL_LIBS})
+target_link_libraries(cairn_agent PRIVATE -Wl,--no-as-needed Threads::Threads rt ${CMAKE_DL_LIBS})
 cairn_tool(cairn_agent cairn-agent)
 
 add_executable(cairn_loader image/loader/main.c image/descriptors/receive.c)

@@ -7,6 +7,7 @@
 #include "os/proc.h"
 
 #include <sys/mman.h>
+#include <sys/stat.h>
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
@@ -74,6 +75,27 @@ bool cairn_maps_next(char **at, cairn_maps_entry *entry)
 bool cairn_maps_has_flag(const cairn_maps_entry *entry, const char *name)
 {
     return strstr(entry->flags, name) != NULL;
+}
+
+cairn_tree_inode cairn_inode_of(int fd)
+{
+    struct stat status;
+
+    return fstat(fd, &status) == 0 ? (cairn_tree_inode){status.st_dev, status.st_ino}
+                                   : (cairn_tree_inode){0, UINT64_MAX};
+}
+
+bool cairn_maps_shares(pid_t pid, cairn_tree_inode inode)
+{
+    char *text = cairn_proc_read(pid, "maps", NULL);
+    cairn_maps_entry entry;
+    bool shares = false;
+
+    for (char *at = text; text != NULL && !shares && cairn_maps_next(&at, &entry);) {
+        shares = entry.is_shared && cairn_is_same_inode(entry.inode, inode);
+    }
+    free(text);
+    return shares;
 }
 
 cairn_status cairn_kernel_vdso_read(cairn_kernel_vdso *vdso, cairn_error *error)

@@ -3,7 +3,21 @@
 #define CAIRN_IMAGE_MAPS_H
 
 #include "base/checksum.h"
-#include "image/tree_parts.h"
+#include "image/control.h"
+
+#include <sys/types.h>
+
+typedef struct cairn_tree_inode {
+    uint64_t device, number;
+} cairn_tree_inode;
+
+static inline bool cairn_is_same_inode(cairn_tree_inode a, cairn_tree_inode b)
+{
+    return a.device == b.device && a.number == b.number;
+}
+
+/* After a failure it is that of no mapping. */
+cairn_tree_inode cairn_inode_of(int fd);
 
 typedef struct cairn_maps_entry {
     uint64_t start, end, offset;
@@ -21,6 +35,8 @@ typedef struct cairn_maps_entry {
  * the end, and at a line of another form, where **at is not NUL. */
 bool cairn_maps_next(char **at, cairn_maps_entry *entry);
 bool cairn_maps_has_flag(const cairn_maps_entry *entry, const char *name);
+/* Whether the process has a shared mapping of this file. */
+bool cairn_maps_shares(pid_t pid, cairn_tree_inode inode);
 
 /* The vDSO of this kernel, with the pages of its data before it. All processes have the same. */
 typedef struct cairn_kernel_vdso {

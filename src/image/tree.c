@@ -6,6 +6,7 @@
 #include "os/child.h"
 #include "os/file.h"
 #include "os/path.h"
+#include "os/pid_handle.h"
 #include "os/proc.h"
 
 #include <errno.h>
@@ -346,6 +347,29 @@ bool cairn_tree_holds_locks(const cairn_tree *tree)
     return tree->holds_locks;
 }
 
+/* Without its keeper, the processes of a tree are those that have its control block mapped, and the
+ * others of their groups, which may be about to map it or have no agent. */
+static void kill_strays(const cairn_tree *tree)
+{
+    const cairn_tree_inode control = cairn_inode_of(tree->control_fd);
+
+    for (bool has_found = true; has_found;) {
+        has_found = false;
+        CAIRN_PROC_EACH(pid) {
+            cairn_pid_handle handle;
+
+            if (pid != getpid() && cairn_pid_open(&handle, pid)) {
+                const pid_t group = cairn_maps_shares(pid, control) ? getpgid(pid) : 0;
+
+                if (group > 1 && group != getpgrp() && !cairn_pid_has_ended(&handle)) {
+                    has_found |= kill(-group, SIGKILL) == 0;
+                }
+                cairn_pid_close(&handle);
+            }
+        }
+    }
+}
+
 void cairn_tree_free(cairn_tree *tree)
 {
     if (tree == NULL) {
@@ -355,7 +379,9 @@ void cairn_tree_free(cairn_tree *tree)
         read_notices(tree);
         (void)shutdown(tree->socket, SHUT_WR);
         (void)kill(tree->keeper, SIGCONT);
-        (void)cairn_child_wait(tree->keeper);
+        if (cairn_child_wait(tree->keeper) > 128) {
+            kill_strays(tree);
+        }
     }
     cairn_close(&tree->socket);
     cairn_close(&tree->control_fd);

@@ -3,7 +3,7 @@
 #ifndef CAIRN_IMAGE_TREE_PARTS_H
 #define CAIRN_IMAGE_TREE_PARTS_H
 
-#include "image/control.h"
+#include "image/maps.h"
 #include "image/tree.h"
 
 #define CAIRN_TREE_NONE UINT32_MAX
@@ -25,10 +25,6 @@ typedef struct cairn_tree_thread {
     bool is_listed; /* in the newest pass over the tree; otherwise it has exited */
     bool was_stopped;
 } cairn_tree_thread;
-
-typedef struct cairn_tree_inode {
-    uint64_t device, number;
-} cairn_tree_inode;
 
 typedef enum cairn_tree_state { CAIRN_TREE_RUNNING, CAIRN_TREE_STOPPED, CAIRN_TREE_RESTORED } cairn_tree_state;
 

@@ -35,6 +35,10 @@ proc src/cli/lab/hosts.c mounts /proc in a new namespace
 proc src/journal/store/disk.h the journal opens the descriptors and directories of the calling threads
 proc src/journal/tracer/main.c examines the descriptor of an interrupted write
 proc src/image/descriptors/named.c recognises the files of /proc that a program has open
+children src/image/agent/children.c wraps the C library's fork and posix_spawn
+children src/image/agent/exec.c wraps the C library's exec functions
+children src/image/agent/shell.c replaces the C library's system and popen
+directories src/image/agent/paths.c wraps the C library's opendir
 clocks src/image/agent/clocks.c wraps the C library's clocks
 clocks src/image/agent/deadlines.c wraps the C library's clocks
 clocks src/image/agent/waits.c wraps the C library's sleeps

@@ -204,7 +204,7 @@ static void the_tree_ends_with_its_owner(void)
 static void a_killed_keeper(void)
 {
     tree_bed bed;
-    const pid_t pid = start_printing(&bed, "sleep 1000 & echo $!; ./image_subject gate");
+    const pid_t pid = start_printing(&bed, "setsid sh -c 'echo $$; echo gate; while :; do sleep 1000; done'; exit");
 
     CU_ASSERT(kill(cairn_tree_keeper(bed.tree), SIGKILL) == 0 && !bed_await_gate(&bed));
     CU_ASSERT_EQUAL(bed_finish(&bed), SIGKILL);

@@ -127,10 +127,11 @@ static void check_script(const char *const *argv, const char *expected)
 /* The second program is started by a shell that has been restored. */
 static void wrapper_scripts(void)
 {
-    static const char script[] = "echo before; sleep 1000 & monitor=$!; trap 'echo trapped' USR1\n"
-                                 "./image_subject attributes 2>errors | tee log; echo status $? $(wc -l <log)\n"
-                                 "kill $monitor; wait $monitor 2>/dev/null; echo monitor $?; kill -USR1 $$\n"
-                                 "timeout 1000 ./image_subject thread_ids; echo status $?; exit 7";
+    static const char script[] =
+        "echo before; sleep 1000 & monitor=$!; trap 'echo trapped' USR1\n"
+        "./image_subject attributes 2>errors | tee log; echo status $? $(wc -l <log)\n"
+        "[ -d /proc/$monitor ] && kill $monitor; wait $monitor 2>/dev/null; echo monitor $?; kill -USR1 $$\n"
+        "timeout 1000 ./image_subject thread_ids; echo status $?; exit 7";
     static const char expected[] = "before\nstatus 0 1\nmonitor 143\ntrapped\nstatus 0\n";
 
     check_script(CAIRN_ARGV("bash", "-c", script), expected);
@@ -242,10 +243,6 @@ static void with_repeated_ids(void)
 {
     tree_bed bed;
 
-    if (mount("proc", "/proc", "proc", MS_NOSUID | MS_NODEV | MS_NOEXEC, NULL) != 0) {
-        (void)puts("\nSKIPPED: repeated process ids: cannot mount /proc");
-        return;
-    }
     give_out_ids_after(20);
     bed_start(&bed, SUBJECT("new_ids"));
     for (int gate = 0; gate < 2; gate++) {
@@ -263,6 +260,18 @@ static void with_repeated_ids(void)
     CU_ASSERT_EQUAL(bed_finish(&bed), 0);
 }
 
+static void as_another_host(void)
+{
+    if (mount("proc", "/proc", "proc", MS_NOSUID | MS_NODEV | MS_NOEXEC, NULL) != 0 ||
+        mount("tmpfs", "/run", "tmpfs", 0, NULL) != 0) {
+        (void)puts("\nSKIPPED: another host: cannot mount /proc and /run");
+        return;
+    }
+    with_repeated_ids();
+    CU_ASSERT_FATAL(mkdir("/run/nscd", 0700) == 0);
+    run_case("name_cache");
+}
+
 static bool map_id(const char *path, unsigned id)
 {
     const int fd = open(path, O_WRONLY | O_CLOEXEC);
@@ -270,20 +279,24 @@ static bool map_id(const char *path, unsigned id)
     return fd >= 0 && dprintf(fd, "%u %u 1", id, id) > 0 && close(fd) == 0;
 }
 
-static void in_namespace(void)
+static void in_namespaces(void)
 {
     const unsigned user = getuid();
+    const unsigned group = getgid();
+    const bool has_them = unshare(CLONE_NEWUSER | CLONE_NEWPID | CLONE_NEWNS) == 0;
+    const int groups = open("/proc/self/setgroups", O_WRONLY | O_CLOEXEC);
 
-    if (unshare(CLONE_NEWUSER | CLONE_NEWPID | CLONE_NEWNS) != 0 || !map_id("/proc/self/uid_map", user)) {
-        (void)puts("\nSKIPPED: repeated process ids: no user namespaces");
+    if (!has_them || write(groups, "deny", 4) != 4 || !map_id("/proc/self/uid_map", user) ||
+        !map_id("/proc/self/gid_map", group)) {
+        (void)puts("\nSKIPPED: another host: no user namespaces");
         return;
     }
-    in_child(with_repeated_ids);
+    in_child(as_another_host);
 }
 
-static void repeated_ids(void)
+static void another_host(void)
 {
-    in_child(in_namespace);
+    in_child(in_namespaces);
 }
 
 UNIT_MAIN("image restore", {"memory", memory}, {"sparse memory", sparse}, {"shared memory", shared},
@@ -291,4 +304,4 @@ UNIT_MAIN("image restore", {"memory", memory}, {"sparse memory", sparse}, {"shar
           {"a main thread that has exited", main_exits}, {"signals", signals}, {"timers", timers},
           {"children", children}, {"system and popen", shell}, {"wrapper scripts", wrapper_scripts},
           {"one image twice", one_image_twice}, {"at any instruction", at_any_instruction},
-          {"an old kernel", on_an_old_kernel}, {"repeated ids", repeated_ids})
+          {"an old kernel", on_an_old_kernel}, {"repeated ids, and a cache of nscd", another_host})

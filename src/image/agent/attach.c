@@ -22,6 +22,29 @@ __asm__(".pushsection .text\n"
         "    syscall\n"
         ".popsection\n");
 
+/* The linker defines these for the section. */
+extern cairn_hidden_function first_hidden[] __asm__("__start_cairn_hidden") __attribute__((visibility("hidden")));
+extern cairn_hidden_function end_of_hidden[] __asm__("__stop_cairn_hidden") __attribute__((visibility("hidden")));
+
+void *cairn_agent_look_up(cairn_hidden_function *function)
+{
+    function->address = function->version != NULL ? dlvsym(RTLD_NEXT, function->name, function->version)
+                                                  : dlsym(RTLD_NEXT, function->name);
+    return function->address;
+}
+
+__attribute__((constructor)) static void look_up_all(void)
+{
+    const int error_number = errno;
+
+    for (cairn_hidden_function *function = first_hidden; (uintptr_t)function < (uintptr_t)end_of_hidden; function++) {
+        if (cairn_agent_look_up(function) == NULL) {
+            (void)dlerror(); /* an older C library lacks it, and no program calls it then */
+        }
+    }
+    errno = error_number;
+}
+
 long cairn_agent_read(const char *path, char *text, size_t capacity)
 {
     const long fd = CAIRN_SYSTEM_CALL(SYS_open, path, O_RDONLY | O_CLOEXEC);

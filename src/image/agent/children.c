@@ -10,21 +10,10 @@
 
 /* ---------------------------------------------------------------- creating */
 
-static pid_t (*next_fork(void))(void)
-{
-    return CAIRN_NEXT(fork);
-}
-
-/* Signal handlers call fork. */
-__attribute__((constructor)) static void resolve(void)
-{
-    (void)next_fork();
-}
-
 CAIRN_WRAPPER pid_t fork(void)
 {
     cairn_agent_defer();
-    const pid_t pid = cairn_ids_stable(next_fork()());
+    const pid_t pid = cairn_ids_stable(CAIRN_NEXT(fork)());
     cairn_agent_allow();
     return pid;
 }

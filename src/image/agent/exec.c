@@ -30,17 +30,6 @@ int cairn_exec(long number, const long arguments[6])
     return after_failure(&old);
 }
 
-static __typeof__(&execvpe) next_execvpe(void)
-{
-    return CAIRN_NEXT(execvpe);
-}
-
-/* Children of fork and vfork cannot look it up. */
-__attribute__((constructor)) static void resolve(void)
-{
-    (void)next_execvpe();
-}
-
 static int execute(const char *path, char *const argv[], char *const environment[], bool searches)
 {
     char buffer[CAIRN_PROC_PATH_BYTES];
@@ -50,7 +39,7 @@ static int execute(const char *path, char *const argv[], char *const environment
         return cairn_exec(SYS_execve, (const long[6]){(long)path, (long)argv, (long)environment});
     }
     const cairn_kernel_action old = ignore_signal();
-    (void)next_execvpe()(path, argv, environment);
+    (void)CAIRN_NEXT(execvpe)(path, argv, environment);
     return after_failure(&old);
 }
 

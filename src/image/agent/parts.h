@@ -23,12 +23,23 @@
 
 #define CAIRN_WRAPPER __attribute__((visibility("default")))
 
-/* The function of this name that the agent's hides. The first use is not async-signal-safe. */
-#define CAIRN_NEXT(name)                                                                                               \
+/* The function of this name that the agent's hides. All are looked up when the agent starts: dlsym is not
+ * async-signal-safe, changes what dlerror returns, and waits while another thread is in dlopen. Before
+ * glibc 2.36 it finds a function's oldest version, so name the version where that one differs. */
+#define CAIRN_NEXT(name) CAIRN_NEXT_VERSION(name, NULL)
+#define CAIRN_NEXT_VERSION(name, version)                                                                              \
     __extension__({                                                                                                    \
-        static __typeof__(&(name)) next_;                                                                              \
-        next_ != NULL ? next_ : (next_ = (__typeof__(&(name)))dlsym(RTLD_NEXT, #name));                                \
+        static cairn_hidden_function next_                                                                             \
+            __attribute__((section("cairn_hidden"), aligned(8))) = {#name, version, NULL};                             \
+        (__typeof__(&(name)))(next_.address != NULL ? next_.address : cairn_agent_look_up(&next_));                    \
     })
+
+typedef struct cairn_hidden_function {
+    const char *name, *version;
+    void *address;
+} cairn_hidden_function;
+
+void *cairn_agent_look_up(cairn_hidden_function *function);
 
 typedef struct cairn_agent_process {
     cairn_control *control; /* NULL outside a tree */

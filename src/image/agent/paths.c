@@ -76,15 +76,6 @@ static int open_at(int directory, const char *path, int flags, mode_t mode)
     return CAIRN_NEXT(openat)(directory, cairn_paths_translate(path, buffer), flags, mode);
 }
 
-/* Signal handlers open files. */
-__attribute__((constructor)) static void resolve(void)
-{
-    const int error_number = errno;
-
-    (void)open_at(-1, "", O_RDONLY, 0);
-    errno = error_number;
-}
-
 #define WRAP_OPEN(name, directory, ...)                                                                                \
     CAIRN_WRAPPER int name(__VA_ARGS__, int flags, ...)                                                                \
     {                                                                                                                  \
@@ -134,12 +125,47 @@ CAIRN_WRAPPER ssize_t readlink(const char *path, char *target, size_t capacity)
     return (ssize_t)bytes;
 }
 
-/* Before glibc 2.36 dlsym finds the old version, which cannot allocate its result. */
 CAIRN_WRAPPER char *realpath(const char *path, char *resolved)
 {
-    static __typeof__(&realpath) next;
     char buffer[CAIRN_PROC_PATH_BYTES];
 
-    next = next != NULL ? next : (__typeof__(next))dlvsym(RTLD_NEXT, "realpath", "GLIBC_2.3");
-    return next(cairn_paths_translate(path, buffer), resolved);
+    return CAIRN_NEXT_VERSION(realpath, "GLIBC_2.3")(cairn_paths_translate(path, buffer), resolved);
+}
+
+/* Scripts test with these whether a process still exists. Which of the names a program calls depends on
+ * the glibc with which it was built, and each glibc declares only its own. */
+CAIRN_WRAPPER int cairn_stat(const char *path, void *status) __asm__("stat");
+CAIRN_WRAPPER int cairn_stat64(const char *path, void *status) __asm__("stat64");
+CAIRN_WRAPPER int cairn_xstat(int version, const char *path, void *status) __asm__("__xstat");
+CAIRN_WRAPPER int cairn_xstat64(int version, const char *path, void *status) __asm__("__xstat64");
+
+static int status_of(const char *path, void *status)
+{
+    char buffer[CAIRN_PROC_PATH_BYTES];
+
+    return (int)cairn_agent_result(
+        CAIRN_SYSTEM_CALL(SYS_newfstatat, AT_FDCWD, cairn_paths_translate(path, buffer), status));
+}
+
+int cairn_stat(const char *path, void *status)
+{
+    return status_of(path, status);
+}
+
+int cairn_stat64(const char *path, void *status)
+{
+    return status_of(path, status);
+}
+
+/* On x86-64 all versions have the same structure. */
+int cairn_xstat(int version, const char *path, void *status)
+{
+    (void)version;
+    return status_of(path, status);
+}
+
+int cairn_xstat64(int version, const char *path, void *status)
+{
+    (void)version;
+    return status_of(path, status);
 }

@@ -98,39 +98,18 @@ static void end_change(int signal, uint64_t mask)
     (void)set_mask(mask);
 }
 
-typedef int action_setter(int, const struct sigaction *, struct sigaction *);
-typedef sighandler_t handler_setter(int, sighandler_t);
-
-static action_setter *next_sigaction(void)
-{
-    return CAIRN_NEXT(sigaction);
-}
-
-static handler_setter *next_signal(bool is_system_v)
-{
-    return is_system_v ? CAIRN_NEXT(__sysv_signal) : CAIRN_NEXT(signal);
-}
-
-/* Signal handlers call these. */
-__attribute__((constructor)) static void resolve(void)
-{
-    (void)next_sigaction();
-    (void)next_signal(false);
-    (void)next_signal(true);
-}
-
 CAIRN_WRAPPER int sigaction(int signal, const struct sigaction *action, struct sigaction *old)
 {
     if (!is_shielded(signal)) {
-        return next_sigaction()(signal, action, old);
+        return CAIRN_NEXT(sigaction)(signal, action, old);
     }
     const uint64_t mask = begin_change(signal);
-    const int result = next_sigaction()(signal, action, old);
+    const int result = CAIRN_NEXT(sigaction)(signal, action, old);
     end_change(signal, mask);
     return result;
 }
 
-static sighandler_t set_handler(handler_setter *next, int signal, sighandler_t handler)
+static sighandler_t set_handler(sighandler_t (*next)(int, sighandler_t), int signal, sighandler_t handler)
 {
     if (!is_shielded(signal)) {
         return next(signal, handler);
@@ -143,12 +122,12 @@ static sighandler_t set_handler(handler_setter *next, int signal, sighandler_t h
 
 CAIRN_WRAPPER sighandler_t signal(int number, sighandler_t handler)
 {
-    return set_handler(next_signal(false), number, handler);
+    return set_handler(CAIRN_NEXT(signal), number, handler);
 }
 
 /* This is `signal` in a program that was compiled as strict ISO C. */
 CAIRN_WRAPPER sighandler_t __sysv_signal(int number,
                                          sighandler_t handler) // NOLINT(readability-identifier-naming): glibc's
 {
-    return set_handler(next_signal(true), number, handler);
+    return set_handler(CAIRN_NEXT(__sysv_signal), number, handler);
 }

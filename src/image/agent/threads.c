@@ -146,10 +146,8 @@ CAIRN_WRAPPER int thrd_create(thrd_t *thread, thrd_start_t function, void *argum
 /* With SIGEV_THREAD it creates a thread, which may be the first. */
 CAIRN_WRAPPER int timer_create(clockid_t clock, struct sigevent *event, timer_t *timer)
 {
-    const __typeof__(&timer_create) next = (__typeof__(next))dlvsym(RTLD_NEXT, "timer_create", "GLIBC_2.3.3");
-
     cairn_agent_defer();
-    const int result = next != NULL ? next(clock, event, timer) : (int)cairn_agent_result(-ENOSYS);
+    const int result = CAIRN_NEXT_VERSION(timer_create, "GLIBC_2.3.3")(clock, event, timer);
     cairn_cut_claim();
     cairn_agent_allow();
     return result;
@@ -180,17 +178,6 @@ static int32_t restored_id(pthread_t thread)
     return variables->real_id != 0 && *variables->id_word > 0 ? variables->real_id : 0;
 }
 
-static __typeof__(&pthread_kill) next_kill(void)
-{
-    return CAIRN_NEXT(pthread_kill);
-}
-
-/* Signal handlers call it. */
-__attribute__((constructor)) static void resolve(void)
-{
-    (void)next_kill();
-}
-
 CAIRN_WRAPPER int pthread_kill(pthread_t thread, int signal)
 {
     /* The handler runs before the call returns, and may never return. */
@@ -200,7 +187,7 @@ CAIRN_WRAPPER int pthread_kill(pthread_t thread, int signal)
     cairn_agent_defer();
     const int32_t id = restored_id(thread);
     const int failure = id == 0 || signal == CANCEL_SIGNAL || signal == CAIRN_CUT_SIGNAL
-                            ? next_kill()(thread, signal)
+                            ? CAIRN_NEXT(pthread_kill)(thread, signal)
                             : (int)-CAIRN_SYSTEM_CALL(SYS_tgkill, cairn_self.pid, id, signal);
     cairn_agent_allow();
     return id != 0 && failure == ESRCH ? 0 : failure;

@@ -221,27 +221,19 @@ static cairn_status describe_descriptors(cairn_image_capture *capture, cairn_tre
     return status;
 }
 
-static cairn_tree_inode inode_of(int fd)
-{
-    struct stat status;
-
-    return fstat(fd, &status) == 0 ? (cairn_tree_inode){status.st_dev, status.st_ino}
-                                   : (cairn_tree_inode){0, UINT64_MAX};
-}
-
 static cairn_status describe(cairn_image_capture *capture, cairn_tree_externals externals)
 {
     cairn_tree *tree = capture->tree;
     cairn_image_tree whole = {.keeper = cairn_id_stable(tree->control, tree->keeper)};
     cairn_kernel_vdso vdso;
 
-    capture->control = inode_of(tree->control_fd);
+    capture->control = cairn_inode_of(tree->control_fd);
     capture->externals = calloc(externals.count + 1, sizeof *capture->externals);
     if (capture->externals == NULL) {
         return no_memory(capture->error);
     }
     for (const cairn_tree_external *given = externals.items; capture->external_count < externals.count; given++) {
-        capture->externals[capture->external_count++] = (cairn_capture_external){inode_of(given->fd), given->id};
+        capture->externals[capture->external_count++] = (cairn_capture_external){cairn_inode_of(given->fd), given->id};
     }
     (void)add_affinity(capture, tree->keeper);
     cairn_status status = cairn_kernel_vdso_read(&vdso, capture->error);

@@ -2,6 +2,7 @@
 #include "base/array.h"
 #include "base/text.h"
 #include "image/capture/parts.h"
+#include "image/host/caches.h"
 #include "image/host/files.h"
 #include "image/loader/orders.h"
 #include "os/file.h"
@@ -22,11 +23,6 @@ typedef struct process_capture {
     bool has_loader;
 } process_capture;
 
-static bool is_same(cairn_tree_inode a, cairn_tree_inode b)
-{
-    return a.device == b.device && a.number == b.number;
-}
-
 static bool is_deleted(const char *path)
 {
     const size_t length = strlen(path);
@@ -39,20 +35,6 @@ static bool is_anonymous(const cairn_maps_entry *entry)
 {
     return entry->inode.number == 0 || cairn_starts_with(entry->path, "/dev/zero") ||
            cairn_starts_with(entry->path, "/anon_hugepage") || cairn_starts_with(entry->path, "[anon_shmem:");
-}
-
-/* The clients of nscd and sssd take a cache of zeros for an old one, and ask again. */
-static bool is_name_cache(const char *path)
-{
-    static const char *const directories[] = {"/var/db/nscd/",  "/var/cache/nscd/", "/var/lib/nscd/",
-                                              "/var/run/nscd/", "/run/nscd/",       "/var/lib/sss/mc/"};
-
-    for (size_t i = 0; i < CAIRN_COUNT_OF(directories); i++) {
-        if (cairn_starts_with(path, directories[i])) {
-            return true;
-        }
-    }
-    return false;
 }
 
 /* Returns what the mapping is, if that cannot be saved. */
@@ -109,19 +91,6 @@ static bool is_in_tree(const cairn_tree *tree, pid_t pid)
     return false;
 }
 
-static bool has_mapped(pid_t pid, cairn_tree_inode inode)
-{
-    char *text = cairn_proc_read(pid, "maps", NULL);
-    cairn_maps_entry entry;
-    bool has = false;
-
-    for (char *at = text; text != NULL && !has && cairn_maps_next(&at, &entry);) {
-        has = entry.is_shared && is_same(entry.inode, inode);
-    }
-    free(text);
-    return has;
-}
-
 /* sem_open maps a file under a temporary name, which it then replaces by the real one. */
 static bool has_other_name(const cairn_maps_entry *entry)
 {
@@ -142,7 +111,7 @@ static bool has_other_name(const cairn_maps_entry *entry)
 static bool is_shared_outside(cairn_tree *tree, const cairn_maps_entry *entry)
 {
     for (size_t i = 0; i < tree->unshared_count; i++) {
-        if (is_same(tree->unshared[i], entry->inode)) {
+        if (cairn_is_same_inode(tree->unshared[i], entry->inode)) {
             return false;
         }
     }
@@ -150,7 +119,7 @@ static bool is_shared_outside(cairn_tree *tree, const cairn_maps_entry *entry)
         return true;
     }
     CAIRN_PROC_EACH(pid) {
-        if (!is_in_tree(tree, pid) && has_mapped(pid, entry->inode)) {
+        if (!is_in_tree(tree, pid) && cairn_maps_shares(pid, entry->inode)) {
             return true;
         }
     }
@@ -188,7 +157,7 @@ static cairn_status add_object(const process_capture *from, const cairn_maps_ent
     bool is_saved = false;
 
     for (const cairn_capture_share *other = capture->shares; other < capture->shares + capture->share_count; other++) {
-        if (is_same(other->inode, share.inode)) {
+        if (cairn_is_same_inode(other->inode, share.inode)) {
             share.object = other->object;
             is_saved |= other->offset <= share.offset && share.offset + share.bytes <= other->offset + other->bytes;
         }
@@ -235,12 +204,12 @@ static cairn_status add_shared(const process_capture *from, const cairn_maps_ent
 static bool find_provided(const cairn_image_capture *capture, const cairn_maps_entry *entry,
                           cairn_image_mapping *mapping)
 {
-    if (is_same(entry->inode, capture->control)) {
+    if (cairn_is_same_inode(entry->inode, capture->control)) {
         mapping->kind = CAIRN_MAPPING_CONTROL;
         return true;
     }
     for (size_t i = 0; i < capture->external_count; i++) {
-        if (is_same(entry->inode, capture->externals[i].inode)) {
+        if (cairn_is_same_inode(entry->inode, capture->externals[i].inode)) {
             mapping->kind = CAIRN_MAPPING_EXTERNAL;
             mapping->source = capture->externals[i].id;
             return true;
@@ -289,8 +258,10 @@ static cairn_status classify(process_capture *from, const cairn_maps_entry *entr
     if (entry->is_shared && find_provided(from->capture, entry, mapping)) {
         return CAIRN_OK;
     }
-    /* "dp": the kernel may drop these pages at any time. glibc has the state of getrandom in them. */
-    if ((entry->is_shared && (cairn_starts_with(path, "/memfd:" CAIRN_TREE_DISPOSABLE " ") || is_name_cache(path))) ||
+    /* "dp": the kernel may drop these pages at any time. glibc has the state of getrandom in them.
+     * The clients of nscd and sssd take a cache of zeros for an old one, and ask again. */
+    if ((entry->is_shared &&
+         (cairn_starts_with(path, "/memfd:" CAIRN_TREE_DISPOSABLE " ") || cairn_is_name_cache(path))) ||
         cairn_maps_has_flag(entry, "dp")) {
         mapping->offset = 0;
         return CAIRN_OK;

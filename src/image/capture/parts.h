@@ -6,7 +6,7 @@
 #include "base/pack.h"
 #include "image/descriptors/descriptors.h"
 #include "image/format.h"
-#include "image/maps.h"
+#include "image/tree_parts.h"
 
 #include <sys/uio.h>
 

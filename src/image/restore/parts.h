@@ -7,7 +7,7 @@
 #include "image/format.h"
 #include "image/host/files.h"
 #include "image/loader/orders.h"
-#include "image/maps.h"
+#include "image/tree_parts.h"
 
 #include <sys/syscall.h>
 #include <sys/uio.h>

@@ -165,6 +165,18 @@ void case_shared(void)
     CHECK(*map_external((size_t)1 << 28) == 2);
 }
 
+/* The test has a /run of its own. */
+void case_name_cache(void)
+{
+    (void)map_file("/run/nscd/passwd");
+    const int fd = open("/run/nscd/passwd", O_RDONLY);
+    const char *cache = map(PAGE, PROT_READ, MAP_SHARED, fd);
+
+    CHECK(close(fd) == 0 && cache[0] == 'f');
+    gate();
+    CHECK(cache[0] == 0);
+}
+
 static size_t read_own(const char *file, char *text, size_t capacity)
 {
     char path[64];
