@@ -233,7 +233,7 @@ static void *copy_array(const cairn_image *image, cairn_image_section section, s
         return NULL;
     }
     *status = bytes % item_bytes != 0 ? CAIRN_E_CORRUPT : *status;
-    return memcpy(copy, image->sections[section], bytes);
+    return bytes > 0 ? memcpy(copy, image->sections[section], bytes) : copy;
 }
 
 static cairn_status damaged(cairn_error *error, const char *what)

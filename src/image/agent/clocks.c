@@ -44,8 +44,6 @@ static _Thread_local struct {
 
 _Thread_local volatile long cairn_cut_result;
 
-CAIRN_EARLY(clock_gettime);
-
 static int64_t ns_of(struct timespec time)
 {
     return (time.tv_sec * CAIRN_NS) + time.tv_nsec;
@@ -145,7 +143,7 @@ CAIRN_WRAPPER int clock_gettime(clockid_t clock, struct timespec *time)
     do {
         before = restores();
         offset = cairn_clock_offset(clock);
-        result = next_clock_gettime()(clock < 0 ? cairn_clock_real_id(clock) : clock, time);
+        result = CAIRN_NEXT(clock_gettime)(clock < 0 ? cairn_clock_real_id(clock) : clock, time);
     } while (before != restores());
     if (offset != 0 && result == 0) {
         *time = cairn_time_plus(*time, offset);

@@ -22,18 +22,9 @@
         returned;                                                                                                      \
     })
 
-/* dlsym would find the oldest version of these functions, which has other types. */
-#define NEXT_VERSION(name, version)                                                                                    \
-    __extension__({                                                                                                    \
-        static __typeof__(&(name)) found;                                                                              \
-        found != NULL ? found : (found = (__typeof__(&(name)))dlvsym(RTLD_NEXT, #name, version));                      \
-    })
-
-CAIRN_EARLY(clock_nanosleep);
-
 static int sleep_once(clockid_t clock, int flags, const struct timespec *time, struct timespec *left)
 {
-    const int failure = next_clock_nanosleep()(cairn_clock_real_id(clock), flags, time, left);
+    const int failure = CAIRN_NEXT(clock_nanosleep)(cairn_clock_real_id(clock), flags, time, left);
 
     errno = failure != 0 ? failure : errno;
     return failure != 0 ? -1 : 0;
@@ -92,7 +83,7 @@ static clockid_t clock_of(const pthread_cond_t *condition)
 CAIRN_WRAPPER int pthread_cond_timedwait(pthread_cond_t *condition, pthread_mutex_t *mutex, const struct timespec *time)
 {
     return UNTIL(clock_of(condition), time,
-                 NEXT_VERSION(pthread_cond_timedwait, "GLIBC_2.3.2")(condition, mutex, kernel));
+                 CAIRN_NEXT_VERSION(pthread_cond_timedwait, "GLIBC_2.3.2")(condition, mutex, kernel));
 }
 
 CAIRN_WRAPPER int sem_timedwait(sem_t *semaphore, const struct timespec *time)

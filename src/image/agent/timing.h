@@ -93,17 +93,4 @@ typedef struct cairn_countdown {
  * it. */
 const struct timespec *cairn_countdown_next(cairn_countdown *countdown);
 
-/* Defines next_NAME(), which returns the C library's function, and looks that up when the agent is
- * loaded: the program may call it first in a signal handler. */
-#define CAIRN_EARLY(name)                                                                                              \
-    static __typeof__(&(name)) next_##name(void)                                                                       \
-    {                                                                                                                  \
-        return CAIRN_NEXT(name);                                                                                       \
-    }                                                                                                                  \
-    __attribute__((constructor)) static void find_##name(void)                                                         \
-    {                                                                                                                  \
-        (void)next_##name();                                                                                           \
-    }                                                                                                                  \
-    extern int cairn_semicolon
-
 #endif

@@ -14,21 +14,6 @@
 
 #define NS_PER_MS 1000000
 
-CAIRN_EARLY(nanosleep);
-CAIRN_EARLY(pause);
-CAIRN_EARLY(poll);
-CAIRN_EARLY(ppoll);
-CAIRN_EARLY(select);
-CAIRN_EARLY(pselect);
-CAIRN_EARLY(sigsuspend);
-CAIRN_EARLY(read);
-CAIRN_EARLY(recv);
-CAIRN_EARLY(recvfrom);
-CAIRN_EARLY(recvmsg);
-CAIRN_EARLY(write);
-CAIRN_EARLY(writev);
-CAIRN_EARLY(send);
-
 typedef struct ms_countdown {
     int total; /* negative: none */
     int64_t began;
@@ -85,7 +70,7 @@ CAIRN_WRAPPER int nanosleep(const struct timespec *duration, struct timespec *le
 {
     cairn_countdown countdown = CAIRN_COUNTDOWN(duration);
 
-    return CAIRN_REPEAT(next_nanosleep()(cairn_countdown_next(&countdown), left));
+    return CAIRN_REPEAT(CAIRN_NEXT(nanosleep)(cairn_countdown_next(&countdown), left));
 }
 
 CAIRN_WRAPPER unsigned sleep(unsigned seconds)
@@ -107,14 +92,14 @@ CAIRN_WRAPPER int thrd_sleep(const struct timespec *duration, struct timespec *l
 
 CAIRN_WRAPPER int pause(void)
 {
-    return CAIRN_REPEAT(next_pause()());
+    return CAIRN_REPEAT(CAIRN_NEXT(pause)());
 }
 
 CAIRN_WRAPPER int poll(struct pollfd *fds, nfds_t count, int timeout)
 {
     ms_countdown countdown = {timeout, -1};
 
-    return CAIRN_REPEAT(next_poll()(fds, count, ms_next(&countdown)));
+    return CAIRN_REPEAT(CAIRN_NEXT(poll)(fds, count, ms_next(&countdown)));
 }
 
 CAIRN_WRAPPER int ppoll(struct pollfd *fds, nfds_t count, const struct timespec *timeout, const sigset_t *set)
@@ -123,7 +108,7 @@ CAIRN_WRAPPER int ppoll(struct pollfd *fds, nfds_t count, const struct timespec 
     call_mask mask;
 
     mask_begin(&mask, set);
-    return mask_end(&mask, CAIRN_REPEAT(next_ppoll()(fds, count, cairn_countdown_next(&countdown), mask.set)));
+    return mask_end(&mask, CAIRN_REPEAT(CAIRN_NEXT(ppoll)(fds, count, cairn_countdown_next(&countdown), mask.set)));
 }
 
 /* With _FORTIFY_SOURCE programs call these two, which would bypass the wrappers. */
@@ -153,7 +138,7 @@ CAIRN_WRAPPER int __ppoll_chk(struct pollfd *fds, nfds_t count, const struct tim
 /* The kernel leaves the sets alone, and writes the time that is left into the timeout. */
 CAIRN_WRAPPER int select(int count, fd_set *in, fd_set *out, fd_set *except, struct timeval *timeout)
 {
-    return CAIRN_REPEAT(next_select()(count, in, out, except, timeout));
+    return CAIRN_REPEAT(CAIRN_NEXT(select)(count, in, out, except, timeout));
 }
 
 CAIRN_WRAPPER int pselect(int count, fd_set *in, fd_set *out, fd_set *except, const struct timespec *timeout,
@@ -163,8 +148,8 @@ CAIRN_WRAPPER int pselect(int count, fd_set *in, fd_set *out, fd_set *except, co
     call_mask mask;
 
     mask_begin(&mask, set);
-    return mask_end(&mask,
-                    CAIRN_REPEAT(next_pselect()(count, in, out, except, cairn_countdown_next(&countdown), mask.set)));
+    return mask_end(
+        &mask, CAIRN_REPEAT(CAIRN_NEXT(pselect)(count, in, out, except, cairn_countdown_next(&countdown), mask.set)));
 }
 
 CAIRN_WRAPPER int epoll_wait(int fd, struct epoll_event *events, int capacity, int timeout)
@@ -201,7 +186,7 @@ CAIRN_WRAPPER int sigsuspend(const sigset_t *set)
     call_mask mask;
 
     mask_begin(&mask, set);
-    return mask_end(&mask, CAIRN_REPEAT(next_sigsuspend()(&mask.copy)));
+    return mask_end(&mask, CAIRN_REPEAT(CAIRN_NEXT(sigsuspend)(&mask.copy)));
 }
 
 CAIRN_WRAPPER int sigtimedwait(const sigset_t *set, siginfo_t *info, const struct timespec *timeout)
@@ -239,22 +224,22 @@ CAIRN_WRAPPER int semop(int id, struct sembuf *operations, size_t count)
 /* These are interrupted on a socket with SO_RCVTIMEO. Its timeout then begins anew. */
 CAIRN_WRAPPER ssize_t read(int fd, void *data, size_t bytes)
 {
-    return CAIRN_REPEAT(next_read()(fd, data, bytes));
+    return CAIRN_REPEAT(CAIRN_NEXT(read)(fd, data, bytes));
 }
 
 CAIRN_WRAPPER ssize_t recv(int fd, void *data, size_t bytes, int flags)
 {
-    return CAIRN_REPEAT(next_recv()(fd, data, bytes, flags));
+    return CAIRN_REPEAT(CAIRN_NEXT(recv)(fd, data, bytes, flags));
 }
 
 CAIRN_WRAPPER ssize_t recvfrom(int fd, void *data, size_t bytes, int flags, __SOCKADDR_ARG address, socklen_t *length)
 {
-    return CAIRN_REPEAT(next_recvfrom()(fd, data, bytes, flags, address, length));
+    return CAIRN_REPEAT(CAIRN_NEXT(recvfrom)(fd, data, bytes, flags, address, length));
 }
 
 CAIRN_WRAPPER ssize_t recvmsg(int fd, struct msghdr *message, int flags)
 {
-    return CAIRN_REPEAT(next_recvmsg()(fd, message, flags));
+    return CAIRN_REPEAT(CAIRN_NEXT(recvmsg)(fd, message, flags));
 }
 
 /* A blocking write to a pipe, a terminal or a socket returns what it has written when a signal
@@ -265,8 +250,8 @@ static ssize_t write_whole(int fd, const char *data, size_t bytes, int flags)
 
     for (size_t done = 0;;) {
         const cairn_watch watch = cairn_watch_begin();
-        const ssize_t result =
-            flags < 0 ? next_write()(fd, data + done, bytes - done) : next_send()(fd, data + done, bytes - done, flags);
+        const ssize_t result = flags < 0 ? CAIRN_NEXT(write)(fd, data + done, bytes - done)
+                                         : CAIRN_NEXT(send)(fd, data + done, bytes - done, flags);
         const bool cut = cairn_watch_end(&watch, result);
 
         done += result > 0 ? (size_t)result : 0;
@@ -290,7 +275,7 @@ CAIRN_WRAPPER ssize_t send(int fd, const void *data, size_t bytes, int flags)
 CAIRN_WRAPPER ssize_t writev(int fd, const struct iovec *parts, int count)
 {
     const cairn_watch watch = cairn_watch_begin();
-    ssize_t done = next_writev()(fd, parts, count);
+    ssize_t done = CAIRN_NEXT(writev)(fd, parts, count);
     bool cut = cairn_watch_end(&watch, done);
     size_t skipped = done > 0 ? (size_t)done : 0;
 

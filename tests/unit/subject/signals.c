@@ -64,8 +64,9 @@ void case_signals(void)
     CHECK(pthread_sigqueue(pthread_self(), SIGHUP, (union sigval){5}) == 0 &&
           sigqueue(getpid(), SIGHUP, (union sigval){6}) == 0);
     gate();
-    CHECK(take(SIGRTMIN) == 1 && take(SIGRTMIN) == 2 && take(SIGRTMIN) == -1);
-    CHECK(take(SIGHUP) == 5 && take(SIGHUP) == 6 && take(SIGHUP) == -1);
+    for (int i = 0; i < 3; i++) {
+        CHECK(take(SIGRTMIN) == (i < 2 ? 1 + i : -1) && take(SIGHUP) == (i < 2 ? 5 + i : -1));
+    }
     CHECK(sem_post(&may_continue) == 0 && pthread_kill(waiter, SIGWINCH) == 0);
     (void)join_thread(taker);
     (void)join_thread(waiter);
