@@ -191,42 +191,52 @@ static int leave(companion *c, cairn_status status)
     return c->exit_status;
 }
 
+/* It is never freed, since Cairn's threads may use it until the exit. Returns NULL without memory. */
+static companion *new_companion(char **command)
+{
+    companion *c = calloc(1, sizeof *c);
+
+    if (c == NULL || (c->environment = copy_environment()) == NULL) {
+        free(c);
+        return NULL;
+    }
+    (void)pthread_mutex_init(&c->warning_mutex, NULL);
+    (void)pthread_mutex_init(&c->files_mutex, NULL);
+    c->argv = (const char *const *)command;
+    c->timer_slack = (unsigned long)prctl(PR_GET_TIMERSLACK);
+    c->is_shielded = cairn_config_is_set(CONFIG_TERM);
+    return c;
+}
+
 int main(int argc, char **argv)
 {
-    /* Static, since Cairn's threads outlive this frame. */
-    static companion c = {.warning_mutex = PTHREAD_MUTEX_INITIALIZER, .files_mutex = PTHREAD_MUTEX_INITIALIZER};
-    cairn_process *process = NULL;
+    static companion *c;
     cairn_error error;
 
     if (argc < 2 || !cairn_config_is_set(CONFIG_RUN) || !cairn_config_is_set(CONFIG_DIR)) {
         fprintf(stderr, "cairn: cairn-companion is started by `cairn run --transparent -- PROGRAM ARGS...`\n");
         return CAIRN_EXIT_JOB_USAGE;
     }
-    c.argv = (const char *const *)argv + 1;
-    c.environment = copy_environment();
-    c.timer_slack = (unsigned long)prctl(PR_GET_TIMERSLACK);
-    c.is_shielded = cairn_config_is_set(CONFIG_TERM);
-    if (c.environment == NULL) {
+    argc--; /* snapshots and traces name the program */
+    argv++;
+    if ((c = new_companion(argv)) == NULL) {
         fprintf(stderr, "cairn: out of memory\n");
         return CAIRN_EXIT_FAILURE;
     }
-    argc--; /* snapshots and traces name the program */
-    argv++;
-    const cairn_status status = cairn_init(&process, &argc, &argv);
+    const cairn_status status = cairn_init(&c->process, &argc, &argv);
     if (status != CAIRN_OK) {
         return cairn_exit_code(status);
     }
-    c.process = process;
-    cairn_enter(c.process);
-    c.rank = cairn_id(c.process);
-    c.count = cairn_count(c.process);
-    c.is_replacement = c.process->fatal == CAIRN_E_ROLLBACK;
-    cairn_exit_call(c.process);
+    cairn_enter(c->process);
+    c->rank = cairn_id(c->process);
+    c->count = cairn_count(c->process);
+    c->is_replacement = c->process->fatal == CAIRN_E_ROLLBACK;
+    cairn_exit_call(c->process);
     if (!cairn_config_is_set(CONFIG_WAIT_TIMEOUT)) {
-        (void)cairn_set_deadline(c.process, FOREVER_SECONDS);
+        (void)cairn_set_deadline(c->process, FOREVER_SECONDS);
     }
-    if (open_parts(&c, &error) != CAIRN_OK) {
-        fail(&c, &error);
+    if (open_parts(c, &error) != CAIRN_OK) {
+        fail(c, &error);
     }
-    return leave(&c, run(&c));
+    return leave(c, run(c));
 }

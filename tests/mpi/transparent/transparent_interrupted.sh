@@ -1,5 +1,6 @@
 #!/bin/bash
 # wide
+# timeout: 300
 # Failures under --transparent at the worst moments: during a snapshot, during a recovery, during the
 # undo; frozen processes; a spare that is unfit; a full DIR; a snapshot of another layout.
 in_memory=yes
@@ -45,6 +46,7 @@ must_kill "$(companion_of 2)"
 open_gate
 await_recoveries 3
 expect_completion
+expect_count "$err" '; restart ' 0
 
 afresh "the whole job during the undo"
 command=(-n 3 --interval off -- "${steps[@]}")
@@ -80,6 +82,21 @@ open_gates && finish
 expect_code 0 "$what"
 expect_count "$err" 'the program crashed' 3
 expect_count "$out" '^phase' "$phases"
+
+afresh "a temporary obstacle that lasts: a child outlives its script"
+# shellcheck disable=SC2016 # for the inner shell
+begin_transparent -n 2 --interval 0.5 -- sh -c '(until [ -e "$1" ]; do sleep 0.2; done) &' sh "$gates/1"
+await_text "$err" '^cairn: rank [01] cannot be saved: the program has ended, but a process'
+open_gates && finish
+expect_code 0 "$what"
+expect_count "$err" 'cannot be saved' 1
+
+afresh "MPI_Abort with 0"
+open_gates
+run_transparent -n 3 --spares 1 -- "${steps[@]}" 2@2:abort=0
+expect_code 0 "$what"
+expect_count "$err" '; restart |recovered' 0
+expect_count "$out" '^phase' 2
 
 afresh "--kill"
 begin_transparent -n 3 --interval 0.2 --kill 1@1 -- "${steps[@]}"
