@@ -136,7 +136,6 @@ cairn_status begin_program(companion *c)
     cairn_enter(c->process);
     c->incarnation = cairn_incarnation(c->process);
     cairn_exit_call(c->process);
-    c->obstacle.attempt = 0;
 
     cairn_status status = check(c, &own, &worst);
     if (status == CAIRN_OK && worst == 0) {

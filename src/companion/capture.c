@@ -72,8 +72,15 @@ static cairn_status refuse(companion *c, const cairn_error *cause)
     if (cause->status == CAIRN_E_PEER) {
         return CAIRN_E_AGAIN;
     }
-    c->obstacle = (obstacle){.attempt = c->attempt, .cause = *cause};
+    c->obstacle = *cause;
     return cause->status;
+}
+
+static const cairn_error *obstacle(void *context)
+{
+    const companion *const c = context;
+
+    return c->obstacle.status != CAIRN_OK ? &c->obstacle : NULL;
 }
 
 static cairn_status stop_program(companion *c, cairn_error *error)
@@ -109,7 +116,7 @@ static cairn_status begin(void *context, uint64_t attempt)
     cairn_error error;
 
     hold_release(c); /* the last attempt is over */
-    c->attempt = attempt;
+    c->obstacle.status = CAIRN_OK;
     cairn_status status = c->is_ending ? cairn_fail(&error, CAIRN_E_PEER, "the run ends") : stop_program(c, &error);
     cairn_relay_cut(c->relay, attempt);
     if (status == CAIRN_OK) {
@@ -241,7 +248,9 @@ cairn_status capture_protect(companion *c)
                                             .sync = sync_files,
                                             .pruned = pruned,
                                             .load = load_image,
-                                            .estimate = estimate};
+                                            .estimate = estimate,
+                                            .cause = obstacle,
+                                            .refused = obstacles_add};
     const uint64_t words = sizeof c->saved.position / sizeof(uint64_t);
     cairn_status status = cairn_protect_callbacks(c->process, "program", save_program, load_program, c, 0, NULL);
 

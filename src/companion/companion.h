@@ -23,6 +23,7 @@
 #include "journal/journal.h"
 #include "os/path.h"
 #include "process/runtime/runtime.h"
+#include "process/snapshot/captured.h"
 #include "rundir/ending.h"
 
 #include <pthread.h>
@@ -59,15 +60,9 @@ typedef struct saved_program {
     cairn_journal_position position;
 } saved_program;
 
-/* Why this rank has failed an attempt. */
-typedef struct obstacle {
-    uint64_t attempt; /* 0: there is none */
-    cairn_error cause;
-} obstacle;
-
 #define WARNING_BYTES 700
 
-/* What rank 0 knows of all ranks' obstacles. */
+/* What rank 0 knows of all ranks' obstacles. It is used under the runtime's gate. */
 typedef struct obstacle_log {
     uint64_t attempt; /* the last that has failed; 0: a snapshot was committed since */
     double since;
@@ -111,10 +106,9 @@ typedef struct companion {
     size_t image_bytes;
     cairn_error refusal; /* why it cannot be loaded */
 
-    uint64_t attempt;       /* that is being recorded, or was last */
-    bool is_stopped_for_it; /* the tree is */
+    bool is_stopped_for_it; /* the tree is stopped for the attempt that is being recorded */
     hold hold;
-    obstacle obstacle; /* of which rank 0 has not been told */
+    cairn_error obstacle; /* why that has failed; CAIRN_OK: that is not worth a report */
     obstacle_log obstacles;
     pthread_mutex_t warning_mutex;
     char warning[WARNING_BYTES]; /* of the journal, for rank 0 to print; "": none */
@@ -159,7 +153,8 @@ bool obstacles_take_warning(companion *c, char text[WARNING_BYTES]);
 void obstacles_flush_warning(companion *c);
 /* The rest is for rank 0. */
 void obstacles_add_warning(companion *c, const char *text);
-void obstacles_add(companion *c, uint32_t rank, const obstacle *found);
+/* For cairn_capturer.refused. */
+void obstacles_add(void *context, const cairn_refusal *found);
 /* Reports that snapshots are taken again, if so. */
 void obstacles_review(companion *c);
 

@@ -16,12 +16,9 @@ static uint64_t newest_snapshot(const companion *c)
     return stats.last;
 }
 
-void obstacles_review(companion *c)
+static void note_commit(obstacle_log *log, uint64_t newest)
 {
-    obstacle_log *const log = &c->obstacles;
-    const uint64_t newest = log->attempt == 0 ? 0 : newest_snapshot(c);
-
-    if (newest <= log->attempt) {
+    if (log->attempt == 0 || newest <= log->attempt) {
         return;
     }
     if (log->is_reported) {
@@ -32,37 +29,45 @@ void obstacles_review(companion *c)
     log->is_reported_as_lasting = false;
 }
 
-static void report(const companion *c, uint32_t rank, const cairn_error *cause)
+void obstacles_review(companion *c)
 {
     const uint64_t newest = newest_snapshot(c);
+
+    cairn_enter(c->process);
+    note_commit(&c->obstacles, newest);
+    cairn_exit_call(c->process);
+}
+
+static void report(const cairn_refusal *found)
+{
     char then[64] = "starts from the beginning";
 
-    if (newest > 0) {
-        (void)snprintf(then, sizeof then, "resumes from snapshot %" PRIu64, newest);
+    if (found->newest > 0) {
+        (void)snprintf(then, sizeof then, "resumes from snapshot %" PRIu64, found->newest);
     }
     fprintf(stderr,
             "cairn: rank %u cannot be saved: %s. While that lasts, the program runs on without snapshots; after a "
             "failure it %s\n",
-            rank, cause->text, then);
+            found->rank, found->cause.text, then);
 }
 
-void obstacles_add(companion *c, uint32_t rank, const obstacle *found)
+void obstacles_add(void *context, const cairn_refusal *found)
 {
-    obstacle_log *const log = &c->obstacles;
+    obstacle_log *const log = &((companion *)context)->obstacles;
     const bool is_lasting = found->cause.status != CAIRN_E_AGAIN;
     const double now = cairn_monotonic();
 
-    obstacles_review(c);
-    if (found->attempt < newest_snapshot(c)) {
+    note_commit(log, found->newest);
+    if (found->attempt < found->newest) {
         return;
     }
     log->since = log->attempt == 0 ? now : log->since;
-    log->attempt = found->attempt > log->attempt ? found->attempt : log->attempt;
+    log->attempt = found->attempt;
     if (log->is_reported_as_lasting || (log->is_reported && !is_lasting)) {
         return;
     }
-    if ((is_lasting && !log->was_ever_reported) || now - log->since > TEMPORARY_SECONDS) {
-        report(c, rank, &found->cause);
+    if ((is_lasting && (!log->was_ever_reported || found->is_last)) || now - log->since > TEMPORARY_SECONDS) {
+        report(found);
         log->is_reported = true;
         log->is_reported_as_lasting = is_lasting;
         log->was_ever_reported = log->was_ever_reported || is_lasting;

@@ -23,7 +23,6 @@
 
 enum note_tag {
     /* To rank 0. */
-    NOTE_OBSTACLE,
     NOTE_WARNING,
     NOTE_USES_MPI,
     NOTE_DONE, /* number: its program_state */
@@ -37,10 +36,7 @@ _Static_assert(NOTE_FINISH < CAIRN_RELAY_FIRST_TAG, "tags of notes");
 typedef struct note {
     uint32_t launch, incarnation;
     uint64_t number;
-    union { /* only in NOTE_OBSTACLE and NOTE_WARNING */
-        obstacle obstacle;
-        char warning[WARNING_BYTES];
-    };
+    char warning[WARNING_BYTES]; /* only in NOTE_WARNING */
 } note;
 
 enum { POLL_TICK, POLL_OUTPUT, POLL_TREE, POLL_HOLD, POLL_COUNT };
@@ -70,7 +66,7 @@ static cairn_status tell(const loop *l, uint32_t to, enum note_tag tag, uint64_t
 {
     const note n = new_note(l->c, number);
 
-    return cairn_send(l->c->process, to, tag, &n, offsetof(note, obstacle));
+    return cairn_send(l->c->process, to, tag, &n, offsetof(note, warning));
 }
 
 static cairn_status tell_warning(companion *c)
@@ -87,23 +83,6 @@ static cairn_status tell_others(const loop *l, enum note_tag tag, uint64_t numbe
     for (uint32_t i = 1; i < l->c->count && status == CAIRN_OK; i++) {
         status = tell(l, i, tag, number);
     }
-    return status;
-}
-
-static cairn_status tell_obstacle(const loop *l)
-{
-    companion *const c = l->c;
-    cairn_status status = CAIRN_OK;
-
-    if (c->obstacle.attempt != 0 && c->rank == 0) {
-        obstacles_add(c, 0, &c->obstacle);
-    } else if (c->obstacle.attempt != 0) {
-        note n = new_note(c, 0);
-
-        n.obstacle = c->obstacle;
-        status = cairn_send(c->process, 0, NOTE_OBSTACLE, &n, sizeof n);
-    }
-    c->obstacle.attempt = 0;
     return status;
 }
 
@@ -139,9 +118,6 @@ static cairn_status take_note(loop *l, const cairn_message *message, const void 
         return CAIRN_OK;
     }
     switch ((enum note_tag)message->tag) {
-    case NOTE_OBSTACLE:
-        obstacles_add(c, message->from, &n.obstacle);
-        break;
     case NOTE_WARNING:
         obstacles_add_warning(c, n.warning);
         break;
@@ -296,11 +272,8 @@ static cairn_status wait_for_events(loop *l)
 static cairn_status act(loop *l)
 {
     companion *const c = l->c;
-    cairn_status status = tell_obstacle(l);
+    cairn_status status = c->is_ending ? CAIRN_OK : act_on_program(l);
 
-    if (status == CAIRN_OK && !c->is_ending) {
-        status = act_on_program(l);
-    }
     if (status == CAIRN_OK && c->is_ending && l->leave_at <= 0) {
         l->leave_at = cairn_monotonic() + LAST_WORDS_SECONDS;
         status = c->rank == 0 ? tell_others(l, NOTE_ENDING, (uint64_t)c->exit_status)
@@ -347,10 +320,7 @@ static cairn_next on_idle(cairn_process *process, void *context, cairn_status *s
     loop *const l = context;
 
     (void)process;
-    *status = tell_obstacle(l);
-    if (*status == CAIRN_OK) {
-        *status = wait_for_events(l);
-    }
+    *status = wait_for_events(l);
     return conclude(l, status);
 }
 

@@ -12,6 +12,14 @@ typedef struct cairn_capture cairn_capture;
  * enough memory, which the runtime reports. */
 void *cairn_capture_reserve(cairn_capture *capture, size_t bytes);
 
+typedef struct cairn_refusal {
+    uint32_t rank;
+    uint64_t attempt;
+    uint64_t newest; /* committed snapshot; 0: none */
+    bool is_last;    /* the attempt is for a stop */
+    cairn_error cause;
+} cairn_refusal;
+
 /* None of these may call Cairn. They run in the job's thread, unless their comment says otherwise.
  *
  * A failure of `begin` or `capture` abandons the attempt, after all ranks have recorded it.
@@ -39,6 +47,10 @@ typedef struct cairn_capturer {
     /* About how many bytes a capture would take now, or 0 if that is unknown. It is called twice a
      * second and before `begin`, in any thread. May be NULL. */
     size_t (*estimate)(void *context);
+    /* Why `begin` or `capture` has just failed, or NULL. The coordinator gets that in `refused`, in
+     * any thread, before the attempt ends. Both may be NULL. */
+    const cairn_error *(*cause)(void *context);
+    void (*refused)(void *context, const cairn_refusal *refusal);
 } cairn_capturer;
 
 /* `capturer` is kept, and is used until cairn_finalize returns. Such snapshots restore only on the

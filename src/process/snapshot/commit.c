@@ -354,7 +354,7 @@ static void announce_oldest(cairn_process *p, uint64_t oldest_in_dir)
         oldest = others[i] != 0 && others[i] < oldest ? others[i] : oldest;
     }
     if (oldest != 0 && own->can_snapshot && !p->stopped && !p->finishing) {
-        cairn_notice_send(p, NOTICE_PRUNED, oldest, REFUSAL_NONE);
+        cairn_notice_send(p, NOTICE_PRUNED, oldest);
     }
 }
 

@@ -263,6 +263,7 @@ void cairn_checkpoint_frame(cairn_process *p, const cairn_frame *frame)
     memcpy(&event.message, frame->payload, sizeof event.message);
     learn_of_commit(p, frame->envelope->sequence);
     if (own->captured != NULL && event.message.kind >= NOTICE_PREPARE) {
+        cairn_notice_take_cause(p, frame, event.message.attempt);
         take_notice(p, frame->from, &event.message);
         return;
     }

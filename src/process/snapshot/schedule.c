@@ -105,12 +105,6 @@ static void note_lasting_refusal(cairn_process *p, refusal refused)
     checkpoint *own = p->checkpoint;
     char lost[64] = "nothing was saved";
 
-    if (refused.kind == REFUSAL_TEMPORARY && own->failures == 0) {
-        fprintf(stderr,
-                "cairn: snapshot %" PRIu64 " not taken: the program of rank %" PRIu32
-                " could not be saved in %d attempts; trying again later\n",
-                refused.attempt, refused.rank, RETRIES_MAX + 1);
-    }
     if (!own->stop_begun || own->recorded_at < own->stop_requested_at) {
         return;
     }

@@ -204,7 +204,8 @@ static cairn_next on_idle(cairn_process *process, void *context, cairn_status *s
 
 static cairn_status run(job *j)
 {
-    static const cairn_capturer hooks = {begin, capture, end, all_recorded, sync_files, pruned, load, estimate};
+    static const cairn_capturer hooks = {begin,  capture, end,      all_recorded, sync_files,
+                                         pruned, load,    estimate, NULL,         NULL};
     static const cairn_handlers handlers = {.on_idle = on_idle};
     cairn_restored restored = {0};
     cairn_status status = cairn_protect_array(j->process, "saved", CAIRN_U64, 1, (uint64_t[]){2}, j->saved, NULL);

@@ -61,7 +61,7 @@ cairn_status cairn_captured_begin(cairn_process *p, cut *c, uint64_t attempt)
     /* Markers leave after the capture. Ranks that waited for them would capture after this one, and
      * a program whose ranks depend on each other would stand still twice as long. */
     if (p->self == COORDINATOR) {
-        cairn_notice_send(p, NOTICE_RECORD, attempt, REFUSAL_NONE);
+        cairn_notice_send(p, NOTICE_RECORD, attempt);
     }
     unload(own);
     own->prepare_until = 0.0;
@@ -148,7 +148,7 @@ void cairn_captured_finish(cairn_process *p, cut *c, uint64_t attempt, cairn_sta
         c->dead = true;
         c->refused = true;
     }
-    cairn_notice_send(p, NOTICE_REFUSED, attempt, status == CAIRN_E_AGAIN ? REFUSAL_TEMPORARY : REFUSAL_LASTING);
+    cairn_notice_refuse(p, attempt, status == CAIRN_E_AGAIN ? REFUSAL_TEMPORARY : REFUSAL_LASTING);
 }
 
 void cairn_captured_recorded(cairn_process *p)

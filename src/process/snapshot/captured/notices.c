@@ -4,6 +4,7 @@
 #include "os/time.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #define MAINTAIN_SECONDS    0.5
 #define LEAD_SECONDS        0.5 /* before a snapshot, to prepare its arena */
@@ -90,16 +91,62 @@ void cairn_notice_take(cairn_process *p, uint32_t from, const cl_message *notice
     }
 }
 
-void cairn_notice_send(cairn_process *p, notice_kind kind, uint64_t attempt, refusal_kind reason)
+static void send_notice(cairn_process *p, uint32_t to, const cl_message *notice, size_t bytes)
 {
-    const cl_message notice = {.kind = kind, .reason = reason, .attempt = attempt};
-    const cairn_outgoing frame = {.kind = CAIRN_KIND_SNAPSHOT, .payload = &notice, .bytes = sizeof notice};
+    const cairn_outgoing frame = {.kind = CAIRN_KIND_SNAPSHOT, .payload = notice, .bytes = bytes};
 
     if (p->self == COORDINATOR) {
-        cairn_notice_take(p, p->self, &notice);
+        cairn_notice_take(p, p->self, notice);
     }
-    if (cairn_send_frame(p, kind == NOTICE_REFUSED ? COORDINATOR : CAIRN_TO_PROCESSES, &frame) != CAIRN_OK) {
+    if (cairn_send_frame(p, to, &frame) != CAIRN_OK) {
         cairn_set_fatal(p, CAIRN_E_MPI, "sending a message of the snapshot protocol");
+    }
+}
+
+void cairn_notice_send(cairn_process *p, notice_kind kind, uint64_t attempt)
+{
+    send_notice(p, CAIRN_TO_PROCESSES, &(cl_message){.kind = kind, .attempt = attempt}, sizeof(cl_message));
+}
+
+typedef struct refusal_notice {
+    cl_message notice;
+    cairn_error cause;
+} refusal_notice;
+
+static void pass_cause(cairn_process *p, cairn_refusal *refused)
+{
+    const checkpoint *all = p->checkpoint;
+
+    refused->newest = all->stats.last;
+    refused->is_last = all->stop_begun;
+    refused->cause.text[sizeof refused->cause.text - 1] = '\0';
+    if (all->captured->hooks->refused != NULL) {
+        all->captured->hooks->refused(all->captured->context, refused);
+    }
+}
+
+void cairn_notice_refuse(cairn_process *p, uint64_t attempt, refusal_kind reason)
+{
+    const struct captured *own = p->checkpoint->captured;
+    const cairn_error *cause = own->hooks->cause == NULL ? NULL : own->hooks->cause(own->context);
+    refusal_notice message = {.notice = {.kind = NOTICE_REFUSED, .reason = reason, .attempt = attempt}};
+
+    if (cause != NULL) {
+        message.cause = *cause;
+    }
+    if (cause != NULL && p->self == COORDINATOR) {
+        pass_cause(p, &(cairn_refusal){.rank = p->self, .attempt = attempt, .cause = *cause});
+    }
+    send_notice(p, COORDINATOR, &message.notice, cause == NULL ? sizeof message.notice : sizeof message);
+}
+
+void cairn_notice_take_cause(cairn_process *p, const cairn_frame *frame, uint64_t attempt)
+{
+    cairn_refusal refused = {.rank = frame->from, .attempt = attempt};
+
+    if (frame->envelope->bytes == sizeof(refusal_notice)) {
+        memcpy(&refused.cause, (const char *)frame->payload + offsetof(refusal_notice, cause), sizeof refused.cause);
+        pass_cause(p, &refused);
     }
 }
 
@@ -113,7 +160,7 @@ void cairn_captured_drive(cairn_process *p, double now, double due)
     }
     if (due > own->announced && due > now && due - now < lead_seconds(own)) {
         own->announced = due;
-        cairn_notice_send(p, NOTICE_PREPARE, 0, REFUSAL_NONE);
+        cairn_notice_send(p, NOTICE_PREPARE, 0);
     }
     if (own->maintaining || now < own->maintain_at) {
         return;

@@ -44,12 +44,16 @@ struct captured {
 typedef enum notice_kind {
     NOTICE_PREPARE = 64, /* from the coordinator: a snapshot is due soon */
     NOTICE_RECORD,       /* from the coordinator: it records `attempt` now */
-    NOTICE_REFUSED,      /* to the coordinator. reason: refusal_kind */
+    NOTICE_REFUSED,      /* to the coordinator. reason: refusal_kind; a cairn_error may follow */
     NOTICE_PRUNED        /* from the coordinator: no snapshot before `attempt` is left */
 } notice_kind;
 
-/* The coordinator sends to all ranks, and the others to the coordinator. */
-void cairn_notice_send(cairn_process *p, notice_kind kind, uint64_t attempt, refusal_kind reason);
+/* From the coordinator to all ranks. */
+void cairn_notice_send(cairn_process *p, notice_kind kind, uint64_t attempt);
+/* NOTICE_REFUSED, with the owner's cause. */
+void cairn_notice_refuse(cairn_process *p, uint64_t attempt, refusal_kind reason);
+/* Passes on the cause that follows NOTICE_REFUSED in this frame, if there is one. */
+void cairn_notice_take_cause(cairn_process *p, const cairn_frame *frame, uint64_t attempt);
 /* All but NOTICE_RECORD, which steps the core. */
 void cairn_notice_take(cairn_process *p, uint32_t from, const cl_message *notice);
 /* The size that the next state will have, by this estimate of its owner. */
