@@ -122,8 +122,9 @@ typedef struct companion {
 
 /* --- crash.c --- */
 bool crash_is_signal(int signal);
-/* Whether the program's crash repeats one from before the last rollback. If not, it is recorded. */
-bool crash_repeats(const companion *c);
+/* Records the program's death, and returns how many there have been at this place. */
+uint32_t crash_count(const companion *c);
+#define CRASH_KILLS_MAX 10
 
 /* --- fence.c --- */
 void fence_publish(const companion *c);

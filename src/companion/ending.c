@@ -32,8 +32,10 @@ void ending_declare(companion *c, const cairn_ending *ending)
 
 void ending_write(const companion *c)
 {
+    /* With status 0, `cairn run` reports only that the run is done. */
     if (c->ending.text[0] != '\0' &&
-        cairn_ending_write(c->process->dir, c->process->launch, &c->ending, NULL) != CAIRN_OK) {
+        (cairn_ending_write(c->process->dir, c->process->launch, &c->ending, NULL) != CAIRN_OK ||
+         c->ending.status == 0)) {
         fprintf(stderr, "cairn: %s\n", c->ending.text);
     }
 }
@@ -101,7 +103,18 @@ void ending_die(companion *c)
 
     (void)program_end(c, NULL); /* its last words on standard error may tell why */
     obstacles_flush_warning(c);
-    if (crash_is_signal(signal) && crash_repeats(c)) {
+    if (!crash_is_signal(signal) && c->process->recover && c->program.state == PROGRAM_KILLED &&
+        crash_count(c) >= CRASH_KILLS_MAX) {
+        ending = (cairn_ending){.status = CAIRN_EXIT_GAVE_UP};
+        (void)snprintf(ending.text, sizeof ending.text,
+                       "rank %u was killed (signal %d, %s); that is %d deaths without a new snapshot, so giving up%s. "
+                       "The same command resumes the run",
+                       c->rank, signal, strsignal(signal), CRASH_KILLS_MAX,
+                       signal == SIGKILL ? " (is there enough memory?)" : "");
+        ending_declare(c, &ending);
+        return;
+    }
+    if (crash_is_signal(signal) && crash_count(c) > 1) {
         (void)snprintf(ending.text, sizeof ending.text,
                        "rank %u crashed (signal %d, %s) at the same place as before the rollback: the program's own "
                        "failure, not restarted",

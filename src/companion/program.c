@@ -208,7 +208,8 @@ static program_state failed(companion *c, int status, const char *what, const in
     if (number != NULL) {
         (void)snprintf(value, sizeof value, " %d", *number);
     }
-    failure->status = status & STATUS_MASK;
+    /* The error code 256 is no success. */
+    failure->status = status != 0 && (status & STATUS_MASK) == 0 ? CAIRN_EXIT_FAILURE : status & STATUS_MASK;
     failure->is_own = true;
     (void)snprintf(failure->text, sizeof failure->text, "rank %u %s%s: the program's own %s, not restarted", c->rank,
                    what, value, failure->status == 0 ? "decision" : "failure");
@@ -288,7 +289,7 @@ program_state program_observe(companion *c)
 {
     program *const own = &c->program;
 
-    if (own->state == PROGRAM_RUNS || own->state == PROGRAM_LINGERS) {
+    if (own->tree != NULL && (own->state == PROGRAM_RUNS || own->state == PROGRAM_LINGERS)) {
         own->state = judge(c);
     }
     return own->state;

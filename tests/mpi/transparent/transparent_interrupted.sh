@@ -97,6 +97,20 @@ run_transparent -n 3 --spares 1 -- "${steps[@]}" 2@2:abort=0
 expect_code 0 "$what"
 expect_count "$err" '; restart |recovered' 0
 expect_count "$out" '^phase' 2
+expect_count "$err" 'rank 2 called MPI_Abort with error code 0' 1
+
+afresh "MPI_Abort with 256"
+open_gates
+run_transparent -n 1 -- "${steps[@]}" 0@1:abort=256
+expect_code 1 "$what"
+
+afresh "a program that is killed at one place, beside spares"
+begin_transparent -n 1 --spares 1 --interval off -- "${steps[@]}" 0@1:raise=9
+reach 1 && take_snapshot
+open_gates && finish
+expect_code 69 "$what"
+expect_count "$err" 'the program was killed' 9
+expect_count "$err" '^cairn: run: rank 0 was killed .* 10 deaths without a new snapshot' 1
 
 afresh "--kill"
 begin_transparent -n 3 --interval 0.2 --kill 1@1 -- "${steps[@]}"
@@ -157,4 +171,19 @@ reach 3 && take_snapshot
 reach 4 && kill_program 1 && await_recoveries 1
 expect_completion
 [ "$(grep 'the journal' "$err" | sort | uniq -d)" = "" ] || fail "$what: a warning is repeated"
+
+afresh "output that does not fit into DIR"
+dir=$room/small/output
+# shellcheck disable=SC2016 # for the inner shell
+command=(-n 1 --interval off -- sh -c 'echo "phase 1:"; until [ -e "$1" ]; do sleep 0.1; done; seq 100000' sh "$gates/1")
+begin_transparent "${command[@]}"
+reach 1 && take_snapshot
+cat /dev/zero >"$room/small/ballast" 2>/dev/null
+open_gates && finish && collect_output
+expect_code 73 "$what"
+expect_count "$err" 'the output of rank 0 cannot be stored' 1
+rm "$room/small/ballast"
+run_transparent "${command[@]}" && collect_output
+expect_code 0 "$what"
+{ echo "phase 1:" && seq 100000; } | cmp - "$room/shown" || fail "$what: the output differs"
 report
