@@ -75,7 +75,7 @@ struct cairn_relay {
     double checked_at;
     cairn_relay_phase told; /* by the last return of cairn_relay_wait */
     uint32_t waits;         /* of the program, as last seen */
-    double quiet_since;
+    double quiet_since, shy_until;
 };
 
 /* Fails with the text as the process's last error. */

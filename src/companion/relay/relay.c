@@ -21,6 +21,8 @@
  * time that has passed, which bounds the delay that it adds. */
 #define YIELD_SECONDS       100e-6
 #define SPIN_SECONDS        0.01
+#define SLOW_SECONDS        0.002 /* a yield that takes longer shows that others want the core */
+#define SHY_SECONDS         0.02  /* for this long after it, the companion sleeps instead of yielding */
 #define SLEEP_MIN_SECONDS   20e-6
 #define SLEEP_MAX_SECONDS   0.005
 #define SLEEP_SHARE         (1.0 / 64)
@@ -261,9 +263,10 @@ static cairn_idling plan_idling(cairn_relay *relay, double now)
     if (cairn_relay_is_drained(relay) && !(program_waits && relay->polls_link)) {
         return idling;
     }
-    if (idling.has_core && quiet < SPIN_SECONDS) {
+    if (idling.has_core && quiet < (now > relay->shy_until ? SPIN_SECONDS : YIELD_SECONDS)) {
         if (quiet > YIELD_SECONDS) {
             (void)sched_yield();
+            relay->shy_until = cairn_monotonic() - now > SLOW_SECONDS ? now + SHY_SECONDS : 0;
         }
         idling.seconds = 0;
         return idling;
