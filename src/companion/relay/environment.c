@@ -8,6 +8,10 @@
 
 #define PRELOAD "LD_PRELOAD="
 #define LIBRARY "libcairn-remote.so"
+/* A program that has lost the library would start Open MPI without a launcher, and each rank would do the
+ * whole job alone. With this its MPI_Init fails, and prints the value. No script sets that variable. */
+#define GUARD_NAME "OMPI_MCA_allocator="
+#define GUARD      GUARD_NAME "LD_PRELOAD_must_keep_" LIBRARY
 
 /* The lone Open MPI would connect to the launcher by these. */
 static const char *const hidden[] = {
@@ -89,7 +93,7 @@ static bool is_kept(const char *variable)
             return false;
         }
     }
-    return !cairn_starts_with(variable, PRELOAD) && !is_of_cairn(variable);
+    return !cairn_starts_with(variable, PRELOAD) && !cairn_starts_with(variable, GUARD_NAME) && !is_of_cairn(variable);
 }
 
 /* Returns the list and its strings, each of which ends with a NUL in `text`, as one block. */
@@ -135,6 +139,7 @@ char **cairn_relay_environment(const cairn_relay *relay, const char *const *orig
             cairn_pack_u8(&text, 0);
         }
     }
+    cairn_pack_bytes(&text, GUARD, sizeof GUARD);
     /* The user's libraries come first, so that a profiler of MPI calls stays in front. */
     const bool has_own = preloaded != NULL && preloaded[0] != '\0';
 

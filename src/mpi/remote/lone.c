@@ -20,8 +20,9 @@ static const char *const settings[] = {
     "HWLOC_COMPONENTS=-gl,-opencl,-cuda,-nvml,-rsmi,-levelzero,-pci,-linux:pci,-linux:io",
 };
 
-/* Programs read these, but Open MPI would conclude from them that it has a launcher. */
-static const char *const hidden[] = {"SLURM_", "FLUX_", "JSM_", "ALPS_", "OMPI_COMM_WORLD_"};
+/* Programs read these, but Open MPI would conclude from them that it has a launcher. The last one keeps
+ * it from starting without this library (companion/relay/environment.c). */
+static const char *const hidden[] = {"SLURM_", "FLUX_", "JSM_", "ALPS_", "OMPI_COMM_WORLD_", "OMPI_MCA_allocator="};
 
 typedef struct variables {
     char **items;

@@ -46,6 +46,15 @@ for rank in 0 1; do
     expect_no_text "$work/env.$rank" '^(PMIX_|OMPI_MCA_orte_|OMPI_MCA_ess|CAIRN_RUN=|CAIRN_DIR=)' "the launcher is hidden"
 done
 
+# A script that replaces LD_PRELOAD must not turn each rank into rank 0 of 1.
+fresh
+run_transparent -n 2 --interval off -- sh -c "LD_PRELOAD=libm.so.6 exec $messages clean"
+if [ "$code" -eq 0 ]; then
+    expect_cases "a replaced LD_PRELOAD" clean
+else
+    expect_text "$dir/log/mpirun.log" "LD_PRELOAD_must_keep_libcairn-remote.so" "a replaced LD_PRELOAD"
+fi
+
 fresh
 run_transparent -n 2 --interval off --trace -- "$messages" litter
 expect_cases "a traced run" litter
