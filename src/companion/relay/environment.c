@@ -12,6 +12,7 @@
  * whole job alone. With this its MPI_Init fails, and prints the value. No script sets that variable. */
 #define GUARD_NAME "OMPI_MCA_allocator="
 #define GUARD      GUARD_NAME "LD_PRELOAD_must_keep_" LIBRARY
+#define NO_DAEMON  "OMPI_MCA_ess_singleton_isolated=1" /* one would swallow that message */
 
 /* The lone Open MPI would connect to the launcher by these. */
 static const char *const hidden[] = {
@@ -140,6 +141,7 @@ char **cairn_relay_environment(const cairn_relay *relay, const char *const *orig
         }
     }
     cairn_pack_bytes(&text, GUARD, sizeof GUARD);
+    cairn_pack_bytes(&text, NO_DAEMON, sizeof NO_DAEMON);
     /* The user's libraries come first, so that a profiler of MPI calls stays in front. */
     const bool has_own = preloaded != NULL && preloaded[0] != '\0';
 
