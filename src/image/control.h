@@ -79,14 +79,18 @@ typedef struct cairn_control {
     _Atomic int32_t restore_error;
     char restore_step[64];
 
-    cairn_control_ring sent;    /* signals from processes of the tree; id 0: to a group */
-    cairn_control_ring senders; /* of these signals */
-    cairn_control_ring deaths;  /* by other signals */
+    cairn_control_ring sent_to_groups; /* signals from processes of the tree, without an id */
+    cairn_control_ring senders;        /* of any signal, in the tree */
+    cairn_control_ring deaths;         /* by signals that the tree has not sent */
     _Alignas(8) unsigned char clocks[CAIRN_CONTROL_CLOCK_BYTES];
 
     uint32_t id_count; /* the ids do not change while the tree runs */
     cairn_control_id ids[CAIRN_CONTROL_THREADS];
     _Atomic uint64_t slots[CAIRN_CONTROL_THREADS];
+
+    /* By process id, and sparse. The low half has the signals that the tree has sent to the process, as
+     * cairn_sent_bit; the high half has sent_to_groups.count from when the process was created. */
+    _Atomic uint32_t sent[CAIRN_ID_LIMIT];
 } cairn_control;
 
 /* What the owner reads in the memory of a stopped process. */
@@ -164,11 +168,32 @@ static inline bool cairn_ring_has(const cairn_control_ring *ring, int32_t pid, i
     return false;
 }
 
+/* The rare signals above SIGTERM share a bit. */
+static inline uint32_t cairn_sent_bit(int signal)
+{
+    return signal <= SIGTERM ? 1U << signal : 1U;
+}
+
+/* The signals that the tree has sent to a process, or to any group while the process existed. */
+static inline uint32_t cairn_control_sent_to(const cairn_control *control, int32_t pid)
+{
+    const uint32_t entry = control->sent[pid];
+    const uint32_t count = control->sent_to_groups.count;
+    const uint32_t since = (count - (entry >> 16)) & UINT16_MAX;
+    uint32_t sent = entry & UINT16_MAX;
+
+    for (uint32_t i = 1; i <= since && i <= CAIRN_CONTROL_RING; i++) {
+        sent |=
+            cairn_sent_bit((int)(control->sent_to_groups.events[(count - i) % CAIRN_CONTROL_RING] / CAIRN_ID_LIMIT));
+    }
+    return sent;
+}
+
 /* Records that a signal has killed a process, unless that is the program's own business. Returns
  * whether it is news, of which the keeper must be told by SIGCHLD. */
 static inline bool cairn_control_note_death(cairn_control *control, int32_t pid, int signal)
 {
-    if (signal == SIGPIPE || cairn_ring_has(&control->sent, pid, signal) || cairn_ring_has(&control->sent, 0, signal) ||
+    if (signal == SIGPIPE || (cairn_control_sent_to(control, pid) & cairn_sent_bit(signal)) != 0 ||
         cairn_ring_has(&control->deaths, pid, signal)) {
         return false;
     }

@@ -329,7 +329,7 @@ bool cairn_tree_read_stat(pid_t id, cairn_tree_stat *stat)
 void cairn_tree_signal(cairn_tree *tree, int signal)
 {
     if (!tree->is_keeper_lost) {
-        cairn_ring_add(&tree->control->sent, 0, signal);
+        cairn_ring_add(&tree->control->sent_to_groups, 0, signal);
         (void)kill(-tree->control->program, signal);
     }
 }

@@ -72,7 +72,7 @@ static uint64_t restore(const char *text)
     struct stat about = {0};
 
     error = (cairn_error){0};
-    if (cairn_files_open(&opened, "copies", section.data, section.bytes, &error) == CAIRN_OK) {
+    if (cairn_files_open(&opened, "copies", section.data, section.bytes, true, &error) == CAIRN_OK) {
         char *mapped = mmap(NULL, strlen(text), PROT_READ | PROT_EXEC, MAP_PRIVATE, opened.fds[0], 0);
 
         MUST(opened.count == 1 && mapped != MAP_FAILED && fstat(opened.fds[0], &about) == 0);

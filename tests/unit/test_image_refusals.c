@@ -19,7 +19,7 @@ static void refusals(void)
 {
     check_refusal(CAIRN_ARGV("./static_subject"), "is statically linked");
     check_refusal(CAIRN_ARGV("sh", "-c", "./static_subject; exit $?"), "static_subject (process");
-    check_refusal(CAIRN_ARGV("env", "-i", "./image_subject", "gate"), "without libcairn-agent.so in LD_PRELOAD");
+    check_refusal(SUBJECT("no_agent"), "without libcairn-agent.so in LD_PRELOAD");
     check_refusal(SUBJECT("system_v"), "System V shared memory");
     check_refusal(SUBJECT("inheritance"), "priority inheritance");
     check_refusal(SUBJECT("thread_timer"), "POSIX timer");
@@ -132,6 +132,23 @@ static void unusable_images(void)
     CU_ASSERT_EQUAL(bed_finish(&bed), 0);
 }
 
+/* The journal has not yet brought such a file back when the image is checked. */
+static void a_missing_data_file(void)
+{
+    cairn_tree *tree = NULL;
+    tree_bed bed;
+
+    bed_start(&bed, SUBJECT("memory"));
+    CU_ASSERT_FATAL(bed_await_gate(&bed));
+    BED_OK(&bed, bed_save(&bed));
+    CU_ASSERT(rename("named", "moved") == 0);
+    BED_OK(&bed, cairn_tree_check(&bed.options, bed.image, bed.bytes, &bed.error));
+    CU_ASSERT(bed_is(&bed, cairn_tree_restore(&tree, &bed.options, bed.image, bed.bytes, &bed.error), CAIRN_E_MISMATCH,
+                     "named"));
+    cairn_tree_free(tree);
+    bed_free(&bed);
+}
+
 /* The script prints the id of a process before its gate. */
 static pid_t start_printing(tree_bed *bed, const char *script)
 {
@@ -172,8 +189,23 @@ static void check_death(const char *script, bool is_reaped)
 static void deaths(void)
 {
     check_death("sh -c 'echo $$; exec ./image_subject gate'; read line", true);
+    check_death("timeout -s KILL 0.01 sleep 1000; sh -c 'echo $$; exec ./image_subject gate'; read line", true);
     check_death("(sleep 1000 & echo $!); ./image_subject gate", true);
     check_death("sleep 1000 & echo $!; exec ./image_subject gate", false);
+}
+
+static void own_kills_are_no_deaths(void)
+{
+    cairn_tree_death death;
+    tree_bed bed;
+
+    bed_start(&bed, SUBJECT("own_kills"));
+    CU_ASSERT_FATAL(bed_await_gate(&bed));
+    BED_OK(&bed, bed_save(&bed));
+    bed_restore(&bed);
+    bed_open_gate(&bed);
+    CU_ASSERT(bed_await_gate(&bed) && !cairn_tree_take_death(bed.tree, &death));
+    CU_ASSERT_EQUAL(bed_finish(&bed), 0);
 }
 
 #define LEAVES_ITS_GROUP "setsid sh -c 'echo $$; exec ./image_subject gate'; exit"
@@ -239,6 +271,7 @@ static void shield(void)
 }
 
 UNIT_MAIN("image refusals", {"refusals", refusals}, {"temporary obstacles", temporary_obstacles},
-          {"failures", failures}, {"unusable images", unusable_images}, {"deaths", deaths},
+          {"failures", failures}, {"unusable images", unusable_images}, {"a missing data file", a_missing_data_file},
+          {"deaths", deaths}, {"own kills", own_kills_are_no_deaths},
           {"the tree ends with its owner", the_tree_ends_with_its_owner}, {"a killed keeper", a_killed_keeper},
           {"shield", shield})

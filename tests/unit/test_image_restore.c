@@ -129,9 +129,9 @@ static void wrapper_scripts(void)
 {
     static const char script[] =
         "echo before; sleep 1000 & monitor=$!; trap 'echo trapped' USR1\n"
-        "./image_subject attributes 2>errors | tee log; echo status $? $(wc -l <log)\n"
+        "env -i ./image_subject attributes 2>errors | tee log; echo status $? $(wc -l <log)\n"
         "[ -d /proc/$monitor ] && kill $monitor; wait $monitor 2>/dev/null; echo monitor $?; kill -USR1 $$\n"
-        "timeout 1000 ./image_subject thread_ids; echo status $?; exit 7";
+        "LD_PRELOAD=libm.so.6 timeout 1000 ./image_subject thread_ids; echo status $?; exit 7";
     static const char expected[] = "before\nstatus 0 1\nmonitor 143\ntrapped\nstatus 0\n";
 
     check_script(CAIRN_ARGV("bash", "-c", script), expected);

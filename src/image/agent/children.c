@@ -10,28 +10,40 @@
 
 /* ---------------------------------------------------------------- creating */
 
-CAIRN_WRAPPER pid_t fork(void)
-{
-    cairn_agent_defer();
-    const pid_t pid = cairn_ids_stable(CAIRN_NEXT(fork)());
-    cairn_agent_allow();
-    return pid;
-}
+static _Thread_local uint32_t group_signals_before;
 
-void cairn_before_vfork(void);
+void cairn_before_child(void);
 pid_t cairn_after_vfork(long result);
 
-void cairn_before_vfork(void)
+void cairn_before_child(void)
 {
+    const cairn_control *control = cairn_agent_attach();
+
     cairn_agent_defer();
+    group_signals_before = control != NULL ? control->sent_to_groups.count : 0;
+}
+
+/* Takes what fork returns, and returns what the program is to see. */
+static pid_t after_child(pid_t real)
+{
+    const pid_t stable = cairn_ids_stable(real);
+
+    if (real > 0 && cairn_self.control != NULL) {
+        cairn_self.control->sent[real] = group_signals_before << 16;
+    }
+    cairn_agent_allow();
+    return stable;
+}
+
+CAIRN_WRAPPER pid_t fork(void)
+{
+    cairn_before_child();
+    return after_child(CAIRN_NEXT(fork)());
 }
 
 pid_t cairn_after_vfork(long result)
 {
-    const pid_t pid = cairn_ids_stable((pid_t)cairn_agent_result(result));
-
-    cairn_agent_allow();
-    return pid;
+    return after_child((pid_t)cairn_agent_result(result));
 }
 
 /* The child overwrites the stack, so the return address is kept in a register. */
@@ -41,7 +53,7 @@ __asm__(".pushsection .text\n"
         "vfork:\n"
         "    endbr64\n"
         "    push %rax\n"
-        "    call cairn_before_vfork\n"
+        "    call cairn_before_child\n"
         "    pop %rax\n"
         "    pop %rdx\n"
         "    mov $58, %eax\n"
@@ -60,12 +72,13 @@ static int spawn(__typeof__(&posix_spawn) next, pid_t *pid, const char *path, co
     char buffer[CAIRN_PROC_PATH_BYTES];
     pid_t real = 0;
 
-    cairn_agent_defer();
+    environment = CAIRN_WITH_LIBRARIES(environment);
+    cairn_before_child();
     const int failure = next(&real, cairn_paths_translate(path, buffer), actions, attributes, argv, environment);
+    const pid_t stable = after_child(failure == 0 ? real : 0);
     if (failure == 0 && pid != NULL) {
-        *pid = cairn_ids_stable(real);
+        *pid = stable;
     }
-    cairn_agent_allow();
     return failure;
 }
 

@@ -35,6 +35,7 @@ static int execute(const char *path, char *const argv[], char *const environment
     char buffer[CAIRN_PROC_PATH_BYTES];
 
     path = cairn_paths_translate(path, buffer);
+    environment = CAIRN_WITH_LIBRARIES(environment);
     if (!searches) {
         return cairn_exec(SYS_execve, (const long[6]){(long)path, (long)argv, (long)environment});
     }
@@ -69,12 +70,13 @@ int execveat(int directory, const char *path, char *const argv[], char *const en
 
 CAIRN_WRAPPER int execveat(int directory, const char *path, char *const argv[], char *const environment[], int flags)
 {
+    environment = CAIRN_WITH_LIBRARIES(environment);
     return cairn_exec(SYS_execveat, (const long[6]){directory, (long)path, (long)argv, (long)environment, flags});
 }
 
 CAIRN_WRAPPER int fexecve(int fd, char *const argv[], char *const environment[])
 {
-    return cairn_exec(SYS_execveat, (const long[6]){fd, (long)"", (long)argv, (long)environment, AT_EMPTY_PATH});
+    return execveat(fd, "", argv, environment, AT_EMPTY_PATH);
 }
 
 typedef enum list_kind { PLAIN, SEARCHES, WITH_ENVIRONMENT } list_kind;

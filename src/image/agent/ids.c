@@ -79,8 +79,11 @@ static void note_signal(int32_t target, int signal)
         if (!cairn_ring_has(&control->senders, sender, signal)) {
             cairn_ring_add(&control->senders, sender, signal);
         }
-        if (target != sender) {
-            cairn_ring_add(&control->sent, target > 0 ? target % CAIRN_ID_LIMIT : 0, signal);
+        if (target <= 0) {
+            cairn_ring_add(&control->sent_to_groups, 0, signal);
+        }
+        if (target != sender && target > -CAIRN_ID_LIMIT && target < CAIRN_ID_LIMIT) {
+            control->sent[target < 0 ? -target : target] |= cairn_sent_bit(signal);
         }
     }
 }

@@ -6,7 +6,7 @@
  *     timers.c   POSIX timers                    exec.c      keeps the signal from a new program
  *     lend.c     descriptors for the owner       threads.c   pthread functions that use a thread's id
  *     shield.c   signals from a batch system     robust.c    robust mutexes
- *                                                paths.c     process ids in paths
+ *     preload.c  keeps LD_PRELOAD complete       paths.c     process ids in paths
  *
  * It uses only the C library. Its handler runs at any instruction, so that part makes its system
  * calls itself and allocates by mmap. */
@@ -149,6 +149,13 @@ const char *cairn_paths_translate(const char *path, char buffer[static CAIRN_PRO
 /* ids.c: these keep the sign, which stands for a process group. Call them while no stop is possible. */
 int32_t cairn_ids_real(int32_t stable);
 int32_t cairn_ids_stable(int32_t real);
+
+/* preload.c: the environment for a new program, with Cairn's libraries added to LD_PRELOAD if it
+ * lacks them. It is on the caller's stack, because a child of vfork can allocate nothing else. */
+#define CAIRN_WITH_LIBRARIES(environment)                                                                              \
+    cairn_preload_add(environment, __builtin_alloca(cairn_preload_bytes(environment) + 1))
+size_t cairn_preload_bytes(char *const *environment);
+char *const *cairn_preload_add(char *const *environment, void *space);
 
 /* exec.c: makes execve or execveat, and returns -1 with errno set. */
 int cairn_exec(long number, const long arguments[6]);

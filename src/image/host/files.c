@@ -349,7 +349,7 @@ static cairn_status open_changed(const char *directory, mapped_file *file, cairn
 }
 
 /* On the same host, with the same files, nothing is read at all. */
-static cairn_status open_all(cairn_tree_files *files, cairn_digest *digests, cairn_error *error)
+static cairn_status open_all(cairn_tree_files *files, cairn_digest *digests, bool with_data, cairn_error *error)
 {
     cairn_status status = CAIRN_OK;
     bool has_list = false;
@@ -366,13 +366,15 @@ static cairn_status open_all(cairn_tree_files *files, cairn_digest *digests, cai
             status = cairn_copy_list_read(files->directory, files->id, digests, files->count, error);
             has_list = true;
         }
-        status = status == CAIRN_OK ? open_changed(files->directory, file, digests[i], error) : status;
+        if (status == CAIRN_OK && (with_data || !cairn_digest_equal(digests[i], NOT_COPIED))) {
+            status = open_changed(files->directory, file, digests[i], error);
+        }
     }
     return status;
 }
 
 cairn_status cairn_files_open(cairn_files_opened *out, const char *directory, const void *section, size_t bytes,
-                              cairn_error *error)
+                              bool with_data, cairn_error *error)
 {
     cairn_tree_files *files = NULL;
     cairn_status status = cairn_files_begin(&files, directory, error);
@@ -387,7 +389,7 @@ cairn_status cairn_files_open(cairn_files_opened *out, const char *directory, co
 
     if (digests == NULL || fds == NULL) {
         status = no_memory(error);
-    } else if (status == CAIRN_OK && (status = open_all(files, digests, error)) == CAIRN_OK) {
+    } else if (status == CAIRN_OK && (status = open_all(files, digests, with_data, error)) == CAIRN_OK) {
         for (uint32_t i = 0; i < files->count; i++) {
             fds[i] = files->items[i].fd;
             files->items[i].fd = -1;

@@ -28,9 +28,10 @@ typedef struct cairn_files_opened {
 } cairn_files_opened;
 
 /* CAIRN_E_CORRUPT: the section is damaged, or a needed copy is damaged or missing.
- * CAIRN_E_MISMATCH: a data file that was not copied has changed. */
+ * CAIRN_E_MISMATCH: a data file that was not copied has changed. Without `with_data` such files
+ * are not judged, and may have no descriptor: the journal may yet bring them back. */
 cairn_status cairn_files_open(cairn_files_opened *out, const char *directory, const void *section, size_t bytes,
-                              cairn_error *error);
+                              bool with_data, cairn_error *error);
 void cairn_files_close(cairn_files_opened *opened);
 
 #endif

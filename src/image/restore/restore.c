@@ -34,7 +34,8 @@ static rlim_t lower(rlim_t a, rlim_t b)
 
 /* ---------------------------------------------------------------- before any process starts */
 
-static cairn_status check(cairn_image_restore *restore, const void *data, size_t bytes, cairn_error *error)
+static cairn_status check(cairn_image_restore *restore, const void *data, size_t bytes, bool with_data,
+                          cairn_error *error)
 {
     const cairn_image *image = &restore->image;
     cairn_status status = cairn_image_parse(&restore->image, data, bytes, error);
@@ -55,7 +56,7 @@ static cairn_status check(cairn_image_restore *restore, const void *data, size_t
     }
     if (status == CAIRN_OK) {
         status = cairn_files_open(&restore->files, restore->options->files, image->sections[CAIRN_SECTION_FILES],
-                                  image->bytes[CAIRN_SECTION_FILES], error);
+                                  image->bytes[CAIRN_SECTION_FILES], with_data, error);
     }
     return status;
 }
@@ -222,6 +223,7 @@ static void create_process(cairn_image_restore *restore, size_t index)
         return;
     }
     control->ids[process->first_thread].real = process->pid;
+    control->sent[process->pid] = saved->sent & UINT16_MAX;
     control->program = restore->processes[0].pid;
     cairn_batch_select(batch, process->socket);
     if ((saved->flags & CAIRN_PROCESS_LEADS_SESSION) != 0) {
@@ -242,7 +244,7 @@ static void end_zombie(cairn_image_restore *restore, size_t index)
     if (WIFSIGNALED(saved->wait_status)) {
         const int signal = WTERMSIG(saved->wait_status);
 
-        cairn_ring_add(&restore->tree->control->sent, process->pid, signal);
+        restore->tree->control->sent[process->pid] |= cairn_sent_bit(signal);
         cairn_batch_select(batch, process->socket);
         cairn_batch_fill(batch, CAIRN_LOADER_SCRATCH, arguments, sizeof arguments);
         CAIRN_BATCH_TRY(batch, SYS_setrlimit, RLIMIT_CORE, CAIRN_LOADER_SCRATCH + sizeof(cairn_kernel_action));
@@ -412,7 +414,7 @@ static void release(cairn_image_restore *restore)
 cairn_status cairn_tree_check(const cairn_tree_options *options, const void *image, size_t bytes, cairn_error *error)
 {
     cairn_image_restore restore = {.options = options};
-    const cairn_status status = check(&restore, image, bytes, error);
+    const cairn_status status = check(&restore, image, bytes, false, error);
 
     release(&restore);
     return status;
@@ -422,7 +424,7 @@ cairn_status cairn_tree_restore(cairn_tree **out, const cairn_tree_options *opti
                                 cairn_error *error)
 {
     cairn_image_restore restore = {.options = options, .batch = {.pipe = {-1, -1}, .error = error}, .first_loader = -1};
-    cairn_status status = check(&restore, image, bytes, error);
+    cairn_status status = check(&restore, image, bytes, true, error);
 
     status = status == CAIRN_OK ? cairn_tree_create(&restore.tree, options, error) : status;
     status = status == CAIRN_OK ? prepare(&restore, error) : status;

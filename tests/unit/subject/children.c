@@ -96,6 +96,29 @@ void case_children(void)
     CHECK(wait(NULL) == -1 && errno == ECHILD && read(answer[0], &byte, 1) == 1 && byte == 'o');
 }
 
+/* The children get their signal before the first gate, and die of it after that. */
+void case_own_kills(void)
+{
+    pid_t children[70];
+    sigset_t set;
+
+    CHECK(pipe(release) == 0 && sigemptyset(&set) == 0 && sigaddset(&set, SIGTERM) == 0 &&
+          sigprocmask(SIG_BLOCK, &set, NULL) == 0);
+    for (size_t i = 0; i < 70; i++) {
+        if ((children[i] = fork()) == 0) {
+            wait_for_release();
+            _exit(sigprocmask(SIG_UNBLOCK, &set, NULL));
+        }
+        CHECK(children[i] > 0 && kill(children[i], SIGTERM) == 0);
+    }
+    gate();
+    CHECK(close(release[1]) == 0);
+    for (size_t i = 0; i < 70; i++) {
+        CHECK(reap(children[i]) == SIGTERM);
+    }
+    gate();
+}
+
 void case_shell(void)
 {
     FILE *to = popen("read word; exit ${#word}", "w");

@@ -118,6 +118,12 @@ static void case_no_directory(void)
     gate();
 }
 
+static void case_no_agent(void)
+{
+    CHECK(syscall(SYS_execve, "./image_subject", (const char *[]){"image_subject", "gate", NULL},
+                  (const char *[]){NULL}) == 0);
+}
+
 static void case_undumpable(void)
 {
     CHECK(prctl(PR_SET_DUMPABLE, 0) == 0);
@@ -143,11 +149,12 @@ int main(int argc, char **argv)
     static const struct {
         const char *name;
         void (*run)(void);
-    } cases[] = {CASE(memory),       CASE(sparse),       CASE(shared),         CASE(name_cache), CASE(attributes),
-                 CASE(locks),        CASE(thread_ids),   CASE(affinity),       CASE(main_exits), CASE(busy),
-                 CASE(signals),      CASE(timers),       CASE(shield),         CASE(children),   CASE(shell),
-                 CASE(new_ids),      CASE(written_file), CASE(shared_outside), CASE(system_v),   CASE(inheritance),
-                 CASE(thread_timer), CASE(no_directory), CASE(undumpable),     CASE(deaf),       {"gate", gate}};
+    } cases[] = {CASE(memory),      CASE(sparse),       CASE(shared),       CASE(name_cache),     CASE(attributes),
+                 CASE(locks),       CASE(thread_ids),   CASE(affinity),     CASE(main_exits),     CASE(busy),
+                 CASE(signals),     CASE(timers),       CASE(shield),       CASE(children),       CASE(own_kills),
+                 CASE(shell),       CASE(new_ids),      CASE(written_file), CASE(shared_outside), CASE(system_v),
+                 CASE(inheritance), CASE(thread_timer), CASE(no_directory), CASE(no_agent),       CASE(undumpable),
+                 CASE(deaf),        {"gate", gate}};
 
     for (size_t i = 0; argc > 1 && i < sizeof cases / sizeof *cases; i++) {
         if (strcmp(argv[1], cases[i].name) == 0) {

@@ -46,6 +46,7 @@ void case_signals(void);
 void case_timers(void);
 void case_shield(void);
 void case_children(void);
+void case_own_kills(void);
 void case_shell(void);
 void case_new_ids(void);
 
