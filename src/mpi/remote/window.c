@@ -7,6 +7,7 @@
 #include "os/file.h"
 
 #include <errno.h>
+#include <signal.h>
 #include <string.h>
 #include <sys/mman.h>
 
@@ -18,6 +19,12 @@ static void *map(uint64_t offset, size_t bytes)
 {
     cairn_agent_defer();
     int fd = remote_open_offered();
+
+    /* The companion has died, and the keeper is about to kill this process. Other ranks must not
+     * learn of an error, or they would end the run. */
+    if (fd < 0 && errno != EMFILE && errno != ENFILE && errno != ENOMEM) {
+        (void)raise(SIGKILL);
+    }
     void *memory = fd < 0 ? MAP_FAILED : mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_SHARED, fd, (off_t)offset);
     const int cause = errno;
 
