@@ -32,10 +32,13 @@ void ending_declare(companion *c, const cairn_ending *ending)
 
 void ending_write(const companion *c)
 {
-    /* With status 0, `cairn run` reports only that the run is done. */
-    if (c->ending.text[0] != '\0' &&
-        (cairn_ending_write(c->process->dir, c->process->launch, &c->ending, NULL) != CAIRN_OK ||
-         c->ending.status == 0)) {
+    if (c->ending.text[0] == '\0') {
+        return;
+    }
+    const cairn_status status = cairn_ending_write(c->process->dir, c->process->launch, &c->ending, NULL);
+
+    /* `cairn run` reports a DIR that is gone. With status 0 it reports only that the run is done. */
+    if ((status != CAIRN_OK && status != CAIRN_E_NOT_FOUND) || c->ending.status == 0) {
         fprintf(stderr, "cairn: %s\n", c->ending.text);
     }
 }

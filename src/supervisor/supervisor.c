@@ -294,6 +294,14 @@ static int conclude(supervisor *s, const cairn_monitor *monitor, cairn_verdict v
     const cairn_deadlock *const deadlock = cairn_monitor_deadlock(monitor);
     const cairn_shutdown *const shutdown = &s->control.shutdown;
 
+    if (s->output != NULL && verdict.outcome != CAIRN_OUTCOME_DONE &&
+        !cairn_rundir_has(s->options.dir, RUNDIR_RECORD)) {
+        cairn_console_print(&s->console,
+                            "%s was removed during the run, which cannot be resumed. If the program cleans its working "
+                            "directory, choose a --dir outside of it",
+                            s->options.dir);
+        return CAIRN_EXIT_CANNOT_WRITE;
+    }
     blame_cluster(s, evidence, &verdict);
     if (s->output != NULL) {
         verdict = cairn_transparent_show_rest(s->output, &s->control, verdict);

@@ -58,7 +58,8 @@ typedef struct cairn_capturer {
 CAIRN_MUST_CHECK cairn_status cairn_protect_captured(cairn_process *process, const char *name,
                                                      const cairn_capturer *capturer, void *context);
 
-/* The bytes that `load` got are not needed any more, so their memory may be given back. */
+/* The bytes that `load` got are not needed any more, so their memory may be given back. A new
+ * launch reports only now that it has restarted. */
 void cairn_captured_unload(cairn_process *process);
 
 #endif

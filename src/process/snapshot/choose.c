@@ -1,4 +1,5 @@
 /* Coming back in a new launch: which snapshot, and is all of it whole? */
+#include "process/snapshot/captured/parts.h"
 #include "process/snapshot/checkpoint_parts.h"
 
 #include "base/parse.h"
@@ -118,6 +119,7 @@ static void say_restarted(const cairn_process *p, const opened *o)
 {
     char step[48] = "";
     char counts[80] = "";
+    char line[RESTARTED_BYTES] = "";
 
     if (p->self != COORDINATOR) {
         return;
@@ -129,8 +131,14 @@ static void say_restarted(const cairn_process *p, const opened *o)
         (void)snprintf(counts, sizeof counts, " of %u %s on %u", o->commit->count,
                        cairn_plural_of(o->commit->count, "process", "processes"), p->count);
     }
-    fprintf(stderr, "cairn: restarted from snapshot %llu (%staken %s)%s%s\n", (unsigned long long)o->commit->number,
-            step, o->commit->committed, counts, o->local ? " from node-local storage" : "");
+    (void)snprintf(line, sizeof line, "cairn: restarted from snapshot %llu (%staken %s)%s%s\n",
+                   (unsigned long long)o->commit->number, step, o->commit->committed, counts,
+                   o->local ? " from node-local storage" : "");
+    if (p->checkpoint->captured != NULL) { /* its owner may yet refuse it */
+        memcpy(p->checkpoint->captured->restarted, line, sizeof line);
+    } else {
+        (void)fputs(line, stderr);
+    }
 }
 
 /* What the job has sent before cairn_restore it has sent in the first launch, too. The snapshot has

@@ -47,7 +47,7 @@ refused() {
     run_transparent "${command[@]}"
     expect_code 66 "$what"
     expect_count "$err" "$1" 1
-    expect_count "$err" '; restart |beginning' 0
+    expect_count "$err" '; restart |beginning|restarted from' 0
     diff -r "$room/before/snapshots" "$dir/snapshots" || fail "$what: the snapshots have changed"
     expect_none_left "$what"
 }
@@ -72,6 +72,13 @@ what="resumed after the refusals"
 echo input >"$room/input"
 begin_transparent "${command[@]}"
 expect_completion
+
+afresh "a script that removes DIR"
+# shellcheck disable=SC2016 # for the inner shell
+run_transparent -n 1 --interval off -- sh -c 'echo before; rm -rf "$1"; echo after; echo after >file' sh "$dir"
+expect_code 73 "$what"
+expect_count "$err" 'was removed during the run.* --dir outside' 1
+expect_count "$err" '; restart |same command' 0
 
 afresh "a static program"
 echo '#include <stdio.h>

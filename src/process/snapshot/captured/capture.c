@@ -27,8 +27,12 @@ static void unload(struct captured *own)
 void cairn_captured_unload(cairn_process *process)
 {
     cairn_enter(process);
-    if (process->checkpoint->captured != NULL) {
-        unload(process->checkpoint->captured);
+    struct captured *own = process->checkpoint->captured;
+
+    if (own != NULL) {
+        (void)fputs(own->restarted, stderr);
+        own->restarted[0] = '\0';
+        unload(own);
     }
     cairn_exit_call(process);
 }

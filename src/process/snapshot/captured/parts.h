@@ -20,11 +20,14 @@ typedef struct refusal {
     uint32_t rank;
 } refusal;
 
+#define RESTARTED_BYTES 320
+
 struct captured {
     const cairn_capturer *hooks;
     void *context;
     arena_stock stock;
-    sized_arena loaded; /* has the bytes that `load` got from a file */
+    sized_arena loaded;              /* has the bytes that `load` got from a file */
+    char restarted[RESTARTED_BYTES]; /* the line for cairn_captured_unload to print */
 
     size_t last_bytes;    /* of the newest state that was captured or loaded */
     size_t last_estimate; /* what `estimate` gave for it; 0: nothing */
