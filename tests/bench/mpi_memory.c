@@ -1,12 +1,13 @@
 /* A program that has touched some memory, and notices when it has stood still.
  *
- *   mpi_memory copy MIB   measures one copy of the memory into touched pages
+ *   mpi_memory copy MIB   measures one copy of it, by memcpy and by process_vm_readv
  *   mpi_memory run MIB    runs until it is stopped, and writes "pause RANK PID END SECONDS" to
  *                         standard error after each pause; its first line has 0 seconds
  *
  * END is the time of day, so a process that is restored reports when it computes again. */
 #include "mpi.h"
 
+#include <sys/uio.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -31,14 +32,19 @@ static double *touched_memory(size_t bytes)
     return numbers;
 }
 
-static void measure_copy(const double *numbers, size_t bytes)
+static void measure_copy(double *numbers, size_t bytes)
 {
     double *copy = touched_memory(bytes);
-    const double begun = time_of_day();
+    double begun = time_of_day();
 
     memcpy(copy, numbers, bytes);
     mpi_took("copy", time_of_day() - begun);
     mpi_must(memcmp(copy, numbers, bytes) == 0, "copy");
+    begun = time_of_day();
+    const ssize_t copied =
+        process_vm_readv(getpid(), &(struct iovec){copy, bytes}, 1, &(struct iovec){numbers, bytes}, 1, 0);
+    mpi_took("kernel", time_of_day() - begun);
+    mpi_must(copied == (ssize_t)bytes, "process_vm_readv");
     free(copy);
 }
 

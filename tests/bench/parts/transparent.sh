@@ -159,6 +159,7 @@ bench_transparent() {
     measure snapshot_cost_round cairn plain
     row 'pause for the first snapshot of 256 MiB' s '<=1.5' cairn:first plain:copy
     row 'pause for a later one' s '<=1.5' cairn:later plain:copy
+    row 'the same, against one process_vm_readv' s none cairn:later plain:kernel
     row 'extra memory for snapshots, against the touched pages' B '<=1.1' cairn:peak cairn:touched
     write_melt 100000
     measure image_size_round
