@@ -13,6 +13,7 @@
 #include <linux/futex.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
@@ -29,6 +30,16 @@ bool cairn_tree_is_supported(void)
 
 cairn_status cairn_tree_create(cairn_tree **out, const cairn_tree_options *options, cairn_error *error)
 {
+    struct rlimit limit;
+
+    /* ftruncate would raise SIGXFSZ. */
+    if (getrlimit(RLIMIT_FSIZE, &limit) == 0 && limit.rlim_cur < sizeof(cairn_control)) {
+        (void)cairn_fail(error, CAIRN_E_INVALID,
+                         "the memory that controls the program needs a limit on file sizes (ulimit -f) of at least "
+                         "%zu KiB",
+                         (sizeof(cairn_control) + 1023) / 1024);
+        return CAIRN_E_INVALID;
+    }
     cairn_tree *tree = calloc(1, sizeof *tree);
     void *control = MAP_FAILED;
 

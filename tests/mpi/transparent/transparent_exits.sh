@@ -56,4 +56,9 @@ echo '#!./inner' >"$work/script" && echo '#!/no/such/interpreter' >"$work/inner"
 run_transparent -n 2 -- ./script
 expect_code 127 "$what"
 expect_count "$err" '^cairn: run: rank 0 cannot start the program' 1
+
+afresh "a limit on file sizes that is too low"
+as_user+=(prlimit --fsize=$((14 << 20)))
+run_transparent -n 1 -- true
+expect_count "$err" '^cairn: run: rank 0 cannot start the program: .*ulimit -f' 1
 report
