@@ -47,7 +47,7 @@ file(GLOB programs CONFIGURE_DEPENDS transparent/plain_*.c)
 foreach(file ${programs})
   get_filename_component(name ${file} NAME_WE)
   add_executable(${name} ${file})
-  target_link_libraries(${name} PRIVATE cairn_flags MPI::MPI_C Threads::Threads m)
+  target_link_libraries(${name} PRIVATE cairn_flags MPI::MPI_C Threads::Threads m ${CMAKE_DL_LIBS})
   set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests)
 endforeach()
 

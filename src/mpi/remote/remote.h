@@ -4,6 +4,7 @@
  *
  *   attach.c      the port, and what the companion is told about the program
  *   lone.c        Open MPI as a lone process, for the front's datatypes, attributes and files
+ *   exports.c     lookups in libmpi itself lead to the front too
  *   routes.c      putting one piece; waking its receiver
  *   outbox.c      sends that are cut into pieces, and wait for space
  *   flow.c        flow control

@@ -165,8 +165,7 @@ bool cairn_report_parse_block(cairn_report *report, const char *block, size_t by
 
     (void)snprintf(message, sizeof message, "%.*s", (int)bytes, block);
     unwrap(message, text);
-    /* The second is a program that has bypassed the MPI library of --transparent (companion/relay). */
-    if (!contains_any(text, keywords, CAIRN_COUNT_OF(keywords)) || strstr(text, "LD_PRELOAD_must_keep_") != NULL) {
+    if (!contains_any(text, keywords, CAIRN_COUNT_OF(keywords))) {
         return false;
     }
     parse_signal(report, text);

@@ -52,8 +52,27 @@ run_transparent -n 2 --interval off -- sh -c "LD_PRELOAD=libm.so.6 exec $message
 if [ "$code" -eq 0 ]; then
     expect_cases "a replaced LD_PRELOAD" clean
 else
-    expect_text "$err" "LD_PRELOAD_must_keep_libcairn-remote.so" "a replaced LD_PRELOAD"
+    expect_text "$err" "has bypassed Cairn's MPI library" "a replaced LD_PRELOAD"
 fi
+
+# Nor must a lookup in libmpi itself, before or after a restore.
+fresh
+lookup=$(reachable "$build/tests/plain_lookup")
+begin_transparent -n 2 --spares 1 --interval off -- "$lookup" MPI_Init go
+await_text "$out" '^before: ' 2
+take_snapshot
+kill_program 1
+await_recoveries 1
+: >"$work/go"
+finish
+expect_code 0 "lookups in libmpi"
+[ "$(grep -c ': 2 ranks$' "$out")" -eq 4 ] || fail "lookups in libmpi: the output is $(cat "$out")"
+
+fresh
+run_transparent -n 2 --interval off -- "$lookup" PMPI_Init /
+[ "$code" -ne 0 ] || fail "Open MPI's own MPI_Init has succeeded"
+expect_text "$err" "has bypassed Cairn's MPI library" "Open MPI's own MPI_Init"
+expect_no_text "$out" ranks "Open MPI's own MPI_Init"
 
 fresh
 run_transparent -n 2 --interval off --trace -- "$messages" litter
