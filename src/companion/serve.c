@@ -153,6 +153,18 @@ static void fail_on_output(companion *c, const cairn_error *cause)
     ending_declare(c, &ending);
 }
 
+/* The program waits in a call whose change cannot be recorded. */
+static void fail_on_journal(companion *c, const cairn_error *cause)
+{
+    cairn_ending ending = {.status = cairn_exit_code(cause->status)};
+
+    (void)program_end(c, NULL);
+    (void)snprintf(ending.text, sizeof ending.text,
+                   "rank %u was ended before a change of a file that could not have been rolled back: %s", c->rank,
+                   cause->text);
+    ending_declare(c, &ending);
+}
+
 static cairn_status finish_program(loop *l)
 {
     companion *const c = l->c;
@@ -272,6 +284,11 @@ static cairn_status wait_for_events(loop *l)
 static cairn_status act(loop *l)
 {
     companion *const c = l->c;
+    cairn_error error;
+
+    if (!c->is_ending && cairn_journal_check(c->journal, &error) != CAIRN_OK) {
+        fail_on_journal(c, &error);
+    }
     cairn_status status = c->is_ending ? CAIRN_OK : act_on_program(l);
 
     if (status == CAIRN_OK && c->is_ending && l->leave_at <= 0) {

@@ -100,6 +100,7 @@ cairn_status cairn_journal_watch(cairn_journal *journal, cairn_error *error)
         return status;
     }
     journal->blindness.status = CAIRN_OK;
+    atomic_store(&journal->is_halted, false);
     journal->is_closing = false;
     journal->wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     const int failure = journal->wake < 0 ? errno : cairn_thread_start(&journal->thread, jn_serve, journal);
@@ -115,6 +116,13 @@ cairn_status cairn_journal_watch(cairn_journal *journal, cairn_error *error)
 int cairn_journal_attach(void *journal)
 {
     return jn_channel_attach(&((const cairn_journal *)journal)->channel);
+}
+
+cairn_status cairn_journal_check(const cairn_journal *journal, cairn_error *error)
+{
+    return journal->is_watching && atomic_load(&journal->is_halted)
+               ? cairn_fail(error, journal->halt.status, "%s", journal->halt.text)
+               : CAIRN_OK;
 }
 
 void cairn_journal_unwatch(cairn_journal *journal)
@@ -229,6 +237,9 @@ static cairn_status cut(cairn_journal *journal, uint64_t attempt, cairn_error *e
     if (journal->is_watching && journal->blindness.status != CAIRN_OK) {
         return cairn_fail(error, CAIRN_E_STATE, "%s", journal->blindness.text);
     }
+    if (cairn_journal_check(journal, NULL) != CAIRN_OK) {
+        return cairn_fail(error, CAIRN_E_STATE, "%s", journal->halt.text);
+    }
     jn_free_named(&journal->open_files);
     if (journal->is_watching && journal->channel.first > 0) {
         jn_each_process(journal->channel.first, inspect, &found);
@@ -253,15 +264,17 @@ cairn_status cairn_journal_cut(cairn_journal *journal, uint64_t attempt, cairn_j
     return status;
 }
 
-/* Only now do the files that other ranks write stand still too. A guard that cannot be taken leaves
- * its file unchecked until the rank changes it; one that cannot be written fails the next
- * change. */
+/* Only now do the files that other ranks write stand still too. A guard that cannot be taken or
+ * written leaves its file unchecked until the rank changes it. */
 void cairn_journal_release(cairn_journal *journal)
 {
     (void)pthread_mutex_lock(&journal->lock);
     if (journal->is_holding) {
         for (size_t i = 0; i < journal->open_files.count; i++) {
             (void)jn_note_guard(&journal->recorder, journal->open_files.items[i].path, 0);
+        }
+        if (jn_writer_start_over(journal->writer)) { /* the disk may have space by the next change */
+            jn_recorder_reset(&journal->recorder);
         }
         jn_disk_forget(&journal->disk);
         journal->is_holding = false;

@@ -57,6 +57,9 @@ cairn_status cairn_journal_undo(cairn_journal *journal, cairn_journal_position p
  * process's descriptors. The call is async-signal-safe, and returns 0 or an errno. */
 cairn_status cairn_journal_watch(cairn_journal *journal, cairn_error *error);
 int cairn_journal_attach(void *journal);
+/* Fails once the journal could not be written, as on a full disk. The program's call then waits for
+ * ever, and the caller must end the program. Snapshots stay usable. The function never waits. */
+cairn_status cairn_journal_check(const cairn_journal *journal, cairn_error *error);
 /* The recorded processes are gone. Does nothing if the journal does not watch. */
 void cairn_journal_unwatch(cairn_journal *journal);
 
@@ -74,9 +77,9 @@ cairn_status cairn_journal_sync(cairn_journal *journal, cairn_error *error);
  * all ranks. Thread-safe. */
 void cairn_journal_prune(cairn_journal *journal, uint64_t oldest_snapshot);
 
-/* Reads all entries that an undo to this position needs, of all ranks. It changes nothing, and the
- * job may be running. CAIRN_E_CORRUPT, CAIRN_E_VERSION: they cannot be read. CAIRN_E_MISMATCH: the
- * journal does not reach back to the position. */
+/* Reads the entries and removed files that an undo to this position needs, of all ranks. It changes
+ * nothing, and the job may be running. CAIRN_E_CORRUPT, CAIRN_E_VERSION: they cannot be read.
+ * CAIRN_E_MISMATCH: the journal does not reach back to the position. */
 cairn_status cairn_journal_verify(const char *directory, cairn_journal_position position, cairn_error *error);
 
 #endif

@@ -1,5 +1,6 @@
 /* The journal's thread. It records each call that the filter stops, and then resumes it. */
 #include "base/array.h"
+#include "base/fail.h"
 #include "journal/state.h"
 
 #include <errno.h>
@@ -20,48 +21,47 @@ static void warn(const cairn_journal *journal, const char *reason, const char *c
     journal->options.warn(journal->options.context, text);
 }
 
-bool jn_give_up(cairn_journal *journal, const char *reason)
+/* Gives up rolling back to the last cut, and tells the user. Returns 0, or an errno if not even
+ * that can be recorded. */
+static int give_up(cairn_journal *journal, const char *reason)
 {
     if (journal->writer->is_broken) {
-        return true;
+        return 0;
     }
-    if (jn_writer_break(journal->writer, reason) != 0) {
-        return false;
+    const int failure = jn_writer_break(journal->writer, reason);
+    if (failure != 0) {
+        return failure;
     }
     warn(journal, reason,
          journal->blindness.status != CAIRN_OK
              ? "the program continues, but its files cannot be rolled back any more"
              : "the program continues, but its files cannot be rolled back until the next snapshot");
-    return true;
+    return 0;
 }
 
-/* Returns whether the call may be made. */
-static bool commit(cairn_journal *journal, const jn_request *request)
+typedef enum verdict { ALLOW, KILL, HALT } verdict;
+
+/* A change without a record would cost all snapshots. That is accepted only for a call that could
+ * never be recorded; a journal that cannot be written now may be writable after a resume. */
+static verdict commit(cairn_journal *journal, const jn_request *request)
 {
     const bool is_blind = journal->blindness.status != CAIRN_OK;
-    const int written = request->is_noted || request->failure != 0 ? jn_commit(&journal->recorder) : 0;
+    int written = request->is_noted || request->failure != 0 ? jn_commit(&journal->recorder) : 0;
     cairn_error reason;
 
     if (written == ECANCELED) { /* this rank was taken for dead, and its files have been rolled back */
-        return false;
+        return KILL;
     }
-    if (written == 0 && request->failure == 0 && !is_blind) {
-        return true;
-    }
-    if (is_blind) {
-        reason = journal->blindness;
-    } else if (written != 0) {
-        (void)cairn_fail(&reason, CAIRN_E_IO, "the journal in %.300s cannot be written: %s", journal->directory,
-                         strerror(written));
-    } else {
+    if (is_blind || (written == 0 && request->failure != 0)) {
         (void)cairn_fail(&reason, CAIRN_E_IO, "the change of %s cannot be recorded: %s",
                          request->subject[0] != '\0' ? request->subject : "an open file", strerror(request->failure));
+        written = give_up(journal, is_blind ? journal->blindness.text : reason.text);
     }
-    if (jn_give_up(journal, reason.text)) {
-        return true;
+    if (written != 0 && !atomic_load(&journal->is_halted)) {
+        (void)cairn_fail_errno(&journal->halt, written, journal->directory, "write the journal");
+        atomic_store(&journal->is_halted, true);
     }
-    warn(journal, reason.text, "the program is killed, so that its files stay as the journal knows them");
-    return false;
+    return written == 0 ? ALLOW : HALT;
 }
 
 /* Returns false if the call must wait for cairn_journal_release. */
@@ -71,6 +71,8 @@ static bool answer(cairn_journal *journal, const jn_call *call)
     int tries = 0;
 
     jn_thread_has_returned(journal, call->thread);
+    const uint64_t end = journal->writer->end;
+
     do { /* another rank may be renaming or removing the file */
         request = (jn_request){.journal = journal, .call = call};
         jn_decode(&request);
@@ -82,8 +84,12 @@ static bool answer(cairn_journal *journal, const jn_call *call)
     if (request.must_wait) {
         return false;
     }
-    if (commit(journal, &request)) {
+    const verdict found = commit(journal, &request);
+
+    if (found == ALLOW) {
         jn_channel_resume(&journal->channel, call);
+    } else if (found == HALT) { /* the call gets no answer: a script would continue after a killed command */
+        jn_writer_take_back(journal->writer, end);
     } else if (jn_channel_is_waiting(&journal->channel, call)) {
         (void)kill(call->thread, SIGKILL);
     }
@@ -122,7 +128,7 @@ static void greet(cairn_journal *journal)
     int32_t answer = 0;
 
     if (jn_channel_greet(&journal->channel, &answer, &journal->blindness) != CAIRN_OK &&
-        !jn_give_up(journal, journal->blindness.text)) {
+        give_up(journal, journal->blindness.text) != 0) {
         answer = -ENOSPC;
     }
     jn_channel_reply(&journal->channel, answer);

@@ -12,6 +12,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 jn_name jn_name_of(const jn_source *source)
 {
@@ -71,7 +72,10 @@ static cairn_status check_reach(const jn_sources *sources, const jn_listing *lis
     bool has_begun = position.generation == 0;
 
     for (size_t i = 0; i < undos; i++) {
-        has_begun |= sources->items[i].generation == position.generation && sources->items[i].is_done;
+        const jn_source *log = &sources->items[i];
+
+        has_begun |= log->is_done && (log->generation == position.generation ||
+                                      (log->generation > position.generation && log->attempt == position.attempt));
     }
     if (status != CAIRN_OK) {
         return status;
@@ -97,16 +101,50 @@ static cairn_status check_reach(const jn_sources *sources, const jn_listing *lis
     return CAIRN_OK;
 }
 
+/* Every file in the index that the undo would read must be there. */
+static cairn_status check_index(const jn_sources *sources, const jn_listing *index, size_t undos, cairn_error *error)
+{
+    for (size_t i = 0; i < index->count; i++) {
+        jn_name name = index->names[i];
+        const jn_source source = source_of(name);
+        const bool is_needed =
+            source.is_undo ? source.generation >= sources->position.generation
+                           : jn_use_of(&source, sources->position.attempt, sources->items, undos) != JN_USE_NOTHING;
+        char path[CAIRN_PATH_BYTES];
+        jn_header header;
+        int64_t mtime;
+
+        if (!is_needed || source.generation >= sources->generation) {
+            continue;
+        }
+        const cairn_status status = jn_read_header(sources->directory, name, &header, &mtime, error);
+
+        if (status != CAIRN_OK && status != CAIRN_E_NOT_FOUND) {
+            return status;
+        }
+        name.kind = "broken"; /* check_reach reports that */
+        if (header.version == 0 && access(jn_path(path, sources->directory, name), F_OK) != 0) {
+            return cairn_fail(error, CAIRN_E_CORRUPT, "%s is missing or empty",
+                              jn_path(path, sources->directory, index->names[i]));
+        }
+    }
+    return CAIRN_OK;
+}
+
 cairn_status jn_find_sources(jn_sources *sources, const uint64_t *boots, size_t boot_count, cairn_error *error)
 {
-    jn_listing listing;
-    cairn_status status = jn_list(sources->directory, &listing, error);
+    jn_listing index;
+    jn_listing listing = {0};
+    cairn_status status = jn_list_index(sources->directory, &index, error); /* first, as the job may be running */
+
+    status = status == CAIRN_OK ? jn_list(sources->directory, &listing, error) : status;
     const size_t most = listing.count + 1;
 
     sources->items = calloc(most, sizeof *sources->items);
     sources->headers = calloc(most, sizeof *sources->headers);
     sources->uses = calloc(most, sizeof *sources->uses);
     if (sources->items == NULL || sources->headers == NULL || sources->uses == NULL) {
+        free(index.names);
         free(listing.names);
         return cairn_fail_errno(error, ENOMEM, sources->directory, "read");
     }
@@ -128,7 +166,9 @@ cairn_status jn_find_sources(jn_sources *sources, const uint64_t *boots, size_t 
     for (size_t i = 0; i < sources->count; i++) {
         sources->uses[i] = jn_use_of(&sources->items[i], sources->position.attempt, sources->items, undos);
     }
+    status = status == CAIRN_OK ? check_index(sources, &index, undos, error) : status;
     status = status == CAIRN_OK ? check_reach(sources, &listing, undos, error) : status;
+    free(index.names);
     free(listing.names);
     return status;
 }
@@ -155,18 +195,29 @@ void jn_free_sources(jn_sources *sources)
         (jn_sources){.directory = sources->directory, .position = sources->position, .generation = sources->generation};
 }
 
-void jn_remove_segments(const char *directory, const jn_listing *listing, uint64_t generation, uint64_t first,
-                        uint64_t end)
+static void remove_from(const char *directory, bool logs, uint64_t generation, jn_range attempts)
 {
     char path[CAIRN_PATH_BYTES];
+    jn_listing listing;
 
-    for (size_t i = 0; i < listing->count; i++) {
-        const jn_name name = listing->names[i];
+    (void)jn_list(directory, &listing, NULL);
+    for (size_t i = 0; i < listing.count; i++) {
+        const jn_name name = listing.names[i];
 
-        if (!jn_is(name, "undo") && name.generation < generation && name.attempt >= first && name.attempt < end) {
+        if (jn_is(name, "undo") == logs && name.generation < generation && name.attempt >= attempts.from &&
+            name.attempt < attempts.to) {
             (void)cairn_remove_tree(jn_path(path, directory, name), NULL);
         }
     }
+    free(listing.names);
+}
+
+void jn_remove_sources(const char *directory, bool logs, uint64_t generation, jn_range attempts)
+{
+    char index[CAIRN_PATH_BYTES];
+
+    remove_from(jn_index_path(index, directory), logs, generation, attempts);
+    remove_from(directory, logs, generation, attempts);
 }
 
 static bool write_pruned(const char *directory, uint64_t oldest)
@@ -205,26 +256,9 @@ void cairn_journal_prune(cairn_journal *journal, uint64_t oldest_snapshot)
     if (end > oldest && !write_pruned(journal->directory, end)) {
         end = oldest;
     }
-    jn_remove_segments(journal->directory, &listing, UINT64_MAX, 0, end);
+    if (listing.count > 0) {
+        jn_remove_sources(journal->directory, false, UINT64_MAX, (jn_range){0, end});
+    }
     (void)pthread_mutex_unlock(&journal->syncing);
     free(listing.names);
-}
-
-static cairn_status ignore(void *context, const jn_entry *entry, const char *payload, uint64_t place,
-                           cairn_error *error)
-{
-    (void)context, (void)entry, (void)payload, (void)place, (void)error;
-    return CAIRN_OK;
-}
-
-cairn_status cairn_journal_verify(const char *directory, cairn_journal_position position, cairn_error *error)
-{
-    jn_sources sources = {.directory = directory, .position = position, .generation = UINT64_MAX};
-    cairn_status status = jn_find_sources(&sources, NULL, 0, error);
-
-    for (size_t i = 0; status == CAIRN_OK && i < sources.count; i++) {
-        status = jn_read_source(&sources, i, ignore, NULL, error);
-    }
-    jn_free_sources(&sources);
-    return status;
 }

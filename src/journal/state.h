@@ -5,6 +5,7 @@
  *   calls.c     decodes system calls into such changes
  *   serve.c     the thread that answers the calls
  *   sources.c   chooses and reads the files of the journal for an undo
+ *   audit.c     checks them for `cairn verify`
  *   journal.c   opens, watches, cuts, syncs
  *   undo.c      the undo, on all ranks together
  *
@@ -59,6 +60,8 @@ struct cairn_journal {
     jn_table mapped;             /* inodes that were mapped for writing since the last cut */
     jn_table threads;            /* that have a JN_PROCESS entry in the segment */
     cairn_error blindness;       /* why calls may go unseen, for as long as the program runs */
+    cairn_error halt;            /* why a call was not allowed; it is constant once `is_halted` is set */
+    atomic_bool is_halted;
 
     bool is_watching, is_closing, is_holding;
     pthread_t thread;
@@ -124,9 +127,6 @@ void jn_decode(jn_request *request);
 
 /* serve.c */
 void *jn_serve(void *journal);
-/* Gives up rolling back to the last cut, and tells the user. False: not even that can be
- * recorded. */
-bool jn_give_up(cairn_journal *journal, const char *reason);
 
 /* sources.c: the files that an undo to `position` reads. */
 typedef struct jn_sources {
@@ -145,10 +145,8 @@ cairn_status jn_find_sources(jn_sources *sources, const uint64_t *boots, size_t 
 jn_name jn_name_of(const jn_source *source);
 cairn_status jn_read_source(const jn_sources *sources, size_t index, jn_each each, void *context, cairn_error *error);
 void jn_free_sources(jn_sources *sources);
-/* Removes the segments of generations before `generation`, with attempts from `first` to before
- * `end`. */
-void jn_remove_segments(const char *directory, const jn_listing *listing, uint64_t generation, uint64_t first,
-                        uint64_t end);
+/* Removes the segments, or the logs, of these attempts in generations before `generation`. */
+void jn_remove_sources(const char *directory, bool logs, uint64_t generation, jn_range attempts);
 
 /* Lets the journal reach back to this attempt again, after an undo that was forced. */
 void jn_forget_pruning(const char *directory, uint64_t attempt);

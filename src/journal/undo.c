@@ -23,6 +23,7 @@ typedef struct undo {
     uint32_t rank, ranks;
     uint64_t *hosts, *boots; /* of each rank */
     bool force;
+    bool is_discarded; /* `force` has passed over a damaged journal */
     bool needs_others;
     jn_sources sources;
     size_t source; /* that is being read */
@@ -66,7 +67,7 @@ static void describe(const undo *u, const jn_fault *fault, char *text, size_t ca
     const size_t skipped = strlen(path) - jn_min(strlen(path), 140);
 
     (void)snprintf(text, capacity, "%s%s", skipped > 0 ? "..." : "", path + skipped);
-    if (fault->count > 1) {
+    if (fault->count > 1 && !fault->is_gone) {
         (void)cairn_text_append(text, capacity, " (and %zu more)", fault->count - 1);
     }
     if (fault->source != 0) {
@@ -79,17 +80,22 @@ static void describe(const undo *u, const jn_fault *fault, char *text, size_t ca
 
 static cairn_status explain(const undo *u)
 {
-    const jn_fault *fault = &u->plan.fault;
+    jn_fault first = u->plan.fault.error == 0 && u->plan.lost.count > 0 ? u->plan.lost : u->plan.fault;
+    const jn_fault *fault = &first;
     char text[sizeof u->error->text];
 
+    first.count = u->plan.fault.count;
     describe(u, fault, text, sizeof text);
     if (fault->error != 0) {
         (void)cairn_fail_errno(u->error, fault->error, text, fault->why);
         return u->error->status = fault->error == EBADMSG ? CAIRN_E_CORRUPT : u->error->status;
     }
-    return cairn_fail(u->error, CAIRN_E_MISMATCH,
-                      "%s. No file was touched. %s, or create %s/force to resume all the same", text,
-                      fault->source != 0 ? "Run on that host" : "Take that change back", u->journal->directory);
+    if (fault->is_gone) {
+        return cairn_fail(u->error, CAIRN_E_MISMATCH, "%s. No file was touched. Move that directory back", text);
+    }
+    return cairn_fail(u->error, CAIRN_E_MISMATCH, "%s. No file was touched. %s, or create %s/force to resume %s", text,
+                      fault->source != 0 ? "Run on that host" : "Take that change back", u->journal->directory,
+                      u->plan.lost.count > 0 ? "with wrong files, unless they are exact copies" : "all the same");
 }
 
 static cairn_status kill_writer(void *context, const jn_entry *entry, const char *payload, uint64_t place,
@@ -233,6 +239,7 @@ static cairn_status check(undo *u)
         jn_plan_free(&u->plan);
         u->plan = blank;
         u->needs_others = false;
+        u->is_discarded = status == CAIRN_E_CORRUPT;
     } else if (status != CAIRN_OK) {
         return status;
     }
@@ -241,7 +248,11 @@ static cairn_status check(undo *u)
     }
     if (u->plan.fault.count > 0) {
         describe(u, &u->plan.fault, text, sizeof text);
-        warn(u, text, "files are rolled back all the same, and what is in the way is renamed to NAME.cairn-aside-*");
+        warn(u, text, "that is rolled back all the same; a foreign file in the way becomes NAME.cairn-aside-*");
+    }
+    if (u->plan.lost.count > 0) {
+        describe(u, &u->plan.lost, text, sizeof text);
+        warn(u, text, "not even `force` can roll that back, so the program's results may be wrong");
     }
     if (u->plan.assumed.count > 0) {
         describe(u, &u->plan.assumed, text, sizeof text);
@@ -284,15 +295,20 @@ static cairn_status fence(undo *u, uint64_t *generation)
 {
     const char *directory = u->journal->directory;
     char path[CAIRN_PATH_BYTES];
-    jn_listing listing;
-    const cairn_status status = jn_list(directory, &listing, u->error);
+    cairn_status status = CAIRN_OK;
 
-    /* A snapshot may have outlived the directory. */
-    *generation = jn_max(listing.generation, jn_min(u->sources.position.generation, JN_END - 2)) + 1;
-    for (size_t i = 0; i < listing.count; i++) {
-        *generation = jn_max(*generation, listing.names[i].generation + 1);
+    /* A snapshot or the index may have outlived the directory's files. */
+    *generation = jn_min(u->sources.position.generation, JN_END - 2) + 1;
+    for (int round = 0; round < 2 && status == CAIRN_OK; round++) {
+        jn_listing listing;
+
+        status = (round == 0 ? jn_list : jn_list_index)(directory, &listing, u->error);
+        *generation = jn_max(*generation, listing.generation + 1);
+        for (size_t i = 0; i < listing.count; i++) {
+            *generation = jn_max(*generation, listing.names[i].generation + 1);
+        }
+        free(listing.names);
     }
-    free(listing.names);
     if (status != CAIRN_OK) {
         return status;
     }
@@ -304,16 +320,18 @@ static cairn_status finish(undo *u)
 {
     const char *directory = u->journal->directory;
     char path[CAIRN_PATH_BYTES];
-    jn_listing listing;
+    const uint64_t attempt = u->sources.position.attempt;
     const cairn_status status = log_failure(u, jn_writer_mark(u->log, JN_FINISHED));
 
-    if (status == CAIRN_OK && jn_list(directory, &listing, NULL) == CAIRN_OK) {
-        jn_remove_segments(directory, &listing, u->sources.generation, u->sources.position.attempt, UINT64_MAX);
-        free(listing.names);
+    if (status == CAIRN_OK) {
+        jn_remove_sources(directory, false, u->sources.generation, (jn_range){attempt, UINT64_MAX});
     }
     if (status == CAIRN_OK && u->force) {
         (void)unlink(cairn_path_join(path, directory, "force"));
-        jn_forget_pruning(directory, u->sources.position.attempt);
+        jn_forget_pruning(directory, attempt);
+    }
+    if (status == CAIRN_OK && u->is_discarded) { /* a damaged or missing log would stop every later undo */
+        jn_remove_sources(directory, true, u->sources.generation, (jn_range){0, UINT64_MAX});
     }
     return status;
 }

@@ -165,12 +165,21 @@ cairn_verdict cairn_transparent_show_rest(cairn_output *output, cairn_control *c
     return status == CAIRN_OK || has_failed ? verdict : cairn_verdict_failed(CAIRN_EXIT_IO, "%s", error.text);
 }
 
+/* Its index goes first, since that would report the journal as lost. */
+static void remove_journal(const cairn_run *run)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    remove_tree(run, path_of(path, run, RUNDIR_JOURNAL_INDEX));
+    remove_tree(run, path_of(path, run, RUNDIR_JOURNAL));
+}
+
 /* The journal has hard links to files that the program has removed. */
 void cairn_transparent_finish(const cairn_run *run)
 {
     char path[CAIRN_PATH_BYTES];
 
-    remove_tree(run, path_of(path, run, RUNDIR_JOURNAL));
+    remove_journal(run);
     remove_tree(run, path_of(path, run, RUNDIR_KEPT_INPUT));
 }
 
@@ -187,7 +196,7 @@ void cairn_transparent_fail(const cairn_run *run, cairn_output *output)
     /* With nothing to resume, the next attempt finds the files as the program and the user have left
      * them, as it would without Cairn. */
     if (!point.may_exist && run->record->local == NULL) {
-        remove_tree(run, path_of(path, run, RUNDIR_JOURNAL));
+        remove_journal(run);
         remove_tree(run, path_of(path, run, RUNDIR_CRASH));
     }
 }

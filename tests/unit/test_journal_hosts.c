@@ -48,33 +48,66 @@ static pid_t start(const char *host, void (*job)(void))
     return pid;
 }
 
+#define FILL "! head -c 1000000 /dev/zero >$JOURNAL/filler 2>/dev/null"
+
+static void open_large(void)
+{
+    MUST(open("large", O_WRONLY | O_APPEND) >= 0);
+}
+
+static void empty_large(void)
+{
+    MUST(truncate("large", 0) == 0);
+}
+
+/* The call is not made, and no snapshot is taken after it. */
+static void expect_halt(void)
+{
+    cairn_journal_position position;
+    char *picture = bed_picture();
+    char done;
+
+    bed_send(empty_large, NULL);
+    while (cairn_journal_check(bed.journal, &bed.error) == CAIRN_OK && recv(bed.socket, &done, 1, MSG_DONTWAIT) < 0) {
+        (void)sched_yield();
+    }
+    CU_ASSERT_TRUE(bed.error.status == CAIRN_E_FULL && bed_shows(picture));
+    CU_ASSERT_EQUAL(cairn_journal_cut(bed.journal, ++bed.attempt, &position, NULL), CAIRN_E_STATE);
+    free(picture);
+}
+
 static void fill_the_disk(void)
 {
     MUST(mount("none", bed.directory, "tmpfs", 0, "size=256k") == 0);
     bed_open();
     bed_resume(START);
+    char *picture = bed_picture();
     const cairn_journal_position first = bed_snapshot();
 
-    SHELL("seq 5 100000 >large");
-    USER("seq 5 100000 | cmp - large");
-    CU_ASSERT_TRUE(bed_contains(bed.warning, "No space left on device; the program continues"));
-    const cairn_journal_position second = bed_snapshot();
-    char *picture = bed_picture();
-
+    /* The old bytes do not fit. The space that they have taken is free again for the undo. */
     SHELL("echo more >>large");
-    CU_ASSERT_TRUE(bed_refuses(first, CAIRN_E_MISMATCH, "rank 0 has changed files without a record"));
-    USER("! head -c 1000000 /dev/zero >$JOURNAL/filler 2>/dev/null");
+    expect_halt();
+    bed_resume(first);
+    CU_ASSERT_TRUE(bed_shows(picture));
+
+    /* A disk that is full only during a snapshot does no harm. */
+    CALL(open_large);
+    USER(FILL);
+    const cairn_journal_position second = bed_snapshot();
+
+    USER("rm $JOURNAL/filler");
+    SHELL("echo more >>large");
+    USER(FILL);
     CU_ASSERT_TRUE(bed_refuses(second, CAIRN_E_FULL, "No space left"));
     USER("rm $JOURNAL/filler");
     bed_resume(second);
     CU_ASSERT_TRUE(bed_shows(picture));
 
-    /* Without an inode the journal cannot even say that it is incomplete, so the change is not
-     * made. */
     MUST(mount("none", bed.directory, NULL, MS_REMOUNT, "nr_inodes=40") == 0);
     USER("i=0; while touch $JOURNAL/filler$i 2>/dev/null; do i=$((i + 1)); done");
-    SHELL("! sh -c 'echo more >>large' 2>/dev/null");
-    CU_ASSERT_TRUE(bed_contains(bed.warning, "the program is killed") && bed_shows(picture));
+    expect_halt();
+    USER("rm $JOURNAL/filler*");
+    CU_ASSERT_TRUE(bed_undo(first) == CAIRN_OK && bed_shows(picture));
     free(picture);
 }
 

@@ -35,6 +35,15 @@ static void snapshot_and_change(void)
     CALL(append);
 }
 
+static void append_and_remove(void)
+{
+    bed_resume(START);
+    CALL(open_log);
+    (void)bed_snapshot();
+    CALL(append);
+    SHELL("rm old");
+}
+
 static void changes_after_a_kill(void)
 {
     static const char *const cases[][2] = {
@@ -148,6 +157,35 @@ static void force(void)
     bed_end();
 }
 
+/* As after a restore from a backup: the names and contents are the same, and the inodes are not. */
+static void force_with_copies(void)
+{
+    static const char *const copies[] = {"cp -a log copy; mv copy log",
+                                         "cp -a ../work ../copy; mv ../work ../before; mv ../copy ../work",
+                                         "for f in log $JOURNAL/kept*/*; do cp -a $f copy; mv copy $f; done"};
+
+    for (size_t i = 0; i < sizeof copies / sizeof copies[0]; i++) {
+        bed_begin(0, SETUP);
+        char *picture = bed_picture();
+
+        bed_kill_job(append_and_remove);
+        USER(copies[i]);
+        MUST(chdir("../work") == 0);
+        CU_ASSERT_TRUE(bed_refuses(FIRST, CAIRN_E_MISMATCH, "unless they are exact copies"));
+        USER("touch $JOURNAL/force");
+        CU_ASSERT_TRUE(bed_undo(FIRST) == CAIRN_OK && bed_shows(picture) && bed_contains(bed.warning, "by a copy"));
+        free(picture);
+        bed_end();
+    }
+    bed_begin(0, SETUP);
+    bed_kill_job(append_and_remove);
+    USER("sed -i s/1/2/ log; cp log ..; touch $JOURNAL/force");
+    CU_ASSERT_TRUE(bed_undo(FIRST) == CAIRN_OK && bed_contains(bed.warning, "work/log was replaced") &&
+                   bed_contains(bed.warning, "may be wrong"));
+    USER("cmp log ../log; test -s old");
+    bed_end();
+}
+
 static bool is_change(const struct user_regs_struct *r)
 {
     static const unsigned long calls[] = {SYS_write,    SYS_pwritev,  SYS_ftruncate, SYS_renameat2, SYS_linkat,
@@ -228,7 +266,7 @@ static void older_snapshots(void)
         SHELL("echo again >>d/f");
     }
     CU_ASSERT_TRUE(bed_refuses(positions[2], CAIRN_E_MISMATCH, "rolled back to an older snapshot before"));
-    USER("rm $JOURNAL/*");
+    USER("rm $JOURNAL/* $JOURNAL-index/*");
     CU_ASSERT_TRUE(bed_refuses(positions[1], CAIRN_E_MISMATCH, "no longer reaches back"));
     for (size_t i = 0; i < 4; i++) {
         free(pictures[i]);
@@ -377,7 +415,8 @@ static void moved_and_copied(void)
     USER("mv ../journal ../moved; mv ../work ../elsewhere");
     strcpy(strrchr(bed.directory, '/'), "/moved");
     bed_open();
-    CU_ASSERT_TRUE(bed_refuses(FIRST, CAIRN_E_MISMATCH, "was removed, moved or replaced"));
+    CU_ASSERT_TRUE(bed_refuses(FIRST, CAIRN_E_MISMATCH, "/work is gone"));
+    CU_ASSERT_TRUE(bed_contains(bed.error.text, "Move that directory back") && !strstr(bed.error.text, "force"));
     USER("mv ../elsewhere ../work");
     CU_ASSERT_TRUE(bed_undo(FIRST) == CAIRN_OK && bed_shows(picture));
     free(picture);
@@ -431,9 +470,71 @@ static void damage(void)
     bed_end();
 }
 
+static void missing_files(void)
+{
+    static const char *const losses[] = {"rm $JOURNAL/segment-1-1-0", ": >$JOURNAL/segment-1-1-0", "rm $JOURNAL/undo-*",
+                                         "rm -r $JOURNAL/*"};
+
+    for (size_t i = 0; i < 2 * sizeof losses / sizeof losses[0]; i++) {
+        const cairn_journal_position position = i % 2 == 0 ? FIRST : START;
+
+        bed_begin(0, SETUP);
+        bed_kill_job(append_and_remove);
+        USER(losses[i / 2]);
+        CU_ASSERT_EQUAL(cairn_journal_verify(bed.directory, position, NULL), CAIRN_E_CORRUPT);
+        CU_ASSERT_TRUE(bed_refuses(position, CAIRN_E_CORRUPT, "-0 is missing or empty"));
+
+        /* After `force` the journal works again. */
+        USER("touch $JOURNAL/force");
+        bed_resume(position);
+        char *picture = bed_picture();
+
+        SHELL("echo more >>log");
+        CU_ASSERT_TRUE(bed_undo(position) == CAIRN_OK && bed_shows(picture));
+        free(picture);
+        bed_end();
+    }
+}
+
+static void damaged_links(void)
+{
+    static const char *const cases[][2] = {
+        {"seq 40 >old", "cp -p $f ../saved; " EDIT("$f", "3") "; touch -r ../saved $f"},
+        {"seq 40 >old", ": >$f"},
+        {"seq 40 >old", "rm $f"},
+        {"seq 400000 >old; touch -d yesterday old", EDIT("$f", "1000000")}};
+    char command[200];
+
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        bed_begin(0, SETUP);
+        USER(cases[i][0]);
+        bed_kill_job(append_and_remove);
+        CU_ASSERT_EQUAL(cairn_journal_verify(bed.directory, FIRST, NULL), CAIRN_OK);
+        (void)snprintf(command, sizeof command, "f=$(echo $JOURNAL/kept*/*); %s", cases[i][1]);
+        USER(command);
+        CU_ASSERT_EQUAL(cairn_journal_verify(bed.directory, FIRST, NULL), CAIRN_E_CORRUPT);
+        CU_ASSERT_TRUE(bed_refuses(FIRST, CAIRN_E_MISMATCH, "work/old was removed by the job, and"));
+        bed_end();
+    }
+
+    /* The job itself may write to a file that it has removed. */
+    bed_begin(0, SETUP);
+    char *picture = bed_picture();
+
+    bed_resume(START);
+    CALL(open_log);
+    SHELL("rm log");
+    CALL(append);
+    CU_ASSERT_EQUAL(cairn_journal_verify(bed.directory, START, NULL), CAIRN_OK);
+    CU_ASSERT_TRUE(bed_undo(START) == CAIRN_OK && bed_shows(picture));
+    free(picture);
+    bed_end();
+}
+
 UNIT_MAIN("journal_undo", {"changes after a kill", changes_after_a_kill}, {"kills in a write", kills_in_a_write},
           {"changes while it runs", changes_while_it_runs}, {"changes after a stop", changes_after_a_stop},
           {"harmless changes", harmless_changes}, {"force", force}, {"kills during the undo", kills_during_the_undo},
           {"older snapshots", older_snapshots}, {"calls wait after a cut", calls_wait_after_a_cut},
           {"what cannot be undone", what_cannot_be_undone}, {"fallbacks", fallbacks},
-          {"moved and copied", moved_and_copied}, {"damage", damage})
+          {"moved and copied", moved_and_copied}, {"damage", damage}, {"missing files", missing_files},
+          {"damaged links", damaged_links}, {"force with copies", force_with_copies})

@@ -136,6 +136,9 @@ static void vouch_for(const jn_plan *plan, uint32_t index)
  * one to which its occupant moves. */
 static bool announce(jn_plan *plan, uint32_t slots, uint32_t *asides)
 {
+    for (size_t i = 0; i < plan->adoption_count; i++) {
+        (void)put(plan, plan->adoptions[i], NULL, 0);
+    }
     for (uint32_t i = 1; i <= plan->node_count; i++) {
         jn_node *node = &plan->nodes[i];
 

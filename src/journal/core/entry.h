@@ -84,7 +84,11 @@ enum {
     JN_OVERLAPPED = 1 << 21, /* another thread's call was unfinished */
     JN_RESIZED_BY_OTHER = 1 << 22,
     JN_TOUCHED_BY_OTHER = 1 << 23,
-    JN_MIXED = 1 << 24 /* the entries that this one has replaced were more than writes at offsets */
+    JN_MIXED = 1 << 24, /* the entries that this one has replaced were more than writes at offsets */
+    /* JN_FILE */
+    JN_LINKED = 1 << 25, /* a guard of what JN_KEPT keeps; it counts if the job changes nothing in it */
+    /* JN_ALIAS */
+    JN_ADOPTED = 1 << 26 /* a forced undo has found the new node in the old one's place */
 };
 
 typedef struct jn_range {

@@ -188,6 +188,7 @@ static bool add_to_slot(jn_plan *plan, jn_item *item, uint32_t index)
     jn_slot *slot = &plan->slots[item->slot];
     jn_node *node = &plan->nodes[index];
 
+    slot->seen = slot->seen == 0 && entry->kind == JN_SEEN ? index : slot->seen;
     item->birth = index != 0 ? slot->creation : 0;
     if (item->birth != 0 && (entry->flags & JN_CREATES) != 0) {
         plan->items[item->birth].node = index;
@@ -244,7 +245,8 @@ static bool add_item(jn_plan *plan, uint32_t at, jn_table *saved)
         node->mode = entry->mode & 07777;
     } else if (entry->kind == JN_FILE) {
         node->is_nameless |= (entry->flags & JN_NAMELESS) != 0;
-        node->is_guarded |= (entry->flags & JN_GUARD) != 0 && plan->sources[item->source].attempt == plan->attempt;
+        node->is_guarded |=
+            (entry->flags & (JN_GUARD | JN_LINKED)) == JN_GUARD && plan->sources[item->source].attempt == plan->attempt;
     } else if (entry->kind == JN_BYTES) {
         return jn_table_set(saved, index, item->source, at) || no_memory(plan);
     }
@@ -264,7 +266,8 @@ static bool add_alias(jn_plan *plan, const jn_entry *entry)
 {
     jn_node *node = &plan->nodes[jn_table_get(&plan->by_id, entry->node.volume, entry->node.inode)];
 
-    node->is_split |= node->is_modified && (entry->flags & JN_FREES) == 0;
+    node->is_split |= node->is_modified && (entry->flags & (JN_FREES | JN_ADOPTED)) == 0;
+    node->is_adopted |= (entry->flags & JN_ADOPTED) != 0;
     return jn_swap_ids(plan, entry->node, entry->parent);
 }
 
@@ -337,7 +340,8 @@ void jn_plan_free(jn_plan *plan)
     }
     void *const blocks[] = {plan->items,         plan->slots,           plan->nodes,        plan->by_id.cells,
                             plan->by_name.cells, plan->by_volume.cells, plan->order,        plan->buffer,
-                            plan->payload,       plan->fault.path,      plan->skipped.path, plan->assumed.path};
+                            plan->payload,       plan->fault.path,      plan->skipped.path, plan->assumed.path,
+                            plan->lost.path,     plan->adoptions};
     for (size_t i = 0; i < CAIRN_COUNT_OF(blocks); i++) {
         free(blocks[i]);
     }

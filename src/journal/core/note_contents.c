@@ -14,27 +14,35 @@ static char *buffer_of(jn_recorder *recorder)
     return recorder->buffer;
 }
 
-/* Writes JN_FILE. A file that cannot be read gets no digest; it can still be appended to. */
-static void describe(jn_recorder *recorder, const char *access, const jn_state *state, jn_id id, uint32_t flags)
+bool jn_digest_sample(const jn_files *files, const char *path, uint64_t size, uint64_t limit, char *buffer,
+                      uint64_t *digest)
 {
-    const jn_files *files = recorder->files;
-    jn_entry entry = {.kind = JN_FILE, .flags = flags, .node = id, .size = state->size, .mtime = state->mtime};
-    char *buffer = buffer_of(recorder);
-    bool is_read = buffer != NULL;
     size_t used = 0;
     jn_range parts[2];
 
-    jn_sample(state->size, recorder->limits.sample, parts);
-    for (size_t i = 0; i < 2 && is_read && parts[i].from < parts[i].to; i++) {
+    jn_sample(size, limit, parts);
+    for (size_t i = 0; i < 2 && parts[i].from < parts[i].to; i++) {
         const size_t bytes = parts[i].to - parts[i].from;
         size_t got = 0;
 
-        is_read = files->read(files->context, access, parts[i].from, buffer + used, bytes, &got) == 0 && got == bytes;
+        if (files->read(files->context, path, parts[i].from, buffer + used, bytes, &got) != 0 || got != bytes) {
+            return false;
+        }
         used += bytes;
     }
-    if (is_read) {
+    *digest = files->digest(buffer, used);
+    return true;
+}
+
+/* A file that cannot be read gets no digest; it can still be appended to. */
+void jn_describe(jn_recorder *recorder, const char *access, const jn_state *state, jn_id id, uint32_t flags)
+{
+    jn_entry entry = {.kind = JN_FILE, .flags = flags, .node = id, .size = state->size, .mtime = state->mtime};
+    char *buffer = buffer_of(recorder);
+
+    if (buffer != NULL &&
+        jn_digest_sample(recorder->files, access, state->size, recorder->limits.sample, buffer, &entry.digest)) {
         entry.flags |= JN_DIGEST;
-        entry.digest = files->digest(buffer, used);
     }
     jn_put(recorder, entry, NULL, 0);
 }
@@ -82,7 +90,7 @@ static int touch(jn_recorder *recorder, const jn_target *target, jn_known *known
     if (failure != 0 || state->inode != target->state.inode || !S_ISREG(state->mode)) {
         return failure != 0 ? failure : ESTALE;
     }
-    describe(recorder, target->access, state, known->id, target->path == NULL && !known->is_born ? JN_NAMELESS : 0);
+    jn_describe(recorder, target->access, state, known->id, target->path == NULL && !known->is_born ? JN_NAMELESS : 0);
     known->is_touched = true;
     known->floor = state->size;
     recorder->must_sync |= !known->is_born;
@@ -320,7 +328,7 @@ int jn_note_guard(jn_recorder *recorder, const char *path, uint32_t flags)
         failure = jn_see(recorder, parent, jn_base(path), jn_id_of(parent, &state));
     }
     if (failure == 0) {
-        describe(recorder, path, &state, jn_id_of(parent, &state), flags | JN_GUARD);
+        jn_describe(recorder, path, &state, jn_id_of(parent, &state), flags | JN_GUARD);
     }
     return failure;
 }

@@ -105,6 +105,9 @@ static int preserve(jn_recorder *recorder, const slot *found, uint32_t *flags)
     recorder->must_sync |= !known->is_born;
     if (kept != NULL) {
         jn_put(recorder, (jn_entry){.kind = JN_KEPT, .node = found->node}, NULL, 0);
+        if (!known->is_touched && !known->is_kept) {
+            jn_describe(recorder, kept, &found->state, found->node, JN_GUARD | JN_LINKED);
+        }
         known->is_kept = true;
         return 0;
     }

@@ -48,10 +48,12 @@ typedef struct jn_slot {
     char *own_name; /* `name`, if no item has it */
     uint32_t parent, next;
     uint32_t target, occupant; /* nodes: at the snapshot, and now */
+    uint32_t seen;             /* the node of its oldest JN_SEEN */
     uint32_t creation;         /* its newest JN_NAME, if that creates a node */
     int32_t creating;          /* calls whose result is unknown */
     bool is_changed;           /* by the job; otherwise it only leads to a node */
     bool is_contended;         /* several calls were creating a node in it at once */
+    bool is_empty;             /* it was examined, and nothing has this name */
     bool is_temporary;         /* this undo has made it */
     int64_t lost_until;        /* entries about it may be lost, of changes before this time */
 } jn_slot;
@@ -75,7 +77,7 @@ typedef struct jn_node {
     uint32_t hint;      /* a slot that has held it */
     bool is_target;     /* a changed slot held it at the snapshot */
     bool is_fixed;      /* a slot that the job has not changed held it */
-    bool is_removed, is_freed, is_nameless, is_guarded, is_contended, is_ambiguous;
+    bool is_kept, is_removed, is_freed, is_nameless, is_guarded, is_contended, is_ambiguous;
     bool is_modified; /* its contents or mode, by the job */
     bool is_split;    /* it is a copy, and the modified original still has another name */
     bool has_changed_slot, has_mode;
@@ -86,6 +88,7 @@ typedef struct jn_node {
     uint32_t place; /* a slot; if 0, `path` */
     char *path;
     uint32_t names;  /* changed slots and links of the journal that hold it */
+    bool is_adopted; /* `force` has taken another inode under its name for it */
     bool may_be_new; /* its slot has a creation whose result is unknown */
     int64_t lost_until;
 
@@ -103,6 +106,7 @@ typedef struct jn_fault {
     const char *why; /* what was tried, or what is wrong; NULL if there is no fault */
     char *path;      /* may be NULL */
     uint32_t source; /* for JN_NOWHERE: one that the missing host wrote, plus 1 */
+    bool is_gone;    /* the path is that of a directory, which is no longer there */
     size_t count;    /* of paths; only the first is described */
 } jn_fault;
 
@@ -118,9 +122,12 @@ typedef struct jn_plan {
     int (*read_payload)(void *context, const jn_item *item, void *data);
     jn_reach (*reach)(void *context, const jn_entry *root);
 
-    jn_fault fault;   /* why a call has failed */
-    jn_fault skipped; /* files that the job has created on hosts that take no part */
-    jn_fault assumed; /* differences that are put down to a lost host */
+    jn_fault fault;      /* why a call has failed */
+    jn_fault lost;       /* foreign changes that not even `force` rolls back */
+    jn_fault skipped;    /* files that the job has created on hosts that take no part */
+    jn_fault assumed;    /* differences that are put down to a lost host */
+    jn_entry *adoptions; /* JN_ALIAS entries, for the log */
+    size_t adoption_count, adoption_capacity;
     jn_item *items;
     jn_slot *slots;
     jn_node *nodes;
@@ -158,7 +165,6 @@ char *jn_node_path(const jn_plan *plan, uint32_t node);
 char *jn_slot_path(const jn_plan *plan, uint32_t slot);
 /* Sets the fault, which takes the path over, and returns false. */
 bool jn_fail(jn_plan *plan, int error, const char *why, char *path);
-void jn_blame(jn_plan *plan, uint32_t node, const char *why);
 /* Works out the size, time and bytes of a regular file at the snapshot. *is_whole: those that it
  * lacks now are among them. */
 bool jn_find_pieces(jn_plan *plan, jn_node *node, bool *is_whole);

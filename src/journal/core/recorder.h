@@ -97,7 +97,13 @@ int jn_commit(jn_recorder *recorder);
 /* Forgets everything, and frees the memory. The driver has taken from `known` what it must sync. */
 void jn_recorder_reset(jn_recorder *recorder);
 
+/* The digest of JN_FILE. `buffer` has `limit` bytes. Returns false if the file cannot be read. */
+bool jn_digest_sample(const jn_files *files, const char *path, uint64_t size, uint64_t limit, char *buffer,
+                      uint64_t *digest);
+
 /* Between the recorder's files. */
+/* Writes JN_FILE. */
+void jn_describe(jn_recorder *recorder, const char *access, const jn_state *state, jn_id id, uint32_t flags);
 void jn_put(jn_recorder *recorder, jn_entry entry, const void *payload, size_t bytes);
 /* Finds the directory of `path`, and records the slots that lead to it. Sets JN_REMOTE in
  * *flags. */

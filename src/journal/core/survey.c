@@ -5,6 +5,8 @@
 
 #include <errno.h>
 
+#define LINK_CHANGED "was removed by the job, and the journal's link to it was changed or removed"
+
 static jn_reach reach_of(const jn_plan *plan, const jn_node *node)
 {
     return node->root_item == 0 ? JN_ELSEWHERE : plan->reach(plan->context, &plan->items[node->root_item].entry);
@@ -23,12 +25,70 @@ static void report(const jn_plan *plan, jn_fault *fault, uint32_t index, const c
     }
 }
 
-void jn_blame(jn_plan *plan, uint32_t node, const char *why)
+/* The user knows a removed file by its old name, and not by the journal's link. */
+static char *known_path(const jn_plan *plan, uint32_t index)
+{
+    const jn_node *node = &plan->nodes[index];
+
+    return node->place == 0 && node->is_target ? jn_slot_path(plan, node->hint) : jn_node_path(plan, index);
+}
+
+static void blame(jn_plan *plan, uint32_t node, const char *why)
 {
     if (!plan->nodes[node].is_foreign) {
         plan->nodes[node].is_foreign = true;
-        report(plan, &plan->fault, node, why, jn_node_path(plan, node));
+        report(plan, &plan->fault, node, why, known_path(plan, node));
     }
+}
+
+/* The outermost directory above a node, or the node itself, of which not even the name is left. */
+static uint32_t gone_directory(const jn_plan *plan, uint32_t index)
+{
+    for (uint32_t depth = 0; plan->nodes[index].hint != 0 && depth < plan->node_count; depth++) {
+        const jn_slot *slot = &plan->slots[plan->nodes[index].hint];
+
+        if (plan->nodes[slot->parent].state.mode != 0) {
+            return slot->is_empty && !slot->is_changed && jn_type(plan->nodes[index].id) == S_IFDIR ? index : 0;
+        }
+        index = slot->parent;
+    }
+    return 0;
+}
+
+/* The node cannot be brought back as it was. Only a forced undo counts it apart from the others. */
+static void give_up(jn_plan *plan, uint32_t index, const char *why)
+{
+    const uint32_t gone = plan->nodes[index].state.mode == 0 ? gone_directory(plan, index) : 0;
+
+    if (!plan->force) {
+        blame(plan, index, why);
+    }
+    plan->nodes[index].is_foreign = true;
+    plan->lost.is_gone |= plan->lost.count == 0 && gone != 0;
+    report(plan, &plan->lost, index, gone != 0 ? "is gone, and has files that must be rolled back" : why,
+           known_path(plan, gone != 0 ? gone : index));
+}
+
+/* With `force`: takes what has the name of a missing node for that node. A restore from a backup
+ * changes all inodes. check_node leaves a file alone unless its contents are the job's too. */
+static bool adopt(jn_plan *plan, uint32_t index, const jn_state *state)
+{
+    jn_node *node = &plan->nodes[index];
+    const jn_id id = jn_id_of(node->id, state);
+    const uint32_t other = jn_table_get(&plan->by_id, id.volume, id.inode);
+
+    if (!plan->force || index == 0 || index == other || node->state.mode != 0 || node->is_freed ||
+        id.volume != node->id.volume || S_ISLNK(state->mode) || plan->nodes[other].state.mode != 0) {
+        return true;
+    }
+    jn_entry *alias = CAIRN_APPEND(plan->adoptions, plan->adoption_count, plan->adoption_capacity);
+
+    if (alias == NULL) {
+        return jn_fail(plan, ENOMEM, "plan the undo", NULL);
+    }
+    *alias = (jn_entry){.kind = JN_ALIAS, .flags = JN_ADOPTED, .node = node->id, .parent = id};
+    node->is_adopted = true;
+    return jn_swap_ids(plan, node->id, id);
 }
 
 static bool enqueue(jn_plan *plan, uint32_t node)
@@ -64,8 +124,12 @@ static bool locate_in(jn_plan *plan, uint32_t at)
     }
     const jn_id id = jn_id_of(plan->nodes[slot->parent].id, &state);
 
+    slot->is_empty = state.mode == 0;
     if (state.mode == 0 || S_ISSOCK(state.mode)) {
         return true;
+    }
+    if (!slot->is_changed && !adopt(plan, slot->seen, &state)) {
+        return false;
     }
     slot->occupant = slot->is_changed ? jn_node_of(plan, id) : jn_table_get(&plan->by_id, id.volume, id.inode);
     if (slot->occupant == 0) {
@@ -87,20 +151,23 @@ static bool locate_in(jn_plan *plan, uint32_t at)
         node->place = at;
     }
     if (node->is_freed && !slot->is_changed) { /* a stranger has the inode of a node that is gone */
-        jn_blame(plan, slot->occupant, "was created by something other than the job");
+        blame(plan, slot->occupant, "was created by something other than the job");
     }
     return !S_ISDIR(state.mode) || enqueue(plan, slot->occupant);
 }
 
-static bool locate_kept(jn_plan *plan, jn_node *node, const char *directory)
+static bool locate_kept(jn_plan *plan, const jn_item *item)
 {
+    const char *directory = plan->sources[item->source].kept;
+    jn_node *node = &plan->nodes[item->node];
     char name[17] = "";
     jn_state state = {0};
 
     for (int i = 0; i < 16; i++) {
-        name[i] = "0123456789abcdef"[(node->id.inode >> (60 - (4 * i))) & 15];
+        name[i] = "0123456789abcdef"[(item->entry.node.inode >> (60 - (4 * i))) & 15];
     }
-    if (!look(plan, jn_join(directory, name), &state)) {
+    node->is_kept = true;
+    if (!look(plan, jn_join(directory, name), &state) || !adopt(plan, item->node, &state)) {
         return false;
     }
     if (S_ISREG(state.mode) && state.inode == node->id.inode) {
@@ -152,7 +219,7 @@ static bool locate(jn_plan *plan)
             const uint32_t source = plan->items[at].source;
 
             if (plan->items[at].entry.kind == JN_KEPT && source != previous && reach_of(plan, node) == JN_HERE) {
-                ok = locate_kept(plan, node, plan->sources[source].kept);
+                ok = locate_kept(plan, &plan->items[at]);
                 previous = source;
             }
         }
@@ -190,7 +257,7 @@ static bool find_survivors(jn_plan *plan)
             jn_node *node = &plan->nodes[index];
 
             if (index != 0 && node->survives && jn_type(node->id) == S_IFDIR) { /* a directory has one name */
-                jn_blame(plan, index, "was moved by something other than the job");
+                blame(plan, index, "was moved by something other than the job");
                 plan->slots[at].target = 0;
                 plan->slots[at].is_changed = true;
             } else if (index != 0 && !node->survives && (node->state.mode != 0 || can_recreate(plan, node))) {
@@ -211,7 +278,7 @@ static bool is_needed(const jn_plan *plan, const jn_node *node)
         return true;
     }
     for (uint32_t at = node->first_item; at != 0 && node->is_fixed; at = plan->items[at].next) {
-        if (plan->items[at].entry.kind == JN_FILE) {
+        if (plan->items[at].entry.kind == JN_FILE && (plan->items[at].entry.flags & JN_LINKED) == 0) {
             return true;
         }
     }
@@ -229,6 +296,25 @@ static bool may_discard(const jn_plan *plan, const jn_node *node)
     return is_born || node->state.links > node->names;
 }
 
+/* Why a node of the snapshot cannot be brought back, as far as its names and its size tell. */
+static const char *find_loss(const jn_plan *plan, const jn_node *node, bool is_whole)
+{
+    const bool is_found = node->state.mode != 0;
+
+    if (node->is_ambiguous) {
+        return "was removed, and the clocks of the hosts differ too much to tell its changes from a new file's";
+    }
+    if (!node->survives && is_needed(plan, node)) {
+        return is_found        ? "was put there or moved by something other than the job"
+               : node->is_kept ? LINK_CHANGED
+                               : "was removed, moved or replaced by something other than the job";
+    }
+    if (node->survives && (node->is_split || (!is_found && node->is_modified && !node->is_freed))) {
+        return "was changed and removed by the job, and has another hard link that the journal cannot find";
+    }
+    return node->survives && !is_whole ? "was shortened or removed by something other than the job" : NULL;
+}
+
 static bool check_node(jn_plan *plan, uint32_t index)
 {
     jn_node *node = &plan->nodes[index];
@@ -241,24 +327,28 @@ static bool check_node(jn_plan *plan, uint32_t index)
     if (is_regular && (is_found || node->survives) && !jn_find_pieces(plan, node, &is_whole)) {
         return false;
     }
-    if (node->is_ambiguous) {
-        why = "was removed, and the clocks of the hosts differ too much to tell its changes from a new file's";
-    } else if (!node->survives && is_needed(plan, node)) {
-        why = is_found ? "was put there or moved by something other than the job"
-                       : "was removed, moved or replaced by something other than the job";
-    } else if (node->survives && (node->is_split || (!is_found && node->is_modified && !node->is_freed))) {
-        why = "was changed and removed by the job, and has another hard link that the journal cannot find";
-    } else if (node->survives && !is_whole) {
-        why = "was shortened or removed by something other than the job";
-    } else if (is_found && is_regular && (node->survives || node->place != 0) && !jn_verify(plan, index, &why)) {
+    const char *loss = find_loss(plan, node, is_whole);
+
+    if (loss == NULL && is_found && is_regular && (node->survives || node->place != 0) &&
+        !jn_verify(plan, index, &why)) {
         return false;
     }
     if (why == NULL && is_found && !node->survives && node->place != 0 && node->state.mtime > node->lost_until &&
         ((node->first_item == 0 && !node->may_be_new) || (is_regular && !may_discard(plan, node)))) {
         why = "was created or replaced by something other than the job";
     }
-    if (why != NULL) {
-        jn_blame(plan, index, why);
+    if (node->is_adopted && is_regular && (loss != NULL || why != NULL || node->is_assumed)) {
+        node->has_size = node->has_mode = node->is_guarded = false; /* it is the user's file */
+        loss = "was replaced by a file with other contents or another time";
+    } else if (why != NULL && node->survives && node->is_kept && node->place == 0) {
+        loss = LINK_CHANGED;
+    } else if (why == NULL && node->is_adopted && is_regular) {
+        why = "was replaced by a copy";
+    }
+    if (loss != NULL) {
+        give_up(plan, index, loss);
+    } else if (why != NULL) {
+        blame(plan, index, why);
     } else if (node->is_assumed) {
         report(plan, &plan->assumed, index, "is not as the journal last saw it", jn_node_path(plan, index));
     }

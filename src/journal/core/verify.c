@@ -49,7 +49,10 @@ static bool collect(review *r)
     }
     for (uint32_t at = r->node->first_item; at != 0; at = plan->items[at].next) {
         const jn_entry *entry = &plan->items[at].entry;
-        const bool is_own = !r->has_rank || (!r->is_shared && plan->sources[plan->items[at].source].rank == r->rank);
+        const bool is_own =
+            has(entry, JN_LINKED)
+                ? !r->has_rank && r->undo == NULL && r->node->survives
+                : !r->has_rank || (!r->is_shared && plan->sources[plan->items[at].source].rank == r->rank);
 
         if (entry->kind == JN_CHANGE || (entry->kind == JN_NAME && has(entry, JN_FREES)) ||
             (entry->kind == JN_FILE && (is_own || !has(entry, JN_GUARD) || has(entry, JN_STILL)))) {

@@ -27,6 +27,12 @@ const char *jn_fence_path(char path[static CAIRN_PATH_BYTES], const char *direct
     return path;
 }
 
+const char *jn_index_path(char path[static CAIRN_PATH_BYTES], const char *directory)
+{
+    (void)cairn_path_format(path, NULL, "%s-index", directory);
+    return path;
+}
+
 bool jn_is(jn_name name, const char *kind)
 {
     return strcmp(name.kind, kind) == 0;
@@ -93,6 +99,16 @@ cairn_status jn_list(const char *directory, jn_listing *listing, cairn_error *er
         return cairn_fail_errno(error, failure != 0 ? failure : dir.error, directory, "list");
     }
     return CAIRN_OK;
+}
+
+cairn_status jn_list_index(const char *directory, jn_listing *listing, cairn_error *error)
+{
+    char index[CAIRN_PATH_BYTES];
+    struct stat about;
+
+    *listing = (jn_listing){0};
+    return stat(jn_index_path(index, directory), &about) != 0 && errno == ENOENT ? CAIRN_OK
+                                                                                 : jn_list(index, listing, error);
 }
 
 static cairn_status damaged(const char *path, uint64_t place, cairn_error *error)

@@ -9,6 +9,10 @@
  *   origin         the directory's own path, which tells a copy from the original
  *   force          made by the user: the next undo does not stop for anything
  *
+ * The index is a second directory, whose name is the first one's with "-index". It gets an empty
+ * file of the same name for each segment or log that has been synced. So one that is lost is told
+ * from one that a rank never had to write, even if the whole journal is gone.
+ *
  * A segment or log is a header of one sector, and records. A record is a jn_entry with two
  * checksums, 128 bytes together, and a payload that is padded to a multiple of that. So neither a
  * header nor a record without payload can be torn when it is rewritten. Numbers are
@@ -59,6 +63,7 @@ typedef struct jn_name {
 /* These return `path`. */
 const char *jn_path(char path[static CAIRN_PATH_BYTES], const char *directory, jn_name name);
 const char *jn_fence_path(char path[static CAIRN_PATH_BYTES], const char *directory, uint64_t generation);
+const char *jn_index_path(char path[static CAIRN_PATH_BYTES], const char *directory);
 
 uint64_t jn_header_check(const jn_header *header);
 uint64_t jn_record_check(const jn_record *record, uint64_t place);
@@ -91,6 +96,10 @@ void jn_writer_add_process(jn_writer *writer, int64_t pid);
 int jn_writer_mark(jn_writer *writer, uint32_t flags);
 /* Gives the segment up, so that no undo passes it. */
 int jn_writer_break(jn_writer *writer, const char *reason);
+/* If a write has failed: frees the space of the records from `end` on, whose call is not made. */
+void jn_writer_take_back(jn_writer *writer, uint64_t end);
+/* If a write has failed before the first commit: drops all records, and returns true. */
+bool jn_writer_start_over(jn_writer *writer);
 /* Syncs, marks as ended and frees. Accepts NULL. */
 void jn_writer_end(jn_writer *writer);
 
@@ -102,6 +111,8 @@ typedef struct jn_listing {
 } jn_listing;
 
 cairn_status jn_list(const char *directory, jn_listing *listing, cairn_error *error);
+/* An index that does not exist is empty. */
+cairn_status jn_list_index(const char *directory, jn_listing *listing, cairn_error *error);
 bool jn_is(jn_name name, const char *kind);
 
 /* A file that was created but never synced may be empty: its header is then all zeros. */

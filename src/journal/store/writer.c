@@ -86,6 +86,20 @@ static uint64_t put(void *context, const jn_entry *entry, const void *payload, u
     return place;
 }
 
+/* The name is not synced: it matters only if the file, which is durable, gets lost too. */
+static int add_to_index(const jn_writer *writer)
+{
+    char index[CAIRN_PATH_BYTES];
+    char path[CAIRN_PATH_BYTES];
+    int fd = open(jn_path(path, jn_index_path(index, writer->directory), writer->name), O_WRONLY | O_CREAT | O_CLOEXEC,
+                  0600);
+
+    if (fd < 0 && errno == ENOENT && (mkdir(index, 0700) == 0 || errno == EEXIST)) {
+        fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    }
+    return fd < 0 || close(fd) != 0 ? errno : 0;
+}
+
 static void sync_file(jn_writer *writer)
 {
     create(writer);
@@ -94,6 +108,7 @@ static void sync_file(jn_writer *writer)
     }
     if (writer->failure == 0 && !writer->is_named) {
         writer->failure = jn_sync_path(writer->directory);
+        writer->failure = writer->failure != 0 ? writer->failure : add_to_index(writer);
         writer->is_named = true;
     }
     writer->is_dirty = false;
@@ -231,12 +246,36 @@ int jn_writer_break(jn_writer *writer, const char *reason)
 
     if (failure == 0) {
         writer->is_broken = true;
+        (void)add_to_index(writer);
         cairn_close(&writer->fd);
         (void)cairn_remove_tree(jn_path(path, writer->directory, sibling(writer, "kept")), NULL);
         (void)(ftruncate(fd, 0) == 0 && cairn_write_all(fd, reason, strlen(reason)));
     }
     cairn_close(&fd);
     return failure;
+}
+
+void jn_writer_take_back(jn_writer *writer, uint64_t end)
+{
+    struct stat about;
+
+    if (writer->failure != 0 && writer->fd >= 0 && fstat(writer->fd, &about) == 0 && (uint64_t)about.st_size > end) {
+        (void)!ftruncate(writer->fd, (off_t)end);
+    }
+}
+
+bool jn_writer_start_over(jn_writer *writer)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    if (writer->failure == 0 || writer->synced_at != 0 ||
+        (writer->fd >= 0 && unlink(jn_path(path, writer->directory, writer->name)) != 0)) {
+        return false;
+    }
+    cairn_close(&writer->fd);
+    writer->failure = 0;
+    writer->end = sizeof writer->header;
+    return true;
 }
 
 void jn_writer_end(jn_writer *writer)

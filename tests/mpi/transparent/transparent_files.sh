@@ -1,7 +1,7 @@
 #!/bin/bash
 # Files roll back under --transparent: appended, overwritten, created, renamed and removed ones, in
 # place and after the whole job was killed, with a seccomp listener and without one. A file that the
-# user has changed stops the resume.
+# user has changed stops the resume, and a full DIR stops the run.
 # shellcheck disable=SC2016 # the script is for an inner shell
 in_memory=yes
 # shellcheck source=tests/mpi/transparent/steps.bash
@@ -59,6 +59,20 @@ diff -r "$room/changed" "$work" || fail "$what: the refused resume has changed f
 truncate -s -19 "$work/log.1"
 begin_transparent "${command[@]}"
 expect_files
+
+if small_disk 64m; then
+    afresh "a full DIR ends the run before a change that could not be rolled back"
+    give "$room/small" && dir=$room/small/run
+    begin_transparent "${command[@]}"
+    reach_both 1 && take_snapshot
+    cat /dev/zero >"$room/small/filler" 2>/dev/null
+    open_gates && finish
+    expect_code 73 "$what"
+    expect_text "$err" 'ended before a change of a file.*No space left' "$what"
+    rm "$room/small/filler"
+    begin_transparent "${command[@]}"
+    expect_files
+fi
 
 afresh "without a listener"
 as_user+=("$(reachable "$tools/plain_no_listener")")

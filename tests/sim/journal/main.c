@@ -289,6 +289,27 @@ static bool intrude(const snapshot *goal)
            fs_make(found->node, "mine", S_IFREG | 0644, NULL) == 0;
 }
 
+/* The user appends to a file of the snapshot that only a link of the journal keeps. */
+static bool damage_link(const snapshot *goal)
+{
+    bool is_damaged = false;
+    jn_plan plan;
+
+    load(&plan, goal);
+    for (uint32_t i = jn_plan_check(&plan) ? plan.node_count : 0; i > 0 && !is_damaged; i--) {
+        const jn_node *kept = &plan.nodes[i];
+
+        is_damaged = kept->is_kept && kept->survives && kept->place == 0 && !kept->is_modified &&
+                     kept->state.mode != 0 && kept->state.size < FILE_BYTES;
+        if (is_damaged) {
+            tell("the user changes %s", kept->path);
+            fs_write((uint32_t)kept->state.inode, kept->state.size, "!", 1);
+        }
+    }
+    jn_plan_free(&plan);
+    return is_damaged;
+}
+
 static void try_foreign(const snapshot *goal, bool is_quiet)
 {
     static file_system before;
@@ -296,7 +317,7 @@ static void try_foreign(const snapshot *goal, bool is_quiet)
     jn_plan plan;
 
     before = the.fs;
-    bool is_changed = one_in(4) && intrude(goal);
+    bool is_changed = (one_in(4) && intrude(goal)) || (the.can_keep && one_in(2) && damage_link(goal));
     for (uint32_t inode = WORK + 1; !is_changed && inode < NODES_MAX; inode++) {
         is_changed = interfere(inode, is_quiet);
     }
