@@ -242,6 +242,23 @@ static void kills_during_the_undo(void)
     CU_ASSERT_TRUE(count > 30);
 }
 
+static void kills_during_a_forced_undo(void)
+{
+    bool is_killed = true;
+
+    for (int count = 1; is_killed; count += 2) {
+        bed_begin(0, SETUP);
+        char *picture = bed_picture();
+
+        bed_kill_job(append_and_remove);
+        USER("for f in log $JOURNAL/kept*/*; do cp -a $f copy; mv copy $f; done; touch $JOURNAL/force");
+        is_killed = interrupt_undo(count);
+        CU_ASSERT_TRUE(bed_undo(FIRST) == CAIRN_OK && bed_shows(picture));
+        free(picture);
+        bed_end();
+    }
+}
+
 static void older_snapshots(void)
 {
     cairn_journal_position positions[4];
@@ -537,4 +554,5 @@ UNIT_MAIN("journal_undo", {"changes after a kill", changes_after_a_kill}, {"kill
           {"older snapshots", older_snapshots}, {"calls wait after a cut", calls_wait_after_a_cut},
           {"what cannot be undone", what_cannot_be_undone}, {"fallbacks", fallbacks},
           {"moved and copied", moved_and_copied}, {"damage", damage}, {"missing files", missing_files},
-          {"damaged links", damaged_links}, {"force with copies", force_with_copies})
+          {"damaged links", damaged_links}, {"force with copies", force_with_copies},
+          {"kills during a forced undo", kills_during_a_forced_undo})
