@@ -62,6 +62,7 @@ typedef struct cairn_control {
     uint32_t version;
     int32_t owner, keeper;
     int32_t is_shielded;
+    char tools[4096]; /* the directory of Cairn's libraries */
     _Atomic int32_t program;
     _Atomic int32_t start_error; /* the errno of executing the program */
     _Atomic int32_t has_ended, wait_status;

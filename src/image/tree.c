@@ -11,6 +11,7 @@
 
 #include <errno.h>
 #include <linux/futex.h>
+#include <stdio.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
@@ -62,6 +63,7 @@ cairn_status cairn_tree_create(cairn_tree **out, const cairn_tree_options *optio
     tree->control->version = CAIRN_IMAGE_VERSION;
     tree->control->owner = getpid();
     tree->control->is_shielded = options->shielded;
+    (void)snprintf(tree->control->tools, sizeof tree->control->tools, "%s", options->tools);
     *out = tree;
     return CAIRN_OK;
 }

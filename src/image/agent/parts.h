@@ -150,8 +150,8 @@ const char *cairn_paths_translate(const char *path, char buffer[static CAIRN_PRO
 int32_t cairn_ids_real(int32_t stable);
 int32_t cairn_ids_stable(int32_t real);
 
-/* preload.c: the environment for a new program, with Cairn's libraries added to LD_PRELOAD if it
- * lacks them. It is on the caller's stack, because a child of vfork can allocate nothing else. */
+/* preload.c: the environment for a new program, with Cairn's libraries at the end of
+ * LD_PRELOAD. It is on the caller's stack, because a child of vfork can allocate nothing else. */
 #define CAIRN_WITH_LIBRARIES(environment)                                                                              \
     cairn_preload_add(environment, __builtin_alloca(cairn_preload_bytes(environment) + 1))
 size_t cairn_preload_bytes(char *const *environment);

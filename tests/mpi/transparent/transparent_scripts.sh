@@ -48,6 +48,21 @@ expect_code 0 "$what"
 [ "$(sort "$out" | uniq | wc -l) $(wc -l <"$out")" = "6 6" ] || show=$out fail "$what: not each line once"
 [ "$(cat "$work/list.0" "$work/list.1" | xargs)" = "1 2 3 1 2 3" ] || fail "$what: the files are wrong"
 
+afresh "a script that starts its MPI program after Cairn was moved"
+mkdir -p "$room/old/bin" && cp "$cairn" "$room/old/bin/" && cp -R "$build/libexec" "$room/old/"
+command=(-n 2 --interval off -- bash -c 'exec {never}<> <(:)
+    echo "waiting" >&2
+    until [ -e "$1/moved" ]; do read -rt 0.02 -u "$never"; done
+    "${@:2}"' bash "$gates" "${steps[@]}")
+cairn=$room/old/bin/cairn begin_transparent "${command[@]}"
+await_text "$err" '^waiting' 2 && take_snapshot
+kill -TERM "$pid" && finish
+expect_code 85 "$what"
+rm -r "$room/old" && : >"$gates/moved"
+begin_transparent "${command[@]}"
+expect_completion
+expect_count "$err" '^waiting|cannot be preloaded' 0
+
 # CAIRN_TERM is what `cairn run` sets under Slurm, which signals every process of the step. The program
 # would leave early after SIGTERM, and die of SIGUSR1.
 afresh "signals to every process, behind a script with exec"
