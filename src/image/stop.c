@@ -379,9 +379,14 @@ cairn_status cairn_tree_stop(cairn_tree *tree, cairn_error *error)
         return cairn_fail(error, CAIRN_E_STATE, CAIRN_TREE_UNSUPPORTED);
     }
     for (int i = 0; i < ROUNDS && status == CAIRN_E_TIMEOUT; i++) {
+        const double seconds = FIRST_ROUND_SECONDS * (1 << i);
+
         cairn_tree_resume(tree);
+        if (i > 0) {
+            cairn_sleep(seconds / 4); /* or the threads would stop again before they have released anything */
+        }
         round = (stop_round){.tree = tree, .number = tree->control->round, .without_agent = -1, .error = error};
-        status = gather(&round, cairn_monotonic() + (FIRST_ROUND_SECONDS * (1 << i)));
+        status = gather(&round, cairn_monotonic() + seconds);
         if (status == CAIRN_E_TIMEOUT && round.without_agent > 0) {
             status = explain_no_agent(round.without_agent, error);
         }

@@ -37,6 +37,7 @@ static usage children_usage;
 static _Thread_local usage thread_usage;
 
 static _Atomic bool is_main_stopped;
+static _Thread_local bool was_stopped;
 static _Thread_local struct {
     volatile cairn_deadline program;
     struct timespec kernel;
@@ -321,25 +322,35 @@ static bool is_main_thread(void)
 void cairn_clocks_enter(void)
 {
     save_usage(&thread_usage, RUSAGE_THREAD, CLOCK_THREAD_CPUTIME_ID);
+    was_stopped = true;
     if (is_main_thread()) {
         is_main_stopped = true;
     }
 }
 
-static bool has_signal(uint64_t blocked)
+static bool is_pending(uint64_t signals)
 {
     uint64_t pending = 0;
 
     (void)CAIRN_SYSTEM_CALL(SYS_rt_sigpending, &pending, sizeof pending);
-    return (pending & ~blocked & ~CAIRN_SIGNAL_BIT(CAIRN_CUT_SIGNAL)) != 0;
+    return (pending & signals) != 0;
+}
+
+static bool has_signal(uint64_t blocked)
+{
+    return is_pending(~blocked & ~CAIRN_SIGNAL_BIT(CAIRN_CUT_SIGNAL));
 }
 
 /* The kernel prefers the main thread for a signal to the process, and programs rely on that to end
  * its sleep. One that came during the stop goes to the first thread that unblocks it, so the others
- * hold back: until the main thread continues, and a moment longer. */
+ * hold back: until the main thread continues, and a moment longer. That must not delay the next stop,
+ * which the main thread waits in. */
 static void let_main_thread_choose(uint64_t blocked)
 {
     for (int stopped_ms = 1000, running_ms = 20; stopped_ms > 0 && running_ms > 0 && has_signal(blocked);) {
+        if (is_pending(CAIRN_SIGNAL_BIT(CAIRN_CUT_SIGNAL))) {
+            return;
+        }
         (void)CAIRN_SYSTEM_CALL(SYS_poll, NULL, 0, 1);
         *(is_main_stopped ? &stopped_ms : &running_ms) -= 1;
     }
@@ -372,9 +383,10 @@ void cairn_clocks_leave(ucontext_t *context, bool restored)
     }
     if (is_main_thread()) {
         is_main_stopped = false;
-    } else {
+    } else if (was_stopped) {
         let_main_thread_choose(blocked);
     }
+    was_stopped = false;
     /* The instruction `syscall` leaves the address behind it in RCX. */
     const long result = registers[REG_RAX];
     if (registers[REG_RCX] != registers[REG_RIP] || (result != -EINTR && result <= 0)) {
