@@ -40,6 +40,7 @@ running_rows() {
 
 # start_transparent OPTION... -- PROGRAM...: sets $job.
 start_transparent() {
+    : >"$work/err"
     "${transparent[@]}" "$@" >"$work/out" 2>"$work/err" </dev/null &
     job=$!
 }
@@ -49,12 +50,16 @@ stop_transparent() {
     wait "$job" || true
 }
 
-# await_job COMMAND...: until it succeeds. The benchmarks end if the job does first.
+# await_job COMMAND...: until it succeeds. The benchmarks end if that takes a minute.
 await_job() {
-    until "$@"; do
-        kill -0 "$job" || { tail -n 20 "$work/err" >&2 && exit 1; }
+    local tick
+    for ((tick = 0; tick < 1200; tick++)); do
+        ! "$@" || return 0
         sleep 0.05
     done
+    echo "bench: waited in vain for: $*" >&2
+    tail -n 20 "$work/err" >&2
+    exit 1
 }
 
 has_snapshot() {
@@ -117,11 +122,10 @@ image_size_round() {
     stop_transparent
 }
 
-# resumed_after TIME: prints when the last of 4 ranks ended a pause that began before this time.
+# resumed_after TIME: prints when the killed rank 1 has next passed a barrier.
 resumed_after() {
-    awk -v killed="$1" '$1 == "pause" && $4 > killed + 0.03 && $4 - $5 < killed + 0.03 && !seen[$2]++ {
-            count++; if ($4 > latest) latest = $4 }
-        END { if (count < 4) exit 1; printf "%.6f\n", latest }' "$work/err"
+    awk -v killed="$1" '$1 == "pause" && $2 == 1 && $4 > killed + 0.01 { print $4; found = 1; exit }
+        END { exit !found }' "$work/err"
 }
 
 transparent_recovery_round() {

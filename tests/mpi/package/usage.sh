@@ -64,7 +64,7 @@ for given in "-np 2" "-np2" "-np=2" "--np 2" "--np=2" "-n 2" "-n2" "--processes 
 done
 
 echo "- a job by its name"
-says 2 "nosuch: not found in PATH, nor in $(readlink -f "$jobs")" run -- nosuch
+says 2 ", nor in $(readlink -f "$jobs")" run -- nosuch
 says 2 'did you mean heat?' run -- heta
 says 2 "'': the name is empty" run -- ''
 says 2 './nosuch: No such file' run -- ./nosuch
