@@ -17,7 +17,8 @@ if [ $# -eq 0 ]; then
     exit 2
 fi
 # In this tree, or where it is installed.
-[ -n "${CAIRN_HOME-}" ] || for CAIRN_HOME in "$SLURM_SUBMIT_DIR" "$(dirname "$(type -P cairn)")/../share/cairn" /usr/share/cairn; do
+[ -n "${CAIRN_HOME-}" ] ||
+    for CAIRN_HOME in "$SLURM_SUBMIT_DIR" "$(dirname "$(type -P cairn)")/../share/cairn" /usr/share/cairn; do
     [ ! -f "$CAIRN_HOME/slurm/cairn.sh" ] || break
 done
 . "$CAIRN_HOME/slurm/cairn.sh" || exit 2

@@ -216,7 +216,7 @@ static program_state failed(companion *c, int status, const char *what, const in
     return PROGRAM_FAILED;
 }
 
-/* A script may go on after one of its commands has died, and end with any status. A command that
+/* A script may continue after one of its commands has died, and end with any status. A command that
  * was killed counts always. One that has crashed counts if the job needs it, or if the script
  * passes the crash on; otherwise the script has dealt with it. */
 static bool has_lost_process(program *own, const cairn_relay_report *report, int exit_status, int *signal)

@@ -6,7 +6,8 @@ cairn_tool(cairn_keeper cairn-keeper)
 
 # The agent is in programs that were built without sanitizers, and the loader has no library at all.
 function(cairn_without_sanitizers target)
-  target_compile_options(${target} PRIVATE "$<FILTER:$<TARGET_PROPERTY:cairn_flags,INTERFACE_COMPILE_OPTIONS>,EXCLUDE,sanitize>"
+  target_compile_options(${target} PRIVATE
+      "$<FILTER:$<TARGET_PROPERTY:cairn_flags,INTERFACE_COMPILE_OPTIONS>,EXCLUDE,sanitize>"
                          -fno-lto -U_FORTIFY_SOURCE)
   target_compile_definitions(${target} PRIVATE $<TARGET_PROPERTY:cairn_flags,INTERFACE_COMPILE_DEFINITIONS>)
   target_include_directories(${target} PRIVATE $<TARGET_PROPERTY:cairn_flags,INTERFACE_INCLUDE_DIRECTORIES>)

@@ -125,7 +125,8 @@ start "local snapshots that are flushed" -n 2 --local "$room/local" --interval s
 await 2 '^1 pruned'
 kill_rank 0
 await 2 ' began [1-9]'
-[ -z "$(find "$room/local" "$dir" -name 'process-*.h5*' ! -perm 600 2>/dev/null)" ] || fail "$what: a part is not private"
+[ -z "$(find "$room/local" "$dir" -name 'process-*.h5*' ! -perm 600 2>/dev/null)" ] ||
+    fail "$what: a part is not private"
 end_job
 
 local=(-n 2 --local "$room/local" --interval)

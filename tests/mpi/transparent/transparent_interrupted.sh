@@ -175,7 +175,8 @@ expect_completion
 afresh "output that does not fit into DIR"
 dir=$room/small/output
 # shellcheck disable=SC2016 # for the inner shell
-command=(-n 1 --interval off -- sh -c 'echo "phase 1:"; until [ -e "$1" ]; do sleep 0.1; done; seq 100000' sh "$gates/1")
+command=(-n 1 --interval off --
+    sh -c 'echo "phase 1:"; until [ -e "$1" ]; do sleep 0.1; done; seq 100000' sh "$gates/1")
 begin_transparent "${command[@]}"
 reach 1 && take_snapshot
 cat /dev/zero >"$room/small/ballast" 2>/dev/null

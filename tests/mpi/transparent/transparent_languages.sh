@@ -17,7 +17,8 @@ compile() {
 }
 
 for way_of_use in 1:mpif.h 2:mpi 3:mpi_f08; do
-    compile mpif90 -O1 -fopenmp -fallow-argument-mismatch -DWAY="${way_of_use%:*}" "$sources/plain_relax.F90" -o "$room/relax"
+    compile mpif90 -O1 -fopenmp -fallow-argument-mismatch -DWAY="${way_of_use%:*}" \
+        "$sources/plain_relax.F90" -o "$room/relax"
     program "${way_of_use#*:}" 2 "$room/relax" 1000
     under_mpirun
     survives "${KILLS:-2}"

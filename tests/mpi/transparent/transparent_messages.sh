@@ -43,7 +43,8 @@ for rank in 0 1; do
         "OMPI_COMM_WORLD_LOCAL_RANK=$rank" 'LD_PRELOAD=.*libm.so.6:.*/libcairn-remote.so.*'; do
         expect_text "$work/env.$rank" "^$line\$" "the environment of rank $rank"
     done
-    expect_no_text "$work/env.$rank" '^(PMIX_|OMPI_MCA_orte_|OMPI_MCA_ess=|CAIRN_RUN=|CAIRN_DIR=)' "the launcher is hidden"
+    expect_no_text "$work/env.$rank" '^(PMIX_|OMPI_MCA_orte_|OMPI_MCA_ess=|CAIRN_RUN=|CAIRN_DIR=)' \
+        "the launcher is hidden"
 done
 
 # A script that replaces LD_PRELOAD must not turn each rank into rank 0 of 1.

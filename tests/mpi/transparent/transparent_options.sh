@@ -31,7 +31,8 @@ echo 'int MPI_Init(void); int main(void) { return MPI_Init(); }' |
     gcc -x c - -x none "$work/libmpich.so.12" -Wl,-rpath,"$work" -o "$work/other"
 refuses 'other is linked with libmpich.so.12, which is not the Open MPI' -n 2 -- ./other
 [ ! -e "$dir" ] || fail "a refused command has created DIR"
-if echo 'int puts(const char *); int main(void) { return puts("static") < 0; }' | gcc -x c -static -o "$work/static" -; then
+if echo 'int puts(const char *); int main(void) { return puts("static") < 0; }' |
+    gcc -x c -static -o "$work/static" -; then
     refuses 'would use the spares as ranks' -n 2 --spares 1 -- ./static
     run_transparent -n 2 -- ./static
     expect_code 0 "a static program"

@@ -23,7 +23,8 @@ afresh "a socket on every rank, for a while"
 begin_transparent -n 2 --spares 1 --interval off -- "${steps[@]}" "all@1:connect=$port" all@2:close
 reach 1 && take_snapshot
 reach 2 && kill -USR1 "$pid"
-await_text "$err" "^cairn: rank [01] cannot be saved: .*127.0.0.1:$port.* without snapshots; .* resumes from snapshot 1$"
+await_text "$err" \
+    "^cairn: rank [01] cannot be saved: .*127.0.0.1:$port.* without snapshots; .* resumes from snapshot 1$"
 await "the end of the attempt" is_attempt_above 1
 kill -USR1 "$pid" && await "another attempt" is_attempt_above 2
 reach 3 && take_snapshot
@@ -83,7 +84,8 @@ expect_count "$err" '; restart |same command' 0
 afresh "a static program"
 echo '#include <stdio.h>
 #include <unistd.h>
-int main(int n, char **a) { puts("phase 1:"); fflush(stdout); while (access(a[n - 1], F_OK)) usleep(10000); return 0; }' |
+int main(int n, char **a) { puts("phase 1:"); fflush(stdout);
+    while (access(a[n - 1], F_OK)) usleep(10000); return 0; }' |
     cc -static -x c -o "$room/static" - 2>/dev/null || { left_out "a static program: none can be linked" && report; }
 # shellcheck disable=SC2016 # for the inner shell, behind which `cairn run` cannot see it
 begin_transparent -n 1 --interval off -- sh -c '"$@"; exit' sh "$room/static" "$gates/1"

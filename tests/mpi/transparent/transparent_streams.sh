@@ -67,7 +67,8 @@ expect_lines "$joined" 3 1200 "the files in DIR"
 
 echo "- binary output and incomplete lines, through a stop and a relaunch"
 fresh
-command=(-n 1 --interval off -- "$program" binary=3000000 'text=half a' gate=1 'text= line' binary=100000 gate=2 text=end)
+command=(-n 1 --interval off -- "$program" binary=3000000 'text=half a' gate=1 'text= line' binary=100000
+    gate=2 text=end)
 touch "$work"/{1,2}
 "${as_user[@]}" mpirun "${raw[@]}" "${command[@]:0:2}" "${command[@]:5}" </dev/null >"$room/expected" 2>/dev/null
 rm "$work"/{1,2}
