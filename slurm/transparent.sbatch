@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Any program, unmodified, with checkpoints across time limits and lost nodes (cairn run --transparent).
+# Any program, unmodified, with checkpoints across time limits and lost nodes (cairn run
+# --transparent).
 #   sbatch slurm/transparent.sbatch lmp -in melt.in
 #   sbatch --input=scf.in slurm/transparent.sbatch pw.x
 # docs/slurm.md describes the settings. Options on the command line of sbatch override these:

@@ -1,6 +1,6 @@
-/* A start or a rollback. No program runs. Each rank checks its image, all roll the files back,
- * each rank restores its program, and then all resume. The ranks agree after each step, so a refusal
- * is reported once, and one that the check finds leaves the files untouched. */
+/* A start or a rollback. No program runs. Each rank checks its image, all roll the files back, each
+ * rank restores its program, and then all resume. The ranks agree after each step, so a refusal is
+ * reported once, and one that the check finds leaves the files untouched. */
 #include "companion/companion.h"
 
 #include "process/runtime/messages/maximum.h"

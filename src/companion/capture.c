@@ -1,6 +1,6 @@
-/* What a snapshot saves of the program, beside the states of the relay and the streams: the captured
- * state "image" and the small states "program" and "journal". The first has the process image, unless the program has
- * ended, and then the rank's slices of shared windows. */
+/* What a snapshot saves of the program, beside the states of the relay and the streams: the
+ * captured state "image" and the small states "program" and "journal". The first has the process
+ * image, unless the program has ended, and then the rank's slices of shared windows. */
 #include "companion/companion.h"
 
 #include "base/format.h"
@@ -10,9 +10,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* An image has the code of its release's preloaded libraries, which share memory with the companion.
- * So only a snapshot with an equal number loads. It changes with any state of this directory; the
- * relay and the image have numbers of their own for the memory. */
+/* An image has the code of its release's preloaded libraries, which share memory with the
+ * companion. So only a snapshot with an equal number loads. It changes with any state of this
+ * directory; the relay and the image have numbers of their own for the memory. */
 #ifndef LAYOUT_VERSION /* a test builds another */
 #define LAYOUT_VERSION 1
 #endif
@@ -194,7 +194,8 @@ static void all_recorded(void *context)
     hold_all_recorded(context);
 }
 
-/* The writer may be late, and meet the files of the next attempt. So they stay until they are kept. */
+/* The writer may be late, and meet the files of the next attempt. So they stay until they are
+ * kept. */
 static cairn_status keep_files(companion *c, cairn_error *error)
 {
     cairn_tree_files *files = exchange_files(c, NULL);

@@ -53,7 +53,8 @@ typedef struct program {
     _Atomic size_t memory;   /* bytes of an image, about */
 } program;
 
-/* The state "program": what the newest cut or the loaded snapshot has. Zeros are the run's start. */
+/* The state "program": what the newest cut or the loaded snapshot has. Zeros are the run's
+ * start. */
 typedef struct saved_program {
     program_state state;
     uint64_t age_ms;

@@ -37,7 +37,8 @@ void ending_write(const companion *c)
     }
     const cairn_status status = cairn_ending_write(c->process->dir, c->process->launch, &c->ending, NULL);
 
-    /* `cairn run` reports a DIR that is gone. With status 0 it reports only that the run is done. */
+    /* `cairn run` reports a DIR that is gone. With status 0 it reports only that the run is
+     * done. */
     if ((status != CAIRN_OK && status != CAIRN_E_NOT_FOUND) || c->ending.status == 0) {
         fprintf(stderr, "cairn: %s\n", c->ending.text);
     }

@@ -191,7 +191,8 @@ static int leave(companion *c, cairn_status status)
     return c->exit_status;
 }
 
-/* It is never freed, since Cairn's threads may use it until the exit. Returns NULL without memory. */
+/* It is never freed, since Cairn's threads may use it until the exit. Returns NULL without
+ * memory. */
 static companion *new_companion(char **command)
 {
     companion *c = calloc(1, sizeof *c);

@@ -174,7 +174,8 @@ static program_state killed(program *own, int signal)
     return PROGRAM_KILLED;
 }
 
-/* Samples are counted, not seconds: the time for which the whole job is suspended does not count. */
+/* Samples are counted, not seconds: the time for which the whole job is suspended does not
+ * count. */
 void program_sample(companion *c)
 {
     program *const own = &c->program;
@@ -245,7 +246,8 @@ static bool has_missed_process(program *own, int exit_status, int *signal)
     return own->has_exited ? exit_status > SIGNAL_STATUS : now > own->missed_at + MISSED_SECONDS;
 }
 
-/* A program that the tree cannot shield may have obeyed the batch system, and left its work undone. */
+/* A program that the tree cannot shield may have obeyed the batch system, and left its work
+ * undone. */
 static bool may_have_obeyed(const companion *c)
 {
     return c->is_shielded && (cairn_signal_has_arrived(SIGTERM) || cairn_signal_has_arrived(SIGUSR2));

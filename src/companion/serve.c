@@ -1,8 +1,8 @@
 /* The event loop, from one start or rollback until the next.
  *
- * A rank whose program has ended stays in it, so that snapshots and recovery continue for the others.
- * Rank 0 collects the ranks' notes, and tells all when to leave. Notes are no state: a snapshot may
- * bring some back as messages in flight, and these are dropped. */
+ * A rank whose program has ended stays in it, so that snapshots and recovery continue for the
+ * others. Rank 0 collects the ranks' notes, and tells all when to leave. Notes are no state: a
+ * snapshot may bring some back as messages in flight, and these are dropped. */
 #include "companion/companion.h"
 
 #include "base/array.h"

@@ -30,7 +30,8 @@
 #define GATHER_SECONDS 0.001
 /* Less than the silence after which a rank is replaced. */
 #define FENCE_SECONDS 0.04
-/* The time between two notices of a rank grows with the number of ranks, to spare the file system. */
+/* The time between two notices of a rank grows with the number of ranks, to spare the file
+ * system. */
 #define NOTICE_SECONDS          0.02
 #define NOTICE_SECONDS_PER_RANK 0.001
 #define NOTICE_SECONDS_MAX      2.0
@@ -153,7 +154,8 @@ static void move_output(cairn_streams *s, uint64_t limit)
     }
 }
 
-/* Closing any descriptor of a file sends its data to a server of NFS, and reports a full disk there. */
+/* Closing any descriptor of a file sends its data to a server of NFS, and reports a full disk
+ * there. */
 static void flush_output(cairn_streams *s)
 {
     const int copy = fcntl(s->output_file, F_DUPFD_CLOEXEC, 0);

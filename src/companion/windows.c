@@ -166,7 +166,8 @@ static void detach(cairn_windows *windows)
 
 /* ---------------------------------------------------------------- a start or a restore */
 
-/* Every rank creates a memfd, and that of a host's lowest rank is used. A failure leaves fd at -1. */
+/* Every rank creates a memfd, and that of a host's lowest rank is used. A failure leaves fd at
+ * -1. */
 static card own_card(cairn_windows *windows)
 {
     struct stat status = {0};
@@ -425,7 +426,8 @@ cairn_status cairn_windows_copy(cairn_windows *windows, void *slices, cairn_erro
     return status;
 }
 
-/* A rank that has not been held for this attempt by now has no window, or the attempt is abandoned. */
+/* A rank that has not been held for this attempt by now has no window, or the attempt is
+ * abandoned. */
 bool cairn_windows_are_copied(const cairn_windows *windows)
 {
     for (uint32_t rank = 0; rank < windows->count; rank++) {

@@ -26,7 +26,8 @@ size_t cairn_windows_slice_bytes(const cairn_windows *windows);
 cairn_status cairn_windows_begin(cairn_windows *windows, const void *data, size_t *bytes, cairn_error *refusal);
 cairn_tree_external cairn_windows_external(const cairn_windows *windows);
 
-/* Whether the program has aborted because it cannot create a window with this placement of ranks. */
+/* Whether the program has aborted because it cannot create a window with this placement of
+ * ranks. */
 bool cairn_windows_are_misplaced(const cairn_windows *windows, cairn_error *cause);
 
 /* The program is stopped for this attempt. */

@@ -49,8 +49,8 @@ typedef struct cairn_control_ring {
 
 /* A stop has two steps. The owner writes cairn_slot_wanted into a slot and sends its index with the
  * signal; the thread replaces it by the address of its cairn_stopped_thread. When all have done so
- * the owner sets `saving`, and each thread saves what only the kernel knows and adds CAIRN_SLOT_SAVED.
- * They continue when `round` changes. */
+ * the owner sets `saving`, and each thread saves what only the kernel knows and adds
+ * CAIRN_SLOT_SAVED. They continue when `round` changes. */
 #define CAIRN_SLOT_WANTED   1U
 #define CAIRN_SLOT_SAVED    2U
 #define CAIRN_SLOT_DECLINED 4U /* with WANTED: the signal must be sent again */
@@ -70,7 +70,8 @@ typedef struct cairn_control {
     _Atomic uint32_t round, saving;
     _Atomic uint32_t to_threads, to_owner; /* futexes, which count changes */
 
-    /* A request to one stopped thread: send a descriptor, or CAIRN_LEND_MEMORY, to this abstract socket. */
+    /* A request to one stopped thread: send a descriptor, or CAIRN_LEND_MEMORY, to this abstract
+     * socket. */
     _Atomic int32_t lender;
     int32_t lent;
     uint32_t address_bytes;
@@ -89,8 +90,9 @@ typedef struct cairn_control {
     cairn_control_id ids[CAIRN_CONTROL_THREADS];
     _Atomic uint64_t slots[CAIRN_CONTROL_THREADS];
 
-    /* By process id, and sparse. The low half has the signals that the tree has sent to the process, as
-     * cairn_sent_bit; the high half has sent_to_groups.count from when the process was created. */
+    /* By process id, and sparse. The low half has the signals that the tree has sent to the
+     * process, as cairn_sent_bit; the high half has sent_to_groups.count from when the process was
+     * created. */
     _Atomic uint32_t sent[CAIRN_ID_LIMIT];
 } cairn_control;
 
@@ -124,8 +126,8 @@ static inline int32_t cairn_id_real(const cairn_control *control, int32_t stable
     return stable % CAIRN_ID_LIMIT;
 }
 
-/* A new process has the kernel's id, unless that is the stable id of a restored one. It then gets an
- * id that the kernel never gives. */
+/* A new process has the kernel's id, unless that is the stable id of a restored one. It then gets
+ * an id that the kernel never gives. */
 static inline int32_t cairn_id_stable(const cairn_control *control, int32_t real)
 {
     for (uint32_t i = 0; i < control->id_count; i++) {

@@ -127,8 +127,8 @@ typedef struct cairn_image {
 /* Sets where each section begins, and returns the size of the image; 0 if that overflows. */
 uint64_t cairn_image_layout(const cairn_image_header *header, uint64_t offsets[CAIRN_SECTIONS]);
 
-/* Trusts nothing: every count, index and address of the sections up to AFFINITIES is checked. The other
- * sections have their own readers. CAIRN_E_CORRUPT, CAIRN_E_VERSION. */
+/* Trusts nothing: every count, index and address of the sections up to AFFINITIES is checked. The
+ * other sections have their own readers. CAIRN_E_CORRUPT, CAIRN_E_VERSION. */
 cairn_status cairn_image_parse(cairn_image *image, const void *data, size_t bytes, cairn_error *error);
 void cairn_image_release(cairn_image *image);
 

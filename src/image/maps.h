@@ -31,8 +31,8 @@ typedef struct cairn_maps_entry {
     bool has_key;       /* of pkey_mprotect */
 } cairn_maps_entry;
 
-/* Reads the entry at *at, and moves on. The strings are cut out of the text in place. Returns false at
- * the end, and at a line of another form, where **at is not NUL. */
+/* Reads the entry at *at, and moves on. The strings are cut out of the text in place. Returns false
+ * at the end, and at a line of another form, where **at is not NUL. */
 bool cairn_maps_next(char **at, cairn_maps_entry *entry);
 bool cairn_maps_has_flag(const cairn_maps_entry *entry, const char *name);
 /* Whether the process has a shared mapping of this file. */

@@ -1,8 +1,8 @@
-/* Stops a tree. The owner lists its threads through /proc and signals each, until all wait in the agent's
- * handler and the list no longer changes (control.h has the protocol).
+/* Stops a tree. The owner lists its threads through /proc and signals each, until all wait in the
+ * agent's handler and the list no longer changes (control.h has the protocol).
  *
- * A thread that cannot be stopped at once may need one that has stopped already, for a lock or as the
- * child of its vfork. So after a while all continue, and the next round has twice the time. */
+ * A thread that cannot be stopped at once may need one that has stopped already, for a lock or as
+ * the child of its vfork. So after a while all continue, and the next round has twice the time. */
 #include "base/array.h"
 #include "base/parse.h"
 #include "image/system_call.h"
@@ -52,7 +52,8 @@ static bool has_cut_signal(const char *status, const char *label)
            (set & CAIRN_SIGNAL_BIT(CAIRN_CUT_SIGNAL)) != 0;
 }
 
-/* The signal is sent only to a process that handles it, and never piles up in a thread that blocks it. */
+/* The signal is sent only to a process that handles it, and never piles up in a thread that blocks
+ * it. */
 static void signal_thread(stop_round *round, const cairn_tree_process *process, size_t slot)
 {
     const pid_t id = round->tree->threads[slot].id;
@@ -269,8 +270,8 @@ static cairn_status check_alive(cairn_tree *tree, cairn_error *error)
     return CAIRN_OK;
 }
 
-/* CAIRN_E_TIMEOUT: the round is over. Only the second complete pass in a row is sure to have seen every
- * thread, because one may have been created behind the first. */
+/* CAIRN_E_TIMEOUT: the round is over. Only the second complete pass in a row is sure to have seen
+ * every thread, because one may have been created behind the first. */
 static cairn_status gather(stop_round *round, double deadline)
 {
     for (int complete = 0; complete < 2;) {

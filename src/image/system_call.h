@@ -1,4 +1,5 @@
-/* System calls without the C library, for the loader and the agent. A failure is a negative errno. */
+/* System calls without the C library, for the loader and the agent. A failure is a negative
+ * errno. */
 #ifndef CAIRN_IMAGE_SYSTEM_CALL_H
 #define CAIRN_IMAGE_SYSTEM_CALL_H
 

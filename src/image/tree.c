@@ -106,7 +106,8 @@ cairn_status cairn_tree_launch(cairn_tree *tree, const cairn_tree_options *optio
     if (command < 0 || socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0) {
         status = cairn_fail_errno(error, errno, argv[0], "cannot be started");
     } else {
-        /* In a group of its own the keeper outlives a signal to the owner's group, or to the program's. */
+        /* In a group of its own the keeper outlives a signal to the owner's group, or to the
+         * program's. */
         const cairn_child child = {.argv = CAIRN_ARGV(cairn_path_join(keeper, options->tools, CAIRN_KEEPER_NAME)),
                                    .env = CAIRN_ARGV("*"),
                                    .fds = {{STDIN_FILENO, streams[0]},

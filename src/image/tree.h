@@ -56,13 +56,15 @@ cairn_status cairn_tree_start(cairn_tree **out, const cairn_tree_options *option
 cairn_status cairn_tree_restore(cairn_tree **out, const cairn_tree_options *options, const void *image, size_t bytes,
                                 cairn_error *error);
 
-/* Makes the checks of cairn_tree_restore that start no process and open none of the program's files. */
+/* Makes the checks of cairn_tree_restore that start no process and open none of the program's
+ * files. */
 cairn_status cairn_tree_check(const cairn_tree_options *options, const void *image, size_t bytes, cairn_error *error);
 
-/* Stops all threads of all processes, at whatever instruction they are. After an error they run.
- * A tree that this call has stopped stays so; one that was restored and not resumed runs for a moment.
- * CAIRN_E_AGAIN: it is not possible now, and the error says why. CAIRN_E_STATE: the program has
- * something that cannot be saved, which the error names. CAIRN_E_PEER: the program has ended. */
+/* Stops all threads of all processes, at whatever instruction they are. After an error they run. A
+ * tree that this call has stopped stays so; one that was restored and not resumed runs for a
+ * moment. CAIRN_E_AGAIN: it is not possible now, and the error says why. CAIRN_E_STATE: the program
+ * has something that cannot be saved, which the error names. CAIRN_E_PEER: the program has
+ * ended. */
 cairn_status cairn_tree_stop(cairn_tree *tree, cairn_error *error);
 
 /* Returns memory for an image of this size, or NULL. It is called once for each capture. */
@@ -104,9 +106,9 @@ typedef struct cairn_tree_death {
     int signal;
 } cairn_tree_death;
 
-/* Returns the next descendant of the program that a signal has killed, other than SIGPIPE, one that a
- * process of the tree has sent with kill(2), and one of cairn_tree_signal. It is known here before
- * its parent can act on it. No stop succeeds until it is taken. */
+/* Returns the next descendant of the program that a signal has killed, other than SIGPIPE, one that
+ * a process of the tree has sent with kill(2), and one of cairn_tree_signal. It is known here
+ * before its parent can act on it. No stop succeeds until it is taken. */
 bool cairn_tree_take_death(cairn_tree *tree, cairn_tree_death *death);
 
 /* Kills all processes of the tree, and returns when they are gone. Accepts NULL. */

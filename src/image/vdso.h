@@ -11,8 +11,8 @@
 /* The last one keeps state in the process, whose layout is that of the old kernel. */
 #define CAIRN_VDSO_GETRANDOM (CAIRN_VDSO_FUNCTIONS - 1)
 
-/* Sets the offsets of the functions in this process's vDSO; 0: it has none of that name. Returns the
- * size of its code. */
+/* Sets the offsets of the functions in this process's vDSO; 0: it has none of that name. Returns
+ * the size of its code. */
 static inline uint64_t cairn_vdso_find(const char *vdso, uint64_t offsets[CAIRN_VDSO_FUNCTIONS])
 {
     static const char *const names[CAIRN_VDSO_FUNCTIONS] = {"__vdso_clock_gettime", "__vdso_gettimeofday",

@@ -1,6 +1,6 @@
-/* The final word of a launch: a rank ends the run with an exit status and a message, and `cairn run`
- * does not relaunch it. Exit statuses alone cannot carry this, since a program under --transparent
- * may use those that mean "restart" or "stopped" to Cairn.
+/* The final word of a launch: a rank ends the run with an exit status and a message, and `cairn
+ * run` does not relaunch it. Exit statuses alone cannot carry this, since a program under
+ * --transparent may use those that mean "restart" or "stopped" to Cairn.
  *
  * RUNDIR_ENDING holds one line of fixed length, padded with spaces:
  *   cairn-ending 1 launch L status S own|cairn TEXT

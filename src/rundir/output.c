@@ -81,7 +81,8 @@ typedef struct stored_rollback {
     uint64_t checksum;
 } stored_rollback;
 
-/* Readers create the file too, because a client of NFS remembers for a while that a name is missing. */
+/* Readers create the file too, because a client of NFS remembers for a while that a name is
+ * missing. */
 static int open_rollback(char path[CAIRN_PATH_BYTES], const char *directory, uint32_t rank, int access)
 {
     (void)cairn_rundir_child(path, directory, RUNDIR_ROLLBACK, rank, NULL);

@@ -6,7 +6,8 @@
  * same epoch belong to that epoch.
  *
  * Repeated output is recognised by its line numbers, because its bytes may differ: programs print
- * times. The records are little-endian, and the file `format` of the directory has their version. */
+ * times. The records are little-endian, and the file `format` of the directory has their
+ * version. */
 #ifndef CAIRN_RUNDIR_OUTPUT_H
 #define CAIRN_RUNDIR_OUTPUT_H
 

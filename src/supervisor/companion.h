@@ -7,11 +7,13 @@
 /* Whether this build and installation have --transparent; the error says why not. */
 cairn_status cairn_companion_find(char path[CAIRN_PATH_BYTES], cairn_error *error);
 
-/* For the end of a message about a program without snapshots: names the option, or is "" if it is missing. */
+/* For the end of a message about a program without snapshots: names the option, or is "" if it is
+ * missing. */
 const char *cairn_companion_hint(void);
 
 /* Inspects the program, and makes it CAIRN_PROGRAM_TRANSPARENT unless it can only run without
- * snapshots, which is printed. program->companion is set. CAIRN_E_INVALID: it cannot run this way. */
+ * snapshots, which is printed. program->companion is set. CAIRN_E_INVALID: it cannot run this
+ * way. */
 cairn_status cairn_companion_choose(cairn_program *program, const cairn_run_options *options, cairn_console *console,
                                     cairn_error *error);
 

@@ -233,8 +233,8 @@ static size_t skip_repeated(cairn_output *o, uint32_t rank, size_t bytes)
     return skipped;
 }
 
-/* An incomplete line may end differently after a rollback, and other ranks must wait for it. So it is
- * shown early only where somebody is watching. */
+/* An incomplete line may end differently after a rollback, and other ranks must wait for it. So it
+ * is shown early only where somebody is watching. */
 static cairn_status fill_chunk(cairn_output *o, uint32_t rank, size_t *bytes, cairn_error *error)
 {
     if (!o->ranks[rank].has_news) {

@@ -1,6 +1,6 @@
 /* Shows the standard output of a transparent run: each line of the ranks' files once, through
- * rollbacks, relaunches and supervisors (rundir/output.h). The files are the buffer, so a slow reader
- * delays neither the job nor the supervisor.
+ * rollbacks, relaunches and supervisors (rundir/output.h). The files are the buffer, so a slow
+ * reader delays neither the job nor the supervisor.
  *
  * RUNDIR_SHOWN is updated after each write. A supervisor that is killed in between repeats that one
  * write when the run is resumed, and loses nothing. */
@@ -40,8 +40,8 @@ cairn_status cairn_output_show(cairn_output *output, double now, cairn_error *er
 
 /* After the run has ended, warns if repeated lines that were not shown may have been new. */
 void cairn_output_check_end(cairn_output *output);
-/* A resumed run shall show all that follows its snapshot. After a failure of the program's own, that
- * is either the same error message or new output in its place. */
+/* A resumed run shall show all that follows its snapshot. After a failure of the program's own,
+ * that is either the same error message or new output in its place. */
 void cairn_output_allow_repeats(cairn_output *output);
 
 #endif

@@ -193,8 +193,8 @@ void cairn_transparent_fail(const cairn_run *run, cairn_output *output)
         cairn_console_print(run->console, "the same command resumes from snapshot %llu; --start-over begins a new run",
                             (unsigned long long)point.snapshot);
     }
-    /* With nothing to resume, the next attempt finds the files as the program and the user have left
-     * them, as it would without Cairn. */
+    /* With nothing to resume, the next attempt finds the files as the program and the user have
+     * left them, as it would without Cairn. */
     if (!point.may_exist && run->record->local == NULL) {
         remove_journal(run);
         remove_tree(run, path_of(path, run, RUNDIR_CRASH));

@@ -8,7 +8,8 @@
 #include "supervisor/output.h"
 #include "supervisor/record.h"
 
-/* Whether DIR has a snapshot that this command would resume. It needs no lock, and is only a hint. */
+/* Whether DIR has a snapshot that this command would resume. It needs no lock, and is only a
+ * hint. */
 bool cairn_transparent_resumes(const cairn_run_options *options);
 
 /* Creates what is missing of the run's directory, and opens its output. */

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 900
-# slurm/transparent.sbatch on a real Slurm: an ordinary user's LAMMPS survives a time limit, a requeue
-# on other nodes and a lost node, and its files are those of an undisturbed run.
+# slurm/transparent.sbatch on a real Slurm: an ordinary user's LAMMPS survives a time limit, a
+# requeue on other nodes and a lost node, and its files are those of an undisturbed run.
 # shellcheck source-path=SCRIPTDIR source=../mpi/transparent/common.sh
 . "$(dirname "$0")/../mpi/transparent/common.sh"
 # shellcheck source=transparent/melt.sh

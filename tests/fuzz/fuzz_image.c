@@ -1,4 +1,5 @@
-/* The reader of process images. What it accepts must be safe for a restore, which does not check again. */
+/* The reader of process images. What it accepts must be safe for a restore, which does not check
+ * again. */
 #include "image/descriptors/descriptors.h"
 #include "image/format.h"
 #include "image/host/cpu.h"

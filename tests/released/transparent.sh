@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# What 0.2.0 stored for --transparent is still read. The sample is the DIR of a one-rank run that was
-# killed once and then stopped. Its program has read a line of input, printed it and "incomplete",
-# and keeps overwriting a file. The copies of the program and its libraries are left out, so a resumed
-# run reads everything else, and is then refused.
+# What 0.2.0 stored for --transparent is still read. The sample is the DIR of a one-rank run that
+# was killed once and then stopped. Its program has read a line of input, printed it and
+# "incomplete", and keeps overwriting a file. The copies of the program and its libraries are left
+# out, so a resumed run reads everything else, and is then refused.
 in_memory=yes
 # shellcheck source=tests/mpi/common.sh
 . "$(dirname "$0")/../mpi/common.sh"

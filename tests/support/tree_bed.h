@@ -1,5 +1,5 @@
-/* Runs a program in a process tree, as an ordinary user in a directory of its own, and saves and restores it
- * when it waits at a gate (unit/subject/subject.h). */
+/* Runs a program in a process tree, as an ordinary user in a directory of its own, and saves and
+ * restores it when it waits at a gate (unit/subject/subject.h). */
 #ifndef CAIRN_TESTS_SUPPORT_TREE_BED_H
 #define CAIRN_TESTS_SUPPORT_TREE_BED_H
 

@@ -1,4 +1,5 @@
-/* A statically linked program that waits at one gate (subject/subject.h). Not every host has libc.a. */
+/* A statically linked program that waits at one gate (subject/subject.h). Not every host has
+ * libc.a. */
 #include "image/system_call.h"
 
 _Noreturn void begin(void);

@@ -1,4 +1,5 @@
-/* What cannot be saved or restored is named, and the program is unharmed. Also the keeper, and deaths. */
+/* What cannot be saved or restored is named, and the program is unharmed. Also the keeper, and
+ * deaths. */
 #include "base/array.h"
 #include "base/parse.h"
 #include "image/format.h"

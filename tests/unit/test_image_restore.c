@@ -22,7 +22,8 @@ static void change_kernel(tree_bed *bed)
     bed->image[offsets[CAIRN_SECTION_TREE] + offsetof(cairn_image_tree, vdso)] ^= 1;
 }
 
-/* One snapshot that is not used, then three restores, of which the second is under another kernel. */
+/* One snapshot that is not used, then three restores, of which the second is under another
+ * kernel. */
 static void cycle(tree_bed *bed)
 {
     CU_ASSERT_FATAL(bed_await_gate(bed));

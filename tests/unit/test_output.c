@@ -1,4 +1,5 @@
-/* The line accounting of --transparent: the supervisor's reader, against ranks that this test plays. */
+/* The line accounting of --transparent: the supervisor's reader, against ranks that this test
+ * plays. */
 #include "base/text.h"
 #include "os/dir.h"
 #include "os/file.h"
@@ -104,7 +105,8 @@ static void show_rest(cairn_output_phase phase)
     CU_ASSERT_EQUAL(cairn_output_enter(output, CAIRN_OUTPUT_RUNNING, NULL), CAIRN_OK);
 }
 
-/* Returns what was written to a file in memory since the last call. It is valid until the next one. */
+/* Returns what was written to a file in memory since the last call. It is valid until the next
+ * one. */
 static const char *take(int fd)
 {
     static char *text;
@@ -323,7 +325,8 @@ static void print_half(uint32_t rank)
     print(rank, text);
 }
 
-/* Returns whether the text has, for each rank, lines from 0 on in their order, and all that it has written. */
+/* Returns whether the text has, for each rank, lines from 0 on in their order, and all that it has
+ * written. */
 static bool has_each_line_once(const char *text)
 {
     uint64_t lines[RANKS] = {0};

@@ -1,9 +1,10 @@
 /* Each piece is one message of a channel. A long one is sent straight from `up`, and its space is
  * released when MPI has read it.
  *
- * Channels buffer without bound, and a program may be slower than the network. So a companion confirms
- * what it has put into `down`, and a sender stops at a window of unconfirmed bytes. A receiver takes all
- * pieces whenever it waits in MPI, so this cannot deadlock. The accounts start at zero after a restore. */
+ * Channels buffer without bound, and a program may be slower than the network. So a companion
+ * confirms what it has put into `down`, and a sender stops at a window of unconfirmed bytes. A
+ * receiver takes all pieces whenever it waits in MPI, so this cannot deadlock. The accounts start
+ * at zero after a restore. */
 #include "companion/relay/parts.h"
 
 #include "base/array.h"
@@ -146,7 +147,8 @@ bool relay_queue(cairn_relay *relay, const port_piece *piece, const void *body, 
     return true;
 }
 
-/* A program that has called MPI_Finalize takes no more pieces, but their sender must not be stopped. */
+/* A program that has called MPI_Finalize takes no more pieces, but their sender must not be
+ * stopped. */
 static bool is_unwanted(const cairn_relay *relay, const port_piece *piece)
 {
     const port_header *header = relay->own.header;
@@ -224,7 +226,8 @@ cairn_status relay_carry(cairn_relay *relay)
     return status;
 }
 
-/* The program is woken when no more messages are waiting, or `down` is full: it may take the core. */
+/* The program is woken when no more messages are waiting, or `down` is full: it may take the
+ * core. */
 cairn_status cairn_relay_receive(cairn_relay *relay, const cairn_message *message, const void *payload)
 {
     uint64_t *unconfirmed = &relay->accounts[message->from].unconfirmed;

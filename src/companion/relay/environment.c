@@ -1,5 +1,5 @@
-/* The program's environment is the companion's, without what belongs to the launch. The numbers of ranks
- * that programs and wrapper scripts read are those of the job, which has no spares. */
+/* The program's environment is the companion's, without what belongs to the launch. The numbers of
+ * ranks that programs and wrapper scripts read are those of the job, which has no spares. */
 #include "companion/relay/parts.h"
 
 #include "base/array.h"
@@ -8,8 +8,9 @@
 
 #define PRELOAD "LD_PRELOAD="
 #define LIBRARY "libcairn-remote.so"
-/* A program that has lost the library would start Open MPI without a launcher, and each rank would do the
- * whole job alone. With this its MPI_Init fails, and prints the value. No script sets that variable. */
+/* A program that has lost the library would start Open MPI without a launcher, and each rank would
+ * do the whole job alone. With this its MPI_Init fails, and prints the value. No script sets that
+ * variable. */
 #define GUARD_NAME "OMPI_MCA_allocator="
 #define GUARD      GUARD_NAME "LD_PRELOAD_must_keep_" LIBRARY
 #define NO_DAEMON  "OMPI_MCA_ess_singleton_isolated=1" /* one would swallow that message */
@@ -69,7 +70,8 @@ static const char *find(const char *const *variables, const char *prefix)
     return NULL;
 }
 
-/* `cairn run` finds its ranks by Cairn's variables, and a program with libcairn would join the run. */
+/* `cairn run` finds its ranks by Cairn's variables, and a program with libcairn would join the
+ * run. */
 static bool is_of_cairn(const char *variable)
 {
     for (int i = 0; i < CONFIG_COUNT; i++) {

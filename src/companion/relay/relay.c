@@ -17,8 +17,8 @@
 #define CHECK_SECONDS  0.1  /* between two looks at the MPI process */
 #define RETURN_SECONDS 0.05 /* the longest call of cairn_relay_wait, but for its last sleep */
 #define POLL_SECONDS   0.02 /* while the program computes: for markers from other hosts, and postponed pieces */
-/* While its program waits, a companion polls without a pause at first. Then it sleeps for a share of the
- * time that has passed, which bounds the delay that it adds. */
+/* While its program waits, a companion polls without a pause at first. Then it sleeps for a share
+ * of the time that has passed, which bounds the delay that it adds. */
 #define YIELD_SECONDS       100e-6
 #define SPIN_SECONDS        0.01
 #define SLOW_SECONDS        0.002 /* a yield that takes longer shows that others want the core */
@@ -145,8 +145,8 @@ void cairn_relay_offer(cairn_relay *relay, int fd)
     relay->own.header->offered_fd = fd;
 }
 
-/* The newest attempt that this rank can no longer record. One that was abandoned before this rank had
- * recorded it needs a stamp too: the lanes to those that have would stay shut. */
+/* The newest attempt that this rank can no longer record. One that was abandoned before this rank
+ * had recorded it needs a stamp too: the lanes to those that have would stay shut. */
 static uint64_t passed_attempt(cairn_process *process)
 {
     cairn_enter(process);
@@ -210,7 +210,8 @@ static bool has_program_ended(cairn_relay *relay, pid_t known)
                                   : cairn_pid_has_ended(&relay->program);
 }
 
-/* The process may call MPI_Finalize and exit at any moment, so the port is read again afterwards. */
+/* The process may call MPI_Finalize and exit at any moment, so the port is read again
+ * afterwards. */
 static void check_program(cairn_relay *relay)
 {
     const port_header *header = relay->own.header;

@@ -19,8 +19,8 @@ cairn_status cairn_relay_open(cairn_relay **out, cairn_process *process, cairn_e
 void cairn_relay_close(cairn_relay *relay);
 
 /* The environment for the program, made of the one that the companion had before cairn_init: it
- * preloads the MPI library from `tools`, and hides the launcher. One block to free; NULL: no memory.
- * It and the externals are valid from cairn_relay_begin until the next one. */
+ * preloads the MPI library from `tools`, and hides the launcher. One block to free; NULL: no
+ * memory. It and the externals are valid from cairn_relay_begin until the next one. */
 char **cairn_relay_environment(const cairn_relay *relay, const char *const *original, const char *tools);
 cairn_tree_externals cairn_relay_externals(const cairn_relay *relay);
 /* The Lamport clock that the program's messages carry. The address never changes. */

@@ -11,8 +11,8 @@ _Static_assert(CAIRN_KEEPER_CONTROL == 4, "map_control has the number in a path"
 cairn_agent_process cairn_self;
 _Thread_local cairn_agent_thread cairn_this_thread;
 
-/* An unwinder recognises a signal frame by exactly these instructions, if no frame description covers
- * the byte before them. */
+/* An unwinder recognises a signal frame by exactly these instructions, if no frame description
+ * covers the byte before them. */
 __asm__(".pushsection .text\n"
         ".globl cairn_agent_sigreturn\n"
         ".hidden cairn_agent_sigreturn\n"

@@ -1,5 +1,6 @@
-/* Creating children and waiting for them, with ids that stay the same over restores. A wait also tells
- * the owner of a child that was killed, which a wrapper script would turn into an exit status. */
+/* Creating children and waiting for them, with ids that stay the same over restores. A wait also
+ * tells the owner of a child that was killed, which a wrapper script would turn into an exit
+ * status. */
 #include "image/agent/parts.h"
 
 #include <pthread.h>
@@ -96,8 +97,8 @@ CAIRN_WRAPPER int posix_spawnp(pid_t *pid, const char *file, const posix_spawn_f
 
 /* ---------------------------------------------------------------- waiting */
 
-/* A stop may come right after the kernel has reaped a child, which then is in no image and in no later
- * table of ids. So the kernel writes its result here, where the handler can translate it. */
+/* A stop may come right after the kernel has reaped a child, which then is in no image and in no
+ * later table of ids. So the kernel writes its result here, where the handler can translate it. */
 typedef struct wait_result {
     siginfo_t info;
     pid_t stable;

@@ -343,8 +343,8 @@ static bool has_signal(uint64_t blocked)
 
 /* The kernel prefers the main thread for a signal to the process, and programs rely on that to end
  * its sleep. One that came during the stop goes to the first thread that unblocks it, so the others
- * hold back: until the main thread continues, and a moment longer. That must not delay the next stop,
- * which the main thread waits in. */
+ * hold back: until the main thread continues, and a moment longer. That must not delay the next
+ * stop, which the main thread waits in. */
 static void let_main_thread_choose(uint64_t blocked)
 {
     for (int stopped_ms = 1000, running_ms = 20; stopped_ms > 0 && running_ms > 0 && has_signal(blocked);) {

@@ -1,6 +1,6 @@
 /* Stops threads, and brings them back. A stopped thread waits in the handler of the signal, so its
- * registers, with those of the floating-point unit, its signal mask and its alternate stack are on its
- * stack. After a restore a new thread takes over that stack and returns from the handler. */
+ * registers, with those of the floating-point unit, its signal mask and its alternate stack are on
+ * its stack. After a restore a new thread takes over that stack and returns from the handler. */
 #include "image/agent/clocks.h"
 #include "image/agent/parts.h"
 #include "image/vdso.h"
@@ -206,7 +206,8 @@ static void create_thread(cairn_thread_state *thread)
     }
 }
 
-/* The loader calls this on its own stack, with all signals blocked and one thread's thread pointer. */
+/* The loader calls this on its own stack, with all signals blocked and one thread's thread
+ * pointer. */
 static _Noreturn void enter(uint64_t vdso, uint64_t bytes)
 {
     const cairn_thread_state *main_thread = NULL;

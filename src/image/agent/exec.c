@@ -1,5 +1,6 @@
-/* Executing a program resets the handler of the agent's signal, whose default action kills. So the signal
- * is ignored from just before, until the new program's agent is ready, or for good if it has none. */
+/* Executing a program resets the handler of the agent's signal, whose default action kills. So the
+ * signal is ignored from just before, until the new program's agent is ready, or for good if it has
+ * none. */
 #include "image/agent/parts.h"
 
 #include <alloca.h>

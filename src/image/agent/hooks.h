@@ -4,8 +4,8 @@
 
 #include "image/control.h"
 
-/* CAIRN_CONTROL_CLOCK_BYTES bytes, aligned to 8, which all processes of the tree share and its image
- * has. They are zero at the start. NULL outside a tree. */
+/* CAIRN_CONTROL_CLOCK_BYTES bytes, aligned to 8, which all processes of the tree share and its
+ * image has. They are zero at the start. NULL outside a tree. */
 void *cairn_agent_clock_state(void);
 
 /* For syscall(2): makes the call if it has a process id or a thread id, or executes a program.

@@ -1,5 +1,5 @@
-/* Gives the program the same process ids and thread ids after a restore, and the kernel its own. The
- * control block has the table; it is empty in a tree that has not been restored. */
+/* Gives the program the same process ids and thread ids after a restore, and the kernel its own.
+ * The control block has the table; it is empty in a tree that has not been restored. */
 #include "image/agent/parts.h"
 
 #include <sched.h>
@@ -100,7 +100,8 @@ static long own_id(long number)
     }
 }
 
-/* The signal is blocked instead of deferred, because a call may run a handler that never returns. */
+/* The signal is blocked instead of deferred, because a call may run a handler that never
+ * returns. */
 static long translate(long number, const long given[6])
 {
     const uint64_t signal = CAIRN_SIGNAL_BIT(CAIRN_CUT_SIGNAL);

@@ -23,9 +23,10 @@
 
 #define CAIRN_WRAPPER __attribute__((visibility("default")))
 
-/* The function of this name that the agent's hides. All are looked up when the agent starts: dlsym is not
- * async-signal-safe, changes what dlerror returns, and waits while another thread is in dlopen. Before
- * glibc 2.36 it finds a function's oldest version, so name the version where that one differs. */
+/* The function of this name that the agent's hides. All are looked up when the agent starts: dlsym
+ * is not async-signal-safe, changes what dlerror returns, and waits while another thread is in
+ * dlopen. Before glibc 2.36 it finds a function's oldest version, so name the version where that
+ * one differs. */
 #define CAIRN_NEXT(name) CAIRN_NEXT_VERSION(name, NULL)
 #define CAIRN_NEXT_VERSION(name, version)                                                                              \
     __extension__({                                                                                                    \
@@ -82,7 +83,8 @@ long cairn_agent_read(const char *path, char *text, size_t capacity);
 uint64_t cairn_agent_number(const char *text, unsigned base);
 /* Writes a positive number without a terminator, and returns its end. */
 char *cairn_agent_digits(char *at, int32_t number);
-/* Writes "/proc/ID" and `rest` as a string. `path` needs 17 bytes more than the length of `rest`. */
+/* Writes "/proc/ID" and `rest` as a string. `path` needs 17 bytes more than the length of
+ * `rest`. */
 char *cairn_agent_proc_path(char *path, int32_t id, const char *rest);
 
 /* Memory that a signal handler can allocate. It is never released. */
@@ -146,7 +148,8 @@ void cairn_paths_save(void);
 /* Returns `path`, or what it means now. */
 const char *cairn_paths_translate(const char *path, char buffer[static CAIRN_PROC_PATH_BYTES]);
 
-/* ids.c: these keep the sign, which stands for a process group. Call them while no stop is possible. */
+/* ids.c: these keep the sign, which stands for a process group. Call them while no stop is
+ * possible. */
 int32_t cairn_ids_real(int32_t stable);
 int32_t cairn_ids_stable(int32_t real);
 

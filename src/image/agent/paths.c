@@ -1,5 +1,5 @@
-/* Paths in /proc that a restore would change: those with a process id or a thread id, and the link to
- * the executable, which in a restored process names the loader. */
+/* Paths in /proc that a restore would change: those with a process id or a thread id, and the link
+ * to the executable, which in a restored process names the loader. */
 #include "image/agent/parts.h"
 
 #include <dirent.h>
@@ -22,7 +22,8 @@ void cairn_paths_save(void)
     }
 }
 
-/* If `text` begins with a whole component that is an id, returns the kernel's and moves behind it. */
+/* If `text` begins with a whole component that is an id, returns the kernel's and moves behind
+ * it. */
 static int32_t take_id(const char **text)
 {
     const size_t digits = strspn(*text, "0123456789");
@@ -132,8 +133,8 @@ CAIRN_WRAPPER char *realpath(const char *path, char *resolved)
     return CAIRN_NEXT_VERSION(realpath, "GLIBC_2.3")(cairn_paths_translate(path, buffer), resolved);
 }
 
-/* Scripts test with these whether a process still exists. Which of the names a program calls depends on
- * the glibc with which it was built, and each glibc declares only its own. */
+/* Scripts test with these whether a process still exists. Which of the names a program calls
+ * depends on the glibc with which it was built, and each glibc declares only its own. */
 CAIRN_WRAPPER int cairn_stat(const char *path, void *status) __asm__("stat");
 CAIRN_WRAPPER int cairn_stat64(const char *path, void *status) __asm__("stat64");
 CAIRN_WRAPPER int cairn_xstat(int version, const char *path, void *status) __asm__("__xstat");

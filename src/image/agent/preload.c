@@ -1,6 +1,7 @@
-/* Keeps Cairn's libraries in the LD_PRELOAD of new programs, which would otherwise run without snapshots
- * and without the other ranks. A wrapper script often replaces the variable, or clears the environment.
- * And after a restore, the variable may name a directory from which Cairn has been moved. */
+/* Keeps Cairn's libraries in the LD_PRELOAD of new programs, which would otherwise run without
+ * snapshots and without the other ranks. A wrapper script often replaces the variable, or clears
+ * the environment. And after a restore, the variable may name a directory from which Cairn has been
+ * moved. */
 #include "image/agent/parts.h"
 
 #include <limits.h>
@@ -42,7 +43,8 @@ __attribute__((constructor)) static void find_libraries(void)
     }
 }
 
-/* Counts all variables, and returns the index of LD_PRELOAD, or that count. The dynamic loader takes the last. */
+/* Counts all variables, and returns the index of LD_PRELOAD, or that count. The dynamic loader
+ * takes the last. */
 static size_t find_variable(char *const *environment, size_t *count)
 {
     size_t found = SIZE_MAX;
@@ -53,7 +55,8 @@ static size_t find_variable(char *const *environment, size_t *count)
     return found != SIZE_MAX ? found : *count;
 }
 
-/* A restore may change the directory before cairn_preload_add, so there is space for the longest. */
+/* A restore may change the directory before cairn_preload_add, so there is space for the
+ * longest. */
 size_t cairn_preload_bytes(char *const *environment)
 {
     size_t count = 0;

@@ -1,5 +1,6 @@
-/* When a thread exits, the kernel releases the robust mutexes that name it as their owner. A restored
- * thread writes its old id into them, so it replaces that by the kernel's as the last thing it does. */
+/* When a thread exits, the kernel releases the robust mutexes that name it as their owner. A
+ * restored thread writes its old id into them, so it replaces that by the kernel's as the last
+ * thing it does. */
 #include "image/agent/parts.h"
 
 #include <limits.h>

@@ -1,5 +1,6 @@
-/* system and popen. glibc's own keep the kernel's id of their child where no wrapper can translate it,
- * and a program may be in them for its whole run: a driver in system, a dump through gzip in popen. */
+/* system and popen. glibc's own keep the kernel's id of their child where no wrapper can translate
+ * it, and a program may be in them for its whole run: a driver in system, a dump through gzip in
+ * popen. */
 #include "image/agent/parts.h"
 
 #include <fcntl.h>

@@ -1,6 +1,7 @@
-/* Drops the signals that a batch system sends to every process of a job (cairn_tree_options.shielded).
- * Otherwise they would kill the program before its last snapshot, or set a flag in it that the snapshot
- * keeps. The kernel has the agent's handler for them, and the program sees its own action. */
+/* Drops the signals that a batch system sends to every process of a job
+ * (cairn_tree_options.shielded). Otherwise they would kill the program before its last snapshot, or
+ * set a flag in it that the snapshot keeps. The kernel has the agent's handler for them, and the
+ * program sees its own action. */
 #include "image/agent/clocks.h"
 #include "image/agent/parts.h"
 
@@ -66,7 +67,8 @@ static void install(int signal)
     program_actions[signal] = action;
     action.flags &= ~(uint64_t)SA_RESETHAND;
     action.flags |= SA_SIGINFO | CAIRN_SA_RESTORER | (action.handler == (uint64_t)SIG_DFL ? SA_RESTART : 0);
-    /* An image must not hold a signal that is yet to be judged: its next launch may have no shield. */
+    /* An image must not hold a signal that is yet to be judged: its next launch may have no
+     * shield. */
     action.mask |= CAIRN_SIGNAL_BIT(CAIRN_CUT_SIGNAL);
     action.handler = (uint64_t)on_signal;
     action.restorer = (uint64_t)cairn_agent_sigreturn;

@@ -1,5 +1,5 @@
-/* Copies into memory what only the kernel knows of a process and its threads, and gives it back to the
- * kernel after a restore. All signals are blocked. */
+/* Copies into memory what only the kernel knows of a process and its threads, and gives it back to
+ * the kernel after a restore. All signals are blocked. */
 #include "image/agent/clocks.h"
 #include "image/agent/parts.h"
 
@@ -137,8 +137,8 @@ static void restore_pending(int32_t thread)
 
 /* ---------------------------------------------------------------- the process */
 
-/* Returns the signals that were pending when the timers were read. A timer that expires later is saved
- * as running, so its signal must not be saved too. */
+/* Returns the signals that were pending when the timers were read. A timer that expires later is
+ * saved as running, so its signal must not be saved too. */
 static uint64_t save_process(void)
 {
     uint64_t set;

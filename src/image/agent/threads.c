@@ -1,5 +1,5 @@
-/* glibc keeps the old id of a restored thread, because locks name their owner by it. These wrappers keep
- * that id from the kernel, where it may be another process's, and from new threads. */
+/* glibc keeps the old id of a restored thread, because locks name their owner by it. These wrappers
+ * keep that id from the kernel, where it may be another process's, and from new threads. */
 #include "image/agent/parts.h"
 
 #include <linux/futex.h>
@@ -23,7 +23,8 @@ typedef struct thread_start {
 
 static _Atomic bool has_threads;
 
-/* Two threads with one id would both own a recursive mutex, and pthread_cancel could hit the wrong one. */
+/* Two threads with one id would both own a recursive mutex, and pthread_cancel could hit the wrong
+ * one. */
 static bool shares_id(void)
 {
     const cairn_control *control = cairn_self.control;
@@ -57,7 +58,8 @@ static void *begin_thread(void *context)
     return function(argument);
 }
 
-/* A detached thread cannot be joined, and may be on a stack of the caller's that is about to be used again. */
+/* A detached thread cannot be joined, and may be on a stack of the caller's that is about to be
+ * used again. */
 static void await_rejected(pthread_t thread, const pthread_attr_t *attributes, long id)
 {
     int state = PTHREAD_CREATE_JOINABLE;
@@ -74,8 +76,8 @@ static void await_rejected(pthread_t thread, const pthread_attr_t *attributes, l
     (void)pthread_setcancelstate(state, NULL);
 }
 
-/* glibc installs its own handler of the agent's signal with the first thread, and gives the new thread's
- * id to the kernel when it sets the attributes. */
+/* glibc installs its own handler of the agent's signal with the first thread, and gives the new
+ * thread's id to the kernel when it sets the attributes. */
 static int create(pthread_t *thread, const pthread_attr_t *attributes, void *(*function)(void *), void *argument)
 {
     const __typeof__(&pthread_create) next = CAIRN_NEXT(pthread_create);
@@ -106,7 +108,8 @@ static int create(pthread_t *thread, const pthread_attr_t *attributes, void *(*f
     }
 }
 
-/* An OpenMP library binds new threads to the processors of the allocation in which it has started. */
+/* An OpenMP library binds new threads to the processors of the allocation in which it has
+ * started. */
 static int create_unbound(pthread_t *thread, const pthread_attr_t *given, void *(*function)(void *), void *argument)
 {
     pthread_attr_t attributes;
@@ -164,7 +167,8 @@ CAIRN_WRAPPER int pthread_mutexattr_setprotocol(pthread_mutexattr_t *attributes,
 
 /* ---------------------------------------------------------------- restored threads */
 
-/* A pthread_t is the thread pointer, from which the agent's variables are equally far in all threads. */
+/* A pthread_t is the thread pointer, from which the agent's variables are equally far in all
+ * threads. */
 static const cairn_agent_thread *variables_of(pthread_t thread)
 {
     return (const cairn_agent_thread *)(thread + ((uintptr_t)&cairn_this_thread - pthread_self()));
@@ -212,9 +216,10 @@ CAIRN_WRAPPER int pthread_cancel(pthread_t thread)
     return failure;
 }
 
-/* The other functions only read glibc's structure of the thread, so they get a copy with the kernel's id.
- * All that they use is in its first 2 KiB, and it is longer than that in every release. The lock in it
- * stays free, because after the thread's creation only these functions take it. */
+/* The other functions only read glibc's structure of the thread, so they get a copy with the
+ * kernel's id. All that they use is in its first 2 KiB, and it is longer than that in every
+ * release. The lock in it stays free, because after the thread's creation only these functions take
+ * it. */
 typedef struct stand_in {
     _Alignas(64) uintptr_t words[2048 / sizeof(uintptr_t)];
 } stand_in;

@@ -1,4 +1,5 @@
-/* POSIX timers. The program knows them by the kernel's numbers, which a new process gives out in order. */
+/* POSIX timers. The program knows them by the kernel's numbers, which a new process gives out in
+ * order. */
 #include "image/agent/parts.h"
 
 #include <string.h>

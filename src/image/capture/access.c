@@ -1,5 +1,5 @@
-/* Reads from a stopped process. Where the kernel lets no other process do so (Yama's ptrace_scope 2 and 3,
- * some containers), the agent opens its own memory and sends the descriptor. */
+/* Reads from a stopped process. Where the kernel lets no other process do so (Yama's ptrace_scope 2
+ * and 3, some containers), the agent opens its own memory and sends the descriptor. */
 #include "image/capture/parts.h"
 #include "os/file.h"
 #include "os/proc.h"
@@ -65,7 +65,8 @@ int cairn_tree_borrow(void *context, size_t process, int number)
          control->lender != 0 && cairn_monotonic() < deadline && !cairn_proc_has_ended(pid); seen = control->to_owner) {
         cairn_tree_await(tree, seen);
     }
-    /* Until the agent has answered, it has descriptors of its own that must not get into the image. */
+    /* Until the agent has answered, it has descriptors of its own that must not get into the
+     * image. */
     const bool has_answered = atomic_exchange(&control->lender, 0) == 0;
     for (int connection; has_answered && fd < 0 && (connection = accept4(listener, NULL, NULL, SOCK_CLOEXEC)) >= 0;) {
         fd = receive_from(connection, pid);

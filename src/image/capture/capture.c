@@ -1,5 +1,5 @@
-/* Makes the image of a stopped tree. Everything but the pages is described first, so that the size is
- * known; the pages are then copied once, straight into the image. */
+/* Makes the image of a stopped tree. Everything but the pages is described first, so that the size
+ * is known; the pages are then copied once, straight into the image. */
 #include "base/array.h"
 #include "image/capture/parts.h"
 #include "image/host/cpu.h"
@@ -89,8 +89,8 @@ static cairn_status add_threads(cairn_image_capture *capture, size_t index, cair
 
 /* ---------------------------------------------------------------- processes */
 
-/* Most limits are the batch system's, and the next allocation has its own. The program keeps those that
- * it has set itself, and the two on which its layout of memory and descriptors depends. */
+/* Most limits are the batch system's, and the next allocation has its own. The program keeps those
+ * that it has set itself, and the two on which its layout of memory and descriptors depends. */
 static bool read_limits(const cairn_tree *tree, pid_t pid, cairn_image_process *process)
 {
     for (unsigned resource = 0; resource < CAIRN_IMAGE_LIMITS; resource++) {
@@ -340,7 +340,8 @@ static cairn_status write_image(const cairn_image_capture *capture, cairn_tree_r
     return status;
 }
 
-/* A process that is killed meanwhile causes all kinds of errors, of which none is the program's fault. */
+/* A process that is killed meanwhile causes all kinds of errors, of which none is the program's
+ * fault. */
 static cairn_status blame_death(cairn_tree *tree, cairn_status status, cairn_error *error)
 {
     char byte = 0;

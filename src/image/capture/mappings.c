@@ -107,7 +107,8 @@ static bool has_other_name(const cairn_maps_entry *entry)
     return false;
 }
 
-/* Ranks may have opened shared memory and then removed its name. The search is long, so it is made once. */
+/* Ranks may have opened shared memory and then removed its name. The search is long, so it is made
+ * once. */
 static bool is_shared_outside(cairn_tree *tree, const cairn_maps_entry *entry)
 {
     for (size_t i = 0; i < tree->unshared_count; i++) {

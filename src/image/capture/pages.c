@@ -1,4 +1,5 @@
-/* Finds the pages of a private mapping that the process has written to, through /proc/PID/pagemap. */
+/* Finds the pages of a private mapping that the process has written to, through
+ * /proc/PID/pagemap. */
 #include "base/array.h"
 #include "image/capture/parts.h"
 #include "os/file.h"
@@ -12,7 +13,8 @@
 #define ENTRY_FILE    (UINT64_C(1) << 61)
 #define ENTRY_GUARD   (UINT64_C(1) << 58)
 
-/* PAGEMAP_SCAN, which older headers lack. Its time depends on the pages in use, not on the range. */
+/* PAGEMAP_SCAN, which older headers lack. Its time depends on the pages in use, not on the
+ * range. */
 typedef struct scan_request {
     uint64_t size, flags, start, end, walk_end, regions, region_capacity, max_pages;
     uint64_t inverted, required, any_of, returned;
@@ -44,7 +46,8 @@ void cairn_capture_run(cairn_image_capture *capture, cairn_image_mapping *mappin
     }
 }
 
-/* Returns the address up to which it has got. Pages that were only read are the kernel's page of zeros. */
+/* Returns the address up to which it has got. Pages that were only read are the kernel's page of
+ * zeros. */
 static uint64_t scan(cairn_image_capture *capture, cairn_page_map *map, cairn_image_mapping *mapping)
 {
     const uint64_t unwanted = SCAN_FILE | (mapping->kind == CAIRN_MAPPING_FILE ? 0 : SCAN_ZERO);

@@ -1,5 +1,6 @@
-/* A capture. capture.c describes the processes and writes the image, mappings.c decides what becomes of
- * each mapping, pages.c finds the pages to save, and access.c reads from the stopped processes. */
+/* A capture. capture.c describes the processes and writes the image, mappings.c decides what
+ * becomes of each mapping, pages.c finds the pages to save, and access.c reads from the stopped
+ * processes. */
 #ifndef CAIRN_IMAGE_CAPTURE_PARTS_H
 #define CAIRN_IMAGE_CAPTURE_PARTS_H
 
@@ -47,12 +48,13 @@ typedef struct cairn_page_map {
 
 /* Adds a run to the mapping, which will be the next one in the image. */
 void cairn_capture_run(cairn_image_capture *capture, cairn_image_mapping *mapping, cairn_image_run run);
-/* Adds the runs of a private mapping that differ from its file, or from zeros. False, with errno set. */
+/* Adds the runs of a private mapping that differ from its file, or from zeros. False, with errno
+ * set. */
 bool cairn_capture_own_pages(cairn_image_capture *capture, cairn_page_map *map, const cairn_maps_entry *entry,
                              cairn_image_mapping *mapping);
 
-/* Copies ranges of a stopped process's memory, whatever their protection, one behind the other. It changes
- * the array, which has at most IOV_MAX ranges. False, with errno set. */
+/* Copies ranges of a stopped process's memory, whatever their protection, one behind the other. It
+ * changes the array, which has at most IOV_MAX ranges. False, with errno set. */
 bool cairn_tree_read_ranges(cairn_tree *tree, size_t process, void *into, struct iovec *ranges, size_t count);
 bool cairn_tree_read(cairn_tree *tree, size_t process, void *into, uint64_t address, size_t bytes);
 /* The error for errno, after something of a process could not be read. */

@@ -1,6 +1,6 @@
-/* cairn-keeper: the parent of a tree's program, and of every process of the tree that loses its own.
- * It sends its owner a byte when the program has started, when it has ended and when a process was
- * killed. When the owner's end of the socket closes, it kills the tree. */
+/* cairn-keeper: the parent of a tree's program, and of every process of the tree that loses its
+ * own. It sends its owner a byte when the program has started, when it has ended and when a process
+ * was killed. When the owner's end of the socket closes, it kills the tree. */
 #include "base/parse.h"
 #include "image/control.h"
 #include "os/child.h"
@@ -95,8 +95,8 @@ static void reap(cairn_control *control)
     }
 }
 
-/* mpirun suspends a job by SIGSTOP to each rank's process group, which the program is not in. Returns
- * whether the program is suspended now. */
+/* mpirun suspends a job by SIGSTOP to each rank's process group, which the program is not in.
+ * Returns whether the program is suspended now. */
 static bool follow_owner(const cairn_control *control, bool is_suspended)
 {
     cairn_proc_stat owner;

@@ -1,4 +1,5 @@
-/* cairn-loader: an executable without any library, which the owner turns into a saved process (orders.h). */
+/* cairn-loader: an executable without any library, which the owner turns into a saved process
+ * (orders.h). */
 #include "image/descriptors/receive.h"
 #include "image/loader/orders.h"
 #include "image/system_call.h"
@@ -149,7 +150,8 @@ static long execute(const cairn_order *order)
     }
 }
 
-/* The stack has the number of arguments, then arguments, variables and pairs, each list ending with 0. */
+/* The stack has the number of arguments, then arguments, variables and pairs, each list ending with
+ * 0. */
 static uint64_t find_vdso(const uint64_t *at)
 {
     at += at[0] + 2;

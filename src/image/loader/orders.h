@@ -1,9 +1,9 @@
-/* What the owner and cairn-loader tell each other. The loader decides nothing: it makes the system calls
- * that it is sent, until its memory is that of the saved process.
+/* What the owner and cairn-loader tell each other. The loader decides nothing: it makes the system
+ * calls that it is sent, until its memory is that of the saved process.
  *
- * A message on the socket is a batch of orders with some descriptors. The loader executes it up to the
- * first failure, closes the descriptors, and replies. A new loader begins with a reply, whose result is
- * the address of its vDSO. */
+ * A message on the socket is a batch of orders with some descriptors. The loader executes it up to
+ * the first failure, closes the descriptors, and replies. A new loader begins with a reply, whose
+ * result is the address of its vDSO. */
 #ifndef CAIRN_IMAGE_LOADER_ORDERS_H
 #define CAIRN_IMAGE_LOADER_ORDERS_H
 
@@ -11,7 +11,8 @@
 
 #define CAIRN_LOADER_NAME "cairn-loader"
 
-/* The loader's addresses are below those of any executable. They stay mapped, and are in no image. */
+/* The loader's addresses are below those of any executable. They stay mapped, and are in no
+ * image. */
 #define CAIRN_LOADER_START   UINT64_C(0x100000) /* also in Tools.cmake */
 #define CAIRN_LOADER_SCRATCH UINT64_C(0x170000) /* for the arguments of system calls */
 #define CAIRN_LOADER_VDSO    UINT64_C(0x180000) /* for a vDSO that is not the one of the image */

@@ -16,8 +16,8 @@ static size_t next_in(const cairn_image_affinity *set, size_t processor)
     return processor;
 }
 
-/* A thread on the n-th processor of the old allocation gets the n-th of the new one. One that had left
- * its allocation has chosen for itself, and keeps its choice. */
+/* A thread on the n-th processor of the old allocation gets the n-th of the new one. One that had
+ * left its allocation has chosen for itself, and keeps its choice. */
 void cairn_affinity_translate(const cairn_image_affinity *own, const cairn_image_affinity *before,
                               const cairn_image_affinity *now, cairn_image_affinity *result)
 {

@@ -1,5 +1,6 @@
 /* Sends orders to a loader (loader/orders.h). The contents of memory go through a pipe, into which
- * vmsplice lends the image's own pages, so that they are copied once and no right to trace is needed. */
+ * vmsplice lends the image's own pages, so that they are copied once and no right to trace is
+ * needed. */
 #include "image/restore/parts.h"
 #include "os/time.h"
 

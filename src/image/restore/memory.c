@@ -13,7 +13,8 @@
 #define POPULATE_BYTES (16 * CAIRN_PAGE_BYTES) /* from here on, one call is faster than a fault for each page */
 #define STUB_BYTES     32
 
-/* Adjacent mappings are merged, and the kernel's heuristic might refuse as one what it granted in parts. */
+/* Adjacent mappings are merged, and the kernel's heuristic might refuse as one what it granted in
+ * parts. */
 static void map_anonymous(cairn_batch *batch, uint64_t start, uint64_t bytes, uint32_t protection, uint64_t flags)
 {
     CAIRN_BATCH_CALL(batch, "cannot map its memory", SYS_mmap, start, bytes, protection,
@@ -48,8 +49,8 @@ void cairn_restore_clear(cairn_image_restore *restore, uint64_t vdso)
     map_anonymous(batch, CAIRN_LOADER_SCRATCH, CAIRN_LOADER_VDSO - CAIRN_LOADER_SCRATCH, READ_WRITE, 0);
 }
 
-/* A stub has a jump to this kernel's function, and behind it a system call for when there is none. A thread
- * may have been stopped in either, so their places are fixed. */
+/* A stub has a jump to this kernel's function, and behind it a system call for when there is none.
+ * A thread may have been stopped in either, so their places are fixed. */
 static void write_stub(unsigned char *stub, uint64_t target, uint32_t number)
 {
     static const unsigned char jump[] = {0xff, 0x25, 0, 0, 0, 0};             /* jmp *0(%rip) */
@@ -62,8 +63,8 @@ static void write_stub(unsigned char *stub, uint64_t target, uint32_t number)
     memcpy(second + 1, &number, sizeof number);
 }
 
-/* glibc has the addresses of the functions of the first vDSO, which under another kernel is plain memory.
- * Each gets a jump to a stub in the page before, where that vDSO had its data. */
+/* glibc has the addresses of the functions of the first vDSO, which under another kernel is plain
+ * memory. Each gets a jump to a stub in the page before, where that vDSO had its data. */
 static void redirect_vdso(cairn_image_restore *restore, const cairn_image_process *process, uint64_t vdso)
 {
     static const uint32_t numbers[CAIRN_VDSO_FUNCTIONS] = {SYS_clock_gettime, SYS_gettimeofday, SYS_time,
@@ -186,8 +187,8 @@ static void restore_mapping(cairn_image_restore *restore, const cairn_image_mapp
     }
 }
 
-/* The kernel needs these for brk, and shows the command line and the environment by them. It refuses an
- * auxiliary vector that is longer than its own. */
+/* The kernel needs these for brk, and shows the command line and the environment by them. It
+ * refuses an auxiliary vector that is longer than its own. */
 static void set_bounds(cairn_batch *batch, const cairn_image_process *process)
 {
     struct prctl_mm_map bounds[2] = {{.exe_fd = UINT32_MAX}};

@@ -1,5 +1,5 @@
-/* A restore. restore.c has its steps, memory.c rebuilds the memory of one process, affinity.c binds its
- * threads, and batch.c talks to the loaders. */
+/* A restore. restore.c has its steps, memory.c rebuilds the memory of one process, affinity.c binds
+ * its threads, and batch.c talks to the loaders. */
 #ifndef CAIRN_IMAGE_RESTORE_PARTS_H
 #define CAIRN_IMAGE_RESTORE_PARTS_H
 
@@ -12,7 +12,8 @@
 #include <sys/syscall.h>
 #include <sys/uio.h>
 
-/* Orders that have not been sent yet. After a failure nothing is sent any more, so callers ask once. */
+/* Orders that have not been sent yet. After a failure nothing is sent any more, so callers ask
+ * once. */
 typedef struct cairn_batch {
     int socket;  /* of the loader that they are for */
     int pipe[2]; /* to all loaders */
@@ -78,7 +79,8 @@ uint64_t cairn_restore_memory(cairn_image_restore *restore, const cairn_image_pr
 /* Returns the descriptor of a mapping that has one, or -1. */
 int cairn_restore_source(const cairn_image_restore *restore, const cairn_image_mapping *mapping);
 
-/* The processors for a thread that had `own` when its tree was allowed `before`, and is allowed `now`. */
+/* The processors for a thread that had `own` when its tree was allowed `before`, and is allowed
+ * `now`. */
 void cairn_affinity_translate(const cairn_image_affinity *own, const cairn_image_affinity *before,
                               const cairn_image_affinity *now, cairn_image_affinity *result);
 

@@ -1,5 +1,6 @@
-/* Makes a tree of an image. Everything is checked and opened before a process starts. Then one loader forks
- * into the shape of the tree, each copy gets its memory and descriptors, and its agent does the rest. */
+/* Makes a tree of an image. Everything is checked and opened before a process starts. Then one
+ * loader forks into the shape of the tree, each copy gets its memory and descriptors, and its agent
+ * does the rest. */
 #include "base/fail.h"
 #include "image/host/cpu.h"
 #include "image/restore/parts.h"
@@ -125,7 +126,8 @@ static cairn_status prepare(cairn_image_restore *restore, cairn_error *error)
 
 /* ---------------------------------------------------------------- the shape of the tree */
 
-/* When it executes the loader, the kernel leaves space for a stack of this size above all new mappings. */
+/* When it executes the loader, the kernel leaves space for a stack of this size above all new
+ * mappings. */
 static int before_keeper(void *context)
 {
     const cairn_image_restore *restore = context;

@@ -1,12 +1,12 @@
-/* The port of a rank under --transparent: memory that its companion shares with its program, and with
- * the companions and programs of the same host. It has no name, so it ends with its users.
+/* The port of a rank under --transparent: memory that its companion shares with its program, and
+ * with the companions and programs of the same host. It has no name, so it ends with its users.
  *
  *   header | a card for each rank | ranks to poll | lane controls | up | down | a lane from each rank
  *
- * `up` leads from the program to its companion, and `down` back. Only the lanes of ranks on this host
- * are ever touched. The layout depends on the number of ranks alone, so that an image finds it again
- * on any host. An image contains the code of the release that made it: PORT_VERSION covers this file,
- * stamped.h, channel/bell.h and what mpi/remote puts into pieces. */
+ * `up` leads from the program to its companion, and `down` back. Only the lanes of ranks on this
+ * host are ever touched. The layout depends on the number of ranks alone, so that an image finds it
+ * again on any host. An image contains the code of the release that made it: PORT_VERSION covers
+ * this file, stamped.h, channel/bell.h and what mpi/remote puts into pieces. */
 #ifndef CAIRN_MPI_PORT_PORT_H
 #define CAIRN_MPI_PORT_PORT_H
 

@@ -1,5 +1,5 @@
-/* A lane with stamps: a queue of records in shared memory, from one writer to one reader, that needs
- * no markers to be part of a Chandy-Lamport snapshot. A pure core.
+/* A lane with stamps: a queue of records in shared memory, from one writer to one reader, that
+ * needs no markers to be part of a Chandy-Lamport snapshot. A pure core.
  *
  * Writer and reader may be stopped between any two steps. Each has a companion, which then sets its
  * stamp to the attempt that it records. A record is published by one compare-and-swap of the word
@@ -113,8 +113,9 @@ static inline void stamped_release(const stamped_lane *lane, uint32_t end)
 
 typedef enum stamped_side { STAMPED_WRITER, STAMPED_READER } stamped_side;
 
-/* This side has recorded the attempt, or will never record it or an earlier one. Returns the head at
- * that instant, where the reader's cut ends: a writer that has recorded already may put more at once. */
+/* This side has recorded the attempt, or will never record it or an earlier one. Returns the head
+ * at that instant, where the reader's cut ends: a writer that has recorded already may put more at
+ * once. */
 uint32_t stamped_stamp(stamped_control *control, stamped_side side, uint64_t attempt);
 
 /* The records from `tail` to `head`: `first` bytes at the tail, then `second` bytes at offset 0. */

@@ -181,7 +181,8 @@ static const char *connect_to(pid_t companion)
     if (!atomic_compare_exchange_strong(&remote_port.header->pid, &nobody, getpid())) {
         return "another process of this rank has called MPI_Init, and not MPI_Finalize";
     }
-    /* In this order, or the companion might take the new session for finalized, and drop its pieces. */
+    /* In this order, or the companion might take the new session for finalized, and drop its
+     * pieces. */
     report(PORT_INITIALIZED, 0);
     atomic_fetch_add(&remote_port.header->session, 1);
     return NULL;

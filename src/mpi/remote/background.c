@@ -1,6 +1,6 @@
 /* A call may return while a send waits for space, or for its receiver's request. A thread continues
- * such sends while the program computes. It is started when that first happens, and only from then on
- * do the calls take a lock. */
+ * such sends while the program computes. It is started when that first happens, and only from then
+ * on do the calls take a lock. */
 #include "mpi/remote/remote.h"
 
 #include "os/thread.h"

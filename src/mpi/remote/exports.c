@@ -1,7 +1,7 @@
-/* Preloading does not reach a program that looks up MPI's functions in libmpi itself: by dlsym on its
- * handle, as Python's ctypes and Julia do, or in a library that was loaded with RTLD_DEEPBIND. So this
- * changes libmpi's table of symbols in memory, until its MPI_* names lead to the front. If the system
- * forbids that, the guard of companion/relay/environment.c stops such a program. */
+/* Preloading does not reach a program that looks up MPI's functions in libmpi itself: by dlsym on
+ * its handle, as Python's ctypes and Julia do, or in a library that was loaded with RTLD_DEEPBIND.
+ * So this changes libmpi's table of symbols in memory, until its MPI_* names lead to the front. If
+ * the system forbids that, the guard of companion/relay/environment.c stops such a program. */
 #include "base/text.h"
 
 #include <dlfcn.h>

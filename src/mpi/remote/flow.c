@@ -1,13 +1,14 @@
 /* Flow control between two programs, whatever way their pieces take.
  *
- * A sender may have a window of bytes under way or buffered at the receiver, which returns credit as
- * its program receives them. A message that does not fit is offered: its bytes stay with the sender
- * until a receive has matched it, or until the receiver is idle and has capacity for them.
+ * A sender may have a window of bytes under way or buffered at the receiver, which returns credit
+ * as its program receives them. A message that does not fit is offered: its bytes stay with the
+ * sender until a receive has matched it, or until the receiver is idle and has capacity for them.
  *
- * A program may rely on more buffering than that. So a sender that is blocked on an offer sends a probe
- * to the receiver, and a rank that is blocked too passes it to the rank that it waits for. If the probe
- * returns, the waits form a cycle, and the sender enlarges its window. A rank that waits for any rank,
- * or polls, cannot tell: it returns the probe after a time that grows with the new window. */
+ * A program may rely on more buffering than that. So a sender that is blocked on an offer sends a
+ * probe to the receiver, and a rank that is blocked too passes it to the rank that it waits for. If
+ * the probe returns, the waits form a cycle, and the sender enlarges its window. A rank that waits
+ * for any rank, or polls, cannot tell: it returns the probe after a time that grows with the new
+ * window. */
 #include "mpi/remote/remote.h"
 
 #define WINDOWS_ALL    (16U << 20) /* of all senders to a rank */

@@ -1,9 +1,9 @@
-/* The pieces of a sender come by two ways, and are taken in the order of their numbers. A piece that
- * is missing before one in `down` is in the sender's lane already; one that is missing before a piece
- * in the lane is still with the companions.
+/* The pieces of a sender come by two ways, and are taken in the order of their numbers. A piece
+ * that is missing before one in `down` is in the sender's lane already; one that is missing before
+ * a piece in the lane is still with the companions.
  *
- * A message goes straight into the buffer of the receive that claims it. Any other one is queued, so
- * that neither its sender nor what follows it has to wait. */
+ * A message goes straight into the buffer of the receive that claims it. Any other one is queued,
+ * so that neither its sender nor what follows it has to wait. */
 #include "mpi/remote/remote.h"
 
 /* A queued message. Its bytes follow, unless it is deferred. */

@@ -1,5 +1,5 @@
-/* Beginning and ending, and the rest of back.h. An image has all of the front's state, and no program
- * rolls back by itself, so the front's callbacks for snapshots are not used. */
+/* Beginning and ending, and the rest of back.h. An image has all of the front's state, and no
+ * program rolls back by itself, so the front's callbacks for snapshots are not used. */
 #include "mpi/remote/remote.h"
 
 #define SERVE_MAX 256 /* messages at once: the program may be waiting to make a call */
@@ -20,8 +20,8 @@ void back_init(int *argc, char ***argv, bool threads, const void *caller, const 
     lone_begin(argc, argv, threads);
 }
 
-/* A dissemination barrier. A rank serves the others until all have entered it, and by then they have
- * received all that they wanted. Its own pieces have to be out, since others wait for them. */
+/* A dissemination barrier. A rank serves the others until all have entered it, and by then they
+ * have received all that they wanted. Its own pieces have to be out, since others wait for them. */
 static void await_all(void)
 {
     uint32_t round = 0;

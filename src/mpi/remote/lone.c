@@ -1,6 +1,7 @@
-/* Open MPI as a lone process. It must have nothing that an image cannot hold: no daemon, socket, device,
- * shared memory or session directory. The environment tells it so, and only while it starts, so that
- * neither a wrapper script's settings change that nor the program's children inherit it. */
+/* Open MPI as a lone process. It must have nothing that an image cannot hold: no daemon, socket,
+ * device, shared memory or session directory. The environment tells it so, and only while it
+ * starts, so that neither a wrapper script's settings change that nor the program's children
+ * inherit it. */
 #include "mpi/remote/remote.h"
 
 #include "base/text.h"
@@ -20,8 +21,8 @@ static const char *const settings[] = {
     "HWLOC_COMPONENTS=-gl,-opencl,-cuda,-nvml,-rsmi,-levelzero,-pci,-linux:pci,-linux:io",
 };
 
-/* Programs read these, but Open MPI would conclude from them that it has a launcher. The last one keeps
- * it from starting without this library (companion/relay/environment.c). */
+/* Programs read these, but Open MPI would conclude from them that it has a launcher. The last one
+ * keeps it from starting without this library (companion/relay/environment.c). */
 static const char *const hidden[] = {"SLURM_", "FLUX_", "JSM_", "ALPS_", "OMPI_COMM_WORLD_", "OMPI_MCA_allocator="};
 
 typedef struct variables {

@@ -1,5 +1,5 @@
-/* Each receiver has a queue of sendings that have found no space. The pieces of a sending follow each
- * other without a gap, so PIECE_MORE always continues the latest one. */
+/* Each receiver has a queue of sendings that have found no space. The pieces of a sending follow
+ * each other without a gap, so PIECE_MORE always continues the latest one. */
 #include "mpi/remote/remote.h"
 
 #define COPIES_MAX (4U << 20) /* bytes */

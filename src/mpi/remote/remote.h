@@ -1,6 +1,6 @@
-/* The back of a program under --transparent (mpi/back.h). Messages go in pieces: through a lane to a
- * rank of this host, or else through the companions. The process may be saved and restored between
- * any two instructions, which only routes.c has to know. A file calls only those above it.
+/* The back of a program under --transparent (mpi/back.h). Messages go in pieces: through a lane to
+ * a rank of this host, or else through the companions. The process may be saved and restored
+ * between any two instructions, which only routes.c has to know. A file calls only those above it.
  *
  *   attach.c      the port, and what the companion is told about the program
  *   lone.c        Open MPI as a lone process, for the front's datatypes, attributes and files
@@ -137,8 +137,8 @@ void inbox_open(void);
 void inbox_add_own(uint32_t word, const void *data, size_t bytes);
 /* Gives the claim a message that is queued already, if there is one. */
 void inbox_claim_queued(claim *wanted);
-/* These take pieces until the claim, which may be NULL, is complete. Other messages are queued. They
- * return whether there was a piece. */
+/* These take pieces until the claim, which may be NULL, is complete. Other messages are queued.
+ * They return whether there was a piece. */
 bool inbox_poll_lane(uint32_t from, claim *wanted);
 bool inbox_poll(claim *wanted);
 /* Whether the barrier of MPI_Finalize has its piece of this round, or is known to be complete. */
@@ -157,7 +157,8 @@ typedef struct waiter {
     double since;
 } waiter;
 
-/* Makes progress, or else spins or sleeps a little. A wait calls it until it is over, then wait_end. */
+/* Makes progress, or else spins or sleeps a little. A wait calls it until it is over, then
+ * wait_end. */
 void wait_step(waiter *w);
 void wait_end(waiter *w);
 /* A poll of the program has found something, or nothing. */

@@ -1,8 +1,8 @@
-/* A piece takes the lane to its receiver, unless there is none or it is shut: then it goes through the
- * companions. A lane that is merely full is waited for.
+/* A piece takes the lane to its receiver, unless there is none or it is shut: then it goes through
+ * the companions. A lane that is merely full is waited for.
  *
- * A restore replaces the mappings of neighbours with private zeros, in which all lanes are shut, and
- * raises the port's epoch. Each route is then connected anew before its next piece. */
+ * A restore replaces the mappings of neighbours with private zeros, in which all lanes are shut,
+ * and raises the port's epoch. Each route is then connected anew before its next piece. */
 #include "mpi/remote/remote.h"
 
 #include "channel/bell.h"
@@ -11,15 +11,17 @@
 
 #include <sys/mman.h>
 
-/* A writer touches only as much of a lane as its limit. Limits double on demand, within a budget. */
+/* A writer touches only as much of a lane as its limit. Limits double on demand, within a
+ * budget. */
 #define LIMIT_FIRST    (32U << 10)
 #define LIMIT_FIRST_UP (256U << 10)
 #define LIMIT_SHARED   (256U << 10) /* the maximum among many neighbours */
 #define LIMITS_OF_FEW  (32U << 20)  /* among few: this, divided by their number */
 #define GROWTH_BUDGET  (8U << 20)
 #define LANE_PIECE_MAX (32U << 10) /* the reader copies one piece while the writer copies the next */
-/* With its headers this is an eager message of Open MPI's TCP transport. A longer one has to wait until
- * the other companion polls, which it does anyway for a payload that its program has requested. */
+/* With its headers this is an eager message of Open MPI's TCP transport. A longer one has to wait
+ * until the other companion polls, which it does anyway for a payload that its program has
+ * requested. */
 #define EAGER_PIECE_MAX (63U << 10)
 #define PIECE_MARGIN    1024U /* more than the headers of a piece */
 
@@ -40,9 +42,10 @@ static uint32_t budget = GROWTH_BUDGET;
 static uint16_t session;
 static bool must_flush;
 
-/* A hand-over to the companion costs two context switches. Most programs wait right after they have sent,
- * which hands over anyway. So after a streak of such sends, a send leaves its pieces for that wait. If none
- * follows, the companion finds them at its timeout, and the next streak has to be twice as long. */
+/* A hand-over to the companion costs two context switches. Most programs wait right after they have
+ * sent, which hands over anyway. So after a streak of such sends, a send leaves its pieces for that
+ * wait. If none follows, the companion finds them at its timeout, and the next streak has to be
+ * twice as long. */
 static struct {
     double flushed_at; /* 0: it is settled */
     uint64_t streak, needed;

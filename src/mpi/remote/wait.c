@@ -1,5 +1,6 @@
-/* A rank with a core of its own spins while it waits for a neighbour, as Open MPI does, and sleeps only
- * after a while. For any other rank it sleeps at once, because its companion needs the core to poll. */
+/* A rank with a core of its own spins while it waits for a neighbour, as Open MPI does, and sleeps
+ * only after a while. For any other rank it sleeps at once, because its companion needs the core to
+ * poll. */
 #include "mpi/remote/remote.h"
 
 #include "channel/bell.h"

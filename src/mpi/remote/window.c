@@ -89,8 +89,8 @@ static uint64_t free_range(uint64_t bytes)
     return bytes <= end - offset ? offset : 0;
 }
 
-/* A program may have learnt before a restore that the two ranks share a host. An error that it could
- * not get otherwise must not reach it. */
+/* A program may have learnt before a restore that the two ranks share a host. An error that it
+ * could not get otherwise must not reach it. */
 static bool is_beside(uint32_t first)
 {
     if (host->ranks[first].is_here) {

@@ -2,8 +2,8 @@
  *
  * The ranks of a host have one sparse memfd. It begins with a window_host. After that each rank has
  * a region, at an offset that does not depend on the placement of ranks. A region holds the rank's
- * table, and then the windows whose first sharer it is. So a program creates a window without asking
- * its companion, and no request can be open at a cut. */
+ * table, and then the windows whose first sharer it is. So a program creates a window without
+ * asking its companion, and no request can be open at a cut. */
 #ifndef CAIRN_MPI_REMOTE_WINDOW_MEMORY_H
 #define CAIRN_MPI_REMOTE_WINDOW_MEMORY_H
 
@@ -32,8 +32,8 @@ typedef struct window_host {
     window_rank ranks[];
 } window_host;
 
-/* A barrier of the sharers lies between JOINED and LIVE, between LIVE and the first use, and between
- * RESERVED and FREE. Therefore, in a consistent cut:
+/* A barrier of the sharers lies between JOINED and LIVE, between LIVE and the first use, and
+ * between RESERVED and FREE. Therefore, in a consistent cut:
  *  - if one sharer is LIVE, no other one writes after its own cut, because it stays stopped;
  *  - if the contents matter, all sharers are LIVE, so all slices are saved;
  *  - the LIVE entries of different windows do not overlap. */

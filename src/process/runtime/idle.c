@@ -1,5 +1,5 @@
-/* The job's thread sleeps on a futex, which cannot watch descriptors. The driver thread polls those,
- * and rings the bell. */
+/* The job's thread sleeps on a futex, which cannot watch descriptors. The driver thread polls
+ * those, and rings the bell. */
 #include "process/runtime/idle.h"
 
 #include "base/array.h"
@@ -77,7 +77,8 @@ static double longest_sleep(cairn_process *p)
     return p->is_active || own->hurries || is_alert ? BUSY_SECONDS : own->idle_longest;
 }
 
-/* Long payloads move only while both sides poll. The other side may take long, so the pauses grow. */
+/* Long payloads move only while both sides poll. The other side may take long, so the pauses
+ * grow. */
 static double sleep_seconds(cairn_process *p, const cairn_idling *idling)
 {
     runtime *own = runtime_of(p);

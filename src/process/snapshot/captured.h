@@ -34,8 +34,8 @@ typedef struct cairn_capturer {
     /* All states are saved, or one has failed. It follows every `begin`. */
     void (*end)(void *context);
     /* All ranks have recorded, or the attempt is over. Once after every `end`, in any thread. If
-     * `capture` has succeeded, the reserved memory may still be written here: nothing reads or frees
-     * it before this returns. */
+     * `capture` has succeeded, the reserved memory may still be written here: nothing reads or
+     * frees it before this returns. */
     void (*all_recorded)(void *context);
     /* In the writer's thread, before the rank's part counts, on any level. */
     cairn_status (*sync)(void *context, cairn_error *error);

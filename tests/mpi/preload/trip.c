@@ -1,8 +1,9 @@
 /* Preloaded into a transparent run: kills one companion in the middle of a snapshot or of an undo.
  * The program does not inherit it.
  *
- * TRIP names a file that the test writes when it wants a kill, with one line "PHASE COUNT". The first
- * companion that is about to take step COUNT of that phase renames it to TRIP.fired, and dies.
+ * TRIP names a file that the test writes when it wants a kill, with one line "PHASE COUNT". The
+ * first companion that is about to take step COUNT of that phase renames it to TRIP.fired, and
+ * dies.
  *
  *   capture   a step is a read of the program's memory
  *   write     a write, sync or rename in DIR/snapshots

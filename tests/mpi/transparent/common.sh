@@ -174,7 +174,8 @@ is_none_left() {
     [ -z "$(left_over)" ]
 }
 
-# expect_none_left WHAT: no process of the user's runs is left. The test itself must not be in $work.
+# expect_none_left WHAT: no process of the user's runs is left. The test itself must not be in
+# $work.
 expect_none_left() {
     until_true 10 is_none_left || fail "$1: processes are left: $(left_over | xargs -r ps -o pid,stat,args -p)"
 }

@@ -2,8 +2,8 @@
 # Kills a transparent run at random moments, and compares its standard output and all its files with
 # those of an undisturbed run. Read after tests/mpi/transparent/common.sh.
 #
-# A test calls `program` and then the checks below. SEED=N repeats the random choices, though not the
-# timing. KEEP=DIRECTORY keeps the files of a run that differs.
+# A test calls `program` and then the checks below. SEED=N repeats the random choices, though not
+# the timing. KEEP=DIRECTORY keeps the files of a run that differs.
 
 seed=${SEED:-$((RANDOM * 32768 + RANDOM))}
 RANDOM=$seed

@@ -70,7 +70,8 @@ static void overwrite(MPI_File file, int round)
     }
 }
 
-/* Each rank reads and changes its own elements, so a change that is not undone stays in the file. */
+/* Each rank reads and changes its own elements, so a change that is not undone stays in the
+ * file. */
 static void update(MPI_File file, int round)
 {
     int values[64] = {0};

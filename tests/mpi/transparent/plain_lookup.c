@@ -1,5 +1,6 @@
-/* plain_lookup INIT GATE: finds MPI's functions in libmpi itself, as Julia does, and starts MPI by the
- * function INIT. It prints the number of ranks, waits for the file GATE, and looks up the rest. */
+/* plain_lookup INIT GATE: finds MPI's functions in libmpi itself, as Julia does, and starts MPI by
+ * the function INIT. It prints the number of ranks, waits for the file GATE, and looks up the
+ * rest. */
 #include <dlfcn.h>
 #include <mpi.h>
 #include <stdio.h>

@@ -1,5 +1,6 @@
 /* plain_messages CASE...: cases of the message path of --transparent, for two ranks or more. Rank 0
- * prints "CASE: ok" for each. The cases that wait outside MPI use files in the working directory. */
+ * prints "CASE: ok" for each. The cases that wait outside MPI use files in the working
+ * directory. */
 #include <fcntl.h>
 #include <mpi.h>
 #include <pthread.h>
@@ -87,8 +88,8 @@ static void flood(void)
     free(data);
 }
 
-/* Rank 1 sends 160 MiB that no window holds back, while rank 0 is outside MPI. The test looks at the
- * companions before it creates the file "go". */
+/* Rank 1 sends 160 MiB that no window holds back, while rank 0 is outside MPI. The test looks at
+ * the companions before it creates the file "go". */
 static void buffered(void)
 {
     enum { COUNT = 160 };
@@ -150,7 +151,8 @@ static void any(void)
     free(data);
 }
 
-/* Long messages are received in the reverse order of their sends, while the sender is outside MPI. */
+/* Long messages are received in the reverse order of their sends, while the sender is outside
+ * MPI. */
 static void away(void)
 {
     static const int lengths[] = {700000, 100, 6 * MIB, 2 * MIB};

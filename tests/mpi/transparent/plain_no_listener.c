@@ -1,4 +1,5 @@
-/* Runs a command as on a kernel without a seccomp listener, which rejects the flag that asks for one.
+/* Runs a command as on a kernel without a seccomp listener, which rejects the flag that asks for
+ * one.
  *
  *   plain_no_listener COMMAND [ARG]... */
 #include <errno.h>

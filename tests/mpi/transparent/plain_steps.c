@@ -2,10 +2,10 @@
  *
  *   plain_steps GATES PHASES [RANK@PHASE:ACTION[=VALUE]]...
  *
- * In each phase the ranks exchange numbers, append to log.RANK, overwrite sum.RANK, and rank 0 prints
- * a line. Then rank 0 waits until the file GATES/PHASE exists, while the others wait for it in a
- * collective. After that come the phase's actions; phase 0 has only these. RANK may be `all`. The
- * output depends on neither the time nor the actions. */
+ * In each phase the ranks exchange numbers, append to log.RANK, overwrite sum.RANK, and rank 0
+ * prints a line. Then rank 0 waits until the file GATES/PHASE exists, while the others wait for it
+ * in a collective. After that come the phase's actions; phase 0 has only these. RANK may be `all`.
+ * The output depends on neither the time nor the actions. */
 #include <arpa/inet.h>
 #include <fcntl.h>
 #include <inttypes.h>

@@ -1,8 +1,9 @@
-/* plain_storm GATE: all ranks send to all without a pause, until the file GATE exists, so that each cut
- * falls among messages and often into one. Every word of a message says which message it is.
+/* plain_storm GATE: all ranks send to all without a pause, until the file GATE exists, so that each
+ * cut falls among messages and often into one. Every word of a message says which message it is.
  *
- * The rounds take turns: blocking sends, nonblocking ones behind posted receives, and receives from any
- * rank by polling. A few messages are longer than a lane, or than the window of flow control. */
+ * The rounds take turns: blocking sends, nonblocking ones behind posted receives, and receives from
+ * any rank by polling. A few messages are longer than a lane, or than the window of flow
+ * control. */
 #include <inttypes.h>
 #include <mpi.h>
 #include <stdio.h>

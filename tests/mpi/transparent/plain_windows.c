@@ -1,5 +1,5 @@
-/* A plain MPI program whose ranks work in shared windows, without calls of MPI in between. A restore
- * that combines memory and ranks of different moments makes it fail a check, or hang.
+/* A plain MPI program whose ranks work in shared windows, without calls of MPI in between. A
+ * restore that combines memory and ranks of different moments makes it fail a check, or hang.
  *
  *     plain_windows ROUNDS GROUP
  *

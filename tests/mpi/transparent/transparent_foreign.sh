@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # timeout: 1800
 # wide
-# Programs from Debian's packages under `cairn run --transparent`, as an ordinary user. Undisturbed or
-# killed in five ways, they print and write what they do under mpirun.
+# Programs from Debian's packages under `cairn run --transparent`, as an ordinary user. Undisturbed
+# or killed in five ways, they print and write what they do under mpirun.
 #
 #   transparent_foreign.sh [lmp gmx pw hpcc python]
 #
@@ -64,8 +64,8 @@ set_up_hpcc() {
     has hpcc && program hpcc 2 hpcc
 }
 
-# It is a benchmark with random inputs: all numbers differ but those of its verdicts, and some remarks
-# depend on the measured times.
+# It is a benchmark with random inputs: all numbers differ but those of its verdicts, and some
+# remarks depend on the measured times.
 mask_hpcc() {
     sed -i -E '/^(Found |Success=|.*_Errors=|Node\(s\) with error)|tests (completed|skipped)/b
         /^CPU +[0-9]|clock granularity|^Current time/d

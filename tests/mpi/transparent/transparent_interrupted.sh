@@ -1,15 +1,16 @@
 #!/bin/bash
 # wide
 # timeout: 300
-# Failures under --transparent at the worst moments: during a snapshot, during a recovery, during the
-# undo; frozen processes; a spare that is unfit; a full DIR; a snapshot of another layout.
+# Failures under --transparent at the worst moments: during a snapshot, during a recovery, during
+# the undo; frozen processes; a spare that is unfit; a full DIR; a snapshot of another layout.
 in_memory=yes
 # shellcheck source=tests/mpi/transparent/steps.bash
 . "$(dirname "$0")/steps.bash"
 make_reference 3
 gate_library=$(reachable "$tools/preload_gate.so")
 
-# begin_with_gate PATTERN OPTION...: after shut_gate, a companion that opens such a file waits there.
+# begin_with_gate PATTERN OPTION...: after shut_gate, a companion that opens such a file waits
+# there.
 begin_with_gate() {
     GATE=$room/gate GATE_AT=$1 LD_PRELOAD=$gate_library begin_transparent "${@:2}"
 }

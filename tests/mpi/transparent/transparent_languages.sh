@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # timeout: 600
 # wide
-# Fortran (mpif.h, mpi, mpi_f08), C++ and Python under `cairn run --transparent`, with OpenMP, threads
-# and child processes, and with kills at random moments. KILLS=N kills each program N times.
+# Fortran (mpif.h, mpi, mpi_f08), C++ and Python under `cairn run --transparent`, with OpenMP,
+# threads and child processes, and with kills at random moments. KILLS=N kills each program N times.
 in_memory=yes
 # shellcheck source-path=SCRIPTDIR source=common.sh
 . "$(dirname "$0")/common.sh"

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 180
-# `cairn run --transparent` as a command: what it refuses, what belongs to a run's identity, and what
-# it leaves in DIR.
+# `cairn run --transparent` as a command: what it refuses, what belongs to a run's identity, and
+# what it leaves in DIR.
 in_memory=yes
 # shellcheck source=tests/mpi/transparent/common.sh
 . "$(dirname "$0")/common.sh"

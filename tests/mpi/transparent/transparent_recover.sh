@@ -1,6 +1,6 @@
 #!/bin/bash
-# A plain MPI program survives deaths under --transparent, with the output and files of an undisturbed
-# run. The ranks other than 0 are in the middle of a collective at every snapshot.
+# A plain MPI program survives deaths under --transparent, with the output and files of an
+# undisturbed run. The ranks other than 0 are in the middle of a collective at every snapshot.
 in_memory=yes
 # shellcheck source=tests/mpi/transparent/steps.bash
 . "$(dirname "$0")/steps.bash"

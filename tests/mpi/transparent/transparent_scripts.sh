@@ -63,8 +63,8 @@ begin_transparent "${command[@]}"
 expect_completion
 expect_count "$err" '^waiting|cannot be preloaded' 0
 
-# CAIRN_TERM is what `cairn run` sets under Slurm, which signals every process of the step. The program
-# would leave early after SIGTERM, and die of SIGUSR1.
+# CAIRN_TERM is what `cairn run` sets under Slurm, which signals every process of the step. The
+# program would leave early after SIGTERM, and die of SIGUSR1.
 afresh "signals to every process, behind a script with exec"
 command=(-n 2 --interval off -- sh -c 'exec "$@"' sh "${steps[@]}" all@0:handle=15)
 CAIRN_TERM=$patience begin_transparent "${command[@]}"

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 240
-# The standard streams of --transparent: each line of output once, and input that keeps its position,
-# through recoveries in place, relaunches, a killed `cairn run` and resumed runs.
+# The standard streams of --transparent: each line of output once, and input that keeps its
+# position, through recoveries in place, relaunches, a killed `cairn run` and resumed runs.
 in_memory=yes
 # shellcheck source=tests/mpi/transparent/common.sh
 . "$(dirname "$0")/common.sh"

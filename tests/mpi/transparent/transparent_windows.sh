@@ -14,7 +14,8 @@ without_undo
 under_mpirun
 survives "${KILLS:-3}"
 
-# placed PLACEMENT OPTION...: two pairs of ranks, on the hosts that tests/mpi/preload/placement.c feigns.
+# placed PLACEMENT OPTION...: two pairs of ranks, on the hosts that tests/mpi/preload/placement.c
+# feigns.
 placed() {
     what="placement $1"
     local as_user=("${as_user[@]}" "PLACEMENT=$1" "LD_PRELOAD=$room/preload_placement.so")

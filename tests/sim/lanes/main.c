@@ -1,9 +1,10 @@
 /* Lanes with stamps (src/mpi/port/stamped.h), in histories with snapshots and rollbacks.
  *
- * A writer sends numbered pieces to a reader: through their lane or, when that is shut, through `up`, a
- * channel with markers, and `down`. Both programs take single steps of the core, so a cut falls between
- * any two loads and stores of a put and a take. Attempts are abandoned at any point, also before a side
- * has recorded, or when its program cannot be stopped. A rollback may put the two on different hosts.
+ * A writer sends numbered pieces to a reader: through their lane or, when that is shut, through
+ * `up`, a channel with markers, and `down`. Both programs take single steps of the core, so a cut
+ * falls between any two loads and stores of a put and a take. Attempts are abandoned at any point,
+ * also before a side has recorded, or when its program cannot be stopped. A rollback may put the
+ * two on different hosts.
  *
  *   content   the reader takes each piece whole, once, and in order
  *   cut       a committed snapshot has exactly the pieces that its writer has sent and its reader not taken

@@ -112,7 +112,8 @@ void case_timers(void)
     CHECK(timer_settime(timers[3], 0, &soon, NULL) == 0 && sem_wait(&is_ready) == 0);
 }
 
-/* At the first gate another process sends all three signals, and at the second the owner sends SIGUSR1. */
+/* At the first gate another process sends all three signals, and at the second the owner sends
+ * SIGUSR1. */
 void case_shield(void)
 {
     struct sigaction action;

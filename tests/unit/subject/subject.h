@@ -1,5 +1,5 @@
-/* An awkward program for the tests of process images. Its first argument names a case, which sets something
- * up, lets the test save and restore it at a gate, and checks that it is still so. */
+/* An awkward program for the tests of process images. Its first argument names a case, which sets
+ * something up, lets the test save and restore it at a gate, and checks that it is still so. */
 #ifndef CAIRN_TESTS_UNIT_SUBJECT_SUBJECT_H
 #define CAIRN_TESTS_UNIT_SUBJECT_SUBJECT_H
 
@@ -25,7 +25,8 @@ _Noreturn void fail(const char *file, int line, const char *condition);
 
 /* Prints "gate", and waits for a line of input. */
 void gate(void);
-/* Maps a page of the test's external. Cases that are busy at a gate count their steps in its first word. */
+/* Maps a page of the test's external. Cases that are busy at a gate count their steps in its first
+ * word. */
 _Atomic uint64_t *map_external(size_t page);
 pthread_t start_thread(void *(*function)(void *), void *argument);
 void *join_thread(pthread_t thread);

@@ -175,7 +175,8 @@ static void *check_processor(void *unused)
     return unused;
 }
 
-/* A thread stays on the second of the allowed processors, or on the only one. sched_getcpu needs rseq. */
+/* A thread stays on the second of the allowed processors, or on the only one. sched_getcpu needs
+ * rseq. */
 void case_affinity(void)
 {
     cpu_set_t set;

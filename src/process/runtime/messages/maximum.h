@@ -4,8 +4,8 @@
 
 #include <cairn/collective.h>
 
-/* Replaces each value by its maximum over all ranks. Unlike in cairn_allreduce, no rank receives from
- * more than log2(ranks) others. */
+/* Replaces each value by its maximum over all ranks. Unlike in cairn_allreduce, no rank receives
+ * from more than log2(ranks) others. */
 CAIRN_MUST_CHECK cairn_status cairn_maximum(cairn_process *process, uint64_t *values, size_t count);
 
 #endif
