@@ -21,7 +21,7 @@
 #include <unistd.h>
 
 #define HEAD_BYTES CAIRN_BELL_FILE_BYTES /* its key, and its owner's bell */
-#define FEW        32 /* processes of a host: they get more room */
+#define FEW        32                    /* processes of a host: they get more room */
 #define LINES      128U
 #define LINES_MANY 16U
 #define BODIES_MIN 32768U

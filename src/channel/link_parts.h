@@ -43,18 +43,18 @@ typedef struct send_buffer {
 
 /* Frames to one peer. */
 typedef struct outlet {
-    MPI_Comm comm;           /* the launch's, or one with a rank that was born later */
-    int rank;                /* of the peer in it */
-    lane_end lane;           /* instead of that, if it is on this host */
-    cairn_bell *bell;        /* the peer's, if there is a lane */
-    bool pulls;              /* it can read this process's memory */
-    uint64_t offered;        /* to it: payloads so far */
-    bool open;               /* there is a peer, and it is not lost */
-    bool mute;               /* its end is known */
-    uint32_t backlog;        /* busy and waiting */
-    uint32_t unmarked;       /* since the last mark */
-    uint32_t marks;          /* under way */
-    send_buffer *first;      /* waiting: MPI does not know of them yet */
+    MPI_Comm comm;      /* the launch's, or one with a rank that was born later */
+    int rank;           /* of the peer in it */
+    lane_end lane;      /* instead of that, if it is on this host */
+    cairn_bell *bell;   /* the peer's, if there is a lane */
+    bool pulls;         /* it can read this process's memory */
+    uint64_t offered;   /* to it: payloads so far */
+    bool open;          /* there is a peer, and it is not lost */
+    bool mute;          /* its end is known */
+    uint32_t backlog;   /* busy and waiting */
+    uint32_t unmarked;  /* since the last mark */
+    uint32_t marks;     /* under way */
+    send_buffer *first; /* waiting: MPI does not know of them yet */
     send_buffer *last;
     send_buffer *urgent; /* the last of those that go first; NULL: none waits */
     uint32_t urgent_count;
@@ -83,19 +83,19 @@ struct cairn_link {
     void *idle_context;
     uint32_t (*ended)(void *context);
     void *ended_context;
-    outlet *outlets;           /* [count] */
-    struct near *near;         /* link_near.c; NULL: no lanes */
-    uint32_t near_top;         /* no lane at or above */
-    cairn_bell *_Atomic bell;  /* in this process's shared memory, or else the private one */
+    outlet *outlets;          /* [count] */
+    struct near *near;        /* link_near.c; NULL: no lanes */
+    uint32_t near_top;        /* no lane at or above */
+    cairn_bell *_Atomic bell; /* in this process's shared memory, or else the private one */
     cairn_bell private_bell;
-    int bell_fd;               /* of that memory, or -1 */
-    cairn_transfer *offers;    /* payloads that peers are to copy and that are not known to be done; newest first */
-    uint32_t turn;             /* whose lane is looked at first */
-    uint32_t polls;            /* of lanes alone */
-    uint32_t transfers;        /* long payloads on their way */
-    bool crowded;              /* frames wait for room in a lane */
-    MPI_Request pulse;         /* a receive of what is never sent: a test of it makes MPI do what is due */
-    MPI_Request complete;      /* what Open MPI hands out for a send that was done at once; else never handed out */
+    int bell_fd;            /* of that memory, or -1 */
+    cairn_transfer *offers; /* payloads that peers are to copy and that are not known to be done; newest first */
+    uint32_t turn;          /* whose lane is looked at first */
+    uint32_t polls;         /* of lanes alone */
+    uint32_t transfers;     /* long payloads on their way */
+    bool crowded;           /* frames wait for room in a lane */
+    MPI_Request pulse;      /* a receive of what is never sent: a test of it makes MPI do what is due */
+    MPI_Request complete;   /* what Open MPI hands out for a send that was done at once; else never handed out */
 };
 
 /* How long the last frames are given to go out. */

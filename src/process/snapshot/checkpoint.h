@@ -25,7 +25,7 @@ void cairn_checkpoint_settle(cairn_process *p);
 /* Seconds that a process may be silent for, since it records a snapshot of as much state as this
  * one has. */
 double cairn_checkpoint_patience(const cairn_process *p);
-size_t cairn_array_bytes(const cairn_process *p); /* of the protected arrays */
+size_t cairn_array_bytes(const cairn_process *p);  /* of the protected arrays */
 size_t cairn_copied_bytes(const cairn_process *p); /* the same, with about those of captured state */
 /* Whether copies of state may take this much more memory. Only captured state is held to the memory
  * that is available, since its size is not the user's choice. */

@@ -9,10 +9,10 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#define FAILED_PAUSE_SECONDS 1.0 /* doubled with every further failure, up to 64 s */
+#define FAILED_PAUSE_SECONDS 1.0  /* doubled with every further failure, up to 64 s */
 #define RETRY_PAUSE_SECONDS  0.05 /* after a temporary refusal; doubled with each further one */
 #define RETRIES_MAX          8    /* then it counts as a lasting one, after 13 s */
-#define AUTO_FIRST_SECONDS   1.0 /* the first snapshot of a run measures what one costs */
+#define AUTO_FIRST_SECONDS   1.0  /* the first snapshot of a run measures what one costs */
 
 double cairn_snapshot_period(const cairn_process *p)
 {
