@@ -68,7 +68,7 @@ set_up_hpcc() {
 # remarks depend on the measured times.
 mask_hpcc() {
     sed -i -E '/^(Found |Success=|.*_Errors=|Node\(s\) with error)|tests (completed|skipped)/b
-        /^CPU +[0-9]|clock granularity|^Current time/d
+        /^CPU +[0-9]|clock granularity|^Current time|^MPI_Wtime granularity|^Use MPI_Wtick/d
         s/ *-?([0-9][0-9.]*(e[-+]?[0-9]+)?|\binf\b|\bnan\b) */ N /g' hpccoutf.txt && grep -q '^Success=1$' hpccoutf.txt
 }
 
