@@ -118,6 +118,24 @@ cairn_status cairn_read_at(int fd, void *data, size_t bytes, uint64_t offset, co
                                              (unsigned long long)offset + (size_t)got);
 }
 
+cairn_status cairn_publish_file(int fd, const char *temporary, const char *path, cairn_status status,
+                                cairn_error *error)
+{
+    if (status == CAIRN_OK && fsync(fd) != 0) {
+        status = cairn_fail_errno(error, errno, temporary, "sync");
+    }
+    if (close(fd) != 0 && status == CAIRN_OK) {
+        status = cairn_fail_errno(error, errno, temporary, "close");
+    }
+    if (status == CAIRN_OK && rename(temporary, path) != 0) {
+        status = cairn_fail_errno(error, errno, path, "rename into place");
+    }
+    if (status != CAIRN_OK) {
+        (void)unlink(temporary);
+    }
+    return status;
+}
+
 cairn_status cairn_replace_file(const char *path, const void *data, size_t bytes, cairn_error *error)
 {
     char temporary[CAIRN_PATH_BYTES];
@@ -132,17 +150,8 @@ cairn_status cairn_replace_file(const char *path, const void *data, size_t bytes
         return cairn_fail_errno(error, errno, temporary, "create");
     }
     status = cairn_write_at(fd, data, bytes, 0, temporary, error);
-    if (status == CAIRN_OK && fsync(fd) != 0) {
-        status = cairn_fail_errno(error, errno, temporary, "sync");
-    }
-    if (close(fd) != 0 && status == CAIRN_OK) {
-        status = cairn_fail_errno(error, errno, temporary, "close");
-    }
-    if (status == CAIRN_OK && rename(temporary, path) != 0) {
-        status = cairn_fail_errno(error, errno, path, "rename into place");
-    }
+    status = cairn_publish_file(fd, temporary, path, status, error);
     if (status != CAIRN_OK) {
-        (void)unlink(temporary);
         return status;
     }
     return cairn_sync_directory(cairn_path_parent(temporary, path), error);

@@ -22,6 +22,10 @@ cairn_status cairn_write_at(int fd, const void *data, size_t bytes, uint64_t off
                             cairn_error *error);
 cairn_status cairn_read_at(int fd, void *data, size_t bytes, uint64_t offset, const char *path, cairn_error *error);
 
+/* Closes a temporary file. If `status`, the result of writing it, is CAIRN_OK, the file is synced
+ * and renamed to `path`. After any error it is removed. The directory is not synced. */
+cairn_status cairn_publish_file(int fd, const char *temporary, const char *path, cairn_status status,
+                                cairn_error *error);
 /* Replaces a file atomically: writes PATH.tmp, syncs it, renames it and syncs the directory. */
 cairn_status cairn_replace_file(const char *path, const void *data, size_t bytes, cairn_error *error);
 

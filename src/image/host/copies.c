@@ -80,24 +80,6 @@ static int create_part(const char *path)
     return open(path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0700);
 }
 
-/* Closes the part. If `status` is CAIRN_OK, it becomes `path`, and otherwise it is removed. */
-static cairn_status publish(int fd, const char *part, const char *path, cairn_status status, cairn_error *error)
-{
-    if (status == CAIRN_OK && fsync(fd) != 0) {
-        status = cairn_fail_errno(error, errno, path, "sync");
-    }
-    if (close(fd) != 0 && status == CAIRN_OK) {
-        status = cairn_fail_errno(error, errno, path, "close");
-    }
-    if (status == CAIRN_OK && rename(part, path) != 0) {
-        status = cairn_fail_errno(error, errno, path, "rename into place");
-    }
-    if (status != CAIRN_OK) {
-        (void)unlink(part);
-    }
-    return status;
-}
-
 static cairn_status copy(int from, const struct stat *about, const char *part, const char *path, cairn_digest digest,
                          cairn_error *error)
 {
@@ -114,7 +96,7 @@ static cairn_status copy(int from, const struct stat *about, const char *part, c
     if (status == CAIRN_OK && !cairn_digest_equal(found, digest)) {
         status = cairn_fail(error, CAIRN_E_MISMATCH, "it has changed while it was copied");
     }
-    return publish(fd, part, path, status, error);
+    return cairn_publish_file(fd, part, path, status, error);
 }
 
 static const char *claim_path(char claim[static CAIRN_PATH_BYTES], const char *path, unsigned number)
@@ -256,7 +238,7 @@ cairn_status cairn_copy_list_write(const char *directory, cairn_digest id, const
     const int fd = cairn_pack_ok(&list) ? create_part(cairn_path_join(part, directory, name)) : -1;
     const cairn_status status =
         fd < 0 ? cairn_fail_errno(error, errno, path, "create")
-               : publish(fd, part, path, cairn_write_at(fd, list.data, list.bytes, 0, path, error), error);
+               : cairn_publish_file(fd, part, path, cairn_write_at(fd, list.data, list.bytes, 0, path, error), error);
     free(list.data);
     return status;
 }
