@@ -216,13 +216,15 @@ cairn_is_taken() {
         { [[ $1 == 'cairn-stop 1 yield'* ]] || [ "$(head -n 1 "$CAIRN_DIR/lock")" != "process $2 on $(uname -n)" ]; }
 }
 
-# Whether the program has itself ended the run with status $1. Under --transparent that may be any status, also one that means "stopped".
+# Whether the program has itself ended the run with status $1. Under --transparent that may be
+# any status, also one that means "stopped".
 cairn_is_own_status() {
     grep -qs "^cairn-ending 1 launch [0-9]* status $1 " "$CAIRN_DIR/status/ending"
 }
 
-# cairn_batch [--transparent] JOB [ARGS]: run JOB, one of Cairn's by name or any program by its path. Returns when it is over: 0 when it is done, or its own
-# status. When it is to go on in another start of this batch script, or was stopped for good, the script ends here.
+# cairn_batch [--transparent] JOB [ARGS]: run JOB, one of Cairn's by name or any program by its path.
+# Returns 0 when it is done, or its own status. If it is to resume in another start of this batch
+# script, or was stopped for good, the script ends here.
 cairn_batch() {
     local cairn job code again wish submitted pid input options=() transparent=()
     [ "$1" != --transparent ] || { transparent=("$1") && shift; }
@@ -252,7 +254,8 @@ cairn_batch() {
     else
         exec {input}</dev/null
     fi
-    "$cairn" run "${options[@]}" "${cairn_words[@]}" -- "$job" "$@" <&"$input" {input}<&- >>"${CAIRN_OUTPUT:-$CAIRN_DIR.out}" &
+    "$cairn" run "${options[@]}" "${cairn_words[@]}" -- "$job" "$@" \
+        <&"$input" {input}<&- >>"${CAIRN_OUTPUT:-$CAIRN_DIR.out}" &
     cairn_pid=$! pid=$!
     exec {input}<&-
     [ -z "$cairn_told" ] || cairn_on_signal

@@ -30,7 +30,8 @@ set(CPACK_DEBIAN_RUNTIME_PACKAGE_SECTION science)
 set(CPACK_DEBIAN_RUNTIME_PACKAGE_DEPENDS openmpi-bin) # mpirun
 set(CPACK_DEBIAN_RUNTIME_PACKAGE_SUGGESTS "libcairn-dev, slurm-client")
 set(CPACK_COMPONENT_RUNTIME_DESCRIPTION "${what_cairn_does}
-This package has the command cairn, which runs jobs, and on x86-64 checkpoints unmodified programs; the jobs scan (groups, sums and filters over CSV and HDF5 files), heat, bank and coord; \
+This package has the command cairn, which runs jobs, and on x86-64 checkpoints unmodified programs; \
+the jobs scan (groups, sums and filters over CSV and HDF5 files), heat, bank and coord; \
 batch scripts for Slurm, and examples.")
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_NAME libcairn-dev)
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_SECTION libdevel)

@@ -14,7 +14,8 @@ for core in cl_step mp_step cairn_accrual_heard cairn_division_step cairn_ledger
 done
 for object in "$@"; do
     case $object in
-    */schedule/* | */trace/* | */replication/* | */journal/core/*) allowed='(mem|str)[a-z]+|malloc|calloc|realloc|free|qsort' ;;
+    */schedule/* | */trace/* | */replication/* | */journal/core/*)
+        allowed='(mem|str)[a-z]+|malloc|calloc|realloc|free|qsort' ;;
     *) allowed='(mem|str)[a-z]+' ;;
     esac
     "$nm" -u "$object" | awk 'NF { print $NF }' | grep -Ev "^($allowed)\$|^_GLOBAL_OFFSET_TABLE_\$" | sort -u |

@@ -11,7 +11,8 @@ limit=120
 run cmake --install "$build" --prefix "$room/first"
 expect_code 0 "cmake --install"
 mv "$room/first" "$prefix"
-for file in bin/cairn libexec/cairn/{heat,scan,bank,coord,stations,philosophers,counter,farm} share/cairn/slurm/{cairn.sh,heat.sbatch,transparent.sbatch} share/cairn/examples/ring.c \
+for file in bin/cairn libexec/cairn/{heat,scan,bank,coord,stations,philosophers,counter,farm} \
+    share/cairn/slurm/{cairn.sh,heat.sbatch,transparent.sbatch} share/cairn/examples/ring.c \
     share/cairn/data/flights/2001-01-01.csv include/cairn/{cairn,coord}.h share/man/man1/cairn{,-run,-kv,-scan,-stations}.1 \
     share/bash-completion/completions/cairn; do
     [ -f "$prefix/$file" ] || fail "$file was not installed"
@@ -85,7 +86,8 @@ expect_code 0 "cairn run -- heat"
 expect_text "$out" '^steps +5$' "cairn run -- heat"
 if [ -d "$build/libexec/cairn" ]; then
     echo "- --transparent, on the plain example"
-    [ "$(ls "$prefix/libexec/cairn/transparent")" = "$(ls "$build/libexec/cairn")" ] || fail "not all its tools were installed"
+    [ "$(ls "$prefix/libexec/cairn/transparent")" = "$(ls "$build/libexec/cairn")" ] ||
+        fail "not all its tools were installed"
     run "$prefix/bin/cairn" run -n 2 --dir "$room/dir" -- "$room/cmake/nbody" expected.orbit 100
     expect_text "$out" '^step +100 +energy' "nbody"
     cp "$out" "$room/expected"

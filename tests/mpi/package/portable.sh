@@ -42,7 +42,8 @@ if cmake -S "$top" -B "$room/off" -G Ninja -DCAIRN_TRANSPARENT=OFF -DCMAKE_EXPOR
     expect_text "$room/built" '/src/supervisor/supervisor[.]c$' "the build without --transparent"
     grep -F "$top/" "$room/built" | sed "s|^$top/||" | grep -E '^(src|jobs|tests)/' >"$room/ours"
     grep -E "^$transparent" "$room/ours" >"$err"
-    xargs -a "$room/ours" grep -L '^#if CAIRN_HAVE_TRANSPARENT' | xargs grep -lE "^#include \"${transparent#src/}" >>"$err"
+    xargs -a "$room/ours" grep -L '^#if CAIRN_HAVE_TRANSPARENT' |
+        xargs grep -lE "^#include \"${transparent#src/}" >>"$err"
     [ ! -s "$err" ] || fail "the build without --transparent has these files"
 else
     fail "cmake -DCAIRN_TRANSPARENT=OFF"
@@ -67,7 +68,8 @@ else
     flags+=("${hdf5[@]/#-I/-isystem}")
 fi
 if [ "$(uname -m)" = x86_64 ] && from_conda glibc-2.28 sysroot_linux-64=2.28; then
-    compiles "glibc 2.28" "$room/all" gcc -DCAIRN_HAVE_TRANSPARENT=1 -nostdinc -isystem "$(gcc -print-file-name=include)" \
+    compiles "glibc 2.28" "$room/all" gcc -DCAIRN_HAVE_TRANSPARENT=1 \
+        -nostdinc -isystem "$(gcc -print-file-name=include)" \
         -isystem "$cache/glibc-2.28/x86_64-conda-linux-gnu/sysroot/usr/include"
 else
     left_out "glibc 2.28: it needs x86-64, and micromamba to install it"
