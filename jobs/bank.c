@@ -354,9 +354,9 @@ static cairn_status audit_part(cairn_part *part, uint32_t process, uint32_t coun
         held->accounts += balances[i];
     }
     held->expected += plan[PLAN_ACCOUNTS] * plan[PLAN_INITIAL];
-    for (uint32_t i = 0; i < count; i++) {
-        ledger[(size_t)process * count + i] += head->sent[(size_t)i * CAIRN_STREAMS];
-        ledger[(size_t)i * count + process] -= head->received[(size_t)i * CAIRN_STREAMS];
+    for (const cairn_channel_counts *c = head->channels; c < head->channels + head->channel_count; c++) {
+        ledger[(size_t)process * count + c->peer] += c->sent[0];
+        ledger[(size_t)c->peer * count + process] -= c->received[0];
     }
     for (size_t i = 0; i < cairn_part_message_count(part); i++) {
         const cairn_in_flight *message = cairn_part_message(part, i);
@@ -398,12 +398,11 @@ static cairn_status audit_cut(const char *dir, const cairn_commit *commit, holdi
         cairn_part *part = NULL;
         char path[4096];
 
-        cairn_store_part_path(path, dir, commit->number, i);
-        status = cairn_part_open(&part, path, &commit->parts[i], error);
+        status = cairn_store_open_part(dir, commit, i, CAIRN_PART_ALL, &part, error);
         if (status == CAIRN_OK) {
             status = audit_part(part, i, commit->count, ledger, held, error);
             if (status != CAIRN_OK) {
-                status = cairn_wrap(error, status, "%s", path);
+                status = cairn_wrap(error, status, "%s", cairn_store_path_of(path, dir, commit, i));
             }
         }
         cairn_part_close(part);

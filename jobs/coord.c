@@ -1,9 +1,10 @@
 /* coord: processes that do nothing but hold the coordination service, for programs beside the job (cairn kv). */
+#include "base/duration.h"
 #include "base/parse.h"
 #include "base/text.h"
 #include "options.h"
 #include "os/time.h"
-#include "process/snapshot/signals.h"
+#include "process/snapshot/requests/signals.h"
 #include "rundir/config.h"
 
 #include <math.h>
@@ -90,7 +91,7 @@ static bool parse(serving *s, job_fault *fault, int argc, char **argv)
         const char *at = o.value;
         double seconds = 0;
 
-        if (!cairn_take_real(&at, &seconds) || *at != '\0' || !(seconds >= 0.0)) {
+        if (!cairn_take_duration(&at, &seconds) || *at != '\0' || !(seconds >= 0.0)) {
             job_wrong(fault, "--seconds %s: not a number of seconds", o.value);
         }
         s->until = cairn_monotonic() + seconds;

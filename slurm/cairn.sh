@@ -93,7 +93,7 @@ cairn_exclude_script='
 # shellcheck disable=SC2016
 cairn_guard_script='
     lost=$1 job=$2 file=$4 exclude=$5 restarts=$6 needed=$7
-    while sleep "$3"; do
+    while sleep $3; do
         # At the end of a job its nodes leave it one by one. If the job ended as soon as this step
         # began, the step missed its SIGTERM, and would keep its node until KillWait is over.
         said=$(scontrol show job "$job" 2>/dev/null)
@@ -116,12 +116,14 @@ cairn_guard_script='
         eval "$exclude"
     done'
 cairn_guard() {
-    local other
+    local other period
     cairn_guard_pid=
+    period=${CAIRN_GUARD:-30} # sleep takes 1h30m as two arguments
+    period=${period/d/d } period=${period/h/h } period=${period/m/m }
     other=$(scontrol show hostnames "$SLURM_JOB_NODELIST" | grep -vx "${SLURMD_NODENAME:-?}" | tail -n 1)
     [ -n "$other" ] || return 0
     SLURM_OVERLAP=1 srun --quiet --mpi=none --nodes=1 --ntasks=1 --nodelist="$other" --input=none bash -c "$cairn_guard_script" \
-        guard "$SLURMD_NODENAME" "$cairn_job" "${CAIRN_GUARD:-30}" "$CAIRN_DIR.guard" \
+        guard "$SLURMD_NODENAME" "$cairn_job" "$period" "$CAIRN_DIR.guard" \
         "$cairn_exclude_script" "${SLURM_RESTART_COUNT:-0}" "$SLURM_JOB_NUM_NODES" >/dev/null 2>&1 &
     cairn_guard_pid=$!
 }
@@ -223,19 +225,30 @@ cairn_is_own_status() {
 }
 
 # cairn_batch [--transparent] JOB [ARGS]: run JOB, one of Cairn's by name or any program by its path.
+# cairn_batch --resume DIR [OPTIONS]: resume the run in DIR, as `cairn resume` does.
 # Returns 0 when it is done, or its own status. If it is to resume in another start of this batch
 # script, or was stopped for good, the script ends here.
 cairn_batch() {
-    local cairn job code again wish submitted pid input options=() transparent=()
+    local cairn job code end again wish submitted pid input options=() transparent=() command=run
     [ "$1" != --transparent ] || { transparent=("$1") && shift; }
     CAIRN_HOME=${CAIRN_HOME:-${SLURM_SUBMIT_DIR:-.}}
-    cairn_settle_dir "$1"
-    cairn=$(cairn_find bin cairn) && job=$(cairn_find jobs "$1") && cairn_split || exit 2
-    cairn_arguments=(${transparent:+"$1"} "${@:2}")
-    cairn_words+=("${transparent[@]}")
-    shift
+    cairn=$(cairn_find bin cairn) && cairn_split || exit 2
+    if [ "$1" = --resume ]; then
+        command=resume cairn_arguments=("${@:2}")
+        CAIRN_DIR=$(realpath -e -- "${2-}") || exit 2
+        cairn_own_dir=$CAIRN_DIR # a later call has another
+        options=(${CAIRN_LAUNCHER:+--launcher "$CAIRN_LAUNCHER"} ${CAIRN_GRACE:+--grace "$CAIRN_GRACE"})
+        set -- "${@:3}"
+    else
+        cairn_settle_dir "$1"
+        job=$(cairn_find jobs "$1") || exit 2
+        cairn_arguments=(${transparent:+"$1"} "${@:2}")
+        cairn_words+=("${transparent[@]}")
+        options=(--launcher "${CAIRN_LAUNCHER:-mpirun}" --grace "${CAIRN_GRACE:-90}")
+        set -- -- "$job" "${@:2}"
+    fi
     trap cairn_on_signal TERM USR1 HUP INT
-    options=(--dir "$CAIRN_DIR" --launcher "${CAIRN_LAUNCHER:-mpirun}" --grace "${CAIRN_GRACE:-90}" --take-over 120)
+    options+=(--dir "$CAIRN_DIR" --take-over 120)
     submitted=$(cairn_submitted)
     # DIR/stop is meant for this job when it is not older. (When Slurm has restarted it, `cairn run` knows.)
     if [ -e "$CAIRN_DIR/stop" ] && [ "$(stat -c %Y "$CAIRN_DIR/stop")" -ge "${submitted:-9999999999}" ]; then
@@ -248,13 +261,18 @@ cairn_batch() {
         [ -z "$submitted" ] || options+=(--unless-done "$submitted")
     fi
     cairn_log "start ${SLURM_RESTART_COUNT:-0} on ${SLURM_JOB_NODELIST:-this host}, in $CAIRN_DIR"
+    # For cairn_should_stop. Slurm before 23.02 does not set SLURM_JOB_END_TIME.
+    if [ -z "${SLURM_JOB_END_TIME-}" ] && end=$(cairn_ask EndTime) && [[ $end == [0-9]* ]] &&
+        end=$(date -d "$end" +%s 2>/dev/null); then
+        export CAIRN_END_TIME=$end
+    fi
     cairn_guard
-    if [[ " ${cairn_words[*]} " == *' --transparent '* ]]; then
+    if [[ $command == resume || " ${cairn_words[*]} " == *' --transparent '* ]]; then
         exec {input}<&0
     else
         exec {input}</dev/null
     fi
-    "$cairn" run "${options[@]}" "${cairn_words[@]}" -- "$job" "$@" \
+    "$cairn" "$command" "${options[@]}" "${cairn_words[@]}" "$@" \
         <&"$input" {input}<&- >>"${CAIRN_OUTPUT:-$CAIRN_DIR.out}" &
     cairn_pid=$! pid=$!
     exec {input}<&-
@@ -284,6 +302,7 @@ cairn_batch() {
         # A request to make room may be gone by now, with whoever made it at work.
         if wish=$(cat "$CAIRN_DIR/stop" 2>/dev/null) && [[ $wish != 'cairn-stop 1 yield'* ]]; then
             cairn_log "stopped by cairn stop: not requeued"
+            cairn_log "$(cairn_again) resumes it"
             exit 85
         fi
         if cairn_is_taken "$wish" "$pid"; then

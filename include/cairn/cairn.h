@@ -21,6 +21,7 @@
 #include <cairn/snapshot.h>
 #include <cairn/status.h>
 #include <cairn/table.h>
+#include <cairn/transaction.h>
 #include <cairn/version.h>
 
 #endif

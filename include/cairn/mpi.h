@@ -19,6 +19,7 @@
 #include <cairn/api.h>
 #include <cairn/process.h>
 #include <cairn/snapshot.h>
+#include <cairn/transfer.h>
 #include <setjmp.h>
 
 CAIRN_API_BEGIN
@@ -47,6 +48,12 @@ CAIRN_MUST_CHECK cairn_status cairn_mpi_loop(cairn_process *process, void (*loop
  * MPI_Request_free on pending requests, complete locally. NULL unregisters it. */
 typedef void (*cairn_mpi_unwinder)(void *context);
 void cairn_mpi_unwind(cairn_mpi_unwinder leave, void *context);
+
+/* Returns if the status is CAIRN_OK. Otherwise ends the job as cairn_leave does, and exits.
+ *     cairn_mpi_check(cairn_safepoint(process, step)); */
+void cairn_mpi_check(cairn_status status);
+/* Ends the job and exits in the same way, with a message of the caller's. */
+void cairn_mpi_exit(cairn_status status, const char *message);
 
 /* Helpers of cairn_mpi_restore; do not call them directly. */
 cairn_status cairn_mpi_restore_first(cairn_process *process, cairn_restored *restored);

@@ -52,7 +52,7 @@ cairn_status cairn_set_deadline(cairn_process *process, double seconds);
  * It costs a few nanoseconds unless a snapshot is due. Pending cairn_isend and cairn_irecv requests
  * are not saved: post them again after a restart.
  *
- * CAIRN_E_STOPPED: a stop was requested and the final snapshot is committed; clean up and leave.
+ * CAIRN_E_STOPPED: a stop was requested and the last snapshot is committed; clean up and leave.
  * CAIRN_E_STATE: the step has not increased. */
 CAIRN_MUST_CHECK cairn_status cairn_safepoint(cairn_process *process, uint64_t step);
 
@@ -81,6 +81,26 @@ CAIRN_MUST_CHECK cairn_status cairn_serve(cairn_process *process, const cairn_ha
  * drives the progress bar and `--kill R@PERCENT%`, and a change shows that the job does not
  * hang. */
 void cairn_progress(cairn_process *process, uint64_t done, uint64_t total);
+
+/* Whether to stop. Collective, and every rank gets the same answers, so a program may branch on
+ * them. Call it after cairn_restore, outside handlers, and with no other collective in progress.
+ *
+ * *should_stop: a stop was requested, or at most `seconds_needed` are left of the allocation.
+ * *seconds_left (may be NULL): as cairn_seconds_left.
+ *
+ * A program that leaves its loop is finished for good. To be resumed later, it calls
+ * cairn_request_stop instead, and continues to its next safe point. */
+CAIRN_MUST_CHECK cairn_status cairn_should_stop(cairn_process *process, double seconds_needed, bool *should_stop,
+                                                double *seconds_left);
+/* What this rank knows, without communication. Ranks may disagree, so these must not decide whether
+ * a rank takes part in communication. The allocation ends at CAIRN_END_TIME or SLURM_JOB_END_TIME;
+ * without them the time left is HUGE_VAL. */
+bool cairn_stop_requested(cairn_process *process);
+double cairn_seconds_left(const cairn_process *process);
+/* Take a last snapshot and stop, as after `cairn stop`. Any rank may call it, and it returns at
+ * once. If all ranks call it in the same step, their next safe point returns CAIRN_E_STOPPED.
+ * CAIRN_E_STATE: this run has no DIR. */
+cairn_status cairn_request_stop(cairn_process *process);
 
 /* Survive mode (`cairn run --survive`, or CAIRN_SURVIVE=1 with mpirun in recovery mode): when a
  * rank fails, the others agree within a few seconds that it is lost, and continue. A job without a

@@ -4,8 +4,9 @@
  * runs its loop with cairn_safepoint, or cairn_serve.
  *
  * Protected memory is read only at safe points, where the calling thread copies it; a background
- * thread writes the copy. cairn_restore overwrites it. It must stay valid until cairn_finalize, or
- * until it is moved or dropped. */
+ * thread writes the copy (with CAIRN_NO_COPY the safe point waits while the memory itself is
+ * written). cairn_restore overwrites it. It must stay valid until cairn_finalize, or until it is
+ * moved, resized or dropped. */
 #ifndef CAIRN_SNAPSHOT_H
 #define CAIRN_SNAPSHOT_H
 
@@ -55,12 +56,78 @@ CAIRN_MUST_CHECK cairn_status cairn_protect_callbacks(cairn_process *process, co
                                                       cairn_load load, void *context, unsigned flags,
                                                       cairn_region **region);
 
+/* Reads in `load` what `save` has written: cairn_cursor cursor = {data, bytes}.
+ * CAIRN_E_MISMATCH: fewer bytes are left. Nothing is copied then, and later reads fail too. */
+typedef struct cairn_cursor {
+    const void *data;
+    size_t bytes; /* that are left */
+} cairn_cursor;
+CAIRN_MUST_CHECK cairn_status cairn_cursor_read(cairn_cursor *cursor, void *data, size_t bytes);
+
+/* The protected region of this name, or NULL. */
+cairn_region *cairn_region_named(cairn_process *process, const char *name);
 /* Give the region a new address with the same type and shape, such as after swapping buffers. */
 void cairn_region_move(cairn_region *region, void *data);
-/* Stop protecting the region. A restart can load only snapshots of what is protected when
- * cairn_restore is called: the first snapshot with other names, types or shapes prints a
- * warning. */
+/* Give a private or replicated array a new shape, with as many dimensions, and a new address. */
+CAIRN_MUST_CHECK cairn_status cairn_region_resize(cairn_region *region, const uint64_t *shape, void *data);
+/* Stop protecting the region.
+ *
+ * A snapshot is loaded only into regions of its names, types and shapes. So a program that resizes,
+ * adds or drops regions after cairn_restore needs cairn_region_track, cairn_stored_layout or
+ * cairn_on_restore. Otherwise the first snapshot that it could not load prints a warning. */
 void cairn_region_drop(cairn_region *region);
+
+typedef enum cairn_state_kind {
+    CAIRN_STATE_ARRAY,
+    CAIRN_STATE_REPLICATED,
+    CAIRN_STATE_SLAB,
+    CAIRN_STATE_BYTES,   /* of callbacks: type CAIRN_U8, rank 1 */
+    CAIRN_STATE_CAPTURED /* the process image of a transparent run */
+} cairn_state_kind;
+
+typedef struct cairn_layout {
+    char name[CAIRN_NAME_MAX + 1];
+    cairn_state_kind kind;
+    cairn_type type;
+    uint32_t rank;
+    uint32_t old_count; /* processes that took the snapshot */
+    uint64_t shape[CAIRN_DIMENSIONS_MAX];
+    uint64_t global_shape[CAIRN_DIMENSIONS_MAX], offset[CAIRN_DIMENSIONS_MAX]; /* of a slab */
+} cairn_layout;
+
+/* Make an array or slab follow its owner, such as a std::vector, whose address and shape may change
+ * at any time between safe points. Type and rank stay. `locate` must not call Cairn or MPI.
+ *
+ *   resize false   a snapshot is recorded: set *data and the present shape in *layout
+ *   resize true    a snapshot is loaded: reallocate to the shape in *layout, and set *data
+ *
+ * A slab has its global shape and offset there too. On another number of processes it gets the
+ * stored global shape with its present shape and offset, and may change these two. */
+typedef cairn_status (*cairn_locate)(void *context, bool resize, cairn_layout *layout, void **data);
+CAIRN_MUST_CHECK cairn_status cairn_region_track(cairn_region *region, cairn_locate locate, void *context);
+
+/* Accept a snapshot that lacks this region. Its memory is then left as it is. */
+void cairn_region_optional(cairn_region *region);
+/* Whether the last cairn_restore or cairn_recover has loaded the region. */
+bool cairn_region_loaded(const cairn_region *region);
+/* Accept a snapshot that has this state, although it is not protected. It is not loaded. */
+CAIRN_MUST_CHECK cairn_status cairn_ignore_stored(cairn_process *process, const char *name);
+
+/* Describe a state that this process has in the snapshot which cairn_restore will load: by its
+ * name, or the states in the order of their names, from index 0. The first call is collective,
+ * since it chooses and verifies the snapshot. If that was taken by another number of processes, the
+ * states are those of its process 0, and a slab has only a global shape.
+ *
+ * CAIRN_E_NOT_FOUND: there is no such state, or no snapshot. CAIRN_E_STATE: called after
+ * cairn_restore, but not from a cairn_prepare function. Other errors as in cairn_restore. */
+CAIRN_MUST_CHECK cairn_status cairn_stored_layout(cairn_process *process, const char *name, cairn_layout *out);
+CAIRN_MUST_CHECK cairn_status cairn_stored_layout_at(cairn_process *process, size_t index, cairn_layout *out);
+
+/* `prepare` is called whenever a snapshot is about to be loaded, in a restart or a rollback, to
+ * make the regions match it. It may call the functions above, and must not communicate. NULL
+ * removes it. */
+typedef cairn_status (*cairn_prepare)(void *context, cairn_process *process);
+void cairn_on_restore(cairn_process *process, cairn_prepare prepare, void *context);
 
 /* Load the newest committed and intact snapshot of this run, if there is one. Collective; call it
  * once, after protecting everything. A damaged snapshot is skipped with a warning.
@@ -72,7 +139,7 @@ void cairn_region_drop(cairn_region *region);
  * out may be NULL; out->restored is false if there was no snapshot.
  * CAIRN_E_CORRUPT: snapshots exist, but none is intact.
  * CAIRN_E_MISMATCH: the snapshot does not match the protected state; the error text names the
- * state. */
+ * state, and both types and shapes. */
 typedef struct cairn_restored {
     bool restored;
     uint64_t number;    /* of the snapshot                       */

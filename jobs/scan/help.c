@@ -43,8 +43,8 @@ static const cairn_usage_row option_rows[] = {
                    "most 32); for data on disks or on a network"),
     USAGE_CHOICE("read-by", 0, 'B', "METHOD", "any io_uring threads",
                  "how --in-flight reads ahead: io_uring, threads, or any (default: io_uring if the kernel has it)"),
-    USAGE_DOUBLE(
-        "near-wait", 0, scan_options, near_wait, "SECONDS", 0, 3600,
+    USAGE_TIME(
+        "near-wait", 0, scan_options, near_wait, 0, 3600,
         "how long a rank with no blocks left on its own host waits before it reads from another host (default 0.1)"),
     USAGE_OPTION("memory", 0, 'M', "BYTES", USAGE_TEXT,
                  "approximate memory limit per rank, at least 16M, or none. Groups that do not fit are spilled to DIR, "
@@ -93,7 +93,7 @@ const cairn_usage scan_takes = {
     .name = "scan",
     .job = true,
     .summary = "query CSV and HDF5 files in parallel",
-    .synopsis = "mpirun -n P scan [OPTIONS] FILES_OR_DIR...\ncairn run -n P -- scan [OPTIONS] FILES_OR_DIR...",
+    .synopsis = "[mpirun -n P] cairn scan [OPTIONS] FILES_OR_DIR...\ncairn run -n P -- scan [OPTIONS] FILES_OR_DIR...",
     .about = "Divides CSV files with a header row among all ranks, and prints aggregates by group. The result is the "
              "same to the last digit for any number of ranks, failures and restarts. In a directory it reads *.csv, "
              "*.tsv and *.txt; a name may also be a pattern ('2023-*.csv', quoted for the shell). Files may be "

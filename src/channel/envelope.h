@@ -7,16 +7,19 @@
 #define CAIRN_CHANNEL_ENVELOPE_H
 
 #include <stdint.h>
+#include <string.h>
 
 typedef enum cairn_kind {
     CAIRN_KIND_DATA = 1,   /* a job's message: stream 0 of the channel                                */
     CAIRN_KIND_COLLECTIVE, /* a message of a collective: stream 1 of the channel                      */
-    CAIRN_KIND_SNAPSHOT,   /* payload: cl_message, for PART followed by a part_report                 */
+    CAIRN_KIND_SNAPSHOT,   /* payload: cl_message, for PART followed by gathered entries              */
     CAIRN_KIND_CONTROL,    /* between runtimes; tag says what, see enum control in process/runtime/control.h */
     CAIRN_KIND_CONSENSUS,  /* a fragment (fragment.h) between replicas of the coordination service */
     CAIRN_KIND_COPY,       /* of copies of parts in memory: process/recovery/partner; tag: pc_kind */
     CAIRN_KIND_TABLE,      /* a fragment between replicas of tables */
-    CAIRN_KIND_FLOW        /* credit, and deferred payloads: process/runtime/messages/flow.c */
+    CAIRN_KIND_FLOW,       /* credit, and deferred payloads: process/runtime/messages/flow.c */
+    CAIRN_KIND_PIECE,      /* of a frame that is too long for the link: process/runtime/messages/frames.c */
+    CAIRN_KIND_SPREAD      /* another frame on its way down the tree: process/runtime/messages/frames.c */
 } cairn_kind;
 
 enum {
@@ -26,9 +29,9 @@ enum {
 };
 
 typedef struct cairn_envelope {
+    uint64_t bytes;       /* of the payload. First, since it is left out where MPI tells it */
     uint64_t lamport;     /* the sender's clock                                             */
     uint64_t sequence;    /* in its stream of its channel, from 1; 0 for what is not a job's */
-    uint64_t bytes;       /* of the payload                                                 */
     uint32_t incarnation; /* a message of an older one is dropped                           */
     uint32_t tag;
     uint8_t kind;
@@ -40,5 +43,16 @@ typedef struct cairn_envelope {
 #define CAIRN_MAGIC 0x4e524943u /* "CIRN" */
 
 _Static_assert(sizeof(cairn_envelope) == 40, "the envelope has no holes");
+
+/* memcpy, without a call for the one or two words that most short messages have. */
+static inline void cairn_copy_payload(void *to, const void *from, size_t bytes)
+{
+    if (bytes - 8 <= 8) {
+        memcpy(to, from, 8);
+        memcpy((char *)to + bytes - 8, (const char *)from + bytes - 8, 8);
+    } else if (bytes != 0) {
+        memcpy(to, from, bytes);
+    }
+}
 
 #endif

@@ -39,6 +39,8 @@ typedef struct lane {
     _Alignas(LANE_LINE) _Atomic uint64_t taken;
     _Atomic uint64_t copied; /* the number of the last offer that it has copied */
     atomic_bool refused;     /* the kernel lets it copy no more: it expects all later offers by MPI */
+    /* The reader's too, but seldom written. false: the writer knocks after each frame (link_poll.c). */
+    _Alignas(LANE_LINE) atomic_bool is_polled;
     _Alignas(LANE_LINE) lane_line lines[];
 } lane;
 
@@ -106,9 +108,7 @@ static inline __attribute__((always_inline)) bool lane_put(lane_end *w, const ca
     if (first_bytes != 0) {
         memcpy(to, first, first_bytes);
     }
-    if (second_bytes != 0) {
-        memcpy(to + first_bytes, second, second_bytes);
-    }
+    cairn_copy_payload(to + first_bytes, second, second_bytes);
     w->at = at + room;
     w->frames++;
     atomic_store_explicit(&line->number, w->frames, memory_order_release);

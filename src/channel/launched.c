@@ -4,6 +4,9 @@
 #include "rundir/config.h"
 
 #include <stdlib.h>
+#include <unistd.h>
+
+#define CROWDED_RANKS_A_CORE 8
 
 /* 0: it is not there, or no number. */
 static uint32_t number_in(const char *name)
@@ -43,4 +46,9 @@ cairn_status cairn_launched_check(const cairn_launched *launched, uint32_t count
         launched->count, count,
         launched->by_srun ? "Start it by `srun --mpi=pmix` (`srun --mpi=list` says whether there is one), or by mpirun"
                           : "Is mpirun of the same MPI as the one that the job was built with?");
+}
+
+bool cairn_launched_is_crowded(void)
+{
+    return number_in("OMPI_COMM_WORLD_LOCAL_SIZE") >= CROWDED_RANKS_A_CORE * sysconf(_SC_NPROCESSORS_ONLN);
 }

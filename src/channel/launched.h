@@ -19,4 +19,9 @@ cairn_launched cairn_launched_read(void);
 /* CAIRN_E_STATE, and what to do about it: MPI has fewer processes than were launched. */
 cairn_status cairn_launched_check(const cairn_launched *launched, uint32_t count, cairn_error *error);
 
+/* A host is crowded if it has eight ranks or more for each core. Waking each of them every few
+ * milliseconds would leave no time for work, so there they look for messages at this period. */
+#define CAIRN_CROWDED_SECONDS 0.02
+bool cairn_launched_is_crowded(void);
+
 #endif

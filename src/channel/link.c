@@ -2,21 +2,9 @@
 #include "channel/launched.h"
 #include "channel/link_parts.h"
 
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-/* An eager message of Open MPI's shared memory and TCP transports, less their own headers. */
-#define SLOT_BYTES 4000
-
-static uint32_t ring_depth(uint32_t count)
-{
-    if (count <= 32) {
-        return 32;
-    }
-    return count <= 256 ? 8 : 2;
-}
 
 /* The first processes of the launch by themselves; the spares get MPI_COMM_NULL. */
 static cairn_status part_spares(cairn_link *link, uint32_t spares, cairn_error *error)
@@ -30,14 +18,20 @@ static cairn_status part_spares(cairn_link *link, uint32_t spares, cairn_error *
         return cairn_fail(error, CAIRN_E_INVALID, "%u spares, but only %u ranks in all", spares, link->count);
     }
     link->processes -= spares;
-    if (MPI_Comm_split(link->comm, link->self < link->processes ? 0 : MPI_UNDEFINED, (int)link->self,
-                       &link->agreeing) != MPI_SUCCESS) {
-        return cairn_fail(error, CAIRN_E_MPI, "MPI_Comm_split failed");
+    /* MPI_Comm_split would gather a colour from every rank. */
+    int range[1][3] = {{0, (int)link->processes - 1, 1}};
+    MPI_Group all = MPI_GROUP_NULL;
+    MPI_Group processes = MPI_GROUP_NULL;
+
+    if (MPI_Comm_group(link->comm, &all) != MPI_SUCCESS ||
+        MPI_Group_range_incl(all, 1, range, &processes) != MPI_SUCCESS ||
+        MPI_Comm_create(link->comm, processes, &link->agreeing) != MPI_SUCCESS) {
+        return cairn_fail(error, CAIRN_E_MPI, "MPI_Comm_create failed");
     }
+    MPI_Group_free(&processes);
+    MPI_Group_free(&all);
     return CAIRN_OK;
 }
-
-int cairn_link_threads = MPI_THREAD_SERIALIZED;
 
 static cairn_status begin_mpi(cairn_link *link, int *argc, char ***argv, cairn_error *error)
 {
@@ -82,59 +76,16 @@ static cairn_status begin_mpi(cairn_link *link, int *argc, char ***argv, cairn_e
     return CAIRN_OK;
 }
 
-/* Receives from the peer that outlets[peer] names. */
-static cairn_status open_ring(cairn_link *link, uint32_t peer)
+/* After the start, and after each change of who the processes are. */
+static void find_far_processes(cairn_link *link)
 {
-    ring *r = &link->rings[peer];
+    link->has_only_lanes = link_lane_count(link) + 1 >= link->processes;
+    for (uint32_t i = 0; link->has_only_lanes && i < link->processes; i++) {
+        const link_peer *peer = link->by_number[i];
 
-    r->requests = calloc(link->depth, sizeof *r->requests);
-    r->slots = aligned_alloc(64, (size_t)link->depth * link->slot_bytes);
-    if (r->requests == NULL || r->slots == NULL) {
-        return CAIRN_E_NOMEM;
+        link->has_only_lanes =
+            i == link->self || (peer != NULL ? peer->is_open && peer->in.lane != NULL : link_has_lanes(link, i));
     }
-    for (uint32_t i = 0; i < link->depth; i++) {
-        if (MPI_Recv_init(link_slot(link, r, i), (int)link->slot_bytes, MPI_BYTE, link->outlets[peer].rank, TAG_FRAME,
-                          link->outlets[peer].comm, &r->requests[i]) != MPI_SUCCESS ||
-            MPI_Start(&r->requests[i]) != MPI_SUCCESS) {
-            return CAIRN_E_MPI;
-        }
-    }
-    link->heads[peer] = r->requests[0];
-    link->top = peer >= link->top ? peer + 1 : link->top;
-    link->outlets[peer].open = true;
-    return CAIRN_OK;
-}
-
-cairn_status link_open_alone(cairn_link *link, uint32_t peer, MPI_Comm comm, cairn_error *error)
-{
-    cairn_status status;
-
-    MPI_Comm_set_errhandler(comm, MPI_ERRORS_RETURN);
-    link->outlets[peer] = (outlet){.comm = comm, .rank = 0};
-    status = open_ring(link, peer);
-    return status == CAIRN_OK ? status : cairn_fail(error, status, "link to rank %u", peer);
-}
-
-cairn_status link_make_room(cairn_link *link, bool vectors, cairn_error *error)
-{
-    link->vector_bytes = vectors ? link->processes * sizeof(uint64_t) : 0;
-    link->slot_bytes = SLOT_BYTES;
-    if (link->vector_bytes > SLOT_BYTES / 2) {
-        link->slot_bytes += link->vector_bytes;
-    }
-    link->slot_bytes = (link->slot_bytes + 63) / 64 * 64;
-    link->depth = ring_depth(link->processes);
-    link->rings = calloc(link->count, sizeof *link->rings);
-    link->heads = calloc(link->count, sizeof(MPI_Request));
-    link->outlets = calloc(link->count, sizeof *link->outlets);
-    if (link->rings == NULL || link->heads == NULL || link->outlets == NULL) {
-        return cairn_fail(error, CAIRN_E_NOMEM, "links to %u processes", link->count);
-    }
-    for (uint32_t i = 0; i < link->count; i++) {
-        link->heads[i] = MPI_REQUEST_NULL;
-        link->outlets[i] = (outlet){.comm = MPI_COMM_NULL, .rank = MPI_PROC_NULL};
-    }
-    return CAIRN_OK;
 }
 
 static cairn_status open_launch(cairn_link *link, const cairn_link_options *options, const cairn_launched *launched,
@@ -148,8 +99,8 @@ static cairn_status open_launch(cairn_link *link, const cairn_link_options *opti
     MPI_Comm_get_parent(&parent);
     MPI_Comm_rank(link->comm, &rank);
     MPI_Comm_size(link->comm, &size);
-    link->self = (uint32_t)rank;
-    link->count = (uint32_t)size;
+    link->self = link->own_rank = (uint32_t)rank;
+    link->count = link->launched = (uint32_t)size;
     if (parent == MPI_COMM_NULL) { /* else the job has spawned a job, whose environment is its own */
         status = cairn_launched_check(launched, link->count, error);
     }
@@ -162,19 +113,8 @@ static cairn_status open_launch(cairn_link *link, const cairn_link_options *opti
     }
     if (status == CAIRN_OK) {
         link_open_near(link);
-    }
-    for (uint32_t i = 0; status == CAIRN_OK && i < (uint32_t)size; i++) {
-        link->outlets[i].comm = link->comm;
-        link->outlets[i].rank = (int)i;
-        if (link->rings[i].lane.lane != NULL) {
-            link->outlets[i].open = true;
-            link->near_top = i + 1;
-        } else if (i != link->self) {
-            status = open_ring(link, i);
-            if (status != CAIRN_OK) {
-                return cairn_fail(error, status, "link to process %u", i);
-            }
-        }
+        link->probes = link_lane_count(link) + 1 < link->launched;
+        find_far_processes(link);
     }
     return status;
 }
@@ -209,6 +149,7 @@ cairn_status cairn_link_open(cairn_link **out, int *argc, char ***argv, const ca
     }
     cairn_link_yield(link, false);
     if (status == CAIRN_OK) {
+        cairn_link_use_locks(link, false);
         *out = link;
     } else if (status == CAIRN_E_STATE && launched.rank > 0) {
         cairn_sleep(1); /* all have the same to say: the first one does */
@@ -216,122 +157,61 @@ cairn_status cairn_link_open(cairn_link **out, int *argc, char ***argv, const ca
     return status;
 }
 
-bool cairn_link_reaches(const cairn_link *link, uint32_t peer)
-{
-    return link->outlets[peer].open;
-}
-
-static void close_ring(cairn_link *link, ring *r)
-{
-    if (r->requests == NULL) {
-        return;
-    }
-    for (uint32_t i = 0; i < link->depth; i++) {
-        uint32_t behind = (r->head + link->depth - 1 - i) % link->depth;
-
-        /* The `unposted` slots just before head are not active. */
-        if (i >= r->unposted) {
-            MPI_Cancel(&r->requests[behind]);
-            MPI_Wait(&r->requests[behind], MPI_STATUS_IGNORE);
-        }
-        MPI_Request_free(&r->requests[behind]);
-    }
-    free(r->requests);
-    free(r->slots);
-}
-
 void cairn_link_close(cairn_link *link)
 {
-    bool owns_mpi;
-
     if (link == NULL) {
         return;
     }
-    for (int i = 0; link->crowded && i < CLOSE_ROUNDS; i++) {
-        link_fill_lanes(link);
-        cairn_sleep(CLOSE_PAUSE_SECONDS);
-    }
-    for (uint32_t i = 0; i < link->count; i++) {
-        link_post_last(link, &link->outlets[i], false);
-    }
-    link_send_last(link);
-    while (link->free_sends != NULL) {
-        send_buffer *next = link->free_sends->next;
+    const bool owns_mpi = link->owns_mpi;
 
-        free(link->free_sends);
-        link->free_sends = next;
-    }
-    for (uint32_t i = 0; i < link->count; i++) {
-        close_ring(link, &link->rings[i]);
-    }
+    link_close_sends(link);
+    link_close_receipts(link);
     (void)MPI_Cancel(&link->pulse);
     (void)MPI_Wait(&link->pulse, MPI_STATUS_IGNORE);
     link_close_near(link);
     cairn_link_yield(link, true);
+    cairn_link_use_locks(link, true);
     if (link->lost == 0) {
         MPI_Comm_free(&link->comm);
     }
-    owns_mpi = link->owns_mpi;
-    free(link->rings);
-    free(link->heads);
-    free(link->outlets);
+    link_free_peers(link);
     free(link);
     if (owns_mpi) {
         MPI_Finalize();
     }
 }
 
-void cairn_link_lose(cairn_link *link, uint32_t peer)
+void cairn_link_lose(cairn_link *link, uint32_t number)
 {
-    ring *r = &link->rings[peer];
-    send_buffer **at = &link->busy_sends;
+    link_peer *peer = link_peer_of(link, number);
 
-    if (peer == link->self || !link->outlets[peer].open) {
+    if (!peer->is_open) {
         return;
     }
-    link_post_last(link, &link->outlets[peer], true);
-    link_forget_offers(link, link->outlets[peer].lane.lane);
-    while (*at != NULL) {
-        if ((*at)->to == peer) {
-            *at = (*at)->next;
-        } else {
-            at = &(*at)->next;
-        }
-    }
-    memset(r, 0, sizeof *r);
-    link->outlets[peer] = (outlet){.comm = MPI_COMM_NULL, .rank = MPI_PROC_NULL};
-    link->heads[peer] = MPI_REQUEST_NULL;
+    link_forget_sends(link, peer);
+    link_forget_offers(link, peer);
+    link_forget_receipts(link, peer);
+    link_stop_polling(link, peer);
+    cairn_link_mute(link, number);
+    peer->is_open = false;
     link->lost++;
+    find_far_processes(link);
 }
 
 void cairn_link_carry(cairn_link *link, uint32_t process, uint32_t spare)
 {
+    link_peer *lost = link_peer_of(link, process);
+    link_peer *carrier = link_peer_of(link, spare);
+
     cairn_link_lose(link, process);
-    link->rings[process] = link->rings[spare];
-    link->heads[process] = link->heads[spare];
-    link->outlets[process] = link->outlets[spare];
-    memset(&link->rings[spare], 0, sizeof(ring));
-    link->heads[spare] = MPI_REQUEST_NULL;
-    link->outlets[spare] = (outlet){.comm = MPI_COMM_NULL, .rank = MPI_PROC_NULL};
-    for (send_buffer *b = link->busy_sends; b != NULL; b = b->next) {
-        b->to = b->to == spare ? process : b->to;
-    }
-    for (send_buffer *b = link->outlets[process].first; b != NULL; b = b->next) {
-        b->to = process;
-    }
+    lost->number = spare;
+    carrier->number = process;
+    link->by_number[spare] = lost;
+    link->by_number[process] = carrier;
     if (link->self == spare) {
         link->self = process;
     }
-}
-
-void cairn_link_mute(cairn_link *link, uint32_t peer)
-{
-    link->outlets[peer].mute = true;
-}
-
-bool cairn_link_takes(const cairn_link *link, uint32_t peer)
-{
-    return link->outlets[peer].open && !link->outlets[peer].mute;
+    find_far_processes(link);
 }
 
 void cairn_link_part(cairn_link *link)
@@ -352,20 +232,4 @@ uint32_t cairn_link_count(const cairn_link *link)
 uint32_t cairn_link_processes(const cairn_link *link)
 {
     return link->processes;
-}
-
-size_t cairn_link_frame_max(const cairn_link *link)
-{
-    return link->slot_bytes - sizeof(cairn_envelope) - link->vector_bytes;
-}
-
-void cairn_link_abort(cairn_link *link, int code)
-{
-    /* Other threads still use MPI, so it may crash on its way out. Its own handler would then print the
-     * stack, and may wait for ever for a lock of malloc's that the crash has left. */
-    (void)signal(SIGSEGV, SIG_DFL);
-    (void)signal(SIGBUS, SIG_DFL);
-    (void)signal(SIGABRT, SIG_DFL);
-    MPI_Abort(link == NULL ? MPI_COMM_WORLD : link->comm, code);
-    _Exit(code);
 }

@@ -1,11 +1,15 @@
 /* Links: MPI point-to-point, cut down to what channels need. Only the files link*.c of libcairn call
  * MPI. In libcairnmpi their calls go to PMPI_* (package/Libraries.cmake).
  *
- * A frame is an envelope with a payload short enough for one eager MPI message: it arrives whole or not at all, even
- * when its sender dies. Frames of one sender arrive in order, but for those of the consensus, which may overtake others.
- * Each peer has a ring of receives that are posted ahead; a consumed slot is posted again when there is
- * nothing better to do, off the path between a receive and the answer to it. Longer payloads travel as separate
- * messages straight between the two buffers, announced by a frame.
+ * A frame is an envelope with a short payload. It arrives whole or not at all, even when its sender
+ * dies. Frames of one sender arrive in order, but those of the consensus may overtake others. Longer
+ * payloads travel straight between the two buffers, announced by a frame.
+ *
+ * The link to a peer is made at its first use. Time and resident memory depend on the peers that a
+ * rank talks to, and not on how many there are.
+ *
+ * An error of MPI is a failure of the peer, and no call returns it: the peer is muted, its transfers
+ * never end, and cairn_link_failed names it. So what it gets, and what comes from it, has no gaps.
  *
  * Nothing here blocks: what may not be done at once returns an operation to be tested. Not thread-safe: the caller
  * serialises. */
@@ -43,7 +47,7 @@ extern int cairn_link_threads;
 /* Set while this rank is in a blocking MPI call that a failed peer may never let return. For any thread to read. */
 extern atomic_bool cairn_link_blocks;
 
-/* Begin MPI if nobody has, and make the rings. Peers are numbered: processes, spares, those that come later. A rank that
+/* Begin MPI if nobody has. Peers are numbered: processes, spares, those that come later. A rank that
  * was spawned finds out itself: cairn_link_facts then gives what its parent told, and all others have connected. */
 cairn_status cairn_link_open(cairn_link **out, int *argc, char ***argv, const cairn_link_options *options,
                              cairn_error *error);
@@ -69,8 +73,9 @@ typedef struct cairn_link_birth {
     const void *facts;
     size_t facts_bytes;
 } cairn_link_birth;
+/* *host: the child's cairn_place_host. */
 cairn_status cairn_link_spawn(cairn_link *link, const cairn_link_birth *child, char (*ports)[CAIRN_PORT_BYTES],
-                              cairn_error *error);
+                              uint64_t *host, cairn_error *error);
 #define CAIRN_LINK_NO_MORE UINT32_MAX
 /* next: of `others`. */
 void cairn_link_invite(cairn_link *link, uint32_t slot, uint32_t next);
@@ -86,6 +91,9 @@ void cairn_link_close(cairn_link *link);
 void cairn_link_lose(cairn_link *link, uint32_t peer);
 /* Are MPI's own waits to give the core away? Not at first, if cairn_link_open has begun MPI; else this does nothing. */
 void cairn_link_yield(const cairn_link *link, bool yields);
+/* Whether MPI protects its objects against other threads. Not at first, if cairn_link_open has begun it with
+ * MPI_THREAD_SERIALIZED; else this does nothing. No other thread may be in MPI meanwhile. */
+void cairn_link_use_locks(const cairn_link *link, bool uses);
 /* From now on the rank that was peer `spare` is peer `process`, whose rank is lost. In `spare` itself, too: its own
  * number changes. There is no peer `spare` any more. */
 void cairn_link_carry(cairn_link *link, uint32_t process, uint32_t spare);
@@ -94,11 +102,24 @@ void cairn_link_part(cairn_link *link);
 /* The rank behind this number has ended, for certain: nothing more is said to it. Open MPI's TCP transport takes writing to
  * a closed connection badly: it reports an "invalid connection state" at every turn from then on. */
 void cairn_link_mute(cairn_link *link, uint32_t peer);
+/* The peer is about to be lost, and a last frame is only in case it is alive. This mutes it where a send to a dead rank
+ * may never return. */
+void cairn_link_suspect(cairn_link *link, uint32_t peer);
 bool cairn_link_takes(const cairn_link *link, uint32_t peer); /* there is one, and its end is not known */
+/* A process for which MPI has reported an error at least `seconds` ago, and that has not been muted
+ * or lost by the caller since. UINT32_MAX: none. */
+uint32_t cairn_link_failed(cairn_link *link, double seconds);
 uint32_t cairn_link_self(const cairn_link *link);
 uint32_t cairn_link_count(const cairn_link *link); /* of peers */
 uint32_t cairn_link_processes(const cairn_link *link);
-/* The longest payload of a frame. */
+#define CAIRN_LINK_RECEIVES_MAX 64
+typedef struct cairn_link_use {
+    uint32_t links;
+    uint32_t receives; /* posted ahead, or ready to be: at most CAIRN_LINK_RECEIVES_MAX and one a spawned peer */
+    uint32_t lanes;    /* that a poll for anybody looks at */
+} cairn_link_use;
+cairn_link_use cairn_link_usage(const cairn_link *link);
+/* The longest payload of a frame to any peer. */
 size_t cairn_link_frame_max(const cairn_link *link);
 /* End the whole job; does not return. */
 void cairn_link_abort(cairn_link *link, int code) __attribute__((noreturn));
@@ -111,46 +132,48 @@ cairn_status cairn_link_send(cairn_link *link, uint32_t to, const cairn_envelope
 uint32_t cairn_link_backlog(const cairn_link *link, uint32_t to);
 /* What waits here before a new frame of the consensus: only others of it, since they go first. */
 uint32_t cairn_link_urgent_backlog(const cairn_link *link, uint32_t to);
-/* Begin to send / receive the long payload of a frame. The receives of one sender are begun in the order of their
- * frames. data is borrowed until cairn_transfer_done says true, which also frees the transfer. */
+/* Begin to send / receive a payload that some frame has told of. The receives of one sender are begun in the order of
+ * their sends. data is borrowed until cairn_transfer_done says true, which also frees the transfer. */
 cairn_status cairn_link_send_long(cairn_link *link, uint32_t to, const void *data, size_t bytes,
                                   cairn_transfer **transfer);
-/* The same for a payload that its own frame announces. *transfer is set to NULL if all is done at once, which can be so
- * between processes of one host: the receiver then copies out of the sender's memory. */
-cairn_status cairn_link_send_announced(cairn_link *link, uint32_t to, const cairn_envelope *envelope,
-                                       const uint64_t *vector, const void *data, cairn_transfer **transfer);
-cairn_status cairn_link_receive_announced(cairn_link *link, const cairn_frame *frame, void *data,
-                                          cairn_transfer **transfer);
 cairn_status cairn_link_receive_long(cairn_link *link, uint32_t from, void *data, size_t bytes,
                                      cairn_transfer **transfer);
+/* Sends a payload of any length. It is in the frame, and *transfer is NULL, if that is faster on
+ * this link. Otherwise the frame gets CAIRN_FLAG_LONG, and announces it. */
+cairn_status cairn_link_send_message(cairn_link *link, uint32_t to, const cairn_envelope *envelope,
+                                     const uint64_t *vector, const void *data, cairn_transfer **transfer);
+/* The payloads that one sender announces are received in the order of their frames, by one of the
+ * next three calls, while the frame is open. *transfer is set to NULL if all is done at once. */
+cairn_status cairn_link_receive_announced(cairn_link *link, const cairn_frame *frame, void *data,
+                                          cairn_transfer **transfer);
 /* The same for one that is copied out of the sender's memory (CAIRN_FLAG_PULL). false: the sender has ended, or it
  * failed; the frame is as it was. */
 bool cairn_link_pull_announced(const cairn_link *link, const cairn_frame *frame, void *data);
-/* Or it stays there for now, until cairn_transfer_pull copies it. NULL: no memory. */
-cairn_transfer *cairn_link_leave_announced(const cairn_frame *frame);
+/* Or it is left with the sender for now, until cairn_transfer_pull. NULL: no memory. */
+cairn_transfer *cairn_link_leave_announced(cairn_link *link, const cairn_frame *frame);
 bool cairn_transfer_is_left(const cairn_transfer *transfer);
 /* CAIRN_OK: it is done, and the transfer freed. CAIRN_E_PEER: the sender has ended, and the transfer will never be
- * done. CAIRN_E_MPI: it failed. CAIRN_E_AGAIN: the kernel refuses, and the sender is told to use MPI; call
+ * done. CAIRN_E_MPI: it failed. CAIRN_E_AGAIN: it comes through MPI, perhaps since the kernel refuses to copy it; call
  * cairn_transfer_receive. cairn_link_receive_announced leaves a payload that is refused. */
-cairn_status cairn_transfer_pull(const cairn_link *link, cairn_transfer *transfer, void *data);
-cairn_status cairn_transfer_receive(cairn_link *link, cairn_transfer *transfer, void *data);
+cairn_status cairn_transfer_pull(cairn_transfer *transfer, void *data);
+void cairn_transfer_receive(cairn_link *link, cairn_transfer *transfer, void *data);
 /* Stands for a transfer that has not begun: always the same one, never done and never freed. */
 cairn_transfer *cairn_transfer_pending(void);
-/* Would `to` copy so long a payload out of this process's memory? */
-bool cairn_link_lends(const cairn_link *link, uint32_t to, size_t bytes);
 bool cairn_transfer_done(cairn_link *link, cairn_transfer *transfer);
 
 /* The next frame of process `from`, or of anybody. One frame may be open at a time; consume it before the next poll. */
 bool cairn_link_poll(cairn_link *link, uint32_t from, cairn_frame *frame);
 bool cairn_link_poll_any(cairn_link *link, cairn_frame *frame);
 void cairn_link_consume(cairn_link *link, const cairn_frame *frame);
+/* Instead of that: the open frame stays the next one of its sender. false: it must be consumed. */
+bool cairn_link_put_back(cairn_link *link);
 
 /* Sleep for less than a second, or until a process of this host has sent something. */
 void cairn_link_rest(cairn_link *link, long nanoseconds);
 void cairn_link_rouse(cairn_link *link); /* ends that, or the next one if there is none. In any thread */
-/* Whatever comes ends it, and nothing else is to be looked after: none of the first `count` peers
- * is on another host, and nothing is on its way to them. */
-bool cairn_link_may_rest(const cairn_link *link, uint32_t count);
+/* Whatever comes ends it, and nothing else is to be looked after: no process is on another host,
+ * and nothing is on its way. */
+bool cairn_link_may_rest(const cairn_link *link);
 /* Frames or long payloads are under way that advance only while the link is polled. */
 bool cairn_link_has_transfers(const cairn_link *link);
 /* The file of this process's bell (bell.h), which stays the link's. -1: there is none, and errno says why. */
@@ -169,5 +192,9 @@ cairn_status cairn_link_broadcast(cairn_link *link, void *data, size_t bytes, do
 cairn_status cairn_link_gather(cairn_link *link, uint64_t value, uint64_t *values, double seconds, const char *what,
                                cairn_error *error);
 cairn_status cairn_link_max(cairn_link *link, uint64_t *value, double seconds, const char *what, cairn_error *error);
+cairn_status cairn_link_max_each(cairn_link *link, uint64_t *values, size_t count, double seconds, const char *what,
+                                 cairn_error *error);
+/* Modulo 2^64. */
+cairn_status cairn_link_sum(cairn_link *link, uint64_t *value, double seconds, const char *what, cairn_error *error);
 
 #endif

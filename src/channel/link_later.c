@@ -4,13 +4,12 @@
 #include "base/parse.h"
 #include "os/host.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #define ACCEPT_SECONDS 10
-
-atomic_bool cairn_link_blocks;
 
 /* What a parent tells its child first; then peer_of[peers], by the launch's ranks, and the facts. */
 typedef struct birth {
@@ -42,6 +41,9 @@ static cairn_status accept_others(cairn_link *link, const birth *b, const uint32
         }
         memcpy(ports[i], name, strlen(name) + 1);
     }
+    const uint64_t host = cairn_place_host();
+
+    MPI_Send(&host, sizeof host, MPI_BYTE, 0, TAG_PORT, parent);
     MPI_Send(ports, (int)(b->others * sizeof *ports), MPI_BYTE, 0, TAG_PORT, parent);
     for (;;) {
         MPI_Comm comm;
@@ -119,7 +121,7 @@ const void *cairn_link_facts(const cairn_link *link, size_t *bytes)
 }
 
 static cairn_status spawn(cairn_link *link, const cairn_link_birth *child, char (*ports)[CAIRN_PORT_BYTES],
-                          cairn_error *error)
+                          uint64_t *host, cairn_error *error)
 {
     birth b = {.slot = child->slot,
                .processes = link->processes,
@@ -146,18 +148,19 @@ static cairn_status spawn(cairn_link *link, const cairn_link_birth *child, char 
     MPI_Send(&b, sizeof b, MPI_BYTE, 0, TAG_BIRTH, comm);
     MPI_Send(child->peer_of, (int)(b.peers * sizeof *child->peer_of), MPI_BYTE, 0, TAG_PEERS, comm);
     MPI_Send(child->facts, (int)child->facts_bytes, MPI_BYTE, 0, TAG_FACTS, comm);
-    if (MPI_Recv(ports, (int)(b.others * sizeof *ports), MPI_BYTE, 0, TAG_PORT, comm, MPI_STATUS_IGNORE) !=
-        MPI_SUCCESS) {
+    if (MPI_Recv(host, sizeof *host, MPI_BYTE, 0, TAG_PORT, comm, MPI_STATUS_IGNORE) != MPI_SUCCESS ||
+        MPI_Recv(ports, (int)(b.others * sizeof *ports), MPI_BYTE, 0, TAG_PORT, comm, MPI_STATUS_IGNORE) !=
+            MPI_SUCCESS) {
         return cairn_fail(error, CAIRN_E_MPI, "a spawned rank did not answer");
     }
     return link_open_alone(link, child->slot, comm, error);
 }
 
 cairn_status cairn_link_spawn(cairn_link *link, const cairn_link_birth *child, char (*ports)[CAIRN_PORT_BYTES],
-                              cairn_error *error)
+                              uint64_t *host, cairn_error *error)
 {
     const bool blocked = atomic_exchange(&cairn_link_blocks, true);
-    const cairn_status status = spawn(link, child, ports, error);
+    const cairn_status status = spawn(link, child, ports, host, error);
 
     atomic_store(&cairn_link_blocks, blocked);
     return status;
@@ -165,7 +168,8 @@ cairn_status cairn_link_spawn(cairn_link *link, const cairn_link_birth *child, c
 
 void cairn_link_invite(cairn_link *link, uint32_t slot, uint32_t next)
 {
-    MPI_Send(&next, sizeof next, MPI_BYTE, 0, TAG_NEXT, link->outlets[slot].comm); /* a few bytes: MPI keeps them */
+    MPI_Send(&next, sizeof next, MPI_BYTE, 0, TAG_NEXT,
+             link_peer_of(link, slot)->comm); /* a few bytes: MPI keeps them */
 }
 
 cairn_status cairn_link_connect(cairn_link *link, uint32_t child, uint32_t rank, const char *port, cairn_error *error)
@@ -173,7 +177,7 @@ cairn_status cairn_link_connect(cairn_link *link, uint32_t child, uint32_t rank,
     char name[MPI_MAX_PORT_NAME] = "";
     MPI_Comm comm = MPI_COMM_NULL;
 
-    memcpy(name, port, strlen(port));
+    (void)snprintf(name, sizeof name, "%s", port);
     const bool blocked = atomic_exchange(&cairn_link_blocks, true);
     const int status = MPI_Comm_connect(name, MPI_INFO_NULL, 0, MPI_COMM_SELF, &comm);
 

@@ -2,7 +2,11 @@
 #include "base/array.h"
 #include "base/text.h"
 #include "cli/cli.h"
+#include "cli/common.h"
+#include "os/child.h"
 #include "os/shell.h"
+#include "rundir/config.h"
+#include "supervisor/launcher/program.h"
 
 #include <cairn/status.h>
 #include <cairn/version.h>
@@ -15,11 +19,21 @@ static const struct command {
     const cairn_usage *takes;
     int (*run)(int argc, char **argv);
 } commands[] = {
-    {&cairn_run_usage, cairn_cli_run},     {&cairn_list_usage, cairn_cli_list},
-    {&cairn_show_usage, cairn_cli_show},   {&cairn_verify_usage, cairn_cli_verify},
-    {&cairn_prune_usage, cairn_cli_prune}, {&cairn_stop_usage, cairn_cli_stop},
-    {&cairn_data_usage, cairn_cli_data},   {&cairn_kv_usage, cairn_cli_kv},
-    {&cairn_trace_usage, cairn_cli_trace}, {&cairn_scale_usage, cairn_cli_scale},
+    {&cairn_run_usage, cairn_cli_run},
+    {&cairn_resume_usage, cairn_cli_resume},
+    {&cairn_status_usage, cairn_cli_status},
+    {&cairn_snapshot_usage, cairn_cli_snapshot},
+    {&cairn_list_usage, cairn_cli_list},
+    {&cairn_show_usage, cairn_cli_show},
+    {&cairn_verify_usage, cairn_cli_verify},
+    {&cairn_keep_usage, cairn_cli_keep},
+    {&cairn_prune_usage, cairn_cli_prune},
+    {&cairn_stop_usage, cairn_cli_stop},
+    {&cairn_rehearse_usage, cairn_cli_rehearse},
+    {&cairn_data_usage, cairn_cli_data},
+    {&cairn_kv_usage, cairn_cli_kv},
+    {&cairn_trace_usage, cairn_cli_trace},
+    {&cairn_scale_usage, cairn_cli_scale},
     {&cairn_lab_usage, cairn_cli_lab},
 #ifdef CAIRN_HAVE_SERVE
     {&cairn_serve_usage, cairn_cli_serve},
@@ -30,6 +44,7 @@ static const struct command {
 
 static const cairn_usage_row before[] = {USAGE_HEADING("Commands")};
 static const cairn_usage_row behind[] = {
+    USAGE_COMMAND("scan", NULL, "query CSV and HDF5 files and data sets"),
     USAGE_COMMAND("help", NULL, "show the help of a command"),
     USAGE_COMMAND("version", NULL, "print the version"),
     USAGE_HEADING("Options"),
@@ -48,14 +63,14 @@ static const cairn_usage_status statuses[] = {
 
 static const cairn_usage_entry examples[] = {
     {"cairn run -n 4 --interval 60 -- ./solver input.dat",
-     "Run on 4 ranks with a checkpoint every minute; the same command resumes:"},
+     "Run on 4 ranks with a checkpoint every minute; `cairn resume` resumes:"},
     {NULL, NULL},
 };
 
 static int help(const char *form)
 {
     cairn_usage_row rows[CAIRN_COUNT_OF(before) + COMMAND_COUNT + CAIRN_COUNT_OF(behind)];
-    char pages[300] = "";
+    char pages[500] = "cairn-scan";
     size_t count = CAIRN_COUNT_OF(before);
 
     memcpy(rows, before, sizeof before);
@@ -63,7 +78,7 @@ static int help(const char *form)
         const cairn_usage *takes = commands[i].takes;
 
         rows[count++] = (cairn_usage_row)USAGE_COMMAND(takes->name, NULL, takes->summary);
-        (void)cairn_text_append(pages, sizeof pages, "%scairn-%s", i > 0 ? " " : "", takes->name);
+        (void)cairn_text_append(pages, sizeof pages, " cairn-%s", takes->name);
     }
     memcpy(rows + count, behind, sizeof behind);
     const cairn_usage all = {
@@ -88,12 +103,12 @@ static int help(const char *form)
 /* A program where a command is to stand is a job that somebody wants to run. */
 static void say_unknown(const char *name)
 {
-    const char *names[COMMAND_COUNT + 2] = {"help", "version"};
+    const char *names[COMMAND_COUNT + 3] = {"help", "version", "scan"};
 
     for (size_t i = 0; i < COMMAND_COUNT; i++) {
-        names[i + 2] = commands[i].takes->name;
+        names[i + 3] = commands[i].takes->name;
     }
-    const char *near = cairn_usage_nearest(name, names, COMMAND_COUNT + 2);
+    const char *near = cairn_usage_nearest(name, names, COMMAND_COUNT + 3);
     if (near != NULL) {
         fprintf(stderr, "cairn: %s: no such command; did you mean %s %s? (see %s --help)\n", name, cairn_program_name(),
                 near, cairn_program_name());
@@ -126,8 +141,30 @@ static int finish(const char *name, int code)
     return code;
 }
 
+/* The job is installed outside of PATH. */
+static int become_scan(char **argv)
+{
+    char path[CAIRN_PATH_BYTES];
+    cairn_error error;
+
+    if (!cairn_find_own_job("scan", path)) {
+        (void)cairn_fail(&error, CAIRN_E_NOT_FOUND, "this installation of Cairn does not have the job scan");
+        return cairn_cli_fail("scan", &error);
+    }
+    /* The variable names the user's run for the other commands. A query must not begin a run there. */
+    if (!cairn_config_is_set(CONFIG_RUN)) {
+        cairn_config_set(CONFIG_DIR, NULL);
+    }
+    argv[0] = path;
+    (void)cairn_exec(path, argv, &error);
+    return cairn_cli_fail("scan", &error);
+}
+
 static int run_command(const char *name, int argc, char **argv)
 {
+    if (strcmp(name, "scan") == 0) {
+        return become_scan(argv);
+    }
     int which = find(name);
 
     return which < 0 ? CAIRN_EXIT_USAGE : finish(name, commands[which].run(argc, argv));

@@ -40,7 +40,8 @@ static uint64_t number_of(const json_t *object, const char *name)
 
 typedef enum job_state { JOB_RUNNING, JOB_FINISHED, JOB_STOPPED } job_state;
 
-static int request_state(const char *command, const char *url, job_state *state)
+/* With `warns`, prints the warning of a job that has ended. */
+static int request_state(const char *command, const char *url, bool warns, job_state *state)
 {
     json_t *job;
     const int code = request(command, url, "GET", "", &job);
@@ -49,6 +50,9 @@ static int request_state(const char *command, const char *url, job_state *state)
     *state = strcmp(name, "running") == 0 || strcmp(name, "starting") == 0 ? JOB_RUNNING
              : strcmp(name, "finished") == 0                               ? JOB_FINISHED
                                                                            : JOB_STOPPED;
+    if (warns && *state != JOB_RUNNING && text_of(job, "warning", NULL) != NULL) {
+        fprintf(stderr, "cairn: %s: %s: WARNING: %s\n", command, url, text_of(job, "warning", ""));
+    }
     json_decref(job);
     return code;
 }
@@ -56,6 +60,8 @@ static int request_state(const char *command, const char *url, job_state *state)
 static void read_snapshot(const json_t *row, cairn_entry *entry, cairn_commit *commit)
 {
     *entry = (cairn_entry){.number = number_of(row, "number"), .bytes = number_of(row, "bytes")};
+    entry->is_kept = json_is_true(json_object_get(row, "kept"));
+    entry->linked_bytes = json_object_get(row, "linked_bytes") != NULL ? number_of(row, "linked_bytes") : 0;
     while (entry->use < CAIRN_USE_UNREADABLE && strcmp(cairn_use_names[entry->use], text_of(row, "usable", "")) != 0) {
         entry->use++;
     }
@@ -75,7 +81,7 @@ int cairn_cli_snapshots_remote(const char *url, cli_remote_snapshots *out)
 {
     json_t *body = NULL;
     job_state state;
-    int code = request_state("list", url, &state);
+    int code = request_state("list", url, false, &state);
 
     code = code == CAIRN_EXIT_OK ? request("list", url, "GET", "/snapshots", &body) : code;
     const json_t *rows = json_object_get(body, "snapshots");
@@ -98,7 +104,7 @@ int cairn_cli_stop_remote(const char *url, double timeout)
 {
     json_t *body;
     job_state state;
-    int code = request_state("stop", url, &state);
+    int code = request_state("stop", url, false, &state);
 
     if (code != CAIRN_EXIT_OK) {
         return code;
@@ -113,7 +119,7 @@ int cairn_cli_stop_remote(const char *url, double timeout)
 
     for (state = JOB_RUNNING; code == CAIRN_EXIT_OK && state == JOB_RUNNING && cairn_monotonic() < deadline;) {
         cairn_sleep(POLL_SECONDS);
-        code = request_state("stop", url, &state);
+        code = request_state("stop", url, true, &state);
     }
     if (code == CAIRN_EXIT_OK && state == JOB_RUNNING && timeout > 0) {
         fprintf(stderr, "cairn: stop: %s: still running after %g s; the request to stop remains\n", url, timeout);

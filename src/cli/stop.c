@@ -3,12 +3,12 @@
 #include "cli/common.h"
 #include "cli/options.h"
 #include "cli/remote.h"
+#include "client/run_status.h"
 #include "os/shell.h"
 #include "os/time.h"
 #include "rundir/paths.h"
+#include "rundir/requests/stop_request.h"
 #include "rundir/state.h"
-#include "rundir/stop_request.h"
-#include "supervisor/record.h"
 
 #include <errno.h>
 #include <float.h>
@@ -25,8 +25,8 @@ typedef struct stop_settings {
 } stop_settings;
 
 static const cairn_usage_row rows[] = {
-    USAGE_DOUBLE("timeout", 't', stop_settings, timeout, "SECONDS", 0, DBL_MAX,
-                 "wait this long for the run to end (default " USAGE_NUMBER(TIMEOUT_SECONDS) "); 0: do not wait"),
+    USAGE_TIME("timeout", 't', stop_settings, timeout, 0, DBL_MAX,
+               "wait this long for the run to end (default " USAGE_NUMBER(TIMEOUT_SECONDS) "); 0: do not wait"),
     USAGE_BOOL("withdraw", 'w', stop_settings, withdraw, "remove a request that no run has acted on yet"),
     USAGE_STRING("url", 0, stop_settings, url, "URL", USAGE_TEXT,
                  "instead of DIR: stop the job of the `cairn serve` at URL, with the bearer token in `CAIRN_TOKEN`"),
@@ -57,7 +57,7 @@ static const cairn_usage_entry examples[] = {
 const cairn_usage cairn_stop_usage = {
     .name = "stop",
     .summary = "stop a run after a last snapshot",
-    .synopsis = "cairn stop [OPTIONS] DIR",
+    .synopsis = "cairn stop [OPTIONS] [DIR]",
     .about =
         "Ask the `cairn run` that uses DIR to take a last snapshot and exit with status 85, and wait until it has. "
         "Cairn's batch scripts then do not requeue the job. The request is the file DIR/stop, so it works from any "
@@ -81,22 +81,28 @@ static bool is_requested(const char *dir)
 
 static int report_end(const char *dir, double seconds)
 {
-    cairn_run_record *record = NULL;
+    cairn_run_status status;
     cairn_error error;
 
-    if (cairn_run_record_read(dir, &record, &error) != CAIRN_OK) {
+    if (cairn_run_status_read(dir, RUN_STATUS_WAITS | RUN_STATUS_CHECKS_PARTS, &status, &error) != CAIRN_OK) {
         return cairn_cli_fail("stop", &error);
     }
-    const uint64_t snapshot = cairn_restart_point_of(dir, record->run).snapshot;
-    if (record->finished) {
+    if (status.warning[0] != '\0') {
+        fprintf(stderr, "cairn: stop: %s: WARNING: %s\n", dir, status.warning);
+    }
+    if (status.state == RUN_FAILED && status.reason != NULL) {
+        fprintf(stderr, "cairn: stop: %s: WARNING: the run has failed instead of stopping: %s\n", dir, status.reason);
+    }
+    if (status.state == RUN_FINISHED) {
         (void)cairn_stop_clear(dir);
         printf("%s: done after %.1f s, before it could be stopped\n", dir, seconds);
-    } else if (snapshot > 0) {
-        printf("%s: stopped after %.1f s; the newest committed snapshot is %" PRIu64 "\n", dir, seconds, snapshot);
+    } else if (status.shared_snapshot.number > 0) {
+        printf("%s: stopped after %.1f s; the newest committed snapshot is %" PRIu64 "\n", dir, seconds,
+               status.shared_snapshot.number);
     } else {
         printf("%s: stopped after %.1f s; no snapshot was committed\n", dir, seconds);
     }
-    cairn_run_record_free(record);
+    cairn_run_status_free(&status);
     return CAIRN_EXIT_OK;
 }
 
@@ -179,10 +185,14 @@ int cairn_cli_stop(int argc, char **argv)
     if (settings.url != NULL && argc == optind && !settings.withdraw) {
         return cairn_cli_stop_remote(settings.url, settings.timeout);
     }
-    if (settings.url != NULL || argc - optind != 1) {
+    if (settings.url != NULL || argc - optind > 1) {
         return cairn_cli_usage_error("stop", "give one DIR, or --url URL without --withdraw");
     }
-    const char *const dir = argv[optind];
+    char default_dir[CAIRN_PATH_BYTES];
+    if (argc == optind && !cairn_cli_default_dir("stop", default_dir)) {
+        return CAIRN_EXIT_USAGE;
+    }
+    const char *const dir = argc == optind ? default_dir : argv[optind];
     if (!cairn_rundir_has(dir, RUNDIR_RECORD) && !cairn_rundir_has(dir, RUNDIR_LOCK)) {
         fprintf(stderr, "cairn: stop: %s: not the directory of a run\n", dir);
         return CAIRN_EXIT_FAILURE;

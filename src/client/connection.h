@@ -4,17 +4,16 @@
  * silent (paused, or partitioned from the others), the request is sent again, unchanged, to the next
  * rank. A command that must not be applied twice therefore needs a session and a sequence number.
  *
- * A connection belongs to one thread. Most callers want client/client.h, which is built on it. */
+ * A connection belongs to one thread. Most callers want client/core/client.h, which is built on it. */
 #ifndef CAIRN_CLIENT_CONNECTION_H
 #define CAIRN_CLIENT_CONNECTION_H
 
-#include "coord/command.h"
-
-#include <poll.h>
+#include "client/core/client.h"
 
 #define CAIRN_CONNECTION_OTHERS_MAX 7
 
-typedef struct cairn_connection cairn_connection;
+/* A blocking client on a new connection, which does not connect yet. timeout: seconds, may be infinite. */
+cairn_status cairn_client_open(cairn_client *client, const char *target, double timeout, cairn_error *error);
 
 /* Does not connect yet. target: the job's DIR, or a URL (client/remote.h). reports_end: a job that has
  * ended is reported like one that never ran; otherwise the connection waits for its next launch. */

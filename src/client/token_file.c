@@ -1,7 +1,7 @@
 #include "client/token_file.h"
 
 #include "base/parse.h"
-#include "client/table.h"
+#include "client/core/table.h"
 #include "os/durable.h"
 
 #include <errno.h>

@@ -3,7 +3,7 @@
 #ifndef CAIRN_CLIENT_TOKEN_FILE_H
 #define CAIRN_CLIENT_TOKEN_FILE_H
 
-#include "client/client.h"
+#include "client/core/client.h"
 
 typedef struct cairn_saved_token {
     tb_token token;

@@ -3,7 +3,6 @@
  * reported once, and one that the check finds leaves the files untouched. */
 #include "companion/companion.h"
 
-#include "process/runtime/messages/maximum.h"
 #include "process/snapshot/captured.h"
 
 #include <signal.h>
@@ -54,7 +53,7 @@ static void fail_to_launch(companion *c, const cairn_error *cause, failure *own)
 static cairn_status agree(const companion *c, const failure *own, uint64_t *worst)
 {
     *worst = own->number;
-    return cairn_maximum(c->process, worst, 1);
+    return cairn_allreduce(c->process, worst, worst, 1, CAIRN_U64, CAIRN_MAX);
 }
 
 /* Each step sets *worst on all ranks, and returns the status of its communication. */

@@ -112,7 +112,7 @@ void ending_die(companion *c)
         ending = (cairn_ending){.status = CAIRN_EXIT_GAVE_UP};
         (void)snprintf(ending.text, sizeof ending.text,
                        "rank %u was killed (signal %d, %s); that is %d deaths without a new snapshot, so giving up%s. "
-                       "The same command resumes the run",
+                       "`cairn resume` resumes the run",
                        c->rank, signal, strsignal(signal), CRASH_KILLS_MAX,
                        signal == SIGKILL ? " (is there enough memory?)" : "");
         ending_declare(c, &ending);

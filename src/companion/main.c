@@ -2,7 +2,6 @@
 #include "companion/companion.h"
 
 #include "os/proc.h"
-#include "process/runtime/messages/maximum.h"
 #include "rundir/config.h"
 #include "rundir/paths.h"
 
@@ -47,7 +46,7 @@ static cairn_status maximum(void *context, uint64_t *values, size_t count, cairn
 {
     companion *const c = context;
 
-    c->collective = cairn_maximum(c->process, values, count);
+    c->collective = cairn_allreduce(c->process, values, values, count, CAIRN_U64, CAIRN_MAX);
     return c->collective == CAIRN_OK ? CAIRN_OK : cairn_fail(error, c->collective, "%s", cairn_error_text(c->process));
 }
 

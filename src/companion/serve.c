@@ -148,8 +148,7 @@ static void fail_on_output(companion *c, const cairn_error *cause)
         cairn_fenced(c->process);
     }
     (void)snprintf(ending.text, sizeof ending.text,
-                   "the output of rank %u cannot be stored: %s. The same command resumes the run", c->rank,
-                   cause->text);
+                   "the output of rank %u cannot be stored: %s. `cairn resume` resumes the run", c->rank, cause->text);
     ending_declare(c, &ending);
 }
 

@@ -12,7 +12,6 @@
 #include <cairn/snapshot.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <math.h>
 #include <poll.h>
 #include <stdio.h>
 #include <sys/eventfd.h>
@@ -30,11 +29,6 @@
 #define GATHER_SECONDS 0.001
 /* Less than the silence after which a rank is replaced. */
 #define FENCE_SECONDS 0.04
-/* The time between two notices of a rank grows with the number of ranks, to spare the file
- * system. */
-#define NOTICE_SECONDS          0.02
-#define NOTICE_SECONDS_PER_RANK 0.001
-#define NOTICE_SECONDS_MAX      2.0
 
 typedef struct saved_state {
     cairn_output_position output;
@@ -403,7 +397,7 @@ cairn_status cairn_streams_open(cairn_streams **out, cairn_process *process, cai
     }
     s->process = process;
     s->rank = cairn_id(process);
-    s->notice_interval = fmin(NOTICE_SECONDS + (NOTICE_SECONDS_PER_RANK * cairn_count(process)), NOTICE_SECONDS_MAX);
+    s->notice_interval = cairn_output_notice_interval(cairn_count(process));
     s->failed = s->wake = s->output_file = s->input_file = -1;
     s->output = s->input = (connection){-1, -1};
     (void)pthread_mutex_init(&s->mutex, NULL);

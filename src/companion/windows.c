@@ -6,7 +6,6 @@
 #include "mpi/remote/window_memory.h"
 #include "os/file.h"
 #include "os/host.h"
-#include "process/runtime/messages/maximum.h"
 
 #include <cairn/collective.h>
 #include <cairn/snapshot.h>
@@ -331,7 +330,7 @@ cairn_status cairn_windows_begin(cairn_windows *windows, const void *data, size_
     }
     detach(windows);
     cards[windows->rank] = own_card(windows);
-    const cairn_status status = cairn_maximum(windows->process, (uint64_t *)cards, words);
+    const cairn_status status = cairn_allreduce(windows->process, cards, cards, words, CAIRN_U64, CAIRN_MAX);
 
     if (status == CAIRN_OK && slice_bytes > *bytes) {
         (void)cairn_fail(refusal, CAIRN_E_CORRUPT, "its shared windows are incomplete");

@@ -222,6 +222,20 @@ cairn_accrual *cairn_accrual_init(void *memory, uint32_t peers, const cairn_accr
     return d;
 }
 
+cairn_accrual *cairn_accrual_grow(void *memory, uint32_t peers, const cairn_accrual *old)
+{
+    cairn_accrual *d = memory;
+
+    memcpy(d, old, sizeof *old + (old->peers * sizeof(peer)));
+    d->peers = peers;
+    d->gaps = (uint32_t *)(void *)&d->peer[peers];
+    memcpy(d->gaps, old->gaps, (size_t)old->peers * old->options.window * sizeof *d->gaps);
+    for (uint32_t i = old->peers; i < peers; i++) {
+        begin(d, i, d->looked);
+    }
+    return d;
+}
+
 /* How late looks come says how late others may be, which share these cores or have as few. */
 static void note_lateness(cairn_accrual *d, uint64_t now)
 {

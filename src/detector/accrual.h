@@ -64,6 +64,8 @@ cairn_accrual_options cairn_accrual_defaults(uint64_t heartbeat_us);
  * until the end. NULL: the options are not within their bounds. */
 size_t cairn_accrual_bytes(uint32_t peers, uint32_t window);
 cairn_accrual *cairn_accrual_init(void *memory, uint32_t peers, const cairn_accrual_options *options, uint64_t now_us);
+/* A copy of `old` for at least as many peers, in other memory. The added ones are waited for from its last look on. */
+cairn_accrual *cairn_accrual_grow(void *memory, uint32_t peers, const cairn_accrual *old);
 
 /* The observer is awake, and has taken in whatever was there for it. To be called each time before anybody's silence
  * is judged, and at least every look_us if time is to count in full. */

@@ -1,14 +1,12 @@
 /* Lines to others and from them in one epoll; questions are sockets of their own, looked at when asked again. */
 #include "detector/tether.h"
 
-#include "base/parse.h"
 #include "os/host.h"
 #include "os/thread.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
 #include <ifaddrs.h>
-#include <inttypes.h>
 #include <net/if.h>
 #include <netinet/in.h>
 #include <poll.h>
@@ -22,7 +20,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#define ADDRESSES_MAX 8
+#define ADDRESSES_MAX CAIRN_TETHER_ADDRESSES_MAX
 #define BACKLOG       128 /* connections that the kernel takes before the process does: questions, while it is stopped */
 #define TAKEN_FIRST   (UINT64_C(1) << 32)
 #define LISTENER      UINT64_MAX
@@ -81,9 +79,10 @@ struct cairn_tether {
     atomic_bool closing;
     _Atomic uint64_t *answers; /* [peers] the answering peer's token, with its state in STATE_BITS */
     uint64_t token;
-    char name[CAIRN_TETHER_NAME_BYTES];
+    cairn_tether_address address;
     int taken[CAIRN_TETHER_TAKEN_MAX]; /* others hold these; < 0: free */
     uint32_t peers;
+    uint32_t used; /* entries of `peer` that are initialised */
     peer peer[];
 };
 
@@ -124,18 +123,6 @@ static uint32_t find_addresses(const char *interface, struct in_addr found[ADDRE
     freeifaddrs(list);
     errno = ENODEV;
     return count;
-}
-
-static void write_name(cairn_tether *t, uint16_t port, const struct in_addr *addresses, uint32_t count)
-{
-    int used = snprintf(t->name, sizeof t->name, "%u %016" PRIx64 " ", (unsigned)port, t->token);
-
-    for (uint32_t i = 0; i < count; i++) {
-        char text[INET_ADDRSTRLEN];
-
-        (void)inet_ntop(AF_INET, &addresses[i], text, sizeof text);
-        used += snprintf(t->name + used, sizeof t->name - (size_t)used, "%s%s", i > 0 ? "," : "", text);
-    }
 }
 
 static bool attend(const cairn_tether *t, int fd, uint32_t events, uint64_t what)
@@ -191,7 +178,7 @@ static bool listen_here(cairn_tether *t, const cairn_tether_options *o)
     const uint32_t count = o->interface == NULL && o->loopback ? 1 : find_addresses(o->interface, addresses);
 
     if (count == 0 || (t->epoll = epoll_create1(EPOLL_CLOEXEC)) < 0 ||
-        cairn_random(&t->token, sizeof t->token, NULL) != CAIRN_OK) {
+        (t->token == 0 && cairn_random(&t->token, sizeof t->token, NULL) != CAIRN_OK)) {
         return false;
     }
     const uint16_t port = bind_free_port(t, o->interface != NULL || o->loopback ? addresses[0] : any, o);
@@ -199,7 +186,10 @@ static bool listen_here(cairn_tether *t, const cairn_tether_options *o)
     if (port == 0) {
         return false;
     }
-    write_name(t, port, addresses, count);
+    t->address = (cairn_tether_address){.token = t->token, .port = port, .count = count};
+    for (uint32_t i = 0; i < count; i++) {
+        t->address.hosts[i] = addresses[i].s_addr;
+    }
     return attend(t, t->listener, EPOLLIN, LISTENER);
 }
 
@@ -249,13 +239,11 @@ cairn_status cairn_tether_open(cairn_tether **out, uint32_t peers, const cairn_t
     }
     t->epoll = t->listener = t->datagrams = -1;
     t->peers = peers;
+    t->token = options->token;
     t->state = options->state;
     t->context = options->context;
     for (uint32_t i = 0; i < CAIRN_TETHER_TAKEN_MAX; i++) {
         t->taken[i] = -1;
-    }
-    for (uint32_t i = 0; i < peers; i++) {
-        t->peer[i].line = t->peer[i].question = -1;
     }
     if (!listen_here(t, options) || !start_thread(t)) {
         cairn_tether_close(t);
@@ -275,7 +263,7 @@ void cairn_tether_close(cairn_tether *t)
         (void)shutdown(t->datagrams, SHUT_RD); /* reports ENOTCONN, but ends the thread's recvfrom */
         (void)pthread_join(t->thread, NULL);
     }
-    for (uint32_t i = 0; i < t->peers; i++) {
+    for (uint32_t i = 0; i < t->used; i++) {
         cairn_tether_forget(t, i);
     }
     for (uint32_t i = 0; i < CAIRN_TETHER_TAKEN_MAX; i++) {
@@ -288,9 +276,9 @@ void cairn_tether_close(cairn_tether *t)
     free(t);
 }
 
-const char *cairn_tether_name(const cairn_tether *t)
+const cairn_tether_address *cairn_tether_own_address(const cairn_tether *t)
 {
-    return t->name;
+    return &t->address;
 }
 
 /* A connection that cannot be accepted keeps the listener readable. It stays in the backlog, and the
@@ -335,52 +323,30 @@ static void untie(peer *p, line_state next)
     p->state = next;
 }
 
-static bool parse(peer *p, const char *name)
+cairn_status cairn_tether_meet(cairn_tether *t, uint32_t who, const cairn_tether_address *address)
 {
-    const char *at = name;
-    uint32_t port;
-
-    if (!cairn_take_u32(&at, &port) || port == 0 || port > 65535 || !cairn_take_spaces(&at) ||
-        !cairn_take_hex(&at, &p->token) || !cairn_take_spaces(&at)) {
-        return false;
-    }
-    p->port = (uint16_t)port;
-    while (p->address_count < ADDRESSES_MAX) {
-        char text[INET_ADDRSTRLEN];
-        size_t length = strcspn(at, ",");
-
-        if (length >= sizeof text) {
-            return false;
-        }
-        memcpy(text, at, length);
-        text[length] = '\0';
-        if (inet_pton(AF_INET, text, &p->addresses[p->address_count]) != 1) {
-            return false;
-        }
-        p->address_count++;
-        if (at[length] == '\0') {
-            return true;
-        }
-        at += length + 1;
-    }
-    return false;
-}
-
-cairn_status cairn_tether_meet(cairn_tether *t, uint32_t who, const char *name)
-{
-    peer fresh = {.line = -1, .question = -1};
-
-    if (who >= t->peers || !parse(&fresh, name)) {
+    if (who >= t->peers || address->port == 0 || address->port > UINT16_MAX || address->count == 0 ||
+        address->count > ADDRESSES_MAX) {
         return CAIRN_E_INVALID;
     }
+    for (; t->used <= who; t->used++) {
+        t->peer[t->used].line = t->peer[t->used].question = -1;
+    }
     cairn_tether_forget(t, who);
-    t->peer[who] = fresh;
+    peer *p = &t->peer[who];
+
+    p->token = address->token;
+    p->port = (uint16_t)address->port;
+    for (; p->address_count < address->count; p->address_count++) {
+        p->addresses[p->address_count].s_addr = address->hosts[p->address_count];
+    }
+    atomic_store(&t->answers[who], 0);
     return CAIRN_OK;
 }
 
 void cairn_tether_forget(cairn_tether *t, uint32_t who)
 {
-    if (who < t->peers) {
+    if (who < t->used) {
         peer *p = &t->peer[who];
 
         untie(p, LINE_NONE);
@@ -389,20 +355,9 @@ void cairn_tether_forget(cairn_tether *t, uint32_t who)
     }
 }
 
-void cairn_tether_move(cairn_tether *t, uint32_t who, uint32_t from)
-{
-    cairn_tether_forget(t, who);
-    if (who < t->peers && cairn_tether_met(t, from)) {
-        untie(&t->peer[from], LINE_NONE);
-        cairn_tether_relent(t, from);
-        t->peer[who] = t->peer[from];
-        cairn_tether_forget(t, from);
-    }
-}
-
 bool cairn_tether_met(const cairn_tether *t, uint32_t who)
 {
-    return who < t->peers && t->peer[who].address_count > 0;
+    return who < t->used && t->peer[who].address_count > 0;
 }
 
 void cairn_tether_hold(cairn_tether *t, uint32_t who)
@@ -414,7 +369,7 @@ void cairn_tether_hold(cairn_tether *t, uint32_t who)
 
 bool cairn_tether_holds(const cairn_tether *t, uint32_t who)
 {
-    return who < t->peers && t->peer[who].state == LINE_TIED;
+    return who < t->used && t->peer[who].state == LINE_TIED;
 }
 
 /* A socket that is on its way to an address of the peer; -1: it is not, and errno says why. */
@@ -512,7 +467,7 @@ uint32_t cairn_tether_poll(cairn_tether *t, uint64_t now_us)
             return (uint32_t)what;
         }
     }
-    for (uint32_t i = 0; i < t->peers; i++) {
+    for (uint32_t i = 0; i < t->used; i++) {
         tie(t, i, now_us);
     }
     return CAIRN_TETHER_NONE;
@@ -594,16 +549,11 @@ cairn_tether_word cairn_tether_ask(cairn_tether *t, uint32_t who, uint64_t now_u
 
 void cairn_tether_relent(cairn_tether *t, uint32_t who)
 {
-    if (who < t->peers) {
+    if (who < t->used) {
         end_question(&t->peer[who]);
         t->peer[who].in_vain = 0;
         t->peer[who].exists = false;
     }
-}
-
-bool cairn_tether_answered(const cairn_tether *t, uint32_t who)
-{
-    return who < t->peers && t->peer[who].answered;
 }
 
 /* ---------------------------------------------------------------- probing */

@@ -21,9 +21,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define CAIRN_TETHER_NONE       UINT32_MAX
-#define CAIRN_TETHER_NAME_BYTES 192 /* with the 0 behind it */
-#define CAIRN_TETHER_TAKEN_MAX  64u /* more tethers of this process than that are not given out */
+#define CAIRN_TETHER_NONE          UINT32_MAX
+#define CAIRN_TETHER_ADDRESSES_MAX 8
+#define CAIRN_TETHER_TAKEN_MAX     64u /* more tethers of this process than that are not given out */
 
 typedef struct cairn_tether cairn_tether;
 
@@ -33,7 +33,15 @@ typedef enum cairn_tether_word {
     CAIRN_TETHER_UNREACHABLE /* it did answer once, and does not any more         */
 } cairn_tether_word;
 
+/* What others need in order to reach a process. */
+typedef struct cairn_tether_address {
+    uint64_t token;
+    uint32_t port, count;
+    uint32_t hosts[CAIRN_TETHER_ADDRESSES_MAX]; /* IPv4, in network byte order */
+} cairn_tether_address;
+
 typedef struct cairn_tether_options {
+    uint64_t token;                 /* which strangers cannot guess; 0: a random one */
     const char *interface;          /* to listen on; NULL: see `loopback` */
     bool loopback;                  /* listen on 127.0.0.1; false: on all interfaces */
     uint16_t first_port, last_port; /* 0: the kernel chooses */
@@ -48,15 +56,12 @@ typedef struct cairn_tether_options {
 cairn_status cairn_tether_open(cairn_tether **out, uint32_t peers, const cairn_tether_options *options);
 void cairn_tether_close(cairn_tether *t); /* NULL-safe */
 
-/* "PORT TOKEN ADDRESS[,ADDRESS...]": what others need. Lives as long as t. */
-const char *cairn_tether_name(const cairn_tether *t);
+const cairn_tether_address *cairn_tether_own_address(const cairn_tether *t); /* lives as long as t */
 
-/* From now on `peer` is the process with this name; a tether of another one is let go.
- * CAIRN_E_INVALID: peer is out of range, or this is no name. */
-cairn_status cairn_tether_meet(cairn_tether *t, uint32_t peer, const char *name);
+/* From now on `peer` is the process with this address; a tether of another one is let go. Memory and time depend on
+ * the highest peer that was met. CAIRN_E_INVALID: peer, the port or the count is out of range. */
+cairn_status cairn_tether_meet(cairn_tether *t, uint32_t peer, const cairn_tether_address *address);
 void cairn_tether_forget(cairn_tether *t, uint32_t peer);
-/* The process that was `from` is `peer` from now on. Its tether is not held any more. */
-void cairn_tether_move(cairn_tether *t, uint32_t peer, uint32_t from);
 bool cairn_tether_met(const cairn_tether *t, uint32_t peer);
 
 /* Hold a tether of this peer, which was met. It is tied in the course of the polls that follow; if it cannot be, or
@@ -74,8 +79,6 @@ int cairn_tether_fd(const cairn_tether *t);
  * other, a pause between two calls proves nothing, and cairn_tether_relent ends them. */
 cairn_tether_word cairn_tether_ask(cairn_tether *t, uint32_t peer, uint64_t now_us);
 void cairn_tether_relent(cairn_tether *t, uint32_t peer);
-/* It has answered a question or tied a tether once. */
-bool cairn_tether_answered(const cairn_tether *t, uint32_t peer);
 
 /* Probe a peer that was met, at most every 50 ms. Returns the state in the newest answer that has
  * arrived since the last call, or 0. */

@@ -18,6 +18,8 @@ typedef struct watched {
 struct cairn_pidwatch {
     int epoll;
     uint32_t peers;
+    uint32_t used; /* no peer from here on was ever watched: their memory stays untouched */
+    bool polls;    /* some peer had no pidfd */
     uint32_t turn; /* the peer that was polled last */
     watched peer[];
 };
@@ -45,7 +47,7 @@ void cairn_pidwatch_close(cairn_pidwatch *w)
     if (w == NULL) {
         return;
     }
-    for (uint32_t i = 0; i < w->peers; i++) {
+    for (uint32_t i = 0; i < w->used; i++) {
         cairn_pidwatch_drop(w, i);
     }
     (void)close(w->epoll);
@@ -101,6 +103,8 @@ cairn_status cairn_pidwatch_add(cairn_pidwatch *w, uint32_t peer, int64_t pid, u
     }
     if (status == CAIRN_OK) {
         w->peer[peer] = (watched){.pid = pid, .begun = begun, .fd = fd};
+        w->used = peer < w->used ? w->used : peer + 1;
+        w->polls = w->polls || fd < 0;
     } else if (fd >= 0) {
         (void)close(fd);
     }
@@ -122,21 +126,6 @@ void cairn_pidwatch_drop(cairn_pidwatch *w, uint32_t peer)
     w->peer[peer].pid = 0;
 }
 
-bool cairn_pidwatch_move(cairn_pidwatch *w, uint32_t peer, uint32_t from)
-{
-    struct epoll_event event = {.events = EPOLLIN, .data = {.u32 = peer}};
-
-    cairn_pidwatch_drop(w, peer);
-    if (!cairn_pidwatch_has(w, from) ||
-        (w->peer[from].fd >= 0 && epoll_ctl(w->epoll, EPOLL_CTL_MOD, w->peer[from].fd, &event) != 0)) {
-        cairn_pidwatch_drop(w, from);
-        return false;
-    }
-    w->peer[peer] = w->peer[from];
-    w->peer[from].pid = 0;
-    return true;
-}
-
 bool cairn_pidwatch_has(const cairn_pidwatch *w, uint32_t peer)
 {
     return peer < w->peers && w->peer[peer].pid != 0;
@@ -156,8 +145,8 @@ static bool has_ended(const watched *one)
 /* Polls the next peer that has no pidfd. */
 static uint32_t poll_next(cairn_pidwatch *w)
 {
-    for (uint32_t i = 0; i < w->peers; i++) {
-        w->turn = (w->turn + 1) % w->peers;
+    for (uint32_t i = 0; w->polls && i < w->used; i++) {
+        w->turn = (w->turn + 1) % w->used;
         if (cairn_pidwatch_has(w, w->turn) && w->peer[w->turn].fd < 0) {
             return has_ended(&w->peer[w->turn]) ? w->turn : CAIRN_PIDWATCH_NONE;
         }

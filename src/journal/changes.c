@@ -89,6 +89,7 @@ bool jn_rolls_back(const cairn_journal *journal, const jn_place *place)
     }
     /* NFS gives such a name to a removed file that is still open. */
     if (path[1] == '\0' || cairn_path_is_within(path, journal->directory) ||
+        (journal->options.is_exempt != NULL && journal->options.is_exempt(journal->options.context, path)) ||
         (cairn_starts_with(jn_base(path), ".nfs") && strlen(jn_base(path)) == 28 && place->state.links == 1)) {
         return false;
     }

@@ -95,11 +95,15 @@ cairn_status cairn_journal_watch(cairn_journal *journal, cairn_error *error)
     if (journal->writer == NULL || journal->is_watching) {
         return cairn_fail(error, CAIRN_E_STATE, "the journal watches only once after each undo");
     }
-    cairn_status status = jn_channel_open(&journal->channel, journal->tools, error);
-    if (status != CAIRN_OK) {
-        return status;
+    if (!journal->keeps_channel) {
+        const cairn_status status = jn_channel_open(&journal->channel, journal->tools, error);
+
+        if (status != CAIRN_OK) {
+            return status;
+        }
+        journal->blindness.status = CAIRN_OK;
     }
-    journal->blindness.status = CAIRN_OK;
+    journal->keeps_channel = journal->options.watches_itself;
     atomic_store(&journal->is_halted, false);
     journal->is_closing = false;
     journal->wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
@@ -137,9 +141,11 @@ void cairn_journal_unwatch(cairn_journal *journal)
         (void)pthread_join(journal->thread, NULL);
         (void)pthread_mutex_lock(&journal->lock);
         journal->is_watching = false;
-        journal->held_count = 0;
         cairn_close(&journal->wake);
-        jn_channel_close(&journal->channel);
+        if (!journal->keeps_channel) {
+            journal->held_count = 0;
+            jn_channel_close(&journal->channel);
+        }
     }
     if (!retire_segment(journal)) {
         sync(); /* there is no memory for the list of files */
@@ -169,6 +175,34 @@ void cairn_journal_close(cairn_journal *journal)
     free(journal->running);
     free(journal->data);
     free(journal);
+}
+
+bool cairn_journal_has_changes(cairn_journal *journal)
+{
+    (void)pthread_mutex_lock(&journal->lock);
+    const bool has_changes = journal->threads.count > 0;
+    (void)pthread_mutex_unlock(&journal->lock);
+    return has_changes;
+}
+
+/* The place is to be freed in any case. */
+static bool find_recorded_file(cairn_journal *journal, const char *link, jn_place *place)
+{
+    return jn_look_through(link, false, &place->state) == 0 && S_ISREG(place->state.mode) &&
+           jn_find_open_file(journal, link, place) == 0 && place->path != NULL && jn_rolls_back(journal, place);
+}
+
+bool cairn_journal_rolls_back(cairn_journal *journal, int fd, char path[static CAIRN_PATH_BYTES])
+{
+    char link[JN_LINK_BYTES];
+    jn_place place = {0};
+
+    (void)pthread_mutex_lock(&journal->lock);
+    const bool rolls_back = find_recorded_file(journal, jn_link_of(link, getpid(), fd), &place);
+    (void)pthread_mutex_unlock(&journal->lock);
+    (void)snprintf(path, CAIRN_PATH_BYTES, "%s", rolls_back ? place.path : "");
+    jn_place_free(&place);
+    return rolls_back;
 }
 
 typedef struct inspection {
@@ -218,9 +252,8 @@ static void inspect(void *context, pid_t process)
 
         /* The mode of the link is that of the descriptor. */
         if (fstatat(entry.fd, entry.name, &about, AT_SYMLINK_NOFOLLOW) == 0 && (about.st_mode & S_IWUSR) != 0 &&
-            jn_look_through(cairn_path_join(link, directory, entry.name), false, &place.state) == 0 &&
-            S_ISREG(place.state.mode) && jn_find_open_file(journal, link, &place) == 0 && place.path != NULL &&
-            jn_rolls_back(journal, &place) && !jn_add_named(&journal->open_files, place.path, &place.state, false)) {
+            find_recorded_file(journal, cairn_path_join(link, directory, entry.name), &place) &&
+            !jn_add_named(&journal->open_files, place.path, &place.state, false)) {
             found->status = cairn_fail(found->error, CAIRN_E_NOMEM, "no memory for the journal");
         }
         jn_place_free(&place);

@@ -7,6 +7,8 @@
 #ifndef CAIRN_JOURNAL_JOURNAL_H
 #define CAIRN_JOURNAL_JOURNAL_H
 
+#include "base/limits.h"
+
 #include <cairn/status.h>
 #include <stdatomic.h>
 #include <stdbool.h>
@@ -33,7 +35,12 @@ typedef struct cairn_journal_options {
     cairn_status (*maximum)(void *context, uint64_t *values, size_t count, cairn_error *error);
     /* Shows the user a warning, which is one line. Any thread may call it. */
     void (*warn)(void *context, const char *text);
+    /* Names further paths that do not roll back. It may be NULL, and any thread may call it. */
+    bool (*is_exempt)(void *context, const char *path);
     void *context;
+    /* A thread of this very process calls cairn_journal_attach, once. Its calls wait from each undo
+     * to the next cairn_journal_watch. No recorded thread may call the other functions. */
+    bool watches_itself;
 } cairn_journal_options;
 
 cairn_status cairn_journal_open(cairn_journal **out, const cairn_journal_options *options, cairn_error *error);
@@ -62,6 +69,13 @@ int cairn_journal_attach(void *journal);
 cairn_status cairn_journal_check(const cairn_journal *journal, cairn_error *error);
 /* The recorded processes are gone. Does nothing if the journal does not watch. */
 void cairn_journal_unwatch(cairn_journal *journal);
+
+/* Whether a call has been recorded since the last cut or undo. */
+bool cairn_journal_has_changes(cairn_journal *journal);
+/* Whether the file of a descriptor of this process would roll back, and then its path. */
+bool cairn_journal_rolls_back(cairn_journal *journal, int fd, char path[static CAIRN_PATH_BYTES]);
+/* Returns the position, or the older one that the files have been rolled back to since its cut. */
+cairn_journal_position cairn_journal_reachable(const cairn_journal *journal, cairn_journal_position position);
 
 /* The program is stopped for a snapshot. From now until cairn_journal_release, its calls that
  * change a file wait. CAIRN_E_STATE: its changes cannot be undone, and the error says why. */

@@ -220,6 +220,20 @@ void jn_remove_sources(const char *directory, bool logs, uint64_t generation, jn
     remove_from(directory, logs, generation, attempts);
 }
 
+cairn_journal_position cairn_journal_reachable(const cairn_journal *journal, cairn_journal_position position)
+{
+    jn_listing listing = {0};
+
+    (void)jn_list(journal->directory, &listing, NULL); /* the undo reports a failure */
+    for (size_t i = 0; i < listing.count; i++) {
+        if (jn_is(listing.names[i], "undo") && listing.names[i].generation > position.generation) {
+            position.attempt = jn_min(position.attempt, listing.names[i].attempt);
+        }
+    }
+    free(listing.names);
+    return position;
+}
+
 static bool write_pruned(const char *directory, uint64_t oldest)
 {
     char path[CAIRN_PATH_BYTES];

@@ -64,6 +64,7 @@ struct cairn_journal {
     atomic_bool is_halted;
 
     bool is_watching, is_closing, is_holding;
+    bool keeps_channel; /* between two watches of its own process */
     pthread_t thread;
     int wake; /* an eventfd */
     jn_channel channel;

@@ -26,9 +26,12 @@
 
 #define BACK_ANY UINT32_MAX /* any sender */
 
+#define BACK_STATE_BYTES_MIN 8 /* what back_events.save writes if there is no message */
+
 /* Each back defines these for itself. */
 typedef struct back_sending back_sending;   /* a send that still reads the caller's buffer */
 typedef struct back_deferred back_deferred; /* a message whose bytes flow control left with its sender */
+typedef struct back_landing back_landing;   /* a receive that still writes to the caller's buffer */
 typedef struct back_sink back_sink;         /* the front's state on its way into a snapshot */
 
 /* ---------------------------------------------------------------- the job */
@@ -49,7 +52,8 @@ typedef struct back_events {
     /* Whether only one thread has called MPI, as a rollback in place requires. */
     bool (*is_single_threaded)(void);
     /* The messages that have left their channels but not reached the program. `save` writes them
-     * with back_write; if it fails, there is no snapshot at this safe point. */
+     * with back_write; if it fails, there is no snapshot at this safe point. `load` gets NULL on
+     * another number of ranks, and then only drops the messages that the front has. */
     cairn_status (*save)(back_sink *sink);
     cairn_status (*load)(const void *data, size_t bytes);
 } back_events;
@@ -68,6 +72,7 @@ void back_report_missing(const char *function);
 uint32_t back_rank(void);
 uint32_t back_size(void);
 bool back_is_replaying(void); /* the setup phase */
+bool back_is_recorded(void);  /* the setup phase is being recorded for a replay, or replayed */
 uint64_t back_run_id(void);   /* the same in all launches of a run; 0: there is none */
 /* A directory for temporary files that all ranks can write to, or NULL. */
 const char *back_scratch_directory(void);
@@ -75,6 +80,8 @@ const char *back_scratch_directory(void);
 /* These two enclose the front's calls of Open MPI that may drive its progress engine. */
 void back_mpi_begin(void);
 void back_mpi_end(void);
+/* The front is about to start a thread that calls Open MPI. */
+void back_thread_begins(void);
 
 cairn_status back_write(back_sink *sink, const void *data, size_t bytes);
 
@@ -87,6 +94,8 @@ void back_send(uint32_t to, uint32_t word, const void *data, size_t bytes);
 back_sending *back_send_begin(uint32_t to, uint32_t word, const void *data, size_t bytes);
 /* Tests or waits. Once the send is complete, sets *sending to NULL and returns true. */
 bool back_send_complete(back_sending **sending, bool wait);
+/* Waits until the send is complete, as above. It may instead return false once BACK_POLL has a message. */
+bool back_send_await(back_sending **sending);
 /* Whether a message of this size stays in the sender's memory until the receiver has a buffer. */
 bool back_is_zero_copy(uint32_t to, size_t bytes);
 
@@ -112,6 +121,11 @@ bool back_receive(uint32_t from, back_wait wait, void *data, size_t capacity, ba
 /* Copies a message that back_receive has not copied, or else the next one of message->from, whose
  * size the front knows. */
 void back_fetch(const back_message *message, void *data);
+/* The same, which may return before the bytes are there. NULL: they are. Otherwise `data` is kept, and the
+ * front does not return to the program before back_fetch_await has returned true. */
+back_landing *back_fetch_begin(const back_message *message, void *data);
+/* Waits for the bytes. It may instead return false once BACK_POLL has a message. */
+bool back_fetch_await(back_landing *landing);
 
 typedef struct back_target {
     uint32_t word, mask;
@@ -163,6 +177,12 @@ typedef struct back_sharers {
 void *back_shared_map(const back_sharers *sharers, size_t bytes);
 /* Collective, when no sharer uses the memory any more. After a rollback `maximum` may be NULL. */
 void back_shared_unmap(const back_sharers *sharers, void *memory, size_t bytes);
+
+/* Whether this rank may ever access another rank's window without a message. If so, each access lies
+ * between the other two calls, with no other call of the back. false: it must be a message for now. */
+bool back_has_direct_access(void);
+bool back_direct_begin(void);
+void back_direct_end(void);
 
 /* ---------------------------------------------------------------- hints, which a back may ignore */
 

@@ -290,6 +290,13 @@ int cairn_child_run(const cairn_child *child, bool with_stderr, double timeout, 
     return result;
 }
 
+cairn_status cairn_exec(const char *path, char *const *argv, cairn_error *error)
+{
+    (void)fflush(NULL);
+    (void)execv(path, argv);
+    return cairn_fail_errno(error, errno, path, "cannot be started");
+}
+
 pid_t cairn_fork(int death_signal)
 {
     const pid_t parent = getpid();

@@ -57,6 +57,9 @@ int cairn_child_wait(pid_t pid);
  * longer than `timeout` seconds (0: no limit). It is then killed, with its group if it has its own. */
 int cairn_child_run(const cairn_child *child, bool with_stderr, double timeout, char **output, cairn_error *error);
 
+/* Replaces this process with the program at `path`. Returns only after a failure. */
+cairn_status cairn_exec(const char *path, char *const *argv, cairn_error *error);
+
 /* fork(2), for a program without threads whose child continues in its code. Flushes stdio first.
  * `death_signal` is as above; 0: none. */
 pid_t cairn_fork(int death_signal);

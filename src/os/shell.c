@@ -1,5 +1,7 @@
 #include "os/shell.h"
 
+#include "base/text.h"
+
 #include <errno.h>
 #include <limits.h>
 #include <stdbool.h>
@@ -21,6 +23,27 @@ size_t cairn_shell_quote(char *text, size_t capacity, const char *word)
         used += (size_t)snprintf(text + used, capacity - used, *word == '\'' ? "'\\''" : "%c", *word);
     }
     return used + (size_t)snprintf(text + used, capacity - used, "'");
+}
+
+void cairn_shell_join(cairn_pack *line, const char *const *words)
+{
+    for (const char *const *word = words; *word != NULL; word++) {
+        const size_t capacity = (4 * strlen(*word)) + 16;
+        char *const quoted = malloc(capacity);
+
+        if (quoted != NULL) {
+            (void)cairn_shell_quote(quoted, capacity, *word);
+        }
+        cairn_pack_printf(line, "%s%s", word == words ? "" : " ", quoted != NULL ? quoted : "...");
+        free(quoted);
+    }
+}
+
+const char *cairn_shell_text(cairn_pack *line)
+{
+    const char *const text = cairn_pack_string(line);
+
+    return text != NULL ? text : "...";
 }
 
 /* Copies one word to *to, and returns where it ends in the text; NULL: a quote is not closed. */

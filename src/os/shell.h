@@ -2,12 +2,16 @@
 #ifndef CAIRN_OS_SHELL_H
 #define CAIRN_OS_SHELL_H
 
-#include <stddef.h>
+#include "base/pack.h"
 
 /* The name by which this program was started, quoted: "cairn", or "build/bin/cairn". */
 const char *cairn_program_name(void);
 /* Quotes a word if a shell needs that, and returns the length. A word that does not fit is cut. */
 size_t cairn_shell_quote(char *text, size_t capacity, const char *word);
+/* Appends a NULL-terminated list of words, quoted and separated by spaces. */
+void cairn_shell_join(cairn_pack *line, const char *const *words);
+/* The line as a string for a message, or "..." if there was no memory. The caller frees line->data. */
+const char *cairn_shell_text(cairn_pack *line);
 /* Splits a text at white space, except within quotes or after a backslash. Nothing is expanded.
  * Returns a NULL-terminated list, which one free() releases with its words; NULL if a quote is not
  * closed, or without memory. */

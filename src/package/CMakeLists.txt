@@ -66,6 +66,7 @@ configure_package_config_file(CairnConfig.cmake.in CairnConfig.cmake INSTALL_DES
 # A project that asks for an earlier release works with this one.
 write_basic_package_version_file(CairnConfigVersion.cmake COMPATIBILITY SameMajorVersion)
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/CairnConfig.cmake ${CMAKE_CURRENT_BINARY_DIR}/CairnConfigVersion.cmake
+              CairnFortran.cmake
         DESTINATION ${package_dir} COMPONENT development)
 
 # HDF5 and MPI need not have modules of pkg-config: -L and -l for each of their libraries.
@@ -95,3 +96,10 @@ file(RELATIVE_PATH pc_up ${CMAKE_INSTALL_FULL_LIBDIR}/pkgconfig ${CMAKE_INSTALL_
 configure_file(cairn.pc.in cairn.pc @ONLY)
 configure_file(cairnmpi.pc.in cairnmpi.pc @ONLY)
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/cairn.pc ${CMAKE_CURRENT_BINARY_DIR}/cairnmpi.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig COMPONENT development)
+# The module has flags of its own. A program that includes cairn/cairn.f90 compiles another module of the same name,
+# which the installed one would hide: gfortran searches -I before -J.
+if(PROJECT_IS_TOP_LEVEL AND TARGET cairn_fortran)
+  configure_file(cairn-fortran.pc.in cairn-fortran.pc @ONLY)
+  install(FILES ${CMAKE_CURRENT_BINARY_DIR}/cairn-fortran.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig
+          COMPONENT development)
+endif()

@@ -8,26 +8,56 @@ static size_t rounded(size_t bytes)
     return (bytes + 63) / 64 * 64;
 }
 
-size_t mp_bytes(const mp_options *o)
+/* The parts of the memory, in their order. */
+enum { PART_CORE, PART_RELAY, PART_HEARD, PART_PLACES, PART_WAITING, PART_VALUES, PART_BESTS, PARTS };
+
+/* offsets[PARTS] is the size of all. */
+static void lay_out(const mp_options *o, size_t offsets[PARTS + 1])
 {
-    return rounded(sizeof(mp)) + rounded(o->count * sizeof(uint64_t)) + rounded(o->window * sizeof(mp_place)) +
-           rounded((size_t)o->window * 2 * sizeof(mp_waiting)) + 2 * rounded((size_t)o->window * o->value_max);
+    size_t voted = 0; /* slots that this process may vote in */
+
+    for (uint32_t i = 0; i < o->acceptor_count; i++) {
+        voted = o->acceptors[i] == o->self ? o->window : voted;
+    }
+    const size_t bytes[PARTS] = {[PART_CORE] = sizeof(mp),
+                                 [PART_RELAY] = o->count > o->acceptor_count ? sizeof(mp_relay) : 0,
+                                 [PART_HEARD] = o->acceptor_count * sizeof(uint64_t),
+                                 [PART_PLACES] = o->window * sizeof(mp_place),
+                                 [PART_WAITING] = voted * 2 * sizeof(mp_waiting),
+                                 [PART_VALUES] = (size_t)o->window * o->value_max,
+                                 [PART_BESTS] = voted * o->value_max};
+
+    offsets[0] = 0;
+    for (size_t i = 0; i < PARTS; i++) {
+        offsets[i + 1] = offsets[i] + rounded(bytes[i]);
+    }
+}
+
+size_t mp_bytes(const mp_options *options)
+{
+    size_t offsets[PARTS + 1];
+
+    lay_out(options, offsets);
+    return offsets[PARTS];
 }
 
 mp *mp_init(void *memory, const mp_options *options, uint64_t now)
 {
     mp *core = memory;
-    char *at = (char *)memory + rounded(sizeof *core);
+    char *at = memory;
+    size_t offsets[PARTS + 1];
 
+    lay_out(options, offsets);
     core->options = *options;
-    core->heard = (uint64_t *)(void *)at;
-    at += rounded(options->count * sizeof(uint64_t));
-    core->places = (mp_place *)(void *)at;
-    at += rounded(options->window * sizeof(mp_place));
-    core->waiting = (mp_waiting *)(void *)at;
-    at += rounded((size_t)options->window * 2 * sizeof(mp_waiting));
-    core->values = at;
-    core->bests = at + rounded((size_t)options->window * options->value_max);
+    core->heard = (uint64_t *)(void *)(at + offsets[PART_HEARD]);
+    core->places = (mp_place *)(void *)(at + offsets[PART_PLACES]);
+    core->waiting = (mp_waiting *)(void *)(at + offsets[PART_WAITING]);
+    core->values = at + offsets[PART_VALUES];
+    core->bests = at + offsets[PART_BESTS];
+    if (options->count > options->acceptor_count) {
+        core->relay = (mp_relay *)(void *)(at + offsets[PART_RELAY]);
+        mp_relay_init(core);
+    }
     core->now = now;
     core->random = options->seed * UINT64_C(0x9e3779b97f4a7c15) + options->self + 1;
     core->promise_to = MP_NOBODY;
@@ -177,15 +207,35 @@ mp_record *mp_note(mp *core, mp_output *out, mp_record_kind kind)
 
 /* ---------------------------------------------------------------- the step */
 
+static void on_relay_message(mp *core, uint32_t from, const mp_message *m, mp_output *out)
+{
+    if (m->kind == MP_FOLLOW) {
+        mp_on_follow(core, from, m, out);
+    } else if (m->kind == MP_BEAT) {
+        mp_on_beat(core, from, m, out);
+    } else if (m->kind == MP_CHOSEN && core->role == MP_FOLLOWER) {
+        mp_learn_to(core, m->chosen, m->ballot);
+    } else if (m->kind == MP_ECHO && mp_is_acceptor(core, from)) {
+        mp_note_relay(core, mp_index_of(core, from), m->yes);
+    }
+}
+
 static void on_message(mp *core, uint32_t from, const mp_message *m, mp_output *out)
 {
+    const uint32_t index = mp_index_of(core, from);
+
     if (from >= core->options.count || from == core->options.self) {
         return;
     }
     if (m->ballot != PX_CHOSEN && m->ballot > core->highest_met) {
         core->highest_met = m->ballot;
     }
-    core->heard[from] = core->now;
+    if (index != MP_NOBODY) {
+        core->heard[index] = core->now;
+    }
+    if (core->relay != NULL) {
+        on_relay_message(core, from, m, out);
+    }
     switch ((mp_kind)m->kind) {
     case MP_PREVOTE:
         mp_on_prevote(core, from, m, out);
@@ -246,6 +296,9 @@ static void on_installed(mp *core, const mp_event *event)
     if (core->highest < event->number) {
         core->highest = event->number;
     }
+    if (core->relay != NULL) {
+        mp_relay_installed(core);
+    }
     for (uint32_t i = 0; i < event->admit_count; i++) {
         mp_value value = {.type = MP_ADMIT, .bytes = sizeof(mp_admit), .data = &event->admits[i]};
 
@@ -267,13 +320,17 @@ static void pump(mp *core, mp_output *out)
     mp_own_promise_durable(core);
     mp_answer_durable(core, out);
     mp_lead(core, out);
+    if (core->relay != NULL) {
+        mp_relay_pump(core, out);
+    }
     if (core->serve_to != MP_NOBODY) {
         out->serve = true;
         out->serve_to = core->serve_to;
         out->serve_from = core->serve_from;
         core->serve_to = MP_NOBODY;
     }
-    out->again = core->member_due || mp_answers_left(core) || mp_lead_left(core);
+    out->again =
+        core->member_due || mp_answers_left(core) || mp_lead_left(core) || (core->relay != NULL && mp_relay_left(core));
     out->chosen = core->chosen;
 }
 
@@ -331,6 +388,10 @@ void mp_step(mp *core, const mp_event *event, mp_output *out)
     case MP_AGAIN:
     default:
         break;
+    }
+    if (core->index == MP_NOBODY &&
+        (event->kind == MP_ENDED || (event->kind == MP_TICK && core->now >= core->relay->check_at))) {
+        mp_check_upstream(core, out);
     }
     pump(core, out);
     out->deposed = led && (core->role != MP_LEADING || core->ballot != ballot);
@@ -490,20 +551,24 @@ uint32_t mp_admits(const mp *core, mp_admit *admits)
     return count;
 }
 
-uint64_t mp_next_tick(const mp *core)
+uint64_t mp_leader_heard(const mp *core)
 {
-    if (core->role == MP_LEADING) {
-        return core->heartbeat_at;
-    }
-    if (core->role != MP_FOLLOWER && core->resend_at < core->election_at) {
-        return core->resend_at;
-    }
-    return mp_votes(core) ? core->election_at : core->now + core->options.heartbeat;
+    return core->leader_heard;
 }
 
 uint64_t mp_heard(const mp *core, uint32_t process)
 {
-    return process < core->options.count ? core->heard[process] : 0;
+    const uint32_t index = mp_index_of(core, process);
+
+    if (index != MP_NOBODY) {
+        return core->heard[index];
+    }
+    return core->relay != NULL ? mp_relay_heard(core, process) : 0;
+}
+
+uint32_t mp_upstream(const mp *core)
+{
+    return core->relay != NULL ? core->relay->upstream : MP_NOBODY;
 }
 
 bool mp_is_acceptor(const mp *core, uint32_t process)

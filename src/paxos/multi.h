@@ -22,6 +22,11 @@
  *                 accepted messages carry the sender's generation, promises also the generations that the sender has
  *                 accepted, and a leader counts no vote of an older one. (Compare "crash vectors": Michael et al.,
  *                 "Recovering Shared Objects Without Stable Storage", DISC 2017.)
+ *   relaying      the leader talks to the acceptors only. A learner follows one process, its upstream: normally its
+ *                 parent in the spanning tree (spanning/peers.h). Every process passes chosen values on to its followers
+ *                 at once, and sends them a BEAT each heartbeat period on its own timer, so only the children of a
+ *                 failed process miss anything. These ask their grandparent, then the acceptors in turn, and return
+ *                 to the parent when it answers again.
  *
  * Durability: records that the shell must append to stable storage come out in `records`, numbered from 1 without a
  * gap. The shell says MP_PERSISTED with the number up to which all are durable; only then the answers that rest on
@@ -39,6 +44,8 @@
 #include <stdint.h>
 
 #define MP_ACCEPTORS_MAX 7
+#define MP_FOLLOWERS_MAX 32 /* of one process; further learners poll it */
+#define MP_RECEIVERS_MAX MP_FOLLOWERS_MAX
 #define MP_SLOT_FIRST    UINT64_C(1) /* slots are numbered from 1 */
 
 typedef enum mp_type {
@@ -75,10 +82,14 @@ typedef enum mp_kind {
     MP_ACCEPT,      /* phase 2a: ballot, votes[0] (ballot, slot, value); chosen                       */
     MP_ACCEPTED,    /* phase 2b: ballot, slot..to                                                     */
     MP_HEARTBEAT,   /* ballot, sequence, chosen, to: the last slot proposed                           */
-    MP_ECHO,        /* ballot, sequence, chosen; to: all slots up to it are accepted at ballot, durable */
+    MP_ECHO,        /* ballot, sequence, chosen; to: all slots up to it are accepted at ballot, durable; */
+                    /*   yes: the sender has followers                                                */
     MP_FETCH,       /* slot: what is from here on, please                                             */
     MP_LEARN,       /* votes (ballot PX_CHOSEN): these are chosen; ballot: of the leader it is known from; chosen */
-    MP_JOIN         /* sequence: storage id; slot: generation of the newest admission of itself that it knows */
+    MP_JOIN,        /* sequence: storage id; slot: generation of the newest admission of itself that it knows */
+    MP_CHOSEN,      /* ballot, chosen: from the leader to acceptors that have followers               */
+    MP_BEAT,        /* to followers: chosen; ballot: of a leader that is alive, or PX_NONE            */
+    MP_FOLLOW       /* from a learner: yes: the answer to a BEAT; otherwise a request for one         */
 } mp_kind;
 
 #define MP_VOTES_MAX 8
@@ -135,10 +146,10 @@ typedef struct mp_record {
     mp_value value;
 } mp_record;
 
-/* mp_send.to */
-#define MP_TO_ACCEPTORS UINT32_MAX       /* all but this process */
-#define MP_TO_LEARNERS  (UINT32_MAX - 1) /* the processes that are no acceptors */
-#define MP_TO_ALL       (UINT32_MAX - 2)
+/* mp_send.to is a process or one of these; mp_receivers lists them. */
+#define MP_TO_ACCEPTORS UINT32_MAX /* all but this process */
+#define MP_TO_FOLLOWERS (UINT32_MAX - 1)
+#define MP_TO_RELAYS    (UINT32_MAX - 2) /* the acceptors that have followers */
 
 typedef struct mp_send {
     uint32_t to;
@@ -167,20 +178,27 @@ typedef struct mp_output {
 typedef struct mp_options {
     uint32_t self, count;                 /* processes of the job */
     uint32_t acceptor_count;              /* 1..MP_ACCEPTORS_MAX, any number; 3, 5 or 7 make sense */
-    uint32_t acceptors[MP_ACCEPTORS_MAX]; /* process ids, ascending */
+    uint32_t acceptors[MP_ACCEPTORS_MAX]; /* process ids, ascending, each below 1 << PX_PROCESS_BITS */
     uint32_t window;                      /* slots in memory, >= 4 */
     uint32_t value_max;                   /* bytes of a value, >= sizeof(mp_admit) */
     uint32_t pipeline;                    /* proposed and not chosen at once, <= window / 2 */
     uint64_t heartbeat, election, lease;  /* microseconds; lease 0: none; lease <= election */
+    uint32_t backoff_max;                 /* doublings of the election timeout while elections follow each other */
     uint32_t drift;                       /* clocks run at rates within 1 +- drift/1000 of each other */
     uint64_t seed;                        /* spreads election timeouts */
     uint64_t storage;                     /* id of this process's storage (acceptors) */
-    bool joins; /* this acceptor's storage is new in a group that is not: it does not vote before it is admitted */
-    bool first; /* stand for election at once: for the first acceptor of a new launch */
+    bool joins;      /* this acceptor's storage is new in a group that is not: it does not vote before it is admitted */
+    bool first;      /* stand for election at once: for the first acceptor of a new launch */
+    uint32_t spares; /* the last of `count`, which have a subtree of their own */
+    uint32_t fanout; /* of the tree; 0: SPANNING_FANOUT */
+    /* May be NULL. The tree leaves out processes that are known not to run. Processes need not agree on them. */
+    bool (*is_absent)(const void *context, uint32_t process);
+    const void *context;
 } mp_options;
 
 typedef struct mp mp;
 
+/* It does not depend on `count`. A learner needs half of what an acceptor does for the same window. */
 size_t mp_bytes(const mp_options *options);
 /* memory: mp_bytes of zeros. */
 mp *mp_init(void *memory, const mp_options *options, uint64_t now);
@@ -197,6 +215,8 @@ bool mp_restore_record(mp *core, const mp_record *record);
 void mp_restored(mp *core, uint64_t storage, bool joins);
 
 void mp_step(mp *core, const mp_event *event, mp_output *out);
+/* The processes that an mp_send of the last step goes to. Returns how many. */
+uint32_t mp_receivers(const mp *core, uint32_t to, uint32_t receivers[MP_RECEIVERS_MAX]);
 
 /* Questions. */
 uint64_t mp_chosen(const mp *core);                  /* all slots up to this one are chosen */
@@ -213,8 +233,10 @@ bool mp_lease_holds(const mp *core,
 uint32_t mp_generation(const mp *core); /* own; 0: this acceptor has no vote (yet) */
 /* The newest admission of each acceptor, for an image: those with a generation above 1; at most MP_ACCEPTORS_MAX. */
 uint32_t mp_admits(const mp *core, mp_admit *admits);
-uint64_t mp_next_tick(const mp *core);               /* when MP_TICK may have something to do, at the latest */
-uint64_t mp_heard(const mp *core, uint32_t process); /* when a message of it came last; 0: never */
+uint64_t mp_leader_heard(const mp *core); /* when a leader other than this process was last known to be alive */
+/* When an acceptor, the upstream or a follower was last heard; 0: never, or it is none of these. */
+uint64_t mp_heard(const mp *core, uint32_t process);
+uint32_t mp_upstream(const mp *core); /* of a learner; UINT32_MAX: none */
 bool mp_is_acceptor(const mp *core, uint32_t process);
 /* For tests: every invariant holds; else *broken (if given) names the first that does not. The votes, for checking. */
 bool mp_check(const mp *core, const char **broken);

@@ -4,6 +4,7 @@
  *   multi_acceptor.c  promises and votes, and the answers that wait for durability
  *   multi_leader.c    elections, proposing, heartbeats, reads, leases
  *   multi_learner.c   what is chosen, catching up, generations
+ *   multi_relay.c     passing what is chosen on to learners, over the spanning tree
  *
  * Sends and records of one step have bounded room. Handlers only change the state and note what is due; mp_pump at the
  * end of each step carries out what is due, and asks for another step (`again`) while something is left. A message for
@@ -49,6 +50,29 @@ typedef struct mp_peer {
     mp_admit chosen;       /* the newest admission that is chosen; generation 0: none */
 } mp_peer;
 
+typedef struct mp_follower {
+    uint32_t process;
+    uint64_t answered, expires;
+} mp_follower;
+
+typedef struct mp_relay {
+    /* serving */
+    mp_follower followers[MP_FOLLOWERS_MAX];
+    uint32_t follower_count;
+    uint64_t pushed; /* chosen slots that were sent to the followers */
+    uint64_t beat_at;
+    px_ballot announced; /* by the last beat */
+    uint32_t relays;     /* leader: the acceptors (bits) that have followers ... */
+    uint64_t noticed;    /* ... and how far they were told that slots are chosen */
+
+    /* following: learners only */
+    uint32_t upstream, parent; /* or MP_NOBODY */
+    uint64_t upstream_heard, attached_until;
+    uint64_t check_at, return_at, seek_at;
+    uint32_t tries, turn; /* requests since the upstream fell silent; of the acceptors */
+    bool has_installed;   /* an image, and has not fetched since */
+} mp_relay;
+
 struct mp {
     mp_options options;
     uint64_t now;
@@ -82,13 +106,15 @@ struct mp {
     px_ballot ballot;      /* own */
     px_ballot highest_met; /* of any message */
     uint64_t election_at;  /* when to stand (again) */
+    uint32_t backoff;      /* doublings of the election timeout */
+    px_ballot backoff_ballot;
+    uint64_t calm_at; /* a new ballot before then adds a doubling; otherwise one is taken back */
     uint64_t resend_at;
     uint64_t prepare_from;
     uint64_t promise_record; /* of the own promise */
     uint64_t next;           /* the next slot to propose */
     uint64_t repropose, repropose_end;
     uint64_t first_own; /* the no-op that begins the reign: what is chosen before it is known then */
-    uint64_t pushed;    /* chosen slots that were told to the learners */
     uint64_t sequence, heartbeat_at;
     uint64_t sent_at[MP_SENT_TIMES];
     uint64_t reads, reads_done;
@@ -98,11 +124,12 @@ struct mp {
     uint32_t serve_to; /* MP_NOBODY: nothing to serve */
 
     mp_peer peers[MP_ACCEPTORS_MAX];
-    uint64_t *heard;     /* [count] */
+    mp_relay *relay;     /* NULL: the group has no learners */
+    uint64_t *heard;     /* [acceptor_count] */
     mp_place *places;    /* [window] */
-    mp_waiting *waiting; /* [2 * window] */
+    mp_waiting *waiting; /* [2 * window]; acceptors only */
     char *values;        /* [window][value_max] */
-    char *bests;         /* [window][value_max] */
+    char *bests;         /* [window][value_max]; acceptors only */
 };
 
 /* --- multi.c --- */
@@ -168,5 +195,16 @@ void mp_on_fetch(mp *core, uint32_t from, const mp_message *m, mp_output *out);
 void mp_on_learn(mp *core, uint32_t from, const mp_message *m, mp_output *out);
 void mp_on_join(mp *core, uint32_t from, const mp_message *m, mp_output *out);
 bool mp_learn_value(mp *core, uint64_t slot, const mp_value *value, mp_output *out);
+
+/* --- multi_relay.c: only if there is a relay --- */
+void mp_relay_init(mp *core);
+void mp_on_follow(mp *core, uint32_t from, const mp_message *m, mp_output *out);
+void mp_on_beat(mp *core, uint32_t from, const mp_message *m, mp_output *out);
+void mp_check_upstream(mp *core, mp_output *out);
+void mp_note_relay(mp *core, uint32_t index, bool has_followers);
+void mp_relay_installed(mp *core);
+void mp_relay_pump(mp *core, mp_output *out);
+bool mp_relay_left(const mp *core);
+uint64_t mp_relay_heard(const mp *core, uint32_t process);
 
 #endif

@@ -3,10 +3,35 @@
 
 /* ---------------------------------------------------------------- standing for election */
 
+#define CALM_ELECTIONS 64 /* timeouts without a new ballot, after which the back-off shrinks */
+
+static uint64_t election_timeout(const mp *core)
+{
+    return core->options.election << core->backoff;
+}
+
+/* If messages take longer than the timeout, each leader is deposed before it has chosen anything. */
+static void adapt_backoff(mp *core)
+{
+    const bool is_new = core->promised != core->backoff_ballot;
+    const bool is_calm = core->now >= core->calm_at;
+
+    if (core->options.backoff_max == 0 || !(is_new || (is_calm && core->backoff > 0))) {
+        return;
+    }
+    if (!is_calm && core->backoff < core->options.backoff_max) {
+        core->backoff++;
+    } else if (is_calm && core->backoff > 0) {
+        core->backoff--;
+    }
+    core->backoff_ballot = core->promised;
+    core->calm_at = core->now + (CALM_ELECTIONS * core->options.election);
+}
+
 /* Acceptors stand one after the other, so that the first mostly has no rival. */
 void mp_set_timeout(mp *core)
 {
-    uint64_t election = core->options.election;
+    uint64_t election = election_timeout(core);
     uint64_t turn = core->index == MP_NOBODY ? 0 : core->index;
 
     core->election_at =
@@ -165,7 +190,6 @@ static void win(mp *core)
     core->repropose_end = last + 2; /* the no-op included */
     core->next = core->repropose;
     core->first_own = last + 1;
-    core->pushed = core->chosen;
     core->sequence = 0;
     core->heartbeat_at = core->now;
     core->reads_done = core->reads;
@@ -389,7 +413,7 @@ void mp_on_accepted(mp *core, uint32_t from, const mp_message *m)
 
 static void heartbeat(mp *core, mp_output *out)
 {
-    mp_message *m = mp_emit(core, out, MP_TO_ALL, MP_HEARTBEAT);
+    mp_message *m = mp_emit(core, out, MP_TO_ACCEPTORS, MP_HEARTBEAT);
 
     m->ballot = core->ballot;
     m->sequence = ++core->sequence;
@@ -473,13 +497,14 @@ static bool hears_majority(const mp *core)
     uint32_t count = 0;
 
     for (uint32_t i = 0; i < core->options.acceptor_count; i++) {
-        count += i == core->index || core->now < core->peers[i].answered_at + core->options.election ? 1 : 0;
+        count += i == core->index || core->now < core->peers[i].answered_at + election_timeout(core) ? 1 : 0;
     }
     return count >= mp_quorum(core);
 }
 
 void mp_tick(mp *core, mp_output *out)
 {
+    adapt_backoff(core);
     if (core->role == MP_LEADING) {
         if (!hears_majority(core)) {
             mp_follow(core);
@@ -518,11 +543,6 @@ static bool may_repropose(const mp *core)
            core->waiting_end - core->waiting_first < 2 * (uint64_t)core->options.window;
 }
 
-static bool has_learners(const mp *core)
-{
-    return core->options.count > core->options.acceptor_count;
-}
-
 static bool probe_due(const mp *core)
 {
     return core->role == MP_LEADING && core->probe == 0 && core->reads > core->reads_done && core->first_own != 0 &&
@@ -531,23 +551,7 @@ static bool probe_due(const mp *core)
 
 bool mp_lead_left(const mp *core)
 {
-    return may_repropose(core) || probe_due(core) ||
-           (core->role == MP_LEADING && has_learners(core) && core->pushed < core->chosen);
-}
-
-static void push_to_learners(mp *core, mp_output *out)
-{
-    mp_message *m = mp_emit(core, out, MP_TO_LEARNERS, MP_LEARN);
-
-    m->ballot = core->ballot;
-    while (core->pushed < core->chosen) {
-        const mp_place *place = mp_find(core, core->pushed + 1);
-
-        if (place != NULL && !mp_tell(core, m, place, PX_CHOSEN)) {
-            break;
-        }
-        core->pushed++;
-    }
+    return may_repropose(core) || probe_due(core);
 }
 
 void mp_lead(mp *core, mp_output *out)
@@ -562,9 +566,6 @@ void mp_lead(mp *core, mp_output *out)
     }
     while (may_repropose(core) && mp_room_to_record(out) && mp_room_to_send(out)) {
         propose_again(core, out);
-    }
-    if (has_learners(core) && core->pushed < core->chosen && mp_room_to_send(out)) {
-        push_to_learners(core, out);
     }
     if (probe_due(core) && mp_room_to_send(out)) {
         heartbeat(core, out);

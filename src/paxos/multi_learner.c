@@ -199,6 +199,7 @@ void mp_on_heartbeat(mp *core, uint32_t from, const mp_message *m, mp_output *ou
     echo = mp_emit(core, out, from, MP_ECHO);
     echo->ballot = m->ballot;
     echo->sequence = m->sequence;
+    echo->yes = core->relay != NULL && core->relay->follower_count > 0;
     echo->to = core->promised <= m->ballot ? durable_to(core) : 0;
     /* Nearly up to date is enough, or it would never be admitted while much is chosen: it votes only from the slot of its
      * admission on, when it knows all before it. */

@@ -39,9 +39,11 @@ static void timers(cairn_process *p)
 
     cairn_signals_drive(p, now);
     cairn_kills_drive(p, now);
+    cairn_attendance_drive(p);
+    cairn_rehearsal_drive(p, now);
     cairn_schedule_drive(p, now);
     if (__builtin_expect(p->stands_still, 0)) {
-        cairn_deadlocked_drive(p, now);
+        cairn_deadlocked_drive(p);
     }
     cairn_beat_drive(p, now);
 }
@@ -55,17 +57,26 @@ static void take_control(cairn_process *p, const cairn_frame *frame)
     case CONTROL_KILL:
         cairn_kill_ordered(p, number);
         break;
-    case CONTROL_SNAPSHOT_REQUEST:
-        cairn_snapshot_requested(p);
+    case CONTROL_STOPPING:
+        cairn_stop_announced(p);
         break;
     case CONTROL_STOP_REQUEST:
-        cairn_stop_requested(p);
+        cairn_stop_note_request(p);
         break;
     case CONTROL_STOP:
         cairn_set_stopped(p);
         break;
+    case CONTROL_TENTATIVE:
+    case CONTROL_FAR_FROM_END:
+        cairn_tentative_told(p, frame);
+        break;
+    case CONTROL_JOINING:
     case CONTROL_LEAVING:
-        cairn_set_left(p, frame->from);
+        cairn_attendance_told(p, frame);
+        break;
+    case CONTROL_SUMMARY:
+    case CONTROL_ROUND:
+        cairn_beat_told(p, frame);
         break;
     case CONTROL_UNSERVED:
         cairn_consensus_unserved(p, frame->from);
@@ -73,46 +84,45 @@ static void take_control(cairn_process *p, const cairn_frame *frame)
     case CONTROL_UNDECIDED:
         cairn_snapshots_undecided(p);
         break;
-    case CONTROL_READY:
-        cairn_ready_told(p, frame);
+    case CONTROL_RECOVERY:
+        cairn_recovery_told(p, frame);
+        break;
+    case CONTROL_RECOVERED:
+        cairn_recovery_announced(p, frame);
         break;
     case CONTROL_END:
         _exit((int)number);
-    case CONTROL_ALL_LEFT:
-        cairn_set_all_left(p);
-        break;
     case CONTROL_SPAWN:
     case CONTROL_PORT:
     case CONTROL_CONNECTED:
+    case CONTROL_BORN:
     case CONTROL_UNBORN:
         cairn_spawn_told(p, frame);
         break;
     case CONTROL_HERE:
         cairn_detector_here(p, frame);
         break;
-    case CONTROL_BEGUN:
-        cairn_recovery_begun(p);
-        break;
+    case CONTROL_STANDS_IN:
     case CONTROL_TAKEN:
-        cairn_stand_in_relieved(p, (uint32_t)number);
+        cairn_stand_in_told(p, frame);
         break;
     case CONTROL_LOST:
-        cairn_lose(p, p->self);
+        cairn_lose(p, p->self, false);
         break;
-    case CONTROL_ENDED:
-        cairn_detector_told(p, number);
-        break;
-    case CONTROL_LEVEL:
-        cairn_levels_told(p, number);
+    case CONTROL_SUSPICION:
+        cairn_detector_told(p, frame);
         break;
     case CONTROL_VOID:
         cairn_levels_void_told(p, frame);
         break;
     case CONTROL_FLUSH:
-        cairn_flush_told(p, frame);
+        cairn_flush_told(p, number);
         break;
     case CONTROL_FLUSHED:
-        cairn_flush_reported(p, frame->from, number);
+        cairn_flush_reported(p, frame);
+        break;
+    case CONTROL_HOST_FILE:
+        cairn_host_file_frame(p, frame);
         break;
     default: /* of a later version */
         break;
@@ -151,25 +161,18 @@ static void drop_copy(cairn_process *p, const cairn_frame *frame)
     cairn_copies_frame(p, frame, true);
 }
 
-static void report(const cairn_process *p, ready_report *r)
-{
-    r->latest = cairn_checkpoint_latest(p);
-    cairn_copies_tell(p, r);
-}
-
 const cairn_hooks cairn_hook_table = {.drive = drive,
                                       .timers = timers,
                                       .frame = take_frame,
                                       .drop = drop_copy,
                                       .arrives = cairn_checkpoint_arrives,
-                                      .add_to_cut = cairn_cut_add,
+                                      .add_to_cut = cairn_checkpoint_keeps,
+                                      .first_send = cairn_checkpoint_sends,
                                       .waits_for_held = cairn_checkpoint_waits_for_held,
                                       .ask_table = cairn_tables_ask,
                                       .forget_table = cairn_tables_forget,
                                       .patience = cairn_checkpoint_patience,
                                       .lost = cairn_checkpoint_lost,
-                                      .report = report,
-                                      .ready = cairn_recovery_ready,
                                       .recorded = cairn_copies_taken,
                                       .released = cairn_copies_gone,
                                       .committed = cairn_copies_committed};

@@ -11,6 +11,10 @@
 #include "process/runtime/tracing.h"
 #include "rundir/config.h"
 
+#if CAIRN_HAVE_TRANSPARENT
+#include "process/files/files.h"
+#endif
+
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -81,6 +85,10 @@ static cairn_status join(cairn_process *p, bool vectors, const int *argc, char *
     cairn_status status = open_modules(p, vectors, argc, argv);
 
     if (status == CAIRN_OK) {
+        status = cairn_detector_gather(p, p->peers - (p->recover ? cairn_spawn_places() : 0));
+    }
+    if (status == CAIRN_OK) {
+        cairn_births_watch(p);
         status = cairn_open_run(p, &latest);
     }
     if (status == CAIRN_OK) {
@@ -145,11 +153,13 @@ cairn_status cairn_init(cairn_process **out, int *argc, char ***argv)
     status = cairn_config_read(CONFIG_SPARES, &spares, &p->error);
     status = status == CAIRN_OK ? check_clock(&p->error) : status;
     status = status == CAIRN_OK ? cairn_process_read_environment(p) : status;
+    if (!spawned) { /* also after a failure, or the ranks' agreements would not match */
+        const cairn_status gathered = cairn_hosts_gather(p, p->peers - options.later);
+
+        status = status == CAIRN_OK ? gathered : status;
+    }
     if (status == CAIRN_OK) {
         status = cairn_membership_start(p);
-    }
-    if (status == CAIRN_OK && !spawned && (in_place || cairn_config_is_set(CONFIG_SURVIVE))) {
-        status = cairn_births_watch(p, &p->error);
     }
     if (status == CAIRN_OK) {
         status = spawned ? join_later(p, vectors, argc, argv) : join(p, vectors, argc, argv);
@@ -184,6 +194,11 @@ cairn_status cairn_init(cairn_process **out, int *argc, char ***argv)
         fprintf(stderr, "cairn: process %u cannot be replaced: %s\n", p->self, p->error.text);
         cairn_end_all(p, CAIRN_EXIT_AGAIN);
     }
+#if CAIRN_HAVE_TRANSPARENT
+    if (cairn_config_is_set(CONFIG_UNDO_FILES)) {
+        cairn_files_join(p);
+    }
+#endif
     cairn_beat_job_begins(p);
     cairn_tracing_joined(p);
     *out = p;
@@ -209,13 +224,22 @@ static cairn_status ship_tables(cairn_process *p)
     return status == CAIRN_E_TIMEOUT ? CAIRN_OK : status;
 }
 
+static cairn_status await_snapshots(cairn_process *p)
+{
+    waiting w = {0};
+    cairn_status status = CAIRN_OK;
+
+    while (status == CAIRN_OK && cairn_checkpoint_is_busy(p)) {
+        status = cairn_pause(p, &w);
+        status = status == CAIRN_E_STOPPED ? CAIRN_OK : status;
+    }
+    return status;
+}
+
 /* Wait until no attempt is under way and all processes are here. */
 static cairn_status quiesce(cairn_process *p)
 {
-    waiting w = {0};
-    uint32_t came = 0;
-    cairn_status status = CAIRN_OK;
-
+    cairn_checkpoint_finish_files(p);
     cairn_set_finishing(p);
     cairn_tracing_leaves(p);
     /* "Finishing" tells `cairn run` that this process's part of the answer is out: once all say so,
@@ -224,28 +248,12 @@ static cairn_status quiesce(cairn_process *p)
     (void)fflush(stdout);
     cairn_beat_now(p, p->stopped ? CAIRN_PHASE_RUNNING : CAIRN_PHASE_FINISHING, -1);
     cairn_checkpoint_finish(p);
-    while (status == CAIRN_OK && cairn_checkpoint_is_busy(p)) {
-        status = cairn_pause(p, &w);
-        status = status == CAIRN_E_STOPPED ? CAIRN_OK : status;
-    }
+    cairn_status status = await_snapshots(p);
+
+    status = status == CAIRN_OK ? cairn_final_snapshot(p) : status;
+    status = status == CAIRN_OK ? await_snapshots(p) : status; /* the pruning after it */
     status = status == CAIRN_OK ? ship_tables(p) : status;
-    cairn_send_control(p, CAIRN_TO_ALL, CONTROL_LEAVING, 0);
-    w.by = BLOCKED_BY_END;
-    while (status == CAIRN_OK && !cairn_others_have_left(p, &came)) {
-        status = cairn_pause(p, &w);
-        status = status == CAIRN_E_STOPPED ? CAIRN_OK : status;
-    }
-    if (status == CAIRN_E_TIMEOUT) {
-        (void)cairn_others_have_left(p, &came);
-        (void)cairn_fail(&p->error, status, "cairn_finalize: only %u of %u processes called it within %.3g s", came,
-                         p->count, p->deadline);
-    } else if (status == CAIRN_OK && p->survive) {
-        /* One that dies between its LEAVING to this process and to the next must not be waited for
-         * there. */
-        cairn_set_all_left(p);
-        cairn_send_control(p, CAIRN_TO_ALL, CONTROL_ALL_LEFT, 0);
-    }
-    return status;
+    return status == CAIRN_OK ? cairn_await_all_leaving(p) : status;
 }
 
 cairn_status cairn_finalize(cairn_process *p)

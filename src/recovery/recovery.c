@@ -1,200 +1,256 @@
-/* Invariants:
- *   R1 Every process has one carrier, and no rank carries two.
- *   R2 A carrier is not out.
- *   R3 View numbers only grow; a view other than 0 names a snapshot.
- *   R4 A rank that is out stays out in every later view.
- *   R5 A rank is RUNNING in a view only if the carriers of all processes have said READY for it.
- *   R6 Nobody is READY for more than it has installed: ready[self] <= current.number.
+/*   SPARE -chosen-> RESTORING -restored-> GATHERING -children READY-> REPORTED -RESUME-> RUNNING
  *
- *   SPARE -chosen-> ROLLING -restored-> READY -all are ready-> RUNNING -chosen-> ROLLING ...; from each of them, when
- *   chosen without this rank: OUT. View 0 is RUNNING from the start. */
+ * The next view leads from each phase back to RESTORING, or to OUT. */
 #include "recovery/recovery.h"
 
 #include <string.h>
 
-#define MAGIC 0x57454956u /* "VIEW" */
-
-typedef enum phase { SPARE, ROLLING, READY, RUNNING, OUT } phase;
-
-struct rc {
-    uint32_t count, ranks, self;
-    phase phase;
-    bool started, leads, proposing, said_hopeless;
-    uint64_t committed;
-    uint64_t voided; /* the current view's snapshot, when it cannot be had; else 0 */
-    rc_view current, proposal;
-    uint8_t *suspect;  /* [ranks] */
-    uint8_t *reserved; /* [ranks] */
-    uint64_t *ready;   /* [ranks] the view that it has said READY for; RUNNING in view 0 needs none */
-};
-
-static size_t rounded(size_t bytes)
+void rc_init(rc *core, uint32_t count, uint32_t ranks, uint32_t self)
 {
-    return (bytes + 15) / 16 * 16;
+    *core = (rc){.self = self,
+                 .process = self < count ? self : RC_NONE,
+                 .phase = self < count ? RC_RUNNING : RC_SPARE,
+                 .current = {.count = count, .ranks = ranks},
+                 .lost = RC_NONE};
 }
 
-size_t rc_bytes(uint32_t count, uint32_t ranks)
+/* ---------------------------------------------------------------- the leader */
+
+/* The process that must move because of this suspect, or RC_NONE. */
+static uint32_t lost_with(const rc *core, const rc_view *view, uint32_t suspect)
 {
-    return rounded(sizeof(rc)) + rounded(ranks * sizeof(uint64_t)) + 2 * rounded(count * sizeof(uint32_t)) +
-           4 * rounded(ranks);
+    return suspect == core->self ? RC_NONE : rc_carried(view, suspect);
 }
 
-rc *rc_init(void *memory, uint32_t count, uint32_t ranks, uint32_t self)
+static uint32_t lowest_lost(const rc *core, const rc_survey *survey)
 {
-    char *at = memory;
-    rc *core = memory;
+    uint32_t lowest = RC_NONE;
 
-    memset(memory, 0, rc_bytes(count, ranks));
-    at += rounded(sizeof *core);
-    core->ready = (uint64_t *)(void *)at;
-    at += rounded(ranks * sizeof(uint64_t));
-    core->current.carrier = (uint32_t *)(void *)at;
-    at += rounded(count * sizeof(uint32_t));
-    core->proposal.carrier = (uint32_t *)(void *)at;
-    at += rounded(count * sizeof(uint32_t));
-    core->current.out = (uint8_t *)at;
-    at += rounded(ranks);
-    core->proposal.out = (uint8_t *)at;
-    at += rounded(ranks);
-    core->suspect = (uint8_t *)at;
-    at += rounded(ranks);
-    core->reserved = (uint8_t *)at;
-    core->count = count;
-    core->ranks = ranks;
-    core->self = self;
-    for (uint32_t i = 0; i < count; i++) {
-        core->current.carrier[i] = i;
+    for (uint32_t i = 0; i < survey->suspect_count; i++) {
+        const uint32_t process = lost_with(core, &core->current, survey->suspects[i]);
+
+        lowest = process < lowest ? process : lowest;
     }
-    core->phase = self < count ? RUNNING : SPARE;
-    return core;
+    return lowest;
 }
 
-static void copy_view(const rc *core, rc_view *to, const rc_view *from)
+static bool is_available(const rc *core, const rc_survey *survey, uint32_t rank)
 {
-    to->number = from->number;
-    to->snapshot = from->snapshot;
-    memcpy(to->carrier, from->carrier, core->count * sizeof *to->carrier);
-    memcpy(to->out, from->out, core->ranks);
-}
-
-static uint32_t carried(const rc *core, const rc_view *view, uint32_t rank)
-{
-    for (uint32_t i = 0; i < core->count; i++) {
-        if (view->carrier[i] == rank) {
-            return i;
-        }
-    }
-    return RC_NONE;
-}
-
-uint32_t rc_lost(const rc *core)
-{
-    for (uint32_t i = 0; i < core->count; i++) {
-        if (core->suspect[core->current.carrier[i]]) {
-            return i;
-        }
-    }
-    return RC_NONE;
-}
-
-/* The lowest rank that could carry a process in this view. */
-static uint32_t spare_of(const rc *core, const rc_view *view)
-{
-    for (uint32_t i = 0; i < core->ranks; i++) {
-        if (!view->out[i] && !core->suspect[i] && !core->reserved[i] && carried(core, view, i) == RC_NONE) {
-            return i;
-        }
-    }
-    return RC_NONE;
-}
-
-/* false: there are too few spares. */
-static bool build(rc *core)
-{
-    rc_view *view = &core->proposal;
-
-    copy_view(core, view, &core->current);
-    view->number++;
-    view->snapshot =
-        core->committed > core->current.snapshot || core->voided != 0 ? core->committed : core->current.snapshot;
-    for (uint32_t i = 0; i < core->count; i++) {
-        uint32_t rank = view->carrier[i];
-        uint32_t spare;
-
-        if (!core->suspect[rank]) {
-            continue;
-        }
-        view->out[rank] = 1;
-        spare = spare_of(core, view);
-        if (spare == RC_NONE) {
+    for (uint32_t i = 0; i < survey->suspect_count; i++) {
+        if (survey->suspects[i] == rank && rank != core->self) {
             return false;
         }
-        view->carrier[i] = spare;
+    }
+    return rank != survey->reserved && rc_is_spare(&core->current, rank);
+}
+
+/* Returns false if there are too few spares. */
+static bool move_suspects(const rc *core, const rc_survey *survey, rc_view *view)
+{
+    uint32_t spare = view->count;
+
+    for (uint32_t i = 0; i < survey->suspect_count; i++) {
+        const uint32_t process = lost_with(core, view, survey->suspects[i]);
+
+        if (process == RC_NONE) {
+            continue;
+        }
+        while (spare < view->ranks && !is_available(core, survey, spare)) {
+            spare++;
+        }
+        if (spare == view->ranks || view->move_count == survey->capacity) {
+            return false;
+        }
+        view->moves[view->move_count++] = (rc_move){.process = process, .rank = spare++, .view = view->number};
     }
     return true;
 }
 
-/* The leader's duty. */
-static void look(rc *core, rc_output *out)
+static rc_obstacle build_proposal(const rc *core, const rc_survey *survey, rc_view *view)
 {
-    bool enough;
+    *view = core->current;
+    view->number++;
+    view->proposer = core->self;
+    if (core->committed > view->snapshot || core->voided != 0) {
+        view->snapshot = core->committed;
+    }
+    if (view->snapshot == 0) {
+        return RC_NO_SNAPSHOT;
+    }
+    view->moves = survey->moves;
+    for (uint32_t i = 0; i < view->move_count; i++) {
+        view->moves[i] = core->current.moves[i];
+    }
+    return move_suspects(core, survey, view) ? RC_NO_OBSTACLE : RC_NO_SPARE;
+}
 
-    if (!core->leads || !core->started || core->proposing || core->phase == OUT ||
-        (rc_lost(core) == RC_NONE && core->voided == 0)) {
+static void take_survey(rc *core, const rc_survey *survey, rc_output *out)
+{
+    if (!core->leads || core->phase == RC_OUT) {
         return;
     }
-    enough = build(core);
-    if (core->proposal.snapshot == 0) { /* first: then no spare helps */
-        out->hopeless = core->said_hopeless ? RC_HOPE : RC_NO_SNAPSHOT;
-        core->said_hopeless = true;
-    } else if (!enough) {
-        out->hopeless = core->said_hopeless ? RC_HOPE : RC_NO_SPARE;
-        core->said_hopeless = true;
-    } else {
-        core->proposing = true;
+    core->lost = lowest_lost(core, survey);
+    if (core->lost == RC_NONE && core->voided == 0) {
+        core->has_reported_obstacle = false;
+        return;
+    }
+    if (core->is_proposing || !(survey->has_begun || core->current.number > 0)) {
+        return;
+    }
+    const rc_obstacle obstacle = build_proposal(core, survey, &out->proposal);
+
+    if (obstacle == RC_NO_OBSTACLE) {
+        core->is_proposing = true;
         out->propose = true;
+    } else if (!core->has_reported_obstacle) {
+        core->has_reported_obstacle = true;
+        out->obstacle = obstacle;
     }
 }
 
+static void take_void(rc *core, uint64_t number, uint64_t older)
+{
+    if (number == core->current.snapshot && older != 0 && older < number) {
+        core->voided = number;
+        core->committed = core->committed == number ? older : core->committed;
+    }
+}
+
+/* ---------------------------------------------------------------- views */
+
 static void install(rc *core, const rc_view *view, rc_output *out)
 {
-    if (view->number <= core->current.number || core->phase == OUT) {
+    if (view->number <= core->current.number || core->phase == RC_OUT) {
         return;
     }
-    /* What it knew of and is newer may be void: who skips views cannot tell, and is told again of what is not. */
+    /* A newer snapshot that this rank knows of may have become void, also in a view that it skips. */
     if (view->number > core->current.number + 1 || view->snapshot < core->current.snapshot ||
         view->snapshot > core->committed) {
         core->committed = view->snapshot;
     }
+    core->current = *view;
+    core->process = rc_carried(view, core->self);
     core->voided = 0;
-    copy_view(core, &core->current, view);
-    core->proposing = false;
-    core->said_hopeless = false;
-    core->started = true;
+    core->lost = RC_NONE;
+    core->is_proposing = core->has_reported_obstacle = false;
     out->install = true;
-    if (view->out[core->self]) {
-        core->phase = OUT;
+    if (rc_is_out(view, core->self)) {
+        core->phase = RC_OUT;
         out->fenced = true;
     } else {
-        core->phase = rc_process(core) == RC_NONE ? SPARE : ROLLING;
+        core->phase = core->process == RC_NONE ? RC_SPARE : RC_RESTORING;
     }
 }
 
-bool rc_all_ready(const rc *core)
+/* ---------------------------------------------------------------- the two waves */
+
+static spanning_range subtree_of(const rc *core)
 {
-    for (uint32_t i = 0; i < core->count; i++) {
-        if (core->ready[core->current.carrier[i]] != core->current.number) {
-            return false;
+    const spanning_tree tree = spanning_of(core->current.count);
+
+    return (spanning_range){core->process, spanning_end(&tree, core->process)};
+}
+
+/* Keeps the sources of the lowest processes. */
+static void add_source(rc_message *sum, rc_source source)
+{
+    uint32_t at = sum->source_count;
+
+    if (at < RC_SOURCES_MAX) {
+        sum->source_count++;
+    }
+    for (; at > 0 && sum->sources[at - 1].process > source.process; at--) {
+        if (at < RC_SOURCES_MAX) {
+            sum->sources[at] = sum->sources[at - 1];
         }
     }
-    return core->current.number > 0;
+    if (at < RC_SOURCES_MAX) {
+        sum->sources[at] = source;
+    }
 }
 
-static void consider_resuming(rc *core, rc_output *out)
+/* A child may report before this rank has the view, or knows which process it will carry. A report
+ * for a newer view shows that the older one is obsolete. */
+static void gather(rc *core, const rc_message *report)
 {
-    if (core->phase == READY && rc_all_ready(core)) {
-        core->phase = RUNNING;
-        out->resume = true;
+    rc_message *sum = &core->gathered;
+
+    if (report->view < sum->view) {
+        return;
+    }
+    if (report->view > sum->view) {
+        *sum = (rc_message){.kind = RC_READY, .view = report->view};
+    }
+    sum->restored += report->restored;
+    sum->resumed = report->resumed > sum->resumed ? report->resumed : sum->resumed;
+    sum->latest = report->latest > sum->latest ? report->latest : sum->latest;
+    for (uint32_t i = 0; i < report->source_count && i < RC_SOURCES_MAX; i++) {
+        add_source(sum, report->sources[i]);
+    }
+}
+
+static void resume(rc *core, const rc_message *all, rc_output *out)
+{
+    const spanning_range subtree = subtree_of(core);
+
+    core->phase = RC_RUNNING;
+    core->resumed = core->current.number;
+    out->resume = true;
+    out->message = *all;
+    out->message.kind = RC_RESUME;
+    for (uint32_t i = 0; i < SPANNING_FANOUT; i++) {
+        const spanning_range branch = spanning_branch(subtree, SPANNING_FANOUT, i);
+
+        if (branch.begin != branch.end) {
+            out->receivers[out->receiver_count++] = branch.begin;
+        }
+    }
+}
+
+static void report_if_complete(rc *core, rc_output *out)
+{
+    if (core->phase != RC_GATHERING || core->gathered.view != core->current.number) {
+        return;
+    }
+    const spanning_tree tree = spanning_of(core->current.count);
+    const spanning_range subtree = subtree_of(core);
+
+    if (core->gathered.restored < subtree.end - subtree.begin) {
+        return;
+    }
+    if (core->process == 0) {
+        resume(core, &core->gathered, out);
+        return;
+    }
+    core->phase = RC_REPORTED;
+    out->message = core->gathered;
+    out->receivers[out->receiver_count++] = spanning_parent(&tree, core->process);
+}
+
+static void take_restored(rc *core, const rc_event *event, rc_output *out)
+{
+    if (core->phase != RC_RESTORING || event->number != core->current.number) {
+        return;
+    }
+    const rc_message own = {.view = core->current.number,
+                            .restored = 1,
+                            .resumed = core->resumed,
+                            .latest = event->latest,
+                            .source_count = core->self != core->process && core->resumed == 0,
+                            .sources = {{core->process, event->source}}};
+
+    core->phase = RC_GATHERING;
+    gather(core, &own);
+    report_if_complete(core, out);
+}
+
+static void take_message(rc *core, const rc_message *message, rc_output *out)
+{
+    if (message->kind == RC_READY) {
+        gather(core, message);
+        report_if_complete(core, out);
+    } else if (message->kind == RC_RESUME && message->view == core->current.number && core->phase == RC_REPORTED) {
+        resume(core, message, out);
     }
 }
 
@@ -202,27 +258,11 @@ void rc_step(rc *core, const rc_event *event, rc_output *out)
 {
     memset(out, 0, sizeof *out);
     switch (event->kind) {
-    case RC_STARTED: /* passed on before it counts, so that if one that lives knows it all will */
-        out->begun = !core->started;
-        core->started = true;
-        break;
     case RC_LEADS:
         core->leads = event->yes;
-        if (!event->yes) { /* nobody tells it who is heard of again while it does not lead */
-            core->proposing = false;
-            memset(core->suspect, 0, core->ranks);
-        }
-        break;
-    case RC_SUSPECT:
-        if (event->rank < core->ranks && event->rank != core->self) {
-            core->suspect[event->rank] = event->yes;
-        }
-        break;
-    case RC_LOOKED:
-        break;
-    case RC_RESERVED:
-        if (event->rank < core->ranks) {
-            core->reserved[event->rank] = event->yes;
+        if (!event->yes) {
+            core->is_proposing = false;
+            core->lost = RC_NONE;
         }
         break;
     case RC_COMMITTED:
@@ -231,33 +271,23 @@ void rc_step(rc *core, const rc_event *event, rc_output *out)
         }
         break;
     case RC_VOID:
-        if (event->number == core->current.snapshot && event->older != 0 && event->older < event->number) {
-            core->voided = event->number;
-            core->committed = core->committed == event->number ? event->older : core->committed;
-        }
+        take_void(core, event->number, event->older);
+        break;
+    case RC_SURVEY:
+        take_survey(core, event->survey, out);
+        break;
+    case RC_ANSWERED:
+        core->is_proposing = false;
         break;
     case RC_CHOSEN:
         install(core, event->view, out);
         break;
-    case RC_REFUSED:
-        core->proposing = false;
-        break;
     case RC_RESTORED:
-        if (core->phase == ROLLING && event->number == core->current.number) {
-            core->phase = READY;
-            core->ready[core->self] = core->current.number;
-            out->ready = true;
-        }
+        take_restored(core, event, out);
         break;
-    case RC_READY:
-        if (event->rank < core->ranks && event->rank != core->self && event->number > core->ready[event->rank]) {
-            core->ready[event->rank] = event->number;
-        }
+    case RC_MESSAGE:
+        take_message(core, event->message, out);
         break;
-    }
-    consider_resuming(core, out);
-    if (event->kind != RC_SUSPECT) { /* several may have died at once: they are replaced in one view */
-        look(core, out);
     }
 }
 
@@ -266,115 +296,50 @@ const rc_view *rc_current(const rc *core)
     return &core->current;
 }
 
-const rc_view *rc_proposal(const rc *core)
-{
-    return &core->proposal;
-}
-
 uint32_t rc_process(const rc *core)
 {
-    return carried(core, &core->current, core->self);
+    return core->process;
+}
+
+uint32_t rc_lost(const rc *core)
+{
+    return core->lost;
 }
 
 bool rc_running(const rc *core)
 {
-    return core->phase == RUNNING;
+    return core->phase == RC_RUNNING;
 }
 
-/* ---------------------------------------------------------------- as bytes, little-endian */
-
-static uint8_t *put32(uint8_t *to, uint32_t value)
+static const char *broken_invariant(const rc *core)
 {
-    for (int i = 0; i < 4; i++) {
-        to[i] = (uint8_t)(value >> (8 * i));
+    if (!rc_view_is_sound(&core->current)) {
+        return "R1: the view is not sound";
     }
-    return to + 4;
-}
+    if ((core->phase == RC_OUT) != rc_is_out(&core->current, core->self) ||
+        (core->phase == RC_SPARE) != rc_is_spare(&core->current, core->self) ||
+        core->process != rc_carried(&core->current, core->self)) {
+        return "R2: the rank's role is not that of the view";
+    }
+    if (core->process == RC_NONE || core->current.number == 0 || core->gathered.view > core->current.number) {
+        return NULL;
+    }
+    const spanning_range subtree = subtree_of(core);
+    const uint32_t restored = core->gathered.view == core->current.number ? core->gathered.restored : 0;
 
-static const uint8_t *get32(const uint8_t *from, uint32_t *value)
-{
-    *value = 0;
-    for (int i = 0; i < 4; i++) {
-        *value |= (uint32_t)from[i] << (8 * i);
+    if (restored > subtree.end - subtree.begin) {
+        return "R3: more processes are ready than the subtree has";
     }
-    return from + 4;
-}
-
-/* magic, count, ranks, number, snapshot (two halves), carriers; then a byte a rank: 1 = out. */
-size_t rc_view_bytes(uint32_t count, uint32_t ranks)
-{
-    return (6 + (size_t)count) * 4 + ranks;
-}
-
-void rc_view_put(uint8_t *to, const rc_view *view, uint32_t count, uint32_t ranks)
-{
-    to = put32(to, MAGIC);
-    to = put32(to, count);
-    to = put32(to, ranks);
-    to = put32(to, view->number);
-    to = put32(to, (uint32_t)view->snapshot);
-    to = put32(to, (uint32_t)(view->snapshot >> 32));
-    for (uint32_t i = 0; i < count; i++) {
-        to = put32(to, view->carrier[i]);
+    if ((core->phase == RC_REPORTED || core->phase == RC_RUNNING) && restored < subtree.end - subtree.begin) {
+        return "R4: the rank reports or resumes before its subtree is ready";
     }
-    memcpy(to, view->out, ranks);
-}
-
-static bool is_sound(const rc_view *view, uint32_t count, uint32_t ranks)
-{
-    for (uint32_t i = 0; i < count; i++) {
-        if (view->carrier[i] >= ranks || view->out[view->carrier[i]]) {
-            return false;
-        }
-        for (uint32_t j = 0; j < i; j++) {
-            if (view->carrier[j] == view->carrier[i]) {
-                return false;
-            }
-        }
-    }
-    return (view->number == 0) == (view->snapshot == 0);
-}
-
-bool rc_view_get(const uint8_t *from, size_t bytes, uint32_t count, uint32_t ranks, rc_view *view)
-{
-    uint32_t magic, its_count, its_ranks, low, high;
-
-    if (bytes != rc_view_bytes(count, ranks)) {
-        return false;
-    }
-    from = get32(from, &magic);
-    from = get32(from, &its_count);
-    from = get32(from, &its_ranks);
-    if (magic != MAGIC || its_count != count || its_ranks != ranks) {
-        return false;
-    }
-    from = get32(from, &view->number);
-    from = get32(from, &low);
-    from = get32(from, &high);
-    view->snapshot = (uint64_t)high << 32 | low;
-    for (uint32_t i = 0; i < count; i++) {
-        from = get32(from, &view->carrier[i]);
-    }
-    memcpy(view->out, from, ranks);
-    return is_sound(view, count, ranks);
+    return NULL;
 }
 
 bool rc_check(const rc *core, const char **broken)
 {
-    const char *name = NULL;
+    const char *name = broken_invariant(core);
 
-    if (!is_sound(&core->current, core->count, core->ranks)) {
-        name = "R1, R2 or R3: the view is not sound";
-    } else if (core->ready[core->self] > core->current.number) {
-        name = "R6: ready for more than was installed";
-    } else if ((core->phase == OUT) != (core->current.out[core->self] != 0)) {
-        name = "R4: out, or not";
-    }
-    for (uint32_t i = 0; core->phase == RUNNING && core->current.number > 0 && i < core->count; i++) {
-        if (core->ready[core->current.carrier[i]] < core->current.number) {
-            name = "R5: runs before all are ready";
-        }
-    }
     if (broken != NULL) {
         *broken = name;
     }

@@ -1,99 +1,124 @@
-/* Recovery in place as a pure core: who carries which process, from which snapshot all go on, and when. No MPI, files,
- * clock, randomness or allocation.
+/* Recovery in place as a pure core: which rank carries which process, from which snapshot all
+ * resume, and when. Its size does not depend on the number of ranks.
  *
- * Rollback recovery from coordinated checkpoints (Elnozahy, Alvisi, Wang and Johnson, "A Survey of Rollback-Recovery
- * Protocols in Message-Passing Systems", 2002, section 2.3), with a membership that is agreed on: a *view* in the sense
- * of Birman and Joseph ("Exploiting Virtual Synchrony in Distributed Systems", 1987) says for every process which rank
- * carries it, and names the committed snapshot that all go back to. Views are values of the replicated log, each
- * proposed against the one before it (compare and set), so there is one sequence of them and every rank sees the same.
+ * This is rollback recovery from coordinated checkpoints (Elnozahy, Alvisi, Wang and Johnson, "A
+ * Survey of Rollback-Recovery Protocols in Message-Passing Systems", 2002), with views in the sense
+ * of Birman and Joseph ("Exploiting Virtual Synchrony in Distributed Systems", 1987). Views are
+ * values of the replicated log, each proposed against the one before, so all ranks see one sequence.
  *
- *  - The leader of the consensus group proposes a view when a rank that carries a process is suspected: every such
- *    process goes to the lowest spare rank that is not suspected. What was suspected is out for good, dead or not.
- *  - Who learns of a view drops all that belongs to an older one, gets its state and channels back from the view's
- *    snapshot, says READY to all, and goes on when the carriers of all processes have said READY for this view.
- *  - Deaths during a recovery make another view; whatever was half done for the one before is forgotten. So the
- *    coordinator may die, too, and several ranks at once.
- *  - If a carrier cannot have its part of that snapshot (it was in the memory of one that died too), the next view goes
- *    back to an older one, with the same carriers if nobody else died.
- *  - A rank that learns that it is out ends itself. Until it learns that it can do no harm: who has learned of the view
- *    takes nothing from it. */
+ *  - When carriers are suspected, the leader of the consensus group proposes a view that moves their
+ *    processes to the lowest spares. A suspected carrier is out for good, dead or not.
+ *  - A carrier that installs a view restores the view's snapshot. When it and its children in the
+ *    spanning tree of the processes have done so, it sends READY to its parent. The root then sends
+ *    RESUME down. That makes 2 (N - 1) messages.
+ *  - The tree has no gaps, because every process has a carrier in every view. A failure during a
+ *    recovery leads to the next view, which starts both waves again.
+ *  - If a carrier cannot get its part of the snapshot, the next view names an older snapshot.
+ *  - A rank that learns that it is out exits. Until then, ranks that have the view ignore it.
+ *
+ * Invariants (rc_check):
+ *   R1 The view is sound (view.h).
+ *   R2 The rank is out, a spare or a carrier exactly as the view says.
+ *   R3 READY has come from no more processes than the subtree has.
+ *   R4 A rank reports or resumes only after its whole subtree has restored the view's snapshot. */
 #ifndef CAIRN_RECOVERY_RECOVERY_H
 #define CAIRN_RECOVERY_RECOVERY_H
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
+#include "recovery/view.h"
+#include "spanning/spanning.h"
 
-#define RC_NONE UINT32_MAX /* no process, no rank */
+#define RC_SOURCES_MAX 8
 
-/* carrier and out are the owner's memory: of `count` and `ranks` entries. */
-typedef struct rc_view {
-    uint32_t number;   /* 0: as launched, process i on rank i; each view is one more than the one before */
-    uint64_t snapshot; /* all go back to this one; 0 only in view 0 */
-    uint32_t *carrier; /* [count] the rank that carries the process; each at most once */
-    uint8_t *out;      /* [ranks] 1: will never carry a process (again) */
-} rc_view;
+/* Where a replacement got its state. The core does not interpret `source`. */
+typedef struct rc_source {
+    uint32_t process, source;
+} rc_source;
+
+typedef enum rc_message_kind { RC_READY = 1, RC_RESUME } rc_message_kind;
+
+/* READY describes the sender's subtree, RESUME all processes. Each is sent once a view. */
+typedef struct rc_message {
+    uint32_t kind; /* rc_message_kind */
+    uint32_t view;
+    uint32_t restored; /* processes that have the view's snapshot */
+    uint32_t resumed;  /* the newest earlier view in which one of them has resumed */
+    uint64_t latest;   /* the highest snapshot attempt that one of them has met */
+    uint32_t source_count, unused;
+    rc_source sources[RC_SOURCES_MAX]; /* of the lowest replacements that have not resumed yet, ascending */
+} rc_message;
+
+/* What the leader knows at one moment. Its suspects are replaced in one view. */
+typedef struct rc_survey {
+    bool has_begun;           /* every process of the launch has had its state */
+    const uint32_t *suspects; /* ranks that are silent, dead or unreachable, in any order */
+    uint32_t suspect_count;
+    uint32_t reserved; /* a spare that is to carry no process, or RC_NONE. It may be the leader */
+    rc_move *moves;    /* memory for the proposal */
+    uint32_t capacity; /* the most moves that a view may have */
+} rc_survey;
 
 typedef enum rc_event_kind {
-    RC_STARTED,   /* every process of the launch has its state: before that a death is no case for a view. From all of
-                     them, or from one rank that knows it */
-    RC_LEADS,     /* yes: this rank leads the consensus group; !yes: not any more, and suspects nobody    */
-    RC_SUSPECT,   /* rank, yes: it is silent, or known to be dead; !yes: it was heard of again            */
-    RC_LOOKED,    /* that was all for now: the leader may act on whom it suspects                         */
-    RC_RESERVED,  /* rank, yes: it is given no process, and so is no spare. May be this rank itself       */
-    RC_COMMITTED, /* number: the newest committed snapshot of this run that this rank knows of: to be told before it
-                     acts on whom it suspects, since with a new view it may forget what it was told before */
-    RC_CHOSEN,    /* view: the newest one in the log. Borrowed                                            */
-    RC_REFUSED,   /* the proposal has been answered: it was not chosen, or nobody knows                   */
-    RC_VOID,     /* number: the snapshot of the current view cannot be had by all; older: the newest that can. Leader */
-    RC_RESTORED, /* this rank's process has the state of view `number`                                   */
-    RC_READY     /* `rank` says that its process has the state of view `number`                          */
+    RC_LEADS,     /* yes: whether this rank leads the consensus group */
+    RC_COMMITTED, /* number: the newest committed snapshot. A view may erase it, so repeat it before a survey */
+    RC_VOID,      /* number: the view's snapshot, which a carrier cannot get; older: the newest one before it */
+    RC_SURVEY,    /* survey. Only this event leads to a proposal */
+    RC_ANSWERED,  /* the proposal was answered: it is chosen, refused, or in doubt */
+    RC_CHOSEN,    /* view: from the log. If it is installed, its moves are borrowed until the next one is */
+    RC_RESTORED,  /* number: the view whose snapshot this process has restored; latest; source */
+    RC_MESSAGE    /* message: it may be of any view */
 } rc_event_kind;
 
 typedef struct rc_event {
     rc_event_kind kind;
     bool yes;
-    uint32_t rank;
-    uint64_t number, older;
+    uint32_t source;
+    uint64_t number, older, latest;
+    const rc_survey *survey;
     const rc_view *view;
+    const rc_message *message;
 } rc_event;
 
-typedef enum rc_reason { RC_HOPE, RC_NO_SPARE, RC_NO_SNAPSHOT } rc_reason;
+typedef enum rc_obstacle { RC_NO_OBSTACLE, RC_NO_SPARE, RC_NO_SNAPSHOT } rc_obstacle;
 
 typedef struct rc_output {
-    /* There is a new view (rc_current): everything older is void. This rank's process, if it has one, is to be restored;
-     * then RC_RESTORED. */
-    bool install;
-    bool fenced; /* this rank is out: it must end without another word */
-    bool begun;  /* say RC_STARTED to all ranks: whose word of it came from one that died may be the only one to know */
-    bool propose; /* put rc_proposal in the log if its number is one more than that of the newest view there */
-    bool ready;   /* say RC_READY for the current view to all ranks */
-    bool resume;  /* all processes have the state of the current view: go on */
-    /* Leader: no view can help: rc_lost names a process whose rank is gone. Said once for each view. */
-    rc_reason hopeless;
+    bool install; /* rc_current is new. If this rank carries a process: restore it, then RC_RESTORED */
+    bool fenced;  /* this rank is out, and must exit */
+    bool resume;  /* all processes have restored the snapshot; `message` describes them */
+    bool propose; /* put `proposal` into the log if the newest view there is rc_current */
+    rc_view proposal;
+    rc_obstacle obstacle; /* why no view can replace rc_lost. It is reported once, until that changes */
+    uint32_t receiver_count;
+    uint32_t receivers[SPANNING_FANOUT]; /* send `message` to the carriers of these processes */
+    rc_message message;
 } rc_output;
 
-typedef struct rc rc;
+typedef enum rc_phase { RC_SPARE, RC_RESTORING, RC_GATHERING, RC_REPORTED, RC_RUNNING, RC_OUT } rc_phase;
 
-/* count processes on ranks >= count ranks, those from `count` on spare; self: this rank. Aligned for max_align_t. */
-size_t rc_bytes(uint32_t count, uint32_t ranks);
-rc *rc_init(void *memory, uint32_t count, uint32_t ranks, uint32_t self);
-/* Advance by one event. *out is overwritten. Events that are not legal now change nothing. */
+/* Only recovery.c uses the members. */
+typedef struct rc {
+    uint32_t self, process;
+    rc_phase phase;
+    rc_view current;
+    uint32_t resumed;    /* the newest view in which this rank has resumed */
+    rc_message gathered; /* the sum of the reports for the newest view that any was for */
+
+    bool leads, is_proposing, has_reported_obstacle;
+    uint32_t lost;
+    uint64_t committed;
+    uint64_t voided; /* the current view's snapshot, if a carrier cannot get it */
+} rc;
+
+/* `count` processes on `ranks` ranks, of which this is `self`. View 0 is running from the start. */
+void rc_init(rc *core, uint32_t count, uint32_t ranks, uint32_t self);
+/* Overwrites *out. An event that is not legal now changes nothing. */
 void rc_step(rc *core, const rc_event *event, rc_output *out);
 
 const rc_view *rc_current(const rc *core);
-const rc_view *rc_proposal(const rc *core);
 uint32_t rc_process(const rc *core); /* that this rank carries, or RC_NONE */
-uint32_t rc_lost(const rc *core);    /* a process whose carrier is suspected, or RC_NONE */
-bool rc_running(const rc *core);     /* the current view has been resumed here */
-bool rc_all_ready(const rc *core);   /* all carriers of the current view have said READY for it: not of view 0 */
+uint32_t rc_lost(const rc *core);    /* the lowest process that the last survey suspected, or RC_NONE */
+bool rc_running(const rc *core);     /* this rank has resumed in the current view */
 
-/* As bytes, for the log: rc_view_bytes of them. */
-size_t rc_view_bytes(uint32_t count, uint32_t ranks);
-void rc_view_put(uint8_t *to, const rc_view *view, uint32_t count, uint32_t ranks);
-/* view's arrays are given. false: not a view of this shape. */
-bool rc_view_get(const uint8_t *from, size_t bytes, uint32_t count, uint32_t ranks, rc_view *view);
-/* True when every invariant of recovery.c holds; else *broken (if given) names the first that does not. For tests. */
+/* Sets *broken, if given, to the first invariant that does not hold, or NULL. */
 bool rc_check(const rc *core, const char **broken);
 
 #endif

@@ -1,5 +1,6 @@
 #include "rundir/config.h"
 
+#include "base/duration.h"
 #include "base/invariant.h"
 #include "base/parse.h"
 
@@ -14,13 +15,16 @@ typedef struct definition {
     const char *expected; /* NULL: cairn_config_check does not check it */
     double min, max;
     unsigned step; /* between valid integers; 0: fractions are valid too */
+    bool has_times;
     bool forwarded;
 } definition;
 
 static const definition definitions[] = {
-#define TEXT                              NULL, 0, 0, 0
-#define REAL(min, max, expected)          expected, min, max, 0
-#define INTEGER(min, max, step, expected) expected, min, max, step
+#define TEXT                              NULL, 0, 0, 0, false
+#define TIMES                             NULL, 0, 0, 0, true
+#define TIME(min, max, expected)          expected, min, max, 0, true
+#define REAL(min, max, expected)          expected, min, max, 0, false
+#define INTEGER(min, max, step, expected) expected, min, max, step, false
 #define SETTING(id, name, type, help)     [id] = {name, type, true},
 #define INTERNAL(id, name, type)          [id] = {name, type, true},
 #define CLIENT(id, name, type)            [id] = {name, type, false},
@@ -35,6 +39,11 @@ const char *cairn_config_name(cairn_config variable)
 bool cairn_config_is_forwarded(cairn_config variable)
 {
     return definitions[variable].forwarded;
+}
+
+bool cairn_config_has_times(cairn_config variable)
+{
+    return definitions[variable].has_times;
 }
 
 const char *cairn_config_text(cairn_config variable)
@@ -73,7 +82,8 @@ cairn_status cairn_config_read(cairn_config variable, double *value, cairn_error
     if (text == NULL) {
         return CAIRN_OK;
     }
-    if (!cairn_parse_real(text, d->min, d->max, &number) || !is_on_step(d, number)) {
+    if (!(d->has_times ? cairn_parse_duration : cairn_parse_real)(text, d->min, d->max, &number) ||
+        !is_on_step(d, number)) {
         return cairn_fail(error, CAIRN_E_INVALID, "%s: not %s: %s", d->name,
                           d->expected != NULL ? d->expected : "a number", text);
     }

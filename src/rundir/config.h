@@ -26,6 +26,8 @@ typedef enum cairn_config {
 const char *cairn_config_name(cairn_config variable);
 /* Whether the launcher is to pass the variable on to ranks on other hosts. */
 bool cairn_config_is_forwarded(cairn_config variable);
+/* Whether its type is TIME or TIMES. */
+bool cairn_config_has_times(cairn_config variable);
 
 /* Returns the value, or NULL if the variable is not set. */
 const char *cairn_config_text(cairn_config variable);
@@ -34,7 +36,7 @@ bool cairn_config_equals(cairn_config variable, const char *value);
 /* Whether the variable is set, and neither empty nor "0". */
 bool cairn_config_flag(cairn_config variable);
 
-/* For variables of type REAL and INTEGER. Both have any form of a real: 1e9 is an integer.
+/* For variables of type REAL, TIME and INTEGER. All have any form of a real: 1e9 is an integer.
  * Returns the value, or `fallback` if the variable is not set or is invalid. */
 double cairn_config_number(cairn_config variable, double fallback);
 /* Sets *value if the variable is set. An invalid value is CAIRN_E_INVALID. */

@@ -1,47 +1,34 @@
+/* The line of a heartbeat. */
 #include "rundir/heartbeat.h"
 
 #include "base/array.h"
+#include "base/checksum.h"
 #include "base/parse.h"
-#include "os/durable.h"
-#include "os/host.h"
-#include "rundir/paths.h"
 
-#include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
-#include <unistd.h>
 
 #define OLDEST_FORMAT 3
 #define UNKNOWN       UINT64_MAX
 
 /* The length of a line in each format, from the oldest on. */
-static const ssize_t line_bytes[] = {352, 400, 480, 496, CAIRN_HEARTBEAT_BYTES};
+static const size_t line_bytes[] = {352, 400, 480, 496, 528, CAIRN_HEARTBEAT_BYTES};
 static const char *const phase_texts[] = {"starting", "running", "finishing", "finished"};
 static const char *const vote_texts[] = {"unknown", "learns", "votes", "over"};
-
-/* Readers use O_CREAT too: an NFS client caches the absence of a file for half a minute, but not
- * when it is to create the file. */
-static int open_heartbeat(const char *path, int flags)
-{
-    return (int)TEMP_FAILURE_RETRY(open(path, flags | O_CREAT | O_CLOEXEC, 0644));
-}
 
 static void number_or_dash(char text[24], bool is_known, uint64_t value)
 {
     (void)snprintf(text, 24, is_known ? "%" PRIu64 : "-", value);
 }
 
-static cairn_status write_to(const char *path, const cairn_heartbeat *heartbeat)
+void cairn_heartbeat_print(char line[static CAIRN_HEARTBEAT_BYTES], const cairn_heartbeat *heartbeat)
 {
-    char line[CAIRN_HEARTBEAT_BYTES + 1];
     char step[24];
     char result[24];
     char took[24];
     char rank[24];
     char ended[24];
     char host[sizeof heartbeat->host];
-    int length;
 
     (void)snprintf(host, sizeof host, "%s", heartbeat->host[0] != '\0' ? heartbeat->host : "-");
     for (char *c = host; *c != '\0'; c++) {
@@ -54,46 +41,21 @@ static cairn_status write_to(const char *path, const cairn_heartbeat *heartbeat)
     number_or_dash(took, heartbeat->took > 0, heartbeat->took);
     number_or_dash(rank, heartbeat->rank >= 0, (uint64_t)heartbeat->rank);
     number_or_dash(ended, heartbeat->exit >= 0, (uint64_t)(heartbeat->exit & 255));
-    length =
-        snprintf(line, sizeof line,
-                 "cairn-beat 7 launch %" PRIu32 " pid %" PRId64 " host %s place %016" PRIx64
-                 " phase %s activity %" PRIu64 " step %s done %" PRIu64 " total %" PRIu64 " attempt %" PRIu64
-                 " lost %" PRIu32 " held %" PRIu64 " vote %s result %s messages %" PRIu64 " bytes %" PRIu64
-                 " took %s rank %s wrapper %" PRId32 " early %d exit %s",
-                 heartbeat->launch, heartbeat->pid, host, heartbeat->place, phase_texts[(unsigned)heartbeat->phase & 3],
-                 heartbeat->activity, step, heartbeat->done, heartbeat->total, heartbeat->attempt, heartbeat->lost,
-                 heartbeat->held, vote_texts[(unsigned)heartbeat->vote & 3], result, heartbeat->messages,
-                 heartbeat->bytes, took, rank, heartbeat->wrapper, (int)heartbeat->early, ended);
-    if (length < 0 || length >= CAIRN_HEARTBEAT_BYTES) {
-        return CAIRN_E_BUG;
-    }
-    memset(line + length, ' ', (size_t)(CAIRN_HEARTBEAT_BYTES - length));
+    /* The longest line has less than 600 bytes. */
+    size_t length = (size_t)snprintf(
+        line, CAIRN_HEARTBEAT_BYTES,
+        "cairn-beat 8 launch %" PRIu32 " pid %" PRId64 " host %s place %016" PRIx64 " phase %s activity %" PRIu64
+        " step %s done %" PRIu64 " total %" PRIu64 " attempt %" PRIu64 " lost %" PRIu32 " held %" PRIu64
+        " vote %s result %s messages %" PRIu64 " bytes %" PRIu64 " took %s rank %s wrapper %" PRId32
+        " early %d exit %s process %" PRIu32 " view %" PRIu32,
+        heartbeat->launch, heartbeat->pid, host, heartbeat->place, phase_texts[(unsigned)heartbeat->phase & 3],
+        heartbeat->activity, step, heartbeat->done, heartbeat->total, heartbeat->attempt, heartbeat->lost,
+        heartbeat->held, vote_texts[(unsigned)heartbeat->vote & 3], result, heartbeat->messages, heartbeat->bytes, took,
+        rank, heartbeat->wrapper, (int)heartbeat->early, ended, heartbeat->process, heartbeat->view);
+    length += (size_t)snprintf(line + length, CAIRN_HEARTBEAT_BYTES - length, " check %016" PRIx64,
+                               cairn_digest_of(line, length).low);
+    memset(line + length, ' ', CAIRN_HEARTBEAT_BYTES - length);
     line[CAIRN_HEARTBEAT_BYTES - 1] = '\n';
-
-    const int fd = open_heartbeat(path, O_WRONLY);
-    if (fd < 0) {
-        return cairn_errno_status(errno);
-    }
-    const cairn_status status = cairn_write_at(fd, line, CAIRN_HEARTBEAT_BYTES, 0, path, NULL);
-    return close(fd) != 0 && status == CAIRN_OK ? cairn_errno_status(errno) : status;
-}
-
-cairn_status cairn_heartbeat_write(const char *dir, uint32_t process, const cairn_heartbeat *heartbeat)
-{
-    char path[CAIRN_PATH_BYTES];
-
-    (void)cairn_rundir_numbered(path, dir, RUNDIR_HEARTBEAT, process, NULL);
-    return write_to(path, heartbeat);
-}
-
-cairn_status cairn_heartbeat_probe(const char *dir)
-{
-    char path[CAIRN_PATH_BYTES];
-
-    (void)cairn_rundir_path(path, dir, RUNDIR_PROBE, NULL);
-    const cairn_status status = write_to(path, &(cairn_heartbeat){0});
-    (void)unlink(path);
-    return status;
 }
 
 /* These read one field. A mismatch sets *at to NULL, so that all further fields fail too. */
@@ -141,9 +103,20 @@ static bool take_origin(const char **at, uint64_t format, cairn_heartbeat *heart
                           cairn_take_hex(at, &heartbeat->place));
 }
 
-/* UNKNOWN becomes -1 in a signed field. */
-static bool parse(const char *at, uint64_t format, cairn_heartbeat *heartbeat)
+/* A line that is read while it is overwritten may be a mixture of two. */
+static bool take_check(const char **at, const char *line)
 {
+    const size_t checked = *at == NULL ? 0 : (size_t)(*at - line);
+    uint64_t check = 0;
+
+    return cairn_take_text(at, " check ") && cairn_take_hex(at, &check) && check == cairn_digest_of(line, checked).low;
+}
+
+/* UNKNOWN becomes -1 in a signed field. */
+static bool parse(const char *line, uint64_t format, cairn_heartbeat *heartbeat)
+{
+    const char *at = line;
+
     *heartbeat = (cairn_heartbeat){.result = -1, .rank = -1};
     if (take_number(&at, "cairn-beat ", UINT64_MAX) != format) {
         return false;
@@ -178,64 +151,25 @@ static bool parse(const char *at, uint64_t format, cairn_heartbeat *heartbeat)
         heartbeat->early = (cairn_early)take_number(&at, " early ", CAIRN_EARLY_TOLD);
     }
     heartbeat->exit = (int)take_optional(&at, " exit ", 255);
-    return at != NULL && strcmp(at + strspn(at, " "), "\n") == 0;
+    if (format >= 8) {
+        heartbeat->process = (uint32_t)take_number(&at, " process ", UINT32_MAX);
+        heartbeat->view = (uint32_t)take_number(&at, " view ", UINT32_MAX);
+    }
+    return (format < 8 || take_check(&at, line)) && at != NULL && strcmp(at + strspn(at, " "), "\n") == 0;
 }
 
-static cairn_status read_from(const char *path, uint32_t launch, cairn_heartbeat *heartbeat)
+bool cairn_heartbeat_parse(const char *line, size_t bytes, cairn_heartbeat *heartbeat)
 {
-    char line[CAIRN_HEARTBEAT_BYTES + 2] = "";
-    cairn_heartbeat parsed;
-    const int fd = open_heartbeat(path, O_RDONLY);
+    char text[CAIRN_HEARTBEAT_BYTES + 1];
 
-    if (fd < 0) {
-        return cairn_errno_status(errno);
-    }
-    const ssize_t bytes = TEMP_FAILURE_RETRY(pread(fd, line, sizeof line - 1, 0));
-    (void)close(fd);
     for (size_t i = 0; i < CAIRN_COUNT_OF(line_bytes); i++) {
-        if (bytes == line_bytes[i] && (ssize_t)strlen(line) == bytes && parse(line, OLDEST_FORMAT + i, &parsed) &&
-            parsed.launch == launch) {
-            *heartbeat = parsed;
-            return CAIRN_OK;
+        if (bytes == line_bytes[i]) {
+            memcpy(text, line, bytes);
+            text[bytes] = '\0';
+            return strlen(text) == bytes && parse(text, OLDEST_FORMAT + i, heartbeat);
         }
     }
-    return bytes < 0 ? CAIRN_E_IO : CAIRN_E_NOT_FOUND;
-}
-
-cairn_status cairn_heartbeat_read(const char *dir, uint32_t process, uint32_t launch, cairn_heartbeat *heartbeat)
-{
-    char path[CAIRN_PATH_BYTES];
-
-    (void)cairn_rundir_numbered(path, dir, RUNDIR_HEARTBEAT, process, NULL);
-    return read_from(path, launch, heartbeat);
-}
-
-uint32_t cairn_heartbeats_read(const char *dir, uint32_t launch, uint32_t count, cairn_heartbeat_visitor *visit,
-                               void *context)
-{
-    for (uint32_t process = 0; process < count; process++) {
-        char path[CAIRN_PATH_BYTES];
-        cairn_heartbeat heartbeat;
-
-        (void)cairn_rundir_numbered(path, dir, RUNDIR_HEARTBEAT, process, NULL);
-        if (count == CAIRN_HEARTBEATS_ALL && access(path, F_OK) != 0) {
-            return process;
-        }
-        if (read_from(path, launch, &heartbeat) == CAIRN_OK) {
-            visit(context, process, &heartbeat);
-        }
-    }
-    return count;
-}
-
-bool cairn_heartbeat_is_near(const cairn_heartbeat *heartbeat)
-{
-    static _Atomic uint64_t here; /* cached */
-
-    if (here == 0) {
-        here = cairn_place();
-    }
-    return heartbeat->place == here;
+    return false;
 }
 
 bool cairn_heartbeat_succeeded(const cairn_heartbeat *heartbeat)

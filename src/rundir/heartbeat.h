@@ -1,15 +1,20 @@
-/* Heartbeats: each rank reports its progress to the supervisor in a file of its own.
+/* Heartbeats: what each rank records about itself for the supervisor.
  *
- * RUNDIR_HEARTBEAT holds one line of CAIRN_HEARTBEAT_BYTES, padded with spaces:
- *   cairn-beat 7 launch L pid P host H place W phase F activity A step S done D total T attempt X
+ * A rank writes its heartbeat when its phase, vote, result or exit status changes. Its counters are
+ * renewed only when it is its turn, so that the writes a second do not grow with the ranks. What is
+ * needed all the time reaches the supervisor summed up (heartbeat/relay.h).
+ *
+ * Each host has one RUNDIR_HEARTBEATS, numbered by its place, with a line for each launched
+ * rank that has run there. A line has CAIRN_HEARTBEAT_BYTES, so it lies within one page:
+ *   cairn-beat 8 launch L pid P host H place W phase F activity A step S done D total T attempt X
  *   lost N held C vote V result R messages M bytes B took U rank N wrapper G early Y exit E
- * The fields are those of cairn_heartbeat; "-" is a value that is not known. A reader accepts a line
- * only if it is complete and of the launch that it expects. It also reads the formats 3 to 6, which
- * lack some fields.
+ *   process I view K check Z
+ * The fields are those of cairn_heartbeat; "-" is a value that is not known, and Z is a checksum. A
+ * reader accepts a line only if it is intact and of the launch that it expects. Formats 3 to 7 lack
+ * some fields. Their ranks have a RUNDIR_OLD_HEARTBEAT each, and write it ten times a second.
  *
- * NFS shows a write to a reader that opens the file after the writer has closed it. So a rank opens,
- * overwrites and closes its file, a few times a second and at exit. It does not rename, because
- * other hosts see a new name in a directory late. */
+ * NFS shows a write to a reader that opens the file after the writer has closed it. So a rank
+ * opens, overwrites and closes. Hosts never share a file, since NFS may write back whole pages. */
 #ifndef CAIRN_RUNDIR_HEARTBEAT_H
 #define CAIRN_RUNDIR_HEARTBEAT_H
 
@@ -18,7 +23,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define CAIRN_HEARTBEAT_BYTES 528
+#define CAIRN_HEARTBEAT_BYTES 1024
 
 typedef enum cairn_phase {
     CAIRN_PHASE_STARTING, /* in cairn_init */
@@ -44,6 +49,8 @@ typedef enum cairn_early {
 
 typedef struct cairn_heartbeat {
     uint32_t launch;
+    uint32_t process;
+    uint32_t view; /* in which this process of the system began to carry it; 0: from the launch on */
     int64_t pid;
     char host[65];
     uint64_t place; /* where the pid is valid (os/host.h); 0: unknown */
@@ -64,20 +71,28 @@ typedef struct cairn_heartbeat {
     int exit; /* the exit status; -1: the process is running or was killed */
 } cairn_heartbeat;
 
-/* After a failure errno has the cause. */
-cairn_status cairn_heartbeat_write(const char *dir, uint32_t process, const cairn_heartbeat *heartbeat);
-/* Returns what a rank would get from cairn_heartbeat_write now, and leaves no file. */
+/* Neither line ends with a NUL. Parsing returns false if it is not intact. */
+void cairn_heartbeat_print(char line[static CAIRN_HEARTBEAT_BYTES], const cairn_heartbeat *heartbeat);
+bool cairn_heartbeat_parse(const char *line, size_t bytes, cairn_heartbeat *heartbeat);
+
+/* `slot` remembers where the rank's line is, and is CAIRN_NO_SLOT at first. After a failure errno
+ * has the cause. */
+#define CAIRN_NO_SLOT (-1)
+cairn_status cairn_heartbeat_write(const char *dir, const cairn_heartbeat *heartbeat, int64_t *slot);
+/* Returns what a host's first rank would get from cairn_heartbeat_write, and leaves no file. */
 cairn_status cairn_heartbeat_probe(const char *dir);
 
-/* Reads the heartbeat of one rank. CAIRN_E_NOT_FOUND: there is no complete line of this launch. */
-cairn_status cairn_heartbeat_read(const char *dir, uint32_t process, uint32_t launch, cairn_heartbeat *heartbeat);
+/* Valid heartbeats, by process. Those of replaced processes precede their replacement's. */
+typedef struct cairn_heartbeats {
+    cairn_heartbeat *of; /* the caller frees it */
+    size_t count, capacity;
+    uint32_t hosts; /* whose files were read */
+} cairn_heartbeats;
 
-/* Reads the heartbeats of a launch of `count` ranks, and calls `visit` for each valid one, in order.
- * With CAIRN_HEARTBEATS_ALL the count is that of the files. Returns the count. */
-#define CAIRN_HEARTBEATS_ALL UINT32_MAX
-typedef void cairn_heartbeat_visitor(void *context, uint32_t process, const cairn_heartbeat *heartbeat);
-uint32_t cairn_heartbeats_read(const char *dir, uint32_t launch, uint32_t count, cairn_heartbeat_visitor *visit,
-                               void *context);
+/* Read the heartbeats of a launch: all of them, or the one file of this host. */
+cairn_heartbeats cairn_heartbeats_read(const char *dir, uint32_t launch);
+cairn_heartbeats cairn_heartbeats_read_near(const char *dir, uint32_t launch);
+bool cairn_heartbeats_is_replaced(const cairn_heartbeats *list, size_t index);
 
 /* Whether its pid means the same process here. */
 bool cairn_heartbeat_is_near(const cairn_heartbeat *heartbeat);

@@ -1,6 +1,7 @@
 #include "rundir/output.h"
 
 #include "base/checksum.h"
+#include "base/parse.h"
 #include "os/durable.h"
 #include "os/file.h"
 #include "os/host.h"
@@ -11,7 +12,29 @@
 #include <string.h>
 #include <unistd.h>
 
-#define EPOCH_DAMAGED UINT64_MAX
+#define EPOCH_DAMAGED           UINT64_MAX
+#define NOTICE_SECONDS          0.02
+#define NOTICE_SECONDS_PER_RANK 0.001
+#define NOTICE_SECONDS_MAX      2.0
+
+const char *cairn_output_served_path(char path[static CAIRN_PATH_BYTES], const char *dir, const char *owner,
+                                     const char *served)
+{
+    char parent[CAIRN_PATH_BYTES];
+    uint64_t id = 0;
+
+    (void)cairn_take_hex(&served, &id);
+    (void)cairn_rundir_of_run(path, dir, owner, RUNDIR_OUTPUT, NULL);
+    (void)cairn_rundir_child(path, cairn_path_parent(parent, path), RUNDIR_SERVED_RUN, id, NULL);
+    return path;
+}
+
+double cairn_output_notice_interval(uint32_t ranks)
+{
+    const double seconds = NOTICE_SECONDS + (NOTICE_SECONDS_PER_RANK * ranks);
+
+    return seconds < NOTICE_SECONDS_MAX ? seconds : NOTICE_SECONDS_MAX;
+}
 
 void cairn_output_advance(cairn_output_position *position, const char *data, size_t bytes)
 {

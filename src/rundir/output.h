@@ -1,4 +1,5 @@
-/* Standard output under --transparent, between a rank's companion and the supervisor.
+/* Standard output under --transparent, between a rank's companion and the supervisor. With
+ * --undo-files the rank itself stands for the companion.
  *
  * The companion appends to RUNDIR_RANK_OUTPUT, and prints a notice on its own standard output, so
  * that the supervisor polls no file. A rollback truncates the file, then replaces the record in
@@ -12,12 +13,22 @@
 #define CAIRN_RUNDIR_OUTPUT_H
 
 #include "base/format.h"
+#include "base/limits.h"
 
 #include <stdbool.h>
 #include <stddef.h>
 
 #define CAIRN_OUTPUT_FORMAT ((cairn_directory_format){"output", 1})
 #define CAIRN_OUTPUT_NOTICE "cairn-output " /* followed by the rank and a newline */
+
+/* The path of the RUNDIR_SERVED_RUN for the run `served`, in the directory of the run `owner`. It says
+ * that this journal and output continue those of `served`, and holds that run's working directory.
+ * Returns `path`. */
+const char *cairn_output_served_path(char path[static CAIRN_PATH_BYTES], const char *dir, const char *owner,
+                                     const char *served);
+
+/* Seconds between two notices of a rank. They grow with the job, to spare the file system. */
+double cairn_output_notice_interval(uint32_t ranks);
 
 /* All zeros is the beginning. */
 typedef struct cairn_output_position {

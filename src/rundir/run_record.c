@@ -41,6 +41,42 @@ static bool put_digest(json_t *root, const char *name, const char *text)
     return text[0] == '\0' || json_object_set_new(root, name, json_string(text)) == 0;
 }
 
+static bool take_number(const json_t *object, const char *name, uint64_t *number)
+{
+    const json_t *value = json_object_get(object, name);
+
+    *number = (uint64_t)json_integer_value(value);
+    return json_is_integer(value) && json_integer_value(value) >= 0;
+}
+
+static bool take_history(const json_t *root, cairn_run_record *record)
+{
+    const json_t *from = json_object_get(root, "from");
+    const json_t *back = json_object_get(root, "back");
+    const json_t *dir = json_object_get(from, "dir");
+
+    record->from = dir == NULL ? NULL : cairn_json_text_of(dir);
+    return (from == NULL || (record->from != NULL && take_number(from, "snapshot", &record->from_snapshot))) &&
+           (back == NULL ||
+            (take_number(back, "to", &record->back.to) && take_number(back, "last", &record->back.last) &&
+             take_number(back, "job", &record->back.job) && take_number(back, "asked", &record->back.asked) &&
+             record->back.to > 0));
+}
+
+static bool put_history(json_t *root, const cairn_run_record *record)
+{
+    const cairn_run_back *back = &record->back;
+
+    return (record->from == NULL ||
+            json_object_set_new(root, "from",
+                                json_pack("{s:o, s:I}", "dir", cairn_json_text(record->from), "snapshot",
+                                          (json_int_t)record->from_snapshot)) == 0) &&
+           (back->to == 0 || json_object_set_new(root, "back",
+                                                 json_pack("{s:I, s:I, s:I, s:I}", "to", (json_int_t)back->to, "last",
+                                                           (json_int_t)back->last, "job", (json_int_t)back->job,
+                                                           "asked", (json_int_t)back->asked)) == 0);
+}
+
 static cairn_status take_record(const json_t *root, const char *path, cairn_run_record *record, cairn_error *error)
 {
     const json_t *run = json_object_get(root, "run");
@@ -62,6 +98,9 @@ static cairn_status take_record(const json_t *root, const char *path, cairn_run_
     if (!take_digest(root, "input", record->input) || !take_digest(root, "program", record->program) ||
         (previous != NULL && (!json_is_integer(previous) || json_integer_value(previous) < 0))) {
         return cairn_fail(error, CAIRN_E_CORRUPT, "%s: input, program or previous is wrong", path);
+    }
+    if (!take_history(root, record)) {
+        return cairn_fail(error, CAIRN_E_CORRUPT, "%s: from or back is wrong", path);
     }
     record->previous = (uint64_t)json_integer_value(previous);
     if (transparent != NULL && (json_integer_value(transparent) < 1 || json_integer_value(transparent) > UINT32_MAX)) {
@@ -175,7 +214,7 @@ cairn_status cairn_run_record_write(const char *dir, const cairn_run_record *rec
     if (root != NULL && record->transparent > 0) {
         good = good && json_object_set_new(root, "transparent", json_integer(record->transparent)) == 0;
     }
-    good = good && root != NULL && put_digest(root, "input", record->input) &&
+    good = good && root != NULL && put_history(root, record) && put_digest(root, "input", record->input) &&
            put_digest(root, "program", record->program);
     text = good ? json_dumps(root, JSON_INDENT(2)) : NULL;
     status =
@@ -189,6 +228,34 @@ cairn_status cairn_run_record_write(const char *dir, const cairn_run_record *rec
     return status;
 }
 
+/* The two values have the same length, so this needs no new block. */
+static bool finish_in_place(const char *dir, const cairn_run_record *record)
+{
+    char path[CAIRN_PATH_BYTES];
+    char start[256];
+    char wanted[CAIRN_RUN_BYTES + 64];
+    const int length = snprintf(wanted, sizeof wanted, "\"run\": \"%s\",\n  \"finished\": false", record->run);
+
+    (void)cairn_rundir_path(path, dir, RUNDIR_RECORD, NULL);
+    const char *const found = cairn_file_read_start(path, start, sizeof start) > 0 ? strstr(start, wanted) : NULL;
+    const int fd = found != NULL ? open(path, O_WRONLY | O_CLOEXEC) : -1;
+    if (fd < 0) {
+        return false;
+    }
+    const uint64_t offset = (uint64_t)(found + length - start) - strlen("false");
+    const bool is_written =
+        cairn_write_at(fd, "true ", strlen("false"), offset, path, NULL) == CAIRN_OK && fsync(fd) == 0;
+    return close(fd) == 0 && is_written;
+}
+
+cairn_status cairn_run_record_finish(const char *dir, cairn_run_record *record, cairn_error *error)
+{
+    record->finished = true;
+    const cairn_status status = cairn_run_record_write(dir, record, error);
+
+    return status == CAIRN_OK || finish_in_place(dir, record) ? CAIRN_OK : status;
+}
+
 void cairn_run_record_free(cairn_run_record *record)
 {
     if (record == NULL) {
@@ -199,5 +266,6 @@ void cairn_run_record_free(cairn_run_record *record)
     }
     free(record->arguments);
     free(record->local);
+    free(record->from);
     free(record);
 }

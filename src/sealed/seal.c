@@ -16,10 +16,21 @@
 #define TAIL_BYTES 23 /* "xxh64 " 16 digits "\n" */
 #define BODY_BYTES (CAIRN_SEAL_BYTES - TAIL_BYTES)
 
-static const char *const kind_texts[] = {"part", "snapshot", "image", "shard", "deadlock", "part"};
-static const char *const kind_names[] = {
-    "part of a snapshot", "commit record of a snapshot",      "image of the coordination service",
-    "shard of a table",   "state of a process in a deadlock", "part of a snapshot"};
+static const struct {
+    const char *text;
+    unsigned format;  /* that is written */
+    unsigned known;   /* the newest that is read */
+    const char *name; /* for errors in reading */
+} kinds[] = {
+    [CAIRN_SEALED_PART] = {"part", CAIRN_FORMAT, CAIRN_FORMAT_INDEXED, "part of a snapshot"},
+    [CAIRN_SEALED_SNAPSHOT] = {"snapshot", CAIRN_FORMAT, CAIRN_FORMAT_RECORD_2, "commit record of a snapshot"},
+    [CAIRN_SEALED_IMAGE] = {"image", CAIRN_FORMAT, CAIRN_FORMAT, "image of the coordination service"},
+    [CAIRN_SEALED_SHARD] = {"shard", CAIRN_FORMAT, CAIRN_FORMAT, "shard of a table"},
+    [CAIRN_SEALED_DEADLOCK] = {"deadlock", CAIRN_FORMAT, CAIRN_FORMAT, "state of a process in a deadlock"},
+    [CAIRN_SEALED_CAPTURED_PART] = {"part", CAIRN_FORMAT_CAPTURED, 0, ""},
+    [CAIRN_SEALED_INDEXED_PART] = {"part", CAIRN_FORMAT_INDEXED, 0, ""},
+    [CAIRN_SEALED_SNAPSHOT_2] = {"snapshot", CAIRN_FORMAT_RECORD_2, 0, ""},
+};
 
 static void end_block(char block[CAIRN_SEAL_BYTES], size_t length)
 {
@@ -30,17 +41,22 @@ static void end_block(char block[CAIRN_SEAL_BYTES], size_t length)
     memcpy(block + BODY_BYTES, tail, TAIL_BYTES);
 }
 
-void cairn_seal_make(char block[CAIRN_SEAL_BYTES], cairn_sealed_kind kind, cairn_part_seal seal)
+static void make(char block[CAIRN_SEAL_BYTES], cairn_sealed_kind kind, unsigned format, cairn_part_seal seal)
 {
     char digest[CAIRN_DIGEST_TEXT_BYTES];
     char body[BODY_BYTES];
     int length;
 
     cairn_digest_print(seal.digest, digest);
-    length = snprintf(body, sizeof body, "cairn %s %d\nbytes %" PRIu64 "\nxxh3 %s\n", kind_texts[kind],
-                      kind == CAIRN_SEALED_CAPTURED_PART ? CAIRN_FORMAT_CAPTURED : CAIRN_FORMAT, seal.bytes, digest);
+    length = snprintf(body, sizeof body, "cairn %s %u\nbytes %" PRIu64 "\nxxh3 %s\n", kinds[kind].text, format,
+                      seal.bytes, digest);
     memcpy(block, body, (size_t)length);
     end_block(block, (size_t)length);
+}
+
+void cairn_seal_make(char block[CAIRN_SEAL_BYTES], cairn_sealed_kind kind, cairn_part_seal seal)
+{
+    make(block, kind, kinds[kind].format, seal);
 }
 
 void cairn_seal_end(char block[CAIRN_SEAL_BYTES])
@@ -67,19 +83,19 @@ static cairn_status no_seal(const char block[CAIRN_SEAL_BYTES], const char *path
 }
 
 static cairn_status parse(const char block[CAIRN_SEAL_BYTES], const char *path, cairn_sealed_kind kind,
-                          cairn_part_seal *seal, cairn_error *error)
+                          cairn_part_seal *seal, unsigned *format, cairn_error *error)
 {
     char text[CAIRN_SEAL_BYTES + 1];
     char again[CAIRN_SEAL_BYTES];
     char prefix[32];
     const char *at;
     uint64_t version = 0;
-    int length = snprintf(prefix, sizeof prefix, "cairn %s ", kind_texts[kind]);
+    int length = snprintf(prefix, sizeof prefix, "cairn %s ", kinds[kind].text);
 
     memcpy(text, block, CAIRN_SEAL_BYTES);
     text[CAIRN_SEAL_BYTES] = '\0';
     if (strncmp(text, "cairn ", 6) != 0) {
-        return no_seal(block, path, kind_names[kind], error);
+        return no_seal(block, path, kinds[kind].name, error);
     }
     if (!is_whole(block)) {
         return cairn_fail(error, CAIRN_E_CORRUPT, "%s: its seal (the first 512 bytes) is damaged", path);
@@ -92,7 +108,7 @@ static cairn_status parse(const char block[CAIRN_SEAL_BYTES], const char *path, 
     if (!cairn_take_u64(&at, &version) || version == 0 || !cairn_take_text(&at, "\n")) {
         return cairn_fail(error, CAIRN_E_CORRUPT, "%s: its seal names no format", path);
     }
-    const unsigned known = kind == CAIRN_SEALED_PART ? CAIRN_FORMAT_CAPTURED : CAIRN_FORMAT;
+    const unsigned known = kinds[kind].known;
 
     if (version > known) {
         return cairn_format_check(path, version, known, error);
@@ -103,7 +119,8 @@ static cairn_status parse(const char block[CAIRN_SEAL_BYTES], const char *path, 
     if (!cairn_take_text(&at, "\nxxh3 ") || !cairn_digest_parse(at, &seal->digest)) {
         return cairn_fail(error, CAIRN_E_CORRUPT, "%s: its seal tells no checksum", path);
     }
-    cairn_seal_make(again, version == CAIRN_FORMAT_CAPTURED ? CAIRN_SEALED_CAPTURED_PART : kind, *seal);
+    *format = (unsigned)version;
+    make(again, kind, *format, *seal);
     if (memcmp(again, block, CAIRN_SEAL_BYTES) != 0) {
         return cairn_fail(error, CAIRN_E_CORRUPT, "%s: its seal is not as Cairn writes it", path);
     }
@@ -134,8 +151,8 @@ cairn_status cairn_seal_open(int *fd, const char *path, cairn_error *error)
     return CAIRN_OK;
 }
 
-cairn_status cairn_seal_read(int fd, const char *path, cairn_sealed_kind kind, cairn_part_seal *seal,
-                             cairn_error *error)
+static cairn_status read_seal(int fd, const char *path, cairn_sealed_kind kind, cairn_part_seal *seal, unsigned *format,
+                              cairn_error *error)
 {
     char block[CAIRN_SEAL_BYTES];
     cairn_status status;
@@ -150,13 +167,21 @@ cairn_status cairn_seal_read(int fd, const char *path, cairn_sealed_kind kind, c
     }
     status = cairn_read_at(fd, block, sizeof block, 0, path, error);
     if (status == CAIRN_OK) {
-        status = parse(block, path, kind, seal, error);
+        status = parse(block, path, kind, seal, format, error);
     }
     if (status == CAIRN_OK && seal->bytes != (uint64_t)found.st_size) {
         status = cairn_fail(error, CAIRN_E_CORRUPT, "%s: has %lld bytes, %llu were written", path,
                             (long long)found.st_size, (unsigned long long)seal->bytes);
     }
     return status;
+}
+
+cairn_status cairn_seal_read(int fd, const char *path, cairn_sealed_kind kind, cairn_part_seal *seal,
+                             cairn_error *error)
+{
+    unsigned format;
+
+    return read_seal(fd, path, kind, seal, &format, error);
 }
 
 bool cairn_seal_is_newer(const char *path, cairn_sealed_kind kind, cairn_error *error)
@@ -175,9 +200,17 @@ bool cairn_seal_is_newer(const char *path, cairn_sealed_kind kind, cairn_error *
 cairn_status cairn_seal_check(int fd, const char *path, cairn_sealed_kind kind, const cairn_part_seal *expected,
                               bool whole, cairn_part_seal *seal, cairn_error *error)
 {
+    unsigned format = 0;
+
+    return cairn_seal_check_format(fd, path, kind, expected, whole, seal, &format, error);
+}
+
+cairn_status cairn_seal_check_format(int fd, const char *path, cairn_sealed_kind kind, const cairn_part_seal *expected,
+                                     bool whole, cairn_part_seal *seal, unsigned *format, cairn_error *error)
+{
     cairn_digest digest;
     uint64_t bytes = 0;
-    cairn_status status = cairn_seal_read(fd, path, kind, seal, error);
+    cairn_status status = read_seal(fd, path, kind, seal, format, error);
 
     if (status != CAIRN_OK) {
         return status;
@@ -187,7 +220,7 @@ cairn_status cairn_seal_check(int fd, const char *path, cairn_sealed_kind kind, 
             error, CAIRN_E_CORRUPT,
             "%s: not the file that was committed here (swapped, or of another snapshot): its seal differs", path);
     }
-    if (!whole) {
+    if (!whole || *format == CAIRN_FORMAT_INDEXED) {
         return CAIRN_OK;
     }
     status = cairn_digest_fd(fd, CAIRN_SEAL_BYTES, &digest, &bytes, path, error);

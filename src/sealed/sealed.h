@@ -60,6 +60,7 @@ typedef struct cairn_sealed_writer {
     const atomic_uint_least64_t *rests_until;
     cairn_unfreed *unfreed; /* for the file's room, if it is abandoned. Or NULL */
     uint64_t size_limit;    /* RLIMIT_FSIZE; UINT64_MAX: there is none */
+    uint64_t first;         /* the bytes before this one are other writers' */
     uint64_t unsent;        /* bytes written since writeback was last begun */
     uint64_t begun;         /* ... for all before this place of the file */
     cairn_extent *extents;  /* what of the file is still in the caller's memory */
@@ -79,6 +80,24 @@ cairn_status cairn_sealed_begin_private(cairn_sealed_writer *writer, const char 
 cairn_status cairn_sealed_finish(cairn_sealed_writer *writer, cairn_sealed_kind kind, cairn_part_seal *seal,
                                  cairn_error *error);
 void cairn_sealed_abandon(cairn_sealed_writer *writer);
+
+/* For a file whose bytes Cairn places itself, perhaps from several processes. These do not call
+ * HDF5, which comes last (overlay.h). cairn_sealed_create makes an empty path.tmp. */
+cairn_status cairn_sealed_create(cairn_sealed_writer *writer, const char *path, bool is_private, cairn_error *error);
+/* Opens the path.tmp of another writer, to write from `first` on. It ends with cairn_sealed_leave. */
+cairn_status cairn_sealed_join(cairn_sealed_writer *writer, const char *path, uint64_t first, cairn_error *error);
+void cairn_sealed_leave(cairn_sealed_writer *writer);
+/* Writes at the writer's pace, in pieces that end at multiples of CAIRN_WRITE_BYTES: the kernel
+ * keeps whole ones of these in large pages. */
+#define CAIRN_WRITE_BYTES ((size_t)2 << 20)
+cairn_status cairn_sealed_write(cairn_sealed_writer *writer, cairn_extent extent, cairn_error *error);
+/* Writes the seal, and then does as cairn_sealed_finish. After an error the caller abandons it. */
+cairn_status cairn_sealed_publish(cairn_sealed_writer *writer, cairn_sealed_kind kind, cairn_part_seal seal,
+                                  cairn_error *error);
+/* Lets HDF5 open a created file, with object headers of version 1. Its superblock and root group
+ * take the first CAIRN_SEALED_ROOT_BYTES, which must be unused. */
+#define CAIRN_SEALED_ROOT_BYTES 4096
+cairn_status cairn_sealed_begin_late(cairn_sealed_writer *writer, cairn_error *error);
 
 cairn_status cairn_put_u64(cairn_sealed_writer *writer, hid_t object, const char *name, uint64_t value,
                            cairn_error *error);
@@ -124,10 +143,13 @@ typedef struct cairn_sealed_reader {
     hid_t file;
     int fd;
     uint64_t bytes;
-    const char *path; /* borrowed */
+    cairn_digest digest; /* of the seal */
+    unsigned format;     /* the same */
+    const char *path;    /* borrowed */
 } cairn_sealed_reader;
 
-/* Open, check the seal (and with `whole` every byte), then let HDF5 open it. */
+/* Open, check the seal (and with `whole` every byte), then let HDF5 open it. Of a part file of
+ * format 3 only the seal is checked, and HDF5 does not see it. */
 cairn_status cairn_sealed_open(cairn_sealed_reader *reader, const char *path, cairn_sealed_kind kind,
                                const cairn_part_seal *expected, bool whole, cairn_part_seal *seal, cairn_error *error);
 /* End HDF5's part of it; the descriptor stays. */

@@ -132,42 +132,29 @@ static cairn_status close_file(cairn_sealed_writer *writer, cairn_error *error)
     return H5Fclose(file) >= 0 ? CAIRN_OK : cairn_h5_fail(error, CAIRN_E_IO, writer->temporary, "close");
 }
 
-static cairn_status seal_file(cairn_sealed_writer *writer, cairn_sealed_kind kind, cairn_part_seal *seal,
-                              cairn_error *error)
+static cairn_status make_seal(cairn_sealed_writer *writer, cairn_part_seal *seal, cairn_error *error)
 {
-    char block[CAIRN_SEAL_BYTES];
     off_t end = lseek(writer->fd, 0, SEEK_END);
-    cairn_status status;
 
     if (end < CAIRN_SEAL_BYTES) {
         return cairn_fail_errno(error, end < 0 ? errno : EIO, writer->temporary, "ask for its size");
     }
     seal->bytes = (uint64_t)end;
     (void)sync_file_range(writer->fd, 0, 0, SYNC_FILE_RANGE_WRITE);
-    status = digest_file(writer, seal->bytes, &seal->digest, error);
-    if (status == CAIRN_OK) {
-        cairn_seal_make(block, kind, *seal);
-        status = cairn_write_at(writer->fd, block, sizeof block, 0, writer->temporary, error);
-    }
-    if (status == CAIRN_OK && fsync(writer->fd) != 0) {
-        status = cairn_fail_errno(error, errno, writer->temporary, "sync");
-    }
-    return status;
+    return digest_file(writer, seal->bytes, &seal->digest, error);
 }
 
-cairn_status cairn_sealed_finish(cairn_sealed_writer *writer, cairn_sealed_kind kind, cairn_part_seal *seal,
-                                 cairn_error *error)
+cairn_status cairn_sealed_publish(cairn_sealed_writer *writer, cairn_sealed_kind kind, cairn_part_seal seal,
+                                  cairn_error *error)
 {
-    char folder[CAIRN_PATH_BYTES];
-    cairn_part_seal made = {.bytes = 0};
-    cairn_status status = close_file(writer, error);
-    unsigned held = cairn_quiet_pause(); /* the rest is the disk's */
+    char block[CAIRN_SEAL_BYTES];
+    char directory[CAIRN_PATH_BYTES];
 
-    if (status == CAIRN_OK) {
-        status = write_metadata(writer, error);
-    }
-    if (status == CAIRN_OK) {
-        status = seal_file(writer, kind, &made, error);
+    cairn_seal_make(block, kind, seal);
+    cairn_status status = cairn_write_at(writer->fd, block, sizeof block, 0, writer->temporary, error);
+
+    if (status == CAIRN_OK && fsync(writer->fd) != 0) {
+        status = cairn_fail_errno(error, errno, writer->temporary, "sync");
     }
     if (status == CAIRN_OK && writer->unwanted != NULL && atomic_load(writer->unwanted)) {
         /* The caller's memory may have changed while it was written. */
@@ -176,22 +163,39 @@ cairn_status cairn_sealed_finish(cairn_sealed_writer *writer, cairn_sealed_kind 
     if (status == CAIRN_OK && rename(writer->temporary, writer->path) != 0) {
         status = cairn_fail_errno(error, errno, writer->path, "rename into place");
     }
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    writer->temporary[0] = '\0';
+    status = cairn_sync_directory(cairn_path_parent(directory, writer->path), error);
+    if (status != CAIRN_OK) {
+        (void)unlink(writer->path);
+    }
+    cairn_sealed_leave(writer);
+    return status;
+}
+
+cairn_status cairn_sealed_finish(cairn_sealed_writer *writer, cairn_sealed_kind kind, cairn_part_seal *seal,
+                                 cairn_error *error)
+{
+    cairn_part_seal made = {.bytes = 0};
+    cairn_status status = close_file(writer, error);
+    unsigned held = cairn_quiet_pause(); /* the rest is the disk's */
+
     if (status == CAIRN_OK) {
-        writer->temporary[0] = '\0';
-        (void)cairn_path_parent(folder, writer->path);
-        status = cairn_sync_directory(folder, error);
-        if (status != CAIRN_OK) {
-            (void)unlink(writer->path);
-        } else {
-            cairn_sealed_abandon(writer); /* which has nothing to remove now */
-            if (seal != NULL) {
-                *seal = made;
-            }
-        }
+        status = write_metadata(writer, error);
+    }
+    if (status == CAIRN_OK) {
+        status = make_seal(writer, &made, error);
+    }
+    if (status == CAIRN_OK) {
+        status = cairn_sealed_publish(writer, kind, made, error);
     }
     cairn_quiet_resume(held);
     if (status != CAIRN_OK) {
         cairn_sealed_abandon(writer);
+    } else if (seal != NULL) {
+        *seal = made;
     }
     return status;
 }

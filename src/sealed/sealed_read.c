@@ -36,14 +36,17 @@ cairn_status cairn_sealed_open(cairn_sealed_reader *reader, const char *path, ca
     *reader = (cairn_sealed_reader){.file = H5I_INVALID_HID, .fd = -1, .path = path};
     status = cairn_seal_open(&reader->fd, path, error);
     if (status == CAIRN_OK) {
-        status = cairn_seal_check(reader->fd, path, kind, expected, whole, &found, error);
+        status = cairn_seal_check_format(reader->fd, path, kind, expected, whole, &found, &reader->format, error);
     }
     cairn_quiet_resume(held);
     if (status == CAIRN_OK) {
         reader->bytes = found.bytes;
+        reader->digest = found.digest;
         if (seal != NULL) {
             *seal = found;
         }
+    }
+    if (status == CAIRN_OK && reader->format != CAIRN_FORMAT_INDEXED) {
         reader->file = open_file(path, &status, error);
     }
     if (status != CAIRN_OK) {

@@ -1,14 +1,8 @@
-/* Writing a sealed file: it gets a temporary name, attributes, datasets and their elements.
- * sealed_finish.c does the rest.
- *
- * HDF5 does not get over a file that it could not create, flush or close, and at the program's end
- * it says so in a line of hundreds of letters. So it never meets a full disk: what it writes goes
- * to memory, and from there to the file at the end. The limit on file sizes holds for that memory
- * too, so HDF5 is never asked for anything that would take the file beyond it. */
+/* Writing the attributes, datasets and elements of a sealed file, between sealed_begin.c and
+ * sealed_finish.c. */
 #include "base/array.h"
 #include "base/xxh3.h"
 #include "os/durable.h"
-#include "os/path.h"
 #include "os/time.h"
 #include "sealed/sealed.h"
 
@@ -17,186 +11,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
-#include <sys/resource.h>
-#include <unistd.h>
 
 #define LASTING_BYTES   ((size_t)1 << 18) /* elements that are not read back for the checksum */
-#define IMAGE_BYTES     4096              /* memory for an empty file grows by so many */
-#define HUGE_BYTES      ((size_t)2 << 20) /* the kernel keeps whole ones of these in large pages */
-#define ALIGNMENT       64                /* so that elements can be used where they are mapped */
 #define WRITEBACK_BYTES ((uint64_t)32 << 20)
 #define PACED_BYTES     ((uint64_t)4 << 20)
-#define SLACK_BYTES     ((uint64_t)8 << 10) /* see cairn_sealed_check_size */
-#define SLACK_MAX_BYTES ((uint64_t)256 << 10)
 #define PAUSE_SECONDS   0.002
-
-/* Format 1.8 and up: every piece of metadata has a checksum, and an attribute may be long. No
- * locks: some parallel file systems have none, and nobody else writes under this name. */
-static hid_t access_list(void)
-{
-    hid_t list = H5Pcreate(H5P_FILE_ACCESS);
-
-    if (list >= 0 && (H5Pset_libver_bounds(list, H5F_LIBVER_V18, H5F_LIBVER_LATEST) < 0 ||
-                      H5Pset_fclose_degree(list, H5F_CLOSE_STRONG) < 0 || H5Pset_file_locking(list, false, true) < 0 ||
-                      H5Pset_alignment(list, ALIGNMENT, ALIGNMENT) < 0)) {
-        (void)H5Pclose(list);
-        return H5I_INVALID_HID;
-    }
-    return list;
-}
-
-/* Write an empty file. Its image is HDF5's, made in memory. */
-static cairn_status write_empty(const cairn_sealed_writer *writer, bool ordered, cairn_error *error)
-{
-    hid_t creation = H5Pcreate(H5P_FILE_CREATE);
-    hid_t list = access_list();
-    hid_t file = H5I_INVALID_HID;
-    void *image = NULL;
-    hsize_t bytes = 0;
-    cairn_status status = CAIRN_E_NOMEM;
-
-    if (creation >= 0 && list >= 0 && H5Pset_userblock(creation, CAIRN_SEAL_BYTES) >= 0 &&
-        H5Pset_fapl_core(list, IMAGE_BYTES, false) >= 0 &&
-        (!ordered || (H5Pset_link_creation_order(creation, H5P_CRT_ORDER_TRACKED | H5P_CRT_ORDER_INDEXED) >= 0 &&
-                      H5Pset_obj_track_times(creation, false) >= 0))) {
-        file = H5Fcreate(writer->temporary, H5F_ACC_TRUNC, creation, list);
-    }
-    if (file >= 0 && H5Fflush(file, H5F_SCOPE_GLOBAL) >= 0 && H5Fget_filesize(file, &bytes) >= 0 &&
-        H5Fget_vfd_handle(file, H5P_DEFAULT, &image) >= 0) { /* H5Fget_file_image lacks the seal */
-        status = cairn_write_at(writer->fd, *(void *const *)image, bytes, 0, writer->temporary, error);
-        if (status == CAIRN_OK) {
-            status = cairn_write_at(writer->metadata, *(void *const *)image, bytes, 0, writer->temporary, error);
-        }
-    } else {
-        status = cairn_h5_fail(error, status, writer->temporary, "begin");
-    }
-    (void)H5Fclose(file);
-    (void)H5Pclose(creation);
-    (void)H5Pclose(list);
-    return status;
-}
-
-/* HDF5 opens the file, and writes to memory from then on. */
-static cairn_status open_file(cairn_sealed_writer *writer, cairn_error *error)
-{
-    hid_t list = access_list();
-    void *handle = NULL;
-    cairn_status status = CAIRN_OK;
-
-    writer->file = H5Fopen(writer->temporary, H5F_ACC_RDWR, list);
-    if (writer->file < 0 || H5Fget_vfd_handle(writer->file, H5P_DEFAULT, &handle) < 0) {
-        /* Now, because HDF5 forgets the cause at the next call. */
-        status = cairn_h5_fail(error, CAIRN_E_IO, writer->temporary, "create");
-    } else if (dup3(writer->metadata, *(const int *)handle, O_CLOEXEC) < 0) {
-        status = cairn_fail_errno(error, errno, writer->temporary, "keep its metadata in memory");
-    }
-    (void)H5Pclose(list);
-    return status;
-}
-
-/* The file may grow by so many bytes, and by the metadata that comes with one more object. HDF5's
- * heaps grow in blocks that double up to 64 KiB, so small files need less slack for that. */
-cairn_status cairn_sealed_check_size(const cairn_sealed_writer *writer, uint64_t bytes, cairn_error *error)
-{
-    hsize_t size = 0;
-    uint64_t slack;
-
-    if (writer->size_limit == UINT64_MAX) {
-        return CAIRN_OK;
-    }
-    (void)H5Fget_filesize(writer->file, &size);
-    slack = SLACK_BYTES + (size / 4 < SLACK_MAX_BYTES ? size / 4 : SLACK_MAX_BYTES);
-    if (bytes > writer->size_limit || size + slack > writer->size_limit - bytes) {
-        return cairn_fail_errno(error, EFBIG, writer->temporary, "write");
-    }
-    return CAIRN_OK;
-}
-
-static cairn_status create_file(cairn_sealed_writer *writer, bool ordered, bool is_private, cairn_error *error)
-{
-    struct rlimit limit;
-    cairn_status status;
-
-    writer->size_limit =
-        getrlimit(RLIMIT_FSIZE, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY ? limit.rlim_cur : UINT64_MAX;
-    if (writer->size_limit < SLACK_BYTES) {
-        return cairn_fail_errno(error, EFBIG, writer->temporary, "write");
-    }
-    writer->metadata = memfd_create("cairn-metadata", MFD_CLOEXEC);
-    writer->fd = writer->metadata < 0 ? -1 : cairn_seal_create(writer->temporary, is_private);
-    if (writer->fd < 0) {
-        return cairn_fail_errno(error, errno, writer->temporary, "create");
-    }
-    status = write_empty(writer, ordered, error);
-    return status == CAIRN_OK ? open_file(writer, error) : status;
-}
-
-static cairn_status begin(cairn_sealed_writer *writer, const char *path, bool ordered, bool is_private,
-                          cairn_error *error)
-{
-    cairn_status status = CAIRN_E_BUG;
-
-    memset(writer, 0, sizeof *writer);
-    writer->file = H5I_INVALID_HID;
-    writer->fd = -1;
-    writer->metadata = -1;
-    if (cairn_path_format(writer->path, error, "%s", path) != CAIRN_OK ||
-        cairn_path_format(writer->temporary, error, "%s.tmp", path) != CAIRN_OK) {
-        return CAIRN_E_INVALID;
-    }
-    status = create_file(writer, ordered, is_private, error);
-    if (status != CAIRN_OK) {
-        cairn_sealed_abandon(writer);
-    }
-    return status;
-}
-
-cairn_status cairn_sealed_begin(cairn_sealed_writer *writer, const char *path, cairn_error *error)
-{
-    return begin(writer, path, false, false, error);
-}
-
-cairn_status cairn_sealed_begin_ordered(cairn_sealed_writer *writer, const char *path, cairn_error *error)
-{
-    return begin(writer, path, true, false, error);
-}
-
-cairn_status cairn_sealed_begin_private(cairn_sealed_writer *writer, const char *path, cairn_error *error)
-{
-    return begin(writer, path, false, true, error);
-}
-
-static void let_go(cairn_sealed_writer *writer)
-{
-    if (writer->fd >= 0) {
-        (void)close(writer->fd);
-    }
-    if (writer->metadata >= 0) {
-        (void)close(writer->metadata);
-    }
-    free(writer->extents);
-    free(writer->elements);
-    writer->fd = -1;
-    writer->metadata = -1;
-    writer->extents = NULL;
-    writer->elements = NULL;
-}
-
-void cairn_sealed_abandon(cairn_sealed_writer *writer)
-{
-    if (writer->temporary[0] != '\0') {
-        (void)unlink(writer->temporary);
-        cairn_unfreed_take(writer->unfreed, writer->fd);
-        writer->fd = -1;
-    }
-    if (writer->file >= 0) {
-        (void)H5Fclose(writer->file);
-    }
-    writer->file = H5I_INVALID_HID;
-    writer->temporary[0] = '\0';
-    let_go(writer);
-}
 
 static cairn_status put_attribute(cairn_sealed_writer *writer, hid_t object, const char *name, hid_t type,
                                   const uint64_t *count, const void *value, cairn_error *error)
@@ -336,9 +155,11 @@ static void begin_writeback(cairn_sealed_writer *writer, size_t bytes, uint64_t 
 
     writer->unsent += bytes;
     if (writer->unsent >= (may_rest ? PACED_BYTES : WRITEBACK_BYTES)) {
-        (void)sync_file_range(writer->fd, 0, 0, SYNC_FILE_RANGE_WRITE);
+        const off_t first = (off_t)writer->first;
+
+        (void)sync_file_range(writer->fd, first, first > 0 ? (off_t)end - first : 0, SYNC_FILE_RANGE_WRITE);
         if (may_rest && writer->begun > 0) {
-            (void)sync_file_range(writer->fd, 0, (off_t)writer->begun, SYNC_FILE_RANGE_WAIT_BEFORE);
+            (void)sync_file_range(writer->fd, first, (off_t)writer->begun - first, SYNC_FILE_RANGE_WAIT_BEFORE);
         }
         writer->begun = end;
         writer->unsent = 0;
@@ -363,7 +184,7 @@ static cairn_status write_elements(cairn_sealed_writer *writer, cairn_output *ou
     cairn_status status = CAIRN_OK;
 
     while (bytes > 0 && status == CAIRN_OK) {
-        size_t piece = HUGE_BYTES - (size_t)((output->offset + output->at) % HUGE_BYTES);
+        size_t piece = CAIRN_WRITE_BYTES - (size_t)((output->offset + output->at) % CAIRN_WRITE_BYTES);
 
         piece = bytes < piece ? bytes : piece;
         while (rests(writer)) {
@@ -384,11 +205,20 @@ static cairn_status write_elements(cairn_sealed_writer *writer, cairn_output *ou
     return status;
 }
 
-cairn_status cairn_sealed_put_bytes(cairn_sealed_writer *writer, cairn_extent extent, cairn_error *error)
+cairn_status cairn_sealed_write(cairn_sealed_writer *writer, cairn_extent extent, cairn_error *error)
 {
     cairn_output output = {.offset = extent.offset};
+
+    if (extent.offset + extent.bytes > writer->size_limit) { /* the kernel would send SIGXFSZ */
+        return cairn_fail_errno(error, EFBIG, writer->temporary, "write");
+    }
+    return write_elements(writer, &output, extent.data, (size_t)extent.bytes, error);
+}
+
+cairn_status cairn_sealed_put_bytes(cairn_sealed_writer *writer, cairn_extent extent, cairn_error *error)
+{
     const unsigned held = cairn_quiet_pause();
-    const cairn_status status = write_elements(writer, &output, extent.data, (size_t)extent.bytes, error);
+    const cairn_status status = cairn_sealed_write(writer, extent, error);
 
     cairn_quiet_resume(held);
     extent.data = NULL;

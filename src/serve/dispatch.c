@@ -33,7 +33,7 @@ static void handle_once(serve_request *r, void *state)
 
 static void select_job(serve_request *r, void *state)
 {
-    const serve_job *job = serve_requested_job(r);
+    const serve_job *job = serve_requested_brief_job(r);
 
     (void)state;
     if (job != NULL) {

@@ -20,6 +20,7 @@ void serve_page_get(serve_request *r)
         if (strcmp(file->name, name == NULL ? "index.html" : name) == 0) {
             serve_set_etag(r, file->tag);
             serve_set_header(r, "Content-Security-Policy", POLICY "%s", cairn_trace_page_sources);
+            serve_set_header(r, "Referrer-Policy", "no-referrer");
             serve_respond(r, 200, file->type, file->text, file->bytes);
             return;
         }

@@ -3,10 +3,12 @@
 
 #include "base/fail.h"
 #include "os/file.h"
+#include "os/host.h"
 #include "os/time.h"
 #include "rundir/paths.h"
 #include "serve/http/daemon.h"
 #include "serve/http/listen.h"
+#include "serve/http/peer.h"
 #include "serve/http/response.h"
 #include "serve/http/stream.h"
 #include "serve/http/workers.h"
@@ -16,6 +18,7 @@
 #include "serve/routes.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <math.h>
 #include <signal.h>
 #include <stdio.h>
@@ -30,6 +33,8 @@ typedef struct event_loop {
     serve_job_cache job_cache;
     serve_daemon local, tcp;
     char socket[CAIRN_PATH_BYTES]; /* "": not created */
+    char url[SERVE_URL_BYTES];     /* "": no TCP */
+    char key[SERVE_KEY_BYTES];     /* "": no address signs in */
     int signals;
     bool signalled;
     bool tunnels_ready;
@@ -136,43 +141,105 @@ static cairn_status choose_path(char path[CAIRN_PATH_BYTES], const char *given, 
     return given != NULL ? cairn_path_format(path, error, "%s", given) : cairn_rundir_path(path, dir, entry, error);
 }
 
-static cairn_status start(event_loop *loop, char url[SERVE_URL_BYTES], cairn_error *error)
+static cairn_status load_tokens(event_loop *loop, cairn_error *error)
+{
+    const serve_options *options = loop->server.options;
+    char path[CAIRN_PATH_BYTES];
+    const cairn_status status = choose_path(path, options->tokens, options->dir, RUNDIR_SERVE_TOKENS, error);
+
+    return status == CAIRN_OK ? serve_tokens_load(&loop->server.tokens, path, options->tokens == NULL, error) : status;
+}
+
+static cairn_status listen_locally(event_loop *loop, cairn_error *error)
+{
+    const serve_options *options = loop->server.options;
+    char path[CAIRN_PATH_BYTES];
+    int listener = -1;
+    cairn_status status = choose_path(path, options->socket, options->dir, RUNDIR_SERVE_SOCKET, error);
+
+    if (status == CAIRN_OK && (status = serve_listen_unix(path, &listener, error)) == CAIRN_OK) {
+        memcpy(loop->socket, path, sizeof path);
+        status = serve_daemon_start(&loop->local, &loop->server, listener, true, serve_dispatch, error);
+    }
+    return status;
+}
+
+/* The web UI needs neither the default tokens nor the default socket. So it also shows a DIR that is
+ * read-only, has a long path or has another server. */
+static cairn_status tolerate(const serve_options *options, const char *given, cairn_status status,
+                             const cairn_error *error)
+{
+    if (status == CAIRN_OK || !options->signs_in || options->is_scripted || given != NULL) {
+        return status;
+    }
+    (void)fprintf(stderr, "cairn: serve: %s; continuing without it\n", error->text);
+    return CAIRN_OK;
+}
+
+static cairn_status start(event_loop *loop, cairn_error *error)
 {
     serve_server *server = &loop->server;
     const serve_options *options = server->options;
-    char path[CAIRN_PATH_BYTES];
     int listener = -1;
     cairn_status status = open_loop(loop, error);
 
-    if (status == CAIRN_OK &&
-        (status = choose_path(path, options->tokens, options->dir, RUNDIR_SERVE_TOKENS, error)) == CAIRN_OK) {
-        status = serve_tokens_load(&server->tokens, path, options->tokens == NULL, error);
+    if (status == CAIRN_OK) {
+        status = tolerate(options, options->tokens, load_tokens(loop, error), error);
     }
-    if (status == CAIRN_OK &&
-        (status = choose_path(path, options->socket, options->dir, RUNDIR_SERVE_SOCKET, error)) == CAIRN_OK &&
-        (status = serve_listen_unix(path, &listener, error)) == CAIRN_OK) {
-        memcpy(loop->socket, path, sizeof path);
-        status = serve_daemon_start(&loop->local, server, listener, true, serve_dispatch, error);
+    if (status == CAIRN_OK) {
+        status = tolerate(options, options->socket, listen_locally(loop, error), error);
     }
     if (status == CAIRN_OK && options->listen != NULL &&
-        (status = serve_listen_tcp(options->listen, &listener, url, error)) == CAIRN_OK) {
+        (status = serve_listen_tcp(options->listen, &listener, loop->url, error)) == CAIRN_OK) {
         status = serve_daemon_start(&loop->tcp, server, listener, false, serve_dispatch, error);
     }
+    if (status == CAIRN_OK && options->signs_in) {
+        status = serve_tokens_add_key(&server->tokens, loop->key, error);
+        /* A proxy of the same user would connect on behalf of anybody. */
+        if (options->hosts != NULL || options->prefix != NULL || !serve_peers_are_known(listener)) {
+            loop->key[0] = '\0';
+        }
+    }
     return status;
+}
+
+/* The key is in the fragment, which a browser sends neither to a server nor as a Referer. */
+static void print_addresses(const event_loop *loop)
+{
+    const serve_options *options = loop->server.options;
+    const bool has_key = loop->key[0] != '\0';
+    char host[CAIRN_HOST_NAME_BYTES];
+
+    if (options->signs_in) {
+        const char *port = strrchr(loop->url, ':') + 1;
+
+        (void)fprintf(stderr, "cairn: serve: serving %s until Ctrl-C; open the address below%s\n", options->dir,
+                      has_key ? "" : ", and sign in with a bearer token");
+        (void)fprintf(stderr, "cairn: serve: on another computer, first run: ssh -N -L %s:%s %s\n", port,
+                      loop->url + strlen("http://"), cairn_host_name(host));
+        (void)fprintf(options->is_scripted ? stderr : stdout, "%s/%s%s\n", loop->url, has_key ? "#token=" : "",
+                      loop->key);
+    } else if (loop->url[0] != '\0') {
+        printf("%s" SERVE_API "\n", loop->url);
+    }
+    if (loop->socket[0] != '\0') {
+        printf("%s\n", loop->socket);
+    }
+    (void)fflush(stdout);
 }
 
 cairn_status serve_until_stopped(const serve_options *options, cairn_error *error)
 {
     event_loop loop = {.server = {.options = options, .routes = serve_routes, .epoll = -1}, .signals = -1};
-    char url[SERVE_URL_BYTES] = "";
+    char real_dir[PATH_MAX];
     cairn_status status = check_options(options, error);
 
+    loop.server.name = cairn_path_base(realpath(options->dir, real_dir) != NULL ? real_dir : options->dir);
     if (status == CAIRN_OK) {
-        status = start(&loop, url, error);
+        status = start(&loop, error);
     }
     if (status == CAIRN_OK) {
-        printf("%s%s%s\n", url, url[0] == '\0' ? "" : SERVE_API "\n", loop.socket);
-        (void)fflush(stdout);
+        print_addresses(&loop);
         while (!loop.signalled) {
             run_once(&loop, next_due(&loop));
         }

@@ -5,6 +5,7 @@
 #define CAIRN_SERVE_SERVE_H
 
 #include <cairn/status.h>
+#include <stdbool.h>
 #include <stddef.h>
 
 #define SERVE_DATA_DIRS_MAX 16
@@ -20,6 +21,8 @@ typedef struct serve_options {
     const char *scan;                      /* the program that runs queries; NULL: it is not installed */
     const char *data[SERVE_DATA_DIRS_MAX]; /* directories of data sets */
     size_t data_count;
+    bool signs_in;     /* print an address that signs this user in to the web UI; needs `listen` */
+    bool is_scripted;  /* as in earlier releases, standard output has only the socket, and DIR must be writable */
     double timeout;    /* seconds to wait for a job's store, or for scan */
     unsigned jobs_max; /* started jobs that may run at once */
     unsigned max_age;  /* seconds for which caches may keep a weak read */

@@ -14,6 +14,7 @@
 
 typedef struct serve_server {
     const serve_options *options;
+    const char *name; /* the last component of DIR */
     const struct serve_route *routes;
     int epoll;
     bool stopping; /* no new work is accepted */

@@ -4,70 +4,64 @@
 
 #include "snapshot/chandy_lamport.h"
 
-#define NOBODY       UINT32_MAX
-#define LEAD_MAX     ((uint64_t)1 << 20)
-#define TIGHT_ROUNDS 2  /* a process may pass the first S while it is asked; after that steps are short */
-#define REPEATS_MAX  16 /* attempts in a row that follow by themselves after one was abandoned for a held message */
+#define LEAD_MAX    ((uint64_t)1 << 20)
+#define REPEATS_MAX 16 /* of attempts that were abandoned for a held message, between two commits */
 
-typedef enum phase { IDLE, JOINED, QUERYING, PLACING, PLEDGED, GOING, WANTED, RECORDED, COMPLETE, REPORTED } phase;
+typedef enum phase { IDLE, QUERIED, PLEDGED, DECIDED, RECORDED, COMPLETE, DURABLE } phase;
 
-typedef struct peer {
-    bool in;       /* there is a channel from it                                              */
-    bool out;      /* there is a channel to it                                                */
-    bool behind;   /* its channel is behind the marker of this attempt                        */
-    bool answered; /* QUERYING: has told its step. PLACING: has pledged the S of this round   */
-    bool part;     /* coordinator: its part is durable                                        */
-    uint64_t step; /* leader: the lowest step that it had not passed when it said so          */
-} peer;
+typedef struct cl_program {
+    bool seen;      /* it has reached a safe point */
+    bool unaligned; /* the last one had no step */
+    bool at;        /* it is at one now, */
+    uint64_t here;  /* with this step */
+    uint64_t floor; /* the highest step that it has left, plus 1 */
+    bool finished;
+} cl_program;
+
+/* The wave that this process has last passed on to its children. */
+typedef struct cl_wave {
+    uint32_t pending; /* bit i: child i has not answered */
+    bool answered;    /* this process has; or, as the root, it has acted on the answers */
+    uint64_t highest; /* step among the answers */
+} cl_wave;
 
 struct cl {
-    uint32_t count, self, coordinator;
+    uint32_t parent; /* SPANNING_NONE at the root */
+    uint32_t children[SPANNING_FANOUT], child_count;
+    uint32_t height; /* of the tree */
+    cl_program program;
+    cl_channel *open;
 
-    /* The job. */
-    bool seen;      /* it has come to a safe point                                  */
-    bool unaligned; /* the last one carried no step                                 */
-    bool at;        /* it is at a safe point now                                    */
-    uint64_t here;  /* at: the step of it                                           */
-    uint64_t floor; /* the largest step left + 1                                    */
-    bool finished;  /* it comes to no safe point any more                           */
-
-    /* The attempt `latest`, unless IDLE. */
-    phase phase;
+    /* Of the attempt `latest`, unless the phase is IDLE. */
     uint64_t latest;
-    uint64_t step;   /* S, or CL_NO_STEP                                            */
-    uint32_t leader; /* whose AT and GO are followed                                */
-    bool initiator;  /* a request of this process is merged into it                 */
-    bool holding;    /* the shell holds a message for it                            */
-    bool committing; /* the commit record is being written                          */
+    phase phase;
+    cl_wave wave;
+    uint64_t step; /* PLEDGED: this process's pledge. From DECIDED on: S */
+    bool has_marker;
+    uint32_t unacknowledged;
+    bool sends_late_markers;
 
-    /* What outlives it. */
-    bool requested;       /* a snapshot, which waits for IDLE                       */
-    bool others_finished; /* no attempt can be recorded everywhere any more         */
-    bool lost;            /* the same, for a process is gone                        */
-    bool late;            /* within one step: see record_if_due                     */
+    uint64_t committed; /* the newest attempt that is known to be */
+    uint64_t wanted;    /* the highest attempt that was requested in this subtree */
+    bool lost;
+
+    /* At the root. */
+    bool others_finished;
+    bool hurries;
     uint32_t repeats;
-    uint32_t tight;     /* CL_HURRY: rounds in which S is placed without a lead     */
-    uint64_t lead;      /* how many steps ahead of the first process S is placed    */
-    uint64_t committed; /* largest number known to be committed                     */
-
-    peer peers[]; /* count of them; that of self stands for the process itself      */
+    uint64_t lead;       /* steps between the fastest process and the proposal for S */
+    uint64_t queried_at; /* its own step when it sent QUERY */
 };
 
-/* The cut is decided, so QUERY, AT and GO have nothing more to say. */
-static inline bool is_decided(const cl *core)
+static inline bool is_root(const cl *core)
 {
-    return core->phase >= GOING;
+    return core->parent == SPANNING_NONE;
 }
 
-static inline bool has_recorded(const cl *core)
-{
-    return core->phase >= RECORDED;
-}
-
-/* The job has left a safe point >= step. Who has none with steps can still stop at its next one. */
+/* A program whose safe points have no steps can always record at its next one. */
 static inline bool has_passed(const cl *core, uint64_t step)
 {
-    return !core->unaligned && core->floor > step;
+    return !core->program.unaligned && core->program.floor > step;
 }
 
 #endif

@@ -1,6 +1,7 @@
 /* Daly's interval; see interval.h. Pure: no clock, no state. */
 #include "snapshot/interval.h"
 
+#include "base/duration.h"
 #include "base/parse.h"
 
 #include <math.h>
@@ -62,7 +63,7 @@ double cairn_interval_auto(double cost, double mtbf, const cairn_interval_limits
 
 static bool take_seconds(const char **at, double *seconds)
 {
-    return cairn_take_real(at, seconds) && *seconds >= 0.0 && *seconds <= 1e9;
+    return cairn_take_duration(at, seconds) && *seconds >= 0.0 && *seconds <= 1e9;
 }
 
 static bool take_shared(const char **at, cairn_intervals *out)

@@ -21,6 +21,7 @@ cairn_status cairn_console_open_log(cairn_console *console, const char *dir, cai
     if (status != CAIRN_OK) {
         return status;
     }
+    console->copy.dir = dir;
     console->log = fopen(path, "ae");
     return console->log != NULL ? CAIRN_OK : cairn_fail(error, CAIRN_E_ACCESS, "%s: %s", path, strerror(errno));
 }
@@ -58,6 +59,7 @@ bool cairn_console_write_out(cairn_console *console, const char *data, size_t by
 {
     cairn_console_erase_bar(console);
     console->out_mid_line = data[bytes - 1] != '\n';
+    cairn_output_copy_add(&console->copy, data, bytes);
     return cairn_write_all(console->out, data, bytes);
 }
 
@@ -74,6 +76,7 @@ void cairn_console_write_err(cairn_console *console, const char *data, size_t by
         memcmp(data, CAIRN_PREFIX, strlen(CAIRN_PREFIX)) == 0) {
         (void)dprintf(console->err, "%s ", cairn_timestamp(stamp, time(NULL)));
     }
+    cairn_output_copy_add(&console->copy, data, bytes);
     (void)cairn_write_all(console->err, data, bytes);
     console->err_mid_line = data[bytes - 1] != '\n';
 }
@@ -89,6 +92,7 @@ static void print_line(cairn_console *console, const char *text, bool is_logged)
     }
     cairn_console_write_err(console, line, strlen(line));
     if (is_logged) {
+        (void)snprintf(console->last_message, sizeof console->last_message, "%s", text);
         cairn_console_log(console, line, strlen(line));
     }
 }
@@ -107,4 +111,18 @@ void cairn_console_print(cairn_console *console, const char *format, ...)
     (void)vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
     print_line(console, text, true);
+}
+
+void cairn_console_event(cairn_console *console, const cairn_run_event *event, const char *format, ...)
+{
+    cairn_run_event recorded = *event;
+    char text[LINE_BYTES];
+    va_list arguments;
+
+    va_start(arguments, format);
+    (void)vsnprintf(text, sizeof text, format, arguments);
+    va_end(arguments);
+    recorded.message = text;
+    cairn_event_log_add(&console->record, &recorded);
+    print_line(console, recorded.message, true);
 }

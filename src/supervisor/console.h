@@ -3,6 +3,9 @@
 #ifndef CAIRN_SUPERVISOR_CONSOLE_H
 #define CAIRN_SUPERVISOR_CONSOLE_H
 
+#include "rundir/event_log.h"
+#include "supervisor/output_copy.h"
+
 #include <cairn/status.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -13,6 +16,9 @@ typedef struct cairn_console {
     bool timestamps; /* in a batch job, Cairn's lines on standard error begin with the time */
     bool shows_bar;
     bool out_mid_line, err_mid_line; /* the job's last line on this stream is incomplete */
+    cairn_output_copy copy;          /* of both streams, without the bar */
+    cairn_event_log record;          /* of the run's events */
+    char last_message[700];          /* its beginning; it says why a supervisor ends unexpectedly */
 } cairn_console;
 
 cairn_status cairn_console_open_log(cairn_console *console, const char *dir, cairn_error *error);
@@ -22,7 +28,11 @@ void cairn_console_log(cairn_console *console, const char *data, size_t bytes);
 
 /* Prints the line "cairn: run: ..." on standard error and appends it to the log. */
 void cairn_console_print(cairn_console *console, const char *format, ...) CAIRN_PRINTF(2, 3);
-/* The same without the log. */
+/* Records an event of the run with this line as its message, and prints the line likewise. An event
+ * without a message goes straight to `record`. */
+void cairn_console_event(cairn_console *console, const cairn_run_event *event, const char *format, ...)
+    CAIRN_PRINTF(3, 4);
+/* Prints a line without the log. */
 void cairn_console_print_unlogged(cairn_console *console, const char *text);
 
 /* Writes to standard output. Returns false with errno set. */

@@ -9,24 +9,28 @@
 
 void cairn_costs_add_launch(cairn_costs *costs, const cairn_ranks *ranks, uint32_t cores)
 {
+    uint64_t messages = ranks->replaced_messages;
+    uint64_t bytes = ranks->replaced_bytes;
     bool all_finished = true;
 
     costs->has_counts = costs->has_counts || ranks->joined > 0;
-    costs->messages += ranks->replaced_messages;
-    costs->bytes += ranks->replaced_bytes;
     costs->cores = cores;
     costs->work = 0;
     costs->seconds = 0;
     for (uint32_t i = 0; i < ranks->count; i++) {
         const cairn_heartbeat *const rank = &ranks->of[i];
 
-        costs->messages += rank->messages;
-        costs->bytes += rank->bytes;
+        messages += rank->messages;
+        bytes += rank->bytes;
         costs->work = rank->done > costs->work ? rank->done : costs->work;
         costs->seconds = fmax(costs->seconds, (double)rank->took / 1e6);
         all_finished = all_finished && rank->took > 0;
     }
     costs->seconds = all_finished ? costs->seconds : 0;
+    /* The last heartbeat of a rank that was killed may be older than the summary. */
+    const beat_summary *const summary = &ranks->published.report.all;
+    costs->messages += summary->messages > messages ? summary->messages : messages;
+    costs->bytes += summary->bytes > bytes ? summary->bytes : bytes;
 }
 
 static json_t *real_or_null(bool is_known, double value)

@@ -1,8 +1,10 @@
 #include "supervisor/identity.h"
 
 #include "os/file.h"
+#include "os/shell.h"
 
 #include <fcntl.h>
+#include <stdlib.h>
 #include <string.h>
 
 /* Leaves `text` unchanged if the file cannot be read. */
@@ -41,6 +43,16 @@ bool cairn_identity_same_arguments(const cairn_identity *identity, const cairn_r
         }
     }
     return identity->job[record->argument_count] == NULL;
+}
+
+void cairn_identity_print_other(const cairn_run_record *record, const char *dir, const char *state,
+                                cairn_console *console)
+{
+    cairn_pack job = {0};
+
+    cairn_shell_join(&job, (const char *const *)record->arguments);
+    cairn_console_print(console, "%s %s with different arguments (%s)", dir, state, cairn_shell_text(&job));
+    free(job.data);
 }
 
 /* Earlier versions recorded no checksums. */

@@ -21,6 +21,9 @@ typedef struct cairn_identity {
 cairn_identity cairn_identity_of(const char *const *job, const cairn_program *program, const cairn_job_input *input);
 
 bool cairn_identity_same_arguments(const cairn_identity *identity, const cairn_run_record *record);
+/* Prints that DIR, as `state` has it, has a run with other arguments, and all of those. */
+void cairn_identity_print_other(const cairn_run_record *record, const char *dir, const char *state,
+                                cairn_console *console);
 /* Describes how the input differs from the record's, or returns NULL. */
 const char *cairn_identity_input_difference(const cairn_identity *identity, const cairn_run_record *record);
 

@@ -4,8 +4,8 @@
 #include "os/file.h"
 #include "os/time.h"
 #include "rundir/paths.h"
+#include "rundir/requests/stop_request.h"
 #include "rundir/state.h"
-#include "rundir/stop_request.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -68,20 +68,19 @@ static bool write_holder(int file)
 
 /* A run is not stopped for the sake of a command that could not resume it. */
 static cairn_status check_resumable(const cairn_run_options *options, const cairn_identity *identity,
-                                    cairn_error *error)
+                                    cairn_console *console, cairn_error *error)
 {
     cairn_run_record *record = NULL;
     cairn_status status = CAIRN_OK;
 
     if (!options->start_over && cairn_run_record_read(options->dir, &record, NULL) == CAIRN_OK && !record->finished) {
-        const bool has_same_arguments = cairn_identity_same_arguments(identity, record);
-
         status = cairn_identity_check_mode(record, options, error);
-        if (!has_same_arguments || cairn_identity_refuses_input(identity, record, options)) {
-            status =
-                cairn_fail(error, CAIRN_E_STATE, "%s is in use by a run with different %s (%s ...): use another --dir",
-                           options->dir, has_same_arguments ? "standard input" : "arguments",
-                           record->argument_count > 0 ? record->arguments[0] : "?");
+        if (!cairn_identity_same_arguments(identity, record)) {
+            cairn_identity_print_other(record, options->dir, "is in use by a run", console);
+            status = cairn_fail(error, CAIRN_E_STATE, "use another --dir");
+        } else if (cairn_identity_refuses_input(identity, record, options)) {
+            status = cairn_fail(error, CAIRN_E_STATE,
+                                "%s is in use by a run with different standard input: use another --dir", options->dir);
         }
     }
     cairn_run_record_free(record);
@@ -138,7 +137,7 @@ static cairn_status await_lock(cairn_dir_lock *lock, const char *path, const cai
                                 options->dir, other.process.text, CAIRN_LOCK_DIR_TIMEOUT);
         }
         if (options->take_over > 0 && waited > PROBE_SECONDS && !has_asked) {
-            if (check_resumable(options, identity, error) != CAIRN_OK) {
+            if (check_resumable(options, identity, console, error) != CAIRN_OK) {
                 return CAIRN_E_STATE;
             }
             has_asked = true;

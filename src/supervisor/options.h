@@ -5,6 +5,7 @@
 #ifndef CAIRN_SUPERVISOR_OPTIONS_H
 #define CAIRN_SUPERVISOR_OPTIONS_H
 
+#include "rundir/invocation.h"
 #include "supervisor/launcher/slurm.h"
 
 #define CAIRN_KILLS_MAX 64
@@ -30,21 +31,29 @@ typedef struct cairn_run_options {
     const char *const *job;              /* the program and its arguments; ends with NULL */
     const char *const *resume_arguments; /* replace the arguments in a relaunch; NULL: they stay */
     const char *resume_command;          /* the command line that resumes this run, for messages */
+    const char *program;                 /* its path, instead of a search for job[0] */
+    cairn_invocation *invocation;        /* is completed, and stored in DIR */
     const char *dir;                     /* absolute, since ranks on other hosts start elsewhere */
     uint32_t ranks;                      /* without spares */
     cairn_preload_mode preload;
     bool transparent; /* whole processes are saved */
+    bool undo_files;  /* files and standard output roll back without that */
 
     /* What to do about an earlier run in DIR. */
     bool start_over, other_input, from_finished, obey_stop;
-    double take_over;   /* seconds to wait for another supervisor to leave DIR; 0: do not wait */
-    double unless_done; /* do nothing if the run finished at this Unix time or later; < 0: unset */
+    bool keeps_finished; /* a finished run is never started again */
+    const char *from;    /* --from PATH: a snapshot or a DIR, with which a new run begins */
+    uint64_t back_to;    /* --from N: the run in DIR goes back to this snapshot; 0: it does not */
+    double take_over;    /* seconds to wait for another supervisor to leave DIR; 0: do not wait */
+    double unless_done;  /* do nothing if the run finished at this Unix time or later; < 0: unset */
 
     /* Passed on to the ranks. A number is 0 if its option was not given. */
-    const char *interval, *local, *clock, *copies, *watch;
+    const char *interval, *local, *files, *clock, *copies, *watch;
     double mtbf, wait_timeout;
     uint32_t keep, trace_size;
-    bool trace;
+    bool incremental, no_copy, trace;
+    const char *final_from;
+    bool final_snapshot;
     cairn_kill_order kills[CAIRN_KILLS_MAX];
     uint32_t kill_count;
 

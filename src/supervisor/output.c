@@ -40,7 +40,7 @@ struct cairn_output {
     cairn_console *console;
     char directory[CAIRN_PATH_BYTES], shown_path[CAIRN_PATH_BYTES];
     int shown_file; /* open only while it is written, so that a server of NFS gets it */
-    bool is_terminal;
+    bool is_terminal, passes_others;
     size_t write_bytes; /* that standard output takes without blocking, once it is writable */
     cairn_output_phase phase;
     bool has_warned_of_difference, has_warned_of_record, has_warned_of_removal;
@@ -134,12 +134,22 @@ static void take_line(cairn_output *o)
 
     const char *at = strstr(o->line, CAIRN_OUTPUT_NOTICE);
     uint32_t rank;
-    if (at == NULL) {
+    if (o->passes_others) { /* a notice may follow an incomplete line */
+        const size_t bytes = at == NULL ? o->line_bytes : (size_t)(at - o->line);
+
+        (void)(bytes == 0 || cairn_console_write_out(o->console, o->line, bytes)); /* the next write reports it */
+    } else if (at == NULL) {
         cairn_console_write_err(o->console, o->line, o->line_bytes);
-    } else if (cairn_take_text(&at, CAIRN_OUTPUT_NOTICE) && cairn_take_u32(&at, &rank) && rank < o->count) {
+    }
+    if (at != NULL && cairn_take_text(&at, CAIRN_OUTPUT_NOTICE) && cairn_take_u32(&at, &rank) && rank < o->count) {
         enqueue(o, rank);
     }
     o->line_bytes = 0;
+}
+
+void cairn_output_pass_others(cairn_output *output, bool passes_others)
+{
+    output->passes_others = passes_others;
 }
 
 void cairn_output_take_notices(cairn_output *output, const char *data, size_t bytes)

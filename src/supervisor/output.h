@@ -1,6 +1,6 @@
-/* Shows the standard output of a transparent run: each line of the ranks' files once, through
- * rollbacks, relaunches and supervisors (rundir/output.h). The files are the buffer, so a slow
- * reader delays neither the job nor the supervisor.
+/* Shows the standard output with --transparent or --undo-files: each line of the ranks' files once,
+ * through rollbacks, relaunches and supervisors (rundir/output.h). The files are the buffer, so a
+ * slow reader delays neither the job nor the supervisor.
  *
  * RUNDIR_SHOWN is updated after each write. A supervisor that is killed in between repeats that one
  * write when the run is resumed, and loses nothing. */
@@ -21,8 +21,10 @@ void cairn_output_close(cairn_output *output);
 /* Whether any output has been shown, by this supervisor or an earlier one. */
 bool cairn_output_has_shown(const cairn_output *output);
 
-/* Takes the launcher's standard output. What is not a notice is passed on to standard error. */
+/* Takes the launcher's standard output. What is not a notice is passed on to standard error, or to
+ * standard output while `passes_others` is set. */
 void cairn_output_take_notices(cairn_output *output, const char *data, size_t bytes);
+void cairn_output_pass_others(cairn_output *output, bool passes_others);
 
 typedef enum cairn_output_phase {
     CAIRN_OUTPUT_RUNNING,

@@ -2,9 +2,13 @@
 
 #include "os/time.h"
 #include "rundir/paths.h"
-#include "rundir/stop_request.h"
-#include "snapshot/store/store.h"
+#include "rundir/requests/stop_request.h"
+#include "snapshot/store/aside.h"
 #include "supervisor/monitor/processes.h"
+#include "supervisor/restart/back.h"
+#include "supervisor/restart/branch.h"
+#include "supervisor/restart/earlier.h"
+#include "supervisor/restart/origin.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -92,10 +96,18 @@ static cairn_status begin(cairn_run *run, const cairn_identity *identity, cairn_
 {
     const cairn_run_options *const options = run->options;
     const bool follows_finished = run->record != NULL && run->record->finished && !options->start_over;
-    const cairn_status status = replace_record(run, identity, error);
+    uint64_t own = 0;
+    cairn_status status = cairn_origin_check(run, &own, error);
 
+    if (status == CAIRN_OK && own != 0 && run->record != NULL) {
+        run->earlier = cairn_earlier_note(run, own);
+    }
+    status = status == CAIRN_OK ? replace_record(run, identity, error) : status;
     if (status != CAIRN_OK) {
         return status;
+    }
+    if (options->from != NULL) {
+        return cairn_branch_begin(run, error);
     }
     const unsigned long long kept = run->record->previous; /* the last snapshot of the last finished run */
     if (options->from_finished) {
@@ -139,10 +151,10 @@ static cairn_status resume(cairn_run *run, const cairn_identity *identity, cairn
 
     if (!cairn_identity_same_arguments(identity, run->record)) {
         if (point.may_exist) {
+            cairn_identity_print_other(run->record, dir, "holds an unfinished run", run->console);
             return cairn_fail(error, CAIRN_E_STATE,
-                              "%s holds an unfinished run with different arguments (%s ...): use another --dir, or "
-                              "discard that run with --start-over",
-                              dir, run->record->argument_count > 0 ? run->record->arguments[0] : "?");
+                              "use another --dir, discard that run with --start-over, or resume it with: %s",
+                              run->options->resume_command);
         }
         cairn_console_print(
             run->console, "%s holds an unfinished run with different arguments and no snapshot; a new run starts", dir);
@@ -156,6 +168,15 @@ static cairn_status resume(cairn_run *run, const cairn_identity *identity, cairn
                             "%s holds an unfinished run with different options and no snapshot; a new run starts", dir);
         return begin(run, identity, error);
     }
+    /* From the beginning, a branch would compute something else. */
+    if (run->record->from != NULL && !point.may_exist && run->record->local == NULL) {
+        return run->options->from != NULL ? begin(run, identity, error)
+                                          : cairn_fail(error, CAIRN_E_CORRUPT,
+                                                       "the run in %.200s began with a snapshot of %.200s, and has "
+                                                       "none left: begin it again with --from, or from "
+                                                       "the beginning with --start-over",
+                                                       dir, run->record->from);
+    }
     run->newest_snapshot = point.snapshot;
     run->has_started = run->record->launches > 0;
     const cairn_status status = enter_identity(run, identity, point.may_exist, error);
@@ -166,6 +187,45 @@ static cairn_status resume(cairn_run *run, const cairn_identity *identity, cairn
     return status;
 }
 
+/* A batch job repeats its command with --from PATH, which must then resume the run that it began. */
+static cairn_status resume_branch(cairn_run *run, const cairn_identity *identity, cairn_error *error)
+{
+    const cairn_run_record *const record = run->record;
+
+    if (cairn_branch_is_origin(run) && cairn_identity_same_arguments(identity, record)) {
+        return resume(run, identity, error);
+    }
+    const cairn_restart_point point = cairn_restart_point_of(run->options->dir, record->run);
+    const bool has_only_origin = record->from != NULL && point.snapshot == record->from_snapshot;
+
+    if (record->local == NULL && (!point.may_exist || has_only_origin)) {
+        return begin(run, identity, error);
+    }
+    return cairn_fail(error, CAIRN_E_STATE,
+                      "--from: %s holds an unfinished run %s: use another --dir, or discard that run with --start-over",
+                      run->options->dir,
+                      cairn_branch_is_origin(run) ? "with different arguments"
+                                                  : "that did not begin with this snapshot");
+}
+
+static cairn_status go_back(cairn_run *run, const cairn_identity *identity, cairn_error *error)
+{
+    const cairn_run_options *const options = run->options;
+    char path[CAIRN_PATH_BYTES];
+
+    if (!cairn_identity_same_arguments(identity, run->record)) {
+        return cairn_fail(error, CAIRN_E_STATE,
+                          "--from %llu goes back in a run with different arguments; to begin a new run with these: "
+                          "--from %.300s",
+                          (unsigned long long)options->back_to,
+                          cairn_store_snapshot_path(path, options->dir, options->back_to));
+    }
+    cairn_status status = cairn_identity_check_mode(run->record, options, error);
+    run->has_started = run->record->launches > 0;
+    status = status == CAIRN_OK ? enter_identity(run, identity, true, error) : status;
+    return status == CAIRN_OK ? cairn_back_on_request(run, error) : status;
+}
+
 /* Whether this very run has been finished since the time of --unless-done. Prints it if so. */
 static bool is_done_already(const cairn_run *run, const cairn_identity *identity, const char *previous_holder)
 {
@@ -173,12 +233,14 @@ static bool is_done_already(const cairn_run *run, const cairn_identity *identity
     char path[CAIRN_PATH_BYTES];
     char when[CAIRN_TIMESTAMP_BYTES];
     struct stat file;
+    const bool is_same_run = cairn_identity_same_arguments(identity, run->record) &&
+                             cairn_identity_input_difference(identity, run->record) == NULL &&
+                             (options->from == NULL || cairn_branch_is_origin(run));
 
-    if (!run->record->finished || options->start_over || options->unless_done < 0 ||
-        !cairn_identity_same_arguments(identity, run->record) ||
-        cairn_identity_input_difference(identity, run->record) != NULL ||
+    if (!run->record->finished || options->start_over ||
+        (!options->keeps_finished && (options->unless_done < 0 || !is_same_run)) ||
         cairn_rundir_path(path, options->dir, RUNDIR_RECORD, NULL) != CAIRN_OK || stat(path, &file) != 0 ||
-        (double)file.st_mtime < options->unless_done) {
+        (!options->keeps_finished && (double)file.st_mtime < options->unless_done)) {
         return false;
     }
     cairn_console_print(run->console,
@@ -203,6 +265,10 @@ cairn_status cairn_run_resume_or_begin(cairn_run *run, const cairn_identity *ide
                           "--start-over",
                           path);
     }
+    if (status == CAIRN_E_NOT_FOUND && options->back_to > 0) {
+        return cairn_fail(error, CAIRN_E_STATE, "--from %llu: %s holds no run to go back in",
+                          (unsigned long long)options->back_to, options->dir);
+    }
     if (status == CAIRN_E_NOT_FOUND || (status == CAIRN_E_CORRUPT && options->start_over)) {
         return begin(run, identity, error);
     }
@@ -215,7 +281,17 @@ cairn_status cairn_run_resume_or_begin(cairn_run *run, const cairn_identity *ide
     if (is_done_already(run, identity, previous_holder)) {
         return CAIRN_OK;
     }
-    return run->record->finished || options->start_over ? begin(run, identity, error) : resume(run, identity, error);
+    const cairn_status settled = cairn_store_settle(options->dir, &run->record->back, error);
+    if (settled != CAIRN_OK) {
+        return settled;
+    }
+    if (cairn_back_is_requested(run)) {
+        return go_back(run, identity, error);
+    }
+    if (run->record->finished || options->start_over) {
+        return begin(run, identity, error);
+    }
+    return options->from != NULL ? resume_branch(run, identity, error) : resume(run, identity, error);
 }
 
 cairn_status cairn_run_recheck(cairn_run *run, const cairn_identity *identity, cairn_error *error)
@@ -242,8 +318,7 @@ bool cairn_run_finish(cairn_run *run)
     char path[CAIRN_PATH_BYTES];
     cairn_error error;
 
-    run->record->finished = true;
-    const bool is_recorded = cairn_run_record_write(dir, run->record, &error) == CAIRN_OK;
+    const bool is_recorded = cairn_run_record_finish(dir, run->record, &error) == CAIRN_OK;
     if (!is_recorded) {
         cairn_console_print(run->console, "the job is done, but that could not be recorded: %s", error.text);
     }

@@ -5,6 +5,14 @@
 
 #include "supervisor/identity.h"
 
+/* The run as it was before --from N. */
+typedef struct cairn_run_before {
+    cairn_run_back back;
+    bool finished;
+    uint64_t *snapshots; /* newest first; owned */
+    size_t count;
+} cairn_run_before;
+
 /* Set the first two fields, and leave the others zero. */
 typedef struct cairn_run {
     const cairn_run_options *options;
@@ -12,6 +20,9 @@ typedef struct cairn_run {
     cairn_run_record *record;
     uint64_t newest_snapshot; /* committed, as far as is known without listing them; 0: none */
     bool has_started;         /* an earlier launch got as far as the program */
+    bool has_gone_back;       /* by --from N */
+    cairn_run_before before;
+    struct cairn_earlier_run *earlier; /* owned; restart/earlier.h */
 } cairn_run;
 
 /* Resumes the unfinished run in DIR, or begins a new one. CAIRN_E_STATE: it belongs to another

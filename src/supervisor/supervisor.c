@@ -3,6 +3,7 @@
 #include "base/array.h"
 #include "os/durable.h"
 #include "os/time.h"
+#include "rundir/config.h"
 #include "rundir/paths.h"
 #include "supervisor/companion.h"
 #include "supervisor/costs.h"
@@ -11,6 +12,9 @@
 #include "supervisor/logind.h"
 #include "supervisor/monitor/monitor.h"
 #include "supervisor/monitor/processes.h"
+#include "supervisor/restart/back.h"
+#include "supervisor/restart/earlier.h"
+#include "supervisor/restart/policy.h"
 #include "supervisor/summary.h"
 #include "supervisor/transparent.h"
 
@@ -30,7 +34,7 @@ typedef struct supervisor {
     cairn_program program;
     cairn_launcher_traits traits;
     cairn_job_input input;
-    cairn_output *output; /* with --transparent */
+    cairn_output *output; /* with --transparent or --undo-files */
     cairn_hosts hosts;
     char allocation_hostfile[CAIRN_PATH_BYTES];
     cairn_dir_lock lock;
@@ -39,9 +43,11 @@ typedef struct supervisor {
     cairn_progress_display progress;
     cairn_costs costs;
 
-    cairn_failed_launch *failures;
-    uint32_t failure_count, failure_capacity;
-    bool is_failure_unannounced; /* the last one */
+    cairn_restarts restarts;
+    uint32_t failure_count;
+    cairn_verdict failure; /* the last one */
+    bool is_failure_unannounced;
+    bool is_refused; /* the ranks cannot use the snapshot, and have rolled no file back */
     unsigned spurious_crashes;
     double backoff; /* seconds waited before the current launch */
 } supervisor;
@@ -81,6 +87,14 @@ static int examine(supervisor *s)
         return fail(s, &error, CAIRN_EXIT_USAGE);
     }
     options->transparent = s->program.kind == CAIRN_PROGRAM_TRANSPARENT;
+    if (options->undo_files && cairn_undo_files_check(&s->program, &error) != CAIRN_OK) {
+        return fail(s, &error, CAIRN_EXIT_USAGE);
+    }
+    if (options->from != NULL && s->program.kind == CAIRN_PROGRAM_UNMODIFIED) {
+        cairn_console_print(&s->console, "--from: %s protects no state, so it cannot start from a snapshot",
+                            s->program.name);
+        return CAIRN_EXIT_USAGE;
+    }
     /* An unmodified program may compute for hours without an MPI call. */
     if (options->hang_timeout < 0) {
         options->hang_timeout = s->program.is_preloaded || options->transparent ? 0 : HANG_TIMEOUT_DEFAULT;
@@ -111,7 +125,7 @@ static cairn_status make_directory(const char *path, cairn_error *error)
 
 static cairn_status claim_directory(supervisor *s, const cairn_identity *identity, cairn_error *error)
 {
-    static const cairn_rundir_entry subdirectories[] = {RUNDIR_STATUS, RUNDIR_LOG};
+    static const cairn_rundir_entry subdirectories[] = {RUNDIR_STATUS, RUNDIR_LOG, RUNDIR_SNAPSHOT_REQUESTS};
     const char *const dir = s->options.dir;
     char path[CAIRN_PATH_BYTES];
     cairn_status status = make_directory(dir, error);
@@ -142,6 +156,21 @@ static cairn_status list_hosts(supervisor *s, cairn_error *error)
     return cairn_allocation_write_hostfile(&s->options.allocation, s->allocation_hostfile, error);
 }
 
+/* A run does not depend on this. run.json is written next, which syncs DIR. */
+static void remember_invocation(supervisor *s)
+{
+    const cairn_run_options *const options = &s->options;
+    cairn_invocation *const invocation = options->invocation;
+    cairn_error error;
+
+    invocation->dir = realpath(options->dir, NULL);
+    if (cairn_job_input_remember(&s->input, options->dir, !options->transparent, invocation, &error) != CAIRN_OK ||
+        cairn_invocation_write(options->dir, invocation, &error) != CAIRN_OK) {
+        cairn_console_print(&s->console, "warning: `cairn resume` will not know the options of this start: %s",
+                            error.text);
+    }
+}
+
 static int set_up(supervisor *s)
 {
     const cairn_run_options *const options = &s->options;
@@ -152,14 +181,17 @@ static int set_up(supervisor *s)
     if (status == CAIRN_OK && cairn_control_forbids_start(options, &s->console)) {
         return CAIRN_EXIT_STOPPED;
     }
+    cairn_summary_start(&s->console);
     status = status == CAIRN_OK ? list_hosts(s, &error) : status;
     status =
         status == CAIRN_OK ? cairn_run_resume_or_begin(&s->run, &identity, s->lock.previous_holder, &error) : status;
     if (status == CAIRN_OK && s->run.record->finished) {
         return CAIRN_EXIT_OK;
     }
-    if (status == CAIRN_OK && options->transparent) {
-        status = cairn_transparent_prepare(&s->run, &identity, &s->input, &s->output, &error);
+    if (status == CAIRN_OK) {
+        status = options->transparent || options->undo_files
+                     ? cairn_transparent_prepare(&s->run, &identity, &s->input, &s->output, &error)
+                     : cairn_undo_files_check_absent(&s->run, &error);
     }
     s->control = (cairn_control){.options = options, .console = &s->console, .lease = s->lock.lease};
     status = status == CAIRN_OK ? cairn_control_open(&s->control, &error) : status;
@@ -167,6 +199,15 @@ static int set_up(supervisor *s)
         const bool is_misuse = status == CAIRN_E_STATE || status == CAIRN_E_INVALID;
 
         return fail(s, &error, is_misuse ? CAIRN_EXIT_USAGE : cairn_exit_code(status));
+    }
+    cairn_output_copy_begin(&s->console.copy, s->run.record->launches == 0);
+    remember_invocation(s);
+    if (cairn_event_log_open(&s->console.record, options->dir, s->run.record->run, s->lock.lease, &error) != CAIRN_OK) {
+        cairn_console_print(&s->console, "%s; nothing is recorded for `cairn status`", error.text);
+    }
+    s->restarts = cairn_restarts_begin(&s->run);
+    if (s->run.has_gone_back && s->output != NULL) {
+        cairn_output_allow_repeats(s->output);
     }
     if (options->local != NULL) {
         cairn_logind_warn(options->local, &s->console);
@@ -178,6 +219,21 @@ static int set_up(supervisor *s)
 }
 
 /* ---------------------------------------------------------------- after a launch */
+
+/* The newest loss is the reason for the restart; the job may have recovered from earlier ones. */
+static void blame_daemons(supervisor *s, const cairn_evidence *evidence, cairn_verdict *verdict)
+{
+    const cairn_report *const report = &evidence->report;
+
+    for (uint32_t i = 0; evidence->plan->traits->follows_hostfile && i < report->lost_daemon_count; i++) {
+        const char *const host = cairn_placement_daemon_host(&evidence->plan->placement, report->ended_daemons[i]);
+
+        if (host != NULL) {
+            cairn_hosts_mark_lost(&s->hosts, host);
+            *verdict = cairn_verdict_restart("host %s was lost", host);
+        }
+    }
+}
 
 /* Turns a failure into a restart if the cluster is to blame, and notes the lost hosts. */
 static void blame_cluster(supervisor *s, const cairn_evidence *evidence, cairn_verdict *verdict)
@@ -193,6 +249,8 @@ static void blame_cluster(supervisor *s, const cairn_evidence *evidence, cairn_v
     const bool has_lost_nodes = cairn_allocation_find_lost(allocation, &s->hosts, &s->console);
     if (!has_lost_nodes && report->host_lost) {
         cairn_hosts_mark_lost(&s->hosts, report->lost_host);
+    } else if (!has_lost_nodes && verdict->outcome == CAIRN_OUTCOME_RESTART) {
+        blame_daemons(s, evidence, verdict);
     }
     if (has_lost_nodes || (report->start_failed && allocation->nodes.count > 0)) { /* Slurm may be back soon */
         verdict->outcome = CAIRN_OUTCOME_RESTART;
@@ -217,8 +275,18 @@ static int finish(supervisor *s, const cairn_evidence *evidence, const cairn_ver
     if (verdict->text[0] != '\0' && evidence->wait_status != 0) {
         cairn_console_print(&s->console, "%s, but the job had ended by then", verdict->text);
     }
+    if ((s->options.final_snapshot || cairn_config_flag(CONFIG_FINAL_SNAPSHOT)) &&
+        !cairn_rundir_has(s->options.dir, RUNDIR_FINAL)) {
+        cairn_console_print(&s->console, "WARNING: the job is done, but has NO FINAL SNAPSHOT; %s",
+                            s->run.newest_snapshot > 0 && !s->options.transparent
+                                ? "--from would repeat the steps after its newest one"
+                                : "it cannot be extended");
+    }
     if (cairn_run_finish(&s->run) && s->options.transparent) {
         cairn_transparent_finish(&s->run);
+    }
+    if (s->options.undo_files) { /* its journal stays, for `cairn resume --from` */
+        cairn_undo_files_check_used(&s->run);
     }
     const double seconds = cairn_monotonic() - s->started;
     cairn_summary_done(&s->run, evidence, seconds, s->failure_count);
@@ -260,19 +328,19 @@ static cairn_status recheck_input(supervisor *s, cairn_error *error)
 
 static int prepare_restart(supervisor *s, const cairn_evidence *evidence, const cairn_verdict *verdict)
 {
-    cairn_failed_launch *const failure = CAIRN_APPEND(s->failures, s->failure_count, s->failure_capacity);
+    const bool gives_up = !cairn_restarts_note(&s->restarts, &s->run, evidence, verdict);
+    const cairn_run_event failure =
+        cairn_summary_failure(evidence, verdict->text, gives_up ? RUN_RECOVERY_NONE : RUN_RECOVERY_RELAUNCH);
     cairn_error error;
 
-    if (failure == NULL) {
-        return fail(s, &error, cairn_exit_code(cairn_fail(&error, CAIRN_E_NOMEM, "the list of failures")));
-    }
-    *failure = (cairn_failed_launch){.number = evidence->plan->number, .verdict = *verdict};
-    if (s->failure_count > s->options.restarts) {
+    s->failure_count++;
+    s->failure = *verdict;
+    cairn_event_log_add(&s->console.record, &failure);
+    if (gives_up) {
         if (s->output != NULL) {
             (void)cairn_transparent_show_rest(s->output, &s->control, CAIRN_VERDICT(STOPPED));
         }
-        failure->snapshot = cairn_restart_point_of(s->options.dir, s->run.record->run).snapshot;
-        cairn_summary_gave_up(&s->run, s->failures, s->failure_count);
+        cairn_summary_gave_up(&s->run, s->restarts.count);
         return CAIRN_EXIT_GAVE_UP;
     }
     back_off(s, evidence);
@@ -304,12 +372,19 @@ static int conclude(supervisor *s, const cairn_monitor *monitor, cairn_verdict v
     }
     blame_cluster(s, evidence, &verdict);
     if (s->output != NULL) {
+        verdict.is_own = verdict.is_own || (s->options.undo_files && verdict.outcome == CAIRN_OUTCOME_FAILED);
         verdict = cairn_transparent_show_rest(s->output, &s->control, verdict);
     }
     if (verdict.outcome == CAIRN_OUTCOME_ENDED) {
-        cairn_console_print(&s->console, "%s", verdict.text);
+        const cairn_run_event failure = cairn_summary_failure(evidence, verdict.text, RUN_RECOVERY_NONE);
+
+        cairn_console_event(&s->console, &failure, "%s", failure.text);
         if (verdict.is_own) {
             cairn_transparent_fail(&s->run, s->output);
+            cairn_restarts_suggest(&s->run, verdict.exit_status);
+        } else if (verdict.exit_status == CAIRN_EXIT_NO_SNAPSHOT) {
+            cairn_back_revoke(&s->run);
+            s->is_refused = true;
         }
         return verdict.exit_status;
     }
@@ -320,8 +395,16 @@ static int conclude(supervisor *s, const cairn_monitor *monitor, cairn_verdict v
     cairn_costs_add_launch(&s->costs, &evidence->ranks, evidence->plan->placement.slots);
     if (verdict.outcome == CAIRN_OUTCOME_FAILED && shutdown->phase != CAIRN_SHUTDOWN_FORCED) {
         cairn_summary_failed(&s->run, evidence, verdict.text);
+        if (verdict.is_own) {
+            cairn_transparent_fail(&s->run, s->output);
+        }
         if (deadlock != NULL) {
             cairn_deadlock_report(deadlock, evidence->plan, s->run.newest_snapshot, &s->console);
+        }
+        cairn_restarts_end(&s->restarts, &s->run);
+        if (verdict.exit_status == CAIRN_EXIT_NO_SNAPSHOT) {
+            cairn_back_revoke(&s->run);
+            s->is_refused = !s->options.undo_files;
         }
         return shutdown->nothing_to_save ? stop(s, NULL) : verdict.exit_status;
     }
@@ -356,7 +439,7 @@ static void plan_launch(supervisor *s, cairn_launch_plan *plan)
         .output = s->output,
         .run_id = s->run.record->run,
         .number = s->run.record->launches,
-        .reason = s->failure_count > 0 ? s->failures[s->failure_count - 1].verdict.text : first_reason,
+        .reason = s->failure_count > 0 ? s->failure.text : first_reason,
         .elapsed = cairn_monotonic() - s->started,
         .lock = s->lock.file,
     };
@@ -378,16 +461,16 @@ static cairn_status count_launch(supervisor *s, cairn_error *error)
 }
 
 /* Listing the snapshots takes time, so this waits until the next launch is under way. */
-static void announce_restart(supervisor *s)
+static void announce_restart(supervisor *s, const cairn_launch_plan *plan)
 {
-    cairn_failed_launch *const failure = &s->failures[s->failure_count - 1];
     const cairn_restart_point point = cairn_restart_point_of(s->options.dir, s->run.record->run);
+    char note[sizeof s->failure.text + 200];
 
     s->is_failure_unannounced = false;
-    failure->snapshot = point.snapshot;
-    cairn_console_print(&s->console, "%s; restart %u of %u%s%s", failure->verdict.text, s->failure_count,
-                        s->options.restarts, s->hosts.lost.count > 0 ? ", without the hosts that were lost" : "",
-                        cairn_run_describe_start(&s->run, point));
+    (void)snprintf(note, sizeof note, "%s; restart %u of %u%s%s", s->failure.text, s->restarts.count,
+                   s->options.restarts, s->hosts.lost.count > 0 ? ", without the hosts that were lost" : "",
+                   cairn_run_describe_start(&s->run, point));
+    cairn_summary_launch(&s->run, plan, point.snapshot, note);
 }
 
 static int supervise_launch(supervisor *s, cairn_monitor *monitor, cairn_launch *launch)
@@ -395,7 +478,9 @@ static int supervise_launch(supervisor *s, cairn_monitor *monitor, cairn_launch 
     const cairn_evidence *const evidence = cairn_monitor_evidence(monitor);
 
     if (s->is_failure_unannounced) {
-        announce_restart(s);
+        announce_restart(s, evidence->plan);
+    } else {
+        cairn_summary_launch(&s->run, evidence->plan, s->run.newest_snapshot, NULL);
     }
     const cairn_verdict verdict = cairn_monitor_watch(monitor, launch);
     if (verdict.outcome != CAIRN_OUTCOME_DONE || evidence->wait_status != 0) {
@@ -417,9 +502,12 @@ static int launch_once(supervisor *s)
     cairn_error error;
 
     plan_launch(s, &plan);
+    if (s->options.undo_files) { /* a relaunch repeats what the ranks print before they join */
+        cairn_output_pass_others(s->output, plan.number == 0);
+    }
     cairn_status status = count_launch(s, &error);
     if (status == CAIRN_OK) {
-        monitor = cairn_monitor_new(&plan, s->run.newest_snapshot, &s->control, s->options.quiet ? NULL : &s->progress);
+        monitor = cairn_monitor_new(&plan, s->run.newest_snapshot, &s->control, &s->progress);
         status = monitor != NULL ? cairn_launch_start(&launch, &plan, &s->console, &error)
                                  : cairn_fail(&error, CAIRN_E_NOMEM, "a launch of %u ranks", s->options.ranks);
     }
@@ -444,6 +532,7 @@ int cairn_supervise(const cairn_run_options *options)
 
     s.progress = (cairn_progress_display){.console = &s.console,
                                           .is_terminal = is_terminal,
+                                          .is_quiet = options->quiet,
                                           .publish = in_allocation ? cairn_slurm_set_comment : NULL,
                                           .started = s.started};
     cairn_control_prepare();
@@ -456,13 +545,20 @@ int cairn_supervise(const cairn_run_options *options)
         exit_status = launch_once(&s);
     }
 
+    cairn_summary_exit(&s.run, exit_status);
     cairn_output_close(s.output);
+    cairn_output_copy_end(&s.console.copy);
+    if (s.is_refused) {
+        cairn_earlier_put_back(&s.run);
+    }
     cairn_job_input_release(&s.input);
+    cairn_control_close(options->dir, s.lock.lease);
     cairn_lock_release(s.lock.lease);
     cairn_console_close_log(&s.console);
     cairn_run_record_free(s.run.record);
     cairn_nodelist_free(&s.hosts.lost);
     free(s.program.preload_list);
-    free(s.failures);
+    free(s.run.before.snapshots);
+    cairn_earlier_free(s.run.earlier);
     return exit_status;
 }

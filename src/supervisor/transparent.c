@@ -1,11 +1,14 @@
 #include "supervisor/transparent.h"
 
 #include "base/array.h"
+#include "base/fail.h"
 #include "os/dir.h"
 #include "os/durable.h"
 #include "os/time.h"
+#include "rundir/output.h"
 #include "rundir/paths.h"
 #include "snapshot/store/store.h"
+#include "supervisor/restart/files.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -45,7 +48,8 @@ bool cairn_transparent_resumes(const cairn_run_options *options)
 /* The journal and the input hold the contents of files that may be private. */
 static cairn_status make_directories(const cairn_run *run, cairn_error *error)
 {
-    static const cairn_rundir_entry entries[] = {RUNDIR_JOURNAL, RUNDIR_MAPPED, RUNDIR_OUTPUT};
+    static const cairn_rundir_entry entries[] = {RUNDIR_JOURNAL, RUNDIR_OUTPUT, RUNDIR_MAPPED};
+    const size_t count = CAIRN_COUNT_OF(entries) - (run->options->transparent ? 0 : 1);
     char path[CAIRN_PATH_BYTES];
     char parent[CAIRN_PATH_BYTES];
     cairn_status status = cairn_make_directories(cairn_path_parent(parent, path_of(path, run, RUNDIR_OUTPUT)), error);
@@ -54,7 +58,7 @@ static cairn_status make_directories(const cairn_run *run, cairn_error *error)
     if (status == CAIRN_OK && chmod(parent, 0700) != 0) {
         cairn_console_print(run->console, "warning: %s cannot be made private: %s", parent, strerror(errno));
     }
-    for (size_t i = 0; status == CAIRN_OK && i < CAIRN_COUNT_OF(entries); i++) {
+    for (size_t i = 0; status == CAIRN_OK && i < count; i++) {
         status = cairn_make_directories(path_of(path, run, entries[i]), error);
     }
     return status;
@@ -82,20 +86,97 @@ static cairn_status keep_input(const cairn_run *run, const cairn_identity *ident
                : cairn_fail(error, CAIRN_E_INVALID, "standard input has changed while it was copied to %s", path);
 }
 
+/* A run that extends an earlier one, in the same DIR and working directory, takes over its journal and
+ * its output. *inherits says whether it has. */
+static cairn_status inherit(const cairn_run *run, const char *working, bool *inherits, cairn_error *error)
+{
+    const char *const dir = run->options->dir;
+    char all[CAIRN_PATH_BYTES];
+    char path[CAIRN_PATH_BYTES];
+    char target[CAIRN_PATH_BYTES];
+    cairn_files_owner owner;
+    cairn_commit *commit = NULL;
+    cairn_status status = cairn_store_read(dir, run->newest_snapshot, &commit, error);
+
+    (void)cairn_rundir_path(all, dir, RUNDIR_TRANSPARENT, NULL);
+    *inherits =
+        status == CAIRN_OK && cairn_files_find_owner(dir, commit->run, &owner) && strcmp(owner.workdir, working) == 0;
+    if (*inherits) {
+        status = rename(cairn_path_join(path, all, owner.run), cairn_path_join(target, all, run->record->run)) == 0
+                     ? cairn_sync_directory(all, error)
+                     : cairn_fail_errno(error, errno, path, "rename");
+    }
+    cairn_store_free(commit);
+    return status;
+}
+
+static cairn_status prepare_undo_files(const cairn_run *run, bool *inherits, cairn_error *error)
+{
+    const bool is_branch = run->record->launches == 0 && run->newest_snapshot > 0;
+    char working[CAIRN_PATH_BYTES];
+    char path[CAIRN_PATH_BYTES];
+
+    if (getcwd(working, sizeof working) == NULL) {
+        return cairn_fail_errno(error, errno, "the working directory", "find its path");
+    }
+    cairn_status status = is_branch ? inherit(run, working, inherits, error) : CAIRN_OK;
+
+    status = status == CAIRN_OK ? make_directories(run, error) : status;
+    (void)cairn_output_served_path(path, run->options->dir, run->record->run, run->record->run);
+    return status == CAIRN_OK && access(path, F_OK) != 0 ? cairn_replace_file(path, working, strlen(working), error)
+                                                         : status;
+}
+
 cairn_status cairn_transparent_prepare(const cairn_run *run, const cairn_identity *identity,
                                        const cairn_job_input *input, cairn_output **output, cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
-    cairn_status status = make_directories(run, error);
+    bool inherits = false;
+    cairn_status status =
+        run->options->transparent ? make_directories(run, error) : prepare_undo_files(run, &inherits, error);
 
-    status = status == CAIRN_OK ? keep_input(run, identity, input, error) : status;
+    status = status == CAIRN_OK && run->options->transparent ? keep_input(run, identity, input, error) : status;
     if (status == CAIRN_OK) {
         status = cairn_output_open(output, path_of(path, run, RUNDIR_OUTPUT), run->options->ranks, run->console, error);
+    }
+    if (status == CAIRN_OK && inherits) {
+        cairn_output_allow_repeats(*output);
     }
     if (status == CAIRN_OK && !run->options->quiet && cairn_output_has_shown(*output)) {
         cairn_console_print(run->console, "the run's earlier output is in %s", path);
     }
     return status;
+}
+
+cairn_status cairn_undo_files_check_absent(const cairn_run *run, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    if (access(path_of(path, run, RUNDIR_OUTPUT), F_OK) != 0) {
+        return CAIRN_OK;
+    }
+    if (run->record->local != NULL || cairn_restart_point_of(run->options->dir, run->record->run).may_exist) {
+        return cairn_fail(error, CAIRN_E_STATE,
+                          "%s holds a run that was started with --undo-files: resume it in the same way, use another "
+                          "--dir, or discard it with --start-over",
+                          run->options->dir);
+    }
+    char parent[CAIRN_PATH_BYTES];
+
+    remove_tree(run, cairn_path_parent(parent, path));
+    return CAIRN_OK;
+}
+
+void cairn_undo_files_check_used(const cairn_run *run)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    if (cairn_rundir_child(path, path_of(path, run, RUNDIR_OUTPUT), RUNDIR_RANK_OUTPUT, 0, NULL) == CAIRN_OK &&
+        access(path, F_OK) != 0) {
+        cairn_console_print(run->console,
+                            "warning: --undo-files had no effect: %s is not linked with a Cairn that has this option",
+                            run->options->job[0]);
+    }
 }
 
 /* Their snapshots cannot be resumed any more, and go when this run commits one. */
@@ -179,6 +260,9 @@ void cairn_transparent_finish(const cairn_run *run)
 {
     char path[CAIRN_PATH_BYTES];
 
+    if (cairn_store_has_kept(run->options->dir, run->record->run)) {
+        return; /* the run may yet go back to that snapshot */
+    }
     remove_journal(run);
     remove_tree(run, path_of(path, run, RUNDIR_KEPT_INPUT));
 }
@@ -190,8 +274,8 @@ void cairn_transparent_fail(const cairn_run *run, cairn_output *output)
 
     cairn_output_allow_repeats(output);
     if (point.snapshot > 0 && !run->options->quiet) {
-        cairn_console_print(run->console, "the same command resumes from snapshot %llu; --start-over begins a new run",
-                            (unsigned long long)point.snapshot);
+        cairn_console_print(run->console, "to resume from snapshot %llu: %s (--start-over begins a new run)",
+                            (unsigned long long)point.snapshot, run->options->resume_command);
     }
     /* With nothing to resume, the next attempt finds the files as the program and the user have
      * left them, as it would without Cairn. */

@@ -1,5 +1,5 @@
-/* What the supervisor keeps for a run with --transparent: the run's directory under
- * RUNDIR_TRANSPARENT, the copy of standard input there, and the output. */
+/* What the supervisor keeps for a run with --transparent or --undo-files: the run's directory under
+ * RUNDIR_TRANSPARENT, the output, and for the first a copy of standard input. */
 #ifndef CAIRN_SUPERVISOR_TRANSPARENT_H
 #define CAIRN_SUPERVISOR_TRANSPARENT_H
 
@@ -11,6 +11,12 @@
 /* Whether DIR has a snapshot that this command would resume. It needs no lock, and is only a
  * hint. */
 bool cairn_transparent_resumes(const cairn_run_options *options);
+
+/* For a run with neither option. CAIRN_E_STATE: it was started with --undo-files, and its setup would
+ * now change the files for good. */
+cairn_status cairn_undo_files_check_absent(const cairn_run *run, cairn_error *error);
+/* After a run with --undo-files has succeeded: warns if no rank has acted on the option. */
+void cairn_undo_files_check_used(const cairn_run *run);
 
 /* Creates what is missing of the run's directory, and opens its output. */
 cairn_status cairn_transparent_prepare(const cairn_run *run, const cairn_identity *identity,

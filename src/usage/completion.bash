@@ -75,6 +75,7 @@ _cairn() {
         *)
             if [ "$table" = "$_cairn_command_" ]; then
                 [ "$word" = help ] || _cairn_table command "$word"
+                [ "$word" != scan ] || _cairn_table job scan
             elif _cairn_find "$table" operands && [ "$found" = job ]; then
                 _cairn_table job "${word##*/}"
                 table=${table:-"

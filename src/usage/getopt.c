@@ -1,5 +1,6 @@
 #include "usage/usage.h"
 
+#include "base/duration.h"
 #include "base/parse.h"
 #include "base/text.h"
 
@@ -28,6 +29,16 @@ const char *cairn_usage_name(const cairn_usage *usage, int id)
     return cairn_usage_option(usage, id)->name;
 }
 
+static bool parse_real(const cairn_usage_row *row, const char *value, double min, double max, double *number)
+{
+    return row->is_time ? cairn_parse_duration(value, min, max, number) : cairn_parse_real(value, min, max, number);
+}
+
+static const char *hint_for(const cairn_usage_row *row)
+{
+    return row->is_time ? CAIRN_DURATION_HINT : "";
+}
+
 /* Integers may be written as reals too, such as 1e3. */
 static cairn_status store_unsigned(const cairn_usage_row *row, const char *value, void *field, cairn_error *error)
 {
@@ -35,13 +46,13 @@ static cairn_status store_unsigned(const cairn_usage_row *row, const char *value
     double real = 0;
     bool valid = cairn_parse_u64(value, 0, UINT64_MAX, &number);
 
-    if (!valid && cairn_parse_real(value, 0, 0x1p53, &real)) {
+    if (!valid && parse_real(row, value, 0, 0x1p53, &real)) {
         number = (uint64_t)real;
         valid = (double)number == real;
     }
     if (!valid || (double)number < row->min || (double)number > row->max) {
-        return cairn_fail(error, CAIRN_E_INVALID, "--%s %s: must be an integer from %.0f to %" PRIu64, row->name, value,
-                          row->min, row->max < 0x1p64 ? (uint64_t)row->max : UINT64_MAX);
+        return cairn_fail(error, CAIRN_E_INVALID, "--%s %s: must be an integer from %.0f to %" PRIu64 "%s", row->name,
+                          value, row->min, row->max < 0x1p64 ? (uint64_t)row->max : UINT64_MAX, hint_for(row));
     }
     if (row->size == sizeof number) {
         *(uint64_t *)field = number;
@@ -77,9 +88,9 @@ cairn_status cairn_usage_store(const cairn_usage_row *row, const char *value, vo
     case USAGE_TYPE_UNSIGNED:
         return store_unsigned(row, value, field, error);
     case USAGE_TYPE_DOUBLE:
-        if (!cairn_parse_real(value, row->min, row->max, field)) {
-            return cairn_fail(error, CAIRN_E_INVALID, "--%s %s: must be a number from %.15g to %.15g", row->name, value,
-                              row->min, row->max);
+        if (!parse_real(row, value, row->min, row->max, field)) {
+            return cairn_fail(error, CAIRN_E_INVALID, "--%s %s: must be a number from %.15g to %.15g%s", row->name,
+                              value, row->min, row->max, hint_for(row));
         }
         break;
     case USAGE_TYPE_BOOL:

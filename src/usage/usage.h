@@ -64,6 +64,7 @@ typedef struct cairn_usage_row {
     size_t offset, size; /* of the field in the command's settings */
     double min, max;
     bool is_open; /* a typed string may also have values that are not in `words` */
+    bool is_time; /* a number of seconds, which may be written with units (base/duration.h) */
 } cairn_usage_row;
 
 /* clang-format off */
@@ -101,6 +102,12 @@ typedef struct cairn_usage_row {
                 .help = (text))
 #define USAGE_DOUBLE(name, short_, settings, field, value_, min_, max_, text) \
     USAGE_TYPED(DOUBLE, name, short_, settings, field, .value = (value_), .min = (min_), .max = (max_), .help = (text))
+#define USAGE_TIME(name, short_, settings, field, min_, max_, text) /* a double, in seconds */ \
+    USAGE_TYPED(DOUBLE, name, short_, settings, field, .value = "TIME", .min = (min_), .max = (max_), \
+                .is_time = true, .help = (text))
+#define USAGE_WHOLE_TIME(name, short_, settings, field, min_, max_, text) /* an unsigned, in seconds */ \
+    USAGE_TYPED(UNSIGNED, name, short_, settings, field, .value = "TIME", .min = (min_), .max = (max_), \
+                .is_time = true, .help = (text))
 /* clang-format on */
 
 /* A number of a macro within a text. */

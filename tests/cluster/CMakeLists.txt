@@ -16,7 +16,14 @@ foreach(file ${scripts})
   if(name STREQUAL "openmpi5") # the last: its Debian may still be under way
     set(cost 9000)
   endif()
+  set(places 1)
+  file(STRINGS ${file} alone LIMIT_COUNT 1 REGEX "^# alone$")
+  if(alone) # as in tests/mpi
+    set(places 7)
+    set(cost 1)
+  endif()
   add_test(NAME cluster.${name} COMMAND bash ${file})
-  set_tests_properties(cluster.${name} PROPERTIES TIMEOUT ${timeout} LABELS "cluster;wide" RESOURCE_LOCK cluster COST ${cost} SKIP_RETURN_CODE 77
+  set_tests_properties(cluster.${name} PROPERTIES TIMEOUT ${timeout} LABELS "cluster;wide" RESOURCE_LOCK cluster
+    PROCESSORS ${places} COST ${cost} SKIP_RETURN_CODE 77
     ENVIRONMENT "CAIRN_BUILD=${PROJECT_BINARY_DIR};CAIRN_SOURCE=${PROJECT_SOURCE_DIR}")
 endforeach()

@@ -82,6 +82,33 @@ make_host() {
     fi || fail "no network for $name"
 }
 
+# hosts_with_ssh NAME...: "head" and these hosts, which mpirun reaches without a batch system. In the
+# place of sshd, each runs the scripts that are named in its pipe, behind the words of $remote_user.
+remote_user=()
+hosts_with_ssh() {
+    local name number=1
+    mkdir -p "$room/local" "$room/remote"
+    printf '127.0.0.1 localhost\n10.78.1.1 head\n' >"$room/hosts"
+    make_host head 1
+    for name; do
+        echo "10.78.1.$((number += 1)) $name" >>"$room/hosts"
+        make_host "$name" "$number"
+        mkfifo -m 666 "$room/remote/$name"
+        # shellcheck disable=SC2016 # for the shell on the host
+        on "$name" setsid --fork bash -c 'while read -r script; do "$@" sh "$script" </dev/null & done' \
+            remote "${remote_user[@]}" <>"$room/remote/$name" >"$room/remote-$name.log" 2>&1
+    done
+    cat >"$room/agent" <<AGENT
+#!/bin/sh
+while [ "\${1#-}" != "\$1" ]; do shift; done
+host=\$1 script=\$(mktemp -p '$room/remote')
+shift
+printf '%s\n' "\$*" >"\$script" && echo "\$script" >"$room/remote/\$host"
+AGENT
+    chmod 755 "$room/agent"
+    export OMPI_MCA_plm_rsh_agent=$room/agent PRTE_MCA_plm_ssh_agent=$room/agent
+}
+
 outers=()
 end_hosts() {
     local outer
@@ -89,12 +116,8 @@ end_hosts() {
         kill -KILL "$outer" 2>/dev/null
     done
     for outer in "${outers[@]}"; do
-        until_true 10 gone "$outer" || echo "a host outlives the test: $outer"
+        until_true 10 is_dead "$outer" || echo "a host outlives the test: $outer"
     done
-}
-
-gone() {
-    ! kill -0 "$1" 2>/dev/null
 }
 
 # --- Slurm ---

@@ -18,29 +18,10 @@ clean_up_more() {
 nodes=(stone moss fern reed)
 limit=30
 
-# In the place of sshd, each host runs the scripts that are named in its pipe, as the user.
 make_hosts() {
-    local name number=1
-    mkdir -p "$room/local" "$room/remote" && give "$room/remote"
-    printf '127.0.0.1 localhost\n10.78.1.1 head\n' >"$room/hosts"
-    make_host head 1
-    for name in "${nodes[@]}"; do
-        echo "10.78.1.$((number += 1)) $name" >>"$room/hosts"
-        make_host "$name" "$number"
-        mkfifo -m 666 "$room/remote/$name"
-        # shellcheck disable=SC2016 # for the shell on the host
-        on "$name" setsid --fork bash -c 'while read -r script; do "$@" sh "$script" </dev/null & done' \
-            remote "${ordinary[@]}" env "HOME=$room/home" <>"$room/remote/$name" >"$room/remote-$name.log" 2>&1
-    done
-    cat >"$room/agent" <<AGENT
-#!/bin/sh
-while [ "\${1#-}" != "\$1" ]; do shift; done
-host=\$1 script=\$(mktemp -p '$room/remote')
-shift
-printf '%s\n' "\$*" >"\$script" && echo "\$script" >"$room/remote/\$host"
-AGENT
-    chmod 755 "$room/agent"
-    export OMPI_MCA_plm_rsh_agent=$room/agent PRTE_MCA_plm_ssh_agent=$room/agent
+    mkdir "$room/remote" && give "$room/remote"
+    remote_user=("${ordinary[@]}" env "HOME=$room/home")
+    hosts_with_ssh "${nodes[@]}"
     as_user=(nsenter --net --uts --mount --pid --target "${host_of[head]}" -- "${as_user[@]}")
 }
 
@@ -96,7 +77,7 @@ catch_up() {
 }
 
 rank_hosts() {
-    sed -n 's/.* host \([a-z]*\) .*/\1/p' "$dir"/status/process-* | xargs
+    heartbeats "$dir" | sed -n 's/.* host \([a-z]*\) .*/\1/p' | xargs
 }
 
 expect_hosts() {

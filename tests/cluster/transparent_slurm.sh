@@ -51,7 +51,7 @@ expect_survival() {
 }
 
 rank_hosts() {
-    sed -n 's/.* host \([a-z]*\) .*/\1/p' "$dir"/status/process-*
+    heartbeats "$dir" | sed -n 's/.* host \([a-z]*\) .*/\1/p'
 }
 
 # The limit is shortened, so that Slurm sends its signal at its next check. There is no snapshot

@@ -81,8 +81,8 @@ static void use_part(void)
             sum += ((const uint8_t *)message->payload)[j];
         }
     }
-    for (uint32_t i = 0; i < cairn_part_get_head(part)->count * CAIRN_STREAMS; i++) {
-        sum += cairn_part_get_head(part)->sent[i] + cairn_part_get_head(part)->received[i];
+    for (size_t i = 0; i < cairn_part_get_head(part)->channel_count; i++) {
+        sum += cairn_part_get_head(part)->channels[i].peer + cairn_part_get_head(part)->channels[i].received[1];
     }
     if (sum == UINT64_MAX / 3) {
         printf("the sum is used\n"); /* so that the compiler reads all of it */

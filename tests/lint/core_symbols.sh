@@ -1,6 +1,6 @@
 #!/bin/sh
 # The pure cores call only each other, mem* and str*. Those of the data set's schedule, of traces,
-# of replicated tables, of transactions and of the file journal also ask for memory.
+# of replicated tables, of transactions, of the file journal and of suspicions also ask for memory.
 # usage: core_symbols.sh NM OBJECT ...
 set -eu
 nm=$1
@@ -14,7 +14,7 @@ for core in cl_step mp_step cairn_accrual_heard cairn_division_step cairn_ledger
 done
 for object in "$@"; do
     case $object in
-    */schedule/* | */trace/* | */replication/* | */journal/core/*)
+    */schedule/* | */trace/* | */replication/* | */journal/core/* | */suspicion/*)
         allowed='(mem|str)[a-z]+|malloc|calloc|realloc|free|qsort' ;;
     *) allowed='(mem|str)[a-z]+' ;;
     esac

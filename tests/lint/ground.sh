@@ -28,7 +28,6 @@ RULES
 
 # Columns: the rule, a file that may break it, and why.
 cat >"$work/exceptions" <<'EXCEPTIONS'
-proc src/channel/link_near.c opens another rank's memfd, which has no other name
 proc src/mpi/port/port.c opens another process's memfd
 proc src/mpi/remote/attach.c finds the companion's memfd, and may not allocate meanwhile
 proc src/cli/lab/hosts.c mounts /proc in a new namespace

@@ -57,7 +57,7 @@ needs_row cmake | grep -qF "| $least |" || fail "$manual: not CMake $least"
 {
     echo gmake
     echo zlib
-    sed -n 's/^    depends_on("\([a-z0-9-]*\).*/\1/p' "$spack" | sed '/^c$/d; s/^pkgconfig$/pkgconf/'
+    sed -n 's/^    depends_on("\([a-z0-9-]*\).*/\1/p' "$spack" | sed '/^c$/d; /^fortran$/d; s/^pkgconfig$/pkgconf/'
 } | sort >"$2/recipes.txt"
 sed -n 's/^  \([a-z0-9-]*\): {buildable: false.*}$/\1/p' packaging/spack/debian12.yaml | sort | diff "$2/recipes.txt" - ||
     fail "packaging/spack/debian12.yaml does not name what $spack needs"

@@ -66,7 +66,7 @@ set_target_properties(loopback_mpi PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY
 set(core ${PROJECT_SOURCE_DIR}/src/snapshot/chandy_lamport.c)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${core})
 file(READ ${core} text)
-string(REPLACE "out->in_cut = cl_recording(core, from);" "out->in_cut = false;" mutant "${text}")
+string(REPLACE "return core->phase == RECORDED && channel->" "return false && channel->" mutant "${text}")
 if(mutant STREQUAL text)
   message(FATAL_ERROR "guard.sh: its bug does not fit ${core} any more")
 endif()

@@ -112,6 +112,23 @@ small_disk() {
     return 1
 }
 
+# Makes every name in a hostfile a host: this machine with that host name and a /dev/shm of its own.
+# Skips the test where that cannot be done.
+use_named_hosts() {
+    if [ "$(id -u)" -ne 0 ] || ! unshare --uts --mount true 2>/dev/null; then
+        skip "only root can make hosts"
+    fi
+    cat >"$room/agent" <<'AGENT'
+#!/usr/bin/env bash
+host=$1
+shift
+exec unshare --uts --mount bash -c 'hostname "$0"; mount -t tmpfs tmpfs /dev/shm; exec bash -c "$*"' "$host" "$@"
+AGENT
+    chmod +x "$room/agent"
+    export OMPI_MCA_plm_rsh_agent=$room/agent PRTE_MCA_plm_ssh_agent=$room/agent
+    export OMPI_MCA_reachable=weighted # Open MPI 5 finds no route from an address to itself otherwise
+}
+
 # Somebody whom permissions hold back runs a command: this user, or nobody where that is root. False: nobody cannot reach file $1.
 ordinary=()
 has_ordinary_user() {
@@ -287,6 +304,29 @@ ranks_of() {
     local mpirun
     mpirun=$(mpirun_of "$1")
     [ -n "$mpirun" ] && pgrep -P "$mpirun"
+}
+
+# --- heartbeats: only these functions know where they are ---
+
+# heartbeats DIR [RANK]: a line for each rank, or for one. Changes of phase and vote show at once.
+# Counters such as step, done and attempt are renewed for four ranks every 0.1 s.
+heartbeats() {
+    "$top/tests/heartbeats" "$@"
+}
+
+# rank_pid DIR RANK
+rank_pid() {
+    heartbeats "$1" "$2" | sed -n 's/.* pid \([0-9]*\) .*/\1/p'
+}
+
+# rank_shows DIR RANK PATTERN
+rank_shows() {
+    heartbeats "$1" "$2" | grep -Eq -- "$3"
+}
+
+# ranks_show DIR COUNT PATTERN: exactly so many do.
+ranks_show() {
+    [ "$(heartbeats "$1" | grep -Ec -- "$3")" -eq "$2" ]
 }
 
 # --- histories of program_coord_load: its folder is $hist ---

@@ -43,7 +43,7 @@ cmp -s "$out" expected || fail "killed: another answer"
 
 echo "- stopped by cairn stop; what is there; the same command goes on"
 begin_slowly 4000 cairn run -n 2 --spares 1 --copies partner --interval auto --mtbf 3600 --dir S -- "${heat[@]}"
-until_true 30 grep -q 'phase running activity [1-9]' S/status/process-000001 || fail "it does not begin"
+until_true 30 rank_shows S 1 'phase running activity [1-9]' || fail "it does not begin"
 "$cairn" stop --timeout 120 S >"$room/stop" 2>&1 || fail "cairn stop: $(cat "$room/stop")"
 finish
 expect_code 85 "stopped"

@@ -167,6 +167,13 @@ expect_code 0 "format 2"
 run "$cairn" show captured
 expect_text "$out" 'state image: process image, 1[.0]* MiB, stored in' "format 2"
 
+echo "- run.json of a branch that was killed while it went back, as 0.2.0 writes it"
+mkdir -p gone-back/snapshots/00000{7,9}
+cp "$top/tests/released/back/run.json" gone-back
+run "$cairn" list gone-back
+expect_text "$out" '000009 .*set aside' "back"
+expect_no_text "$out" '000007 .*set aside' "back"
+
 echo "- last-number, as 0.2.0 writes it"
 mkdir numbered
 cp "$top/tests/released/last-number" numbered

@@ -7,7 +7,7 @@ in_memory=yes
 dir=$room/dir
 begin "$cairn" run -n 3 --spares 1 --interval 0.1 --clock vector --dir "$dir" -- "$tools/program_released"
 until_true 30 has_committed "$dir" || give_up "no snapshot"
-victim=$(sed -n 's/.* pid \([0-9]*\) .*/\1/p' "$dir/status/process-000001")
+victim=$(rank_pid "$dir" 1)
 kill -KILL "$victim" || give_up "process 1 was not there to be killed"
 finish
 expect_code 0 "the program"

@@ -31,7 +31,10 @@ go_on() {
 }
 export PATH=$jobs:$PATH # the arguments of a run are its own: a job is named as it was then
 go_on heat 2 heat --size 48 --steps 4000 --work 4000
-go_on bank 3 bank --transfers 200000 --work 50
+chown "$(id -u)" bank.cairn/run.json && chmod go-w bank.cairn/run.json
+"$cairn" resume bank.cairn --interval 1 >bank.got 2>bank.err </dev/null & # it finds the arguments and the ranks
+runs[bank]=$!
+started+=("$!")
 go_on scan 2 scan --read-rate 150K --group-by origin,destination \
     --agg 'count,mean(delay),min(delay),max(delay),approx_distinct(distance),median(delay)' flights
 go_on late 3 scan --block-size 16K --read-rate 50K --group-by station --agg 'count,min(late),max(late),min(remark)' late.csv

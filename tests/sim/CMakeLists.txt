@@ -59,21 +59,54 @@ function(simulator name few mutant_seeds)
 endfunction()
 
 cairn_objects(chandy_lamport snapshot /chandy_lamport)
+set(paxos_core $<TARGET_OBJECTS:cairn_paxos> $<TARGET_OBJECTS:cairn_spanning>)
 cairn_objects(detectors detector "/(accrual|deadlock)")
-simulator(snapshot 1000 10000 ${chandy_lamport} $<TARGET_OBJECTS:cairn_clock>)
+simulator(snapshot 1000 10000 ${chandy_lamport} $<TARGET_OBJECTS:cairn_clock> $<TARGET_OBJECTS:cairn_spanning>)
 simulator(detector 250 1000 ${detectors})
 simulator(deadlock 1000 3000 ${detectors})
-simulator(recovery 1000 10000 $<TARGET_OBJECTS:cairn_recovery>)
-simulator(partner 1000 10000 $<TARGET_OBJECTS:cairn_recovery>)
+set(recovery $<TARGET_OBJECTS:cairn_recovery> $<TARGET_OBJECTS:cairn_spanning>)
+simulator(recovery 1000 10000 ${recovery})
+simulator(partner 1000 10000 ${recovery})
+# With small blocks, a few hundred processes have several of them.
+sim_program(roll_call roll_call/main.c ${PROJECT_SOURCE_DIR}/src/recovery/roll_call.c $<TARGET_OBJECTS:cairn_spanning>)
+target_compile_definitions(sim_roll_call_world PRIVATE ROLL_BLOCK=64U)
+sim_seeds(roll_call 1000 200 sim_roll_call)
+sim_mutants(roll_call roll_call/mutants.txt 10000 roll_call=$<TARGET_FILE:sim_roll_call_world> -- -DROLL_BLOCK=64U)
 simulator(match 1000 3000 $<TARGET_OBJECTS:cairn_mpi_match>)
 cairn_objects(stamped mpi_port /stamped)
 simulator(lanes 500 2000 ${stamped})
+cairn_objects(relay heartbeat "/(summary|relay)")
+sim_program(heartbeat heartbeat/main.c ${relay} $<TARGET_OBJECTS:cairn_spanning>)
+sim_test(heartbeat sim_heartbeat --seeds $<IF:${sanitized},200,2000>)
+sim_test(heartbeat_determinism sim_heartbeat --seeds 50 --first 20001 --twice)
+sim_mutants(heartbeat heartbeat/mutants.txt 1000 heartbeat=$<TARGET_FILE:sim_heartbeat_world>)
 simulator(exclusion 1000 3000 $<TARGET_OBJECTS:cairn_exclusion>)
-simulator(commit 1000 1000 $<TARGET_OBJECTS:cairn_paxos> $<TARGET_OBJECTS:cairn_replication_txn>)
+simulator(commit 1000 1000 ${paxos_core} $<TARGET_OBJECTS:cairn_replication_txn>)
 if(CAIRN_TRANSPARENT)
   cairn_objects(journal_core journal /core/)
   simulator(journal 500 10000 ${journal_core})
 endif()
+
+# The failure detector and the relay of Paxos on many ranks. A seed is a whole job, so there are fewer.
+cairn_objects(suspicion detector "/(accrual|suspicion/)")
+sim_program(suspicion suspicion/main.c suspicion/world.c ${suspicion} ${paxos_core})
+sim_test(suspicion sim_suspicion --seeds $<IF:${sanitized},12,96>)
+sim_test(suspicion_determinism sim_suspicion --seeds $<IF:${sanitized},2,12> --first 20001 --twice)
+if(NOT CAIRN_SANITIZE)
+  sim_test(suspicion_large sim_suspicion --count 2048 --seed 4) # a host loses power
+endif()
+sim_mutants(suspicion suspicion/mutants.txt 240 suspicion=$<TARGET_FILE:sim_suspicion_world>)
+
+# All cores together: a job joins, takes snapshots, loses a host, recovers and leaves. It prints what that costs.
+file(GLOB sources CONFIGURE_DEPENDS scale/*.c)
+sim_program(scale ${sources} ${chandy_lamport} ${suspicion} ${paxos_core} $<TARGET_OBJECTS:cairn_recovery>)
+sim_test(scale sim_scale --seeds 9)
+sim_test(scale_determinism sim_scale --seeds 4 --twice)
+if(NOT CAIRN_SANITIZE AND CMAKE_BUILD_TYPE MATCHES "^Rel")
+  sim_test(scale_large sim_scale --count 65536 --seed 2) # the leader's host loses power
+  set_tests_properties(sim.scale_large PROPERTIES ENVIRONMENT GLIBC_TUNABLES=glibc.malloc.hugetlb=1) # for speed
+endif()
+sim_mutants(scale scale/mutants.txt 9 scale=$<TARGET_FILE:sim_scale_world>)
 
 # Snapshots during which a process dies.
 sim_test(lost sim_snapshot --lose --seeds $<IF:${sanitized},1000,10000> --first 30001)
@@ -84,7 +117,7 @@ set_tests_properties(sim.commit_unlocked PROPERTIES PASS_REGULAR_EXPRESSION "FAI
 # Consensus: the bare core, and whole replicas over fake disks.
 add_library(sim_paxos_frame OBJECT paxos/paxos_world.c paxos/paxos_weather.c paxos/paxos_watch.c paxos/paxos_main.c)
 target_link_libraries(sim_paxos_frame PRIVATE cairn_flags)
-set(paxos $<TARGET_OBJECTS:sim_paxos_frame> $<TARGET_OBJECTS:cairn_paxos>)
+set(paxos $<TARGET_OBJECTS:sim_paxos_frame> ${paxos_core})
 cairn_objects(linear_support test_support /linear)
 cairn_objects(linear history /linear)
 set(base $<FILTER:$<TARGET_OBJECTS:cairn_base>,EXCLUDE,/invariant>) # seeds.c has its own
@@ -132,9 +165,9 @@ sim_test(tables_primary_lazy_found sim_tables --mode primary_lazy --seed 5010832
 
 # Exploration.
 sim_program(explore_single explore/explore.c explore/explore_learner.c explore/explore_single.c
-            $<TARGET_OBJECTS:cairn_paxos>)
+            ${paxos_core})
 sim_program(explore_multi explore/explore.c explore/explore_multi.c explore/explore_multi_main.c
-            $<TARGET_OBJECTS:cairn_paxos>)
+            ${paxos_core})
 set(one_term sim_explore_multi --reign --proposals 1,0,0)
 if(CAIRN_SANITIZE)
   sim_test(explore_single sim_explore_single --fused --no-refusals)
@@ -159,5 +192,5 @@ endif()
 # longest runs of seeds and states. Their shorter twins (_determinism, _small) check the same properties.
 get_directory_property(wide_tests TESTS)
 list(FILTER wide_tests INCLUDE REGEX
-     "mutants|^sim[.](paxos|paxos_core|detector|explore_single_refusals|tables_[a-z]+_(eager|lazy))$")
+     "mutants|^sim[.](paxos|paxos_core|detector|(suspicion|scale)_large|explore_single_refusals|tables_[a-z]+_(eager|lazy))$")
 set_property(TEST ${wide_tests} APPEND PROPERTY LABELS wide)

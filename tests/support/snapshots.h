@@ -3,6 +3,7 @@
 #define CAIRN_TESTS_SUPPORT_SNAPSHOTS_H
 
 #include "os/durable.h"
+#include "snapshot/store/report.h"
 #include "snapshot/store/store.h"
 
 #include <fcntl.h>
@@ -122,8 +123,7 @@ static inline cairn_status sample_part(const char *dir, const char *run, uint64_
                                        uint32_t count, cairn_part_seal *seal, cairn_error *error)
 {
     char path[PATH_ROOM];
-    uint64_t received[2 * 64] = {1, 2, 3};
-    uint64_t sent[2 * 64];
+    cairn_channel_counts channels[64] = {{.received = {1, 2}}, {.received = {3, 0}}};
     uint64_t vector[64] = {7, 8, 9};
     double field[SAMPLE_ROWS * SAMPLE_COLUMNS];
     uint64_t step = number * 10;
@@ -136,8 +136,8 @@ static inline cairn_status sample_part(const char *dir, const char *run, uint64_
                             .step = step,
                             .lamport = number * 100 + process,
                             .vector = vector,
-                            .sent = sent,
-                            .received = received};
+                            .channels = channels,
+                            .channel_count = count};
     cairn_state states[3] = {{.name = "field",
                               .kind = CAIRN_STATE_SLAB,
                               .type = CAIRN_F64,
@@ -170,7 +170,9 @@ static inline cairn_status sample_part(const char *dir, const char *run, uint64_
     for (uint32_t i = 0; i < 2 * count; i++) {
         uint32_t stream = i % 2;
 
-        sent[i] = received[2 * process + stream] + (process == 0) + (process == count - 1 && stream == 0);
+        channels[i / 2].peer = i / 2;
+        channels[i / 2].sent[stream] =
+            channels[process].received[stream] + (process == 0) + (process == count - 1 && stream == 0);
     }
     for (uint64_t i = 0; i < SAMPLE_ROWS * SAMPLE_COLUMNS; i++) {
         field[i] = sample_value(number, SAMPLE_ROWS * (uint64_t)process + i / SAMPLE_COLUMNS, i % SAMPLE_COLUMNS);
@@ -186,6 +188,41 @@ static inline void sample_lamport(uint64_t number, uint32_t count, uint64_t *lam
     for (uint32_t i = 0; i < count; i++) {
         lamport[i] = number * 100 + i;
     }
+}
+
+/* Proposes a record for parts that were written, with the reports that their ranks would send. */
+static inline cairn_status sample_propose(const char *dir, const cairn_commit *commit, cairn_part_seal *seal,
+                                          cairn_error *error)
+{
+    cairn_pack reports = {0};
+    cairn_proposal proposal = {0};
+    cairn_status status = CAIRN_OK;
+
+    for (uint32_t i = 0; i < commit->count && status == CAIRN_OK; i++) {
+        const cairn_location location = cairn_store_location(commit, i);
+        cairn_part *part = NULL;
+
+        status = cairn_store_open_part(dir, commit, i, CAIRN_PART_SEAL, &part, error);
+        if (status == CAIRN_OK) {
+            cairn_report_append(&reports, part, &location);
+        }
+        cairn_part_close(part);
+    }
+    if (status == CAIRN_OK) {
+        status = cairn_store_propose(dir, commit, (cairn_unpack){.data = reports.data, .bytes = reports.bytes},
+                                     &proposal, error);
+    }
+    free(reports.data);
+    *seal = proposal.seal;
+    return status;
+}
+
+static inline cairn_status sample_propose_and_confirm(const char *dir, const cairn_commit *commit, cairn_error *error)
+{
+    cairn_part_seal seal;
+    const cairn_status status = sample_propose(dir, commit, &seal, error);
+
+    return status == CAIRN_OK ? cairn_store_confirm(dir, commit->number, &seal, error) : status;
 }
 
 /* The commit record over parts that were written. */
@@ -208,7 +245,7 @@ static inline cairn_status sample_commit(const char *dir, const char *run, uint6
 
     sample_lamport(number, count, lamport);
     (void)snprintf(commit.run, sizeof commit.run, "%s", run);
-    return cairn_store_commit(dir, &commit, error);
+    return sample_propose_and_confirm(dir, &commit, error);
 }
 
 /* A whole committed snapshot; ends the program when that fails, since no test can go on. */

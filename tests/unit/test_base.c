@@ -1,6 +1,7 @@
 /* The arrays, parsers, text helpers and base64 of src/base. */
 #include "base/array.h"
 #include "base/base64.h"
+#include "base/duration.h"
 #include "base/parse.h"
 #include "base/text.h"
 #include "support/unit.h"
@@ -171,7 +172,31 @@ static void base64_has_the_vectors_of_rfc_4648(void)
     CU_ASSERT_FALSE(cairn_base64_decode(data, &bytes, "Zm 9", 4) || cairn_base64_decode(data, &bytes, "Zm\0v", 4));
 }
 
+static void times_have_units(void)
+{
+    static const struct {
+        const char *text;
+        double seconds;
+    } valid[] = {{"90", 90},     {"1e2", 100},   {".5s", 0.5},    {"10m", 600},
+                 {"2d", 172800}, {"1.5h", 5400}, {"1h30m", 5400}, {"1d1h1m1s", 90061}};
+    static const char *const invalid[] = {"",      "m",   "10ms", "1h30", "30m1h", "1m1m", "-1m",
+                                          "1h-5m", "1 h", "10M",  "infs", "nan",   "3d"};
+    cairn_pack plain = {0};
+    double seconds = 0;
+
+    for (size_t i = 0; i < CAIRN_COUNT_OF(valid); i++) {
+        CU_ASSERT_TRUE(cairn_parse_duration(valid[i].text, 0, 2e5, &seconds));
+        CU_ASSERT_DOUBLE_EQUAL(seconds, valid[i].seconds, 1e-9);
+    }
+    for (size_t i = 0; i < CAIRN_COUNT_OF(invalid); i++) {
+        CU_ASSERT_FALSE(cairn_parse_duration(invalid[i], 0, 2e5, &seconds));
+    }
+    cairn_durations_to_seconds(&plain, "shared=1h30m,local=1e1,memory=off,flush=1mx");
+    CU_ASSERT_STRING_EQUAL(cairn_pack_string(&plain), "shared=5400,local=1e1,memory=off,flush=1mx");
+    free(plain.data);
+}
+
 UNIT_MAIN("base", {"arrays grow", arrays_keep_their_elements}, {"zeroed", added_elements_can_be_zeroed},
           {"overflow", overflow_leaves_an_array_alone}, {"integers", integers_are_those_of_strtol},
           {"ranges", ranges_are_inclusive}, {"cursor", a_cursor_moves_only_on_success}, {"text", text_is_appended},
-          {"base64", base64_has_the_vectors_of_rfc_4648})
+          {"times", times_have_units}, {"base64", base64_has_the_vectors_of_rfc_4648})

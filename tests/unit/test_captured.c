@@ -41,15 +41,8 @@ static char *make_data(size_t bytes, size_t period)
 /* The captured state's name lies between the two others. */
 static cairn_status write_part(const void *data, size_t bytes, const atomic_bool *unwanted)
 {
-    static const uint64_t counts[CAIRN_STREAMS] = {0};
     static const uint64_t values[2] = {11, 22};
-    const cairn_part_head head = {.job = "companion",
-                                  .run = SAMPLE_RUN,
-                                  .number = 1,
-                                  .count = 1,
-                                  .sent = counts,
-                                  .received = counts,
-                                  .unwanted = unwanted};
+    const cairn_part_head head = {.job = "companion", .run = SAMPLE_RUN, .number = 1, .count = 1, .unwanted = unwanted};
     const cairn_state states[3] = {
         {.name = "a", .kind = CAIRN_STATE_ARRAY, .type = CAIRN_U64, .data = &values[0], .bytes = 8},
         {.name = "z", .kind = CAIRN_STATE_ARRAY, .type = CAIRN_U64, .data = &values[1], .bytes = 8},

@@ -149,7 +149,7 @@ static void list_local(cairn_run_record *record)
     for (uint32_t i = 0; i < 3; i += 2) {
         CU_ASSERT_EQUAL(sample_part(local, SAMPLE_RUN, 9, i, 3, &seal, &error), CAIRN_OK);
         cairn_store_part_path(path, local, 9, i);
-        cairn_store_local_part(copy, local, SAMPLE_RUN, 9, i);
+        cairn_store_located_path(copy, cairn_store_local_snapshot(copy, local, SAMPLE_RUN, 9), i, CAIRN_NO_HOST);
         CU_ASSERT_EQUAL(cairn_part_copy(path, "/nonexistent/nor/that", i, &(cairn_part_seal){0}, NULL, &error),
                         CAIRN_E_CORRUPT); /* another seal */
         sample_copy(path, copy);

@@ -1,6 +1,7 @@
 /* src/client as a library, without the command: against a stand-in for the service of a job, and
  * against a table whose responses the test writes. */
-#include "client/table.h"
+#include "client/connection.h"
+#include "client/core/table.h"
 #include "client/txn/transaction.h"
 #include "os/time.h"
 #include "support/coord_stand_in.h"
@@ -216,8 +217,8 @@ static void transaction_checks_its_keys(void)
                         i < CM_KEYS_MAX ? CAIRN_OK : CAIRN_E_INVALID);
     }
     CU_ASSERT_TRUE(cairn_transaction_add_key(t, "a", "17", 1, &same, &error) == CAIRN_OK && same == &t->keys[1]);
-    CU_ASSERT_TRUE(cairn_transaction_put(same, NULL, 0, &error) == CAIRN_OK && !same->changed);
-    CU_ASSERT_TRUE(cairn_transaction_put(same, "", 0, &error) == CAIRN_OK && same->changed && same->exists);
+    CU_ASSERT_TRUE(cairn_transaction_set(same, NULL, 0, &error) == CAIRN_OK && !same->changed);
+    CU_ASSERT_TRUE(cairn_transaction_set(same, "", 0, &error) == CAIRN_OK && same->changed && same->exists);
     cairn_transaction_free(t);
 }
 

@@ -17,6 +17,10 @@ static void step(pc_event event)
 {
     const char *broken = NULL;
 
+    pc *moved = realloc(core, pc_bytes(core, &event));
+
+    CU_ASSERT_PTR_NOT_NULL_FATAL(moved);
+    core = moved;
     pc_step(core, &event, &got);
     if (!pc_check(core, &broken)) {
         printf("\n%s\n", broken);
@@ -27,7 +31,7 @@ static void step(pc_event event)
 static void begin(uint32_t self)
 {
     free(core);
-    core = pc_init(malloc(pc_bytes(COUNT)), COUNT, self);
+    core = pc_init(malloc(pc_bytes(NULL, NULL)), COUNT, self);
 }
 
 /* A message from `from`, whose rank is 10 + from. */
@@ -271,12 +275,20 @@ static void test_serving(void)
     CU_ASSERT(is_silent());
 }
 
+/* Process 2 asks the three others. */
+static bool asks_the_others(void)
+{
+    return sends(false, 0, PC_ASK, 5) && sends(false, 1, PC_ASK, 5) && sends(false, 3, PC_ASK, 5);
+}
+
 static void want(void)
 {
+    static const uint32_t holders[] = {3, 0, 1};
+
     begin(PC_NONE);
     view(1, 5, 2); /* a spare takes the place of process 2 */
-    step((pc_event){.kind = PC_WANT, .number = 5});
-    CU_ASSERT(sends(false, PC_ALL, PC_ASK, 5));
+    step((pc_event){.kind = PC_WANT, .number = 5, .processes = holders, .process_count = 3});
+    CU_ASSERT(asks_the_others());
     CU_ASSERT_EQUAL(sent.message.process, 2);
     CU_ASSERT_EQUAL(sent.message.view, 1);
     CU_ASSERT(is_silent());
@@ -349,6 +361,25 @@ static void test_nobody_has_it(void)
     CU_ASSERT(!got.stored && !got.fetched);
 }
 
+/* Among 65,536 processes, a replacement asks its former holder only, and the core stays small. */
+static void test_many_processes(void)
+{
+    static const uint32_t holder = 65535;
+    const pc_event want_it = {.kind = PC_WANT, .number = 5, .processes = &holder, .process_count = 1};
+
+    free(core);
+    core = pc_init(malloc(pc_bytes(NULL, NULL)), 65536, PC_NONE);
+    view(1, 5, 40000);
+    step(want_it);
+    CU_ASSERT(sends(false, holder, PC_ASK, 5));
+    CU_ASSERT(is_silent());
+    hear(7, answer(PC_HAVE, 1), false); /* it was not asked */
+    CU_ASSERT(is_silent());
+    hear(holder, answer(PC_LACK, 0), false);
+    CU_ASSERT(got.unavailable);
+    CU_ASSERT(pc_bytes(core, &want_it) < 2048);
+}
+
 /* ---------------------------------------------------------------- groups */
 
 static const uint32_t everybody[] = {0, 1, 2, 3};
@@ -359,8 +390,7 @@ static void begin_grouped(uint32_t self)
     uint32_t carriers[3];
 
     begin(self);
-    step((pc_event){.kind = PC_GROUPED});
-    step((pc_event){.kind = PC_GROUPED, .group = everybody, .ranks = 4});
+    step((pc_event){.kind = PC_GROUPED, .processes = everybody, .process_count = 4});
     for (uint32_t h = 0; h < 3; h++) {
         carriers[h] = 10 + pc_holder(core, h);
     }
@@ -433,13 +463,10 @@ static void test_together(void)
 static void test_all_or_nobody(void)
 {
     begin(PC_NONE);
-    step((pc_event){.kind = PC_GROUPED});
     view(1, 5, 2);
-    step((pc_event){.kind = PC_WANT, .number = 5}); /* its group is not known: there was none */
-    CU_ASSERT(got.unavailable);
-    step((pc_event){.kind = PC_GROUPED, .group = everybody, .ranks = 4});
+    step((pc_event){.kind = PC_GROUPED, .processes = everybody, .process_count = 4});
     step((pc_event){.kind = PC_WANT, .number = 5});
-    CU_ASSERT(sends(false, PC_ALL, PC_ASK, 5));
+    CU_ASSERT(asks_the_others());
     for (uint32_t i = 0; i < COUNT; i++) {
         if (i != 2) {
             hear(i, (pc_message){.kind = PC_HAVE, .view = 1, .number = 5, .pieces = 3, .whole = i == 3 ? 4 : 3}, false);
@@ -447,7 +474,7 @@ static void test_all_or_nobody(void)
     }
     CU_ASSERT(got.unavailable); /* process 3 speaks of another part */
     step((pc_event){.kind = PC_WANT, .number = 5});
-    CU_ASSERT(sends(false, PC_ALL, PC_ASK, 5));
+    CU_ASSERT(asks_the_others());
     hear(0, (pc_message){.kind = PC_HAVE, .view = 1, .number = 5, .pieces = 3, .whole = 3}, false);
     CU_ASSERT(is_silent());
     hear(1, (pc_message){.kind = PC_LACK, .view = 1, .number = 5}, false);
@@ -461,5 +488,5 @@ UNIT_MAIN("copies in memory", {"an owner sends", test_owner_sends},
           {"a copy that is late", test_late_copy}, {"bad pieces", test_bad_pieces}, {"views", test_views},
           {"an owner after a view", test_owner_after_a_view}, {"serving", test_serving}, {"wanting", test_wanting},
           {"a damaged copy", test_damaged_copy}, {"nobody has it", test_nobody_has_it},
-          {"stripes of a group", test_stripes}, {"a parity is together", test_together},
-          {"all of a group or nobody", test_all_or_nobody})
+          {"many processes", test_many_processes}, {"stripes of a group", test_stripes},
+          {"a parity is together", test_together}, {"all of a group or nobody", test_all_or_nobody})

@@ -152,14 +152,14 @@ static void other_versions(void)
     begin();
     data = sample_load(part_path, &bytes);
     CU_ASSERT_EQUAL(memcmp(data, "cairn part 1\n", 13), 0);
-    data[11] = '3';
+    data[11] = '4';
     sample_save(part_path, data, bytes);
     CU_ASSERT_EQUAL(open_part(part_path, NULL, &error), CAIRN_E_CORRUPT); /* the seal does not match itself */
     CU_ASSERT_PTR_NOT_NULL(strstr(error.text, "seal"));
     cairn_seal_end(data);
     sample_save(part_path, data, bytes);
     CU_ASSERT_EQUAL(open_part(part_path, NULL, &error), CAIRN_E_VERSION);
-    CU_ASSERT_PTR_NOT_NULL(strstr(error.text, "format 3"));
+    CU_ASSERT_PTR_NOT_NULL(strstr(error.text, "format 4"));
     CU_ASSERT_EQUAL(use_of(CAIRN_DEPTH_FULL, why), CAIRN_USE_NEWER);
     free(data);
     end();
@@ -339,10 +339,8 @@ static void no_permission(void)
 
 static int write_big(const char *where, uint64_t bytes, cairn_error *error)
 {
-    uint64_t counts[2] = {0};
     char *data = malloc(bytes);
-    cairn_part_head head = {
-        .job = "big", .run = SAMPLE_RUN, .number = 1, .count = 1, .sent = counts, .received = counts};
+    cairn_part_head head = {.job = "big", .run = SAMPLE_RUN, .number = 1, .count = 1};
     cairn_state state = {
         .name = "big", .kind = CAIRN_STATE_ARRAY, .type = CAIRN_U8, .rank = 1, .shape = {bytes}, .bytes = bytes};
     cairn_status status;

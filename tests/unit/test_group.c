@@ -22,13 +22,13 @@ static void end(void)
 /* Process i of count is on node i * nodes / count: neighbours share a node, as mpirun places them. */
 static void choose(cairn_group *group, uint32_t count, uint32_t nodes, uint32_t wanted)
 {
-    uint64_t node[64];
+    uint32_t node[64];
     uint32_t on_node[64] = {0};
     uint32_t least = UINT32_MAX;
     uint32_t most = 0;
 
     for (uint32_t i = 0; i < count; i++) {
-        node[i] = UINT64_C(0x9e3779b97f4a7c15) * (1 + i * nodes / count);
+        node[i] = 0x9e3779b9U * (1 + (i * nodes / count));
     }
     memset(group, 0xff, sizeof *group);
     cairn_group_choose(group, node, count, wanted);
@@ -69,7 +69,7 @@ static void choosing_how_many(void)
 
 static void choosing_where(void)
 {
-    static const uint64_t lopsided[] = {5, 5, 5, 5, 5, 5, 9, 5}; /* one process alone on its node */
+    static const uint32_t lopsided[] = {5, 5, 5, 5, 5, 5, 9, 5}; /* one process alone on its node */
     cairn_group group;
 
     choose(&group, 64, 8, 5);
@@ -82,6 +82,32 @@ static void choosing_where(void)
     CU_ASSERT_TRUE(group.acceptors[0] == 0 && group.acceptors[1] == 2 && group.acceptors[2] == 4);
     cairn_group_choose(&group, lopsided, 8, 3);
     CU_ASSERT_TRUE(group.acceptors[0] == 0 && group.acceptors[1] == 1 && group.acceptors[2] == 6);
+    CU_ASSERT_FALSE(cairn_group_outlives_host(&group, lopsided));
+}
+
+/* 65,600 processes, 128 a host. Then the same group on hosts of 1,024, and with more processes than
+ * a ballot can name. */
+static void choosing_among_many(void)
+{
+    enum { COUNT = 65600 };
+    static uint32_t hosts[COUNT];
+    cairn_group group;
+
+    for (uint32_t i = 0; i < COUNT; i++) {
+        hosts[i] = i / 128;
+    }
+    cairn_group_choose(&group, hosts, COUNT, 7);
+    CU_ASSERT_TRUE(group.acceptor_count == 7 && group.acceptors[6] == 6 * 128);
+    CU_ASSERT_TRUE(cairn_group_outlives_host(&group, hosts));
+    for (uint32_t i = 0; i < COUNT; i++) {
+        hosts[i] = i / 1024;
+    }
+    CU_ASSERT_FALSE(cairn_group_outlives_host(&group, hosts));
+    for (uint32_t i = 0; i < COUNT; i++) {
+        hosts[i] = i < 65536 ? 0 : i;
+    }
+    cairn_group_choose(&group, hosts, COUNT, 3);
+    CU_ASSERT_EQUAL(group.acceptors[2], 2);
 }
 
 /* ---------------------------------------------------------------- the record */
@@ -92,9 +118,9 @@ static void record_round_trip(void)
         {.epoch = 1, .count = 1, .acceptor_count = 1, .acceptors = {0}},
         {.epoch = 2, .count = 8, .acceptor_count = 3, .acceptors = {0, 4, 7}, .formed = true},
         {.epoch = UINT32_MAX,
-         .count = 65535,
+         .count = 65600,
          .acceptor_count = 7,
-         .acceptors = {0, 1, 2, 3, 4, 5, 65534},
+         .acceptors = {0, 1, 2, 3, 4, 5, 65535},
          .formed = true},
     };
     cairn_error error = {CAIRN_OK, ""};
@@ -137,7 +163,8 @@ static void bad_records(void)
         RECORD("1.5", "3", "[0,1,2]", "true"),
         RECORD("\"1\"", "3", "[0,1,2]", "true"),
         RECORD("1", "0", "[0,1,2]", "true"),
-        RECORD("1", "65536", "[0,1,2]", "true"),
+        RECORD("1", "2147483648", "[0,1,2]", "true"),
+        RECORD("1", "65600", "[0,1,65536]", "true"),
         RECORD("1", "3", "3", "true"),
         RECORD("1", "3", "{}", "true"),
         RECORD("1", "3", "[]", "true"),
@@ -507,8 +534,8 @@ static void accepted_and_one_is_lost(void)
 }
 
 UNIT_MAIN("group", {"choosing: how many", choosing_how_many}, {"choosing: where", choosing_where},
-          {"record", record_round_trip}, {"bad records", bad_records}, {"folder names", folder_names},
-          {"moving to any number", moving_to_any_number}, {"moving twice", moving_twice},
-          {"moving what never formed", moving_what_never_formed}, {"moving without one", moving_without_one},
-          {"no moving without a majority", no_moving_without_a_majority},
+          {"choosing_among_many", choosing_among_many}, {"record", record_round_trip}, {"bad records", bad_records},
+          {"folder names", folder_names}, {"moving to any number", moving_to_any_number},
+          {"moving twice", moving_twice}, {"moving what never formed", moving_what_never_formed},
+          {"moving without one", moving_without_one}, {"no moving without a majority", no_moving_without_a_majority},
           {"accepted by a majority", accepted_by_a_majority}, {"accepted, and one is lost", accepted_and_one_is_lost})

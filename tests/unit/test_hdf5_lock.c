@@ -119,11 +119,10 @@ int fsync(int fd)
 static void *write_parts(void *failed)
 {
     static char state[STATE_BYTES];
-    static const uint64_t counts[2] = {0};
     const cairn_state states[] = {
         {.name = "a", .type = CAIRN_U8, .rank = 1, .shape = {STATE_BYTES}, .data = state, .bytes = STATE_BYTES},
         {.name = "b", .type = CAIRN_F64, .rank = 1, .shape = {3}, .data = state, .bytes = 24}};
-    const cairn_part_head head = {.job = "a job", .run = SAMPLE_RUN, .count = 1, .sent = counts, .received = counts};
+    const cairn_part_head head = {.job = "a job", .run = SAMPLE_RUN, .count = 1};
     char parts[PATH_ROOM + 32], file[PATH_ROOM + 64];
 
     (void)snprintf(parts, sizeof parts, "%s/parts", folder);

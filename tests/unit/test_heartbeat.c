@@ -14,11 +14,28 @@ static void begin(void)
     sample_folder(folder);
     (void)snprintf(status, sizeof status, "%s/status", folder);
     (void)mkdir(status, 0777);
-    CU_ASSERT_EQUAL(cairn_rundir_numbered(path, folder, RUNDIR_HEARTBEAT, 3, NULL), CAIRN_OK);
-    CU_ASSERT_PTR_NOT_NULL(strstr(path, "/status/process-000003"));
+    CU_ASSERT_EQUAL(cairn_rundir_numbered(path, folder, RUNDIR_HEARTBEATS, UINT64_MAX, NULL), CAIRN_OK);
+}
+
+/* Whether the launch has exactly one heartbeat. */
+static bool read_one(uint32_t launch, cairn_heartbeat *heartbeat)
+{
+    const cairn_heartbeats list = cairn_heartbeats_read(folder, launch);
+
+    *heartbeat = list.count > 0 ? list.of[0] : (cairn_heartbeat){0};
+    free(list.of);
+    return list.count == 1;
+}
+
+/* As a new process does it. */
+static void write_first(cairn_heartbeat heartbeat)
+{
+    CU_ASSERT_EQUAL(cairn_heartbeat_write(folder, &heartbeat, &(int64_t){CAIRN_NO_SLOT}), CAIRN_OK);
 }
 
 static const cairn_heartbeat full = {.launch = UINT32_MAX,
+                                     .process = UINT32_MAX,
+                                     .view = UINT32_MAX,
                                      .pid = INT64_MAX,
                                      .host = "a-host-with-a-name-of-sixty-four-characters-that-nobody-ever-has",
                                      .place = UINT64_MAX,
@@ -47,7 +64,7 @@ static bool same(const cairn_heartbeat *a, const cairn_heartbeat *b)
            a->attempt == b->attempt && a->lost == b->lost && a->held == b->held && a->exit == b->exit &&
            a->place == b->place && a->vote == b->vote && a->result == b->result && a->messages == b->messages &&
            a->bytes == b->bytes && a->took == b->took && a->rank == b->rank && a->wrapper == b->wrapper &&
-           a->early == b->early;
+           a->early == b->early && a->process == b->process && a->view == b->view;
 }
 
 static void round_trip(void)
@@ -63,18 +80,20 @@ static void round_trip(void)
          .rank = -1,
          .exit = -1},
         {.launch = 2, .pid = 99, .host = "node-7", .phase = CAIRN_PHASE_RUNNING, .step = 0, .exit = 0}};
+    int64_t slot = CAIRN_NO_SLOT;
     struct stat found;
 
     begin();
     for (int i = 0; i < 3; i++) {
         cairn_heartbeat back;
 
-        CU_ASSERT_EQUAL(cairn_heartbeat_write(folder, 3, &beats[i]), CAIRN_OK);
+        beats[i].place = full.place;
+        CU_ASSERT_EQUAL(cairn_heartbeat_write(folder, &beats[i], &slot), CAIRN_OK);
         CU_ASSERT_EQUAL(stat(path, &found), 0);
         CU_ASSERT_EQUAL(found.st_size, CAIRN_HEARTBEAT_BYTES); /* in place, of one length */
-        CU_ASSERT_EQUAL_FATAL(cairn_heartbeat_read(folder, 3, beats[i].launch, &back), CAIRN_OK);
+        CU_ASSERT_FATAL(read_one(beats[i].launch, &back));
         CU_ASSERT_TRUE(same(&back, &beats[i]));
-        CU_ASSERT_EQUAL(cairn_heartbeat_read(folder, 3, beats[i].launch + 1, &back), CAIRN_E_NOT_FOUND);
+        CU_ASSERT_FALSE(read_one(beats[i].launch + 1, &back));
     }
     sample_remove(folder);
 }
@@ -85,12 +104,12 @@ static void odd_host_stays_one_word(void)
     cairn_heartbeat back;
 
     begin();
-    CU_ASSERT_EQUAL(cairn_heartbeat_write(folder, 3, &beat), CAIRN_OK);
-    CU_ASSERT_EQUAL(cairn_heartbeat_read(folder, 3, 1, &back), CAIRN_OK);
+    write_first(beat);
+    CU_ASSERT(read_one(1, &back));
     CU_ASSERT_STRING_EQUAL(back.host, "two?words?");
     beat.host[0] = '\0';
-    CU_ASSERT_EQUAL(cairn_heartbeat_write(folder, 3, &beat), CAIRN_OK);
-    CU_ASSERT_EQUAL(cairn_heartbeat_read(folder, 3, 1, &back), CAIRN_OK);
+    write_first(beat);
+    CU_ASSERT(read_one(1, &back));
     CU_ASSERT_STRING_EQUAL(back.host, "-");
     sample_remove(folder);
 }
@@ -98,7 +117,9 @@ static void odd_host_stays_one_word(void)
 /* Torn lines of every length, and lines with a word changed, are no sign of life. */
 static void torn_and_wrong_lines(void)
 {
-    static const char *const wrong[][2] = {{"cairn-beat 7", "cairn-beat 6"},
+    static const char *const wrong[][2] = {{"cairn-beat 8", "cairn-beat 7"},
+                                           {"done 18", "done 17"},
+                                           {"view 4", "view 3"},
                                            {"early 2", "early 3"},
                                            {"messages 1", "messages -"},
                                            {"took 1", "took x"},
@@ -118,13 +139,13 @@ static void torn_and_wrong_lines(void)
     int fd;
 
     begin();
-    CU_ASSERT_EQUAL(cairn_heartbeat_write(folder, 3, &full), CAIRN_OK);
+    write_first(full);
     fd = open(path, O_RDONLY);
     CU_ASSERT_EQUAL(pread(fd, line, sizeof line, 0), CAIRN_HEARTBEAT_BYTES);
     (void)close(fd);
     for (size_t length = 0; length < sizeof line; length++) {
         sample_save(path, line, length);
-        CU_ASSERT_EQUAL(cairn_heartbeat_read(folder, 3, full.launch, &back), CAIRN_E_NOT_FOUND);
+        CU_ASSERT_FALSE(read_one(full.launch, &back));
     }
     for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++) {
         char changed[CAIRN_HEARTBEAT_BYTES];
@@ -135,10 +156,10 @@ static void torn_and_wrong_lines(void)
         CU_ASSERT_PTR_NOT_NULL_FATAL(at);
         memcpy(at, wrong[i][1], strlen(wrong[i][1]));
         sample_save(path, changed, sizeof changed);
-        CU_ASSERT_EQUAL(cairn_heartbeat_read(folder, 3, full.launch, &back), CAIRN_E_NOT_FOUND);
+        CU_ASSERT_FALSE(read_one(full.launch, &back));
     }
     (void)unlink(path);
-    CU_ASSERT_EQUAL(cairn_heartbeat_read(folder, 3, full.launch, &back), CAIRN_E_NOT_FOUND);
+    CU_ASSERT_FALSE(read_one(full.launch, &back));
     sample_remove(folder);
 }
 
@@ -166,9 +187,15 @@ static void older_formats(void)
          "cairn-beat 6 launch 4 pid 77 host n1 place 0000000000000001 phase finished activity 9 step 8 done 1 total 2 "
          "attempt 3 lost 0 held 0 vote votes result 5 messages 0 bytes 0 took - rank - exit -",
          5},
+        {528,
+         "cairn-beat 7 launch 4 pid 77 host n1 place 0000000000000001 phase finished activity 9 step 8 done 1 total 2 "
+         "attempt 3 lost 0 held 0 vote votes result 5 messages 0 bytes 0 took - rank - wrapper 0 early 0 exit -",
+         5},
     };
 
     begin();
+    CU_ASSERT_EQUAL(cairn_rundir_numbered(path, folder, RUNDIR_OLD_HEARTBEAT, 3, NULL), CAIRN_OK);
+    CU_ASSERT_PTR_NOT_NULL(strstr(path, "/status/process-000003"));
     for (size_t i = 0; i < sizeof lines / sizeof lines[0]; i++) {
         char line[CAIRN_HEARTBEAT_BYTES];
         cairn_heartbeat back;
@@ -177,7 +204,8 @@ static void older_formats(void)
         memcpy(line, lines[i].text, strlen(lines[i].text));
         line[lines[i].bytes - 1] = '\n';
         sample_save(path, line, lines[i].bytes);
-        CU_ASSERT_EQUAL_FATAL(cairn_heartbeat_read(folder, 3, 4, &back), CAIRN_OK);
+        CU_ASSERT_FATAL(read_one(4, &back));
+        CU_ASSERT_EQUAL(back.process, 3);
         CU_ASSERT_EQUAL(back.pid, 77);
         CU_ASSERT_EQUAL(back.phase, CAIRN_PHASE_FINISHED);
         CU_ASSERT_EQUAL(back.result, lines[i].result);
@@ -186,6 +214,46 @@ static void older_formats(void)
         CU_ASSERT_FALSE(cairn_heartbeat_is_near(&back));
         CU_ASSERT_FALSE(cairn_heartbeat_succeeded(&back));
     }
+    sample_remove(folder);
+}
+
+static void hosts_have_a_file_each(void)
+{
+    struct stat found;
+
+    begin();
+    write_first((cairn_heartbeat){.launch = 1, .process = 2, .rank = 2, .pid = 12, .place = cairn_place()});
+    write_first((cairn_heartbeat){.launch = 1, .process = 0, .rank = 3, .pid = 13, .place = cairn_place(), .view = 1});
+    write_first((cairn_heartbeat){.launch = 1, .process = 0, .rank = 0, .pid = 10, .place = UINT64_MAX});
+    write_first((cairn_heartbeat){.launch = 0, .process = 1, .rank = 1, .pid = 1, .place = UINT64_MAX});
+    write_first((cairn_heartbeat){.launch = 1, .process = 1, .rank = 1, .pid = 11, .place = UINT64_MAX});
+    /* A relaunch needs no more space. */
+    CU_ASSERT(stat(path, &found) == 0 && found.st_size == (off_t)2 * CAIRN_HEARTBEAT_BYTES);
+
+    const cairn_heartbeats all = cairn_heartbeats_read(folder, 1);
+    CU_ASSERT_FATAL(all.count == 4 && all.hosts == 2);
+    CU_ASSERT(all.of[0].pid == 10 && all.of[1].pid == 13 && all.of[2].pid == 11 && all.of[3].pid == 12);
+    for (size_t i = 0; i < all.count; i++) {
+        CU_ASSERT_EQUAL(cairn_heartbeats_is_replaced(&all, i), i == 0);
+    }
+    const cairn_heartbeats near = cairn_heartbeats_read_near(folder, 1);
+    CU_ASSERT(near.count == 2 && near.of[0].pid == 13 && near.of[1].pid == 12);
+    free(all.of);
+    free(near.of);
+    sample_remove(folder);
+}
+
+static void a_removed_file_is_made_again(void)
+{
+    int64_t slot = CAIRN_NO_SLOT;
+    cairn_heartbeat back;
+
+    begin();
+    write_first((cairn_heartbeat){.place = full.place});
+    CU_ASSERT_EQUAL(cairn_heartbeat_write(folder, &full, &slot), CAIRN_OK);
+    CU_ASSERT_EQUAL(unlink(path), 0);
+    CU_ASSERT_EQUAL(cairn_heartbeat_write(folder, &full, &slot), CAIRN_OK);
+    CU_ASSERT(read_one(full.launch, &back) && same(&back, &full));
     sample_remove(folder);
 }
 
@@ -216,4 +284,5 @@ static void only_near_ones_have_ids_here(void)
 
 UNIT_MAIN("heartbeat", {"round trip", round_trip}, {"odd host", odd_host_stays_one_word},
           {"torn and wrong lines", torn_and_wrong_lines}, {"older formats", older_formats},
+          {"a file a host", hosts_have_a_file_each}, {"removed file", a_removed_file_is_made_again},
           {"who succeeded", who_succeeded}, {"near ones", only_near_ones_have_ids_here})

@@ -1,6 +1,7 @@
 /* A part's way to disk and back: all types, kinds and ranks, messages, slabs read by any other division. Damage:
  * test_damage.c. */
 #include "sealed/sealed.h"
+#include "support/channel_counts.h"
 #include "support/snapshots.h"
 #include "support/unit.h"
 
@@ -25,8 +26,7 @@ static void end(void)
 
 static cairn_part_head a_head(void)
 {
-    static const uint64_t sent[] = {1, 2, 3, 4, 5, 6};
-    static const uint64_t received[] = {UINT64_MAX, 0, 7, 8, 9, 10};
+    static const cairn_channel_counts channels[] = {{0, {1, 2}, {UINT64_MAX, 0}}, {2, {0, 0}, {0, 10}}};
     cairn_part_head head = {.job = "a job",
                             .run = SAMPLE_RUN,
                             .number = UINT64_MAX,
@@ -35,8 +35,8 @@ static cairn_part_head a_head(void)
                             .incarnation = 4,
                             .step = UINT64_MAX,
                             .lamport = 77,
-                            .sent = sent,
-                            .received = received};
+                            .channels = channels,
+                            .channel_count = 2};
 
     return head;
 }
@@ -143,8 +143,7 @@ static void head_round_trip(void)
         CU_ASSERT_STRING_EQUAL(back->run, head.run);
         CU_ASSERT_TRUE(back->number == head.number && back->process == 1 && back->count == 3 &&
                        back->incarnation == 4 && back->step == UINT64_MAX && back->lamport == 77);
-        CU_ASSERT_EQUAL(memcmp(back->sent, head.sent, 48), 0);
-        CU_ASSERT_EQUAL(memcmp(back->received, head.received, 48), 0);
+        CU_ASSERT_TRUE(same_channels(back, &head));
         CU_ASSERT_TRUE(with_vector ? back->vector != NULL && memcmp(back->vector, vector, 24) == 0
                                    : back->vector == NULL);
         CU_ASSERT_EQUAL(cairn_part_state_count(part), 0);
@@ -183,23 +182,23 @@ static void a_deadlock_is_no_part(void)
 static void head_of_many_processes(void)
 {
     enum { COUNT = 10000 };
-    uint64_t *table = calloc(2 * COUNT, sizeof *table);
+    uint64_t *table = calloc(COUNT, sizeof *table);
     cairn_part_head head = a_head();
     cairn_part *part = NULL;
     cairn_error error = {CAIRN_OK, ""};
 
     begin();
-    for (uint64_t i = 0; i < 2 * COUNT; i++) {
+    for (uint64_t i = 0; i < COUNT; i++) {
         table[i] = i * i;
     }
     head.count = COUNT;
     head.process = COUNT - 1;
-    head.vector = head.sent = head.received = table;
+    head.vector = table;
     (void)snprintf(file, sizeof file, "%s/process-%06d.h5", folder, COUNT - 1);
     CU_ASSERT_EQUAL_FATAL(cairn_part_write(folder, &head, NULL, 0, NULL, 0, NULL, &error), CAIRN_OK);
     CU_ASSERT_EQUAL_FATAL(cairn_part_open(&part, file, NULL, &error), CAIRN_OK);
     CU_ASSERT_EQUAL(memcmp(cairn_part_get_head(part)->vector, table, COUNT * sizeof *table), 0);
-    CU_ASSERT_EQUAL(memcmp(cairn_part_get_head(part)->sent, table, 2 * COUNT * sizeof *table), 0);
+    CU_ASSERT_TRUE(same_channels(cairn_part_get_head(part), &head));
     cairn_part_close(part);
     free(table);
     end();

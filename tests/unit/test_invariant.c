@@ -16,20 +16,19 @@ static void check(void)
 
 static void broken_core_ends_the_process(void)
 {
-    void *memory = malloc(cl_bytes(2));
+    void *memory = malloc(cl_bytes());
 
     CU_ASSERT_PTR_NOT_NULL_FATAL(memory);
-    core = cl_init(memory, 2, 0, 0, NULL, NULL, 0);
+    core = cl_init(memory, 2, 0, SPANNING_FANOUT, 0);
     cairn_cores_are_checked = true;
     check();
     core->lead = 0;
     cairn_cores_are_checked = false;
     check();
     cairn_cores_are_checked = true;
-    CU_ASSERT_TRUE(is_broken(check, "cl_check: I12: a counter is out of its bounds"));
+    CU_ASSERT_TRUE(is_broken(check, "cl_check: I9: a counter is out of its bounds"));
     core->lead = 1;
-    core->phase = RECORDED;
-    core->peers[1].behind = true;
+    core->unacknowledged = 1;
     CU_ASSERT_TRUE(is_broken(check, "cl_check: I3: "));
     free(memory);
 }

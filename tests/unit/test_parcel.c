@@ -2,6 +2,7 @@
  * manifest is refused, never read past. */
 #include "snapshot/part/parcel.h"
 
+#include "support/channel_counts.h"
 #include "support/unit.h"
 
 #include <stdlib.h>
@@ -18,6 +19,7 @@ static uint64_t draw(uint64_t bound)
 typedef struct given {
     cairn_part_head head;
     uint64_t counts[64];
+    cairn_channel_counts channels[5];
     cairn_state states[8];
     size_t state_count;
     cairn_in_flight messages[40];
@@ -46,8 +48,11 @@ static void make(given *g)
     for (size_t i = 0; i < 64; i++) {
         g->counts[i] = draw(1u << 30);
     }
-    g->head.sent = g->counts;
-    g->head.received = g->counts + 20;
+    for (uint32_t peer = 0; peer < g->head.count; peer += 1 + (uint32_t)draw(2)) {
+        g->channels[g->head.channel_count++] =
+            (cairn_channel_counts){peer, {draw(1U << 30), draw(9)}, {draw(1U << 30), draw(9)}};
+    }
+    g->head.channels = g->channels;
     g->head.vector = draw(2) == 0 ? NULL : g->counts + 40;
     g->state_count = draw(8);
     for (size_t i = 0; i < g->state_count; i++) {
@@ -104,11 +109,9 @@ static bool same(const given *g, const cairn_opened_parcel *o)
 {
     const cairn_part_head *a = &g->head;
     const cairn_part_head *b = &o->head;
-    size_t counts = a->count * CAIRN_STREAMS * sizeof(uint64_t);
     bool yes = a->number == b->number && a->process == b->process && a->count == b->count &&
                a->incarnation == b->incarnation && a->step == b->step && a->lamport == b->lamport &&
-               (a->vector == NULL) == (b->vector == NULL) && memcmp(a->sent, b->sent, counts) == 0 &&
-               memcmp(a->received, b->received, counts) == 0 && g->state_count == o->state_count &&
+               (a->vector == NULL) == (b->vector == NULL) && same_channels(a, b) && g->state_count == o->state_count &&
                g->message_count == o->message_count;
 
     yes = yes && (a->vector == NULL || memcmp(a->vector, b->vector, a->count * sizeof(uint64_t)) == 0);

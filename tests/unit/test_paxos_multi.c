@@ -55,13 +55,14 @@ static table t;
 
 static void post(uint32_t from, const mp_send *send)
 {
-    for (uint32_t to = 0; to < t.count; to++) {
-        bool acceptor = to < t.processes[0].options.acceptor_count;
-        bool wanted = send->to == to || send->to == MP_TO_ALL || (send->to == MP_TO_ACCEPTORS && acceptor) ||
-                      (send->to == MP_TO_LEARNERS && !acceptor);
+    uint32_t receivers[MP_RECEIVERS_MAX];
+    const uint32_t count = mp_receivers(t.processes[from].core, send->to, receivers);
+
+    for (uint32_t k = 0; k < count; k++) {
+        const uint32_t to = receivers[k];
         letter *l = &t.posted[t.end % POSTED];
 
-        if (!wanted || to == from || !t.hears[to][from]) {
+        if (!t.hears[to][from]) {
             continue;
         }
         CU_ASSERT_FATAL(t.end++ - t.first < POSTED);
@@ -117,6 +118,9 @@ static void carry_out(process *p, mp_output *out)
     }
     for (uint32_t i = 0; i < out->send_count; i++) {
         post(p->options.self, &out->sends[i]);
+    }
+    if (out->serve) { /* a message without a kind stands for an image */
+        post(p->options.self, &(mp_send){.to = out->serve_to, .message = {.chosen = p->applied}});
     }
 }
 
@@ -201,6 +205,14 @@ static void restart(uint32_t id)
 
 /* --- what happens ------------------------------------------------------------------------------------------------- */
 
+static void install(uint32_t id, uint64_t slot)
+{
+    process *p = &t.processes[id];
+
+    p->jumped = p->applied = p->looked = slot;
+    step(p, (mp_event){.kind = MP_INSTALLED, .number = slot});
+}
+
 static void deliver(void)
 {
     while (t.first < t.end) {
@@ -209,7 +221,9 @@ static void deliver(void)
         for (uint32_t i = 0; i < l.message.vote_count; i++) {
             l.message.votes[i].value.data = l.values[i];
         }
-        if (t.hears[l.to][l.from]) {
+        if (l.message.kind == 0 && l.message.chosen > t.processes[l.to].applied) {
+            install(l.to, l.message.chosen);
+        } else if (t.hears[l.to][l.from]) {
             step(&t.processes[l.to], (mp_event){.kind = MP_MESSAGE, .from = l.from, .message = &l.message});
         }
     }
@@ -277,14 +291,6 @@ static void accept(uint32_t id, uint32_t from, uint64_t slot, const char *text)
 
     step(&t.processes[id], (mp_event){.kind = MP_MESSAGE, .from = from, .message = &m});
     deliver();
-}
-
-static void install(uint32_t id, uint64_t slot)
-{
-    process *p = &t.processes[id];
-
-    p->jumped = p->applied = p->looked = slot;
-    step(p, (mp_event){.kind = MP_INSTALLED, .number = slot});
 }
 
 static bool has(uint32_t id, uint64_t slot, const char *text)
@@ -371,8 +377,8 @@ static void a_leader_that_installs_an_image(void)
     end_together();
 }
 
-/* 5 has learned all that 2 had chosen, and answers a heartbeat of 0. So 0 asks for the first slot that it has not
- * proposed for, and learns it, and none of those before. */
+/* 5 has learned all that 2 had chosen. From its late answer 0 learns the first slot that it has not proposed for, and
+ * none of those before. */
 static void a_leader_that_knows_a_slot_beyond_its_own(void)
 {
     begin_apart();
@@ -381,9 +387,7 @@ static void a_leader_that_knows_a_slot_beyond_its_own(void)
         learn(5, 2, slot, 5);
     }
     part(0x23);
-    for (uint32_t before = t.processes[0].records; t.processes[0].records == before;) {
-        run(0x23, HEARTBEAT / 4);
-    }
+    learn(0, 5, 5, 5);
     (void)propose(0, "x5");
     (void)propose(0, "x6");
     restart(0);
@@ -417,7 +421,7 @@ static void an_acceptor_that_knows_what_is_chosen(void)
     part(0x30);
     step(&t.processes[4], (mp_event){.kind = MP_MESSAGE, .from = 5, .message = &fetch});
     deliver();
-    CU_ASSERT(mp_chosen(t.processes[5].core) == 1);
+    CU_ASSERT(t.processes[5].jumped == 3 && mp_chosen(t.processes[5].core) == 3); /* the image, and no values */
     end_together();
 }
 
@@ -490,9 +494,40 @@ static void an_acceptor_that_joins_while_much_is_chosen(void)
     end();
 }
 
+/* Messages are delivered only every other election timeout. */
+static uint64_t chosen_with_slow_messages(uint32_t backoff_max)
+{
+    begin(3, 3);
+    for (uint32_t i = 0; i < t.count; i++) {
+        t.processes[i].options.backoff_max = backoff_max;
+        restart(i);
+    }
+    for (uint32_t round = 0; round < 12; round++) {
+        for (uint32_t i = 0; i < t.count; i++) {
+            t.processes[i].now += 2 * (uint64_t)ELECTION;
+            step(&t.processes[i], (mp_event){.kind = MP_TICK});
+        }
+        deliver();
+    }
+    const uint64_t chosen = mp_chosen(t.processes[0].core);
+
+    end();
+    return chosen;
+}
+
+/* Each new leader chooses a no-op. Without a back-off, the candidates depose each other for ever. */
+static void slow_messages(void)
+{
+    const uint64_t leaders = chosen_with_slow_messages(4);
+
+    CU_ASSERT(leaders >= 1 && leaders <= 4);
+    CU_ASSERT(chosen_with_slow_messages(0) == 0);
+}
+
 UNIT_MAIN("Multi-Paxos", {"who does not hear the leader learns from others", a_process_that_the_leader_does_not_reach},
           {"a leader that others went past does not speak of what they chose", a_leader_that_others_went_past},
           {"the same with an image", a_leader_that_installs_an_image},
+          {"with a back-off, a leader lasts although messages are slow", slow_messages},
           {"nothing is voted for that is known to be chosen", an_acceptor_that_knows_what_is_chosen},
           {"a leader does not propose beyond what others chose", a_leader_that_knows_a_slot_beyond_its_own},
           {"what is known to be chosen is not voted for again", a_leader_that_proposes_what_it_knows},

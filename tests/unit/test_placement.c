@@ -10,8 +10,15 @@
 
 #define MOST 300
 
-static uint64_t host[MOST];
-static uint32_t holder[MOST], scratch[MOST];
+static uint32_t host[MOST], holder[MOST], scratch[3 * MOST];
+
+static const pl_hosts *hosts_of(uint32_t count)
+{
+    static pl_hosts hosts;
+
+    hosts = (pl_hosts){.count = count, .host = host, .limit = MOST, .scratch = scratch};
+    return &hosts;
+}
 
 static uint32_t largest_host(uint32_t count)
 {
@@ -36,7 +43,7 @@ static bool is_right(uint32_t count)
     uint32_t most = largest <= others || others == 0 ? 1 : (largest + others - 1) / others;
 
     memset(holder, 0x55, sizeof holder);
-    pl_partners(count, host, holder, scratch);
+    pl_partners(hosts_of(count), holder);
     for (uint32_t i = 0; i < count; i++) {
         if (holder[i] >= count || holder[i] == i || (others > 0 && host[holder[i]] == host[i])) {
             return false;
@@ -54,7 +61,7 @@ static bool is_right(uint32_t count)
 static void test_alone(void)
 {
     host[0] = 5;
-    pl_partners(1, host, holder, scratch);
+    pl_partners(hosts_of(1), holder);
     CU_ASSERT_EQUAL(holder[0], PL_NONE);
 }
 
@@ -70,7 +77,7 @@ static void test_every_small_one(void)
             uint64_t left = way;
 
             for (uint32_t i = 0; i < count; i++) {
-                host[i] = left % count;
+                host[i] = (uint32_t)(left % count);
                 left /= count;
             }
             if (!is_right(count)) {
@@ -95,7 +102,7 @@ static void test_random_large_ones(void)
         hosts = 1 + (random >> 33) % 40;
         for (uint32_t i = 0; i < count; i++) {
             random = random * 6364136223846793005U + 1442695040888963407U;
-            host[i] = (random >> 33) % hosts % (1 + (random >> 50) % hosts) * UINT64_C(0x9e3779b97f4a7c15);
+            host[i] = (uint32_t)((random >> 33) % hosts % (1 + (random >> 50) % hosts) * 7);
         }
         if (!is_right(count)) {
             CU_FAIL_FATAL("placement");
@@ -133,7 +140,7 @@ static bool are_groups(uint32_t count, uint32_t size)
     uint32_t groups = 0;
     bool same = false;
 
-    pl_groups(count, host, size, group, scratch);
+    pl_groups(hosts_of(count), size, group);
     for (uint32_t i = 0; i < count; i++) {
         uint32_t here = 0;
 
@@ -168,7 +175,7 @@ static void test_groups(void)
         hosts = 1 + (random >> 50) % 20;
         for (uint32_t i = 0; i < count; i++) {
             random = random * 6364136223846793005U + 1442695040888963407U;
-            host[i] = (random >> 33) % hosts;
+            host[i] = (uint32_t)((random >> 33) % hosts);
         }
         if (!are_groups(count, size)) {
             CU_FAIL_FATAL("groups");
@@ -180,6 +187,28 @@ static void test_groups(void)
     CU_ASSERT(are_groups(8, 4));
 }
 
+/* 512 hosts of 128: each host's copies are on the next one. */
+static void test_cluster(void)
+{
+    enum { COUNT = 65536, PER_HOST = 128 };
+    static uint32_t hosts[COUNT], result[COUNT], memory[3 * COUNT];
+    const pl_hosts cluster = {.count = COUNT, .host = hosts, .limit = COUNT, .scratch = memory};
+    uint32_t wrong = 0;
+
+    for (uint32_t i = 0; i < COUNT; i++) {
+        hosts[i] = i / PER_HOST * PER_HOST;
+    }
+    pl_partners(&cluster, result);
+    for (uint32_t i = 0; i < COUNT; i++) {
+        wrong += result[i] != (i + PER_HOST) % COUNT;
+    }
+    pl_groups(&cluster, 4, result);
+    for (uint32_t i = 0; i < COUNT; i++) {
+        wrong += result[i] != i % (COUNT / 4);
+    }
+    CU_ASSERT_EQUAL(wrong, 0);
+}
+
 UNIT_MAIN("placement of copies", {"one process", test_alone}, {"two hosts of two", test_two_by_two},
-          {"groups", test_groups}, {"every way to put up to 7 on hosts", test_every_small_one},
-          {"random large ones", test_random_large_ones})
+          {"groups", test_groups}, {"65,536 processes", test_cluster},
+          {"every way to put up to 7 on hosts", test_every_small_one}, {"random large ones", test_random_large_ones})

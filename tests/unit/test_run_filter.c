@@ -129,6 +129,9 @@ static void aborted(void)
     "[stone:00017] [[18942,0],0] ACTIVATE PROC [[18942," RANK "] STATE " STATE                                         \
     " AT ../orte/mca/plm/base/receive.c:352\n"
 
+#define NO_RELAY "[stone:00017] [[18942,0],0] grpcomm:direct:send_relay proc [[18942,0],2] not running - cannot relay\n"
+#define JOB_ENDS "[stone:00017] [[18942,0],0] ACTIVATE JOB [18942,1] STATE NORMALLY TERMINATED AT state.c:781\n"
+
 /* The first rank that ended badly; mpirun's daemons are no ranks. */
 static void ended_anywhere(void)
 {
@@ -138,6 +141,20 @@ static void ended_anywhere(void)
           -1, -1, -1);
     CU_ASSERT_EQUAL(report.first_abnormal_rank, 13);
     CU_ASSERT_TRUE(report.first_abnormal_by_signal);
+
+    /* Daemons that end with mpirun are not lost. */
+    check(SAYS("0],2", "COMMUNICATION FAILURE"), "", -1, -1, -1);
+    CU_ASSERT_EQUAL(report.lost_daemon_count, 0);
+    check(SAYS("0],2", "COMMUNICATION FAILURE") NO_RELAY SAYS("0],1", "COMMUNICATION FAILURE"), "", -1, -1, -1);
+    CU_ASSERT(report.lost_daemon_count == 1 && report.ended_daemons[0] == 2);
+
+    /* The supervisor may abort a launch that mpirun is already ending. */
+    cairn_report_confirm_daemons(&report);
+    CU_ASSERT_EQUAL(report.lost_daemon_count, 1);
+    check(SAYS("0],2", "COMMUNICATION FAILURE") JOB_ENDS SAYS("0],1", "COMMUNICATION FAILURE"), "", -1, -1, -1);
+    CU_ASSERT_EQUAL(report.lost_daemon_count, 1);
+    cairn_report_confirm_daemons(&report);
+    CU_ASSERT(report.lost_daemon_count == 1 && report.ended_daemons[0] == 2);
 }
 
 #define ENDED(RANK, CODE)                                                                                              \
@@ -288,6 +305,11 @@ static void of_libraries(void)
           "Unable to find reachable pairing between local and remote interfaces\n"
           "Unable to find reachable pairing between local and remote interfaces\nscan: 3 rows\n",
           "scan: 3 rows\n", -1, -1, -1);
+    check("[1798332000.012345] [vm:123  :0]   tcp_ep.c:1146 UCX  ERROR tcp_ep 0x55: recv(-1) failed\n"
+          "[0.25] [rank 1] step 5\n50 %[1798332000.012345] [vm:123  :a]   mpool.c:55 UCX  WARN  object leaked\n.\n",
+          "[0.25] [rank 1] step 5\n50 %.\n", -1, -1, -1);
+    check("[warn] Epoll ADD(4) on fd 18 failed. Old events were 0\n[warn] low memory\n", "[warn] low memory\n", -1, -1,
+          -1);
     check("[12:30] step 5\n[solve.c:42] no convergence\n[rank:0] done\n",
           "[12:30] step 5\n[solve.c:42] no convergence\n[rank:0] done\n", -1, -1, -1);
 }
@@ -466,10 +488,28 @@ static void which_mpirun(void)
     CU_ASSERT_PTR_NULL(cairn_openmpi_of_version(""));
 }
 
-UNIT_MAIN("what mpirun says", {"the job's own", of_the_job}, {"killed", killed}, {"exited", exited},
-          {"ended anywhere", ended_anywhere}, {"aborted", aborted}, {"a late blank", late_blank}, {"begun", begun_line},
-          {"a zero byte", zero_byte}, {"in a block", ours_inside}, {"failed ranks", failed_ranks},
-          {"an MPI error", mpi_error}, {"a report in a line", report_in_a_line}, {"lost hosts", lost_hosts},
-          {"of the loader", of_the_loader}, {"of libraries", of_libraries}, {"of srun", of_srun},
-          {"a node fails", a_node_fails}, {"long lines", long_lines}, {"a slow reader", slow_reader},
-          {"of sinfo", of_sinfo}, {"of the list of MPIs", of_the_list_of_mpis}, {"which mpirun", which_mpirun})
+#define SHORT_RULE "------------------------------------------------------------\n"
+#define UNREACHABLE                                                                                                    \
+    SHORT_RULE "A process or daemon was unable to complete a TCP connection\nto another process:\n"                    \
+               "  Local host:    fern\n  Remote host:   reed\nThis is usually caused by a firewall on the remote "     \
+               "host. Please\n"                                                                                        \
+               "check that any firewall (e.g., iptables) has been disabled and\ntry again.\n" SHORT_RULE
+
+static void on_standard_output(void)
+{
+    static const char own[] = SHORT_RULE "step 1\ntry again.\n" SHORT_RULE "50 % done\n";
+    char text[] = UNREACHABLE SHORT_RULE "step 1\ntry again.\n" SHORT_RULE "50 %" UNREACHABLE " done\n";
+
+    reset(-1, false);
+    CU_ASSERT_EQUAL(cairn_filter_output(&filter, text, sizeof text - 1), sizeof own - 1);
+    CU_ASSERT_NSTRING_EQUAL(text, own, sizeof own - 1);
+}
+
+UNIT_MAIN("what mpirun says", {"on standard output", on_standard_output}, {"the job's own", of_the_job},
+          {"killed", killed}, {"exited", exited}, {"ended anywhere", ended_anywhere}, {"aborted", aborted},
+          {"a late blank", late_blank}, {"begun", begun_line}, {"a zero byte", zero_byte}, {"in a block", ours_inside},
+          {"failed ranks", failed_ranks}, {"an MPI error", mpi_error}, {"a report in a line", report_in_a_line},
+          {"lost hosts", lost_hosts}, {"of the loader", of_the_loader}, {"of libraries", of_libraries},
+          {"of srun", of_srun}, {"a node fails", a_node_fails}, {"long lines", long_lines},
+          {"a slow reader", slow_reader}, {"of sinfo", of_sinfo}, {"of the list of MPIs", of_the_list_of_mpis},
+          {"which mpirun", which_mpirun})

@@ -57,6 +57,14 @@ static void the_launcher_alone_cannot_declare_success(void)
     CU_ASSERT(is_judged(CAIRN_OUTCOME_RESTART, 0, "process 1 vanished"));
 }
 
+/* The summary shows that all have joined, but the file of a host is lost or cannot be read. */
+static void a_failure_without_a_heartbeat_is_not_done(void)
+{
+    begin(CAIRN_PHASE_FINISHED, 0, 1);
+    heartbeats[2] = CAIRN_NO_HEARTBEAT;
+    CU_ASSERT(is_judged(CAIRN_OUTCOME_RESTART, 0, "process 2 vanished"));
+}
+
 static void the_most_telling_exit_status_counts(void)
 {
     begin(CAIRN_PHASE_RUNNING, CAIRN_EXIT_AGAIN, 1);
@@ -117,6 +125,7 @@ static void leaving_early_on_a_signal_is_not_done(void)
 }
 
 UNIT_MAIN("run_judge", {"the launcher alone cannot declare success", the_launcher_alone_cannot_declare_success},
+          {"a failure without a heartbeat is not done", a_failure_without_a_heartbeat_is_not_done},
           {"the most telling exit status counts", the_most_telling_exit_status_counts},
           {"a killed rank", a_killed_rank},
           {"a rank is killed while all are finishing", a_rank_is_killed_while_all_are_finishing},

@@ -14,6 +14,17 @@ static void publish(const char *text)
     published++;
 }
 
+static void show(cairn_progress_display *display, cairn_ranks *ranks, double now)
+{
+    ranks->summary = (beat_summary){0};
+    for (uint32_t i = 0; i < COUNT; i++) {
+        const beat_summary one = beat_summary_of(&ranks->of[i], 0, false);
+
+        beat_summary_merge(&ranks->summary, &one);
+    }
+    cairn_progress_display_update(display, ranks, now);
+}
+
 /* Advances rank 1 by one step a second, and returns the number of lines printed. */
 static unsigned lines_between(cairn_progress_display *display, cairn_ranks *ranks, uint64_t from, uint64_t to)
 {
@@ -24,7 +35,7 @@ static unsigned lines_between(cairn_progress_display *display, cairn_ranks *rank
     display->console->err = fileno(printed);
     for (uint64_t now = from; now < to; now++) {
         ranks->of[1].done = ranks->of[1].step = now;
-        cairn_progress_display_update(display, ranks, (double)now);
+        show(display, ranks, (double)now);
     }
     rewind(printed);
     for (int c; (c = getc(printed)) != EOF;) {
@@ -57,7 +68,7 @@ static void check_resumed(cairn_heartbeat first)
     cairn_ranks ranks = {.launch = 1, .count = COUNT, .of = heartbeats};
     cairn_progress_display display = {.console = &(cairn_console){.err = -1}, .started = 599};
 
-    cairn_progress_display_update(&display, &ranks, 599);
+    show(&display, &ranks, 599);
     heartbeats[1].total = 1000;
     CU_ASSERT_EQUAL(lines_between(&display, &ranks, 600, 630), 2);
     CU_ASSERT_STRING_EQUAL(display.last_line, "62%, step 629, 6 min left");

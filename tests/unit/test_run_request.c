@@ -1,4 +1,4 @@
-#include "rundir/run_request.h"
+#include "rundir/requests/run_request.h"
 #include "support/snapshots.h"
 #include "support/unit.h"
 

@@ -4,8 +4,8 @@
 #include "os/durable.h"
 #include "rundir/heartbeat.h"
 #include "rundir/paths.h"
+#include "rundir/requests/stop_request.h"
 #include "rundir/state.h"
-#include "rundir/stop_request.h"
 #include "support/snapshots.h"
 #include "support/unit.h"
 
@@ -89,7 +89,7 @@ static void a_long_path_names_no_file(void)
     CU_ASSERT_EQUAL(cairn_rundir_path(path, long_dir, RUNDIR_STATUS, &error), CAIRN_E_INVALID);
     CU_ASSERT_PTR_NOT_NULL(strstr(error.text, "too long"));
     CU_ASSERT_TRUE(access(path, F_OK) != 0 && errno == ENAMETOOLONG);
-    (void)cairn_rundir_child(path, path, RUNDIR_HEARTBEAT, 0, NULL);
+    (void)cairn_rundir_child(path, path, RUNDIR_HEARTBEATS, 0, NULL);
     CU_ASSERT_TRUE(access(path, F_OK) != 0 && errno == ENAMETOOLONG);
 }
 
@@ -166,23 +166,9 @@ static void requests_to_stop(void)
     sample_remove(dir);
 }
 
-static void note_rank(void *context, uint32_t process, const cairn_heartbeat *heartbeat)
+static void probing_leaves_no_file(void)
 {
-    CU_ASSERT_EQUAL(heartbeat->pid, 100 + process);
-    *(unsigned *)context |= 1U << process;
-}
-
-static void heartbeats_of_one_launch(void)
-{
-    unsigned seen = 0;
-
     begin();
-    CU_ASSERT_EQUAL(cairn_heartbeat_write(dir, 0, &(cairn_heartbeat){.launch = 2, .pid = 100}), CAIRN_OK);
-    CU_ASSERT_EQUAL(cairn_heartbeat_write(dir, 1, &(cairn_heartbeat){.launch = 1, .pid = 101}), CAIRN_OK);
-    CU_ASSERT_EQUAL(cairn_heartbeat_write(dir, 3, &(cairn_heartbeat){.launch = 2, .pid = 103}), CAIRN_OK);
-    CU_ASSERT_TRUE(cairn_heartbeats_read(dir, 2, CAIRN_HEARTBEATS_ALL, note_rank, &seen) == 2 && seen == 1);
-    CU_ASSERT_FALSE(exists("status/process-000002"));
-    CU_ASSERT_TRUE(cairn_heartbeats_read(dir, 2, 5, note_rank, &seen) == 5 && seen == 9);
     CU_ASSERT_TRUE(cairn_heartbeat_probe(dir) == CAIRN_OK && !cairn_rundir_has(dir, RUNDIR_PROBE));
     sample_remove(dir);
     CU_ASSERT_EQUAL(cairn_heartbeat_probe(dir), CAIRN_E_NOT_FOUND);
@@ -191,5 +177,4 @@ static void heartbeats_of_one_launch(void)
 UNIT_MAIN("rundir", {"padding", numbers_are_padded}, {"all names", every_name_fits_and_matches},
           {"exact names", only_exact_names_match}, {"long path", a_long_path_names_no_file},
           {"listing", entries_are_listed_highest_first}, {"clearing", only_transient_files_are_cleared},
-          {"holder", the_holder_is_named_while_it_holds}, {"stop", requests_to_stop},
-          {"heartbeats", heartbeats_of_one_launch})
+          {"holder", the_holder_is_named_while_it_holds}, {"stop", requests_to_stop}, {"probe", probing_leaves_no_file})

@@ -41,7 +41,8 @@ static void commit_round_trip(void)
     CU_ASSERT_EQUAL(strlen(back->committed), 20);
     CU_ASSERT_EQUAL_FATAL(back->argument_count, 2);
     CU_ASSERT_STRING_EQUAL(back->arguments[1], "--bytes \xff\xfe");
-    CU_ASSERT_TRUE(back->lamport[0] == 700 && back->lamport[2] == 702 && back->vector == NULL);
+    CU_ASSERT_TRUE(back->lamport[0] == 700 && back->lamport[2] == 702 && back->hosts == NULL);
+    CU_ASSERT_TRUE(back->vector != NULL && back->vector[0] == 7 && back->vector[8] == 9);
     for (uint32_t i = 0; i < 3; i++) {
         cairn_part *part = NULL;
 
@@ -73,7 +74,7 @@ static void record_of_another_number(void)
     end();
 }
 
-static void commit_refused_unless_parts_fit(void)
+static void parts_must_fit_the_record(void)
 {
     cairn_part_seal seals[3];
     cairn_part_seal wrong[3];
@@ -109,7 +110,6 @@ static cairn_status commit_slabs(const uint64_t (*boxes)[4], const uint64_t *row
 {
     cairn_part_seal seals[4];
     uint64_t lamport[4] = {0};
-    uint64_t counts[8] = {0};
     int32_t data[24];
     cairn_commit commit = {
         .job = "slabs", .run = SAMPLE_RUN, .number = 1, .count = count, .parts = seals, .lamport = lamport};
@@ -117,13 +117,7 @@ static cairn_status commit_slabs(const uint64_t (*boxes)[4], const uint64_t *row
 
     cairn_store_snapshot_path(path, dir, 1);
     for (uint32_t i = 0; i < count; i++) {
-        cairn_part_head head = {.job = "slabs",
-                                .run = SAMPLE_RUN,
-                                .number = 1,
-                                .process = i,
-                                .count = count,
-                                .sent = counts,
-                                .received = counts};
+        cairn_part_head head = {.job = "slabs", .run = SAMPLE_RUN, .number = 1, .process = i, .count = count};
         cairn_state state = {.name = "array",
                              .kind = CAIRN_STATE_SLAB,
                              .type = CAIRN_I32,
@@ -141,7 +135,7 @@ static cairn_status commit_slabs(const uint64_t (*boxes)[4], const uint64_t *row
             return CAIRN_E_BUG;
         }
     }
-    return cairn_store_commit(dir, &commit, error);
+    return sample_propose_and_confirm(dir, &commit, error);
 }
 
 /* Read the virtual dataset with HDF5 alone, from another working folder. */
@@ -543,15 +537,14 @@ static void every_limit_on_file_size(void)
 {
     enum { STATES = 400 };
     static cairn_state states[STATES];
-    const uint64_t counts[CAIRN_STREAMS] = {0};
-    const cairn_part_head head = {
-        .job = "many", .run = SAMPLE_RUN, .number = 1, .count = 1, .sent = counts, .received = counts};
+    const uint64_t zero = 0;
+    const cairn_part_head head = {.job = "many", .run = SAMPLE_RUN, .number = 1, .count = 1};
     cairn_status status = CAIRN_E_IO;
     struct rlimit old;
 
     begin();
     for (size_t i = 0; i < STATES; i++) {
-        states[i] = (cairn_state){.type = CAIRN_U64, .data = counts, .bytes = sizeof counts[0]};
+        states[i] = (cairn_state){.type = CAIRN_U64, .data = &zero, .bytes = sizeof zero};
         (void)snprintf(states[i].name, sizeof states[i].name, "%060zu", i);
     }
     (void)signal(SIGXFSZ, SIG_IGN);
@@ -572,7 +565,7 @@ static void every_limit_on_file_size(void)
 UNIT_MAIN("store", {"last number", last_number_outlives_snapshots}, {"free space", free_space_spares_what_is_needed},
           {"limits on file size", every_limit_on_file_size}, {"commit record", commit_round_trip},
           {"record of another number", record_of_another_number},
-          {"commit is refused unless parts fit", commit_refused_unless_parts_fit}, {"slabs must tile", slabs_must_tile},
+          {"parts must fit the record", parts_must_fit_the_record}, {"slabs must tile", slabs_must_tile},
           {"list", list_orders_and_tells}, {"prune keeps what it must", prune_keeps_what_it_must},
           {"prune, wrong use", prune_wrong_use}, {"prune leaves foreign files", prune_leaves_foreign_files},
           {"crash at every stage", crash_at_every_stage}, {"run record", run_record_round_trip},

@@ -1,6 +1,7 @@
-/* Goal: a snapshot that is no consistent cut gets no commit record, and the ones before it stay.
+/* Goal: a snapshot that is no consistent cut has a checksum other than 0, which ends a commit
+ * (mpi.guard), and gets no rebuilt commit record.
  * Method: the parts of a good snapshot, of which one is written again with a wrong count. */
-#include "support/broken.h"
+#include "snapshot/store/cut.h"
 #include "support/snapshots.h"
 #include "support/unit.h"
 
@@ -14,8 +15,7 @@ static fault planted;
 /* Each process has sent 5 messages to each, of which 4 were received and one is in flight. */
 static cairn_status write_part(uint32_t process, cairn_part_seal *seal, cairn_error *error)
 {
-    uint64_t sent[2 * COUNT] = {5, 0, 5, 0, 5, 0};
-    uint64_t received[2 * COUNT] = {4, 0, 4, 0, 4, 0};
+    cairn_channel_counts channels[COUNT] = {{0, {5, 0}, {4, 0}}, {1, {5, 0}, {4, 0}}, {2, {5, 0}, {4, 0}}};
     cairn_in_flight messages[COUNT] = {
         {.from = 0, .sequence = 5}, {.from = 1, .sequence = 5}, {.from = 2, .sequence = 5}};
     cairn_part_head head = {.job = "sample",
@@ -23,36 +23,36 @@ static cairn_status write_part(uint32_t process, cairn_part_seal *seal, cairn_er
                             .number = 8,
                             .process = process,
                             .count = COUNT,
-                            .sent = sent,
-                            .received = received};
+                            .channels = channels,
+                            .channel_count = COUNT};
     char path[PATH_ROOM];
 
     if (process == 1) {
-        received[4] += planted == UNSENT; /* of process 2 */
-        received[0] += planted == SWAPPED;
-        received[2] -= planted == SWAPPED;
+        channels[2].received[0] += planted == UNSENT;
+        channels[0].received[0] += planted == SWAPPED;
+        channels[1].received[0] -= planted == SWAPPED;
     }
     cairn_store_snapshot_path(path, dir, 8);
     return cairn_part_write(path, &head, NULL, 0, messages, process == 1 && planted == LOST ? 2 : 3, seal, error);
 }
 
-static void commit(void)
+/* Writes the parts with a fault, and returns the sum of their checksums. */
+static uint64_t checksum_with(fault kind)
 {
-    cairn_part_seal parts[COUNT];
-    uint64_t lamport[COUNT] = {0};
-    cairn_commit record = {
-        .job = "sample", .run = SAMPLE_RUN, .number = 8, .count = COUNT, .parts = parts, .lamport = lamport};
-    cairn_error error = {CAIRN_OK, ""};
+    uint64_t sum = 0;
 
+    planted = kind;
     for (uint32_t i = 0; i < COUNT; i++) {
-        if (write_part(i, &parts[i], &error) != CAIRN_OK) {
-            _exit(1);
-        }
+        char path[PATH_ROOM];
+        cairn_part_seal seal;
+        cairn_part *part = NULL;
+
+        CU_ASSERT_EQUAL_FATAL(write_part(i, &seal, NULL), CAIRN_OK);
+        CU_ASSERT_EQUAL_FATAL(cairn_part_open(&part, cairn_store_part_path(path, dir, 8, i), &seal, NULL), CAIRN_OK);
+        sum += cairn_checksum_of_part(part);
+        cairn_part_close(part);
     }
-    if (cairn_store_commit(dir, &record, &error) != CAIRN_OK) {
-        fprintf(stderr, "%s\n", error.text);
-        _exit(1);
-    }
+    return sum;
 }
 
 /* The newest snapshot that a restart would use. */
@@ -81,16 +81,18 @@ static void only_a_consistent_cut_is_committed(void)
         CU_ASSERT_EQUAL(sample_part(dir, SAMPLE_RUN, 7, i, 2, &seals[i], &error), CAIRN_OK);
     }
     CU_ASSERT_EQUAL(sample_commit(dir, SAMPLE_RUN, 7, 2, seals, &error), CAIRN_OK);
-    planted = UNSENT;
-    CU_ASSERT_TRUE(is_broken(commit, "snapshot 8 is no consistent cut: what process 2 had sent"));
-    CU_ASSERT_EQUAL(newest(), 7);
-    planted = LOST;
-    CU_ASSERT_TRUE(is_broken(commit, "snapshot 8 is no consistent cut: what process 2 had sent"));
-    planted = SWAPPED;
-    CU_ASSERT_TRUE(is_broken(commit, "snapshot 8 is no consistent cut: what process 0 had sent"));
-    CU_ASSERT_EQUAL(newest(), 7);
-    planted = NONE;
-    commit();
+    cairn_rebuild request = {.number = 8, .run = SAMPLE_RUN};
+
+    for (int kind = UNSENT; kind <= SWAPPED; kind++) {
+        CU_ASSERT_NOT_EQUAL(checksum_with((fault)kind), 0);
+        CU_ASSERT_EQUAL(cairn_store_rebuild(dir, &request, &error), CAIRN_E_CORRUPT);
+        CU_ASSERT_PTR_NOT_NULL(strstr(error.text, "no consistent cut"));
+        CU_ASSERT_FALSE(cairn_store_is_proposed(dir, 8));
+        CU_ASSERT_EQUAL(newest(), 7);
+    }
+    CU_ASSERT_EQUAL(checksum_with(NONE), 0);
+    CU_ASSERT_EQUAL(cairn_store_rebuild(dir, &request, &error), CAIRN_OK);
+    CU_ASSERT_EQUAL(cairn_store_confirm(dir, 8, &request.seal, &error), CAIRN_OK);
     CU_ASSERT_EQUAL(newest(), 8);
     sample_remove(dir);
 }

@@ -54,7 +54,7 @@ static cairn_part_seal propose(uint64_t number, int life)
     for (uint32_t i = 0; i < 2; i++) {
         CU_ASSERT_EQUAL(sample_part(dir, SAMPLE_RUN, number, i, 2, &parts[i], &error), CAIRN_OK);
     }
-    CU_ASSERT_EQUAL(cairn_store_propose(dir, &commit, &seal, &error), CAIRN_OK);
+    CU_ASSERT_EQUAL(sample_propose(dir, &commit, &seal, &error), CAIRN_OK);
     return seal;
 }
 
@@ -215,14 +215,12 @@ static void proposed_is_not_committed(void)
     end();
 }
 
-/* A record that does not fit its parts leaves nothing, neither proposed nor under its temporary name. */
+/* A record without the ranks' reports leaves nothing, neither proposed nor under its temporary name. */
 static void propose_refused(void)
 {
     cairn_part_seal parts[2];
-    uint64_t clocks[2] = {1, 2};
-    cairn_commit commit = {
-        .job = "sample", .run = OTHER_RUN, .number = 7, .count = 2, .parts = parts, .lamport = clocks};
-    cairn_part_seal seal;
+    const cairn_commit commit = {.job = "sample", .run = SAMPLE_RUN, .number = 7, .count = 2};
+    cairn_proposal proposal;
     cairn_error error = {CAIRN_OK, ""};
     char path[PATH_ROOM];
 
@@ -230,7 +228,7 @@ static void propose_refused(void)
     for (uint32_t i = 0; i < 2; i++) {
         CU_ASSERT_EQUAL(sample_part(dir, SAMPLE_RUN, 7, i, 2, &parts[i], &error), CAIRN_OK);
     }
-    CU_ASSERT_EQUAL(cairn_store_propose(dir, &commit, &seal, &error), CAIRN_E_CORRUPT); /* parts of another run */
+    CU_ASSERT_EQUAL(cairn_store_propose(dir, &commit, (cairn_unpack){0}, &proposal, &error), CAIRN_E_CORRUPT);
     proposed_path(path, 7);
     CU_ASSERT_FALSE(sample_exists(path));
     (void)strcat(path, ".tmp");

@@ -50,7 +50,7 @@ static cairn_tether *make(uint32_t peers)
 
 typedef struct child {
     pid_t pid;
-    char name[CAIRN_TETHER_NAME_BYTES];
+    cairn_tether_address address;
 } child;
 
 /* A process that can be held, and does no more than take in what comes. */
@@ -69,7 +69,7 @@ static child begin_child(void)
         if (cairn_tether_open(&t, 0, &loopback) != CAIRN_OK) {
             _exit(1);
         }
-        (void)!write(tell[1], cairn_tether_name(t), CAIRN_TETHER_NAME_BYTES);
+        (void)!write(tell[1], cairn_tether_own_address(t), sizeof c.address);
         for (;;) {
             struct pollfd ready = {.fd = cairn_tether_fd(t), .events = POLLIN};
 
@@ -78,7 +78,7 @@ static child begin_child(void)
         }
     }
     (void)close(tell[1]);
-    CU_ASSERT_EQUAL_FATAL(read(tell[0], c.name, sizeof c.name), sizeof c.name);
+    CU_ASSERT_EQUAL_FATAL(read(tell[0], &c.address, sizeof c.address), sizeof c.address);
     (void)close(tell[0]);
     return c;
 }
@@ -114,9 +114,9 @@ static bool tied(cairn_tether *t, uint32_t who)
     return cairn_tether_holds(t, who);
 }
 
-static void hold(cairn_tether *t, uint32_t who, const char *name)
+static void hold(cairn_tether *t, uint32_t who, const cairn_tether_address *address)
 {
-    CU_ASSERT_EQUAL_FATAL(cairn_tether_meet(t, who, name), CAIRN_OK);
+    CU_ASSERT_EQUAL_FATAL(cairn_tether_meet(t, who, address), CAIRN_OK);
     CU_ASSERT_TRUE(cairn_tether_met(t, who));
     cairn_tether_hold(t, who);
 }
@@ -139,7 +139,7 @@ static void says_who_was_killed(void)
 
     for (uint32_t i = 0; i < 4; i++) {
         c[i] = begin_child();
-        hold(t, i, c[i].name);
+        hold(t, i, &c[i].address);
     }
     for (uint32_t i = 0; i < 4; i++) {
         CU_ASSERT_TRUE(tied(t, i));
@@ -153,7 +153,7 @@ static void says_who_was_killed(void)
     CU_ASSERT_EQUAL(cairn_tether_poll(t, now()), CAIRN_TETHER_NONE); /* each once */
     CU_ASSERT_TRUE(cairn_tether_holds(t, 1));
     c[2] = begin_child(); /* another one in its place */
-    hold(t, 2, c[2].name);
+    hold(t, 2, &c[2].address);
     CU_ASSERT_TRUE(tied(t, 2));
     end_child(&c[2]);
     CU_ASSERT_EQUAL(poll_for(t, PATIENCE_US), 2);
@@ -167,7 +167,7 @@ static void who_is_stopped_has_not_ended_and_exists(void)
     cairn_tether *t = make(1);
     child c = begin_child();
 
-    hold(t, 0, c.name);
+    hold(t, 0, &c.address);
     CU_ASSERT_TRUE(tied(t, 0));
     CU_ASSERT_EQUAL(kill(c.pid, SIGSTOP), 0);
     CU_ASSERT_EQUAL(poll_for(t, WATCHED_US), CAIRN_TETHER_NONE);
@@ -186,13 +186,11 @@ static void who_answered_and_does_not_any_more(void)
     cairn_tether *t = make(2);
     child c = begin_child();
 
-    CU_ASSERT_EQUAL(cairn_tether_meet(t, 0, c.name), CAIRN_OK);
-    CU_ASSERT_FALSE(cairn_tether_answered(t, 0));
+    CU_ASSERT_EQUAL(cairn_tether_meet(t, 0, &c.address), CAIRN_OK);
     CU_ASSERT_EQUAL(ask_for(t, 0, CAIRN_TETHER_EXISTS, PATIENCE_US), CAIRN_TETHER_EXISTS);
-    CU_ASSERT_TRUE(cairn_tether_answered(t, 0));
     end_child(&c);
     CU_ASSERT_EQUAL(ask_for(t, 0, CAIRN_TETHER_UNREACHABLE, PATIENCE_US), CAIRN_TETHER_UNREACHABLE);
-    CU_ASSERT_EQUAL(cairn_tether_meet(t, 1, c.name), CAIRN_OK); /* this one has never answered */
+    CU_ASSERT_EQUAL(cairn_tether_meet(t, 1, &c.address), CAIRN_OK); /* this one has never answered */
     CU_ASSERT_EQUAL(ask_for(t, 1, CAIRN_TETHER_UNREACHABLE, WATCHED_US), CAIRN_TETHER_UNKNOWN);
     CU_ASSERT_EQUAL(poll_for(t, 1000), CAIRN_TETHER_NONE); /* nobody was held: nothing is certain */
     cairn_tether_close(t);
@@ -203,11 +201,10 @@ static void the_address_that_is_good_is_found(void)
 {
     cairn_tether *t = make(1);
     child c = begin_child();
-    char name[CAIRN_TETHER_NAME_BYTES];
-    size_t head = strlen(c.name) - strlen(strrchr(c.name, ' '));
 
-    CU_ASSERT_TRUE_FATAL(snprintf(name, sizeof name, "%.*s 224.0.0.1,127.0.0.1", (int)head, c.name) > 0);
-    hold(t, 0, name);
+    c.address.hosts[c.address.count++] = c.address.hosts[0];
+    c.address.hosts[0] = htonl(INADDR_ALLHOSTS_GROUP);
+    hold(t, 0, &c.address);
     CU_ASSERT_TRUE(tied(t, 0));
     end_child(&c);
     CU_ASSERT_EQUAL(poll_for(t, PATIENCE_US), 0);
@@ -215,7 +212,7 @@ static void the_address_that_is_good_is_found(void)
 }
 
 /* A listening socket of somebody else: *port, and the socket. */
-static int stranger(char name[CAIRN_TETHER_NAME_BYTES])
+static int stranger(cairn_tether_address *address)
 {
     struct sockaddr_in at = {.sin_family = AF_INET, .sin_addr = {.s_addr = htonl(INADDR_LOOPBACK)}};
     socklen_t bytes = sizeof at;
@@ -224,7 +221,8 @@ static int stranger(char name[CAIRN_TETHER_NAME_BYTES])
     CU_ASSERT_EQUAL_FATAL(bind(fd, (struct sockaddr *)&at, sizeof at), 0);
     CU_ASSERT_EQUAL_FATAL(listen(fd, 8), 0);
     CU_ASSERT_EQUAL_FATAL(getsockname(fd, (struct sockaddr *)&at, &bytes), 0);
-    (void)snprintf(name, CAIRN_TETHER_NAME_BYTES, "%u 0102030405060708 127.0.0.1", (unsigned)ntohs(at.sin_port));
+    *address = (cairn_tether_address){
+        .token = UINT64_C(0x0102030405060708), .port = ntohs(at.sin_port), .count = 1, .hosts = {at.sin_addr.s_addr}};
     return fd;
 }
 
@@ -245,11 +243,11 @@ static void strangers_and_broken_lines_are_nobodys_end(void)
     static const uint64_t token = UINT64_C(0x0102030405060708);
     const struct linger torn = {.l_onoff = 1, .l_linger = 0};
     cairn_tether *t = make(1);
-    char name[CAIRN_TETHER_NAME_BYTES];
-    int listener = stranger(name);
+    cairn_tether_address address;
+    int listener = stranger(&address);
     int fd;
 
-    hold(t, 0, name);
+    hold(t, 0, &address);
     fd = answer(t, listener); /* says nothing, and goes */
     (void)close(fd);
     fd = answer(t, listener); /* says something else, and goes */
@@ -282,7 +280,7 @@ static void no_more_than_there_is_room_for(void)
     uint32_t count = 0;
 
     for (uint32_t i = 0; i <= CAIRN_TETHER_TAKEN_MAX; i++) {
-        hold(t, i, c.name);
+        hold(t, i, &c.address);
     }
     for (uint64_t end = now() + PATIENCE_US; count < CAIRN_TETHER_TAKEN_MAX && now() < end;) {
         CU_ASSERT_EQUAL(poll_for(t, 1000), CAIRN_TETHER_NONE);
@@ -326,13 +324,10 @@ static void probes_are_answered_unless_stopped(void)
 
     CU_ASSERT_EQUAL(kill(c.pid, SIGSTOP), 0);
     CU_ASSERT_EQUAL(waitpid(c.pid, NULL, WUNTRACED), c.pid);
-    CU_ASSERT_EQUAL(cairn_tether_meet(t, 0, c.name), CAIRN_OK);
+    CU_ASSERT_EQUAL(cairn_tether_meet(t, 0, &c.address), CAIRN_OK);
     CU_ASSERT_EQUAL(probe_for(t, 0, WATCHED_US), 0);
     CU_ASSERT_EQUAL(kill(c.pid, SIGCONT), 0);
     CU_ASSERT_EQUAL(probe_for(t, 0, PATIENCE_US), STATE);
-    cairn_tether_move(t, 1, 0);
-    CU_ASSERT_FALSE(cairn_tether_met(t, 0));
-    CU_ASSERT_EQUAL(probe_for(t, 1, PATIENCE_US), STATE);
     end_child(&c);
     cairn_tether_close(t);
 }
@@ -346,7 +341,7 @@ static void survives_without_descriptors(void)
     struct pollfd waiting = {.fd = cairn_tether_fd(held), .events = POLLIN};
     struct rlimit usual;
 
-    hold(t, 0, cairn_tether_name(held));
+    hold(t, 0, cairn_tether_own_address(held));
     CU_ASSERT_EQUAL(ask_for(t, 0, CAIRN_TETHER_EXISTS, PATIENCE_US), CAIRN_TETHER_EXISTS);
     cairn_tether_relent(t, 0);
     CU_ASSERT_EQUAL(poll_for(t, 1000), CAIRN_TETHER_NONE);
@@ -370,43 +365,36 @@ static void survives_without_descriptors(void)
 static void listens_where_it_is_told(void)
 {
     cairn_tether *first = make(0);
-    const uint16_t port = (uint16_t)strtoul(cairn_tether_name(first), NULL, 10);
-    cairn_tether_options options = {.interface = "lo", .first_port = port, .last_port = port};
+    const uint16_t port = (uint16_t)cairn_tether_own_address(first)->port;
+    cairn_tether_options options = {.token = 5, .interface = "lo", .first_port = port, .last_port = port};
     cairn_tether *t = NULL;
 
     CU_ASSERT_EQUAL(cairn_tether_open(&t, 0, &options), CAIRN_E_IO);
     CU_ASSERT_EQUAL(errno, EADDRINUSE);
     cairn_tether_close(first);
     CU_ASSERT_EQUAL_FATAL(cairn_tether_open(&t, 0, &options), CAIRN_OK);
-    CU_ASSERT_EQUAL(strtoul(cairn_tether_name(t), NULL, 10), port);
-    CU_ASSERT_STRING_EQUAL(strrchr(cairn_tether_name(t), ' '), " 127.0.0.1");
+    const cairn_tether_address *own = cairn_tether_own_address(t);
+
+    CU_ASSERT_TRUE(own->port == port && own->token == 5);
+    CU_ASSERT_TRUE(own->count == 1 && own->hosts[0] == htonl(INADDR_LOOPBACK));
     cairn_tether_close(t);
     options.interface = "no-such";
     CU_ASSERT_EQUAL(cairn_tether_open(&t, 0, &options), CAIRN_E_IO);
     CU_ASSERT_EQUAL(errno, ENODEV);
 }
 
-static void bad_names(void)
+static void bad_addresses(void)
 {
-    static const char *const names[] = {
-        "",
-        "80",
-        "80 0123456789abcdef",
-        "80 0123456789abcdef ",
-        "0 0123456789abcdef 127.0.0.1",
-        "65536 0123456789abcdef 127.0.0.1",
-        "80 0123456789abcdef 127.0.0",
-        "80 0123456789abcdef 127.0.0.1,",
-        "80 0123456789abcdef localhost",
-        ("80 0123456789abcdef 127.0.0.1,1.1.1.1,1.1.1.2,1.1.1.3,1.1.1.4,1.1.1.5,1.1.1.6,"
-         "1.1.1.7,1.1.1.8"),
-        "80 0123456789abcdef 127.0.0.100000000000000000000000000000000000000000"};
+    static const cairn_tether_address addresses[] = {{.port = 0, .count = 1},
+                                                     {.port = 65536, .count = 1},
+                                                     {.port = 80, .count = 0},
+                                                     {.port = 80, .count = CAIRN_TETHER_ADDRESSES_MAX + 1}};
     cairn_tether *t = make(2);
 
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
-        CU_ASSERT_EQUAL(cairn_tether_meet(t, 0, names[i]), CAIRN_E_INVALID);
+    for (size_t i = 0; i < sizeof addresses / sizeof addresses[0]; i++) {
+        CU_ASSERT_EQUAL(cairn_tether_meet(t, 0, &addresses[i]), CAIRN_E_INVALID);
     }
-    CU_ASSERT_EQUAL(cairn_tether_meet(t, 2, "80 0123456789abcdef 127.0.0.1"), CAIRN_E_INVALID);
+    CU_ASSERT_EQUAL(cairn_tether_meet(t, 2, cairn_tether_own_address(t)), CAIRN_E_INVALID);
     CU_ASSERT_FALSE(cairn_tether_met(t, 0));
     cairn_tether_hold(t, 0);
     cairn_tether_hold(t, 2);
@@ -426,4 +414,4 @@ UNIT_MAIN("tether", {"says_who_was_killed", says_who_was_killed},
           {"no_more_than_there_is_room_for", no_more_than_there_is_room_for},
           {"probes_are_answered_unless_stopped", probes_are_answered_unless_stopped},
           {"survives_without_descriptors", survives_without_descriptors},
-          {"listens_where_it_is_told", listens_where_it_is_told}, {"bad_names", bad_names})
+          {"listens_where_it_is_told", listens_where_it_is_told}, {"bad_addresses", bad_addresses})

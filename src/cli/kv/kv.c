@@ -2,6 +2,7 @@
 #include "cli/kv/kv.h"
 
 #include "base/array.h"
+#include "base/duration.h"
 #include "base/parse.h"
 #include "cli/cli.h"
 #include "cli/options.h"
@@ -63,12 +64,13 @@ static const cairn_usage_row rows[] = {
     USAGE_COMMAND("check", "HISTORY", "check a history of --record against a consistency --model"),
 
     USAGE_HEADING("Options"),
-    TEXT("dir", target, "DIR", USAGE_DIRECTORY, "the job's directory, as given to cairn run (default: $CAIRN_DIR)"),
+    TEXT("dir", target, "DIR", USAGE_DIRECTORY,
+         "the job's directory, as given to cairn run (default: $CAIRN_DIR, or the only ./cairn-*)"),
     USAGE_OPTION("url", 0, 'u', "URL", USAGE_TEXT,
                  "reach the job through `cairn serve`, at http://HOST:PORT or https://HOST:PORT, with the bearer "
                  "token in CAIRN_TOKEN"),
-    USAGE_OPTION("timeout", 0, 't', "S", USAGE_TEXT,
-                 "give up after S seconds, or never with inf (default " USAGE_NUMBER(TIMEOUT_SECONDS) "; watch: inf)"),
+    USAGE_OPTION("timeout", 0, 't', "TIME", USAGE_TEXT,
+                 "give up after this long, or never with inf (default " USAGE_NUMBER(TIMEOUT_SECONDS) "; watch: inf)"),
     USAGE_BOOL("json", 'j', kv_options, json,
                "print one JSON object a line; a value that is not UTF-8 is in base64, with \"value_encoding\""),
     FLAG("prefix", prefix, "get, watch: all keys that begin with KEY"),
@@ -78,9 +80,9 @@ static const cairn_usage_row rows[] = {
     NUMBER("limit", limit, "N", 1, ANY_NUMBER, "get --prefix, list: at most N keys (default: all)"),
     NUMBER("from", from, "R", 0, ANY_NUMBER, "watch: begin at revision R (default: now)"),
     NUMBER("count", count, "N", 1, ANY_NUMBER, "watch: exit after N changes"),
-    USAGE_DOUBLE("ttl", 0, kv_options, ttl, "S", CAIRN_TTL_MIN, CAIRN_TTL_MAX,
-                 "lock, semaphore, elect, barrier: release it S seconds after this command is killed or loses "
-                 "contact (default " USAGE_NUMBER(TTL_SECONDS) ", at least 0.1)"),
+    USAGE_TIME("ttl", 0, kv_options, ttl, CAIRN_TTL_MIN, CAIRN_TTL_MAX,
+               "lock, semaphore, elect, barrier: release it this long after this command is killed or loses "
+               "contact (default " USAGE_NUMBER(TTL_SECONDS) ", at least 0.1)"),
     TEXT("record", record, "FILE", USAGE_FILE,
          "get, put, cas, del, txn: append the operation and its result to the history FILE, which several commands "
          "may share"),
@@ -247,7 +249,7 @@ static int take_option(kv_options *o, const cairn_usage_row *row, const char *va
         break;
     case 't':
         o->has_timeout = true;
-        expected = cairn_take_spaces(&at) && cairn_take_real(&at, &o->timeout) && *at == '\0' && o->timeout >= 0.0
+        expected = cairn_take_spaces(&at) && cairn_take_duration(&at, &o->timeout) && *at == '\0' && o->timeout >= 0.0
                        ? NULL
                        : "a number of seconds, or inf";
         break;
@@ -402,12 +404,9 @@ static const char *find_conflict(const kv_options *o, const struct command *c)
     if (c->run == kv_check && o->model == NULL) {
         return "--model is needed: linearizable, session, prefix, serializable or convergent";
     }
-    if (o->target == NULL || o->target[0] == '\0') {
-        return (c->traits & NO_DIR) != 0 && o->table == NULL ? NULL
-                                                             : "the job is unknown: give --dir DIR, or set CAIRN_DIR";
-    }
-    return (c->traits & LOCAL) != 0 && cairn_is_url(o->target) ? "--dir is needed, not --url: it uses files in DIR"
-                                                               : NULL;
+    return (c->traits & LOCAL) != 0 && o->target != NULL && cairn_is_url(o->target)
+               ? "--dir is needed, not --url: it uses files in DIR"
+               : NULL;
 }
 
 static int parse(command_line *line, int argc, char **argv)
@@ -449,7 +448,18 @@ int cairn_cli_kv(int argc, char **argv)
         return code;
     }
     const bool on_table = k.options.table != NULL;
+    char dir[CAIRN_PATH_BYTES];
 
+    if ((k.options.target == NULL || k.options.target[0] == '\0') &&
+        (on_table || (line.command->traits & NO_DIR) == 0)) {
+        if (k.options.target != NULL && k.options.target != cairn_config_text(CONFIG_DIR)) {
+            return cairn_cli_usage_error("kv", "%s: --dir or --url is empty", line.name);
+        }
+        if (!cairn_cli_default_dir("kv", dir)) {
+            return CAIRN_EXIT_USAGE;
+        }
+        k.options.target = dir;
+    }
     if ((on_table || (line.command->traits & OFFLINE) == 0) &&
         cairn_client_open(&k.client, k.options.target, k.options.timeout, &k.error) != CAIRN_OK) {
         return kv_fail(&k, "");

@@ -5,7 +5,8 @@
 #define CAIRN_CLI_KV_KV_H
 
 #include "cli/common.h"
-#include "client/table.h"
+#include "client/connection.h"
+#include "client/core/table.h"
 #include "history/record/record.h"
 
 #include <inttypes.h>

@@ -29,12 +29,12 @@ static void explain_costs(const cairn_transaction *t, json_t *object)
     kv_json_number(object, "syncs", costs->syncs);
 }
 
-static json_t *results_json(const kv_program *p)
+static json_t *results_json(const txn_program *p)
 {
     json_t *results = json_array();
 
-    for (const kv_step *s = p->steps; s < p->steps + p->count; s++) {
-        if (s->verb == KV_GET) {
+    for (const txn_step *s = p->steps; s < p->steps + p->count; s++) {
+        if (s->verb == TXN_GET) {
             json_t *entry = kv_txn_key_json(s->key);
 
             kv_json_bool(entry, "found", s->result != NULL);
@@ -47,9 +47,9 @@ static json_t *results_json(const kv_program *p)
     return results;
 }
 
-static int print_results(const kv *k, const kv_program *p)
+static int print_results(const kv *k, const txn_program *p)
 {
-    const kv_step *failed = p->failed;
+    const txn_step *failed = p->failed;
     json_t *object = NULL;
 
     if (k->options.json) {
@@ -64,8 +64,8 @@ static int print_results(const kv *k, const kv_program *p)
                          failed->key->exists ? "the value is " : "there is no such key",
                          failed->key->exists ? failed->key->value : "");
     }
-    for (const kv_step *s = p->steps; s < p->steps + p->count && !k->options.json; s++) {
-        if (s->verb == KV_GET) {
+    for (const txn_step *s = p->steps; s < p->steps + p->count && !k->options.json; s++) {
+        if (s->verb == TXN_GET) {
             printf("%s/%s%s", s->key->table, s->key->name, s->result == NULL ? "" : "\t");
             kv_print_bytes(s->result, s->result_bytes);
             (void)putchar('\n');
@@ -79,7 +79,7 @@ static int print_results(const kv *k, const kv_program *p)
 }
 
 /* It has committed if p->transaction->committed says so, even after a failure to record that. */
-static int attempt(kv *k, kv_program *p)
+static int attempt(kv *k, txn_program *p)
 {
     cairn_transaction *t = p->transaction;
 
@@ -88,9 +88,9 @@ static int attempt(kv *k, kv_program *p)
         return kv_fail(k, "txn");
     }
     json_t *reads = kv_record_txn_reads(k, p);
-    int code = kv_program_run(k, p);
+    int code = txn_program_run(p, &k->error) == CAIRN_OK ? kv_record_txn_begin(k, p)
+                                                         : kv_report(CAIRN_EXIT_FAILURE, "txn: %s", k->error.text);
 
-    code = code == CAIRN_EXIT_OK ? kv_record_txn_begin(k, p) : code;
     if (code == CAIRN_EXIT_OK && cairn_transaction_commit(t, &k->error) != CAIRN_OK) {
         code = t->log_failed ? kv_report(CAIRN_EXIT_CANNOT_WRITE, "%s", k->error.text) : kv_fail(k, "txn");
     }
@@ -103,12 +103,13 @@ int kv_txn(kv *k)
 {
     const txn_protocol protocol = strcmp(k->options.commit, "paxos") == 0 ? TXN_PAXOS : TXN_2PC;
     cairn_transaction *t = cairn_transaction_new(&k->client, protocol);
-    kv_program program = {.transaction = t};
+    txn_program program = {.transaction = t};
+    char *input = NULL;
 
     if (t == NULL) {
         return kv_report(CAIRN_EXIT_FAILURE, "txn: out of memory");
     }
-    int code = kv_program_parse(k, &program);
+    int code = kv_program_parse(k, &program, &input);
 
     if (code == CAIRN_EXIT_OK && k->options.explain && protocol == TXN_PAXOS &&
         cairn_transaction_count_acceptors(t, &k->error) != CAIRN_OK) {
@@ -122,7 +123,8 @@ int kv_txn(kv *k)
 
         code = code == CAIRN_EXIT_OK ? printed : code;
     }
-    kv_program_free(&program);
+    txn_program_free(&program);
+    free(input);
     return code;
 }
 

@@ -12,7 +12,7 @@ json_t *kv_txn_key_json(const cairn_transaction_key *key)
     return entry;
 }
 
-json_t *kv_record_txn_reads(const kv *k, const kv_program *p)
+json_t *kv_record_txn_reads(const kv *k, const txn_program *p)
 {
     const cairn_transaction *t = p->transaction;
     json_t *reads = k->history >= 0 ? json_array() : NULL;
@@ -24,7 +24,7 @@ json_t *kv_record_txn_reads(const kv *k, const kv_program *p)
             kv_json_bool(entry, "found", false);
         } else {
             kv_json_number(entry, "modified", key->version.number);
-            if (json_object_set_new(entry, "list", kv_list_of(key)) != 0) {
+            if (json_object_set_new(entry, "list", txn_list_of(key)) != 0) {
                 cairn_json_bytes(entry, "value", key->value, key->bytes);
             }
         }
@@ -35,16 +35,16 @@ json_t *kv_record_txn_reads(const kv *k, const kv_program *p)
 
 /* Returns the key with the elements that the steps append to it. NULL: there are none, or the steps
  * change it in other ways too. */
-static json_t *appends_to(const kv_program *p, const cairn_transaction_key *key)
+static json_t *appends_to(const txn_program *p, const cairn_transaction_key *key)
 {
     json_t *elements = json_array();
     json_t *entry = NULL;
     bool only_appends = true;
 
-    for (const kv_step *s = p->steps; s < p->steps + p->count; s++) {
-        if (s->key == key && s->verb == KV_APPEND) {
+    for (const txn_step *s = p->steps; s < p->steps + p->count; s++) {
+        if (s->key == key && s->verb == TXN_APPEND) {
             (void)json_array_append_new(elements, json_string(s->operand));
-        } else if (s->key == key && s->verb != KV_GET && s->verb != KV_IF) {
+        } else if (s->key == key && s->verb != TXN_GET && s->verb != TXN_IF) {
             only_appends = false;
         }
     }
@@ -56,7 +56,7 @@ static json_t *appends_to(const kv_program *p, const cairn_transaction_key *key)
     return entry;
 }
 
-static json_t *write_json(const kv_program *p, const cairn_transaction_key *key)
+static json_t *write_json(const txn_program *p, const cairn_transaction_key *key)
 {
     json_t *entry = appends_to(p, key);
 
@@ -76,7 +76,7 @@ static json_t *write_json(const kv_program *p, const cairn_transaction_key *key)
 
 /* Adds "write", or "aborted": elements that no reader may find unless a later attempt appends them.
  * Returns false, and adds nothing, if the list would be empty. */
-static bool add_writes(const kv_program *p, json_t *line, bool aborted)
+static bool add_writes(const txn_program *p, json_t *line, bool aborted)
 {
     const cairn_transaction *t = p->transaction;
     json_t *list = json_array();
@@ -93,7 +93,7 @@ static bool add_writes(const kv_program *p, json_t *line, bool aborted)
     return any;
 }
 
-int kv_record_txn_begin(const kv *k, const kv_program *p)
+int kv_record_txn_begin(const kv *k, const txn_program *p)
 {
     if (k->history < 0) {
         return CAIRN_EXIT_OK;
@@ -108,7 +108,7 @@ int kv_record_txn_begin(const kv *k, const kv_program *p)
 }
 
 /* This line replaces the one with which the attempt began. */
-int kv_record_txn_end(const kv *k, const kv_program *p, json_t *reads)
+int kv_record_txn_end(const kv *k, const txn_program *p, json_t *reads)
 {
     const cairn_transaction *t = p->transaction;
 

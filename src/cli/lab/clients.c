@@ -4,7 +4,8 @@
 
 #include "base/parse.h"
 #include "base/text.h"
-#include "client/table.h"
+#include "client/connection.h"
+#include "client/core/table.h"
 #include "os/durable.h"
 #include "os/file.h"
 #include "os/shell.h"

@@ -2,6 +2,7 @@
  * and reports what worked, what was lost, and whether the replicas have converged. */
 #include "cli/lab/lab.h"
 
+#include "base/duration.h"
 #include "base/parse.h"
 #include "cli/cli.h"
 #include "cli/common.h"
@@ -21,7 +22,7 @@ static const cairn_usage_row rows[] = {
                   "split the job into SIDES: 3|2 separates ranks 0 to 2 from ranks 3 and 4; 2|2|1 makes three sides; "
                   "with 3>2 packets pass only from the first side to the second"),
     USAGE_HEADING("Options"),
-    USAGE_OPTION("for", 0, 'f', "SECONDS", USAGE_TEXT, "duration of the partition (default " USAGE_NUMBER(SECONDS) ")"),
+    USAGE_OPTION("for", 0, 'f', "TIME", USAGE_TEXT, "duration of the partition (default " USAGE_NUMBER(SECONDS) ")"),
     USAGE_UNSIGNED("keys", 0, lab_plan, keys, "COUNT", 1, KEYS_MAX,
                    "on each side, also write COUNT keys to the table \"lazy, any\""),
     USAGE_BOOL("json", 'j', lab_plan, json, "print the results as JSON"),
@@ -188,7 +189,7 @@ int cairn_cli_lab(int argc, char **argv)
 
     o.settings = &plan;
     while (cairn_cli_next(&o)) {
-        if (o.id == 'f' && !(cairn_parse_real(o.value, 0.0, 600.0, &plan.seconds) && plan.seconds > 0.0)) {
+        if (o.id == 'f' && !(cairn_parse_duration(o.value, 0.0, 600.0, &plan.seconds) && plan.seconds > 0.0)) {
             o.code = cairn_cli_usage_error("lab", "--for %s: must be a positive number of seconds up to 600", o.value);
         } else if (o.id == 'v' && plan.via_count == LAB_SIDES) {
             o.code = cairn_cli_usage_error("lab", "--via: there are at most %d sides", LAB_SIDES);

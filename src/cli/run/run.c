@@ -1,31 +1,35 @@
-/* `cairn run`: parses and checks the command line, and calls the supervisor. */
+/* `cairn run`: checks and completes the settings, and calls the supervisor. */
 #include "base/array.h"
 #include "base/parse.h"
 #include "base/text.h"
 #include "cli/cli.h"
 #include "cli/common.h"
-#include "cli/run/settings.h"
-#include "cli/suggest.h"
+#include "cli/run/remember.h"
 #include "os/cpu/cores.h"
 #include "os/shell.h"
 #include "rundir/config.h"
 #include "snapshot/interval.h"
 #include "supervisor/launcher/launcher.h"
+#include "supervisor/restart/origin.h"
 #include "supervisor/supervisor.h"
 
-#include <math.h>
+#include <errno.h>
 
-#define CONTINUE       (-1) /* instead of an exit status */
-#define DIR_HEADROOM   128  /* for the names of the files in DIR */
+#define CONTINUE       RUN_CONTINUE
+#define DIR_HEADROOM   128 /* for the names of the files in DIR */
 #define LOCAL_PATH_MAX 3000
-#define REFUSE(...)    cairn_cli_usage_error("run", __VA_ARGS__)
+#define REFUSE(...)    cairn_cli_usage_error(line->settings.usage->name, __VA_ARGS__)
+#define FINAL_FROM_MAX UINT64_C(1000000000000000)
 
 /* The settings, and the storage to which they point. */
 typedef struct command_line {
     run_settings settings;
     char dir[CAIRN_PATH_BYTES];
-    char resume_command[6000];
+    char resume_command[3 * CAIRN_PATH_BYTES];
+    cairn_invocation invocation;
     char **resume_arguments;
+    cairn_origin origin;
+    bool implies_undo_files;
 } command_line;
 
 static bool is_one_of(const char *word, const char *const *words)
@@ -35,125 +39,6 @@ static bool is_one_of(const char *word, const char *const *words)
     }
     return *words != NULL;
 }
-
-/* ---------------------------------------------------------------- reading the options */
-
-static bool take_kill_order(const char **at, cairn_kill_order *order)
-{
-    double rank;
-
-    if (!cairn_take_real(at, &rank) || !(rank >= 0 && rank < UINT32_MAX) || rank != floor(rank) ||
-        !cairn_take_text(at, "@") || !cairn_take_real(at, &order->at)) {
-        return false;
-    }
-    order->rank = (uint32_t)rank;
-    order->is_percent = cairn_take_text(at, "%");
-    return order->at >= 0 && order->at <= (order->is_percent ? 100 : 1e9) && (**at == ',' || **at == '\0');
-}
-
-static int add_kill_orders(cairn_run_options *options, const char *text)
-{
-    const char *at = text + strspn(text, ",");
-
-    do {
-        if (options->kill_count == CAIRN_KILLS_MAX) {
-            return REFUSE("--kill: more than %d orders", CAIRN_KILLS_MAX);
-        }
-        if (!take_kill_order(&at, &options->kills[options->kill_count++])) {
-            return REFUSE("--kill %s: must be RANK@SECONDS or RANK@PERCENT%%", text);
-        }
-        at += strspn(at, ",");
-    } while (*at != '\0');
-    return CONTINUE;
-}
-
-/* getopt_long, except for words with one dash and several letters. It would read mpirun's "-np 4"
- * as "-n p", and "-host" as "-h". */
-static int next_option(int argc, char **argv, const cairn_getopt *known)
-{
-    char *const word = optind < argc ? argv[optind] : NULL;
-    const bool is_np = word != NULL && cairn_starts_with(word, "-np");
-
-    if (word == NULL || word[0] != '-' || strlen(word) <= 2 || word[1] == '-' || (word[1] == 'n' && !is_np)) {
-        return getopt_long(argc, argv, known->letters, known->options, NULL);
-    }
-    optind++;
-    if (!is_np) {
-        return '?';
-    }
-    optarg = word + strlen("-np") + (word[strlen("-np")] == '=');
-    if (*optarg == '\0') {
-        if (optind == argc) {
-            return ':';
-        }
-        optarg = argv[optind++];
-    }
-    return 'n';
-}
-
-static int refuse_option(const cairn_getopt *known, int id, char **argv)
-{
-    static const char of_mpirun[] = " H host machinefile mca omca prtemca x bind-to map-by rank-by npernode N "
-                                    "oversubscribe nooversubscribe wdir wd rankfile cpu-set cpu-list output tag-output "
-                                    "stdin prefix timeout report-bindings display-map allow-run-as-root "
-                                    "use-hwthread-cpus bynode byslot bycore ";
-    const char *const word = argv[optind - 1];
-    char name[40];
-
-    (void)snprintf(name, sizeof name, " %.30s ", word + strspn(word, "-"));
-    if (id == '?' && strstr(of_mpirun, name) != NULL) {
-        return REFUSE("%s is an option of mpirun: put it, with its value, into --mpirun-args '...'", word);
-    }
-    if (id == ':' && cairn_starts_with(word, "-n")) {
-        return REFUSE("%s: the number of ranks is missing", word);
-    }
-    return id == '?' && word[0] == '-' && word[1] != '-' ? cairn_cli_no_such_option("run", known->options, word)
-                                                         : cairn_cli_option_error("run", known->options, id, argv);
-}
-
-static void add_to_resume_command(command_line *line, char *const *words, int count)
-{
-    char quoted[sizeof line->resume_command];
-
-    for (int i = 0; i < count; i++) {
-        (void)cairn_shell_quote(quoted, sizeof quoted, words[i]);
-        (void)cairn_text_append(line->resume_command, sizeof line->resume_command, " %s", quoted);
-    }
-}
-
-static int read_options(command_line *line, int argc, char **argv)
-{
-    cairn_getopt known;
-    cairn_error error;
-    int status = CONTINUE;
-
-    cairn_usage_getopt(&known, &cairn_run_usage, "+:");
-    (void)snprintf(line->resume_command, sizeof line->resume_command, "%s run", cairn_program_name());
-    optind = 1;
-    opterr = 0;
-    for (int first = optind, id; status == CONTINUE && (id = next_option(argc, argv, &known)) != -1; first = optind) {
-        if (id == 'h' || id == '?' || id == ':') {
-            return id == 'h' ? cairn_usage_help(&cairn_run_usage, optarg) : refuse_option(&known, id, argv);
-        }
-        const cairn_usage_row *const row = cairn_usage_option(&cairn_run_usage, id);
-        if (id == OPTION_KILL) {
-            status = add_kill_orders(&line->settings.run, optarg);
-        } else if (cairn_usage_store(row, optarg, &line->settings, &error) != CAIRN_OK) {
-            status = REFUSE("%s", error.text);
-        }
-        /* These must not take effect a second time. */
-        if (!is_one_of(row->name, CAIRN_ARGV("start-over", "other-input", "from-finished", "kill"))) {
-            add_to_resume_command(line, argv + first, optind - first);
-        }
-    }
-    (void)cairn_text_append(line->resume_command, sizeof line->resume_command, " --");
-    add_to_resume_command(line, argv + optind, argc - optind);
-    line->settings.run.resume_command = line->resume_command;
-    line->settings.run.job = (const char *const *)argv + optind;
-    return status;
-}
-
-/* ---------------------------------------------------------------- checking and completing them */
 
 static int resolve_job(command_line *line)
 {
@@ -197,6 +82,60 @@ static int resolve_dir(command_line *line)
                                                                : CONTINUE;
 }
 
+static int resolve_from(command_line *line)
+{
+    cairn_run_options *const options = &line->settings.run;
+    const char *const from = options->from;
+
+    if (from == NULL) {
+        return CONTINUE;
+    }
+    if (options->from_finished) {
+        return REFUSE("--from and --from-finished name different snapshots: choose one");
+    }
+    if (from[strspn(from, "0123456789")] != '\0') {
+        return CONTINUE;
+    }
+    options->from = NULL;
+    if (!cairn_cli_number(from, INT64_MAX, &options->back_to)) {
+        return REFUSE("--from '%s': must be a snapshot's number or directory, or a run directory", from);
+    }
+    return options->start_over ? REFUSE("--from %s goes back in the run that --start-over discards: choose one", from)
+                               : CONTINUE;
+}
+
+/* A rehearsal restarts over its own files, and does not roll them back. */
+static int follow_origin(command_line *line)
+{
+    cairn_run_options *const options = &line->settings.run;
+
+    line->origin = cairn_origin_of(options);
+    line->implies_undo_files =
+        line->origin.undo_files && !options->undo_files && !options->transparent && !cairn_config_is_set(CONFIG_PLAN);
+    if (line->implies_undo_files) {
+        options->undo_files = true;
+        fprintf(stderr, "cairn: %s: the snapshot was taken with --undo-files, so this run has that option too\n",
+                line->settings.usage->name);
+    }
+    return CONTINUE;
+}
+
+/* In an allocation the user has chosen the number, as that of its tasks. */
+static int choose_ranks(command_line *line)
+{
+    cairn_run_options *const options = &line->settings.run;
+    const cairn_origin *const origin = &line->origin;
+
+    if (options->allocation.nodes.count > 0) {
+        options->ranks = options->allocation.ranks;
+        return CONTINUE;
+    }
+    options->ranks = origin->ranks > 0 ? origin->ranks : options->cores;
+    return origin->was_allocated && options->hostfile == NULL && options->ranks > options->cores
+               ? REFUSE("the snapshot has %u ranks from a Slurm allocation, and this is none: give -n", options->ranks)
+               : CONTINUE;
+}
+
 static int resolve_launcher(command_line *line)
 {
     const run_settings *const settings = &line->settings;
@@ -230,10 +169,7 @@ static int resolve_launcher(command_line *line)
         return REFUSE("%s", error.text);
     }
     options->cores = cairn_cpu_cores();
-    if (options->ranks == 0) {
-        options->ranks = options->allocation.nodes.count > 0 ? options->allocation.ranks : options->cores;
-    }
-    return CONTINUE;
+    return options->ranks == 0 ? choose_ranks(line) : CONTINUE;
 }
 
 static int check_snapshots(command_line *line)
@@ -244,8 +180,8 @@ static int check_snapshots(command_line *line)
     uint32_t group_size;
 
     if (options->interval != NULL && !cairn_intervals_parse(options->interval, &intervals)) {
-        return REFUSE("--interval %s: must be seconds, auto, off, or a list of shared=SECONDS, local=SECONDS, "
-                      "memory=SECONDS and (with local) flush=SECONDS",
+        return REFUSE("--interval %s: must be a time such as 90 or 10m, auto, off, or a list of shared=TIME, "
+                      "local=TIME, memory=TIME and (with local) flush=TIME",
                       options->interval);
     }
     if (options->local != NULL && (options->local[0] != '/' || strlen(options->local) >= LOCAL_PATH_MAX)) {
@@ -259,6 +195,12 @@ static int check_snapshots(command_line *line)
     }
     if (has_copies && (!options->in_place || options->ranks < 2)) {
         return REFUSE("--copies %s needs --spares and at least two ranks", options->copies);
+    }
+    if (options->final_snapshot && options->no_copy) {
+        return REFUSE("--no-copy does not work with --final-snapshot, which keeps a copy of the last safe point");
+    }
+    if (has_copies && options->no_copy) {
+        return REFUSE("--no-copy does not work with --copies %s, which keeps copies in memory", options->copies);
     }
     if (intervals.memory >= 0 && !has_copies) {
         return REFUSE("--interval %s: snapshots in memory need --copies partner or xor", options->interval);
@@ -284,6 +226,40 @@ static const char *find_stream_option(char *const *arguments)
     return NULL;
 }
 
+static int check_streams(const command_line *line, const char *mode)
+{
+    const cairn_run_options *const options = &line->settings.run;
+    char **const arguments =
+        cairn_shell_split_leniently(options->launcher_arguments != NULL ? options->launcher_arguments : "");
+    const char *const option = find_stream_option(arguments);
+    const int status = option == NULL
+                           ? CONTINUE
+                           : REFUSE("%s's %s does not work with %s: %s through DIR, which "
+                                    "has a file for each rank's output",
+                                    options->launcher->name, option, mode,
+                                    options->transparent ? "standard input and output go" : "standard output goes");
+    free(arguments);
+    return status;
+}
+
+static int check_undo_files(command_line *line)
+{
+    cairn_run_options *const options = &line->settings.run;
+
+    options->undo_files = options->undo_files && !options->transparent; /* that includes it */
+    if (!options->undo_files) {
+        return CONTINUE;
+    }
+    if (options->survive) {
+        return REFUSE("--survive does not work with --undo-files: nothing rolls back when a rank is lost");
+    }
+    if (options->in_place) {
+        return REFUSE("--spares does not work with --undo-files: the surviving ranks cannot take back the files that "
+                      "they have opened and closed since the snapshot. Without --spares the job is relaunched");
+    }
+    return check_streams(line, "--undo-files");
+}
+
 static int check_transparent(command_line *line)
 {
     const cairn_run_options *const options = &line->settings.run;
@@ -303,10 +279,13 @@ static int check_transparent(command_line *line)
         {options->watch != NULL, "--watch", "Cairn does not see what the program waits for"},
         {options->wait_timeout > 0, "--wait-timeout", "Cairn does not see what the program waits for"},
         {options->hang_timeout > 0, "--hang-timeout", "Cairn cannot tell a hang from a long computation"},
+        {options->no_copy, "--no-copy", "a process image is always copied first"},
+        {options->final_snapshot, "--final-snapshot", "a saved process cannot be given more steps"},
         {options->costs, "--costs", "messages within a host are not counted"},
         {kills_by_progress, "--kill RANK@PERCENT%", "the program reports no progress; use RANK@SECONDS"},
         {line->settings.mpi != NULL, "--mpi", "the program's MPI calls always go through Cairn"},
         {options->resume_arguments != NULL, "--resume-with", "a restored program keeps its arguments"},
+        {options->from != NULL, "--from PATH", "a new run cannot begin with the processes of another"},
         {options->from_finished, "--from-finished", "a new run cannot begin with the processes of another"},
     };
     for (size_t i = 0; i < CAIRN_COUNT_OF(conflicts); i++) {
@@ -314,21 +293,19 @@ static int check_transparent(command_line *line)
             return REFUSE("%s does not work with --transparent: %s", conflicts[i].option, conflicts[i].reason);
         }
     }
-    char **const arguments =
-        cairn_shell_split_leniently(options->launcher_arguments != NULL ? options->launcher_arguments : "");
-    const char *const option = find_stream_option(arguments);
-    const int status = option == NULL ? CONTINUE
-                                      : REFUSE("%s's %s does not work with --transparent: standard input and output go "
-                                               "through DIR, which has a file for each rank's output",
-                                               options->launcher->name, option);
-    free(arguments);
-    return status;
+    return check_streams(line, "--transparent");
 }
 
 static int check_others(command_line *line)
 {
     const cairn_run_options *const options = &line->settings.run;
 
+    if (options->final_from != NULL && !cairn_parse_u64(options->final_from, 0, FINAL_FROM_MAX, &(uint64_t){0})) {
+        return REFUSE("--final-from %s: must be a step, from 0 to 10^15", options->final_from);
+    }
+    if (options->final_from != NULL && !options->final_snapshot && !cairn_config_flag(CONFIG_FINAL_SNAPSHOT)) {
+        return REFUSE("--final-from is for --final-snapshot");
+    }
     if (options->json && !options->costs) {
         return REFUSE("--json is for --costs");
     }
@@ -344,14 +321,33 @@ static int check_others(command_line *line)
     return CONTINUE;
 }
 
-int cairn_cli_run(int argc, char **argv)
+static int describe(command_line *line)
 {
-    static int (*const steps[])(command_line *) = {resolve_job,     resolve_dir,       resolve_launcher,
-                                                   check_snapshots, check_transparent, check_others};
-    command_line line = {
-        .settings = {.run = {.spares = NO_SPARES, .restarts = 10, .hang_timeout = -1, .grace = 30, .unless_done = -1},
-                     .launcher = cairn_mpirun.name}};
-    int status = read_options(&line, argc, argv);
+    cairn_run_options *const options = &line->settings.run;
+    char dir[CAIRN_PATH_BYTES];
+    cairn_error error;
+
+    (void)cairn_shell_quote(dir, sizeof dir, options->dir);
+    (void)snprintf(line->resume_command, sizeof line->resume_command, "%s resume %s", cairn_program_name(), dir);
+    options->resume_command = line->resume_command;
+    options->invocation = &line->invocation;
+    if (!run_describe(&line->settings, &line->invocation)) {
+        (void)cairn_fail_errno(&error, errno, "the working directory", "get its path");
+        return cairn_cli_fail(line->settings.usage->name, &error);
+    }
+    if (line->implies_undo_files) {
+        cairn_strings_add(&line->invocation.options, "undo-files");
+    }
+    return CONTINUE;
+}
+
+int run_start(const run_settings *settings)
+{
+    static int (*const steps[])(command_line *) = {
+        resolve_job,     resolve_dir,       resolve_from,     follow_origin, resolve_launcher,
+        check_snapshots, check_transparent, check_undo_files, check_others,  describe};
+    command_line line = {.settings = *settings};
+    int status = CONTINUE;
 
     for (size_t i = 0; status == CONTINUE && i < CAIRN_COUNT_OF(steps); i++) {
         status = steps[i](&line);
@@ -360,6 +356,20 @@ int cairn_cli_run(int argc, char **argv)
         status = cairn_supervise(&line.settings.run);
     }
     cairn_allocation_free(&line.settings.run.allocation);
+    cairn_invocation_free(&line.invocation);
     free(line.resume_arguments);
+    return status;
+}
+
+int cairn_cli_run(int argc, char **argv)
+{
+    run_settings settings = run_default_settings(&cairn_run_usage);
+    int status = run_read_options(&settings, argc, argv, NULL);
+
+    if (status == CONTINUE) {
+        settings.run.job = (const char *const *)argv + optind;
+        status = run_start(&settings);
+    }
+    cairn_strings_free(&settings.given);
     return status;
 }

@@ -3,6 +3,7 @@
 #include "cli/common.h"
 #include "cli/options.h"
 #include "cli/remote.h"
+#include "snapshot/store/aside.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -27,9 +28,9 @@ static const cairn_usage_row option_rows[] = {
     USAGE_TERM("COMMITTED", "time of the commit, in UTC"),
     USAGE_TERM("STEP", "step of the main loop; - if the program counts none"),
     USAGE_TERM("PROCESSES", "number of ranks"),
-    USAGE_TERM("BYTES", "total size of the files"),
+    USAGE_TERM("BYTES", "total size of the files, with those that it shares with earlier snapshots (--incremental)"),
     USAGE_TERM("MESSAGES", "messages in flight (- with --quick)"),
-    USAGE_TERM("USE", "yes if the snapshot is usable, or no and the reason"),
+    USAGE_TERM("USE", "yes if the snapshot is usable, or no and the reason; (kept): see `cairn keep`"),
     USAGE_END,
 };
 
@@ -50,8 +51,9 @@ static const cairn_usage_status statuses[] = {
 const cairn_usage cairn_list_usage = {
     .name = "list",
     .summary = "list snapshots, and show which a restart would use",
-    .synopsis = "cairn list [OPTIONS] DIR",
-    .about = "List the snapshots in DIR/snapshots, newest first, and check whether each is usable.",
+    .synopsis = "cairn list [OPTIONS] [DIR]",
+    .about = "List the snapshots in DIR, newest first, and check whether each is usable. Those that `--from` has set "
+             "aside are included. " CLI_DEFAULT_DIR_HELP,
     .rows = option_rows,
     .notes = "Only snapshots of the run in DIR/run.json are usable; without that file, those of any run are. With "
              "node-local snapshots (cairn run --local), the files on this host are listed too. In JSON their \"level\" "
@@ -68,14 +70,17 @@ static const char local_rule[] = "a restart on the same hosts uses the newest on
 /* Messages in flight in the cut; the parts were checked just before. -1: cannot be told. */
 static int64_t count_messages(const char *dir, const cairn_entry *entry)
 {
+    char home[CAIRN_PATH_BYTES];
     int64_t messages = 0;
 
+    (void)cairn_store_home(home, dir, entry->number);
+    if (entry->commit->hosts != NULL) {
+        return (int64_t)entry->commit->messages;
+    }
     for (uint32_t i = 0; i < entry->commit->count; i++) {
-        char path[CAIRN_PATH_BYTES];
         cairn_part *part = NULL;
 
-        cairn_store_part_path(path, dir, entry->number, i);
-        if (cairn_part_open_depth(&part, path, &entry->commit->parts[i], CAIRN_PART_SEAL, NULL) != CAIRN_OK) {
+        if (cairn_store_open_part(home, entry->commit, i, CAIRN_PART_SEAL, &part, NULL) != CAIRN_OK) {
             return -1;
         }
         messages += (int64_t)cairn_part_message_count(part);
@@ -116,9 +121,21 @@ static void print_table(const row *rows, size_t count)
             (void)snprintf(messages, sizeof messages, "%" PRId64, rows[i].messages);
         }
         cairn_format_bytes(bytes, entry->bytes);
-        printf("%c %06" PRIu64 "   %-21s %12s %9s %11s %9s  %s%s\n", rows[i].restart ? '*' : ' ', entry->number,
+        printf("%c %06" PRIu64 "   %-21s %12s %9s %11s %9s  %s%s%s%s\n", rows[i].restart ? '*' : ' ', entry->number,
                entry->commit != NULL ? entry->commit->committed : "-", step, processes, bytes, messages,
-               entry->use == CAIRN_USE_YES ? "yes" : "no: ", entry->why);
+               entry->use == CAIRN_USE_YES ? "yes" : "no: ", entry->why,
+               entry->is_aside && entry->use != CAIRN_USE_ASIDE ? " (set aside)" : "", entry->is_kept ? " (kept)" : "");
+    }
+    for (size_t i = 0; i < count; i++) {
+        const cairn_entry *entry = rows[i].entry;
+        char own[CAIRN_SIZE_TEXT_BYTES];
+        char linked[CAIRN_SIZE_TEXT_BYTES];
+
+        if (entry->linked_bytes > 0) {
+            printf("snapshot %06" PRIu64 " wrote %s, and links %s that earlier ones wrote\n", entry->number,
+                   cairn_format_bytes(own, entry->bytes - entry->linked_bytes),
+                   cairn_format_bytes(linked, entry->linked_bytes));
+        }
     }
 }
 
@@ -134,6 +151,9 @@ static json_t *json_row(const row *one)
         return NULL;
     }
     (void)json_object_set_new(value, "why", cairn_json_text(entry->why));
+    (void)json_object_set_new(value, "kept", json_boolean(entry->is_kept));
+    (void)json_object_set_new(value, "set_aside", json_boolean(entry->is_aside));
+    (void)json_object_set_new(value, "linked_bytes", json_integer((json_int_t)entry->linked_bytes));
     (void)json_object_set_new(value, "messages", one->messages >= 0 ? json_integer(one->messages) : json_null());
     (void)json_object_set_new(value, "committed", commit != NULL ? cairn_json_text(commit->committed) : json_null());
     (void)json_object_set_new(value, "step", commit != NULL ? cairn_cli_json_step(commit->step) : json_null());
@@ -284,7 +304,7 @@ static int list(const char *dir, cairn_depth depth, bool json)
     } else if (status != CAIRN_OK) {
         return cairn_cli_fail("list", &error);
     }
-    if (cairn_store_list(dir, record != NULL ? record->run : NULL, depth, &entries, &count, &error) != CAIRN_OK) {
+    if (cairn_store_list_all(dir, record, depth, &entries, &count, &error) != CAIRN_OK) {
         code = cairn_cli_fail("list", &error);
         goto out;
     }
@@ -295,9 +315,9 @@ static int list(const char *dir, cairn_depth depth, bool json)
         goto out;
     }
     for (size_t i = 0; i < count; i++) {
-        bool counts = entries[i].use == CAIRN_USE_YES && depth == CAIRN_DEPTH_FULL;
+        const bool is_intact = entries[i].use == CAIRN_USE_YES || entries[i].use == CAIRN_USE_ASIDE;
 
-        rows[i].messages = counts ? count_messages(dir, &entries[i]) : -1;
+        rows[i].messages = is_intact && depth == CAIRN_DEPTH_FULL ? count_messages(dir, &entries[i]) : -1;
     }
     found = fill_rows(rows, entries, count, record != NULL && record->finished);
     if (status == CAIRN_OK && record == NULL && found) {
@@ -326,13 +346,12 @@ int cairn_cli_list(int argc, char **argv)
     if (code >= 0) {
         return code;
     }
-    if (argc - optind != (options.url == NULL ? 1 : 0)) {
+    if (argc - optind > (options.url == NULL ? 1 : 0)) {
         return cairn_cli_usage_error("list", "expected one DIR, or --url URL");
     }
     if (options.url != NULL) {
         return list_remote(options.url, options.json);
     }
-    return cairn_cli_locate("list", argv[optind], dir, NULL)
-               ? list(dir, options.quick ? CAIRN_DEPTH_SEALS : CAIRN_DEPTH_FULL, options.json)
-               : CAIRN_EXIT_FAILURE;
+    code = cairn_cli_dir_operand("list", argv[optind], dir);
+    return code >= 0 ? code : list(dir, options.quick ? CAIRN_DEPTH_SEALS : CAIRN_DEPTH_FULL, options.json);
 }

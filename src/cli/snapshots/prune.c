@@ -6,6 +6,7 @@
 
 #include "base/text.h"
 #include "rundir/config.h"
+#include "snapshot/store/aside.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -14,12 +15,14 @@
 typedef struct prune_options {
     uint32_t keep; /* 0: not given */
     const char *local;
-    bool quick, json;
+    bool aside, quick, json;
 } prune_options;
 
 static const cairn_usage_row option_rows[] = {
     USAGE_UNSIGNED("keep", 'k', prune_options, keep, "K", 1, UINT32_MAX,
                    "number of usable snapshots to keep (default " USAGE_NUMBER(CAIRN_KEEP_DEFAULT) ")"),
+    USAGE_BOOL("aside", 'a', prune_options, aside,
+               "remove the snapshots that are set aside, and no others. The job may be running"),
     USAGE_STRING("local", 'l', prune_options, local, "DIRECTORY", USAGE_DIRECTORY,
                  "clean up a directory of this host, such as /dev/shm, after your jobs that have no process here: "
                  "remove their local snapshots, and the shared memory of killed Open MPI ranks. An unfinished run "
@@ -50,11 +53,11 @@ static const cairn_usage_status statuses[] = {
 const cairn_usage cairn_prune_usage = {
     .name = "prune",
     .summary = "remove old snapshots",
-    .synopsis = "cairn prune [OPTIONS] DIR\ncairn prune --local DIRECTORY",
+    .synopsis = "cairn prune [OPTIONS] [DIR]\ncairn prune --local DIRECTORY",
     .about = "Keep the newest usable snapshots of the run in DIR, and remove the older ones. Damaged and uncommitted "
              "snapshots are removed if a newer one is usable; if none is usable, nothing is removed. Local snapshots "
              "on this host are removed if they are older than those in DIR, or if the run has finished. Only files "
-             "that Cairn wrote are removed.\n"
+             "that Cairn wrote are removed, and never a kept snapshot. " CLI_DEFAULT_DIR_HELP "\n"
              "A running job prunes its own snapshots; do not use this command on its DIR.",
     .examples = examples,
     .rows = option_rows,
@@ -87,15 +90,21 @@ static cairn_status prune_local(const char *dir, const cairn_run_record *record,
                                                         record->finished ? UINT64_MAX : newest, freed, error);
 }
 
-static void name_newer(const char *dir)
+static void name_spared(const char *dir)
 {
     cairn_entry *entries = NULL;
     size_t count = 0;
 
-    (void)cairn_store_list(dir, NULL, CAIRN_DEPTH_SEALS, &entries, &count, NULL);
+    (void)cairn_store_list_all(dir, NULL, CAIRN_DEPTH_SEALS, &entries, &count, NULL);
     for (size_t i = 0; i < count; i++) {
-        if (entries[i].use == CAIRN_USE_NEWER) {
-            fprintf(stderr, "cairn: prune: snapshot %06" PRIu64 " stays: %s\n", entries[i].number, entries[i].why);
+        const cairn_entry *const entry = &entries[i];
+        const char *const why = entry->use == CAIRN_USE_NEWER ? entry->why
+                                : entry->is_kept              ? "it is kept"
+                                : entry->is_aside             ? "it is set aside; --aside removes it"
+                                                              : NULL;
+
+        if (why != NULL) {
+            fprintf(stderr, "cairn: prune: snapshot %06" PRIu64 " stays: %s\n", entry->number, why);
         }
     }
     cairn_store_list_free(entries, count);
@@ -139,13 +148,36 @@ static int prune(const char *dir, uint32_t keep, cairn_depth depth, bool json)
         status = cairn_store_prune(dir, record != NULL ? record->run : NULL, keep, depth, &removed, &count, &error);
     }
     if (status == CAIRN_OK) {
-        name_newer(dir);
+        name_spared(dir);
         status = prune_local(dir, record, &freed, &error);
     }
     int code = status == CAIRN_OK || !json ? print_freed(removed, count, &freed, json) : CAIRN_EXIT_OK;
     if (status != CAIRN_OK) {
         code = cairn_cli_fail("prune", &error);
     } else if (count == 0 && freed.files == 0 && !json) {
+        fprintf(stderr, "cairn: prune: %s: nothing to remove\n", dir);
+    }
+    free(removed);
+    cairn_run_record_free(record);
+    return code;
+}
+
+static int prune_aside(const char *dir, bool json)
+{
+    cairn_run_record *record = NULL;
+    uint64_t *removed = NULL;
+    size_t count = 0;
+    cairn_error error;
+    cairn_status status = cairn_cli_run_record(dir, &record, &error);
+
+    if (status == CAIRN_OK) {
+        status = cairn_store_prune_aside(dir, record != NULL ? record->back.to : 0, &removed, &count, &error);
+        name_spared(dir);
+    }
+    int code = status == CAIRN_OK || !json ? print_freed(removed, count, &(cairn_local_freed){0}, json) : CAIRN_EXIT_OK;
+    if (status != CAIRN_OK) {
+        code = cairn_cli_fail("prune", &error);
+    } else if (count == 0 && !json) {
         fprintf(stderr, "cairn: prune: %s: nothing to remove\n", dir);
     }
     free(removed);
@@ -177,17 +209,24 @@ int cairn_cli_prune(int argc, char **argv)
     if (code >= 0) {
         return code;
     }
+    if (options.aside && (options.local != NULL || options.keep > 0 || options.quick)) {
+        return cairn_cli_usage_error("prune", "--aside does not work with --keep, --local or --quick");
+    }
     if (options.local != NULL && (options.keep > 0 || options.quick)) {
         return cairn_cli_usage_error("prune", "%s is for a DIR, not for --local", options.quick ? "--quick" : "--keep");
     }
-    if (argc - optind != (options.local == NULL ? 1 : 0)) {
+    if (argc - optind > (options.local == NULL ? 1 : 0)) {
         return cairn_cli_usage_error("prune", "expected one DIR, or --local DIRECTORY");
     }
     if (options.local != NULL) {
         return prune_host(options.local, options.json);
     }
-    if (!cairn_cli_locate("prune", argv[optind], dir, NULL)) {
-        return CAIRN_EXIT_FAILURE;
+    code = cairn_cli_dir_operand("prune", argv[optind], dir);
+    if (code >= 0) {
+        return code;
+    }
+    if (options.aside) {
+        return prune_aside(dir, options.json);
     }
     return prune(dir, options.keep > 0 ? options.keep : CAIRN_KEEP_DEFAULT,
                  options.quick ? CAIRN_DEPTH_SEALS : CAIRN_DEPTH_FULL, options.json);

@@ -2,6 +2,8 @@
 #include "cli/snapshots/show.h"
 #include "cli/cli.h"
 #include "cli/common.h"
+#include "os/path.h"
+#include "snapshot/store/aside.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -33,9 +35,10 @@ static const cairn_usage_entry examples[] = {
 const cairn_usage cairn_show_usage = {
     .name = "show",
     .summary = "show the contents of a snapshot",
-    .synopsis = "cairn show [OPTIONS] DIR [NUMBER] | DIR/snapshots/NUMBER | DIR/deadlock",
+    .synopsis = "cairn show [OPTIONS] [DIR] [NUMBER] | DIR/snapshots/NUMBER | DIR/deadlock",
     .about = "Show a snapshot, by default the newest committed one: its commit record and, for each rank, the clock, "
-             "the protected state with types and shapes, and the messages in flight. All checksums are verified.\n"
+             "the protected state with types and shapes, and the messages in flight. All checksums are "
+             "verified. " CLI_DEFAULT_DIR_HELP "\n"
              "DIR/deadlock holds the state of the ranks in a deadlock. It can be shown, but is not a snapshot.",
     .rows = option_rows,
     .statuses = statuses,
@@ -72,6 +75,19 @@ static json_t *json_record(const cairn_commit *commit, json_t *parts)
                      (json_int_t)commit->count, "arguments", arguments, "parts", parts);
 }
 
+static void print_storage(bool is_host_file, const char *file, uint64_t bytes, uint64_t linked)
+{
+    char size[CAIRN_SIZE_TEXT_BYTES];
+
+    if (is_host_file || linked > 0) {
+        printf("  stored: %s in %s", cairn_format_bytes(size, bytes), file);
+        if (linked > 0) {
+            printf(", %s in files of earlier snapshots", cairn_format_bytes(size, linked));
+        }
+        printf("\n");
+    }
+}
+
 /* Returns the exit code for this part. */
 static int show_part(const char *dir, const cairn_commit *commit, uint32_t process, json_t *parts, bool json)
 {
@@ -79,8 +95,7 @@ static int show_part(const char *dir, const cairn_commit *commit, uint32_t proce
     cairn_part *part = NULL;
     cairn_error error;
 
-    cairn_store_part_path(path, dir, commit->number, process);
-    if (cairn_part_open(&part, path, &commit->parts[process], &error) != CAIRN_OK) {
+    if (cairn_store_open_part(dir, commit, process, CAIRN_PART_ALL, &part, &error) != CAIRN_OK) {
         if (json) {
             (void)json_array_append_new(parts, json_pack("{s:I, s:b, s:o}", "process", (json_int_t)process, "whole", 0,
                                                          "fault", cairn_json_text(error.text)));
@@ -91,10 +106,19 @@ static int show_part(const char *dir, const cairn_commit *commit, uint32_t proce
         return error.status == CAIRN_E_CORRUPT || error.status == CAIRN_E_NOT_FOUND ? CAIRN_EXIT_DAMAGED
                                                                                     : cairn_exit_code(error.status);
     }
+    const char *file = cairn_path_base(cairn_store_path_of(path, dir, commit, process));
+    uint64_t linked = 0;
+    const uint64_t bytes = cairn_part_bytes(part, &linked);
+
     if (json) {
-        (void)json_array_append_new(parts, cairn_show_json_part(part, commit->parts[process].bytes));
+        json_t *value = cairn_show_json_part(part, bytes + linked);
+
+        (void)json_object_set_new(value, "file", json_string(file));
+        (void)json_object_set_new(value, "linked_bytes", json_integer((json_int_t)linked));
+        (void)json_array_append_new(parts, value);
     } else {
-        cairn_show_print_part(part, commit->parts[process].bytes);
+        cairn_show_print_part(part, bytes + linked);
+        print_storage(cairn_store_location(commit, process).host != CAIRN_NO_HOST, file, bytes, linked);
     }
     cairn_part_close(part);
     return CAIRN_EXIT_OK;
@@ -168,5 +192,6 @@ int cairn_cli_show(int argc, char **argv)
     if (which.number == 0 && newest(which.dir, &which.number, &error) != CAIRN_OK) {
         return cairn_cli_fail("show", &error);
     }
+    (void)cairn_store_home(which.dir, which.dir, which.number);
     return show(which.dir, which.number, which.json);
 }

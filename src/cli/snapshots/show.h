@@ -6,6 +6,8 @@
 #include "snapshot/part/image.h"
 
 /* --- show_part.c --- */
+/* Writes one element, with enough digits to tell it from any other. */
+void cairn_show_value(char *text, size_t capacity, cairn_type type, const void *data);
 void cairn_show_print_part(cairn_part *part, uint64_t file_bytes);
 json_t *cairn_show_json_part(const cairn_part *part, uint64_t file_bytes);
 

@@ -20,29 +20,29 @@ static void shape_text(char *text, size_t bytes, uint32_t rank, const uint64_t *
     }
 }
 
-static void print_value(cairn_type type, const void *data)
+void cairn_show_value(char *text, size_t capacity, cairn_type type, const void *data)
 {
     switch (type) {
     case CAIRN_U8:
-        printf(" %u", *(const uint8_t *)data);
+        (void)snprintf(text, capacity, "%u", *(const uint8_t *)data);
         break;
     case CAIRN_I32:
-        printf(" %" PRId32, *(const int32_t *)data);
+        (void)snprintf(text, capacity, "%" PRId32, *(const int32_t *)data);
         break;
     case CAIRN_U32:
-        printf(" %" PRIu32, *(const uint32_t *)data);
+        (void)snprintf(text, capacity, "%" PRIu32, *(const uint32_t *)data);
         break;
     case CAIRN_I64:
-        printf(" %" PRId64, *(const int64_t *)data);
+        (void)snprintf(text, capacity, "%" PRId64, *(const int64_t *)data);
         break;
     case CAIRN_U64:
-        printf(" %" PRIu64, *(const uint64_t *)data);
+        (void)snprintf(text, capacity, "%" PRIu64, *(const uint64_t *)data);
         break;
     case CAIRN_F32:
-        printf(" %.9g", (double)*(const float *)data);
+        (void)snprintf(text, capacity, "%.9g", (double)*(const float *)data);
         break;
     case CAIRN_F64:
-        printf(" %.17g", *(const double *)data);
+        (void)snprintf(text, capacity, "%.17g", *(const double *)data);
         break;
     }
 }
@@ -59,7 +59,10 @@ static void print_values(cairn_part *part, const cairn_state *state)
     }
     printf(":");
     for (size_t at = 0; at < state->bytes; at += each) {
-        print_value(state->type, (const char *)data + at);
+        char text[32];
+
+        cairn_show_value(text, sizeof text, state->type, (const char *)data + at);
+        printf(" %s", text);
     }
 }
 

@@ -1,11 +1,14 @@
 /* cairn verify: read every byte of snapshots and name every file that is not as it was written. */
 #include "cli/cli.h"
 #include "cli/common.h"
+#include "snapshot/part/part_file.h"
+#include "snapshot/store/aside.h"
 #include "snapshot/store/files.h"
 
 #if CAIRN_HAVE_TRANSPARENT
 #include "image/host/copies.h"
 #include "journal/journal.h"
+#include "supervisor/restart/files.h"
 #endif
 
 #include <inttypes.h>
@@ -15,7 +18,8 @@
 #include <unistd.h>
 
 static const cairn_usage_row option_rows[] = {
-    USAGE_BOOL("json", 'j', cli_snapshot, json, "print a JSON array: number, committed, whole, files, bytes, faults"),
+    USAGE_BOOL("json", 'j', cli_snapshot, json,
+               "print a JSON array: number, committed, whole, files, bytes, linked_bytes, faults"),
     USAGE_HELP('h'),
     USAGE_END,
 };
@@ -39,10 +43,11 @@ static const cairn_usage_entry examples[] = {
 const cairn_usage cairn_verify_usage = {
     .name = "verify",
     .summary = "check the checksums of snapshots",
-    .synopsis = "cairn verify [OPTIONS] DIR | DIR/snapshots/NUMBER | DIR NUMBER",
+    .synopsis = "cairn verify [OPTIONS] [DIR] [NUMBER] | DIR/snapshots/NUMBER",
     .about = "Read every byte of the snapshots in DIR, or of one of them, and name each damaged or missing file. An "
              "uncommitted snapshot is reported, but does not count as damage. For an unfinished run with "
-             "--transparent, the file journal and the copies of the program and its libraries are checked too.",
+             "--transparent, the file journal and the copies of the program and its libraries are checked "
+             "too. " CLI_DEFAULT_DIR_HELP,
     .rows = option_rows,
     .statuses = statuses,
     .operands = USAGE_DIRECTORY,
@@ -56,7 +61,7 @@ typedef struct verdict {
     bool damaged;
     cairn_status unreadable; /* the first fault that is no damage */
     uint32_t files;
-    uint64_t bytes;
+    uint64_t bytes, linked_bytes;
     json_t *faults;
 } verdict;
 
@@ -67,7 +72,13 @@ static void add_fault(verdict *found, const cairn_error *error)
     } else if (found->unreadable == CAIRN_OK) {
         found->unreadable = error->status;
     }
-    (void)json_array_append_new(found->faults, cairn_json_text(error->text));
+    json_t *text = cairn_json_text(error->text);
+
+    /* The parts of a host file may all meet the same fault. */
+    if (!json_equal(text, json_array_get(found->faults, json_array_size(found->faults) - 1))) {
+        (void)json_array_append(found->faults, text);
+    }
+    json_decref(text);
 }
 
 #if CAIRN_HAVE_TRANSPARENT
@@ -81,56 +92,73 @@ static bool is_unfinished(const char *dir, const char *run)
     return unfinished;
 }
 
-/* What a snapshot of --transparent needs beside its parts. A run keeps it only until it finishes. */
+/* What a snapshot of --transparent or --undo-files needs beside its parts, while its run is unfinished. */
 static void verify_transparent(const char *dir, cairn_part *part, verdict *found)
 {
-    const cairn_state *state = cairn_part_find(part, "journal");
     const char *run = cairn_part_get_head(part)->run;
     char path[CAIRN_PATH_BYTES];
     cairn_journal_position position;
     cairn_error error;
+    const cairn_status status = cairn_files_position(part, &position, &error);
 
-    if (cairn_part_captured(part, NULL) == NULL || state == NULL || state->bytes != sizeof position ||
-        !is_unfinished(dir, run)) {
+    if (status == CAIRN_E_NOT_FOUND || !is_unfinished(dir, run)) {
         return;
     }
-    if (cairn_part_read(part, state, &position, &error) != CAIRN_OK ||
-        cairn_rundir_of_run(path, dir, run, RUNDIR_JOURNAL, &error) != CAIRN_OK ||
+    if (status != CAIRN_OK || cairn_rundir_of_run(path, dir, run, RUNDIR_JOURNAL, &error) != CAIRN_OK ||
         cairn_journal_verify(path, position, &error) != CAIRN_OK) {
         error.status = error.status == CAIRN_E_MISMATCH ? CAIRN_E_CORRUPT : error.status;
         add_fault(found, &error);
     }
-    if (cairn_rundir_of_run(path, dir, run, RUNDIR_MAPPED, &error) != CAIRN_OK ||
-        cairn_copies_verify(path, &error) != CAIRN_OK) {
+    if (cairn_part_captured(part, NULL) != NULL &&
+        (cairn_rundir_of_run(path, dir, run, RUNDIR_MAPPED, &error) != CAIRN_OK ||
+         cairn_copies_verify(path, &error) != CAIRN_OK)) {
         add_fault(found, &error);
     }
 }
 #endif
 
-static void verify_part(const char *dir, const cairn_commit *commit, uint32_t process, verdict *found)
+static bool verify_part(const char *dir, const cairn_commit *commit, uint32_t process, verdict *found)
 {
-    char path[CAIRN_PATH_BYTES];
     cairn_part *part = NULL;
     cairn_error error;
-    cairn_status status;
 
-    cairn_store_part_path(path, dir, commit->number, process);
-    status = cairn_part_open(&part, path, &commit->parts[process], &error);
-    if (status == CAIRN_OK) {
-        status = cairn_store_match(commit, process, cairn_part_get_head(part), path, &error);
+    if (cairn_store_open_part(dir, commit, process, CAIRN_PART_ALL, &part, &error) != CAIRN_OK) {
+        add_fault(found, &error);
+        return false;
     }
 #if CAIRN_HAVE_TRANSPARENT
-    if (status == CAIRN_OK && process == 0) {
+    if (process == 0) {
         verify_transparent(dir, part, found);
     }
 #endif
     cairn_part_close(part);
-    if (status != CAIRN_OK) {
+    return true;
+}
+
+/* A file is counted, with the older ones that it links, if all its parts are intact. */
+static void verify_file(const char *dir, const cairn_commit *commit, uint32_t first, verdict *found)
+{
+    const uint32_t host = cairn_store_location(commit, first).host;
+    char path[CAIRN_PATH_BYTES];
+    cairn_part_file_info info = {0};
+    cairn_error error;
+
+    if (cairn_part_file_check(cairn_store_path_of(path, dir, commit, first), &commit->parts[first], &info, &error) !=
+        CAIRN_OK) {
         add_fault(found, &error);
         return;
     }
-    found->files++;
-    found->bytes += commit->parts[process].bytes;
+    free(info.processes);
+    bool is_whole = verify_part(dir, commit, first, found);
+
+    for (uint32_t i = first + 1; host != CAIRN_NO_HOST && i < commit->count; i++) {
+        is_whole = (commit->hosts[i] != host || verify_part(dir, commit, i, found)) && is_whole;
+    }
+    if (is_whole) {
+        found->files += 1 + info.older_count;
+        found->bytes += info.written_bytes + info.older_bytes;
+        found->linked_bytes += info.older_bytes;
+    }
 }
 
 static void verify_snapshot(const char *dir, uint64_t number, verdict *found)
@@ -160,7 +188,9 @@ static void verify_snapshot(const char *dir, uint64_t number, verdict *found)
     }
     found->files = 1;
     for (uint32_t i = 0; i < commit->count; i++) {
-        verify_part(dir, commit, i, found);
+        if (cairn_is_first_of_file(i, cairn_store_location(commit, i).host)) {
+            verify_file(dir, commit, i, found);
+        }
     }
     if (json_array_size(found->faults) > 0 && !cairn_store_stands(dir, number)) { /* pruned while we read it */
         json_decref(found->faults);
@@ -179,7 +209,11 @@ static void print_verdict(const verdict *found)
     }
     cairn_format_bytes(bytes, found->bytes);
     if (json_array_size(found->faults) == 0) {
-        printf("%06" PRIu64 "  whole: %" PRIu32 " files, %s in its parts\n", found->number, found->files, bytes);
+        printf("%06" PRIu64 "  whole: %" PRIu32 " files, %s in its parts", found->number, found->files, bytes);
+        if (found->linked_bytes > 0) {
+            printf(", of which earlier snapshots wrote %s", cairn_format_bytes(bytes, found->linked_bytes));
+        }
+        printf("\n");
         return;
     }
     for (size_t i = 0; i < json_array_size(found->faults); i++) {
@@ -207,11 +241,11 @@ static int verify(const char *dir, const uint64_t *numbers, size_t count, bool j
         damaged = damaged || found.damaged;
         unreadable = unreadable == CAIRN_OK ? found.unreadable : unreadable;
         if (json) {
-            (void)json_array_append_new(array, json_pack("{s:I, s:b, s:b, s:I, s:I, s:O}", "number",
-                                                         (json_int_t)found.number, "committed", found.committed,
-                                                         "whole", found.committed && json_array_size(found.faults) == 0,
-                                                         "files", (json_int_t)found.files, "bytes",
-                                                         (json_int_t)found.bytes, "faults", found.faults));
+            (void)json_array_append_new(
+                array, json_pack("{s:I, s:b, s:b, s:I, s:I, s:I, s:O}", "number", (json_int_t)found.number, "committed",
+                                 found.committed, "whole", found.committed && json_array_size(found.faults) == 0,
+                                 "files", (json_int_t)found.files, "bytes", (json_int_t)found.bytes, "linked_bytes",
+                                 (json_int_t)found.linked_bytes, "faults", found.faults));
         } else {
             print_verdict(&found);
             (void)fflush(stdout);
@@ -246,6 +280,7 @@ int cairn_cli_verify(int argc, char **argv)
     if (which.number != 0) {
         char path[CAIRN_PATH_BYTES];
 
+        (void)cairn_store_home(which.dir, which.dir, which.number);
         cairn_store_snapshot_path(path, which.dir, which.number);
         if (access(path, F_OK) != 0) {
             fprintf(stderr, "cairn: verify: %s: no such snapshot\n", path);

@@ -58,7 +58,7 @@ int cairn_trace_cli_draw(const char *dir, const cairn_trace_set *set, const cair
     bool page = ends_with_one_of(o->output, pages);
     bool part = o->has_from || o->has_to;
     cairn_trace_window all = window_of(h, o);
-    cairn_trace_window window = part ? all : cairn_trace_window_last(h, CLOCKS_DRAWN, &whole);
+    cairn_trace_window window = part ? all : cairn_trace_window_default(h, CLOCKS_DRAWN, &whole);
     FILE *out;
     cairn_error error;
 

@@ -30,9 +30,9 @@ static const cairn_usage_row option_rows[] = {
     USAGE_OPTION("output", 'o', 'o', "FILE", USAGE_FILE,
                  "draw, export: output file (default: standard output). If it ends with .html, draw writes an "
                  "interactive page with all events. For otf2 it is a directory"),
-    USAGE_OPTION(
-        "from", 'f', 'f', "CLOCK", USAGE_TEXT,
-        "draw, export: first Lamport clock (default: an SVG has the last " USAGE_NUMBER(CLOCKS_DRAWN) " clocks)"),
+    USAGE_OPTION("from", 'f', 'f', "CLOCK", USAGE_TEXT,
+                 "draw, export: first Lamport clock (default: an SVG has " USAGE_NUMBER(
+                     CLOCKS_DRAWN) " clocks, around the newest failure or else the last ones)"),
     USAGE_OPTION("to", 't', 't', "CLOCK", USAGE_TEXT, "draw, export: last Lamport clock"),
     USAGE_HELP('h'),
     USAGE_END,
@@ -62,12 +62,12 @@ static const cairn_usage_entry examples[] = {
 const cairn_usage cairn_trace_usage = {
     .name = "trace",
     .summary = "check, explain and draw the trace of a run",
-    .synopsis = "cairn trace check [--races] DIR\n"
-                "cairn trace why DIR EVENT EVENT\n"
-                "cairn trace list [OPTIONS] DIR\n"
-                "cairn trace draw [OPTIONS] DIR\n"
-                "cairn trace export --format FORMAT [OPTIONS] DIR",
-    .about = "Analyse the events that `cairn run --trace` recorded in DIR.\n"
+    .synopsis = "cairn trace check [--races] [DIR]\n"
+                "cairn trace why [DIR] EVENT EVENT\n"
+                "cairn trace list [OPTIONS] [DIR]\n"
+                "cairn trace draw [OPTIONS] [DIR]\n"
+                "cairn trace export --format FORMAT [OPTIONS] [DIR]",
+    .about = "Analyse the events that `cairn run --trace` recorded in DIR. " CLI_DEFAULT_DIR_HELP "\n"
              "An EVENT is PROCESS:NUMBER, as list prints it: 2:17 is the 17th event of rank 2, and 2.1:17 that of its "
              "incarnation 1, after a recovery.",
     .rows = option_rows,
@@ -87,11 +87,11 @@ static const struct action {
     const char *options; /* letters of those that it takes */
     trace_action *run;
 } actions[] = {
-    {"check", 1, "check needs DIR", "r", cairn_trace_cli_check},
+    {"check", 1, "check takes one DIR", "r", cairn_trace_cli_check},
     {"why", 3, "why needs DIR and two events, such as 0:12 2:17", "", NULL},
-    {"list", 1, "list needs DIR", "jp", cairn_trace_cli_list},
-    {"draw", 1, "draw needs DIR", "oft", cairn_trace_cli_draw},
-    {"export", 1, "export needs DIR", "Foft", cairn_trace_cli_export},
+    {"list", 1, "list takes one DIR", "jp", cairn_trace_cli_list},
+    {"draw", 1, "draw takes one DIR", "oft", cairn_trace_cli_draw},
+    {"export", 1, "export takes one DIR", "Foft", cairn_trace_cli_export},
 };
 
 #define ACTION_COUNT CAIRN_COUNT_OF(actions)
@@ -125,23 +125,23 @@ static int parse(trace_options *o, const struct action *action, int argc, char *
     return given.code;
 }
 
-static int look(const struct action *action, char **operands, const trace_options *o)
+static int look(const struct action *action, const char *dir, char **events, const trace_options *o)
 {
     cairn_run_record *record = NULL;
     cairn_trace_set set = {0};
     cairn_past history = {0};
     cairn_error error;
-    cairn_status status = cairn_cli_run_record(operands[0], &record, &error);
+    cairn_status status = cairn_cli_run_record(dir, &record, &error);
 
     if (status == CAIRN_OK) {
-        status = cairn_trace_read(&set, operands[0], record == NULL ? NULL : record->run, &error);
+        status = cairn_trace_read(&set, dir, record == NULL ? NULL : record->run, &error);
     }
     if (status == CAIRN_OK && !cairn_past_build(&history, set.lines, set.line_count)) {
-        status = cairn_fail(&error, CAIRN_E_NOMEM, "%s: its trace", operands[0]);
+        status = cairn_fail(&error, CAIRN_E_NOMEM, "%s: its trace", dir);
     }
     int code = status != CAIRN_OK    ? error.status == CAIRN_E_CORRUPT ? CAIRN_EXIT_DAMAGED : cairn_exit_code(status)
-                  : action->run == NULL ? cairn_trace_cli_why(&set, &history, operands + 1)
-                                     : action->run(operands[0], &set, &history, o);
+                  : action->run == NULL ? cairn_trace_cli_why(&set, &history, events)
+                                     : action->run(dir, &set, &history, o);
     if (status != CAIRN_OK) {
         fprintf(stderr, "cairn: trace: %s\n", error.text);
     }
@@ -168,8 +168,16 @@ int cairn_cli_trace(int argc, char **argv)
     if (code >= 0) {
         return code;
     }
-    if (argc - 1 - optind != action->operands) {
+    char **const operands = argv + 1 + optind;
+    const int count = argc - 1 - optind;
+    char dir[CAIRN_PATH_BYTES];
+
+    if (count == action->operands) {
+        return look(action, operands[0], operands + 1, &options);
+    }
+    /* In `why DIR 0:12`, an event is missing and not DIR. */
+    if (count != action->operands - 1 || (count > 0 && strchr(operands[0], ':') == NULL)) {
         return cairn_cli_usage_error("trace", "%s", action->needs);
     }
-    return look(action, argv + 1 + optind, &options);
+    return cairn_cli_default_dir("trace", dir) ? look(action, dir, operands, &options) : CAIRN_EXIT_USAGE;
 }

@@ -3,7 +3,7 @@
 #ifndef CAIRN_CLIENT_TXN_PARTICIPANTS_H
 #define CAIRN_CLIENT_TXN_PARTICIPANTS_H
 
-#include "client/table.h"
+#include "client/core/table.h"
 #include "client/txn/log.h"
 #include "replication/txn/participant.h"
 

@@ -1,9 +1,9 @@
 /* Ends transactions whose coordinator has died. The client's target must be the job's DIR. Errors are
- * those of client/table.h, and CAIRN_E_MISMATCH for a damaged record of a transaction. */
+ * those of client/core/table.h, and CAIRN_E_MISMATCH for a damaged record of a transaction. */
 #ifndef CAIRN_CLIENT_TXN_RECOVERY_H
 #define CAIRN_CLIENT_TXN_RECOVERY_H
 
-#include "client/client.h"
+#include "client/core/client.h"
 #include "client/txn/log.h"
 
 typedef enum txn_fate {

@@ -23,16 +23,22 @@ cairn_transaction *cairn_transaction_new(cairn_client *client, txn_protocol prot
     return t;
 }
 
-void cairn_transaction_free(cairn_transaction *t)
+void cairn_transaction_drop_keys(cairn_transaction *t)
 {
-    if (t == NULL) {
-        return;
-    }
     for (uint32_t i = 0; i < t->key_count; i++) {
         free(t->keys[i].lock);
         free(t->keys[i].value);
     }
     txn_group_clear(&t->group);
+    t->key_count = t->table_count = t->checked_tables = 0;
+}
+
+void cairn_transaction_free(cairn_transaction *t)
+{
+    if (t == NULL) {
+        return;
+    }
+    cairn_transaction_drop_keys(t);
     txn_log_close(t->log);
     free(t);
 }
@@ -50,8 +56,8 @@ static const char *add_table(cairn_transaction *t, const char *table)
     return t->table_count < CM_PARTICIPANTS_MAX ? strcpy(t->tables[t->table_count++], table) : NULL;
 }
 
-cairn_status cairn_transaction_add_key(cairn_transaction *t, const char *table, const char *name, size_t name_bytes,
-                                       cairn_transaction_key **key, cairn_error *error)
+cairn_status cairn_transaction_add_own_key(cairn_transaction *t, const char *table, const char *name, size_t name_bytes,
+                                           cairn_transaction_key **key, cairn_error *error)
 {
     uint32_t in_table = 0;
 
@@ -61,9 +67,6 @@ cairn_status cairn_transaction_add_key(cairn_transaction *t, const char *table, 
     if (name_bytes > TB_KEY_MAX - LOCK_PREFIX_BYTES) {
         return cairn_fail(error, CAIRN_E_INVALID, "in a transaction a key has at most %zu bytes",
                           TB_KEY_MAX - LOCK_PREFIX_BYTES);
-    }
-    if (name_bytes >= strlen("cairn/") && memcmp(name, "cairn/", strlen("cairn/")) == 0) {
-        return cairn_fail(error, CAIRN_E_INVALID, "keys under cairn/ are Cairn's own");
     }
     table = add_table(t, table);
     for (*key = t->keys; *key < t->keys + t->key_count; ++*key) {
@@ -87,7 +90,23 @@ cairn_status cairn_transaction_add_key(cairn_transaction *t, const char *table, 
     return CAIRN_OK;
 }
 
-cairn_status cairn_transaction_put(cairn_transaction_key *key, const char *value, size_t bytes, cairn_error *error)
+cairn_status cairn_transaction_add_key(cairn_transaction *t, const char *table, const char *name, size_t name_bytes,
+                                       cairn_transaction_key **key, cairn_error *error)
+{
+    if (name_bytes >= strlen("cairn/") && memcmp(name, "cairn/", strlen("cairn/")) == 0) {
+        return cairn_fail(error, CAIRN_E_INVALID, "keys under cairn/ are Cairn's own");
+    }
+    return cairn_transaction_add_own_key(t, table, name, name_bytes, key, error);
+}
+
+void cairn_transaction_drop_changes(cairn_transaction *t)
+{
+    for (uint32_t i = 0; i < t->key_count; i++) {
+        t->keys[i].changed = false;
+    }
+}
+
+cairn_status cairn_transaction_set(cairn_transaction_key *key, const char *value, size_t bytes, cairn_error *error)
 {
     char *copy = value == NULL ? NULL : malloc(bytes + 1);
 
@@ -108,9 +127,9 @@ cairn_status cairn_transaction_put(cairn_transaction_key *key, const char *value
 /* --- Reading --- */
 
 /* Only an eager primary table never loses what it has prepared. */
-static cairn_status check_modes(const cairn_transaction *t, cairn_error *error)
+static cairn_status check_modes(cairn_transaction *t, cairn_error *error)
 {
-    for (uint32_t i = 0; i < t->table_count; i++) {
+    for (uint32_t i = t->checked_tables; i < t->table_count; t->checked_tables = ++i) {
         tb_record record;
         const cairn_status status = cairn_client_table_describe(t->group.client, t->tables[i], &record, error);
 
@@ -133,7 +152,7 @@ static cairn_status take_value(cairn_transaction_key *key, const tb_answer *resu
     if (status != CAIRN_OK) {
         return cairn_wrap(error, status, "table %s", key->table);
     }
-    const cairn_status copied = cairn_transaction_put(key, value.value, value.bytes, error);
+    const cairn_status copied = cairn_transaction_set(key, value.value, value.bytes, error);
 
     key->version = value.version;
     key->changed = false;
@@ -141,12 +160,12 @@ static cairn_status take_value(cairn_transaction_key *key, const tb_answer *resu
     return copied;
 }
 
-cairn_status cairn_transaction_read(cairn_transaction *t, cairn_error *error)
+static cairn_status read_keys(cairn_transaction *t, uint32_t first, cairn_error *error)
 {
     cairn_client *client = t->group.client;
-    cairn_status status = t->attempts++ == 0 ? check_modes(t, error) : CAIRN_OK;
+    cairn_status status = check_modes(t, error);
 
-    for (uint32_t i = 0; i < t->key_count && status == CAIRN_OK; i++) {
+    for (uint32_t i = first; i < t->key_count && status == CAIRN_OK; i++) {
         status = txn_submit_read(client, i, t->keys[i].table, t->keys[i].name, error);
     }
     while (status == CAIRN_OK && client->pending > 0) {
@@ -157,6 +176,17 @@ cairn_status cairn_transaction_read(cairn_transaction *t, cairn_error *error)
     }
     cairn_client_cancel_all(client);
     return status;
+}
+
+cairn_status cairn_transaction_read(cairn_transaction *t, cairn_error *error)
+{
+    t->attempts++;
+    return read_keys(t, 0, error);
+}
+
+cairn_status cairn_transaction_read_last(cairn_transaction *t, cairn_error *error)
+{
+    return read_keys(t, t->key_count - 1, error);
 }
 
 cairn_status cairn_transaction_count_acceptors(cairn_transaction *t, cairn_error *error)

@@ -4,7 +4,7 @@
  *     cairn_transaction_add_key(t, "accounts", "alice", &alice, error);
  *     do {
  *         cairn_transaction_read(t, error);
- *         cairn_transaction_put(alice, value, bytes, error);
+ *         cairn_transaction_set(alice, value, bytes, error);
  *         cairn_transaction_commit(t, error);
  *     } while (!t->committed && cairn_transaction_back_off(t, error) == CAIRN_OK);
  *
@@ -14,6 +14,8 @@
 #define CAIRN_CLIENT_TXN_TRANSACTION_H
 
 #include "client/txn/participants.h"
+
+#include <cairn/transaction.h>
 
 #define CAIRN_TRANSACTION_KEYS_MAX 1024
 
@@ -28,7 +30,7 @@ typedef struct cairn_transaction_key {
 } cairn_transaction_key;
 
 /* Callers read the fields down to `group`. */
-typedef struct cairn_transaction {
+struct cairn_transaction {
     cairn_transaction_key keys[CAIRN_TRANSACTION_KEYS_MAX];
     char tables[CM_PARTICIPANTS_MAX][TB_NAME_MAX + 1];
     uint32_t key_count, table_count, attempts;
@@ -39,7 +41,9 @@ typedef struct cairn_transaction {
 
     txn_log *log;
     uint32_t tolerated;
-} cairn_transaction;
+    uint32_t checked_tables; /* so many of `tables` are known to be eager and primary */
+    cairn_error failure;     /* the first one of a call of cairn/transaction.h */
+};
 
 /* Returns NULL without memory. */
 cairn_transaction *cairn_transaction_new(cairn_client *client, txn_protocol protocol);
@@ -47,13 +51,21 @@ void cairn_transaction_free(cairn_transaction *transaction); /* accepts NULL */
 /* Finds the key if it was added before. CAIRN_E_INVALID: it breaks a rule or a limit. */
 cairn_status cairn_transaction_add_key(cairn_transaction *transaction, const char *table, const char *name,
                                        size_t name_bytes, cairn_transaction_key **key, cairn_error *error);
+/* The same for a key under cairn/. */
+cairn_status cairn_transaction_add_own_key(cairn_transaction *transaction, const char *table, const char *name,
+                                           size_t name_bytes, cairn_transaction_key **key, cairn_error *error);
+void cairn_transaction_drop_keys(cairn_transaction *transaction);
 /* Makes the costs of Paxos Commit count with the job's number of acceptors. */
 cairn_status cairn_transaction_count_acceptors(cairn_transaction *transaction, cairn_error *error);
 
 /* Begins an attempt: reads all keys, and forgets changes. */
 cairn_status cairn_transaction_read(cairn_transaction *transaction, cairn_error *error);
+/* Reads the key that was added last, within an attempt. */
+cairn_status cairn_transaction_read_last(cairn_transaction *transaction, cairn_error *error);
+/* Makes the commit only validate what was read. */
+void cairn_transaction_drop_changes(cairn_transaction *transaction);
 /* A value of NULL deletes the key. Nothing is sent before the commit. */
-cairn_status cairn_transaction_put(cairn_transaction_key *key, const char *value, size_t bytes, cairn_error *error);
+cairn_status cairn_transaction_set(cairn_transaction_key *key, const char *value, size_t bytes, cairn_error *error);
 /* On success the outcome is known, and `committed` says which it is. */
 cairn_status cairn_transaction_commit(cairn_transaction *transaction, cairn_error *error);
 /* After an abort: ends orphans that lock the keys, and pauses for a random time. Fails if another

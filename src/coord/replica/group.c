@@ -13,7 +13,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#define FORMAT 1
+#define FORMAT       1
+#define ACCEPTOR_IDS (1U << PX_PROCESS_BITS) /* a ballot names its acceptor */
 
 void cairn_group_folder(char path[CAIRN_PATH_BYTES], const char *dir, const cairn_group *group, uint32_t acceptor)
 {
@@ -39,7 +40,7 @@ static bool take_group(const json_t *root, cairn_group *group)
 
     if (!take_number(root, "format", FORMAT, FORMAT, &format) ||
         !take_number(root, "epoch", 1, UINT32_MAX, &group->epoch) ||
-        !take_number(root, "processes", 1, 65535, &group->count) || !json_is_array(acceptors) ||
+        !take_number(root, "processes", 1, INT32_MAX, &group->count) || !json_is_array(acceptors) ||
         json_array_size(acceptors) < 1 || json_array_size(acceptors) > MP_ACCEPTORS_MAX ||
         !json_is_boolean(json_object_get(root, "formed"))) {
         return false;
@@ -50,7 +51,7 @@ static bool take_group(const json_t *root, cairn_group *group)
         json_int_t id = json_integer_value(json_array_get(acceptors, i));
 
         if (!json_is_integer(json_array_get(acceptors, i)) || id < 0 || id >= (json_int_t)group->count ||
-            (i > 0 && id <= (json_int_t)group->acceptors[i - 1])) {
+            id >= ACCEPTOR_IDS || (i > 0 && id <= (json_int_t)group->acceptors[i - 1])) {
             return false;
         }
         group->acceptors[i] = (uint32_t)id;
@@ -141,30 +142,42 @@ void cairn_group_remove_older(const char *dir, const cairn_group *group)
 
 /* ---------------------------------------------------------------- choosing */
 
-static uint32_t count_nodes(const uint64_t *node, uint32_t count)
+/* How many of the group's acceptors are on the host of this process. */
+static uint32_t acceptors_beside(const cairn_group *group, const uint32_t *hosts, uint32_t process)
 {
-    uint32_t nodes = 0;
+    uint32_t count = 0;
 
-    for (uint32_t i = 0; i < count; i++) {
-        uint32_t j = 0;
-
-        while (j < i && node[j] != node[i]) {
-            j++;
-        }
-        nodes += j == i ? 1 : 0;
+    for (uint32_t i = 0; i < group->acceptor_count; i++) {
+        count += hosts[group->acceptors[i]] == hosts[process] ? 1 : 0;
     }
-    return nodes;
+    return count;
 }
 
-/* How many processes of the same node come before process i. */
-static uint32_t turn_of(const uint64_t *node, uint32_t i)
+static bool is_acceptor(const cairn_group *group, uint32_t process)
 {
-    uint32_t turn = 0;
-
-    for (uint32_t j = 0; j < i; j++) {
-        turn += node[j] == node[i] ? 1 : 0;
+    for (uint32_t i = 0; i < group->acceptor_count; i++) {
+        if (group->acceptors[i] == process) {
+            return true;
+        }
     }
-    return turn;
+    return false;
+}
+
+/* Adds the lowest process of those whose host has the fewest acceptors, and returns that number. */
+static uint32_t add_acceptor(cairn_group *group, const uint32_t *hosts)
+{
+    uint32_t fewest = UINT32_MAX;
+
+    for (uint32_t i = 0; i < group->count && i < ACCEPTOR_IDS && fewest > 0; i++) {
+        const uint32_t beside = acceptors_beside(group, hosts, i);
+
+        if (beside < fewest && !is_acceptor(group, i)) {
+            fewest = beside;
+            group->acceptors[group->acceptor_count] = i;
+        }
+    }
+    group->acceptor_count++;
+    return fewest;
 }
 
 static int by_id(const void *a, const void *b)
@@ -175,22 +188,33 @@ static int by_id(const void *a, const void *b)
     return x < y ? -1 : x > y ? 1 : 0;
 }
 
-/* First one process of each node, then a second one of each, and so on. */
-void cairn_group_choose(cairn_group *group, const uint64_t *node, uint32_t count, uint32_t wanted)
+void cairn_group_choose(cairn_group *group, const uint32_t *hosts, uint32_t count, uint32_t wanted)
 {
-    uint32_t want = wanted != 0 ? wanted : count < 3 ? 1 : count_nodes(node, count) >= 5 ? 5 : 3;
+    const uint32_t usual = count < 3 ? 1 : 5;
+    uint32_t want = wanted != 0 ? wanted : usual;
+    bool shares_host = false;
 
     while (want > count || want > MP_ACCEPTORS_MAX) {
         want -= want > 2 ? 2 : 1;
     }
     group->count = count;
     group->acceptor_count = 0;
-    for (uint32_t turn = 0; group->acceptor_count < want; turn++) {
-        for (uint32_t i = 0; i < count && group->acceptor_count < want; i++) {
-            if (turn_of(node, i) == turn) {
-                group->acceptors[group->acceptor_count++] = i;
-            }
-        }
+    while (group->acceptor_count < want) {
+        shares_host = add_acceptor(group, hosts) > 0;
+    }
+    if (wanted == 0 && want == 5 && shares_host) {
+        group->acceptor_count = 3;
     }
     qsort(group->acceptors, group->acceptor_count, sizeof group->acceptors[0], by_id);
+}
+
+bool cairn_group_outlives_host(const cairn_group *group, const uint32_t *hosts)
+{
+    for (uint32_t i = 0; i < group->acceptor_count; i++) {
+        if (group->acceptor_count - acceptors_beside(group, hosts, group->acceptors[i]) <
+            px_majority(group->acceptor_count)) {
+            return false;
+        }
+    }
+    return true;
 }

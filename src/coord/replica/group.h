@@ -32,10 +32,12 @@ bool cairn_group_has_logs(const char *dir);
 cairn_status cairn_group_write(const char *dir, const cairn_group *group, cairn_error *error);
 /* Remove the folders of earlier epochs: their state is in this one's. What cannot be removed stays. */
 void cairn_group_remove_older(const char *dir, const cairn_group *group);
-/* Choose `wanted` (1, 3, 5, 7; 0: 5 on five nodes or more, else 3, and 1 of two processes) of count processes, spread
- * over their nodes: node[i] is any number that tells the node of process i. Fills in acceptors, acceptor_count and
- * count. */
-void cairn_group_choose(cairn_group *group, const uint64_t *node, uint32_t count, uint32_t wanted);
+/* Choose `wanted` (1, 3, 5, 7; 0: 5 on five hosts or more, else 3, and 1 of two processes) of count processes: the
+ * first one of each host, then the second one, and so on. hosts[i] is any number that names the host of process i.
+ * Fills in acceptors, acceptor_count and count. */
+void cairn_group_choose(cairn_group *group, const uint32_t *hosts, uint32_t count, uint32_t wanted);
+/* A majority of the acceptors is left whichever host is lost. */
+bool cairn_group_outlives_host(const cairn_group *group, const uint32_t *hosts);
 /* Bring the state of `old`, formed or not, into the folders of `fresh` (which has another epoch). Nothing of the old one is changed
  * but what its own recovery does. CAIRN_E_CORRUPT: no majority of the old acceptors' logs can be read. */
 cairn_status cairn_group_move(const char *dir, const cairn_group *old, const cairn_group *fresh,

@@ -104,6 +104,8 @@ static cairn_status open_member(member *m, const char *dir, const cairn_group *o
     o.paxos.count = old->count;
     o.paxos.acceptor_count = old->acceptor_count;
     memcpy(o.paxos.acceptors, old->acceptors, sizeof o.paxos.acceptors);
+    o.paxos.spares = 0;
+    o.paxos.is_absent = NULL;
     o.paxos.lease = 0;
     o.paxos.first = false;
     o.paxos.seed = m->process;

@@ -39,7 +39,7 @@ static void count(cairn_replica *r, uint8_t kind)
     r->stats.accepts += kind == MP_ACCEPT ? 1 : 0;
     r->stats.phase_2_bytes += kind == MP_ACCEPT ? r->pack.bytes : 0;
     r->stats.accepteds += kind == MP_ACCEPTED ? 1 : 0;
-    r->stats.heartbeats += kind == MP_HEARTBEAT || kind == MP_ECHO ? 1 : 0;
+    r->stats.heartbeats += kind == MP_HEARTBEAT || kind == MP_ECHO || kind == MP_BEAT || kind == MP_FOLLOW ? 1 : 0;
 }
 
 static void pack_message(cairn_pack *pack, const mp_message *m)
@@ -69,22 +69,17 @@ static void pack_message(cairn_pack *pack, const mp_message *m)
 
 void wire_message(cairn_replica *r, const mp_send *send)
 {
-    const mp_options *o = &r->options.paxos;
+    uint32_t receivers[MP_RECEIVERS_MAX];
+    const uint32_t receiver_count = mp_receivers(r->core, send->to, receivers);
 
     wire_begin(r, WIRE_PAXOS);
     pack_message(&r->pack, &send->message);
     if (!sign(r)) {
         return;
     }
-    for (uint32_t i = 0; i < o->count; i++) {
-        bool acceptor = mp_is_acceptor(r->core, i);
-        bool meant = send->to == i || send->to == MP_TO_ALL || (send->to == MP_TO_ACCEPTORS && acceptor) ||
-                     (send->to == MP_TO_LEARNERS && !acceptor);
-
-        if (meant && i != r->self) {
-            count(r, send->message.kind);
-            r->host.send(r->host.context, i, r->pack.data, r->pack.bytes);
-        }
+    for (uint32_t i = 0; i < receiver_count; i++) {
+        count(r, send->message.kind);
+        r->host.send(r->host.context, receivers[i], r->pack.data, r->pack.bytes);
     }
 }
 

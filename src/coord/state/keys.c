@@ -132,9 +132,9 @@ static size_t block_of(const cairn_keys *keys, const char *text, size_t length)
     return low == 0 ? 0 : low - 1;
 }
 
-cairn_cursor cairn_keys_seek(const cairn_keys *keys, const char *text, size_t length, bool behind)
+cairn_keys_cursor cairn_keys_seek(const cairn_keys *keys, const char *text, size_t length, bool behind)
 {
-    cairn_cursor cursor = {block_of(keys, text, length), 0};
+    cairn_keys_cursor cursor = {block_of(keys, text, length), 0};
 
     if (cursor.block < keys->block_count) {
         cursor.at = before_in_block(keys->blocks[cursor.block], text, length, behind);
@@ -142,7 +142,7 @@ cairn_cursor cairn_keys_seek(const cairn_keys *keys, const char *text, size_t le
     return cursor;
 }
 
-cairn_key_entry *cairn_keys_next(const cairn_keys *keys, cairn_cursor *cursor)
+cairn_key_entry *cairn_keys_next(const cairn_keys *keys, cairn_keys_cursor *cursor)
 {
     if (cursor->block < keys->block_count && cursor->at == keys->blocks[cursor->block]->count) {
         cursor->block++;
@@ -228,7 +228,7 @@ cairn_key_entry *cairn_keys_add(cairn_keys *keys, cairn_record *record)
 void cairn_keys_remove(cairn_keys *keys, cairn_key_entry *entry)
 {
     cairn_key_entry **link = &keys->buckets[entry->hash & (keys->bucket_count - 1)];
-    cairn_cursor cursor = cairn_keys_seek(keys, entry->record->key, entry->record->length, false);
+    cairn_keys_cursor cursor = cairn_keys_seek(keys, entry->record->key, entry->record->length, false);
     cairn_key_block *block = keys->blocks[cursor.block];
 
     while (*link != entry) {

@@ -192,7 +192,7 @@ static bool get_lease(loader *from)
 static bool get_leases(loader *from)
 {
     uint32_t count = cairn_unpack_u32(&from->in);
-    cairn_cursor cursor = {0, 0};
+    cairn_keys_cursor cursor = {0, 0};
     cairn_key_entry *entry;
 
     for (uint32_t i = 0; i < count; i++) {
@@ -298,7 +298,7 @@ static bool get_places(loader *from, cairn_places *places, place_kind kind)
 static bool check_waits(loader *from)
 {
     const cairn_state_machine *state = from->state;
-    cairn_cursor cursor = {0, 0};
+    cairn_keys_cursor cursor = {0, 0};
     const cairn_key_entry *entry;
     uint64_t locks = 0;
     uint64_t permits = 0;

@@ -60,9 +60,9 @@ typedef struct cairn_keys {
     size_t block_count, block_room;
 } cairn_keys;
 
-typedef struct cairn_cursor {
+typedef struct cairn_keys_cursor {
     size_t block, at;
-} cairn_cursor;
+} cairn_keys_cursor;
 
 cairn_key_entry *cairn_keys_find(const cairn_keys *keys, const char *key, size_t length);
 /* Takes the caller's reference. NULL: no memory (the reference is dropped). */
@@ -70,9 +70,9 @@ cairn_key_entry *cairn_keys_add(cairn_keys *keys, cairn_record *record);
 void cairn_keys_remove(cairn_keys *keys, cairn_key_entry *entry);
 void cairn_keys_free(cairn_keys *keys);
 /* The first key that is not before this text; behind: the first after it. */
-cairn_cursor cairn_keys_seek(const cairn_keys *keys, const char *text, size_t length, bool behind);
+cairn_keys_cursor cairn_keys_seek(const cairn_keys *keys, const char *text, size_t length, bool behind);
 /* The key at the cursor, which moves on; NULL at the end. No key may be added or removed meanwhile. */
-cairn_key_entry *cairn_keys_next(const cairn_keys *keys, cairn_cursor *cursor);
+cairn_key_entry *cairn_keys_next(const cairn_keys *keys, cairn_keys_cursor *cursor);
 
 /* The last changes (history.c), a ring. All changes from revision `floor` on are known. */
 typedef struct cairn_history {

@@ -10,8 +10,8 @@ static cairn_response read_range(cairn_state_machine *state, const cairn_questio
     uint64_t limit = request->number == 0 || request->number > CAIRN_RANGE_MAX ? CAIRN_RANGE_MAX : request->number;
     bool behind = request->bytes >= length && request->bytes > 0 &&
                   (length == 0 || memcmp(request->value, request->key, length) == 0);
-    cairn_cursor cursor = behind ? cairn_keys_seek(&state->keys, request->value, request->bytes, true)
-                                 : cairn_keys_seek(&state->keys, request->key, length, false);
+    cairn_keys_cursor cursor = behind ? cairn_keys_seek(&state->keys, request->value, request->bytes, true)
+                                      : cairn_keys_seek(&state->keys, request->key, length, false);
     const cairn_key_entry *entry;
 
     while ((entry = cairn_keys_next(&state->keys, &cursor)) != NULL &&

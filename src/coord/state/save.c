@@ -30,7 +30,7 @@ static void put_record(cairn_pack *pack, const cairn_record *record)
 
 static void put_keys(cairn_pack *pack, const cairn_keys *keys)
 {
-    cairn_cursor cursor = {0, 0};
+    cairn_keys_cursor cursor = {0, 0};
     const cairn_key_entry *entry;
 
     cairn_pack_u32(pack, (uint32_t)keys->count);

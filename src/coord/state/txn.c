@@ -129,7 +129,7 @@ static void get(cairn_state_machine *state, const char *key)
 static void delete_prefix(cairn_state_machine *state, const cairn_lease_entry *session, const char *prefix, bool served)
 {
     size_t length = strlen(prefix), count = 0, room = 0;
-    cairn_cursor cursor = cairn_keys_seek(&state->keys, prefix, length, false);
+    cairn_keys_cursor cursor = cairn_keys_seek(&state->keys, prefix, length, false);
     cairn_key_entry **doomed = NULL, *entry;
 
     while ((entry = cairn_keys_next(&state->keys, &cursor)) != NULL &&

@@ -8,6 +8,7 @@
 #include "process/runtime/messages/flow.h"
 #include "process/runtime/messages/transmit.h"
 #include "process/runtime/tracing.h"
+#include "process/snapshot/checkpoint.h"
 
 #include <cairn/cairn.h>
 #include <cairn/mpi.h>
@@ -25,6 +26,7 @@
 #define GLANCE_SECONDS  1e-6   /* the two timeouts of let_go */
 #define ANYBODY_SECONDS 0.008
 #define YIELD_MISSES    20 /* empty polls in a row before the first yield */
+#define ROUNDS_A_DRIVE  8  /* of a wait that spins: the others look only at the awaited rank */
 #define CLOCK_ROUNDS    64 /* rounds of a wait before it reads the clock */
 #define YIELD_ROUNDS    200
 #define YIELD_SECONDS   0.002 /* a slow yield */
@@ -36,13 +38,16 @@
 /* Set in the number of a recorded message that back_serve has taken. */
 #define NUMBER_SERVED (UINT64_C(1) << 63)
 
+struct back_landing {
+    node message;
+};
+
 struct back_deferred {
     node message;
 };
 
 static cairn_process *process;
 static const back_events *front;
-static const flow_window *windows;
 static node *discarded;         /* back_discard may be called with or without the gate: they are released later */
 static double deadline;         /* of a whole wait, in seconds */
 static unsigned misses;         /* in a row */
@@ -104,7 +109,9 @@ static cairn_status load(void *context, const void *data, size_t bytes, uint32_t
 {
     (void)context;
     (void)old_process;
-    (void)old_count;
+    if (old_count != process->count) {
+        return bytes > BACK_STATE_BYTES_MIN ? CAIRN_E_MISMATCH : front->load(NULL, 0);
+    }
     return front->load(data, bytes);
 }
 
@@ -125,9 +132,9 @@ void back_init(int *argc, char ***argv, bool threads, const void *caller, const 
     layer.undone = events->rolled_back;
     layer.alone = events->exclusive;
     deadline = process->deadline;
-    windows = cairn_flow_begin(process);
+    cairn_flow_begin(process);
     setup_begin(process);
-    check(cairn_protect_callbacks(process, "mpi.messages", save, load, NULL, 0, NULL), "MPI_Init");
+    check(cairn_protect_callbacks(process, CAIRN_LAYER_STATE, save, load, NULL, 0, NULL), "MPI_Init");
     process->layer = &layer;
 }
 
@@ -142,6 +149,9 @@ cairn_process *cairn_mpi_process(void)
 {
     int begun = 0;
 
+    if (setup_state == SETUP_FINALIZED) { /* also by cairn_leave; Open MPI may not be finalized */
+        return NULL;
+    }
     if (process == NULL && PMPI_Initialized(&begun) == MPI_SUCCESS && begun) {
         (void)PMPI_Finalized(&begun);
         if (!begun) {
@@ -168,6 +178,11 @@ bool back_is_replaying(void)
     return setup_state == SETUP_REPLAYING;
 }
 
+bool back_is_recorded(void)
+{
+    return setup_state == SETUP_RECORDING || setup_state == SETUP_REPLAYING;
+}
+
 uint64_t back_run_id(void)
 {
     const char *text = process->run;
@@ -190,6 +205,13 @@ void back_mpi_begin(void)
 void back_mpi_end(void)
 {
     cairn_mpi_end(process);
+}
+
+void back_thread_begins(void)
+{
+    cairn_enter(process);
+    cairn_link_use_locks(process->link, true);
+    cairn_exit_call(process);
 }
 
 void back_trace_call(const char *call)
@@ -267,17 +289,32 @@ back_sending *back_send_begin(uint32_t to, uint32_t word, const void *data, size
     return (back_sending *)(void *)request;
 }
 
-bool back_send_complete(back_sending **sending, bool wait)
+static bool sent(cairn_status status, cairn_request *request, back_sending **sending)
 {
-    cairn_request *request = (cairn_request *)(void *)*sending;
-    const cairn_status status = wait ? cairn_wait(process, &request, NULL) : cairn_test(process, &request, NULL);
-
     *sending = (back_sending *)(void *)request;
     if (status == CAIRN_E_AGAIN) {
         return false;
     }
     check(status, "sending");
     return true;
+}
+
+bool back_send_complete(back_sending **sending, bool wait)
+{
+    cairn_request *request = (cairn_request *)(void *)*sending;
+    const cairn_status status = wait ? cairn_wait(process, &request, NULL) : cairn_test(process, &request, NULL);
+
+    return sent(status, request, sending);
+}
+
+/* A replay has no sends to wait for, and must receive at the same places. */
+bool back_send_await(back_sending **sending)
+{
+    cairn_request *request = (cairn_request *)(void *)*sending;
+    const cairn_status status =
+        is_in_setup() ? cairn_wait(process, &request, NULL) : cairn_await_send(process, &request);
+
+    return sent(status, request, sending);
 }
 
 /* The setup phase is recorded and replayed in the order of its channels. */
@@ -288,7 +325,7 @@ bool back_may_defer(void)
 
 bool back_is_congested(uint32_t to, size_t bytes)
 {
-    return cairn_flow_is_full(&windows[cairn_flow_index(to, bytes)]) && back_may_defer();
+    return flow_is_congested(process, to, bytes) && back_may_defer();
 }
 
 back_sending *back_send_deferred(uint32_t to, uint32_t word, const void *data, size_t bytes)
@@ -330,10 +367,12 @@ static back_deferred *detach(uint32_t from)
     return deferred;
 }
 
-/* A replay must send the same messages, whatever host it is on. */
+/* The record of a setup phase, which a replay is compared with, has heads. */
 bool back_is_zero_copy(uint32_t to, size_t bytes)
 {
-    return !is_in_setup() && cairn_link_lends(process->link, to, bytes);
+    (void)to;
+    (void)bytes;
+    return !is_in_setup();
 }
 
 static void describe(const cairn_message *from, back_message *to)
@@ -382,11 +421,11 @@ static void stop_holding(uint32_t from, double since)
     cairn_exit_call(process);
 }
 
-static bool poll_channels(void *data, size_t capacity, back_message *out)
+static bool poll_channels(uint32_t likely, bool drives, void *data, size_t capacity, back_message *out)
 {
     cairn_message message;
 
-    return got(cairn_try_recv(process, CAIRN_ANY, data, capacity, &message), &message, out);
+    return got(cairn_try_recv_likely(process, likely, drives, data, capacity, &message), &message, out);
 }
 
 /* Has this program polled in vain for so long that a snapshot may hold back what it polls for? One
@@ -464,7 +503,13 @@ static void wait_for_any(uint32_t from, size_t others, void *data, size_t capaci
     double began = 0;
     double let_go_at = HELD_SECONDS;
 
-    for (unsigned round = 0; !poll_channels(data, capacity, out); round++) {
+    for (unsigned round = 0;; round++) {
+        const bool drives =
+            round % ROUNDS_A_DRIVE == ROUNDS_A_DRIVE - 1 || (round > 0 && round >= cairn_spins(process));
+
+        if (poll_channels(from, drives, data, capacity, out)) {
+            break;
+        }
         rest(round);
         if (round == CLOCK_ROUNDS) {
             began = cairn_monotonic();
@@ -499,7 +544,7 @@ static bool receive(uint32_t from, back_wait wait, void *data, size_t capacity, 
 
     awaited_count = 0;
     if (wait == BACK_POLL) {
-        if (poll_channels(data, capacity, out)) {
+        if (poll_channels(from, true, data, capacity, out)) {
             return true;
         }
         if (!is_serving) {
@@ -578,6 +623,28 @@ void back_fetch(const back_message *message, void *data)
     if (is_in_setup()) {
         record_received(message, data);
     }
+}
+
+back_landing *back_fetch_begin(const back_message *message, void *data)
+{
+    node *landing = NULL;
+
+    if (is_in_setup() || message->deferred != NULL) {
+        back_fetch(message, data);
+    } else {
+        check(cairn_recv_begin(process, message->from, data, message->bytes, &landing), "receiving");
+    }
+    return (back_landing *)(void *)landing;
+}
+
+bool back_fetch_await(back_landing *landing)
+{
+    const cairn_status status = cairn_await_landing(process, &landing->message);
+
+    if (status != CAIRN_E_AGAIN) {
+        check(status, "receiving");
+    }
+    return status == CAIRN_OK;
 }
 
 /* ---------------------------------------------------------------- serving one-sided calls */

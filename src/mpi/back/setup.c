@@ -8,7 +8,7 @@
  * of all messages to each rank. It is a sum because a program that polls may send in another order.
  *
  * The file:  head; for each message: back_message, bytes; a last one, whose `from` is BACK_ANY;
- *            sent[ranks] */
+ *            a `sent` for each rank that was sent to, by rising rank; then one for BACK_ANY */
 #include "mpi/back/parts.h"
 
 #include "base/checksum.h"
@@ -36,7 +36,7 @@ typedef struct head {
 } head;
 
 typedef struct sent {
-    uint64_t messages, sum;
+    uint64_t to, messages, sum;
 } sent;
 
 setup_mode setup_state = SETUP_OVER;
@@ -281,7 +281,13 @@ static void end_recording(void)
     const back_message last = {.from = BACK_ANY};
 
     put(&last, sizeof last);
-    put(to_each, process->count * sizeof *to_each);
+    for (uint32_t i = 0; i < process->count; i++) {
+        if (to_each[i].messages > 0) {
+            to_each[i].to = i;
+            put(&to_each[i], sizeof *to_each);
+        }
+    }
+    put(&(sent){.to = BACK_ANY}, sizeof(sent));
     if (setup_state == SETUP_RECORDING) {
         FILE *whole = file;
 
@@ -295,14 +301,19 @@ static void end_recording(void)
 static void end_replay(void)
 {
     char text[120];
+    sent listed;
 
     if (!is_last()) {
         refuse("before cairn_restore this program does not wait for a message that it got the first time");
     }
+    get(&listed, sizeof listed);
     for (uint32_t i = 0; i < process->count; i++) {
-        sent first;
+        sent first = {0};
 
-        get(&first, sizeof first);
+        if (listed.to == i) {
+            first = listed;
+            get(&listed, sizeof listed);
+        }
         if (first.messages != to_each[i].messages || first.sum != to_each[i].sum) {
             (void)snprintf(text, sizeof text,
                            "before cairn_restore this program sends other messages to process %u than the first time",

@@ -44,7 +44,7 @@ int MPI_Init_thread(int *argc, char ***argv, int required, int *provided)
     (void)PMPI_Query_thread(&available);
     level = required == MPI_THREAD_MULTIPLE && available != MPI_THREAD_MULTIPLE ? MPI_THREAD_SERIALIZED : required;
     threads_many = level == MPI_THREAD_MULTIPLE;
-    communicator_threads(threads_many);
+    communicator_meet(threads_many);
     *provided = level;
     return MPI_SUCCESS;
 }

@@ -12,6 +12,7 @@
 #define CAIRN_MPI_FRONT_H
 
 #include "mpi/back.h"
+#include "mpi/front/comm/roster.h"
 #include "mpi/front/memory.h"
 #include "mpi/front/threads.h"
 #include "mpi/match/match.h"
@@ -21,16 +22,16 @@
 typedef struct schedule schedule;
 
 typedef struct communicator {
-    struct communicator *next;  /* in its list */
-    MPI_Comm own;               /* the program's handle, where Open MPI keeps the name and the error handler */
-    bool freed;                 /* by the program; requests may still use it */
-    uint32_t context;           /* of the program's messages; those of collectives have the next one */
-    uint32_t calls;             /* collective ones so far */
-    uint32_t first_tag;         /* of collective calls */
-    int size, rank;             /* rank: MPI_UNDEFINED in none that a program has */
-    int peers;                  /* with whom messages are exchanged: */
-    uint32_t *members;          /* [peers]: the process of each rank */
-    int *ranks;                 /* [processes]: the other way */
+    struct communicator *next; /* in its list */
+    MPI_Comm own;              /* the program's handle, where Open MPI keeps the name and the error handler */
+    bool freed;                /* by the program; requests may still use it */
+    uint32_t context;          /* of the program's messages; those of collectives have the next one */
+    uint32_t calls;            /* collective ones so far */
+    uint32_t first_tag;        /* of collective calls */
+    int size, rank;            /* rank: MPI_UNDEFINED in none that a program has */
+    int peers;                 /* with whom messages are exchanged: */
+    roster *roster;
+    const uint32_t *members;    /* [peers]: those of the roster */
     struct communicator *local; /* an intercommunicator's own group. Its peers are the other one */
     uint32_t calls_at_start;
     bool of_start;                /* it was made in the program's start */
@@ -164,8 +165,9 @@ void message_give(message *m, request *r);
 /* ---------------------------------------------------------------- communicator.c */
 
 void communicator_begin(void); /* in MPI_Init */
-/* Collective, in MPI_Init: do several threads of this process make communicators at once? */
-void communicator_threads(bool many);
+/* Collective, in MPI_Init: all learn each other's hosts, and whether several threads of any process
+ * make communicators at once. */
+void communicator_meet(bool has_threads);
 /* MPI_Finalize begins with this, while callbacks can still communicate. */
 void communicator_delete_last_attributes(void);
 void communicator_started(void); /* the program's start is over */

@@ -239,7 +239,7 @@ static layout describe_derived(const contents *c)
         out = describe_array(c, &part, extent);
         break;
     default:
-        back_abort(CAIRN_EXIT_JOB_USAGE, "one-sided call: libcairnmpi does not know the constructor of this datatype");
+        back_abort(CAIRN_EXIT_JOB_USAGE, "libcairnmpi does not know the constructor of a datatype");
     }
     free(part.runs);
     return out;

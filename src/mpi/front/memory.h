@@ -23,7 +23,10 @@ static inline void *memory_alloc(size_t bytes)
 
 static inline void *memory_zeroed(size_t bytes)
 {
-    return memset(memory_alloc(bytes), 0, bytes);
+    void *block = calloc(1, bytes + 1); /* leaves the pages of a long array untouched */
+
+    memory_require(block != NULL);
+    return block;
 }
 
 #endif

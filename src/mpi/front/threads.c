@@ -30,6 +30,9 @@ static bool in_unlocked_call;
 
 static void take_gate(void)
 {
+    if (pthread_mutex_trylock(&gate) == 0) {
+        return;
+    }
     (void)__atomic_add_fetch(&wanted, 1, __ATOMIC_RELAXED);
     (void)pthread_mutex_lock(&gate);
     (void)__atomic_sub_fetch(&wanted, 1, __ATOMIC_RELAXED);

@@ -12,11 +12,6 @@
 
 #define HELD_LISTS 1021 /* a prime */
 
-typedef struct known_type {
-    MPI_Datatype type;
-    size_t flat;
-} known_type;
-
 /* A type of the program that requests use. */
 typedef struct held_type {
     struct held_type *next;
@@ -25,6 +20,7 @@ typedef struct held_type {
     unsigned frees; /* calls of MPI_Type_free that are put off until it has no users */
 } held_type;
 
+known_type types_latest;
 static known_type known[KNOWN];
 static held_type *held[HELD_LISTS];
 static bool has_program_ops;
@@ -41,7 +37,7 @@ static bool has_name(MPI_Datatype type)
 }
 
 /* Types with names are never freed, so what is known of them stays true. */
-size_t types_flat(MPI_Datatype type)
+size_t types_look_up(MPI_Datatype type)
 {
     size_t at = ((uintptr_t)type >> 4) * 31 % KNOWN;
     MPI_Aint from;
@@ -52,6 +48,7 @@ size_t types_flat(MPI_Datatype type)
         at = (at + 1) % KNOWN;
     }
     if (known[at].type == type) {
+        types_latest = known[at];
         return known[at].flat;
     }
     if (!has_name(type)) {

@@ -6,8 +6,18 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+typedef struct known_type {
+    MPI_Datatype type;
+    size_t flat;
+} known_type;
+extern known_type types_latest; /* the predefined one that was looked up last */
+size_t types_look_up(MPI_Datatype type);
+
 /* Bytes of an element that lies in memory as it is sent; 0: it must be packed. */
-size_t types_flat(MPI_Datatype type);
+static inline size_t types_flat(MPI_Datatype type)
+{
+    return type == types_latest.type ? types_latest.flat : types_look_up(type);
+}
 /* Bytes of an element when it is sent. */
 size_t types_size(MPI_Datatype type);
 /* From one element to the next, in memory. */

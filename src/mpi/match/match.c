@@ -1,6 +1,6 @@
 /* The rules of match.h. Posted receives are in a list for each sender, and one for those from
  * anybody; the order of posting decides between the two. Kept messages are in the list of their
- * sender, and in one of all. */
+ * sender, and in one of all. A peer's lists are made at its first use. */
 #include "mpi/match/match.h"
 
 #include <string.h>
@@ -17,31 +17,50 @@ typedef struct peer {
     receives posted;
     messages kept;
     match_send *sends; /* in any order */
+    uint32_t process;
 } peer;
 
 struct match {
     uint32_t count;
+    uint32_t used; /* peers */
     uint32_t open; /* posted receives */
     uint64_t order;
     uint64_t answer;
     receives from_any;
     messages kept;
-    peer peers[];
+    uint32_t *place_of; /* [count] in `peers`; 0: none yet */
+    peer peers[];       /* [1 + count]: one that stays empty, then those that are used */
 };
 
 size_t match_bytes(uint32_t count)
 {
-    return sizeof(match) + count * sizeof(peer);
+    return sizeof(match) + (((size_t)count + 1) * sizeof(peer)) + (count * sizeof(uint32_t));
 }
 
 match *match_init(void *memory, uint32_t count)
 {
     match *m = memory;
 
-    memset(m, 0, match_bytes(count));
+    memset(m, 0, sizeof *m + sizeof(peer));
     m->count = count;
     m->answer = 1; /* 0: no answer is needed */
+    m->place_of = (uint32_t *)(void *)&m->peers[(size_t)count + 1];
+    memset(m->place_of, 0, count * sizeof *m->place_of);
     return m;
+}
+
+static const peer *find_peer(const match *m, uint32_t process)
+{
+    return &m->peers[m->place_of[process]];
+}
+
+static inline peer *use_peer(match *m, uint32_t process)
+{
+    if (m->place_of[process] == 0) {
+        m->place_of[process] = ++m->used;
+        m->peers[m->used] = (peer){.process = process};
+    }
+    return &m->peers[m->place_of[process]];
 }
 
 static bool fits(const match_envelope *envelope, const match_head *head)
@@ -54,7 +73,7 @@ static bool fits(const match_envelope *envelope, const match_head *head)
 
 static receives *list_of(match *m, const match_receive *r)
 {
-    return r->envelope.from == MATCH_ANY ? &m->from_any : &m->peers[r->envelope.from].posted;
+    return r->envelope.from == MATCH_ANY ? &m->from_any : &use_peer(m, r->envelope.from)->posted;
 }
 
 static void unpost(match *m, match_receive *r)
@@ -80,7 +99,7 @@ static match_receive *first_fit(const receives *list, const match_head *head)
 
 match_receive *match_arrive(match *m, const match_head *head)
 {
-    match_receive *one = first_fit(&m->peers[head->from].posted, head);
+    match_receive *one = first_fit(&find_peer(m, head->from)->posted, head);
     match_receive *any = first_fit(&m->from_any, head);
 
     if (one == NULL || (any != NULL && any->order < one->order)) {
@@ -105,7 +124,7 @@ bool match_cancel(match *m, match_receive *receive)
 
 void match_keep(match *m, match_message *message)
 {
-    messages *of = &m->peers[message->head.from].kept;
+    messages *of = &use_peer(m, message->head.from)->kept;
 
     message->order = ++m->order;
     message->next = message->next_of = NULL;
@@ -118,7 +137,7 @@ void match_keep(match *m, match_message *message)
 
 void match_take(match *m, match_message *message)
 {
-    messages *of = &m->peers[message->head.from].kept;
+    messages *of = &use_peer(m, message->head.from)->kept;
 
     *(message->before != NULL ? &message->before->next : &m->kept.first) = message->next;
     *(message->next != NULL ? &message->next->before : &m->kept.last) = message->before;
@@ -137,7 +156,7 @@ match_message *match_probe(const match *m, const match_envelope *envelope)
             found = found->next;
         }
     } else {
-        found = m->peers[envelope->from].kept.first;
+        found = find_peer(m, envelope->from)->kept.first;
         while (found != NULL && !fits(envelope, &found->head)) {
             found = found->next_of;
         }
@@ -170,7 +189,7 @@ match_message *match_post(match *m, match_receive *receive)
 
 uint64_t match_send_begins(match *m, match_send *send)
 {
-    peer *to = &m->peers[send->to];
+    peer *to = use_peer(m, send->to);
 
     send->answer = m->answer++;
     send->next = to->sends;
@@ -190,7 +209,7 @@ void match_answers_from(match *m, uint64_t least)
 
 match_send *match_answered(match *m, uint32_t from, uint64_t answer)
 {
-    match_send **at = &m->peers[from].sends;
+    match_send **at = &use_peer(m, from)->sends;
     match_send *found;
 
     while (*at != NULL && (*at)->answer != answer) {
@@ -215,7 +234,7 @@ match_receive *match_any_posted(const match *m)
 {
     match_receive *found = m->from_any.first;
 
-    for (uint32_t i = 0; found == NULL && i < m->count; i++) {
+    for (uint32_t i = 1; found == NULL && i <= m->used; i++) {
         found = m->peers[i].posted.first;
     }
     return found;
@@ -225,7 +244,7 @@ match_send *match_any_send(const match *m)
 {
     match_send *found = NULL;
 
-    for (uint32_t i = 0; found == NULL && i < m->count; i++) {
+    for (uint32_t i = 1; found == NULL && i <= m->used; i++) {
         found = m->peers[i].sends;
     }
     return found;
@@ -241,7 +260,9 @@ void match_forget(match *m)
     m->open = 0;
     m->from_any = (receives){NULL, NULL};
     m->kept = (messages){NULL, NULL};
-    memset(m->peers, 0, m->count * sizeof *m->peers);
+    for (; m->used > 0; m->used--) {
+        m->place_of[m->peers[m->used].process] = 0;
+    }
 }
 
 /* Rising, of this sender if `from` is one, and nothing kept that fits. */
@@ -280,16 +301,16 @@ bool match_check(const match *m, const char **broken)
         }
         order = k->order;
     }
-    for (uint32_t i = 0; i < m->count; i++) {
+    for (uint32_t i = 1; i <= m->used; i++) {
         order = 0;
         for (const match_message *k = m->peers[i].kept.first; k != NULL; k = k->next_of, kept--) {
-            if (k->order <= order || k->head.from != i) {
+            if (k->order <= order || k->head.from != m->peers[i].process) {
                 *broken = "I2: a sender's kept messages are out of order, or another one's";
                 return false;
             }
             order = k->order;
         }
-        if (!check_posted(m, &m->peers[i].posted, i, &open, broken)) {
+        if (!check_posted(m, &m->peers[i].posted, m->peers[i].process, &open, broken)) {
             return false;
         }
     }

@@ -38,7 +38,8 @@ typedef struct probe {
     uint32_t unused;
 } probe;
 
-static account *accounts;
+static account *accounts; /* by rank; each is filled in at its first use */
+static uint32_t first_window;
 static account *offering;
 static size_t open_offers;
 static bool is_finishing;
@@ -60,12 +61,19 @@ void flow_open(void)
 {
     const uint32_t share = WINDOWS_ALL / back_size();
     const uint32_t capped = share < WINDOW_MAX ? share : WINDOW_MAX;
-    const uint32_t window = capped > WINDOW_MIN ? capped : WINDOW_MIN;
 
-    accounts = memory_alloc(back_size() * sizeof *accounts);
-    for (uint32_t i = 0; i < back_size(); i++) {
-        accounts[i] = (account){.window = window, .granted = window, .offers_end = &accounts[i].offers};
+    first_window = capped > WINDOW_MIN ? capped : WINDOW_MIN;
+    accounts = memory_zeroed(back_size() * sizeof *accounts);
+}
+
+static inline account *account_of(uint32_t peer)
+{
+    account *a = &accounts[peer];
+
+    if (__builtin_expect(a->window == 0, 0)) {
+        *a = (account){.window = first_window, .granted = first_window, .offers_end = &a->offers};
     }
+    return a;
 }
 
 void flow_finish(void)
@@ -84,26 +92,26 @@ static void end_stall(void)
 
 bool flow_is_congested(uint32_t to, size_t bytes)
 {
-    const account *a = &accounts[to];
+    const account *a = account_of(to);
 
     return to != back_rank() && a->owed + cost_of(bytes) > (bytes > LONG_BYTES ? a->window / 4 * 3 : a->window);
 }
 
 void flow_sent(uint32_t to, size_t bytes)
 {
-    accounts[to].owed += cost_of(bytes);
+    account_of(to)->owed += cost_of(bytes);
     end_stall();
 }
 
 void flow_credited(uint32_t from, uint64_t credit)
 {
-    accounts[from].owed -= credit;
+    account_of(from)->owed -= credit;
 }
 
 /* Credit travels with any piece. It gets one of its own only if the traffic is one-sided. */
 static void add_credit(uint32_t to, int64_t bytes)
 {
-    if (to != back_rank() && routes_add_credit(to, bytes) > (int64_t)(accounts[to].granted / 2) && !is_finishing) {
+    if (to != back_rank() && routes_add_credit(to, bytes) > (int64_t)(account_of(to)->granted / 2) && !is_finishing) {
         outbox_post(to, PIECE_CREDIT, 0, 0, NULL, 0);
     }
 }
@@ -120,7 +128,7 @@ void flow_buffered(uint32_t from, size_t bytes, bool begins)
 {
     const int64_t change = begins ? (int64_t)cost_of(bytes) : -(int64_t)cost_of(bytes);
 
-    accounts[from].buffered += (uint64_t)change;
+    account_of(from)->buffered += (uint64_t)change;
     add_credit(from, -change);
 }
 
@@ -158,7 +166,7 @@ static void send_payload(const port_piece *request, const void *body)
 
 back_deferred *flow_offered(uint32_t from, const port_piece *piece, const void *body)
 {
-    account *a = &accounts[from];
+    account *a = account_of(from);
     back_deferred *deferred = memory_alloc(sizeof *deferred);
 
     *deferred = (back_deferred){.link = a->offers_end, .from = from, .bytes = piece->value};
@@ -181,7 +189,7 @@ void flow_request(back_deferred *deferred, void *data)
         return;
     }
     *deferred->link = deferred->next;
-    *(deferred->next != NULL ? &deferred->next->link : &accounts[deferred->from].offers_end) = deferred->link;
+    *(deferred->next != NULL ? &deferred->next->link : &account_of(deferred->from)->offers_end) = deferred->link;
     deferred->link = NULL;
     deferred->data = data;
     outbox_post(deferred->from, PIECE_REQUEST, 0, deferred->handle, &handle, sizeof handle);
@@ -193,7 +201,7 @@ void flow_fetched(back_deferred *deferred, void *data)
         if (deferred->bytes > 0) {
             memcpy(data, deferred->data, deferred->bytes);
         }
-        accounts[deferred->from].buffered -= cost_of(deferred->bytes);
+        account_of(deferred->from)->buffered -= cost_of(deferred->bytes);
         free(deferred->data);
     }
     free(deferred);
@@ -235,8 +243,8 @@ static void take_probe(const probe *p)
     size_t i = 0;
 
     if (p->origin == back_rank()) {
-        if (p->stall == stall.number && p->window > accounts[p->receiver].window) {
-            accounts[p->receiver].window = p->window;
+        if (p->stall == stall.number && p->window > account_of(p->receiver)->window) {
+            account_of(p->receiver)->window = p->window;
             outbox_post(p->receiver, PIECE_WINDOW, 0, p->window, NULL, 0);
             stall.since = 0; /* if that is not enough, the next probe follows soon */
         }
@@ -257,7 +265,7 @@ void flow_control(uint32_t from, const port_piece *piece, const void *body)
     if (piece->kind == PIECE_REQUEST) {
         send_payload(piece, body);
     } else if (piece->kind == PIECE_WINDOW) {
-        accounts[from].granted = piece->value;
+        account_of(from)->granted = piece->value;
     } else {
         memcpy(&p, body, sizeof p);
         take_probe(&p);
@@ -286,7 +294,7 @@ static void pass_probes(uint32_t awaited, double elapsed)
 
 static void send_probe(const flow_stall *s, double elapsed)
 {
-    const uint64_t window = accounts[s->offer->to].window;
+    const uint64_t window = account_of(s->offer->to)->window;
     const uint64_t cost = cost_of(s->offer->left);
     const probe p = {.window = window + (cost > window ? cost : window),
                      .stall = stall.number,

@@ -106,6 +106,11 @@ bool back_is_replaying(void)
     return false;
 }
 
+bool back_is_recorded(void)
+{
+    return false;
+}
+
 bool back_may_defer(void)
 {
     return true;
@@ -113,6 +118,11 @@ bool back_may_defer(void)
 
 /* The lone Open MPI has no other user. */
 void back_mpi_begin(void)
+{
+}
+
+/* The program's Open MPI always has its locks. */
+void back_thread_begins(void)
 {
 }
 

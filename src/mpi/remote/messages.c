@@ -105,6 +105,11 @@ bool back_send_complete(back_sending **sending, bool wait)
     return is_done;
 }
 
+bool back_send_await(back_sending **sending)
+{
+    return back_send_complete(sending, true);
+}
+
 /* A receiver can look at any message without copying it, so none needs to be announced. */
 bool back_is_zero_copy(uint32_t to, size_t bytes)
 {
@@ -203,6 +208,18 @@ void back_fetch(const back_message *message, void *data)
     } else {
         (void)receive(&wanted, message->from, true);
     }
+}
+
+back_landing *back_fetch_begin(const back_message *message, void *data)
+{
+    back_fetch(message, data);
+    return NULL;
+}
+
+bool back_fetch_await(back_landing *landing)
+{
+    (void)landing;
+    return true;
 }
 
 void back_count_buffered(uint32_t from, size_t bytes, bool begins)

@@ -160,3 +160,18 @@ void back_shared_unmap(const back_sharers *sharers, void *memory, size_t bytes)
     (void)munmap(memory, entry->bytes);
     entry->state = WINDOW_FREE;
 }
+
+/* Ranks that map each other's memory would have to share a host again after a restore. */
+bool back_has_direct_access(void)
+{
+    return false;
+}
+
+bool back_direct_begin(void)
+{
+    return false;
+}
+
+void back_direct_end(void)
+{
+}

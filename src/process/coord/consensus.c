@@ -53,20 +53,11 @@ void consensus_end_log(consensus *c)
 static void host_send(void *context, uint32_t member, const void *data, size_t bytes)
 {
     cairn_process *p = context;
-    uint32_t to = p->consensus->place[member];
+    uint32_t to = cairn_consensus_speaker(p, member);
 
     if (cairn_link_urgent_backlog(p->link, to) <= BACKLOG_MAX) {
         (void)cairn_send_fragments(p, to, CAIRN_KIND_CONSENSUS, p->consensus->self, bytes, 0, data, bytes);
     }
-}
-
-/* An empty message. */
-void consensus_say_place(cairn_process *p)
-{
-    const cairn_outgoing frame = {.kind = CAIRN_KIND_CONSENSUS,
-                                  .number = cairn_fragment_sequence(p->consensus->self, 0)};
-
-    (void)cairn_send_frame(p, CAIRN_TO_ALL, &frame);
 }
 
 void cairn_consensus_frame(cairn_process *p, const cairn_frame *frame)
@@ -78,11 +69,12 @@ void cairn_consensus_frame(cairn_process *p, const cairn_frame *frame)
     if (c == NULL || c->failed || from >= p->peers || e->tag > CAIRN_REPLICA_MESSAGE_MAX(CONSENSUS_VALUE_MAX)) {
         return;
     }
-    c->place[from] = frame->from;
-    if (c->replica == NULL || e->tag == 0) {
+    if (e->tag == 0) {
+        consensus_take_announcement(p, frame);
         return;
     }
-    const void *message = cairn_reassemble(&c->assemblies[frame->from], e, frame->payload);
+    consensus_set_speaker(c, from, frame->from);
+    const void *message = c->replica != NULL ? consensus_reassemble(c, frame) : NULL;
 
     if (message != NULL) {
         consensus_check(p, cairn_replica_message(c->replica, from, message, e->tag, cairn_now_us()));
@@ -177,11 +169,12 @@ void cairn_consensus_drive(cairn_process *p, double seconds)
     if (!c->failed && now >= c->next_tick) {
         c->next_tick = now + TICK_US;
         consensus_check(p, cairn_replica_tick(c->replica, now));
-        if (!cairn_consensus_leads(p)) {
-            c->leads_since = 0;
-        } else if (c->leads_since == 0) {
-            c->leads_since = now;
+        /* Learners send their requests to the leader, and hear nothing else from it directly. */
+        if (c->has_moved && !c->leads && cairn_consensus_leads(p) && c->announce_until < now + CONSENSUS_ANNOUNCE_US) {
+            c->announce_until = now + CONSENSUS_ANNOUNCE_US;
         }
+        c->leads = cairn_consensus_leads(p);
+        consensus_announce(p, now);
     }
     if (c->serves) {
         cairn_socket_drive(p);

@@ -19,10 +19,9 @@ cairn_status cairn_consensus_start(cairn_process *p, cairn_error *error);
 void cairn_consensus_serve(cairn_process *p);
 uint64_t cairn_consensus_begun(const cairn_process *p);
 void cairn_consensus_end(cairn_process *p);
-/* Of a group that is at work, as one that learns. speakers: as cairn_consensus_speakers has it. Not
- * collective. */
-cairn_status cairn_consensus_join(cairn_process *p, const cairn_group *group, const void *speakers, uint64_t begun,
-                                  cairn_error *error);
+/* For a spawned rank, which joins the working group as a learner with what its parent has packed. */
+void cairn_consensus_pack(const cairn_process *p, cairn_pack *pack);
+cairn_status cairn_consensus_join(cairn_process *p, cairn_unpack *from, cairn_error *error);
 /* A spare that takes a process's place takes its place in the group too: suspend as soon as it
  * knows (nothing is said in either name any more), resume as that member. An acceptor's log is
  * locked while who wrote it lives: CAIRN_E_BUSY after `seconds`. */
@@ -71,9 +70,8 @@ bool cairn_consensus_over(const cairn_process *p);
 cairn_vote cairn_consensus_vote(const cairn_process *p);
 /* The revision of what this process has applied: when it rises, a watch may have something. */
 uint64_t cairn_consensus_revision(const cairn_process *p);
-/* Seconds since the leader last heard of this process, or since it leads; only asked of the
- * leader. */
-double cairn_consensus_silent(const cairn_process *p, uint32_t process);
+/* When a peer was last heard that is an acceptor, or next to this one in the relay; 0: never. */
+uint64_t cairn_consensus_heard(const cairn_process *p, uint32_t peer);
 
 void cairn_consensus_stats(const cairn_process *p, cairn_replica_stats *out);
 
@@ -82,8 +80,12 @@ uint64_t cairn_consensus_heartbeat_us(const cairn_process *p); /* of a leader; e
 /* NULL: this process has no replica (now). */
 const mp *cairn_consensus_core(const cairn_process *p);
 const cairn_group *cairn_consensus_group(const cairn_process *p);
-/* [peers] the peer that speaks for each member, as far as is known here. */
-const uint32_t *cairn_consensus_speakers(const cairn_process *p);
+/* The peer that speaks for a member, as far as is known here. */
+uint32_t cairn_consensus_speaker(const cairn_process *p, uint32_t member);
+/* The number here of the rank that a sender with another view calls `peer`; CAIRN_NO_RANK: it has none. */
+uint32_t cairn_consensus_peer_of(const cairn_process *p, uint32_t peer, uint32_t rank);
+/* When a leader was last known to be alive, on the clock of cairn_monotonic; 0: never. */
+double cairn_consensus_led_at(const cairn_process *p);
 uint32_t cairn_consensus_member(const cairn_process *p); /* that this process speaks for */
 bool cairn_consensus_failed(const cairn_process *p);     /* this process has left the service */
 /* The peer that speaks for one who votes: does this one? */
@@ -93,10 +95,10 @@ void cairn_consensus_ended(cairn_process *p, uint32_t peer);
 /* It changes with every millisecond in which the service was driven. */
 uint64_t cairn_consensus_tick(const cairn_process *p);
 
-/* socket.c: DIR/coord-NNNNNN.sock of each process, for `cairn kv` (coord/socket.h). A thread of its
- * own speaks with the clients; requests and answers go through two queues. A socket that cannot be
- * made is said on stderr, and the job goes on without. start: after cairn_driver_start. end:
- * before cairn_driver_close (which closes wake_fd) and before the replica is closed. */
+/* socket.c: DIR/coord-NNNNNN.sock of the first processes and the acceptors, for `cairn kv`
+ * (coord/socket.h). A thread of its own speaks with the clients; requests and answers go through two
+ * queues. A socket that cannot be made is said on stderr, and the job goes on without. start: after
+ * cairn_driver_start. end: before cairn_driver_close (which closes wake_fd) and before the replica is closed. */
 cairn_status cairn_socket_start(cairn_process *p, cairn_error *error);
 void cairn_socket_end(cairn_process *p);
 /* Takes requests from the queue and asks them. */

@@ -94,7 +94,7 @@ static void refuse_now(consensus *c, uint64_t tag)
 
 void consensus_refuse_all(consensus *c)
 {
-    for (uint32_t i = 0; i < CONSENSUS_ASKED_MAX; i++) {
+    for (uint32_t i = 0; i < c->question_count; i++) {
         if (c->questions[i].tag != 0) {
             refuse_now(c, c->questions[i].tag);
         }
@@ -111,7 +111,7 @@ void consensus_out_of_service(cairn_process *p, const char *why)
     c->failed = true;
     fprintf(stderr, "cairn: process %u has left the coordination service: %s\n", p->self, why);
     consensus_refuse_all(c);
-    cairn_send_control(p, CAIRN_TO_ALL, CONTROL_UNSERVED, 0);
+    cairn_send_control(p, CAIRN_SPREAD_ALL, CONTROL_UNSERVED, 0);
     cairn_consensus_unserved(p, p->self);
 }
 
@@ -216,11 +216,14 @@ static cairn_status new_question(cairn_process *p, cairn_asked asked, void *cont
     if (c == NULL) {
         return CAIRN_E_STATE;
     }
-    if (c->free_question == UINT32_MAX) {
+    if (c->free_question != UINT32_MAX) {
+        q = &c->questions[c->free_question];
+        c->free_question = q->next_free;
+    } else if (c->question_count < CONSENSUS_ASKED_MAX) {
+        q = &c->questions[c->question_count++];
+    } else {
         return CAIRN_E_BUSY;
     }
-    q = &c->questions[c->free_question];
-    c->free_question = q->next_free;
     c->questions_asked++;
     *q = (question){.tag = c->questions_asked * CONSENSUS_ASKED_MAX + (uint64_t)(q - c->questions),
                     .asked = asked,
@@ -337,22 +340,18 @@ cairn_status cairn_consensus_peek(cairn_process *p, const cairn_question *reques
                                            : cairn_state_read(cairn_replica_state(c->replica), request, response);
 }
 
-double cairn_consensus_silent(const cairn_process *p, uint32_t process)
+uint64_t cairn_consensus_heard(const cairn_process *p, uint32_t peer)
 {
-    const consensus *c = p->consensus;
-    uint64_t now = cairn_now_us();
-    uint64_t heard;
+    const mp *core = cairn_consensus_core(p);
+    uint64_t newest = 0;
 
-    if (c == NULL || c->replica == NULL || c->leads_since == 0) {
-        return 0.0;
-    }
-    heard = c->leads_since;
-    for (uint32_t i = 0; i < p->peers; i++) {
-        uint64_t one = c->place[i] == process ? mp_heard(cairn_replica_core(c->replica), i) : 0;
+    for (uint32_t cursor = 0, member;
+         core != NULL && (member = consensus_next_member(p, peer, &cursor)) != CAIRN_NO_RANK;) {
+        const uint64_t heard = mp_heard(core, member);
 
-        heard = one > heard ? one : heard;
+        newest = heard > newest ? heard : newest;
     }
-    return now < heard ? 0.0 : (double)(now - heard) * 1e-6;
+    return newest;
 }
 
 void cairn_consensus_stats(const cairn_process *p, cairn_replica_stats *out)
@@ -380,9 +379,11 @@ const cairn_group *cairn_consensus_group(const cairn_process *p)
     return &p->consensus->group;
 }
 
-const uint32_t *cairn_consensus_speakers(const cairn_process *p)
+double cairn_consensus_led_at(const cairn_process *p)
 {
-    return p->consensus->place;
+    const mp *core = cairn_consensus_core(p);
+
+    return cairn_consensus_leads(p) ? cairn_monotonic() : (double)mp_leader_heard(core) * 1e-6;
 }
 
 uint32_t cairn_consensus_member(const cairn_process *p)
@@ -395,26 +396,13 @@ bool cairn_consensus_failed(const cairn_process *p)
     return p->consensus->failed;
 }
 
-bool cairn_consensus_votes(const cairn_process *p, uint32_t peer)
-{
-    const consensus *c = p->consensus;
-
-    for (uint32_t i = 0; i < c->group.acceptor_count; i++) {
-        if (c->place[c->group.acceptors[i]] == peer) {
-            return true;
-        }
-    }
-    return false;
-}
-
 void cairn_consensus_ended(cairn_process *p, uint32_t peer)
 {
     const consensus *c = p->consensus;
 
-    for (uint32_t i = 0; i < p->peers && !c->failed; i++) {
-        if (c->place[i] == peer) {
-            cairn_replica_ended(c->replica, i, cairn_now_us());
-        }
+    for (uint32_t cursor = 0, member;
+         c->replica != NULL && !c->failed && (member = consensus_next_member(p, peer, &cursor)) != CAIRN_NO_RANK;) {
+        cairn_replica_ended(c->replica, member, cairn_now_us());
     }
 }
 

@@ -3,6 +3,7 @@
 
 #include "os/durable.h"
 #include "os/lock.h"
+#include "replication/common/table.h"
 #include "replication/redo/redo.h"
 #include "rundir/config.h"
 #include "rundir/paths.h"
@@ -28,22 +29,8 @@ static void first_answer(void *context, const cairn_response *response)
     f->revision = response->revision;
 }
 
-/* Until a leader answers, and what it has is here too. */
-static cairn_status catch_up(cairn_process *p, cairn_error *error)
+static cairn_status explain_wait(const cairn_process *p, cairn_status status, cairn_error *error)
 {
-    cairn_question request = {.op = CAIRN_OP_READ, .key = "cairn/none"};
-    first_read first = {0};
-    waiting w = {0};
-    uint64_t tag;
-    cairn_status status = cairn_consensus_ask(p, &request, first_answer, &first, &tag);
-
-    while (status == CAIRN_OK && !p->consensus->failed &&
-           (!first.answered || cairn_consensus_revision(p) < first.revision)) {
-        status = cairn_pause(p, &w);
-    }
-    if (!first.answered) {
-        cairn_consensus_forget(p, tag);
-    }
     if (p->consensus->failed) {
         return cairn_fail(error, CAIRN_E_IO, "%s", p->consensus->log.error.text);
     }
@@ -51,6 +38,62 @@ static cairn_status catch_up(cairn_process *p, cairn_error *error)
         return cairn_fail(error, status, "waited %.3g s for the processes to elect a leader", p->deadline);
     }
     return status;
+}
+
+/* The store's revision, by a linearizable read. */
+static cairn_status read_revision(cairn_process *p, uint64_t *revision, cairn_error *error)
+{
+    const cairn_question request = {.op = CAIRN_OP_READ, .key = "cairn/none"};
+    first_read first = {0};
+    waiting w = {0};
+    uint64_t tag = 0;
+    cairn_status status = cairn_consensus_ask(p, &request, first_answer, &first, &tag);
+
+    while (status == CAIRN_OK && !p->consensus->failed && !first.answered) {
+        status = cairn_pause(p, &w);
+    }
+    if (!first.answered) {
+        cairn_consensus_forget(p, tag);
+    }
+    *revision = first.revision;
+    return explain_wait(p, status, error);
+}
+
+/* Until this process knows of a leader, and has applied this revision. */
+static cairn_status await_revision(cairn_process *p, uint64_t revision, cairn_error *error)
+{
+    const consensus *c = p->consensus;
+    waiting w = {0};
+    cairn_status status = CAIRN_OK;
+
+    while (status == CAIRN_OK && !c->failed && !c->over &&
+           (mp_ballot(cairn_consensus_core(p)) == PX_NONE || cairn_consensus_revision(p) < revision)) {
+        status = cairn_pause(p, &w);
+    }
+    return explain_wait(p, status, error);
+}
+
+/* Collective. Only process 0 asks the leader, which would otherwise need a link to every rank.
+ * own: how this process has fared so far. */
+static cairn_status catch_up(cairn_process *p, cairn_status own, cairn_error *error)
+{
+    uint64_t revision = 0;
+
+    if (own == CAIRN_OK && p->self == 0) {
+        own = read_revision(p, &revision, error);
+    }
+    revision = own == CAIRN_OK ? revision : UINT64_MAX;
+    /* Process 0 may wait for a whole timeout first. */
+    const cairn_status status = cairn_link_max(p->link, &revision, 2 * p->deadline, "electing a leader", error);
+
+    if (status != CAIRN_OK || own != CAIRN_OK) {
+        return status != CAIRN_OK ? status : own;
+    }
+    if (revision == UINT64_MAX) {
+        return cairn_fail(error, CAIRN_E_IO, "another process cannot join the consensus group");
+    }
+    own = await_revision(p, revision, error);
+    return p->consensus->group.formed ? own : consensus_form_group(p, own, error);
 }
 
 /* While this process waits for the others they may need it as a member. */
@@ -77,26 +120,22 @@ static cairn_status open_logs(cairn_process *p, cairn_error *error)
     char replicas[CAIRN_PATH_BYTES];
 
     (void)cairn_rundir_numbered(replicas, p->dir, RUNDIR_REPLICA, p->self, NULL);
-    return redo_check_format(replicas, error) == CAIRN_E_VERSION ? CAIRN_E_VERSION : open_patiently(p, error);
+    if (p->self < TB_REPLICAS_MAX && redo_check_format(replicas, error) == CAIRN_E_VERSION) {
+        return CAIRN_E_VERSION;
+    }
+    return open_patiently(p, error);
 }
 
 static cairn_status make_room(cairn_process *p, cairn_error *error)
 {
     consensus *c = p->consensus = calloc(1, sizeof *c);
 
-    if (c == NULL || (c->questions = calloc(CONSENSUS_ASKED_MAX, sizeof *c->questions)) == NULL ||
-        (c->assemblies = calloc(p->peers, sizeof *c->assemblies)) == NULL ||
-        (c->place = calloc(p->peers, sizeof *c->place)) == NULL) {
+    if (c == NULL || (c->questions = calloc(CONSENSUS_ASKED_MAX, sizeof *c->questions)) == NULL) {
         return cairn_fail(error, CAIRN_E_NOMEM, "the coordination service");
     }
     c->self = p->self;
-    for (uint32_t i = 0; i < p->peers; i++) {
-        c->place[i] = i;
-    }
     c->end = &c->first;
-    for (uint32_t i = 0; i < CONSENSUS_ASKED_MAX; i++) {
-        c->questions[i].next_free = i + 1 < CONSENSUS_ASKED_MAX ? i + 1 : UINT32_MAX;
-    }
+    c->free_question = UINT32_MAX;
     return CAIRN_OK;
 }
 
@@ -128,15 +167,10 @@ cairn_status cairn_consensus_start(cairn_process *p, cairn_error *error)
         cairn_consensus_end(p);
         return CAIRN_OK;
     }
-    if (status == CAIRN_OK && c->has_disk) {
-        status = consensus_start_log(p, error);
-    }
     if (status == CAIRN_OK) {
-        cairn_link_set_idle(p->link, drive_idle, p);
-        status = catch_up(p, error);
-    }
-    if (status == CAIRN_OK && !c->group.formed) {
-        status = consensus_form_group(p, error);
+        status = c->has_disk ? consensus_start_log(p, error) : CAIRN_OK;
+        cairn_link_set_idle(p->link, status == CAIRN_OK ? drive_idle : NULL, p);
+        status = catch_up(p, status, error);
     }
     c->begun = status == CAIRN_OK ? cairn_consensus_revision(p) : 0;
     return status == CAIRN_OK && p->self < p->count ? cairn_socket_start(p, error) : status;
@@ -150,21 +184,36 @@ void cairn_consensus_serve(cairn_process *p)
     }
 }
 
-cairn_status cairn_consensus_join(cairn_process *p, const cairn_group *group, const void *speakers, uint64_t begun,
-                                  cairn_error *error)
+/* The spawned rank runs the same program on the same kind of machine. */
+void cairn_consensus_pack(const cairn_process *p, cairn_pack *pack)
 {
-    cairn_status status = make_room(p, error);
+    const consensus *c = p->consensus;
+
+    cairn_pack_bytes(pack, &c->group, sizeof c->group);
+    cairn_pack_u64(pack, c->begun);
+    for (uint32_t i = 0; i < c->group.acceptor_count; i++) {
+        cairn_pack_u32(pack, cairn_consensus_speaker(p, c->group.acceptors[i]));
+    }
+}
+
+cairn_status cairn_consensus_join(cairn_process *p, cairn_unpack *from, cairn_error *error)
+{
+    const uint8_t *group = cairn_unpack_bytes(from, sizeof(cairn_group));
+    const cairn_status status = make_room(p, error);
+    consensus *c = p->consensus;
 
     if (status != CAIRN_OK) {
         return status;
     }
-    p->consensus->group = *group;
-    p->consensus->begun = begun;
-    status = consensus_open_replica(p, error);
-    if (status == CAIRN_OK) {
-        memcpy(p->consensus->place, speakers, p->peers * sizeof *p->consensus->place);
+    if (group != NULL) {
+        memcpy(&c->group, group, sizeof c->group);
     }
-    return status;
+    c->begun = cairn_unpack_u64(from);
+    for (uint32_t i = 0; i < c->group.acceptor_count; i++) {
+        consensus_set_speaker(c, c->group.acceptors[i], cairn_unpack_u32(from));
+    }
+    return from->bad ? cairn_fail(error, CAIRN_E_BUG, "the parent rank's message is truncated")
+                     : consensus_open_replica(p, error);
 }
 
 void cairn_consensus_end(cairn_process *p)
@@ -186,8 +235,7 @@ void cairn_consensus_end(cairn_process *p)
     if (c->has_disk) {
         cairn_disk_close(&c->disk);
     }
-    cairn_reassemblies_free(c->assemblies, p->peers);
-    free(c->place);
+    consensus_free_peers(c);
     free(c->questions);
     free(c->pack.data);
     cairn_storage_free(&c->storage);

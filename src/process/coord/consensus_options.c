@@ -3,12 +3,14 @@
 
 #include "os/host.h"
 #include "rundir/config.h"
+#include "spanning/spanning.h"
 
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #define WINDOW           256
+#define LEARNER_WINDOW   32 /* it has no votes, and keeps only what its followers may have missed */
 #define PIPELINE         32
 #define SEGMENT_BYTES    ((uint64_t)1 << 20)
 #define ELECTION_DEFAULT 0.4 /* seconds */
@@ -16,11 +18,34 @@
 #define ELECTION_RECOVER   0.2
 #define BEATS_PER_ELECTION 6
 
+/* Levels of the tree up to which these timeouts hold as they are. */
+#define SMALL_DEPTH 3
+/* Doublings of the election timeout in a larger job. A small one prefers a prompt failover. */
+#define BACKOFF_MAX 4
+
+/* The more ranks a job has, the longer the longest delay among them is. */
+static double size_factor(uint32_t count)
+{
+    uint32_t depth = 0;
+
+    for (spanning_range subtree = {0, count}; subtree.end - subtree.begin > 1; depth++) {
+        subtree = spanning_branch(subtree, SPANNING_FANOUT, 0);
+    }
+    return depth <= SMALL_DEPTH ? 1.0 : depth / 2.0;
+}
+
 static uint64_t election_us(const cairn_process *p)
 {
-    double usual = p->recover ? ELECTION_RECOVER : ELECTION_DEFAULT;
+    const double usual = (p->recover ? ELECTION_RECOVER : ELECTION_DEFAULT) * size_factor(p->count);
 
     return (uint64_t)(cairn_config_number(CONFIG_ELECTION, usual) * 1e6);
+}
+
+static bool is_absent(const void *context, uint32_t member)
+{
+    const cairn_process *p = context;
+
+    return member != p->consensus->self && !cairn_link_takes(p->link, cairn_consensus_speaker(p, member));
 }
 
 uint64_t cairn_consensus_heartbeat_us(const cairn_process *p)
@@ -41,8 +66,12 @@ mp_options consensus_paxos_options(const cairn_process *p, const cairn_group *gr
                     .heartbeat = election / BEATS_PER_ELECTION,
                     .election = election,
                     .lease = leases ? election / 2 : 0,
+                    .backoff_max = size_factor(p->count) > 1.0 ? BACKOFF_MAX : 0,
                     .drift = 10,
-                    .seed = (uint64_t)getpid()};
+                    .seed = (uint64_t)getpid(),
+                    .spares = p->peers - p->count,
+                    .is_absent = is_absent,
+                    .context = p};
 
     memcpy(o.acceptors, group->acceptors, sizeof o.acceptors);
     /* Who stands in does so since nobody leads. */
@@ -98,6 +127,7 @@ cairn_status consensus_open_replica(cairn_process *p, cairn_error *error)
         status = cairn_disk_open(&c->disk, c->folder, error);
         c->has_disk = status == CAIRN_OK;
     }
+    options.paxos.window = acceptor ? WINDOW : LEARNER_WINDOW;
     options.disk = acceptor ? &c->disk : NULL;
     if (status == CAIRN_OK) {
         status = cairn_replica_open(&c->replica, &options, &host, cairn_now_us(), error);

@@ -1,6 +1,7 @@
 /* What the files of the runtime's member of the coordination service share. A file of service/
  * calls only those above it.
  *
+ *   consensus_peers.c    which peer speaks for which member; long messages
  *   consensus_ask.c      questions and answers
  *   coord_trace.c        questions and answers, for the trace
  *   coord.c              a handle's questions, and its session kept alive
@@ -24,8 +25,9 @@
 #include "process/coord/consensus.h"
 #include "process/runtime/log_thread.h"
 
-#define CONSENSUS_VALUE_MAX (64u << 10)
-#define CONSENSUS_ASKED_MAX 16384
+#define CONSENSUS_VALUE_MAX   (64u << 10)
+#define CONSENSUS_ASKED_MAX   16384
+#define CONSENSUS_ANNOUNCE_US UINT64_C(1000000) /* for so long an acceptor announces its new rank */
 
 typedef struct question {
     uint64_t tag; /* 0: free */
@@ -42,6 +44,15 @@ typedef struct deferred {
     char data[];
 } deferred;
 
+typedef struct speaker {
+    uint32_t member, peer;
+} speaker;
+
+typedef struct assembly {
+    uint32_t peer;
+    cairn_reassembly message;
+} assembly;
+
 typedef struct consensus {
     cairn_replica *replica;
     cairn_disk disk;
@@ -53,26 +64,40 @@ typedef struct consensus {
     cairn_group group;
     /* The member that this process speaks for: its own number, or that of an acceptor that died. */
     uint32_t self;
-    uint32_t *place; /* [peers] the peer that speaks for this member, as far as is known here */
+    speaker *speakers; /* the members for which another peer speaks, as far as is known here */
+    uint32_t speaker_count, speaker_capacity;
+    bool has_moved; /* this rank speaks for an acceptor that it did not begin as */
+    uint64_t announce_at, announce_until;
     char folder[CAIRN_PATH_BYTES];
     cairn_log_thread log;
     bool log_due; /* a group waits; whoever drives has it written */
     uint64_t next_tick;
-    uint64_t leads_since;     /* 0: does not lead */
-    uint64_t questions_asked; /* high bits of the next tag */
-    question *questions;      /* [CONSENSUS_ASKED_MAX] */
-    uint32_t free_question;
+    bool leads;
+    uint64_t questions_asked;               /* high bits of the next tag */
+    question *questions;                    /* [CONSENSUS_ASKED_MAX] */
+    uint32_t free_question, question_count; /* question_count: entries that were ever used */
     deferred *first, **end;
     cairn_pack pack;
     cairn_storage storage;
-    cairn_reassembly *assemblies; /* [peers] */
+    assembly *assemblies;
+    uint32_t assembly_count, assembly_capacity;
 } consensus;
+
+/* --- consensus_peers.c --- */
+void consensus_set_speaker(consensus *c, uint32_t member, uint32_t peer);
+/* The members for which a peer speaks, one a call, then CAIRN_NO_RANK. *cursor is 0 at first. */
+uint32_t consensus_next_member(const cairn_process *p, uint32_t peer, uint32_t *cursor);
+/* Tells all ranks which acceptor this one speaks for, if that is due. */
+void consensus_announce(cairn_process *p, uint64_t now);
+void consensus_take_announcement(cairn_process *p, const cairn_frame *frame);
+/* As cairn_reassemble. */
+const void *consensus_reassemble(consensus *c, const cairn_frame *frame);
+void consensus_drop_fragments(consensus *c, uint32_t peer); /* or CAIRN_TO_ALL */
+void consensus_free_peers(consensus *c);
 
 /* --- consensus.c --- */
 cairn_status consensus_start_log(cairn_process *p, cairn_error *error);
 void consensus_end_log(consensus *c);
-/* To all: which member this process speaks for now. */
-void consensus_say_place(cairn_process *p);
 cairn_replica_host consensus_host(cairn_process *p);
 
 /* --- consensus_options.c --- */
@@ -88,8 +113,9 @@ cairn_status consensus_open_replica(cairn_process *p, cairn_error *error);
 cairn_status consensus_agree_on_group(cairn_process *p, cairn_error *error);
 /* A majority must have kept what it voted for. opened: how this process's replica was opened. */
 cairn_status consensus_count_logs(cairn_process *p, cairn_status opened, cairn_error *error);
-/* All acceptors have a durable log: a missing one is a lost one from now on. */
-cairn_status consensus_form_group(cairn_process *p, cairn_error *error);
+/* All acceptors have a durable log: a missing one is a lost one from now on. own: how this
+ * process has fared so far. */
+cairn_status consensus_form_group(cairn_process *p, cairn_status own, cairn_error *error);
 
 /* --- consensus_ask.c --- */
 /* After every call of the replica: when it failed for good this process leaves the service. */

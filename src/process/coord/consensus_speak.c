@@ -11,18 +11,22 @@ void cairn_consensus_moved(cairn_process *p, uint32_t member, uint32_t from)
     if (c == NULL) {
         return;
     }
-    /* The new carrier may not know of the move yet. It learns of it from what is sent to `member`,
-     * but one who stands in for `member` sends nothing there. That one goes on sending to the
-     * carrier's old number. */
+    /* The new carrier may not know of the move yet, and a stand-in for `member` may be its only way
+     * to learn of it. So the stand-in goes on sending to the carrier's old number. */
     const bool stands_in = c->self == member && p->self != member;
 
-    for (uint32_t i = 0; i < p->peers; i++) {
-        if (c->place[i] == from || i == member) {
-            c->place[i] = stands_in ? member : i;
+    for (uint32_t i = c->speaker_count; i-- > 0;) {
+        if (c->speakers[i].peer == from) {
+            consensus_set_speaker(c, c->speakers[i].member, stands_in ? member : c->speakers[i].member);
         }
     }
+    if (stands_in) {
+        consensus_set_speaker(c, from, member);
+        c->announce_until = 0;
+    }
     if (member < p->peers) {
-        c->assemblies[member].total = 0; /* the rest of it was sent to nobody */
+        consensus_set_speaker(c, member, member);
+        consensus_drop_fragments(c, member); /* the rest of them was sent to nobody */
     }
 }
 
@@ -44,10 +48,9 @@ void cairn_consensus_suspend(cairn_process *p)
     }
     c->replica = NULL;
     c->next_tick = 0;
-    c->leads_since = 0;
-    for (uint32_t i = 0; i < p->peers; i++) {
-        c->assemblies[i].total = 0;
-    }
+    c->leads = c->has_moved = false;
+    c->announce_at = c->announce_until = 0;
+    consensus_drop_fragments(c, CAIRN_TO_ALL);
 }
 
 cairn_status cairn_consensus_resume(cairn_process *p, double seconds, cairn_error *error)
@@ -64,8 +67,9 @@ cairn_status cairn_consensus_resume(cairn_process *p, double seconds, cairn_erro
     if (status == CAIRN_OK && c->has_disk) {
         status = consensus_start_log(p, error);
     }
-    if (status == CAIRN_OK) {
-        consensus_say_place(p);
+    if (status == CAIRN_OK && c->has_disk) {
+        c->has_moved = true;
+        c->announce_until = cairn_now_us() + CONSENSUS_ANNOUNCE_US;
     }
     return status == CAIRN_OK ? cairn_socket_start(p, error) : status;
 }
@@ -90,8 +94,9 @@ cairn_status cairn_consensus_stand_in(cairn_process *p, uint32_t member, cairn_e
         status = consensus_start_log(p, error);
     }
     if (status == CAIRN_OK) {
-        c->place[member] = p->self;
-        consensus_say_place(p);
+        consensus_set_speaker(c, member, p->self);
+        c->announce_until = UINT64_MAX;
+        consensus_announce(p, cairn_now_us());
     }
     return status;
 }
@@ -101,7 +106,7 @@ cairn_status cairn_consensus_step_back(cairn_process *p, cairn_error *error)
     consensus *c = p->consensus;
 
     cairn_consensus_suspend(p);
-    c->place[c->self] = c->self;
+    consensus_set_speaker(c, c->self, c->self);
     c->self = p->self;
     return consensus_open_replica(p, error);
 }

@@ -2,6 +2,7 @@
  * own are. */
 #include "process/coord/coord_handle.h"
 
+#include "coord/socket.h"
 #include "coord/socket_server.h"
 #include "replication/common/bytes.h"
 #include "replication/txn/participant.h"
@@ -342,7 +343,7 @@ cairn_status cairn_socket_start(cairn_process *p, cairn_error *error)
     cairn_error why = {.text = ""};
     cairn_status status;
 
-    if (p->dir[0] == '\0') {
+    if (p->dir[0] == '\0' || (p->self >= CAIRN_SOCKET_PROCESSES && !cairn_consensus_votes(p, p->self))) {
         return CAIRN_OK;
     }
     p->sockets = calloc(1, sizeof *p->sockets);

@@ -1,8 +1,7 @@
-/* The leader of the coordination service proposes that a process is lost when it suspects the
- * process (detect.c). When the kernel says that it has ended, anybody may propose it. It is lost
- * when the key "cairn/lost/RUN/LAUNCH/PROCESS" is in the replicated state, and every process sees
- * it there. The state outlives the run: another run in the same DIR counts its launches from 0
- * again.
+/* The leader of the coordination service proposes that processes are lost when it suspects them
+ * (detect.c). A process is lost when the key "cairn/lost/RUN/LAUNCH/PROCESS" is in the replicated
+ * state, where every process sees it. Its value is the proposer's id. The state outlives the run:
+ * another run in the same DIR counts its launches from 0 again.
  *
  * A process that was only slow is lost all the same, and ends when it reads its own name: what
  * matters is that all agree. */
@@ -16,6 +15,7 @@
 #include <string.h>
 
 #define PREFIX_BYTES 64
+#define ID_BYTES     16
 
 static void prefix_of(const cairn_process *p, char prefix[PREFIX_BYTES])
 {
@@ -30,15 +30,23 @@ void cairn_lost_key(const cairn_process *p, uint32_t id, char key[CAIRN_LOST_KEY
     (void)snprintf(key, CAIRN_LOST_KEY_BYTES, "%s%u", prefix, id);
 }
 
+static size_t own_id(const cairn_process *p, char id[ID_BYTES])
+{
+    return (size_t)snprintf(id, ID_BYTES, "%u", p->self);
+}
+
 static void read_lost(cairn_process *p)
 {
     char prefix[PREFIX_BYTES];
+    char id[ID_BYTES];
+    const size_t id_bytes = own_id(p, id);
     const cairn_kv *kvs;
 
     prefix_of(p, prefix);
     const size_t count = cairn_peek_prefix(p, prefix, &kvs);
     for (size_t i = 0; i < count; i++) {
-        cairn_lose(p, (uint32_t)cairn_leading_u64(kvs[i].key + strlen(prefix), 0));
+        cairn_lose(p, (uint32_t)cairn_leading_u64(kvs[i].key + strlen(prefix), 0),
+                   kvs[i].bytes == id_bytes && memcmp(kvs[i].value, id, id_bytes) == 0);
     }
 }
 
@@ -48,16 +56,53 @@ static void on_answer(void *context, const cairn_response *response)
     ((cairn_process *)context)->membership->asking = false;
 }
 
-static void propose(cairn_process *p, uint32_t who)
-{
-    char key[CAIRN_LOST_KEY_BYTES];
-    cairn_compare missing = {.kind = CAIRN_COMPARE_MODIFIED, .key = key};
-    cairn_do put = {.kind = CAIRN_DO_PUT, .key = key, .value = ""};
-    const cairn_txn txn = {.compares = &missing, .compare_count = 1, .then = &put, .then_count = 1};
+/* One transaction, so that the processes of a failed host cost one write of the log. */
+typedef struct proposal {
+    char keys[CAIRN_TXN_MAX][CAIRN_LOST_KEY_BYTES];
+    cairn_compare missing[CAIRN_TXN_MAX];
+    cairn_do puts[CAIRN_TXN_MAX];
+} proposal;
 
-    cairn_note(p, TRACE_SUSPICION, who, 0, 0);
-    cairn_lost_key(p, who, key);
+static uint32_t next_to_lose(const cairn_process *p, uint32_t first)
+{
+    uint32_t peer = cairn_detector_next_suspect(p, first);
+
+    while (peer < p->count && (peer == p->self || !cairn_may_lose(p, peer))) {
+        peer = cairn_detector_next_suspect(p, peer + 1);
+    }
+    return peer < p->count ? peer : CAIRN_NO_RANK;
+}
+
+static void propose(cairn_process *p)
+{
+    uint32_t process = next_to_lose(p, 0);
+    proposal *all = process == CAIRN_NO_RANK ? NULL : malloc(sizeof *all);
+    uint32_t count = 0;
+    char id[ID_BYTES];
+
+    if (all == NULL) {
+        return;
+    }
+    for (; process != CAIRN_NO_RANK && count < CAIRN_TXN_MAX; process = next_to_lose(p, process + 1), count++) {
+        cairn_note(p, TRACE_SUSPICION, process, 0, 0);
+        cairn_lost_key(p, process, all->keys[count]);
+        all->missing[count] = (cairn_compare){.kind = CAIRN_COMPARE_MODIFIED, .key = all->keys[count]};
+        all->puts[count] =
+            (cairn_do){.kind = CAIRN_DO_PUT, .key = all->keys[count], .value = id, .bytes = own_id(p, id)};
+    }
+    const cairn_txn txn = {.compares = all->missing, .compare_count = count, .then = all->puts, .then_count = count};
+
     p->membership->asking = cairn_submit_txn(p, &txn, on_answer, p) == CAIRN_OK;
+    free(all);
+}
+
+void cairn_bypass_suspects(cairn_process *p)
+{
+    for (uint32_t peer = cairn_detector_next_suspect(p, 0); peer < p->count;
+         peer = cairn_detector_next_suspect(p, peer + 1)) {
+        cairn_attendance_bypass(p, peer);
+    }
+    cairn_attendance_drive(p);
 }
 
 void cairn_agree_on_lost(cairn_process *p)
@@ -82,11 +127,10 @@ void cairn_agree_on_lost(cairn_process *p)
     if (!cairn_detector_is_due(p, now)) {
         return;
     }
-    (void)cairn_detector_look(p, now);
+    (void)cairn_detector_look(p, now, p->hooks->patience(p));
     cairn_detector_rest(p, now);
-    for (uint32_t i = 0; i < p->count && !own->asking; i++) {
-        if (i != p->self && cairn_may_lose(p, i) && cairn_detector_suspects(p, i, now, p->hooks->patience(p))) {
-            propose(p, i);
-        }
+    cairn_bypass_suspects(p);
+    if (!own->asking && cairn_consensus_leads(p)) {
+        propose(p);
     }
 }

@@ -1,74 +1,73 @@
-/* Who ends while all begin. mpirun ends a launch of which a rank has died, but not when it lets the
- * others live on: they would wait for that rank in the next agreement. Before anything is known in
- * the replicated state the ranks tell each other by MPI who they are, and each watches those of its
- * host. */
+/* Notices a rank that ends during cairn_init. Where failures are tolerated, mpirun does not end the
+ * launch for that, and the others would wait for the rank in the next agreement. The failure detector
+ * does not run yet, so each rank watches those of its host. */
+#include "base/array.h"
 #include "detector/watch.h"
-#include "os/host.h"
 #include "process/membership/membership_parts.h"
+#include "process/membership/process_directory.h"
 
 #include <stdlib.h>
-#include <unistd.h>
 
 typedef struct cairn_births {
     cairn_pidwatch *watch;
-    uint32_t ended; /* CAIRN_PIDWATCH_NONE: nobody */
+    uint32_t *ranks; /* by their index in the watch */
+    uint32_t count, capacity;
+    uint32_t ended; /* a rank, or CAIRN_PIDWATCH_NONE */
 } cairn_births;
 
-static uint32_t who_ended(void *context)
+static uint32_t find_ended(void *context)
 {
     cairn_births *b = context;
 
     if (b->ended == CAIRN_PIDWATCH_NONE) {
-        b->ended = cairn_pidwatch_poll(b->watch);
+        const uint32_t index = cairn_pidwatch_poll(b->watch);
+
+        b->ended = index < b->count ? b->ranks[index] : CAIRN_PIDWATCH_NONE;
     }
     return b->ended;
 }
 
-static void watch_neighbours(const cairn_process *p, cairn_births *b, const uint64_t *places, const uint64_t *pids,
-                             const uint64_t *begun)
+/* Without memory, fewer are watched. */
+static void list_neighbours(const cairn_process *p, cairn_births *b, uint32_t launched)
 {
-    for (uint32_t i = 0; i < p->peers; i++) {
-        if (i != p->self && pids[i] != 0 && places[i] == places[p->self] &&
-            cairn_pidwatch_add(b->watch, i, (int64_t)pids[i], begun[i]) == CAIRN_E_NOT_FOUND) {
-            b->ended = i;
+    for (uint32_t rank = 0; rank < launched; rank++) {
+        if (rank != p->self && p->hosts[rank] == p->hosts[p->self] &&
+            CAIRN_RESERVE(b->ranks, b->capacity, b->count + 1)) {
+            b->ranks[b->count++] = rank;
         }
     }
 }
 
-cairn_status cairn_births_watch(cairn_process *p, cairn_error *error)
+static void watch_neighbours(const cairn_process *p, cairn_births *b, const process_directory *directory)
 {
-    const char *what = "telling who is there";
-    cairn_births *b = calloc(1, sizeof *b);
-    uint64_t *places = calloc((size_t)p->peers * 3, sizeof *places);
-    uint64_t *pids;
-    uint64_t *begun;
-    uint64_t own = 0;
-    cairn_status status;
+    rank_location own;
+    rank_location other;
 
-    if (b == NULL || places == NULL) {
-        free(b);
-        free(places);
-        return cairn_fail(error, CAIRN_E_NOMEM, "watching the other ranks");
+    (void)directory_find(directory, p->self, &own);
+    for (uint32_t i = 0; i < b->count; i++) {
+        if (directory_find(directory, b->ranks[i], &other) && other.place == own.place &&
+            cairn_pidwatch_add(b->watch, i, other.pid, other.begun) == CAIRN_E_NOT_FOUND) {
+            b->ended = b->ranks[i];
+        }
     }
-    pids = places + p->peers;
-    begun = pids + p->peers;
+}
+
+/* If there can be no watch, the agreements' timeout must do. */
+void cairn_births_watch(cairn_process *p)
+{
+    const process_directory *directory = cairn_detector_directory(p);
+    cairn_births *b = directory != NULL ? calloc(1, sizeof *b) : NULL;
+
+    if (b == NULL) {
+        return;
+    }
     b->ended = CAIRN_PIDWATCH_NONE;
     p->membership->births = b;
-    (void)cairn_pidwatch_begun(getpid(), &own);
-    status = cairn_link_gather(p->link, cairn_place(), places, p->deadline, what, error);
-    if (status == CAIRN_OK) {
-        status = cairn_link_gather(p->link, own == 0 ? 0 : (uint64_t)getpid(), pids, p->deadline, what, error);
+    list_neighbours(p, b, directory->launched);
+    if (b->count > 0 && cairn_pidwatch_open(&b->watch, b->count) == CAIRN_OK) {
+        watch_neighbours(p, b, directory);
+        cairn_link_set_ended(p->link, find_ended, b);
     }
-    if (status == CAIRN_OK) {
-        status = cairn_link_gather(p->link, own, begun, p->deadline, what, error);
-    }
-    /* Without a watch the deadline must do. */
-    if (status == CAIRN_OK && cairn_pidwatch_open(&b->watch, p->peers) == CAIRN_OK) {
-        watch_neighbours(p, b, places, pids, begun);
-        cairn_link_set_ended(p->link, who_ended, b);
-    }
-    free(places);
-    return status;
 }
 
 void cairn_births_done(cairn_process *p)
@@ -78,6 +77,7 @@ void cairn_births_done(cairn_process *p)
     if (own->births != NULL) {
         cairn_link_set_ended(p->link, NULL, NULL);
         cairn_pidwatch_close(own->births->watch);
+        free(own->births->ranks);
         free(own->births);
         own->births = NULL;
     }

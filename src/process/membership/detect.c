@@ -1,69 +1,32 @@
-/* Who is suspected: a process of which no messages came for too long (detector/accrual.h, unless
- * CAIRN_LOST_AFTER says how long a silence may be), or whose end the kernel has reported
- * (detector/watch.h and tether.h).
- *
- * Heartbeats are answered by the thread that drives, which may block on a file or wait for a core.
- * So a silent process is probed (tether.h), and its silence counts from its last excuse on. */
+/* The shell of the failure detector (detector/suspicion/suspicion.h). */
 #include "base/invariant.h"
-#include "detector/accrual.h"
-#include "os/time.h"
 #include "process/coord/consensus.h"
+#include "process/membership/evidence.h"
 #include "process/membership/membership_parts.h"
-#include "process/membership/process_directory.h"
 #include "process/replication/tables.h"
+#include "spanning/spanning.h"
 
 #include <stdlib.h>
 
-#define LOOK_SECONDS 0.01 /* between two looks at who is silent */
-#define NOBODY       UINT32_MAX
+#define LOOK_SECONDS 0.01
+#define STALLED_US   UINT64_C(100000) /* without a look: this process reports that it is stalled */
+/* Of a suspect in a CONTROL_SUSPICION: peer, rank, silence in milliseconds (u32), is_unreachable (u8). */
+#define SUSPECT_BYTES 13
 
-/* Between knowing that a process has ended and saying so: what it sent last, that it leaves above
- * all, is taken in first; of a neighbour it is in this host's memory already. Who does not lead
- * gives the leader time to say it. */
-#define ENDED_SECONDS     0.02
-#define NEIGHBOUR_SECONDS 0.003
-#define OTHERS_SECONDS    0.05
-#define TELL_SECONDS      0.25 /* until it is said again to those who decide */
-
-#define ASK_BEATS 2   /* heartbeats that are missing when a silent one's kernel is asked */
-#define TRIES     100 /* looks, until the next one is tried                             */
-
-#define STALLED_US    UINT64_C(100000) /* without a look: this process reports that it is stalled */
-#define PROBE_SECONDS 0.2              /* without an answer to a probe: the kernel is asked */
-/* How long a silence is excused. A process that drives and is not heard has lost its MPI transport. */
-#define STALLED_MAX_US UINT64_C(120000000)
-#define IN_MPI_MAX_US  UINT64_C(4000000)
-#define DRIVING_MAX_US UINT64_C(2000000) /* since it was last stalled */
-
-/* The answer to a probe. */
-enum liveness { LIVENESS_NONE, LIVENESS_DRIVING, LIVENESS_STALLED, LIVENESS_IN_MPI };
-
-struct cairn_detector {
-    const cairn_process *process;
+typedef struct cairn_detector {
+    cairn_process *process;
     _Atomic uint64_t looked_us; /* read by the thread that answers probes */
-    cairn_accrual *accrual;
-    process_directory *directory; /* NULL: none */
-    bool leads;
-    uint32_t followed; /* the last leader but this process; NOBODY */
-    uint64_t heartbeat_us;
-    double tell_at;
-    double due;            /* when what is known of an end is to be said */
-    uint32_t tried, tries; /* whose kernel is tried, and how often it was looked at */
-    struct {
-        uint64_t heard;
-        double ended_at;    /* when its end became known; 0: has not ended */
-        double grace;       /* seconds from then on                          */
-        bool asked;         /* its kernel, in this silence         */
-        double answered_at; /* a probe */
-        double excused_at;
-        uint64_t stalled_us; /* its silence when it was last stalled */
-    } peer[];                /* [peers] */
-};
+    cairn_suspicion *core;
+    process_directory directory;
+    evidence evidence;
+    bool has_started;
+    uint32_t greeted; /* of a spawned rank: the last leader that it has sent its location to */
+} cairn_detector;
 
 /* Runs in the thread that answers probes. A process that has failed drives no more, and has no excuse. */
 static uint8_t own_liveness(void *context)
 {
-    const struct cairn_detector *d = context;
+    const cairn_detector *d = context;
     const cairn_status fatal = __atomic_load_n(&d->process->fatal, __ATOMIC_RELAXED);
 
     if (cairn_now_us() < atomic_load(&d->looked_us) + STALLED_US || (fatal != CAIRN_OK && fatal != CAIRN_E_ROLLBACK)) {
@@ -72,76 +35,201 @@ static uint8_t own_liveness(void *context)
     return atomic_load(&cairn_link_blocks) ? LIVENESS_IN_MPI : LIVENESS_STALLED;
 }
 
-/* NULL: no memory now; tried again with the next look. */
-static struct cairn_detector *make(const cairn_process *p)
-{
-    uint64_t heartbeat = cairn_consensus_heartbeat_us(p);
-    cairn_accrual_options o = cairn_accrual_defaults(heartbeat);
-    struct cairn_detector *d = calloc(1, sizeof *d + p->peers * sizeof d->peer[0]);
-    void *memory = malloc(cairn_accrual_bytes(p->peers, o.window));
-    cairn_tether_options sockets = p->membership->sockets;
+/* ---------------------------------------------------------------- what the core asks for */
 
-    if (d == NULL || memory == NULL) {
-        free(d);
-        free(memory);
-        return NULL;
+/* A place for a spawned spare in which no rank has announced itself, or which was given up. */
+static bool is_empty_place(const cairn_detector *d, uint32_t peer)
+{
+    const cairn_process *p = d->process;
+    rank_location location;
+
+    return peer >= d->directory.launched && peer != p->self &&
+           !(cairn_link_reaches(p->link, peer) && directory_find(&d->directory, p->ranks[peer], &location));
+}
+
+static bool is_absent(void *context, uint32_t peer)
+{
+    const cairn_detector *d = context;
+    const cairn_process *p = d->process;
+
+    return peer < p->count ? !cairn_alive(p, peer) : p->ranks[peer] == CAIRN_NO_RANK || is_empty_place(d, peer);
+}
+
+static uint32_t host_of(void *context, uint32_t peer)
+{
+    return cairn_host_of(((const cairn_detector *)context)->process, peer);
+}
+
+static uint64_t heard(void *context, uint32_t peer)
+{
+    return cairn_consensus_heard(((const cairn_detector *)context)->process, peer);
+}
+
+static void send_message(void *context, uint32_t to, const cairn_suspicion_message *message)
+{
+    cairn_process *p = ((cairn_detector *)context)->process;
+    cairn_pack pack = {0};
+
+    for (uint32_t i = 0; i < message->count; i++) {
+        const cairn_suspect *suspect = &message->suspects[i];
+
+        cairn_pack_u32(&pack, suspect->peer);
+        cairn_pack_u32(&pack, p->ranks[suspect->peer]);
+        cairn_pack_u32(&pack, suspect->silence_ms);
+        cairn_pack_u8(&pack, suspect->is_unreachable ? 1 : 0);
     }
-    d->accrual = cairn_accrual_init(memory, p->peers, &o, cairn_now_us());
-    d->process = p;
-    sockets.context = d;
-    sockets.state = own_liveness;
-    d->directory = directory_new(p, &sockets);
-    d->followed = NOBODY;
-    d->heartbeat_us = heartbeat;
+    if (cairn_pack_ok(&pack)) {
+        cairn_send_control_bytes(p, to, CONTROL_SUSPICION, message->kind, pack.data, pack.bytes);
+    }
+    free(pack.data);
+}
+
+static bool watch(void *context, uint32_t slot, uint32_t peer, bool holds)
+{
+    cairn_detector *d = context;
+    rank_location location;
+
+    return !directory_find(&d->directory, d->process->ranks[peer], &location) ||
+           evidence_watch(&d->evidence, slot, &location, holds);
+}
+
+static void unwatch(void *context, uint32_t slot)
+{
+    evidence_unwatch(&((cairn_detector *)context)->evidence, slot);
+}
+
+static cairn_liveness probe(void *context, uint32_t slot)
+{
+    return evidence_probe(&((cairn_detector *)context)->evidence, slot, cairn_now_us());
+}
+
+static bool is_busy(void *context, uint32_t slot)
+{
+    return evidence_is_busy(&((cairn_detector *)context)->evidence, slot);
+}
+
+static cairn_accrual_word ask(void *context, uint32_t slot, bool insists)
+{
+    return evidence_ask(&((cairn_detector *)context)->evidence, slot, insists, cairn_now_us());
+}
+
+static void ended(void *context, uint32_t peer)
+{
+    cairn_process *p = ((cairn_detector *)context)->process;
+
+    cairn_link_mute(p->link, peer);
+    cairn_consensus_ended(p, peer);
+    cairn_tables_ended(p, peer);
+}
+
+/* ---------------------------------------------------------------- begin */
+
+/* The detector lives as long as the process, since its sockets must. */
+static cairn_detector *new_detector(cairn_process *p)
+{
+    cairn_detector *d = calloc(1, sizeof *d);
+
+    if (d != NULL) {
+        d->process = p;
+        d->greeted = SUSPICION_NONE;
+    }
+    p->membership->detector = d;
     return d;
 }
 
-/* Who follows has heard the leader alone: as a leader it begins to hear the others now. The leader
- * before this one has been silent for long; but it may have been the network between others, and is
- * asked once more. */
-static void begin_to_lead(const cairn_process *p, struct cairn_detector *d, uint64_t now)
+static cairn_status open_detector(cairn_process *p, cairn_detector *d, uint64_t token)
 {
-    for (uint32_t i = 0; i < p->peers; i++) {
-        if (i == d->followed) {
-            uint64_t silence = cairn_accrual_silence(d->accrual, i, now) + 3 * d->heartbeat_us / 2;
-            uint64_t allowed = cairn_accrual_allowed(d->accrual, i);
+    const cairn_suspicion_options options = {.self = p->self,
+                                             .processes = p->count,
+                                             .launched = d->directory.launched,
+                                             .count = p->peers,
+                                             .fanout = SPANNING_FANOUT,
+                                             .lost_after_us = (uint64_t)(p->membership->lost_after * 1e6),
+                                             .accrual = cairn_accrual_defaults(cairn_consensus_heartbeat_us(p))};
+    const cairn_suspicion_shell shell = {.context = d,
+                                         .is_absent = is_absent,
+                                         .host_of = host_of,
+                                         .heard = heard,
+                                         .send = send_message,
+                                         .watch = watch,
+                                         .unwatch = unwatch,
+                                         .probe = probe,
+                                         .is_busy = is_busy,
+                                         .ask = ask,
+                                         .ended = ended};
+    cairn_tether_options sockets = p->membership->sockets;
 
-            cairn_accrual_forgive(d->accrual, i, silence > allowed ? silence - allowed : 0);
-        } else if (d->peer[i].ended_at <= 0.0) {
-            cairn_accrual_forget(d->accrual, i, now);
-            cairn_accrual_heard(d->accrual, i, now);
-            cairn_accrual_known(d->accrual, i,
-                                directory_has(d->directory, i) ? CAIRN_ACCRUAL_EXISTS : CAIRN_ACCRUAL_UNKNOWN);
-        }
+    sockets.token = token;
+    sockets.context = d;
+    sockets.state = own_liveness;
+    evidence_open(p, &d->evidence, &sockets);
+    d->core = cairn_suspicion_new(&options, &shell, cairn_now_us());
+    return d->core != NULL ? CAIRN_OK : cairn_fail(&p->error, CAIRN_E_NOMEM, "the failure detector");
+}
+
+cairn_status cairn_detector_gather(cairn_process *p, uint32_t launched)
+{
+    uint64_t token = 0;
+
+    if (!p->survive || p->dir[0] == '\0') {
+        return CAIRN_OK;
+    }
+    cairn_detector *d = new_detector(p);
+
+    if (d == NULL) {
+        return cairn_fail(&p->error, CAIRN_E_NOMEM, "the failure detector");
+    }
+    cairn_status status = directory_share_secret(p, &d->directory, launched, &token);
+
+    status = status == CAIRN_OK ? open_detector(p, d, token) : status;
+    return status == CAIRN_OK ? directory_gather(p, &d->directory, &d->evidence.own) : status;
+}
+
+const process_directory *cairn_detector_directory(const cairn_process *p)
+{
+    return p->membership->detector != NULL ? &p->membership->detector->directory : NULL;
+}
+
+void cairn_detector_pack(const cairn_process *p, cairn_pack *pack)
+{
+    directory_pack(&p->membership->detector->directory, pack);
+}
+
+cairn_status cairn_detector_unpack(cairn_process *p, cairn_unpack *from)
+{
+    cairn_detector *d = new_detector(p);
+
+    if (d == NULL || !directory_unpack(&d->directory, from)) {
+        return cairn_fail(&p->error, from->bad ? CAIRN_E_BUG : CAIRN_E_NOMEM, "the addresses of the other ranks");
+    }
+    const cairn_status status = open_detector(p, d, 0);
+
+    (void)directory_add(&d->directory, &d->evidence.own); /* for the ranks that this one spawns */
+    return status;
+}
+
+static void announce(cairn_process *p, const cairn_detector *d, uint32_t to)
+{
+    if (d->evidence.own.rank >= d->directory.launched) {
+        cairn_send_control_bytes(p, to, CONTROL_HERE, 0, &d->evidence.own, sizeof d->evidence.own);
     }
 }
 
-static void hear(const cairn_process *p, struct cairn_detector *d, uint64_t now)
+void cairn_detector_start(cairn_process *p)
 {
-    const mp *core = cairn_consensus_core(p);
-    const uint32_t *speaker = cairn_consensus_speakers(p);
-    uint32_t leader = mp_leader(core) < p->peers ? speaker[mp_leader(core)] : NOBODY;
-    bool leads = cairn_consensus_leads(p);
+    cairn_detector *d = p->membership->detector;
 
-    for (uint32_t i = 0; i < p->peers; i++) {
-        uint64_t heard = mp_heard(core, i);
+    if (d != NULL) {
+        d->has_started = true;
+        announce(p, d, CAIRN_SPREAD_ALL);
+    }
+}
 
-        if (heard != d->peer[i].heard) {
-            d->peer[i].heard = heard;
-            if (speaker[i] != p->self) {
-                cairn_accrual_heard(d->accrual, speaker[i], heard);
-            }
-        }
-    }
-    cairn_accrual_look(d->accrual, now);
-    CAIRN_CHECK_CORE(cairn_accrual_check, d->accrual);
-    if (leads && !d->leads) {
-        begin_to_lead(p, d, now);
-    }
-    d->leads = leads;
-    if (!leads && leader < p->peers && leader != p->self) {
-        d->followed = leader;
-    }
+/* ---------------------------------------------------------------- looks */
+
+static cairn_suspicion *core_of(const cairn_process *p)
+{
+    return p->membership->detector != NULL ? p->membership->detector->core : NULL;
 }
 
 bool cairn_detector_is_due(cairn_process *p, double now)
@@ -151,285 +239,121 @@ bool cairn_detector_is_due(cairn_process *p, double now)
 
 void cairn_detector_rest(cairn_process *p, double now)
 {
-    membership *own = p->membership;
-    const struct cairn_detector *d = own->detector;
-    double next = now + LOOK_SECONDS;
+    const double due = core_of(p) != NULL ? (double)cairn_suspicion_due(core_of(p)) * 1e-6 : now + LOOK_SECONDS;
 
-    own->look_at = d != NULL && d->due > now && d->due < next ? d->due : next;
+    p->membership->look_at = due < now + LOOK_SECONDS ? due : now + LOOK_SECONDS;
 }
 
-static void end(cairn_process *p, struct cairn_detector *d, uint32_t who, double now)
+static cairn_suspicion_group group_of(const cairn_process *p)
 {
-    if (d->peer[who].ended_at <= 0.0) {
-        cairn_accrual_dead(d->accrual, who);
-        cairn_link_mute(p->link, who);
-        d->peer[who].ended_at = now;
-        d->peer[who].grace = directory_neighbour(d->directory, who) ? NEIGHBOUR_SECONDS : ENDED_SECONDS;
-        d->due = now + d->peer[who].grace;
-        cairn_detector_rest(p, now);
-        cairn_consensus_ended(p, who);
-        cairn_tables_ended(p, who);
+    const cairn_group *acceptors = cairn_consensus_group(p);
+    const uint32_t leader = mp_leader(cairn_consensus_core(p));
+    cairn_suspicion_group group = {.leader = SUSPICION_NONE, .voter_count = acceptors->acceptor_count};
+
+    if (cairn_consensus_leads(p)) {
+        group.leader = p->self;
+    } else if (leader < p->peers && cairn_consensus_speaker(p, leader) != p->self) {
+        group.leader = cairn_consensus_speaker(p, leader);
     }
+    for (uint32_t i = 0; i < group.voter_count; i++) {
+        group.voters[i] = cairn_consensus_speaker(p, acceptors->acceptors[i]);
+    }
+    return group;
 }
 
-/* Those who vote: the leader is among them, and who is to follow it when it was the leader that
- * ended. */
-static void tell(cairn_process *p, uint32_t who)
+bool cairn_detector_look(cairn_process *p, double now, double more)
 {
-    const cairn_group *group = cairn_consensus_group(p);
-    uint64_t number = (uint64_t)who << 32 | p->ranks[who];
-
-    for (uint32_t i = 0; i < group->acceptor_count; i++) {
-        if (group->acceptors[i] != p->self && group->acceptors[i] != who) {
-            cairn_send_control(p, group->acceptors[i], CONTROL_ENDED, number);
-        }
-    }
-}
-
-/* As long as nothing has come of it: who was told may not have heard yet which rank carries that
- * process now. */
-static void tell_again(cairn_process *p, struct cairn_detector *d, double now)
-{
-    if (now < d->tell_at) {
-        return;
-    }
-    d->tell_at = now + TELL_SECONDS;
-    for (uint32_t i = 0; i < p->peers; i++) {
-        if (d->peer[i].ended_at > 0.0 && now > d->peer[i].ended_at + TELL_SECONDS && cairn_may_lose(p, i)) {
-            tell(p, i);
-        }
-    }
-}
-
-/* What the kernels say by themselves. */
-static void learn(cairn_process *p, struct cairn_detector *d, double now)
-{
-    uint32_t who;
-    directory_event event;
-
-    while ((event = directory_poll(p, d->directory, now, &who)) != DIRECTORY_NOTHING) {
-        if (event == DIRECTORY_FOUND) {
-            cairn_accrual_known(d->accrual, who, CAIRN_ACCRUAL_EXISTS);
-        } else {
-            end(p, d, who, now);
-            tell(p, who);
-        }
-    }
-    tell_again(p, d, now);
-}
-
-/* The kernel of one that is not silent: whoever never answered may have its reasons not to do so
- * later. */
-static void try_one(const cairn_process *p, struct cairn_detector *d, double now)
-{
-    uint32_t i = d->tried;
-
-    if (!d->leads || d->peer[i].asked) {
-        return;
-    }
-    if (i == p->self || d->peer[i].ended_at > 0.0 || directory_has(d->directory, i) ||
-        directory_answered(d->directory, i) || ++d->tries > TRIES) {
-        directory_relent(d->directory, i);
-        d->tried = i + 1 < p->peers ? i + 1 : 0;
-        d->tries = 0;
-        return;
-    }
-    (void)directory_ask(d->directory, i, now);
-}
-
-/* With CAIRN_LOST_AFTER only a stall is an excuse. */
-static bool is_excused(const cairn_process *p, enum liveness state, uint64_t silence, uint64_t stalled)
-{
-    if (state == LIVENESS_STALLED) {
-        return silence < STALLED_MAX_US;
-    }
-    return p->membership->lost_after <= 0.0 &&
-           silence < (state == LIVENESS_IN_MPI ? IN_MPI_MAX_US : stalled + DRIVING_MAX_US);
-}
-
-/* A process may be so starved that it does not even answer probes. On this host the kernel tells
- * that from being stopped. */
-static void probe(const cairn_process *p, struct cairn_detector *d, uint32_t who, double now)
-{
-    const uint64_t silence = cairn_accrual_silence(d->accrual, who, cairn_now_us());
-    enum liveness state = (enum liveness)directory_probe(d->directory, who, now);
-
-    if (state == LIVENESS_NONE && now > d->peer[who].answered_at + PROBE_SECONDS &&
-        directory_is_busy(d->directory, who)) {
-        state = LIVENESS_STALLED;
-    }
-    if (state == LIVENESS_NONE) {
-        return;
-    }
-    d->peer[who].answered_at = now;
-    if (state == LIVENESS_STALLED) {
-        d->peer[who].stalled_us = silence;
-    }
-    if (is_excused(p, state, silence, d->peer[who].stalled_us)) {
-        d->peer[who].excused_at = now;
-        cairn_accrual_forgive(d->accrual, who, silence);
-    }
-}
-
-/* The leader probes all that are silent. An acceptor probes a silent leader, which it may have to
- * judge as soon as it is elected. */
-static void probe_silent(const cairn_process *p, struct cairn_detector *d, double now)
-{
+    cairn_detector *d = p->membership->detector;
     const uint64_t now_us = cairn_now_us();
-    const uint32_t followed = cairn_consensus_votes(p, p->self) ? d->followed : NOBODY;
 
-    for (uint32_t i = 0; i < p->peers; i++) {
-        if ((d->leads || i == followed) && i != p->self && d->peer[i].ended_at <= 0.0 &&
-            cairn_accrual_silence(d->accrual, i, now_us) > ASK_BEATS * d->heartbeat_us) {
-            probe(p, d, i, now);
-        } else {
-            d->peer[i].stalled_us = 0;
-        }
-    }
-}
-
-/* What they say when they are asked: only the leader has to know, of who is silent. */
-static void ask(const cairn_process *p, struct cairn_detector *d, double now)
-{
-    uint64_t now_us = cairn_now_us();
-    static const cairn_accrual_word words[] = {[CAIRN_TETHER_UNKNOWN] = CAIRN_ACCRUAL_UNKNOWN,
-                                               [CAIRN_TETHER_EXISTS] = CAIRN_ACCRUAL_EXISTS,
-                                               [CAIRN_TETHER_UNREACHABLE] = CAIRN_ACCRUAL_UNREACHABLE};
-
-    for (uint32_t i = 0; i < p->peers; i++) {
-        bool silent = d->leads && i != p->self && d->peer[i].ended_at <= 0.0 && !directory_has(d->directory, i) &&
-                      cairn_accrual_silence(d->accrual, i, now_us) > ASK_BEATS * d->heartbeat_us;
-
-        if (silent && now < d->peer[i].answered_at + PROBE_SECONDS) {
-            directory_relent(d->directory, i); /* a stalled process accepts nothing: its backlog would fill up */
-            cairn_accrual_known(d->accrual, i, CAIRN_ACCRUAL_EXISTS);
-        } else if (silent) {
-            cairn_accrual_known(d->accrual, i, words[directory_ask(d->directory, i, now)]);
-        } else if (d->peer[i].asked) {
-            directory_relent(d->directory, i);
-            cairn_accrual_known(d->accrual, i,
-                                directory_has(d->directory, i) ? CAIRN_ACCRUAL_EXISTS : CAIRN_ACCRUAL_UNKNOWN);
-        }
-        d->peer[i].asked = silent;
-    }
-    try_one(p, d, now);
-}
-
-static bool is_suspected(const cairn_process *p, struct cairn_detector *d, uint32_t who, double now, double more)
-{
-    membership *own = p->membership;
-
-    if (d->peer[who].ended_at > 0.0) {
-        return now >= d->peer[who].ended_at + d->peer[who].grace + (d->leads ? 0.0 : OTHERS_SECONDS);
-    }
-    if (!d->leads) {
+    if (d == NULL || !d->has_started || cairn_consensus_core(p) == NULL || cairn_all_left(p)) {
+        p->membership->look_at = now + LOOK_SECONDS;
         return false;
     }
-    if (own->lost_after > 0.0) {
-        return cairn_consensus_silent(p, who) > own->lost_after + more &&
-               now > d->peer[who].excused_at + own->lost_after;
+    atomic_store(&d->looked_us, now_us);
+    for (uint32_t slot; (slot = evidence_poll(&d->evidence, now_us)) != SUSPICION_NONE;) {
+        cairn_suspicion_exited(d->core, slot, now_us);
     }
-    cairn_accrual_forgive(d->accrual, who, (uint64_t)(more * 1e6));
-    return cairn_accrual_suspects(d->accrual, who, cairn_now_us());
-}
+    const cairn_suspicion_group group = group_of(p);
 
-static struct cairn_detector *detector(cairn_process *p)
-{
-    membership *own = p->membership;
-
-    if (own->detector == NULL) {
-        own->detector = make(p);
-        if (own->detector != NULL && own->detector->directory != NULL) {
-            cairn_watch_ends(p, directory_fd(own->detector->directory));
-        }
+    if (group.leader != d->greeted && group.leader != SUSPICION_NONE) {
+        d->greeted = group.leader;
+        announce(p, d, group.leader); /* a failure may have cut off the first announcement */
     }
-    return own->detector;
-}
-
-void cairn_detector_start(cairn_process *p)
-{
-    const struct cairn_detector *d = p->survive && p->consensus != NULL ? detector(p) : NULL;
-
-    if (d != NULL) {
-        directory_announce(p, d->directory);
-    }
-}
-
-bool cairn_detector_look(cairn_process *p, double now)
-{
-    struct cairn_detector *d = detector(p);
-
-    if (d == NULL || cairn_consensus_core(p) == NULL) {
-        return false;
-    }
-    atomic_store(&d->looked_us, cairn_now_us());
-    hear(p, d, cairn_now_us());
-    learn(p, d, now);
-    probe_silent(p, d, now);
-    ask(p, d, now);
+    cairn_suspicion_look(d->core, &group, now_us, (uint64_t)(more * 1e6));
+    CAIRN_CHECK_CORE(cairn_suspicion_check, d->core);
     return true;
 }
 
-bool cairn_detector_suspects(cairn_process *p, uint32_t peer, double now, double more)
+uint32_t cairn_detector_next_suspect(const cairn_process *p, uint32_t first)
 {
-    membership *own = p->membership;
-
-    return own->detector != NULL && is_suspected(p, own->detector, peer, now, more);
+    return core_of(p) != NULL ? cairn_suspicion_next_suspect(core_of(p), first) : CAIRN_NO_RANK;
 }
 
-void cairn_detector_told(cairn_process *p, uint64_t number)
+bool cairn_detector_suspects(const cairn_process *p, uint32_t peer)
 {
-    uint32_t who = (uint32_t)(number >> 32);
-    struct cairn_detector *d;
-
-    if (cairn_consensus_core(p) != NULL && who < p->peers && who != p->self && p->ranks[who] == (uint32_t)number &&
-        (d = detector(p)) != NULL) {
-        end(p, d, who, cairn_monotonic());
-    }
+    return core_of(p) != NULL &&
+           (cairn_detector_next_suspect(p, peer) == peer || is_empty_place(p->membership->detector, peer));
 }
 
-double cairn_detector_silence(const cairn_process *p, uint32_t peer)
+uint32_t cairn_detector_next_ended(const cairn_process *p, uint32_t first)
 {
-    membership *own = p->membership;
-
-    return own->detector == NULL ? 0.0
-                                 : (double)cairn_accrual_silence(own->detector->accrual, peer, cairn_now_us()) * 1e-6;
-}
-
-void cairn_detector_here(cairn_process *p, const cairn_frame *frame)
-{
-    struct cairn_detector *d = p->consensus == NULL ? NULL : detector(p);
-
-    if (d != NULL) {
-        directory_told(d->directory, frame);
-    }
+    return core_of(p) != NULL ? cairn_suspicion_next_ended(core_of(p), first) : CAIRN_NO_RANK;
 }
 
 bool cairn_detector_ended(const cairn_process *p, uint32_t peer)
 {
-    membership *own = p->membership;
+    return cairn_detector_next_ended(p, peer) == peer;
+}
 
-    return own->detector != NULL && own->detector->peer[peer].ended_at > 0.0;
+double cairn_detector_silence(const cairn_process *p, uint32_t peer)
+{
+    return core_of(p) != NULL ? (double)cairn_suspicion_silence(core_of(p), peer) * 1e-6 : 0.0;
+}
+
+/* ---------------------------------------------------------------- what other ranks send */
+
+void cairn_detector_told(cairn_process *p, const cairn_frame *frame)
+{
+    cairn_unpack from = {.data = frame->payload, .bytes = (size_t)frame->envelope->bytes};
+    cairn_suspect *suspects = core_of(p) != NULL ? calloc((from.bytes / SUSPECT_BYTES) + 1, sizeof *suspects) : NULL;
+    cairn_suspicion_message message = {.kind = (cairn_suspicion_kind)frame->envelope->sequence, .suspects = suspects};
+
+    if (suspects == NULL) {
+        return;
+    }
+    while (cairn_unpack_left(&from) >= SUSPECT_BYTES) {
+        cairn_suspect *suspect = &suspects[message.count];
+        const uint32_t peer = cairn_unpack_u32(&from);
+
+        suspect->peer = cairn_consensus_peer_of(p, peer, cairn_unpack_u32(&from));
+        suspect->silence_ms = cairn_unpack_u32(&from);
+        suspect->is_unreachable = cairn_unpack_u8(&from) != 0;
+        message.count += suspect->peer != CAIRN_NO_RANK ? 1 : 0;
+    }
+    cairn_suspicion_receive(core_of(p), frame->from, &message, cairn_now_us());
+    p->membership->look_at = message.count > 0 ? 0.0 : p->membership->look_at;
+    free(suspects);
+}
+
+void cairn_detector_here(cairn_process *p, const cairn_frame *frame)
+{
+    rank_location location;
+
+    if (core_of(p) == NULL || frame->envelope->bytes != sizeof location) {
+        return;
+    }
+    memcpy(&location, frame->payload, sizeof location);
+    const uint32_t peer = cairn_consensus_peer_of(p, frame->from, location.rank);
+
+    if (directory_add(&p->membership->detector->directory, &location) && peer != CAIRN_NO_RANK) {
+        cairn_suspicion_located(core_of(p), peer);
+    }
 }
 
 void cairn_detector_moved(cairn_process *p, uint32_t peer, uint32_t from)
 {
-    struct cairn_detector *d = p->membership->detector;
-
-    p->membership->left[peer] = false;
-    if (d != NULL) {
-        uint64_t now = cairn_now_us();
-
-        cairn_accrual_forget(d->accrual, peer, now);
-        cairn_accrual_heard(d->accrual, peer, now);
-        directory_moved(d->directory, peer, from);
-        d->peer[peer].ended_at = d->peer[from].ended_at;
-        d->peer[peer].grace = d->peer[from].grace;
-        d->peer[from].ended_at = 0.0;
-        if (d->peer[peer].ended_at > 0.0) {
-            cairn_accrual_dead(d->accrual, peer);
-        } else if (directory_has(d->directory, peer)) {
-            cairn_accrual_known(d->accrual, peer, CAIRN_ACCRUAL_EXISTS);
-        }
+    if (core_of(p) != NULL) {
+        cairn_suspicion_moved(core_of(p), peer, from, cairn_now_us());
     }
 }

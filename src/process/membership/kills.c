@@ -154,6 +154,12 @@ void cairn_progress(cairn_process *p, uint64_t done, uint64_t total)
     }
 }
 
+void cairn_get_progress(const cairn_process *p, uint64_t *done, uint64_t *total)
+{
+    *done = p->membership->beat.done;
+    *total = p->membership->beat.total;
+}
+
 void cairn_kills_drive(cairn_process *p, double now)
 {
     membership *own = p->membership;

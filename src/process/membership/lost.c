@@ -1,7 +1,9 @@
 /* When a process dies and the others go on: what is dropped, what ends, who is told. That a process
  * is lost is not decided here. */
+#include "base/array.h"
 #include "os/time.h"
 #include "process/coord/consensus.h"
+#include "process/membership/history.h"
 #include "process/membership/membership_parts.h"
 #include "process/runtime/messages/channels.h"
 #include "process/runtime/tracing.h"
@@ -14,10 +16,7 @@
 
 bool cairn_may_lose(const cairn_process *p, uint32_t who)
 {
-    membership *own = p->membership;
-
-    return p->survive && who < p->count && own->lost[who] == LOST_NOT && own->ready[who] && !own->left[who] &&
-           !own->all_left;
+    return cairn_is_ready(p, who) && p->membership->lost[who] == LOST_NOT && !cairn_has_left(p, who);
 }
 
 void cairn_fenced(cairn_process *p)
@@ -30,7 +29,7 @@ void cairn_fenced(cairn_process *p)
     _exit(CAIRN_EXIT_AGAIN);
 }
 
-void cairn_lose(cairn_process *p, uint32_t who)
+void cairn_lose(cairn_process *p, uint32_t who, bool is_own_proposal)
 {
     membership *own = p->membership;
 
@@ -43,8 +42,22 @@ void cairn_lose(cairn_process *p, uint32_t who)
     if (who >= p->count) {
         return;
     }
-    own->lost[who] = LOST_DECIDED;
-    own->losing = true;
+    if (!CAIRN_RESERVE(own->losses, own->loss_capacity, own->loss_count + 1)) {
+        cairn_set_fatal(p, CAIRN_E_NOMEM, "the loss of process %u", who);
+        return;
+    }
+    own->lost[who] = is_own_proposal ? LOST_TO_REPORT : LOST_DECIDED;
+    own->losses[own->loss_count++] = who;
+}
+
+/* No rank talks to it any more, so it may never read its name in the log. MPI keeps this frame for
+ * it. The acceptors send it: they are few, and most of them live. */
+void cairn_dismiss(cairn_process *p, uint32_t peer)
+{
+    if (p->consensus != NULL && cairn_consensus_votes(p, p->self)) {
+        cairn_link_suspect(p->link, peer);
+        cairn_send_control(p, peer, CONTROL_LOST, 0);
+    }
 }
 
 uint32_t cairn_coordinator(const cairn_process *p)
@@ -57,7 +70,8 @@ uint32_t cairn_coordinator(const cairn_process *p)
     return lowest;
 }
 
-/* `cairn run` ends the ranks that this does not reach. */
+/* Directly, because each receiver exits at once and cannot pass it on. `cairn run` ends the ranks that
+ * this does not reach. */
 static void end_others(cairn_process *p, int code)
 {
     cairn_frame frame;
@@ -107,48 +121,42 @@ static void end_launch(cairn_process *p, uint32_t who)
 static void lose(cairn_process *p, uint32_t who)
 {
     membership *own = p->membership;
+    const bool reports = own->lost[who] == LOST_TO_REPORT;
 
     cairn_drive_from(p, who); /* what it sent before its end */
     cairn_note(p, TRACE_DEATH, who, 0, 0);
     p->hooks->lost(p); /* releases what was held, too */
     cairn_channel_end(p, who);
     own->lost[who] = LOST_GONE;
-    own->untold++;
     own->beat.lost = p->gone;
-    /* If it only sleeps: what would tell it that it is lost may have been left out (BACKLOG_MAX in
-     * consensus.c), and nobody talks to it any more. MPI keeps this word for it. */
-    cairn_send_control(p, who, CONTROL_LOST, 0);
+    cairn_dismiss(p, who);
     cairn_link_lose(p->link, who);
     cairn_beat_now(p, own->beat.phase, -1);
-    if (own->left[who] || own->all_left) {
+    if (!cairn_has_left(p, who) && own->on_lost == NULL) {
+        end_launch(p, who);
         return;
     }
-    if (own->on_lost == NULL) {
-        end_launch(p, who);
-    } else if (cairn_consensus_leads(p)) {
+    cairn_history_survived(who);
+    /* The others may have finished leaving, or have elected another leader, since the proposal. */
+    if (reports && own->on_lost != NULL) {
         fprintf(stderr, "cairn: process %u is lost; the others continue%s\n", who,
                 p->gone == 1 && p->dir[0] != '\0' ? "; no more snapshots in this launch" : "");
     }
+    cairn_attendance_lost(p, who);
 }
 
 void cairn_lost_drive(cairn_process *p)
 {
     membership *own = p->membership;
 
-    if (!own->losing) {
-        return;
-    }
-    own->losing = false;
-    for (uint32_t i = 0; i < p->count; i++) {
-        if (own->lost[i] == LOST_DECIDED) {
-            lose(p, i);
-        }
+    while (own->carried_out < own->loss_count) {
+        lose(p, own->losses[own->carried_out++]);
     }
 }
 
 bool cairn_has_untold(const cairn_process *p)
 {
-    return p->membership->untold > 0;
+    return p->membership->told < p->membership->carried_out;
 }
 
 cairn_status cairn_tell_lost(cairn_process *p)
@@ -156,15 +164,13 @@ cairn_status cairn_tell_lost(cairn_process *p)
     membership *own = p->membership;
     cairn_status status = CAIRN_OK;
 
-    for (uint32_t i = 0; i < p->count && own->untold > 0 && status == CAIRN_OK; i++) {
-        if (own->lost[i] == LOST_GONE) {
-            own->lost[i] = LOST_TOLD;
-            own->untold--;
-            if (own->on_lost != NULL) {
-                cairn_exit_call(p);
-                status = own->on_lost(p, i, own->lost_context);
-                cairn_enter(p);
-            }
+    while (cairn_has_untold(p) && status == CAIRN_OK) {
+        const uint32_t process = own->losses[own->told++];
+
+        if (own->on_lost != NULL) {
+            cairn_exit_call(p);
+            status = own->on_lost(p, process, own->lost_context);
+            cairn_enter(p);
         }
     }
     return status;

@@ -1,4 +1,4 @@
-/* Who is ready, who has left, and which view holds. */
+/* Begin and end of the module, and the key of the view. */
 #include "process/membership/membership_parts.h"
 
 #include "base/parse.h"
@@ -6,92 +6,6 @@
 
 #include <stdlib.h>
 #include <string.h>
-
-/* ---------------------------------------------------------------- ready */
-
-void cairn_send_ready(cairn_process *p, uint64_t view)
-{
-    ready_report report = {.view = view};
-
-    p->hooks->report(p, &report);
-    cairn_send_control_bytes(p, CAIRN_TO_ALL, CONTROL_READY, 0, &report, sizeof report);
-}
-
-void cairn_say_ready(cairn_process *p)
-{
-    if (p->survive && !p->membership->ready[p->self]) {
-        p->membership->ready[p->self] = true;
-        cairn_send_ready(p, 0);
-        p->hooks->ready(p, p->self, &(ready_report){0});
-    }
-}
-
-void cairn_ready_told(cairn_process *p, const cairn_frame *frame)
-{
-    ready_report report = {0};
-
-    if (frame->envelope->bytes == sizeof report) {
-        memcpy(&report, frame->payload, sizeof report);
-    }
-    p->membership->ready[frame->from] = true;
-    p->hooks->ready(p, frame->from, &report);
-}
-
-void cairn_set_ready(cairn_process *p, uint32_t who)
-{
-    p->membership->ready[who] = true;
-}
-
-bool cairn_is_ready(const cairn_process *p, uint32_t who)
-{
-    return p->membership->ready[who];
-}
-
-bool cairn_all_ready(const cairn_process *p)
-{
-    for (uint32_t i = 0; i < p->count; i++) {
-        if (!p->membership->ready[i]) {
-            return false;
-        }
-    }
-    return true;
-}
-
-/* ---------------------------------------------------------------- left */
-
-void cairn_set_left(cairn_process *p, uint32_t who)
-{
-    p->membership->left[who] = true;
-}
-
-void cairn_set_all_left(cairn_process *p)
-{
-    p->membership->all_left = true;
-}
-
-bool cairn_has_left(const cairn_process *p, uint32_t who)
-{
-    return p->membership->all_left || p->membership->left[who];
-}
-
-/* Who does not come any more is lost, or was killed right after it came. */
-bool cairn_others_have_left(const cairn_process *p, uint32_t *came)
-{
-    const membership *own = p->membership;
-    uint32_t missing = 0;
-    uint32_t here = 1;
-
-    for (uint32_t i = 0; i < p->count; i++) {
-        if (i != p->self) {
-            here += own->left[i];
-            missing += !own->left[i] && own->lost[i] == LOST_NOT;
-        }
-    }
-    if (came != NULL) {
-        *came = here;
-    }
-    return own->all_left || missing == 0;
-}
 
 /* ---------------------------------------------------------------- the view */
 
@@ -143,10 +57,7 @@ cairn_status cairn_membership_start(cairn_process *p)
     }
     own->lost_after = cairn_config_number(CONFIG_LOST_AFTER, 0.0); /* 0: detector/accrual.h decides */
     own->lost = calloc(p->peers, sizeof *own->lost);
-    own->left = calloc(p->peers, sizeof *own->left);
-    own->ready = calloc(p->peers, sizeof *own->ready);
-    return own->lost == NULL || own->left == NULL || own->ready == NULL ? CAIRN_E_NOMEM
-                                                                        : read_sockets(p, &own->sockets);
+    return own->lost == NULL || !cairn_attendance_open(p) ? CAIRN_E_NOMEM : read_sockets(p, &own->sockets);
 }
 
 void cairn_membership_free(cairn_process *p)
@@ -157,8 +68,8 @@ void cairn_membership_free(cairn_process *p)
     own->kills = NULL;
     own->kill_count = 0;
     free(own->lost);
-    free(own->left);
-    free(own->ready);
+    free(own->losses);
     own->lost = NULL;
-    own->left = own->ready = NULL;
+    own->losses = NULL;
+    cairn_attendance_close(p);
 }

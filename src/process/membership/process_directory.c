@@ -1,386 +1,217 @@
-/* Who is where: said through the replicated state, watched through the kernel. */
 #include "process/membership/process_directory.h"
 
-#include "base/parse.h"
+#include "base/array.h"
 #include "detector/watch.h"
 #include "os/host.h"
-#include "process/coord/keys.h"
-#include "rundir/config.h"
 
-#include <errno.h>
-#include <inttypes.h>
-#include <stdlib.h>
-#include <string.h>
-#include <sys/epoll.h>
 #include <unistd.h>
 
-#define KEY_BYTES    64
-#define VALUE_BYTES  (128 + CAIRN_TETHER_NAME_BYTES)
-#define READ_SECONDS 0.1 /* between two readings of what the others say */
-#define REACH        "cairn/reach/"
-/* So many that are no neighbours are held: one death of many does not leave anybody unseen. */
-#define HELD 3u
+#define WHAT "exchanging the addresses of the ranks"
 
-/* The payload of CONTROL_HERE. */
-typedef struct fact {
-    uint64_t place, begun;
-    int64_t pid; /* 0: nothing was said */
-    uint64_t rank;
-    char name[CAIRN_TETHER_NAME_BYTES]; /* "": it does not listen */
-} fact;
+/* The ranks gather 64 bits at a time: the place, the number of addresses and the port; then the start
+ * time and the pid, which Linux keeps below 2^22; then two addresses a round. */
+enum { PORT_BITS = 16, COUNT_BITS = 4, PLACE_SHIFT = PORT_BITS + COUNT_BITS, PID_BITS = 22 };
 
-struct process_directory {
-    cairn_pidwatch *watch;
-    cairn_tether *tether; /* NULL: no network */
-    int sight;            /* an epoll of the two, by edges; < 0: none */
+typedef struct directory_entry {
+    uint64_t process; /* start time and pid */
+    uint32_t site, port;
+} directory_entry;
+
+typedef struct directory_site {
     uint64_t place;
-    fact *said; /* [peers] and not looked at yet */
-    bool told, telling, has_said;
-    char prefix[KEY_BYTES];
-    uint64_t read_revision;
-    double read_at;
-    struct {
-        bool met;   /* its word as a neighbour was taken */
-        bool ended; /* as was said                        */
-    } peer[];       /* [peers] */
-};
+    uint32_t address_count;
+    uint32_t addresses[CAIRN_TETHER_ADDRESSES_MAX];
+} directory_site;
 
-/* Without it, what it would tell is found with the next look. */
-static void attend(const process_directory *d, int fd)
+static uint64_t low_bits(uint64_t value, unsigned bits)
 {
-    struct epoll_event event = {.events = EPOLLIN | EPOLLET};
-
-    (void)epoll_ctl(d->sight, EPOLL_CTL_ADD, fd, &event);
+    return value & ((UINT64_C(1) << bits) - 1);
 }
 
-static void warn_no_sockets(const cairn_process *p, int error)
+static uint64_t token_of(const process_directory *d, uint32_t rank)
 {
-    char why[200] = "";
-
-    if (error == ENODEV) {
-        (void)snprintf(why, sizeof why, "the interface has no IPv4 address (%s)",
-                       cairn_config_name(CONFIG_LIVENESS_INTERFACE));
-    } else if (error == EADDRINUSE) {
-        (void)snprintf(why, sizeof why, "no port is free (%s)", cairn_config_name(CONFIG_LIVENESS_PORTS));
-    }
-    fprintf(stderr, "cairn: process %u has no liveness sockets, and may be declared lost when it is only slow: %s\n",
-            p->self, why[0] != '\0' ? why : strerror(error));
+    return d->secret + (rank * UINT64_C(0x9e3779b97f4a7c15));
 }
 
-process_directory *directory_new(const cairn_process *p, const cairn_tether_options *sockets)
+rank_location directory_own_location(const cairn_process *p, const cairn_tether *tether)
 {
-    process_directory *d = calloc(1, sizeof *d + p->peers * sizeof d->peer[0]);
+    rank_location own;
 
-    if (d == NULL || (d->said = calloc(p->peers, sizeof *d->said)) == NULL ||
-        cairn_pidwatch_open(&d->watch, p->peers) != CAIRN_OK) {
-        free(d == NULL ? NULL : d->said);
-        free(d);
-        return NULL;
+    memset(&own, 0, sizeof own); /* it is sent with its padding */
+    own.place = cairn_place() >> PLACE_SHIFT;
+    own.pid = (uint32_t)getpid();
+    own.rank = p->ranks[p->self];
+    (void)cairn_pidwatch_begun(getpid(), &own.begun);
+    if (tether != NULL) {
+        own.address = *cairn_tether_own_address(tether);
     }
-    if (cairn_tether_open(&d->tether, p->peers, sockets) != CAIRN_OK) {
-        warn_no_sockets(p, errno);
-        d->tether = NULL;
-    }
-    d->sight = epoll_create1(EPOLL_CLOEXEC);
-    attend(d, cairn_pidwatch_fd(d->watch));
-    if (d->tether != NULL) {
-        attend(d, cairn_tether_fd(d->tether));
-    }
-    d->place = cairn_place();
-    (void)snprintf(d->prefix, sizeof d->prefix, "cairn/process/%016" PRIx64 "/", d->place);
-    return d;
+    return own;
 }
 
-bool directory_has(const process_directory *d, uint32_t who)
+/* ---------------------------------------------------------------- the launch */
+
+cairn_status directory_share_secret(cairn_process *p, process_directory *d, uint32_t launched, uint64_t *token)
 {
-    return d != NULL && cairn_pidwatch_has(d->watch, who);
+    const cairn_status drawn = cairn_random(&d->secret, sizeof d->secret, &p->error);
+    const cairn_status status =
+        cairn_link_broadcast(p->link, &d->secret, sizeof d->secret, p->deadline, WHAT, &p->error);
+
+    d->launched = launched;
+    *token = token_of(d, p->self);
+    return status != CAIRN_OK ? status : drawn;
 }
 
-bool directory_neighbour(const process_directory *d, uint32_t who)
+/* A rank mostly shares its place with the rank before it, or with the first one of its host.
+ * UINT32_MAX: no memory. */
+static uint32_t find_site(const cairn_process *p, process_directory *d, uint32_t rank, uint64_t place)
 {
-    return d != NULL && d->peer[who].met;
-}
+    const uint32_t likely[] = {rank - 1, cairn_host_of(p, rank)};
 
-int directory_fd(const process_directory *d)
-{
-    return d->sight;
-}
-
-void directory_moved(process_directory *d, uint32_t who, uint32_t from)
-{
-    if (d != NULL) {
-        d->peer[who].met = cairn_pidwatch_move(d->watch, who, from);
-        d->peer[who].ended = d->peer[from].ended;
-        d->peer[from].met = d->peer[from].ended = false;
-        d->said[who] = d->said[from];
-        d->said[from] = (fact){0};
-        if (d->tether != NULL) {
-            cairn_tether_move(d->tether, who, from);
-        }
-        d->read_revision = 0;
-        d->told = false; /* by who moved itself; for the others it is said once more */
-    }
-}
-
-static void on_told(void *context, const cairn_response *response)
-{
-    process_directory *d = context;
-
-    d->telling = false;
-    d->told = response->status == CAIRN_OK; /* else it is said again */
-}
-
-/* Writes "RUN LAUNCH RANK ", with which the values of a peer begin, and returns its length. */
-static int write_head(const cairn_process *p, uint32_t id, char value[VALUE_BYTES])
-{
-    return snprintf(value, VALUE_BYTES, "%s %" PRIu32 " %" PRIu32 " ", p->run, p->launch, p->ranks[id]);
-}
-
-void directory_announce(cairn_process *p, const process_directory *d)
-{
-    if (d == NULL) {
-        return;
-    }
-    fact here = {.place = d->place, .pid = getpid(), .rank = p->ranks[p->self]};
-
-    (void)cairn_pidwatch_begun(getpid(), &here.begun); /* stays 0 without /proc */
-    if (d->tether != NULL) {
-        (void)snprintf(here.name, sizeof here.name, "%s", cairn_tether_name(d->tether));
-    }
-    cairn_send_control_bytes(p, CAIRN_TO_ALL, CONTROL_HERE, 0, &here, sizeof here);
-}
-
-static void tell(cairn_process *p, process_directory *d)
-{
-    char keys[2][KEY_BYTES + 16];
-    char values[2][VALUE_BYTES];
-    cairn_do puts[2];
-    uint64_t begun;
-    uint32_t count = 0;
-
-    if (cairn_pidwatch_begun(getpid(), &begun) == CAIRN_OK) {
-        int used = write_head(p, p->self, values[count]);
-
-        (void)snprintf(keys[count], sizeof keys[0], "%s%" PRIu32, d->prefix, p->self);
-        (void)snprintf(values[count] + used, VALUE_BYTES - (size_t)used, "%ld %" PRIu64, (long)getpid(), begun);
-        count++;
-    }
-    if (p->recover) { /* ranks that were spawned since need it too, also when no majority is left */
-        directory_announce(p, d);
-    }
-    if (d->tether != NULL) {
-        int used = write_head(p, p->self, values[count]);
-
-        (void)snprintf(keys[count], sizeof keys[0], REACH "%" PRIu32, p->self);
-        (void)snprintf(values[count] + used, VALUE_BYTES - (size_t)used, "%s", cairn_tether_name(d->tether));
-        count++;
-    }
-    for (uint32_t i = 0; i < count; i++) {
-        puts[i] = (cairn_do){.kind = CAIRN_DO_PUT, .key = keys[i], .value = values[i], .bytes = strlen(values[i])};
-    }
-    if (count == 0) {
-        d->told = true; /* nobody can watch this process */
-        return;
-    }
-    d->telling = cairn_submit_txn(p, &(cairn_txn){.then = puts, .then_count = count}, on_told, d) == CAIRN_OK;
-}
-
-/* What follows the head, in text; NULL: it is not of this launch, or not of the rank that is this
- * peer now. */
-static const char *parse_head(const cairn_process *p, const cairn_kv *kv, uint32_t id, char text[VALUE_BYTES])
-{
-    const size_t length = (size_t)write_head(p, id, text);
-
-    if (kv == NULL || kv->bytes >= VALUE_BYTES || kv->bytes < length || memcmp(kv->value, text, length) != 0) {
-        return NULL;
-    }
-    memcpy(text, kv->value, kv->bytes);
-    text[kv->bytes] = '\0';
-    return text + length;
-}
-
-static bool parse(const cairn_process *p, const cairn_kv *kv, uint32_t id, int64_t *pid, uint64_t *begun)
-{
-    char text[VALUE_BYTES];
-    const char *rest = parse_head(p, kv, id, text);
-
-    return cairn_take_i64(&rest, pid) && cairn_take_text(&rest, " ") && cairn_take_u64(&rest, begun);
-}
-
-static directory_event watch(process_directory *d, uint32_t id, int64_t pid, uint64_t begun)
-{
-    d->peer[id].met = true;
-    switch (cairn_pidwatch_add(d->watch, id, pid, begun)) {
-    case CAIRN_OK:
-        return DIRECTORY_FOUND;
-    case CAIRN_E_NOT_FOUND:
-        return DIRECTORY_ENDED;
-    default: /* it cannot be watched: its heartbeats are all there is */
-        return DIRECTORY_NOTHING;
-    }
-}
-
-void directory_told(process_directory *d, const cairn_frame *frame)
-{
-    fact here;
-
-    if (d != NULL && frame->envelope->bytes == sizeof here) {
-        memcpy(&here, frame->payload, sizeof here);
-        here.name[sizeof here.name - 1] = '\0';
-        if (here.pid > 0) {
-            d->said[frame->from] = here;
-            d->has_said = true;
+    for (size_t i = 0; i < CAIRN_COUNT_OF(likely); i++) {
+        if (likely[i] < rank && d->sites[d->entries[likely[i]].site].place == place) {
+            return d->entries[likely[i]].site;
         }
     }
+    directory_site *site = CAIRN_APPEND(d->sites, d->site_count, d->site_capacity);
+
+    if (site == NULL) {
+        return UINT32_MAX;
+    }
+    *site = (directory_site){.place = place};
+    return d->site_count - 1;
 }
 
-/* One that has said so itself. */
-static directory_event hear(const cairn_process *p, process_directory *d, uint32_t *who)
+/* *most: addresses of a site. */
+static cairn_status gather_sites(cairn_process *p, process_directory *d, const rank_location *own, uint64_t *values,
+                                 uint32_t *most)
 {
-    for (uint32_t i = 0; i < p->peers; i++) {
-        fact here = d->said[i];
-        directory_event event;
+    const uint64_t value = own->place << PLACE_SHIFT | (uint64_t)own->address.count << PORT_BITS | own->address.port;
+    const cairn_status status = cairn_link_gather(p->link, value, values, p->deadline, WHAT, &p->error);
 
-        d->said[i] = (fact){0};
-        if (here.pid == 0 || d->peer[i].ended || here.rank != p->ranks[i]) {
-            continue;
+    for (uint32_t rank = 0; status == CAIRN_OK && rank < d->launched; rank++) {
+        const uint32_t count = (uint32_t)low_bits(values[rank] >> PORT_BITS, COUNT_BITS);
+        directory_entry *entry = &d->entries[rank];
+
+        entry->site = find_site(p, d, rank, values[rank] >> PLACE_SHIFT);
+        entry->port = (uint32_t)low_bits(values[rank], PORT_BITS);
+        if (entry->site == UINT32_MAX) {
+            return cairn_fail(&p->error, CAIRN_E_NOMEM, WHAT);
         }
-        if (d->tether != NULL && !cairn_tether_met(d->tether, i)) {
-            (void)cairn_tether_meet(d->tether, i, here.name);
-        }
-        if (d->peer[i].met || here.place != d->place || here.begun == 0) {
-            continue;
-        }
-        *who = i;
-        event = watch(d, i, here.pid, here.begun);
-        if (event != DIRECTORY_NOTHING) {
-            d->peer[i].ended = event == DIRECTORY_ENDED;
-            return event;
+        if (entry->port != 0) {
+            d->sites[entry->site].address_count = count;
+            *most = count > *most ? count : *most;
         }
     }
-    d->has_said = false;
-    return DIRECTORY_NOTHING;
+    return status;
 }
 
-/* One neighbour that was not met before. */
-static directory_event meet(cairn_process *p, process_directory *d, uint32_t *who)
+static cairn_status gather_addresses(cairn_process *p, process_directory *d, const rank_location *own, uint64_t *values,
+                                     uint32_t first)
 {
-    const cairn_kv *kvs;
-    const size_t count = cairn_peek_prefix(p, d->prefix, &kvs);
+    uint64_t pair;
 
-    for (size_t i = 0; i < count; i++) {
-        uint32_t id = (uint32_t)cairn_leading_u64(kvs[i].key + strlen(d->prefix), 0);
-        int64_t pid;
-        uint64_t begun;
+    memcpy(&pair, &own->address.hosts[first], sizeof pair);
+    const cairn_status status = cairn_link_gather(p->link, pair, values, p->deadline, WHAT, &p->error);
 
-        if (id >= p->peers || id == p->self || d->peer[id].met || !parse(p, &kvs[i], id, &pid, &begun)) {
-            continue;
-        }
-        directory_event event = watch(d, id, pid, begun);
-
-        *who = id;
-        if (event != DIRECTORY_NOTHING) {
-            return event;
+    for (uint32_t rank = 0; status == CAIRN_OK && rank < d->launched; rank++) {
+        if (d->entries[rank].port != 0) {
+            memcpy(&d->sites[d->entries[rank].site].addresses[first], &values[rank], sizeof pair);
         }
     }
-    return DIRECTORY_NOTHING;
+    return status;
 }
 
-/* Where the others listen, and of whom this process holds a tether. */
-static void meet_far(cairn_process *p, process_directory *d)
+cairn_status directory_gather(cairn_process *p, process_directory *d, const rank_location *own)
 {
-    uint32_t held = 0;
+    uint64_t *values = calloc(d->launched, sizeof *values);
+    uint32_t most = 0;
 
-    for (uint32_t k = 1; k < p->peers && d->tether != NULL; k++) {
-        uint32_t id = (p->self + k) % p->peers;
-        char key[KEY_BYTES];
-        char text[VALUE_BYTES];
-        const char *name;
-
-        if (d->peer[id].ended) {
-            continue;
-        }
-        (void)snprintf(key, sizeof key, REACH "%" PRIu32, id);
-        if (!cairn_tether_met(d->tether, id) && (name = parse_head(p, cairn_peek_key(p, key), id, text)) != NULL) {
-            (void)cairn_tether_meet(d->tether, id, name);
-        }
-        if (cairn_tether_met(d->tether, id) && !cairn_pidwatch_has(d->watch, id) && held < HELD) {
-            held++;
-            cairn_tether_hold(d->tether, id);
-        }
+    d->entries = calloc(d->launched, sizeof *d->entries);
+    if (values == NULL || d->entries == NULL) {
+        free(values);
+        return cairn_fail(&p->error, CAIRN_E_NOMEM, WHAT);
     }
+    cairn_status status = gather_sites(p, d, own, values, &most);
+
+    if (status == CAIRN_OK) {
+        status = cairn_link_gather(p->link, own->begun << PID_BITS | own->pid, values, p->deadline, WHAT, &p->error);
+    }
+    for (uint32_t rank = 0; status == CAIRN_OK && rank < d->launched; rank++) {
+        d->entries[rank].process = values[rank];
+    }
+    for (uint32_t first = 0; status == CAIRN_OK && first < most; first += 2) {
+        status = gather_addresses(p, d, own, values, first);
+    }
+    free(values);
+    return status;
 }
 
-static uint32_t poll_ended(cairn_process *p, process_directory *d, double now)
+/* ---------------------------------------------------------------- look-up, and spawned ranks */
+
+bool directory_find(const process_directory *d, uint32_t rank, rank_location *location)
 {
-    uint32_t who = cairn_pidwatch_poll(d->watch);
+    if (rank < d->launched) {
+        const directory_entry *entry = &d->entries[rank];
+        const directory_site *site = &d->sites[entry->site];
 
-    if (who == CAIRN_PIDWATCH_NONE && d->tether != NULL) {
-        who = cairn_tether_poll(d->tether, (uint64_t)(now * 1e6));
+        *location =
+            (rank_location){.place = site->place,
+                            .begun = entry->process >> PID_BITS,
+                            .pid = (uint32_t)low_bits(entry->process, PID_BITS),
+                            .rank = rank,
+                            .address = {.token = token_of(d, rank), .port = entry->port, .count = site->address_count}};
+        memcpy(location->address.hosts, site->addresses, sizeof site->addresses);
+        return true;
     }
-    if (who < p->peers) {
-        d->peer[who].ended = true;
-        d->read_revision = 0; /* another one is held in its place */
-    }
-    return who;
-}
-
-directory_event directory_poll(cairn_process *p, process_directory *d, double now, uint32_t *who)
-{
-    uint64_t revision = cairn_consensus_revision(p);
-
-    if (d == NULL) {
-        return DIRECTORY_NOTHING;
-    }
-    if (!d->told && !d->telling) {
-        tell(p, d);
-    }
-    if (d->has_said) {
-        directory_event event = hear(p, d, who);
-
-        if (event != DIRECTORY_NOTHING) {
-            return event;
+    for (uint32_t i = 0; i < d->spawned_count; i++) {
+        if (d->spawned[i].rank == rank) {
+            *location = d->spawned[i];
+            return true;
         }
     }
-    if (revision != d->read_revision && now >= d->read_at) {
-        directory_event event = meet(p, d, who);
+    return false;
+}
 
-        if (event != DIRECTORY_NOTHING) {
-            d->peer[*who].ended = event == DIRECTORY_ENDED;
-            return event;
-        }
-        meet_far(p, d);
-        d->read_revision = revision;
-        d->read_at = now + READ_SECONDS;
+bool directory_add(process_directory *d, const rank_location *location)
+{
+    rank_location known;
+
+    if (directory_find(d, location->rank, &known) ||
+        !CAIRN_RESERVE(d->spawned, d->spawned_capacity, (size_t)d->spawned_count + 1)) {
+        return false;
     }
-    *who = poll_ended(p, d, now);
-    return *who < p->peers ? DIRECTORY_ENDED : DIRECTORY_NOTHING;
+    d->spawned[d->spawned_count++] = *location;
+    return true;
 }
 
-bool directory_answered(const process_directory *d, uint32_t who)
+/* The spawned rank runs the same program on the same kind of machine. */
+void directory_pack(const process_directory *d, cairn_pack *pack)
 {
-    return d != NULL && d->tether != NULL && cairn_tether_answered(d->tether, who);
+    cairn_pack_u64(pack, d->secret);
+    cairn_pack_text(pack, d->entries, d->launched * sizeof *d->entries);
+    cairn_pack_text(pack, d->sites, d->site_count * sizeof *d->sites);
+    cairn_pack_text(pack, d->spawned, d->spawned_count * sizeof *d->spawned);
 }
 
-cairn_tether_word directory_ask(process_directory *d, uint32_t who, double now)
+static void *unpack_array(cairn_unpack *from, size_t element_bytes, uint32_t *count)
 {
-    return d == NULL || d->tether == NULL ? CAIRN_TETHER_UNKNOWN
-                                          : cairn_tether_ask(d->tether, who, (uint64_t)(now * 1e6));
-}
+    size_t bytes = 0;
+    const uint8_t *data = cairn_unpack_text(from, &bytes);
+    void *copy = malloc(bytes + 1);
 
-uint8_t directory_probe(process_directory *d, uint32_t who, double now)
-{
-    return d == NULL || d->tether == NULL ? 0 : cairn_tether_probe(d->tether, who, (uint64_t)(now * 1e6));
-}
-
-bool directory_is_busy(const process_directory *d, uint32_t who)
-{
-    return d != NULL && cairn_pidwatch_is_busy(d->watch, who);
-}
-
-void directory_relent(process_directory *d, uint32_t who)
-{
-    if (d != NULL && d->tether != NULL) {
-        cairn_tether_relent(d->tether, who);
+    *count = (uint32_t)(bytes / element_bytes);
+    if (copy != NULL && bytes > 0) {
+        memcpy(copy, data, bytes);
     }
+    return copy;
+}
+
+bool directory_unpack(process_directory *d, cairn_unpack *from)
+{
+    d->secret = cairn_unpack_u64(from);
+    d->entries = unpack_array(from, sizeof *d->entries, &d->launched);
+    d->sites = unpack_array(from, sizeof *d->sites, &d->site_count);
+    d->spawned = unpack_array(from, sizeof *d->spawned, &d->spawned_count);
+    d->spawned_capacity = d->spawned_count;
+    return !from->bad && d->entries != NULL && d->sites != NULL && d->spawned != NULL;
 }

@@ -1,5 +1,5 @@
-/* What the leader does: it looks at who is silent, has lost processes replaced, and ends a launch
- * that nothing helps. */
+/* The leader surveys the suspects, has lost processes replaced, and ends a launch that cannot
+ * recover. */
 #include "process/recovery/recover_parts.h"
 #include "process/runtime/tracing.h"
 
@@ -25,12 +25,12 @@ static void on_heard(void *context, const cairn_response *response)
     if (response->status != CAIRN_OK && response->status != CAIRN_E_NOT_FOUND) {
         return;
     }
-    if (!cairn_consensus_leads(p) || (who = rc_lost(r->core)) == RC_NONE) {
+    if (!cairn_consensus_leads(p) || (who = rc_lost(&r->core)) == RC_NONE) {
         return;
     }
     fprintf(stderr, "cairn: process %u is lost, and %s\n", who,
-            r->end_reason == RC_NO_SPARE ? "there is no spare left to replace it"
-                                         : "no snapshot is committed to roll back to");
+            r->obstacle == RC_NO_SPARE ? "there is no spare left to replace it"
+                                       : "no snapshot is committed to roll back to");
     cairn_end_all(p, CAIRN_EXIT_AGAIN);
 }
 
@@ -47,8 +47,8 @@ static void end_if_heard(cairn_process *p)
 /* Who records or reads a snapshot of much state is silent while it does: seconds more. */
 static double patience(const cairn_process *p)
 {
-    return rc_running(p->recovery->core) ? cairn_checkpoint_patience(p)
-                                         : RECOVERING_SECONDS + (double)cairn_copied_bytes(p) / READ_PER_SECOND;
+    return rc_running(&p->recovery->core) ? cairn_checkpoint_patience(p)
+                                          : RECOVERING_SECONDS + (double)cairn_copied_bytes(p) / READ_PER_SECOND;
 }
 
 static void tell_committed(cairn_process *p)
@@ -62,7 +62,7 @@ static void tell_committed(cairn_process *p)
  * older, on any level. */
 static void go_further_back(cairn_process *p)
 {
-    rc_event event = {.kind = RC_VOID, .number = rc_current(p->recovery->core)->snapshot};
+    rc_event event = {.kind = RC_VOID, .number = rc_current(&p->recovery->core)->snapshot};
 
     event.older = cairn_commit_newest_durable(p, p->recovery->before);
     event.older = event.older == 0 ? p->recovery->begun_from : event.older;
@@ -75,65 +75,56 @@ static void go_further_back(cairn_process *p)
     recovery_act(p, &event);
 }
 
-/* A place is taken from when all are ready on. Who ends before that leaves the others waiting. */
+/* Processes are replaced only once all are ready. One that ends before it is leaves the others waiting. */
 static void look_at_start(cairn_process *p, double now)
 {
     recovery *r = p->recovery;
-    uint32_t who = 0;
+    uint32_t process = cairn_detector_next_ended(p, 0);
 
-    while (who < p->count && (cairn_is_ready(p, who) || cairn_has_left(p, who) || !cairn_detector_ended(p, who))) {
-        who++;
+    while (process < p->count && (cairn_is_ready(p, process) || cairn_has_left(p, process))) {
+        process = cairn_detector_next_ended(p, process + 1);
     }
-    if (who == p->count) {
+    if (process >= p->count) {
         r->early = 0.0;
     } else if (r->early <= 0.0) {
         r->early = now;
     } else if (now > r->early + EARLY_SECONDS) {
-        fprintf(stderr, "cairn: process %u has ended before it called cairn_restore\n", who);
+        fprintf(stderr, "cairn: process %u has ended before it called cairn_restore\n", process);
         cairn_end_all(p, CAIRN_EXIT_AGAIN);
     }
 }
 
-static void look(cairn_process *p, double now)
+/* Returns how many of them carry a process. */
+static uint32_t list_suspects(cairn_process *p, double now)
 {
     recovery *r = p->recovery;
-    double more = patience(p);
-    rc_event reserved = {.kind = RC_RESERVED, .rank = r->spawn.anchor, .yes = spawn_needs_anchor(p)};
-    rc_event looked = {.kind = RC_LOOKED};
-    bool lost = false;
+    uint32_t lost = 0;
 
-    for (uint32_t i = 0; i < p->peers; i++) {
-        if (p->ranks[i] != RC_NONE) {
-            r->silent[p->ranks[i]] = i != p->self && !(i < p->count && cairn_has_left(p, i)) &&
-                                     (now >= r->spawn.forgiven[i] || cairn_detector_ended(p, i)) &&
-                                     cairn_detector_suspects(p, i, now, more);
-            lost = lost || (i < p->count && r->silent[p->ranks[i]]);
-        }
-    }
-    recovery_act(p, &reserved);
-    if (lost) {
-        tell_committed(p);
-    }
-    /* Spares first: a place where nobody is yet must not be taken for one. */
-    for (uint32_t i = p->peers; i-- > 0;) {
-        rc_event event = {.kind = RC_SUSPECT, .rank = p->ranks[i]};
-
-        if (i == p->self || p->ranks[i] == RC_NONE) {
+    r->suspects.count = 0;
+    for (uint32_t peer = cairn_detector_next_suspect(p, 0); peer < r->spawn.first;
+         peer = cairn_detector_next_suspect(p, peer + 1)) {
+        if (p->ranks[peer] == CAIRN_NO_RANK || !spawn_is_silent(p, peer, now)) {
             continue;
         }
-        event.yes = r->silent[event.rank] || !spawn_is_usable(p, event.rank);
-        if (event.yes && r->heard <= 0.0 && i < p->count) {
-            cairn_note(p, TRACE_SUSPICION, i, 0, 0);
-            r->heard = now - cairn_detector_silence(p, i);
+        rank_list_add(p, &r->suspects, p->ranks[peer]);
+        lost += peer < p->count;
+        if (peer < p->count && r->heard <= 0.0) {
+            cairn_note(p, TRACE_SUSPICION, peer, 0, 0);
+            r->heard = now - cairn_detector_silence(p, peer);
             r->noticed = now;
         }
-        recovery_act(p, &event);
     }
-    recovery_act(p, &looked);
-    if (rc_lost(r->core) == RC_NONE && (rc_running(r->core) || r->watched == rc_current(r->core)->number)) {
-        r->heard = 0.0; /* it spoke again in time */
+    if (lost > 0) {
+        spawn_list_unusable(p, &r->suspects, now);
     }
-    if (rc_lost(r->core) == RC_NONE) {
+    return lost;
+}
+
+static void consider_ending(cairn_process *p, double now)
+{
+    recovery *r = p->recovery;
+
+    if (rc_lost(&r->core) == RC_NONE) {
         r->end_at = 0.0;
     } else if (r->end_at > 0.0 && now > r->end_at && !r->asking) {
         if (spawn_frees_anchor(p) || spawn_is_under_way(p, now)) {
@@ -142,10 +133,39 @@ static void look(cairn_process *p, double now)
             end_if_heard(p);
         }
     }
+}
+
+/* This rank has proposed the current view, and its recovery is not announced yet. */
+static bool awaits_recovery(const cairn_process *p)
+{
+    const rc_view *view = rc_current(&p->recovery->core);
+
+    return view->number > p->recovery->announced && view->proposer == recovery_own_rank(p);
+}
+
+static void survey(cairn_process *p, double now)
+{
+    recovery *r = p->recovery;
+    const uint32_t lost = list_suspects(p, now);
+    const rc_survey found = {.has_begun = cairn_all_ready(p),
+                             .suspects = r->suspects.ranks,
+                             .suspect_count = r->suspects.count,
+                             .reserved = spawn_needs_anchor(p) ? r->spawn.anchor : RC_NONE,
+                             .moves = r->proposed_moves,
+                             .capacity = r->capacity};
+
+    if (lost > 0 || recovery_is_voided(p)) {
+        tell_committed(p);
+    }
     if (recovery_is_voided(p)) {
         go_further_back(p);
     }
-    spawn_consider(p, now);
+    recovery_act(p, &(rc_event){.kind = RC_SURVEY, .survey = &found});
+    if (lost == 0 && !awaits_recovery(p)) {
+        r->heard = 0.0; /* it spoke again in time */
+    }
+    consider_ending(p, now);
+    spawn_consider(p, found.has_begun ? lost : 0, now);
 }
 
 /* The view that replaces it waits for the disk, as all that is agreed on does. A snapshot that is
@@ -155,8 +175,9 @@ static void make_way(cairn_process *p)
     recovery *r = p->recovery;
     uint32_t ended = 0;
 
-    for (uint32_t i = 0; i < p->peers; i++) {
-        ended += cairn_detector_ended(p, i);
+    for (uint32_t peer = cairn_detector_next_ended(p, 0); peer != CAIRN_NO_RANK;
+         peer = cairn_detector_next_ended(p, peer + 1)) {
+        ended++;
     }
     if (ended > r->ended) {
         cairn_checkpoint_rest(p, REST_SECONDS);
@@ -181,16 +202,16 @@ void cairn_recovery_drive(cairn_process *p, double now)
         recovery_act(p, &event);
     }
     if (r->answered) {
-        rc_event event = {.kind = RC_REFUSED};
-
         r->answered = false;
-        tell_committed(p);
-        recovery_act(p, &event);
+        recovery_act(p, &(rc_event){.kind = RC_ANSWERED});
     }
     if (p->consensus != NULL && cairn_detector_is_due(p, now)) {
-        if (cairn_detector_look(p, now) && leads) {
+        const bool has_looked = cairn_detector_look(p, now, patience(p));
+
+        cairn_bypass_suspects(p);
+        if (has_looked && leads) {
             look_at_start(p, now);
-            look(p, now);
+            survey(p, now);
         }
         make_way(p);
         cairn_detector_rest(p, now);

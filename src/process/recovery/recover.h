@@ -12,18 +12,18 @@
  * began. */
 cairn_status cairn_recovery_start(cairn_process *p, uint64_t before);
 void cairn_recovery_free(cairn_process *p);
-/* A process has its state. */
-void cairn_recovery_ready(cairn_process *p, uint32_t from, const ready_report *report);
-/* CONTROL_BEGUN came. */
-void cairn_recovery_begun(cairn_process *p);
+void cairn_recovery_told(cairn_process *p, const cairn_frame *frame); /* CONTROL_RECOVERY came */
+
+/* --- announce.c --- */
+void cairn_recovery_announced(cairn_process *p, const cairn_frame *frame); /* CONTROL_RECOVERED came */
 
 /* --- leader.c --- */
 /* As often as anything is driven. */
 void cairn_recovery_drive(cairn_process *p, double now);
 
 /* --- stand_in.c --- */
-/* CONTROL_TAKEN came: the new carrier of this process knows the view, and waits for its log. */
-void cairn_stand_in_relieved(cairn_process *p, uint32_t process);
+/* CONTROL_STANDS_IN or CONTROL_TAKEN came. */
+void cairn_stand_in_told(cairn_process *p, const cairn_frame *frame);
 
 /* --- spare.c --- */
 /* A spare, in cairn_init: until it is to carry a process, which it then does. It does not come back
@@ -34,7 +34,7 @@ cairn_status cairn_spare_wait(cairn_process *p);
 uint32_t cairn_spawn_places(void); /* how many ranks may be spawned in one launch */
 
 /* --- spawn_connect.c --- */
-/* CONTROL_SPAWN, _PORT, _CONNECTED or _UNBORN came. */
+/* CONTROL_SPAWN, _PORT, _CONNECTED, _BORN or _UNBORN came. */
 void cairn_spawn_told(cairn_process *p, const cairn_frame *frame);
 
 /* --- spawned.c --- */

@@ -24,13 +24,17 @@
  * is left alone. */
 static void end_predecessor(const cairn_process *p)
 {
+    const cairn_heartbeats near = cairn_heartbeats_read_near(p->dir, p->launch);
     char own[CAIRN_PATH_BYTES];
     char its[CAIRN_PATH_BYTES];
-    cairn_heartbeat beat;
+    cairn_heartbeat beat = {0};
     cairn_pid_handle handle;
 
-    if (cairn_heartbeat_read(p->dir, p->self, p->launch, &beat) != CAIRN_OK || !cairn_heartbeat_is_near(&beat) ||
-        beat.pid == 0 || beat.pid == (int64_t)getpid()) {
+    for (size_t i = 0; i < near.count; i++) {
+        beat = near.of[i].process == p->self ? near.of[i] : beat;
+    }
+    free(near.of);
+    if (beat.pid == 0 || beat.pid == (int64_t)getpid()) {
         return;
     }
     if (!cairn_pid_open(&handle, beat.pid)) {
@@ -50,13 +54,12 @@ static cairn_status take_over(cairn_process *p)
     p->recovery->stands_in = false;
     cairn_consensus_suspend(p);
     end_predecessor(p);
-    cairn_send_control(p, CAIRN_TO_ALL, CONTROL_TAKEN, p->self);
+    stand_in_relieve(p);
     status = cairn_carry_process(p, 0);
     if (status == CAIRN_OK) {
         status = cairn_consensus_resume(p, LOCK_SECONDS, &p->error);
     }
     if (status == CAIRN_OK) {
-        cairn_set_ready(p, p->self);
         cairn_set_started(p);
         cairn_forget_fatal(p); /* another view may have come meanwhile */
         cairn_set_fatal(p, CAIRN_E_ROLLBACK,
@@ -68,10 +71,9 @@ static cairn_status take_over(cairn_process *p)
 /* Nothing goes on that it has a part in, but signs of life. */
 static bool spare_may_doze(cairn_process *p, uint32_t *awake, uint64_t *revision)
 {
-    const rc *core = p->recovery->core;
     uint64_t now = cairn_consensus_revision(p);
 
-    if (now != *revision || rc_lost(core) != RC_NONE || (rc_current(core)->number > 0 && !rc_all_ready(core))) {
+    if (now != *revision || rc_lost(&p->recovery->core) != RC_NONE) {
         *revision = now;
         *awake = SPARE_AWAKE;
     }
@@ -91,7 +93,7 @@ cairn_status cairn_spare_wait(cairn_process *p)
         if (p->fatal != CAIRN_OK) {
             return p->fatal;
         }
-        if (!p->recovery->taking && cairn_others_have_left(p, NULL)) {
+        if (!p->recovery->taking && cairn_all_left(p)) {
             exit(CAIRN_EXIT_OK);
         }
         if (cairn_wait_for_ends(p, spare_may_doze(p, &awake, &revision) ? SPARE_DOZE_MS : SPARE_PAUSE_MS, NULL)) {

@@ -9,20 +9,40 @@
 #include <unistd.h>
 
 #define SPIN_ROUNDS     10
-#define FORGIVE_CONNECT 5.0
-#define CONNECT_SECONDS 2.0 /* for one to connect, before the child is given up */
+#define CONNECT_SECONDS 2.0 /* for one rank to connect, before the child is given up */
 
-static void say_connected(cairn_process *p, uint32_t place)
+static void note_connection(cairn_process *p)
 {
-    spawning *s = &p->recovery->spawn;
+    cairn_spin_less(p, SPIN_ROUNDS); /* each round costs a system call now */
+    cairn_attendance_repeat(p);
+}
 
-    cairn_spin_less(p, SPIN_ROUNDS); /* each costs a system call now */
-    s->connected[(size_t)place * p->peers + recovery_own_rank(p)] = 1;
-    s->connected[(size_t)recovery_own_rank(p) * p->peers + place] = 1;
-    cairn_send_control(p, CAIRN_TO_ALL, CONTROL_CONNECTED, place);
-    if (p->finishing) {
-        /* It was said before this one could hear it. */
-        cairn_send_control(p, place, CONTROL_LEAVING, 0);
+/* ---------------------------------------------------------------- the parent */
+
+static void pack_places(const cairn_process *p, cairn_pack *pack)
+{
+    const spawning *s = &p->recovery->spawn;
+
+    cairn_pack_u32(pack, s->next);
+    for (uint32_t rank = s->first; rank < s->next; rank++) {
+        const spawn_place *place = spawn_place_of(p, rank);
+
+        cairn_pack_u32(pack, place->is_abandoned);
+        cairn_pack_u32(pack, place->born_at > 0.0);
+        cairn_pack_u32(pack, place->missing.count);
+        for (uint32_t i = 0; i < place->missing.count; i++) {
+            cairn_pack_u32(pack, place->missing.ranks[i]);
+        }
+    }
+}
+
+static void pack_view(const rc_view *view, cairn_pack *pack)
+{
+    cairn_pack_u32(pack, view->move_count);
+    uint8_t *bytes = cairn_pack_extend(pack, RC_VIEW_BYTES(view->move_count));
+
+    if (bytes != NULL) {
+        rc_view_put(bytes, view);
     }
 }
 
@@ -30,123 +50,171 @@ static void say_connected(cairn_process *p, uint32_t place)
 static bool pack_facts(const cairn_process *p, cairn_pack *pack)
 {
     const recovery *r = p->recovery;
-    const cairn_group *group = cairn_consensus_group(p);
     char key[CAIRN_LOST_KEY_BYTES];
 
     cairn_pack_u32(pack, p->launch);
     cairn_pack_text(pack, p->run, strlen(p->run));
-    cairn_pack_bytes(pack, group, sizeof *group); /* the same program on the same kind of machine */
+    cairn_hosts_pack(p, pack);
     cairn_pack_u64(pack, r->before);
     cairn_pack_u64(pack, r->latest);
     cairn_pack_u64(pack, cairn_view_key(p, key));
-    rc_view_put(r->bytes, rc_current(r->core), p->count, p->peers);
-    cairn_pack_bytes(pack, r->bytes, rc_view_bytes(p->count, p->peers));
-    cairn_pack_u32(pack, r->spawn.next > r->spawn.place ? r->spawn.next : r->spawn.place + 1);
-    cairn_pack_bytes(pack, r->spawn.connected, (size_t)p->peers * p->peers);
-    cairn_pack_bytes(pack, r->spawn.unborn, p->peers);
-    cairn_pack_bytes(pack, r->spawn.parents, p->peers * sizeof *r->spawn.parents);
-    cairn_pack_bytes(pack, cairn_consensus_speakers(p), p->peers * sizeof(uint32_t));
-    cairn_pack_u64(pack, cairn_consensus_begun(p));
+    pack_view(rc_current(&r->core), pack);
+    pack_places(p, pack);
+    cairn_detector_pack(p, pack);
+    cairn_consensus_pack(p, pack);
     return cairn_pack_ok(pack);
+}
+
+static void end_invitations(spawn_child *child)
+{
+    free(child->ports);
+    child->ports = NULL;
 }
 
 static void give_up(cairn_process *p)
 {
-    spawning *s = &p->recovery->spawn;
-
-    s->invites = false;
-    s->invited = RC_NONE;
-    cairn_send_control(p, CAIRN_TO_ALL, CONTROL_UNBORN, s->place);
-    spawn_forget(p, s->place);
+    end_invitations(&p->recovery->spawn.child);
+    spawn_abandon(p, p->recovery->spawn.child.place);
 }
 
-/* Whose turn it is to connect; when all have, the child begins its work. */
+static void note_birth(cairn_process *p, uint32_t rank, const uint32_t *missing, size_t count)
+{
+    spawn_place *place = spawn_place_of(p, rank);
+
+    place->born_at = cairn_monotonic();
+    place->missing.count = 0;
+    for (size_t i = 0; i < count; i++) {
+        rank_list_add(p, &place->missing, missing[i]);
+    }
+}
+
+/* The child begins its work. Places that were ordered meanwhile have no connection to it, unless
+ * their own parents invite it. */
+static void announce_birth(cairn_process *p)
+{
+    const spawning *s = &p->recovery->spawn;
+    spawn_child *child = &p->recovery->spawn.child;
+
+    end_invitations(child);
+    cairn_link_invite(p->link, child->place, CAIRN_LINK_NO_MORE);
+    note_connection(p);
+    for (uint32_t rank = s->first; rank < s->next; rank++) {
+        if (rank != child->place && rank != recovery_own_rank(p) && !rank_list_has(&child->others, rank) &&
+            !rank_list_has(&child->skipped, rank)) {
+            rank_list_add(p, &child->skipped, rank);
+        }
+    }
+    cairn_send_control_bytes(p, CAIRN_TO_ALL, CONTROL_BORN, child->place, child->skipped.ranks,
+                             child->skipped.count * sizeof *child->skipped.ranks);
+    note_birth(p, child->place, child->skipped.ranks, child->skipped.count);
+}
+
+/* Gives the next rank its port. One that has ended meanwhile needs no connection. */
 static void invite(cairn_process *p)
 {
-    spawning *s = &p->recovery->spawn;
+    spawn_child *child = &p->recovery->spawn.child;
 
-    s->invited = RC_NONE;
-    for (; s->turn < s->other_count; s->turn++) {
-        uint32_t peer = recovery_peer_of(p, s->others[s->turn]);
-        port_offer offer = {.place = s->place};
+    for (; child->turn < child->others.count; child->turn++) {
+        const uint32_t peer = recovery_peer_of(p, child->others.ranks[child->turn]);
+        port_offer offer = {.place = child->place, .host = p->hosts[child->place]};
 
         if (peer != RC_NONE && !cairn_detector_ended(p, peer)) {
-            memcpy(offer.port, s->ports[s->turn], sizeof offer.port);
-            cairn_link_invite(p->link, s->place, s->turn);
+            memcpy(offer.port, child->ports[child->turn], sizeof offer.port);
+            cairn_link_invite(p->link, child->place, child->turn);
             cairn_send_control_bytes(p, peer, CONTROL_PORT, 0, &offer, sizeof offer);
-            s->invited = s->others[s->turn];
-            s->invited_at = cairn_monotonic();
+            child->has_connected = false;
+            child->invited_at = cairn_monotonic();
             return;
         }
     }
-    s->invites = false;
-    cairn_link_invite(p->link, s->place, CAIRN_LINK_NO_MORE);
-    say_connected(p, s->place);
-    s->whole[s->place] = cairn_monotonic();
+    announce_birth(p);
 }
 
-/* The parent, until all have connected. */
 static void drive_invitations(cairn_process *p)
 {
-    spawning *s = &p->recovery->spawn;
-    uint32_t peer = recovery_peer_of(p, s->invited);
+    spawn_child *child = &p->recovery->spawn.child;
+    const uint32_t invited = child->others.ranks[child->turn];
+    const uint32_t peer = recovery_peer_of(p, invited);
 
-    if (s->connected[(size_t)s->place * p->peers + s->invited]) {
-        s->turn++;
+    if (child->has_connected) {
+        child->turn++;
         invite(p);
     } else if (peer == RC_NONE || cairn_detector_ended(p, peer)) {
         give_up(p);
-    } else if (cairn_monotonic() > s->invited_at + CONNECT_SECONDS) {
-        if (peer >= p->count && s->invited >= s->first) { /* a spare that hangs is none */
-            cairn_send_control(p, CAIRN_TO_ALL, CONTROL_UNBORN, s->invited);
-            spawn_forget(p, s->invited);
+    } else if (cairn_monotonic() > child->invited_at + CONNECT_SECONDS) {
+        if (peer >= p->recovery->spawn.first) { /* a spawned spare that hangs is none */
+            spawn_abandon(p, invited);
         }
         give_up(p);
     }
+}
+
+/* Divides the ranks into those that are to connect and those that are skipped. */
+static void choose_others(cairn_process *p, uint32_t *peer_of)
+{
+    spawn_child *child = &p->recovery->spawn.child;
+
+    for (uint32_t peer = 0; peer < p->recovery->spawn.next; peer++) {
+        const uint32_t rank = p->ranks[peer];
+
+        if (rank == CAIRN_NO_RANK) {
+            continue;
+        }
+        peer_of[rank] = peer;
+        if (peer != p->self && rank != child->place && !rank_list_has(&child->skipped, rank)) {
+            rank_list_add(p, cairn_link_reaches(p->link, peer) ? &child->others : &child->skipped, rank);
+        }
+    }
+}
+
+/* Open MPI may never return from this. A spare that has ended is better than one that every new
+ * leader waits for. A process may have an alarm of its own. */
+static cairn_status start_child(cairn_process *p, const cairn_link_birth *birth, cairn_error *error)
+{
+    const bool is_spare = p->self >= p->count;
+    uint64_t host_id = 0;
+
+    if (is_spare) {
+        (void)alarm((unsigned)SPAWN_SECONDS);
+    }
+    const cairn_status status = cairn_link_spawn(p->link, birth, p->recovery->spawn.child.ports, &host_id, error);
+
+    if (is_spare) {
+        (void)alarm(0);
+    }
+    if (status == CAIRN_OK && cairn_host_with_id(p, host_id) != CAIRN_NO_RANK) {
+        cairn_set_host(p, birth->slot, cairn_host_with_id(p, host_id));
+    }
+    return status;
 }
 
 static void spawn_one(cairn_process *p)
 {
-    recovery *r = p->recovery;
-    spawning *s = &r->spawn;
+    spawn_child *child = &p->recovery->spawn.child;
     const cairn_origin *origin = cairn_origin_get(p->dir);
     uint32_t *peer_of = calloc(p->peers, sizeof *peer_of);
     cairn_pack facts = {0};
     cairn_error error = {CAIRN_E_NOMEM, "out of memory"};
-    cairn_link_birth child = {.slot = s->place, .parent = recovery_own_rank(p), .peer_of = peer_of};
     cairn_status status = CAIRN_E_NOMEM;
-    const bool is_spare = p->self >= p->count;
 
-    for (uint32_t i = 0; peer_of != NULL && i < p->peers; i++) {
-        uint32_t rank = p->ranks[i];
+    if (peer_of != NULL) {
+        choose_others(p, peer_of);
+        child->ports = calloc(child->others.count + 1, sizeof *child->ports);
+    }
+    if (child->ports != NULL && pack_facts(p, &facts) && origin != NULL) {
+        const cairn_link_birth birth = {.slot = child->place,
+                                        .parent = recovery_own_rank(p),
+                                        .others = child->others.count,
+                                        .peer_of = peer_of,
+                                        .program = origin->words[0],
+                                        .folder = origin->folder,
+                                        .arguments = origin->words + 1,
+                                        .facts = facts.data,
+                                        .facts_bytes = facts.bytes};
 
-        if (rank == RC_NONE) {
-            continue;
-        }
-        peer_of[rank] = i;
-        if (i != p->self && !s->absent[rank] && cairn_link_reaches(p->link, i)) {
-            s->others[child.others++] = rank;
-        }
+        status = start_child(p, &birth, &error);
     }
-    if (peer_of != NULL && pack_facts(p, &facts) && origin != NULL) {
-        child.program = origin->words[0];
-        child.folder = origin->folder;
-        child.arguments = origin->words + 1;
-        child.facts = facts.data;
-        child.facts_bytes = facts.bytes;
-        /* Open MPI may never come back from this. A spare that has ended is better than one that
-         * every new leader hopes for. A process may have an alarm of its own. */
-        if (is_spare) {
-            (void)alarm((unsigned)SPAWN_SECONDS);
-        }
-        status = cairn_link_spawn(p->link, &child, s->ports, &error);
-        if (is_spare) {
-            (void)alarm(0);
-        }
-    }
-    s->other_count = child.others;
-    s->turn = 0;
-    s->invites = status == CAIRN_OK;
+    child->turn = 0;
     if (status == CAIRN_OK) {
         invite(p);
     } else {
@@ -157,79 +225,79 @@ static void spawn_one(cairn_process *p)
     free(facts.data);
 }
 
-static void connect_one(cairn_process *p)
+/* ---------------------------------------------------------------- the others */
+
+static void connect_one(cairn_process *p, uint32_t parent)
 {
-    spawning *s = &p->recovery->spawn;
+    const port_offer *offer = &p->recovery->spawn.offer;
     cairn_error error;
 
-    if (cairn_link_connect(p->link, s->offer.place, recovery_own_rank(p), s->offer.port, &error) != CAIRN_OK) {
+    if (cairn_link_connect(p->link, offer->place, recovery_own_rank(p), offer->port, &error) != CAIRN_OK) {
         fprintf(stderr, "cairn: process %u: %s\n", p->self, error.text);
         return;
     }
-    say_connected(p, s->offer.place);
+    cairn_set_host(p, offer->place, offer->host);
+    note_connection(p);
+    if (recovery_peer_of(p, parent) != RC_NONE) {
+        cairn_send_control(p, recovery_peer_of(p, parent), CONTROL_CONNECTED, offer->place);
+    }
 }
 
 void spawn_drive(cairn_process *p)
 {
     spawning *s = &p->recovery->spawn;
+    const uint32_t parent = s->offered_by;
 
-    if (s->invites) {
+    if (s->child.ports != NULL) {
         drive_invitations(p);
-    } else if (s->due) {
-        s->due = false;
+    } else if (s->child.is_due) {
+        s->child.is_due = false;
         spawn_one(p);
     }
-    if (s->has_offer) {
-        s->has_offer = false;
-        connect_one(p);
+    if (parent != RC_NONE) {
+        s->offered_by = RC_NONE;
+        connect_one(p, parent);
     }
 }
 
-static void told_to_spawn(cairn_process *p, uint32_t place, uint32_t rank, const cairn_frame *frame)
+static bool is_place(const cairn_process *p, uint64_t rank)
+{
+    return rank >= p->recovery->spawn.first && rank < p->peers;
+}
+
+static void take_offer(cairn_process *p, uint32_t from, const cairn_frame *frame)
 {
     spawning *s = &p->recovery->spawn;
-    double now = cairn_monotonic();
 
-    if (place < s->first || place >= p->peers || frame->envelope->bytes != p->peers) {
-        return;
-    }
-    s->next = place + 1 > s->next ? place + 1 : s->next;
-    s->until = now + SPAWN_SECONDS;
-    s->orders_to = rank;
-    s->parents[place] = rank;
-    s->whole[place] = 0.0;
-    for (uint32_t i = 0; i < p->peers; i++) {
-        s->forgiven[i] = now + FORGIVE_CONNECT;
-    }
-    if (rank == recovery_own_rank(p) && !p->finishing && !s->invites) {
-        s->due = true;
-        s->place = place;
-        memcpy(s->absent, frame->payload, p->peers);
+    if (frame->envelope->bytes == sizeof s->offer && s->offered_by == RC_NONE) {
+        memcpy(&s->offer, frame->payload, sizeof s->offer);
+        if (is_place(p, s->offer.place) && memchr(s->offer.port, '\0', CAIRN_PORT_BYTES) != NULL) {
+            s->offered_by = from;
+        }
     }
 }
 
 void cairn_spawn_told(cairn_process *p, const cairn_frame *frame)
 {
     const cairn_envelope *e = frame->envelope;
-    recovery *r = p->recovery;
-    uint32_t from = r == NULL ? RC_NONE : p->ranks[frame->from];
+    const size_t listed = (size_t)e->bytes / sizeof(uint32_t);
 
-    if (from == RC_NONE) {
+    if (p->recovery == NULL || p->ranks[frame->from] == CAIRN_NO_RANK) {
         return;
     }
-    if (e->tag == CONTROL_SPAWN) {
-        told_to_spawn(p, (uint32_t)(e->sequence >> 32), (uint32_t)e->sequence, frame);
-    } else if (e->tag == CONTROL_PORT && e->bytes == sizeof r->spawn.offer && !r->spawn.has_offer) {
-        memcpy(&r->spawn.offer, frame->payload, sizeof r->spawn.offer);
-        r->spawn.has_offer = r->spawn.offer.place >= r->spawn.first && r->spawn.offer.place < p->peers &&
-                             memchr(r->spawn.offer.port, '\0', CAIRN_PORT_BYTES) != NULL;
-    } else if (e->tag == CONTROL_UNBORN && e->sequence >= r->spawn.first && e->sequence < p->peers) {
+    const uint32_t from = p->ranks[frame->from];
+    spawning *s = &p->recovery->spawn;
+
+    if (e->tag == CONTROL_SPAWN && is_place(p, e->sequence >> 32)) {
+        spawn_note_order(p, (uint32_t)(e->sequence >> 32), (uint32_t)e->sequence, frame->payload, listed);
+    } else if (e->tag == CONTROL_PORT) {
+        take_offer(p, from, frame);
+    } else if (e->tag == CONTROL_CONNECTED && s->child.ports != NULL && e->sequence == s->child.place) {
+        s->child.has_connected = s->child.has_connected || from == s->child.others.ranks[s->child.turn];
+    } else if (e->tag == CONTROL_BORN && is_place(p, e->sequence)) {
+        s->next = e->sequence < s->next ? s->next : (uint32_t)e->sequence + 1;
+        note_birth(p, (uint32_t)e->sequence, frame->payload, listed);
+    } else if (e->tag == CONTROL_UNBORN && is_place(p, e->sequence)) {
         spawn_forget(p, (uint32_t)e->sequence);
-    } else if (e->tag == CONTROL_CONNECTED && e->sequence < p->peers) {
-        r->spawn.connected[(size_t)e->sequence * p->peers + from] = 1;
-        r->spawn.connected[(size_t)from * p->peers + e->sequence] = 1;
-        if (from == r->spawn.parents[e->sequence]) {
-            r->spawn.whole[e->sequence] = cairn_monotonic();
-        }
     }
 }

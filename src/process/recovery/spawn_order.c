@@ -1,33 +1,33 @@
-/* The leader has ranks spawned: when, and by whom. */
+/* The leader has ranks spawned: when, and by which rank. */
 #include "process/recovery/recover_parts.h"
 
-#include <string.h>
+#include <stdlib.h>
 
-/* 0: cannot. Best is the anchor, then another spare, then a process that does not vote: who spawns
- * is away for a while. */
-static uint32_t worth(const cairn_process *p, uint32_t peer)
+/* 0: it cannot. A parent is blocked for a while. So best is the anchor, then another spare, then a
+ * process that does not vote. */
+static uint32_t fitness(const cairn_process *p, uint32_t peer, double now)
 {
-    const recovery *r = p->recovery;
-    uint32_t rank = p->ranks[peer];
+    const uint32_t rank = p->ranks[peer];
 
-    if (peer == p->self || rank == RC_NONE || r->silent[rank] || !spawn_is_usable(p, rank)) {
+    if (peer == p->self || rank == CAIRN_NO_RANK || spawn_is_silent(p, peer, now) ||
+        (peer >= p->count && !spawn_is_usable(p, rank, now))) {
         return 0;
     }
-    return 1u + (rank == r->spawn.anchor ? 1u : 0u) + (peer >= p->count ? 2u : 0u) +
-           (cairn_consensus_votes(p, peer) ? 0u : 4u);
+    return 1U + (rank == p->recovery->spawn.anchor ? 1U : 0U) + (peer >= p->count ? 2U : 0U) +
+           (cairn_consensus_votes(p, peer) ? 0U : 4U);
 }
 
-static uint32_t who_spawns(const cairn_process *p)
+static uint32_t choose_parent(const cairn_process *p, double now)
 {
     uint32_t best = p->self;
-    uint32_t most = 0;
+    uint32_t highest = 0;
 
-    for (uint32_t i = p->peers; i-- > 0;) {
-        uint32_t one = worth(p, i);
+    for (uint32_t peer = p->peers; peer-- > 0;) {
+        const uint32_t one = fitness(p, peer, now);
 
-        if (one > most) {
-            most = one;
-            best = i;
+        if (one > highest) {
+            highest = one;
+            best = peer;
         }
     }
     return p->ranks[best];
@@ -35,113 +35,112 @@ static uint32_t who_spawns(const cairn_process *p)
 
 static void order(cairn_process *p, double now)
 {
-    recovery *r = p->recovery;
-    spawning *s = &r->spawn;
-    uint32_t rank = who_spawns(p);
-    uint32_t peer = recovery_peer_of(p, rank);
+    const uint32_t place = p->recovery->spawn.next;
+    const uint32_t parent = choose_parent(p, now);
+    rank_list silent = {0};
 
-    s->until = now + SPAWN_SECONDS;
-    s->orders_to = rank;
-    s->parents[s->next] = rank;
-    s->whole[s->next] = 0.0;
-    cairn_send_control_bytes(p, CAIRN_TO_ALL, CONTROL_SPAWN, (uint64_t)s->next << 32 | rank, r->silent, p->peers);
-    if (rank == recovery_own_rank(p)) {
-        s->due = true;
-        s->place = s->next;
-        memcpy(s->absent, r->silent, p->peers);
-    } else {
-        s->forgiven[peer] = now + SPAWN_FORGIVEN;
+    for (uint32_t peer = 0; peer < place; peer++) {
+        if (p->ranks[peer] != CAIRN_NO_RANK && spawn_is_silent(p, peer, now)) {
+            rank_list_add(p, &silent, p->ranks[peer]);
+        }
     }
-    s->next++;
+    cairn_send_control_bytes(p, CAIRN_TO_ALL, CONTROL_SPAWN, (uint64_t)place << 32 | parent, silent.ranks,
+                             silent.count * sizeof *silent.ranks);
+    spawn_note_order(p, place, parent, silent.ranks, silent.count);
+    free(silent.ranks);
 }
 
-/* Nothing more comes of the newest place: it is somebody's, or nobody's; or all that could have
- * connected to it, who spawned it as the last, and it has had the time to speak. */
+/* Nothing more comes of the newest place: its rank carries a process, is given up, or has had the
+ * time to speak. */
 static bool is_settled(const cairn_process *p, double now)
 {
     const spawning *s = &p->recovery->spawn;
-    uint32_t newest = s->next - 1;
-    uint32_t peer;
+    const uint32_t newest = s->next - 1;
 
-    if (s->next == s->first || s->unborn[newest]) {
-        return true;
-    }
-    peer = recovery_peer_of(p, newest);
-    return peer == RC_NONE || peer < p->count || spawn_had_time(p, newest, now);
+    return s->next == s->first || spawn_place_of(p, newest)->is_abandoned || p->ranks[newest] != newest ||
+           spawn_had_time(p, newest, now);
 }
 
-static void give_up(cairn_process *p, uint32_t rank)
+static bool is_spawned_spare(const cairn_process *p, uint32_t place)
 {
-    cairn_send_control(p, CAIRN_TO_ALL, CONTROL_UNBORN, rank);
-    spawn_forget(p, rank);
+    return p->ranks[place] == place && !spawn_place_of(p, place)->is_abandoned;
 }
 
-/* Who was silent when a rank was spawned never connects to it. Such a spare can carry no process
- * when the other one speaks again, and no later spare has a connection to all. First go those that
- * miss a process or a rank of the launch: then the others may have all. */
-static void give_up_partial(cairn_process *p, double now)
+/* A later leader would wait for a spawned spare that has ended. One that lacks a connection to a live
+ * rank can carry no process. Those that lack a carrier or a rank of the launch go first: then the
+ * others may have all that they need. */
+static void abandon_useless(cairn_process *p, double now)
 {
     const spawning *s = &p->recovery->spawn;
 
+    for (uint32_t place = s->first; place < s->next; place++) {
+        if (is_spawned_spare(p, place) && cairn_detector_ended(p, place)) {
+            spawn_abandon(p, place);
+        }
+    }
     for (int spares = 0; spares < 2; spares++) {
-        for (uint32_t rank = s->next; rank-- > s->first;) {
-            uint32_t peer = recovery_peer_of(p, rank);
-
-            if (peer != RC_NONE && peer >= p->count && !s->unborn[rank] && spawn_had_time(p, rank, now) &&
-                spawn_misses(p, rank, spares != 0, now)) {
-                give_up(p, rank);
+        for (uint32_t place = s->next; place-- > s->first;) {
+            if (is_spawned_spare(p, place) && spawn_had_time(p, place, now) &&
+                spawn_misses(p, place, spares != 0, now)) {
+                spawn_abandon(p, place);
             }
         }
     }
 }
 
-/* Spares to have ready: half of what the launch had, rounded down, once one was used. A death while
- * a rank is spawned is then no matter. */
-static uint32_t ahead(const cairn_process *p)
+static bool has_one_host(const cairn_process *p)
 {
-    const recovery *r = p->recovery;
-
-    return rc_current(r->core)->number == 0 ? 0 : (r->spawn.first - p->count - (r->spawn.anchor != RC_NONE)) / 2;
+    for (uint32_t rank = 1; rank < p->recovery->spawn.first; rank++) {
+        if (p->hosts[rank] != p->hosts[0]) {
+            return false;
+        }
+    }
+    return true;
 }
 
-void spawn_consider(cairn_process *p, double now)
+/* Spares to have ready: half of what the launch had, rounded down, once one was used. A death while
+ * a rank is spawned then finds a spare. Across hosts there is no reserve: a host may have failed with
+ * its daemon, and mpirun then ends the launch at the next spawn. */
+static uint32_t wanted_in_reserve(const cairn_process *p)
 {
-    const recovery *r = p->recovery;
-    spawning *s = &p->recovery->spawn;
+    const spawning *s = &p->recovery->spawn;
+
+    if (rc_current(&p->recovery->core)->number == 0 || !has_one_host(p)) {
+        return 0;
+    }
+    return (s->first - p->count - (s->anchor != RC_NONE)) / 2;
+}
+
+static bool has_spares(const cairn_process *p, uint32_t wanted, double now)
+{
+    const spawning *s = &p->recovery->spawn;
     uint32_t idle = 0;
-    uint32_t lost = 0;
 
-    for (uint32_t i = 0; i < p->peers; i++) {
-        uint32_t rank = p->ranks[i];
+    for (uint32_t peer = p->count; peer < s->next && idle < wanted; peer++) {
+        idle += p->ranks[peer] != CAIRN_NO_RANK && !spawn_is_silent(p, peer, now) && spawn_is_usable(p, peer, now) &&
+                !(peer == s->anchor && spawn_needs_anchor(p));
+    }
+    return idle == wanted;
+}
 
-        if (rank == RC_NONE || s->unborn[rank]) {
-            continue;
-        }
-        if (i < p->count) {
-            lost += r->silent[rank];
-        } else {
-            idle += !r->silent[rank] && spawn_is_usable(p, rank) && !(rank == s->anchor && spawn_needs_anchor(p));
-        }
-    }
-    if (s->orders_to != RC_NONE && (r->silent[s->orders_to] || recovery_peer_of(p, s->orders_to) == RC_NONE)) {
-        s->until = 0.0; /* who was to spawn has died */
-        s->orders_to = RC_NONE;
-    }
-    for (uint32_t i = p->count; i < p->peers; i++) { /* a later leader would wait for it */
-        uint32_t rank = p->ranks[i];
+void spawn_consider(cairn_process *p, uint32_t lost, double now)
+{
+    spawning *s = &p->recovery->spawn;
+    const uint32_t parent = recovery_peer_of(p, s->parent);
 
-        if (rank != RC_NONE && rank >= s->first && rank < s->next && !s->unborn[rank] && cairn_detector_ended(p, i)) {
-            give_up(p, rank);
-        }
+    if (s->parent != RC_NONE && (parent == RC_NONE || spawn_is_silent(p, parent, now))) {
+        s->until = 0.0;
+        s->parent = RC_NONE;
     }
-    give_up_partial(p, now);
+    abandon_useless(p, now);
     if (is_settled(p, now)) {
         s->until = 0.0;
     }
-    if (idle < lost + ahead(p) && spawn_is_possible(p) && now >= s->until) {
-        if (!is_settled(p, now)) { /* who was to start it has ended, or hangs in Open MPI */
-            fprintf(stderr, "cairn: a spawned rank has not connected in time: spawning another one\n");
-        }
-        order(p, now);
+    if (!spawn_is_possible(p) || now < s->until || has_spares(p, lost + wanted_in_reserve(p), now)) {
+        return;
     }
+    if (!is_settled(p, now)) { /* its parent has ended, or hangs in Open MPI */
+        fprintf(stderr, "cairn: a spawned rank has not connected in time: spawning another one\n");
+    }
+    order(p, now);
 }

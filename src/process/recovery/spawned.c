@@ -1,95 +1,90 @@
 /* A rank that was spawned learns from its parent what the others know. */
-#include "base/invariant.h"
 #include "base/pack.h"
+#include "os/host.h"
 #include "os/time.h"
 #include "process/recovery/recover_parts.h"
 
 #include <string.h>
 
+static cairn_status truncated(cairn_process *p)
+{
+    return cairn_fail(&p->error, CAIRN_E_BUG, "the parent rank's message is truncated");
+}
+
+/* The links were opened with the view's numbers, so its moves are not carried out in them. */
+static bool unpack_view(cairn_process *p, cairn_unpack *from)
+{
+    const size_t bytes = RC_VIEW_BYTES(cairn_unpack_u32(from));
+    const uint8_t *data = cairn_unpack_bytes(from, bytes);
+    rc_view view;
+    rc_output out;
+
+    if (data == NULL || !recovery_decode_view(p, data, bytes, &view)) {
+        return false;
+    }
+    rc_step(&p->recovery->core, &(rc_event){.kind = RC_CHOSEN, .view = &view}, &out);
+    for (uint32_t i = 0; i < view.move_count; i++) {
+        cairn_set_rank(p, view.moves[i].process, view.moves[i].rank);
+        cairn_set_rank(p, view.moves[i].rank, CAIRN_NO_RANK);
+    }
+    p->recovery->moved = view.move_count;
+    cairn_set_incarnation(p, p->launch + view.number);
+    cairn_attendance_viewed(p); /* ranks are spawned only for a launch that has begun */
+    return true;
+}
+
+static bool unpack_places(cairn_process *p, cairn_unpack *from)
+{
+    spawning *s = &p->recovery->spawn;
+
+    s->next = cairn_unpack_u32(from);
+    for (uint32_t rank = s->first; rank < s->next && rank < p->peers; rank++) {
+        spawn_place *place = spawn_place_of(p, rank);
+
+        place->is_abandoned = cairn_unpack_u32(from) != 0;
+        place->born_at = cairn_unpack_u32(from) != 0 ? cairn_monotonic() : 0.0;
+        for (uint32_t left = cairn_unpack_u32(from); left > 0 && !from->bad; left--) {
+            rank_list_add(p, &place->missing, cairn_unpack_u32(from));
+        }
+    }
+    return s->next <= p->peers;
+}
+
+static cairn_status unpack_hosts(cairn_process *p, cairn_unpack *from)
+{
+    const cairn_status status = cairn_hosts_unpack(p, from);
+    const uint32_t host = cairn_host_with_id(p, cairn_place_host());
+
+    if (status == CAIRN_OK && host != CAIRN_NO_RANK) {
+        cairn_set_host(p, p->self, host);
+    }
+    return status;
+}
+
 cairn_status cairn_spawned_join(cairn_process *p)
 {
-    size_t bytes;
-    const void *data = cairn_link_facts(p->link, &bytes);
-    cairn_unpack u = {.data = data, .bytes = bytes};
-    const uint8_t *at;
-    const uint8_t *unborn;
-    const uint8_t *parents;
-    const uint8_t *speakers;
+    cairn_unpack u = {0};
     size_t length;
-    uint32_t launch;
-    uint64_t before;
-    recovery *r;
-    rc_event event = {.kind = RC_CHOSEN};
-    rc_event started = {.kind = RC_STARTED};
-    rc_output out;
-    cairn_group group;
-    cairn_status status;
 
-    launch = cairn_unpack_u32(&u);
-    at = cairn_unpack_text(&u, &length);
-    cairn_join_run(p, launch, at == NULL ? "" : (const char *)at, length);
-    at = cairn_unpack_bytes(&u, sizeof group);
-    if (at != NULL) {
-        memcpy(&group, at, sizeof group);
-    }
-    before = cairn_unpack_u64(&u);
+    u.data = cairn_link_facts(p->link, &u.bytes);
+    const uint32_t launch = cairn_unpack_u32(&u);
+    const uint8_t *run = cairn_unpack_text(&u, &length);
+
     if (u.bad) {
-        return cairn_fail(&p->error, CAIRN_E_BUG, "the parent rank's message is truncated");
+        return truncated(p);
     }
-    status = cairn_recovery_start(p, before);
+    cairn_join_run(p, launch, (const char *)run, length);
+    cairn_status status = unpack_hosts(p, &u);
+
+    status = status == CAIRN_OK ? cairn_recovery_start(p, cairn_unpack_u64(&u)) : status;
     if (status != CAIRN_OK) {
         return status;
     }
-    r = p->recovery;
-    r->latest = cairn_unpack_u64(&u);
+    p->recovery->latest = cairn_unpack_u64(&u);
     cairn_set_view_revision(p, cairn_unpack_u64(&u));
-    at = cairn_unpack_bytes(&u, rc_view_bytes(p->count, p->peers));
-    if (at == NULL || !rc_view_get(at, rc_view_bytes(p->count, p->peers), p->count, p->peers, &r->seen)) {
-        return cairn_fail(&p->error, CAIRN_E_BUG, "the parent rank's message has no view");
+    if (!unpack_view(p, &u) || !unpack_places(p, &u)) {
+        return truncated(p);
     }
-    event.view = &r->seen;
-    rc_step(r->core, &event, &out);
-    rc_step(r->core, &started, &out);
-    CAIRN_CHECK_CORE(rc_check, r->core);
-    cairn_set_incarnation(p, p->launch + r->seen.number);
-    memcpy(r->resumed, r->seen.carrier, p->count * sizeof *r->resumed);
-    for (uint32_t i = 0; i < p->peers; i++) {
-        bool carries = false;
-
-        for (uint32_t k = 0; k < p->count; k++) {
-            carries = carries || r->seen.carrier[k] == i;
-        }
-        if (i < p->count) {
-            cairn_set_rank(p, i, r->seen.carrier[i]);
-            cairn_set_ready(p, i);
-        } else {
-            cairn_set_rank(p, i, carries || r->seen.out[i] ? CAIRN_NO_RANK : i);
-        }
-    }
-    r->spawn.next = cairn_unpack_u32(&u);
-    at = cairn_unpack_bytes(&u, (uint64_t)p->peers * p->peers);
-    unborn = cairn_unpack_bytes(&u, p->peers);
-    parents = cairn_unpack_bytes(&u, p->peers * sizeof(uint32_t));
-    speakers = cairn_unpack_bytes(&u, p->peers * sizeof(uint32_t));
-    const uint64_t begun = cairn_unpack_u64(&u);
-    if (u.bad) {
-        return cairn_fail(&p->error, CAIRN_E_BUG, "the parent rank's message is truncated");
-    }
-    memcpy(r->spawn.connected, at, (size_t)p->peers * p->peers);
-    memcpy(r->spawn.unborn, unborn, p->peers);
-    memcpy(r->spawn.parents, parents, p->peers * sizeof(uint32_t));
-    for (uint32_t i = 0; i < p->peers; i++) { /* who connected before the facts were all here */
-        if (p->ranks[i] != RC_NONE && cairn_link_reaches(p->link, i)) {
-            r->spawn.connected[(size_t)p->self * p->peers + p->ranks[i]] = 1;
-            r->spawn.connected[(size_t)p->ranks[i] * p->peers + p->self] = 1;
-        }
-    }
-    for (uint32_t i = r->spawn.first; i < r->spawn.next; i++) {
-        uint32_t parent = r->spawn.parents[i];
-
-        if (parent < p->peers && r->spawn.connected[(size_t)i * p->peers + parent]) {
-            r->spawn.whole[i] = cairn_monotonic();
-        }
-    }
-    return cairn_consensus_join(p, &group, speakers, begun, &p->error);
+    status = cairn_detector_unpack(p, &u);
+    return status == CAIRN_OK ? cairn_consensus_join(p, &u, &p->error) : status;
 }

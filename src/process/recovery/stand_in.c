@@ -27,7 +27,7 @@ static uint32_t find_dead(const cairn_process *p, uint32_t *living)
 
     *living = 0;
     for (uint32_t i = 0; i < group->acceptor_count; i++) {
-        if (!cairn_detector_ended(p, cairn_consensus_speakers(p)[group->acceptors[i]])) {
+        if (!cairn_detector_ended(p, cairn_consensus_speaker(p, group->acceptors[i]))) {
             ++*living;
         } else if (dead == RC_NONE) {
             dead = group->acceptors[i];
@@ -38,9 +38,7 @@ static uint32_t find_dead(const cairn_process *p, uint32_t *living)
 
 static bool is_leaderless(cairn_process *p, double now)
 {
-    const mp *core = cairn_consensus_core(p);
-    uint32_t leader = mp_leader(core);
-    double heard = cairn_consensus_leads(p) ? now : leader < p->peers ? (double)mp_heard(core, leader) * 1e-6 : 0.0;
+    const double heard = cairn_consensus_led_at(p);
 
     p->recovery->led_at = heard > p->recovery->led_at ? heard : p->recovery->led_at;
     return now > p->recovery->led_at + SILENT_SECONDS;
@@ -70,20 +68,26 @@ static uint64_t order_of(const cairn_process *p, uint32_t peer)
            (is_launched ? rank : p->peers - rank);
 }
 
-/* How many go before this one. */
-static uint32_t turn(const cairn_process *p)
+static bool is_candidate(const cairn_process *p, uint32_t peer)
 {
-    const recovery *r = p->recovery;
-    uint32_t before = 0;
+    const spawning *s = &p->recovery->spawn;
+    const uint32_t rank = p->ranks[peer];
 
-    for (uint32_t i = 0; i < p->peers; i++) {
-        uint32_t rank = p->ranks[i];
-        bool can = rank != RC_NONE && rank < r->spawn.next && !r->spawn.unborn[rank] && !cairn_detector_ended(p, i) &&
-                   (i >= p->count || !votes(p, i));
+    return rank < s->next && (rank < s->first || !spawn_place_of(p, rank)->is_abandoned) &&
+           !cairn_detector_ended(p, peer) && (peer >= p->count || !votes(p, peer));
+}
 
-        before += can && i != p->self && order_of(p, i) > order_of(p, p->self);
+/* Every candidate that goes before this rank has had its time. */
+static bool is_own_turn(const cairn_process *p, double waited)
+{
+    double needed = TURN_SECONDS;
+
+    for (uint32_t peer = p->peers; peer-- > 0 && needed <= waited;) {
+        if (peer != p->self && is_candidate(p, peer) && order_of(p, peer) > order_of(p, p->self)) {
+            needed += TURN_SECONDS;
+        }
     }
-    return before;
+    return needed <= waited;
 }
 
 /* A process that asks the service itself would see its questions refused. */
@@ -114,18 +118,38 @@ static bool stands_in_for(cairn_process *p, uint32_t process)
     return p->recovery != NULL && p->recovery->stands_in && cairn_consensus_member(p) == process;
 }
 
-/* The new carrier may have nobody else to learn this view from, so it is waited for. */
+/* The new carrier may have no other rank to learn this view from, so it is asked when it has. */
 void stand_in_moved(cairn_process *p, uint32_t process)
 {
-    if (stands_in_for(p, process) && p->recovery->steps_back <= 0.0) {
-        p->recovery->steps_back = cairn_monotonic() + RELIEF_SECONDS;
+    recovery *r = p->recovery;
+
+    if (stands_in_for(p, process)) {
+        r->steps_back = r->steps_back > 0.0 ? r->steps_back : cairn_monotonic() + RELIEF_SECONDS;
+        cairn_send_control(p, process, CONTROL_STANDS_IN, process);
     }
 }
 
-void cairn_stand_in_relieved(cairn_process *p, uint32_t process)
+void stand_in_relieve(cairn_process *p)
 {
-    if (stands_in_for(p, process)) {
-        p->recovery->steps_back = cairn_monotonic();
+    const uint32_t peer = recovery_peer_of(p, p->recovery->substitute);
+
+    if (peer != RC_NONE) {
+        cairn_send_control(p, peer, CONTROL_TAKEN, p->self);
+    }
+}
+
+void cairn_stand_in_told(cairn_process *p, const cairn_frame *frame)
+{
+    const uint32_t process = (uint32_t)frame->envelope->sequence;
+    recovery *r = p->recovery;
+
+    if (r != NULL && frame->envelope->tag == CONTROL_STANDS_IN) {
+        r->substitute = p->ranks[frame->from];
+        if (p->self == process && !r->taking) {
+            stand_in_relieve(p);
+        }
+    } else if (stands_in_for(p, process)) {
+        r->steps_back = cairn_monotonic();
     }
 }
 
@@ -158,7 +182,7 @@ void stand_in_drive(cairn_process *p, double now)
         return;
     }
     r->needed_since = r->needed_since > 0.0 ? r->needed_since : now;
-    if (now < r->needed_since + TURN_SECONDS * (turn(p) + 1)) {
+    if (!is_own_turn(p, now - r->needed_since)) {
         return;
     }
     r->needed_since = 0.0;

@@ -1,16 +1,15 @@
-/* Views: read from the log, proposed, and carried out. A view, and behind it the rank that proposed
- * it, is the value of the key "cairn/view/RUN/LAUNCH".
+/* Views: read from the log, proposed, and carried out. A view is the value of the key
+ * "cairn/view/RUN/LAUNCH".
  *
- * Who drives learns of a view in the middle of any call, or in the driver thread. So installing it
- * (links, incarnation, the snapshot core) touches nothing that the job's thread may be in the
- * middle of. From then on calls return CAIRN_E_ROLLBACK, and cairn_recover (go_back.c), where that
- * thread is in nothing else, does the rest. */
+ * A rank learns of a view in the middle of any call, or in the driver thread. So installing it
+ * (links, incarnation, the snapshot core) touches nothing that the job's thread may be using. From
+ * then on calls return CAIRN_E_ROLLBACK, and cairn_recover (go_back.c) does the rest. */
 #include "process/recovery/recover_parts.h"
 
 #include "base/invariant.h"
-#include "base/text.h"
 #include "os/time.h"
 #include "process/coord/keys.h"
+#include "process/membership/history.h"
 #include "process/membership/result.h"
 #include "process/recovery/partner/partner.h"
 #include "process/runtime/tracing.h"
@@ -21,41 +20,39 @@
 /* For a rank to be spawned; then the anchor takes the place. `cairn run` waits 20 s for all that. */
 #define SPARE_SECONDS 7.0
 
-size_t recovery_value_bytes(const cairn_process *p)
+/* The core has borrowed recovery.moves, but a newer view only appends to them. */
+bool recovery_decode_view(cairn_process *p, const void *data, size_t bytes, rc_view *view)
 {
-    return rc_view_bytes(p->count, p->peers) + sizeof(uint32_t);
-}
-
-/* All that this launch knows of is of one architecture. */
-static uint32_t proposer_of(const cairn_process *p, const char *value)
-{
-    uint32_t rank;
-
-    memcpy(&rank, value + rc_view_bytes(p->count, p->peers), sizeof rank);
-    return rank;
+    *view = (rc_view){.count = p->count, .ranks = p->peers, .moves = p->recovery->moves};
+    return rc_view_get(data, bytes, p->recovery->capacity, view);
 }
 
 void recovery_read_view(cairn_process *p)
 {
-    recovery *r = p->recovery;
     char key[CAIRN_LOST_KEY_BYTES];
     const uint64_t revision = cairn_view_key(p, key);
     const cairn_kv *kv = cairn_peek_key(p, key);
-    rc_event event = {.kind = RC_CHOSEN, .view = &r->seen};
+    rc_view view;
 
     if (kv == NULL || kv->modified <= revision) {
         return;
     }
-    if (kv->bytes != recovery_value_bytes(p) ||
-        !rc_view_get((const uint8_t *)kv->value, rc_view_bytes(p->count, p->peers), p->count, p->peers, &r->seen)) {
+    if (!recovery_decode_view(p, kv->value, kv->bytes, &view)) {
         cairn_set_fatal(p, CAIRN_E_BUG, "the key %s holds no view of %u processes", key, p->count);
         return;
     }
     cairn_set_view_revision(p, kv->modified);
-    r->speaks = proposer_of(p, kv->value) == p->ranks[p->self];
-    recovery_act(p, &event);
-    recovery_watch(p);
+    recovery_act(p, &(rc_event){.kind = RC_CHOSEN, .view = &view});
 }
+
+bool recovery_is_voided(const cairn_process *p)
+{
+    const rc_view *view = rc_current(&p->recovery->core);
+
+    return cairn_levels_voided(p, view->number, view->snapshot);
+}
+
+/* ---------------------------------------------------------------- proposing */
 
 static void on_answer(void *context, const cairn_response *response)
 {
@@ -63,109 +60,117 @@ static void on_answer(void *context, const cairn_response *response)
     ((recovery *)context)->answered = true;
 }
 
-static void propose(cairn_process *p)
+/* The key of the level below DIR whose newest snapshot this is. false: there is none. */
+static bool find_level_key(cairn_process *p, uint64_t snapshot, char key[CAIRN_LOST_KEY_BYTES])
 {
-    recovery *r = p->recovery;
-    char key[CAIRN_LOST_KEY_BYTES];
-    char shared[CAIRN_LOST_KEY_BYTES];
-    char local[CAIRN_LOST_KEY_BYTES];
-    char memory[CAIRN_LOST_KEY_BYTES];
-    uint64_t number;
-    uint64_t newest = cairn_commit_newest(p, r->before);
-    uint64_t back_to = rc_current(r->core)->snapshot;
-    bool voided = recovery_is_voided(p) && rc_proposal(r->core)->snapshot < back_to;
-    /* No view may miss a snapshot. The one before it may be removed already, and a later attempt
-     * could get its number. A new leader may not have applied the last commit yet. */
-    cairn_compare unchanged[4] = {
-        {.kind = CAIRN_COMPARE_MODIFIED, .key = key, .number = cairn_view_key(p, key)},
-        {.kind = CAIRN_COMPARE_MODIFIED, .key = shared, .number = cairn_commit_key(p, shared)},
-        {.kind = CAIRN_COMPARE_MODIFIED,
-         .key = memory,
-         .number = cairn_levels_key(p, CAIRN_LEVEL_MEMORY, memory, &number)},
-        {.kind = CAIRN_COMPARE_MODIFIED,
-         .key = local,
-         .number = cairn_levels_key(p, CAIRN_LEVEL_LOCAL, local, &number)}};
-    char gone[CAIRN_LOST_KEY_BYTES];
-    cairn_do then[2] = {
-        {.kind = CAIRN_DO_PUT, .key = key, .value = (const char *)r->bytes, .bytes = recovery_value_bytes(p)}};
-    cairn_txn txn = {.compares = unchanged, .compare_count = cairn_levels_on(p) ? 4 : 2, .then = then, .then_count = 1};
+    for (uint32_t level = CAIRN_LEVEL_LOCAL; level < CAIRN_LEVELS; level++) {
+        uint64_t number;
 
-    if (newest > rc_proposal(r->core)->snapshot && !voided) {
-        r->answered = true; /* it has learned of that one meanwhile: once more */
-        return;
-    }
-    for (uint32_t i = CAIRN_LEVEL_LOCAL; voided && i < CAIRN_LEVELS; i++) {
-        (void)cairn_levels_key(p, (cairn_level)i, gone, &number);
-        if (number == back_to) {
-            then[txn.then_count++] = (cairn_do){.kind = CAIRN_DO_DELETE, .key = gone};
-            break;
+        (void)cairn_levels_key(p, (cairn_level)level, key, &number);
+        if (number == snapshot) {
+            return true;
         }
     }
-    rc_view_put(r->bytes, rc_proposal(r->core), p->count, p->peers);
-    memcpy(r->bytes + rc_view_bytes(p->count, p->peers), &p->ranks[p->self], sizeof p->ranks[p->self]);
-    r->answered = cairn_submit_txn(p, &txn, on_answer, r) != CAIRN_OK;
+    return false;
+}
+
+/* No view may miss a snapshot: the one before it may be removed already, and a later attempt could
+ * get its number. A new leader may not have applied the last commit yet, so the keys are compared.
+ * voided: the snapshot that is given up with this view, or 0. */
+static bool submit(cairn_process *p, const uint8_t *value, size_t bytes, uint64_t voided)
+{
+    char keys[5][CAIRN_LOST_KEY_BYTES];
+    uint64_t number;
+    const cairn_compare unchanged[] = {
+        {.kind = CAIRN_COMPARE_MODIFIED, .key = keys[0], .number = cairn_view_key(p, keys[0])},
+        {.kind = CAIRN_COMPARE_MODIFIED, .key = keys[1], .number = cairn_commit_key(p, keys[1])},
+        {.kind = CAIRN_COMPARE_MODIFIED,
+         .key = keys[2],
+         .number = cairn_levels_key(p, CAIRN_LEVEL_MEMORY, keys[2], &number)},
+        {.kind = CAIRN_COMPARE_MODIFIED,
+         .key = keys[3],
+         .number = cairn_levels_key(p, CAIRN_LEVEL_LOCAL, keys[3], &number)}};
+    const cairn_do then[] = {{.kind = CAIRN_DO_PUT, .key = keys[0], .value = (const char *)value, .bytes = bytes},
+                             {.kind = CAIRN_DO_DELETE, .key = keys[4]}};
+    const cairn_txn txn = {.compares = unchanged,
+                           .compare_count = cairn_levels_on(p) ? 4 : 2,
+                           .then = then,
+                           .then_count = voided != 0 && find_level_key(p, voided, keys[4]) ? 2 : 1};
+
+    return cairn_submit_txn(p, &txn, on_answer, p->recovery) == CAIRN_OK;
+}
+
+/* A proposal that is not submitted counts as answered, and the next survey repeats it. */
+static void propose(cairn_process *p, const rc_view *proposal)
+{
+    recovery *r = p->recovery;
+    const uint64_t current = rc_current(&r->core)->snapshot;
+    const uint64_t voided = recovery_is_voided(p) && proposal->snapshot < current ? current : 0;
+    const size_t bytes = RC_VIEW_BYTES(proposal->move_count);
+    uint8_t *value = malloc(bytes);
+
+    r->answered = true;
+    if (value != NULL && (voided != 0 || cairn_commit_newest(p, r->before) <= proposal->snapshot)) {
+        rc_view_put(value, proposal);
+        r->answered = !submit(p, value, bytes, voided);
+    }
+    free(value);
+}
+
+/* leader.c ends the launch, but not at once: the leader may be wrong, or a spare is being spawned. */
+static void end_later(cairn_process *p, rc_obstacle obstacle)
+{
+    recovery *r = p->recovery;
+    const bool spawns = obstacle == RC_NO_SPARE && spawn_is_possible(p);
+
+    r->obstacle = obstacle;
+    r->end_at = cairn_monotonic() + (spawns ? SPARE_SECONDS : DOUBT_SECONDS);
 }
 
 /* ---------------------------------------------------------------- a new view */
 
-/* The last word to a rank that is out, in case it only sleeps. */
-static void dismiss(cairn_process *p, uint32_t peer)
+/* Until it carries a process, a spare's number as a peer is its rank. */
+static void move_process(cairn_process *p, uint32_t process, uint32_t spare)
 {
-    cairn_send_control(p, peer, CONTROL_LOST, 0);
-    cairn_channels_forget_incoming(p, peer);
-    cairn_copies_lost(p, peer);
-}
-
-static void move_links(cairn_process *p, const rc_view *view)
-{
-    recovery *r = p->recovery;
-
-    for (uint32_t k = 0; k < p->count; k++) {
-        uint32_t from = recovery_peer_of(p, view->carrier[k]);
-
-        if (from == k || from == RC_NONE) {
-            continue;
-        }
-        cairn_note(p, TRACE_DEATH, k, 0, 0);
-        dismiss(p, k);
-        cairn_link_carry(p->link, k, from);
-        r->taking = r->taking || p->self == from;
-        cairn_move_peer(p, k, from);
-        cairn_consensus_moved(p, k, from);
-        cairn_detector_moved(p, k, from);
-        stand_in_moved(p, k);
-    }
-    /* Spares that were lost, or that a view that was missed here had given a process. */
-    for (uint32_t peer = p->count; peer < p->peers; peer++) {
-        if (p->ranks[peer] != RC_NONE && view->out[p->ranks[peer]]) {
-            dismiss(p, peer);
-            cairn_link_lose(p->link, peer);
-            cairn_consensus_moved(p, RC_NONE, peer);
-            cairn_set_rank(p, peer, CAIRN_NO_RANK);
-        }
-    }
+    cairn_note(p, TRACE_DEATH, process, 0, 0);
+    cairn_dismiss(p, process);
+    cairn_channels_forget_incoming(p, process);
+    cairn_copies_lost(p, process);
+    cairn_link_carry(p->link, process, spare);
+    p->recovery->taking = p->recovery->taking || p->self == spare;
+    cairn_move_peer(p, process, spare);
+    cairn_consensus_moved(p, process, spare);
+    cairn_detector_moved(p, process, spare);
+    stand_in_moved(p, process);
 }
 
 static void install(cairn_process *p)
 {
-    const rc_view *view = rc_current(p->recovery->core);
-    bool spare = p->self >= p->count;
+    recovery *r = p->recovery;
+    const rc_view *view = rc_current(&r->core);
+    const bool was_spare = p->self >= p->count;
 
     if (p->finishing) {
-        /* Its part of the answer is out already; what the lost one would have said is not. */
+        /* Its part of the answer is out already; that of the lost process is not. */
         fprintf(stderr, "cairn: a process was lost while others were exiting\n");
         cairn_end_all(p, CAIRN_EXIT_AGAIN);
     }
     cairn_say_result(p, -1);
-    move_links(p, view);
+    for (; r->moved < view->move_count; r->moved++) {
+        move_process(p, view->moves[r->moved].process, view->moves[r->moved].rank);
+    }
+    if (!was_spare || r->taking) { /* a spare sees recoveries that it has no part in */
+        cairn_history_failed(r->heard > 0.0 ? r->heard : cairn_monotonic());
+    }
     cairn_set_incarnation(p, p->launch + view->number);
+    cairn_attendance_viewed(p);
     cairn_copies_viewed(p);
     cairn_levels_viewed(p);
-    /* No attempt may have its number again, also if nobody who met it lives: its cut would be taken
-     * for the other's. */
-    p->recovery->latest = view->snapshot > p->recovery->latest ? view->snapshot : p->recovery->latest;
+    /* No attempt may have its number again, even if all ranks that met it have failed: its cut would
+     * be taken for the other's. */
+    r->latest = view->snapshot > r->latest ? view->snapshot : r->latest;
     cairn_kills_again(p);
-    if (spare) {
+    if (was_spare) {
         return;
     }
     cairn_checkpoint_rolled_back(p, view->snapshot);
@@ -173,120 +178,42 @@ static void install(cairn_process *p)
                     (unsigned long long)view->snapshot);
 }
 
-/* "process 1", "processes 1 and 3", "processes 0, 1 and 3": whose carriers are others than when the
- * job last went on. */
-static uint32_t name_moved(const cairn_process *p, char *text, size_t bytes)
-{
-    const recovery *r = p->recovery;
-    const rc_view *view = rc_current(r->core);
-    uint32_t total = 0;
-    uint32_t named = 0;
-
-    for (uint32_t k = 0; k < p->count; k++) {
-        total += view->carrier[k] != r->resumed[k];
-    }
-    (void)snprintf(text, bytes, "%s", cairn_plural_of(total, "process", "processes"));
-    for (uint32_t k = 0; k < p->count; k++) {
-        if (view->carrier[k] != r->resumed[k]) {
-            const char *separator = ++named == total ? " and" : ",";
-
-            (void)cairn_text_append(text, bytes, "%s %u", named == 1 ? "" : separator, k);
-        }
-    }
-    return total;
-}
-
-/* Whoever proposed the view knows when the lost were heard of last, and is the only one. The leader
- * need not be: it may have stood in for an acceptor whose place is taken now. */
-static void say_recovered(cairn_process *p)
-{
-    const recovery *r = p->recovery;
-    char who[200];
-    char when[80] = "";
-    char sources[200];
-    uint32_t total = name_moved(p, who, sizeof who);
-
-    if (!r->speaks) {
-        return;
-    }
-    if (r->heard > 0.0) {
-        (void)snprintf(when, sizeof when, ", noticed after %.2f s, %.2f s in all", r->noticed - r->heard,
-                       cairn_monotonic() - r->heard);
-    }
-    cairn_copies_sources(p, r->resumed, sources, sizeof sources);
-    fprintf(stderr, "cairn: %s recovered in place on %s from snapshot %llu%s%s\n", who,
-            total == 1 ? "a spare" : "spares", (unsigned long long)rc_current(r->core)->snapshot, sources,
-            when); /* at once: others write there, too */
-}
-
-static void resume(cairn_process *p)
+static void resume(cairn_process *p, const rc_message *all)
 {
     recovery *r = p->recovery;
 
+    r->latest = all->latest > r->latest ? all->latest : r->latest;
     cairn_checkpoint_resume(p, r->latest);
-    say_recovered(p);
     cairn_copies_resumed(p);
-    r->heard = 0.0;
-    memcpy(r->resumed, rc_current(r->core)->carrier, p->count * sizeof *r->resumed);
-}
-
-/* Nothing in this launch helps, this leader believes. leader.c ends it, but not at once: the leader
- * may be wrong, or a spare is being spawned. */
-static void end_later(cairn_process *p, rc_reason reason)
-{
-    recovery *r = p->recovery;
-    bool spawns = reason == RC_NO_SPARE && spawn_is_possible(p);
-
-    r->end_reason = reason;
-    r->end_at = cairn_monotonic() + (spawns ? SPARE_SECONDS : DOUBT_SECONDS);
+    if (p->self == 0) {
+        recovery_announce(p, all);
+    }
 }
 
 void recovery_act(cairn_process *p, const rc_event *event)
 {
+    recovery *r = p->recovery;
     rc_output out;
 
-    rc_step(p->recovery->core, event, &out);
-    CAIRN_CHECK_CORE(rc_check, p->recovery->core);
+    rc_step(&r->core, event, &out);
+    CAIRN_CHECK_CORE(rc_check, &r->core);
     if (out.fenced) {
         cairn_fenced(p);
-    }
-    if (out.begun) {
-        cairn_send_control(p, CAIRN_TO_ALL, CONTROL_BEGUN, 0);
     }
     if (out.install) {
         install(p);
     }
-    if (out.ready) {
-        cairn_send_ready(p, rc_current(p->recovery->core)->number);
-    }
     if (out.resume) {
-        resume(p);
+        resume(p, &out.message);
     }
+    for (uint32_t i = 0; i < out.receiver_count; i++) {
+        cairn_send_control_bytes(p, out.receivers[i], CONTROL_RECOVERY, 0, &out.message, sizeof out.message);
+    }
+    r->sent += out.receiver_count;
     if (out.propose) {
-        propose(p);
+        propose(p, &out.proposal);
     }
-    if (out.hopeless != RC_HOPE) {
-        end_later(p, out.hopeless);
+    if (out.obstacle != RC_NO_OBSTACLE) {
+        end_later(p, out.obstacle);
     }
-}
-
-/* Who only watches: as resume. */
-void recovery_watch(cairn_process *p)
-{
-    recovery *r = p->recovery;
-
-    if (p->self < p->count || r->watched == rc_current(r->core)->number || !rc_all_ready(r->core)) {
-        return;
-    }
-    r->watched = rc_current(r->core)->number;
-    say_recovered(p);
-    r->heard = 0.0;
-    memcpy(r->resumed, rc_current(r->core)->carrier, p->count * sizeof *r->resumed);
-}
-
-bool recovery_is_voided(const cairn_process *p)
-{
-    const rc_view *view = rc_current(p->recovery->core);
-
-    return cairn_levels_voided(p, view->number, view->snapshot);
 }

@@ -76,19 +76,19 @@ void tables_say(cairn_process *p, uint32_t to, uint64_t created, const void *dat
     }
     cairn_pack_u64(said, created);
     cairn_pack_text(said, data, bytes);
-    t->has_said = true;
+    t->said_end = to < t->said_end ? t->said_end : to + 1;
 }
 
 void tables_send_said(cairn_process *p)
 {
     struct tables *t = p->tables;
 
-    for (uint32_t to = 0; t->has_said && to < p->peers; to++) {
+    for (uint32_t to = 0; to < t->said_end; to++) {
         if (t->said[to].bytes > 0) {
             send_pack(p, to, &t->said[to]);
         }
     }
-    t->has_said = false;
+    t->said_end = 0;
 }
 
 bool tables_take(cairn_process *p, const cairn_frame *frame, uint32_t *from, table_speech *what, uint64_t *number,

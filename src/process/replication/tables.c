@@ -538,7 +538,7 @@ void cairn_tables_frame(cairn_process *p, const cairn_frame *frame)
     }
     /* A wait for a message gives the core away many times before it drives, unless something is
      * due. */
-    if (p->tables->log.due || p->tables->has_said) {
+    if (p->tables->log.due || p->tables->said_end > 0) {
         atomic_store_explicit(&p->gate.is_due, true, memory_order_relaxed);
     }
 }

@@ -174,8 +174,8 @@ struct tables {
     uint32_t open_asks;
     cairn_reassembly *assemblies; /* [peers] */
     cairn_pack *said;             /* [peers] what cores said to it, and is not sent yet */
-    bool has_said;
-    uint64_t *ended; /* [peers] when the kernel said so; microseconds. 0: it did not */
+    uint32_t said_end;            /* entries of `said` from here on are empty */
+    uint64_t *ended;              /* [peers] when the kernel said so; microseconds. 0: it did not */
     cairn_pack pack;
     tb_parts parts;
     /* Of the read that is being tried at once. */

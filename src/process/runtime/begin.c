@@ -92,11 +92,14 @@ cairn_status cairn_process_open(cairn_process *p, bool vectors, const int *argc,
 void cairn_process_free(cairn_process *p)
 {
     cairn_channels_free(p);
+    cairn_pieces_free(p);
     for (uint32_t i = 0; i < p->argument_count; i++) {
         free(p->arguments[i]);
     }
     free(p->arguments);
     free(p->ranks);
+    free(p->hosts);
+    free(runtime_of(p)->known_hosts);
     free(p->vector);
     free(runtime_of(p)->watched.fds);
 }

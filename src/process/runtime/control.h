@@ -6,43 +6,40 @@
 #include <stdint.h>
 
 enum control {
-    CONTROL_KILL = 1,         /* sequence: index of the order: end yourself with SIGKILL      */
-    CONTROL_SNAPSHOT_REQUEST, /* to the coordinator: SIGUSR1 came here                    */
-    CONTROL_STOP_REQUEST,     /* to the coordinator: a stop was asked for                      */
-    CONTROL_STOP,             /* from the coordinator: the last snapshot is committed, leave   */
-    CONTROL_LEAVING,          /* this process is in cairn_finalize with nothing left to do     */
-    CONTROL_UNSERVED,         /* the sender has left the coordination service                  */
+    CONTROL_KILL = 1,     /* sequence: index of the order: end yourself with SIGKILL      */
+    CONTROL_STOP_REQUEST, /* to the parent in the tree: a stop was requested */
+    CONTROL_STOPPING,     /* from the coordinator: the last snapshot begins */
+    CONTROL_STOP,         /* from the coordinator: the last snapshot is committed, leave   */
+    CONTROL_JOINING,      /* payload: roll_message. Which processes have their state */
+    CONTROL_LEAVING,      /* payload: roll_message. Which processes are in cairn_finalize */
+    CONTROL_UNSERVED,     /* the sender has left the coordination service                  */
+    /* To the parent in the tree; payload: beat_report (membership/beat.c). */
+    CONTROL_SUMMARY,
+    CONTROL_ROUND, /* the reply to that; sequence: the round of heartbeats */
     /* From the coordinator: whether the open attempt counts will be known after a restart. */
     CONTROL_UNDECIDED,
-    /* This process has its state back, and is never silent any more; payload: ready_report. */
-    CONTROL_READY,
-    CONTROL_END,      /* sequence: exit status. Somebody ends the whole job           */
-    CONTROL_ALL_LEFT, /* all processes, but for the lost ones, have said LEAVING here  */
-    /* From the leader. sequence: place << 32 | rank that is to spawn it; payload: who is silent. */
+    CONTROL_RECOVERY,  /* payload: rc_message */
+    CONTROL_RECOVERED, /* to a view's proposer. sequence: the view; payload: text for the user */
+    CONTROL_END,       /* sequence: exit status. Somebody ends the whole job           */
+    /* From the leader. sequence: place << 32 | rank that is to spawn it; payload: silent ranks. */
     CONTROL_SPAWN,
     CONTROL_PORT,      /* from who has spawned: a port_offer to connect to                        */
-    CONTROL_CONNECTED, /* sequence: the rank that the sender has connected to                     */
-    CONTROL_HERE,      /* which process of which host the sender is: process_directory.c          */
+    CONTROL_CONNECTED, /* to the parent. sequence: the place that the sender has connected to */
+    CONTROL_BORN,      /* from the parent. sequence: place; payload: ranks without a connection to it */
+    CONTROL_HERE,      /* from a spawned rank; payload: its rank_location                         */
     CONTROL_UNBORN,    /* sequence: a place in which nobody will be                               */
-    CONTROL_BEGUN,     /* all processes of the launch have said READY, as the sender knows        */
     CONTROL_LOST,      /* the last word to a process that was declared lost              */
-    /* sequence: process << 32 | its rank. A kernel has told the sender that it has ended. */
-    CONTROL_ENDED,
-    CONTROL_LEVEL, /* from the coordinator. sequence: attempt << 2 | cairn_level */
-    CONTROL_VOID,  /* payload: void_report. A process cannot have its part of a snapshot */
-    CONTROL_FLUSH, /* from the coordinator; payload: flush_order */
-    /* To the coordinator. sequence: snapshot << 2 | flush_result (flush.c). */
-    CONTROL_FLUSHED,
-    CONTROL_TAKEN /* sequence: the process that the sender carries from now on */
+    /* Between failure detectors (detect.c). sequence: cairn_suspicion_kind; payload: suspects. */
+    CONTROL_SUSPICION,
+    CONTROL_VOID,      /* payload: void_report. A process cannot have its part of a snapshot */
+    CONTROL_FLUSH,     /* from the coordinator: copy a local snapshot to DIR (flush.c) */
+    CONTROL_FLUSHED,   /* to the parent in the tree. sequence: the snapshot; payload: a gathering */
+    CONTROL_HOST_FILE, /* between the ranks of a host. sequence: the attempt (host_file.c) */
+    CONTROL_STANDS_IN, /* to a new carrier. sequence: its process, whose log the sender holds */
+    CONTROL_TAKEN,     /* the answer: the sender knows that it carries this process */
+    /* Before the first message after a tentative cut. sequence: its id; payload: the Lamport clock. */
+    CONTROL_TENTATIVE,
+    CONTROL_FAR_FROM_END /* from the coordinator. sequence: the job does not end before this step */
 };
-
-/* The payload of CONTROL_READY. */
-typedef struct ready_report {
-    uint64_t view;   /* of which it has the state; 0: as launched */
-    uint64_t latest; /* snapshot attempt that it has met          */
-    uint64_t host;   /* that it is on, as a number; 0: not said   */
-    uint32_t source; /* where it has its state from (partner.h)   */
-    uint32_t unused;
-} ready_report;
 
 #endif

@@ -10,29 +10,54 @@
 /* A long payload whose last pieces are in our memory already is whole after so many. */
 #define LAST_TESTS 200
 
-/* Does this long message go straight into the buffer of the receive that waits? */
-static char *direct_buffer(cairn_process *p, const cairn_envelope *e, uint32_t from, uint32_t stream)
-{
-    runtime *own = runtime_of(p);
-    const pending_recv *w = &own->pending_recv;
+#define DIRECT_BYTES 512 /* a shorter payload is copied sooner than its receive is found */
 
-    if (!w->open || w->looks || w->got != NULL || w->stream != stream || (w->from != from && w->from != CAIRN_ANY) ||
-        e->bytes > w->capacity || own->channels[from].box[stream].first != NULL) {
-        return NULL;
-    }
-    return w->data;
-}
-
-/* Or is its receive about to find that it needs a longer buffer? Then it stays in the sender's
- * memory, until that receive takes it or this process drives again. */
-static bool is_looked_at(const cairn_process *p, const cairn_envelope *e, uint32_t from, uint32_t stream)
+/* The buffer of the blocking receive that waits, if this message is its next one and fits. */
+static char *pending_buffer(cairn_process *p, const cairn_envelope *e, uint32_t from, uint32_t stream)
 {
     const runtime *own = runtime_of(p);
     const pending_recv *w = &own->pending_recv;
-    const node *first = own->channels[from].box[stream].first;
 
+    if (!w->open || w->looks || w->got != NULL || w->stream != stream || (w->from != from && w->from != CAIRN_ANY) ||
+        channel_of(p, from)->box[stream].first != NULL) {
+        return NULL;
+    }
+    if (own->wanted != NULL && cairn_is_wanted(own->wanted, e)) {
+        return own->wanted->data;
+    }
+    return e->bytes <= w->capacity ? w->data : NULL;
+}
+
+/* The posted receive that gets this message, if the job waits for that one and the message fits. */
+static cairn_request *awaited_receive(cairn_process *p, const cairn_envelope *e, uint32_t from)
+{
+    cairn_request *r = runtime_of(p)->posted;
+
+    cairn_assign_posted(p);
+    while (r != NULL && (r->got != NULL || (r->peer != from && r->peer != CAIRN_ANY))) {
+        r = r->next;
+    }
+    return r != NULL && r->is_awaited && e->bytes <= r->capacity ? r : NULL;
+}
+
+/* Is a receive about to name the buffer for this long payload? Then it stays with its sender until
+ * that receive takes it, or this process drives again. libcairnmpi looks at every message first. */
+static bool is_looked_at(const cairn_process *p, const cairn_envelope *e, uint32_t from, uint32_t stream)
+{
+    const pending_recv *w = &runtime_of(p)->pending_recv;
+    const node *first = channel_of(p, from)->box[stream].first;
+
+    if (p->layer != NULL) {
+        return stream == 0;
+    }
     return (e->flags & CAIRN_FLAG_PULL) != 0 && w->open && w->got == NULL && w->stream == stream &&
            (w->from == from || w->from == CAIRN_ANY) && (first == NULL || is_left(first)) && !p->is_active;
+}
+
+/* MPI would keep the job's own buffer for ever if the sender died in the middle. */
+static bool may_go_direct(const cairn_process *p, const cairn_envelope *e)
+{
+    return !p->survive || (e->flags & (CAIRN_FLAG_LONG | CAIRN_FLAG_PULL)) != CAIRN_FLAG_LONG;
 }
 
 static void add_incoming(cairn_process *p, node *n)
@@ -57,23 +82,26 @@ static bool give_buffer(node *n)
     return n->payload != NULL;
 }
 
-/* Copy what was left in the sender's memory. data NULL: it is the node's from now on. If the kernel
- * refuses, MPI brings it to the node. */
+/* Fetches what was left with the sender. data NULL: it is the node's from now on. false: it is not
+ * here yet. */
 static bool pull(cairn_process *p, node *n, void *data)
 {
     cairn_status status = CAIRN_E_NOMEM;
 
     if (data != NULL || give_buffer(n)) {
-        status = cairn_transfer_pull(p->link, n->transfer, data != NULL ? data : n->payload);
+        status = cairn_transfer_pull(n->transfer, data != NULL ? data : n->payload);
     }
-    if (status == CAIRN_E_AGAIN) {
-        status = give_buffer(n) ? cairn_transfer_receive(p->link, n->transfer, n->payload) : CAIRN_E_NOMEM;
-        if (status == CAIRN_OK) {
-            return false;
-        }
+    if (status == CAIRN_E_AGAIN && n->payload == NULL && !p->survive) {
+        n->payload = data;
+        n->direct = true;
+    }
+    if (status == CAIRN_E_AGAIN && give_buffer(n)) {
+        cairn_transfer_receive(p->link, n->transfer, n->payload);
+        return data == n->payload && cairn_transfer_done(p->link, n->transfer);
     }
     if (status != CAIRN_OK && status != CAIRN_E_PEER) {
-        cairn_set_fatal(p, status, "receiving %llu bytes from process %u", (unsigned long long)n->bytes, n->from);
+        cairn_set_fatal(p, status == CAIRN_E_AGAIN ? CAIRN_E_NOMEM : status, "receiving %llu bytes from process %u",
+                        (unsigned long long)n->bytes, n->from);
     }
     return status == CAIRN_OK;
 }
@@ -96,8 +124,8 @@ static bool arrived(cairn_process *p, size_t at, void *data)
     return true;
 }
 
-/* Payloads are copied in the order in which they were offered, since the sender takes what is said
- * of one for all before it. end: those before this one; NULL: all. */
+/* Payloads are fetched in the order of their frames: MPI matches them so, and a sender on this host
+ * takes the end of one for the end of all before it. end: those before this one; NULL: all. */
 static void settle(cairn_process *p, uint32_t from, const node *end)
 {
     const runtime *own = runtime_of(p);
@@ -122,7 +150,7 @@ static node *receive_payload(cairn_process *p, const cairn_frame *frame, node *n
     node *aside;
 
     if (n->payload == NULL) {
-        n->transfer = cairn_link_leave_announced(frame);
+        n->transfer = cairn_link_leave_announced(p->link, frame);
         if (n->transfer == NULL) {
             cairn_set_fatal(p, CAIRN_E_NOMEM, "a message of process %u", frame->from);
         }
@@ -153,13 +181,14 @@ static char no_payload[1]; /* a node gets no room for one then */
 static void dispatch_message(cairn_process *p, const cairn_frame *frame, uint32_t stream)
 {
     const cairn_envelope *e = frame->envelope;
-    channel *c = &runtime_of(p)->channels[frame->from];
+    channel *c = channel_of(p, frame->from);
     const bool is_deferred = (e->flags & CAIRN_FLAG_DEFERRED) != 0;
     const bool is_long = (e->flags & CAIRN_FLAG_LONG) != 0;
     bool hold = false;
     bool in_cut = false;
-    bool leave;
+    bool leave = is_deferred;
     char *direct = NULL;
+    cairn_request *taker = NULL;
     node *n;
 
     if (e->sequence != c->arrived[stream] + 1) {
@@ -171,11 +200,11 @@ static void dispatch_message(cairn_process *p, const cairn_frame *frame, uint32_
     if (p->is_active) {
         p->hooks->arrives(p, frame->from, &hold, &in_cut);
     }
-    /* A sender that dies in the middle would leave MPI with the job's own buffer. */
-    if (is_long && !is_deferred && !hold && !in_cut && (!p->survive || (e->flags & CAIRN_FLAG_PULL) != 0)) {
-        direct = direct_buffer(p, e, frame->from, stream);
+    if (e->bytes > DIRECT_BYTES && !is_deferred && !hold && !in_cut && may_go_direct(p, e)) {
+        taker = stream == 0 && runtime_of(p)->posted != NULL ? awaited_receive(p, e, frame->from) : NULL;
+        direct = taker != NULL ? taker->data : pending_buffer(p, e, frame->from, stream);
+        leave = is_long && direct == NULL && is_looked_at(p, e, frame->from, stream);
     }
-    leave = is_deferred || (direct == NULL && is_looked_at(p, e, frame->from, stream));
     n = cairn_node_new(p, e, frame->vector, frame->from, is_long ? NULL : frame->payload, leave ? no_payload : direct);
     if (n == NULL) {
         cairn_set_fatal(p, CAIRN_E_NOMEM, "a message of %llu bytes from process %u", (unsigned long long)e->bytes,
@@ -199,9 +228,11 @@ static void dispatch_message(cairn_process *p, const cairn_frame *frame, uint32_
         p->hooks->add_to_cut(p, n);
     }
     if (n->direct) {
-        runtime_of(p)->pending_recv.got = n;
+        *(taker != NULL ? &taker->got : &runtime_of(p)->pending_recv.got) = n;
+    } else if (hold) {
+        cairn_queue_push(&c->held, n);
     } else {
-        cairn_queue_push(hold ? &c->held : &c->box[stream], n);
+        box_push(&runtime_of(p)->channels, c, n);
     }
 }
 
@@ -212,10 +243,12 @@ static bool is_timeless(const cairn_envelope *e)
     return e->kind == CAIRN_KIND_CONSENSUS || e->kind == CAIRN_KIND_TABLE ||
            (e->kind == CAIRN_KIND_COPY && e->tag == PC_ASK) ||
            (e->kind == CAIRN_KIND_CONTROL &&
-            (e->tag == CONTROL_READY || e->tag == CONTROL_END || e->tag == CONTROL_LOST || e->tag == CONTROL_UNSERVED ||
-             e->tag == CONTROL_SPAWN || e->tag == CONTROL_PORT || e->tag == CONTROL_CONNECTED ||
-             e->tag == CONTROL_ENDED || e->tag == CONTROL_UNBORN || e->tag == CONTROL_HERE || e->tag == CONTROL_BEGUN ||
-             e->tag == CONTROL_VOID || e->tag == CONTROL_TAKEN));
+            (e->tag == CONTROL_RECOVERY || e->tag == CONTROL_RECOVERED || e->tag == CONTROL_END ||
+             e->tag == CONTROL_LOST || e->tag == CONTROL_UNSERVED || e->tag == CONTROL_SPAWN ||
+             e->tag == CONTROL_PORT || e->tag == CONTROL_CONNECTED || e->tag == CONTROL_SUSPICION ||
+             e->tag == CONTROL_UNBORN || e->tag == CONTROL_HERE || e->tag == CONTROL_BORN ||
+             e->tag == CONTROL_LEAVING || e->tag == CONTROL_STANDS_IN || e->tag == CONTROL_VOID ||
+             e->tag == CONTROL_TAKEN));
 }
 
 /* A message of an older incarnation. If it was announced as a long one its payload comes all the
@@ -245,8 +278,8 @@ static void drop_frame(cairn_process *p, const cairn_frame *frame)
     cairn_node_release(p, n); /* it goes when its payload is here */
 }
 
-/* The payload of a deferred message. One that can be copied out of the sender's memory is left there
- * until the next drive, since its receive is likely to come before. */
+/* The payload of a deferred message. A long one is left with its sender until the next drive,
+ * since its receive is likely to come before. */
 static void dispatch_payload(cairn_process *p, const cairn_frame *frame)
 {
     const cairn_envelope *e = frame->envelope;
@@ -256,7 +289,7 @@ static void dispatch_payload(cairn_process *p, const cairn_frame *frame)
         drop_frame(p, frame);
         return;
     }
-    if ((e->flags & CAIRN_FLAG_PULL) == 0 && !give_buffer(n)) {
+    if (((e->flags & CAIRN_FLAG_LONG) == 0 || !may_go_direct(p, e)) && !give_buffer(n)) {
         cairn_set_fatal(p, CAIRN_E_NOMEM, "a message of %llu bytes from process %u", (unsigned long long)e->bytes,
                         frame->from);
     } else if ((e->flags & CAIRN_FLAG_LONG) != 0) {
@@ -268,11 +301,21 @@ static void dispatch_payload(cairn_process *p, const cairn_frame *frame)
     cairn_node_release(p, n);
 }
 
-void cairn_dispatch(cairn_process *p, cairn_frame *frame)
+static void dispatch_flow(cairn_process *p, const cairn_frame *frame)
+{
+    if (frame->envelope->tag < FLOW_PAYLOAD) {
+        cairn_flow_frame(p, frame);
+    } else if (frame->envelope->tag == FLOW_PAYLOAD) {
+        dispatch_payload(p, frame);
+    } else {
+        cairn_cycles_frame(p, frame);
+    }
+}
+
+static void take_frame(cairn_process *p, const cairn_frame *frame)
 {
     const cairn_envelope *e = frame->envelope;
 
-    cairn_note_progress(p);
     if (e->magic != CAIRN_MAGIC) {
         cairn_set_fatal(p, CAIRN_E_PEER, "a message from process %u is not one of Cairn's", frame->from);
     } else if (e->incarnation != p->incarnation && !(p->recover && is_timeless(e))) {
@@ -283,10 +326,45 @@ void cairn_dispatch(cairn_process *p, cairn_frame *frame)
         }
     } else if (e->kind == CAIRN_KIND_FLOW) {
         if (frame->from < p->count) {
-            (e->tag == FLOW_PAYLOAD ? dispatch_payload : cairn_flow_frame)(p, frame);
+            dispatch_flow(p, frame);
         }
     } else if (!p->hooks->frame(p, frame)) {
         cairn_set_fatal(p, CAIRN_E_PEER, "process %u sent a message of unknown kind %u", frame->from, e->kind);
+    }
+}
+
+static void take_whole_frame(cairn_process *p, const cairn_frame *frame)
+{
+    if (frame->envelope->kind == CAIRN_KIND_SPREAD && frame->envelope->magic == CAIRN_MAGIC) {
+        cairn_envelope envelope;
+        const cairn_frame inner = cairn_spread_unpack(p, frame, &envelope);
+
+        take_frame(p, &inner);
+    } else {
+        take_frame(p, frame);
+    }
+}
+
+static void take_piece(cairn_process *p, const cairn_frame *frame)
+{
+    cairn_envelope e;
+    void *payload = cairn_piece_take(p, frame, &e);
+
+    if (payload != NULL) {
+        const cairn_frame whole = {.from = frame->from, .envelope = &e, .vector = frame->vector, .payload = payload};
+
+        take_whole_frame(p, &whole);
+        free(payload);
+    }
+}
+
+void cairn_dispatch(cairn_process *p, cairn_frame *frame)
+{
+    cairn_note_progress(p);
+    if (frame->envelope->kind == CAIRN_KIND_PIECE && frame->envelope->magic == CAIRN_MAGIC) {
+        take_piece(p, frame);
+    } else {
+        take_whole_frame(p, frame);
     }
     cairn_link_consume(p->link, frame);
 }

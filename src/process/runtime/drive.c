@@ -1,17 +1,34 @@
 /* Driving: taking in what has come, and letting the modules do what is due. Waiting is driving. */
+#include "channel/launched.h"
 #include "process/runtime/runtime_parts.h"
 #include "process/runtime/tracing.h"
 
 #include <sched.h>
 
-#define YIELD_ROUNDS  200
-#define YIELD_SECONDS 0.005 /* after a longer one it is better to sleep: who wakes up goes first */
-#define NO_YIELDS     2000  /* so many rounds */
-#define SLEEP_MIN_NS  20000
-#define SLEEP_MAX_NS  500000
-#define LONG_ROUNDS   200 /* of sleeping: a tenth of a second   */
-#define LONG_SLEEP_NS 2000000
-#define FRAMES_MAX    256 /* taken in at once: a sender may be faster than that for ever */
+#define YIELD_ROUNDS   200
+#define YIELD_SECONDS  0.005 /* after a longer one it is better to sleep: who wakes up goes first */
+#define LONG_YIELDS    4     /* in a row; a single one may be a peer's long copy */
+#define NO_YIELDS      2000  /* so many rounds */
+#define SLEEP_MIN_NS   20000
+#define SLEEP_MAX_NS   500000
+#define LONG_ROUNDS    200 /* of sleeping: a tenth of a second   */
+#define LONG_SLEEP_NS  2000000
+#define CROWDED_SHARE  8     /* of a wait's duration */
+#define TIMERS_SECONDS 0.005 /* their period, which the driver thread does not keep during a rest */
+#define FAILED_SHARE   0.25  /* of the timeout of a wait */
+#define FRAMES_MAX     256   /* taken in at once: a sender may be faster than that for ever */
+
+/* An error of MPI for a peer is that peer's failure. Where ranks survive one, the failure detector
+ * decides. A peer that it does not declare lost misses frames, so the launch has to end all the same. */
+static void heed_failed_links(cairn_process *p)
+{
+    const uint32_t peer = cairn_link_failed(p->link, p->survive ? p->deadline * FAILED_SHARE : 0.0);
+
+    if (peer != UINT32_MAX && !p->finishing && !p->stopped) {
+        cairn_set_fatal(p, CAIRN_E_PEER, "MPI cannot reach process %u%s", peer,
+                        p->survive ? ", which has not been declared lost" : "");
+    }
+}
 
 void cairn_drive(cairn_process *p)
 {
@@ -29,6 +46,7 @@ void cairn_drive(cairn_process *p)
     if (cairn_is_due(p)) {
         atomic_store_explicit(&p->gate.is_due, false, memory_order_relaxed);
         p->hooks->timers(p);
+        heed_failed_links(p);
     }
 }
 
@@ -50,12 +68,38 @@ static long next_sleep(uint32_t slept)
     return slept >= LONG_ROUNDS ? LONG_SLEEP_NS : sleep;
 }
 
+void cairn_rest_alone(cairn_process *p, double seconds)
+{
+    runtime *own = runtime_of(p);
+
+    atomic_store_explicit(&own->is_idle, true, memory_order_relaxed);
+    cairn_link_rest(p->link, (long)(seconds * 1e9));
+    atomic_store_explicit(&own->is_idle, false, memory_order_relaxed);
+    if (cairn_monotonic() - own->timers_at >= TIMERS_SECONDS) {
+        own->timers_at = cairn_monotonic();
+        atomic_store_explicit(&p->gate.is_due, true, memory_order_relaxed);
+    }
+}
+
+/* On a crowded host, the sleeps of a long wait grow with its duration, whatever frames have come
+ * meanwhile: the heartbeats alone would keep all cores busy. Returns 0 if the usual rules apply. */
+static double crowded_sleep(const cairn_process *p, const waiting *w)
+{
+    const double seconds = (cairn_monotonic() - w->since) / CROWDED_SHARE;
+
+    if (seconds < LONG_SLEEP_NS * 1e-9 || runtime_of(p)->incoming_count > 0 || cairn_link_has_transfers(p->link)) {
+        return 0.0;
+    }
+    return seconds < CAIRN_CROWDED_SECONDS ? seconds : CAIRN_CROWDED_SECONDS;
+}
+
 static void give_core_away(runtime *own)
 {
     double begin = cairn_monotonic();
 
     sched_yield();
-    if (cairn_monotonic() - begin > YIELD_SECONDS) {
+    own->long_yields = cairn_monotonic() - begin > YIELD_SECONDS ? own->long_yields + 1 : 0;
+    if (own->long_yields >= LONG_YIELDS) {
         own->no_yields = NO_YIELDS;
     }
 }
@@ -92,10 +136,10 @@ cairn_status cairn_pause(cairn_process *p, waiting *w)
     if (p->fatal != CAIRN_OK) {
         return p->fatal;
     }
-    if (p->stopped) {
+    if (p->stopped && !w->outlasts_stop) {
         return CAIRN_E_STOPPED;
     }
-    const bool may_rest = w->patient && own->incoming_count == 0 && cairn_link_may_rest(p->link, p->count);
+    const bool may_rest = w->patient && own->incoming_count == 0 && cairn_link_may_rest(p->link);
     const bool is_busy = own->progress != w->progress;
     w->passes++;
     w->rounds++;
@@ -120,7 +164,11 @@ cairn_status cairn_pause(cairn_process *p, waiting *w)
     if (is_busy) { /* the caller looks at what has come, before the core is given away */
         return CAIRN_OK;
     }
-    if (may_rest) {
+    const double crowded = own->is_crowded ? crowded_sleep(p, w) : 0.0;
+
+    if (crowded > 0.0) {
+        cairn_rest_alone(p, crowded);
+    } else if (may_rest) {
         cairn_link_rest(p->link, w->rounds < LONG_ROUNDS ? SLEEP_MAX_NS : LONG_SLEEP_NS);
     } else if (w->rounds < own->spin_rounds + YIELD_ROUNDS && own->no_yields == 0) {
         give_core_away(own);

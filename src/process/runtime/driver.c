@@ -1,5 +1,6 @@
 /* The thread that drives while the job computes. */
 #include "base/array.h"
+#include "channel/launched.h"
 #include "os/thread.h"
 #include "process/runtime/gate.h"
 #include "process/runtime/runtime_parts.h"
@@ -57,6 +58,9 @@ static int period_ms(cairn_process *p, const polled *fds)
     if (atomic_load_explicit(&own->is_idle, memory_order_relaxed)) {
         return p->survive ? PERIOD_IDLE_MS / 2 : PERIOD_IDLE_MS; /* a longer pause would count as a stall */
     }
+    if (own->is_crowded) {
+        return (int)(CAIRN_CROWDED_SECONDS * 1000);
+    }
     return p->is_active || own->hurries ? PERIOD_BUSY_MS : PERIOD_MS;
 }
 
@@ -99,6 +103,7 @@ static void *driver_main(void *argument)
         if ((atomic_exchange_explicit(&p->gate.is_due, true, memory_order_relaxed) || woken) && cairn_gate_borrow(p)) {
             if (p->fatal == CAIRN_OK || p->fatal == CAIRN_E_ROLLBACK) {
                 cairn_drive(p);
+                cairn_drive_incoming(p); /* no receive is about to take what was left */
             }
             cairn_gate_return(p);
         } else if (woken) { /* the job's thread is in a call, where it may sleep */

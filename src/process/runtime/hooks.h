@@ -27,6 +27,8 @@ typedef struct cairn_hooks {
      * snapshot. */
     void (*arrives)(cairn_process *p, uint32_t from, bool *hold, bool *in_cut);
     void (*add_to_cut)(cairn_process *p, struct node *n);
+    /* The job is about to send on a channel that it has not used since it last recorded. */
+    void (*first_send)(cairn_process *p, uint32_t to);
     /* The job waits for a message that is held. */
     void (*waits_for_held)(cairn_process *p);
 
@@ -42,10 +44,6 @@ typedef struct cairn_hooks {
     double (*patience)(const cairn_process *p);
     /* A process is lost for good. */
     void (*lost)(cairn_process *p);
-    /* Fill in what the others are to know of this process, which is ready. */
-    void (*report)(const cairn_process *p, ready_report *report);
-    /* A process is ready, perhaps this one. */
-    void (*ready)(cairn_process *p, uint32_t who, const ready_report *report);
 
     /* --- from snapshot/ --- */
     /* This process's part is whole. Its memory stays as it is until `released`. false: nobody can

@@ -12,7 +12,6 @@
 #define ELECTION_SHARE  (1.0 / 8)
 #define BUSY_SECONDS    0.001 /* during a snapshot, and after the end of a rank */
 #define ALERT_SECONDS   0.3   /* for this long */
-#define TIMERS_SECONDS  0.005 /* their period, which the driver thread does not keep meanwhile */
 #define SPIN_SECONDS    0.001
 #define PAUSE_SECONDS   50e-6
 
@@ -118,13 +117,7 @@ bool cairn_idle(cairn_process *p, const cairn_idling *idling)
     const double seconds = returns || idling->seconds <= 0 ? 0 : sleep_seconds(p, idling);
 
     if (seconds > 0) {
-        atomic_store_explicit(&own->is_idle, true, memory_order_relaxed);
-        cairn_link_rest(p->link, (long)(seconds * 1e9));
-        atomic_store_explicit(&own->is_idle, false, memory_order_relaxed);
-    }
-    if (seconds >= TIMERS_SECONDS && cairn_monotonic() - own->timers_at >= TIMERS_SECONDS) {
-        own->timers_at = cairn_monotonic();
-        atomic_store_explicit(&p->gate.is_due, true, memory_order_relaxed);
+        cairn_rest_alone(p, seconds);
     }
     returns = returns || p->is_active; /* the snapshot may be waiting for a safe point */
     cairn_exit_call(p);
@@ -143,7 +136,7 @@ int cairn_idle_bell(cairn_process *p)
 bool cairn_idle_needs_polling(cairn_process *p)
 {
     cairn_enter(p);
-    const bool may_rest = cairn_link_may_rest(p->link, p->count);
+    const bool may_rest = cairn_link_may_rest(p->link);
 
     cairn_exit_call(p);
     return !may_rest;

@@ -59,6 +59,7 @@ static cairn_status keep_record(cairn_process *p, cairn_error *error)
     if (status != CAIRN_OK) {
         return status;
     }
+    cairn_rundir_clear_status(p->dir);
     status = cairn_run_record_read(p->dir, &old, error);
     if (status != CAIRN_OK && status != CAIRN_E_NOT_FOUND) {
         return status;
@@ -73,6 +74,9 @@ static cairn_status keep_record(cairn_process *p, cairn_error *error)
         (void)snprintf(record.run, sizeof record.run, "%s", old->run);
         record.launches = old->launches + 1;
         record.previous = old->previous;
+        record.from = old->from;
+        record.from_snapshot = old->from_snapshot;
+        record.back = old->back;
         memcpy(record.input, old->input, sizeof record.input);
         memcpy(record.program, old->program, sizeof record.program);
         p->incarnation = old->launches;
@@ -84,13 +88,13 @@ static cairn_status keep_record(cairn_process *p, cairn_error *error)
     if (old != NULL && old->finished) {
         fprintf(stderr, "cairn: the run in %s was finished; a new run starts from the beginning\n", p->dir);
     }
-    cairn_run_record_free(old);
     if (status == CAIRN_OK) {
         (void)snprintf(p->run, sizeof p->run, "%s", record.run);
         own->own_record = true;
         record.local = (char *)(uintptr_t)cairn_config_text(CONFIG_LOCAL);
         status = cairn_run_record_write(p->dir, &record, error);
     }
+    cairn_run_record_free(old);
     return status;
 }
 
@@ -162,8 +166,7 @@ void cairn_close_run(cairn_process *p)
     }
     cairn_status status = cairn_run_record_read(p->dir, &record, &error);
     if (status == CAIRN_OK) {
-        record->finished = true;
-        status = cairn_run_record_write(p->dir, record, &error);
+        status = cairn_run_record_finish(p->dir, record, &error);
     }
     if (status != CAIRN_OK) {
         fprintf(stderr, "cairn: %s\n", error.text);
@@ -173,37 +176,45 @@ void cairn_close_run(cairn_process *p)
 
 /* ---------------------------------------------------------------- superseded */
 
-/* On a host that was cut off a launch may live on when another one has long begun in its DIR: it
- * has nothing to say there any more. DIR/run.json counts the launches. */
-void cairn_end_if_superseded(const cairn_process *p)
+/* On a host that was cut off, a launch may live on long after another one has begun in its DIR.
+ * DIR/run.json counts the launches. */
+static bool has_successor(const cairn_process *p)
 {
     cairn_run_record *record = NULL;
+    const bool has = p->run[0] != '\0' && cairn_run_record_read(p->dir, &record, NULL) == CAIRN_OK &&
+                     (strcmp(record->run, p->run) != 0 || record->launches > p->launch + 1);
 
-    if (p->run[0] == '\0' || cairn_run_record_read(p->dir, &record, NULL) != CAIRN_OK) {
-        return;
-    }
-    if (strcmp(record->run, p->run) != 0 || record->launches > p->launch + 1) {
-        fprintf(stderr, "cairn: process %u: launch %u of %s was superseded by a later one: this process exits\n",
-                p->self, p->launch, p->dir);
-        _exit(CAIRN_EXIT_AGAIN); /* its sign of life is another one's by now */
-    }
     cairn_run_record_free(record);
+    return has;
 }
 
-void cairn_look_at_run(cairn_process *p)
+void cairn_end_if_superseded(const cairn_process *p)
+{
+    if (has_successor(p)) {
+        fprintf(stderr, "cairn: process %u: launch %u of %s was superseded by a later one: this process exits\n",
+                p->self, p->launch, p->dir);
+        _exit(CAIRN_EXIT_AGAIN); /* its heartbeat is another rank's by now */
+    }
+}
+
+bool cairn_is_superseded(cairn_process *p)
 {
     runtime *own = runtime_of(p);
     char path[CAIRN_PATH_BYTES];
     struct stat now;
 
     (void)cairn_rundir_path(path, p->dir, RUNDIR_RECORD, NULL);
-    if (p->dir[0] != '\0' && p->run[0] != '\0' && stat(path, &now) == 0 &&
-        (now.st_ino != own->record_inode || now.st_mtim.tv_sec != own->record_changed.tv_sec ||
-         now.st_mtim.tv_nsec != own->record_changed.tv_nsec)) {
-        cairn_end_if_superseded(p);
-        own->record_inode = now.st_ino;
-        own->record_changed = now.st_mtim;
+    if (p->dir[0] == '\0' || p->run[0] == '\0' || stat(path, &now) != 0 ||
+        (now.st_ino == own->record_inode && now.st_mtim.tv_sec == own->record_changed.tv_sec &&
+         now.st_mtim.tv_nsec == own->record_changed.tv_nsec)) {
+        return false;
     }
+    if (has_successor(p)) {
+        return true;
+    }
+    own->record_inode = now.st_ino;
+    own->record_changed = now.st_mtim;
+    return false;
 }
 
 void cairn_unlock_run(cairn_process *p)

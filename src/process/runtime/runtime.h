@@ -16,6 +16,7 @@
 #ifndef CAIRN_PROCESS_RUNTIME_H
 #define CAIRN_PROCESS_RUNTIME_H
 
+#include "base/pack.h"
 #include "base/registers.h"
 #include "channel/link.h"
 #include "os/time.h"
@@ -32,9 +33,14 @@
 #define COORDINATOR   0          /* the process that commits snapshots */
 #define CAIRN_NO_RANK UINT32_MAX /* in cairn_process.ranks: there is no such peer any more */
 #define CAIRN_NO_STEP UINT64_MAX
-/* As receivers of a frame: all other peers, with and without the spares. */
+/* As receivers of a frame: all other peers, with and without the spares. These two send to each
+ * peer, which opens a link to it. They are for what must arrive although ranks fail meanwhile. */
 #define CAIRN_TO_ALL       UINT32_MAX
 #define CAIRN_TO_PROCESSES (UINT32_MAX - 1)
+/* The same receivers, by way of the spanning tree. A rank that has failed unnoticed cuts off its
+ * subtree. The frames of one sender stay in order with each other, but not with its direct ones. */
+#define CAIRN_SPREAD_ALL       (UINT32_MAX - 2)
+#define CAIRN_SPREAD_PROCESSES (UINT32_MAX - 3)
 
 /* Dekker's mutual exclusion, made one-sided. The job's way in and out is plain loads and stores.
  * The driver thread pays for the order of memory with a membarrier system call. */
@@ -65,6 +71,7 @@ struct cairn_process {
         uint32_t incarnation; /* messages of an older one are dropped  */
         /* [peers] the rank of the launch that is this peer, or CAIRN_NO_RANK. */
         CAIRN_OWNED uint32_t *ranks;
+        CAIRN_OWNED uint32_t *hosts; /* [peers] by ranks of the launch; see cairn_host_of */
 
         /* The run. */
         char dir[3072]; /* "": there are no snapshots and no coordination service */
@@ -78,11 +85,13 @@ struct cairn_process {
         bool recover;    /* ... and a spare takes its place      */
 
         /* How the job stands. */
-        cairn_status fatal; /* found while driving; every later call returns it */
-        bool stopped;       /* the last snapshot is committed: every call says CAIRN_E_STOPPED */
-        bool finishing;     /* this process is in cairn_finalize */
-        bool is_active;     /* a snapshot is under way, or asked for */
-        uint32_t gone;      /* channels that have ended, since their process is lost */
+        cairn_status fatal;          /* found while driving; every later call returns it */
+        bool stopped;                /* the last snapshot is committed: every call says CAIRN_E_STOPPED */
+        bool finishing;              /* this process is in cairn_finalize */
+        bool is_active;              /* a snapshot is under way, or asked for */
+        bool reports_sends;          /* hooks->first_send is called before every send */
+        uint32_t gone;               /* channels that have ended, since their process is lost */
+        bool has_direct_collectives; /* messages/collective.h */
         /* Messages of the job and of its collectives, and their payloads. */
         uint64_t sent, sent_bytes;
         /* Messages and safe points so far: it rises while the job does something. */
@@ -139,7 +148,11 @@ void cairn_keep_fatal(cairn_process *p, cairn_status status);
 void cairn_forget_fatal(cairn_process *p);
 void cairn_set_stopped(cairn_process *p);
 void cairn_set_finishing(cairn_process *p);
+/* Any peer may exit from now on, so only frames about the end are sent. Over TCP, Open MPI 4.1 may
+ * abort a rank that sends to one that has exited. */
+void cairn_set_parting(cairn_process *p, bool is_parting);
 void cairn_set_active(cairn_process *p, bool is_active);
+void cairn_set_reports_sends(cairn_process *p, bool reports);
 /* The job has done something: a safe point of this step; an event without one. */
 void cairn_note_step(cairn_process *p, uint64_t step);
 void cairn_note_activity(cairn_process *p);
@@ -154,6 +167,23 @@ void cairn_set_incarnation(cairn_process *p, uint32_t incarnation);
 /* This rank carries a process from now on. */
 void cairn_set_started(cairn_process *p);
 
+/* ---------------------------------------------------------------- hosts */
+
+/* The host of a peer, as a number below p->peers: the lowest rank that the launch put there. All
+ * ranks have the same answer for a process in the same incarnation. CAIRN_NO_RANK: no such peer.
+ * Ranks of one host fail together. They need not share memory: containers and spawned ranks do not. */
+static inline uint32_t cairn_host_of(const cairn_process *p, uint32_t peer)
+{
+    return p->ranks[peer] == CAIRN_NO_RANK ? CAIRN_NO_RANK : p->hosts[p->ranks[peer]];
+}
+/* Collective among the `launched` ranks, in cairn_init. */
+cairn_status cairn_hosts_gather(cairn_process *p, uint32_t launched);
+/* For spawned ranks. The host of the launch with this cairn_place_host, or CAIRN_NO_RANK. */
+uint32_t cairn_host_with_id(const cairn_process *p, uint64_t id);
+void cairn_set_host(cairn_process *p, uint32_t rank, uint32_t host);
+void cairn_hosts_pack(const cairn_process *p, cairn_pack *pack);
+cairn_status cairn_hosts_unpack(cairn_process *p, cairn_unpack *from);
+
 /* ---------------------------------------------------------------- the run */
 
 /* DIR, the run's id, the numbers used so far: process 0 finds out and tells all. Collective, in
@@ -167,7 +197,7 @@ void cairn_unlock_run(cairn_process *p); /* at exit */
 /* Another launch has begun in DIR since: this process ends, without a word of it left there. By
  * anybody, also the writer's thread, before anything is written. */
 void cairn_end_if_superseded(const cairn_process *p);
-void cairn_look_at_run(cairn_process *p); /* the same when DIR/run.json has changed. Now and then */
+bool cairn_is_superseded(cairn_process *p); /* only checks, and reads DIR/run.json only if it has changed */
 
 /* ---------------------------------------------------------------- in and out */
 
@@ -232,11 +262,12 @@ typedef struct waiting {
     /* For whom, if that may be for ever: else BLOCKED_NOT. */
     cairn_blocked_by by;
     uint32_t peer, stream;
-    const char *lock; /* or the semaphore, barrier, key or condition */
-    uint32_t permits; /* of the semaphore */
-    bool safe;        /* at a safe point */
-    bool patient;     /* messages of others are no reason to stay awake */
-    uint64_t seen;    /* BLOCKED_BY_KEY, _CONDITION: changes up to this revision are no end of it */
+    const char *lock;   /* or the semaphore, barrier, key or condition */
+    uint32_t permits;   /* of the semaphore */
+    bool safe;          /* at a safe point */
+    bool patient;       /* messages of others are no reason to stay awake */
+    bool outlasts_stop; /* the order to stop does not end it */
+    uint64_t seen;      /* BLOCKED_BY_KEY, _CONDITION: changes up to this revision are no end of it */
 } waiting;
 /* A message of this process, or of CAIRN_ANY. */
 static inline waiting cairn_waiting_for(uint32_t from, uint32_t stream)
@@ -295,11 +326,11 @@ typedef struct cairn_outgoing {
     cairn_kind kind;
     uint32_t tag;
     uint64_t number;     /* the envelope's sequence */
-    const void *payload; /* that fits a frame */
+    const void *payload; /* of any length: a long one is copied piece by piece */
     size_t bytes;
     const uint64_t *vector; /* NULL: this process's clock, if it has one */
 } cairn_outgoing;
-/* To a peer, CAIRN_TO_ALL or CAIRN_TO_PROCESSES. This rank itself and lost peers are skipped. */
+/* To a peer, or to one of CAIRN_TO_* and CAIRN_SPREAD_*. This rank itself and lost peers are skipped. */
 cairn_status cairn_send_frame(cairn_process *p, uint32_t to, const cairn_outgoing *frame);
 /* The bytes from `offset` on of a message of `total` bytes, as fragments (channel/fragment.h). false:
  * the rest of the message is lost. */

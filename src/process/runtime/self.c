@@ -79,9 +79,19 @@ void cairn_set_finishing(cairn_process *p)
     p->finishing = true;
 }
 
+void cairn_set_parting(cairn_process *p, bool is_parting)
+{
+    runtime_of(p)->is_parting = is_parting;
+}
+
 void cairn_set_active(cairn_process *p, bool is_active)
 {
     p->is_active = is_active;
+}
+
+void cairn_set_reports_sends(cairn_process *p, bool reports)
+{
+    p->reports_sends = reports;
 }
 
 void cairn_note_step(cairn_process *p, uint64_t step)

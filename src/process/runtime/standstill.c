@@ -85,6 +85,23 @@ void cairn_standstill_met(cairn_process *p)
     }
 }
 
+static bool take_counts(const cairn_process *p, cairn_blocked_counts *counts)
+{
+    cairn_channel_list used = {0};
+    const bool taken = cairn_channels_get_counts(p, &used);
+
+    memset(counts->sent, 0, (size_t)p->count * BLOCKED_STREAMS * sizeof *counts->sent);
+    memset(counts->consumed, 0, (size_t)p->count * BLOCKED_STREAMS * sizeof *counts->consumed);
+    for (size_t i = 0; i < used.count; i++) {
+        const cairn_channel_counts *c = &used.items[i];
+
+        memcpy(counts->sent + ((size_t)c->peer * BLOCKED_STREAMS), c->sent, sizeof c->sent);
+        memcpy(counts->consumed + ((size_t)c->peer * BLOCKED_STREAMS), c->received, sizeof c->received);
+    }
+    free(used.items);
+    return taken;
+}
+
 void cairn_standstill_look(cairn_process *p, const waiting *w)
 {
     struct standstill *s = p->standstill;
@@ -102,7 +119,8 @@ void cairn_standstill_look(cairn_process *p, const waiting *w)
     char path[CAIRN_PATH_BYTES];
 
     if (p->stands_still || w->by == BLOCKED_NOT || p->self >= p->count ||
-        w->deadline - w->since < 0.999 * s->patience || cairn_monotonic() - w->since < MOMENT) {
+        w->deadline - w->since < 0.999 * s->patience || cairn_monotonic() - w->since < MOMENT ||
+        !take_counts(p, &s->counts)) {
         return;
     }
     if (w->lock != NULL) {
@@ -114,7 +132,6 @@ void cairn_standstill_look(cairn_process *p, const waiting *w)
     b.serial = ++s->serials;
     b.held_count = s->held_count;
     memcpy(b.held, s->held, sizeof b.held);
-    cairn_channels_get_counts(p, s->counts.sent, s->counts.consumed);
     (void)cairn_rundir_numbered(path, p->dir, RUNDIR_BLOCKED, p->self, NULL);
     p->stands_still = true; /* also if only a part of it was written */
     s->written = b;

@@ -42,23 +42,13 @@ void cairn_absence_abandoned(cairn_process *p, uint64_t attempt)
     own->since_abandoned = true;
 }
 
-static bool others_have_recorded(const cairn_process *p)
-{
-    for (uint32_t i = 0; i < p->count; i++) {
-        if (cl_holds(p->checkpoint->core, i)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* Until the coordinator has come to a safe point it begins no attempt, and nobody records. */
 static bool is_awaited(const cairn_process *p)
 {
     const checkpoint *own = p->checkpoint;
 
-    return p->is_active && own->can_snapshot && !own->at_safepoint &&
-           ((cl_attempt(own->core) == 0 && !cl_seen(own->core)) || others_have_recorded(p));
+    return own->can_snapshot && !cl_idle(own->core) && !own->at_safepoint &&
+           ((cl_attempt(own->core) == 0 && !cl_seen(own->core)) || cl_get_standing(own->core) == CL_AWAITED);
 }
 
 void cairn_absence_drive(cairn_process *p, double now)

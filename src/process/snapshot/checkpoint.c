@@ -1,5 +1,6 @@
 /* What checkpoint/ does as a whole: beginning, going back, ending. */
 #include "process/snapshot/captured/parts.h"
+#include "process/snapshot/storage/storage.h"
 
 #include <stdlib.h>
 
@@ -10,33 +11,39 @@ cairn_status cairn_checkpoint_new(cairn_process *p)
     checkpoint *own = calloc(1, sizeof *own);
 
     p->checkpoint = own;
-    if (own == NULL || (own->reports = calloc(p->count, sizeof *own->reports)) == NULL) {
+    if (own == NULL) {
         return CAIRN_E_NOMEM;
     }
     (void)pthread_mutex_init(&own->reserve.mutex, NULL);
-    if (p->vector != NULL) {
-        own->report_vectors = calloc((size_t)p->count * p->count, sizeof *own->report_vectors);
-        return own->report_vectors == NULL ? CAIRN_E_NOMEM : CAIRN_OK;
-    }
-    return CAIRN_OK;
+    own->storage = calloc(1, sizeof *own->storage);
+    return own->storage != NULL ? CAIRN_OK : CAIRN_E_NOMEM;
 }
 
 cairn_status cairn_carry_process(cairn_process *p, uint64_t latest)
 {
-    void *memory = malloc(cl_bytes(p->count));
+    void *memory = malloc(cl_bytes());
     cairn_status status;
 
     if (memory == NULL) {
         return CAIRN_E_NOMEM;
     }
-    cairn_core_begin(p, memory, latest);
+    p->checkpoint->core = cl_init(memory, p->count, p->self, SPANNING_FANOUT, latest);
     status = cairn_schedule_start(p, &p->error);
+    if (status == CAIRN_OK) {
+        status = cairn_storage_start(p, &p->error);
+    }
+    if (status == CAIRN_OK) {
+        status = cairn_no_copy_start(p, &p->error);
+    }
     if (status == CAIRN_OK) {
         status = cairn_kills_start(p, &p->error);
     }
     if (status == CAIRN_OK) {
         status = cairn_signals_start(p, &p->error);
     }
+    status = status == CAIRN_OK ? cairn_stop_start(p, &p->error) : status;
+    status = status == CAIRN_OK ? cairn_rehearsal_start(p, &p->error) : status;
+    status = status == CAIRN_OK ? cairn_tentative_start(p, &p->error) : status;
     return status == CAIRN_OK ? cairn_beat_start(p, &p->error) : status;
 }
 
@@ -49,7 +56,9 @@ void cairn_checkpoint_drive(cairn_process *p)
 
 double cairn_checkpoint_patience(const cairn_process *p)
 {
-    return p->is_active ? 4.0 * p->checkpoint->stats.blocked + (double)cairn_copied_bytes(p) / COPIED_PER_SECOND : 0.0;
+    const double blocked = p->checkpoint->no_copy ? 0.0 : p->checkpoint->stats.blocked; /* a wait is not silent */
+
+    return p->is_active ? (4.0 * blocked) + ((double)cairn_copied_bytes(p) / COPIED_PER_SECOND) : 0.0;
 }
 
 bool cairn_checkpoint_affords(const cairn_process *p, uint64_t bytes)
@@ -61,6 +70,7 @@ bool cairn_checkpoint_affords(const cairn_process *p, uint64_t bytes)
 
 void cairn_checkpoint_lost(cairn_process *p)
 {
+    cairn_tentative_stop_holding(p);
     cairn_core_event(p, CL_LOST, 0); /* releases what was held, too */
     p->checkpoint->can_snapshot = false;
 }
@@ -93,13 +103,24 @@ void cairn_checkpoint_rolled_back(cairn_process *p, uint64_t snapshot)
         cairn_captured_recorded(p);
     }
     end_cut(p, snapshot);
-    cairn_checkpoint_skip(p, 0);
+    cl_restart(own->core);
+    cairn_gather_clear(&own->parts);
+    cairn_tentative_reset(p);
     cairn_set_active(p, false);
     own->at_safepoint = false;
     own->can_snapshot = false;
     own->undecided = false;
     own->stop_begun = false;
     own->retry_due = false;
+}
+
+/* A safe point that was under way when the view came has reported its step since. The next attempt
+ * would wait for that step. None can have begun yet, since this rank has not reported its state. */
+void cairn_checkpoint_restored(cairn_process *p, uint64_t snapshot)
+{
+    cl_restart(p->checkpoint->core);
+    cairn_tentative_reset(p);
+    cairn_set_newest(p, snapshot);
 }
 
 void cairn_checkpoint_rest(cairn_process *p, double seconds)
@@ -110,13 +131,27 @@ void cairn_checkpoint_rest(cairn_process *p, double seconds)
 
 void cairn_checkpoint_resume(cairn_process *p, uint64_t latest)
 {
-    /* Else it has met an attempt of somebody who has resumed: later than all before. */
-    if (cl_idle(p->checkpoint->core)) {
-        cairn_checkpoint_skip(p, latest);
-    }
+    cairn_checkpoint_skip(p, latest);
+    p->checkpoint->stopping.is_passed_on = false; /* the coordinator may be a new one */
     cairn_part_free(p);
     cairn_schedule_begin(p);
     p->checkpoint->recorded_at = p->checkpoint->attempt_began;
+}
+
+/* ---------------------------------------------------------------- --undo-files */
+
+void cairn_checkpoint_restore_files(cairn_process *p, const cairn_restored *restored)
+{
+    if (p->checkpoint->files != NULL) {
+        p->checkpoint->files->restored(p, restored);
+    }
+}
+
+void cairn_checkpoint_finish_files(cairn_process *p)
+{
+    if (p->checkpoint->files != NULL) {
+        p->checkpoint->files->finish(p);
+    }
 }
 
 /* ---------------------------------------------------------------- leaving */
@@ -145,18 +180,23 @@ void cairn_checkpoint_free(cairn_process *p)
     if (own->captured != NULL) {
         cairn_captured_recorded(p);
     }
+    cairn_cut_forget(p);
+    cairn_tentative_free(p);
+    cairn_rehearsal_free(p);
+    cairn_host_file_free(p);
     cairn_cuts_free(p);
     if (own->captured != NULL) {
         cairn_captured_free(p);
     }
     cairn_regions_free(p);
-    free(own->reports);
-    free(own->report_vectors);
+    cairn_layouts_forget(p);
+    cairn_restore_forget_choice(p);
+    cairn_gather_clear(&own->parts);
     cairn_commit_forget_chosen(p);
     free(own->results.items);
     free(own->core);
-    own->reports = NULL;
-    own->report_vectors = NULL;
+    free(own->storage);
     own->results = (core_results){0};
     own->core = NULL;
+    own->storage = NULL;
 }

@@ -10,6 +10,10 @@
 /* Where a snapshot is: levels.c. The first lasts longest. */
 typedef enum cairn_level { CAIRN_LEVEL_SHARED, CAIRN_LEVEL_LOCAL, CAIRN_LEVEL_MEMORY, CAIRN_LEVELS } cairn_level;
 
+/* The state in which libcairnmpi keeps messages that have left their channels. On another number of
+ * processes its `load` returns CAIRN_E_MISMATCH if there are any. */
+#define CAIRN_LAYER_STATE "mpi.messages"
+
 /* --- checkpoint.c --- */
 cairn_status cairn_checkpoint_new(cairn_process *p);
 /* This rank carries a process, and is no spare: snapshots, orders and signs of life begin. latest:
@@ -33,28 +37,35 @@ bool cairn_checkpoint_affords(const cairn_process *p, uint64_t bytes);
 /* Hooks of the runtime. */
 void cairn_checkpoint_arrives(cairn_process *p, uint32_t from, bool *hold, bool *in_cut);
 void cairn_checkpoint_waits_for_held(cairn_process *p);
+void cairn_checkpoint_sends(cairn_process *p, uint32_t to);
 /* CAIRN_KIND_SNAPSHOT came. */
 void cairn_checkpoint_frame(cairn_process *p, const cairn_frame *frame);
+void cairn_checkpoint_keeps(cairn_process *p, node *n);
 void cairn_cut_add(cairn_process *p, node *n);
 /* A process is lost and the others go on: no more snapshots. */
 void cairn_checkpoint_lost(cairn_process *p);
 /* All go back to this snapshot: what is under way ends. Then, when all have their state: they go
  * on. */
 void cairn_checkpoint_rolled_back(cairn_process *p, uint64_t snapshot);
+void cairn_checkpoint_restored(cairn_process *p, uint64_t snapshot); /* between the two: this rank has its state */
 void cairn_checkpoint_resume(cairn_process *p, uint64_t latest);
 /* The disk is needed for something more urgent: what is being written of a snapshot rests. */
 void cairn_checkpoint_rest(cairn_process *p, double seconds);
+/* These tell --undo-files, if it is on (storage/file_hooks.h). */
+void cairn_checkpoint_restore_files(cairn_process *p, const cairn_restored *restored);
+void cairn_checkpoint_finish_files(cairn_process *p);
 /* In cairn_finalize: this process passes no safe point any more. Then: is something of it still to
  * be waited for? */
 void cairn_checkpoint_finish(cairn_process *p);
 bool cairn_checkpoint_is_busy(cairn_process *p);
-void cairn_checkpoint_say_stats(const cairn_process *p); /* process 0 */
+void cairn_checkpoint_say_stats(const cairn_process *p);
 
-/* --- initiate.c, signals.c: snapshots by themselves, by signals and on request --- */
+/* --- initiate.c, signals.c, stop.c: snapshots by themselves, by signals and on request --- */
 void cairn_signals_drive(cairn_process *p, double now);
+void cairn_rehearsal_drive(cairn_process *p, double now);
 void cairn_schedule_drive(cairn_process *p, double now);
-void cairn_snapshot_requested(cairn_process *p);  /* CONTROL_SNAPSHOT_REQUEST came */
-void cairn_stop_requested(cairn_process *p);      /* CONTROL_STOP_REQUEST came */
+void cairn_stop_note_request(cairn_process *p);   /* by a signal, or CONTROL_STOP_REQUEST */
+void cairn_stop_announced(cairn_process *p);      /* CONTROL_STOPPING came */
 void cairn_snapshots_undecided(cairn_process *p); /* CONTROL_UNDECIDED came */
 /* A job that never calls cairn_restore has no snapshots: said once, when the first one would have
  * been due. */
@@ -62,9 +73,15 @@ void cairn_miss_restore(cairn_process *p);
 /* The program is unmodified, and `cairn run` has told the user: cairn_miss_restore stays silent. */
 void cairn_expect_no_restore(cairn_process *p);
 
+/* --- tentative.c, final.c: the snapshot of the job's last safe point --- */
+void cairn_tentative_told(cairn_process *p, const cairn_frame *frame); /* CONTROL_TENTATIVE, CONTROL_FAR_FROM_END */
+/* In cairn_finalize, when no attempt is under way. Collective. A failure is printed; only one that
+ * ends the launch is returned. */
+cairn_status cairn_final_snapshot(cairn_process *p);
+
 /* --- deadlocked.c --- */
 /* This process stands still, and `cairn run` may want to know its state. */
-void cairn_deadlocked_drive(cairn_process *p, double now);
+void cairn_deadlocked_drive(cairn_process *p);
 
 /* --- commit.c: a snapshot counts when the log says so --- */
 /* The newest snapshot above `before` that this process's copy of the log has chosen, on any level
@@ -83,8 +100,7 @@ cairn_status cairn_levels_start(cairn_process *p, cairn_error *error);
 bool cairn_levels_on(const cairn_process *p); /* there are others than shared ones */
 /* The newest local one that was committed, as far as is known. */
 uint64_t cairn_levels_local(const cairn_process *p);
-void cairn_levels_viewed(cairn_process *p);              /* a view was installed */
-void cairn_levels_told(cairn_process *p, uint64_t what); /* CONTROL_LEVEL came */
+void cairn_levels_viewed(cairn_process *p); /* a view was installed */
 /* This process's copy is at its partner, or cannot be. */
 void cairn_levels_held(cairn_process *p, uint64_t number, bool held);
 /* The key of the newest one on this level (not shared), its revision (0: there is none) and the
@@ -100,25 +116,40 @@ void cairn_levels_void_told(cairn_process *p, const cairn_frame *frame);
 /* Somebody cannot. */
 bool cairn_levels_voided(const cairn_process *p, uint64_t view, uint64_t snapshot);
 
+/* --- host_file.c --- */
+/* CONTROL_HOST_FILE came. */
+void cairn_host_file_frame(cairn_process *p, const cairn_frame *frame);
+
 /* --- flush.c --- */
 /* CONTROL_FLUSH came. */
-void cairn_flush_told(cairn_process *p, const cairn_frame *frame);
+void cairn_flush_told(cairn_process *p, uint64_t order);
 /* CONTROL_FLUSHED came. */
-void cairn_flush_reported(cairn_process *p, uint32_t from, uint64_t what);
+void cairn_flush_reported(cairn_process *p, const cairn_frame *frame);
 void cairn_flush_end(cairn_process *p);
 
 /* --- restore.c --- */
 /* This process's own part of a snapshot back into state and channels: from DIR, from the folder of
- * this host, if that is where the newest local one has it, or from memory. Not collective. */
+ * this host, if that is where the newest local one has it, or from memory. Not collective. If
+ * `out` is NULL nothing is loaded, but the layouts become known. */
 cairn_status cairn_restore_part(cairn_process *p, uint64_t number, cairn_restored *out);
 cairn_status cairn_restore_local(cairn_process *p, uint64_t number, cairn_restored *out);
 cairn_status cairn_restore_cut(cairn_process *p, const cut *c, cairn_restored *out);
+
+/* --- layouts.c: the states of the snapshot that is about to be loaded --- */
+/* The program asks for one. CAIRN_E_STATE: no snapshot is about to be loaded. */
+cairn_status cairn_layouts_ask(cairn_process *p);
+bool cairn_layouts_are_known(const cairn_process *p);
+/* By its name, or if that is NULL by its index. CAIRN_E_NOT_FOUND. */
+cairn_status cairn_layouts_get(cairn_process *p, const char *name, size_t index, cairn_layout *out);
+void cairn_layouts_forget(cairn_process *p);
 
 /* --- choose.c --- */
 /* cairn_restore is called. false: it was before. */
 bool cairn_restore_begins(cairn_process *p);
 /* The newest snapshot that all can use, if there is one, and snapshots from then on. Collective. */
 cairn_status cairn_restore_newest(cairn_process *p, cairn_restored *out);
+/* Makes the layouts of the snapshot known that cairn_restore_newest will load. Collective. */
+cairn_status cairn_layouts_of_newest(cairn_process *p);
 /* The largest snapshot number of earlier launches, as far as cairn_restore_newest found it in the log. */
 uint64_t cairn_checkpoint_before(const cairn_process *p);
 /* Room for the first cuts, touched, before a snapshot needs it. */

@@ -3,6 +3,7 @@
  * However slow the writer is, a process holds one copy of its state, and with recovery in place a
  * second one of the newest committed snapshot. So a new cut is allocated only when the writer
  * neither is about to deliver one nor holds the pages of an abandoned one. */
+#include "snapshot/store/cut.h"
 #include "base/array.h"
 #include "process/runtime/tracing.h"
 #include "process/snapshot/captured/parts.h"
@@ -58,7 +59,8 @@ static void cut_free(cut *c)
 {
     cairn_arena_free(c->arena, c->arena_bytes);
     free(c->states);
-    free(c->counts);
+    free(c->channels.items);
+    free(c->vector);
     free(c->nodes);
     free(c);
 }
@@ -70,6 +72,8 @@ void cairn_cut_recycle(cairn_process *p, cut *c)
     p->hooks->released(p, c);
     cut_release_nodes(p, c);
     cut_release_states(c);
+    own->borrowing_cuts -= c->borrows;
+    c->borrows = false;
     if (c->emptied) { /* another cut has taken its place */
         cut_free(c);
         return;
@@ -185,11 +189,10 @@ cut *cairn_cut_new(cairn_process *p, size_t state_count)
         if (c == NULL) {
             return NULL;
         }
-        c->counts = calloc((size_t)p->count * (2 * CAIRN_STREAMS + 1), sizeof *c->counts);
     }
     free(c->states);
     c->states = calloc(state_count == 0 ? 1 : state_count, sizeof *c->states);
-    if (c->counts == NULL || c->states == NULL) {
+    if (c->states == NULL) {
         cut_free(c);
         return NULL;
     }
@@ -212,7 +215,11 @@ void cairn_cut_keep_current(cairn_process *p)
     cut *c = own->cut;
 
     own->cut = NULL;
-    cairn_cut_keep(p, c);
+    if (c->borrows) {
+        cairn_cut_recycle(p, c);
+    } else {
+        cairn_cut_keep(p, c);
+    }
 }
 
 void cairn_cut_forget(cairn_process *p)
@@ -259,15 +266,14 @@ void cairn_cuts_free(cairn_process *p)
 
 typedef struct reserve_task {
     cairn_task base; /* first */
-    size_t arena_bytes, counts;
+    size_t arena_bytes;
 } reserve_task;
 
 static cut *allocate(const reserve_task *t)
 {
     cut *c = calloc(1, sizeof *c);
 
-    if (c == NULL || (c->counts = calloc(t->counts, sizeof *c->counts)) == NULL) {
-        free(c);
+    if (c == NULL) {
         return NULL;
     }
     c->arena = t->arena_bytes == 0 ? NULL : cairn_arena_new(t->arena_bytes);
@@ -295,7 +301,7 @@ void cairn_prepare_cuts(cairn_process *p)
     checkpoint *own = p->checkpoint;
     const uint32_t count = p->recover && own->kept == NULL ? 2 : 1; /* one is kept, the next is recorded */
 
-    if (own->captured != NULL) { /* its size is not known yet */
+    if (own->captured != NULL || own->no_copy) { /* the size of the first is not known yet */
         return;
     }
     own->reserve.wanted = count; /* the writer has no such task yet */
@@ -305,9 +311,7 @@ void cairn_prepare_cuts(cairn_process *p)
         if (t == NULL) {
             return;
         }
-        *t = (reserve_task){.base = {.work = reserve_cut},
-                            .arena_bytes = cairn_array_bytes(p),
-                            .counts = (size_t)p->count * (2 * CAIRN_STREAMS + 1)};
+        *t = (reserve_task){.base = {.work = reserve_cut}, .arena_bytes = cairn_array_bytes(p)};
         cairn_writer_post(&p->writer, &t->base);
     }
 }
@@ -329,4 +333,14 @@ cairn_in_flight *cairn_cut_messages(const cut *c)
                                         .vector = n->vector};
     }
     return messages;
+}
+
+uint64_t cairn_cut_checksum(const cut *c)
+{
+    uint64_t sum = cairn_checksum_of_counters(&c->head);
+
+    for (size_t i = 0; i < c->node_count; i++) {
+        sum += cairn_checksum_in_flight(c->nodes[i]->from, c->head.process, c->nodes[i]->stream);
+    }
+    return sum;
 }

@@ -12,10 +12,12 @@ typedef struct cut {
     size_t state_count;
     char *arena; /* copies of the states, mmapped; kept for the next cut */
     size_t arena_bytes;
-    uint64_t *counts; /* sent[count][2], received[count][2], vector[count] */
+    cairn_channel_list channels; /* for the head */
+    uint64_t *vector;            /* the same; NULL without vector clocks */
     node **nodes;
     size_t node_count, node_capacity;
     bool complete, writing, dead;
+    bool borrows;         /* its arrays are the program's own (no_copy.c) */
     bool emptied;         /* its pages were given back while the writer had it */
     bool refused;         /* the job did not save a state, and a line has said so */
     atomic_bool unwanted; /* the writer may give it up */

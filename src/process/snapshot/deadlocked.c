@@ -1,5 +1,5 @@
 /* How this process stands in a deadlock. `cairn run` asks for it before it ends the job
- * (rundir/run_request.h), and hears of it by what this process has written of its wait
+ * (rundir/requests/run_request.h), and hears of it by what this process has written of its wait
  * (rundir/blocked.h).
  *
  * The process waits in the middle of a step. So its state is to be looked into, and not to go on
@@ -8,22 +8,21 @@
  *   - Protected memory may be gone, and cairn_region_move about to be called. So the kernel copies
  *     it, which fails where there is none.
  *   - A structure may be half changed. So `save` is called only if the process waits at a safe
- *     point. Else such a state is left out, by name. */
+ *     point, and so is `locate`. Else such a state is left out, by name. So are all arrays of a
+ *     job that has no memory for a copy. */
 #include "process/runtime/standstill.h"
 #include "process/snapshot/checkpoint_parts.h"
 
 #include "os/durable.h"
 #include "os/file.h"
 #include "rundir/paths.h"
-#include "rundir/run_request.h"
 
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#define LOOK_SECONDS 0.1
-#define OWN_MEMORY   "/proc/self/mem"
+#define OWN_MEMORY "/proc/self/mem"
 
 /* For the writer. */
 typedef struct state_task {
@@ -33,18 +32,12 @@ typedef struct state_task {
     char waits[CAIRN_WAITS_BYTES], left_out[CAIRN_LEFT_OUT_BYTES];
 } state_task;
 
-/* libcairnmpi keeps messages there that the program has not asked for. */
-static bool is_the_layers(const cairn_process *p, const cairn_region *r)
-{
-    return p->layer != NULL && strncmp(r->state.name, "mpi.", 4) == 0;
-}
-
 static size_t count_regions(const cairn_process *p)
 {
     size_t count = 0;
 
     for (const cairn_region *r = p->checkpoint->regions; r != NULL; r = r->next) {
-        count += !is_the_layers(p, r);
+        count += !cairn_is_layer_state(p, r->state.name);
     }
     return count;
 }
@@ -66,9 +59,14 @@ static void leave_out(state_task *t, const char *name)
 static bool record_states(cairn_process *p, state_task *t, bool safe)
 {
     cut *c = t->cut;
-    size_t bytes = cairn_array_bytes(p);
     int memory = open(OWN_MEMORY, O_RDONLY | O_CLOEXEC);
+    bool is_located = safe;
     char *at;
+
+    for (cairn_region *r = p->checkpoint->regions; r != NULL && is_located; r = r->next) {
+        is_located = cairn_region_locate(r, NULL) == CAIRN_OK;
+    }
+    const size_t bytes = p->checkpoint->no_copy ? 0 : cairn_array_bytes(p);
 
     if (bytes > c->arena_bytes) {
         cairn_arena_free(c->arena, c->arena_bytes);
@@ -80,13 +78,13 @@ static bool record_states(cairn_process *p, state_task *t, bool safe)
         cairn_state *s = &c->states[c->state_count];
         bool there;
 
-        if (is_the_layers(p, r)) {
+        if (cairn_is_layer_state(p, r->state.name)) {
             continue;
         }
         *s = r->state;
         if (r->save != NULL) {
             there = safe && cairn_region_save(r, s) == CAIRN_OK;
-        } else if (s->kind == CAIRN_STATE_CAPTURED) {
+        } else if (s->kind == CAIRN_STATE_CAPTURED || p->checkpoint->no_copy || (r->locate != NULL && !is_located)) {
             there = false;
         } else {
             there = s->bytes == 0 || cairn_read_at(memory, at, (size_t)s->bytes, (uint64_t)(uintptr_t)r->data,
@@ -175,18 +173,13 @@ static bool begin(cairn_process *p, const cairn_blocked *wait)
     return true;
 }
 
-void cairn_deadlocked_drive(cairn_process *p, double now)
+void cairn_deadlocked_drive(cairn_process *p)
 {
     deadlocked *own = &p->checkpoint->deadlocked;
     const cairn_blocked *wait = cairn_standstill_wait(p);
-    cairn_run_request request;
     uint64_t serial;
 
-    if (wait == NULL || wait->serial == own->serial || now < own->next || !cairn_is_waiting(p)) {
-        return;
-    }
-    own->next = now + LOOK_SECONDS;
-    if (cairn_run_request_read(p->dir, p->launch, &request) != CAIRN_OK || !request.states) {
+    if (wait == NULL || wait->serial == own->serial || !cairn_beat_request()->states || !cairn_is_waiting(p)) {
         return;
     }
     serial = own->serial = wait->serial;

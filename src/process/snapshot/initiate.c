@@ -2,8 +2,12 @@
 #include "process/snapshot/captured/parts.h"
 
 #include "os/time.h"
+#include "process/membership/history.h"
+
+#include <math.h>
 
 #define SIGNAL_MERGE_SECONDS 0.5
+#define ANNOUNCE_SECONDS     1.0
 #define UNRESTORED_SECONDS   2.0 /* a job that is to stop is given so long to call cairn_restore */
 
 void cairn_snapshot_begin(cairn_process *p)
@@ -12,15 +16,19 @@ void cairn_snapshot_begin(cairn_process *p)
     cairn_core_event(p, CL_INITIATE, 0);
 }
 
-/* mpirun forwards a signal to all processes: what another one heard of a moment ago is asked for
- * once. */
+/* mpirun forwards a signal to all ranks, and it reaches some of them after they have recorded the
+ * snapshot that it caused. Only the coordinator knows yet whether that one goes to DIR. */
 void cairn_snapshot_requested(cairn_process *p)
 {
     checkpoint *own = p->checkpoint;
+    const bool is_recent = cairn_monotonic() - own->recorded_at <= SIGNAL_MERGE_SECONDS;
 
-    if (own->can_snapshot && !p->finishing &&
-        (cairn_monotonic() - own->recorded_at > SIGNAL_MERGE_SECONDS ||
-         (own->level.on && own->level.of != CAIRN_LEVEL_SHARED))) {
+    if (!own->can_snapshot || p->finishing) {
+        return;
+    }
+    if (p->self != COORDINATOR) {
+        cairn_core_event(p, CL_INITIATE, is_recent ? cl_latest(own->core) : 0);
+    } else if (!is_recent || (own->level.on && own->level.of != CAIRN_LEVEL_SHARED)) {
         own->level.wanted = CAIRN_LEVEL_SHARED;
         cairn_snapshot_begin(p);
     }
@@ -73,25 +81,54 @@ static double next_due(const cairn_process *p)
     return due > own->not_before ? due : own->not_before;
 }
 
+/* A rank warns that it is late when it has a marker (absence.c), but no channel to it may be open.
+ * So a rank that has waited long for the barrier opens those to its neighbours in the tree. */
+static void announce_recording(cairn_process *p, double now)
+{
+    checkpoint *own = p->checkpoint;
+    const spanning_tree tree = spanning_of(p->count);
+
+    if (cl_get_standing(own->core) != CL_RECORDED || own->absence.announced == cl_attempt(own->core) ||
+        now - own->recorded_at < ANNOUNCE_SECONDS) {
+        return;
+    }
+    own->absence.announced = cl_attempt(own->core);
+    if (p->self != COORDINATOR) {
+        cairn_checkpoint_sends(p, spanning_parent(&tree, p->self));
+    }
+    for (uint32_t child = spanning_next_child(&tree, p->self, p->self); child != SPANNING_NONE;
+         child = spanning_next_child(&tree, p->self, child)) {
+        cairn_checkpoint_sends(p, child);
+    }
+}
+
 void cairn_schedule_drive(cairn_process *p, double now)
 {
     checkpoint *own = p->checkpoint;
     const char *why;
 
     cairn_absence_drive(p, now);
+    cairn_stop_drive(p);
+    cairn_tentative_drive(p, now);
     if (own->captured != NULL) {
         cairn_captured_drive(p, now, next_due(p));
+    } else if (p->is_active) {
+        announce_recording(p, now);
     }
     /* In cairn_init all agree on many things, which takes seconds on a busy machine. A process that
      * stopped there would leave the others waiting for it. */
     if (p->self != cairn_coordinator(p) || cairn_job_began(p) <= 0.0) {
         return;
     }
+    if (own->restored_once) { /* a copy to DIR waits for the next local snapshot */
+        cairn_history_scheduled(own->level.on && own->flush.interval >= 0.0
+                                    ? own->flush.interval + fmax(own->level.interval[CAIRN_LEVEL_LOCAL], 0.0)
+                                    : cairn_snapshot_period(p));
+    }
     why = own->stop_requested && !p->stopped && !p->finishing ? why_no_last(p, now) : NULL;
     if (why != NULL) {
         fprintf(stderr, "cairn: the job stops without a last snapshot: %s\n", why);
-        cairn_send_control(p, CAIRN_TO_ALL, CONTROL_STOP, 0);
-        cairn_set_stopped(p);
+        cairn_stop_all(p);
     }
     if (!own->can_snapshot || p->finishing || p->stopped || own->undecided) {
         return;
@@ -100,9 +137,13 @@ void cairn_schedule_drive(cairn_process *p, double now)
     if (now < own->not_before && (!own->stop_requested || own->stop_requested_at > 0.0)) {
         return;
     }
-    /* Other ranks would write beside the snapshot that is being removed, so DIR would need space for
-     * K + 2. A last snapshot is urgent, and waits only where space is known to be short. */
+    /* Other ranks would write beside the snapshot that is being removed, so DIR would need space
+     * for K + 2. A last snapshot is urgent, and waits only where space is known to be short. */
     if (own->prunes > 0 && (!own->stop_requested || own->disk_was_full)) {
+        return;
+    }
+    /* The core would begin the last snapshot as soon as a recorded one ends, before the pruning. */
+    if (own->disk_was_full && cl_get_standing(own->core) >= CL_RECORDED) {
         return;
     }
     if (own->stop_requested && !own->stop_begun) {
@@ -113,9 +154,9 @@ void cairn_schedule_drive(cairn_process *p, double now)
         own->level.wanted = CAIRN_LEVEL_SHARED;
         own->attempt_began = now;
         own->stop_heard_at = now;
-        cairn_send_control(p, CAIRN_TO_ALL, CONTROL_STOP_REQUEST, 0);
+        cairn_send_control(p, CAIRN_SPREAD_ALL, CONTROL_STOPPING, 0);
         cairn_core_event(p, CL_HURRY, 0);
-    } else if (!own->stop_requested && cl_attempt(own->core) == 0 && !p->is_active) {
+    } else if (!own->stop_requested && cl_idle(own->core)) {
         if (own->retry_due) {
             own->retry_due = false;
             cairn_snapshot_begin(p);
@@ -126,12 +167,6 @@ void cairn_schedule_drive(cairn_process *p, double now)
             cairn_snapshot_begin(p);
         }
     }
-}
-
-void cairn_stop_requested(cairn_process *p)
-{
-    p->checkpoint->stop_requested = true;
-    p->checkpoint->stop_heard_at = cairn_monotonic();
 }
 
 void cairn_snapshots_undecided(cairn_process *p)
@@ -148,12 +183,10 @@ cairn_status cairn_snapshot(cairn_process *p)
                          : p->gone > 0     ? "a process is lost"
                                            : "before cairn_restore");
     }
-    if (!p->checkpoint->level.on) {
-        cairn_core_event(p, CL_INITIATE, 0);
-    } else if (p->self == COORDINATOR) { /* it is to be in DIR: the coordinator says so */
+    if (p->checkpoint->level.on) {
         cairn_snapshot_requested(p);
     } else {
-        cairn_send_control(p, COORDINATOR, CONTROL_SNAPSHOT_REQUEST, 0);
+        cairn_core_event(p, CL_INITIATE, 0);
     }
     cairn_exit_call(p);
     return CAIRN_OK;

@@ -23,11 +23,11 @@
 #include "process/snapshot/checkpoint_parts.h"
 #include "rundir/config.h"
 #include "snapshot/interval.h"
+#include "snapshot/store/report.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 cairn_status cairn_levels_start(cairn_process *p, cairn_error *error)
 {
@@ -95,6 +95,28 @@ bool cairn_levels_due(cairn_process *p, double now)
     return false;
 }
 
+typedef struct number_task {
+    cairn_task base; /* first */
+    uint64_t number;
+} number_task;
+
+static void write_number(cairn_process *p, cairn_task *base)
+{
+    cairn_store_note_number(p->dir, ((const number_task *)base)->number);
+}
+
+void cairn_levels_note_number(cairn_process *p, uint64_t number)
+{
+    levels *level = &p->checkpoint->level;
+    number_task *t = p->writer.started && number != level->noted ? calloc(1, sizeof *t) : NULL;
+
+    if (t != NULL) {
+        level->noted = number;
+        *t = (number_task){.base = {.work = write_number}, .number = number};
+        cairn_writer_post(&p->writer, &t->base);
+    }
+}
+
 void cairn_levels_decide(cairn_process *p, uint64_t attempt)
 {
     checkpoint *own = p->checkpoint;
@@ -102,18 +124,33 @@ void cairn_levels_decide(cairn_process *p, uint64_t attempt)
     if (own->level.on && p->self == COORDINATOR) {
         own->level.attempt = attempt;
         own->level.of = own->level.wanted;
-        cairn_send_control(p, CAIRN_TO_ALL, CONTROL_LEVEL, attempt << 2 | (uint64_t)own->level.of);
+        /* Going back learns of a local snapshot only by this, so it is written before the part. */
+        if (own->level.of == CAIRN_LEVEL_LOCAL) {
+            cairn_levels_note_number(p, attempt);
+        }
     }
 }
 
-void cairn_levels_told(cairn_process *p, uint64_t what)
+void cairn_levels_told(cairn_process *p, uint64_t attempt, uint32_t level)
 {
     checkpoint *own = p->checkpoint;
 
-    if (what >> 2 > own->level.attempt && (what & 3) < CAIRN_LEVELS) {
-        own->level.attempt = what >> 2;
-        own->level.of = (cairn_level)(what & 3);
+    if (attempt > own->level.attempt && level < CAIRN_LEVELS) {
+        own->level.attempt = attempt;
+        own->level.of = (cairn_level)level;
     }
+}
+
+uint64_t cairn_levels_requested(cairn_process *p, uint64_t attempt)
+{
+    levels *level = &p->checkpoint->level;
+    const bool is_decided = level->attempt >= attempt;
+
+    if (!level->on || (is_decided && level->of == CAIRN_LEVEL_SHARED)) {
+        return attempt;
+    }
+    level->wanted = CAIRN_LEVEL_SHARED;
+    return is_decided ? level->attempt + 1 : attempt;
 }
 
 bool cairn_levels_on(const cairn_process *p)
@@ -124,13 +161,6 @@ bool cairn_levels_on(const cairn_process *p)
 uint64_t cairn_levels_local(const cairn_process *p)
 {
     return p->checkpoint->level.local;
-}
-
-bool cairn_levels_known(const cairn_process *p, uint64_t attempt)
-{
-    checkpoint *own = p->checkpoint;
-
-    return !own->level.on || own->level.attempt >= attempt;
 }
 
 cairn_level cairn_level_of(const cairn_process *p, uint64_t attempt)
@@ -188,6 +218,35 @@ uint64_t cairn_levels_below(const cairn_process *p, uint64_t durable, uint64_t n
     return newest;
 }
 
+/* A report goes along all edges of the tree, so each rank handles a few messages however many ranks
+ * report. A rank passes it on only when it is in that view, and so knows the replacements. The
+ * spares get it because one of them may lead the recovery. */
+static void forward_void(cairn_process *p, uint32_t from)
+{
+    levels *level = &p->checkpoint->level;
+    const spanning_tree tree = spanning_of(p->count);
+    const void_report *report = &level->voided;
+
+    if (p->self >= p->count || report->view != p->incarnation - p->launch || report->view <= level->forwarded) {
+        return;
+    }
+    level->forwarded = report->view;
+    const uint32_t parent = spanning_parent(&tree, p->self);
+
+    if (parent != SPANNING_NONE && parent != from) {
+        cairn_send_control_bytes(p, parent, CONTROL_VOID, 0, report, sizeof *report);
+    }
+    for (uint32_t child = spanning_next_child(&tree, p->self, p->self); child != SPANNING_NONE;
+         child = spanning_next_child(&tree, p->self, child)) {
+        if (child != from) {
+            cairn_send_control_bytes(p, child, CONTROL_VOID, 0, report, sizeof *report);
+        }
+    }
+    for (uint32_t spare = p->count + p->self; spare < p->peers; spare += p->count) {
+        cairn_send_control_bytes(p, spare, CONTROL_VOID, 0, report, sizeof *report);
+    }
+}
+
 void cairn_levels_viewed(cairn_process *p)
 {
     checkpoint *own = p->checkpoint;
@@ -197,6 +256,7 @@ void cairn_levels_viewed(cairn_process *p)
     own->level.attempt = 0;
     (void)cairn_levels_key(p, CAIRN_LEVEL_LOCAL, key, &local);
     own->level.local = local; /* who takes a place must not sweep that */
+    forward_void(p, SPANNING_NONE);
 }
 
 typedef struct choice {
@@ -222,22 +282,39 @@ static void chosen(void *context, const cairn_response *response)
     free(c);
 }
 
-/* "7 memory"; or "7 STEP TIME COUNT" and 16 digits of each part's checksum, which tell the part from
- * another one of this number. */
-static cairn_pack value_of(const cairn_process *p, uint64_t attempt, uint64_t step)
+/* The log's value for a local attempt, whose reports are all there. storage/local.c reads it. */
+static cairn_pack describe_local(cairn_process *p, uint64_t attempt, uint64_t step)
 {
     char now[CAIRN_TIMESTAMP_BYTES];
     cairn_pack value = {0};
+    cairn_reported reported;
 
-    if (cairn_level_of(p, attempt) == CAIRN_LEVEL_MEMORY) {
-        cairn_pack_printf(&value, "%" PRIu64 " memory", attempt);
-        return value;
-    }
     cairn_pack_printf(&value, "%" PRIu64 " %" PRIu64 " %s %" PRIu32, attempt, step, cairn_timestamp(now, time(NULL)),
                       p->count);
-    for (uint32_t i = 0; i < p->count; i++) {
-        cairn_pack_printf(&value, " %016" PRIx64, p->checkpoint->reports[i].digest_low);
+    if (p->count > CAIRN_SMALL_JOB_MAX) {
+        cairn_pack_printf(&value, " incarnation %" PRIu32, p->incarnation);
+        return value;
     }
+    if (cairn_reports_unpack(cairn_gather_entries(p, &p->checkpoint->parts), p->count, &reported, NULL, NULL) !=
+        CAIRN_OK) {
+        value.failed = true;
+    }
+    for (uint32_t i = 0; i < p->count && !value.failed; i++) {
+        cairn_pack_printf(&value, " %016" PRIx64, reported.parts[i].digest.low);
+    }
+    cairn_reported_free(&reported);
+    return value;
+}
+
+/* It begins with the number. */
+static cairn_pack value_of(cairn_process *p, uint64_t attempt, uint64_t step)
+{
+    cairn_pack value = {0};
+
+    if (cairn_level_of(p, attempt) != CAIRN_LEVEL_MEMORY) {
+        return describe_local(p, attempt, step);
+    }
+    cairn_pack_printf(&value, "%" PRIu64 " memory", attempt);
     return value;
 }
 
@@ -276,29 +353,27 @@ void cairn_levels_held(cairn_process *p, uint64_t number, bool held)
         return;
     }
     if (held) {
-        own->reports[p->self] =
-            (part_report){.lamport = c->head.lamport, .blocked = c->blocked, .recorded_at = c->recorded_at};
+        cairn_result_part(p, c, NULL, 0, cairn_cut_checksum(c), 0.0);
+    } else {
+        cairn_result_put(p, RESULT_PART, number, false);
     }
-    cairn_result_put(p, RESULT_PART, number, held);
 }
 
 /* ---------------------------------------------------------------- what cannot be had */
 
-static void note_void(cairn_process *p, const void_report *report)
+static void note_void(cairn_process *p, const void_report *report, uint32_t from)
 {
     levels *level = &p->checkpoint->level;
 
-    if (report->view >= level->voided.view) {
+    if (report->view > level->voided.view) {
         level->voided = *report;
+        forward_void(p, from);
     }
 }
 
 void cairn_levels_void(cairn_process *p, uint64_t view, uint64_t snapshot)
 {
-    void_report report = {.view = view, .snapshot = snapshot};
-
-    note_void(p, &report);
-    cairn_send_control_bytes(p, CAIRN_TO_ALL, CONTROL_VOID, 0, &report, sizeof report);
+    note_void(p, &(void_report){.view = view, .snapshot = snapshot}, SPANNING_NONE);
 }
 
 void cairn_levels_void_told(cairn_process *p, const cairn_frame *frame)
@@ -307,7 +382,7 @@ void cairn_levels_void_told(cairn_process *p, const cairn_frame *frame)
 
     if (frame->envelope->bytes == sizeof report) {
         memcpy(&report, frame->payload, sizeof report);
-        note_void(p, &report);
+        note_void(p, &report, frame->from);
     }
 }
 
@@ -337,4 +412,14 @@ uint64_t cairn_levels_forget(cairn_process *p, const cairn_response *response)
         cairn_forget_key(p, key);
     }
     return newest;
+}
+
+char *cairn_local_value(cairn_process *p)
+{
+    char key[CAIRN_LOST_KEY_BYTES];
+    uint64_t number = 0;
+    const bool exists = p->checkpoint->local[0] != '\0' && cairn_levels_key(p, CAIRN_LEVEL_LOCAL, key, &number) != 0;
+    const cairn_kv *kv = exists ? cairn_peek_key(p, key) : NULL;
+
+    return kv == NULL ? NULL : strndup(kv->value, kv->bytes);
 }

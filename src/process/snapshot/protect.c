@@ -1,8 +1,4 @@
-/* Naming the state. Protecting, finding and dropping a region take constant time on average.
- *
- * The next launch will protect what this one had protected when it called cairn_restore, and can
- * load only a snapshot of that layout. So these initial regions are remembered when they are
- * dropped, and every snapshot is compared with them. */
+/* Naming the state. Protecting, finding and dropping a region take constant time on average. */
 #include "process/snapshot/captured/parts.h"
 
 #include "base/checksum.h"
@@ -98,6 +94,25 @@ cairn_region *cairn_region_find(const cairn_process *p, const char *name)
     return index_find(&p->checkpoint->index, name, false);
 }
 
+cairn_region *cairn_region_find_dropped(const cairn_process *p, const char *name)
+{
+    return index_find(&p->checkpoint->index, name, true);
+}
+
+cairn_region *cairn_region_named(cairn_process *p, const char *name)
+{
+    cairn_enter(p);
+    cairn_region *r = name != NULL ? cairn_region_find(p, name) : NULL;
+
+    cairn_exit_call(p);
+    return r;
+}
+
+bool cairn_is_layer_state(const cairn_process *p, const char *name)
+{
+    return p->layer != NULL && strcmp(name, CAIRN_LAYER_STATE) == 0;
+}
+
 static void list_free(cairn_region **list)
 {
     while (*list != NULL) {
@@ -115,10 +130,16 @@ void cairn_regions_free(cairn_process *p)
     list_free(&own->regions);
     list_free(&own->index.dropped);
     free((void *)own->index.buckets);
+    free(own->index.ignored);
     own->index = (region_index){0};
 }
 
-/* ---------------------------------------------------------------- what a launch can load */
+/* ---------------------------------------------------------------- comparing */
+
+bool cairn_same_type(const cairn_state *a, const cairn_state *b)
+{
+    return a->kind == b->kind && a->type == b->type && a->rank == b->rank;
+}
 
 bool cairn_same_layout(const cairn_state *a, const cairn_state *b)
 {
@@ -127,33 +148,9 @@ bool cairn_same_layout(const cairn_state *a, const cairn_state *b)
     if (a->kind != b->kind || a->kind == CAIRN_STATE_BYTES || a->kind == CAIRN_STATE_CAPTURED) {
         return a->kind == b->kind;
     }
-    return a->type == b->type && a->rank == b->rank && memcmp(a->shape, b->shape, bytes) == 0 &&
+    return cairn_same_type(a, b) && memcmp(a->shape, b->shape, bytes) == 0 &&
            (a->kind != CAIRN_STATE_SLAB ||
             (memcmp(a->global_shape, b->global_shape, bytes) == 0 && memcmp(a->offset, b->offset, bytes) == 0));
-}
-
-void cairn_regions_check(cairn_process *p, uint64_t attempt)
-{
-    region_index *index = &p->checkpoint->index;
-    const cairn_region *r = p->checkpoint->regions;
-    const char *change = "was dropped after";
-
-    while (r != NULL && r->initial) {
-        r = r->next;
-    }
-    if (r != NULL) {
-        change = index_find(index, r->state.name, true) != NULL ? "has another type or shape than at"
-                                                                : "was protected after";
-    } else {
-        r = index->dropped;
-    }
-    if (r != NULL && !index->warned) {
-        index->warned = true;
-        fprintf(stderr,
-                "cairn: rank %u: snapshot %llu cannot be loaded by a restart: state %s %s cairn_restore; protect "
-                "state that changes its size with cairn_protect_callbacks, before cairn_restore\n",
-                p->self, (unsigned long long)attempt, r->state.name, change);
-    }
 }
 
 /* ---------------------------------------------------------------- protecting */
@@ -185,6 +182,14 @@ static bool multiply(const uint64_t *shape, uint32_t rank, size_t size, uint64_t
     return *bytes <= (uint64_t)PTRDIFF_MAX;
 }
 
+/* Whether a region takes the place of an initial one. reshape.c compares the shapes of arrays. */
+static bool resumes(const cairn_region *r, const cairn_region *former)
+{
+    return r->state.kind == CAIRN_STATE_SLAB && !former->initial.is_tracked
+               ? cairn_same_layout(&former->state, &r->state)
+               : cairn_same_type(&former->state, &r->state);
+}
+
 /* Protects a region like `model`. The caller holds the gate, which is given back. */
 static cairn_status add(cairn_process *p, const char *name, const cairn_region *model, cairn_region **out)
 {
@@ -209,10 +214,12 @@ static cairn_status add(cairn_process *p, const char *name, const cairn_region *
         return cairn_say(p, CAIRN_E_NOMEM, "protect: %s", name);
     }
     r->process = p;
-    r->initial = !own->restored_once;
+    r->is_initial = !own->restored_once;
+    memcpy(r->initial.shape, r->state.shape, sizeof r->initial.shape);
     former = index_find(&own->index, name, true);
-    if (former != NULL && cairn_same_layout(&former->state, &r->state)) {
-        r->initial = true;
+    if (former != NULL && resumes(r, former)) {
+        r->is_initial = true;
+        r->initial = former->initial;
         list_remove(&own->index.dropped, former);
         destroy(&own->index, former);
     }
@@ -226,30 +233,61 @@ static cairn_status add(cairn_process *p, const char *name, const cairn_region *
     return CAIRN_OK;
 }
 
+/* Checks the arguments, and enters them into `s`, which has its kind, type and rank. */
+static cairn_status set_shape(cairn_state *s, const char *name, const uint64_t *global_shape, const uint64_t *offset,
+                              const uint64_t *shape, const void *data, cairn_error *error)
+{
+    const bool is_slab = s->kind == CAIRN_STATE_SLAB;
+    uint64_t bytes = 0;
+
+    if (cairn_type_bytes(s->type) == 0 || s->rank > CAIRN_DIMENSIONS_MAX || (s->rank > 0 && shape == NULL) ||
+        !multiply(shape, s->rank, cairn_type_bytes(s->type), &bytes) || (bytes > 0 && data == NULL)) {
+        return cairn_fail(error, CAIRN_E_INVALID,
+                          "protect: %s: unknown type, more than %d dimensions, no data or too large", name,
+                          CAIRN_DIMENSIONS_MAX);
+    }
+    for (uint32_t i = 0; is_slab && i < s->rank; i++) {
+        if (offset[i] > global_shape[i] || shape[i] > global_shape[i] - offset[i]) {
+            return cairn_fail(error, CAIRN_E_INVALID,
+                              "protect: %s: the slab lies outside the global array in dimension %u", name, i);
+        }
+    }
+    s->bytes = bytes;
+    for (uint32_t i = 0; i < s->rank; i++) {
+        s->shape[i] = shape[i];
+        s->global_shape[i] = is_slab ? global_shape[i] : 0;
+        s->offset[i] = is_slab ? offset[i] : 0;
+    }
+    return CAIRN_OK;
+}
+
+cairn_status cairn_region_place(cairn_region *r, const uint64_t *global_shape, const uint64_t *offset,
+                                const uint64_t *shape, void *data)
+{
+    cairn_process *p = r->process;
+    const size_t before = arena_bytes(r);
+    const cairn_status status = set_shape(&r->state, r->state.name, global_shape, offset, shape, data, &p->error);
+
+    if (status == CAIRN_OK) {
+        r->data = data;
+        p->checkpoint->index.array_bytes += arena_bytes(r) - before;
+    }
+    return status;
+}
+
 static cairn_status protect(cairn_process *p, const char *name, cairn_state_kind kind, cairn_type type, uint32_t rank,
                             const uint64_t *global_shape, const uint64_t *offset, const uint64_t *shape, void *data,
                             cairn_region **out)
 {
     cairn_region model = {.state = {.kind = kind, .type = type, .rank = rank}, .data = data};
-    uint64_t bytes = 0;
 
     cairn_enter(p);
-    if (cairn_type_bytes(type) == 0 || rank > CAIRN_DIMENSIONS_MAX || (rank > 0 && shape == NULL) ||
-        !multiply(shape, rank, cairn_type_bytes(type), &bytes) || (bytes > 0 && data == NULL)) {
-        return cairn_say(p, CAIRN_E_INVALID, "protect: %s: unknown type, more than %d dimensions, no data or too large",
-                         name == NULL ? "(none)" : name, CAIRN_DIMENSIONS_MAX);
-    }
-    for (uint32_t i = 0; kind == CAIRN_STATE_SLAB && i < rank; i++) {
-        if (offset[i] > global_shape[i] || shape[i] > global_shape[i] - offset[i]) {
-            return cairn_say(p, CAIRN_E_INVALID, "protect: %s: the slab lies outside the global array in dimension %u",
-                             name, i);
-        }
-    }
-    model.state.bytes = bytes;
-    for (uint32_t i = 0; i < rank; i++) {
-        model.state.shape[i] = shape[i];
-        model.state.global_shape[i] = kind == CAIRN_STATE_SLAB ? global_shape[i] : 0;
-        model.state.offset[i] = kind == CAIRN_STATE_SLAB ? offset[i] : 0;
+    const cairn_status status =
+        set_shape(&model.state, name == NULL ? "(none)" : name, global_shape, offset, shape, data, &p->error);
+
+    if (status != CAIRN_OK) {
+        cairn_exit_call(p);
+        return status;
     }
     return add(p, name, &model, out);
 }
@@ -303,6 +341,9 @@ cairn_status cairn_protect_captured(cairn_process *p, const char *name, const ca
     if (own->captured != NULL || own->restored_once) {
         return cairn_say(p, CAIRN_E_STATE, "protect: only one captured state is possible, before cairn_restore");
     }
+    if (own->no_copy) {
+        return cairn_say(p, CAIRN_E_INVALID, "CAIRN_NO_COPY does not work with --transparent");
+    }
     struct captured *captured = calloc(1, sizeof *captured);
 
     if (captured == NULL) {
@@ -350,7 +391,7 @@ void cairn_region_drop(cairn_region *region)
     list_remove(&own->regions, region);
     own->index.count--;
     own->index.array_bytes -= arena_bytes(region);
-    if (region->initial && own->restored_once) {
+    if (region->is_initial && own->restored_once) {
         region->dropped = true;
         list_append(&own->index.dropped, region);
     } else {

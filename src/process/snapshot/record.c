@@ -28,6 +28,20 @@ cairn_status cairn_sink_write(cairn_sink *sink, const void *data, size_t bytes)
     return CAIRN_OK;
 }
 
+cairn_status cairn_cursor_read(cairn_cursor *cursor, void *data, size_t bytes)
+{
+    if (bytes > cursor->bytes) {
+        cursor->bytes = 0;
+        return CAIRN_E_MISMATCH;
+    }
+    if (bytes != 0) {
+        memcpy(data, cursor->data, bytes);
+        cursor->data = (const char *)cursor->data + bytes;
+        cursor->bytes -= bytes;
+    }
+    return CAIRN_OK;
+}
+
 cairn_status cairn_region_save(const cairn_region *r, cairn_state *s)
 {
     cairn_sink sink = {0};
@@ -45,10 +59,30 @@ cairn_status cairn_region_save(const cairn_region *r, cairn_state *s)
     return CAIRN_OK;
 }
 
+static bool locate_regions(cairn_process *p, cut *c)
+{
+    for (cairn_region *r = p->checkpoint->regions; r != NULL; r = r->next) {
+        if (cairn_region_locate(r, NULL) != CAIRN_OK) {
+            fprintf(stderr, "cairn: process %u: snapshot %llu not recorded: %s\n", p->self,
+                    (unsigned long long)c->head.number, p->error.text);
+            c->refused = true;
+            return false;
+        }
+    }
+    return true;
+}
+
 static bool record_states(cairn_process *p, cut *c)
 {
-    size_t needed = cairn_array_bytes(p);
+    checkpoint *own = p->checkpoint;
     char *at;
+
+    if (!locate_regions(p, c)) {
+        return false;
+    }
+    c->borrows = own->no_copy;
+    own->borrowing_cuts += c->borrows;
+    const size_t needed = c->borrows ? 0 : cairn_array_bytes(p);
 
     if (needed > c->arena_bytes) {
         cairn_arena_free(c->arena, c->arena_bytes);
@@ -75,6 +109,8 @@ static bool record_states(cairn_process *p, cut *c)
                 c->refused = true;
                 return false;
             }
+        } else if (c->borrows) {
+            s->data = s->bytes != 0 ? r->data : "";
         } else {
             if (s->bytes != 0) {
                 memcpy(at, r->data, (size_t)s->bytes);
@@ -90,9 +126,6 @@ static bool record_states(cairn_process *p, cut *c)
 void cairn_record_head(cairn_process *p, cut *c, uint64_t attempt, uint64_t step)
 {
     cairn_part_head *h = &c->head;
-    uint64_t *sent = c->counts;
-    uint64_t *received = sent + (size_t)p->count * CAIRN_STREAMS;
-    uint64_t *vector = received + (size_t)p->count * CAIRN_STREAMS;
 
     memset(h, 0, sizeof *h);
     (void)snprintf(h->job, sizeof h->job, "%s", p->job);
@@ -103,15 +136,28 @@ void cairn_record_head(cairn_process *p, cut *c, uint64_t attempt, uint64_t step
     h->incarnation = p->incarnation;
     h->step = step;
     h->lamport = p->lamport;
-    cairn_channels_get_counts(p, sent, received);
-    h->sent = sent;
-    h->received = received;
     h->unwanted = &c->unwanted;
     h->rests_until = p->recover ? &p->checkpoint->rests_until : NULL;
     h->unfreed = &p->checkpoint->unfreed;
+    if (!cairn_channels_get_counts(p, &c->channels) || (p->vector != NULL && !CAIRN_RESIZE(c->vector, p->count))) {
+        c->dead = true;
+        return;
+    }
+    h->channels = c->channels.items;
+    h->channel_count = c->channels.count;
     if (p->vector != NULL) {
-        memcpy(vector, p->vector, p->count * sizeof *vector);
-        h->vector = vector;
+        memcpy(c->vector, p->vector, p->count * sizeof *c->vector);
+        h->vector = c->vector;
+    }
+}
+
+static void record_files(cairn_process *p, cut *c)
+{
+    if (!c->dead && p->checkpoint->files->record(p, &c->head, &c->states[c->state_count])) {
+        c->state_count++;
+    } else if (!c->dead) {
+        c->dead = true;
+        c->refused = true;
     }
 }
 
@@ -126,11 +172,22 @@ static void record_with_captured(cairn_process *p, cut *c, uint64_t attempt)
     cairn_captured_finish(p, c, attempt, status);
 }
 
+cut *cairn_record_aside(cairn_process *p, uint64_t step)
+{
+    cut *c = cairn_cut_new(p, p->checkpoint->index.count + (p->checkpoint->files != NULL));
+
+    if (c != NULL) {
+        cairn_record_head(p, c, 0, step);
+        c->dead = c->dead || !record_states(p, c);
+    }
+    return c;
+}
+
 void cairn_record(cairn_process *p, uint64_t attempt, uint64_t step)
 {
     checkpoint *own = p->checkpoint;
     double begin = cairn_monotonic();
-    cut *c = cairn_cut_new(p, own->index.count);
+    cut *c = cairn_cut_new(p, own->index.count + (own->files != NULL));
 
     own->cut = c;
     if (c != NULL) {
@@ -146,7 +203,11 @@ void cairn_record(cairn_process *p, uint64_t attempt, uint64_t step)
         return; /* said to the core when the part would be written */
     }
     cairn_regions_check(p, attempt);
-    cairn_flush_buffered_output();          /* a restart does not write it again */
+    if (own->files != NULL) {
+        record_files(p, c);
+    } else {
+        cairn_flush_buffered_output(); /* a restart does not write it again */
+    }
     cairn_channels_visit(p, cairn_cut_add); /* the beginning of the state of every in-channel */
     c->recorded_at = begin;
     own->recorded_at = begin;

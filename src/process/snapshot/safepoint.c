@@ -3,7 +3,9 @@
 #include "process/runtime/messages/flow.h"
 #include "process/snapshot/checkpoint_parts.h"
 
-#define OTHERS_SECONDS 2.0 /* for the others to record a last snapshot, and for the order to stop */
+#define OTHERS_SECONDS 2.0  /* for the others to record a last snapshot, and for the order to stop */
+#define AIM_SECONDS    10.0 /* for the coordinator to propose the step of a last snapshot */
+#define IDLE_SECONDS   5.0  /* for an attempt to end, before a planned one begins */
 
 static void arrive(cairn_process *p, uint64_t step)
 {
@@ -13,20 +15,17 @@ static void arrive(cairn_process *p, uint64_t step)
     cairn_core_event(p, CL_SAFEPOINT, step);
 }
 
+static void stop_files(cairn_process *p)
+{
+    if (p->checkpoint->files != NULL) {
+        p->checkpoint->files->finish(p);
+    }
+}
+
 static void depart(cairn_process *p)
 {
     cairn_core_event(p, CL_LEAVE, 0);
     p->checkpoint->at_safepoint = false;
-}
-
-static bool all_have_recorded(const cairn_process *p)
-{
-    for (uint32_t i = 0; i < p->count; i++) {
-        if (cl_recording(p->checkpoint->core, i)) {
-            return false;
-        }
-    }
-    return true;
 }
 
 /* The last snapshot was recorded at this safe point. Another step would be thrown away, and might
@@ -45,7 +44,7 @@ static cairn_status await_stop(cairn_process *p)
     cairn_status status = CAIRN_OK;
 
     while (status == CAIRN_OK && cl_latest(own->core) == attempt && own->stats.abandoned == abandoned) {
-        if (cl_attempt(own->core) == attempt && !own->undecided && all_have_recorded(p)) {
+        if (!own->undecided && cl_get_standing(own->core) == CL_ALL_RECORDED) {
             limit = cairn_monotonic() + OTHERS_SECONDS;
         } else if (cairn_monotonic() > limit) {
             break;
@@ -55,8 +54,26 @@ static cairn_status await_stop(cairn_process *p)
     return status == CAIRN_E_TIMEOUT ? CAIRN_OK : status;
 }
 
+/* The job has requested a stop, perhaps because there is no time for another step. So this rank
+ * stays until the last snapshot has a step. That is this one, unless another rank is ahead. */
+static cairn_status await_last_step(cairn_process *p, double recorded_before)
+{
+    checkpoint *own = p->checkpoint;
+    const double limit = cairn_monotonic() + AIM_SECONDS;
+    waiting w = {0};
+    cairn_status status = CAIRN_OK;
+
+    own->stopping.is_by_job = false;
+    while (status == CAIRN_OK && cairn_monotonic() < limit &&
+           (own->stop_heard_at <= 0.0 || (!cl_has_step(own->core) && (own->recorded_at <= recorded_before ||
+                                                                      own->recorded_at < own->stop_heard_at)))) {
+        status = cairn_pause(p, &w);
+    }
+    return status == CAIRN_E_TIMEOUT ? CAIRN_OK : status;
+}
+
 /* Arrive, stay as long as the core wants, leave. */
-static cairn_status pass(cairn_process *p, uint64_t step)
+static cairn_status pass(cairn_process *p, uint64_t step, bool is_planned)
 {
     checkpoint *own = p->checkpoint;
     waiting w = {0};
@@ -66,7 +83,12 @@ static cairn_status pass(cairn_process *p, uint64_t step)
     cairn_status status = CAIRN_OK;
 
     arrive(p, step);
-    while (cl_must_stay(own->core) && status == CAIRN_OK) {
+    if (is_planned) {
+        status = cairn_rehearsal_await(p);
+    } else if (own->stopping.is_by_job) {
+        status = await_last_step(p, recorded_before);
+    }
+    while ((cl_must_stay(own->core) || (own->files != NULL && own->files->is_holding())) && status == CAIRN_OK) {
         if (begin <= 0.0) {
             begin = cairn_monotonic();
             before = own->stats.blocked_total;
@@ -84,6 +106,9 @@ static cairn_status pass(cairn_process *p, uint64_t step)
         cairn_keep_fatal(p, status);
     }
     own->at_safepoint = false;
+    const cairn_status written = cairn_await_written(p);
+
+    status = status == CAIRN_OK ? written : status;
     if (status == CAIRN_OK && own->stop_heard_at > 0.0 && own->recorded_at > recorded_before) {
         status = await_stop(p);
     }
@@ -103,6 +128,9 @@ static cairn_status pass_step(cairn_process *p, uint64_t step)
         return cairn_say(p, CAIRN_E_STATE, "cairn_safepoint: step %llu after step %llu", (unsigned long long)step,
                          (unsigned long long)p->step);
     }
+    if (__builtin_expect(p->checkpoint->files != NULL, 0)) {
+        p->checkpoint->files->arrive(p, step);
+    }
     cairn_note_step(p, step);
     /* A job that is always inside calls leaves the driver thread no way in; and while the
      * processes look for a common step, what they say is heard once a step at least. */
@@ -117,12 +145,19 @@ static cairn_status pass_step(cairn_process *p, uint64_t step)
             return status;
         }
     }
-    if (p->is_active && !p->stopped) {
-        status = pass(p, step);
+    const checkpoint *own = p->checkpoint;
+    const bool is_planned = __builtin_expect(own->plan != NULL, 0) && cairn_rehearsal_step(p, step);
+
+    if (__builtin_expect(own->tentative != NULL, 0)) {
+        cairn_tentative_step(p, step);
+    }
+    if ((p->is_active || is_planned || own->stopping.is_by_job) && !p->stopped) {
+        status = pass(p, step, is_planned);
     } else {
-        cl_passed(p->checkpoint->core, step);
+        cl_passed(own->core, step);
     }
     if (p->stopped || status == CAIRN_E_STOPPED) {
+        stop_files(p);
         return cairn_say(p, CAIRN_E_STOPPED, "%s", cairn_status_text(CAIRN_E_STOPPED));
     }
     if (status == CAIRN_E_TIMEOUT) {
@@ -197,7 +232,21 @@ static cairn_status serve_depart(cairn_process *p)
     if (own->at_safepoint && status == CAIRN_OK) {
         depart(p);
     }
-    return status;
+    return status == CAIRN_OK && own->no_copy ? cairn_await_written(p) : status;
+}
+
+/* The job would outrun the snapshots of a rehearsal, so the coordinator waits for the previous
+ * one. */
+static void serve_planned(cairn_process *p)
+{
+    const double limit = cairn_monotonic() + IDLE_SECONDS;
+    waiting w = {0};
+
+    serve_safepoint(p);
+    while (!cl_idle(p->checkpoint->core) && cairn_monotonic() < limit && cairn_pause(p, &w) == CAIRN_OK) {
+    }
+    cairn_snapshot_begin(p);
+    serve_safepoint(p);
 }
 
 /* Of a process whose handlers have nothing to do. */
@@ -228,6 +277,9 @@ static cairn_status serve_round(cairn_process *p, const cairn_handlers *h, void 
         status = cairn_pause(p, w);
         return status == CAIRN_OK ? CAIRN_E_AGAIN : status;
     }
+    if (__builtin_expect(p->checkpoint->plan != NULL, 0) && cairn_rehearsal_event(p)) {
+        serve_planned(p);
+    }
     status = serve_depart(p);
     if (status != CAIRN_OK) {
         return status;
@@ -255,6 +307,9 @@ cairn_status cairn_serve(cairn_process *p, const cairn_handlers *handlers, void 
     cairn_status status = CAIRN_E_AGAIN;
 
     cairn_enter(p);
+    if (own->files != NULL) {
+        own->files->arrive(p, CAIRN_NO_STEP);
+    }
     if (!p->is_active) {
         cl_passed(own->core, CL_NO_STEP); /* from here on this process counts no steps */
     }
@@ -270,10 +325,15 @@ cairn_status cairn_serve(cairn_process *p, const cairn_handlers *handlers, void 
     if (own->at_safepoint && !cl_must_stay(own->core)) {
         depart(p);
     }
+    (void)cairn_await_written(p); /* only an error leaves something to wait for */
+    if (status == CAIRN_OK && own->tentative != NULL) {
+        cairn_tentative_served(p);
+    }
     if (status == CAIRN_E_TIMEOUT) {
         return cairn_say(p, status, "cairn_serve: no message from any process within %.3g s", p->deadline);
     }
     if (status == CAIRN_E_STOPPED) {
+        stop_files(p);
         return cairn_say(p, status, "%s", cairn_status_text(status));
     }
     cairn_exit_call(p);

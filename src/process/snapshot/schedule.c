@@ -3,11 +3,12 @@
 
 #include "base/text.h"
 #include "os/time.h"
+#include "process/membership/history.h"
+#include "process/snapshot/requests/requested.h"
 #include "rundir/config.h"
 #include "snapshot/interval.h"
 
 #include <inttypes.h>
-#include <stdlib.h>
 
 #define FAILED_PAUSE_SECONDS 1.0  /* doubled with every further failure, up to 64 s */
 #define RETRY_PAUSE_SECONDS  0.05 /* after a temporary refusal; doubled with each further one */
@@ -60,26 +61,6 @@ void cairn_expect_no_restore(cairn_process *p)
     p->checkpoint->restore_missed = true;
 }
 
-typedef struct number_task {
-    cairn_task base; /* first */
-    uint64_t number;
-} number_task;
-
-static void write_number(cairn_process *p, cairn_task *base)
-{
-    cairn_store_note_number(p->dir, ((const number_task *)base)->number);
-}
-
-static void note_number(cairn_process *p)
-{
-    number_task *t = p->writer.started ? calloc(1, sizeof *t) : NULL;
-
-    if (t != NULL) {
-        *t = (number_task){.base = {.work = write_number}, .number = cl_latest(p->checkpoint->core)};
-        cairn_writer_post(&p->writer, &t->base);
-    }
-}
-
 static refusal refusal_of(const cairn_process *p, uint64_t attempt)
 {
     const struct captured *captured = p->checkpoint->captured;
@@ -126,7 +107,7 @@ void cairn_snapshot_ended(cairn_process *p, bool committed, bool failed, uint64_
     }
     const refusal refused = refusal_of(p, attempt);
 
-    note_number(p);
+    cairn_levels_note_number(p, cl_latest(own->core));
     if (refused.kind == REFUSAL_TEMPORARY && own->retries < RETRIES_MAX) {
         schedule_retry(p, attempt, now);
         return;
@@ -135,7 +116,9 @@ void cairn_snapshot_ended(cairn_process *p, bool committed, bool failed, uint64_
     own->retry_due = false;
     if (refused.kind != REFUSAL_NONE) {
         note_lasting_refusal(p, refused);
+        cairn_requested_refused(p, attempt, refused.rank);
     }
+    cairn_requested_ended(p, attempt, shared, committed, failed);
     own->next_snapshot = shared ? own->attempt_began + cairn_snapshot_period(p) : own->next_snapshot;
     cairn_levels_ended(p, attempt);
     own->failures = failed ? own->failures + 1 : 0;
@@ -158,8 +141,7 @@ void cairn_snapshot_ended(cairn_process *p, bool committed, bool failed, uint64_
         return;
     }
     if (own->stop_begun && own->recorded_at >= own->stop_requested_at) {
-        cairn_send_control(p, CAIRN_TO_ALL, CONTROL_STOP, attempt);
-        cairn_set_stopped(p);
+        cairn_stop_all(p);
     }
     cairn_commit_prune(p);
 }
@@ -173,6 +155,9 @@ void cairn_schedule_begin(cairn_process *p)
     own->next_snapshot = own->attempt_began + (own->interval_auto ? AUTO_FIRST_SECONDS : own->interval);
     cairn_levels_begin(p, own->attempt_began);
     cairn_flush_begin(p, own->attempt_began);
+    if (p->incarnation == p->launch) { /* a recovery has more to tell (recovery/announce.c) */
+        cairn_history_began((beat_start){.snapshot = own->stats.last});
+    }
 }
 
 /* ---------------------------------------------------------------- for the job */
@@ -186,11 +171,22 @@ void cairn_snapshot_get_stats(const cairn_process *p, cairn_snapshot_stats *out)
     cairn_exit_call(mine);
 }
 
+static void print_traffic(const cairn_process *p, const snapshot_traffic *t)
+{
+    fprintf(stderr,
+            "cairn: rank %" PRIu32 ": snapshot %" PRIu64 ": markers %" PRIu32 " sent, %" PRIu32
+            " received; other messages %" PRIu32 " sent, %" PRIu32 " received\n",
+            p->self, t->attempt, t->sent.markers, t->received.markers, t->sent.others, t->received.others);
+}
+
 void cairn_checkpoint_say_stats(const cairn_process *p)
 {
     const checkpoint *own = p->checkpoint;
     char cost[160] = "";
 
+    if (own->last_traffic.attempt != 0 && cairn_config_flag(CONFIG_STATS)) {
+        print_traffic(p, &own->last_traffic);
+    }
     if (p->self != COORDINATOR || p->dir[0] == '\0' || cairn_config_is_set(CONFIG_QUIET) ||
         (p->layer != NULL && own->stats.attempts == 0)) { /* an MPI program that names no state */
         return;

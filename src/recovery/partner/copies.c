@@ -3,50 +3,13 @@
 
 #include <string.h>
 
-size_t pc_bytes(uint32_t count)
-{
-    return sizeof(pc) + count * sizeof(peer);
-}
-
 pc *pc_init(void *memory, uint32_t count, uint32_t self)
 {
     pc *core = memory;
 
-    memset(memory, 0, pc_bytes(count));
-    core->count = count;
-    core->self = self;
-    core->from = PC_NONE;
+    *core = (pc){.count = count, .self = self, .from = PC_NONE};
     return core;
 }
-
-void copies_set_due(pc *core, uint32_t who, uint8_t what)
-{
-    core->due += core->peers[who].due == 0;
-    core->peers[who].due |= what;
-}
-
-void copies_clear_due(pc *core, uint32_t who, uint8_t what)
-{
-    uint8_t before = core->peers[who].due;
-
-    core->peers[who].due = (uint8_t)(before & ~what);
-    core->due -= before != 0 && core->peers[who].due == 0;
-}
-
-void copies_reply(pc *core, uint32_t who, uint8_t what, uint64_t number)
-{
-    copies_clear_due(core, who, DUE_HELD | DUE_REFUSED);
-    core->peers[who].reply = number;
-    copies_set_due(core, who, what);
-}
-
-/* ---------------------------------------------------------------- groups */
-
-/* ---------------------------------------------------------------- owner */
-
-/* ---------------------------------------------------------------- holder */
-
-/* ---------------------------------------------------------------- wanting */
 
 /* ---------------------------------------------------------------- views */
 
@@ -59,7 +22,6 @@ static void install(pc *core, const pc_event *event)
     core->committed = event->number;
     core->serving = 0;
     core->due = 0;
-    core->asking = false;
     core->wanted = 0;
     core->from = PC_NONE;
     if (core->taken.number == event->number) {
@@ -68,7 +30,7 @@ static void install(pc *core, const pc_event *event)
         core->kept = (own){0};
     }
     core->taken = (own){0};
-    for (uint32_t i = 0; i < core->count; i++) {
+    for (uint32_t i = 0; i < core->peer_count; i++) {
         peer *of = &core->peers[i];
 
         if (copies_is_whole(&of->prepared) && of->prepared.number == event->number) {
@@ -80,9 +42,10 @@ static void install(pc *core, const pc_event *event)
         of->serving = (copy){0};
         of->due = 0;
         if (of->asked != 0 && of->asked_view == core->view) {
-            copies_set_due(core, i, DUE_ANSWER);
+            copies_set_due(core, of->process, DUE_ANSWER);
         }
     }
+    copies_drop_idle_peers(core);
 }
 
 /* It is answered in the view that it is of: one of a later view takes the place of one that is not
@@ -94,7 +57,7 @@ static void hear_ask(pc *core, const pc_message *m)
     if (m->process >= core->count || m->process == core->self || m->number == 0) {
         return;
     }
-    of = &core->peers[m->process];
+    of = copies_find(core, m->process);
     if (m->view < core->view || (of->asked != 0 && m->view < of->asked_view)) {
         return;
     }
@@ -148,6 +111,7 @@ static void hear(pc *core, const pc_event *event, pc_output *out)
 void pc_step(pc *core, const pc_event *event, pc_output *out)
 {
     memset(out, 0, sizeof *out);
+    copies_add_peers(core, event);
     switch (event->kind) {
     case PC_VIEWED:
         if (event->view > core->view) {
@@ -156,8 +120,7 @@ void pc_step(pc *core, const pc_event *event, pc_output *out)
         }
         break;
     case PC_GROUPED:
-        core->grouped = true;
-        if (event->ranks >= 2 && event->ranks <= PC_GROUP_MAX) {
+        if (event->process_count >= 2 && event->process_count <= PC_GROUP_MAX) {
             copies_set_group(core, event);
         }
         break;
@@ -188,30 +151,29 @@ void pc_step(pc *core, const pc_event *event, pc_output *out)
         hear(core, event, out);
         break;
     case PC_NO_ROOM:
-        if (event->peer < core->count) {
+        if (copies_find(core, event->peer) != NULL) {
             copies_refuse(core, event->peer, event->number);
             out->changed = true;
         }
         break;
     case PC_WANT:
-        copies_want(core, event->number, out);
+        copies_want(core, event, out);
         break;
     }
 }
 
 /* ---------------------------------------------------------------- sending */
 
-pc_message copies_message(const pc *core, pc_kind kind, uint64_t number)
-{
-    return (pc_message){.kind = (uint32_t)kind, .view = core->view, .number = number};
-}
-
 static void next_due(pc *core, uint32_t who, pc_send *out)
 {
-    peer *to = &core->peers[who];
+    peer *to = copies_find(core, who);
 
     out->to = who;
-    if ((to->due & DUE_ANSWER) != 0) {
+    if ((to->due & DUE_ASK) != 0) {
+        copies_clear_due(core, who, DUE_ASK);
+        out->message = copies_message(core, PC_ASK, core->wanted);
+        out->message.process = core->self;
+    } else if ((to->due & DUE_ANSWER) != 0) {
         uint32_t pieces;
         bool has = copies_serves(core, who, to->asked, &pieces);
 
@@ -231,16 +193,9 @@ static void next_due(pc *core, uint32_t who, pc_send *out)
 
 bool pc_next(pc *core, bool bulk, pc_send *out)
 {
-    if (core->asking) {
-        core->asking = false;
-        out->to = PC_ALL;
-        out->message = copies_message(core, PC_ASK, core->wanted);
-        out->message.process = core->self;
-        return true;
-    }
-    for (uint32_t i = 0; core->due > 0 && i < core->count; i++) {
+    for (uint32_t i = 0; core->due > 0 && i < core->peer_count; i++) {
         if (core->peers[i].due != 0) {
-            next_due(core, i, out);
+            next_due(core, core->peers[i].process, out);
             return true;
         }
     }
@@ -252,10 +207,15 @@ bool pc_next(pc *core, bool bulk, pc_send *out)
 
 bool pc_has_next(const pc *core)
 {
-    return core->asking || core->due > 0 || core->serving > 0 || copies_has_own(core);
+    return core->due > 0 || core->serving > 0 || copies_has_own(core);
 }
 
 uint64_t pc_copy(const pc *core, uint32_t owner, bool committed)
 {
-    return committed ? core->peers[owner].committed.number : core->peers[owner].prepared.number;
+    const peer *of = copies_find(core, owner);
+
+    if (of == NULL) {
+        return 0;
+    }
+    return committed ? of->committed.number : of->prepared.number;
 }

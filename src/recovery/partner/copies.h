@@ -1,36 +1,33 @@
-/* Copies of parts in the memory of partners, or parities of groups, as a pure core: one struct a process, which is owner of its own part, holder
- * of those of others, and, when it takes the place of one that died, the one who wants its part back. The bytes are the
- * shell's: the core says which copies there are, and which piece goes where. No MPI, files, clock, randomness or allocation.
+/* Copies of parts in the memory of partners, or parities of groups, as a pure core. A process has three
+ * roles: owner of its own part, holder of copies of others, and requester of its part after it has
+ * replaced a failed rank. The core says which copies exist and which piece goes where; the shell has
+ * the bytes. Its state and its messages concern only the processes that it exchanges copies with.
  *
- *  - Owner: when its part of an attempt is whole it sends it to its holder in pieces (BEGIN, PIECE ...), which are pulled
- *    by the shell one at a time, so that channels stay quick. The holder says HELD when all of it is there, or REFUSED. An
- *    attempt that is given up is forgotten; the next one takes its place.
- *  - Holder: at most two copies of an owner: of the newest committed snapshot, and of the attempt that is being
- *    prepared. A prepared one becomes the committed one when it is whole and the holder knows that its snapshot is
- *    committed; what is of an older snapshot goes then, since nobody goes back to it any more. An owner whose part of an
- *    attempt is whole has heard of all commits before it (chandy_lamport.h: COMMITTED comes before the coordinator's
- *    marker), and says so in BEGIN.
- *  - A view (recovery/recovery.h) names the snapshot that all go back to: copies of any other one are forgotten, on all
- *    sides. The copies that the dead held are gone; once all run again each owner whose holder is another rank than before
- *    sends its committed part once more.
- *  - Wanting: a process without state asks all others (ASK). Each says HAVE or LACK, once it is in the same view; the first
- *    that has it is told to TAKE it out, and sends it (BACK ...). A piece that is damaged makes it go to the next that has
- *    it. When nobody is left the next level has to serve: never anything but exactly the part of that snapshot.
+ *  - Owner: when its part of an attempt is complete, it sends BEGIN and the PIECEs, which the shell
+ *    pulls one at a time. The holder answers HELD or REFUSED. The next attempt replaces one that was
+ *    given up.
+ *  - Holder: it has at most two copies of an owner, the committed one and one in preparation. That
+ *    becomes the committed one when it is whole and its snapshot is known to be committed. An owner
+ *    with a complete part knows all earlier commits (chandy_lamport.h), and names the last in BEGIN.
+ *  - A view (recovery/recovery.h) names the snapshot that all roll back to, and all copies of others
+ *    are dropped. Once all run again, an owner whose holder is another rank sends its part again.
+ *  - Requester: it sends ASK to the processes that have been its holders. Each answers HAVE or LACK
+ *    once it is in the same view. The first that has the copy gets TAKE, and sends it BACK. After a
+ *    damaged piece the next one is tried, and then the shell must use another level.
  *
- * Groups (Plank, Li and Puening, "Diskless Checkpointing", 1998; SCR's XOR; the layout is RAID 5's). A process that is in a
- * group (PC_GROUPED) has the G - 1 others as holders: piece k of its part goes to holder k mod (G - 1), which adds it, by
- * exclusive or, to its parity cell k / (G - 1), one cell for pieces of all others; so a holder needs room for 1 / (G - 1) of a
- * part, and one lost part of a group can be worked out from the parities and the parts of the others.
+ * Groups (Plank, Li and Puening, "Diskless Checkpointing", 1998; the layout is RAID 5's). A process in
+ * a group of G has the G - 1 others as holders. Piece k of its part goes to holder k mod (G - 1), which
+ * adds it by exclusive or to its parity cell k / (G - 1). So a holder needs 1 / (G - 1) of a part, and
+ * one lost part of a group can be computed from the parities and the other parts.
  *
- *  - A holder says HELD, to all, when it has all pieces of all the others and its own part: only then is its parity, and
- *    only then are the pieces that it adds to that of others, what somebody's part can be made from. Likewise HAVE.
- *  - A piece that comes again, since its owner has heard nothing before a recovery, is not added again: the shell knows which
- *    are in a cell.
- *  - Who wants its part needs all of the group, and takes from each, in this order, its own pieces that are in the parity of
- *    others, and its parity of the own part. Two lost of one group have to use the next level.
- *  - A group is for a launch: who takes a place is in the group of who had it.
+ *  - A holder sends HELD to the group when it has all pieces of all others and its own part, since a
+ *    parity is useless without the parts that went into it. The same holds for HAVE.
+ *  - A piece that comes again after a recovery is not added again: the shell knows what a cell has.
+ *  - A requester needs the whole group. Each member sends those of its own pieces that are in the
+ *    parities of others, and then its cells. If two members are lost, both must use another level.
+ *  - A group lasts for a launch: a replacement is in the group of its predecessor.
  *
- * Messages between two processes come in order. All but ASK are of one view and mean nothing in another. */
+ * Messages between two processes arrive in order. All but ASK count only in their own view. */
 #ifndef CAIRN_PARTNER_COPIES_H
 #define CAIRN_PARTNER_COPIES_H
 
@@ -39,15 +36,14 @@
 #include <stdint.h>
 
 #define PC_NONE      UINT32_MAX
-#define PC_GROUP_MAX 16         /* processes of a group */
-#define PC_ALL       UINT32_MAX /* pc_send.to: every process but this one */
+#define PC_GROUP_MAX 16 /* processes of a group */
 
 typedef enum pc_kind {
     PC_BEGIN = 1, /* owner to holder: a copy of so many pieces comes                    */
     PC_PIECE,     /* owner to holder: piece `index`, with its bytes                     */
     PC_HELD,      /* holder to owner: all of it is here                                 */
     PC_REFUSED,   /* holder to owner: it could not be kept                              */
-    PC_ASK,       /* to all: who has the copy of `process`'s part of snapshot `number`?  */
+    PC_ASK,       /* is there a copy of `process`'s part of snapshot `number`?          */
     PC_HAVE,      /* the answer: so many pieces                                         */
     PC_LACK,      /* the other answer                                                   */
     PC_TAKE,      /* to who has it: send it                                             */
@@ -65,26 +61,27 @@ typedef struct pc_message {
 } pc_message;
 
 typedef enum pc_event_kind {
-    PC_VIEWED,  /* view, peer: this rank's process or PC_NONE, number: all go back to this snapshot                 */
-    PC_GROUPED, /* group, ranks (how many): the processes of this one's group, rising, itself among them; or of another
-                   * one's, when this rank takes its place. Before PLACED and WANT. ranks 0: there are groups, but
-                   * which is not known yet. Never: there are none, but partners                                   */
-    PC_PLACED,  /* peer: this process's holder, rank: that carries it; in a group `carriers` of its holders in the
-                   * order of pc_holder. All processes have their state                                            */
-    PC_TAKEN,   /* number, pieces: this process's part of an attempt is whole. Later: COMMITTED, or GONE            */
-    PC_GONE,    /* number: this process's own memory of it is no more (abandoned, or a newer one took its place)    */
-    PC_COMMITTED, /* number                                                                                           */
-    PC_MESSAGE, /* message, from peer (carried by `rank`). For PIECE and BACK: the bytes are here, good or not       */
-    PC_NO_ROOM, /* there is no memory for the copy `number` of owner `peer` that has just begun                     */
-    PC_WANT     /* number: this process's part is wanted                                                            */
+    PC_VIEWED, /* view; peer: this rank's process or PC_NONE; number: the view's snapshot */
+    /* processes: this one's group, ascending, with itself. As soon as this rank carries a process,
+     * or never if there are partners. */
+    PC_GROUPED,
+    /* All processes have their state. peer: this one's holder; rank: its carrier. In a group,
+     * `carriers` has those of the holders, in the order of pc_holder. */
+    PC_PLACED,
+    PC_TAKEN,     /* number, pieces: this process's part of an attempt is whole */
+    PC_GONE,      /* number: that part is no longer in this process's memory */
+    PC_COMMITTED, /* number */
+    PC_MESSAGE,   /* message, from peer, carried by rank. PIECE and BACK: the bytes are here, good or not */
+    PC_NO_ROOM,   /* there is no memory for the copy `number` of owner `peer` that has just begun */
+    PC_WANT       /* number: this process needs its part. processes: its partners in all earlier views */
 } pc_event_kind;
 
 typedef struct pc_event {
     pc_event_kind kind;
     uint32_t view, peer, rank, pieces;
     uint64_t number;
-    const uint32_t *group, *carriers; /* GROUPED, PLACED in a group: [ranks], [ranks - 1] */
-    uint32_t ranks;
+    const uint32_t *processes, *carriers;
+    uint32_t process_count;
     bool good;
     pc_message message;
 } pc_event;
@@ -102,14 +99,16 @@ typedef struct pc_output {
 } pc_output;
 
 typedef struct pc_send {
-    uint32_t to; /* a process, or PC_ALL */
+    uint32_t to; /* a process */
     pc_message message;
 } pc_send;
 
 typedef struct pc pc;
 
+/* The memory that a core needs for this event; for pc_init, both are NULL. It grows with the number
+ * of processes that the core has to do with. A core may be moved, as by realloc. */
+size_t pc_bytes(const pc *core, const pc_event *event);
 /* count processes; self: the process of this rank, or PC_NONE (a spare). Aligned for max_align_t. */
-size_t pc_bytes(uint32_t count);
 pc *pc_init(void *memory, uint32_t count, uint32_t self);
 /* Advance by one event. *out is overwritten. Messages are never trusted to be current. */
 void pc_step(pc *core, const pc_event *event, pc_output *out);

@@ -12,7 +12,7 @@ bool pc_check(const pc *core, const char **broken)
     uint32_t due = 0;
     uint32_t serving = 0;
 
-    for (uint32_t i = 0; i < core->count; i++) {
+    for (uint32_t i = 0; i < core->peer_count; i++) {
         const peer *of = &core->peers[i];
 
         due += of->due != 0;
@@ -29,12 +29,12 @@ bool pc_check(const pc *core, const char **broken)
     if (core->taken.number != 0 && (core->taken.number <= core->committed || core->taken.number <= core->kept.number)) {
         name = "P3: what was taken is not newer than what is kept";
     }
-    if (core->from != PC_NONE && (core->wanted == 0 || core->peers[core->from].answer != HAS ||
-                                  (!core->grouped && core->got >= core->peers[core->from].has_pieces))) {
+    if (core->from != PC_NONE && (core->wanted == 0 || copies_find(core, core->from)->answer != HAS ||
+                                  (!core->grouped && core->got >= copies_find(core, core->from)->has_pieces))) {
         name = "P4: pieces come from one that does not have them";
     }
     for (uint32_t i = 0; core->from != PC_NONE && i < core->members; i++) {
-        const peer *of = &core->peers[core->group[i]];
+        const peer *of = copies_find(core, core->group[i]);
 
         if (i != core->place && (of->answer != HAS || of->back > of->has_pieces)) {
             name = "P4: a part is put together without all of the group";

@@ -30,8 +30,9 @@ uint32_t copies_stripe(uint32_t pieces, uint32_t at, uint32_t holders)
 
 void copies_set_group(pc *core, const pc_event *event)
 {
-    core->members = event->ranks;
-    memcpy(core->group, event->group, event->ranks * sizeof *core->group);
+    core->grouped = true;
+    core->members = event->process_count;
+    memcpy(core->group, event->processes, core->members * sizeof *core->group);
     core->place = copies_place_of(core, core->self);
 }
 
@@ -67,7 +68,7 @@ bool pc_returned(const pc *core, uint32_t from, uint32_t index, uint32_t *at, bo
     uint32_t skipped = copies_turn_of(core, at_from, core->place);
     uint32_t own_turn = copies_turn_of(core, core->place, at_from);
     uint32_t cells = copies_stripe(core->whole, own_turn, holders);
-    uint32_t others = core->peers[from].has_pieces - cells;
+    uint32_t others = copies_find(core, from)->has_pieces - cells;
     uint32_t in_row;
     uint32_t turn;
 

@@ -12,7 +12,7 @@ bool copies_is_together(pc *core, uint64_t number)
     bool all = copies_own_part(core, number) != NULL;
 
     for (uint32_t i = 0; i < core->members && all; i++) {
-        const peer *of = &core->peers[core->group[i]];
+        const peer *of = copies_find(core, core->group[i]);
 
         all = i == core->place || of->committed.number == number ||
               (of->prepared.number == number && copies_is_whole(&of->prepared));
@@ -48,7 +48,7 @@ void copies_commit(pc *core, uint64_t number)
         core->kept = (own){0};
         core->taken = core->taken.number < number ? (own){0} : core->taken;
     }
-    for (uint32_t i = 0; i < core->count; i++) {
+    for (uint32_t i = 0; i < core->peer_count; i++) {
         peer *of = &core->peers[i];
 
         if (copies_is_whole(&of->prepared) && of->prepared.number == number) {
@@ -63,7 +63,7 @@ void copies_commit(pc *core, uint64_t number)
 /* A copy has become whole. */
 static void got_all(pc *core, uint32_t owner)
 {
-    peer *of = &core->peers[owner];
+    peer *of = copies_find(core, owner);
     uint64_t number = of->prepared.number;
 
     if (!core->grouped) {
@@ -85,7 +85,6 @@ void copies_begin(pc *core, uint32_t owner, const pc_message *m)
         return; /* nobody will go back to it any more */
     }
     if (core->grouped && !copies_is_member(core, owner)) {
-        /* It may be that this process does not know its group yet. */
         copies_reply(core, owner, DUE_REFUSED, m->number);
         return;
     }
@@ -94,19 +93,19 @@ void copies_begin(pc *core, uint32_t owner, const pc_message *m)
             copies_stripe(m->whole, copies_turn_of(core, copies_place_of(core, owner), core->place), core->members - 1);
     }
     /* The owner did not hear that it is held. */
-    if (core->peers[owner].committed.number == m->number) {
-        core->peers[owner].prepared = (copy){0};
+    if (copies_find(core, owner)->committed.number == m->number) {
+        copies_find(core, owner)->prepared = (copy){0};
         if (!core->grouped || copies_is_together(core, m->number)) {
             copies_reply(core, owner, DUE_HELD, m->number);
         }
         return;
     }
-    if (copies_is_whole(&core->peers[owner].prepared) && m->number < core->peers[owner].prepared.number) {
+    if (copies_is_whole(&copies_find(core, owner)->prepared) && m->number < copies_find(core, owner)->prepared.number) {
         copies_reply(core, owner, DUE_REFUSED,
                      m->number); /* what is here may be committed, and neither has heard of it */
         return;
     }
-    core->peers[owner].prepared = (copy){.number = m->number, .pieces = pieces, .whole = m->whole};
+    copies_find(core, owner)->prepared = (copy){.number = m->number, .pieces = pieces, .whole = m->whole};
     if (pieces == 0) {
         got_all(core, owner);
     }
@@ -114,15 +113,15 @@ void copies_begin(pc *core, uint32_t owner, const pc_message *m)
 
 void copies_refuse(pc *core, uint32_t owner, uint64_t number)
 {
-    if (core->peers[owner].prepared.number == number) {
-        core->peers[owner].prepared = (copy){0};
+    if (copies_find(core, owner)->prepared.number == number) {
+        copies_find(core, owner)->prepared = (copy){0};
         copies_reply(core, owner, DUE_REFUSED, number);
     }
 }
 
 void copies_take_piece(pc *core, const pc_event *event, pc_output *out)
 {
-    peer *of = &core->peers[event->peer];
+    peer *of = copies_find(core, event->peer);
     copy *c = &of->prepared;
 
     if (c->number != event->message.number || c->number == 0 || event->message.index != c->got) {
@@ -143,7 +142,7 @@ void copies_take_piece(pc *core, const pc_event *event, pc_output *out)
 
 bool copies_serves(pc *core, uint32_t who, uint64_t number, uint32_t *pieces)
 {
-    const peer *of = &core->peers[who];
+    const peer *of = copies_find(core, who);
 
     *pieces = of->committed.pieces;
     if (number == 0 || of->committed.number != number) {
@@ -163,7 +162,7 @@ bool copies_serves(pc *core, uint32_t who, uint64_t number, uint32_t *pieces)
 
 void copies_serve(pc *core, uint32_t who, const pc_message *m)
 {
-    peer *of = &core->peers[who];
+    peer *of = copies_find(core, who);
     uint32_t pieces;
 
     if (of->serving.number != 0 || !copies_serves(core, who, m->number, &pieces) || pieces == 0) {
@@ -175,15 +174,15 @@ void copies_serve(pc *core, uint32_t who, const pc_message *m)
 
 bool copies_next_served(pc *core, pc_send *out)
 {
-    for (uint32_t i = 0; i < core->count; i++) {
-        uint32_t who = (core->turn + i) % core->count;
-        copy *c = &core->peers[who].serving;
+    for (uint32_t i = 0; i < core->peer_count; i++) {
+        const uint32_t at = (core->turn + i) % core->peer_count;
+        copy *c = &core->peers[at].serving;
 
         if (c->number == 0) {
             continue;
         }
-        core->turn = who + 1;
-        out->to = who;
+        core->turn = at + 1;
+        out->to = core->peers[at].process;
         out->message = copies_message(core, PC_BACK, c->number);
         out->message.pieces = c->pieces;
         out->message.index = c->got++;

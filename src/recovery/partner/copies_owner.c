@@ -67,7 +67,7 @@ void copies_set_holders(pc *core, const pc_event *event)
 {
     own *owns[] = {&core->taken, &core->kept};
 
-    core->holder_count = !core->grouped ? 1 : core->members == 0 ? 0 : core->members - 1;
+    core->holder_count = core->grouped ? core->members - 1 : 1;
     for (uint32_t h = 0; h < core->holder_count; h++) {
         core->holders[h] = (holder){.process = event->peer, .rank = event->rank};
         if (core->grouped) {

@@ -1,14 +1,14 @@
 /* The insides of the core in copies.h, for its own files only. copies.c takes events and says what
  * is due; copies_owner.c, _holder.c and _wanted.c are the three roles that a process has at the
- * same time; copies_group.c is the layout of groups. */
+ * same time; copies_group.c is the layout of groups, and copies_peers.c the table of peers. */
 #ifndef CAIRN_PARTNER_COPIES_PARTS_H
 #define CAIRN_PARTNER_COPIES_PARTS_H
 
 #include "recovery/partner/copies.h"
 
 /* Small messages that are due to a peer. */
-enum { DUE_HELD = 1, DUE_REFUSED = 2, DUE_ANSWER = 4, DUE_TAKE = 8 };
-enum { OPEN, LACKS, HAS };
+enum { DUE_HELD = 1, DUE_REFUSED = 2, DUE_ANSWER = 4, DUE_TAKE = 8, DUE_ASK = 16 };
+enum { LACKS, OPEN, HAS }; /* a process that was not asked LACKS */
 
 /* This process's own part of a snapshot. */
 typedef struct own {
@@ -33,6 +33,7 @@ typedef struct copy {
 } copy;
 
 typedef struct peer {
+    uint32_t process;
     copy committed, prepared; /* of its part */
     uint8_t due;
     uint64_t reply;      /* number, for HELD and REFUSED */
@@ -45,7 +46,7 @@ typedef struct peer {
 
 struct pc {
     uint32_t count, self, view;
-    bool grouped; /* there are groups; members 0: not known yet */
+    bool grouped;
     uint32_t group[PC_GROUP_MAX], members, place;
     holder holders[PC_GROUP_MAX];
     uint32_t holder_count; /* 0: not placed yet */
@@ -54,15 +55,21 @@ struct pc {
     own taken, kept;
     uint32_t serving, due; /* peers that something is for */
     uint32_t turn;
-    bool asking; /* ASK is to be sent */
     uint64_t wanted;
     uint32_t from;  /* who gives it; in a group: anybody of it, all do */
     uint32_t whole; /* in a group: pieces of the part */
     uint32_t got;
-    peer peers[];
+    uint32_t peer_count;
+    peer peers[]; /* sorted by process */
 };
 
-/* copies.c: small messages that are due to a peer */
+/* copies_peers.c */
+/* NULL: the core has nothing to do with it. pc_step first adds the processes that an event names. */
+peer *copies_find(const pc *core, uint32_t process);
+void copies_add_peers(pc *core, const pc_event *event);
+void copies_drop_idle_peers(pc *core);
+
+/* Small messages that are due to a peer. */
 void copies_set_due(pc *core, uint32_t who, uint8_t what);
 void copies_clear_due(pc *core, uint32_t who, uint8_t what);
 void copies_reply(pc *core, uint32_t who, uint8_t what, uint64_t number);
@@ -100,7 +107,7 @@ void copies_serve(pc *core, uint32_t who, const pc_message *m);
 bool copies_next_served(pc *core, pc_send *out);
 
 /* copies_wanted.c */
-void copies_want(pc *core, uint64_t number, pc_output *out);
+void copies_want(pc *core, const pc_event *event, pc_output *out);
 void copies_hear_answer(pc *core, const pc_event *event, pc_output *out);
 void copies_take_back(pc *core, const pc_event *event, pc_output *out);
 

@@ -1,12 +1,20 @@
 /* This process without its part: who has it, and taking it from there. */
 #include "recovery/partner/copies_parts.h"
 
+static void stop_wanting(pc *core)
+{
+    core->wanted = 0;
+    core->from = PC_NONE;
+    for (uint32_t i = 0; i < core->peer_count; i++) {
+        copies_clear_due(core, core->peers[i].process, DUE_ASK | DUE_TAKE);
+    }
+}
+
 static void cannot(pc *core, pc_output *out)
 {
-    core->from = PC_NONE;
     out->unavailable = true;
     out->number = core->wanted;
-    core->wanted = 0;
+    stop_wanting(core);
 }
 
 /* All of the group, or nobody. */
@@ -14,16 +22,12 @@ static void choose_group(pc *core, pc_output *out)
 {
     uint32_t has = 0;
 
-    if (core->members == 0) {
-        cannot(core, out);
-        return;
-    }
     for (uint32_t i = 0; i < core->members; i++) {
-        if (i != core->place && core->peers[core->group[i]].answer == LACKS) {
+        if (i != core->place && copies_find(core, core->group[i])->answer == LACKS) {
             cannot(core, out);
             return;
         }
-        has += i != core->place && core->peers[core->group[i]].answer == HAS;
+        has += i != core->place && copies_find(core, core->group[i])->answer == HAS;
     }
     if (has + 1 < core->members) {
         return;
@@ -31,7 +35,7 @@ static void choose_group(pc *core, pc_output *out)
     for (uint32_t i = 0; i < core->members; i++) {
         if (i != core->place) {
             core->from = core->group[i];
-            core->peers[core->group[i]].back = 0;
+            copies_find(core, core->group[i])->back = 0;
             copies_set_due(core, core->group[i], DUE_TAKE);
         }
     }
@@ -46,13 +50,13 @@ static void choose(pc *core, pc_output *out)
         return;
     }
     core->got = 0;
-    for (uint32_t i = 0; i < core->count; i++) {
-        if (i != core->self && core->peers[i].answer == HAS) {
-            core->from = i;
-            copies_set_due(core, i, DUE_TAKE);
+    for (uint32_t i = 0; i < core->peer_count; i++) {
+        if (core->peers[i].answer == HAS) {
+            core->from = core->peers[i].process;
+            copies_set_due(core, core->from, DUE_TAKE);
             return;
         }
-        open = open || (i != core->self && core->peers[i].answer == OPEN);
+        open = open || core->peers[i].answer == OPEN;
     }
     core->from = PC_NONE;
     if (!open) {
@@ -60,13 +64,21 @@ static void choose(pc *core, pc_output *out)
     }
 }
 
-void copies_want(pc *core, uint64_t number, pc_output *out)
+void copies_want(pc *core, const pc_event *event, pc_output *out)
 {
-    core->wanted = number;
+    const uint32_t *holders = core->grouped ? core->group : event->processes;
+    const uint32_t holder_count = core->grouped ? core->members : event->process_count;
+
+    core->wanted = event->number;
     core->whole = 0;
-    core->asking = core->count > 1;
-    for (uint32_t i = 0; i < core->count; i++) {
-        core->peers[i].answer = OPEN;
+    for (uint32_t i = 0; i < core->peer_count; i++) {
+        core->peers[i].answer = LACKS;
+    }
+    for (uint32_t i = 0; i < holder_count; i++) {
+        if (holders[i] != core->self && holders[i] < core->count) {
+            copies_find(core, holders[i])->answer = OPEN;
+            copies_set_due(core, holders[i], DUE_ASK);
+        }
     }
     choose(core, out);
 }
@@ -75,7 +87,7 @@ void copies_want(pc *core, uint64_t number, pc_output *out)
  * to add to. */
 static bool fits(pc *core, uint32_t who, uint32_t whole)
 {
-    const peer *of = &core->peers[who];
+    const peer *of = copies_find(core, who);
     uint32_t cells;
 
     core->whole = core->whole == 0 ? whole : core->whole;
@@ -88,7 +100,7 @@ static bool fits(pc *core, uint32_t who, uint32_t whole)
 
 void copies_hear_answer(pc *core, const pc_event *event, pc_output *out)
 {
-    peer *of = &core->peers[event->peer];
+    peer *of = copies_find(core, event->peer);
 
     if (core->wanted == 0 || core->wanted != event->message.number || of->answer != OPEN) {
         return;
@@ -107,7 +119,7 @@ void copies_hear_answer(pc *core, const pc_event *event, pc_output *out)
 /* A piece from one of the group, whose pieces come in order. */
 static void take_share(pc *core, const pc_event *event, pc_output *out)
 {
-    peer *of = &core->peers[event->peer];
+    peer *of = copies_find(core, event->peer);
     bool all = true;
 
     if (core->wanted == 0 || core->wanted != event->message.number || core->from == PC_NONE || of->answer != HAS ||
@@ -124,7 +136,8 @@ static void take_share(pc *core, const pc_event *event, pc_output *out)
     out->stored = true;
     of->back++;
     for (uint32_t i = 0; i < core->members; i++) {
-        all = all && (i == core->place || core->peers[core->group[i]].back == core->peers[core->group[i]].has_pieces);
+        all = all && (i == core->place ||
+                      copies_find(core, core->group[i])->back == copies_find(core, core->group[i])->has_pieces);
     }
     if (!all) {
         return;
@@ -133,10 +146,9 @@ static void take_share(pc *core, const pc_event *event, pc_output *out)
     core->kept = (own){.number = core->wanted, .pieces = core->whole};
     for (uint32_t h = 0; h + 1 < core->members; h++) {
         core->kept.held[h] = true;
-        core->kept.held_by[h] = core->peers[pc_holder(core, h)].rank;
+        core->kept.held_by[h] = copies_find(core, pc_holder(core, h))->rank;
     }
-    core->wanted = 0;
-    core->from = PC_NONE;
+    stop_wanting(core);
 }
 
 void copies_take_back(pc *core, const pc_event *event, pc_output *out)
@@ -153,16 +165,15 @@ void copies_take_back(pc *core, const pc_event *event, pc_output *out)
     out->number = core->wanted;
     if (!event->good) {
         out->damaged = true;
-        core->peers[event->peer].answer = LACKS;
+        copies_find(core, event->peer)->answer = LACKS;
         choose(core, out);
         return;
     }
     out->stored = true;
-    if (++core->got < core->peers[event->peer].has_pieces) {
+    if (++core->got < copies_find(core, event->peer)->has_pieces) {
         return;
     }
     out->fetched = true;
     core->kept = (own){.number = core->wanted, .pieces = core->got, .held = {true}, .held_by = {event->rank}};
-    core->wanted = 0;
-    core->from = PC_NONE;
+    stop_wanting(core);
 }

@@ -1,7 +1,7 @@
 /* The deployments in the slots of a service. */
 #include "os/dir.h"
 #include "os/file.h"
-#include "rundir/stop_request.h"
+#include "rundir/requests/stop_request.h"
 #include "serve/deploy/handlers.h"
 #include "serve/deploy/service.h"
 #include "serve/http/workers.h"

@@ -100,8 +100,8 @@ json_t *serve_deployment_json(const serve_server *server, const json_t *slots, c
 
     if (serve_job_read(&job, serve_job_dir(dir, server, id), &error) == CAIRN_OK) {
         (void)json_object_set_new(deployment, "state", json_string(serve_job_state_names[job.state]));
-        cairn_run_record_free(job.record);
     }
+    serve_job_free(&job);
     (void)json_object_set_new(deployment, "slot", json_string(slot));
     return deployment;
 }

@@ -1,6 +1,7 @@
 #include "serve/http/admit.h"
 
 #include "serve/http/content.h"
+#include "serve/http/peer.h"
 #include "serve/http/response.h"
 #include "serve/http/route.h"
 
@@ -72,17 +73,21 @@ static bool is_listed_host(const char *authority, const char *names)
 
 static bool authorize(serve_request *r, serve_peer peer)
 {
-    const serve_role role =
-        peer == SERVE_PEER_OWNER ? SERVE_RUN : serve_tokens_role(r->server->tokens, serve_header(r, "Authorization"));
+    bool is_key = false;
+    const serve_role role = peer == SERVE_PEER_OWNER
+                                ? SERVE_RUN
+                                : serve_tokens_role(r->server->tokens, serve_header(r, "Authorization"), &is_key);
 
-    if (role >= r->route->role) {
+    if (role >= r->route->role || (is_key && serve_peer_is_own(r->connection->fd))) {
         return true;
     }
     if (role != SERVE_ANONYMOUS) {
         return serve_fail(r, SERVE_FORBIDDEN, "this request needs the role `%s`, and the token has `%s`",
                           serve_role_names[r->route->role], serve_role_names[role]);
     }
-    serve_fail(r, SERVE_UNAUTHORIZED, "send `Authorization: Bearer TOKEN` with a valid token");
+    serve_fail(r, SERVE_UNAUTHORIZED, "%s",
+               is_key ? "this address signs in only the user who started the server, on its host or through ssh -L"
+                      : "send `Authorization: Bearer TOKEN` with a valid token");
     serve_set_header(r, "WWW-Authenticate", "Bearer realm=\"cairn\"");
     return false;
 }

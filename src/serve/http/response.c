@@ -121,7 +121,7 @@ static void respond_json(serve_request *r, unsigned status, const char *type, js
 {
     cairn_pack body = {0};
 
-    if (json_dump_callback(value, append_json, &body, JSON_COMPACT) != 0) {
+    if (json_dump_callback(value, append_json, &body, JSON_COMPACT | JSON_REAL_PRECISION(15)) != 0) {
         body.failed = true;
     }
     json_decref(value);

@@ -11,7 +11,7 @@ typedef struct serve_parameter {
 } serve_parameter;
 
 typedef struct serve_member {
-    const char *name, *type; /* the type is one of JSON Schema */
+    const char *name, *type; /* as in serve/schemas.h */
     bool required;
     const char *about;
 } serve_member;
@@ -40,11 +40,12 @@ typedef struct serve_route {
     serve_role role; /* the lowest one that may use the route */
     serve_handler *handler;
     const char *summary;
-    const char *statuses;          /* for OpenAPI, besides those that every route can return */
+    /* For OpenAPI: the statuses besides those that every route can return, separated by spaces. One
+     * with a body of its own has its type, as in "200=Key|Bytes" (serve/schemas.h). */
+    const char *statuses;
     unsigned flags;                /* serve_route_flag */
     const serve_parameter *query;  /* others are rejected */
     const serve_body_schema *body; /* NULL: none is expected */
-    const char *type;              /* of the response; NULL: JSON */
     const char *viewer;            /* the script of the web UI that displays the response */
 } serve_route;
 

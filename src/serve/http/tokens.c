@@ -9,6 +9,8 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
 #include <strings.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -32,6 +34,7 @@ struct serve_tokens {
     secret secrets[TOKENS_MAX];
     serve_role roles[TOKENS_MAX];
     size_t count;
+    secret key; /* "": there is none */
 };
 
 const char *const serve_role_names[] = {"anonymous", "read", "write", "run"};
@@ -99,6 +102,9 @@ static cairn_status read_private_file(const char *path, char **text, cairn_error
 
     if (fd < 0 || fstat(fd, &file) != 0) {
         status = cairn_fail_errno(error, errno, path, "open");
+    } else if (file.st_uid != geteuid()) {
+        status =
+            cairn_fail(error, CAIRN_E_ACCESS, "%s: belongs to another user; name your own file with --tokens", path);
     } else if ((file.st_mode & 077) != 0) {
         status = cairn_fail(error, CAIRN_E_ACCESS, "%s: other users have access to it; run chmod 600 on it", path);
     } else {
@@ -128,15 +134,47 @@ cairn_status serve_tokens_load(serve_tokens **out, const char *path, bool create
         status = parse_line(*out, strsep(&rest, "\n"), path, ++number, error);
     }
     free(text);
+    if (status != CAIRN_OK) {
+        free(*out);
+        *out = NULL;
+    }
     return status;
 }
 
+cairn_status serve_tokens_add_key(serve_tokens **tokens, char key[SERVE_KEY_BYTES], cairn_error *error)
+{
+    uint64_t random[2];
+    const cairn_status status = cairn_random(random, sizeof random, error);
+
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    *tokens = *tokens != NULL ? *tokens : calloc(1, sizeof **tokens);
+    if (*tokens == NULL) {
+        return cairn_fail(error, CAIRN_E_NOMEM, "the sign-in key");
+    }
+    (void)snprintf(key, SERVE_KEY_BYTES, "%016" PRIx64 "%016" PRIx64, random[0], random[1]);
+    memcpy((*tokens)->key.text, key, SERVE_KEY_BYTES);
+    return CAIRN_OK;
+}
+
+static bool is_same(const secret *a, const secret *b)
+{
+    uint64_t difference = 0;
+
+    for (size_t i = 0; i < CAIRN_COUNT_OF(a->words); i++) {
+        difference |= a->words[i] ^ b->words[i];
+    }
+    return difference == 0;
+}
+
 /* Every token is compared in full, so the time taken reveals nothing about them. */
-serve_role serve_tokens_role(const serve_tokens *tokens, const char *authorization)
+serve_role serve_tokens_role(const serve_tokens *tokens, const char *authorization, bool *is_key)
 {
     secret given = {.text = ""};
     serve_role role = SERVE_ANONYMOUS;
 
+    *is_key = false;
     if (authorization == NULL || strncasecmp(authorization, "Bearer ", 7) != 0) {
         return SERVE_ANONYMOUS;
     }
@@ -146,12 +184,8 @@ serve_role serve_tokens_role(const serve_tokens *tokens, const char *authorizati
     }
     memcpy(given.text, text, strlen(text) + 1);
     for (size_t i = 0; i < tokens->count; i++) {
-        uint64_t difference = 0;
-
-        for (size_t k = 0; k < CAIRN_COUNT_OF(given.words); k++) {
-            difference |= given.words[k] ^ tokens->secrets[i].words[k];
-        }
-        role = difference == 0 ? tokens->roles[i] : role;
+        role = is_same(&given, &tokens->secrets[i]) ? tokens->roles[i] : role;
     }
+    *is_key = tokens->key.text[0] != '\0' && is_same(&given, &tokens->key);
     return role;
 }

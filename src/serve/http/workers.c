@@ -9,7 +9,7 @@
 #include <pthread.h>
 #include <sys/eventfd.h>
 
-#define CHILD_THREADS 4
+#define POOL_THREADS 4
 
 typedef struct work {
     struct work *next;
@@ -25,7 +25,7 @@ typedef struct queue {
 
 typedef struct thread_pool {
     struct serve_workers *workers;
-    pthread_t threads[CHILD_THREADS];
+    pthread_t threads[POOL_THREADS];
     unsigned thread_count;
     unsigned unfinished; /* tasks; used only by the loop */
     pthread_cond_t wake;
@@ -80,8 +80,8 @@ void serve_defer(serve_request *r, serve_pool pool, serve_step *task, serve_step
 
     if (r->server->stopping) {
         serve_fail(r, SERVE_UNAVAILABLE, "the server is shutting down");
-    } else if (pool == SERVE_CHILD_POOL && threads->unfinished == CHILD_THREADS) {
-        serve_fail(r, SERVE_TOO_MANY, "%d queries and diagrams are in progress already", CHILD_THREADS);
+    } else if (pool == SERVE_CHILD_POOL && threads->unfinished == POOL_THREADS) {
+        serve_fail(r, SERVE_TOO_MANY, "%d queries and diagrams are in progress already", POOL_THREADS);
     } else if ((item = serve_alloc(r, sizeof *item)) != NULL) {
         *item = (work){.request = r, .pool = pool, .task = task, .then = then, .state = state};
         serve_request_hold(r);
@@ -122,14 +122,18 @@ void serve_workers_progress(serve_server *server)
 
 bool serve_workers_busy(const serve_server *server)
 {
-    const thread_pool *pools = server->workers->pools;
+    unsigned unfinished = 0;
 
-    return pools[SERVE_FILE_POOL].unfinished + pools[SERVE_CHILD_POOL].unfinished > 0;
+    for (size_t i = 0; i < SERVE_POOL_COUNT; i++) {
+        unfinished += server->workers->pools[i].unfinished;
+    }
+    return unfinished > 0;
 }
 
 cairn_status serve_workers_start(serve_server *server, cairn_error *error)
 {
-    static const unsigned sizes[] = {[SERVE_FILE_POOL] = 1, [SERVE_CHILD_POOL] = CHILD_THREADS};
+    static const unsigned sizes[] = {
+        [SERVE_FILE_POOL] = 1, [SERVE_CHILD_POOL] = POOL_THREADS, [SERVE_TRANSACTION_POOL] = POOL_THREADS};
     serve_workers *workers = server->workers = calloc(1, sizeof *workers);
 
     if (workers == NULL) {

@@ -9,6 +9,8 @@ typedef enum serve_pool {
     SERVE_FILE_POOL,
     /* For waiting for a child process. If all its threads are busy, the response is a 429. */
     SERVE_CHILD_POOL,
+    /* For waiting for a job, as the coordinator of a transaction. Further tasks queue. */
+    SERVE_TRANSACTION_POOL,
     SERVE_POOL_COUNT
 } serve_pool;
 

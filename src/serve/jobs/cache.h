@@ -1,5 +1,5 @@
-/* The descriptions of finished jobs, so that a long list need not read them all again. A finished
- * job is described by its run record and its exit status. Both files are only ever replaced. */
+/* The descriptions of jobs that have ended, so that a long list need not read them all again. A new
+ * launch of such a job replaces its run record, and one by a server first removes its exit status. */
 #ifndef CAIRN_SERVE_JOBS_CACHE_H
 #define CAIRN_SERVE_JOBS_CACHE_H
 

@@ -1,16 +1,17 @@
 #include "serve/jobs/job.h"
 
 #include "base/parse.h"
+#include "heartbeat/file.h"
 #include "os/file.h"
-#include "rundir/heartbeat.h"
+#include "rundir/requests/stop_request.h"
 #include "rundir/state.h"
-#include "rundir/stop_request.h"
 
 #include <fcntl.h>
 #include <unistd.h>
 
-const char *const serve_job_state_names[] = {"starting", "running",     "finished", "stopped",
-                                             "failed",   "interrupted", "newer"};
+typedef enum job_detail { BRIEF, FULL, CHECKED } job_detail;
+
+const char *const serve_job_state_names[] = {"starting", "running", "finished", "stopped", "failed", "newer"};
 
 const char *serve_job_dir(char dir[CAIRN_PATH_BYTES], const serve_server *server, const char *id)
 {
@@ -27,6 +28,11 @@ const char *serve_job_file(char path[CAIRN_PATH_BYTES], const char *dir, cairn_r
     return path;
 }
 
+const char *serve_job_launch_file(char path[CAIRN_PATH_BYTES], const char *dir, cairn_rundir_entry entry)
+{
+    return serve_job_file(path, access(serve_job_file(path, dir, RUNDIR_SERVE_RESUME), F_OK) == 0 ? path : dir, entry);
+}
+
 bool serve_job_has(const char *dir, cairn_rundir_entry entry)
 {
     char path[CAIRN_PATH_BYTES];
@@ -38,93 +44,151 @@ bool serve_job_is_active(const char *dir)
 {
     char path[CAIRN_PATH_BYTES];
     struct flock lock = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
-    int keeper = open(serve_job_file(path, dir, RUNDIR_JOB_KEEPER), O_RDONLY | O_CLOEXEC);
+    int keeper = open(serve_job_launch_file(path, dir, RUNDIR_JOB_KEEPER), O_RDONLY | O_CLOEXEC);
     const bool kept = keeper >= 0 && fcntl(keeper, F_OFD_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
 
     cairn_close(&keeper);
     return kept || cairn_rundir_is_held(dir, false, NULL);
 }
 
-typedef struct rank_survey {
-    serve_job *job;
-    uint32_t initialized;
-    double least_share;
-} rank_survey;
-
-static void survey_rank(void *context, uint32_t rank, const cairn_heartbeat *heartbeat)
+/* Programs with an earlier libcairn publish no summary. No rank of theirs has left cairn_init
+ * before all have a heartbeat. */
+static void sum_heartbeats(const cairn_heartbeats *list, beat_publication *publication)
 {
-    const double share = heartbeat->total == 0 ? 0.0 : (double)heartbeat->done / (double)heartbeat->total;
-    rank_survey *survey = context;
-    serve_job *job = survey->job;
+    for (size_t i = 0; i < list->count; i++) {
+        if (!cairn_heartbeats_is_replaced(list, i)) {
+            const beat_summary one = beat_summary_of(&list->of[i], 0, false);
 
-    survey->initialized += heartbeat->phase != CAIRN_PHASE_STARTING;
-    job->exiting = job->exiting || heartbeat->phase > CAIRN_PHASE_RUNNING || heartbeat->exit >= 0;
-    if (rank == 0 || share < survey->least_share) {
-        survey->least_share = share;
-        job->done = heartbeat->done;
-        job->total = heartbeat->total;
+            beat_summary_merge(&publication->report.all, &one);
+            publication->count++;
+        }
     }
 }
 
-/* Notes their progress too. */
+/* A deployment must not wait for the supervisor's record, nor miss a rank that refuses its arguments.
+ * This reads two files, whatever the number of ranks. */
 static bool all_ranks_run(serve_job *job)
 {
-    rank_survey survey = {.job = job};
-    const uint32_t count =
-        cairn_heartbeats_read(job->dir, job->record->launches - 1, CAIRN_HEARTBEATS_ALL, survey_rank, &survey);
+    const uint32_t launch = job->record->launches - 1;
+    beat_publication root = {0};
+    const beat_summary *const all = &root.report.all;
+    const bool has_summary = beat_file_read(job->dir, BEAT_ROOT, launch, &root);
+    const cairn_heartbeats list =
+        has_summary ? cairn_heartbeats_read_near(job->dir, launch) : cairn_heartbeats_read(job->dir, launch);
 
-    return count > 0 && survey.initialized == count;
+    if (!has_summary) {
+        sum_heartbeats(&list, &root);
+    }
+    job->exiting = all->in_phase[CAIRN_PHASE_FINISHING] > 0 || all->in_phase[CAIRN_PHASE_FINISHED] > 0;
+    for (size_t i = 0; i < list.count; i++) {
+        job->exiting = job->exiting || (!cairn_heartbeats_is_replaced(&list, i) &&
+                                        (list.of[i].phase > CAIRN_PHASE_RUNNING || list.of[i].exit >= 0));
+    }
+    free(list.of);
+    job->done = all->least.done;
+    job->total = all->least.total;
+    return beat_all_have_started(&root);
 }
 
-cairn_status serve_job_read(serve_job *job, const char *dir, cairn_error *error)
+static cairn_status read_brief(serve_job *job, const char *dir, cairn_error *error)
+{
+    *job = (serve_job){.dir = dir, .active = serve_job_is_active(dir), .launch_exit = -1};
+    cairn_status status = cairn_format_check_directory(dir, SERVE_JOB_FORMAT, error);
+
+    if (status == CAIRN_OK) {
+        status = cairn_run_record_read(dir, &job->record, error);
+    }
+    return status == CAIRN_E_NOT_FOUND ? CAIRN_OK : status;
+}
+
+/* `begun`: a server has started it. */
+static serve_job_state state_of(serve_job *job, bool begun)
+{
+    const cairn_run_status *const status = &job->status;
+    const bool is_launched = job->record != NULL && job->record->launches > 0;
+
+    if (job->record != NULL && job->record->finished) {
+        return SERVE_FINISHED;
+    }
+    if (job->active) {
+        /* A program that does not use Cairn has no heartbeats. */
+        const bool is_computing = !begun && status->phase == RUN_PHASE_COMPUTING;
+
+        return status->state == RUN_RUNNING && is_launched && (all_ranks_run(job) || is_computing) ? SERVE_RUNNING
+                                                                                                   : SERVE_STARTING;
+    }
+    if (begun && status->events.count == 0 && job->launch_exit >= 0) {
+        return job->launch_exit == CAIRN_EXIT_STOPPED ? SERVE_STOPPED : SERVE_FAILED;
+    }
+    if (is_launched || status->events.count > 0) {
+        return status->state == RUN_STOPPED ? SERVE_STOPPED : SERVE_FAILED;
+    }
+    /* A job that starts from another one's snapshot has a record before its first launch. */
+    return begun ? SERVE_FAILED : SERVE_STARTING;
+}
+
+/* A job has written its files by the time that it becomes inactive, so that is tested first. */
+static cairn_status read_rest(serve_job *job, bool begun, job_detail detail, cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
     char text[8];
 
-    /* In this order, because a job has written its files by the time that it becomes inactive. */
-    const bool begun = serve_job_has(dir, RUNDIR_JOB_BEGUN);
-    *job = (serve_job){.dir = dir, .active = serve_job_is_active(dir)};
-    (void)cairn_file_read_start(serve_job_file(path, dir, RUNDIR_JOB_EXIT), text, sizeof text);
-    job->exit_status = (int)cairn_leading_i64(text, -1);
+    (void)cairn_file_read_start(serve_job_launch_file(path, job->dir, RUNDIR_JOB_EXIT), text, sizeof text);
+    job->launch_exit = (int)cairn_leading_i64(text, -1);
 
-    cairn_status status = cairn_format_check_directory(dir, SERVE_JOB_FORMAT, error);
-    if (status == CAIRN_OK) {
-        status = cairn_run_record_read(dir, &job->record, error);
+    const cairn_status status =
+        cairn_run_status_read(job->dir, detail == CHECKED ? RUN_STATUS_CHECKS_PARTS : 0, &job->status, error);
+    if (status != CAIRN_OK) {
+        job->status = (cairn_run_status){
+            .dir = job->dir, .state = RUN_STOPPED, .exit_status = -1, .account.availability = CAIRN_RUN_UNKNOWN};
     }
-    if (status != CAIRN_OK && status != CAIRN_E_NOT_FOUND) {
-        return status;
-    }
-    if (job->record != NULL && job->record->finished) {
-        job->state = SERVE_FINISHED;
-    } else if (job->active) {
-        job->state = job->record != NULL && all_ranks_run(job) ? SERVE_RUNNING : SERVE_STARTING;
-    } else if (job->exit_status >= 0) {
-        job->state = job->exit_status == CAIRN_EXIT_STOPPED ? SERVE_STOPPED : SERVE_FAILED;
-    } else {
-        /* A job that starts from another one's snapshot has a record before its first launch. */
-        job->state = begun || (job->record != NULL && job->record->launches > 0) ? SERVE_INTERRUPTED : SERVE_STARTING;
-    }
-    return CAIRN_OK;
+    job->active = job->active || job->status.state == RUN_RUNNING;
+    job->done = job->status.done;
+    job->total = job->status.total;
+    job->state = state_of(job, begun);
+    return status == CAIRN_E_NOT_FOUND ? CAIRN_OK : status;
 }
 
-static void free_record(void *record)
+static cairn_status read_job(serve_job *job, const char *dir, job_detail detail, cairn_error *error)
 {
-    cairn_run_record_free(record);
+    const bool begun = detail != BRIEF && serve_job_has(dir, RUNDIR_JOB_BEGUN); /* by then it is active */
+    const cairn_status status = read_brief(job, dir, error);
+
+    return status != CAIRN_OK || detail == BRIEF ? status : read_rest(job, begun, detail, error);
 }
 
-static serve_job *read_owned(serve_request *r, const char *dir)
+cairn_status serve_job_read(serve_job *job, const char *dir, cairn_error *error)
+{
+    return read_job(job, dir, FULL, error);
+}
+
+void serve_job_free(serve_job *job)
+{
+    cairn_run_record_free(job->record);
+    cairn_run_status_free(&job->status);
+}
+
+static void free_job(void *job)
+{
+    serve_job_free(job);
+}
+
+static serve_job *read_owned(serve_request *r, const char *dir, job_detail detail)
 {
     serve_job *job = dir == NULL ? NULL : serve_alloc(r, sizeof *job);
     cairn_error error;
 
-    if (job != NULL && serve_job_read(job, dir, &error) != CAIRN_OK) {
+    if (job == NULL || !serve_on_free(r, free_job, job)) {
+        return NULL;
+    }
+    if (read_job(job, dir, detail, &error) != CAIRN_OK) {
         serve_fail_on_files(r, &error);
         return NULL;
     }
-    return job != NULL && serve_on_free(r, free_record, job->record) ? job : NULL;
+    return job;
 }
 
-const serve_job *serve_job_find_started(serve_request *r, const char *id, const char *noun)
+static const serve_job *find_started(serve_request *r, const char *id, const char *noun, job_detail detail)
 {
     char dir[CAIRN_PATH_BYTES];
 
@@ -133,7 +197,30 @@ const serve_job *serve_job_find_started(serve_request *r, const char *id, const 
         serve_fail(r, SERVE_NOT_FOUND, "there is no such %s; GET " SERVE_API "/jobs lists the ids", noun);
         return NULL;
     }
-    serve_job *job = read_owned(r, serve_printf(r, "%s", dir));
+    serve_job *job = read_owned(r, serve_printf(r, "%s", dir), detail);
+    if (job != NULL) {
+        job->id = id;
+    }
+    return job;
+}
+
+const serve_job *serve_job_find_started(serve_request *r, const char *id, const char *noun)
+{
+    return find_started(r, id, noun, FULL);
+}
+
+static const serve_job *find(serve_request *r, const char *id, job_detail detail)
+{
+    serve_job *job = read_owned(r, r->server->options->dir, BRIEF);
+
+    if (job == NULL) {
+        return NULL;
+    }
+    if (job->record == NULL || (strcmp(id, "current") != 0 && strcmp(id, job->record->run) != 0)) {
+        return find_started(r, id, "job", detail);
+    }
+    id = job->record->run;
+    job = detail == BRIEF ? job : read_owned(r, job->dir, detail);
     if (job != NULL) {
         job->id = id;
     }
@@ -142,18 +229,22 @@ const serve_job *serve_job_find_started(serve_request *r, const char *id, const 
 
 const serve_job *serve_job_find(serve_request *r, const char *id)
 {
-    serve_job *job = read_owned(r, r->server->options->dir);
-
-    if (job != NULL && job->record != NULL && (strcmp(id, "current") == 0 || strcmp(id, job->record->run) == 0)) {
-        job->id = job->record->run;
-        return job;
-    }
-    return job == NULL ? NULL : serve_job_find_started(r, id, "job");
+    return find(r, id, FULL);
 }
 
 const serve_job *serve_requested_job(serve_request *r)
 {
-    return serve_job_find(r, serve_path_parameter(r, "job"));
+    return find(r, serve_path_parameter(r, "job"), FULL);
+}
+
+const serve_job *serve_requested_brief_job(serve_request *r)
+{
+    return find(r, serve_path_parameter(r, "job"), BRIEF);
+}
+
+const serve_job *serve_requested_checked_job(serve_request *r)
+{
+    return find(r, serve_path_parameter(r, "job"), CHECKED);
 }
 
 void serve_respond_operation(serve_request *r, json_t *members, serve_outcome outcome)

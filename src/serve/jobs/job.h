@@ -4,6 +4,7 @@
 #define CAIRN_SERVE_JOBS_JOB_H
 
 #include "base/format.h"
+#include "client/run_status.h"
 #include "rundir/paths.h"
 #include "rundir/run_record.h"
 #include "serve/http/conditional.h"
@@ -19,10 +20,9 @@ typedef enum serve_job_state {
     SERVE_STARTING,
     SERVE_RUNNING, /* all ranks are past cairn_init */
     SERVE_FINISHED,
-    SERVE_STOPPED,     /* on request, after a last snapshot */
-    SERVE_FAILED,      /* with any other exit status */
-    SERVE_INTERRUPTED, /* it does not run, and has left no exit status */
-    SERVE_NEWER,       /* a newer Cairn wrote its files; only in lists */
+    SERVE_STOPPED, /* on request, after a last snapshot */
+    SERVE_FAILED,
+    SERVE_NEWER, /* a newer Cairn wrote its files; only in lists */
 } serve_job_state;
 
 extern const char *const serve_job_state_names[];
@@ -30,24 +30,34 @@ extern const char *const serve_job_state_names[];
 typedef struct serve_job {
     const char *id, *dir;
     cairn_run_record *record; /* NULL: it has not been launched yet */
-    serve_job_state state;
-    bool active;          /* see serve_job_is_active */
-    bool exiting;         /* it runs, but a rank is on its way out */
-    int exit_status;      /* -1: not known */
-    uint64_t done, total; /* the progress of the slowest rank; total 0: not reported */
+    bool active;              /* see serve_job_is_active */
+
+    /* The rest is missing in a brief job. */
+    cairn_run_status status; /* what `cairn status` shows */
+    serve_job_state state;   /* the same, but it also covers the server's attempts to start the job */
+    bool exiting;            /* it runs, but a rank is on its way out */
+    int launch_exit;         /* of the command that a server started last; -1: not known */
+    uint64_t done, total;    /* the progress; total 0: not reported */
 } serve_job;
 
-/* Fills in all but `id`. The caller frees job->record. */
+/* Fills in all but `id`. Free the job in any case. */
 cairn_status serve_job_read(serve_job *job, const char *dir, cairn_error *error);
+void serve_job_free(serve_job *job);
 /* These return a job that the request owns, or NULL. "current" is the id of the job of DIR too. */
 const serve_job *serve_job_find(serve_request *r, const char *id);
 const serve_job *serve_requested_job(serve_request *r); /* by the path's {job} */
+/* The same without reading its events and snapshots. */
+const serve_job *serve_requested_brief_job(serve_request *r);
+/* The same with a check of its newest snapshot, which may open a file for each rank. */
+const serve_job *serve_requested_checked_job(serve_request *r);
 /* Only a job in DIR/jobs. `noun` is what the client takes it for. */
 const serve_job *serve_job_find_started(serve_request *r, const char *id, const char *noun);
 
-/* These two return their buffer. The empty id stands for DIR/jobs itself. */
+/* These return their buffer. The empty id stands for DIR/jobs itself. */
 const char *serve_job_dir(char dir[CAIRN_PATH_BYTES], const serve_server *server, const char *id);
 const char *serve_job_file(char path[CAIRN_PATH_BYTES], const char *dir, cairn_rundir_entry entry);
+/* One of the files of a launch by a server: in RUNDIR_SERVE_RESUME if that exists, else in `dir`. */
+const char *serve_job_launch_file(char path[CAIRN_PATH_BYTES], const char *dir, cairn_rundir_entry entry);
 bool serve_job_has(const char *dir, cairn_rundir_entry entry);
 /* Whether `cairn run` holds the directory, or is about to. */
 bool serve_job_is_active(const char *dir);

@@ -2,11 +2,13 @@
 
 #include "base/array.h"
 #include "base/fail.h"
+#include "base/parse.h"
 #include "os/child.h"
 #include "os/dir.h"
 #include "os/file.h"
 #include "os/proc.h"
 #include "os/time.h"
+#include "rundir/invocation.h"
 #include "serve/kv/idempotency.h"
 
 #include <errno.h>
@@ -18,6 +20,7 @@
 #include <unistd.h>
 
 #define COMMAND_BYTES_MAX (4u << 20)
+#define RUN_ARGUMENTS     5 /* from "run" to the directory, in spawn */
 #define KEEPER_FD         3 /* in the script */
 /* The low bits of a job's id are all set, unless they tell requests with an Idempotency-Key
  * apart. */
@@ -109,7 +112,7 @@ static int lock_keeper(serve_request *r, const char *dir, short type)
 {
     char path[CAIRN_PATH_BYTES];
     struct flock lock = {.l_type = type, .l_whence = SEEK_SET};
-    int fd = open(serve_job_file(path, dir, RUNDIR_JOB_KEEPER), O_RDWR | O_CREAT | O_CLOEXEC, 0666);
+    int fd = open(serve_job_launch_file(path, dir, RUNDIR_JOB_KEEPER), O_RDWR | O_CREAT | O_CLOEXEC, 0666);
 
     if (fd >= 0 && fcntl(fd, F_OFD_SETLK, &lock) == 0) {
         return fd;
@@ -123,7 +126,8 @@ static int lock_keeper(serve_request *r, const char *dir, short type)
     return -1;
 }
 
-/* `command` has the arguments of `cairn run`, each followed by a NUL. */
+/* `command` has the arguments of `cairn run`, each followed by a NUL. Without any, this
+ * starts `cairn resume`. */
 static bool spawn(serve_request *r, const char *dir, int keeper, const char *marker, const char *command, size_t bytes)
 {
     char self[CAIRN_PATH_BYTES];
@@ -132,7 +136,7 @@ static bool spawn(serve_request *r, const char *dir, int keeper, const char *mar
     /* With --obey-stop, a request to stop counts even if it comes before `cairn run` has
      * started. */
     const char *const start[] = {
-        "sh", "-c",  launch_script, "sh",          marker,  serve_job_file(exit_file, dir, RUNDIR_JOB_EXIT),
+        "sh", "-c",  launch_script, "sh",          marker,  serve_job_launch_file(exit_file, dir, RUNDIR_JOB_EXIT),
         self, "run", "--quiet",     "--obey-stop", "--dir", dir};
     const char **argv = serve_alloc(r, sizeof start + (bytes + 1) * sizeof *argv);
     size_t count = CAIRN_COUNT_OF(start);
@@ -142,10 +146,18 @@ static bool spawn(serve_request *r, const char *dir, int keeper, const char *mar
         return false;
     }
     memcpy(argv, start, sizeof start);
+    if (bytes == 0) {
+        count -= RUN_ARGUMENTS;
+        argv[count++] = "resume";
+        argv[count++] = "--dir";
+        argv[count++] = dir;
+        argv[count] = NULL;
+    }
     for (size_t at = 0; at < bytes; at += strlen(command + at) + 1) {
         argv[count++] = command + at;
     }
-    int output = open(serve_job_file(path, dir, RUNDIR_JOB_OUTPUT), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0666);
+    int output = open(serve_job_launch_file(path, dir, RUNDIR_JOB_OUTPUT), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC,
+                      bytes == 0 ? 0600 : 0666);
     const cairn_child child = {.argv = argv,
                                .program = "/bin/sh",
                                .fds = {{0, CAIRN_CHILD_NULL}, {1, output}, {2, output}, {KEEPER_FD, keeper}},
@@ -192,53 +204,103 @@ bool serve_launch(serve_request *r, const char *dir, const char *const *argument
     return launched;
 }
 
-/* Removes what would make the next launch seem to be ready, or to have ended. */
-static void clear_last_launch(const char *dir)
-{
-    static const cairn_rundir_entry files[] = {RUNDIR_STOP, RUNDIR_JOB_EXIT, RUNDIR_JOB_READY};
-    char path[CAIRN_PATH_BYTES];
+/* ---------------------------------------------------------------- resuming */
 
-    for (size_t i = 0; i < CAIRN_COUNT_OF(files); i++) {
-        (void)unlink(serve_job_file(path, dir, files[i]));
-    }
-    (void)cairn_rundir_numbered(path, dir, RUNDIR_HEARTBEAT, 0, NULL);
-    (void)unlink(path);
+static bool was_started_by_server(const serve_job *job)
+{
+    return serve_job_has(job->dir, RUNDIR_JOB_BEGUN) && serve_job_has(job->dir, RUNDIR_JOB_COMMAND);
 }
 
-bool serve_relaunch(serve_request *r, const serve_job *job)
+/* A server on a login node must not start the ranks there. Nor can it submit the job, since only the
+ * batch script knows the account, the partition and the time limit. */
+const char *serve_resume_obstacle(serve_request *r, const serve_job *job)
 {
-    char marker[CAIRN_PATH_BYTES] = "";
-    char path[CAIRN_PATH_BYTES];
-    char *command = NULL;
-    size_t bytes = 0;
+    const uint64_t slurm_job = job->status.slurm_job;
+    cairn_invocation invocation = {0};
 
-    if (r->idempotency != NULL) {
-        (void)cairn_path_format(marker, NULL, "%s-%016" PRIx64, serve_job_file(path, job->dir, RUNDIR_JOB_BEGUN),
-                                idempotent_id(r));
-        if (access(marker, F_OK) == 0) {
-            return true;
-        }
+    if (was_started_by_server(job)) {
+        return r->server->options->programs != NULL ? NULL
+                                                    : "this server cannot start jobs; run it with --programs DIR";
     }
+    if (slurm_job != 0 && slurm_job != cairn_leading_u64(getenv("SLURM_JOB_ID"), 0)) {
+        return serve_printf(r,
+                            "the run was in Slurm job %" PRIu64
+                            ", and this server is not; unless it is queued already, submit it again with sbatch",
+                            slurm_job);
+    }
+    const cairn_status status = cairn_invocation_read(job->dir, &invocation, NULL);
+    cairn_invocation_free(&invocation);
+    if (status == CAIRN_E_ACCESS || access(job->dir, W_OK) != 0) {
+        return "the run's directory is read-only, or its command was recorded by another user";
+    }
+    return status == CAIRN_OK ? NULL : "the run's directory does not have its options; repeat its `cairn run` command";
+}
+
+/* Removes what would make the next launch seem to be ready, or to have ended. `cairn resume` may
+ * refuse to start, so the run's own files are left to it. */
+static void clear_last_launch(const char *dir, bool is_servers)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    (void)unlink(serve_job_launch_file(path, dir, RUNDIR_JOB_EXIT));
+    (void)unlink(serve_job_launch_file(path, dir, RUNDIR_JOB_READY));
+    if (is_servers) {
+        (void)unlink(serve_job_file(path, dir, RUNDIR_STOP));
+        cairn_rundir_clear_status(dir);
+    }
+}
+
+static bool may_resume(serve_request *r, const serve_job *job)
+{
     if (job->state == SERVE_FINISHED) {
         return serve_fail(r, SERVE_CONFLICT, "the job has finished; POST " SERVE_API "/jobs starts a new one");
     }
     if (job->active) {
         return serve_fail(r, SERVE_CONFLICT, "the job is already running");
     }
-    if (!has_capacity(r)) {
+    const char *obstacle = serve_resume_obstacle(r, job);
+    return obstacle == NULL || serve_fail(r, SERVE_CONFLICT, "%s", obstacle);
+}
+
+static const char *format_marker(char marker[CAIRN_PATH_BYTES], const serve_request *r, const char *dir)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    marker[0] = '\0';
+    if (r->idempotency != NULL) {
+        (void)cairn_path_format(marker, NULL, "%s-%016" PRIx64, serve_job_launch_file(path, dir, RUNDIR_JOB_BEGUN),
+                                idempotent_id(r));
+    }
+    return marker;
+}
+
+bool serve_relaunch(serve_request *r, const serve_job *job)
+{
+    const bool is_servers = was_started_by_server(job);
+    char marker[CAIRN_PATH_BYTES];
+    char path[CAIRN_PATH_BYTES];
+    char *command = NULL;
+    size_t bytes = 0;
+    cairn_error error;
+
+    if (access(format_marker(marker, r, job->dir), F_OK) == 0) {
+        return true;
+    }
+    if (!may_resume(r, job) || (is_servers && !has_capacity(r))) {
         return false;
     }
-    (void)cairn_file_read(serve_job_file(path, job->dir, RUNDIR_JOB_COMMAND), COMMAND_BYTES_MAX, &command, &bytes,
-                          NULL);
-    if (command == NULL || bytes == 0) {
-        free(command);
-        return serve_fail(r, SERVE_CONFLICT, "this job was not started by a server; repeat its `cairn run` command");
+    if (is_servers && cairn_file_read(serve_job_file(path, job->dir, RUNDIR_JOB_COMMAND), COMMAND_BYTES_MAX, &command,
+                                      &bytes, &error) != CAIRN_OK) {
+        return serve_fail_on_files(r, &error);
+    }
+    if (!is_servers && mkdir(serve_job_file(path, job->dir, RUNDIR_SERVE_RESUME), 0777) != 0 && errno != EEXIST) {
+        return fail_to_start(r, errno);
     }
     int keeper = lock_keeper(r, job->dir, F_WRLCK);
     if (keeper >= 0) {
-        clear_last_launch(job->dir);
+        clear_last_launch(job->dir, is_servers);
     }
-    const bool launched = keeper >= 0 && spawn(r, job->dir, keeper, marker, command, bytes);
+    const bool launched = keeper >= 0 && spawn(r, job->dir, keeper, format_marker(marker, r, job->dir), command, bytes);
 
     cairn_close(&keeper);
     free(command);

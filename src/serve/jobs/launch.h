@@ -16,7 +16,10 @@ bool serve_launch_was_done(const serve_request *r, char id[SERVE_JOB_ID_BYTES]);
 bool serve_launch(serve_request *r, const char *dir, const char *const *arguments);
 /* Removes a new directory, unless its job has been launched. */
 void serve_launch_abandon(const char *dir);
-/* Starts a job that has stopped or failed once more, with the same arguments. */
+/* Returns why this server cannot resume a job that has stopped or failed, or NULL. */
+const char *serve_resume_obstacle(serve_request *r, const serve_job *job);
+/* Starts such a job once more: with the same `cairn run` if a server has started it, and otherwise
+ * with `cairn resume`. */
 bool serve_relaunch(serve_request *r, const serve_job *job);
 
 /* Runs a program to its end, without the server's CAIRN_* variables. `program` NULL is `cairn`

@@ -1,5 +1,6 @@
 /* The snapshots of a job. */
 #include "base/json.h"
+#include "rundir/requests/snapshot_request.h"
 #include "rundir/state.h"
 #include "serve/jobs/handlers.h"
 #include "serve/jobs/job.h"
@@ -65,7 +66,9 @@ static json_t *snapshot_json(const cairn_entry *entry)
                               cairn_use_names[entry->use], "bytes", serve_json_number(entry->bytes), "why",
                               entry->use == CAIRN_USE_YES ? json_null() : cairn_json_text(entry->why));
 
+    (void)json_object_set_new(value, "kept", json_boolean(entry->is_kept));
     if (commit != NULL) {
+        (void)json_object_set_new(value, "linked_bytes", serve_json_number(entry->linked_bytes));
         (void)json_object_set_new(value, "committed", cairn_json_text(commit->committed));
         (void)json_object_set_new(value, "processes", json_integer(commit->count));
         (void)json_object_set_new(value, "incarnation", json_integer(commit->incarnation));
@@ -79,7 +82,7 @@ static json_t *snapshot_json(const cairn_entry *entry)
 
 void serve_snapshots_get(serve_request *r)
 {
-    const snapshot_list *list = list_snapshots(r, serve_requested_job(r));
+    const snapshot_list *list = list_snapshots(r, serve_requested_brief_job(r));
 
     if (list != NULL) {
         json_t *snapshots = json_array();
@@ -93,7 +96,7 @@ void serve_snapshots_get(serve_request *r)
 
 void serve_snapshot_get(serve_request *r)
 {
-    const cairn_entry *snapshot = requested_snapshot(r, list_snapshots(r, serve_requested_job(r)));
+    const cairn_entry *snapshot = requested_snapshot(r, list_snapshots(r, serve_requested_brief_job(r)));
 
     if (snapshot != NULL) {
         serve_respond_tagged_json(r, snapshot_json(snapshot));
@@ -114,7 +117,7 @@ static bool is_needed(const cairn_entry *snapshot, const snapshot_list *list)
 /* Deleting the newest ones rolls a job back. */
 void serve_snapshot_delete(serve_request *r)
 {
-    const snapshot_list *list = list_snapshots(r, serve_requested_job(r));
+    const snapshot_list *list = list_snapshots(r, serve_requested_brief_job(r));
     const cairn_entry *snapshot = requested_snapshot(r, list);
     cairn_error error;
     bool existed = false;
@@ -124,6 +127,8 @@ void serve_snapshot_delete(serve_request *r)
     }
     if (serve_job_is_active(r->dir)) {
         serve_fail(r, SERVE_CONFLICT, "the job is running, and deletes its old snapshots itself");
+    } else if (snapshot->is_kept) {
+        serve_fail(r, SERVE_CONFLICT, "the snapshot is kept; `cairn keep --release` ends that");
     } else if (is_needed(snapshot, list)) {
         serve_fail(r, SERVE_CONFLICT, "this may be the job's only intact snapshot");
     } else if (cairn_store_remove(r->dir, snapshot->number, &existed, &error) != CAIRN_OK) {
@@ -133,26 +138,35 @@ void serve_snapshot_delete(serve_request *r)
     }
 }
 
-/* `cairn run` takes a snapshot on SIGUSR1. The operation is "snapshot-JOB-N", where N is the newest
- * snapshot that had been begun by then. */
+/* `cairn run` of an earlier release takes no requests from DIR, but only SIGUSR1. */
+static bool request_snapshot(serve_request *r)
+{
+    cairn_rundir_holder holder;
+    cairn_error error;
+
+    if (!cairn_rundir_is_held(r->dir, false, &holder) || holder.pid <= 0) {
+        return serve_fail(r, SERVE_CONFLICT, "the job is not running");
+    }
+    const cairn_status status = cairn_snapshot_request_make(r->dir, NULL, &error);
+    if (status != CAIRN_E_NOT_FOUND) {
+        return status == CAIRN_OK || serve_fail_on_files(r, &error);
+    }
+    if (!holder.is_local) {
+        return serve_fail(r, SERVE_CONFLICT, "the job was started on %s; only a server there can request a snapshot",
+                          holder.host);
+    }
+    return kill(holder.pid, SIGUSR1) == 0 ||
+           serve_fail(r, SERVE_CONFLICT, "cannot signal the job: %s", strerror(errno));
+}
+
+/* The operation is "snapshot-JOB-N", where N is the newest snapshot that had been begun by then. */
 void serve_snapshots_post(serve_request *r)
 {
-    const snapshot_list *list = list_snapshots(r, serve_requested_job(r));
+    const snapshot_list *list = list_snapshots(r, serve_requested_brief_job(r));
     const uint64_t newest = list == NULL || list->count == 0 ? 0 : list->entries[0].number;
     const char *id = list == NULL ? NULL : serve_printf(r, "%s-%" PRIu64, serve_path_parameter(r, "job"), newest);
-    cairn_rundir_holder holder;
 
-    if (id == NULL) {
-        return;
-    }
-    if (!cairn_rundir_is_held(r->dir, false, &holder) || holder.pid <= 0) {
-        serve_fail(r, SERVE_CONFLICT, "the job is not running");
-    } else if (!holder.is_local) {
-        serve_fail(r, SERVE_CONFLICT, "the job was started on %s; only a server there can request a snapshot",
-                   holder.host);
-    } else if (kill(holder.pid, SIGUSR1) != 0) {
-        serve_fail(r, SERVE_CONFLICT, "cannot signal the job: %s", strerror(errno));
-    } else {
+    if (id != NULL && request_snapshot(r)) {
         serve_respond_accepted(r, "snapshot", id,
                                json_pack("{s:s, s:s}", "operation", "snapshot", "state", "a snapshot is being taken"));
     }

@@ -219,7 +219,7 @@ void serve_job_post(serve_request *r)
     }
     const serve_job *job = serve_requested_job(r);
 
-    if (job != NULL && may_start_jobs(r) && serve_relaunch(r, job)) {
+    if (job != NULL && serve_relaunch(r, job)) {
         serve_respond_job_operation(r, "start", serve_path_parameter(r, "job"));
     }
 }

@@ -2,16 +2,24 @@
 
 const ROOT = new URL('v1/', document.baseURI);
 
-let token = location.hash.startsWith('#token=') ? location.hash.slice(7) : (sessionStorage.getItem('token') ?? '');
-if (location.hash.startsWith('#token=')) {
-    sessionStorage.setItem('token', token);
-    history.replaceState(null, '', location.pathname);
-}
+const SIGN_IN = '#token=';
+
+let token = sessionStorage.getItem('token') ?? '';
+
+export const hasToken = () => token !== '';
 
 /** @param {string} text */
 export function setToken(text) {
-    token = text.trim();
+    token = text.trim().replace(/[^ -~]/g, '?'); // fetch refuses other characters in a header
     sessionStorage.setItem('token', token);
+}
+
+/** Signs in with the address that `cairn serve` has printed, and takes its token out of sight. */
+export function takeTokenFromAddress() {
+    if (location.hash.startsWith(SIGN_IN)) {
+        setToken(location.hash.slice(SIGN_IN.length));
+        history.replaceState(null, '', location.pathname);
+    }
 }
 
 /** What the server said no to, in its words. */
@@ -42,14 +50,24 @@ function keyOf(request) {
  * @property {any} value JSON, or a text; undefined: nothing has changed
  * @property {string | null} tag
  * @property {string | null} viewer the module that shows it
+ * @property {string} [operation] the address of the operation, if the request was only accepted
+ */
+
+/**
+ * @typedef {object} Request
+ * @property {string} [method]
+ * @property {any} [body]
+ * @property {string | null} [tag]
+ * @property {string} [accept]
+ * @property {boolean} [repeatable] a POST that needs no Idempotency-Key, and so no running job
  */
 
 /**
  * @param {string} path below v1/
- * @param {{method?: string, body?: any, tag?: string | null, accept?: string}} [how]
+ * @param {Request} [how]
  * @returns {Promise<Answer>}
  */
-export async function ask(path, { method = 'GET', body, tag, accept } = {}) {
+export async function ask(path, { method = 'GET', body, tag, accept, repeatable } = {}) {
     /** @type {Record<string, string>} */
     const all = {};
     if (token) {
@@ -67,7 +85,7 @@ export async function ask(path, { method = 'GET', body, tag, accept } = {}) {
     }
     const url = new URL(path, ROOT);
     const request = `${path} ${body}`;
-    if (method === 'POST') {
+    if (method === 'POST' && !repeatable) {
         all['Idempotency-Key'] = keyOf(request);
     }
     let answer = await fetch(url, { method, body, headers: all, cache: 'no-store' });
@@ -87,5 +105,6 @@ export async function ask(path, { method = 'GET', body, tag, accept } = {}) {
         throw new Problem(answer.status, json ? value.detail : answer.statusText);
     }
     const viewer = /<([^>]*)>; rel="viewer"/.exec(answer.headers.get('Link') ?? '');
-    return { value, tag: answer.headers.get('ETag'), viewer: viewer && new URL(viewer[1], url).href };
+    const operation = answer.status === 202 ? new URL(answer.headers.get('Location') ?? '', url).href : undefined;
+    return { value, tag: answer.headers.get('ETag'), viewer: viewer && new URL(viewer[1], url).href, operation };
 }

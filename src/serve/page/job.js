@@ -1,32 +1,46 @@
-// One job, with its processes, snapshots, output and space-time diagram.
-import { badge, danger, make } from './make.js';
+// One job: its buttons, and the resources that describe it.
+import { danger, jobBadge, make } from './make.js';
+
+// Listing the ranks reads a file of each host, so a large job shows them only on request.
+const EMBEDDED_RANKS = 64;
+const OUTPUT_BYTES = 20000;
 
 /** @type {import('./main.js').Viewer} */
 export function show(job, tools) {
     const path = `jobs/${job.id}`;
-    const on = job.state === 'running' || job.state === 'starting';
+    const isActive = job.state === 'running' || job.state === 'starting';
+    const hasHalted = job.state === 'stopped' || job.state === 'failed';
     const launches = job.launches > 1 ? ` · ${job.launches} launches` : '';
+    const snapshot = () =>
+        tools.operate(`${path}/snapshots`, 'POST', 'Taking a snapshot…', 'The snapshot is committed');
+    const stop = () => tools.operate(path, 'DELETE', 'Stopping after a last snapshot…', 'Stopped');
+    const resume = () => tools.operate(path, 'POST', 'Resuming…', 'Resumed');
+    document.title = `${job.arguments[0] ?? 'Job'}: ${job.state} · Cairn`;
     return [
-        make('h2', {}, job.arguments[0] ?? 'Job', ' ', badge(job.state)),
-        make('p', { class: 'faint' }, `Job ${job.id}${launches}`),
-        make('p', {}, make('code', {}, job.arguments.join(' '))),
+        make('h2', {}, job.arguments[0] ?? 'Job', ' ', jobBadge(job)),
+        make(
+            'p',
+            {},
+            make('code', {}, job.arguments.join(' ')),
+            make('span', { class: 'faint' }, ` in ${job.directory}${launches}`),
+        ),
         make(
             'div',
             { class: 'row' },
-            make(
-                'button',
-                { disabled: !on, click: () => tools.act(`${path}/snapshots`, { method: 'POST' }) },
-                'Take a snapshot',
-            ),
-            danger('Stop', 'the job', () => tools.act(path, { method: 'DELETE' }), !on),
-            ['stopped', 'failed', 'interrupted'].includes(job.state) &&
-                make('button', { click: () => tools.act(path, { method: 'POST' }) }, 'Resume from the last snapshot'),
-            make('a', { href: `#${path}/trace` }, 'Space-time diagram'),
+            make('button', { disabled: !isActive, click: snapshot }, 'Take a snapshot'),
+            danger('Stop', 'the job', stop, !isActive),
+            make('button', { disabled: !hasHalted || 'cannot_resume' in job, click: resume }, 'Resume'),
+            job.traced && make('a', { href: `#${path}/trace` }, 'Space-time diagram'),
             make('a', { href: `#${path}/keys` }, 'Keys'),
             make('a', { href: `#${path}/locks` }, 'Locks'),
         ),
-        tools.embed(`${path}/processes`, 'Ranks'),
+        job.cannot_resume && make('p', { 'data-key': 'obstacle' }, `It cannot be resumed here: ${job.cannot_resume}.`),
+        job.launches > 0 && tools.embed(`${path}/summary`, 'Summary'),
+        tools.embed(`${path}/timeline`, 'Timeline'),
+        tools.embed(`${path}/output?tail=${OUTPUT_BYTES}`, 'Output'),
         tools.embed(`${path}/snapshots`, 'Snapshots'),
-        tools.embed(`${path}/output`, 'Output'),
+        job.ranks > EMBEDDED_RANKS
+            ? make('p', {}, make('a', { href: `#${path}/processes` }, `List the ${job.ranks} ranks`))
+            : (job.ranks !== undefined || job.state !== 'starting') && tools.embed(`${path}/processes`, 'Ranks'),
     ];
 }

@@ -1,19 +1,18 @@
 // All jobs, and a form that starts one.
 import { fold, form, words } from './form.js';
-import { badge, make, time } from './make.js';
+import { jobBadge, make, progressBar, time } from './make.js';
 import { programs } from './programs.js';
 import { table } from './table.js';
 
 let wanted = '';
 
-/** How far the slowest process is. @param {any} job */
-const progress = ({ percent }) => (percent === undefined ? '' : make('span', { class: 'faint' }, ` ${percent} %`));
-
 /** @type {import('./main.js').Viewer} */
 export function show(value, tools) {
     /** @type {any[]} */
     const jobs = value.jobs;
-    const shown = jobs.filter((job) => `${job.id} ${job.state} ${job.arguments.join(' ')}`.includes(wanted));
+    const shown = jobs.filter((job) =>
+        `${job.id} ${job.directory} ${job.state} ${job.arguments.join(' ')}`.includes(wanted),
+    );
     const start = form(
         'Start',
         {
@@ -55,15 +54,23 @@ export function show(value, tools) {
         make('label', { class: 'filter' }, 'Filter jobs ', filter),
         table(
             `${shown.length} of ${jobs.length} job${jobs.length === 1 ? '' : 's'}`,
-            ['State', 'Program and arguments', 'Started~', 'Launches~#'],
+            ['State', 'Command and directory', 'Progress', 'Ranks~#', 'Failures~#', 'Started~'],
             {
                 items: shown,
                 key: (job) => job.id,
                 cells: (job) => [
-                    make('span', {}, badge(job.state), progress(job)),
-                    make('a', { href: `#jobs/${job.id}` }, job.arguments.join(' ') || job.id),
+                    jobBadge(job),
+                    make(
+                        'span',
+                        {},
+                        make('a', { href: `#jobs/${job.id}` }, job.arguments.join(' ') || job.id),
+                        make('small', {}, job.directory),
+                        job.warning && make('p', { class: 'alert' }, `Warning: ${job.warning}`),
+                    ),
+                    job.percent === undefined ? '' : progressBar(job.percent, 'progress'),
+                    job.ranks ?? '',
+                    job.failures,
                     job.started ? time(new Date(job.started)) : '',
-                    job.launches,
                 ],
                 long: 'jobs',
             },

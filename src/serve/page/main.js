@@ -1,5 +1,5 @@
 // The page shows resources. It knows none of them: each answer names the module that shows it.
-import { ask, Problem, setToken } from './ask.js';
+import { ask, hasToken, Problem, setToken, takeTokenFromAddress } from './ask.js';
 import { make } from './make.js';
 import { patch } from './patch.js';
 
@@ -8,9 +8,13 @@ import { patch } from './patch.js';
  *
  * @typedef {object} Tools
  * @property {string} path of the resource, below v1/
+ * @property {string} query the parameters that `select` has set
  * @property {(path: string, label: string) => HTMLElement} embed another resource, kept up to date
  * @property {(path: string, how?: object) => Promise<import('./ask.js').Answer | undefined>} act
  *     ask for a change, say what came of it, and look again
+ * @property {(path: string, method: string, pending: string, done: string) => Promise<void>}
+ *     operate start an operation, and report its progress and its outcome
+ * @property {(query: string) => void} select show the same resource with other parameters
  * @property {(path: string) => void} go
  * @property {() => void} redraw since the viewer has something else to show of the same value
  * @property {(text: string, problem?: boolean) => void} say
@@ -36,6 +40,18 @@ function say(text, problem = false) {
 /** @param {unknown} error */
 const wordsOf = (error) => (error instanceof Error ? error.message : String(error));
 
+/** @param {number} milliseconds */
+const pause = (milliseconds) => new Promise((resolve) => setTimeout(resolve, milliseconds));
+
+/** @param {Problem} problem */
+function askForToken(problem) {
+    const reason = problem.message.includes('Authorization')
+        ? 'The server does not accept this token. The address that it prints is valid only until it ends.'
+        : `Not signed in: ${problem.message}.`;
+    element('refused').textContent = hasToken() ? reason : '';
+    enter.hidden = false;
+}
+
 /** A resource on the page: asked for again and again while it is seen. */
 class Panel {
     /** @type {string | null} */
@@ -48,6 +64,7 @@ class Panel {
     #show;
     /** @type {any} */
     #value;
+    #query = '';
     #problem = ''; // why the value is an old one
 
     /** @param {HTMLElement} where @param {string} path */
@@ -67,19 +84,20 @@ class Panel {
             if (!document.hidden) {
                 await this.look();
             }
-            await new Promise((resolve) => setTimeout(resolve, Math.max(LOOK, SHARE * this.#took)));
+            await pause(Math.max(LOOK, SHARE * this.#took));
         }
     }
 
     async look() {
         const begun = performance.now();
         let answered = false;
+        const query = this.#query;
         try {
-            const answer = await ask(this.path, { tag: this.#tag });
+            const answer = await ask(this.path + query, { tag: this.#tag });
             answered = true;
             this.#problem = '';
             this.#took = performance.now() - begun;
-            if (answer.value === undefined || this.#over) {
+            if (answer.value === undefined || this.#over || query !== this.#query) {
                 return;
             }
             this.#tag = answer.tag;
@@ -91,12 +109,14 @@ class Panel {
         } catch (error) {
             this.#tag = null;
             if (error instanceof Problem && error.status === 401) {
-                enter.hidden = false;
+                if (!this.#over) {
+                    askForToken(error);
+                }
                 this.#put([]);
             } else if (error instanceof Problem && error.status === 404) {
                 this.#took = LOOK; // it may come, but hardly soon
                 const label = this.where.getAttribute('aria-label');
-                this.#put([label && make('h3', {}, label), make('p', { class: 'faint' }, error.message)]);
+                this.#put([label && make('h3', {}, label), make('p', { class: 'problem' }, error.message)]);
             } else if (!answered && this.#show) {
                 this.#problem = wordsOf(error);
                 this.draw(); // somebody may be typing
@@ -116,10 +136,30 @@ class Panel {
         this.#inner = this.#inner.filter((panel) => !gone.includes(panel));
     }
 
+    /** @type {Tools['operate']} */
+    async #operate(path, method, pending, done) {
+        try {
+            const { operation = path } = await ask(path, { method, repeatable: true });
+            say(pending);
+            while (!this.#over) {
+                const { value } = await ask(operation);
+                await this.look();
+                if (value.status !== 'InProgress') {
+                    say(value.error?.detail ?? done, value.status === 'Failed');
+                    return;
+                }
+                await pause(LOOK / 2);
+            }
+        } catch (error) {
+            say(wordsOf(error), true);
+        }
+    }
+
     draw() {
         /** @type {Tools} */
         const tools = {
             path: this.path,
+            query: this.#query,
             embed: (path, label) => {
                 const where = make('section', { 'aria-label': label, 'data-live': 'yes', 'data-key': path });
                 if (!this.#inner.some((panel) => panel.path === path)) {
@@ -139,6 +179,12 @@ class Panel {
                     return undefined;
                 }
             },
+            operate: (path, method, pending, done) => this.#operate(path, method, pending, done),
+            select: (query) => {
+                this.#query = query;
+                this.#tag = null;
+                void this.look();
+            },
             go: (path) => {
                 location.hash = path;
             },
@@ -156,6 +202,8 @@ class Panel {
 let panel;
 
 function open() {
+    takeTokenFromAddress();
+    enter.hidden = true;
     const path = location.hash.slice(1) || 'jobs';
     panel?.end();
     say('');
@@ -174,7 +222,6 @@ function open() {
 enter.addEventListener('submit', (event) => {
     event.preventDefault();
     setToken(/** @type {HTMLInputElement} */ (element('token')).value);
-    enter.hidden = true;
     open();
     place.focus();
 });

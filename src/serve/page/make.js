@@ -47,6 +47,31 @@ export function makeSvg(tag, attributes, ...children) {
 /** @param {string} state */
 export const badge = (state) => make('span', { class: `badge ${state}` }, state);
 
+/** A job that runs shows its phase. @param {{state: string, phase?: string}} job */
+export const jobBadge = ({ state, phase }) => badge(phase === 'computing' ? 'running' : (phase ?? state));
+
+/** @param {number} percent @param {string} name */
+export const progressBar = (percent, name) =>
+    make(
+        'span',
+        { class: 'progress' },
+        make('progress', { max: 100, value: percent, 'aria-label': name }),
+        ` ${percent} %`,
+    );
+
+/** In its two largest units, such as "3 d 4 h". @param {number} seconds */
+export function duration(seconds) {
+    const whole = Math.round(seconds);
+    if (whole < 60) {
+        return `${seconds < 10 ? seconds.toFixed(1) : whole} s`;
+    }
+    const counts = [whole / 86400, (whole / 3600) % 24, (whole / 60) % 60, whole % 60].map(Math.floor);
+    const first = counts.findIndex((count) => count > 0);
+    return ['d', 'h', 'min', 's']
+        .flatMap((unit, i) => (i <= first + 1 && counts[i] ? [counts[i], unit] : []))
+        .join(' ');
+}
+
 /** @param {string | number} bytes */
 export function size(bytes) {
     let left = Number(bytes);

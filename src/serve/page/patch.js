@@ -1,7 +1,7 @@
 // What is on the page becomes what it should be, and only what differs is touched: so nobody who
 // reads, types or has the focus somewhere is disturbed.
 
-const EVENTS = ['click', 'keydown', 'submit', 'input', 'change', 'blur'];
+const EVENTS = ['click', 'keydown', 'submit', 'input', 'change', 'blur', 'pointerdown', 'pointermove', 'pointerup'];
 const SEEN = 60; // elements whose inside is made before the page is drawn: more than are seen,
 const AT_ONCE = 250; // and after that, without a pause in which somebody can type
 

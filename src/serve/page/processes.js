@@ -1,18 +1,11 @@
 // What the processes of a job say of themselves.
-import { badge, make, size } from './make.js';
+import { badge, make, progressBar, size } from './make.js';
 import { table } from './table.js';
 
 /** @param {any} one */
 function progress(one) {
     const percent = Math.floor((100 * Number(one.done)) / Number(one.total));
-    return Number(one.total) > 0
-        ? make(
-              'span',
-              { class: 'progress' },
-              make('progress', { max: one.total, value: one.done, 'aria-label': `rank ${one.process}` }),
-              ` ${percent} %`,
-          )
-        : '';
+    return Number(one.total) > 0 ? progressBar(percent, `rank ${one.process}`) : '';
 }
 
 /** @type {import('./main.js').Viewer} */
@@ -28,7 +21,7 @@ export const show = (value) => [
                   key: (one) => `process ${one.process}`,
                   cells: (one) => [
                       one.process,
-                      badge(one.phase),
+                      badge(one.state),
                       progress(one),
                       one.step ?? '',
                       one.snapshot === '0' ? '' : one.snapshot,

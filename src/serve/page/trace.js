@@ -24,6 +24,19 @@ async function explore(tools) {
     }
 }
 
+/**
+ * Scrolls a new picture to its last cross, which marks a failed rank.
+ *
+ * @param {Event} event
+ */
+function scrollToFailure(event) {
+    const frame = /** @type {HTMLElement} */ (/** @type {HTMLElement} */ (event.currentTarget).parentElement);
+    const cross = [...picture.text.matchAll(/class="kill" d="M([\d.]+)/g)].at(-1);
+    if (cross && frame.scrollLeft === 0) {
+        frame.scrollLeft = Number(cross[1]) - frame.clientWidth * 0.7;
+    }
+}
+
 /** @type {import('./main.js').Viewer} */
 export function show(value, tools) {
     if (picture.text !== value) {
@@ -40,7 +53,11 @@ export function show(value, tools) {
             : make(
                   'div',
                   { class: 'scroll', tabindex: 0, role: 'region', 'aria-label': 'space-time diagram' },
-                  make('img', { src: picture.url, alt: 'A line for each rank, and an arrow for each message' }),
+                  make('img', {
+                      src: picture.url,
+                      alt: 'A line for each rank, and an arrow for each message',
+                      load: scrollToFailure,
+                  }),
               ),
     ];
 }

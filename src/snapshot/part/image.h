@@ -17,6 +17,9 @@
  * A part with captured state has format 2 and mode 0600, and two more groups: /captured/NAME is the
  * state, compressed, and /chunks/NAME the table of its chunks (sealed/chunked.h).
  *
+ * Format 3, for several parts in a file and for incremental ones, is written by part_file.h and
+ * read by the functions here.
+ *
  * DIR/deadlock/process-000003.h5 is how a process stood in a deadlock, in the middle of a step: to look into, and
  * not to go on from. So its seal says "cairn deadlock 1", and whoever reads parts refuses it. It has the same
  * contents, number 0, and two more attributes of /: waits, what for, and left_out, the names of the states that
@@ -36,14 +39,7 @@
 
 #define CAIRN_STREAMS 2 /* the job's own messages, and those of collectives */
 
-typedef enum cairn_state_kind {
-    CAIRN_STATE_ARRAY,
-    CAIRN_STATE_REPLICATED,
-    CAIRN_STATE_SLAB,
-    CAIRN_STATE_BYTES,   /* from callbacks: type U8, rank 1 */
-    CAIRN_STATE_CAPTURED /* the same, but stored compressed; a part has at most one */
-} cairn_state_kind;
-
+/* A part has at most one of kind CAIRN_STATE_CAPTURED, which is stored compressed. */
 typedef struct cairn_state {
     char name[CAIRN_NAME_MAX + 1];
     cairn_state_kind kind;
@@ -66,6 +62,28 @@ typedef struct cairn_in_flight {
     const uint64_t *vector; /* the same: its sender's clock, as many entries as processes; or NULL */
 } cairn_in_flight;
 
+/* The messages of each stream that a process had sent to a peer, and consumed from it, at the cut. */
+typedef struct cairn_channel_counts {
+    uint32_t peer;
+    uint64_t sent[CAIRN_STREAMS], received[CAIRN_STREAMS];
+} cairn_channel_counts;
+
+/* An array of them that grows (base/array.h). */
+typedef struct cairn_channel_list {
+    cairn_channel_counts *items;
+    size_t count, capacity;
+} cairn_channel_list;
+
+static inline bool cairn_channel_is_used(const cairn_channel_counts *channel)
+{
+    uint64_t any = 0;
+
+    for (uint32_t s = 0; s < CAIRN_STREAMS; s++) {
+        any |= channel->sent[s] | channel->received[s];
+    }
+    return any != 0;
+}
+
 /* Who and when a part is. */
 typedef struct cairn_part_head {
     char job[128];
@@ -74,9 +92,9 @@ typedef struct cairn_part_head {
     uint32_t process, count, incarnation;
     uint64_t step;
     uint64_t lamport;
-    const uint64_t *vector;      /* count entries, or NULL            */
-    const uint64_t *sent;        /* [count][CAIRN_STREAMS]            */
-    const uint64_t *received;    /* [count][CAIRN_STREAMS]            */
+    const uint64_t *vector;               /* count entries, or NULL            */
+    const cairn_channel_counts *channels; /* by ascending peer; the counts of all other peers are 0 */
+    size_t channel_count;
     const atomic_bool *unwanted; /* writing: true = nobody wants it any more; it ends with CAIRN_E_STOPPED. Or NULL */
     const atomic_uint_least64_t *rests_until; /* writing: as cairn_sealed_writer has it */
     cairn_unfreed *unfreed;                   /* the same */
@@ -114,12 +132,21 @@ typedef enum cairn_part_depth {
 } cairn_part_depth;
 cairn_status cairn_part_open_depth(cairn_part **out, const char *path, const cairn_part_seal *expected,
                                    cairn_part_depth depth, cairn_error *error);
+/* The same for a file that may hold several parts (part_file.h), of which the functions above open
+ * the first. Only the part's own bytes are read, also those in older files; CAIRN_PART_ALL of the
+ * first part adds what belongs to no part, and at any depth all that is read later is checked.
+ * Before format 3 `process` is ignored. */
+#define CAIRN_PART_FIRST UINT32_MAX
+cairn_status cairn_part_open_of(cairn_part **out, const char *path, uint32_t process, const cairn_part_seal *expected,
+                                cairn_part_depth depth, cairn_error *error);
 /* The same as cairn_part_open for how a process stood in a deadlock. *bytes: of the file. */
 cairn_status cairn_part_open_deadlock(cairn_part **out, const char *path, uint64_t *bytes, cairn_error *error);
 void cairn_part_close(cairn_part *part); /* NULL-safe */
 
 /* Owned by the part. */
 const cairn_part_head *cairn_part_get_head(const cairn_part *part);
+/* What the part takes in its file, and in older ones (`older_bytes` may be NULL). */
+uint64_t cairn_part_bytes(const cairn_part *part, uint64_t *older_bytes);
 size_t cairn_part_state_count(const cairn_part *part);
 const cairn_state *cairn_part_state(const cairn_part *part, size_t index);
 /* NULL when there is none of that name. */

@@ -1,15 +1,15 @@
-/* Reading a process's part without trust. After cairn_part_open HDF5 is done with the file: heads, messages and the
- * places of all states are in memory, and elements are read from the descriptor. */
+/* Reading a part of format 1 or 2 without trust. After cairn_part_open HDF5 is done with the file:
+ * heads, messages and the places of all states are in memory, and elements are read from the
+ * descriptor. */
 #include "base/array.h"
 #include "base/parse.h"
+#include "snapshot/part/attributes.h"
 #include "snapshot/part/image_part.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-static const char *const kind_texts[] = {"array", "replicated", "slab", "bytes"};
 
 static cairn_status get_head(cairn_part *part, unsigned known_format, cairn_error *error)
 {
@@ -59,33 +59,6 @@ static cairn_status get_wait(cairn_part *part, cairn_error *error)
                : cairn_get_text(&part->reader, root, "left_out", part->left_out, sizeof part->left_out, error);
 }
 
-static bool is_name(const char *name)
-{
-    size_t length = strspn(name, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_-.");
-
-    return length > 0 && length <= CAIRN_NAME_MAX && name[length] == '\0';
-}
-
-/* The slab lies inside the global array, and the bytes of that can be counted. */
-static bool slab_fits(const cairn_state *state)
-{
-    uint64_t bytes = cairn_type_bytes(state->type);
-    bool empty = false;
-
-    for (uint32_t i = 0; i < state->rank; i++) {
-        if (state->offset[i] > state->global_shape[i] || state->shape[i] > state->global_shape[i] - state->offset[i]) {
-            return false;
-        }
-        empty = empty || state->global_shape[i] == 0;
-    }
-    for (uint32_t i = 0; i < state->rank && !empty; i++) {
-        if (__builtin_mul_overflow(bytes, state->global_shape[i], &bytes)) {
-            return false;
-        }
-    }
-    return true;
-}
-
 static cairn_status get_attributes(const cairn_part *part, hid_t dataset, const cairn_input *input, cairn_state *state,
                                    cairn_error *error)
 {
@@ -98,7 +71,7 @@ static cairn_status get_attributes(const cairn_part *part, hid_t dataset, const 
         (status = cairn_get_u32(reader, dataset, "flags", &state->flags, error)) != CAIRN_OK) {
         return cairn_wrap(error, status, "%s", input->name);
     }
-    while (which < 4 && strcmp(kind, kind_texts[which]) != 0) {
+    while (which < 4 && strcmp(kind, cairn_state_kind_texts[which]) != 0) {
         which++;
     }
     state->kind = (cairn_state_kind)which;
@@ -116,7 +89,7 @@ static cairn_status get_attributes(const cairn_part *part, hid_t dataset, const 
         (status = cairn_get_u64s(reader, dataset, "offset", state->offset, state->rank, error)) != CAIRN_OK) {
         return cairn_wrap(error, status, "%s", input->name);
     }
-    if (!slab_fits(state)) {
+    if (!cairn_slab_fits(state)) {
         return cairn_fail(error, CAIRN_E_CORRUPT, "%s: %s: its slab lies outside the global array", reader->path,
                           input->name);
     }
@@ -129,7 +102,7 @@ static cairn_status get_state(cairn_part *part, hid_t group, const char *name, b
     hid_t dataset = H5I_INVALID_HID;
     cairn_status status;
 
-    if (!is_name(name)) {
+    if (!cairn_state_name_is_valid(name)) {
         return cairn_fail(error, CAIRN_E_CORRUPT, "%s: state: a name that no state can have", part->path);
     }
     status = cairn_input_open(&part->reader, group, "state", name, input, &dataset, error);
@@ -187,11 +160,11 @@ static cairn_status add_captured(cairn_part *part, const char *name, cairn_error
 {
     size_t at = 0;
 
-    if (!is_name(name) || cairn_part_find(part, name) != NULL) {
-        return cairn_fail(error, CAIRN_E_CORRUPT, "%s: captured: a name that this state cannot have", part->path);
-    }
     while (at < part->state_count && strcmp(part->states[at].name, name) < 0) {
         at++;
+    }
+    if (!cairn_state_name_is_valid(name) || (at < part->state_count && strcmp(part->states[at].name, name) == 0)) {
+        return cairn_fail(error, CAIRN_E_CORRUPT, "%s: captured: a name that this state cannot have", part->path);
     }
     memmove(&part->states[at + 1], &part->states[at], (part->state_count - at) * sizeof *part->states);
     memmove(&part->inputs[at + 1], &part->inputs[at], (part->state_count - at) * sizeof *part->inputs);
@@ -366,46 +339,61 @@ static cairn_status get_in_flight(cairn_part *part, hid_t channels, cairn_error 
     return status;
 }
 
+static cairn_status keep_used(cairn_part *part, const uint64_t *sent, const uint64_t *received, cairn_error *error)
+{
+    cairn_channel_list *list = &part->channels;
+
+    for (uint32_t i = 0; i < part->head.count; i++) {
+        cairn_channel_counts counts = {.peer = i};
+
+        memcpy(counts.sent, sent + ((size_t)i * CAIRN_STREAMS), sizeof counts.sent);
+        memcpy(counts.received, received + ((size_t)i * CAIRN_STREAMS), sizeof counts.received);
+        if (!cairn_channel_is_used(&counts)) {
+            continue;
+        }
+        if (!CAIRN_RESERVE(list->items, list->capacity, list->count + 1)) {
+            return cairn_fail(error, CAIRN_E_NOMEM, "%s: no memory", part->path);
+        }
+        list->items[list->count++] = counts;
+    }
+    part->head.channels = list->items;
+    part->head.channel_count = list->count;
+    return CAIRN_OK;
+}
+
 static cairn_status get_channels(cairn_part *part, cairn_error *error)
 {
     hid_t channels = cairn_group_open(&part->reader, part->reader.file, "channels", error);
+    uint64_t *sent = NULL;
+    uint64_t *received = NULL;
     cairn_status status;
 
     if (channels < 0) {
         return CAIRN_E_CORRUPT;
     }
-    status = cairn_get_table(&part->reader, channels, "channels", "sent", part->head.count, CAIRN_STREAMS, &part->sent,
-                             error);
+    status =
+        cairn_get_table(&part->reader, channels, "channels", "sent", part->head.count, CAIRN_STREAMS, &sent, error);
     if (status == CAIRN_OK) {
         status = cairn_get_table(&part->reader, channels, "channels", "received", part->head.count, CAIRN_STREAMS,
-                                 &part->received, error);
+                                 &received, error);
     }
     if (status == CAIRN_OK) {
-        part->head.sent = part->sent;
-        part->head.received = part->received;
+        status = keep_used(part, sent, received, error);
+    }
+    if (status == CAIRN_OK) {
         status = get_in_flight(part, channels, error);
     }
+    free(sent);
+    free(received);
     (void)H5Gclose(channels);
     return status;
 }
 
-static cairn_status open_kind(cairn_part **out, const char *path, cairn_sealed_kind kind,
-                              const cairn_part_seal *expected, cairn_part_depth depth, cairn_error *error)
+cairn_status cairn_part_get_from_hdf5(cairn_part *part, cairn_sealed_kind kind, cairn_part_depth depth,
+                                      cairn_error *error)
 {
-    cairn_part *part = calloc(1, sizeof *part);
-    cairn_status status = CAIRN_E_BUG;
-    cairn_quiet quiet;
+    cairn_status status = get_head(part, kind == CAIRN_SEALED_PART ? CAIRN_FORMAT_CAPTURED : CAIRN_FORMAT, error);
 
-    *out = NULL;
-    if (part == NULL || (part->path = strdup(path)) == NULL) {
-        free(part);
-        return cairn_fail(error, CAIRN_E_NOMEM, "%s: no memory", path);
-    }
-    quiet = cairn_quiet_begin();
-    status = cairn_sealed_open(&part->reader, part->path, kind, expected, depth != CAIRN_PART_SEAL, NULL, error);
-    if (status == CAIRN_OK) {
-        status = get_head(part, kind == CAIRN_SEALED_PART ? CAIRN_FORMAT_CAPTURED : CAIRN_FORMAT, error);
-    }
     if (status == CAIRN_OK && kind == CAIRN_SEALED_DEADLOCK) {
         status = get_wait(part, error);
     }
@@ -415,101 +403,5 @@ static cairn_status open_kind(cairn_part **out, const char *path, cairn_sealed_k
     if (status == CAIRN_OK) {
         status = get_captured(part, error);
     }
-    if (status == CAIRN_OK) {
-        status = get_channels(part, error);
-    }
-    cairn_sealed_release(&part->reader);
-    cairn_quiet_end(quiet);
-    if (status == CAIRN_OK && depth == CAIRN_PART_ALL && part->captured != NULL) {
-        status = cairn_chunked_read(&part->reader, &part->compressed, NULL, error);
-    }
-    if (status != CAIRN_OK) {
-        cairn_part_close(part);
-        return status;
-    }
-    *out = part;
-    return CAIRN_OK;
-}
-
-cairn_status cairn_part_open_depth(cairn_part **out, const char *path, const cairn_part_seal *expected,
-                                   cairn_part_depth depth, cairn_error *error)
-{
-    return open_kind(out, path, CAIRN_SEALED_PART, expected, depth, error);
-}
-
-cairn_status cairn_part_open_deadlock(cairn_part **out, const char *path, uint64_t *bytes, cairn_error *error)
-{
-    cairn_status status = open_kind(out, path, CAIRN_SEALED_DEADLOCK, NULL, CAIRN_PART_ALL, error);
-
-    *bytes = status == CAIRN_OK ? (*out)->reader.bytes : 0;
-    return status;
-}
-
-cairn_status cairn_part_open(cairn_part **out, const char *path, const cairn_part_seal *expected, cairn_error *error)
-{
-    return cairn_part_open_depth(out, path, expected, CAIRN_PART_ALL, error);
-}
-
-void cairn_part_close(cairn_part *part)
-{
-    if (part == NULL) {
-        return;
-    }
-    cairn_sealed_close(&part->reader);
-    for (size_t i = 0; i < part->payload_count; i++) {
-        free(part->payloads[i]);
-    }
-    free(part->payloads);
-    free(part->messages);
-    free(part->compressed.table);
-    free(part->inputs);
-    free(part->states);
-    free(part->vector);
-    free(part->sent);
-    free(part->received);
-    free(part->path);
-    free(part);
-}
-
-const cairn_part_head *cairn_part_get_head(const cairn_part *part)
-{
-    return &part->head;
-}
-
-size_t cairn_part_state_count(const cairn_part *part)
-{
-    return part->state_count;
-}
-
-const cairn_state *cairn_part_state(const cairn_part *part, size_t index)
-{
-    return index < part->state_count ? &part->states[index] : NULL;
-}
-
-static int by_name(const void *name, const void *state)
-{
-    return strcmp(name, ((const cairn_state *)state)->name);
-}
-
-const cairn_state *cairn_part_find(const cairn_part *part, const char *name)
-{
-    return bsearch(name, part->states, part->state_count, sizeof *part->states, by_name);
-}
-
-const cairn_state *cairn_part_captured(const cairn_part *part, uint64_t *stored_bytes)
-{
-    if (stored_bytes != NULL) {
-        *stored_bytes = part->compressed.stored_bytes;
-    }
-    return part->captured;
-}
-
-size_t cairn_part_message_count(const cairn_part *part)
-{
-    return part->message_count;
-}
-
-const cairn_in_flight *cairn_part_message(const cairn_part *part, size_t index)
-{
-    return index < part->message_count ? &part->messages[index] : NULL;
+    return status == CAIRN_OK ? get_channels(part, error) : status;
 }

@@ -41,6 +41,13 @@ static cairn_status read_plain(const cairn_part *part, const cairn_state *state,
 
 cairn_status cairn_part_read(cairn_part *part, const cairn_state *state, void *data, cairn_error *error)
 {
+    if (cairn_part_is_indexed(part)) {
+        cairn_block_reader reader = cairn_block_reader_begin(&part->stored);
+        const cairn_status status = cairn_block_read(&reader, state, 0, state->bytes, data, error);
+
+        cairn_block_reader_end(&reader);
+        return status;
+    }
     return state == part->captured ? cairn_chunked_read(&part->reader, &part->compressed, data, error)
                                    : read_plain(part, state, data, error);
 }
@@ -49,18 +56,26 @@ cairn_status cairn_part_read(cairn_part *part, const cairn_state *state, void *d
 typedef struct window {
     char *memory;
     uint64_t begin, end; /* the bytes of the dataset that it holds */
+    cairn_block_reader blocks;
 } window;
 
-static cairn_status read_run(const cairn_part *part, const cairn_input *input, window *seen, uint64_t at, size_t bytes,
+static cairn_status read_bytes(const cairn_part *part, const cairn_state *state, window *seen, uint64_t at,
+                               size_t bytes, char *to, cairn_error *error)
+{
+    return cairn_part_is_indexed(part)
+               ? cairn_block_read(&seen->blocks, state, at, bytes, to, error)
+               : cairn_read_at(part->reader.fd, to, bytes, input_of(part, state)->offset + at, part->path, error);
+}
+
+static cairn_status read_run(const cairn_part *part, const cairn_state *state, window *seen, uint64_t at, size_t bytes,
                              char *to, cairn_error *error)
 {
     if (bytes >= WINDOW_BYTES) {
-        return cairn_read_at(part->reader.fd, to, bytes, input->offset + at, part->path, error);
+        return read_bytes(part, state, seen, at, bytes, to, error);
     }
     if (at < seen->begin || at + bytes > seen->end) {
-        size_t length = input->bytes - at < WINDOW_BYTES ? (size_t)(input->bytes - at) : WINDOW_BYTES;
-        cairn_status status =
-            cairn_read_at(part->reader.fd, seen->memory, length, input->offset + at, part->path, error);
+        size_t length = state->bytes - at < WINDOW_BYTES ? (size_t)(state->bytes - at) : WINDOW_BYTES;
+        cairn_status status = read_bytes(part, state, seen, at, length, seen->memory, error);
 
         if (status != CAIRN_OK) {
             seen->begin = seen->end = 0;
@@ -124,8 +139,7 @@ static cairn_status copy_overlap(const cairn_part *part, const cairn_state *stat
             from = from * state->shape[i] + common->from[i] + index[i];
             to = to * shape[i] + common->to[i] + index[i];
         }
-        status = read_run(part, input_of(part, state), seen, from * element, (size_t)(run * element),
-                          data + to * element, error);
+        status = read_run(part, state, seen, from * element, (size_t)(run * element), data + to * element, error);
         if (status != CAIRN_OK) {
             return status;
         }
@@ -145,7 +159,7 @@ cairn_status cairn_part_read_slab(cairn_part *part, const cairn_state *state, co
                                   const uint64_t *shape, void *data, uint64_t *elements, cairn_error *error)
 {
     overlap common;
-    window seen = {NULL, 0, 0};
+    window seen = {.blocks = cairn_block_reader_begin(&part->stored)};
     cairn_status status = CAIRN_OK;
 
     *elements = 0;
@@ -167,6 +181,7 @@ cairn_status cairn_part_read_slab(cairn_part *part, const cairn_state *state, co
         return cairn_fail(error, CAIRN_E_NOMEM, "%s: no memory", part->path);
     }
     status = copy_overlap(part, state, &common, shape, data, &seen, elements, error);
+    cairn_block_reader_end(&seen.blocks);
     free(seen.memory);
     return status;
 }

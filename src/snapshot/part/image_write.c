@@ -1,37 +1,24 @@
 /* Writing a process's part: image.h has the format. */
-#include "os/time.h"
 #include "rundir/paths.h"
 #include "sealed/chunked.h"
-#include "snapshot/part/image.h"
+#include "snapshot/part/attributes.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
 #define GATHER_BYTES ((size_t)1 << 20)
-
-static const char *const kind_texts[] = {"array", "replicated", "slab", "bytes"};
 
 static cairn_status put_head(cairn_sealed_writer *writer, const cairn_part_head *head, uint32_t format,
                              cairn_error *error)
 {
     hid_t root = writer->file;
-    char written[CAIRN_TIMESTAMP_BYTES];
     cairn_status status;
 
-    if ((status = cairn_put_u32(writer, root, "format", format, error)) != CAIRN_OK ||
-        (status = cairn_put_text(writer, root, "job", head->job, error)) != CAIRN_OK ||
-        (status = cairn_put_text(writer, root, "run", head->run, error)) != CAIRN_OK ||
-        (status = cairn_put_u64(writer, root, "number", head->number, error)) != CAIRN_OK ||
-        (status = cairn_put_u32(writer, root, "process", head->process, error)) != CAIRN_OK ||
-        (status = cairn_put_u32(writer, root, "count", head->count, error)) != CAIRN_OK ||
-        (status = cairn_put_u32(writer, root, "incarnation", head->incarnation, error)) != CAIRN_OK ||
-        (status = cairn_put_u64(writer, root, "step", head->step, error)) != CAIRN_OK ||
-        (status = cairn_put_u64(writer, root, "lamport", head->lamport, error)) != CAIRN_OK ||
-        (status = cairn_put_text(writer, root, "written", cairn_timestamp(written, time(NULL)), error)) != CAIRN_OK) {
+    if ((status = cairn_put_snapshot_attributes(writer, root, head, format, error)) != CAIRN_OK ||
+        (status = cairn_put_process_attributes(writer, root, head, error)) != CAIRN_OK) {
         return status;
     }
     if (head->waits != NULL &&
@@ -53,16 +40,7 @@ static cairn_status put_state(cairn_sealed_writer *writer, hid_t group, const ca
                             writer->temporary, state->name, state->bytes);
     }
     if (status == CAIRN_OK) {
-        status = cairn_put_text(writer, output.dataset, "kind", kind_texts[state->kind], error);
-    }
-    if (status == CAIRN_OK) {
-        status = cairn_put_u32(writer, output.dataset, "flags", state->flags, error);
-    }
-    if (status == CAIRN_OK && state->kind == CAIRN_STATE_SLAB) {
-        status = cairn_put_u64s(writer, output.dataset, "global_shape", state->global_shape, state->rank, error);
-        if (status == CAIRN_OK) {
-            status = cairn_put_u64s(writer, output.dataset, "offset", state->offset, state->rank, error);
-        }
+        status = cairn_put_state_attributes(writer, output.dataset, state, error);
     }
     if (status == CAIRN_OK) {
         status = cairn_output_append(writer, &output, state->data, state->bytes, true, error);
@@ -283,20 +261,40 @@ static cairn_status put_in_flight(cairn_sealed_writer *writer, hid_t channels, c
     return status;
 }
 
+/* Formats 1 and 2 have a row for every process. */
+static cairn_status put_counts(cairn_sealed_writer *writer, hid_t group, const cairn_part_head *head, bool sent,
+                               cairn_error *error)
+{
+    const uint64_t shape[2] = {head->count, CAIRN_STREAMS};
+    uint64_t(*rows)[CAIRN_STREAMS] = calloc(head->count, sizeof *rows);
+    cairn_status status;
+
+    if (rows == NULL) {
+        return cairn_fail(error, CAIRN_E_NOMEM, "%s: no memory", writer->temporary);
+    }
+    for (size_t i = 0; i < head->channel_count; i++) {
+        const cairn_channel_counts *counts = &head->channels[i];
+
+        memcpy(rows[counts->peer], sent ? counts->sent : counts->received, sizeof *rows);
+    }
+    status = cairn_put_transient(writer, group, sent ? "sent" : "received", H5T_STD_U64LE, 2, shape, rows,
+                                 head->count * sizeof *rows, error);
+    free(rows);
+    return status;
+}
+
 static cairn_status put_channels(cairn_sealed_writer *writer, const cairn_part_head *head,
                                  const cairn_in_flight *messages, size_t count, cairn_error *error)
 {
     hid_t channels = H5Gcreate2(writer->file, "channels", H5P_DEFAULT, H5P_DEFAULT, H5P_DEFAULT);
-    uint64_t shape[2] = {head->count, CAIRN_STREAMS};
-    uint64_t bytes = (uint64_t)head->count * CAIRN_STREAMS * sizeof(uint64_t);
     cairn_status status;
 
     if (channels < 0) {
         return cairn_h5_fail(error, CAIRN_E_IO, writer->temporary, "channels");
     }
-    status = cairn_put_dataset(writer, channels, "sent", H5T_STD_U64LE, 2, shape, head->sent, bytes, error);
+    status = put_counts(writer, channels, head, true, error);
     if (status == CAIRN_OK) {
-        status = cairn_put_dataset(writer, channels, "received", H5T_STD_U64LE, 2, shape, head->received, bytes, error);
+        status = put_counts(writer, channels, head, false, error);
     }
     if (status == CAIRN_OK) {
         status = put_in_flight(writer, channels, messages, count, head->count, error);

@@ -1,17 +1,14 @@
 /* A process's part of a snapshot as bytes, to be kept in the memory of another process: what image.h is on disk.
  *
  * The bytes, little-endian (all processes of a job run the same program, so this is no format that lasts):
- *   "CAIRNPAR", bytes of the manifest (u64), manifest, zeros up to a multiple of 64
- *   manifest: number, process, count, incarnation, step, lamport, 1 with a vector, then it; sent and received
- *     [count][CAIRN_STREAMS] each; states: name, kind, type, flags, rank, shape, global_shape, offset, bytes; messages in
- *     flight: from, stream, tag, sequence, lamport, bytes, 1 with a vector
+ *   "CAIRNPAR", bytes of the manifest (u64), manifest (manifest.h), zeros up to a multiple of 64
  *   the elements of each state, each at a multiple of 64; then the payload and the
  *   vector of each message, each at a multiple of 8
  * There is no checksum in it: who sends it in pieces gives one with each. */
 #ifndef CAIRN_SNAPSHOT_PARCEL_H
 #define CAIRN_SNAPSHOT_PARCEL_H
 
-#include "snapshot/part/image.h"
+#include "snapshot/part/manifest.h"
 
 #include <stddef.h>
 
@@ -36,14 +33,7 @@ void cairn_parcel_free(cairn_parcel *parcel);
 void cairn_parcel_read(const cairn_parcel *parcel, uint64_t offset, void *to, size_t bytes);
 
 /* What is in a parcel that is in one piece of memory; everything points into that. */
-typedef struct cairn_opened_parcel {
-    cairn_part_head head; /* job and run are empty */
-    cairn_state *states;
-    size_t state_count;
-    cairn_in_flight *messages;
-    size_t message_count;
-    uint64_t *counts; /* sent, received, vector */
-} cairn_opened_parcel;
+typedef cairn_manifest cairn_opened_parcel;
 
 /* Every count and size is checked before it is used. CAIRN_E_CORRUPT names what is wrong; CAIRN_E_NOMEM. */
 cairn_status cairn_parcel_open(cairn_opened_parcel *out, const void *data, size_t bytes, cairn_error *error);

@@ -4,17 +4,10 @@
 
 #include "snapshot/part/image.h"
 
-typedef struct cairn_balance {
-    uint32_t count; /* processes */
-    uint64_t *open; /* [count] messages by senders, weighted: sent, less received, less in flight */
-} cairn_balance;
-
-bool cairn_balance_begin(cairn_balance *balance, uint32_t count); /* false: no memory */
-void cairn_balance_free(cairn_balance *balance);                  /* safe on zeros */
-void cairn_balance_take(cairn_balance *balance, const cairn_part *part);
-/* All parts were taken. The first process whose messages do not balance; count if there is none. */
-uint32_t cairn_balance_first_open(const cairn_balance *balance);
-/* All parts were taken. Ends the process (base/invariant.h) when they are no consistent cut. */
-void cairn_balance_guard(const cairn_balance *balance, uint64_t snapshot);
+/* The checksums of all parts of a consistent cut add up to 0, modulo 2^64. A part's checksum is that
+ * of its counters plus that of each of its messages in flight. */
+uint64_t cairn_checksum_of_counters(const cairn_part_head *head);
+uint64_t cairn_checksum_in_flight(uint32_t from, uint32_t to, uint32_t stream);
+uint64_t cairn_checksum_of_part(const cairn_part *part);
 
 #endif

@@ -1,9 +1,10 @@
 /* The parts of a run on this host: LOCAL/cairn-RUN/000007/process-000003.h5. Only the consensus log
  * says whether such a snapshot is committed, and the parts on other hosts are not visible here. */
+#include "base/array.h"
 #include "os/dir.h"
 #include "os/path.h"
 #include "rundir/paths.h"
-#include "sealed/seal.h"
+#include "snapshot/part/part_file.h"
 #include "snapshot/store/files.h"
 
 #include <errno.h>
@@ -25,20 +26,13 @@ const char *cairn_store_local_snapshot(char path[CAIRN_PATH_BYTES], const char *
     return path;
 }
 
-const char *cairn_store_local_part(char path[CAIRN_PATH_BYTES], const char *local, const char *run, uint64_t number,
-                                   uint32_t process)
-{
-    (void)cairn_rundir_child(path, cairn_store_local_snapshot(path, local, run, number), RUNDIR_PART, process, NULL);
-    return path;
-}
-
 /* Checks a part. The first intact one gives the entry its step and count. */
 static cairn_status check(const char *path, const char *run, cairn_local_entry *entry, uint32_t process,
                           cairn_depth depth, cairn_error *error)
 {
     cairn_part *part = NULL;
-    cairn_status status =
-        cairn_part_open_depth(&part, path, NULL, depth == CAIRN_DEPTH_FULL ? CAIRN_PART_ALL : CAIRN_PART_SEAL, error);
+    cairn_status status = cairn_part_open_of(&part, path, process, NULL,
+                                             depth == CAIRN_DEPTH_FULL ? CAIRN_PART_ALL : CAIRN_PART_SEAL, error);
 
     if (status != CAIRN_OK) {
         return status;
@@ -56,41 +50,80 @@ static cairn_status check(const char *path, const char *run, cairn_local_entry *
     return status;
 }
 
-/* Adds a part to the entry, with its fault if it has one, unless a rank has just removed it. */
-static void add_part(const char *path, const char *run, cairn_local_entry *entry, uint32_t process, cairn_depth depth)
+typedef struct local_reader {
+    const char *run;
+    cairn_depth depth;
+    cairn_local_entry *entry;
+    size_t capacity; /* of its pieces */
+} local_reader;
+
+/* Adds the parts of a file, each with its fault if it has one, unless a rank has just removed the
+ * file. One that cannot be read counts as the part of its first process. False: no memory. */
+static bool add_file(local_reader *r, const char *path, uint32_t first)
 {
+    cairn_local_entry *entry = r->entry;
+    const size_t before = entry->piece_count;
     cairn_error why = {CAIRN_OK, ""};
+    cairn_part_file_info info = {0};
+    const bool is_readable = cairn_part_file_check(path, NULL, &info, &why) == CAIRN_OK;
+    const bool is_shared = is_readable && info.process_count > 1;
+    const uint32_t count = is_shared ? info.process_count : 1;
+    const bool fits = CAIRN_RESERVE_ZEROED(entry->pieces, r->capacity, before + count);
     struct stat found;
 
-    if (stat(path, &found) == 0 &&
-        (check(path, run, entry, process, depth, &why) == CAIRN_OK || access(path, F_OK) == 0)) {
-        cairn_local_piece *piece = &entry->pieces[entry->piece_count++];
+    for (uint32_t i = 0; fits && i < count; i++) {
+        cairn_local_piece *piece = &entry->pieces[before + i];
 
-        piece->process = process;
-        (void)snprintf(piece->why, sizeof piece->why, "%.*s", (int)sizeof piece->why - 1, why.text);
-        entry->bytes += (uint64_t)found.st_size;
+        piece->process = is_shared ? info.processes[i] : first;
+        const bool is_whole = is_readable && check(path, r->run, entry, piece->process, r->depth, &why) == CAIRN_OK;
+
+        (void)snprintf(piece->why, sizeof piece->why, "%.*s", (int)sizeof piece->why - 1, is_whole ? "" : why.text);
     }
+    if (fits && stat(path, &found) == 0) {
+        entry->piece_count += count;
+        entry->bytes += is_readable ? info.written_bytes + info.older_bytes : (uint64_t)found.st_size;
+    }
+    free(is_readable ? info.processes : NULL);
+    return fits;
+}
+
+static cairn_status add_files(local_reader *r, const char *snapshot, cairn_rundir_entry kind, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+    uint64_t *numbers = NULL;
+    size_t count = 0;
+    cairn_status status = cairn_rundir_list(snapshot, kind, &numbers, &count, error);
+
+    for (size_t i = count; status == CAIRN_OK && i > 0 && numbers[i - 1] < UINT32_MAX; i--) {
+        (void)cairn_rundir_child(path, snapshot, kind, numbers[i - 1], NULL);
+        if (!add_file(r, path, (uint32_t)numbers[i - 1])) {
+            status = cairn_fail(error, CAIRN_E_NOMEM, "%s: no memory", path);
+        }
+    }
+    free(numbers);
+    return status;
+}
+
+static int by_process(const void *left, const void *right)
+{
+    const uint32_t a = ((const cairn_local_piece *)left)->process;
+    const uint32_t b = ((const cairn_local_piece *)right)->process;
+
+    return (a > b) - (a < b);
 }
 
 static cairn_status add_parts(const char *local, const char *run, cairn_local_entry *entry, cairn_depth depth,
                               cairn_error *error)
 {
-    char path[CAIRN_PATH_BYTES];
-    uint64_t *processes;
-    size_t count;
-    cairn_status status = cairn_rundir_list(cairn_store_local_snapshot(path, local, run, entry->number), RUNDIR_PART,
-                                            &processes, &count, error);
+    char snapshot[CAIRN_PATH_BYTES];
+    local_reader r = {.run = run, .depth = depth, .entry = entry};
+    cairn_status status =
+        add_files(&r, cairn_store_local_snapshot(snapshot, local, run, entry->number), RUNDIR_PART, error);
 
-    entry->pieces = calloc(count + 1, sizeof *entry->pieces);
-    if (entry->pieces == NULL) {
-        status = cairn_fail(error, CAIRN_E_NOMEM, "%s: no memory", path);
+    status = status == CAIRN_OK ? add_files(&r, snapshot, RUNDIR_HOST_FILE, error) : status;
+    if (entry->piece_count > 1) {
+        qsort(entry->pieces, entry->piece_count, sizeof *entry->pieces, by_process);
     }
-    for (size_t i = count; entry->pieces != NULL && i > 0 && processes[i - 1] < UINT32_MAX; i--) {
-        const uint32_t process = (uint32_t)processes[i - 1];
-
-        add_part(cairn_store_local_part(path, local, run, entry->number, process), run, entry, process, depth);
-    }
-    free(processes);
     return status;
 }
 
@@ -135,19 +168,25 @@ void cairn_store_list_local_free(cairn_local_entry *entries, size_t count)
     free(entries);
 }
 
+static uint64_t bytes_without_holes(const struct stat *file)
+{
+    const uint64_t allocated = (uint64_t)file->st_blocks * 512;
+
+    return allocated < (uint64_t)file->st_size ? allocated : (uint64_t)file->st_size;
+}
+
 static cairn_status remove_parts(const char *path, cairn_local_freed *freed, cairn_error *error)
 {
     cairn_dir entry = cairn_dir_open(path);
     struct stat found;
 
     while (entry.error == 0 && cairn_dir_next(&entry)) {
-        if (!cairn_store_is_named(entry.name, RUNDIR_PART) ||
-            fstatat(entry.fd, entry.name, &found, AT_SYMLINK_NOFOLLOW) != 0) {
+        if (!cairn_store_is_part_file(entry.name) || fstatat(entry.fd, entry.name, &found, AT_SYMLINK_NOFOLLOW) != 0) {
             continue;
         }
         if (unlinkat(entry.fd, entry.name, 0) == 0) {
             freed->files++;
-            freed->bytes += (uint64_t)found.st_size;
+            freed->bytes += found.st_nlink == 1 ? bytes_without_holes(&found) : 0;
         } else if (errno != ENOENT) {
             entry.error = errno;
         }

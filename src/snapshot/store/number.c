@@ -58,19 +58,28 @@ void cairn_store_note_number(const char *dir, uint64_t number)
     }
 }
 
-cairn_status cairn_store_latest(const char *dir, uint64_t *number, cairn_error *error)
+static cairn_status raise_to_newest(const char *dir, uint64_t *latest, cairn_error *error)
 {
     uint64_t *numbers = NULL;
-    uint64_t noted = 0;
     size_t count = 0;
-    cairn_status status = cairn_store_numbers(dir, &numbers, &count, error);
+    const cairn_status status = cairn_store_numbers(dir, &numbers, &count, error);
 
-    if (status == CAIRN_OK) {
-        status = read_mark(dir, &noted, error);
-    }
-    if (status == CAIRN_OK) {
-        *number = count > 0 && numbers[0] > noted ? numbers[0] : noted;
-    }
+    *latest = count > 0 && numbers[0] > *latest ? numbers[0] : *latest;
     free(numbers);
+    return status;
+}
+
+cairn_status cairn_store_latest(const char *dir, uint64_t *number, cairn_error *error)
+{
+    char aside[CAIRN_PATH_BYTES];
+    uint64_t latest = 0;
+    cairn_status status = read_mark(dir, &latest, error);
+
+    (void)cairn_rundir_path(aside, dir, RUNDIR_ASIDE, NULL);
+    status = status == CAIRN_OK ? raise_to_newest(dir, &latest, error) : status;
+    status = status == CAIRN_OK ? raise_to_newest(aside, &latest, error) : status;
+    if (status == CAIRN_OK) {
+        *number = latest;
+    }
     return status;
 }

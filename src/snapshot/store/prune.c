@@ -32,7 +32,6 @@ static cairn_status remove_name(int folder, const char *path, const char *name, 
 cairn_status cairn_store_remove(const char *dir, uint64_t number, bool *any, cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
-    char record[CAIRN_RUNDIR_NAME_BYTES];
 
     *any = false;
     if (cairn_store_holds_newer(cairn_store_snapshot_path(path, dir, number), error)) {
@@ -42,10 +41,7 @@ cairn_status cairn_store_remove(const char *dir, uint64_t number, bool *any, cai
     if (entry.error != 0) {
         return entry.error == ENOENT ? CAIRN_OK : cairn_fail_errno(error, entry.error, path, "read the directory");
     }
-    cairn_status status = remove_name(entry.fd, path, cairn_rundir_name(record, RUNDIR_COMMIT, 0), any, error);
-    if (status == CAIRN_OK && *any) {
-        status = cairn_sync_directory(path, error);
-    }
+    cairn_status status = cairn_store_uncommit(entry.fd, path, any, error);
     while (status == CAIRN_OK && cairn_dir_next(&entry)) {
         if (cairn_store_is_ours(entry.name)) {
             status = remove_name(entry.fd, path, entry.name, any, error);
@@ -69,6 +65,7 @@ static bool may_go(const char *dir, const cairn_entry *entry, uint32_t usable, u
 {
     switch (entry->use) {
     case CAIRN_USE_NEWER:
+    case CAIRN_USE_ASIDE:
         return false;
     case CAIRN_USE_YES:
     case CAIRN_USE_UNREADABLE:
@@ -83,19 +80,28 @@ static bool may_go(const char *dir, const cairn_entry *entry, uint32_t usable, u
     return usable > 0;
 }
 
-static uint64_t previous_of(const char *dir)
+/* The snapshots that run.json protects. */
+typedef struct protection {
+    uint64_t previous;
+    cairn_run_back back; /* those that are yet to be set aside */
+} protection;
+
+static protection protection_of(const char *dir)
 {
     cairn_run_record *record = NULL;
-    uint64_t previous = cairn_run_record_read(dir, &record, NULL) == CAIRN_OK ? record->previous : 0;
+    protection found = {0};
 
+    if (cairn_run_record_read(dir, &record, NULL) == CAIRN_OK) {
+        found = (protection){record->previous, record->back};
+    }
     cairn_run_record_free(record);
-    return previous;
+    return found;
 }
 
 cairn_status cairn_store_prune(const char *dir, const char *run, uint32_t keep, cairn_depth depth, uint64_t **removed,
                                size_t *removed_count, cairn_error *error)
 {
-    const uint64_t previous = previous_of(dir);
+    const protection spared = protection_of(dir);
     uint64_t *numbers = NULL;
     uint64_t *gone = NULL;
     size_t count = 0;
@@ -118,6 +124,9 @@ cairn_status cairn_store_prune(const char *dir, const char *run, uint32_t keep, 
     for (size_t i = 0; i < count && status == CAIRN_OK; i++) {
         bool any = false;
 
+        if (cairn_store_is_kept(dir, numbers[i]) || cairn_run_has_left(&spared.back, numbers[i])) {
+            continue;
+        }
         /* Once enough usable ones were met, older ones go whatever they are, and need not be read. */
         if (usable < keep) {
             cairn_entry entry;
@@ -129,8 +138,8 @@ cairn_status cairn_store_prune(const char *dir, const char *run, uint32_t keep, 
                 continue;
             }
         }
-        status = numbers[i] == previous ? CAIRN_OK : cairn_store_remove(dir, numbers[i], &any, error);
-        status = status == CAIRN_E_VERSION ? CAIRN_OK : status;
+        status = numbers[i] == spared.previous ? CAIRN_OK : cairn_store_remove(dir, numbers[i], &any, error);
+        status = status == CAIRN_E_VERSION || status == CAIRN_E_STATE ? CAIRN_OK : status;
         if (any) {
             gone[gone_count++] = numbers[i];
         }
@@ -147,6 +156,21 @@ cairn_status cairn_store_prune(const char *dir, const char *run, uint32_t keep, 
     return status;
 }
 
+/* Then a lost record may be rebuilt from the parts. */
+static bool may_have_first_part(const char *dir, uint64_t number)
+{
+    const uint32_t hosts[] = {CAIRN_NO_HOST, 0};
+    char path[CAIRN_PATH_BYTES];
+
+    for (size_t i = 0; i < sizeof hosts / sizeof hosts[0]; i++) {
+        cairn_store_located_path(path, cairn_store_snapshot_path(path, dir, number), 0, hosts[i]);
+        if (access(path, F_OK) == 0 || errno != ENOENT) {
+            return true;
+        }
+    }
+    return false;
+}
+
 uint64_t cairn_store_oldest(const char *dir, const char *run)
 {
     uint64_t *numbers = NULL;
@@ -157,14 +181,12 @@ uint64_t cairn_store_oldest(const char *dir, const char *run)
         return 0;
     }
     for (size_t i = count; i-- > 0 && oldest == 0;) {
-        char path[CAIRN_PATH_BYTES];
         cairn_commit *commit = NULL;
         const cairn_status status = cairn_store_read(dir, numbers[i], &commit, NULL);
 
         if (status == CAIRN_OK) {
             oldest = strcmp(commit->run, run) == 0 || cairn_store_is_adopted(dir, numbers[i], run) ? numbers[i] : 0;
-        } else if (status != CAIRN_E_NOT_FOUND || access(cairn_store_part_path(path, dir, numbers[i], 0), F_OK) == 0 ||
-                   errno != ENOENT) { /* a lost record may be rebuilt from the parts */
+        } else if (status != CAIRN_E_NOT_FOUND || may_have_first_part(dir, numbers[i])) {
             oldest = numbers[i];
         }
         cairn_store_free(commit);
@@ -202,7 +224,9 @@ static cairn_status give_way(const char *dir, const cairn_entry *entries, size_t
         if (entry->number >= space->failed || entry->number == space->busy || entry->use == CAIRN_USE_NEWER) {
             continue;
         }
-        if (entry->use != CAIRN_USE_UNCOMMITTED) {
+        if (entry->is_kept) {
+            space->pinned++;
+        } else if (entry->use != CAIRN_USE_UNCOMMITTED) {
             space->left++;
             oldest = entry->number != space->kept ? entry->number : oldest;
         } else if (entry->bytes > 0 && (space->kept != 0 || !entry->undecided)) {
@@ -215,7 +239,19 @@ static cairn_status give_way(const char *dir, const cairn_entry *entries, size_t
         space->removed = space->freed ? oldest : 0;
         space->left -= space->freed;
     }
-    return status;
+    return status == CAIRN_E_STATE ? CAIRN_OK : status; /* kept just now; the next attempt removes another */
+}
+
+static uint32_t count_aside(const char *dir)
+{
+    char aside[CAIRN_PATH_BYTES];
+    uint64_t *numbers = NULL;
+    size_t count = 0;
+
+    (void)cairn_rundir_path(aside, dir, RUNDIR_ASIDE, NULL);
+    (void)cairn_store_numbers(aside, &numbers, &count, NULL);
+    free(numbers);
+    return (uint32_t)count;
 }
 
 cairn_status cairn_store_free_space(const char *dir, cairn_space *space, cairn_error *error)
@@ -230,5 +266,6 @@ cairn_status cairn_store_free_space(const char *dir, cairn_space *space, cairn_e
         status = give_way(dir, entries, count, space, error);
     }
     cairn_store_list_free(entries, count);
+    space->pinned += count_aside(dir);
     return status;
 }

@@ -1,8 +1,10 @@
 /* Which snapshots there are and which a restart can use. Nothing here changes a file. */
 #include "os/dir.h"
+#include "os/file.h"
 #include "os/path.h"
 #include "rundir/paths.h"
 #include "sealed/seal.h"
+#include "snapshot/part/part_file.h"
 #include "snapshot/store/files.h"
 
 #include <errno.h>
@@ -14,7 +16,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-const char *const cairn_use_names[] = {"yes", "uncommitted", "damaged", "other run", "newer format", "unreadable"};
+const char *const cairn_use_names[] = {"yes",          "uncommitted", "damaged",   "other run",
+                                       "newer format", "set aside",   "unreadable"};
 
 const char *cairn_store_file_path(char path[CAIRN_PATH_BYTES], const char *dir, uint64_t number,
                                   cairn_rundir_entry file)
@@ -48,7 +51,7 @@ cairn_status cairn_store_match(const cairn_commit *commit, uint32_t process, con
                           head->number, head->run, commit->number, commit->run);
     }
     if (head->incarnation != commit->incarnation || head->step != commit->step ||
-        head->lamport != commit->lamport[process]) {
+        (commit->lamport != NULL && head->lamport != commit->lamport[process])) {
         return cairn_fail(error, CAIRN_E_CORRUPT, "%s: its incarnation, step or clock is not that of the commit record",
                           path);
     }
@@ -75,9 +78,15 @@ bool cairn_store_is_named(const char *name, cairn_rundir_entry file)
            cairn_rundir_match(stem, file, NULL);
 }
 
+bool cairn_store_is_part_file(const char *name)
+{
+    return cairn_store_is_named(name, RUNDIR_PART) || cairn_store_is_named(name, RUNDIR_HOST_FILE) ||
+           cairn_store_is_named(name, RUNDIR_OLDER);
+}
+
 bool cairn_store_is_ours(const char *name)
 {
-    return cairn_store_is_named(name, RUNDIR_PART) || cairn_store_is_named(name, RUNDIR_COMMIT) ||
+    return cairn_store_is_part_file(name) || cairn_store_is_named(name, RUNDIR_COMMIT) ||
            cairn_store_is_named(name, RUNDIR_PROPOSED) || cairn_store_is_named(name, RUNDIR_ADOPTED);
 }
 
@@ -98,8 +107,7 @@ bool cairn_store_holds_newer(const char *path, cairn_error *error)
     char file[CAIRN_PATH_BYTES];
 
     CAIRN_DIR_EACH(entry, path) {
-        const cairn_sealed_kind kind =
-            cairn_store_is_named(entry.name, RUNDIR_PART) ? CAIRN_SEALED_PART : CAIRN_SEALED_SNAPSHOT;
+        const cairn_sealed_kind kind = cairn_store_is_part_file(entry.name) ? CAIRN_SEALED_PART : CAIRN_SEALED_SNAPSHOT;
 
         if (cairn_store_is_ours(entry.name) &&
             cairn_seal_is_newer(cairn_path_join(file, path, entry.name), kind, error)) {
@@ -109,54 +117,49 @@ bool cairn_store_holds_newer(const char *path, cairn_error *error)
     return false;
 }
 
-/* CAIRN_E_NOT_FOUND when the folder is gone. */
-static cairn_status count_bytes(const char *path, uint64_t *bytes, cairn_error *error)
+/* Adds up the sizes of Cairn's files: of all, and of those without parts. CAIRN_E_NOT_FOUND: the
+ * directory is gone. */
+static cairn_status count_bytes(const char *path, uint64_t *bytes, uint64_t *other_bytes, cairn_error *error)
 {
     cairn_dir entry = cairn_dir_open(path);
     struct stat found;
 
-    *bytes = 0;
     while (cairn_dir_next(&entry)) {
         if (cairn_store_is_ours(entry.name) && fstatat(entry.fd, entry.name, &found, AT_SYMLINK_NOFOLLOW) == 0) {
             *bytes += (uint64_t)found.st_size;
+            *other_bytes += cairn_store_is_part_file(entry.name) ? 0 : (uint64_t)found.st_size;
         }
     }
     cairn_dir_close(&entry);
     return entry.error == 0 ? CAIRN_OK : cairn_fail_errno(error, entry.error, path, "read the directory");
 }
 
-static cairn_status check_seal(const char *path, const cairn_part_seal *expected, cairn_error *error)
-{
-    cairn_part_seal seal;
-    int fd = -1;
-    cairn_status status = cairn_seal_open(&fd, path, error);
-
-    if (status == CAIRN_OK) {
-        status = cairn_seal_check(fd, path, CAIRN_SEALED_PART, expected, false, &seal, error);
-        (void)close(fd);
-    }
-    return status;
-}
-
+/* A file is checked, and added to `sizes`, with its first part. */
 static cairn_status check_part(const char *dir, const cairn_commit *commit, uint32_t process, cairn_depth depth,
-                               cairn_error *error)
+                               cairn_part_file_info *sizes, cairn_error *error)
 {
+    const bool is_first = cairn_is_first_of_file(process, cairn_store_location(commit, process).host);
     char path[CAIRN_PATH_BYTES];
+    cairn_part_file_info info = {0};
     cairn_part *part = NULL;
-    cairn_status status;
+    cairn_status status = CAIRN_OK;
 
-    cairn_store_part_path(path, dir, commit->number, process);
-    if (depth == CAIRN_DEPTH_SEALS) {
-        status = check_seal(path, &commit->parts[process], error);
-    } else {
-        status = cairn_part_open(&part, path, &commit->parts[process], error);
-        if (status == CAIRN_OK) {
-            status = cairn_store_match(commit, process, cairn_part_get_head(part), path, error);
-        }
+    if (is_first) {
+        status = cairn_part_file_check(cairn_store_path_of(path, dir, commit, process), &commit->parts[process], &info,
+                                       error);
+    }
+    if (is_first && status == CAIRN_OK) {
+        sizes->written_bytes += info.written_bytes;
+        sizes->older_bytes += info.older_bytes;
+        free(info.processes);
+    }
+    if (status == CAIRN_OK && depth == CAIRN_DEPTH_FULL) {
+        status = cairn_store_open_part(dir, commit, process, CAIRN_PART_ALL, &part, error);
         cairn_part_close(part);
     }
     if (status == CAIRN_E_NOT_FOUND) {
-        return cairn_fail(error, CAIRN_E_CORRUPT, "%s: the part of process %" PRIu32 " is missing", path, process);
+        return cairn_fail(error, CAIRN_E_CORRUPT, "%s: the part of process %" PRIu32 " is missing",
+                          cairn_store_path_of(path, dir, commit, process), process);
     }
     return status;
 }
@@ -190,27 +193,45 @@ bool cairn_store_stands(const char *dir, uint64_t number)
     return status != CAIRN_E_NOT_FOUND;
 }
 
+bool cairn_store_is_adopted(const char *dir, uint64_t number, const char *run)
+{
+    char path[CAIRN_PATH_BYTES];
+    char by[CAIRN_RUN_BYTES];
+
+    return cairn_file_read_start(cairn_store_file_path(path, dir, number, RUNDIR_ADOPTED), by, sizeof by) ==
+               sizeof by - 1 &&
+           strcmp(by, run) == 0;
+}
+
+bool cairn_store_is_kept(const char *dir, uint64_t number)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    return access(cairn_store_file_path(path, dir, number, RUNDIR_KEEP), F_OK) == 0;
+}
+
+bool cairn_store_step(const char *dir, uint64_t number, const char *run, uint64_t *step)
+{
+    cairn_commit *commit = NULL;
+    const bool is_of_run = cairn_store_read(dir, number, &commit, NULL) == CAIRN_OK &&
+                           (strcmp(commit->run, run) == 0 || cairn_store_is_adopted(dir, number, run));
+
+    if (is_of_run && step != NULL) {
+        *step = commit->step;
+    }
+    cairn_store_free(commit);
+    return is_of_run;
+}
+
 /* The part of every process is there, as far as its seal tells, and they are of this run (NULL: of any). */
 static bool has_all_parts(const char *dir, uint64_t number, const char *run)
 {
     char path[CAIRN_PATH_BYTES];
-    cairn_part *part = NULL;
-    const cairn_part_head *head;
-    cairn_part_seal seal;
-    bool all;
+    cairn_found_parts found;
+    const bool all = cairn_store_find_parts(cairn_store_snapshot_path(path, dir, number), &found, NULL) == CAIRN_OK;
 
-    cairn_store_part_path(path, dir, number, 0);
-    if (cairn_part_open_depth(&part, path, NULL, CAIRN_PART_SEAL, NULL) != CAIRN_OK) {
-        return false;
-    }
-    head = cairn_part_get_head(part);
-    all = run == NULL || strcmp(run, head->run) == 0 || cairn_store_is_adopted(dir, number, run);
-    for (uint32_t i = 1; all && i < head->count; i++) {
-        cairn_store_part_path(path, dir, number, i);
-        all = cairn_store_file_seal(path, CAIRN_SEALED_PART, &seal, NULL) == CAIRN_OK;
-    }
-    cairn_part_close(part);
-    return all;
+    free(found.locations);
+    return all && (run == NULL || strcmp(run, found.head.run) == 0 || cairn_store_is_adopted(dir, number, run));
 }
 
 static void examine_without_record(const char *dir, const char *path, const char *run, cairn_entry *entry)
@@ -232,11 +253,13 @@ void cairn_store_examine(const char *dir, uint64_t number, const char *run, cair
 {
     char path[CAIRN_PATH_BYTES];
     cairn_error error = {CAIRN_OK, ""};
+    cairn_part_file_info sizes = {0};
+    uint64_t other_bytes = 0;
     cairn_status status;
 
-    *entry = (cairn_entry){.number = number, .use = CAIRN_USE_YES};
+    *entry = (cairn_entry){.number = number, .use = CAIRN_USE_YES, .is_kept = cairn_store_is_kept(dir, number)};
     cairn_store_snapshot_path(path, dir, number);
-    status = count_bytes(path, &entry->bytes, &error);
+    status = count_bytes(path, &entry->bytes, &other_bytes, &error);
     if (status != CAIRN_OK && status != CAIRN_E_NOT_FOUND) {
         say(entry, CAIRN_USE_UNREADABLE, error.text);
         return;
@@ -256,7 +279,7 @@ void cairn_store_examine(const char *dir, uint64_t number, const char *run, cair
         return;
     }
     for (uint32_t i = 0; i < entry->commit->count; i++) {
-        status = check_part(dir, entry->commit, i, depth, &error);
+        status = check_part(dir, entry->commit, i, depth, &sizes, &error);
         if (status != CAIRN_OK && !cairn_store_stands(dir, number)) {
             cairn_store_free(entry->commit);
             entry->commit = NULL;
@@ -268,6 +291,8 @@ void cairn_store_examine(const char *dir, uint64_t number, const char *run, cair
             return;
         }
     }
+    entry->bytes = other_bytes + sizes.written_bytes + sizes.older_bytes;
+    entry->linked_bytes = sizes.older_bytes;
 }
 
 cairn_status cairn_store_list(const char *dir, const char *run, cairn_depth depth, cairn_entry **entries, size_t *count,

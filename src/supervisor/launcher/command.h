@@ -3,17 +3,12 @@
 #ifndef CAIRN_SUPERVISOR_LAUNCHER_COMMAND_H
 #define CAIRN_SUPERVISOR_LAUNCHER_COMMAND_H
 
+#include "base/string_list.h"
 #include "os/child.h"
-
-typedef struct cairn_strings {
-    char **items; /* ends with NULL */
-    size_t count, capacity;
-} cairn_strings;
 
 typedef struct cairn_command {
     cairn_strings arguments;
     cairn_strings environment; /* as cairn_child takes it */
-    bool is_out_of_memory;
 } cairn_command;
 
 /* Appends a list of arguments that ends with NULL, such as a CAIRN_ARGV. */
@@ -21,7 +16,7 @@ void cairn_command_add(cairn_command *command, const char *const *arguments);
 /* Appends one argument. */
 void cairn_command_add_format(cairn_command *command, const char *format, ...) CAIRN_PRINTF(2, 3);
 
-/* Each variable may be set or unset once. */
+/* A later change to a variable replaces an earlier one. */
 void cairn_command_setenv(cairn_command *command, const char *name, const char *format, ...) CAIRN_PRINTF(3, 4);
 void cairn_command_unsetenv(cairn_command *command, const char *name);
 /* Sets a variable unless the command has it already, perhaps from the user. */

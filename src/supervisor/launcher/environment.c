@@ -1,11 +1,13 @@
 /* The environment through which the supervisor configures the ranks. */
 #include "supervisor/launcher/launcher.h"
 
+#include "base/duration.h"
 #include "base/text.h"
 #include "rundir/config.h"
 #include "rundir/paths.h"
 
 #include <math.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 /* At most half a minute of work is lost, and a snapshot that takes 0.3 s costs 1 %. */
@@ -26,16 +28,38 @@ static void pass_number(cairn_command *command, cairn_config variable, double va
     }
 }
 
+/* Programs that are linked with an earlier libcairn know no units. */
+static void pass_as_seconds(cairn_command *command, cairn_config variable, const char *value)
+{
+    cairn_pack plain = {0};
+
+    if (value != NULL) {
+        cairn_durations_to_seconds(&plain, value);
+        pass_text(command, variable, cairn_pack_string(&plain) != NULL ? (const char *)plain.data : value);
+        free(plain.data);
+    }
+}
+
 static void pass_options(const cairn_run_options *options, cairn_command *command)
 {
+    for (cairn_config variable = 0; variable < CONFIG_COUNT; variable++) {
+        if (cairn_config_has_times(variable)) {
+            pass_as_seconds(command, variable, cairn_config_text(variable));
+        }
+    }
     pass_text(command, CONFIG_DIR, options->dir);
-    pass_text(command, CONFIG_INTERVAL, options->interval);
+    pass_as_seconds(command, CONFIG_INTERVAL, options->interval);
     pass_text(command, CONFIG_LOCAL, options->local);
+    pass_text(command, CONFIG_FILES, options->files);
     pass_text(command, CONFIG_CLOCK, options->clock);
     pass_text(command, CONFIG_COPIES, options->copies);
     pass_text(command, CONFIG_WATCH, options->watch);
+    pass_text(command, CONFIG_FINAL_FROM, options->final_from);
+    pass_number(command, CONFIG_FINAL_SNAPSHOT, options->final_snapshot);
     pass_number(command, CONFIG_MTBF, options->mtbf);
     pass_number(command, CONFIG_KEEP, options->keep);
+    pass_number(command, CONFIG_NO_COPY, options->no_copy);
+    pass_number(command, CONFIG_INCREMENTAL, options->incremental);
     pass_number(command, CONFIG_WAIT_TIMEOUT, options->wait_timeout);
     pass_number(command, CONFIG_TRACE, options->trace);
     pass_number(command, CONFIG_TRACE_SIZE, options->trace_size);
@@ -75,6 +99,7 @@ static void set_kills(const cairn_launch_plan *plan, cairn_command *command)
 static void describe_launch(const cairn_launch_plan *plan, cairn_command *command)
 {
     char spares[16] = "";
+    char tools[CAIRN_PATH_BYTES];
 
     if (plan->options->in_place) {
         (void)snprintf(spares, sizeof spares, "%u", cairn_plan_ranks(plan) - plan->options->ranks);
@@ -82,11 +107,14 @@ static void describe_launch(const cairn_launch_plan *plan, cairn_command *comman
     cairn_command_setenv(command, cairn_config_name(CONFIG_LAUNCH), "%u", plan->number);
     pass_text(command, CONFIG_RUN, plan->run_id);
     pass_number(command, CONFIG_RANKS, cairn_plan_ranks(plan));
+    cairn_command_setenv(command, cairn_config_name(CONFIG_HANG_TIMEOUT), "%g", plan->options->hang_timeout);
     override(command, CONFIG_REASON, plan->number > 0 ? plan->reason : "");
     override(command, CONFIG_SURVIVE, plan->options->survive ? "1" : "");
     override(command, CONFIG_SPARES, spares);
     override(command, CONFIG_ANCHOR, plan->traits->has_anchor ? "1" : "");
     override(command, CONFIG_INPUT, plan->input->reference);
+    override(command, CONFIG_UNDO_FILES,
+             plan->options->undo_files ? cairn_path_parent(tools, plan->program->companion) : "");
     set_kills(plan, command);
 }
 
@@ -123,6 +151,8 @@ void cairn_launch_environment(const cairn_launch_plan *plan, cairn_command *comm
 {
     pass_options(plan->options, command);
     describe_launch(plan, command);
+    /* UCX would print its warnings among the job's results. From standard error they reach the log. */
+    cairn_command_default_env(command, "UCX_LOG_FILE", "stderr");
     if (plan->options->allocation.nodes.count > 0) {
         set_for_slurm(plan, command);
     }

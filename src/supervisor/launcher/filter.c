@@ -22,8 +22,10 @@
 static const char *const launcher_prefixes[] = {
     "mpirun: Forwarding signal", "mpirun: abort is already in progress", "mpirun: killing job", "mpirun noticed that",
     "PRTE: Forwarding signal", "prterun: abort is already in progress", "Abort is in progress...hit ctrl-c",
-    /* The second half of an interrupted line of Open MPI 5's TCP transport. */
-    "Unable to find reachable pairing between local and remote interfaces", NULL};
+    /* From libevent, when Open MPI 5 closes the socket of a failed rank. */
+    "[warn] Epoll ",
+    /* The second halves of interrupted lines of Open MPI's TCP transport. */
+    "Unable to find reachable pairing between local and remote interfaces", "mca_btl_tcp_frag_", NULL};
 /* The same for lines that begin with a count. */
 static const char *const counted_prefixes[] = {" total process failed to start",
                                                " total processes failed to start",
@@ -82,6 +84,16 @@ static const char *skip_tag(const char *text)
     return digits >= PID_DIGITS_MIN && colon[1 + digits] == ']' ? colon + 2 + digits : NULL;
 }
 
+/* "[1798332000.123456] [host:123  :0]   tcp_ep.c:1146 UCX  ERROR ..." */
+static bool is_ucx_line(const char *line)
+{
+    const char *at = line;
+    uint64_t time;
+
+    return cairn_take_text(&at, "[") && cairn_take_u64(&at, &time) && cairn_take_text(&at, ".") &&
+           cairn_take_u64(&at, &time) && cairn_take_text(&at, "] [") && strstr(at, " UCX ") != NULL;
+}
+
 /* Also "[host][[20028,1],2][btl_tcp_frag.c:135:...] ...", about a broken connection. */
 static bool is_library_line(const char *line)
 {
@@ -89,7 +101,7 @@ static bool is_library_line(const char *line)
     const char *at = line + (host > 0) + host;
     uint32_t id;
 
-    return skip_tag(line) != NULL ||
+    return skip_tag(line) != NULL || is_ucx_line(line) ||
            (host > 0 && cairn_take_text(&at, "][[") && cairn_take_u32(&at, &id) && cairn_take_text(&at, ",") &&
             cairn_take_u32(&at, &id) && cairn_take_text(&at, "],") && cairn_take_u32(&at, &id));
 }
@@ -130,7 +142,8 @@ static const char *find_interruption(const char *line, size_t length)
     for (const char *at = line; (at = memchr(at, '[', length - (size_t)(at - line))) != NULL; at++) {
         const char *const rest = skip_tag(at);
 
-        if (rest != NULL && (cairn_starts_with(rest, " [[") || cairn_starts_with(rest, " [prterun-"))) {
+        if (is_ucx_line(at) ||
+            (rest != NULL && (cairn_starts_with(rest, " [[") || cairn_starts_with(rest, " [prterun-")))) {
             return at;
         }
     }
@@ -319,4 +332,29 @@ void cairn_filter_finish(cairn_filter *filter)
         filter->pending_bytes = 0;
     }
     consume_pending(filter, NO_MORE_INPUT);
+}
+
+/* ---------------------------------------------------------------- standard output */
+
+#define SHORT_RULE "------------------------------------------------------------\n"
+
+/* mpirun prints this with a single write if it reconnects to a daemon that has failed. */
+size_t cairn_filter_output(const cairn_filter *filter, char *data, size_t bytes)
+{
+    static const char head[] = SHORT_RULE "A process or daemon was unable to complete a TCP connection\n";
+    static const char tail[] = "try again.\n" SHORT_RULE;
+    char *begin;
+
+    while ((begin = memmem(data, bytes, head, sizeof head - 1)) != NULL) {
+        const char *end = memmem(begin, bytes - (size_t)(begin - data), tail, sizeof tail - 1);
+
+        if (end == NULL) {
+            break;
+        }
+        end += sizeof tail - 1;
+        cairn_console_log(filter->console, begin, (size_t)(end - begin));
+        memmove(begin, end, bytes - (size_t)(end - data));
+        bytes -= (size_t)(end - begin);
+    }
+    return bytes;
 }

@@ -24,5 +24,8 @@ void cairn_filter_feed(cairn_filter *filter, const char *data, size_t bytes, dou
 void cairn_filter_poll(cairn_filter *filter, double now);
 /* Classifies all pending input, at the end of the stream. */
 void cairn_filter_finish(cairn_filter *filter);
+/* Moves the one message that the launcher prints on standard output from a chunk of that stream to
+ * the log. Returns the number of bytes that are left. */
+size_t cairn_filter_output(const cairn_filter *filter, char *data, size_t bytes);
 
 #endif

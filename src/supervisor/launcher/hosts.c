@@ -5,6 +5,9 @@
 #include "rundir/paths.h"
 
 #include <errno.h>
+#include <ifaddrs.h>
+#include <netdb.h>
+#include <netinet/in.h>
 #include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -84,6 +87,84 @@ void cairn_hosts_place(const cairn_hosts *hosts, const char *dir, uint32_t cores
         (void)cairn_path_format(placement->hostfile, NULL, "%s", hosts->hostfile);
         read_hostfile(&(cairn_hosts){.hostfile = hosts->hostfile}, placement, NULL);
     }
+}
+
+static const char *without_user(const char *name)
+{
+    return strchr(name, '@') != NULL ? strchr(name, '@') + 1 : name;
+}
+
+/* mpirun ignores the domain of a name. */
+static bool is_same_host(const char *one, const char *other)
+{
+    const bool is_address = one[strspn(one, "0123456789.")] == '\0';
+    const size_t length = strcspn(one, ".");
+
+    return is_address ? strcmp(one, other) == 0 : strcspn(other, ".") == length && strncmp(one, other, length) == 0;
+}
+
+static bool is_same_address(const struct sockaddr *one, const struct sockaddr *other)
+{
+    return one != NULL && one->sa_family == AF_INET &&
+           ((const struct sockaddr_in *)(const void *)one)->sin_addr.s_addr ==
+               ((const struct sockaddr_in *)(const void *)other)->sin_addr.s_addr;
+}
+
+static bool resolves_to_this_host(const char *name)
+{
+    const struct addrinfo hints = {.ai_family = AF_INET, .ai_socktype = SOCK_STREAM};
+    struct addrinfo *addresses = NULL;
+    struct ifaddrs *interfaces = NULL;
+    bool is_found = false;
+
+    if (getaddrinfo(name, NULL, &hints, &addresses) != 0) {
+        return false;
+    }
+    if (getifaddrs(&interfaces) == 0) {
+        for (const struct addrinfo *address = addresses; address != NULL; address = address->ai_next) {
+            for (const struct ifaddrs *interface = interfaces; interface != NULL; interface = interface->ifa_next) {
+                is_found = is_found || is_same_address(interface->ifa_addr, address->ai_addr);
+            }
+        }
+        freeifaddrs(interfaces);
+    }
+    freeaddrinfo(addresses);
+    return is_found;
+}
+
+static bool is_this_host(const char *name)
+{
+    char own[CAIRN_HOST_NAME_BYTES];
+
+    return is_same_host(name, cairn_host_name(own)) || strcmp(name, "localhost") == 0 || resolves_to_this_host(name);
+}
+
+static bool is_repeated(const cairn_nodelist *hosts, uint32_t index)
+{
+    for (uint32_t i = index; i-- > 0;) {
+        if (is_same_host(without_user(hosts->names[i]), without_user(hosts->names[index]))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+const char *cairn_placement_daemon_host(const cairn_placement *placement, uint32_t daemon)
+{
+    const cairn_nodelist *const hosts = &placement->hosts;
+    uint32_t number = 0;
+
+    for (uint32_t i = 0; i < hosts->count; i++) {
+        if (hosts->names[i][0] == '^') { /* this line excludes a host */
+            return NULL;
+        }
+    }
+    for (uint32_t i = 0; i < hosts->count; i++) {
+        if (!is_repeated(hosts, i) && !is_this_host(without_user(hosts->names[i])) && ++number == daemon) {
+            return hosts->names[i];
+        }
+    }
+    return NULL;
 }
 
 bool cairn_in_batch_job(void)

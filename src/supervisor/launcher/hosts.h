@@ -24,6 +24,10 @@ void cairn_hosts_mark_lost(cairn_hosts *hosts, const char *name);
  * frees placement->hosts. */
 void cairn_hosts_place(const cairn_hosts *hosts, const char *dir, uint32_t cores, cairn_placement *placement);
 
+/* The host of an Open MPI 4 daemon, or NULL. mpirun is number 0 and serves its own host; the other
+ * hosts follow in the order of the hostfile. Like mpirun, this resolves the names. */
+const char *cairn_placement_daemon_host(const cairn_placement *placement, uint32_t daemon);
+
 /* Whether this process runs in a job of Slurm, PBS, LSF or Grid Engine. */
 bool cairn_in_batch_job(void);
 /* CAIRN_E_INVALID: the file cannot be read or names no host. */

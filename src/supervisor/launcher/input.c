@@ -227,6 +227,28 @@ cairn_status cairn_job_input_keep(const cairn_job_input *input, const char *path
     return cairn_sync_directory(cairn_path_parent(directory, path), error);
 }
 
+cairn_status cairn_job_input_remember(const cairn_job_input *input, const char *dir, bool may_copy,
+                                      cairn_invocation *invocation, cairn_error *error)
+{
+    char copy[CAIRN_PATH_BYTES];
+    char path[CAIRN_PATH_BYTES];
+    struct stat file;
+    struct stat copied;
+    const bool has_input = input->file >= 0 && fstat(input->file, &file) == 0 && file.st_size > input->offset;
+
+    (void)cairn_rundir_path(copy, dir, RUNDIR_INVOCATION_INPUT, NULL);
+    if (has_input && stat(copy, &copied) == 0 && copied.st_dev == file.st_dev && copied.st_ino == file.st_ino) {
+        return CAIRN_OK;
+    }
+    (void)unlink(copy);
+    if (has_input && find_path(input->file, &file, path)) {
+        invocation->input = strdup(path);
+        invocation->input_offset = (uint64_t)input->offset;
+        return invocation->input != NULL ? CAIRN_OK : cairn_fail(error, CAIRN_E_NOMEM, "the path of standard input");
+    }
+    return has_input && may_copy ? cairn_job_input_keep(input, copy, error) : CAIRN_OK;
+}
+
 void cairn_job_input_share(cairn_job_input *input, const cairn_program *program, const char *dir,
                            cairn_console *console)
 {

@@ -27,6 +27,9 @@ cairn_status cairn_job_input_capture(cairn_job_input *input, const cairn_program
                                      cairn_error *error);
 /* Writes a durable copy, which may be torn after a failure. */
 cairn_status cairn_job_input_keep(const cairn_job_input *input, const char *path, cairn_error *error);
+/* Enters the input in the invocation: its path, or if it has none and `may_copy`, a copy in DIR. */
+cairn_status cairn_job_input_remember(const cairn_job_input *input, const char *dir, bool may_copy,
+                                      cairn_invocation *invocation, cairn_error *error);
 /* Makes the input available to a replacement of rank 0. Call it with the lock on DIR. */
 void cairn_job_input_share(cairn_job_input *input, const cairn_program *program, const char *dir,
                            cairn_console *console);

@@ -31,7 +31,7 @@ static bool build_command(const cairn_launch_plan *plan, const cairn_scratch *sc
     cairn_command_add(command, CAIRN_ARGV(plan->program->path));
     cairn_command_add(command, plan->arguments);
     free(user_arguments);
-    return !command->is_out_of_memory;
+    return !command->arguments.has_failed && !command->environment.has_failed;
 }
 
 /* Records the command with which ranks spawn a replacement (process/recovery/origin.c). A failure
@@ -143,7 +143,7 @@ cairn_status cairn_launch_start(cairn_launch *launch, const cairn_launch_plan *p
                              .out = -1,
                              .err = -1,
                              .scratch = CAIRN_SCRATCH_NONE};
-    if (plan->options->transparent && (status = cairn_ending_clear(plan->options->dir, error)) != CAIRN_OK) {
+    if (plan->output != NULL && (status = cairn_ending_clear(plan->options->dir, error)) != CAIRN_OK) {
         return status;
     }
     if (plan->traits->is_local) {

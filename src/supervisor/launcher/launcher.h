@@ -17,6 +17,7 @@ typedef struct cairn_launcher_traits {
     bool has_anchor;
     bool blocks_sigterm;    /* it outlives the SIGTERM that Slurm sends to all; SIGINT ends it */
     bool reports_rank_ends; /* it prints how each rank ends while failures are tolerated */
+    bool follows_hostfile;  /* it has no other list of hosts, so it numbers its daemons in that order */
 } cairn_launcher_traits;
 
 /* All that is needed to start one launch. */

@@ -1,6 +1,7 @@
 /* Open MPI's mpirun as the launcher. Whatever the user has set, in --mpirun-args or in the
  * environment, takes precedence over what is chosen here. */
 #include "base/array.h"
+#include "os/dir.h"
 #include "rundir/config.h"
 #include "supervisor/launcher/launcher.h"
 #include "supervisor/launcher/openmpi.h"
@@ -68,10 +69,14 @@ static cairn_status probe(const cairn_run_options *options, cairn_launcher_trait
     if (openmpi == NULL) {
         return status;
     }
+    const bool has_other_hosts =
+        is_in_arguments(options, "host") || is_in_environment(openmpi->launcher_prefix, openmpi->default_hostfile);
+
     *traits = (cairn_launcher_traits){
         .openmpi = openmpi,
-        .is_local = options->hostfile == NULL && !cairn_in_batch_job() && !is_in_arguments(options, "host") &&
-                    !is_in_environment(openmpi->launcher_prefix, openmpi->default_hostfile),
+        .is_local = options->hostfile == NULL && !cairn_in_batch_job() && !has_other_hosts,
+        /* In a batch job the order is the allocation's, which a user's hostfile need not have. */
+        .follows_hostfile = !has_other_hosts && (options->hostfile == NULL || !cairn_in_batch_job()),
         .has_anchor =
             options->in_place && openmpi->agent_without_epoll != NULL && cairn_config_number(CONFIG_SPAWNS, 1) > 0,
         /* When Slurm ends a job it sends SIGTERM to all processes at once, and SIGKILL after
@@ -132,6 +137,27 @@ static void add_binding(const builder *b)
     }
 }
 
+static bool has_devices(const char *path)
+{
+    cairn_dir dir = cairn_dir_open(path);
+    const bool found = cairn_dir_next(&dir);
+
+    cairn_dir_close(&dir);
+    return found;
+}
+
+/* Whether Open MPI's own transports carry the messages, as opposed to UCX or libfabric. Those two
+ * tolerate a failed rank without ULFM, which would replace them with TCP. */
+static bool uses_ob1(const builder *b)
+{
+    const char *const chosen = getenv("OMPI_MCA_pml");
+
+    if (user_sets(b, "pml") || user_sets(b, "mtl")) {
+        return is_in_arguments(b->plan->options, "pml ob1") || (chosen != NULL && strcmp(chosen, "ob1") == 0);
+    }
+    return !has_devices("/sys/class/infiniband") && !has_devices("/sys/class/cxi");
+}
+
 static void add_failure_tolerance(const builder *b)
 {
     const cairn_openmpi *const openmpi = b->openmpi;
@@ -140,6 +166,9 @@ static void add_failure_tolerance(const builder *b)
     add_launcher_parameter(b, openmpi->end_reports, openmpi->end_reports_level);
     if (!b->plan->traits->is_local) {
         add_default(b, openmpi->attach_daemons, CAIRN_ARGV(openmpi->attach_daemons));
+        if (openmpi->ulfm != NULL && !user_sets(b, "with-ft") && uses_ob1(b)) {
+            add_rank_parameter(b, openmpi->ulfm, "1");
+        }
     }
 }
 
@@ -171,6 +200,7 @@ static void add_several_hosts(const builder *b)
     add_launcher_parameter(b, "oob_tcp_keepalive_time", "10");
     add_launcher_parameter(b, "oob_tcp_keepalive_intvl", "2");
     add_launcher_parameter(b, "oob_tcp_keepalive_probes", "5");
+    add_default(b, "UCX_LOG_FILE", CAIRN_ARGV("-x", "UCX_LOG_FILE"));
     for (cairn_config variable = 0; variable < CONFIG_COUNT; variable++) {
         if (cairn_config_is_forwarded(variable) && cairn_command_has_env(b->command, cairn_config_name(variable))) {
             cairn_command_add(b->command, CAIRN_ARGV("-x", cairn_config_name(variable)));

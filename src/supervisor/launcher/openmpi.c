@@ -27,7 +27,8 @@ static const cairn_openmpi version_4 = {
 static const cairn_openmpi version_5 = {
     .launcher_option = "--prtemca",
     .launcher_prefix = "PRTE_MCA_",
-    .oversubscribe = {"--map-by", ":OVERSUBSCRIBE"},
+    /* Without "slot" the first host gets all ranks. */
+    .oversubscribe = {"--map-by", "slot:OVERSUBSCRIBE"},
     /* Otherwise 5.0.7 holds back an incomplete line, and may print it on the other stream. */
     .raw_output = {"--output", ":RAW"},
     /* With --enable-recovery alone, a nonzero exit status of one of two ranks ends both. */
@@ -35,6 +36,7 @@ static const cairn_openmpi version_5 = {
     .recovery_keyword = "runtime-options",
     /* Only the daemon of a rank's own host reports how the rank ends. */
     .attach_daemons = "--leave-session-attached",
+    .ulfm = "mpi_ft_enable",
     .end_reports = "odls_base_verbose",
     .end_reports_level = "5",
     .shared_memory_directory = "btl_sm_backing_directory",

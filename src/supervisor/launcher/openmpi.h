@@ -18,6 +18,7 @@ typedef struct cairn_openmpi {
 
     /* Names of parameters. */
     const char *end_reports; /* with the value end_reports_level, reports how each rank ends */
+    const char *ulfm;        /* keeps a rank running when its TCP connection to another one breaks */
     const char *shared_memory_directory, *session_directory;
     const char *default_hostfile, *binding_policy;
     const char *kill_timeout; /* seconds from SIGTERM to SIGKILL for the ranks of a failed job */

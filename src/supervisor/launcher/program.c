@@ -47,6 +47,14 @@ bool cairn_resolve_installed(const char *relative, char path[CAIRN_PATH_BYTES])
            realpath(cairn_path_join(joined, cairn_path_parent(path, self), relative), path) != NULL;
 }
 
+const char *cairn_find_resume_script(char path[CAIRN_PATH_BYTES])
+{
+    return cairn_resolve_installed("../share/cairn/slurm/resume.sbatch", path) ||
+                   cairn_resolve_installed("../../slurm/resume.sbatch", path)
+               ? path
+               : "resume.sbatch";
+}
+
 /* In the build tree, the tools of --transparent lie where installed jobs would. */
 static bool is_job_name(const char *name)
 {
@@ -180,6 +188,9 @@ bool cairn_program_find(cairn_program *program, const cairn_run_options *options
     const bool is_in_path = !is_path && cairn_find_in_path(name, program->path);
 
     program->name = name;
+    if (options->program != NULL) {
+        return cairn_path_format(program->path, NULL, "%s", options->program) == CAIRN_OK;
+    }
     if (!is_path && !is_in_path && cairn_find_own_job(name, program->path)) {
         return true;
     }

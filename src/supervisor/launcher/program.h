@@ -44,6 +44,8 @@ static inline bool cairn_program_is_native(const cairn_program *program)
 bool cairn_find_in_path(const char *name, char path[CAIRN_PATH_BYTES]);
 /* Finds one of Cairn's own jobs, such as "scan", in the installation or in the build tree. */
 bool cairn_find_own_job(const char *name, char path[CAIRN_PATH_BYTES]);
+/* The path of the batch script that resumes a run, or just its name if it is not installed. */
+const char *cairn_find_resume_script(char path[CAIRN_PATH_BYTES]);
 /* Resolves an existing path that is relative to the directory of the running `cairn`. */
 bool cairn_resolve_installed(const char *relative, char path[CAIRN_PATH_BYTES]);
 

@@ -5,6 +5,7 @@
 #include "base/text.h"
 
 #include <ctype.h>
+#include <signal.h>
 #include <stdio.h>
 #include <sys/wait.h>
 
@@ -24,7 +25,28 @@ bool cairn_report_init(cairn_report *report, uint32_t rank_count, bool tasks_are
 void cairn_report_free(cairn_report *report)
 {
     free(report->ends);
+    free(report->ended_daemons);
     report->ends = NULL;
+    report->ended_daemons = NULL;
+}
+
+void cairn_report_confirm_daemons(cairn_report *report)
+{
+    report->lost_daemon_count = report->ended_daemon_count;
+    report->is_ending = true;
+}
+
+bool cairn_is_crash(int signal)
+{
+    return signal == SIGSEGV || signal == SIGABRT || signal == SIGBUS || signal == SIGFPE || signal == SIGILL ||
+           signal == SIGSYS || signal == SIGTRAP;
+}
+
+int cairn_report_crash(const cairn_report *report)
+{
+    const int signal = report->signal > 0 ? report->signal : report->backtrace_signal;
+
+    return cairn_is_crash(signal) && !report->host_lost && report->lost_daemon_count == 0 ? signal : 0;
 }
 
 /* Returns what follows the first `marker` in `text`, or NULL. `text` may be NULL too. */
@@ -224,6 +246,29 @@ static void parse_orte_state(cairn_report *report, const char *line)
     }
 }
 
+/* "... ACTIVATE PROC [[18942,0],2] STATE COMMUNICATION FAILURE AT ...". mpirun ends the other
+ * daemons after it has failed to relay to such a daemon, or when no rank is left. */
+static void parse_orte_daemon(cairn_report *report, const char *line)
+{
+    const char *at = after(after(line, " ACTIVATE PROC [["), ",0],");
+    uint32_t daemon;
+
+    if (report->is_ending) {
+        return;
+    }
+    if (at != NULL && cairn_take_u32(&at, &daemon) && cairn_starts_with(at, "] STATE COMMUNICATION FAILURE")) {
+        uint32_t *const added =
+            CAIRN_APPEND(report->ended_daemons, report->ended_daemon_count, report->ended_daemon_capacity);
+
+        if (added != NULL) {
+            *added = daemon;
+        }
+    } else if (after(after(line, " grpcomm:direct:send_relay proc "), " not running") != NULL ||
+               after(after(line, ",0],0] ACTIVATE JOB ["), ",1] STATE NORMALLY TERMINATED") != NULL) {
+        cairn_report_confirm_daemons(report);
+    }
+}
+
 static cairn_rank_end exited_with(int status)
 {
     return (cairn_rank_end){status == 0 ? CAIRN_END_SUCCESS : CAIRN_END_FAILURE, (uint8_t)status};
@@ -332,12 +377,25 @@ static void parse_mpi_error(cairn_report *report, const char *line)
     }
 }
 
+/* "[stone:00017] Signal: Segmentation fault (11)" */
+static void parse_backtrace(cairn_report *report, const char *line)
+{
+    const int signal = number_at(after(after(line, "] Signal: "), " ("));
+
+    if (cairn_is_crash(signal)) {
+        report->backtraces++;
+        report->backtrace_signal = signal;
+    }
+}
+
 void cairn_report_parse_line(cairn_report *report, const char *line)
 {
+    parse_backtrace(report, line);
     parse_loader(report, line);
     parse_mpi_error(report, line);
     parse_signal(report, line);
     parse_orte_state(report, line);
+    parse_orte_daemon(report, line);
     parse_prte_state(report, line);
     parse_srun_error(report, line);
     parse_start_failure(report, line);

@@ -30,6 +30,16 @@ typedef struct cairn_report {
     uint32_t rank_count;
     int32_t first_abnormal_rank; /* on any host */
     bool first_abnormal_by_signal;
+    /* Open MPI 4 then outlives a daemon, and reports only its number. It reports the same for all
+     * daemons at its own end, so only the first `lost_daemon_count` have failed. */
+    uint32_t *ended_daemons;
+    uint32_t ended_daemon_count, ended_daemon_capacity, lost_daemon_count;
+    bool is_ending; /* mpirun has begun to end its daemons, so no more are listed */
+
+    /* Crashes of which Open MPI has printed a backtrace. While failures are tolerated, nothing else
+     * names their signal. */
+    uint64_t backtraces;
+    int backtrace_signal; /* of the last one; 0: none */
 
     /* Faults of the hosts. */
     bool start_failed; /* Slurm or a daemon failed before the job could run */
@@ -42,6 +52,14 @@ typedef struct cairn_report {
 /* Returns false if there is no memory. */
 bool cairn_report_init(cairn_report *report, uint32_t rank_count, bool tasks_are_ranks);
 void cairn_report_free(cairn_report *report);
+
+/* The launch begins to end, so the daemons that are listed until now have failed. */
+void cairn_report_confirm_daemons(cairn_report *report);
+
+/* Whether a signal shows a fault of the program itself. */
+bool cairn_is_crash(int signal);
+/* The signal of the crash that has ended the launch; 0: it has ended for another reason. */
+int cairn_report_crash(const cairn_report *report);
 
 /* Parses a line, without its newline. */
 void cairn_report_parse_line(cairn_report *report, const char *line);

@@ -69,7 +69,7 @@ static void add_hosts(const cairn_nodelist *hosts, cairn_command *command)
         cairn_pack_printf(&names, "%s%s", i > 0 ? "," : "", hosts->names[i]);
     }
     cairn_command_add(command, CAIRN_ARGV("--nodelist", cairn_pack_string(&names)));
-    command->is_out_of_memory = command->is_out_of_memory || !cairn_pack_ok(&names);
+    command->arguments.has_failed = command->arguments.has_failed || !cairn_pack_ok(&names);
     free(names.data);
 }
 

@@ -1,7 +1,8 @@
 #include "supervisor/monitor/control.h"
 
 #include "os/time.h"
-#include "rundir/stop_request.h"
+#include "rundir/paths.h"
+#include "rundir/requests/stop_request.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -72,6 +73,16 @@ cairn_status cairn_control_open(cairn_control *control, cairn_error *error)
     return control->signals >= 0 ? CAIRN_OK : cairn_fail(error, CAIRN_E_IO, "signalfd: %s", strerror(errno));
 }
 
+void cairn_control_close(const char *dir, cairn_lock *lease)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    if (lease != NULL && !cairn_lock_is_lost(lease)) {
+        (void)cairn_rundir_path(path, dir, RUNDIR_SNAPSHOT_REQUESTS, NULL);
+        (void)rmdir(path);
+    }
+}
+
 bool cairn_control_read_signals(cairn_control *control, double now)
 {
     cairn_shutdown *const shutdown = &control->shutdown;
@@ -121,11 +132,20 @@ bool cairn_control_poll(cairn_control *control, double now)
     return true;
 }
 
+const char *cairn_shutdown_cause(const cairn_shutdown *shutdown)
+{
+    if (shutdown->requester[0] != '\0') {
+        return shutdown->by_command ? "requested by `cairn stop`" : "another `cairn run` has taken over";
+    }
+    return shutdown->by_signal ? "requested by a signal" : "requested by the job";
+}
+
 void cairn_control_announce(const cairn_control *control, const char *plan)
 {
     const char *const requester = control->shutdown.requester;
+    const cairn_run_event stop = {.kind = RUN_EVENT_STOP, .text = cairn_shutdown_cause(&control->shutdown)};
 
-    cairn_console_print(control->console, "%s%s (grace period %g s%s)", requester, plan, control->options->grace,
+    cairn_console_event(control->console, &stop, "%s%s (grace period %g s%s)", requester, plan, control->options->grace,
                         requester[0] == '\0' ? "; a second signal kills the job" : "");
 }
 
@@ -139,7 +159,10 @@ void cairn_control_pause(cairn_control *control, double seconds)
         (void)poll(&signals, 1, (int)(CAIRN_TICK_SECONDS * 1000));
         const double now = cairn_monotonic();
         if (cairn_control_read_signals(control, now) || cairn_control_poll(control, now)) {
-            cairn_console_print(control->console, "%sstopping instead of restarting", control->shutdown.requester);
+            const cairn_run_event stop = {.kind = RUN_EVENT_STOP, .text = cairn_shutdown_cause(&control->shutdown)};
+
+            cairn_console_event(control->console, &stop, "%sstopping instead of restarting",
+                                control->shutdown.requester);
         }
     }
 }

@@ -1,5 +1,5 @@
 /* Requests that reach the supervisor from outside, during launches and between them: signals, and
- * the file DIR/stop (rundir/stop_request.h). */
+ * the file DIR/stop (rundir/requests/stop_request.h). */
 #ifndef CAIRN_SUPERVISOR_MONITOR_CONTROL_H
 #define CAIRN_SUPERVISOR_MONITOR_CONTROL_H
 
@@ -26,6 +26,9 @@ typedef struct cairn_shutdown {
     bool nothing_to_save; /* the ranks were ended by SIGTERM, without a snapshot */
 } cairn_shutdown;
 
+/* Why the run stops, for its record: "requested by `cairn stop`". */
+const char *cairn_shutdown_cause(const cairn_shutdown *shutdown);
+
 typedef struct cairn_control {
     const cairn_run_options *options;
     cairn_console *console;
@@ -42,6 +45,8 @@ void cairn_control_prepare(void);
 bool cairn_control_forbids_start(const cairn_run_options *options, cairn_console *console);
 /* Takes over the signals. Set the first three fields before. */
 cairn_status cairn_control_open(cairn_control *control, cairn_error *error);
+/* Removes the directory for `cairn snapshot`, unless the lock is lost or was never taken. */
+void cairn_control_close(const char *dir, cairn_lock *lease);
 
 /* These two return true if a shutdown has just been requested. The caller then announces it. */
 bool cairn_control_read_signals(cairn_control *control, double now);

@@ -139,6 +139,9 @@ static void search(cairn_deadlock_watch *watch, double now)
     const sample recycled = watch->earlier;
     char text[300];
 
+    if (!cairn_ranks_any_blocked(&watch->evidence->ranks)) {
+        return;
+    }
     watch->earlier = watch->latest;
     watch->latest = recycled;
     take_sample(watch->evidence->plan, &watch->latest);

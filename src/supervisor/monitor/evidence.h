@@ -15,6 +15,7 @@ typedef struct cairn_evidence {
     cairn_report report;
     pid_t launcher;
     double started;
+    double ended;    /* in seconds since 1970, once the launcher has */
     int wait_status; /* of the launcher, once it has ended */
 } cairn_evidence;
 

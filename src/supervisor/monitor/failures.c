@@ -28,7 +28,7 @@ typedef struct tally {
 
 static tally count_ranks(const cairn_ranks *ranks)
 {
-    tally sum = {.first_dead = -1};
+    tally sum = {.lost = ranks->summary.lost, .first_dead = -1};
 
     for (uint32_t i = 0; i < ranks->count; i++) {
         const cairn_heartbeat *const rank = &ranks->of[i];
@@ -127,9 +127,19 @@ static cairn_verdict check_unnoticed(cairn_failure_watch *watch, const cairn_evi
     return CAIRN_VERDICT(NONE);
 }
 
+/* Saves going through all ranks on each tick. */
+static bool needs_attention(const cairn_ranks *ranks)
+{
+    return ranks->ended > 0 || cairn_ranks_dead(ranks) > ranks->summary.lost;
+}
+
 cairn_verdict cairn_failures_check(cairn_failure_watch *watch, const cairn_evidence *evidence, cairn_console *console,
                                    double now)
 {
+    if (!needs_attention(&evidence->ranks)) {
+        watch->since = 0;
+        return CAIRN_VERDICT(NONE);
+    }
     return cairn_run_tolerates_failures(evidence->plan->options) ? check_tolerant(watch, evidence, console, now)
                                                                  : check_unnoticed(watch, evidence, now);
 }

@@ -30,13 +30,6 @@ static int fatal_signal(const cairn_evidence *e)
                                                                                                                 : -1;
 }
 
-/* Whether a signal shows a fault of the program itself. */
-static bool is_crash(int signal)
-{
-    return signal == SIGSEGV || signal == SIGABRT || signal == SIGBUS || signal == SIGFPE || signal == SIGILL ||
-           signal == SIGSYS || signal == SIGTRAP;
-}
-
 /* Whether a rank has left neither an exit status nor an earlier report of success. */
 static bool has_vanished(const cairn_heartbeat *rank)
 {
@@ -93,8 +86,8 @@ static cairn_verdict killed(int32_t rank, int signal)
     if (rank >= 0) {
         (void)snprintf(who, sizeof who, "process %d", rank);
     }
-    return is_crash(signal) ? cairn_verdict_restart("%s crashed (signal %d, %s)", who, signal, strsignal(signal))
-                            : cairn_verdict_restart("%s was killed (signal %d)", who, signal);
+    return cairn_is_crash(signal) ? cairn_verdict_restart("%s crashed (signal %d, %s)", who, signal, strsignal(signal))
+                                  : cairn_verdict_restart("%s was killed (signal %d)", who, signal);
 }
 
 static cairn_verdict host_lost(const cairn_report *report)
@@ -135,11 +128,16 @@ static cairn_verdict exited_prematurely(const cairn_evidence *e, int32_t rank)
 /* Returns CAIRN_OUTCOME_NONE if no rank has vanished. */
 static cairn_verdict vanished(const cairn_evidence *e)
 {
+    const bool all_have_joined = e->ranks.joined == e->ranks.count;
     char list[64] = "";
     uint32_t count = 0;
 
     for (uint32_t i = 0; i < e->ranks.count; i++) {
-        if (has_vanished(&e->ranks.of[i]) && count++ < NAMED_MAX) {
+        const cairn_heartbeat *const rank = &e->ranks.of[i];
+        /* Only the summary shows that it has joined: the file of its host cannot be read. */
+        const bool is_missing = all_have_joined && !cairn_rank_has_joined(rank);
+
+        if ((is_missing || has_vanished(rank)) && count++ < NAMED_MAX) {
             (void)cairn_text_append(list, sizeof list, "%s %u", count > 1 ? "," : "", i);
         }
     }
@@ -158,7 +156,7 @@ static cairn_verdict weigh_loss(const cairn_evidence *e, cairn_verdict loss, int
     const int32_t failed = find_nonzero_exit(&e->ranks);
 
     /* An unmodified program would start from the beginning, and crash again. */
-    if (e->plan->program->is_preloaded && is_crash(signal)) {
+    if (e->plan->program->is_preloaded && cairn_is_crash(signal)) {
         return cairn_verdict_failed(SIGNAL_STATUS + signal, "%s", loss.text);
     }
     if (!cairn_evidence_all_finishing(e)) {
@@ -252,7 +250,7 @@ static cairn_verdict judge_unjoined(const cairn_evidence *e)
     if (signal > 0) {
         const cairn_verdict loss = killed(report->failed_rank, signal);
 
-        return is_crash(signal) ? cairn_verdict_failed(SIGNAL_STATUS + signal, "%s", loss.text) : loss;
+        return cairn_is_crash(signal) ? cairn_verdict_failed(SIGNAL_STATUS + signal, "%s", loss.text) : loss;
     }
     /* mpirun counts such a rank several times. It may think that all have ended, and fail. */
     if (report->first_abnormal_by_signal && !e->plan->traits->is_local) {

@@ -7,11 +7,13 @@
 #include "supervisor/launcher/filter.h"
 #include "supervisor/monitor/deadlock.h"
 #include "supervisor/monitor/failures.h"
+#include "supervisor/monitor/history.h"
 #include "supervisor/monitor/judge.h"
 #include "supervisor/monitor/processes.h"
 #include "supervisor/monitor/stall.h"
 #include "supervisor/monitor/startup.h"
 #include "supervisor/output.h"
+#include "supervisor/restart/crashes.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -23,6 +25,7 @@
 #define KILL_SECONDS   2.0  /* from asking the launcher to end until SIGKILL */
 #define DRAIN_SECONDS  0.5  /* for the last output, after the launcher has ended */
 #define REPORT_SECONDS 10.0 /* the same while the end of a wrapper has not been reported */
+#define SCRIPT_SECONDS 10.0 /* until a script whose ranks do not join counts as computing */
 #define CHUNK_BYTES    65536
 
 struct cairn_monitor {
@@ -36,7 +39,9 @@ struct cairn_monitor {
     cairn_requests requests;
     cairn_startup_watch startup;
     cairn_failure_watch failures;
+    cairn_crash_watch crashes;
     cairn_stall_watch stall;
+    cairn_history_watch history;
     cairn_deadlock_watch *deadlock; /* NULL without --watch */
 
     bool has_ended;        /* the launcher has */
@@ -58,17 +63,20 @@ cairn_monitor *cairn_monitor_new(const cairn_launch_plan *plan, uint64_t newest_
     m->control = control;
     m->console = control->console;
     m->progress = progress;
+    m->progress->is_unmodified = plan->program->kind == CAIRN_PROGRAM_UNMODIFIED;
+    m->history = (cairn_history_watch){.log = &m->console->record, .snapshot = newest_snapshot};
     m->evidence.plan = plan;
     m->evidence.shutdown = &control->shutdown;
     m->filter.console = m->console;
     m->filter.report = &m->evidence.report;
     m->requests = (cairn_requests){.dir = options->dir, .console = m->console, .sent.launch = plan->number};
-    if (!cairn_ranks_init(&m->evidence.ranks, plan->number, options->ranks, newest_snapshot) ||
+    if (!cairn_ranks_init(&m->evidence.ranks, plan->number, options->ranks, newest_snapshot, options->hang_timeout) ||
         !cairn_report_init(&m->evidence.report, cairn_plan_ranks(plan), options->launcher->tasks_are_ranks) ||
         (options->watch != NULL && (m->deadlock = cairn_deadlock_watch_new(&m->evidence, &m->requests)) == NULL)) {
         cairn_monitor_free(m);
         return NULL;
     }
+    beat_file_prepare(options->dir);
     (void)cairn_requests_send(&m->requests, CAIRN_REQUEST_NOTHING);
     return m;
 }
@@ -101,6 +109,7 @@ static void abort_launch(cairn_monitor *m, double now)
 {
     if (m->aborted_at <= 0 && !m->has_ended) {
         m->aborted_at = now;
+        cairn_report_confirm_daemons(&m->evidence.report);
         (void)kill(m->launch->pid, m->launch->end_signal);
         (void)kill(m->launch->pid, SIGCONT);
     }
@@ -120,7 +129,8 @@ static void announce_shutdown(cairn_monitor *m)
     cairn_ranks *const ranks = &m->evidence.ranks;
     const char *plan = "stopping after a last snapshot";
 
-    cairn_ranks_update(ranks, m->requests.dir); /* ranks may have joined since the last tick */
+    /* Ranks may have joined since the last tick. */
+    cairn_ranks_update(ranks, m->requests.dir, CAIRN_RANKS_SUMMARY, cairn_monotonic());
     if (m->evidence.plan->program->kind == CAIRN_PROGRAM_UNMODIFIED) {
         plan = "stopping without a snapshot, since the program protects no state";
     } else if (ranks->joined == 0) {
@@ -164,6 +174,12 @@ static void terminate_ranks(cairn_monitor *m)
     (void)cairn_processes_signal_ranks(plan->run_id, SIGCONT);
 }
 
+static bool has_requests(const cairn_monitor *m)
+{
+    return m->control->snapshot_requested || (m->requests.waiting_count > 0 && m->requests.awaited == 0) ||
+           m->control->shutdown.phase == CAIRN_SHUTDOWN_REQUESTED;
+}
+
 static void forward_requests(cairn_monitor *m)
 {
     const cairn_program *const program = m->evidence.plan->program;
@@ -178,8 +194,8 @@ static void forward_requests(cairn_monitor *m)
         terminate_ranks(m);
         return;
     }
-    if (cairn_ranks_in_phases(ranks, CAIRN_PHASE_RUNNING, CAIRN_PHASE_FINISHING) < ranks->count) {
-        return; /* not all are listening */
+    if (!has_requests(m) || !cairn_ranks_are_listening(ranks)) {
+        return;
     }
     if (control->snapshot_requested) {
         control->snapshot_requested = false;
@@ -211,14 +227,35 @@ static void advance_shutdown(cairn_monitor *m, double now)
 
 /* ---------------------------------------------------------------- a tick */
 
+static cairn_verdict check_failures(cairn_monitor *m, double now)
+{
+    const cairn_verdict verdict = cairn_startup_check(&m->startup, &m->evidence, now);
+
+    return verdict.outcome != CAIRN_OUTCOME_NONE ? verdict
+                                                 : cairn_failures_check(&m->failures, &m->evidence, m->console, now);
+}
+
+static cairn_verdict check_hang(cairn_monitor *m, double now)
+{
+    return cairn_stall_check_hang(&m->stall, &m->evidence, m->console, now);
+}
+
+/* A verdict must hold with the current heartbeats of all hosts, which a tick does not read. */
+static cairn_verdict confirmed(cairn_monitor *m, cairn_verdict (*check)(cairn_monitor *, double), double now)
+{
+    if (check(m, now).outcome == CAIRN_OUTCOME_NONE) {
+        return CAIRN_VERDICT(NONE);
+    }
+    cairn_ranks_read_all(&m->evidence.ranks, m->requests.dir, now);
+    return check(m, now);
+}
+
 static cairn_verdict run_watchdogs(cairn_monitor *m, double now)
 {
     cairn_evidence *const evidence = &m->evidence;
-    cairn_verdict verdict = cairn_startup_check(&m->startup, evidence, now);
+    cairn_verdict verdict = cairn_crashes_check(&m->crashes, evidence);
 
-    if (verdict.outcome == CAIRN_OUTCOME_NONE) {
-        verdict = cairn_failures_check(&m->failures, evidence, m->console, now);
-    }
+    verdict = verdict.outcome != CAIRN_OUTCOME_NONE ? verdict : confirmed(m, check_failures, now);
     if (verdict.outcome == CAIRN_OUTCOME_NONE && m->deadlock != NULL) {
         /* Ranks that wait for a dead one are about to hear of its failure. */
         if (m->failures.since <= 0 && evidence->shutdown->phase == CAIRN_SHUTDOWN_NONE) {
@@ -229,8 +266,7 @@ static cairn_verdict run_watchdogs(cairn_monitor *m, double now)
         }
         cairn_stall_check_livelock(&m->stall, &evidence->ranks, m->console, now);
     }
-    return verdict.outcome != CAIRN_OUTCOME_NONE ? verdict
-                                                 : cairn_stall_check_hang(&m->stall, evidence, m->console, now);
+    return verdict.outcome != CAIRN_OUTCOME_NONE ? verdict : confirmed(m, check_hang, now);
 }
 
 /* Ends the transactions of coordinators that have died. A table may be slow to respond and this
@@ -247,13 +283,26 @@ static void resolve_transactions(cairn_monitor *m)
     }
 }
 
+/* Unless failures are tolerated, the launcher ends the job when a rank on another host fails. */
+static cairn_ranks_interest interest_in_ranks(const cairn_monitor *m)
+{
+    const bool tolerates_failures = cairn_run_tolerates_failures(m->evidence.plan->options);
+
+    if (tolerates_failures && m->failures.since > 0) { /* a replacement may begin on any host */
+        return CAIRN_RANKS_ALL;
+    }
+    return tolerates_failures || has_requests(m) ? CAIRN_RANKS_IF_AMISS : CAIRN_RANKS_SUMMARY;
+}
+
 static void tick(cairn_monitor *m, double now)
 {
-    cairn_ranks_update(&m->evidence.ranks, m->requests.dir);
+    cairn_ranks_update(&m->evidence.ranks, m->requests.dir, interest_in_ranks(m), now);
+    cairn_history_update(&m->history, &m->evidence, false);
     if (cairn_control_poll(m->control, now)) {
         announce_shutdown(m);
     }
     forward_requests(m);
+    cairn_requests_serve(&m->requests, &m->evidence);
     if (m->aborted_at <= 0) {
         m->verdict = run_watchdogs(m, now);
         if (m->verdict.outcome != CAIRN_OUTCOME_NONE) {
@@ -266,9 +315,11 @@ static void tick(cairn_monitor *m, double now)
     }
     advance_shutdown(m, now);
     cairn_filter_poll(&m->filter, now);
-    if (m->progress != NULL) {
-        cairn_progress_display_update(m->progress, &m->evidence.ranks, now);
+    if (m->evidence.plan->program->kind == CAIRN_PROGRAM_UNKNOWN) { /* a script need not run a job of Cairn's */
+        m->progress->is_unmodified = m->evidence.ranks.joined == 0 && now - m->launch->started > SCRIPT_SECONDS;
     }
+    cairn_progress_assess(m->progress, &m->evidence, false);
+    cairn_progress_display_update(m->progress, &m->evidence.ranks, now);
 }
 
 /* ---------------------------------------------------------------- the loop */
@@ -303,9 +354,10 @@ static void pass_output(cairn_monitor *m, double now)
         cairn_filter_feed(&m->filter, data, bytes, now);
     }
     while ((bytes = read_pipe(&m->launch->out, data)) > 0) {
+        bytes = cairn_filter_output(&m->filter, data, bytes);
         if (output != NULL) {
             cairn_output_take_notices(output, data, bytes);
-        } else if (!m->output_has_failed && !cairn_console_write_out(m->console, data, bytes)) {
+        } else if (bytes > 0 && !m->output_has_failed && !cairn_console_write_out(m->console, data, bytes)) {
             (void)cairn_fail(&error, CAIRN_E_IO, "standard output: %s", strerror(errno));
             fail_output(m, &error, now);
         }
@@ -360,9 +412,11 @@ static void handle_events(cairn_monitor *m, double deadline)
  * of their own, which may lag behind the launcher. */
 static void drain(cairn_monitor *m)
 {
+    if (cairn_run_tolerates_failures(m->evidence.plan->options)) { /* for the wrappers */
+        cairn_ranks_read_all(&m->evidence.ranks, m->requests.dir, cairn_monotonic());
+    }
     const double ended = cairn_monotonic();
 
-    cairn_ranks_update(&m->evidence.ranks, m->requests.dir);
     while (m->launch->err >= 0 || m->launch->out >= 0) {
         handle_events(m, cairn_monotonic() + CAIRN_TICK_SECONDS / 4);
         const bool awaits_report = m->aborted_at <= 0 && cairn_evidence_pending_wrapper(&m->evidence) >= 0;
@@ -371,8 +425,28 @@ static void drain(cairn_monitor *m)
         }
     }
     cairn_filter_finish(&m->filter);
-    cairn_ranks_update(&m->evidence.ranks, m->requests.dir);
+    cairn_ranks_read_all(&m->evidence.ranks, m->requests.dir, cairn_monotonic());
+    cairn_history_update(&m->history, &m->evidence, true);
+    cairn_progress_assess(m->progress, &m->evidence, true);
+    cairn_progress_record(m->progress, &m->evidence.ranks, cairn_monotonic());
     cairn_console_erase_bar(m->console);
+}
+
+static cairn_verdict final_verdict(cairn_monitor *monitor)
+{
+    const cairn_launch_plan *const plan = monitor->evidence.plan;
+    cairn_ending ending;
+
+    if (plan->output != NULL && cairn_ending_read(plan->options->dir, plan->number, &ending)) {
+        cairn_verdict verdict = cairn_verdict_failed(ending.status, "%s", ending.text);
+
+        verdict.outcome = CAIRN_OUTCOME_ENDED;
+        verdict.is_own = ending.is_own;
+        return ending.status == 0 ? CAIRN_VERDICT(DONE) : verdict;
+    }
+    const cairn_outcome outcome = monitor->verdict.outcome;
+    return outcome == CAIRN_OUTCOME_NONE || outcome == CAIRN_OUTCOME_LINGERING ? cairn_judge(&monitor->evidence)
+                                                                               : monitor->verdict;
 }
 
 cairn_verdict cairn_monitor_watch(cairn_monitor *monitor, cairn_launch *launch)
@@ -387,24 +461,17 @@ cairn_verdict cairn_monitor_watch(cairn_monitor *monitor, cairn_launch *launch)
         const double now = cairn_monotonic();
         if (now >= next_tick && !monitor->has_ended) {
             tick(monitor, now);
+            cairn_output_copy_save(&monitor->console->copy, now);
             next_tick = now + CAIRN_TICK_SECONDS;
         }
         if (monitor->control->shutdown.phase == CAIRN_SHUTDOWN_FORCED) {
             abort_launch(monitor, now);
         }
     }
+    monitor->evidence.ended = (double)cairn_wall_ms() / 1000;
     drain(monitor);
 
-    const cairn_launch_plan *const plan = monitor->evidence.plan;
-    cairn_ending ending;
-    if (plan->options->transparent && cairn_ending_read(plan->options->dir, plan->number, &ending)) {
-        cairn_verdict verdict = cairn_verdict_failed(ending.status, "%s", ending.text);
-
-        verdict.outcome = CAIRN_OUTCOME_ENDED;
-        verdict.is_own = ending.is_own;
-        return ending.status == 0 ? CAIRN_VERDICT(DONE) : verdict;
-    }
-    const cairn_outcome outcome = monitor->verdict.outcome;
-    return outcome == CAIRN_OUTCOME_NONE || outcome == CAIRN_OUTCOME_LINGERING ? cairn_judge(&monitor->evidence)
-                                                                               : monitor->verdict;
+    const cairn_verdict verdict = final_verdict(monitor);
+    cairn_requests_close(&monitor->requests, &monitor->evidence, &verdict);
+    return verdict;
 }

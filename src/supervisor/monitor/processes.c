@@ -6,7 +6,7 @@
 #include "os/proc.h"
 #include "os/time.h"
 #include "rundir/config.h"
-#include "rundir/run_request.h"
+#include "rundir/requests/run_request.h"
 
 #include <signal.h>
 #include <unistd.h>

@@ -6,6 +6,7 @@
 #include <sys/ioctl.h>
 
 #define BAR_WIDTH           24
+#define MEASURE_SECONDS     120.0 /* a job of weeks takes hours for half a percent */
 #define FIRST_SECONDS       10.0
 #define PRINT_SECONDS_MAX   1800.0
 #define PUBLISH_SECONDS_MAX 300.0
@@ -26,40 +27,53 @@ static double estimate_time_left(cairn_progress_display *display, uint32_t launc
 
     const double gained = fraction - display->base_fraction;
     const double elapsed = now - display->base_time;
-    return display->base_time > 0 && gained > 0.005 && elapsed > 1 ? (1 - fraction) * elapsed / gained : -1;
+    const bool is_measured = (gained > 0.005 && elapsed > 1) || (gained > 0 && elapsed > MEASURE_SECONDS);
+    return display->base_time > 0 && is_measured ? (1 - fraction) * elapsed / gained : -1;
 }
 
-/* The job is as far as its furthest rank. Writes ", 62%, step 629, snapshot 4, 6 min left" or a
- * part of it. Returns false if no rank has reported a fraction or a step. */
-static bool describe(cairn_progress_display *display, const cairn_ranks *ranks, double now, char *text, size_t capacity)
+/* The job is as far as its furthest rank. */
+static void measure(cairn_progress_display *display, const cairn_ranks *ranks, double now)
 {
-    double fraction = -1;
-    uint64_t steps = 0; /* step + 1, which wraps to 0 before the first safe point */
+    const beat_fraction most = ranks->summary.most;
+    const uint64_t steps = ranks->summary.most_steps;
+    const double fraction = most.total > 0 ? beat_fraction_value(most) : -1;
 
-    for (uint32_t i = 0; i < ranks->count; i++) {
-        const cairn_heartbeat *const rank = &ranks->of[i];
+    display->latest = (cairn_run_event){
+        .kind = RUN_EVENT_PROGRESS,
+        .ranks = display->is_unmodified || beat_all_have_started(&ranks->published) ? ranks->count : 0,
+        .done = most.done,
+        .total = most.total,
+        .steps = steps,
+        .duration = ranks->published.history.period,
+        .warning = display->warning[0] != '\0' ? display->warning : NULL,
+        .snapshot = ranks->newest_snapshot,
+        .left = most.total > 0 || steps > 0 ? fmax(estimate_time_left(display, ranks->launch, fraction, now), 0) : 0};
+}
 
-        fraction = rank->total > 0 ? fmax(fraction, fmin((double)rank->done / (double)rank->total, 1)) : fraction;
-        steps = rank->step + 1 > steps ? rank->step + 1 : steps;
-    }
-    if (fraction < 0 && steps == 0) {
+/* Writes ", 62%, step 629, snapshot 4, 6 min left" or a part of it. Returns false if no rank has
+ * reported a fraction or a step. */
+static bool describe(const cairn_run_event *progress, char *text, size_t capacity)
+{
+    const double left = progress->left;
+
+    if (progress->total == 0 && progress->steps == 0) {
         return false;
     }
-    const double left = estimate_time_left(display, ranks->launch, fraction, now);
-    if (fraction >= 0) {
-        (void)cairn_text_append(text, capacity, ", %.0f%%", floor(fraction * 100));
+    if (progress->total > 0) {
+        (void)cairn_text_append(text, capacity, ", %.0f%%",
+                                floor(beat_fraction_value((beat_fraction){progress->done, progress->total}) * 100));
     }
-    if (steps > 0) {
-        (void)cairn_text_append(text, capacity, ", step %llu", (unsigned long long)(steps - 1));
+    if (progress->steps > 0) {
+        (void)cairn_text_append(text, capacity, ", step %llu", (unsigned long long)(progress->steps - 1));
     }
-    if (ranks->newest_snapshot > 0) {
-        (void)cairn_text_append(text, capacity, ", snapshot %llu", (unsigned long long)ranks->newest_snapshot);
+    if (progress->snapshot > 0) {
+        (void)cairn_text_append(text, capacity, ", snapshot %llu", (unsigned long long)progress->snapshot);
     }
     if (left >= 7200) {
         (void)cairn_text_append(text, capacity, ", %.1f h left", left / 3600);
     } else if (left >= 120) {
         (void)cairn_text_append(text, capacity, ", %.0f min left", left / 60);
-    } else if (left >= 0) {
+    } else if (left > 0) {
         (void)cairn_text_append(text, capacity, ", %.0f s left", left);
     }
     return true;
@@ -94,13 +108,49 @@ static bool is_due(cairn_backoff *backoff, double started, double now, double ma
     return true;
 }
 
+void cairn_progress_assess(cairn_progress_display *display, const cairn_evidence *evidence, bool has_ended)
+{
+    const cairn_ranks *const ranks = &evidence->ranks;
+    const beat_history *const history = &ranks->published.history;
+    const beat_misses *const misses = &history->misses;
+    /* The root may have ended before it could publish its last commit. */
+    const bool is_outdated =
+        has_ended && ranks->newest_snapshot > history->commits.number && ranks->newest_snapshot > misses->number;
+    char *const text = display->warning;
+
+    text[0] = '\0';
+    if (evidence->plan->program->kind == CAIRN_PROGRAM_UNMODIFIED) {
+        return;
+    }
+    if (evidence->plan->options->survive && ranks->summary.lost > 0 && history->first.at > 0) {
+        (void)snprintf(text, sizeof display->warning, "the job has lost a rank, and takes no more snapshots");
+    } else if (cairn_ranks_lack_consensus(ranks)) {
+        (void)snprintf(text, sizeof display->warning, "the ranks' disks are full or have failed");
+    } else if (misses->count > 0 && !is_outdated) {
+        (void)snprintf(text, sizeof display->warning, "%llu snapshot%s in a row failed%s",
+                       (unsigned long long)misses->count, cairn_plural(misses->count),
+                       misses->is_full ? ", since the disk is full" : " (see log/mpirun.log in DIR)");
+    }
+}
+
+void cairn_progress_record(cairn_progress_display *display, const cairn_ranks *ranks, double now)
+{
+    measure(display, ranks, now);
+    if (display->latest.total > 0 || display->latest.steps > 0 || display->latest.warning != NULL) {
+        display->latest.ranks = 0;
+        cairn_event_log_add(&display->console->record, &display->latest);
+    }
+}
+
 void cairn_progress_display_update(cairn_progress_display *display, const cairn_ranks *ranks, double now)
 {
     char items[sizeof display->last_line] = "";
     const char *const text = items + strlen(", ");
 
-    if (display->console->out_mid_line || display->console->err_mid_line ||
-        !describe(display, ranks, now, items, sizeof items)) {
+    measure(display, ranks, now);
+    cairn_event_log_pulse(&display->console->record, &display->latest);
+    if (display->is_quiet || display->console->out_mid_line || display->console->err_mid_line ||
+        !describe(&display->latest, items, sizeof items)) {
         return;
     }
     if (display->publish != NULL && is_due(&display->published, display->started, now, PUBLISH_SECONDS_MAX)) {

@@ -7,43 +7,53 @@
 #include <math.h>
 
 #define SILENT_SECONDS 30.0 /* without any heartbeat, until the processes are searched for Cairn */
-#define NAMED_MAX      3    /* ranks in the report of a hang */
 
 /* A livelock is suspected when the progress has stood still */
 #define LIVELOCK_SECONDS 5.0  /* for this long, */
 #define LIVELOCK_FACTOR  10.0 /* this many times longer than ever before, */
 #define LIVELOCK_EVENTS  20   /* and during this many messages and safe points. */
 
+/* A rank that does not respond is stopped, or in an MPI call of the job's own. */
+static void name_silent(const cairn_ranks *ranks, char *text, size_t capacity)
+{
+    const beat_name *const first = &ranks->summary.first_silent;
+    const uint32_t unheard = cairn_ranks_unheard(ranks);
+
+    if (ranks->summary.silent == 0) {
+        return;
+    }
+    (void)cairn_text_append(text, capacity, "; no response from rank %u (%s)", first->process, first->host);
+    if (unheard > 1) {
+        (void)cairn_text_append(text, capacity, " and %u more", unheard - 1);
+    }
+}
+
 /* Names the ranks that are furthest behind. */
 static cairn_verdict describe_hang(const cairn_ranks *ranks, double seconds)
 {
     cairn_verdict verdict = cairn_verdict_restart("no progress for %.0f s:", seconds);
     char *const text = verdict.text;
-    uint64_t fewest = UINT64_MAX; /* step + 1, which wraps to 0 before the first safe point */
-    uint32_t behind = 0;
+    const beat_summary *const sum = &ranks->summary;
 
     if (ranks->joined < ranks->count) {
         (void)cairn_text_append(text, sizeof verdict.text, " %u of %u ranks never joined", ranks->count - ranks->joined,
                                 ranks->count);
         return verdict;
     }
-    for (uint32_t i = 0; i < ranks->count; i++) {
-        fewest = ranks->of[i].step + 1 < fewest ? ranks->of[i].step + 1 : fewest;
+    for (uint32_t i = 0; i < sum->behind && i < BEAT_NAMED; i++) {
+        (void)cairn_text_append(text, sizeof verdict.text, "%s rank %u (%s)", i > 0 ? "," : "", sum->slowest[i].process,
+                                sum->slowest[i].host);
     }
-    for (uint32_t i = 0; i < ranks->count; i++) {
-        if (ranks->of[i].step + 1 == fewest && behind++ < NAMED_MAX) {
-            (void)cairn_text_append(text, sizeof verdict.text, "%s rank %u (%s)", behind > 1 ? "," : "", i,
-                                    ranks->of[i].host);
-        }
+    if (sum->behind > BEAT_NAMED) {
+        (void)cairn_text_append(text, sizeof verdict.text, " and %u more", sum->behind - BEAT_NAMED);
     }
-    if (behind > NAMED_MAX) {
-        (void)cairn_text_append(text, sizeof verdict.text, " and %u more", behind - NAMED_MAX);
-    }
-    if (fewest > 0) {
-        (void)cairn_text_append(text, sizeof verdict.text, " stalled at step %llu", (unsigned long long)(fewest - 1));
+    if (sum->fewest_steps > 0) {
+        (void)cairn_text_append(text, sizeof verdict.text, " stalled at step %llu",
+                                (unsigned long long)(sum->fewest_steps - 1));
     } else {
         (void)cairn_text_append(text, sizeof verdict.text, " stalled before the first safe point");
     }
+    name_silent(ranks, text, sizeof verdict.text);
     return verdict;
 }
 
@@ -83,13 +93,9 @@ cairn_verdict cairn_stall_check_hang(cairn_stall_watch *watch, const cairn_evide
 void cairn_stall_check_livelock(cairn_stall_watch *watch, const cairn_ranks *ranks, cairn_console *console, double now)
 {
     const double gap = now - watch->changed_at;
-    uint64_t done = 0;
-    uint64_t activity = 0;
+    const uint64_t done = ranks->summary.done;
+    const uint64_t activity = ranks->summary.activity;
 
-    for (uint32_t i = 0; i < ranks->count; i++) {
-        done += ranks->of[i].done;
-        activity += ranks->of[i].activity;
-    }
     if (done != watch->done) {
         watch->longest_gap = watch->done > 0 ? fmax(watch->longest_gap, gap) : watch->longest_gap;
         watch->done = done;

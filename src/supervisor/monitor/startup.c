@@ -13,6 +13,7 @@
 
 #define HEARTBEAT_DELAY_SECONDS 3.0  /* for a first heartbeat to cross a network file system */
 #define JOIN_SECONDS            60.0 /* for all ranks on several hosts to join */
+#define JOIN_RANKS              64.0 /* each doubling of this number adds as much time again */
 #define SURVEY_SECONDS          1.0
 #define SURVEYS_TO_BELIEVE      3
 
@@ -95,10 +96,12 @@ static cairn_verdict check_joining(cairn_startup_watch *watch, const cairn_evide
     if (ended >= 0) {
         return cairn_startup_early_end(ended);
     }
-    if (!evidence->plan->traits->is_local && now - evidence->started > JOIN_SECONDS) {
+    const double timeout = JOIN_SECONDS * (1 + fmax(0, ceil(log2(ranks->count / JOIN_RANKS))));
+
+    if (ranks->joined < ranks->count && !evidence->plan->traits->is_local && now - evidence->started > timeout) {
         for (uint32_t i = 0; i < ranks->count; i++) {
             if (!cairn_rank_has_joined(&ranks->of[i])) {
-                return cairn_verdict_restart("rank %u has not joined within %g s", i, JOIN_SECONDS);
+                return cairn_verdict_restart("rank %u has not joined within %g s", i, timeout);
             }
         }
     }

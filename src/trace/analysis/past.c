@@ -98,6 +98,26 @@ bool cairn_past_killed(const cairn_past *h, uint32_t line)
     return false;
 }
 
+uint64_t cairn_past_last_failure(const cairn_past *h)
+{
+    uint64_t failure = TRACE_NOWHERE;
+    uint32_t incarnation = 0;
+
+    for (uint32_t line = 0; line < h->line_count; line++) {
+        const cairn_trace_line *l = &h->lines[line];
+
+        if (l->event_count == 0 || l->incarnation < incarnation || !cairn_past_killed(h, line)) {
+            continue;
+        }
+        if (failure == TRACE_NOWHERE || l->incarnation > incarnation ||
+            l->events[l->event_count - 1].time < cairn_past_event(h, failure)->time) {
+            failure = h->first[line + 1] - 1;
+            incarnation = l->incarnation;
+        }
+    }
+    return failure;
+}
+
 uint64_t cairn_past_mark(const cairn_past *h, uint32_t line, cairn_trace_kind kind, uint64_t snapshot)
 {
     uint64_t low = 0;

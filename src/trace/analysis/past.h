@@ -61,6 +61,9 @@ uint32_t cairn_past_find(const cairn_past *h, uint32_t process, uint32_t incarna
 bool cairn_past_undone(const cairn_past *h, uint64_t id);
 /* The process of a line was killed at its end. */
 bool cairn_past_killed(const cairn_past *h, uint32_t line);
+/* The last event before the newest failure, or TRACE_NOWHERE. If the launcher has ended the other
+ * processes too, it is that of the process which ended first. */
+uint64_t cairn_past_last_failure(const cairn_past *h);
 /* Where a line has this mark of a snapshot, or TRACE_NOWHERE. */
 uint64_t cairn_past_mark(const cairn_past *h, uint32_t line, cairn_trace_kind kind, uint64_t snapshot);
 /* The send of a message that a line has received from `peer`, or TRACE_NOWHERE. */

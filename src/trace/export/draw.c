@@ -439,6 +439,21 @@ cairn_trace_window cairn_trace_window_last(const cairn_past *h, uint64_t most, b
     return window;
 }
 
+cairn_trace_window cairn_trace_window_default(const cairn_past *h, uint64_t most, bool *whole)
+{
+    const cairn_trace_window last = cairn_trace_window_last(h, most, whole);
+    const uint64_t failure = cairn_past_last_failure(h);
+
+    if (*whole || failure == TRACE_NOWHERE) {
+        return last;
+    }
+    const uint64_t clock = cairn_past_event(h, failure)->lamport;
+    const uint64_t before = most - (most / 4) - 1; /* more, since the recovery goes back to there */
+    const uint64_t from = clock > before ? clock - before : 0;
+
+    return from < last.from ? (cairn_trace_window){from, from + most - 1} : last;
+}
+
 cairn_status cairn_trace_find_drawn(const cairn_past *h, cairn_trace_window window, cairn_error *error)
 {
     for (uint32_t line = 0; line < h->line_count; line++) {

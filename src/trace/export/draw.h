@@ -17,6 +17,8 @@ typedef struct cairn_trace_window {
 
 /* All of it, or the last so many values of the clock. *whole: it is all. */
 cairn_trace_window cairn_trace_window_last(const cairn_past *h, uint64_t most, bool *whole);
+/* The same, but if a process has failed, the clocks around the newest failure. */
+cairn_trace_window cairn_trace_window_default(const cairn_past *h, uint64_t most, bool *whole);
 
 /* CAIRN_E_NOT_FOUND: nothing happened there that an SVG shows. */
 CAIRN_MUST_CHECK cairn_status cairn_trace_find_drawn(const cairn_past *h, cairn_trace_window window,

@@ -310,6 +310,7 @@ static void put_about(const packing *p, const cairn_trace_set *set, const char *
     }
     (void)fprintf(p->out, "],\"processes\":%" PRIu32 ",\"clockFrom\":%" PRId64, p->h->count,
                   window == NULL ? -1 : (int64_t)window->from);
+    (void)fprintf(p->out, ",\"failure\":%" PRId64, (int64_t)cairn_past_last_failure(p->h));
     (void)fprintf(p->out, ",\"clockTo\":%" PRId64 ",\"clockLeast\":%" PRIu64 ",\"clockMost\":%" PRIu64 ",\"lines\":[",
                   window == NULL ? -1 : (int64_t)window->to, all.from, all.to);
     for (uint32_t line = 0; line < p->h->line_count; line++) {

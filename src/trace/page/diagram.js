@@ -146,10 +146,19 @@ export class Diagram {
     }
 
     /**
-     * And move it into the middle, close enough to tell it from others.
+     * Centers an event and chooses it.
      * @param {number} id
      */
     visit(id) {
+        this.center(id);
+        this.choose(id);
+    }
+
+    /**
+     * Moves an event into the middle, close enough to tell it from others.
+     * @param {number} id
+     */
+    center(id) {
         const { scene, view, step } = this.frame;
         const row = scene.rowOf[lineOf(scene.h, id)];
         const first = scene.rows[Math.max(row, 0)];
@@ -161,7 +170,6 @@ export class Diagram {
             const y = middleOf(this.frame, row);
             this.move(0, y < step || y > view.height - BOTTOM - step ? y - view.height / 2 : 0);
         }
-        this.choose(id);
     }
 
     /**

@@ -49,6 +49,7 @@ const TIME_STEP = 1e-8; // seconds
  * @property {number} clockMost
  * @property {number} clockFrom what is to be shown first, or -1: all
  * @property {number} clockTo
+ * @property {number} failure the last event before the newest failure, or NOWHERE
  * @property {Line[]} lines by process, then by incarnation
  * @property {number} count of events
  * @property {Uint8Array} kind

@@ -1,7 +1,8 @@
 // The page: its fields, and what it says about the chosen event.
 import { Diagram } from './diagram.js';
 import { find, readProcesses, sentence } from './find.js';
-import { readHistory } from './history.js';
+import { NOWHERE, readHistory } from './history.js';
+import { lineOf } from './past.js';
 import { layScene } from './scene.js';
 import { duration, nameOf } from './text.js';
 
@@ -143,6 +144,20 @@ function listenToSearch(diagram) {
     });
 }
 
+/**
+ * Moves to the newest failure, unless it is outside of the clocks that were asked for.
+ * @param {Diagram} diagram
+ */
+function showFailure(diagram) {
+    const { h, choice } = diagram.frame.scene;
+    if (h.failure !== NOWHERE && h.clock[h.failure] >= choice.from && h.clock[h.failure] <= choice.to) {
+        const { process } = h.lines[lineOf(h, h.failure)];
+        diagram.center(h.failure);
+        element('said', HTMLElement).textContent =
+            `The newest failure: process ${process} ends at clock ${h.clock[h.failure]}. Home shows all events.`;
+    }
+}
+
 async function main() {
     const h = await readHistory();
     document.title = `${h.title}: what happened`;
@@ -177,6 +192,7 @@ async function main() {
         showEvent(diagram, diagram.frame.cone?.event);
     });
     listenToSearch(diagram);
+    showFailure(diagram);
     requestAnimationFrame(() => requestAnimationFrame(() => performance.mark('drawn')));
 }
 

@@ -45,7 +45,7 @@ text_round() {
 slow_down() {
     local victim=
     until [ -n "$victim" ]; do
-        victim=$(sed -n 's/.* pid \([0-9]*\) .*/\1/p' "$dir/status/process-000001" 2>/dev/null || true)
+        victim=$("$top/tests/heartbeats" "$dir" 1 | sed -n 's/.* pid \([0-9]*\) .*/\1/p' || true)
         sleep 0.01
     done
     while kill -STOP "$victim" 2>/dev/null; do

@@ -14,7 +14,7 @@ one_host_round() {
 }
 
 two_hosts_round() {
-    local hosts=("$here/two_hosts" "$work/hosts")
+    local hosts=("$here/hosts" "$work/hosts")
     if [ "$1" = cairn ]; then
         quietly "${hosts[@]}" "${transparent[@]}" --interval off --hostfile "$work/hosts" \
             --mpirun-args '--bind-to none' -n 2 -- "${program[@]}"
@@ -72,7 +72,7 @@ kib_of() {
 }
 
 companion_pid() {
-    sed -n 's/.* pid \([0-9]*\) .*/\1/p' "$dir/status/process-000000"
+    "$top/tests/heartbeats" "$dir" 0 | sed -n 's/.* pid \([0-9]*\) .*/\1/p'
 }
 
 # program_pid RANK: of mpi_memory.

@@ -31,7 +31,7 @@ stopped() {
     local heat=("$jobs/heat" --size 240 --steps 700 --work 2000)
     echo "- heat: stopped by SIGTERM, and on with 3 processes"
     begin_slowly 2000 "$cairn" run -n 4 --interval off --dir "$room/heat" -- "${heat[@]}"
-    until_true 20 grep -q 'phase running.* done [1-9]' "$room/heat/status/process-000003" || fail "stop: heat never ran"
+    until_true 20 rank_shows "$room/heat" 3 'phase running.* done [1-9]' || fail "stop: heat never ran"
     kill -TERM "$pid"
     finish
     expect_code 85 "stop"

@@ -6,7 +6,8 @@ task_is() {
 }
 
 tasks_run() {
-    [ "$(cat "$room"/array-*/status/process-* | grep -c 'phase running')" -eq 9 ]
+    local task
+    [ "$(for task in "$room"/array-*; do heartbeats "$task"; done | grep -c 'phase running')" -eq 9 ]
 }
 
 array() {

@@ -91,7 +91,7 @@ took() {
 
 # process_of HOST: the process of the job there, in the host's own numbers
 process_of() {
-    sed -n "s/.* pid \([0-9]*\) host $1 .*/\1/p" "$dir"/status/process-* | head -n 1
+    heartbeats "$dir" | sed -n "s/.* pid \([0-9]*\) host $1 .*/\1/p" | head -n 1
 }
 
 no_process_on() {
@@ -119,7 +119,7 @@ snapshot_of() {
 
 # All have done something: before, a process that is told to stop may not have come to cairn_restore.
 all_run() {
-    [ "$(cat "$dir"/status/process-* | grep -c 'phase running .* done [1-9]')" -eq 3 ]
+    ranks_show "$dir" 3 'phase running .* done [1-9]'
 }
 
 # A job that takes no snapshot unless it is told to: what it goes on from is its last one.

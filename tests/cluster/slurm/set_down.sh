@@ -12,14 +12,17 @@ set_down() {
     victim=$(other_host)
     on head scontrol update NodeName="$victim" State=DOWN Reason=test
     await 60 "$what" node_is "$victim" idle
-    for id in "${jobs[@]}"; do
-        use bank "$id"
-        await 90 "$what" says "host $victim (was lost|is not in the allocation)"
-        await 90 "$what" says 'restart 1 of'
-    done
+    use bank "${jobs[0]}"
+    await 90 "$what" says 'restart 1 of'
+    # The spare suffices if it is elsewhere, and Slurm has ended only that node's tasks by then.
+    use bank "${jobs[1]}"
+    await 90 "$what" says 'restart 1 of|recovered in place'
     for id in "${jobs[@]}"; do
         use bank "$id"
         ends_well "$what"
+        if says 'restart 1 of'; then
+            expect_text "$log" "host $victim (was lost|is not in the allocation)" "$what"
+        fi
         # Nobody else is blamed, and one restart is enough.
         expect_no_text "$log" "restart 2 of" "$what"
         [ ! -e "$dir/log/hosts-left" ] || [ "$(grep -c slots "$dir/log/hosts-left")" -eq 2 ] || fail "$what: $(cat "$dir/log/hosts-left")"

@@ -38,7 +38,7 @@ stopped() {
 
 # The process id of a process of the job.
 pid_of() {
-    sed -n 's/.* pid \([0-9]*\) .*/\1/p' "$dir/status/process-00000$1"
+    rank_pid "$dir" "$1"
 }
 
 # json FILE NAME: the value of a name in the first line of compact JSON that has it.

@@ -182,7 +182,7 @@ rm -rf "$dir" "$hist"
 launch --survive
 until_true 30 has_leader || fail "no leader"
 who=$(leader)
-victim=$(sed -n 's/.* pid \([0-9]*\) .*/\1/p' "$dir/status/process-00000$who")
+victim=$(rank_pid "$dir" "$who")
 divide "$who" both
 until_true 40 grep -q "process $who is lost; the others continue" "$err" || fail "process $who is not declared lost"
 heal "$who"

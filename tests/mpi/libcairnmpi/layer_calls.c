@@ -717,8 +717,10 @@ int main(int argc, char **argv)
             persistent_collectives();
             intercommunicators();
             files();
-            windows();
-            releases();
+            if (getenv("CALLS_ON_HOSTS") == NULL) { /* Open MPI has no windows over TCP */
+                windows();
+                releases();
+            }
             profiling();
             MPI_Comm_free(&on);
         }

@@ -7,11 +7,13 @@
 #include <mpi.h>
 #include <pthread.h>
 #include <sched.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/resource.h>
+#include <unistd.h>
 
 enum { CELLS = 8, THREADS = 4, ROUNDS = 100 };
 
@@ -216,6 +218,62 @@ static void flood(void)
     require(cell(0) == 300000 - 1 && peak_mib() - before < 12, "the peak of memory");
 }
 
+/* Rank 1 is stopped, so rank 0 has to do everything by itself. */
+static void stopped(void)
+{
+    const long sent[CELLS] = {1, 2, 3, 4, 5, 6, 7, 8};
+    long got[CELLS] = {0};
+    long *memory;
+    int pid = (int)getpid();
+    MPI_Datatype alternate;
+    MPI_Win allocated;
+
+    MPI_Win_allocate(sizeof sent, sizeof *sent, MPI_INFO_NULL, MPI_COMM_WORLD, (void *)&memory, &allocated);
+    MPI_Type_vector(CELLS / 2, 1, 2, MPI_LONG, &alternate);
+    MPI_Type_commit(&alternate);
+    MPI_Win_lock_all(0, allocated);
+    MPI_Bcast(&pid, 1, MPI_INT, 1, MPI_COMM_WORLD);
+    if (rank == 0) {
+        require(kill(pid, SIGSTOP) == 0, "SIGSTOP");
+        MPI_Put(sent, CELLS, MPI_LONG, 1, 0, CELLS, MPI_LONG, allocated);
+        MPI_Win_flush(1, allocated);
+        for (int i = 0; i < ROUNDS * ROUNDS; i++) {
+            MPI_Accumulate(sent, CELLS / 2, MPI_LONG, 1, 1, 1, alternate, MPI_SUM, allocated);
+            MPI_Win_flush(1, allocated);
+        }
+        MPI_Compare_and_swap(&sent[6], &sent[0], got, MPI_LONG, 1, 0, allocated);
+        MPI_Get(got + 1, CELLS / 2, MPI_LONG, 1, 1, 1, alternate, allocated);
+        MPI_Win_flush(1, allocated);
+        require(got[0] == 1 && got[4] == 8 + (4L * ROUNDS * ROUNDS), "what was read");
+        require(kill(pid, SIGCONT) == 0, "SIGCONT");
+    }
+    MPI_Win_unlock_all(allocated);
+    MPI_Barrier(MPI_COMM_WORLD);
+    require(rank == 0 || (memory[0] == 7 && memory[2] == 3 && memory[3] == 4 + (2L * ROUNDS * ROUNDS)), "the memory");
+    MPI_Type_free(&alternate);
+    MPI_Win_free(&allocated);
+}
+
+/* Both ranks add to one cell at the same time. */
+static void contended(void)
+{
+    const long additions = 200000;
+    const long one = 1;
+    long *memory;
+    long before;
+    MPI_Win allocated;
+
+    MPI_Win_allocate(sizeof one, sizeof one, MPI_INFO_NULL, MPI_COMM_WORLD, (void *)&memory, &allocated);
+    *memory = 0;
+    MPI_Win_fence(0, allocated);
+    for (long i = 0; i < additions; i++) {
+        MPI_Fetch_and_op(&one, &before, MPI_LONG, 0, 0, MPI_SUM, allocated);
+    }
+    MPI_Win_fence(0, allocated);
+    require(rank == 1 || *memory == 2 * additions, "the sum");
+    MPI_Win_free(&allocated);
+}
+
 /* Rank 0 goes straight on to MPI_Finalize. The window is never freed. */
 static void unfreed(void)
 {
@@ -278,6 +336,8 @@ static const struct {
              {"threads", threads},
              {"costs", costs},
              {"flood", flood},
+             {"stopped", stopped},
+             {"contended", contended},
              {"unfreed", unfreed},
              {"outside_epoch", outside_epoch},
              {"out_of_range", out_of_range},

@@ -1,20 +1,25 @@
 /* Windows as protected state, changed while their ranks make no call of MPI. In each step a rank adds
  * to its right neighbour's window, and polls its own until its left neighbour has done the same.
  *
- *     layer_window_steps STEPS MICROSECONDS [ahead]
+ *     layer_window_steps STEPS MICROSECONDS [ahead|direct]
  *
  * With "ahead", rank 1 polls for the addition of rank 0's next step. No snapshot can be taken then,
- * but the run must end. Rank 0 prints whether every addition was made exactly once. */
+ * but the run must end. With "direct", MPI allocates the window, and rank 0 adds without a lock while
+ * its neighbour has yet to reach the safe point. Rank 0 prints whether every addition was made
+ * exactly once. */
 #include <cairn/cairn.h>
 #include <cairn/mpi.h>
 #include <mpi.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <time.h>
 
 enum { COUNT, SUM, CELLS };
 
-static uint64_t cells[CELLS];
+static uint64_t own_cells[CELLS];
+static uint64_t *cells = own_cells;
+static int is_direct;
 static uint64_t step;
 static int rank, size;
 static MPI_Win window;
@@ -24,7 +29,7 @@ static void add_to_neighbour(uint64_t value)
     const uint64_t operands[CELLS] = {[COUNT] = 1, [SUM] = value};
     const int right = (rank + 1) % size;
 
-    MPI_Win_lock(MPI_LOCK_EXCLUSIVE, right, 0, window);
+    MPI_Win_lock(MPI_LOCK_EXCLUSIVE, right, is_direct ? MPI_MODE_NOCHECK : 0, window);
     MPI_Accumulate(operands, CELLS, MPI_UINT64_T, right, 0, CELLS, MPI_UINT64_T, MPI_SUM, window);
     MPI_Win_unlock(right, window);
 }
@@ -61,7 +66,7 @@ static cairn_status run_steps(cairn_process *process, uint64_t steps, long micro
         poll_and_sync_for(step + 2);
         MPI_Barrier(MPI_COMM_WORLD); /* all locks are released at the safe point */
         cairn_progress(process, ++step, steps);
-        pause_for(microseconds);
+        pause_for(is_direct && rank == 0 ? 0 : microseconds);
     }
     return status;
 }
@@ -94,7 +99,14 @@ int main(int argc, char **argv)
     MPI_Init(&argc, &argv);
     MPI_Comm_rank(MPI_COMM_WORLD, &rank);
     MPI_Comm_size(MPI_COMM_WORLD, &size);
-    MPI_Win_create(cells, sizeof cells, sizeof cells[0], MPI_INFO_NULL, MPI_COMM_WORLD, &window);
+    is_direct = argc > 3 && strcmp(argv[3], "direct") == 0;
+    if (is_direct) {
+        MPI_Win_allocate(sizeof own_cells, sizeof *cells, MPI_INFO_NULL, MPI_COMM_WORLD, (void *)&cells, &window);
+        memset(cells, 0, sizeof own_cells);
+        MPI_Barrier(MPI_COMM_WORLD);
+    } else {
+        MPI_Win_create(cells, sizeof own_cells, sizeof *cells, MPI_INFO_NULL, MPI_COMM_WORLD, &window);
+    }
     if (rank == 0) { /* once round the ring: a replacement rank polls here, too */
         add_to_neighbour(0);
     }
@@ -112,13 +124,14 @@ int main(int argc, char **argv)
         status = cairn_mpi_restore(process, NULL);
     }
     if (status == CAIRN_OK) {
-        status = (argc > 3 ? run_ahead : run_steps)(process, steps, microseconds);
+        status = (argc > 3 && !is_direct ? run_ahead : run_steps)(process, steps, microseconds);
     }
     if (status != CAIRN_OK) {
         return cairn_leave(process, status, "computing");
     }
-    MPI_Win_free(&window);
+    MPI_Barrier(MPI_COMM_WORLD);
     wrong = cells[COUNT] != steps + 1 || cells[SUM] != (steps - 1) * steps * (2 * steps - 1) / 6;
+    MPI_Win_free(&window);
     MPI_Allreduce(MPI_IN_PLACE, &wrong, 1, MPI_INT, MPI_MAX, MPI_COMM_WORLD);
     if (rank == 0) {
         puts(wrong ? "A WRONG ANSWER" : "the right answer");

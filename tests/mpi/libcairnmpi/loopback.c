@@ -166,15 +166,19 @@ void back_shared_unmap(const back_sharers *sharers, void *memory, size_t bytes)
 // NOLINTBEGIN(misc-unused-parameters)
 // clang-format off
 bool back_is_replaying(void) { return false; }
+bool back_is_recorded(void) { return false; }
 uint64_t back_run_id(void) { return 0; }
 const char *back_scratch_directory(void) { return NULL; }
 void back_mpi_begin(void) {}
 void back_mpi_end(void) {}
+void back_thread_begins(void) {}
+back_landing *back_fetch_begin(const back_message *message, void *data) { back_fetch(message, data); return NULL; }
 bool back_is_zero_copy(uint32_t to, size_t bytes) { return false; }
 bool back_is_congested(uint32_t to, size_t bytes) { return false; }
 bool back_may_defer(void) { return false; }
 void back_count_buffered(uint32_t from, size_t bytes, bool begins) {}
 void back_await_any_of(const uint32_t *senders, size_t count) {}
+bool back_has_direct_access(void) { return false; }
 void back_yielded(void) {}
 void back_idle(void) {}
 void back_trace_call(const char *function) {}
@@ -183,8 +187,12 @@ bool back_trace_match(const back_match *match) { return false; }
 /* By back.h, the front has no reason to call these. */
 cairn_status back_write(back_sink *sink, const void *data, size_t bytes) { abort(); }
 bool back_send_complete(back_sending **sending, bool wait) { abort(); }
+bool back_send_await(back_sending **sending) { abort(); }
+bool back_fetch_await(back_landing *landing) { abort(); }
 back_sending *back_send_deferred(uint32_t to, uint32_t word, const void *data, size_t bytes) { abort(); }
 const void *back_deferred_bytes(const back_deferred *deferred) { abort(); }
 void back_discard(back_deferred *deferred) { abort(); }
+bool back_direct_begin(void) { abort(); }
+void back_direct_end(void) { abort(); }
 // clang-format on
 // NOLINTEND(misc-unused-parameters)

@@ -128,7 +128,7 @@ expect_text "$err" 'not restarted$' "$what"
 echo "- killed, and launched again; then told to stop"
 dir=$room/another
 begin "$cairn" run --dir "$dir" --mpi=yes -n 2 --resume-with "30 $room/never" -- "$ring" 20 "$room/never"
-joined() { [ "$(cat "$dir"/status/process-* | grep -c "launch $1 .* phase running ")" -eq 2 ]; }
+joined() { ranks_show "$dir" 2 "launch $1 .* phase running "; }
 until_true 30 joined 0 || give_up "nobody joined"
 must_kill "$(ranks_of "$pid" | tail -n 1)"
 until_true 30 joined 1 || give_up "no second launch"

@@ -22,7 +22,7 @@ succeeds() {
     printf '%s: ok\n' "$@" | cmp -s - "$out" || show=$out fail "$what: not all are ok"
 }
 
-succeeds polling nocheck requests pairs costs flood unfreed
+succeeds polling nocheck requests pairs costs flood stopped contended unfreed
 succeeds threads polling
 CAIRN_SHARED_MEMORY=0 succeeds polling requests
 
@@ -46,6 +46,11 @@ is_right() {
 
 what="a relaunch"
 CAIRN_KILL_WAITS=1 cairn_run -n 3 --interval 0.02 --kill 1@50% -- "$tools/layer_window_steps" 100 500
+is_right
+expect_text "$err" 'from snapshot' "$what"
+
+what="a relaunch, with direct access to the windows"
+CAIRN_KILL_WAITS=1 cairn_run -n 3 --interval 0.02 --kill 1@50% -- "$tools/layer_window_steps" 100 500 direct
 is_right
 expect_text "$err" 'from snapshot' "$what"
 

@@ -14,7 +14,7 @@ symbols() {
 echo "- no module that only the command and the jobs use"
 symbols --defined-only "$libcairn" "$libcairnmpi" | grep '^cairn_' >held
 grep -qx cairn_init held || fail "the libraries were not read"
-for module in 'dataset_.*' exclusion 'trace_.*' history replication_txn usage os_cpu client supervisor; do
+for module in 'dataset_.*' exclusion 'trace_.*' history usage os_cpu client supervisor; do
     mapfile -t objects < <(awk -v module="^$module\$" '$1 ~ module { for (i = 2; i <= NF; i++) print $i }' \
         "$build/modules.txt")
     symbols -g --defined-only "${objects[@]}" | sed '/^cairn_/!s/^/cairn__/' >names

@@ -39,7 +39,8 @@ run cmake --install "$room/build"
 [ ! -d "$room/installed" ] || fail "the parent installs Cairn, unasked"
 
 functions() { # of the headers in folder $1
-    echo '#include <cairn/cairn.h>' | gcc -E -P -I"$1" - | tr '\n' ' ' | sed 's/[;{}]/\n/g' | grep -v 'typedef\|static inline' |
+    (cd "$1" && find cairn -name cairn.h -o -name transfer.h) | sed 's/.*/#include <&>/' |
+        gcc -E -P -I"$1" - | tr '\n' ' ' | sed 's/[;{}]/\n/g' | grep -v 'typedef\|static inline' |
         grep -oE '\<cairn_[a-z0-9_]+\(' | tr -d '(' | sort -u
 }
 functions "$top/include" >"$room/declared"
@@ -60,7 +61,7 @@ limit=60
 dir=$room/dir
 begin "$room/build/cairn/bin/cairn" run -n 3 --spares 1 --interval 0.1 --clock vector --dir "$dir" -- "$room/then/program"
 until_true 30 has_committed "$dir" || give_up "no snapshot"
-victim=$(sed -n 's/.* pid \([0-9]*\) .*/\1/p' "$dir/status/process-000001")
+victim=$(rank_pid "$dir" 1)
 kill -KILL "$victim" || give_up "process 1 was not there to be killed"
 finish
 expect_code 0 "the program of then"

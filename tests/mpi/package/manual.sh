@@ -252,8 +252,8 @@ done
 # Options of others, which the pages name too.
 tr ' ' '\n' >"$room/others" <<'TEXT'
 --block-signal --build --cflags --config --cpus-per-task --data --data-binary --data-urlencode --exclusive --export --gpus-per-node --inject-checksums --install --libs --map-by --mca --mpi --no-kill --nodes --ntasks-per-node --open-mode
---constraint --input
---output --oversubscribe --parallel --requeue --runtime-options --signal --time --unix-socket
+--constraint --input --ntasks --resume --variable --viscosity --wrap
+--output --oversubscribe --parallel --requeue --runtime-options --signal --time --unix-socket --with-ft
 TEXT
 options_in "$room/help" >"$room/offered"
 options_in docs/*.md >"$room/documented"
@@ -294,6 +294,9 @@ sed -n '/^## Fortran/,/^## /p' docs/api.md >"$room/fortran"
 while IFS= read -r name; do
     grep -qw "$name" "$room/fortran" || fail "docs/api.md does not describe $name in Fortran"
 done < <(grep -oP '(function|subroutine) \Kcairn_\w+' include/cairn/cairn.f90)
+while IFS= read -r name; do
+    grep -qw "$name" docs/fortran.md || fail "docs/fortran.md does not describe $name"
+done < <(grep '^ *public ::' src/fortran/cairn.F90 | grep -oE 'cairn_\w+')
 
 # Each heading of troubleshooting.md is part of a string in the source; "..." matches any text.
 find src -name '*.c' -exec sed -zE 's/"\s+(PRI\w+\s+)?"//g' {} + >"$room/source"

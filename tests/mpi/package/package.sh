@@ -12,7 +12,7 @@ run cmake --install "$build" --prefix "$room/first"
 expect_code 0 "cmake --install"
 mv "$room/first" "$prefix"
 for file in bin/cairn libexec/cairn/{heat,scan,bank,coord,stations,philosophers,counter,farm} \
-    share/cairn/slurm/{cairn.sh,heat.sbatch,transparent.sbatch} share/cairn/examples/ring.c \
+    share/cairn/slurm/{cairn.sh,heat.sbatch,resume.sbatch,transparent.sbatch} share/cairn/examples/ring.c \
     share/cairn/data/flights/2001-01-01.csv include/cairn/{cairn,coord}.h share/man/man1/cairn{,-run,-kv,-scan,-stations}.1 \
     share/bash-completion/completions/cairn; do
     [ -f "$prefix/$file" ] || fail "$file was not installed"
@@ -23,6 +23,12 @@ for file in $expected; do
     [ -e "$prefix/$file" ] || fail "$file, which the recipe for EasyBuild expects, was not installed"
 done
 libcairn=$(find "$prefix" -name libcairn.a)
+
+echo "- cairn scan, which leaves the user's CAIRN_DIR alone"
+run env CAIRN_DIR="$room/not-for-scan" "$prefix/bin/cairn" scan "$prefix/share/cairn/data/flights/2001-01-01.csv"
+expect_code 0 "cairn scan"
+expect_text "$out" '^ *count$' "cairn scan"
+[ ! -e "$room/not-for-scan" ] || fail "cairn scan has used CAIRN_DIR"
 
 echo "- only names of Cairn's own in libcairn.a, so that a program may use all others"
 run nm -P -g --defined-only "$libcairn"

@@ -22,7 +22,8 @@ offered() {
 }
 
 echo "- each command and job has a page, without a fault, with the options of --help and of the completion"
-mapfile -t programs < <("$cairn" --help | sed -n '/^Commands:/,/^$/s/^  \([a-z]\+\) .*/\1/p' | grep -vxE 'help|version')
+mapfile -t programs < <("$cairn" --help | sed -n '/^Commands:/,/^$/s/^  \([a-z]\+\) .*/\1/p' |
+    grep -vxE 'help|version|scan') # scan is among the jobs
 [ "${#programs[@]}" -ge 8 ] || fail "only ${#programs[@]} commands"
 for file in "$jobs"/*; do
     [ ! -f "$file" ] || [ ! -x "$file" ] || programs+=("$file")
@@ -83,7 +84,8 @@ completes() {
         "$completion" "${words[@]}" 2>&1)
     [ "$got" = "$2" ] || fail "$1: completed by '$got' instead of '$2'"
 }
-completes 'cairn _' 'run list show verify prune stop data kv trace scale lab serve help version'
+completes 'cairn _' \
+    'run resume status snapshot list show verify keep prune stop rehearse data kv trace scale lab serve scan help version'
 completes 'cairn help ve' 'verify version'
 completes 'cairn --ver' '--version'
 completes 'cairn run --sp' '--spares'
@@ -100,6 +102,7 @@ completes 'cairn run --quiet -- statio' 'stations'
 completes 'cairn run -n 2 -- heat --st' '--steps'
 completes 'cairn run heat --st' '--steps'
 completes 'cairn run -- /x/scan --format c' 'csv'
+completes 'cairn scan --format c' 'csv'
 completes 'cairn run -- scan --limit 3 fi' 'file'
 completes 'cairn run -- ./mine fo' 'folder'
 completes 'cairn list fo' 'folder'

@@ -26,8 +26,9 @@ for directory in $(mpicc --showme:incdirs); do
     flags+=(-isystem "$directory")
 done
 
-find src jobs -name '*.c' | sort >"$room/all"
-transparent='src/(image|journal|companion|mpi/remote)/'
+# The C half of the Fortran module needs a header of the Fortran compiler.
+find src jobs -name '*.c' ! -path 'src/fortran/*' | sort >"$room/all"
+transparent='src/(image|journal|companion|mpi/remote|process/files)/'
 grep -Ev "^$transparent" "$room/all" >"$room/portable"
 
 # compiles WHAT LIST COMPILER ARGUMENTS

@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #define FILES_MAX 1024
-#define ROOM      512
+#define ROOM      1024
 
 static struct held {
     bool on;
@@ -30,7 +30,8 @@ int open(const char *path, int flags, ...)
     va_end(arguments);
     fd = real(path, flags, mode);
     if (fd >= 0 && fd < FILES_MAX) {
-        held[fd].on = (flags & O_ACCMODE) != O_RDONLY && strstr(path, "/status/process-") != NULL;
+        held[fd].on = (flags & O_ACCMODE) != O_RDONLY &&
+                      (strstr(path, "/status/host-") != NULL || strstr(path, "/status/summary") != NULL);
         held[fd].bytes = 0;
     }
     return fd;

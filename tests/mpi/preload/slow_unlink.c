@@ -1,5 +1,7 @@
-/* Preloaded into a job: removing a rank's file of a snapshot takes a while, as on a parallel file
- * system. */
+/* Preloaded into a job: finishing and removing a rank's file of a snapshot take a while, as on a
+ * parallel file system. */
+#include <fcntl.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/syscall.h>
 #include <time.h>
@@ -11,4 +13,12 @@ int unlinkat(int directory, const char *name, int flags)
         (void)nanosleep(&(struct timespec){.tv_nsec = 100000000}, NULL);
     }
     return (int)syscall(SYS_unlinkat, directory, name, flags);
+}
+
+int rename(const char *from, const char *to)
+{
+    if (strstr(to, "/process-") != NULL && strstr(to, ".h5") != NULL) {
+        (void)nanosleep(&(struct timespec){.tv_nsec = 400000000}, NULL);
+    }
+    return renameat(AT_FDCWD, from, AT_FDCWD, to);
 }

@@ -89,6 +89,12 @@ ssize_t pwrite(int fd, const void *data, size_t bytes, off_t offset)
     return NEXT(pwrite)(fd, data, bytes, offset);
 }
 
+ssize_t write(int fd, const void *data, size_t bytes)
+{
+    touch(fd, NULL, true);
+    return NEXT(write)(fd, data, bytes);
+}
+
 int ftruncate(int fd, off_t bytes)
 {
     touch(fd, NULL, true);

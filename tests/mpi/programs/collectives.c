@@ -3,6 +3,8 @@
  * knows all. */
 #include "../../support/program.h"
 
+#include <math.h>
+
 #define COUNT_MAX 3000
 
 static const cairn_type types[] = {CAIRN_U8, CAIRN_I32, CAIRN_U32, CAIRN_I64, CAIRN_U64, CAIRN_F32, CAIRN_F64};
@@ -111,6 +113,45 @@ static void reductions(cairn_process *process)
     free(expected);
 }
 
+/* On 8 ranks, rank 1 combines its value with rank 2's first. That must not show. */
+static void special_values(cairn_process *process)
+{
+    const uint32_t count = cairn_count(process);
+
+    for (uint32_t special = 0; special < count; special++) {
+        double values[2] = {0};
+        double expected[2] = {0};
+
+        for (uint32_t i = 0; i < count; i++) {
+            const double own[2] = {i == special       ? (double)NAN
+                                   : i == special + 1 ? -1.0
+                                                      : 1.0,
+                                   i == special ? -0.0 : 0.0};
+
+            for (int k = 0; k < 2; k++) {
+                values[k] = i == cairn_id(process) ? own[k] : values[k];
+                expected[k] = i == 0 || own[k] < expected[k] ? own[k] : expected[k];
+            }
+        }
+        MUST(cairn_allreduce(process, values, values, 2, CAIRN_F64, CAIRN_MIN));
+        CHECK(memcmp(values, expected, sizeof values) == 0);
+    }
+}
+
+/* It has several segments. */
+static void long_sum(cairn_process *process)
+{
+    const size_t count = 40001;
+    char *values = program_memory(count * 8);
+    char *expected = program_memory(count * 8);
+
+    prepare(process, CAIRN_F64, CAIRN_SUM, count, values, expected);
+    MUST(cairn_allreduce(process, values, values, count, CAIRN_F64, CAIRN_SUM));
+    CHECK(memcmp(values, expected, count * 8) == 0);
+    free(values);
+    free(expected);
+}
+
 static void broadcasts(cairn_process *process)
 {
     static const size_t sizes[] = {0, 1, 4097, 3u << 20};
@@ -212,8 +253,8 @@ static void wrong_use(cairn_process *process)
 int main(int argc, char **argv)
 {
     static const program_test tests[] = {
-        {"reductions", reductions}, {"broadcasts", broadcasts}, {"gathers", gathers},
-        {"barriers", barriers},     {"wrong_use", wrong_use},
+        {"reductions", reductions}, {"broadcasts", broadcasts},         {"gathers", gathers},   {"barriers", barriers},
+        {"wrong_use", wrong_use},   {"special_values", special_values}, {"long_sum", long_sum},
     };
 
     return program_main(argc, argv, tests, sizeof tests / sizeof tests[0]);

@@ -66,7 +66,7 @@ static bool has_enough(uint64_t step)
 
 static cairn_status outlive_child(const cairn_process *p)
 {
-    cairn_heartbeat beat;
+    cairn_status status = CAIRN_E_AGAIN;
     pid_t child = fork();
 
     if (child == 0) {
@@ -75,9 +75,17 @@ static cairn_status outlive_child(const cairn_process *p)
     if (child < 0 || waitpid(child, NULL, 0) != child) {
         return CAIRN_E_IO;
     }
-    while (cairn_heartbeat_read(getenv("CAIRN_DIR"), cairn_id(p), 0, &beat) != CAIRN_OK) { /* torn read */
+    while (status == CAIRN_E_AGAIN) { /* a torn line is left out */
+        const cairn_heartbeats near = cairn_heartbeats_read_near(getenv("CAIRN_DIR"), 0);
+
+        for (size_t i = 0; i < near.count; i++) {
+            if (near.of[i].process == cairn_id(p)) {
+                status = near.of[i].exit < 0 ? CAIRN_OK : CAIRN_E_BUG;
+            }
+        }
+        free(near.of);
     }
-    return beat.exit < 0 ? CAIRN_OK : CAIRN_E_BUG;
+    return status;
 }
 
 int main(int argc, char **argv)

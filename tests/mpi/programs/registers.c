@@ -5,10 +5,12 @@
  *   registers calls          every function of include/cairn, while snapshots are taken; two
  *                            processes
  *   registers recover        a process dies, and a spare takes its place
+ *   registers stop           the job requests a stop
  *
  * A function is only asked about as ASK(...); registers.sh compares that with the headers. */
 #include "support/program.h"
 
+#include <cairn/transfer.h>
 #include <unistd.h>
 #ifdef __x86_64__
 #include <cpuid.h>
@@ -103,8 +105,60 @@ static cairn_status load(void *context, const void *data, size_t bytes, uint32_t
     if (bytes != sizeof(uint64_t)) {
         return CAIRN_E_CORRUPT;
     }
-    memcpy(context, data, bytes);
+    cairn_cursor cursor = {data, bytes};
+    cairn_status status;
+
+    ASK(status = cairn_cursor_read(&cursor, context, bytes));
+    return status;
+}
+
+static void transfer(void *context, cairn_stream *stream)
+{
+    static double *allocated;
+    bool is_loading;
+
+    look("the begin of a transfer function");
+    ASK(is_loading = cairn_stream_loading(stream));
+    ASK(cairn_transfer_array(stream, context, 4096, sizeof(double)));
+    ASK(cairn_transfer_allocated(stream, (void *)&allocated, 0, 512, sizeof *allocated));
+    CHECK(!is_loading || allocated != NULL);
+}
+
+static cairn_status locate(void *context, bool resize, cairn_layout *layout, void **data)
+{
+    look("the begin of locate");
+    (void)resize;
+    layout->shape[0] = 4096;
+    *data = context;
     return CAIRN_OK;
+}
+
+static cairn_status prepare(void *context, cairn_process *p)
+{
+    cairn_layout layout;
+    cairn_status status;
+
+    look("the begin of prepare");
+    (void)context;
+    ASK(status = cairn_stored_layout(p, "slab", &layout));
+    expect(status, "cairn_stored_layout");
+    ASK(status = cairn_stored_layout_at(p, 0, &layout));
+    return status;
+}
+
+static cairn_status transact(cairn_transaction *t, void *context)
+{
+    const void *value;
+    cairn_status status;
+
+    look("the begin of a transaction");
+    (void)context;
+    ASK(status = cairn_transaction_put(t, "eager", "a", "1", 1));
+    expect(status, "cairn_transaction_put");
+    ASK(status = cairn_transaction_get(t, "eager", "a", &value, NULL));
+    expect(status, "cairn_transaction_get");
+    ASK(status = cairn_transaction_delete(t, "eager", "a"));
+    return status;
 }
 
 static cairn_status on_lost(cairn_process *p, uint32_t id, void *context)
@@ -352,6 +406,9 @@ static void ask_tables(cairn_process *p)
     ASK(cairn_table_close(t));
     ASK(status = cairn_table_drop(p, "registers"));
     CHECK(text != NULL && age >= 0.0);
+    MUST(cairn_table_create(p, "eager", CAIRN_TABLE_EAGER_PRIMARY, CAIRN_TABLE_SIBLINGS, 0));
+    ASK(status = cairn_transact(p, CAIRN_TWO_PHASE_COMMIT, transact, NULL));
+    expect(status, "cairn_transact");
 }
 
 static void ask_coordination(cairn_process *p)
@@ -402,6 +459,45 @@ typedef struct job {
     uint64_t value;
     double slab[4096];
 } job;
+
+static void protect_changing(cairn_process *p, job *j)
+{
+    static int counter;
+    const uint64_t shape = 4096;
+    cairn_region *region = NULL;
+    cairn_status status;
+    bool is_loaded;
+
+    MUST(cairn_protect_array(p, "tracked", CAIRN_F64, 1, &shape, j->slab, NULL));
+    ASK(region = cairn_region_named(p, "tracked"));
+    ASK(status = cairn_region_resize(region, &shape, j->slab));
+    expect(status, "cairn_region_resize");
+    ASK(status = cairn_region_track(region, locate, j->slab));
+    expect(status, "cairn_region_track");
+    ASK(cairn_region_optional(region));
+    ASK(is_loaded = cairn_region_loaded(region));
+    CHECK(!is_loaded);
+    ASK(status = cairn_ignore_stored(p, "gone"));
+    expect(status, "cairn_ignore_stored");
+    ASK(cairn_on_restore(p, prepare, NULL));
+    ASK(status = cairn_protect_transfer(p, "transferred", transfer, j->slab, NULL));
+    expect(status, "cairn_protect_transfer");
+    ASK(status = cairn_protect_scalars(p, (const cairn_scalar[]){{"counter", CAIRN_I32, &counter}, {0}}));
+    expect(status, "cairn_protect_scalars");
+}
+
+static void ask_about_stops(cairn_process *p)
+{
+    cairn_status status;
+    double left;
+    bool stops;
+
+    ASK(stops = cairn_stop_requested(p));
+    ASK(left = cairn_seconds_left(p));
+    CHECK(!stops && left > 0);
+    ASK(status = cairn_should_stop(p, 0, &stops, &left));
+    expect(status, "cairn_should_stop");
+}
 
 static void protect(cairn_process *p, job *j)
 {
@@ -463,14 +559,24 @@ int main(int argc, char **argv)
         return 1;
     }
     protect(program_process, &j);
+    protect_changing(program_process, &j);
     ASK(status = cairn_restore(program_process, NULL));
     expect(status, "cairn_restore");
+    if (strcmp(mode, "stop") == 0) {
+        ASK(status = cairn_request_stop(program_process));
+        while (status == CAIRN_OK) {
+            ASK(status = cairn_safepoint(program_process, j.step++));
+        }
+        printf("registers: %lu failures\n", program_failures);
+        return cairn_leave(program_process, status, NULL);
+    }
     if (!recovers) {
         ask_without_a_job();
         ask_what_is_known(program_process);
         ask_channels(program_process, 100);
         ask_channels(program_process, 1000000);
         ask_collectives(program_process);
+        ask_about_stops(program_process);
         ask_coordination(program_process);
         ASK(status = cairn_set_deadline(program_process, 200.0));
         ASK(status = cairn_snapshot(program_process));

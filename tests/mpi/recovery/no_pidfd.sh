@@ -10,7 +10,7 @@ LD_PRELOAD=$old_kernel env true || skip "seccomp filters are not allowed here"
 echo "- SIGTERM takes a last snapshot"
 LD_PRELOAD=$old_kernel begin_lasting 1000 "$cairn" run --dir "$room/heat" -n 2 --interval off -- \
     "$jobs/heat" --size 32 --steps 100000 --work 1000
-until_true 30 grep -q 'phase running.* done [1-9]' "$room/heat/status/process-000001" || give_up "heat does not run"
+until_true 30 rank_shows "$room/heat" 1 'phase running.* done [1-9]' || give_up "heat does not run"
 kill -TERM "$pid"
 finish
 expect_code 85 "SIGTERM"

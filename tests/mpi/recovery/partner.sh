@@ -47,16 +47,16 @@ answered() {
 }
 
 pid_of() {
-    sed -n 's/.* pid \([0-9]*\) .*/\1/p' "$dir/status/process-00000$1"
+    rank_pid "$dir" "$1"
 }
 
 running() {
-    [ "$(grep -lE 'phase running activity [1-9]' "$dir"/status/process-* 2>/dev/null | wc -l)" -eq "$1" ]
+    ranks_show "$dir" "$1" 'phase running activity [1-9]'
 }
 
 # $1 processes say that the same snapshot is committed, and that their partners have their parts.
 held() {
-    [ "$(sed -n 's/.* attempt \([1-9][0-9]*\) .* held \([0-9]*\) .*/\1 \2/p' "$dir"/status/process-* 2>/dev/null | sort | uniq -c |
+    [ "$(heartbeats "$dir" | sed -n 's/.* attempt \([1-9][0-9]*\) .* held \([0-9]*\) .*/\1 \2/p' | sort | uniq -c |
         awk '$2 == $3 { print $1 }' | head -n 1)" = "$1" ]
 }
 

@@ -5,22 +5,8 @@
 # files gone, and each gets its part from memory; with groups, too, which have no two processes of a host. The hosts are this machine under two names (hosts.sh); only root can make them.
 . "$(dirname "$0")/../common.sh"
 
-if [ "$(id -u)" -ne 0 ] || ! unshare --uts --mount true 2>/dev/null; then
-    skip "only root can make hosts"
-fi
-case $(mpirun --version 2>/dev/null) in
-*'(Open MPI) 5.'*)
-    skip "Open MPI 5's mpirun ends all when a process on another host dies"
-    ;;
-esac
-cat >"$room/agent" <<'AGENT'
-#!/usr/bin/env bash
-host=$1
-shift
-exec unshare --uts --mount bash -c 'hostname "$0"; mount -t tmpfs tmpfs /dev/shm; exec bash -c "$*"' "$host" "$@"
-AGENT
-chmod +x "$room/agent"
-export OMPI_MCA_plm_rsh_agent=$room/agent CAIRN_SPAWNS=0
+use_named_hosts
+export CAIRN_SPAWNS=0
 printf 'stone slots=3\ncairn slots=3\n' >"$room/hosts"
 dir=$room/dir
 job=("$jobs/heat" --size 240 --steps 300 --work 1000)
@@ -32,19 +18,19 @@ cp "$out" "$room/expected"
 rm -rf "$dir"
 
 host_of() {
-    sed -n 's/.* host \([^ ]*\) .*/\1/p' "$dir/status/process-00000$1"
+    heartbeats "$dir" "$1" | sed -n 's/.* host \([^ ]*\) .*/\1/p'
 }
 
 pid_of() {
-    sed -n 's/.* pid \([0-9]*\) .*/\1/p' "$dir/status/process-00000$1"
+    rank_pid "$dir" "$1"
 }
 
 running() {
-    [ "$(grep -lE 'phase running activity [1-9]' "$dir"/status/process-* 2>/dev/null | wc -l)" -eq 4 ]
+    ranks_show "$dir" 4 'phase running activity [1-9]'
 }
 
 held() {
-    [ "$(sed -n 's/.* attempt \([1-9][0-9]*\) .* held \([0-9]*\) .*/\1 \2/p' "$dir"/status/process-* 2>/dev/null | sort | uniq -c |
+    [ "$(heartbeats "$dir" | sed -n 's/.* attempt \([1-9][0-9]*\) .* held \([0-9]*\) .*/\1 \2/p' | sort | uniq -c |
         awk '$2 == $3 { print $1 }' | head -n 1)" = 4 ]
 }
 

@@ -46,15 +46,15 @@ answered() {
 }
 
 pid_of() {
-    sed -n 's/.* pid \([0-9]*\) .*/\1/p' "$dir/status/process-00000$1"
+    rank_pid "$dir" "$1"
 }
 
 running() {
-    [ "$(grep -lE 'phase running activity [1-9]' "$dir"/status/process-* 2>/dev/null | wc -l)" -eq "$1" ]
+    ranks_show "$dir" "$1" 'phase running activity [1-9]'
 }
 
 newest() {
-    sed -n 's/.* attempt \([0-9]*\) .*/\1/p' "$dir"/status/process-* | sort -n | head -n 1
+    heartbeats "$dir" | sed -n 's/.* attempt \([0-9]*\) .*/\1/p' | sort -n | head -n 1
 }
 
 # All know of a committed snapshot that is newer than any in DIR.

@@ -56,11 +56,11 @@ killed() {
 }
 
 pid_of() {
-    sed -n 's/.* pid \([0-9]*\) .*/\1/p' "$dir/status/process-00000$1"
+    rank_pid "$dir" "$1"
 }
 
 running() {
-    has_committed "$dir" && [ "$(grep -l 'phase running' "$dir"/status/process-* 2>/dev/null | wc -l)" -eq "$1" ]
+    has_committed "$dir" && ranks_show "$dir" "$1" 'phase running'
 }
 
 carried_by_another() {
@@ -88,7 +88,7 @@ expect_text "$err" 'recovered in place on (a spare|spares) from' "two at once"
 echo "- a process, and the spare that would take its place"
 place heat 4 2
 until_true 30 running 4 || fail "never ran"
-known=$(cat "$dir"/status/process-* | sed 's/.* pid \([0-9]*\) .*/\1/' | sort)
+known=$(heartbeats "$dir" | sed 's/.* pid \([0-9]*\) .*/\1/' | sort)
 spare=$(comm -23 <(ranks_of "$pid" | sort) <(echo "$known") | sort -n | head -n 1)
 must_kill "$(pid_of 2)" "$spare"
 answered 1 0
@@ -117,7 +117,7 @@ answered 1 0
 echo "- an idle spare is killed: nobody minds"
 place heat 3 1
 until_true 30 running 3 || fail "never ran"
-known=$(cat "$dir"/status/process-* | sed 's/.* pid \([0-9]*\) .*/\1/' | sort)
+known=$(heartbeats "$dir" | sed 's/.* pid \([0-9]*\) .*/\1/' | sort)
 must_kill "$(comm -23 <(ranks_of "$pid" | sort) <(echo "$known") | head -n 1)"
 answered 0 0
 

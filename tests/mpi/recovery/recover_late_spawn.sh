@@ -14,14 +14,14 @@ cp "$out" "$room/expected"
 rm -rf "$dir"
 
 pid_of() {
-    sed -n 's/.* pid \([0-9]*\) .*/\1/p' "$dir/status/process-00000$1" 2>/dev/null
+    rank_pid "$dir" "$1"
 }
 
 # Both processes run, and PROCESS has another pid than OLD.
 replaced() {
     local now
     now=$(pid_of "$1")
-    [ "$(grep -l 'phase running' "$dir"/status/process-* 2>/dev/null | wc -l)" -eq 2 ] && has_committed "$dir" &&
+    ranks_show "$dir" 2 'phase running' && has_committed "$dir" &&
         [ -n "$now" ] && [ "$now" != "$2" ] && [ -d "/proc/$now" ]
 }
 

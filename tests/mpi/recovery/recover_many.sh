@@ -29,11 +29,11 @@ scan=("$jobs/scan" --read-rate "$((800 / kills))K" --group-by origin --agg 'coun
 layer=("$tools/layer_recover" $((30 * kills)) 2000)
 
 running() {
-    has_committed "$dir" && [ "$(grep -l 'phase running' "$dir"/status/process-* 2>/dev/null | wc -l)" -eq "$n" ]
+    has_committed "$dir" && ranks_show "$dir" "$n" 'phase running'
 }
 
 pid_of() {
-    sed -n 's/.* pid \([0-9]*\) .*/\1/p' "$dir/status/process-00000$1" 2>/dev/null
+    rank_pid "$dir" "$1"
 }
 
 # All processes are at work, as DIR says, and live.

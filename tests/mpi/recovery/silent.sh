@@ -19,11 +19,11 @@ expect_no_text "$err" 'lost' "computing"
 
 # The process id of process $1, from its sign of life.
 pid_of() {
-    sed -n 's/.* pid \([0-9]*\) .*/\1/p' "$room/run/status/process-00000$1"
+    rank_pid "$room/run" "$1"
 }
 
 all_run() {
-    [ "$(cat "$room"/run/status/process-* | grep -c 'phase running')" -eq 4 ]
+    ranks_show "$room/run" 4 'phase running'
 }
 
 

@@ -80,7 +80,7 @@ echo "- input that cannot be read ends all"
 cp -r "$data" "$room/gone"
 slow=("$jobs/scan" "${query[@]}" --read-rate 2M --block-size 100K)
 begin "$cairn" run --survive -n 3 --dir "$room/error" -- "${slow[@]}" "$room/gone"
-until_true 20 grep -q ' done [1-9]' "$room/error/status/process-000000" || fail "a file is gone: nothing was read before"
+until_true 20 rank_shows "$room/error" 0 ' done [1-9]' || fail "a file is gone: nothing was read before"
 rm "$room"/gone/*3.csv
 finish
 expect_code 3 "a file is gone"
@@ -105,7 +105,7 @@ same "4 with --survive again"
 echo "- stopped on request after process 0 was lost"
 CAIRN_KILL_WAITS=1 begin_lasting_scan "$cairn" run --survive -n 3 --interval 0.2 --kill 0@40% --dir "$room/stop" -- \
     "${scan[@]}"
-until_true 20 grep -q ' lost 1 ' "$room/stop/status/process-000001" || fail "stop: nobody was lost"
+until_true 20 rank_shows "$room/stop" 1 ' lost 1 ' || fail "stop: nobody was lost"
 kill -TERM "$pid"
 finish
 expect_code 85 "stop"

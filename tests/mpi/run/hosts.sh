@@ -156,7 +156,7 @@ survived() {
 expect_text "$err" 'process 3 is lost; the others continue' "a rank is killed, survive mode"
 survived "a rank is killed, survive mode"
 begin "${survive[@]}" -- "$jobs/scan" --read-rate 1M "${query[@]}"
-until_true 30 grep -q running "$dir/status/process-000003" || fail "never began"
+until_true 30 rank_shows "$dir" 3 running || fail "never began"
 sleep 0.5
 must_kill "$(daemon_of "$(mpirun_of "$pid")" cairn)"
 finish
@@ -186,7 +186,7 @@ for whom in leader other; do
         victim=$(((leader + 4) % 6))
         [ "$victim" != 5 ] || victim=$(((leader + 5) % 6)) # that was the spare
     fi
-    must_kill "$(sed -n 's/.* pid \([0-9]*\) .*/\1/p' "$dir/status/process-00000$victim")"
+    must_kill "$(rank_pid "$dir" "$victim")"
     let_go
     finish
     expect_code 0 "alone: $whom"

@@ -18,7 +18,7 @@ on_host() {
 
 # shellcheck disable=SC2046 # words
 begin mpirun --oversubscribe -n 2 $(on_host first) "$tools/program_endings" steps
-until_true 30 grep -q 'phase running' "$dir/status/process-000001" || fail "the first run does not begin"
+until_true 30 rank_shows "$dir" 1 'phase running' || fail "the first run does not begin"
 until_true 30 eval '"$cairn" list "$dir" | grep -q " yes$"' || fail "the first run takes no snapshot"
 first=$pid
 # shellcheck disable=SC2046

@@ -93,12 +93,21 @@ run "$cairn" run --dir "$dir" -n 3 --hang-timeout "$slowness" -- "$fake" --at 5 
 expect_code 0 "hang"
 expect_text "$err" "no progress for $slowness s: rank 2 \(.*\) stalled at step 4; restart 1" "hang"
 
+echo "- a program with the library of an earlier release"
+fresh
+run "$cairn" run --dir "$dir" -n 3 --hang-timeout "$slowness" -- "$fake" --old --at 5 2 hang
+expect_code 0 "an earlier library"
+expect_text "$err" "rank 2 \(.*\) stalled at step 4; restart 1" "an earlier library"
+fresh
+run "$cairn" run --dir "$dir" -n 2 --survive -- "$fake" --old --at 3 1 exit:3
+expect_text "$err" 'process 1 ended with exit status 3' "an earlier library"
+
 echo "- gives up"
 fresh
 run "$cairn" run --dir "$dir" -n 2 --restarts 2 -- "$fake" --at 3 1 signal:9 --always
 expect_code 69 "gives up"
 expect_text "$err" 'still failing after 2 restarts' "gives up"
-expect_text "$err" "To resume: $cairn run --dir $dir -n 2 --restarts 2 -- $fake" "gives up"
+expect_text "$err" "To resume: $cairn resume $dir\$" "gives up"
 [ "$(grep -c 'launch [0-9]: process 1 was killed' "$err")" -eq 3 ] || fail "gives up: three failures are not told"
 fresh
 run "$cairn" run --dir "$dir" -n 2 --restarts 0 -- "$fake" --at 3 1 signal:9
@@ -108,7 +117,7 @@ echo "- mpirun is killed, or stands still while a process dies"
 fresh
 export LINGER_TIMES=20 # a step takes a second until let_go
 begin_lasting 50000 "$cairn" run --dir "$dir" -n 3 -- "$fake" --ms 50
-until_true 10 test -s "$dir/status/process-000002" || fail "no sign of life"
+until_true 10 heartbeats "$dir" 2 || fail "no sign of life"
 must_kill "$(mpirun_of "$pid")"
 let_go
 finish
@@ -116,7 +125,7 @@ expect_code 0 "mpirun killed"
 expect_text "$err" 'mpirun was killed \(signal 9\); restart 1' "mpirun killed"
 fresh
 begin_lasting 50000 "$cairn" run --dir "$dir" -n 3 -- "$fake" --ms 50
-until_true 10 test -s "$dir/status/process-000002" || fail "no sign of life"
+until_true 10 heartbeats "$dir" 2 || fail "no sign of life"
 rank=$(ranks_of "$pid" | tail -n 1)
 kill -STOP "$(mpirun_of "$pid")"
 must_kill "$rank"
@@ -128,7 +137,7 @@ expect_text "$err" 'died and mpirun did not notice; restart 1' "mpirun stopped"
 echo "- one run a folder; a killed supervisor takes its launch along"
 fresh
 begin_lasting 50000 "$cairn" run --dir "$dir" -n 3 -- "$fake" --ms 50
-until_true 10 test -s "$dir/status/process-000002" || fail "no sign of life"
+until_true 10 heartbeats "$dir" 2 || fail "no sign of life"
 first=$pid
 ranks=$(ranks_of "$pid")
 timeout "$patience" "$cairn" run --dir "$dir" -n 2 -- "$fake" 2>"$room/second" >/dev/null
@@ -144,7 +153,7 @@ for rank in $ranks; do
 done
 fresh
 begin_lasting 50000 "$cairn" run --dir "$dir" -n 2 -- "$fake" --ms 50
-until_true 10 test -s "$dir/status/process-000001" || fail "no sign of life"
+until_true 10 heartbeats "$dir" 1 || fail "no sign of life"
 left=("${TMPDIR:-/tmp}/cairn-mpi-$(sed -n 's/.*"run": *"\([0-9a-f]*\)".*/\1/p' "$dir/run.json")")
 left+=("/dev/shm/$(basename "${left[0]}")")
 [ -d "${left[0]}" ] && [ -d "${left[1]}" ] || fail "a launch has no folders of its own: ${left[*]}"
@@ -166,7 +175,7 @@ fresh
 trap '' HUP # as nohup does it: the job outlives its terminal
 begin_slowly 400 "$cairn" run --dir "$dir" -n 2 --interval off -- "${bank[@]}"
 trap - HUP
-until_true 20 grep -q 'phase running.* done [1-9]' "$dir/status/process-000001" || fail "bank does not run"
+until_true 20 rank_shows "$dir" 1 'phase running.* done [1-9]' || fail "bank does not run"
 kill -HUP "$pid"
 kill -USR1 "$pid"
 until_true 20 has_committed "$dir" || fail "SIGUSR1: no snapshot was committed"
@@ -174,7 +183,7 @@ first=$(committed "$dir")
 kill -TERM "$pid"
 finish
 expect_code 85 "SIGTERM"
-expect_text "$err" "To resume: $cairn run --grace $patience --dir $dir -n 2 --interval off -- " "SIGTERM"
+expect_text "$err" "To resume: $cairn resume $dir\$" "SIGTERM"
 [ "$(committed "$dir")" \> "$first" ] || fail "SIGTERM: no last snapshot was taken"
 run "$cairn" run --dir "$dir" -n 3 --interval off -- "$jobs/heat" --size 100
 expect_code 2 "other arguments"
@@ -228,11 +237,11 @@ expect_text "$err" 'CAIRN_CLOCK' "a wrong CAIRN_CLOCK"
 echo "- a stop that takes too long"
 fresh
 begin "$cairn" run --dir "$dir" -n 2 --grace 0.5 -- "$fake" --at 5 1 hang
-until_true 10 grep -q 'step 4 ' "$dir/status/process-000001" || fail "fake does not run"
+until_true 10 rank_shows "$dir" 1 'step 4 ' || fail "fake does not run"
 kill -TERM "$pid"
 finish
 expect_code 85 "grace time over"
-expect_text "$err" 'killed before a last snapshot was committed' "grace time over"
+expect_text "$err" 'killed before it had finished stopping' "grace time over"
 
 echo "- a wish, and a death, while all begin"
 begin env CAIRN_RUN=0123456789abcdef "$jobs/bank" --transfers 10 # alone, without mpirun
@@ -247,7 +256,7 @@ fresh
 # One of them is long in cairn_init, where all agree on many things: nobody may stop there.
 LATE_PROCESS=1 LATE_MS=2500 LD_PRELOAD=$tools/preload_late.so begin_slowly 1000 "$cairn" run --dir "$dir" -n 3 --interval off -- \
     "$jobs/heat" --size 50 --steps 1000 --work 1000
-all_listen() { [ "$(cat "$dir"/status/process-* | grep -c 'phase running')" -eq 3 ]; }
+all_listen() { ranks_show "$dir" 3 'phase running'; }
 until_true 20 all_listen || give_up "a stop: the processes do not begin"
 kill -TERM "$pid"
 finish
@@ -262,7 +271,7 @@ finish
 expect_code 85 "a stop before Cairn begins"
 rm -rf "$dir"
 begin_lasting 100 "$cairn" run --dir "$dir" -n 2 --interval off --spares 1 -- "$jobs/bank" --transfers 1000 --work 100
-until_true 20 test -s "$dir/status/process-000000" || give_up "a death: process 0 does not begin"
+until_true 20 heartbeats "$dir" 0 || give_up "a death: process 0 does not begin"
 must_kill "$(ranks_of "$pid" | sort -n | tail -n 1)" # one without a process: those with one would wait for it for ever
 let_go
 finish

@@ -15,7 +15,7 @@ chmod +x "$room/wrapper"
 job=("$room/wrapper" "$jobs/bank" --accounts 10 --transfers 20000 --work 2000)
 
 all_run() {
-    [ "$(cat "$dir"/status/process-* | grep -c 'phase running.* done [1-9]')" -eq 2 ]
+    ranks_show "$dir" 2 'phase running.* done [1-9]'
 }
 
 # disturb WHAT COMMAND...: SIGUSR1 brings a snapshot, SIGTERM the last one.

@@ -111,14 +111,14 @@ expect_no_text "$err" 'killed before' "SIGUSR2"
 
 echo "- SIGTERM to a process, where it is a request: a last snapshot; and the end of one that does not react"
 pid_of() {
-    sed -n 's/.* pid \([0-9]*\) .*/\1/p' "$dir/status/process-00000$1"
+    rank_pid "$dir" "$1"
 }
 all_run() {
-    [ "$(cat "$dir"/status/process-* | grep -c 'phase running')" -eq 2 ]
+    ranks_show "$dir" 2 'phase running'
 }
 rm -rf "$dir"
 CAIRN_TERM=60 begin "$cairn" run --dir "$dir" -n 2 --interval off -- "${job[@]}"
-until_true 30 grep -q 'phase running.* done [1-9]' "$dir/status/process-000001" || fail "SIGTERM: it does not run"
+until_true 30 rank_shows "$dir" 1 'phase running.* done [1-9]' || fail "SIGTERM: it does not run"
 kill -TERM "$(pid_of 1)"
 finish
 expect_code 85 "SIGTERM"

@@ -8,6 +8,6 @@ for n in 1 2 3 4 8; do
     echo "- $n processes"
     run mpirun --oversubscribe -n "$n" "$tools/program_collectives" "$n"
     expect_code 0 "collectives of $n processes"
-    expect_text "$out" "$n processes, 5 tests, 0 failures" "collectives of $n processes"
+    expect_text "$out" "$n processes, 7 tests, 0 failures" "collectives of $n processes"
 done
 report

@@ -80,12 +80,12 @@ pick() {
     who=$(leader)
     while [ "$1" != leader ]; do
         who=$(((who + 1) % 5))
-        [ ! -f "$dir/status/process-00000$who" ] || ! kill -0 "$(pid_of "$who")" 2>/dev/null || break
+        ! kill -0 "$(pid_of "$who")" 2>/dev/null || break
     done
 }
 
 pid_of() {
-    sed -n 's/.* pid \([0-9]*\) .*/\1/p' "$dir/status/process-00000$1"
+    rank_pid "$dir" "$1"
 }
 
 others_go_on() {

@@ -36,4 +36,10 @@ for library in "" "$tools/preload_upper.so"; do
     expect_no_text "$err" '--kill did nothing' "recovery$what"
     [ "$(grep -c '^registers: 0 failures$' "$out")" -eq 2 ] || fail "recovery$what: not two processes without failures"
 done
+echo "- a stop"
+rm -rf "$room/dir"
+run "$cairn" run --quiet -n 2 --dir "$room/dir" -- \
+    env LD_PRELOAD="$tools/preload_upper.so" "$tools/program_registers" stop
+expect_code 85 "a stop"
+expect_text "$out" '^registers: 0 failures$' "a stop"
 report

@@ -37,9 +37,9 @@ others_rest() {
 for stopped in 3 1; do
     echo "- process $stopped of 4 stands still until the others have read all"
     begin "$cairn" run --quiet --dir "$room/dir$stopped" --interval off -n 4 -- "$jobs/scan" --read-rate 300K "${query[@]}" "$top/data/flights"
-    begun() { [ "$(ranks_of "$pid" 2>/dev/null | wc -l)" -ge 4 ] && [ -s "$room/dir$stopped/status/process-00000$stopped" ]; }
+    begun() { [ "$(ranks_of "$pid" 2>/dev/null | wc -l)" -ge 4 ] && heartbeats "$room/dir$stopped" "$stopped"; }
     until_true 60 begun || fail "it did not begin"
-    victim=$(sed -n 's/.* pid \([0-9]*\) .*/\1/p' "$room/dir$stopped/status/process-00000$stopped")
+    victim=$(rank_pid "$room/dir$stopped" "$stopped")
     mapfile -t others < <(ranks_of "$pid" | grep -vx "$victim")
     reads_some() { [ "$(read_by "$victim")" -gt 200000 ]; }
     until_true 60 reads_some || fail "process $stopped reads nothing"

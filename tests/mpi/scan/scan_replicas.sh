@@ -103,7 +103,8 @@ during() {
 }
 
 a_third_is_done() {
-    sed -n 's/.* done \([0-9]*\) total \([0-9]*\) .*/\1 \2/p' "$room/dir/status/process-000000" | awk '{ ok = $1 * 3 > $2 && $2 > 0 } END { exit !ok }'
+    heartbeats "$room/dir" 0 | sed -n 's/.* done \([0-9]*\) total \([0-9]*\) .*/\1 \2/p' |
+        awk '{ ok = $1 * 3 > $2 && $2 > 0 } END { exit !ok }'
 }
 
 cut_off() {

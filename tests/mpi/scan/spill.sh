@@ -153,7 +153,7 @@ kill_merging() { # process, and the options of cairn run
     begin_gated "*/spill/*-$who-merged-*.run" "$cairn" run --interval 0.1 --dir "$room/dir" "$@" -- "${merge[@]}"
     until_true 60 has_committed "$room/dir" || fail "process $who killed while it merges: no snapshot before"
     until_true 60 is_merging "$who" || fail "process $who killed while it merges: it does not"
-    must_kill "$(sed -n 's/.* pid \([0-9]*\) .*/\1/p' "$room/dir/status/process-00000$who")"
+    must_kill "$(rank_pid "$room/dir" "$who")"
     [ ! -s "$out" ] || fail "process $who killed while it merges: the answer was there"
     open_gate
     finish

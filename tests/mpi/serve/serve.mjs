@@ -2,31 +2,20 @@
 // of serve_proxy.sh: `serve.mjs behind`, with a proxy in front of two servers.
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { connect } from 'node:net';
 import { dirname } from 'node:path';
 import { ONE, OTHER, TOKENS, ask, raw, tokens } from './serve_ask.mjs';
 import { continued, deployments, listed } from './serve_deploy.mjs';
 import { died, hasty, refused } from './serve_jobs.mjs';
+import { rankPid } from './serve_ranks.mjs';
 import { data, queries, sealed } from './serve_data.mjs';
 import { idle, limits, shutdown } from './serve_limits.mjs';
+import { described, generatedClient } from './serve_openapi.mjs';
 import { conditional, encoded, fields, heads, oversized, streamed, targets } from './serve_protocol.mjs';
 import { cached, killed, unread } from './serve_proxy.mjs';
 import { busy, events, locks, repeated, spared, stores, together, whole } from './serve_stores.mjs';
+import { tables } from './serve_tables.mjs';
 import { mixed, ways } from './serve_ways.mjs';
-
-/** What the server says of itself is OpenAPI 3.1, by a validator that others have written. */
-async function described() {
-    const { json } = await ask('GET', '/openapi.json', { right: '' });
-    const { Validator } = await import(
-        createRequire(`${process.env.WEB}/`).resolve('@seriousme/openapi-schema-validator')
-    );
-    const { valid, errors } = await new Validator().validate(json);
-    assert.ok(valid, JSON.stringify(errors));
-    const { schema } = json.paths['/jobs'].post.requestBody.content['application/json'];
-    assert.deepEqual([schema.required, schema.properties.processes.type], [['program'], 'integer']);
-}
 
 /** @typedef {import('./serve_ask.mjs').Answer} Answer */
 
@@ -141,9 +130,8 @@ async function crowd() {
 
 /** A question that is under way is not shared: its answer may be older than the next reader. */
 async function late() {
-    const status = `${dirname(TOKENS)}/status`;
-    const pids = ['000000', '000001'].map((id) => / pid (\d+)/.exec(readFileSync(`${status}/process-${id}`, 'utf8')));
-    const job = (/** @type {string} */ signal) => pids.forEach((pid) => process.kill(Number(pid?.[1]), signal));
+    const pids = [0, 1].map((rank) => rankPid(dirname(TOKENS), rank));
+    const job = (/** @type {string} */ signal) => pids.forEach((pid) => process.kill(pid, signal));
     const server = (/** @type {string} */ signal) => process.kill(Number(process.env.ONE_PID), signal);
     await ask('PUT', '/keys/late', { body: 'old' });
     const head = `GET /v1/keys/late HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer ${tokens.read}\r\n\r\n`;
@@ -230,7 +218,8 @@ const parts = {
         paths,
     ],
     protocol: [targets, fields, conditional, encoded, oversized, heads, streamed],
-    described: [described],
+    tables: [tables],
+    described: [described, generatedClient],
     full: [limits],
     idle: [idle],
     shutdown: [shutdown],

@@ -40,18 +40,30 @@ LD_PRELOAD=$tools/preload_coarse.so \
 export TOKENS=$dir/serve.tokens ONE OTHER ONE_PID=$one SOCKET=$dir/serve.sock
 ONE=$(head -n 1 "$room/one") OTHER=$(sed 's/v1/cairn&/;s/cairnv1/cairn\/v1/;q' "$room/other")
 
+# With these tools, each response is checked against the OpenAPI document.
+web=$build/web
+[ -e "$web/node_modules/openapi-fetch" ] || web=
+
 echo "- paths, methods, rights, deployments; two servers that share nothing but the job"
-run node "$top/tests/mpi/serve/serve.mjs" running
+WEB=$web run node "$top/tests/mpi/serve/serve.mjs" running
 expect_code 0 "with a job"
 cat "$out" "$err"
 
+echo "- transactions over tables"
+for table in north south; do
+    "$cairn" kv --dir "$dir" table create "$table" --eager --primary || fail "table $table"
+done
+CAIRN=$cairn WEB=$web run node "$top/tests/mpi/serve/serve.mjs" tables
+expect_code 0 "transactions over tables"
+cat "$out" "$err"
+
 echo "- what RFC 9110 and RFC 9112 ask of a server"
-run node "$top/tests/mpi/serve/serve.mjs" protocol
+WEB=$web run node "$top/tests/mpi/serve/serve.mjs" protocol
 expect_code 0 "the protocol"
 cat "$out" "$err"
 
-if [ -e "$build/web/node_modules/@seriousme/openapi-schema-validator" ]; then
-    WEB=$build/web run node "$top/tests/mpi/serve/serve.mjs" described
+if [ -n "$web" ]; then
+    WEB=$web run node "$top/tests/mpi/serve/serve.mjs" described
     expect_code 0 "OpenAPI"
     cat "$out" "$err"
 else

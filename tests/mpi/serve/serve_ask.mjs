@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { request } from 'node:http';
 import { connect } from 'node:net';
+import { checkResponse } from './serve_openapi.mjs';
 
 export const { ONE = '', OTHER = '', TOKENS = '' } = process.env;
 /** @type {Record<string, string>} */
@@ -23,7 +24,7 @@ for (const line of readFileSync(TOKENS, 'utf8').split('\n')) {
  * @param {More} [more]
  * @returns {Promise<Answer>}
  */
-export function ask(method, path, { body, headers = {}, right = 'run', server = ONE } = {}) {
+export async function ask(method, path, { body, headers = {}, right = 'run', server = ONE } = {}) {
     const url = new URL(server);
     /** @type {Record<string, string>} */
     const all = { ...headers };
@@ -38,7 +39,7 @@ export function ask(method, path, { body, headers = {}, right = 'run', server = 
         all['Content-Length'] = String(Buffer.byteLength(body)); // Node says it for PUT and POST alone
     }
     const at = new URL(url.pathname + path, url);
-    return new Promise((resolve, reject) => {
+    const response = await new Promise((resolve, reject) => {
         const sent = request(
             { host: url.hostname, port: url.port, method, path: url.pathname + path, headers: all },
             (answer) => {
@@ -54,6 +55,8 @@ export function ask(method, path, { body, headers = {}, right = 'run', server = 
         sent.on('error', reject);
         sent.end(body);
     });
+    checkResponse(method, path, response);
+    return response;
 }
 
 /**

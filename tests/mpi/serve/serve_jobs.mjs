@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { ask, pause, TOKENS, until } from './serve_ask.mjs';
+import { rankPid } from './serve_ranks.mjs';
 import { done } from './serve_deploy.mjs';
 
 /** A job that is told to stop before it has begun does not run afterwards. */
@@ -61,7 +62,7 @@ export async function died() {
     assert.equal((await ask('PUT', `/jobs/${id}/keys/a`, { body: 'a' })).status, 201);
     const folder = `${dirname(TOKENS)}/jobs/${id}`;
     const runner = /^process (\d+)/.exec(readFileSync(`${folder}/lock`, 'utf8'))?.[1];
-    const own = / pid (\d+)/.exec(readFileSync(`${folder}/status/process-000000`, 'utf8'))?.[1];
+    const own = rankPid(folder, 0);
     for (const pid of [runner, own]) {
         process.kill(Number(pid), 'SIGKILL');
     }

@@ -3,8 +3,8 @@
 // service has changed as often as it was told.
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
-import { readFileSync } from 'node:fs';
 import { request } from 'node:http';
+import { rankPid } from './serve_ranks.mjs';
 
 const [cairn, dir, programs] = process.argv.slice(2);
 const COUNT = 45;
@@ -44,8 +44,7 @@ async function ask(...how) {
 }
 
 function killJob() {
-    const sign = readFileSync(`${dir}/status/process-000000`, 'utf8');
-    process.kill(Number(/ pid (\d+)/.exec(sign)?.[1]), 'SIGKILL');
+    process.kill(rankPid(dir, 0), 'SIGKILL');
 }
 
 function killServer() {

@@ -1,9 +1,11 @@
 // node serve_page.mjs URL TOKEN DIR: the page of `cairn serve` in a browser, used by somebody who
 // starts a job and watches how it gets over the death of a process.
 import assert from 'node:assert/strict';
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { gzipSync } from 'node:zlib';
 
+import { readable } from './serve_contrast.mjs';
+import { rankPid } from './serve_ranks.mjs';
 import { Browser } from '../../support/browser.mjs';
 
 const LARGEST = 60 * 1024; // bytes of the whole page, compressed
@@ -43,52 +45,6 @@ async function go(/** @type {string} */ path, /** @type {string} */ until) {
     await browser.until(until);
 }
 
-/**
- * In the page: each text that is seen with less contrast than WCAG asks for (4.5 to 1), and how
- * bright the paper is. What is switched off may be faint.
- */
-function seenTexts() {
-    const numbers = (/** @type {string} */ color) => (color.match(/[\d.]+/g) ?? []).map(Number);
-    const light = (/** @type {string} */ color) => {
-        const [r, g, b] = numbers(color).map((part) => {
-            const share = part / 255;
-            return share <= 0.04045 ? share / 12.92 : ((share + 0.055) / 1.055) ** 2.4;
-        });
-        return 0.2126 * r + 0.7152 * g + 0.0722 * b;
-    };
-    const behind = (/** @type {Element | null} */ one) => {
-        while (one && numbers(getComputedStyle(one).backgroundColor)[3] === 0) {
-            one = one.parentElement;
-        }
-        return light(getComputedStyle(one ?? document.body).backgroundColor);
-    };
-    const faint = [];
-    let count = 0;
-    for (const one of document.querySelectorAll('body *')) {
-        const says = [...one.childNodes].some((node) => node.nodeType === 3 && node.nodeValue?.trim());
-        if (says && one.checkVisibility() && !one.closest(':disabled, option, svg, script')) {
-            const [low, high] = [light(getComputedStyle(one).color), behind(one)].sort((a, b) => a - b);
-            const contrast = (high + 0.05) / (low + 0.05);
-            count++;
-            if (contrast < 4.5) {
-                faint.push(`${contrast.toFixed(1)} of ${one.localName}.${one.className}: ${one.textContent}`);
-            }
-        }
-    }
-    return { faint, count, paper: behind(document.body) };
-}
-
-/** All texts can be read, by day and by night. */
-async function readable() {
-    for (const value of ['dark', 'light']) {
-        await browser.send('Emulation.setEmulatedMedia', { features: [{ name: 'prefers-color-scheme', value }] });
-        const { faint, count, paper } = await browser.value(`(${seenTexts})()`);
-        assert.deepEqual(faint, [], value);
-        assert.ok(count > 10, `${count} texts`);
-        assert.equal(paper < 0.2, value === 'dark', `${value}: the paper has ${paper}`);
-    }
-}
-
 /** A resource of which the page has never heard names the module that shows it. */
 async function unheardOf() {
     const viewer = `export const show = (tides) => [tides.map((one) => one.harbour + ' at ' + one.high).join()];`;
@@ -125,21 +81,23 @@ async function job() {
     await browser.until(`/^#jobs\\/[0-9a-f]{16}$/.test(location.hash)`);
     const id = (await browser.value('location.hash')).slice(6);
     await browser.until(
-        `document.querySelectorAll('progress').length === 2 && document.querySelector('progress').value > 2`,
+        `document.querySelectorAll('td progress').length === 2 && document.querySelector('td progress').value > 1`,
     );
-    const sign = readFileSync(`${dir}/jobs/${id}/status/process-000001`, 'utf8');
-    process.kill(Number(/ pid (\d+)/.exec(sign)?.[1]), 'SIGKILL');
+    process.kill(rankPid(`${dir}/jobs/${id}`, 1), 'SIGKILL');
     await browser.until(text('restart 1 of 10'));
-    if (process.env.PICTURE) {
-        await browser.until(
-            `document.querySelector('progress')?.value > 60 && document.querySelector('h2 .running') && ${text('2 launches')}`,
-        );
-        await browser.picture(process.env.PICTURE);
-    }
     await browser.until(`document.querySelector('h2 .finished') !== null`);
     await browser.until(text('checksum'));
-    await readable();
+    await readable(browser);
     await go(`jobs/${id}/trace`, `document.querySelector('img')?.naturalWidth > 100`);
+    const picture = await (
+        await fetch(`${url}/jobs/${id}/trace`, { headers: { Authorization: `Bearer ${token}` } })
+    ).text();
+    const cross = Number([...picture.matchAll(/class="kill" d="M([\d.]+)/g)].at(-1)?.[1]);
+    assert.ok(cross > 0, 'the diagram does not have the failure');
+    await browser.until(
+        `(({ scrollLeft: x, clientWidth: width }) => x < ${cross} && ${cross} < x + width)` +
+            `(document.querySelector('.scroll'))`,
+    );
     await browser.value(
         `[...document.querySelectorAll('main button')].find((one) => /^Explore/.test(one.textContent)).click()`,
     );
@@ -172,7 +130,7 @@ async function again() {
     await browser.until(`document.querySelector('main .yes') !== null`);
     await browser.value(`(${press('Stop')}.click(), ${press('Sure?')}.click())`);
     await browser.until(`document.querySelector('h2 .stopped') !== null`);
-    await browser.value(`${press('Resume from the last snapshot')}.click()`);
+    await browser.value(`${press('Resume')}.click()`);
     await browser.until(`location.hash === '${stopped}' && ${text('restarted from snapshot')}`);
     await browser.until(`document.querySelector('h2 .running') !== null`);
     await browser.value(`(${press('Stop')}.click(), ${press('Sure?')}.click())`);
@@ -236,7 +194,7 @@ async function deployment() {
     await browser.value(`document.querySelector('.production').remove()`); // so that the form is that of staging
     await send('Deploy', ['v1', 'coord', '--quiet', '1', '']);
     await browser.until(`document.querySelector('.swap:enabled')?.textContent === 'Swap: v1 into production'`);
-    await readable();
+    await readable(browser);
     await browser.value(`document.querySelector('.swap').click()`);
     await browser.until(`${slot('production')}?.includes('v1') && ${slot('staging')}?.includes('Empty')`);
     const stop = `document.querySelector('button[aria-label$="Stop and delete v1"]')`;

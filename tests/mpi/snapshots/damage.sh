@@ -132,7 +132,8 @@ if small_disk 600k; then
     # Nobody can agree on a snapshot, or on who is lost: nothing waits for that.
     rm -rf "$room/small/dir"
     begin_slowly 10000 "$cairn" run --dir "$room/small/dir" --grace 100000 -n 2 -- "${large[@]}"
-    until_true 20 grep -q 'phase running.* vote over' "$room/small/dir/status/process-000000" || fail "no room at the begin: it does not run"
+    until_true 20 rank_shows "$room/small/dir" 0 'phase running.* vote over' ||
+        fail "no room at the begin: it does not run"
     kill -TERM "$pid"
     finish
     expect_code 85 "no room at the begin: a stop"

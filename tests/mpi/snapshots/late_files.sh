@@ -9,7 +9,8 @@ dir=$room/dir
 
 begin "$cairn" run --quiet -n 2 --dir "$dir" --interval off -- env LD_PRELOAD="$tools/preload_close_to_open.so" \
     "$tools/program_endings" steps
-until_true 30 grep -q 'phase running .* step [1-9]' "$dir/status/process-000001" || fail "no sign of life is seen while the job runs"
+until_true 30 rank_shows "$dir" 1 'phase running .* step [1-9]' || fail "no sign of life is seen while the job runs"
+until_true 30 test -s "$dir/status/summary" || fail "no summary is seen while the job runs"
 touch "$dir/enough"
 finish
 expect_code 0 "the job"

@@ -36,18 +36,18 @@ answered() {
 }
 
 running() {
-    [ "$(grep -lE 'phase running activity [1-9]' "$dir"/status/process-* 2>/dev/null | wc -l)" -eq 3 ]
+    ranks_show "$dir" 3 'phase running activity [1-9]'
 }
 
 pid_of() {
-    sed -n 's/.* pid \([0-9]*\) .*/\1/p' "$dir/status/process-00000$1"
+    rank_pid "$dir" "$1"
 }
 
 # All know of a committed snapshot that is newer than any in DIR.
 newer() {
     local durable newest
     durable=$(committed "$dir")
-    newest=$(sed -n 's/.* attempt \([0-9]*\) .*/\1/p' "$dir"/status/process-* | sort -n | head -n 1)
+    newest=$(heartbeats "$dir" | sed -n 's/.* attempt \([0-9]*\) .*/\1/p' | sort -n | head -n 1)
     [ "$newest" -gt "$((10#${durable:-0}))" ]
 }
 

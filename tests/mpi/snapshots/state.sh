@@ -147,12 +147,17 @@ has_snapshot_above() {
     [ "$((10#${newest:-0}))" -gt "$1" ]
 }
 
-# The large part is that of rank 1, and rank 0 removes snapshots.
+is_writing() {
+    compgen -G "$dir/snapshots/*/process-*.h5.tmp" >/dev/null
+}
+
+# The large part is that of rank 1, and rank 0 removes snapshots. The stop comes during a snapshot.
 small_quota() {
     local dir=$room/small/dir
     small_disk 24m || return
     LD_PRELOAD=$tools/preload_slow_unlink.so start 2 0.01 megabytes
-    await "space for two" has_snapshot_above 6
+    await "space for two" has_snapshot_above 5
+    await "space for two" is_writing
     stop "space for two"
     expect_text "$err" 'removed snapshot 1 .*--keep' "space for two"
     [ "$(grep -c 'not written' "$err")" -eq 1 ] || fail "space for two: the disk was filled more than once"

@@ -16,7 +16,7 @@ expect_no_text "$err" 'cairn_restore' "no snapshot was due"
 
 echo "- there is no last snapshot to wait for"
 begin "$cairn" run --quiet -n 2 --grace 1000 --dir "$room/third" --interval off -- "$tools/program_endings" never
-until_true 30 grep -q 'phase running' "$room/third/status/process-000001" || fail "never began"
+until_true 30 rank_shows "$room/third" 1 'phase running' || fail "never began"
 kill -TERM "$pid"
 finish
 expect_code 85 "a stop"

@@ -57,7 +57,7 @@ async function clickTheEvent() {
     await browser.value(`${byId('find')}.focus()`);
     await browser.send('Input.insertText', { text: chosen });
     await browser.press('Enter');
-    await browser.until(`${byId('said')}.textContent !== ''`);
+    await browser.until(`${byId('said')}.textContent.startsWith('${chosen} ')`);
     await browser.value(`${byId('diagram')}.focus()`);
     await browser.press('Escape');
     check((await said()) === '', 'Escape ends the choice');
@@ -163,6 +163,7 @@ try {
     await filter();
     await open(page);
     check((await browser.value(`${byId('title')}.textContent`)) === dir, 'the title is the folder');
+    check(/^The newest failure: process 1 ends/.test(await said()), `it opens at the failure: ${await said()}`);
     await clickTheEvent();
     check((await said()).startsWith(`${chosen} ${words.get(chosen)}, clock `), `the page says: ${await said()}`);
     await comparePast();

@@ -124,9 +124,8 @@ below() {
 
 # Each of the next takes a rank, and fails if there is no such process now.
 companion_of() {
-    local words
-    { read -ra words <"$dir/status/process-$(printf %06d "$1")"; } 2>/dev/null && ! is_dead "${words[5]}" &&
-        echo "${words[5]}"
+    local id
+    id=$(rank_pid "$dir" "$1") && [ -n "$id" ] && ! is_dead "$id" && echo "$id"
 }
 
 keeper_of() {

@@ -8,7 +8,7 @@ in_memory=yes
 . "$(dirname "$0")/common.sh"
 # shellcheck source-path=SCRIPTDIR source=kills.bash
 . "$(dirname "$0")/kills.bash"
-cp "$tools/plain_calls" "$tools/plain_files" "$room/"
+cp "$tools/plain_calls" "$tools/plain_files" "$tools/plain_two_phase" "$room/"
 
 program calls 3 env CALLS_ROUNDS=3 "$room/plain_calls"
 # Built with Open MPI 4, it calls extensions that Open MPI 5 lacks.
@@ -19,4 +19,8 @@ survives "${KILLS:-3}"
 program files 3 "$room/plain_files" 30
 undisturbed
 survives "${KILLS:-3}"
+
+program two_phase 3 "$room/plain_two_phase" add 30
+undisturbed
+survives "${KILLS:-1}"
 report_kills

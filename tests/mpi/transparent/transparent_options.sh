@@ -64,7 +64,7 @@ await_text "$err" '^at 1$'
 kill -TERM "$pid"
 finish
 expect_code 85 "a stop"
-expect_text "$err" 'To resume: .* run --transparent .* -- ./solver text=before gate=1 text=after$' "a stop"
+expect_text "$err" 'To resume: .*cairn resume /' "a stop"
 expect_no_text "$err" companion "a stop"
 run "$cairn" show "$dir"
 expect_text "$out" 'solver' "cairn show"

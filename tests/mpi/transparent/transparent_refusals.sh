@@ -79,7 +79,7 @@ afresh "a script that removes DIR"
 run_transparent -n 1 --interval off -- sh -c 'echo before; rm -rf "$1"; echo after; echo after >file' sh "$dir"
 expect_code 73 "$what"
 expect_count "$err" 'was removed during the run.* --dir outside' 1
-expect_count "$err" '; restart |same command' 0
+expect_count "$err" '; restart |to resume from' 0
 
 afresh "a static program"
 echo '#include <stdio.h>

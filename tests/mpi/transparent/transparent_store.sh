@@ -65,7 +65,7 @@ expect_private() {
 }
 # The newest snapshot on any level that rank 0 knows to be committed.
 known_snapshot() {
-    sed -n 's/.* attempt \([0-9]*\) .*/\1/p' "$dir/status/process-000000"
+    heartbeats "$dir" 0 | sed -n 's/.* attempt \([0-9]*\) .*/\1/p'
 }
 knows_above() {
     [ "$(known_snapshot)" -gt "$1" ]

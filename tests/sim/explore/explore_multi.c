@@ -149,7 +149,7 @@ static void forget_roles(mp *core)
         core->prepare_from = core->promise_record = 0;
     }
     if (core->role != MP_LEADING) {
-        core->next = core->pushed = core->sequence = 0;
+        core->next = core->sequence = 0;
     }
     if (core->role == MP_FOLLOWER) {
         core->ballot = PX_NONE;

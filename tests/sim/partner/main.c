@@ -1,7 +1,7 @@
 /* Runs the production core of src/recovery/partner/copies.c through many histories. A seed is all that there is to one:
  * `sim_partner --seed N --trace` shows every event of it.
  *
- * In a history 2 to 6 processes on 1 to 4 hosts, and spares, each hold a core. Attempts at snapshots are recorded by each
+ * In a history 2 to 8 processes on 1 to 4 hosts, and spares, each hold a core. Attempts at snapshots are recorded by each
  * process at its own time, copied piece by piece, and committed (by a file, or only when all copies are held) or given up;
  * who hears of it hears late. Ranks die at any moment, several at once, in a recovery too; then a view names the newest
  * committed snapshot, each rank learns it with its own delay, and who takes a place wants its part back. If that snapshot
@@ -10,7 +10,7 @@
  * way and in a holder's memory, and a holder may have no room. Around each core stands what
  * src/process/recovery/partner/partner.c does.
  *
- * In half of the histories there are groups instead of partners, which each rank learns of at its own time. A parity cell is
+ * In half of the histories there are groups instead of partners. A parity cell is
  * the pieces that are in it; adding one that is in it takes it out.
  *
  * After every event:
@@ -18,6 +18,7 @@
  *   promise    a copy that its holder said it held, of a snapshot that was committed later or not, is there when its owner
  *              dies, as long as the holder lives and its memory is good: nobody falls back to a file then
  *   room       a holder keeps at most two copies of an owner
+ *   messages   a process sends only within its group, or to processes that are or were its holders or owners
  *   invariant  pc_check
  * In the end (nothing goes wrong any more, nobody dies):
  *   stuck      everybody has its state and runs, and the newest committed snapshot that a process has in its own memory is
@@ -35,7 +36,7 @@
 #include <string.h>
 #include <time.h>
 
-#define PROCESSES_MAX 6
+#define PROCESSES_MAX 8
 #define RANKS_MAX     14
 #define PIECES_MAX    4
 #define MESSAGES_MAX  512
@@ -45,9 +46,10 @@
 #define NUMBERS_MAX   4096
 #define NOBODY        UINT32_MAX
 
-typedef enum property { HOLDS, EXACT, PROMISE, ROOM, INVARIANT, STUCK, PROPERTIES } property;
+typedef enum property { HOLDS, EXACT, PROMISE, ROOM, MESSAGES, INVARIANT, STUCK, PROPERTIES } property;
 
-static const char *const property_texts[PROPERTIES] = {"holds", "exact", "promise", "room", "invariant", "stuck"};
+static const char *const property_texts[PROPERTIES] = {"holds",    "exact",     "promise", "room",
+                                                       "messages", "invariant", "stuck"};
 
 /* A piece of a part: whose, of which recording. Equal numbers of different recordings are told apart. */
 typedef struct token {
@@ -105,7 +107,7 @@ typedef struct rank {
     uint64_t whole;   /* attempt of which its part is */
     copy_room rooms[PROCESSES_MAX][ROOMS];
     parity parities[PARITIES];
-    bool grouped, placed;
+    bool placed;
     token fetched[PIECES_MAX];
     cell sums[PIECES_MAX];
     bool ticking;
@@ -121,6 +123,7 @@ typedef struct promise {
 typedef struct view {
     uint64_t snapshot;
     uint32_t carrier[PROCESSES_MAX];
+    uint32_t holder[PROCESSES_MAX]; /* with partners */
 } view;
 
 typedef enum happening_kind {
@@ -138,7 +141,6 @@ typedef enum happening_kind {
     DAMAGE,
     CHOOSE,
     BEGIN,
-    GROUP,
     CALM
 } happening_kind;
 
@@ -167,7 +169,7 @@ static chance random_numbers;
 static agenda plans;
 static uint64_t now;
 static uint32_t count, ranks, hosts;
-static uint64_t host[RANKS_MAX];
+static uint32_t host[RANKS_MAX];
 static rank all[RANKS_MAX];
 static lane lanes[RANKS_MAX][RANKS_MAX];
 static lane bytes_of[RANKS_MAX][RANKS_MAX]; /* pieces that were announced: their bytes come later, in order */
@@ -184,8 +186,8 @@ static uint32_t attempt_view;
 static bool by_file, calm, choosing;
 static uint32_t recordings;
 static bool in_groups;
-static uint32_t group_of[PROCESSES_MAX]; /* by processes */
-static uint64_t grouped_at;
+static uint32_t group_of[PROCESSES_MAX];          /* by processes */
+static bool paired[PROCESSES_MAX][PROCESSES_MAX]; /* [owner][holder] in some view so far */
 static uint32_t pieces[PROCESSES_MAX];
 static uint64_t death_rate, damage_rate, no_room_rate, hearing, between;
 
@@ -373,12 +375,14 @@ static void send(uint32_t who, const pc_send *s)
     }
     harmed = (m->kind == PC_PIECE || m->kind == PC_BACK) && one_in(damage_rate);
     what.piece.bad = what.piece.bad || harmed;
-    for (uint32_t i = 0; i < count; i++) {
-        if (i != r->process && (s->to == PC_ALL || s->to == i)) {
-            promises[i].broken = promises[i].broken || (harmed && m->kind == PC_BACK);
-            post(who, carrier_of(r, i), what);
-        }
+    if (s->to >= count || s->to == r->process ||
+        (in_groups ? group_of[s->to] != group_of[r->process]
+                   : !paired[r->process][s->to] && !paired[s->to][r->process])) {
+        fail(MESSAGES, "a message goes to a process that has nothing to do with the sender", who);
+        return;
     }
+    promises[s->to].broken = promises[s->to].broken || (harmed && m->kind == PC_BACK);
+    post(who, carrier_of(r, s->to), what);
 }
 
 static void tick(uint32_t who)
@@ -625,14 +629,14 @@ static void store_in_group(uint32_t who, const pc_event *event, const letter *wh
     }
 }
 
-/* The group of the process that this rank carries, if it is known. */
+/* The group of the process that this rank carries. */
 static void group(uint32_t who)
 {
     rank *r = &all[who];
     uint32_t members[PROCESSES_MAX];
     uint32_t size = 0;
 
-    if (r->dead || !in_groups || r->process == NOBODY || now < grouped_at) {
+    if (r->dead || !in_groups || r->process == NOBODY) {
         return;
     }
     for (uint32_t i = 0; i < count; i++) {
@@ -640,8 +644,7 @@ static void group(uint32_t who)
             members[size++] = i;
         }
     }
-    r->grouped = true;
-    step(who, (pc_event){.kind = PC_GROUPED, .group = members, .ranks = size}, NULL);
+    step(who, (pc_event){.kind = PC_GROUPED, .processes = members, .process_count = size}, NULL);
 }
 
 /* what: piece, or sum, of what is in the event, stored before the core says that it is wanted, as the shell does. */
@@ -657,6 +660,12 @@ static void step(uint32_t who, pc_event event, const letter *what)
     seen->events++;
     seen->digest =
         (seen->digest ^ now << 8 ^ (uint64_t)event.kind << 4 ^ who ^ event.message.kind << 20) * 0x100000001b3U;
+    pc *moved = realloc(r->core, pc_bytes(r->core, &event));
+
+    if (moved == NULL) {
+        abort();
+    }
+    r->core = moved;
     pc_step(r->core, &event, &out);
     seen->digest ^= seen->digest >> 29 ^ (uint64_t)out.stored;
     if (!given->blind && !pc_check(r->core, &broken)) {
@@ -709,6 +718,34 @@ static void gone(uint32_t who, part *p)
     }
 }
 
+/* The holders of the earlier views, as place.c finds them. */
+static void want(uint32_t who, uint64_t number)
+{
+    const rank *r = &all[who];
+    uint32_t holders[sizeof views / sizeof views[0]];
+
+    for (uint32_t i = 0; i < r->view; i++) {
+        holders[i] = views[i].holder[r->process];
+    }
+    step(who,
+         (pc_event){.kind = PC_WANT, .number = number, .processes = holders, .process_count = in_groups ? 0 : r->view},
+         NULL);
+}
+
+static void choose_partners(view *v)
+{
+    uint32_t hosts_of[PROCESSES_MAX];
+    uint32_t scratch[3 * PROCESSES_MAX];
+
+    for (uint32_t i = 0; i < count; i++) {
+        hosts_of[i] = host[v->carrier[i]];
+    }
+    pl_partners(&(pl_hosts){.count = count, .host = hosts_of, .limit = hosts, .scratch = scratch}, v->holder);
+    for (uint32_t i = 0; i < count; i++) {
+        paired[i][v->holder[i]] = true;
+    }
+}
+
 static void learn(uint32_t who, uint32_t number)
 {
     rank *r = &all[who];
@@ -749,20 +786,18 @@ static void learn(uint32_t who, uint32_t number)
     r->wanting = true;
     memset(r->fetched, 0xff, sizeof r->fetched);
     memset(r->sums, 0, sizeof r->sums);
-    step(who, (pc_event){.kind = PC_WANT, .number = v->snapshot}, NULL);
+    want(who, v->snapshot);
 }
 
-/* Its holders are known: when all have their state, and in a group when it knows that. */
+/* Its holders are known: when all have their state. */
 static void place(uint32_t who)
 {
     rank *r = &all[who];
-    uint64_t hosts_of[PROCESSES_MAX];
-    uint32_t holder[PROCESSES_MAX];
-    uint32_t scratch[PROCESSES_MAX];
+    const uint32_t *holder = views[r->view].holder;
     uint32_t carriers[PROCESSES_MAX];
     uint32_t holders = 0;
 
-    if (r->dead || !r->running || r->placed || (in_groups && !r->grouped)) {
+    if (r->dead || !r->running || r->placed) {
         return;
     }
     r->placed = true;
@@ -774,10 +809,6 @@ static void place(uint32_t who)
         step(who, (pc_event){.kind = PC_PLACED, .carriers = carriers}, NULL);
         return;
     }
-    for (uint32_t i = 0; i < count; i++) {
-        hosts_of[i] = host[carrier_of(r, i)];
-    }
-    pl_partners(count, hosts_of, holder, scratch);
     say(who, "is placed; its holder is process", holder[r->process]);
     step(who, (pc_event){.kind = PC_PLACED, .peer = holder[r->process], .rank = carrier_of(r, holder[r->process])},
          NULL);
@@ -851,6 +882,7 @@ static void choose_view(void)
     if (!any || over) {
         return;
     }
+    choose_partners(v);
     newest++;
     seen->views++;
     attempt = 0;
@@ -1192,10 +1224,6 @@ static void happen(const happening *h)
     case BEGIN:
         begin_attempt();
         break;
-    case GROUP:
-        group(h->to);
-        place(h->to);
-        break;
     case CALM:
         calm = true;
         break;
@@ -1216,6 +1244,7 @@ static void begin_world(uint64_t seed)
     }
     memset(views, 0, sizeof views);
     memset(promises, 0, sizeof promises);
+    memset(paired, 0, sizeof paired);
     memset(files, 0, sizeof files);
     over = false;
     now = attempt = committed = last_number = durable = voided = 0;
@@ -1233,8 +1262,8 @@ static void begin_world(uint64_t seed)
     seen->ranks = ranks;
     for (uint32_t i = 0; i < ranks; i++) {
         all[i].process = i < count ? i : NOBODY;
-        all[i].core = pc_init(malloc(pc_bytes(count)), count, all[i].process);
-        host[i] = chance_below(&random_numbers, hosts);
+        all[i].core = pc_init(malloc(pc_bytes(NULL, NULL)), count, all[i].process);
+        host[i] = (uint32_t)chance_below(&random_numbers, hosts);
         if (i < count) {
             views[0].carrier[i] = i;
             pieces[i] = 1 + (uint32_t)chance_below(&random_numbers, PIECES_MAX);
@@ -1244,14 +1273,14 @@ static void begin_world(uint64_t seed)
         plan(delay(50), (happening){.kind = READY, .to = i});
     }
     in_groups = chance_one_in(&random_numbers, 2);
+    choose_partners(&views[0]);
     if (in_groups) {
-        uint32_t scratch[PROCESSES_MAX];
+        uint32_t scratch[3 * PROCESSES_MAX];
 
-        pl_groups(count, host, 2 + (uint32_t)chance_below(&random_numbers, PROCESSES_MAX - 1), group_of, scratch);
-        grouped_at = delay(100);
-        for (uint32_t i = 0; i < ranks; i++) {
-            step(i, (pc_event){.kind = PC_GROUPED}, NULL);
-            plan(grouped_at + delay(200), (happening){.kind = GROUP, .to = i});
+        pl_groups(&(pl_hosts){.count = count, .host = host, .limit = hosts, .scratch = scratch},
+                  2 + (uint32_t)chance_below(&random_numbers, PROCESSES_MAX - 1), group_of);
+        for (uint32_t i = 0; i < count; i++) {
+            group(i);
         }
     }
     for (uint64_t i = chance_below(&random_numbers, 5); i > 0; i--) {

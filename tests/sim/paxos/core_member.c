@@ -170,23 +170,17 @@ static void unpack(const unsigned char *data, mp_message *message)
 
 static void send_to(pw_world *w, const pw_member *m, uint32_t to, const mp_message *message)
 {
+    uint32_t receivers[MP_RECEIVERS_MAX];
+    const uint32_t count = mp_receivers(((const cm_shell *)m->body)->core, to, receivers);
     packed p;
 
-    if (to >= w->count && to < MP_TO_ALL) {
-        pw_fail(w, "shell", "%" PRIu32 " sends to %" PRIu32, m->id, to);
-        return;
-    }
     pack(&p, message);
-    if (to < w->count) {
-        pw_send(w, m->id, to, p.data, p.bytes);
-        return;
-    }
-    for (uint32_t i = 0; i < w->count; i++) {
-        bool wanted = to == MP_TO_ALL || (to == MP_TO_ACCEPTORS) == w->members[i].acceptor;
-
-        if (i != m->id && wanted) {
-            pw_send(w, m->id, i, p.data, p.bytes);
+    for (uint32_t i = 0; i < count; i++) {
+        if (receivers[i] >= w->count || receivers[i] == m->id) {
+            pw_fail(w, "shell", "%" PRIu32 " sends to %" PRIu32, m->id, receivers[i]);
+            return;
         }
+        pw_send(w, m->id, receivers[i], p.data, p.bytes);
     }
 }
 

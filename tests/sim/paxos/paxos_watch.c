@@ -227,12 +227,13 @@ void pw_watch_message(pw_world *w, pw_member *m, uint32_t to, const mp_message *
 
 void pw_print_message(const mp_message *x, char *text, size_t bytes)
 {
-    static const char *const kinds[] = {"?",        "PREVOTE",   "PREVOTED", "PREPARE", "PROMISE", "REFUSED", "ACCEPT",
-                                        "ACCEPTED", "HEARTBEAT", "ECHO",     "FETCH",   "LEARN",   "JOIN"};
+    static const char *const kinds[] = {"?",      "PREVOTE",  "PREVOTED",  "PREPARE", "PROMISE", "REFUSED",
+                                        "ACCEPT", "ACCEPTED", "HEARTBEAT", "ECHO",    "FETCH",   "LEARN",
+                                        "JOIN",   "CHOSEN",   "BEAT",      "FOLLOW"};
     int at = snprintf(text, bytes,
                       "%s ballot %" PRIx64 " promised %" PRIx64 " slot %" PRIu64 "..%" PRIu64 " chosen %" PRIu64
                       " sequence %" PRIu64 " generation %" PRIu32 "%s%s",
-                      kinds[x->kind <= MP_JOIN ? x->kind : 0], x->ballot, x->promised, x->slot, x->to, x->chosen,
+                      kinds[x->kind <= MP_FOLLOW ? x->kind : 0], x->ballot, x->promised, x->slot, x->to, x->chosen,
                       x->sequence, x->generation, x->yes ? " yes" : "", x->more ? " more" : "");
 
     for (uint32_t i = 0; i < x->vote_count && at >= 0 && (size_t)at < bytes; i++) {

@@ -39,8 +39,10 @@ static void draw_protocol(pw_world *w)
     mp_options *o = &w->paxos;
 
     o->window = (uint32_t)chance_between(&w->random, 4, pw_one_in(w, 2) ? 8 : 48);
+    o->fanout = 1 + (o->window % 3); /* small, so that a few processes have inner nodes */
     o->value_max = (uint32_t)chance_between(&w->random, sizeof(mp_admit), 96);
     o->pipeline = (uint32_t)chance_between(&w->random, 1, o->window / 2);
+    o->spares = o->value_max % 2 == 0 ? 0 : w->count / 3;
     o->heartbeat = chance_between(&w->random, 10000, 30000);
     o->election = o->heartbeat * chance_between(&w->random, 4, 8);
     o->lease = pw_one_in(w, 3) ? 0 : chance_between(&w->random, o->heartbeat, o->election);

@@ -4,13 +4,18 @@
 
 #include <string.h>
 
-static bool is_same(const world *w, const rc_view *a, const rc_view *b)
+static bool begins_with(const rc_view *view, const rc_view *before)
 {
-    return a->number == b->number && a->snapshot == b->snapshot &&
-           memcmp(a->carrier, b->carrier, w->count * sizeof *a->carrier) == 0 && memcmp(a->out, b->out, w->ranks) == 0;
+    return view->move_count >= before->move_count &&
+           (before->move_count == 0 || memcmp(view->moves, before->moves, before->move_count * sizeof(rc_move)) == 0);
 }
 
-static uint32_t process_of(const world *w, const rc_view *view, uint32_t id)
+static bool is_same(const rc_view *a, const rc_view *b)
+{
+    return a->number == b->number && a->snapshot == b->snapshot && a->move_count == b->move_count && begins_with(a, b);
+}
+
+static uint32_t process_of(const world *w, const chosen *view, uint32_t id)
 {
     for (uint32_t i = 0; i < w->count; i++) {
         if (view->carrier[i] == id) {
@@ -23,7 +28,7 @@ static uint32_t process_of(const world *w, const rc_view *view, uint32_t id)
 /* How many carriers of its current view this rank suspects, and how many spares it has for them. */
 static void count_told(const world *w, const rank *r, uint32_t *lost, uint32_t *spares)
 {
-    const rc_view *view = rc_current(r->core);
+    const chosen *view = rw_view(w, r);
 
     *lost = 0;
     *spares = 0;
@@ -31,66 +36,68 @@ static void count_told(const world *w, const rank *r, uint32_t *lost, uint32_t *
         bool carries = process_of(w, view, i) != RC_NONE;
 
         *lost += carries && r->told[i];
-        *spares += !carries && !r->told[i] && !view->out[i];
+        *spares += !carries && !r->told[i] && !view->out[i] && i != r->reserved;
     }
 }
 
 static void check_view(world *w, rank *r)
 {
-    const rc_view *view = rc_current(r->core);
+    const rc_view *view = rc_current(&r->core);
     uint32_t self = rw_id(w, r);
-    uint32_t process = rc_process(r->core);
+    uint32_t process = rc_process(&r->core);
 
-    if (view->number > w->newest || !is_same(w, view, &w->views[view->number].view)) {
+    if (view->number > w->newest || !is_same(view, &w->views[view->number].view)) {
         rw_fail(w, AGREED, "rank %u has a view %u that was not chosen", self, view->number);
         return;
     }
-    if (process != process_of(w, view, self) || (process != RC_NONE && view->out[self])) {
+    if (process != process_of(w, rw_view(w, r), self)) {
         rw_fail(w, OUTCAST, "rank %u carries process %u in view %u, and should not", self, process, view->number);
     }
     for (uint32_t i = 0; i < w->ranks && process != RC_NONE; i++) {
         const rank *other = &w->all[i];
 
-        if (i != self && !other->dead && rc_current(other->core)->number == view->number &&
-            rc_process(other->core) == process) {
+        if (i != self && !other->dead && rc_current(&other->core)->number == view->number &&
+            rc_process(&other->core) == process) {
             rw_fail(w, CARRIED, "ranks %u and %u both carry process %u in view %u", self, i, process, view->number);
         }
     }
-    for (uint32_t i = 0; i < w->count && rc_running(r->core) && view->number > 0; i++) {
-        if (!w->views[view->number].restored[view->carrier[i]]) {
+    for (uint32_t i = 0; i < w->count && rc_running(&r->core) && view->number > 0; i++) {
+        if (!w->views[view->number].restored[rw_view(w, r)->carrier[i]]) {
             rw_fail(w, EARLY, "rank %u goes on in view %u before rank %u has its snapshot back", self, view->number,
-                    view->carrier[i]);
+                    rw_view(w, r)->carrier[i]);
         }
     }
 }
 
-static void check_proposal(world *w, const rank *r, bool installs)
+static void check_proposal(world *w, const rank *r, const rc_view *next)
 {
-    const rc_view *view = rc_current(r->core);
-    const rc_view *next = rc_proposal(r->core);
-    bool outstanding = r->outstanding && !installs; /* what was proposed against an older view is void */
+    const rc_view *view = rc_current(&r->core);
+    chosen expanded = {.view = *next};
     uint32_t moved = 0;
 
-    if (!r->leads || outstanding || !(r->started || view->number > 0)) {
+    if (!r->leads || r->outstanding || !(r->started || view->number > 0)) {
         rw_fail(w, PROPOSAL, "rank %u proposes, and %s", rw_id(w, r),
-                !r->leads     ? "does not lead"
-                : outstanding ? "has not been answered yet"
-                              : "not all have begun");
+                !r->leads        ? "does not lead"
+                : r->outstanding ? "has not been answered yet"
+                                 : "not all have begun");
     }
-    if (next->number != view->number + 1) {
-        rw_fail(w, PROPOSAL, "rank %u proposes view %u after %u", rw_id(w, r), next->number, view->number);
+    if (next->number != view->number + 1 || !begins_with(next, view) || !rw_expand(w, &expanded)) {
+        rw_fail(w, PROPOSAL, "rank %u proposes a view %u that does not follow %u", rw_id(w, r), next->number,
+                view->number);
+        return;
     }
     for (uint32_t i = 0; i < w->count; i++) {
-        bool moves = next->carrier[i] != view->carrier[i];
+        const uint32_t from = rw_view(w, r)->carrier[i];
+        const uint32_t to = expanded.carrier[i];
 
-        moved += moves;
-        if (moves != r->told[view->carrier[i]] || (moves && next->carrier[i] < w->ranks && r->told[next->carrier[i]])) {
-            rw_fail(w, PROPOSAL, "rank %u moves process %u from rank %u to %u, and suspects %s", rw_id(w, r), i,
-                    view->carrier[i], next->carrier[i],
-                    r->told[view->carrier[i]] == moves ? "the new one"
-                    : moves                            ? "neither"
-                                                       : "the old one");
+        moved += to != from;
+        if ((to != from) != r->told[from] || (to != from && (r->told[to] || to == r->reserved))) {
+            rw_fail(w, PROPOSAL, "rank %u has process %u go from rank %u to %u, against its survey", rw_id(w, r), i,
+                    from, to);
         }
+    }
+    if (next->move_count != view->move_count + moved) {
+        rw_fail(w, PROPOSAL, "rank %u uses more spares than it replaces ranks", rw_id(w, r));
     }
     if (view->number > 0 && r->void_told == view->number && next->snapshot == view->snapshot) {
         rw_fail(w, PROPOSAL,
@@ -105,7 +112,7 @@ static void check_proposal(world *w, const rank *r, bool installs)
 /* In truth, whatever the ranks believe: nobody is lost in the newest view, or there are spares and a snapshot. */
 static bool is_there_hope(const world *w)
 {
-    const rc_view *view = &w->views[w->newest].view;
+    const chosen *view = &w->views[w->newest];
     uint32_t lost = 0;
     uint32_t spares = 0;
     bool committed = false;
@@ -122,9 +129,9 @@ static bool is_there_hope(const world *w)
     return lost == 0 || (spares >= lost && committed);
 }
 
-static void check_hopeless(world *w, const rank *r, rc_reason reason)
+static void check_hopeless(world *w, const rank *r, rc_obstacle reason)
 {
-    const rc_view *view = rc_current(r->core);
+    const rc_view *view = rc_current(&r->core);
     uint64_t snapshot = view->snapshot > r->told_committed ? view->snapshot : r->told_committed;
     uint32_t lost, spares;
 
@@ -141,37 +148,86 @@ static void check_hopeless(world *w, const rank *r, rc_reason reason)
     }
 }
 
+/* Each edge of the tree carries one READY and one RESUME in a view. */
+static void check_messages(world *w, const rank *r, const rc_output *out)
+{
+    const spanning_tree tree = spanning_of(w->count);
+    const uint32_t process = rc_process(&r->core);
+    chosen *view = &w->views[rc_current(&r->core)->number];
+
+    for (uint32_t i = 0; i < out->receiver_count; i++) {
+        const uint32_t to = out->receivers[i];
+
+        if (process == RC_NONE || to >= w->count ||
+            (out->message.kind == RC_READY ? spanning_parent(&tree, process) != to
+                                           : spanning_parent(&tree, to) != process)) {
+            rw_fail(w, MESSAGES, "rank %u sends to process %u, which is not its neighbour", rw_id(w, r), to);
+            return;
+        }
+        for (uint32_t k = process; out->message.kind == RC_READY && k < spanning_end(&tree, process); k++) {
+            if (!view->restored[view->carrier[k]]) {
+                rw_fail(w, EARLY, "rank %u sends READY before process %u has its snapshot", rw_id(w, r), k);
+            }
+        }
+    }
+    view->messages += out->receiver_count;
+    if (view->messages > 2 * (w->count - 1)) {
+        rw_fail(w, MESSAGES, "%u messages in view %u", view->messages, view->view.number);
+    }
+}
+
+static void check_summary(world *w, const rank *r, const rc_message *all)
+{
+    const chosen *view = rw_view(w, r);
+    bool is_right = all->restored == w->count && all->latest == view->latest && all->resumed == view->resumed;
+    uint32_t listed = 0;
+
+    for (uint32_t i = 0; i < w->count; i++) {
+        if (view->is_new[i]) {
+            is_right = is_right && all->sources[listed].process == i && all->sources[listed].source == view->carrier[i];
+            listed++;
+        }
+    }
+    if (!is_right || listed != all->source_count) {
+        rw_fail(w, SUMMARY, "rank %u resumes in view %u with a wrong summary", rw_id(w, r), view->view.number);
+    }
+}
+
 void rw_check_step(world *w, rank *r, const rc_event *event, const rc_output *out, uint32_t before)
 {
-    const rc_view *view = rc_current(r->core);
+    const rc_view *view = rc_current(&r->core);
     uint32_t self = rw_id(w, r);
     const char *broken = NULL;
 
-    if (!w->options->blind && !rc_check(r->core, &broken)) {
+    if (!w->options->blind && !rc_check(&r->core, &broken)) {
         rw_fail(w, INVARIANT, "rank %u: %s", self, broken);
     }
     if (view->number < before || (view->number > before) != out->install ||
         (out->install && event->kind != RC_CHOSEN)) {
         rw_fail(w, AGREED, "rank %u goes from view %u to %u", self, before, view->number);
     }
-    if (view->out[self] != out->fenced) {
-        rw_fail(w, OUTCAST, "rank %u is%s out of view %u, and is%s told so", self, view->out[self] ? "" : " not",
-                view->number, out->fenced ? "" : " not");
-    }
     check_view(w, r);
+    if (w->result->broken != HOLDS) {
+        return;
+    }
+    if (rw_view(w, r)->out[self] != out->fenced) {
+        rw_fail(w, OUTCAST, "rank %u is%s told that it is out of view %u", self, out->fenced ? "" : " not",
+                view->number);
+    }
     if (out->propose) {
-        check_proposal(w, r, out->install);
+        check_proposal(w, r, &out->proposal);
     }
-    if (out->hopeless != RC_HOPE) {
-        check_hopeless(w, r, out->hopeless);
+    if (out->obstacle != RC_NO_OBSTACLE) {
+        check_hopeless(w, r, out->obstacle);
     }
-    if (out->ready && !w->views[view->number].restored[self]) {
-        rw_fail(w, EARLY, "rank %u says that it is ready for view %u, and has not its snapshot", self, view->number);
+    check_messages(w, r, out);
+    if (out->resume) {
+        check_summary(w, r, &out->message);
     }
     if (out->install) {
         w->result->skipped += view->number > before + 1;
     }
-    if (out->resume && (!rc_running(r->core) || view->number == 0)) {
+    if (out->resume && (!rc_running(&r->core) || view->number == 0)) {
         rw_fail(w, EARLY, "rank %u goes on in view %u and does not run", self, view->number);
     }
 }
@@ -184,18 +240,15 @@ void rw_check_chosen(world *w, const chosen *next)
     if (view->number != w->newest + 1) {
         rw_fail(w, AGREED, "view %u was chosen after %u", view->number, w->newest);
     }
-    for (uint32_t i = 0; i < w->ranks; i++) {
-        if (view->out[i] > 1 || view->out[i] < before->out[i] || (view->out[i] && process_of(w, view, i) != RC_NONE)) {
-            rw_fail(w, OUTCAST, "rank %u is out in view %u, and not in view %u", i, before->number, view->number);
-        }
+    if (!begins_with(view, before)) {
+        rw_fail(w, OUTCAST, "view %u forgets moves of the view before", view->number);
     }
     for (uint32_t i = 0; i < w->count; i++) {
-        if (process_of(w, view, view->carrier[i]) != i) {
-            rw_fail(w, CARRIED, "rank %u carries two processes in view %u", view->carrier[i], view->number);
+        if (process_of(w, next, next->carrier[i]) != i) {
+            rw_fail(w, CARRIED, "rank %u carries two processes in view %u", next->carrier[i], view->number);
         }
-        if (view->carrier[i] != before->carrier[i] && !view->out[before->carrier[i]]) {
-            rw_fail(w, OUTCAST, "rank %u does not carry process %u any more in view %u, and is not out",
-                    before->carrier[i], i, view->number);
+        if (next->out[next->carrier[i]]) {
+            rw_fail(w, OUTCAST, "rank %u is out in view %u, and carries process %u", next->carrier[i], view->number, i);
         }
     }
     w->result->further_back += view->snapshot < before->snapshot;
@@ -218,26 +271,26 @@ void rw_check_chosen(world *w, const chosen *next)
 
 static void check_running(world *w)
 {
-    const rc_view *view = &w->views[w->newest].view;
+    const chosen *view = &w->views[w->newest];
 
     for (uint32_t i = 0; i < w->ranks; i++) {
-        if (!w->all[i].dead && (view->out[i] || rc_current(w->all[i].core)->number != view->number)) {
-            rw_fail(w, STUCK, "rank %u lives in view %u, the last one is %u", i, rc_current(w->all[i].core)->number,
-                    view->number);
+        if (!w->all[i].dead && (view->out[i] || rc_current(&w->all[i].core)->number != w->newest)) {
+            rw_fail(w, STUCK, "rank %u lives in view %u, the last one is %u", i, rc_current(&w->all[i].core)->number,
+                    w->newest);
             return;
         }
     }
     for (uint32_t i = 0; i < w->count; i++) {
         const rank *r = &w->all[view->carrier[i]];
 
-        if (!rc_running(r->core)) {
-            rw_fail(w, STUCK, "process %u on rank %u does not go on in view %u", i, view->carrier[i], view->number);
+        if (!rc_running(&r->core)) {
+            rw_fail(w, STUCK, "process %u on rank %u does not go on in view %u", i, view->carrier[i], w->newest);
             return;
         }
         for (uint32_t k = 0; k < w->count; k++) {
             if (w->all[view->carrier[k]].sent[i] != r->consumed[k]) {
                 rw_fail(w, LOST, "of %llu messages of process %u to %u in view %u came %llu",
-                        (unsigned long long)w->all[view->carrier[k]].sent[i], k, i, view->number,
+                        (unsigned long long)w->all[view->carrier[k]].sent[i], k, i, w->newest,
                         (unsigned long long)r->consumed[k]);
                 return;
             }
@@ -248,7 +301,7 @@ static void check_running(world *w)
 /* Some carriers of the last view are dead, and it is the last: then there was no hope, and the leader has said so. */
 static void check_hope(world *w, uint32_t lost)
 {
-    const rc_view *view = &w->views[w->newest].view;
+    const chosen *view = &w->views[w->newest];
     const rank *leader = w->leader == NOBODY ? NULL : &w->all[w->leader];
     bool committed = false;
     uint32_t spares = 0;
@@ -262,7 +315,7 @@ static void check_hope(world *w, uint32_t lost)
     w->result->outcome = spares < lost ? NO_SPARE : NO_SNAPSHOT;
     if (leader == NULL) {
         w->result->outcome = NOBODY_LEFT;
-    } else if (view->number == 0 && !leader->started) {
+    } else if (w->newest == 0 && !leader->started) {
         w->result->outcome = NOT_STARTED;
         for (uint32_t i = 0; i < w->ranks; i++) {
             if (!w->all[i].dead && w->all[i].started) {
@@ -271,15 +324,15 @@ static void check_hope(world *w, uint32_t lost)
         }
     } else if (spares >= lost && committed) {
         rw_fail(w, STUCK, "%u processes are lost in view %u, there are %u spares and a snapshot, and nothing is done",
-                lost, view->number, spares);
-    } else if (leader->hopeless != view->number + 1) {
-        rw_fail(w, STUCK, "there is no hope in view %u, and leader %u does not say so", view->number, w->leader);
+                lost, w->newest, spares);
+    } else if (leader->hopeless != w->newest + 1) {
+        rw_fail(w, STUCK, "there is no hope in view %u, and leader %u does not say so", w->newest, w->leader);
     }
 }
 
 void rw_check_end(world *w)
 {
-    const rc_view *view = &w->views[w->newest].view;
+    const chosen *view = &w->views[w->newest];
     uint32_t lost = 0;
 
     for (uint32_t i = 0; i < w->count; i++) {
@@ -290,5 +343,8 @@ void rw_check_end(world *w)
     } else {
         w->result->outcome = w->newest == 0 ? NOTHING_LOST : RECOVERED;
         check_running(w);
+        if (view->messages != (w->newest == 0 ? 0 : 2 * (w->count - 1))) {
+            rw_fail(w, MESSAGES, "%u messages in the last view", view->messages);
+        }
     }
 }

@@ -1,7 +1,7 @@
 /* Runs the production core of src/recovery through many histories. A seed is all that there is to one:
  * `sim_recovery --seed N --trace` shows every event of it (seeds.c says what options there are beside its own).
  *
- * In a history 1 to 8 processes and 0 to 8 spares each hold a core. Consensus is one log, in which a view is chosen if it
+ * In a history 1 to 12 processes and 0 to 8 spares each hold a core. Consensus is one log, in which a view is chosen if it
  * follows the newest one there; every rank learns it in its order and with its own delay, several entries at once at
  * times, so that views are skipped. Proposals come late, are lost, or are answered before their fate is known. The
  * leader changes, several may believe to lead, and one that pauses does so for long. Suspicion comes late, is false, is
@@ -26,6 +26,8 @@
  *   proposal   only by who leads, when all have begun, one at a time, for the next number; moves just the processes whose
  *              carriers are suspected, to ranks that are not
  *   hopeless   said only by who leads, when it is so as far as it has been told, and once a view
+ *   messages   READY goes to the parent only and RESUME to the children: 2 (N - 1) messages for a view that completes
+ *   summary    RESUME has the highest attempt and the newest resumed view of all, and the sources of the replacements
  *   invariant  rc_check
  * In the end (nothing goes wrong any more, there is one leader, and it suspects just the dead):
  *   stuck      with spares and a snapshot all live ranks are in the last view and its carriers go on, and what they
@@ -36,7 +38,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-static const char help[] = "  --count N    processes, 1 to 8 (drawn)\n"
+static const char help[] = "  --count N    processes, 1 to 12 (drawn)\n"
                            "  --calm       ranks die, and nothing else goes wrong\n"
                            "  --blind      do not look at rc_check\n";
 
@@ -54,8 +56,9 @@ typedef struct totals {
 
 static const char *property_text(property which)
 {
-    static const char *const texts[PROPERTIES] = {"holds", "agreed",   "outcast",  "carried",  "early",     "stale",
-                                                  "lost",  "snapshot", "proposal", "hopeless", "invariant", "stuck"};
+    static const char *const texts[PROPERTIES] = {"holds",    "agreed",  "outcast",   "carried",  "early",
+                                                  "stale",    "lost",    "snapshot",  "proposal", "hopeless",
+                                                  "messages", "summary", "invariant", "stuck"};
 
     return texts[which];
 }
@@ -72,7 +75,7 @@ static void add(void *to, const void *from)
     }
     all->most_after = other->most_after > all->most_after ? other->most_after : all->most_after;
     all->most_views = other->most_views > all->most_views ? other->most_views : all->most_views;
-    sum->passed_on += one->passed_on;
+    sum->inner_deaths += one->inner_deaths;
     sum->events += one->events;
     sum->views += one->views;
     sum->installed += one->installed;
@@ -108,9 +111,9 @@ static void print(const void *totals_of_all)
     printf("events %" PRIu64 "\n", s->events);
     printf("ended: nothing lost %" PRIu64 ", all go on in a later view %" PRIu64 ", no spare %" PRIu64
            ", no snapshot %" PRIu64 ", a death before all had begun %" PRIu64 ", nobody left %" PRIu64
-           "; ranks that another one told that all had %" PRIu64 "\n",
+           "; deaths of inner nodes in a recovery %" PRIu64 "\n",
            all->outcomes[NOTHING_LOST], all->outcomes[RECOVERED], all->outcomes[NO_SPARE], all->outcomes[NO_SNAPSHOT],
-           all->outcomes[NOT_STARTED], all->outcomes[NOBODY_LEFT], s->passed_on);
+           all->outcomes[NOT_STARTED], all->outcomes[NOBODY_LEFT], s->inner_deaths);
     printf("deaths %" PRIu64 ", pauses %" PRIu64 ", cut off %" PRIu64 ", elections %" PRIu64 "; replaced alive %" PRIu64
            ", ended themselves as out %" PRIu64 "\n",
            s->deaths, s->pauses, s->cuts, s->elections, s->replaced_alive, s->woken_out);

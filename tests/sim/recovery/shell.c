@@ -5,7 +5,7 @@
 
 static const rc_view *current(const rank *r)
 {
-    return rc_current(r->core);
+    return rc_current(&r->core);
 }
 
 /* ---------------------------------------------------------------- messages */
@@ -43,7 +43,7 @@ static void send_all(world *w, rank *r, letter what)
     for (uint32_t i = 0; i < w->ranks && !r->dead; i++) {
         uint32_t to = (first + i) % w->ranks;
 
-        if (to != self && !current(r)->out[to]) {
+        if (to != self && !rw_view(w, r)->out[to]) {
             rw_send(w, self, to, what);
             if (rw_one_in(w, w->abrupt * 4)) {
                 rw_kill(w, self, "dies while it tells the others");
@@ -52,35 +52,15 @@ static void send_all(world *w, rank *r, letter what)
     }
 }
 
-static void take_all_begun(world *w, rank *r)
-{
-    r->started = true;
-    rw_act(w, r, (rc_event){.kind = RC_STARTED});
-}
-
-static void take_begun(world *w, rank *r, uint32_t process)
-{
-    bool all = true;
-
-    r->begun[process] = true;
-    for (uint32_t i = 0; i < w->count; i++) {
-        all = all && r->begun[i];
-    }
-    if (all) {
-        take_all_begun(w, r);
-    }
-}
-
+/* The roll call, which has its own simulator, tells every rank when all have begun. */
 void rw_begin(world *w, rank *r)
 {
-    uint32_t self = rw_id(w, r);
-
     rw_say(w, r, "has begun");
-    send_all(w, r, (letter){.kind = BEGUN, .from = self});
-    if (!r->dead) {
-        take_begun(w, r, self);
-        rw_plan(w, 1 + rw_below(w, w->pace), (happening){.kind = JOB_STEP, .to = self});
+    w->begun++;
+    for (uint32_t i = 0; w->begun == w->count && i < w->ranks; i++) {
+        rw_plan(w, rw_delay(w, 4 * w->delay), (happening){.kind = ALL_BEGUN, .to = i});
     }
+    rw_plan(w, 1 + rw_below(w, w->pace), (happening){.kind = JOB_STEP, .to = rw_id(w, r)});
 }
 
 /* runtime.c: of another incarnation: dropped. */
@@ -119,16 +99,10 @@ void rw_arrive(world *w, rank *r, uint32_t from)
     }
     what = pop(&w->lanes[from][rw_id(w, r)]);
     switch (what.kind) {
-    case BEGUN:
-        take_begun(w, r, what.from);
-        break;
-    case ALL_BEGUN:
-        w->result->passed_on += !r->started;
-        take_all_begun(w, r);
-        break;
-    case READY_FOR:
-        rw_say(w, r, "hears that rank %u is ready for view %u", from, what.view);
-        rw_act(w, r, (rc_event){.kind = RC_READY, .rank = from, .number = what.view});
+    case WAVE:
+        rw_say(w, r, "gets %s for view %u from rank %u", what.wave.kind == RC_READY ? "READY" : "RESUME",
+               what.wave.view, from);
+        rw_act(w, r, (rc_event){.kind = RC_MESSAGE, .message = &what.wave});
         break;
     case JOB:
         take_job(w, r, &what);
@@ -167,9 +141,9 @@ static void consume(world *w, rank *r, uint32_t from)
 void rw_job(world *w, rank *r)
 {
     uint32_t self = rw_id(w, r);
-    uint32_t process = rc_process(r->core);
+    uint32_t process = rc_process(&r->core);
 
-    if (!rc_running(r->core) || process == RC_NONE) {
+    if (!rc_running(&r->core) || process == RC_NONE) {
         return; /* resume() begins it again */
     }
     for (uint32_t i = 0; i < w->count; i++) {
@@ -182,7 +156,7 @@ void rw_job(world *w, rank *r)
 
         if (to != process) {
             w->result->sent++;
-            rw_send(w, self, current(r)->carrier[to],
+            rw_send(w, self, rw_view(w, r)->carrier[to],
                     (letter){
                         .kind = JOB, .view = current(r)->number, .from = process, .to = to, .sequence = ++r->sent[to]});
         }
@@ -194,7 +168,7 @@ void rw_job(world *w, rank *r)
 void rw_take_cut(world *w)
 {
     const rank *any = &w->all[rw_below(w, w->ranks)];
-    const rc_view *view = rc_current(any->core);
+    const chosen *view = rw_view(w, any);
     cut *c = &w->cuts[w->cut_count];
 
     if (w->cut_count + 1 >= CUTS_MAX || any->dead) {
@@ -203,8 +177,8 @@ void rw_take_cut(world *w)
     for (uint32_t i = 0; i < w->count; i++) {
         const rank *r = &w->all[view->carrier[i]];
 
-        if (r->dead || r->paused > w->now || !r->started || !rc_running(r->core) ||
-            current(r)->number != view->number) {
+        if (r->dead || r->paused > w->now || !r->started || !rc_running(&r->core) ||
+            current(r)->number != view->view.number) {
             return;
         }
         memcpy(c->sent[i], r->sent, sizeof r->sent);
@@ -213,9 +187,9 @@ void rw_take_cut(world *w)
     }
     c->committed = false;
     c->in_memory = w->levels && !rw_one_in(w, 3);
-    c->view = view->number;
+    c->view = view->view.number;
     w->result->cuts_taken++;
-    rw_say(w, NULL, "snapshot %llu is recorded in view %u", (unsigned long long)(w->base + w->cut_count), view->number);
+    rw_say(w, NULL, "snapshot %llu is recorded in view %u", (unsigned long long)(w->base + w->cut_count), c->view);
     if (!rw_one_in(w, 4)) {
         rw_plan(w, rw_delay(w, w->restoring), (happening){.kind = COMMIT, .number = w->base + w->cut_count});
     }
@@ -249,7 +223,7 @@ void rw_go_back(world *w, rank *r)
 
 static void once_more(world *w, rank *r)
 {
-    if (!r->dead && current(r)->number != r->back_to && rc_process(r->core) != RC_NONE) {
+    if (!r->dead && current(r)->number != r->back_to && rc_process(&r->core) != RC_NONE) {
         begin_to_go_back(w, r); /* a death in the middle */
     }
 }
@@ -310,26 +284,27 @@ void rw_restored(world *w, rank *r)
     view->restored[rw_id(w, r)] = true;
     rw_say(w, r, "has the state of process %u of snapshot %llu, for view %u", process,
            (unsigned long long)view->view.snapshot, r->back_to);
-    rw_act(w, r, (rc_event){.kind = RC_RESTORED, .number = r->back_to});
+    const uint64_t latest = rw_below(w, 1000);
+
+    view->latest = latest > view->latest ? latest : view->latest;
+    view->resumed = r->resumed > view->resumed ? r->resumed : view->resumed;
+    view->is_new[process] = rw_id(w, r) >= w->count && r->resumed == 0;
+    rw_act(w, r, (rc_event){.kind = RC_RESTORED, .number = r->back_to, .latest = latest, .source = rw_id(w, r)});
     once_more(w, r);
 }
 
 /* ---------------------------------------------------------------- the log, and who is silent */
 
-/* The log's view as it reads it. The core may keep nothing of it. */
+/* As in production, every view is read into the same memory. */
 static void read_view(world *w, rank *r, uint32_t number)
 {
-    uint32_t carrier[PROCESSES_MAX];
-    uint8_t out[RANKS_MAX];
-    rc_view view = {.carrier = carrier, .out = out};
+    rc_view view = {.count = w->count, .ranks = w->ranks, .moves = r->moves};
 
-    if (!rc_view_get(w->views[number].bytes, rc_view_bytes(w->count, w->ranks), w->count, w->ranks, &view)) {
+    if (!rc_view_get(w->views[number].bytes, w->views[number].byte_count, SPARES_MAX, &view)) {
         rw_fail(w, AGREED, "the log's view %u cannot be read", number);
         return;
     }
     rw_act(w, r, (rc_event){.kind = RC_CHOSEN, .view = &view});
-    memset(carrier, 0xff, sizeof carrier);
-    memset(out, 0xff, sizeof out);
 }
 
 void rw_tell_committed(world *w, rank *r)
@@ -407,41 +382,61 @@ static void go_further_back(world *w, rank *r)
     }
 }
 
+/* The list may also have this rank, ranks that are out, and a rank twice. None of that matters. */
+static uint32_t list_suspects(world *w, rank *r, uint32_t *suspects)
+{
+    const uint32_t first = (uint32_t)rw_below(w, w->ranks);
+    uint32_t count = 0;
+
+    for (uint32_t k = 0; k < w->ranks; k++) {
+        const uint32_t i = (first + k) % w->ranks;
+        const bool matters = i != rw_id(w, r) && !rw_view(w, r)->out[i];
+        const bool is_silent = matters && seems_silent(w, r, i);
+
+        if (is_silent != r->told[i] && matters) {
+            rw_say(w, r, is_silent ? "suspects rank %u" : "trusts rank %u again", i);
+        }
+        r->told[i] = is_silent;
+        if (is_silent) {
+            suspects[count++] = i;
+        }
+        if ((is_silent || !matters) && rw_one_in(w, 32)) {
+            suspects[count++] = i;
+        }
+    }
+    return count;
+}
+
 void rw_look(world *w, rank *r)
 {
-    uint32_t self = rw_id(w, r);
+    uint32_t suspects[2 * RANKS_MAX];
+    bool has_lost = rw_is_voided(r);
 
     if (!r->leads && !w->all_look) {
         return;
     }
-    for (uint32_t i = 0; i < w->ranks && !r->dead; i++) {
-        bool yes;
+    r->reserved = w->calm ? RC_NONE : w->anchor;
+    const rc_survey survey = {.has_begun = r->started,
+                              .suspects = suspects,
+                              .suspect_count = list_suspects(w, r, suspects),
+                              .reserved = r->reserved,
+                              .moves = r->proposed_moves,
+                              .capacity = w->ranks - w->count};
 
-        if (i == self || current(r)->out[i]) {
-            if (rw_one_in(w, 64)) { /* changes nothing */
-                rw_act(w, r, (rc_event){.kind = RC_SUSPECT, .rank = i, .yes = true});
-            }
-            continue;
-        }
-        yes = seems_silent(w, r, i);
-        if (yes) {
-            rw_tell_committed(w, r);
-        }
-        if (!r->dead && (yes != r->told[i] || rw_one_in(w, 16))) {
-            if (yes != r->told[i]) {
-                rw_say(w, r, yes ? "suspects rank %u" : "trusts rank %u again", i);
-            }
-            r->told[i] = yes;
-            rw_act(w, r, (rc_event){.kind = RC_SUSPECT, .rank = i, .yes = yes});
-        }
+    for (uint32_t i = 0; i < w->count; i++) {
+        has_lost = has_lost || r->told[rw_view(w, r)->carrier[i]];
     }
-    rw_act(w, r, (rc_event){.kind = RC_LOOKED});
-    if (r->leads && !r->dead && rw_is_voided(r)) {
+    if (has_lost) {
+        rw_tell_committed(w, r);
+    }
+    if (r->leads && rw_is_voided(r)) {
         go_further_back(w, r);
     } else if (r->void_snapshot > 0 && r->void_snapshot != current(r)->snapshot &&
                rw_one_in(w, 4)) { /* changes nothing */
         rw_act(w, r, (rc_event){.kind = RC_VOID, .number = r->void_snapshot, .older = 1});
     }
+    r->hopeless = r->leads && !has_lost ? 0 : r->hopeless;
+    rw_act(w, r, (rc_event){.kind = RC_SURVEY, .survey = &survey});
 }
 
 void rw_lead(world *w, rank *r, bool yes)
@@ -451,9 +446,6 @@ void rw_lead(world *w, rank *r, bool yes)
     }
     r->leads = yes;
     r->outstanding = r->outstanding && yes;
-    if (!yes) { /* who does not lead need not look: what it was told is nothing to act on when it leads again */
-        memset(r->told, 0, sizeof r->told);
-    }
     rw_act(w, r, (rc_event){.kind = RC_LEADS, .yes = yes});
     if (!r->ticking && !r->dead) {
         r->ticking = true;
@@ -463,26 +455,26 @@ void rw_lead(world *w, rank *r, bool yes)
 
 /* ---------------------------------------------------------------- what the core says */
 
-static void propose(world *w, rank *r)
+static void propose(world *w, rank *r, const rc_view *proposal)
 {
-    happening what = {.kind = PROPOSE, .from = rw_id(w, r)};
+    happening what = {.kind = PROPOSE, .from = rw_id(w, r), .number = RC_VIEW_BYTES(proposal->move_count)};
     happening answer = {.kind = ANSWER, .to = rw_id(w, r)};
     uint64_t delay = rw_delay(w, w->learning);
     char text[200];
 
-    bool further = rw_is_voided(r) && rc_proposal(r->core)->snapshot < r->void_snapshot;
+    bool further = rw_is_voided(r) && proposal->snapshot < r->void_snapshot;
 
     r->outstanding = true;
-    if (r->knows > rc_proposal(r->core)->snapshot && !further) {
+    if (r->knows > proposal->snapshot && !further) {
         rw_plan(w, w->tick, answer); /* it has learned of that one meanwhile: once more */
         return;
     }
-    rw_say(w, r, "proposes view %s", rw_view_text(w, rc_proposal(r->core), text, sizeof text));
+    rw_say(w, r, "proposes view %s", rw_view_text(proposal, text, sizeof text));
     what.key = r->key;
     what.durable = r->durable;
     what.voids = further && r->key == r->void_snapshot ? r->key : 0;
     w->result->proposed++;
-    rc_view_put(what.bytes, rc_proposal(r->core), w->count, w->ranks);
+    rc_view_put(what.bytes, proposal);
     if (!w->calm && rw_one_in(w, w->lost)) {
         w->result->unknown++;
         rw_plan(w, delay, answer); /* nobody knows what became of it */
@@ -502,11 +494,11 @@ static void install(world *w, rank *r, const uint8_t *out_before)
     r->outstanding = false;
     w->result->installed++;
     for (uint32_t i = 0; i < w->ranks; i++) {
-        if (i != self && current(r)->out[i] && !out_before[i]) {
+        if (i != self && rw_view(w, r)->out[i] && !out_before[i]) {
             rw_send(w, self, i, (letter){.kind = DISMISS});
         }
     }
-    if (rc_process(r->core) != RC_NONE) {
+    if (rc_process(&r->core) != RC_NONE) {
         begin_to_go_back(w, r);
     }
 }
@@ -520,28 +512,28 @@ static void carry_out(world *w, rank *r, const rc_output *out, const uint8_t *ou
         rw_kill(w, self, "has learned that it is out, and ends");
         return;
     }
-    if (out->begun) {
-        send_all(w, r, (letter){.kind = ALL_BEGUN});
-    }
     if (out->install && !r->dead) {
         install(w, r, out_before);
     }
-    if (out->ready && !r->dead) {
-        rw_say(w, r, "is ready for view %u", current(r)->number);
-        send_all(w, r, (letter){.kind = READY_FOR, .view = current(r)->number});
+    for (uint32_t i = 0; i < out->receiver_count && !r->dead && w->result->broken == HOLDS; i++) {
+        rw_send(w, self, rw_view(w, r)->carrier[out->receivers[i]], (letter){.kind = WAVE, .wave = out->message});
+        if (rw_one_in(w, w->abrupt)) {
+            rw_kill(w, self, "dies in the middle of a wave");
+        }
     }
     if (out->resume && !r->dead) {
         rw_say(w, r, "goes on in view %u", current(r)->number);
         w->result->resumed++;
+        r->resumed = current(r)->number;
         w->settled = w->calm ? w->result->events : 0;
         rw_plan(w, 1 + rw_below(w, w->pace), (happening){.kind = JOB_STEP, .to = self, .number = current(r)->number});
     }
     if (out->propose && !r->dead) {
-        propose(w, r);
+        propose(w, r, &out->proposal);
     }
-    if (out->hopeless != RC_HOPE && !r->dead) {
-        rw_say(w, r, "says: process %u is lost, and there is no %s", rc_lost(r->core),
-               out->hopeless == RC_NO_SPARE ? "spare" : "snapshot");
+    if (out->obstacle != RC_NO_OBSTACLE && !r->dead) {
+        rw_say(w, r, "says: process %u is lost, and there is no %s", rc_lost(&r->core),
+               out->obstacle == RC_NO_SPARE ? "spare" : "snapshot");
         r->hopeless = current(r)->number + 1;
         w->result->hopeless++;
         w->settled = w->calm ? w->result->events : 0;
@@ -551,20 +543,22 @@ static void carry_out(world *w, rank *r, const rc_output *out, const uint8_t *ou
 void rw_act(world *w, rank *r, rc_event event)
 {
     uint32_t before = current(r)->number;
-    uint8_t out_before[RANKS_MAX];
+    const uint8_t *out_before = rw_view(w, r)->out;
     rc_output out;
     bool spoke;
 
     if (r->dead || w->result->broken != HOLDS) {
         return;
     }
-    memcpy(out_before, current(r)->out, w->ranks);
     w->result->events++;
-    rc_step(r->core, &event, &out);
-    spoke = out.install || out.propose || out.ready || out.resume || out.begun;
+    rc_step(&r->core, &event, &out);
+    spoke = out.install || out.propose || out.receiver_count > 0 || out.resume;
     w->result->digest = (w->result->digest ^ (w->now << 8 ^ (uint64_t)event.kind << 4 ^ rw_id(w, r))) * 0x100000001b3U;
     w->result->digest ^= w->result->digest >> 29 ^ (uint64_t)spoke;
     rw_check_step(w, r, &event, &out, before);
+    if (w->result->broken != HOLDS) {
+        return;
+    }
     if (spoke && rw_one_in(w, w->abrupt)) {
         rw_kill(w, rw_id(w, r), "dies before it can do what comes next");
         return;

@@ -71,23 +71,34 @@ void rw_say(world *w, const rank *r, const char *format, ...)
     }
 }
 
-/* "2 from snapshot 7: 0 5 2, out 1" */
-const char *rw_view_text(const world *w, const rc_view *view, char *text, size_t bytes)
+/* "2 from snapshot 7: 1->5 0->6" */
+const char *rw_view_text(const rc_view *view, char *text, size_t bytes)
 {
-    const char *between = ", out";
     size_t used =
         (size_t)snprintf(text, bytes, "%u from snapshot %llu:", view->number, (unsigned long long)view->snapshot);
 
-    for (uint32_t i = 0; i < w->count && used < bytes; i++) {
-        used += (size_t)snprintf(text + used, bytes - used, " %u", view->carrier[i]);
-    }
-    for (uint32_t i = 0; i < w->ranks && used < bytes; i++) {
-        if (view->out[i]) {
-            used += (size_t)snprintf(text + used, bytes - used, "%s %u", between, i);
-            between = "";
-        }
+    for (uint32_t i = 0; i < view->move_count && used < bytes; i++) {
+        used += (size_t)snprintf(text + used, bytes - used, " %u->%u", view->moves[i].process, view->moves[i].rank);
     }
     return text;
+}
+
+bool rw_expand(const world *w, chosen *view)
+{
+    memset(view->out, 0, sizeof view->out);
+    for (uint32_t i = 0; i < w->count; i++) {
+        view->carrier[i] = i;
+    }
+    for (uint32_t i = 0; i < view->view.move_count; i++) {
+        const rc_move *move = &view->view.moves[i];
+
+        if (move->process >= w->count || move->rank >= w->ranks) {
+            return false;
+        }
+        view->out[view->carrier[move->process]] = 1;
+        view->carrier[move->process] = move->rank;
+    }
+    return true;
 }
 
 /* ---------------------------------------------------------------- the log */
@@ -114,10 +125,11 @@ static void decide(world *w, const happening *what)
     char text[200];
 
     memset(next, 0, sizeof *next);
-    next->view.carrier = next->carrier;
-    next->view.out = next->out;
+    next->view = (rc_view){.count = w->count, .ranks = w->ranks, .moves = next->moves};
     memcpy(next->bytes, what->bytes, sizeof next->bytes);
-    if (!rc_view_get(what->bytes, rc_view_bytes(w->count, w->ranks), w->count, w->ranks, &next->view)) {
+    next->byte_count = (size_t)what->number;
+    if (!rc_view_get(next->bytes, next->byte_count, SPARES_MAX, &next->view) || !rw_expand(w, next) ||
+        next->view.proposer != what->from) {
         rw_fail(w, PROPOSAL, "rank %u proposes what is no view", what->from);
         return;
     }
@@ -142,7 +154,7 @@ static void decide(world *w, const happening *what)
     w->result->overtaken += w->newest > 0 && !w->views[w->newest].restored[w->views[w->newest].carrier[0]];
     w->newest++;
     w->result->views++;
-    rw_say(w, NULL, "view %s is chosen", rw_view_text(w, &next->view, text, sizeof text));
+    rw_say(w, NULL, "view %s is chosen", rw_view_text(&next->view, text, sizeof text));
     if (w->newest + 2 >= VIEWS_MAX) {
         rw_fail(w, STUCK, "too many views");
         return;
@@ -221,6 +233,11 @@ void rw_kill(world *w, uint32_t id, const char *how)
     r->dead = true;
     r->silent = r->silent == 0 ? w->now + 1 : r->silent;
     w->result->deaths++;
+    const spanning_tree tree = spanning_of(w->count);
+    const uint32_t process = rc_process(&r->core);
+
+    w->result->inner_deaths +=
+        process != RC_NONE && !rc_running(&r->core) && spanning_end(&tree, process) > process + 1;
     for (uint32_t i = 0; i < w->ranks; i++) {
         letters *lane = &w->lanes[id][i];
 
@@ -353,11 +370,14 @@ static void happen_to(world *w, rank *r, const happening *what)
     case BEGIN:
         rw_begin(w, r);
         break;
+    case ALL_BEGUN:
+        r->started = true;
+        break;
     case TICK:
         tick(w, r);
         break;
     case JOB_STEP:
-        if (what->number == rc_current(r->core)->number) {
+        if (what->number == rc_current(&r->core)->number) {
             rw_job(w, r);
         }
         break;
@@ -369,8 +389,7 @@ static void happen_to(world *w, rank *r, const happening *what)
         break;
     case ANSWER:
         r->outstanding = false;
-        rw_tell_committed(w, r);
-        rw_act(w, r, (rc_event){.kind = RC_REFUSED});
+        rw_act(w, r, (rc_event){.kind = RC_ANSWERED});
         break;
     case LED:
         rw_lead(w, r, what->to == w->leader || (what->number == 1 && !w->calm));
@@ -459,31 +478,32 @@ static void plan_faults(world *w)
 static void draw(world *w)
 {
     w->count = w->options->count > 0 ? w->options->count : 1 + (uint32_t)rw_below(w, PROCESSES_MAX);
-    w->ranks = w->count + (uint32_t)rw_below(w, RANKS_MAX - PROCESSES_MAX + 1);
+    w->ranks = w->count + (uint32_t)rw_below(w, SPARES_MAX + 1);
+    w->anchor =
+        w->ranks > w->count && rw_one_in(w, 4) ? w->count + (uint32_t)rw_below(w, w->ranks - w->count) : RC_NONE;
     w->horizon = 300 * MILLISECOND + rw_below(w, 900 * MILLISECOND);
     w->delay = chance_scale(&w->random, 20, MILLISECOND);
     w->learning = chance_scale(&w->random, 50, 4 * MILLISECOND);
     w->restoring = chance_scale(&w->random, 200, 20 * MILLISECOND);
     w->patience = chance_scale(&w->random, 10 * MILLISECOND, 60 * MILLISECOND);
     w->tick = 2 * MILLISECOND + rw_below(w, 10 * MILLISECOND);
-    w->pace = chance_scale(&w->random, 2 * MILLISECOND, 20 * MILLISECOND);
+    w->pace = chance_scale(&w->random, 2 * MILLISECOND, 20 * MILLISECOND) * (1 + (w->count / 3));
     w->eager = rw_one_in(w, 3);
     w->all_look = rw_one_in(w, 3);
     w->levels = rw_one_in(w, 2);
     /* What was late before (proposals by 100 ms), and then for each of the carriers that may be dead a view of its own. */
     w->end = w->horizon + 200 * MILLISECOND + 3 * w->patience + 12 * (w->delay + w->learning + w->restoring) +
-             (w->count + (w->levels ? 6 : 2)) * 2 * (4 * w->delay + 4 * w->learning + 2 * w->restoring + w->tick);
+             (w->count + (w->levels ? 6 : 2)) * 2 * (8 * w->delay + 4 * w->learning + 2 * w->restoring + w->tick);
 }
 
-static void begin(world *w, uint64_t *memory)
+static void begin(world *w)
 {
-    size_t words = (rc_bytes(PROCESSES_MAX, RANKS_MAX) + 15) / 16 * 2;
     uint64_t gap = 10 * MILLISECOND + rw_below(w, 200 * MILLISECOND);
 
     for (uint32_t i = 0; i < w->ranks; i++) {
         rank *r = &w->all[i];
 
-        r->core = rc_init(memory + i * words, w->count, w->ranks, i);
+        rc_init(&r->core, w->count, w->ranks, i);
         if (i < w->count) {
             rw_plan(w, rw_delay(w, w->learning), (happening){.kind = BEGIN, .to = i});
         }
@@ -493,10 +513,8 @@ static void begin(world *w, uint64_t *memory)
             rw_plan(w, rw_below(w, w->tick), (happening){.kind = TICK, .to = i});
         }
     }
-    w->views[0].view = (rc_view){.carrier = w->views[0].carrier, .out = w->views[0].out};
-    for (uint32_t i = 0; i < w->count; i++) {
-        w->views[0].carrier[i] = i;
-    }
+    w->views[0].view = (rc_view){.count = w->count, .ranks = w->ranks};
+    (void)rw_expand(w, &w->views[0]);
     w->base = rw_one_in(w, 4) ? UINT32_MAX - rw_below(w, 4) : 1 + rw_below(w, 1000);
     if (rw_one_in(w, 4)) { /* a launch that goes on from a snapshot */
         w->cuts[w->cut_count++].committed = true;
@@ -519,7 +537,6 @@ static void begin(world *w, uint64_t *memory)
 void rw_run(uint64_t seed, const recovery_options *options, recovery_result *result)
 {
     static world w;
-    static uint64_t memory[RANKS_MAX * 256];
     happening what;
     uint64_t steps = 0;
 
@@ -533,7 +550,7 @@ void rw_run(uint64_t seed, const recovery_options *options, recovery_result *res
     result->count = w.count;
     result->ranks = w.ranks;
     rw_say(&w, NULL, "%u processes on %u ranks", w.count, w.ranks);
-    begin(&w, memory);
+    begin(&w);
     while (w.agenda.count > 0 && result->broken == HOLDS) {
         w.now = agenda_take(&w.agenda, &what);
         happen(&w, &what);

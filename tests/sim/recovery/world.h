@@ -13,12 +13,13 @@
 
 #include <stdio.h>
 
-#define PROCESSES_MAX 8
-#define RANKS_MAX     16
+#define PROCESSES_MAX 12 /* the tree has inner nodes from 6 on */
+#define SPARES_MAX    8
+#define RANKS_MAX     (PROCESSES_MAX + SPARES_MAX)
 #define VIEWS_MAX     64 /* each takes a spare, so there are at most 9 */
 #define CUTS_MAX      256
 #define EVENTS_MAX    200000
-#define VIEW_BYTES    ((6 + PROCESSES_MAX) * 4 + RANKS_MAX)
+#define VIEW_BYTES    RC_VIEW_BYTES(SPARES_MAX)
 #define MILLISECOND   1000ULL
 #define NOBODY        UINT32_MAX
 
@@ -34,6 +35,8 @@ typedef enum property {
     SNAPSHOT,
     PROPOSAL,
     HOPELESS,
+    MESSAGES,
+    SUMMARY,
     INVARIANT,
     STUCK,
     PROPERTIES
@@ -61,7 +64,7 @@ typedef struct recovery_result {
     char detail[300];
     uint32_t count, ranks;
     outcome outcome;
-    uint64_t passed_on;             /* knew that all have begun from another's word first */
+    uint64_t inner_deaths;          /* of inner nodes of the tree, during a recovery */
     uint64_t digest, events, after; /* after: events from the end of all faults until it was settled */
     uint64_t views, installed, skipped, resumed, overtaken;
     uint64_t deaths, pauses, woken_out, cuts, elections, replaced_alive;
@@ -71,13 +74,14 @@ typedef struct recovery_result {
     uint64_t voided, further_back, ended; /* ended: there was nothing older */
 } recovery_result;
 
-typedef enum letter_kind { BEGUN, ALL_BEGUN, READY_FOR, JOB, DISMISS, VOIDED } letter_kind;
+typedef enum letter_kind { WAVE, JOB, DISMISS, VOIDED } letter_kind;
 
 typedef struct letter {
     letter_kind kind;
-    uint32_t view;     /* READY_FOR, VOIDED; JOB: the incarnation */
+    uint32_t view;     /* VOIDED; JOB: the incarnation */
     uint32_t from, to; /* JOB: processes */
     uint64_t sequence; /* VOIDED: the snapshot */
+    rc_message wave;
 } letter;
 
 typedef struct letters {
@@ -98,11 +102,17 @@ typedef struct cut {
 /* A view that was chosen. */
 typedef struct chosen {
     rc_view view;
-    uint32_t carrier[PROCESSES_MAX];
+    rc_move moves[SPARES_MAX];
+    uint32_t carrier[PROCESSES_MAX]; /* as the simulator works them out from the moves */
     uint8_t out[RANKS_MAX];
     uint8_t bytes[VIEW_BYTES];
-    bool restored[RANKS_MAX]; /* who has the state of its snapshot back */
-    bool voided;              /* somebody cannot have it */
+    size_t byte_count;
+    uint32_t messages;          /* READY and RESUME */
+    uint32_t resumed;           /* the highest that a carrier has reported */
+    uint64_t latest;            /* likewise */
+    bool is_new[PROCESSES_MAX]; /* its carrier is a replacement that had not resumed yet */
+    bool restored[RANKS_MAX];   /* who has the state of its snapshot back */
+    bool voided;                /* somebody cannot have it */
 } chosen;
 
 typedef struct entry {
@@ -113,13 +123,14 @@ typedef struct entry {
 } entry;
 
 typedef struct rank {
-    rc *core;
+    rc core;
+    rc_move moves[SPARES_MAX], proposed_moves[SPARES_MAX];
+    uint32_t resumed; /* in this view last */
     bool dead;
     uint64_t paused, cut; /* until then */
     uint64_t silent;      /* since then, + 1, as far as others can tell; 0: it is heard */
     bool leads, ticking;
-    bool started; /* as its core was told */
-    bool begun[PROCESSES_MAX];
+    bool started;          /* it knows that all have begun */
     uint32_t read;         /* newest view */
     size_t applied;        /* of the log */
     bool learning;         /* is going to apply more */
@@ -130,7 +141,8 @@ typedef struct rank {
     uint64_t void_snapshot;
     uint32_t void_told; /* as its core was, of that view's */
     uint64_t told_committed;
-    bool told[RANKS_MAX]; /* the core has been told that it is silent, since this rank last stopped to lead */
+    bool told[RANKS_MAX]; /* it was suspected in the last survey */
+    uint32_t reserved;    /* likewise */
     uint64_t deluded[RANKS_MAX];
     bool outstanding;  /* a proposal is */
     uint32_t hopeless; /* view in which it was said, + 1 */
@@ -144,6 +156,7 @@ typedef enum happening_kind {
     ARRIVE,
     LEARN,
     BEGIN,
+    ALL_BEGUN,
     TICK,
     JOB_STEP,
     GO_BACK,
@@ -168,7 +181,7 @@ typedef struct happening {
     happening_kind kind;
     uint32_t to, from;
     uint64_t number;
-    uint8_t bytes[VIEW_BYTES]; /* PROPOSE */
+    uint8_t bytes[VIEW_BYTES]; /* PROPOSE: `number` of them */
     uint64_t durable;          /* PROPOSE: the newest durable snapshot that its proposer knew of */
     uint64_t key, voids;       /* PROPOSE: the key as its proposer saw it; the one to take away, or 0 */
 } happening;
@@ -180,6 +193,8 @@ typedef struct world {
     uint64_t now, horizon, end; /* faults stop at horizon, the job at end */
     agenda agenda;
     uint32_t count, ranks, leader;
+    uint32_t begun;  /* processes */
+    uint32_t anchor; /* a spare that is reserved while things go wrong, or RC_NONE */
     bool calm;
     bool eager, all_look; /* commits are told at once; not only the leader looks who is silent */
     uint64_t delay, learning, restoring, patience, tick, pace;
@@ -212,7 +227,15 @@ uint32_t rw_id(const world *w, const rank *r);
 void rw_kill(world *w, uint32_t id, const char *how);
 void rw_push(letters *lane, letter one);
 void rw_run(uint64_t seed, const recovery_options *options, recovery_result *result);
-const char *rw_view_text(const world *w, const rc_view *view, char *text, size_t bytes);
+const char *rw_view_text(const rc_view *view, char *text, size_t bytes);
+
+/* The view that this rank has installed. */
+static inline const chosen *rw_view(const world *w, const rank *r)
+{
+    return &w->views[rc_current(&r->core)->number];
+}
+/* Fills in carrier and out. false: the moves name no process or no rank. */
+bool rw_expand(const world *w, chosen *view);
 
 /* shell.c: what src/process/recovery is in production */
 void rw_act(world *w, rank *r, rc_event event);

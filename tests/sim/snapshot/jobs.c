@@ -18,6 +18,10 @@ static void send_note(world *w, process *p, uint32_t to, note_kind kind, int64_t
     channel *c = &w->channels[self][to];
     note *n;
 
+    if (!w->fast || !p->channels[to].is_used) {
+        sim_feed(w, p, (cl_event){.kind = CL_SEND, .peer = to, .channel = &p->channels[to]});
+    }
+    sim_check_marked(w, p, to);
     c->log = sim_grow(c->log, &c->room, c->sent + 1, sizeof *c->log);
     n = &c->log[c->sent++];
     p->money -= amount;
@@ -71,7 +75,7 @@ static uint64_t label_of(const world *w, const process *p)
 void sim_leave_point(world *w, process *p)
 {
     if (p->told_point) {
-        sim_feed(w, p, (cl_event){.kind = CL_LEAVE}, NULL);
+        sim_feed(w, p, (cl_event){.kind = CL_LEAVE});
     }
     p->told_point = false;
     p->last_left = p->label;
@@ -92,7 +96,7 @@ void sim_come_to_point(world *w, process *p, bool soon)
         cl_passed(p->core, p->label);
     } else {
         p->told_point = true;
-        sim_feed(w, p, (cl_event){.kind = CL_SAFEPOINT, .step = p->label}, NULL);
+        sim_feed(w, p, (cl_event){.kind = CL_SAFEPOINT, .step = p->label});
     }
 }
 
@@ -102,7 +106,7 @@ void sim_finish_job(world *w, process *p)
     p->state = DONE;
     p->finished = true;
     w->first_finish = w->first_finish == 0 ? w->now + 1 : w->first_finish;
-    sim_feed(w, p, (cl_event){.kind = CL_FINISHED}, NULL);
+    sim_feed(w, p, (cl_event){.kind = CL_FINISHED});
 }
 
 static uint32_t next_mail(process *p, uint32_t count)
@@ -116,6 +120,11 @@ static uint32_t next_mail(process *p, uint32_t count)
         }
     }
     return NOBODY;
+}
+
+static bool is_used_in(const channel *c, uint64_t iteration)
+{
+    return c->exists && iteration >= c->from && iteration < c->until;
 }
 
 /* The job is computing and its time is over: it sends. */
@@ -132,10 +141,11 @@ void sim_wake(world *w, process *p)
         p->state = RECEIVING;
         p->expected = 0;
         for (uint32_t i = 0; i < w->count; i++) {
-            if (w->channels[self][i].exists) {
+            if (is_used_in(&w->channels[self][i], p->iteration)) {
                 send_note(w, p, i, NOTE_TRANSFER, (int64_t)sim_below(w, (uint64_t)p->money / 16 + 1));
             }
-            p->expected |= w->channels[i][self].exists && p->iteration >= w->lag ? 1U << i : 0;
+            p->expected |=
+                p->iteration >= w->lag && is_used_in(&w->channels[i][self], p->iteration - w->lag) ? 1U << i : 0;
         }
         return;
     }
@@ -189,7 +199,7 @@ void sim_check_held_wait(world *w, process *p, bool grace_over)
 
     for (uint32_t i = 0; i < w->count; i++) {
         if (p->expected >> i & 1U) {
-            behind |= (w->eager ? cl_holds(p->core, i) : p->held[i].count > 0) ? 1U << i : 0;
+            behind |= (w->eager ? cl_holds(p->core, &p->channels[i]) : p->held[i].count > 0) ? 1U << i : 0;
             if (w->job != SIM_LOOP_ANY) {
                 break;
             }
@@ -206,9 +216,9 @@ void sim_check_held_wait(world *w, process *p, bool grace_over)
     }
     if (waits) {
         sim_say(w, p, "waits for a held message");
-        sim_feed(w, p, (cl_event){.kind = CL_HELD_WAIT}, NULL);
+        sim_feed(w, p, (cl_event){.kind = CL_HELD_WAIT});
         for (uint32_t i = 0; i < w->count; i++) {
-            if (cl_holds(p->core, i)) {
+            if (cl_holds(p->core, &p->channels[i])) {
                 sim_fail(w, SIM_STUCK, "%u waits for what is held, and the attempt goes on", sim_id_of(w, p));
             }
         }

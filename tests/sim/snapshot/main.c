@@ -26,7 +26,7 @@ static const struct option own[] = {{"count", required_argument, NULL, 'n'}, {"j
 static sim_options options = {.job = -1};
 
 typedef struct totals {
-    uint64_t attempts, committed, abandoned[8], messages, in_flight, held, events, rounds;
+    uint64_t attempts, committed, abandoned[8], messages, in_flight, held, events, markers, late_markers, control;
     uint64_t fair_attempts, fair_held;
 } totals;
 
@@ -41,7 +41,9 @@ static void add(void *to, const void *from)
     sum->in_flight += one->in_flight;
     sum->held += one->held;
     sum->events += one->events;
-    sum->rounds += one->rounds;
+    sum->markers += one->markers;
+    sum->late_markers += one->late_markers;
+    sum->control += one->control;
     for (int i = 0; i < 8; i++) {
         sum->abandoned[i] += one->abandoned[i];
     }
@@ -54,16 +56,16 @@ static void print(const void *totals_of_all)
     const totals *sum = totals_of_all;
 
     printf("attempts %" PRIu64 ": committed %" PRIu64 "; abandoned: job waited for a held message %" PRIu64
-           ", job finished %" PRIu64 ", write failed %" PRIu64 ", replaced %" PRIu64 ", never met by others %" PRIu64
-           "\n",
+           ", job finished %" PRIu64 ", write failed %" PRIu64 ", replaced %" PRIu64 ", ended by a loss %" PRIu64 "\n",
            sum->attempts, sum->committed, sum->abandoned[CL_REASON_HELD], sum->abandoned[CL_REASON_FINISHED],
            sum->abandoned[CL_REASON_FAILED] + sum->abandoned[CL_REASON_NO_SPACE], sum->abandoned[CL_REASON_REPLACED],
            sum->abandoned[0]);
     printf("of %" PRIu64 " attempts on fair jobs, abandoned for a held message: %" PRIu64 "\n", sum->fair_attempts,
            sum->fair_held);
-    printf("messages %" PRIu64 ", in flight in committed cuts %" PRIu64 ", held back %" PRIu64
-           ", rounds to place a cut %" PRIu64 ", events %" PRIu64 "\n",
-           sum->messages, sum->in_flight, sum->held, sum->rounds, sum->events);
+    printf("messages %" PRIu64 ", in flight in committed cuts %" PRIu64 ", held back %" PRIu64 ", events %" PRIu64 "\n",
+           sum->messages, sum->in_flight, sum->held, sum->events);
+    printf("markers %" PRIu64 ", late markers %" PRIu64 ", control messages %" PRIu64 "\n", sum->markers,
+           sum->late_markers, sum->control);
 }
 
 static const char *take(int letter, const char *value)
@@ -104,7 +106,9 @@ static void run(uint64_t seed, FILE *trace, void *of_one, seeds_outcome *outcome
     t->in_flight = one.in_flight;
     t->held = one.held;
     t->events = one.events;
-    t->rounds = one.rounds;
+    t->markers = one.markers;
+    t->late_markers = one.late_markers;
+    t->control = one.control;
     memcpy(t->abandoned, one.abandoned, sizeof t->abandoned);
     if (sim_job_is_fair(one.job)) {
         t->fair_attempts = one.attempts;

@@ -102,14 +102,26 @@ void sim_append(world *w, process *p, uint64_t number, uint32_t from, uint64_t s
     mine->in_flight[from]++;
 }
 
+static void check_nobody_is_idle(world *w, uint64_t number)
+{
+    for (uint32_t i = 0; i < w->count; i++) {
+        if (cl_latest(w->processes[i].core) < number) {
+            sim_fail(w, SIM_STEP, "attempt %llu is recorded, and %u has not met it", (unsigned long long)number, i);
+        }
+    }
+}
+
 static void take_record(world *w, process *p, const cl_output *out)
 {
     uint32_t self = sim_id_of(w, p);
     part *mine = &sim_attempt_of(w, out->attempt)->parts[self];
 
-    if (mine->recorded || mine->end != 0 || p->state != AT_POINT || p->finished || !out->release) {
+    if (mine->recorded || mine->end != 0 || p->state != AT_POINT || p->finished) {
         sim_fail(w, SIM_SHELL, "attempt %llu: %u is asked to record where it cannot", (unsigned long long)out->attempt,
                  self);
+    }
+    if (out->cut_step != CL_NO_STEP) {
+        check_nobody_is_idle(w, out->attempt);
     }
     cairn_vector_local(p->vector, w->count, self);
     p->hurried = false;
@@ -135,8 +147,7 @@ static void note_end(world *w, process *p, uint64_t number, uint32_t end)
     attempt *a = sim_attempt_of(w, number);
     part *mine = &a->parts[sim_id_of(w, p)];
 
-    if (mine->end != 0 &&
-        !((mine->end == CL_REASON_SUPERSEDED || mine->end == CL_REASON_LOST) && end == ENDED_COMMIT)) {
+    if (mine->end != 0 && !(mine->end == CL_REASON_LOST && end == ENDED_COMMIT)) {
         sim_fail(w, SIM_SHELL, "attempt %llu has two ends at %u", (unsigned long long)number, sim_id_of(w, p));
     }
     mine->end = end;
@@ -159,7 +170,7 @@ static void ask_commit(world *w, process *p, const cl_output *out)
     attempt *a = sim_attempt_of(w, out->attempt);
     bool bad = sim_one_in(w, w->commit_failures);
 
-    if (a->commit_asked || sim_id_of(w, p) != w->coordinator) {
+    if (a->commit_asked || sim_id_of(w, p) != 0) {
         sim_fail(w, SIM_SHELL, "attempt %llu: %u is asked to commit it", (unsigned long long)out->attempt,
                  sim_id_of(w, p));
     }
@@ -197,62 +208,133 @@ static uint64_t first_reachable_step(const world *w)
     return step;
 }
 
-static void send_control(world *w, process *p, const cl_send *send)
+/* The victim's messages still arrive. The others hear of its death soon, or much later. */
+void sim_plan_death(world *w, uint32_t victim, uint64_t time)
 {
-    uint32_t self = sim_id_of(w, p);
+    const uint64_t slowness = sim_scale(w, MICROSECOND, 10 * MILLISECOND);
 
-    sim_say(w, p, "sends %s(%llu, step %lld, reason %u) to %d", sim_message_text(send->message.kind),
-            (unsigned long long)send->message.attempt, (long long)send->message.step, send->message.reason,
-            (int)send->to);
-    if (send->message.kind == CL_MSG_AT) {
-        attempt *a = sim_attempt_of(w, send->message.attempt);
-
-        if (a->leader != 0 && a->leader != self + 1) {
-            sim_fail(w, SIM_SHELL, "attempt %llu: both %u and %u name an S", (unsigned long long)send->message.attempt,
-                     a->leader - 1, self);
-        }
-        if (p->hurried && send->message.step > first_reachable_step(w)) {
-            sim_fail(w, SIM_STEP, "attempt %llu: %u is in a hurry, and names a later step than it must",
-                     (unsigned long long)send->message.attempt, self);
-        }
-        p->hurried = false;
-        a->leader = self + 1;
-        w->result->rounds++;
-    }
+    sim_plan(w, time, (happening){.kind = DEATH, .to = victim});
     for (uint32_t i = 0; i < w->count; i++) {
-        if (i != self && (send->to == CL_ALL || send->to == i)) {
-            sim_plan(w, w->now + sim_delay(w, w->control_delay),
-                     (happening){.kind = CONTROL, .from = self, .to = i, .message = send->message});
+        if (i != victim) {
+            const uint64_t typical = sim_one_in(w, 2) ? slowness : sim_scale(w, MICROSECOND, 100 * MILLISECOND);
+
+            sim_plan(w, time + 1 + sim_delay(w, typical), (happening){.kind = LOSS, .to = i});
         }
     }
 }
 
-/* What the core asks for, in the order that its header gives. DATA's answers are the caller's. */
+static void check_traffic(world *w, uint32_t from, uint32_t to, const cl_message *message)
+{
+    const bool is_marker = message->kind == CL_MSG_MARKER || message->kind == CL_MSG_LATE_MARKER;
+    const uint32_t bit = 1U << (is_marker ? CL_MSG_MARKER : message->kind);
+    const channel *c = &w->channels[from][to];
+    attempt *a = sim_attempt_of(w, message->attempt);
+    const char *fault = NULL;
+
+    if ((a->parts[from].kinds_sent[to] & bit) != 0) {
+        fault = "twice";
+    } else if (message->kind == CL_MSG_MARKER && c->sent == c->committed) {
+        fault = "on a channel that is not in use";
+    } else if (message->kind == CL_MSG_ACK && (a->parts[to].kinds_sent[from] & 1U << CL_MSG_MARKER) == 0) {
+        fault = "without a marker";
+    } else if (!is_marker && message->kind != CL_MSG_ACK && spanning_parent(&w->tree, from) != to &&
+               spanning_parent(&w->tree, to) != from) {
+        fault = "outside the tree";
+    }
+    if (fault != NULL) {
+        sim_fail(w, SIM_TRAFFIC, "attempt %llu: %u sends %s to %u %s", (unsigned long long)message->attempt, from,
+                 sim_message_text(message->kind), to, fault);
+    }
+    a->parts[from].kinds_sent[to] |= bit;
+    w->result->markers += message->kind == CL_MSG_MARKER;
+    w->result->late_markers += message->kind == CL_MSG_LATE_MARKER;
+    w->result->control += !is_marker;
+}
+
+/* The receiver may not have passed the barrier of an attempt that may still be committed. */
+void sim_check_marked(world *w, const process *p, uint32_t to)
+{
+    const uint64_t number = cl_latest(p->core);
+    const part *own = number > w->first_attempt ? &sim_attempt_of(w, number)->parts[sim_id_of(w, p)] : NULL;
+
+    if (own != NULL && own->durable && own->end == CL_REASON_LOST && (own->kinds_sent[to] & 1U << CL_MSG_MARKER) == 0) {
+        sim_fail(w, SIM_CHANNEL, "attempt %llu: after a loss, %u sends to %u without a marker",
+                 (unsigned long long)number, sim_id_of(w, p), to);
+    }
+}
+
+static void check_wave(world *w, process *p, const cl_message *message)
+{
+    const uint32_t self = sim_id_of(w, p);
+
+    if (message->kind == CL_MSG_AT && self == 0) {
+        if (p->hurried && message->step > first_reachable_step(w)) {
+            sim_fail(w, SIM_STEP, "attempt %llu: the root is in a hurry, and proposes a later step than it must",
+                     (unsigned long long)message->attempt);
+        }
+        p->hurried = false;
+    }
+    if ((message->kind == CL_MSG_RECORDED || message->kind == CL_MSG_COMPLETE) &&
+        !sim_attempt_of(w, message->attempt)->parts[self].recorded) {
+        sim_fail(w, SIM_SHELL, "attempt %llu: %u sends %s before it has recorded", (unsigned long long)message->attempt,
+                 self, sim_message_text(message->kind));
+    }
+}
+
+static void send_message(world *w, process *p, uint32_t to, const cl_message *message)
+{
+    const uint32_t self = sim_id_of(w, p);
+    channel *c = &w->channels[self][to];
+
+    sim_say(w, p, "sends %s(%llu, step %lld, reason %u) to %u", sim_message_text(message->kind),
+            (unsigned long long)message->attempt, (long long)message->step, message->reason, to);
+    sim_digest(w, ((uint64_t)message->kind << 32 | to) ^ message->step);
+    check_traffic(w, self, to, message);
+    check_wave(w, p, message);
+    if (message->kind == CL_MSG_MARKER || message->kind == CL_MSG_LATE_MARKER) {
+        sim_transmit(w, self, to, (happening){.message = *message});
+        return;
+    }
+    const uint64_t arrival = w->now + sim_delay(w, w->control_delay);
+
+    c->last_control = arrival > c->last_control ? arrival : c->last_control;
+    sim_plan(w, c->last_control, (happening){.kind = CONTROL, .from = self, .to = to, .message = *message});
+    if (message->kind == CL_MSG_PART && w->parts_until_death > 0 && --w->parts_until_death == 0) {
+        sim_plan_death(w, self, w->now + 1);
+    }
+}
+
+static void send_all(world *w, process *p, const cl_output *out, uint32_t begin, uint32_t end)
+{
+    for (uint32_t i = begin; i < end; i++) {
+        send_message(w, p, out->sends[i].to, &out->sends[i].message);
+    }
+}
+
+/* What the core asks for, in the order that its header gives. */
 static void carry_out(world *w, process *p, const cl_output *out)
 {
-    uint32_t self = sim_id_of(w, p);
+    const uint32_t self = sim_id_of(w, p);
 
-    if (out->discard) {
-        sim_say(w, p, "attempt %llu ends here, reason %d", (unsigned long long)out->ended, (int)out->ended_reason);
-        note_end(w, p, out->ended, (uint32_t)out->ended_reason);
+    send_all(w, p, out, 0, out->early_count);
+    if (out->ended != 0) {
+        sim_say(w, p, "attempt %llu ends here, reason %d", (unsigned long long)out->ended, (int)out->reason);
+        note_end(w, p, out->ended, out->committed ? ENDED_COMMIT : (uint32_t)out->reason);
+        release_held(p, w->count);
     }
     if (w->heard[self] && (out->record || out->commit || cl_attempt(p->core) != 0)) {
-        sim_fail(w, SIM_SHELL, "%u goes on with attempt %llu after a loss", self, (unsigned long long)out->attempt);
+        sim_fail(w, SIM_SHELL, "%u continues attempt %llu after a loss", self, (unsigned long long)out->attempt);
     }
     if (out->record) {
         sim_say(w, p, "records attempt %llu", (unsigned long long)out->attempt);
         take_record(w, p, out);
-    }
-    if (out->release) {
         release_held(p, w->count);
-    }
-    for (uint32_t i = 0; out->send_markers && i < w->count; i++) {
-        if (w->channels[self][i].exists) {
-            cl_message marker = {.kind = CL_MSG_MARKER, .attempt = out->attempt, .step = out->cut_step};
-
-            sim_transmit(w, self, i, (happening){.message = marker});
+        for (const cl_channel *c = cl_open_channels(p->core); c != NULL && w->result->broken == SIM_OK;
+             c = c->next_open) {
+            send_message(w, p, c->peer, &out->marker);
         }
     }
+    send_all(w, p, out, out->early_count, out->send_count);
     if (out->complete) {
         sim_say(w, p, "has its part of attempt %llu complete", (unsigned long long)out->attempt);
         sim_attempt_of(w, out->attempt)->parts[self].complete = true;
@@ -264,42 +346,19 @@ static void carry_out(world *w, process *p, const cl_output *out)
     if (out->commit) {
         ask_commit(w, p, out);
     }
-    if (out->committed) {
-        sim_say(w, p, "has attempt %llu committed", (unsigned long long)out->attempt);
-        note_end(w, p, out->attempt, ENDED_COMMIT);
-    }
-    for (uint32_t i = 0; i < out->send_count; i++) {
-        send_control(w, p, &out->sends[i]);
-    }
 }
 
-static void digest_output(world *w, const cl_output *out)
+void sim_feed(world *w, process *p, cl_event event)
 {
-    const bool flags[] = {out->discard,      out->hold,     out->in_cut, out->record,   out->release,
-                          out->send_markers, out->complete, out->commit, out->committed};
-
-    for (size_t i = 0; i < sizeof flags / sizeof flags[0]; i++) {
-        sim_digest(w, flags[i] ? i + 1 : 0);
-    }
-    for (uint32_t i = 0; i < out->send_count; i++) {
-        sim_digest(w, (uint64_t)out->sends[i].message.kind << 32 | out->sends[i].to);
-        sim_digest(w, out->sends[i].message.step);
-    }
-}
-
-void sim_feed(world *w, process *p, cl_event event, cl_output *out)
-{
-    cl_output here;
+    cl_output out;
     const char *broken = NULL;
 
-    if (out == NULL) {
-        out = &here;
-    }
-    cl_step(p->core, &event, out);
+    cl_step(p->core, &event, &out);
     sim_digest(w, (uint64_t)event.kind << 32 | (uint64_t)sim_id_of(w, p));
-    digest_output(w, out);
+    sim_digest(w, out.ended << 4 | (uint64_t)out.committed << 3 | (uint64_t)out.record << 2 |
+                      (uint64_t)out.complete << 1 | (uint64_t)out.commit);
     if (!w->options->blind && !cl_check(p->core, &broken)) {
         sim_fail(w, SIM_INVARIANT, "%s (process %u, event %d)", broken, sim_id_of(w, p), (int)event.kind);
     }
-    carry_out(w, p, out);
+    carry_out(w, p, &out);
 }

@@ -6,27 +6,51 @@
 
 /* --- the world ---------------------------------------------------------------------------------------------------- */
 
-static void connect(world *w, uint32_t from, uint32_t to)
+static void connect(world *w, uint32_t from, uint32_t to, uint64_t first, uint64_t until)
 {
     if (from != to) {
         w->channels[from][to].exists = true;
+        w->channels[from][to].from = first;
+        w->channels[from][to].until = until;
+    }
+}
+
+typedef enum topology {
+    ALL_TO_ALL,
+    RING_AND_SOME,
+    STAR,
+    RING,
+    RING_AFTER_SETUP,
+    CHANGING,
+    SCATTERED,
+    TOPOLOGIES
+} topology;
+
+static void draw_channel(world *w, topology kind, uint32_t from, uint32_t to)
+{
+    const bool in_ring = to == (from + 1) % w->count && kind != STAR && kind != SCATTERED;
+
+    if (in_ring || kind == ALL_TO_ALL || (kind == STAR && (from == 0 || to == 0)) ||
+        (kind == RING_AND_SOME && sim_one_in(w, 3)) || (kind == SCATTERED && sim_one_in(w, 6))) {
+        connect(w, from, to, 0, UINT64_MAX);
+    } else if (kind == RING_AFTER_SETUP) {
+        connect(w, from, to, 0, 1);
+    } else if (kind == CHANGING) {
+        const uint64_t first = sim_below(w, 60);
+
+        connect(w, from, to, first, first + 1 + sim_below(w, 8));
     }
 }
 
 static void draw_topology(world *w)
 {
-    uint64_t kind = sim_below(w, 4);
-    uint64_t slowest = sim_one_in(w, 4) ? 20 * MILLISECOND : MILLISECOND;
+    const topology kind = (topology)sim_below(w, TOPOLOGIES);
+    const uint64_t slowest = sim_one_in(w, 4) ? 20 * MILLISECOND : MILLISECOND;
 
     for (uint32_t i = 0; i < w->count; i++) {
         for (uint32_t j = 0; j < w->count; j++) {
-            if (kind == 0 || (kind == 1 && sim_one_in(w, 3)) || (kind == 2 && (i == 0 || j == 0))) {
-                connect(w, i, j);
-            }
+            draw_channel(w, kind, i, j);
             w->channels[i][j].delay = sim_scale(w, 2 * MICROSECOND, slowest);
-        }
-        if (kind != 2) {
-            connect(w, i, (i + 1) % w->count); /* 1: a ring and some; 3: a ring */
         }
     }
 }
@@ -39,7 +63,8 @@ static void draw_job(world *w)
     w->count = w->options->count != 0 ? w->options->count : 1 + (uint32_t)sim_below(w, MAX);
     fair = sim_job_is_fair(w->job);
     is_bank = w->job == SIM_BANK || w->job == SIM_BANK_CALLS;
-    w->coordinator = (uint32_t)sim_below(w, w->count);
+    w->tree = (spanning_tree){.count = w->count, .fanout = 1 + (uint32_t)sim_below(w, SPANNING_FANOUT)};
+    w->loses = w->options->lose;
     w->first_attempt = sim_below(w, 3);
     w->stride = sim_one_in(w, 3) ? 10 : 1;
     w->lingers = sim_one_in(w, 4);
@@ -52,13 +77,14 @@ static void draw_job(world *w)
         w->part_failures = sim_one_in(w, 5) ? 1 + (uint32_t)sim_below(w, 8) : 0;
         w->commit_failures = sim_one_in(w, 6) ? 1 + (uint32_t)sim_below(w, 3) : 0;
         w->leaves_early = sim_one_in(w, 6) && w->job == SIM_BANK;
+        w->loses = w->loses || sim_one_in(w, 8);
     }
     draw_topology(w);
     for (uint32_t i = 0; i < w->count; i++) {
         w->has_step[i] = !is_bank && w->job != SIM_NAIVE && (w->job != SIM_MIXED || sim_one_in(w, 2));
         w->offset[i] = w->job == SIM_SHIFTED ? sim_below(w, 4) : 0;
     }
-    w->result->calm = fair && w->part_failures == 0 && w->commit_failures == 0 && !w->leaves_early;
+    w->result->calm = fair && w->part_failures == 0 && w->commit_failures == 0 && !w->leaves_early && !w->loses;
 }
 
 static void draw_processes(world *w)
@@ -68,20 +94,16 @@ static void draw_processes(world *w)
     uint64_t pace = sim_scale(w, 2 * MICROSECOND, MILLISECOND);
 
     for (uint32_t i = 0; i < w->count; i++) {
-        bool in[MAX];
-        bool out[MAX];
         process *p = &w->processes[i];
 
         for (uint32_t j = 0; j < w->count; j++) {
-            in[j] = w->channels[j][i].exists;
-            out[j] = w->channels[i][j].exists;
-            degree += out[j];
+            degree += w->channels[i][j].exists;
         }
-        p->core = malloc(cl_bytes(w->count));
+        p->core = malloc(cl_bytes());
         if (p->core == NULL) {
             abort();
         }
-        cl_init(p->core, w->count, i, w->coordinator, in, out, w->first_attempt);
+        cl_init(p->core, w->count, i, w->tree.fanout, w->first_attempt);
         p->pace = pace / 2 + sim_scale(w, pace / 4 + 1, pace * 4);
         p->money = 1000;
         w->total += p->money;
@@ -121,7 +143,7 @@ static void draw_requests(world *w)
             slowest = w->processes[i].pace;
         }
     }
-    w->patience = 150 * slowest + 100 * w->disk;
+    w->patience = (150 * slowest) + (100 * w->disk) + (w->control_delay * 100 * w->count);
     if (w->job != SIM_BANK && w->job != SIM_BANK_CALLS) {
         span = slowest * w->iterations;
     }
@@ -132,61 +154,78 @@ static void draw_requests(world *w)
         if (!sim_one_in(w, 3)) { /* otherwise at the same time as the one before */
             time = 1 + sim_below(w, span);
         }
-        sim_plan(w, time + 1, (happening){.kind = REQUEST, .to = (uint32_t)sim_below(w, w->count)});
-    }
-}
+        const bool by_all = sim_one_in(w, 8);
+        const uint32_t one = sim_one_in(w, 3) ? 0 : (uint32_t)sim_below(w, w->count);
 
-/* Somebody dies; what it has sent still arrives. The others hear of it much later, or when it hardly is dead. */
-static void draw_loss(world *w)
-{
-    uint32_t victim = (uint32_t)sim_below(w, w->count);
-    uint64_t time = 1 + sim_below(w, w->horizon);
-    uint64_t slowness = sim_scale(w, MICROSECOND, 10 * MILLISECOND);
-
-    w->result->calm = false;
-    if (w->count == 1) {
-        return;
-    }
-    sim_plan(w, time, (happening){.kind = DEATH, .to = victim});
-    for (uint32_t i = 0; i < w->count; i++) {
-        if (i != victim) {
-            sim_plan(w, time + 1 + sim_delay(w, slowness), (happening){.kind = LOSS, .to = i});
+        for (uint32_t i = 0; i < w->count; i++) {
+            if (by_all || i == one) {
+                sim_plan(w, time + 1, (happening){.kind = REQUEST, .to = i});
+            }
         }
     }
 }
 
+/* A process dies at any time, or just when its death no longer prevents a commit. */
+static void draw_loss(world *w)
+{
+    if (w->count > 1 && sim_one_in(w, 2)) {
+        w->parts_until_death = 1 + (uint32_t)sim_below(w, w->count);
+    } else if (w->count > 1) {
+        const uint32_t victim = (uint32_t)sim_below(w, w->count);
+
+        sim_plan_death(w, victim, 1 + sim_below(w, w->horizon));
+    }
+}
+
+static void take_message(world *w, process *p, const happening *what)
+{
+    sim_say(w, p, "gets %s(%llu, step %lld) from %u", sim_message_text(what->message.kind),
+            (unsigned long long)what->message.attempt, (long long)what->message.step, what->from);
+    sim_feed(
+        w, p,
+        (cl_event){
+            .kind = CL_MESSAGE, .peer = what->from, .channel = &p->channels[what->from], .message = what->message});
+}
+
 static void arrive(world *w, process *p, const happening *what)
 {
-    cl_output out = {0};
+    const bool hold = cl_holds(p->core, &p->channels[what->from]);
+    const bool in_cut = cl_recording(p->core, &p->channels[what->from]);
 
     if (what->number == 0) {
-        sim_say(w, p, "gets MARKER(%llu, step %lld) from %u", (unsigned long long)what->message.attempt,
-                (long long)what->message.step, what->from);
-        sim_feed(w, p, (cl_event){.kind = CL_MESSAGE, .peer = what->from, .message = what->message}, NULL);
+        take_message(w, p, what);
         return;
     }
-    if (!(w->fast && cl_idle(p->core))) {
-        sim_feed(w, p, (cl_event){.kind = CL_DATA, .peer = what->from}, &out);
-    }
-    sim_say(w, p, "gets message %llu from %u%s%s", (unsigned long long)what->number, what->from,
-            out.hold ? ", held" : "", out.in_cut ? ", in the cut" : "");
-    if (out.in_cut) {
+    sim_say(w, p, "gets message %llu from %u%s%s", (unsigned long long)what->number, what->from, hold ? ", held" : "",
+            in_cut ? ", in the cut" : "");
+    if (in_cut) {
         sim_append(w, p, cl_attempt(p->core), what->from, what->number);
     }
-    w->result->held += out.hold;
-    sim_push(out.hold ? &p->held[what->from] : &p->mailbox[what->from], what->number);
+    w->result->held += hold;
+    sim_push(hold ? &p->held[what->from] : &p->mailbox[what->from], what->number);
 }
 
 static void request(world *w, process *p)
 {
-    const bool hurry = w->now % 4 == 0;
+    const bool hurry = w->now % 2 == 0 && sim_id_of(w, p) == 0;
 
     sim_say(w, p, "requests a snapshot%s", hurry ? ", in a hurry" : "");
     p->hurried = p->hurried || hurry;
     if (!p->finished) {
         p->request_time = w->now;
     }
-    sim_feed(w, p, (cl_event){.kind = hurry ? CL_HURRY : CL_INITIATE}, NULL);
+    sim_feed(w, p, (cl_event){.kind = hurry ? CL_HURRY : CL_INITIATE});
+}
+
+static void note_commit(world *w, uint64_t number, attempt *a)
+{
+    a->commit_durable = true;
+    sim_check_cut(w, number, a);
+    for (uint32_t i = 0; i < w->count; i++) {
+        for (uint32_t j = 0; j < w->count; j++) {
+            w->channels[i][j].committed = a->parts[i].sent[j];
+        }
+    }
 }
 
 static void disk_done(world *w, process *p, const happening *what)
@@ -201,10 +240,9 @@ static void disk_done(world *w, process *p, const happening *what)
     } else if (what->kind == PART_WRITTEN) {
         a->parts[sim_id_of(w, p)].durable = true;
     } else {
-        a->commit_durable = true;
-        sim_check_cut(w, what->number, a);
+        note_commit(w, what->number, a);
     }
-    sim_feed(w, p, (cl_event){.kind = kind, .attempt = what->number}, NULL);
+    sim_feed(w, p, (cl_event){.kind = kind, .attempt = what->number});
 }
 
 static void happen(world *w, const happening *what)
@@ -236,9 +274,7 @@ static void happen(world *w, const happening *what)
         arrive(w, p, what);
         break;
     case CONTROL:
-        sim_say(w, p, "gets %s(%llu, step %lld) from %u", sim_message_text(what->message.kind),
-                (unsigned long long)what->message.attempt, (long long)what->message.step, what->from);
-        sim_feed(w, p, (cl_event){.kind = CL_MESSAGE, .peer = what->from, .message = what->message}, NULL);
+        take_message(w, p, what);
         break;
     case PART_WRITTEN:
     case RECORD_WRITTEN:
@@ -254,7 +290,7 @@ static void happen(world *w, const happening *what)
     case LOSS:
         sim_say(w, p, "hears of a death");
         w->heard[what->to] = true;
-        sim_feed(w, p, (cl_event){.kind = CL_LOST}, NULL);
+        sim_feed(w, p, (cl_event){.kind = CL_LOST});
         break;
     }
     sim_advance(w, p);
@@ -270,7 +306,7 @@ static void check_process_end(world *w, process *p)
         sim_fail(w, SIM_STUCK, "%u is still at attempt %llu, or requests one", self,
                  (unsigned long long)cl_attempt(p->core));
     }
-    if (w->options->lose) { /* the job may wait for the dead one, and not read what came */
+    if (w->loses) { /* the job may wait for the dead one, and not read what came */
         for (uint32_t i = 0; i < w->count; i++) {
             if (p->held[i].count > 0) {
                 sim_fail(w, SIM_STUCK, "%u still holds messages of %u", self, i);
@@ -294,17 +330,23 @@ static void check_process_end(world *w, process *p)
     }
 }
 
-/* A request is fulfilled by a committed attempt that its process recorded afterwards; only the end of a job may come
- * before. */
+/* A request is fulfilled by a committed attempt that its process recorded afterwards. Only the end of a job may come
+ * before, and the request may have had to wait for an attempt that was recorded already. */
 static void check_request(world *w, const process *p)
 {
-    bool fulfilled = w->first_finish != 0 && w->first_finish < p->request_time + w->patience;
+    uint64_t since = p->request_time;
+    bool fulfilled = false;
 
     for (size_t i = 1; i < w->attempt_count; i++) {
         const attempt *a = &w->attempts[i];
+        const part *own = &a->parts[sim_id_of(w, p)];
 
-        fulfilled = fulfilled || (a->commit_durable && a->parts[sim_id_of(w, p)].time >= p->request_time);
+        fulfilled = fulfilled || (a->commit_durable && own->time >= p->request_time);
+        if (own->recorded && own->time < p->request_time && own->end_time > since) {
+            since = own->end_time;
+        }
     }
+    fulfilled = fulfilled || (w->first_finish != 0 && w->first_finish < since + w->patience);
     if (!fulfilled) {
         sim_fail(w, SIM_REQUEST, "%u requested a snapshot at %.3f us and has none", sim_id_of(w, p),
                  (double)p->request_time / 1000);
@@ -325,8 +367,7 @@ static void check_attempts(world *w)
             if (one->recorded && one->end == 0 && !w->dead[j]) {
                 sim_fail(w, SIM_AGREEMENT, "attempt %llu never ended at %u", number, j);
             }
-            if (a->commit_durable && one->end != ENDED_COMMIT && one->end != CL_REASON_SUPERSEDED &&
-                one->end != CL_REASON_LOST && !w->dead[j]) {
+            if (a->commit_durable && one->end != ENDED_COMMIT && one->end != CL_REASON_LOST && !w->dead[j]) {
                 sim_fail(w, SIM_AGREEMENT, "attempt %llu is committed, and %u does not know", number, j);
             }
         }
@@ -359,19 +400,6 @@ static void free_world(world *w)
     free(w);
 }
 
-/* A bank alone in the world hears of nobody; like a shell that looks after its timers it passes a safe point now and
- * then, which is when a request that waited behind an attempt begins. */
-static bool nudge(world *w)
-{
-    process *p = &w->processes[0];
-
-    if (w->count == 1 && p->state == AT_POINT && !cl_idle(p->core)) {
-        sim_leave_point(w, p);
-        sim_come_to_point(w, p, false);
-    }
-    return w->agenda.count > 0;
-}
-
 void sim_run(uint64_t seed, const sim_options *options, sim_result *result)
 {
     world *w = calloc(1, sizeof *w);
@@ -387,12 +415,12 @@ void sim_run(uint64_t seed, const sim_options *options, sim_result *result)
     draw_job(w);
     draw_processes(w);
     draw_requests(w);
-    if (options->lose) {
+    if (w->loses) {
         draw_loss(w);
     }
     result->count = w->count;
     result->job = w->job;
-    while (result->broken == SIM_OK && (w->agenda.count > 0 || nudge(w))) {
+    while (result->broken == SIM_OK && w->agenda.count > 0) {
         happening next = sim_take_next(w);
 
         happen(w, &next);
@@ -416,9 +444,9 @@ void sim_run(uint64_t seed, const sim_options *options, sim_result *result)
 
 const char *sim_property_text(sim_property property)
 {
-    static const char *const texts[] = {"ok",        "invariant", "fifo",    "shell",   "cut",
-                                        "channel",   "clock",     "money",   "step",    "durable",
-                                        "agreement", "stuck",     "endless", "request", "fair"};
+    static const char *const texts[] = {"ok",      "invariant", "fifo", "shell",   "cut",       "channel",
+                                        "clock",   "money",     "step", "durable", "agreement", "stuck",
+                                        "endless", "request",   "fair", "traffic"};
 
     return texts[property];
 }

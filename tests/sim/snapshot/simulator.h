@@ -2,21 +2,26 @@
  *
  * The simulator is the shell that the MPI runtime is in production: it hands the core safe points, messages and
  * finished writes, and does what the core asks. The jobs on top are small: a loop with an exchange between neighbours,
- * a bank, and some that are unfair to the protocol. Messages on a channel stay in order, control messages do not;
- * delays have heavy tails, disks may be slow or fail, processes may leave early.
+ * a bank, and some that are unfair to the protocol. Channels come into use and fall out of it, and the tree has a
+ * fan-out from 1 to 4. Messages on a channel stay in order. So do the control messages of one process to another, but
+ * they overtake the channel or lag behind it. Delays have heavy tails, disks may be slow or fail, processes may leave
+ * early or die.
  *
  * Properties, checked as the run goes (names as in sim_property_text):
  *   invariant   cl_check holds after every event
  *   fifo        the job consumes every channel in order, nothing lost, nothing twice, also what was held
  *   shell       outputs make sense: recorded at a safe point only, once an attempt; one end each;
- *               commit asked for once; one leader an attempt
+ *               commit asked for once; a process answers GO only after it has recorded
  *   cut         no message received in a committed cut that was not sent in it
  *   channel     a channel's recorded state is exactly what was sent before and not consumed before
  *               the cut, in order
  *   clock       the recording events of a committed cut are pairwise concurrent (vector clocks)
  *   money       states and channels of a committed cut hold what the bank began with
  *   step        aligned: one S for all, each at its first safe point >= S; aligned loops: all at the
- *               same iteration; the first S of a process in a hurry is beyond nobody's next step
+ *               same iteration; nobody records while another is still idle; in a hurry the root proposes a step
+ *               that is beyond nobody's next one
+ *   traffic     an attempt has at most one marker and one ACK on a channel, none on a channel that was not used
+ *               since the last committed cut, and at most one other message of each kind on an edge of the tree
  *   durable     an attempt is committed only with every part durable
  *   agreement   an attempt is never committed for one and abandoned for another; committed ones are
  *               so for all
@@ -63,7 +68,8 @@ typedef enum sim_property {
     SIM_STUCK,
     SIM_ENDLESS,
     SIM_REQUEST,
-    SIM_FAIR
+    SIM_FAIR,
+    SIM_TRAFFIC
 } sim_property;
 
 /* What a run may not draw for itself. */
@@ -71,7 +77,7 @@ typedef struct sim_options {
     uint32_t count; /* processes; 0 = drawn                                  */
     int job;        /* a sim_job; -1 = drawn                                 */
     bool calm;      /* nothing fails, nobody leaves early                    */
-    bool lose;      /* a process dies in the middle, and each of the others hears of it some time later */
+    bool lose;      /* a process dies in the middle, and each of the others hears of it some time later. Else drawn */
     bool blind;     /* do not look at the core's own invariants              */
     FILE *trace;    /* every event as text; NULL = none                      */
 } sim_options;
@@ -83,7 +89,7 @@ typedef struct sim_result {
     uint32_t count;
     sim_job job;
     bool calm;
-    uint64_t events, messages, attempts, committed, abandoned[8], in_flight, held, rounds;
+    uint64_t events, messages, attempts, committed, abandoned[8], in_flight, held, markers, late_markers, control;
 } sim_result;
 
 void sim_run(uint64_t seed, const sim_options *options, sim_result *result);

@@ -112,8 +112,9 @@ void sim_digest(world *w, uint64_t value)
 
 const char *sim_message_text(uint32_t kind)
 {
-    static const char *const texts[] = {"MARKER", "QUERY", "PROGRESS", "AT",        "ACCEPT",
-                                        "PASSED", "GO",    "PART",     "COMMITTED", "ABANDON"};
+    static const char *const texts[] = {"MARKER",   "LATE_MARKER", "ACK",       "REQUEST", "QUERY",
+                                        "PROGRESS", "AT",          "PLEDGE",    "GO",      "RECORDED",
+                                        "COMPLETE", "PART",        "COMMITTED", "ABANDON"};
 
     return kind < sizeof texts / sizeof texts[0] ? texts[kind] : "?";
 }

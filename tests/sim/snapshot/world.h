@@ -29,8 +29,11 @@ typedef struct note {
 
 typedef struct channel {
     bool exists;
+    uint64_t from, until;  /* loops use it in these iterations */
     uint64_t delay;        /* typical            */
     uint64_t last_arrival; /* keeps it in order  */
+    uint64_t last_control; /* the same, for control messages between the two */
+    size_t committed;      /* messages that were sent before the newest committed cut */
     note *log;
     size_t sent, room;
 } channel;
@@ -50,6 +53,7 @@ typedef enum job_state {
 
 typedef struct process {
     cl *core;
+    cl_channel channels[MAX];
     job_state state;
     bool told_point; /* the core has been told of the safe point */
     uint64_t iteration, label, last_left;
@@ -67,7 +71,7 @@ typedef struct process {
     uint64_t consumed[MAX];
     queue mailbox[MAX], held[MAX];
     uint64_t request_time; /* of the last initiation; 0 = none */
-    bool hurried;          /* and has neither named an S nor recorded since */
+    bool hurried;          /* and has neither proposed an S nor recorded since */
     bool started;          /* the job has begun                */
     bool lingering;        /* at a safe point for a while      */
     uint32_t turn;
@@ -81,13 +85,13 @@ typedef struct part {
     int64_t money;
     uint64_t vector[MAX], sent[MAX], consumed[MAX];
     uint64_t first[MAX], in_flight[MAX]; /* state of each in-channel: first sequence number, how many */
+    uint32_t kinds_sent[MAX];            /* to each process, as bits */
 } part;
 
 typedef struct attempt {
     part parts[MAX];
     bool commit_asked, commit_durable;
     uint32_t reason;
-    uint32_t leader; /* who named an S, + 1 */
 } attempt;
 
 typedef enum happening_kind {
@@ -119,9 +123,12 @@ typedef struct world {
     uint64_t now;
     agenda agenda;
 
-    uint32_t count, coordinator;
+    uint32_t count;
+    spanning_tree tree;
     sim_job job;
     bool dead[MAX], heard[MAX]; /* of a death */
+    bool loses;
+    uint32_t parts_until_death; /* the sender of that PART dies; 0 = not so */
     bool fast, eager, leaves_early, lingers;
     uint64_t patience, first_finish;
     uint32_t part_failures, commit_failures; /* one in so many; 0 = never */
@@ -157,7 +164,9 @@ attempt *sim_attempt_of(world *w, uint64_t number);
 void sim_check_cut(world *w, uint64_t number, const attempt *a);
 void sim_transmit(world *w, uint32_t from, uint32_t to, happening what);
 void sim_append(world *w, process *p, uint64_t number, uint32_t from, uint64_t sequence);
-void sim_feed(world *w, process *p, cl_event event, cl_output *out);
+void sim_check_marked(world *w, const process *p, uint32_t to);
+void sim_plan_death(world *w, uint32_t victim, uint64_t time);
+void sim_feed(world *w, process *p, cl_event event);
 
 /* jobs.c: the jobs */
 bool sim_serves(const world *w, const process *p);

@@ -91,7 +91,7 @@ COLLECTIVE(MPI_Gather, MPI_Igather, MPIX_Gather_init,
         collective_gather(s, in, in_count, in_type, &(pieces){.buffer = out, .type = out_type, .count = out_count},
                           root);
     }
-    return s;
+    return s == NULL ? NULL : schedule_checked(s, call, code);
 }
 
 COLLECTIVE(MPI_Gatherv, MPI_Igatherv, MPIX_Gatherv_init,
@@ -103,8 +103,9 @@ COLLECTIVE(MPI_Gatherv, MPI_Igatherv, MPIX_Gatherv_init,
                                in == MPI_IN_PLACE ? UNUSED_TYPE : in_type, out_type, root, code);
 
     if (s != NULL) {
-        collective_gather(s, in, in_count, in_type,
-                          &(pieces){.buffer = out, .type = out_type, .counts = counts, .places = places}, root);
+        collective_gather(
+            s, in, in_count, in_type,
+            &(pieces){.buffer = out, .type = out_type, .varies = true, .counts = counts, .places = places}, root);
     }
     return s == NULL ? NULL : schedule_checked(s, call, code);
 }
@@ -121,7 +122,7 @@ COLLECTIVE(MPI_Scatter, MPI_Iscatter, MPIX_Scatter_init,
         collective_scatter(s, &(pieces){.buffer = (void *)(uintptr_t)in, .type = in_type, .count = in_count}, out,
                            out_count, out_type, root);
     }
-    return s;
+    return s == NULL ? NULL : schedule_checked(s, call, code);
 }
 
 COLLECTIVE(MPI_Scatterv, MPI_Iscatterv, MPIX_Scatterv_init,
@@ -134,8 +135,10 @@ COLLECTIVE(MPI_Scatterv, MPI_Iscatterv, MPIX_Scatterv_init,
 
     if (s != NULL) {
         collective_scatter(
-            s, &(pieces){.buffer = (void *)(uintptr_t)in, .type = in_type, .counts = counts, .places = places}, out,
-            out_count, out_type, root);
+            s,
+            &(pieces){
+                .buffer = (void *)(uintptr_t)in, .type = in_type, .varies = true, .counts = counts, .places = places},
+            out, out_count, out_type, root);
     }
     return s == NULL ? NULL : schedule_checked(s, call, code);
 }
@@ -150,7 +153,7 @@ COLLECTIVE(MPI_Allgather, MPI_Iallgather, MPIX_Allgather_init,
     if (s != NULL) {
         collective_allgather(s, in, in_count, in_type, &(pieces){.buffer = out, .type = out_type, .count = out_count});
     }
-    return s;
+    return s == NULL ? NULL : schedule_checked(s, call, code);
 }
 
 COLLECTIVE(MPI_Allgatherv, MPI_Iallgatherv, MPIX_Allgatherv_init,
@@ -161,8 +164,9 @@ COLLECTIVE(MPI_Allgatherv, MPI_Iallgatherv, MPIX_Allgatherv_init,
     schedule *s = begin_mutual(call, comm, 0, in, in_type, out_type, code);
 
     if (s != NULL) {
-        collective_allgather(s, in, in_count, in_type,
-                             &(pieces){.buffer = out, .type = out_type, .counts = counts, .places = places});
+        collective_allgather(
+            s, in, in_count, in_type,
+            &(pieces){.buffer = out, .type = out_type, .varies = true, .counts = counts, .places = places});
     }
     return s == NULL ? NULL : schedule_checked(s, call, code);
 }
@@ -178,7 +182,7 @@ COLLECTIVE(MPI_Alltoall, MPI_Ialltoall, MPIX_Alltoall_init,
         collective_alltoall(s, &(pieces){.buffer = (void *)(uintptr_t)in, .type = in_type, .count = in_count},
                             &(pieces){.buffer = out, .type = out_type, .count = out_count});
     }
-    return s;
+    return s == NULL ? NULL : schedule_checked(s, call, code);
 }
 
 COLLECTIVE(MPI_Alltoallv, MPI_Ialltoallv, MPIX_Alltoallv_init,
@@ -190,8 +194,13 @@ COLLECTIVE(MPI_Alltoallv, MPI_Ialltoallv, MPIX_Alltoallv_init,
 
     if (s != NULL) {
         collective_alltoall(
-            s, &(pieces){.buffer = (void *)(uintptr_t)in, .type = in_type, .counts = in_counts, .places = in_places},
-            &(pieces){.buffer = out, .type = out_type, .counts = out_counts, .places = out_places});
+            s,
+            &(pieces){.buffer = (void *)(uintptr_t)in,
+                      .type = in_type,
+                      .varies = true,
+                      .counts = in_counts,
+                      .places = in_places},
+            &(pieces){.buffer = out, .type = out_type, .varies = true, .counts = out_counts, .places = out_places});
     }
     return s == NULL ? NULL : schedule_checked(s, call, code);
 }
@@ -205,8 +214,13 @@ COLLECTIVE(MPI_Alltoallw, MPI_Ialltoallw, MPIX_Alltoallw_init,
 
     if (s != NULL) {
         collective_alltoall(
-            s, &(pieces){.buffer = (void *)(uintptr_t)in, .types = in_types, .counts = in_counts, .places = in_places},
-            &(pieces){.buffer = out, .types = out_types, .counts = out_counts, .places = out_places});
+            s,
+            &(pieces){.buffer = (void *)(uintptr_t)in,
+                      .types = in_types,
+                      .varies = true,
+                      .counts = in_counts,
+                      .places = in_places},
+            &(pieces){.buffer = out, .types = out_types, .varies = true, .counts = out_counts, .places = out_places});
     }
     return s == NULL ? NULL : schedule_checked(s, call, code);
 }

@@ -1,52 +1,35 @@
 /* Collective calls, each as a schedule that its processes carry out (schedule.h). Ranks, counts and
- * buffers are as the MPI standard says of the function with this name. */
+ * buffers are as the MPI standard says of the function with this name.
+ *
+ * docs/internals/collectives.md describes the algorithms. All of them keep two rules:
+ *  - Every message is received within its call, so none is in flight at a safe point.
+ *  - The order in which operands are combined depends on the call, the size of its data and the
+ *    number of ranks alone. Hosts decide only which rank combines them. */
 #ifndef CAIRN_MPI_COLLECTIVE_H
 #define CAIRN_MPI_COLLECTIVE_H
 
-#include "mpi/front/front.h"
-
-/* Elements of all processes one after the other, or where a call with a "v" says. */
-typedef struct pieces {
-    void *buffer;
-    MPI_Datatype type;
-    int count;                 /* of each, if counts is NULL */
-    const int *counts;         /* [size] */
-    const int *places;         /* [size]: in elements; NULL with counts NULL */
-    const MPI_Datatype *types; /* [size]: then places are in bytes. Alltoall's */
-    const MPI_Aint *offsets;   /* [size]: instead of these places */
-} pieces;
+#include "mpi/front/coll/pieces.h"
 
 /* The schedule of a call. NULL: the arguments are wrong, and *code is what the program gets. */
 schedule *collective_begin(const char *call, MPI_Comm comm, int count, int root, int *code);
 /* The same of a call that intercommunicators do not have. */
 schedule *collective_begin_within(const char *call, MPI_Comm comm, int count, int *code);
 
-/* These add the steps of a call to a schedule. */
+/* ---------------------------------------------------------------- adding a call's steps to a schedule */
+
 void collective_barrier(schedule *s);
-void collective_broadcast(schedule *s, void *buffer, int count, MPI_Datatype type, int root);
+void collective_broadcast(schedule *s, void *buffer, int64_t count, MPI_Datatype type, int root);
 void collective_reduce(schedule *s, const void *in, void *out, int count, MPI_Datatype type, MPI_Op op, int root);
 void collective_allreduce(schedule *s, const void *in, void *out, int count, MPI_Datatype type, MPI_Op op);
-/* The whole call, if it is a short one. false: it is not, and nothing was done. */
-bool collective_allreduce_now(const char *call, const void *in, void *out, int count, MPI_Datatype type, MPI_Op op,
-                              communicator *c, int *code);
 void collective_scan(schedule *s, const void *in, void *out, int count, MPI_Datatype type, MPI_Op op, bool exclusive);
+void collective_allgather(schedule *s, const void *in, int count, MPI_Datatype type, const pieces *out);
+void collective_alltoall(schedule *s, const pieces *in, const pieces *out);
+/* With pieces that vary, these three must be the last steps of their schedule. */
+void collective_gather(schedule *s, const void *in, int64_t count, MPI_Datatype type, const pieces *out, int root);
+void collective_scatter(schedule *s, const pieces *in, void *out, int64_t count, MPI_Datatype type, int root);
 /* counts NULL: `count` elements for each. */
 void collective_reduce_scatter(schedule *s, const void *in, void *out, const int *counts, int count, MPI_Datatype type,
                                MPI_Op op);
-void collective_gather(schedule *s, const void *in, int count, MPI_Datatype type, const pieces *out, int root);
-void collective_scatter(schedule *s, const pieces *in, void *out, int count, MPI_Datatype type, int root);
-void collective_allgather(schedule *s, const void *in, int count, MPI_Datatype type, const pieces *out);
-void collective_alltoall(schedule *s, const pieces *in, const pieces *out);
-/* Where each process's elements of a whole begin, and how many there are. Too many end the program. */
-int collective_places(const communicator *c, const int *counts, int count, int *places);
-/* Recursive doubling among a power of two of processes. The others are in pairs: of each the lower
- * one gives its operand to the higher one, has no place, and is told the result. */
-typedef struct doubling {
-    int power, pairs;
-    int place; /* this process's; -1: none */
-} doubling;
-doubling collective_doubling(const communicator *c);
-int collective_doubling_rank(const doubling *d, int place);
 
 /* Pieces are for, and of, neighbours in the order that their topology gives them. false: there is
  * none, and the schedule has no steps. */
@@ -54,20 +37,65 @@ bool collective_neighbours(schedule *s, const pieces *in, const pieces *out);
 /* The same piece for each. */
 bool collective_neighbours_same(schedule *s, const void *in, int count, MPI_Datatype type, const pieces *out);
 
-/* inter.c: the same on intercommunicators, whose own group's results come from the
- * other one's operands. root: MPI_ROOT for who is it, MPI_PROC_NULL for others of its group. The
- * functions above call these. */
-void inter_barrier(schedule *s);
-void inter_broadcast(schedule *s, void *buffer, int count, MPI_Datatype type, int root);
-void inter_reduce(schedule *s, const void *in, void *out, int count, MPI_Datatype type, MPI_Op op, int root);
-void inter_allreduce(schedule *s, const void *in, void *out, int count, MPI_Datatype type, MPI_Op op);
-void inter_reduce_scatter(schedule *s, const void *in, void *out, const int *counts, int count, MPI_Datatype type,
-                          MPI_Op op);
-
 /* A communicator that is being made gets its number from one process. */
 void collective_number(schedule *s, communicator *made);
 
-/* For communicators that are being made: a whole call each. */
+/* inter.c: the same on intercommunicators, whose own group's results come from the other one's
+ * operands. root: MPI_ROOT at the root, MPI_PROC_NULL at the others of its group. The functions
+ * above call these. */
+void inter_barrier(schedule *s);
+void inter_broadcast(schedule *s, void *buffer, int64_t count, MPI_Datatype type, int root);
+void inter_gather(schedule *s, const pieces *all, const pieces *own, int root);
+void inter_scatter(schedule *s, const pieces *all, const pieces *own, int root);
+void inter_allgather(schedule *s, const void *in, int count, MPI_Datatype type, const pieces *out);
+void inter_reduce(schedule *s, const void *in, void *out, int count, MPI_Datatype type, MPI_Op op, int root);
+void inter_allreduce(schedule *s, const void *in, void *out, int count, MPI_Datatype type, MPI_Op op);
+/* `sum` describes the pieces of `total` elements, and has no buffer yet. */
+void inter_reduce_scatter(schedule *s, const void *in, void *out, pieces *sum, int total, MPI_Op op);
+
+/* ---------------------------------------------------------------- parts of the algorithms */
+
+#define COLLECTIVE_LONG_BYTES 262144 /* more is sent in parts, where ranks forward it */
+
+/* The height of a binary tree with so many leaves. */
+static inline int collective_depth(int size)
+{
+    return size <= 1 ? 0 : 32 - __builtin_clz((unsigned)size - 1);
+}
+
+/* The bytes of a segment for a pipeline with `depth` stages. */
+size_t collective_segment(size_t bytes, int depth);
+/* A broadcast among whole hosts. `root` is a position. */
+void collective_spread(schedule *s, span among, int root, void *buffer, int64_t count, MPI_Datatype type);
+
+/* The hosts with which one exchanges in the round with this distance, a power of two. */
+typedef struct partners {
+    int to, from;
+} partners;
+partners collective_partners(int hosts, int host, int distance);
+
+/* Recursive doubling among a power of two of places. Surplus ranks are in pairs: of each the lower
+ * one gives its operand to the higher one, has no place, and is told the result. */
+typedef struct doubling {
+    int power, pairs;
+    int place; /* this rank's; -1: none */
+    int group; /* of so many places, about a host's, only the first exchanges short operands with others */
+} doubling;
+doubling collective_doubling(const communicator *c);
+
+static inline int collective_doubling_rank(const doubling *d, int place)
+{
+    return place < d->pairs ? 2 * place + 1 : place + d->pairs;
+}
+
+/* ---------------------------------------------------------------- whole calls */
+
+/* now.c: MPI_Allreduce, if it is a short one. false: it is not, and nothing was done. */
+bool collective_allreduce_now(const char *call, const void *in, void *out, int count, MPI_Datatype type, MPI_Op op,
+                              communicator *c, int *code);
+
+/* internal.c, for the front itself: */
+void collective_learn_hosts(communicator *world);                   /* in MPI_Init */
 void collective_union(communicator *c, uint64_t *words, int count); /* of bits */
 void collective_tell(communicator *c, const int *mine, int count, int *all);
 

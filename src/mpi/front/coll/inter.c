@@ -5,7 +5,7 @@
 #include "mpi/front/coll/schedule.h"
 
 /* Tell all of the own group what its rank 0 has. */
-static void spread(schedule *s, void *buffer, int count, MPI_Datatype type)
+static void spread(schedule *s, void *buffer, int64_t count, MPI_Datatype type)
 {
     schedule_then(s);
     schedule_within(s);
@@ -25,7 +25,7 @@ void inter_barrier(schedule *s)
     spread(s, NULL, 0, MPI_BYTE);
 }
 
-void inter_broadcast(schedule *s, void *buffer, int count, MPI_Datatype type, int root)
+void inter_broadcast(schedule *s, void *buffer, int64_t count, MPI_Datatype type, int root)
 {
     if (root == MPI_ROOT) {
         schedule_send(s, buffer, count, type, 0);
@@ -35,6 +35,73 @@ void inter_broadcast(schedule *s, void *buffer, int count, MPI_Datatype type, in
         }
         spread(s, buffer, count, type);
     }
+}
+
+/* Memory on rank 0 for a packed piece of each rank of the own group. */
+static pieces packed_pieces(schedule *s, const pieces *own)
+{
+    const communicator *c = schedule_on(s);
+    const size_t each = pieces_bytes(own, 0);
+
+    return (pieces){.buffer = c->rank == 0 ? schedule_bytes(s, each * (size_t)c->size) : NULL,
+                    .type = MPI_BYTE,
+                    .count = (int64_t)each};
+}
+
+void inter_gather(schedule *s, const pieces *all, const pieces *own, int root)
+{
+    const communicator *c = schedule_on(s);
+
+    if (root == MPI_ROOT) {
+        schedule_receive(s, all->buffer, all->count * c->peers, all->type, 0);
+        return;
+    }
+    const pieces packed = packed_pieces(s, own);
+
+    schedule_within(s);
+    collective_gather(s, own->buffer, own->count, own->type, &packed, 0);
+    schedule_then(s);
+    schedule_across(s);
+    if (c->rank == 0) {
+        schedule_send(s, packed.buffer, packed.count * c->size, MPI_BYTE, root);
+    }
+}
+
+void inter_scatter(schedule *s, const pieces *all, const pieces *own, int root)
+{
+    const communicator *c = schedule_on(s);
+
+    if (root == MPI_ROOT) {
+        schedule_send(s, all->buffer, all->count * c->peers, all->type, 0);
+        return;
+    }
+    const pieces packed = packed_pieces(s, own);
+
+    if (c->rank == 0) {
+        schedule_receive_bytes(s, packed.buffer, (size_t)packed.count * (size_t)c->size, root);
+        schedule_then(s);
+    }
+    schedule_within(s);
+    collective_scatter(s, &packed, own->buffer, own->count, own->type, 0);
+}
+
+/* Of pieces that vary only the other group knows the sizes, so those go directly. */
+void inter_allgather(schedule *s, const void *in, int count, MPI_Datatype type, const pieces *out)
+{
+    const communicator *c = schedule_on(s);
+
+    if (out->varies) {
+        for (int i = 0; i < c->peers; i++) {
+            schedule_send(s, in, count, type, i);
+            pieces_receive(s, out, i, i);
+        }
+        return;
+    }
+    inter_gather(s, NULL, &(pieces){.buffer = (void *)(uintptr_t)in, .type = type, .count = count}, 0);
+    if (c->rank == 0) {
+        inter_gather(s, out, NULL, MPI_ROOT);
+    }
+    spread(s, out->buffer, out->count * c->peers, out->type);
 }
 
 /* The group's sum, on its rank 0 alone. */
@@ -74,24 +141,19 @@ void inter_allreduce(schedule *s, const void *in, void *out, int count, MPI_Data
     spread(s, out, count, type);
 }
 
-void inter_reduce_scatter(schedule *s, const void *in, void *out, const int *counts, int count, MPI_Datatype type,
-                          MPI_Op op)
+void inter_reduce_scatter(schedule *s, const void *in, void *out, pieces *sum, int total, MPI_Op op)
 {
-    const communicator *c = schedule_on(s);
-    int *places = schedule_room(s, c->size, MPI_INT);
-    pieces theirs = {.type = type, .count = count, .counts = counts, .places = places};
-    const int total = collective_places(c, counts, count, places);
-    const void *sum;
+    const int rank = schedule_on(s)->rank;
+    const void *own = sum_up(s, in, total, sum->type, op);
 
-    sum = sum_up(s, in, total, type, op);
-    if (sum != NULL) {
-        theirs.buffer = schedule_room(s, total, type);
-        schedule_send(s, sum, total, type, 0);
-        schedule_receive(s, theirs.buffer, total, type, 0);
+    if (own != NULL) {
+        sum->buffer = schedule_room(s, total, sum->type);
+        schedule_send(s, own, total, sum->type, 0);
+        schedule_receive(s, sum->buffer, total, sum->type, 0);
     }
     schedule_then(s);
     schedule_within(s);
-    collective_scatter(s, &theirs, out, counts == NULL ? count : counts[c->rank], type, 0);
+    collective_scatter(s, sum, out, pieces_count(sum, rank), sum->type, 0);
 }
 
 void collective_number(schedule *s, communicator *made)

@@ -22,7 +22,7 @@ static schedule *allgather(const char *call, MPI_Comm comm, const void *in, int 
 
 static schedule *alltoall(const char *call, MPI_Comm comm, const pieces *in, const pieces *out, int *code)
 {
-    schedule *s = collective_begin(call, comm, in->count, 0, code);
+    schedule *s = collective_begin(call, comm, (int)in->count, 0, code);
 
     return s == NULL ? NULL : checked(call, s, collective_neighbours(s, in, out), code);
 }

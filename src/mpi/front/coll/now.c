@@ -1,5 +1,5 @@
 /* MPI_Allreduce of a few numbers, for which iterative solvers wait in each step. It sends the
- * messages of double_up (reduce.c), and adds in the same order, but makes no schedule. */
+ * messages of double_up (allreduce.c), and adds in the same order, but makes no schedule. */
 #include "mpi/front/coll/collective.h"
 
 #include "mpi/front/coll/schedule.h"
@@ -50,6 +50,7 @@ static void double_up(numbers *n, void *out)
 {
     const int rank = n->on->rank;
     const doubling d = collective_doubling(n->on);
+    int bit = 1;
 
     if (d.place < 0) {
         give(n, rank + 1);
@@ -60,12 +61,21 @@ static void double_up(numbers *n, void *out)
         get(n, n->other, rank - 1);
         add(n, true);
     }
-    for (int bit = 1; bit < d.power; bit *= 2) {
+    for (; bit < d.power; bit *= 2) {
         const int partner = collective_doubling_rank(&d, d.place ^ bit);
 
-        give(n, partner);
+        if (bit >= d.group || partner < rank) {
+            give(n, partner);
+        }
+        if (bit < d.group && partner < rank) {
+            get(n, n->sum, partner);
+            break;
+        }
         get(n, n->other, partner);
         add(n, partner < rank);
+    }
+    for (bit = (bit < d.group ? bit : d.group) / 2; bit > 0; bit /= 2) {
+        give(n, collective_doubling_rank(&d, d.place + bit));
     }
     if (rank < 2 * d.pairs) {
         give(n, rank - 1);
@@ -83,7 +93,7 @@ bool collective_allreduce_now(const char *call, const void *in, void *out, int c
         return false;
     }
     n.bytes = types_flat(type) * (size_t)count;
-    if (n.bytes == 0 || n.bytes > MOST_BYTES) {
+    if (n.bytes == 0 || n.bytes > MOST_BYTES || placement_of(c)->order != NULL) {
         return false;
     }
     back_trace_call(call);

@@ -90,7 +90,7 @@ COLLECTIVE(MPI_Reduce_scatter, MPI_Ireduce_scatter, MPIX_Reduce_scatter_init,
     if (s != NULL) {
         collective_reduce_scatter(s, in, out, counts, 0, type, op);
     }
-    return s;
+    return s == NULL ? NULL : schedule_checked(s, call, code);
 }
 
 COLLECTIVE(MPI_Reduce_scatter_block, MPI_Ireduce_scatter_block, MPIX_Reduce_scatter_block_init,

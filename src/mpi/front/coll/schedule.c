@@ -2,20 +2,34 @@
 
 #include "mpi/front/types.h"
 
+#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 
-typedef enum step_kind { STEP_SEND, STEP_RECEIVE, STEP_COPY, STEP_REDUCE, STEP_THEN } step_kind;
+#define SPARE_STEPS 1024 /* a schedule that is used again keeps memory for so many */
+
+typedef enum step_kind {
+    STEP_SEND,
+    STEP_RECEIVE,
+    STEP_COPY,
+    STEP_REDUCE,
+    STEP_CALL,
+    STEP_THEN,
+    STEP_THEN_RECEIVED
+} step_kind;
 
 typedef struct step {
     step_kind kind;
+    int peer; /* or the argument of a function */
     const void *from;
     void *to;
-    int count, to_count;
+    int64_t count, to_count; /* to_count of a receive: the bytes that it must get at least */
     MPI_Datatype type, to_type;
-    MPI_Op op;
-    int peer;
-    communicator *on; /* whose rank that is */
+    union {
+        communicator *on; /* whose rank the peer is */
+        MPI_Op op;
+        schedule_function function;
+    };
     request *request; /* of a send or a receive that has begun */
 } step;
 
@@ -37,8 +51,10 @@ struct schedule {
     unsigned look;  /* no receive before this one is open */
     unsigned open;  /* receives, and one more while steps are begun */
     memory_of *memory;
-    bool holds; /* types, since the program has got a request */
-    bool kept;  /* it can be started again */
+    bool holds;             /* types, since the program has got a request */
+    uint32_t held_steps;    /* those that it had by then; a function has added the others */
+    memory_of *held_memory; /* the same */
+    bool kept;              /* it can be started again */
     int error;
 };
 
@@ -96,7 +112,7 @@ static step *add(schedule *s, step_kind kind)
     return &s->steps[s->count++];
 }
 
-void schedule_send(schedule *s, const void *buffer, int count, MPI_Datatype type, int to)
+void schedule_send(schedule *s, const void *buffer, int64_t count, MPI_Datatype type, int to)
 {
     step *one = add(s, STEP_SEND);
 
@@ -106,7 +122,7 @@ void schedule_send(schedule *s, const void *buffer, int count, MPI_Datatype type
     one->peer = to;
 }
 
-void schedule_receive(schedule *s, void *buffer, int count, MPI_Datatype type, int from)
+void schedule_receive(schedule *s, void *buffer, int64_t count, MPI_Datatype type, int from)
 {
     step *one = add(s, STEP_RECEIVE);
 
@@ -116,8 +132,14 @@ void schedule_receive(schedule *s, void *buffer, int count, MPI_Datatype type, i
     one->peer = from;
 }
 
-void schedule_copy(schedule *s, const void *from, int from_count, MPI_Datatype from_type, void *to, int to_count,
-                   MPI_Datatype to_type)
+void schedule_receive_bytes(schedule *s, void *buffer, size_t bytes, int from)
+{
+    schedule_receive(s, buffer, (int64_t)bytes, MPI_BYTE, from);
+    s->steps[s->count - 1].to_count = (int64_t)bytes;
+}
+
+void schedule_copy(schedule *s, const void *from, int64_t from_count, MPI_Datatype from_type, void *to,
+                   int64_t to_count, MPI_Datatype to_type)
 {
     step *one = add(s, STEP_COPY);
 
@@ -129,7 +151,7 @@ void schedule_copy(schedule *s, const void *from, int from_count, MPI_Datatype f
     one->to_type = to_type;
 }
 
-void schedule_reduce(schedule *s, const void *in, void *inout, int count, MPI_Datatype type, MPI_Op op)
+void schedule_reduce(schedule *s, const void *in, void *inout, int64_t count, MPI_Datatype type, MPI_Op op)
 {
     step *one = add(s, STEP_REDUCE);
 
@@ -140,12 +162,26 @@ void schedule_reduce(schedule *s, const void *in, void *inout, int count, MPI_Da
     one->op = op;
 }
 
+void schedule_call(schedule *s, schedule_function function, void *context, int argument)
+{
+    step *one = add(s, STEP_CALL);
+
+    one->function = function;
+    one->to = context;
+    one->peer = argument;
+}
+
+void schedule_then_received(schedule *s)
+{
+    (void)add(s, STEP_THEN_RECEIVED);
+}
+
 void schedule_then(schedule *s)
 {
     (void)add(s, STEP_THEN);
 }
 
-void *schedule_room(schedule *s, int count, MPI_Datatype type)
+void *schedule_room(schedule *s, int64_t count, MPI_Datatype type)
 {
     memory_of *m = memory_alloc(sizeof *m);
 
@@ -154,20 +190,19 @@ void *schedule_room(schedule *s, int count, MPI_Datatype type)
     return m->data;
 }
 
+void schedule_fail(schedule *s, int code)
+{
+    s->error = code;
+}
+
 schedule *schedule_checked(schedule *s, const char *call, int *code)
 {
-    for (unsigned i = 0; i < s->count; i++) {
-        const step *one = &s->steps[i];
-        const bool is_negative = one->count < 0 || one->to_count < 0;
-
-        if (is_negative || (one->count > 0 && fault_is_bad_type(one->type)) ||
-            (one->to_count > 0 && fault_is_bad_type(one->to_type))) {
-            *code = communicator_error(s->on, is_negative ? MPI_ERR_COUNT : MPI_ERR_TYPE, call);
-            schedule_free(s);
-            return NULL;
-        }
+    if (s->error == MPI_SUCCESS) {
+        return s;
     }
-    return s;
+    *code = communicator_error(s->on, s->error, call);
+    schedule_free(s);
+    return NULL;
 }
 
 /* ---------------------------------------------------------------- carrying it out */
@@ -177,11 +212,12 @@ static void communicate(schedule *s, step *one, request_kind kind, const void *b
     const uint32_t context = one->on->context + 1; /* apart from the program's messages */
     request *r;
 
-    if (kind == REQUEST_SEND &&
-        message_send_short(one->on, context, buffer, one->count, one->type, one->peer, (int)s->tag)) {
+    if (kind == REQUEST_SEND && one->count <= INT_MAX &&
+        message_send_short(one->on, context, buffer, (int)one->count, one->type, one->peer, (int)s->tag)) {
         return;
     }
-    r = request_new(kind, one->on, buffer, one->count, one->type, one->peer, (int)s->tag);
+    r = request_new(kind, one->on, buffer, 0, one->type, one->peer, (int)s->tag);
+    r->count = (size_t)one->count;
     r->context = context;
     r->of = s;
     one->request = r;
@@ -206,7 +242,11 @@ static void carry_out(schedule *s, step *one)
     case STEP_REDUCE:
         error = types_reduce(one->from, one->to, (size_t)one->count, one->type, one->op);
         break;
+    case STEP_CALL:
+        one->function(s, one->to, one->peer);
+        break;
     case STEP_THEN:
+    case STEP_THEN_RECEIVED:
         break;
     }
     s->error = error != MPI_SUCCESS ? error : s->error;
@@ -223,7 +263,11 @@ static bool finish_begun(schedule *s, bool wait)
             if (!request_complete(r, wait)) {
                 return false;
             }
-            s->error = r->error != MPI_SUCCESS ? r->error : s->error;
+            if (r->error != MPI_SUCCESS) {
+                s->error = r->error;
+            } else if (r->kind == REQUEST_RECEIVE && (int64_t)r->bytes < s->steps[s->first].to_count) {
+                s->error = MPI_ERR_COUNT;
+            }
             request_free(r);
         }
     }
@@ -233,9 +277,9 @@ static bool finish_begun(schedule *s, bool wait)
 static void advance(schedule *s)
 {
     while (s->open == 0 && s->at < s->count) {
-        (void)finish_begun(s, true);
+        (void)finish_begun(s, s->at > 0 && s->steps[s->at - 1].kind != STEP_THEN_RECEIVED);
         s->open = 1;
-        while (s->at < s->count && s->steps[s->at].kind != STEP_THEN) {
+        while (s->at < s->count && s->steps[s->at].kind < STEP_THEN) {
             carry_out(s, &s->steps[s->at++]);
         }
         s->at += s->at < s->count;
@@ -264,6 +308,21 @@ uint32_t schedule_awaits(schedule *s)
     return s->steps[s->look].request->receive.envelope.from;
 }
 
+/* Frees the memory that is newer than `last`. */
+static void free_memory(schedule *s, const memory_of *last, bool drops_types)
+{
+    while (s->memory != last) {
+        memory_of *m = s->memory;
+
+        s->memory = m->next;
+        types_free(m->data, m->type);
+        if (drops_types) {
+            types_drop(m->type);
+        }
+        free(m);
+    }
+}
+
 bool schedule_complete(schedule *s, bool wait)
 {
     while (s->open > 0) {
@@ -273,7 +332,13 @@ bool schedule_complete(schedule *s, bool wait)
             return false;
         }
     }
-    return finish_begun(s, wait);
+    if (!finish_begun(s, wait)) {
+        return false;
+    }
+    if (s->holds) {
+        free_memory(s, s->held_memory, false);
+    }
+    return true;
 }
 
 bool schedule_under_way(void)
@@ -299,18 +364,10 @@ void schedule_undone(void)
 
 void schedule_free(schedule *s)
 {
-    while (s->memory != NULL) {
-        memory_of *m = s->memory;
-
-        s->memory = m->next;
-        types_free(m->data, m->type);
-        if (s->holds) {
-            types_drop(m->type);
-        }
-        free(m);
-    }
+    free_memory(s, s->held_memory, false);
+    free_memory(s, NULL, true);
     if (s->holds) {
-        for (unsigned i = 0; i < s->count; i++) {
+        for (unsigned i = 0; i < s->held_steps; i++) {
             types_drop(s->steps[i].type);
             types_drop(s->steps[i].to_type);
         }
@@ -319,19 +376,29 @@ void schedule_free(schedule *s)
             drop_operations();
         }
     }
+    if (s->capacity > SPARE_STEPS) {
+        free(s->steps);
+        s->steps = NULL;
+        s->capacity = 0;
+    }
     communicator_leave(s->on);
     s->next_free = spare;
     spare = s;
+}
+
+void schedule_run(schedule *s)
+{
+    doing++;
+    advance(s);
+    (void)schedule_complete(s, true);
+    doing--;
 }
 
 int schedule_do(schedule *s, const char *call)
 {
     int error;
 
-    doing++;
-    advance(s);
-    (void)schedule_complete(s, true);
-    doing--;
+    schedule_run(s);
     error = s->error == MPI_SUCCESS ? MPI_SUCCESS : communicator_error(s->on, s->error, call);
     schedule_free(s);
     return error;
@@ -348,6 +415,8 @@ static void hold(schedule *s)
         m->type = types_hold(m->type);
     }
     s->holds = true;
+    s->held_steps = s->count;
+    s->held_memory = s->memory;
 }
 
 static request *hand_out(schedule *s, bool is_persistent, MPI_Request *out)
@@ -380,6 +449,8 @@ int schedule_keep(schedule *s, MPI_Request *out)
 
 void schedule_start(schedule *s)
 {
+    s->count = s->held_steps;
+    s->memory = s->held_memory; /* after a rollback, MPI may still use what is newer */
     for (unsigned i = 0; i < s->count; i++) {
         s->steps[i].request = NULL;
     }

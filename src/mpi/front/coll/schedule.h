@@ -21,19 +21,49 @@ communicator *schedule_on(const schedule *s);
 void schedule_within(schedule *s);
 void schedule_across(schedule *s);
 
-void schedule_send(schedule *s, const void *buffer, int count, MPI_Datatype type, int to);
-void schedule_receive(schedule *s, void *buffer, int count, MPI_Datatype type, int from);
-void schedule_copy(schedule *s, const void *from, int from_count, MPI_Datatype from_type, void *to, int to_count,
-                   MPI_Datatype to_type);
-/* inout = in op inout */
-void schedule_reduce(schedule *s, const void *in, void *inout, int count, MPI_Datatype type, MPI_Op op);
-void schedule_then(schedule *s);
-/* Memory for `count` elements until the call is complete. */
-void *schedule_room(schedule *s, int count, MPI_Datatype type);
+void schedule_send(schedule *s, const void *buffer, int64_t count, MPI_Datatype type, int to);
+void schedule_receive(schedule *s, void *buffer, int64_t count, MPI_Datatype type, int from);
+/* For packed pieces of several ranks. A shorter message is an error too: the ranks disagree about
+ * the size of a piece, and the pieces would land in wrong places. */
+void schedule_receive_bytes(schedule *s, void *buffer, size_t bytes, int from);
 
-/* For calls with arrays of counts or datatypes. If a step has a bad one, the error handler is called,
- * the schedule is freed, and the result is NULL. */
+static inline void schedule_send_bytes(schedule *s, const void *buffer, size_t bytes, int to)
+{
+    schedule_send(s, buffer, (int64_t)bytes, MPI_BYTE, to);
+}
+
+void schedule_copy(schedule *s, const void *from, int64_t from_count, MPI_Datatype from_type, void *to,
+                   int64_t to_count, MPI_Datatype to_type);
+/* inout = in op inout */
+void schedule_reduce(schedule *s, const void *in, void *inout, int64_t count, MPI_Datatype type, MPI_Op op);
+/* A step that calls a function. If it is the last step, the function may add more, with datatypes
+ * that the schedule holds already. */
+typedef void (*schedule_function)(schedule *s, void *context, int argument);
+void schedule_call(schedule *s, schedule_function function, void *context, int argument);
+void schedule_then(schedule *s);
+/* The same for receives alone. Sends may still read their buffers, so a pipeline need not wait for them. */
+void schedule_then_received(schedule *s);
+
+/* Memory for `count` elements until the call is complete. */
+void *schedule_room(schedule *s, int64_t count, MPI_Datatype type);
+
+static inline void *schedule_bytes(schedule *s, size_t bytes)
+{
+    return schedule_room(s, (int64_t)bytes, MPI_BYTE);
+}
+
+/* The datatype stays valid until the call is complete. */
+static inline void schedule_hold(schedule *s, MPI_Datatype type)
+{
+    schedule_copy(s, NULL, 0, type, NULL, 0, type);
+}
+
+/* An argument is bad. schedule_checked reports it. */
+void schedule_fail(schedule *s, int code);
+/* After schedule_fail the error handler is called, the schedule is freed, and the result is NULL. */
 schedule *schedule_checked(schedule *s, const char *call, int *code);
+/* Carry out the steps so far. More may be added, and schedule_do ends the call. */
+void schedule_run(schedule *s);
 /* Carry it out. The error code that the program gets. */
 int schedule_do(schedule *s, const char *call);
 /* Begin it: the request completes it. */

@@ -53,7 +53,7 @@ static int compare(const communicator *x, const communicator *y)
         return MPI_CONGRUENT;
     }
     for (int i = 0; i < x->peers; i++) {
-        if (y->ranks[x->members[i]] == MPI_UNDEFINED) {
+        if (roster_rank(y->roster, x->members[i]) == MPI_UNDEFINED) {
             return MPI_UNEQUAL;
         }
     }

@@ -70,22 +70,26 @@ static void mark_number(uint32_t number, bool is_taken)
     }
 }
 
-static communicator *add(MPI_Comm own, uint32_t number, int size, const uint32_t *members)
+/* It takes over one use of the roster. */
+static communicator *new_communicator(MPI_Comm own, uint32_t context, roster *peers)
 {
-    const uint32_t processes = back_size();
-    communicator *c = memory_zeroed(sizeof *c);
+    communicator *c = memory_alloc(sizeof *c);
 
-    *c = (communicator){.own = own, .context = 2 * number, .size = size, .peers = size, .users = 1};
-    c->members = memory_zeroed((size_t)size * sizeof *c->members);
-    c->ranks = memory_zeroed(processes * sizeof *c->ranks);
-    for (uint32_t i = 0; i < processes; i++) {
-        c->ranks[i] = MPI_UNDEFINED;
-    }
-    for (int i = 0; i < size; i++) {
-        c->members[i] = members[i];
-        c->ranks[members[i]] = i;
-    }
-    c->rank = c->ranks[back_rank()];
+    *c = (communicator){.own = own,
+                        .context = context,
+                        .size = peers->size,
+                        .rank = roster_rank(peers, back_rank()),
+                        .peers = peers->size,
+                        .roster = peers,
+                        .members = peers->members,
+                        .users = 1};
+    return c;
+}
+
+static communicator *add(MPI_Comm own, uint32_t number, roster *peers)
+{
+    communicator *c = new_communicator(own, 2 * number, peers);
+
     mark_number(number, true);
     c->next = *list_with(c);
     *list_with(c) = c;
@@ -96,15 +100,14 @@ void communicator_begin(void)
 {
     const uint32_t self = back_rank();
     const uint32_t count = back_size();
-    uint32_t *everybody = memory_zeroed(count * sizeof *everybody);
+    roster *everybody = roster_new((int)count);
 
     for (uint32_t i = 0; i < count; i++) {
-        everybody[i] = i;
+        everybody->members[everybody->size++] = i;
     }
     (void)block_at(0);
-    world = newest = add(MPI_COMM_WORLD, 0, (int)count, everybody);
-    (void)add(MPI_COMM_SELF, 1, 1, &self);
-    free(everybody);
+    world = newest = add(MPI_COMM_WORLD, 0, everybody);
+    (void)add(MPI_COMM_SELF, 1, roster_of(NULL, 1, &self));
     fault_begin();
 }
 
@@ -217,8 +220,7 @@ void communicator_leave(communicator *c)
         back_mpi_end();
     }
     mark_number(c->context / 2, false);
-    free(c->members);
-    free(c->ranks);
+    roster_drop(c->roster);
     free(c->grid);
     free(c->graph);
     free(c);
@@ -240,12 +242,13 @@ static uint32_t late_number(void)
     return BLOCK + back_rank() * share + late++;
 }
 
-void communicator_threads(bool many)
+void communicator_meet(bool has_threads)
 {
-    uint64_t all_many = many;
+    uint64_t any_has = has_threads;
 
-    collective_union(world, &all_many, 1);
-    late_alone = all_many != 0;
+    collective_learn_hosts(world);
+    collective_union(world, &any_has, 1);
+    late_alone = any_has != 0;
 }
 
 /* The lowest number that is free on all processes of `parent`, or NO_NUMBER if one of them has
@@ -297,7 +300,7 @@ static int create(const char *call, communicator *among, const communicator *par
     MPI_Comm own = peers == 0 ? MPI_COMM_NULL : make_handle(parent);
     const uint32_t number = agree_on_number(among, peers > 0 && own == MPI_COMM_NULL);
 
-    *made = own == MPI_COMM_NULL ? NULL : add(own, number, peers, members);
+    *made = own == MPI_COMM_NULL ? NULL : add(own, number, roster_of(parent->roster, peers, members));
     if (number != NO_NUMBER) {
         return MPI_SUCCESS;
     }
@@ -325,10 +328,10 @@ communicator *communicator_numbered_later(const communicator *c, schedule *s)
     if (own == MPI_COMM_NULL) { /* the others cannot be told without a wait */
         fault_end(MPI_ERR_NO_MEM, "MPI_Comm_idup");
     }
-    made = add(own, NO_NUMBER, c->peers, c->members);
+    made = add(own, NO_NUMBER, roster_hold(c->roster));
     made->context = 2 * late_number();
     if (c->local != NULL) {
-        made->local = add(MPI_COMM_NULL, NO_NUMBER, c->size, c->local->members);
+        made->local = add(MPI_COMM_NULL, NO_NUMBER, roster_hold(c->local->roster));
         made->size = c->size;
         made->rank = c->rank;
     }
@@ -338,27 +341,16 @@ communicator *communicator_numbered_later(const communicator *c, schedule *s)
 
 communicator *communicator_among(const communicator *parent, int size, const uint32_t *members, uint32_t tag)
 {
-    communicator *among = memory_zeroed(sizeof *among);
+    communicator *among = new_communicator(parent->own, parent->context, roster_of(parent->roster, size, members));
 
-    among->own = parent->own;
-    among->context = parent->context;
     among->first_tag = SCHEDULE_TAGS * (1 + tag);
-    among->size = among->peers = size;
     among->users = 2; /* it is in no list */
-    among->members = memory_zeroed((size_t)size * sizeof *members);
-    among->ranks = memory_zeroed(back_size() * sizeof *among->ranks);
-    for (int i = 0; i < size; i++) {
-        among->members[i] = members[i];
-        among->ranks[members[i]] = i;
-    }
-    among->rank = among->ranks[back_rank()];
     return among;
 }
 
 void communicator_forget(communicator *among)
 {
-    free(among->members);
-    free(among->ranks);
+    roster_drop(among->roster);
     free(among);
 }
 
@@ -370,7 +362,9 @@ int communicator_create_inter(const char *call, communicator *among, const commu
 
     *out = MPI_COMM_NULL;
     if (c != NULL) {
-        c->local = add(MPI_COMM_NULL, c->context / 2, mine->size, mine->members);
+        roster *like = parent->local != NULL ? parent->local->roster : parent->roster;
+
+        c->local = add(MPI_COMM_NULL, c->context / 2, roster_of(like, mine->size, mine->members));
         c->size = c->local->size;
         c->rank = c->local->rank;
         *out = c->own;

@@ -7,7 +7,7 @@
 /* Some of the processes of a communicator. */
 typedef struct side {
     int size;
-    uint32_t *members;
+    const uint32_t *members;
 } side;
 
 /* Collective over `parent`. size 0: this process is in none, and gets MPI_COMM_NULL. All processes get

@@ -120,21 +120,23 @@ static int by_key(const void *a, const void *b)
 }
 
 /* Of the ranks from first to last those with this color, in the order of their keys. told: color and
- * key of each. The caller frees the members. */
-static side choose(const communicator *all, int first, int last, const int *told, int color)
+ * key of each. The caller drops the roster. */
+static roster *choose(const communicator *all, int first, int last, const int *told, int color)
 {
     const size_t most = (size_t)(last - first);
     place *places = memory_alloc(most * sizeof *places);
-    side chosen = {.members = memory_alloc(most * sizeof *chosen.members)};
+    roster *chosen;
+    int size = 0;
 
     for (int i = first; i < last && color != MPI_UNDEFINED; i++) {
         if (told[2 * i] == color) {
-            places[chosen.size++] = (place){.key = told[2 * i + 1], .rank = i};
+            places[size++] = (place){.key = told[2 * i + 1], .rank = i};
         }
     }
-    qsort(places, (size_t)chosen.size, sizeof *places, by_key);
-    for (int i = 0; i < chosen.size; i++) {
-        chosen.members[i] = all->members[places[i].rank];
+    qsort(places, (size_t)size, sizeof *places, by_key);
+    chosen = roster_new(size);
+    for (int i = 0; i < size; i++) {
+        chosen->members[chosen->size++] = all->members[places[i].rank];
     }
     free(places);
     return chosen;
@@ -146,8 +148,8 @@ int MPI_Comm_split(MPI_Comm handle, int color, int key, MPI_Comm *out)
     communicator *c = communicator_of(handle, "MPI_Comm_split");
     const int mine[2] = {color, key};
     everybody e;
-    side own;
-    side other;
+    roster *own;
+    roster *other;
     int *told;
     int code;
 
@@ -165,13 +167,14 @@ int MPI_Comm_split(MPI_Comm handle, int color, int key, MPI_Comm *out)
     collective_tell(e.all, mine, 2, told);
     own = choose(e.all, e.first, e.last, told, color);
     if (c->local == NULL) {
-        code = communicator_create("MPI_Comm_split", c, own.size, own.members, out);
+        code = communicator_create("MPI_Comm_split", c, own->size, own->members, out);
     } else {
         other = choose(e.all, e.other_first, e.other_last, told, color);
-        code = communicator_create_inter("MPI_Comm_split", e.all, c, &own, &other, out);
-        free(other.members);
+        code = communicator_create_inter("MPI_Comm_split", e.all, c, &(side){own->size, own->members},
+                                         &(side){other->size, other->members}, out);
+        roster_drop(other);
     }
-    free(own.members);
+    roster_drop(own);
     free(told);
     asked(c, &e);
     return code;

@@ -1,7 +1,6 @@
 /* Graphs of processes: MPI_Graph_*, which every process knows as a whole, and MPI_Dist_graph_*, of
  * which it knows its own neighbours. */
-#include "mpi/front/coll/collective.h"
-#include "mpi/front/coll/schedule.h"
+#include "mpi/front/coll/route.h"
 #include "mpi/front/comm/communicator.h"
 #include "mpi/front/comm/topology.h"
 
@@ -302,31 +301,38 @@ int MPI_Dist_graph_create_adjacent(MPI_Comm comm, int source_count, const int *s
 
 typedef struct edge {
     int from, to, weight;
+    int origin, index; /* the rank that has named it, and its index there */
 } edge;
 
-/* Everybody's edges, in memory that the caller frees. */
-static edge *gather_edges(communicator *c, const edge *mine, int count, int *total)
+static int by_origin(const void *left, const void *right)
 {
-    int *counts = memory_alloc(2 * (size_t)c->size * sizeof *counts);
-    int *places = counts + c->size;
-    const int integers = 3 * count;
-    edge *all;
-    schedule *s;
+    const edge *a = left;
+    const edge *b = right;
 
-    collective_tell(c, &integers, 1, counts);
-    *total = 0;
-    for (int i = 0; i < c->size; i++) {
-        places[i] = *total;
-        *total += counts[i];
+    return a->origin != b->origin ? a->origin - b->origin : a->index - b->index;
+}
+
+/* Sends each edge to the ranks at its ends. Returns this rank's, in memory that the caller frees. */
+static edge *distribute_edges(communicator *c, const edge *mine, int count, int *total)
+{
+    bundle parcels = {0};
+    edge *own;
+
+    for (int i = 0; i < count; i++) {
+        *(edge *)bundle_add(&parcels, mine[i].from, 0, sizeof(edge)) = mine[i];
+        if (mine[i].to != mine[i].from) {
+            *(edge *)bundle_add(&parcels, mine[i].to, 0, sizeof(edge)) = mine[i];
+        }
     }
-    all = memory_alloc((size_t)*total * sizeof(int));
-    s = schedule_new(c);
-    collective_allgather(s, mine, integers, MPI_INT,
-                         &(pieces){.buffer = all, .type = MPI_INT, .counts = counts, .places = places});
-    (void)schedule_do(s, "MPI_Dist_graph_create");
-    *total /= 3;
-    free(counts);
-    return all;
+    route_parcels(c, &parcels, "MPI_Dist_graph_create");
+    own = memory_alloc(parcels.bytes);
+    *total = 0;
+    for (const parcel *one = NULL; (one = bundle_next(&parcels, one)) != NULL;) {
+        own[(*total)++] = *(const edge *)parcel_contents(one);
+    }
+    qsort(own, (size_t)*total, sizeof *own, by_origin);
+    free(parcels.data);
+    return own;
 }
 
 /* The part of a graph that is this process's. */
@@ -382,10 +388,10 @@ int MPI_Dist_graph_create(MPI_Comm comm, int count, const int *sources, const in
     mine = memory_alloc((size_t)total * sizeof *mine);
     for (int i = 0; i < count; i++) {
         for (int k = 0; k < degrees[i]; k++, at++) {
-            mine[at] = (edge){.from = sources[i], .to = destinations[at], .weight = weighted ? weights[at] : 1};
+            mine[at] = (edge){sources[i], destinations[at], weighted ? weights[at] : 1, c->rank, at};
         }
     }
-    all = gather_edges(c, mine, total, &total);
+    all = distribute_edges(c, mine, total, &total);
     g = own_part(c, all, total);
     g->weighted = weighted;
     free(mine);

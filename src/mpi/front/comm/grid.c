@@ -33,9 +33,9 @@ grid *grid_copy(const grid *g)
 }
 
 /* NULL: *code is what the program gets. */
-static const communicator *check(const char *call, MPI_Comm comm, int *code)
+static communicator *check(const char *call, MPI_Comm comm, int *code)
 {
-    const communicator *c = communicator_of(comm, call);
+    communicator *c = communicator_of(comm, call);
 
     *code = c == NULL ? MPI_ERR_COMM : MPI_SUCCESS;
     if (c != NULL && c->grid == NULL) {
@@ -157,37 +157,52 @@ int MPI_Cart_map(MPI_Comm comm, int count, const int *sizes, const int *periodic
     return MPI_SUCCESS;
 }
 
-/* Those with equal coordinates in the dimensions that go. */
+/* The processes whose coordinates differ from this one's only in the dimensions that stay. */
+static roster *slice_of(const communicator *c, const int *stays, int size)
+{
+    roster *slice = roster_new(size);
+    int *at = memory_alloc((size_t)c->grid->count * sizeof *at);
+
+    coordinates_of(c->grid, c->rank, c->grid->count, at);
+    for (int rank = 0; rank < size; rank++) {
+        for (int i = c->grid->count - 1, rest = rank; i >= 0; i--) {
+            if (stays[i]) {
+                at[i] = rest % c->grid->dimensions[i].size;
+                rest /= c->grid->dimensions[i].size;
+            }
+        }
+        slice->members[slice->size++] = c->members[rank_at(c->grid, at)];
+    }
+    free(at);
+    return slice;
+}
+
 int MPI_Cart_sub(MPI_Comm comm, const int *stays, MPI_Comm *out)
 {
     ENTER;
     int code;
-    const communicator *c = check("MPI_Cart_sub", comm, &code);
-    int color = 0;
-    int key = 0;
-    int place;
+    communicator *c = check("MPI_Cart_sub", comm, &code);
+    int size = 1;
+    roster *slice;
     grid *kept;
 
     if (c == NULL) {
         return code;
     }
+    if (out == NULL) {
+        return communicator_error(c, MPI_ERR_ARG, __func__);
+    }
     kept = room(c->grid->count);
     kept->count = 0;
-    place = c->size;
     for (int i = 0; i < c->grid->count; i++) {
-        const struct dimension d = c->grid->dimensions[i];
-        int at;
-
-        place /= d.size;
-        at = c->rank / place % d.size;
         if (stays[i]) {
-            key = key * d.size + at;
-            kept->dimensions[kept->count++] = d;
-        } else {
-            color = color * d.size + at;
+            kept->dimensions[kept->count++] = c->grid->dimensions[i];
+            size *= c->grid->dimensions[i].size;
         }
     }
-    code = MPI_Comm_split(comm, color, key, out);
+    slice = slice_of(c, stays, size);
+    code = communicator_create("MPI_Cart_sub", c, slice->size, slice->members, out);
+    roster_drop(slice);
     if (code != MPI_SUCCESS) {
         free(kept);
         return code;

@@ -3,55 +3,29 @@
 #include "mpi/front/comm/communicator.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 /* What an MPI_Group points to. */
-typedef struct group {
-    uint32_t magic;
-    int size;
-    uint32_t members[];
-} group;
+typedef roster group;
 
-#define GROUP_MAGIC 0x67727570U
+static group empty = {.magic = ROSTER_MAGIC};
 
-static const group empty = {.magic = GROUP_MAGIC};
-
-static const group *of(MPI_Group handle)
+static group *of(MPI_Group handle)
 {
-    return handle == MPI_GROUP_EMPTY ? &empty : (const group *)(const void *)handle;
+    return handle == MPI_GROUP_EMPTY ? &empty : (group *)(void *)handle;
 }
 
 static bool is_group(MPI_Group handle)
 {
-    return handle != NULL && handle != MPI_GROUP_NULL && of(handle)->magic == GROUP_MAGIC;
-}
-
-static group *room(int size)
-{
-    group *g = memory_alloc(sizeof *g + (size_t)size * sizeof *g->members);
-
-    g->magic = GROUP_MAGIC;
-    g->size = 0;
-    return g;
+    return handle != NULL && handle != MPI_GROUP_NULL && of(handle)->magic == ROSTER_MAGIC;
 }
 
 static MPI_Group hand_out(group *g)
 {
     if (g->size == 0) {
-        free(g);
+        roster_drop(g);
         return MPI_GROUP_EMPTY;
     }
     return (MPI_Group)(void *)g;
-}
-
-static int rank_in(const group *g, uint32_t process)
-{
-    for (int i = 0; i < g->size; i++) {
-        if (g->members[i] == process) {
-            return i;
-        }
-    }
-    return MPI_UNDEFINED;
 }
 
 static int wrong(const char *call, int code)
@@ -68,15 +42,6 @@ static int check(const char *call, MPI_Group first, MPI_Group second, const void
     return result == NULL ? wrong(call, MPI_ERR_ARG) : MPI_SUCCESS;
 }
 
-static MPI_Group group_of(int size, const uint32_t *members)
-{
-    group *g = room(size);
-
-    g->size = size;
-    memcpy(g->members, members, (size_t)size * sizeof *members);
-    return hand_out(g);
-}
-
 int MPI_Comm_group(MPI_Comm handle, MPI_Group *out)
 {
     ENTER;
@@ -88,7 +53,7 @@ int MPI_Comm_group(MPI_Comm handle, MPI_Group *out)
     if (out == NULL) {
         return communicator_error(c, MPI_ERR_ARG, __func__);
     }
-    *out = group_of(c->size, c->local != NULL ? c->local->members : c->members);
+    *out = hand_out(roster_hold(c->local != NULL ? c->local->roster : c->roster));
     return MPI_SUCCESS;
 }
 
@@ -106,7 +71,7 @@ int MPI_Comm_remote_group(MPI_Comm handle, MPI_Group *out)
     if (c->local == NULL) {
         return communicator_error(c, MPI_ERR_COMM, "MPI_Comm_remote_group");
     }
-    *out = group_of(c->peers, c->members);
+    *out = hand_out(roster_hold(c->roster));
     return MPI_SUCCESS;
 }
 
@@ -118,7 +83,7 @@ int MPI_Group_free(MPI_Group *handle)
         return wrong(__func__, MPI_ERR_GROUP);
     }
     if (*handle != MPI_GROUP_EMPTY && *handle != MPI_GROUP_NULL) {
-        free((void *)*handle);
+        roster_drop(of(*handle));
     }
     *handle = MPI_GROUP_NULL;
     return MPI_SUCCESS;
@@ -144,7 +109,7 @@ int MPI_Group_rank(MPI_Group handle, int *rank)
     if (code != MPI_SUCCESS) {
         return code;
     }
-    *rank = rank_in(of(handle), back_rank());
+    *rank = roster_rank(of(handle), back_rank());
     return MPI_SUCCESS;
 }
 
@@ -163,7 +128,7 @@ int MPI_Group_translate_ranks(MPI_Group from, int count, const int *ranks, MPI_G
         if (ranks[i] != MPI_PROC_NULL && (ranks[i] < 0 || ranks[i] >= of(from)->size)) {
             return wrong("MPI_Group_translate_ranks", MPI_ERR_RANK);
         }
-        out[i] = ranks[i] == MPI_PROC_NULL ? MPI_PROC_NULL : rank_in(of(to), of(from)->members[ranks[i]]);
+        out[i] = ranks[i] == MPI_PROC_NULL ? MPI_PROC_NULL : roster_rank(of(to), of(from)->members[ranks[i]]);
     }
     return MPI_SUCCESS;
 }
@@ -172,7 +137,7 @@ int MPI_Group_compare(MPI_Group a, MPI_Group b, int *result)
 {
     ENTER;
     const group *x = of(a);
-    const group *y = of(b);
+    group *y = of(b);
     const int code = check(__func__, a, b, result);
 
     if (code != MPI_SUCCESS) {
@@ -180,7 +145,7 @@ int MPI_Group_compare(MPI_Group a, MPI_Group b, int *result)
     }
     *result = x->size == y->size ? MPI_IDENT : MPI_UNEQUAL;
     for (int i = 0; i < x->size && *result != MPI_UNEQUAL; i++) {
-        if (rank_in(y, x->members[i]) == MPI_UNDEFINED) {
+        if (roster_rank(y, x->members[i]) == MPI_UNDEFINED) {
             *result = MPI_UNEQUAL;
         } else if (x->members[i] != y->members[i]) {
             *result = MPI_SIMILAR;
@@ -203,10 +168,10 @@ int MPI_Group_incl(MPI_Group from, int count, const int *ranks, MPI_Group *out)
     if (count < 0 || (count > 0 && ranks == NULL)) {
         return wrong(__func__, MPI_ERR_ARG);
     }
-    g = room(count);
+    g = roster_new(count);
     for (int i = 0; i < count; i++) {
         if (ranks[i] < 0 || ranks[i] >= of(from)->size) {
-            free(g);
+            roster_drop(g);
             return wrong("MPI_Group_incl", MPI_ERR_RANK);
         }
         g->members[g->size++] = of(from)->members[ranks[i]];
@@ -218,7 +183,7 @@ int MPI_Group_incl(MPI_Group from, int count, const int *ranks, MPI_Group *out)
 /* Those of `from` whose rank is not marked. */
 static MPI_Group without(MPI_Group from, const bool *marked)
 {
-    group *g = room(of(from)->size);
+    group *g = roster_new(of(from)->size);
 
     for (int i = 0; i < of(from)->size; i++) {
         if (!marked[i]) {
@@ -312,17 +277,17 @@ int MPI_Group_range_excl(MPI_Group from, int count, int ranges[][3], MPI_Group *
 /* ---------------------------------------------------------------- out of two */
 
 /* Those of a that b has, or has not; then, with `rest`, those of b that a has not. */
-static MPI_Group combine(const group *a, const group *b, bool shared, bool own, bool rest)
+static MPI_Group combine(group *a, group *b, bool shared, bool own, bool rest)
 {
-    group *g = room(a->size + b->size);
+    group *g = roster_new(a->size + b->size);
 
     for (int i = 0; i < a->size; i++) {
-        if (rank_in(b, a->members[i]) == MPI_UNDEFINED ? own : shared) {
+        if (roster_rank(b, a->members[i]) == MPI_UNDEFINED ? own : shared) {
             g->members[g->size++] = a->members[i];
         }
     }
     for (int i = 0; i < b->size && rest; i++) {
-        if (rank_in(a, b->members[i]) == MPI_UNDEFINED) {
+        if (roster_rank(a, b->members[i]) == MPI_UNDEFINED) {
             g->members[g->size++] = b->members[i];
         }
     }
@@ -371,7 +336,7 @@ static bool is_part(MPI_Group members, const communicator *c)
     const group *g = of(members);
 
     for (int i = 0; is_group(members) && i < g->size; i++) {
-        if (c->ranks[g->members[i]] == MPI_UNDEFINED) {
+        if (roster_rank(c->roster, g->members[i]) == MPI_UNDEFINED) {
             return false;
         }
     }
@@ -382,7 +347,7 @@ int MPI_Comm_create(MPI_Comm handle, MPI_Group members, MPI_Comm *out)
 {
     ENTER;
     communicator *c = communicator_of(handle, "MPI_Comm_create");
-    const group *g = of(members);
+    group *g = of(members);
     int rank;
 
     if (c == NULL) {
@@ -395,18 +360,18 @@ int MPI_Comm_create(MPI_Comm handle, MPI_Group members, MPI_Comm *out)
         return communicator_error(c, MPI_ERR_GROUP, "MPI_Comm_create");
     }
     if (c->local != NULL) { /* each side knows its own part */
-        rank = rank_in(g, back_rank());
+        rank = roster_rank(g, back_rank());
         return MPI_Comm_split(handle, rank == MPI_UNDEFINED ? MPI_UNDEFINED : 0, rank, out);
     }
-    return communicator_create("MPI_Comm_create", c, rank_in(g, back_rank()) == MPI_UNDEFINED ? 0 : g->size, g->members,
-                               out);
+    return communicator_create("MPI_Comm_create", c, roster_rank(g, back_rank()) == MPI_UNDEFINED ? 0 : g->size,
+                               g->members, out);
 }
 
 int MPI_Comm_create_group(MPI_Comm handle, MPI_Group members, int tag, MPI_Comm *out)
 {
     ENTER;
     const communicator *c = communicator_of(handle, "MPI_Comm_create_group");
-    const group *g = of(members);
+    group *g = of(members);
     communicator *among;
     int code = MPI_SUCCESS;
 
@@ -420,7 +385,7 @@ int MPI_Comm_create_group(MPI_Comm handle, MPI_Group members, int tag, MPI_Comm 
         return communicator_error(c, c->local != NULL ? MPI_ERR_COMM : MPI_ERR_GROUP, "MPI_Comm_create_group");
     }
     *out = MPI_COMM_NULL;
-    if (rank_in(g, back_rank()) != MPI_UNDEFINED) {
+    if (roster_rank(g, back_rank()) != MPI_UNDEFINED) {
         among = communicator_among(c, g->size, g->members, (uint32_t)tag % AMONG_GROUP_TAGS);
         code = communicator_create("MPI_Comm_create_group", among, g->size, g->members, out);
         communicator_forget(among);

@@ -63,6 +63,7 @@ int MPI_Intercomm_create(MPI_Comm local, int leader, MPI_Comm peers, int remote_
     communicator *among;
     uint32_t told[2] = {0, 0}; /* the size of the other side, and the tag, which leaders know */
     uint32_t own_size;
+    uint32_t *remote;
     side theirs;
     int first;
     int code;
@@ -89,14 +90,15 @@ int MPI_Intercomm_create(MPI_Comm local, int leader, MPI_Comm peers, int remote_
         told[1] = (uint32_t)tag;
     }
     give_to_all(c, told, 2, leader);
-    theirs = (side){.size = (int)told[0], .members = memory_alloc(told[0] * sizeof *theirs.members)};
+    remote = memory_alloc(told[0] * sizeof *remote);
+    theirs = (side){.size = (int)told[0], .members = remote};
     if (with != NULL) {
-        swap_with_leader(with, remote_leader, tag, c->members, c->size, theirs.members, theirs.size);
+        swap_with_leader(with, remote_leader, tag, c->members, c->size, remote, theirs.size);
     }
-    give_to_all(c, theirs.members, theirs.size, leader);
+    give_to_all(c, remote, theirs.size, leader);
     for (int i = 0; i < theirs.size; i++) {
-        if (c->ranks[theirs.members[i]] != MPI_UNDEFINED) {
-            free(theirs.members);
+        if (roster_rank(c->roster, remote[i]) != MPI_UNDEFINED) {
+            free(remote);
             return communicator_error(c, MPI_ERR_COMM, call); /* a process is on both sides */
         }
     }
@@ -104,7 +106,7 @@ int MPI_Intercomm_create(MPI_Comm local, int leader, MPI_Comm peers, int remote_
                  AMONG_NEW + told[1] % AMONG_NEW_TAGS, &first);
     code = communicator_create_inter(call, among, c, &(side){c->size, c->members}, &theirs, out);
     communicator_forget(among);
-    free(theirs.members);
+    free(remote);
     return code;
 }
 

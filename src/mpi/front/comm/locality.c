@@ -6,6 +6,7 @@
 #include "mpi/front/coll/collective.h"
 #include "mpi/front/comm/communicator.h"
 #include "os/file.h"
+#include "os/host.h"
 
 #include <sched.h>
 #include <stdio.h>
@@ -21,8 +22,8 @@
 
 /* Ranks with equal locations belong together. */
 typedef struct location {
-    char host[MPI_MAX_PROCESSOR_NAME];
-    int domain; /* a number for the socket, cache or core within the host */
+    uint64_t host;
+    int64_t domain; /* a number for the socket, cache or core within the host */
 } location;
 
 _Static_assert(sizeof(location) % sizeof(int) == 0, "a location is sent as ints");
@@ -104,11 +105,9 @@ static int domain_of_rank(int type)
 
 static void locate(int type, location *own)
 {
-    int length;
-
-    memset(own, 0, sizeof *own);
+    *own = (location){0};
     if (type != OMPI_COMM_TYPE_CU && type != OMPI_COMM_TYPE_CLUSTER) {
-        (void)PMPI_Get_processor_name(own->host, &length);
+        own->host = cairn_place_host();
     }
     if (type >= OMPI_COMM_TYPE_HWTHREAD && type <= OMPI_COMM_TYPE_NUMA) {
         const int domain = domain_of_rank(type);

@@ -1,5 +1,6 @@
-/* Reading and writing files. Each call is one of this process's alone, and is done when it returns:
- * nobody else is needed for it, so the nonblocking ones and those in two parts are the same calls. */
+/* Reading and writing files. Each call is done when it returns, so the nonblocking ones and those in
+ * two parts are the same calls. A nonblocking one may not wait for other ranks, and so is never
+ * aggregated. */
 #include "mpi/front/io/file.h"
 
 typedef int (*transfer)(MPI_File handle, MPI_Offset at, void *buffer, int count, MPI_Datatype type, MPI_Status *status);
@@ -49,6 +50,25 @@ static int move(transfer how, file *f, MPI_Offset at, void *buffer, int count, M
     code = how(f->handle, at, buffer, count, type, status);
     file_unlock(f);
     return code;
+}
+
+static int move_together(transfer how, file *f, MPI_Offset at, void *buffer, int count, MPI_Datatype type,
+                         MPI_Status *status)
+{
+    const bool has_pointer = how == read_next || how == write_next;
+    file_access access = {how == write_at || how == write_next, at, buffer, count, type};
+    MPI_Offset elements;
+
+    if (f == NULL) {
+        return MPI_ERR_FILE;
+    }
+    if (has_pointer && f->aggregators > 0 && count > 0) { /* an empty view has no position */
+        (void)PMPI_File_get_position(f->handle, &access.at);
+    }
+    if (!file_two_phase(f, &access, &elements, status)) {
+        return move(how, f, at, buffer, count, type, status);
+    }
+    return has_pointer && elements > 0 ? PMPI_File_seek(f->handle, access.at + elements, MPI_SEEK_SET) : MPI_SUCCESS;
 }
 
 /* A request that is complete. After an error there is none. */
@@ -114,7 +134,7 @@ int MPI_File_read_all(MPI_File handle, void *buffer, int count, MPI_Datatype typ
 {
     ENTER;
 
-    return move(read_next, file_of(handle, __func__), 0, buffer, count, type, status);
+    return move_together(read_next, file_of(handle, __func__), 0, buffer, count, type, status);
 }
 
 int MPI_File_iread_all(MPI_File handle, void *buffer, int count, MPI_Datatype type, MPI_Request *out)
@@ -128,7 +148,7 @@ int MPI_File_read_all_begin(MPI_File handle, void *buffer, int count, MPI_Dataty
 {
     ENTER;
 
-    return move(read_next, file_of(handle, __func__), 0, buffer, count, type, ahead_of(handle));
+    return move_together(read_next, file_of(handle, __func__), 0, buffer, count, type, ahead_of(handle));
 }
 
 int MPI_File_read_all_end(MPI_File handle, void *buffer, MPI_Status *status)
@@ -157,7 +177,7 @@ int MPI_File_read_at_all(MPI_File handle, MPI_Offset at, void *buffer, int count
 {
     ENTER;
 
-    return move(read_at, file_of(handle, __func__), at, buffer, count, type, status);
+    return move_together(read_at, file_of(handle, __func__), at, buffer, count, type, status);
 }
 
 int MPI_File_iread_at_all(MPI_File handle, MPI_Offset at, void *buffer, int count, MPI_Datatype type, MPI_Request *out)
@@ -171,7 +191,7 @@ int MPI_File_read_at_all_begin(MPI_File handle, MPI_Offset at, void *buffer, int
 {
     ENTER;
 
-    return move(read_at, file_of(handle, __func__), at, buffer, count, type, ahead_of(handle));
+    return move_together(read_at, file_of(handle, __func__), at, buffer, count, type, ahead_of(handle));
 }
 
 int MPI_File_read_at_all_end(MPI_File handle, void *buffer, MPI_Status *status)
@@ -225,7 +245,7 @@ int MPI_File_write_all(MPI_File handle, const void *buffer, int count, MPI_Datat
 {
     ENTER;
 
-    return move(write_next, file_of(handle, __func__), 0, readable(buffer), count, type, status);
+    return move_together(write_next, file_of(handle, __func__), 0, readable(buffer), count, type, status);
 }
 
 int MPI_File_iwrite_all(MPI_File handle, const void *buffer, int count, MPI_Datatype type, MPI_Request *out)
@@ -239,7 +259,7 @@ int MPI_File_write_all_begin(MPI_File handle, const void *buffer, int count, MPI
 {
     ENTER;
 
-    return move(write_next, file_of(handle, __func__), 0, readable(buffer), count, type, ahead_of(handle));
+    return move_together(write_next, file_of(handle, __func__), 0, readable(buffer), count, type, ahead_of(handle));
 }
 
 int MPI_File_write_all_end(MPI_File handle, const void *buffer, MPI_Status *status)
@@ -271,7 +291,7 @@ int MPI_File_write_at_all(MPI_File handle, MPI_Offset at, const void *buffer, in
 {
     ENTER;
 
-    return move(write_at, file_of(handle, __func__), at, readable(buffer), count, type, status);
+    return move_together(write_at, file_of(handle, __func__), at, readable(buffer), count, type, status);
 }
 
 int MPI_File_iwrite_at_all(MPI_File handle, MPI_Offset at, const void *buffer, int count, MPI_Datatype type,
@@ -286,7 +306,7 @@ int MPI_File_write_at_all_begin(MPI_File handle, MPI_Offset at, const void *buff
 {
     ENTER;
 
-    return move(write_at, file_of(handle, __func__), at, readable(buffer), count, type, ahead_of(handle));
+    return move_together(write_at, file_of(handle, __func__), at, readable(buffer), count, type, ahead_of(handle));
 }
 
 int MPI_File_write_at_all_end(MPI_File handle, const void *buffer, MPI_Status *status)

@@ -3,9 +3,12 @@
 
 #include "mpi/front/coll/collective.h"
 #include "mpi/front/coll/schedule.h"
+#include "mpi/front/io/aggregator.h"
+#include "mpi/front/types.h"
 
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -120,6 +123,7 @@ static void forget(file *f)
         *at = f->next;
     }
     (void)MPI_Comm_free(&(MPI_Comm){f->all->own});
+    types_drop(f->shape.type);
     free(f->name);
     free(f->pointer_name);
     free(f);
@@ -148,6 +152,7 @@ int MPI_File_open(MPI_Comm comm, const char *name, int mode, MPI_Info info, MPI_
     }
     f = memory_alloc(sizeof *f);
     *f = (file){.all = communicator_of(all, __func__), .call = __func__, .mode = mode, .name = strdup(name)};
+    f->shape = (file_shape){.type = MPI_BYTE, .element = 1, .is_native = true};
     code = open_in_turn(f, info);
     if (code != MPI_SUCCESS) {
         if (f->handle != MPI_FILE_NULL) {
@@ -162,6 +167,7 @@ int MPI_File_open(MPI_Comm comm, const char *name, int mode, MPI_Info info, MPI_
     }
     unique += ((uint64_t)back_rank() << 32) + opened++; /* other groups open files, too */
     file_tell(f, &unique, 1, MPI_UINT64_T);
+    aggregator_open(f, info);
     file_shared_begin(f, unique);
     f->next = files;
     files = f;
@@ -190,9 +196,15 @@ int MPI_File_close(MPI_File *handle)
         return fault_on_file(MPI_FILE_NULL, MPI_ERR_FILE, __func__);
     }
     f->call = __func__;
+    const int aggregated = aggregator_close(f);
+
+    if (aggregated != MPI_SUCCESS) {
+        (void)file_error(f, aggregated);
+    }
     back_mpi_begin();
     code = PMPI_File_close(&f->handle);
     back_mpi_end();
+    code = code == MPI_SUCCESS ? aggregated : code;
     if (!f->all->is_void) { /* else it was opened in a step that is undone, and nobody waits */
         code = file_agree(f, code);
     }
@@ -264,7 +276,12 @@ int MPI_File_sync(MPI_File handle)
     ENTER;
     const file *f = file_of(handle, __func__);
 
-    return f == NULL ? MPI_ERR_FILE : share_error(f, PMPI_File_sync(f->handle));
+    if (f == NULL) {
+        return MPI_ERR_FILE;
+    }
+    const int code = aggregator_sync(f);
+
+    return share_error(f, code == MPI_SUCCESS ? PMPI_File_sync(f->handle) : file_error(f, code));
 }
 
 int MPI_File_set_atomicity(MPI_File handle, int flag)
@@ -310,6 +327,14 @@ int MPI_File_set_view(MPI_File handle, MPI_Offset at, MPI_Datatype element, MPI_
     back_mpi_begin();
     code = PMPI_File_set_view(f->handle, at, element, type, form, info);
     back_mpi_end();
+    f->shape.is_native = false; /* after an error the view is unknown */
+    if (code == MPI_SUCCESS) {
+        MPI_Datatype former = f->shape.type;
+
+        f->shape = (file_shape){.at = at, .type = types_hold(type), .is_native = strcasecmp(form, "native") == 0};
+        (void)PMPI_Type_size_x(element, &f->shape.element);
+        types_drop(former);
+    }
     code = share_error(f, code);
     f->view++;
     f->first = 0;

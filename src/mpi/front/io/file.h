@@ -1,10 +1,18 @@
 /* MPI's files. Each process opens the file alone, with MPI's own functions, so that views, datatypes
- * and pointers of its own are MPI's. What all do together is here: opening and closing, sizes, and the
- * pointer that they share. */
+ * and pointers of its own are MPI's. What all do together is here: opening and closing, sizes, the
+ * pointer that they share, and collective reads and writes. */
 #ifndef CAIRN_MPI_FILE_H
 #define CAIRN_MPI_FILE_H
 
 #include "mpi/front/comm/communicator.h"
+
+/* What MPI_File_set_view has set. */
+typedef struct file_shape {
+    MPI_Offset at;
+    MPI_Datatype type; /* held */
+    MPI_Count element; /* bytes */
+    bool is_native;
+} file_shape;
 
 typedef struct file {
     struct file *next;
@@ -15,6 +23,12 @@ typedef struct file {
     const char *call; /* the latest one, for error messages */
     bool atomic;
     MPI_Status ahead; /* of a call in two parts, whose first one does it all */
+    file_shape shape;
+    /* aggregator.c: */
+    int aggregators; /* 0: each rank reads and writes alone */
+    int aggregator;  /* this rank's index among them, or -1 */
+    int section;     /* the bytes of the file that an aggregator serves at a time */
+    MPI_File plain;  /* an aggregator's second handle, or MPI_FILE_NULL */
     /* shared.c: */
     char *pointer_name; /* of a file that has the shared pointer */
     int pointer;        /* its descriptor, or -1 */
@@ -32,6 +46,19 @@ int file_error(const file *f, int code);
 int file_agree(const file *f, int code);
 /* What process 0 of the file has. */
 void file_tell(const file *f, void *data, int count, MPI_Datatype type);
+
+/* A read or a write, at an offset in elements of the view. */
+typedef struct file_access {
+    bool writes;
+    MPI_Offset at;
+    void *buffer;
+    int count;
+    MPI_Datatype type;
+} file_access;
+
+/* Collective. true: the access is done, and was of so many `elements` of the view. false, on all ranks:
+ * each is to do its own. */
+bool file_two_phase(file *f, const file_access *access, MPI_Offset *elements, MPI_Status *status);
 
 /* In MPI_File_open and MPI_File_close. unique: a number that no other opening has. */
 void file_shared_begin(file *f, uint64_t unique);

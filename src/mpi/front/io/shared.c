@@ -7,6 +7,7 @@
 #include "mpi/front/io/file.h"
 
 #include "mpi/front/coll/collective.h"
+#include "mpi/front/coll/schedule.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -144,29 +145,10 @@ static bool advance(file *f, MPI_Offset by, MPI_Offset *at)
 /* Elements of the view that so much data has. */
 static MPI_Offset elements(const file *f, int count, MPI_Datatype type)
 {
-    MPI_Offset at;
-    MPI_Datatype element;
-    MPI_Datatype view;
-    char form[MPI_MAX_DATAREP_STRING];
-    int integers;
-    int addresses;
-    int types;
-    int combiner;
-    int size;
-    int element_size;
+    MPI_Count size = 0;
 
-    (void)PMPI_File_get_view(f->handle, &at, &element, &view, form);
-    (void)PMPI_Type_size(type, &size);
-    (void)PMPI_Type_size(element, &element_size);
-    for (int i = 0; i < 2; i++) { /* those that the program has made are ours to free */
-        MPI_Datatype *one = i == 0 ? &element : &view;
-
-        (void)PMPI_Type_get_envelope(*one, &integers, &addresses, &types, &combiner);
-        if (combiner != MPI_COMBINER_NAMED) {
-            (void)PMPI_Type_free(one);
-        }
-    }
-    return element_size == 0 ? 0 : (MPI_Offset)count * size / element_size;
+    (void)PMPI_Type_size_x(type, &size);
+    return f->shape.element == 0 ? 0 : count * size / f->shape.element;
 }
 
 /* ---------------------------------------------------------------- one after the other */
@@ -199,26 +181,23 @@ int MPI_File_write_shared(MPI_File handle, const void *buffer, int count, MPI_Da
 
 /* ---------------------------------------------------------------- in the order of ranks */
 
-/* Where this process's data begins. */
+/* Where this process's data begins. The last rank learns the total, and moves the pointer. */
 static int take_turn(file *f, int count, MPI_Datatype type, MPI_Offset *at)
 {
+    const int last = f->all->size - 1;
     const MPI_Offset mine = elements(f, count, type);
-    MPI_Offset *all = memory_alloc((size_t)f->all->size * sizeof *all);
-    MPI_Offset total = 0;
-    MPI_Offset before = 0;
+    MPI_Offset through = 0;
     MPI_Offset answer[2] = {0, MPI_SUCCESS};
+    schedule *s = schedule_new(f->all);
 
-    collective_tell(f->all, (const int *)(const void *)&mine, sizeof mine / sizeof(int), (int *)(void *)all);
-    for (int i = 0; i < f->all->size; i++) {
-        before += i < f->all->rank ? all[i] : 0;
-        total += all[i];
-    }
-    free(all);
-    if (f->all->rank == 0 && !advance(f, total, &answer[0])) {
+    collective_scan(s, &mine, &through, 1, MPI_INT64_T, MPI_SUM, false);
+    schedule_run(s);
+    if (f->all->rank == last && !advance(f, through, &answer[0])) {
         answer[1] = MPI_ERR_IO;
     }
-    file_tell(f, answer, 2, MPI_OFFSET);
-    *at = answer[0] + before;
+    collective_broadcast(s, answer, 2, MPI_OFFSET, last);
+    (void)schedule_do(s, f->call);
+    *at = answer[0] + through - mine;
     return answer[1] == MPI_SUCCESS ? MPI_SUCCESS : file_error(f, MPI_ERR_IO);
 }
 
@@ -233,7 +212,7 @@ int MPI_File_read_ordered(MPI_File handle, void *buffer, int count, MPI_Datatype
         return MPI_ERR_FILE;
     }
     code = take_turn(f, count, type, &at);
-    return code == MPI_SUCCESS ? MPI_File_read_at(handle, at, buffer, count, type, status) : code;
+    return code == MPI_SUCCESS ? MPI_File_read_at_all(handle, at, buffer, count, type, status) : code;
 }
 
 int MPI_File_write_ordered(MPI_File handle, const void *buffer, int count, MPI_Datatype type, MPI_Status *status)
@@ -247,7 +226,7 @@ int MPI_File_write_ordered(MPI_File handle, const void *buffer, int count, MPI_D
         return MPI_ERR_FILE;
     }
     code = take_turn(f, count, type, &at);
-    return code == MPI_SUCCESS ? MPI_File_write_at(handle, at, buffer, count, type, status) : code;
+    return code == MPI_SUCCESS ? MPI_File_write_at_all(handle, at, buffer, count, type, status) : code;
 }
 
 /* ---------------------------------------------------------------- the pointer itself */

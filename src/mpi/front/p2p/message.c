@@ -4,9 +4,9 @@
  *
  *     0, context (11 bits), tag (20 bits)
  *
- * Others, synchronous sends and long messages have a head sent before them, a message of its own.
- * The receiver answers a synchronous send when a receive has got it. It takes a long message
- * straight into the buffer that it is for.
+ * Others, and synchronous sends, have a head sent before them, a message of its own. So have long
+ * ones, if the back cannot look at a message without copying it. The receiver answers a synchronous
+ * send when a receive has got it. It takes a long message straight into the buffer that it is for.
  *
  * A message to a congested receiver is deferred (back.h). It is matched like any other, and its bytes
  * are fetched when a receive has got it. Heads and answers are never deferred. */
@@ -35,7 +35,16 @@ typedef struct wire_head {
     uint64_t answer;
 } wire_head;
 
+/* A receive whose bytes the back is still bringing. Several do so at once, and all end before the program goes on. */
+typedef struct landing {
+    struct landing *next;
+    back_landing *bytes;
+    request *receive;
+    match_head head;
+} landing;
+
 match *message_core;
+static landing *landings, **landings_end = &landings;
 static _Alignas(16) char slot[SHORT_BYTES];
 static bool chooses;    /* this program has received from MPI_ANY_SOURCE, and is traced */
 static unsigned claims; /* messages of MPI_Mprobe that the program has not received */
@@ -92,8 +101,10 @@ void message_start_send(request *r)
     } else {
         back_send(to, word, data, bytes);
     }
-    free(r->packed);
-    r->packed = NULL;
+    if (r->packed != NULL) {
+        free(r->packed);
+        r->packed = NULL;
+    }
 }
 
 bool message_is_short(uint32_t context)
@@ -129,7 +140,7 @@ bool message_send_now(const communicator *c, const void *data, int count, MPI_Da
     const size_t bytes = flat * (size_t)count;
 
     if (to == MPI_PROC_NULL || flat == 0 || !message_is_short(c->context) || (uint32_t)tag >> TAG_BITS != 0 ||
-        (bytes > SHORT_BYTES && !back_is_zero_copy(c->members[to], bytes)) ||
+        (bytes > SHORT_BYTES && (match_posted(message_core) > 0 || !back_is_zero_copy(c->members[to], bytes))) ||
         back_is_congested(c->members[to], bytes)) {
         return false;
     }
@@ -160,8 +171,9 @@ static void note_match(const match_head *head, bool any_source, bool any_tag)
     }
 }
 
-static void finish(request *r)
+static void finish(request *r, const match_head *head)
 {
+    send_answer(head);
     r->open--;
     if (r->of != NULL) {
         schedule_arrived(r->of);
@@ -169,28 +181,33 @@ static void finish(request *r)
 }
 
 /* The bytes of a message for the receive that it is for. data NULL: back_fetch is to get
- * those of `waiting`. */
+ * those of `waiting`. The receive may be among the landings after this, unless those are deferred. */
 static void hand_over(request *r, const match_head *head, size_t bytes, const void *data, const back_message *waiting)
 {
     const size_t room = (r->flat != 0 ? r->flat : types_size(r->type)) * r->count;
     const size_t taken = bytes < room ? bytes : room;
     void *aside = NULL;
+    back_landing *coming = NULL;
 
     if (data == NULL && (r->flat == 0 || bytes > room)) {
         data = aside = memory_alloc(bytes);
         back_fetch(waiting, aside);
     }
-    if (data == NULL) {
+    if (data == NULL && waiting->deferred == NULL) {
+        coming = back_fetch_begin(waiting, r->buffer);
+    } else if (data == NULL) {
         back_fetch(waiting, r->buffer);
     } else if (r->flat == 0) {
         types_unpack(data, taken, r->buffer, r->count, r->type);
     } else if (taken > 0) {
         memcpy(r->buffer, data, taken);
     }
-    free(aside);
+    if (aside != NULL) {
+        free(aside);
+    }
     r->bytes = taken;
     r->error = bytes > room ? MPI_ERR_TRUNCATE : MPI_SUCCESS;
-    r->source = r->on->ranks[head->from];
+    r->source = roster_rank(r->on->roster, head->from);
     r->got_tag = (int)head->tag;
     if (r->nonblocking) {
         message_got(r);
@@ -198,8 +215,13 @@ static void hand_over(request *r, const match_head *head, size_t bytes, const vo
     if (r->of == NULL) {
         note_match(head, r->peer == MPI_ANY_SOURCE, r->tag == MPI_ANY_TAG);
     }
-    send_answer(head);
-    finish(r);
+    if (coming == NULL) {
+        finish(r, head);
+        return;
+    }
+    *landings_end = memory_alloc(sizeof **landings_end);
+    **landings_end = (landing){.bytes = coming, .receive = r, .head = *head};
+    landings_end = &(*landings_end)->next;
 }
 
 void message_keep(const match_head *head, size_t bytes, const void *data, const back_message *waiting)
@@ -249,8 +271,8 @@ static bool is_in_slot(const back_message *m)
     return m->bytes <= sizeof slot && m->deferred == NULL;
 }
 
-/* Something has come. */
-static void arrived(back_message *m)
+/* Matches a message that has come. */
+static void take_in(back_message *m)
 {
     match_head head = {.from = m->from,
                        .context = m->word >> TAG_BITS,
@@ -293,6 +315,33 @@ static void arrived(back_message *m)
         message_keep(&head, m->bytes, data, m);
     }
     CAIRN_CHECK_CORE(match_check, message_core);
+}
+
+/* Other messages are taken in meanwhile, so that their handshakes overlap. */
+static void finish_landings(void)
+{
+    back_message m;
+
+    while (landings != NULL) {
+        landing *first = landings;
+
+        if (back_fetch_await(first->bytes)) {
+            landings = first->next;
+            landings_end = landings == NULL ? &landings : landings_end;
+            finish(first->receive, &first->head);
+            free(first);
+        } else if (back_receive(BACK_ANY, BACK_POLL, slot, sizeof slot, &m)) {
+            take_in(&m);
+        }
+    }
+}
+
+static inline void arrived(back_message *m)
+{
+    take_in(m);
+    if (landings != NULL) {
+        finish_landings();
+    }
 }
 
 bool message_look(uint32_t from)
@@ -471,7 +520,7 @@ void message_give(message *m, request *r)
 void message_describe(const communicator *c, const message *m, MPI_Status *status)
 {
     if (status != MPI_STATUS_IGNORE) {
-        status->MPI_SOURCE = c->ranks[m->match.head.from];
+        status->MPI_SOURCE = roster_rank(c->roster, m->match.head.from);
         status->MPI_TAG = (int)m->match.head.tag;
         status->_ucount = m->bytes;
         status->_cancelled = 0;

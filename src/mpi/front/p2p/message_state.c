@@ -120,12 +120,17 @@ void message_undone(void)
 cairn_status message_load(const void *data, size_t bytes)
 {
     const char *at = data;
-    const char *end = at + bytes;
     uint64_t next_answer;
     kept_head kept;
 
     request_leaving = false;
     forget_kept();
+    if (data == NULL) {
+        return CAIRN_OK;
+    }
+    const char *end = at + bytes;
+
+    _Static_assert(sizeof next_answer == BACK_STATE_BYTES_MIN, "a back tells by the size that there are messages");
     if (bytes < sizeof next_answer) {
         return CAIRN_E_CORRUPT;
     }

@@ -8,8 +8,9 @@
 enum mode { PLAIN, SYNCHRONOUS, BUFFERED };
 
 /* NULL: *code is what the program gets. */
-static communicator *check(const char *call, MPI_Comm comm, const void *buffer, int count, MPI_Datatype type, int peer,
-                           int tag, bool receives, int *code)
+static inline __attribute__((always_inline)) communicator *check(const char *call, MPI_Comm comm, const void *buffer,
+                                                                 int count, MPI_Datatype type, int peer, int tag,
+                                                                 bool receives, int *code)
 {
     communicator *c = communicator_of(comm, call);
 
@@ -20,7 +21,7 @@ static communicator *check(const char *call, MPI_Comm comm, const void *buffer, 
     }
     if (count < 0) {
         *code = MPI_ERR_COUNT;
-    } else if (fault_is_bad_type(type)) {
+    } else if ((type == MPI_DATATYPE_NULL || types_flat(type) == 0) && fault_is_bad_type(type)) {
         *code = MPI_ERR_TYPE;
     } else if (buffer == NULL && count > 0 && peer != MPI_PROC_NULL && types_flat(type) != 0) {
         *code = MPI_ERR_BUFFER; /* with other datatypes it may be MPI_BOTTOM */

@@ -3,13 +3,13 @@
 #include "mpi/front/types.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #define AWAY_BYTES 65536 /* longer ones are waited for, */
 #define AWAY_MOST  64    /* and one of so many others */
 
 unsigned request_round;
 bool request_leaving;
+request request_blank; /* not static: the compiler would make a slower string instruction of its copy */
 
 static request *spare; /* to be used again */
 static request *left;  /* the program has let them go before they were complete */
@@ -26,7 +26,7 @@ request *request_new(request_kind kind, communicator *on, const void *buffer, in
     } else {
         r = memory_alloc(sizeof *r);
     }
-    memset(r, 0, sizeof *r);
+    *r = request_blank;
     r->fortran = fortran;
     r->kind = kind;
     r->round = request_round;
@@ -45,7 +45,7 @@ request *request_new(request_kind kind, communicator *on, const void *buffer, in
 
 void request_hand_out(request *r, MPI_Request *handle)
 {
-    if (r->kind == REQUEST_RECEIVE || r->persistent) { /* else it is packed at once */
+    if (r->flat == 0 && (r->kind == REQUEST_RECEIVE || r->persistent)) { /* a send is packed at once */
         r->type = types_hold(r->type);
         r->holds = true;
     }
@@ -154,16 +154,18 @@ uint32_t request_awaits(const request *r)
     return r->kind == REQUEST_RECEIVE ? r->receive.envelope.from : r->answered.to;
 }
 
-/* A send that borrows its bytes. */
-static bool give_back(request *r, bool wait)
+static bool was_given_back(request *r)
 {
-    if (!back_send_complete(&r->sending, wait)) {
-        return false;
-    }
     r->open--;
     free(r->packed);
     r->packed = NULL;
     return true;
+}
+
+/* A send that borrows its bytes. */
+static bool give_back(request *r, bool wait)
+{
+    return back_send_complete(&r->sending, wait) && was_given_back(r);
 }
 
 /* The receiver of a deferred send may itself be waiting for a receive, a window or another thread of
@@ -179,6 +181,13 @@ static bool complete_send(request *r, bool wait)
             return false;
         }
         request_idle();
+    }
+    /* A long message for a posted receive would be buffered while this waits for the send alone. */
+    while (wait && r->of == NULL && !r->buffered && match_posted(message_core) > 0) {
+        if (back_send_await(&r->sending)) {
+            return was_given_back(r);
+        }
+        (void)message_look(back_rank());
     }
     return give_back(r, wait);
 }

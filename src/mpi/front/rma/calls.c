@@ -31,6 +31,7 @@ typedef struct call {
     target to;
     MPI_Op op;
     const void *expected; /* of MPI_Compare_and_swap; else NULL */
+    bool is_copy;         /* MPI_Put or MPI_Get, which need not be atomic */
 } call;
 
 static size_t bytes_of(int count, MPI_Datatype type)
@@ -39,6 +40,21 @@ static size_t bytes_of(int count, MPI_Datatype type)
 }
 
 /* ---------------------------------------------------------------- checks */
+
+static bool is_like_target(const span *origin, const target *to)
+{
+    return origin == NULL || (origin->type == to->type && origin->count == to->count);
+}
+
+/* The commonest call copies elements of one predefined type, and needs neither a check by MPI nor a
+ * layout. Returns its bytes, or 0 for any other call. */
+static size_t simple_bytes(const call *c)
+{
+    const bool is_simple = c->is_copy && is_like_target(c->data, &c->to) && is_like_target(c->result, &c->to) &&
+                           c->to.count > 0 && c->to.type != NULL && c->to.type != MPI_DATATYPE_NULL;
+
+    return is_simple ? (size_t)c->to.count * types_flat(c->to.type) : 0;
+}
 
 /* MPI checks counts, datatypes and the operation, in a call that has no target and moves nothing.
  * It calls the window's error handler itself. */
@@ -67,7 +83,6 @@ static int check_arguments(const window *w, const call *c)
 
 static int check_target(const window *w, const call *c)
 {
-    const size_t bytes = bytes_of(c->to.count, c->to.type);
     const int rank = c->to.rank;
 
     if (rank < 0 || rank >= w->all->size) {
@@ -79,6 +94,11 @@ static int check_target(const window *w, const call *c)
     if (!w->epochs.fenced && w->peers[rank].lock == LOCK_NONE && !w->peers[rank].started && window_checks_epochs(w)) {
         return MPI_ERR_RMA_SYNC;
     }
+    return MPI_SUCCESS;
+}
+
+static int check_types(const call *c, size_t bytes)
+{
     if (c->expected != NULL && types_flat(c->to.type) == 0) {
         return MPI_ERR_TYPE;
     }
@@ -89,18 +109,17 @@ static int check_target(const window *w, const call *c)
     return MPI_SUCCESS;
 }
 
-static bool is_within(const window *w, const target *to, const layout *element)
+/* `first` and `end` count bytes from the displacement. */
+static bool is_within(const window *w, const target *to, int64_t first, int64_t end)
 {
     const window_memory *memory = &w->memories[to->rank];
-    const int64_t to_last = (to->count - 1) * (int64_t)types_extent(to->type);
     int64_t offset;
 
     if (w->flavor == MPI_WIN_FLAVOR_DYNAMIC) {
         return true;
     }
-    return !__builtin_mul_overflow(to->displacement, memory->unit, &offset) &&
-           offset >= -(element->first + (to_last < 0 ? to_last : 0)) &&
-           offset <= memory->size - element->end - (to_last > 0 ? to_last : 0);
+    return !__builtin_mul_overflow(to->displacement, memory->unit, &offset) && offset >= -first &&
+           offset <= memory->size - end;
 }
 
 /* ---------------------------------------------------------------- the path of all calls */
@@ -136,21 +155,63 @@ static order *make_order(const window *w, const call *c, const layout *element)
     return o;
 }
 
-/* `later`: NULL, or where the program gets a request if there is a result. */
-static int send_order(window *w, const call *c, MPI_Request *later)
+/* false: the call takes the general path, which also reports its errors. */
+static bool copy_directly(window *w, const call *c, size_t bytes)
+{
+    const int rank = c->to.rank;
+
+    if (check_target(w, c) != MPI_SUCCESS || !is_within(w, &c->to, 0, (int64_t)bytes) || !direct_begin(w, rank)) {
+        return false;
+    }
+    char *memory = w->peers[rank].base + (c->to.displacement * w->memories[rank].unit);
+
+    if (c->result != NULL) {
+        memmove((void *)(uintptr_t)c->result->buffer, memory, bytes);
+    } else {
+        memmove(memory, c->data->buffer, bytes);
+    }
+    direct_end();
+    return true;
+}
+
+/* Between direct_begin and direct_end. */
+static void access_directly(window *w, const call *c, const layout *element)
+{
+    const window_peer *peer = &w->peers[c->to.rank];
+    const span *result = c->result;
+    size_t bytes;
+    order *o = make_order(w, c, element);
+    char *old = window_apply(peer->base, c->is_copy ? NULL : peer->head, o, result != NULL, &bytes);
+
+    if (result != NULL) {
+        types_unpack(old, bytes, (void *)(uintptr_t)result->buffer, (size_t)result->count, result->type);
+    }
+    free(old);
+    free(o);
+}
+
+/* `later`: NULL, or where the program gets a request if a result is to come. */
+static int access_target(window *w, const call *c, MPI_Request *later)
 {
     const int64_t flat = (int64_t)types_flat(c->to.type);
     layout_run whole = {.length = flat, .count = 1};
     const layout plain = {.runs = &whole, .count = 1, .end = flat, .unit = c->to.type};
     const layout *element = flat != 0 ? &plain : layout_of(c->to.type);
+    const int64_t to_last = (c->to.count - 1) * (int64_t)types_extent(c->to.type);
     window_peer *peer = &w->peers[c->to.rank];
     request *reply = NULL;
 
-    if (!is_within(w, &c->to, element)) {
+    if (!is_within(w, &c->to, element->first + (to_last < 0 ? to_last : 0),
+                   element->end + (to_last > 0 ? to_last : 0))) {
         return MPI_ERR_RMA_RANGE;
     }
     if (element->unit == MPI_DATATYPE_NULL && c->op != MPI_REPLACE && c->data != NULL) {
         return MPI_ERR_TYPE;
+    }
+    if (direct_begin(w, c->to.rank)) {
+        access_directly(w, c, element);
+        direct_end();
+        return MPI_SUCCESS;
     }
     if (peer->unflushed > UNFLUSHED_BYTES) {
         window_flush(w, c->to.rank);
@@ -170,16 +231,24 @@ static int send_order(window *w, const call *c, MPI_Request *later)
 static int perform(const call *c, MPI_Request *later)
 {
     window *w = window_of(c->to.handle, c->name);
-    int code = w == NULL ? MPI_ERR_WIN : check_arguments(w, c);
     MPI_Request handle = MPI_REQUEST_NULL;
+
+    if (w == NULL) {
+        return MPI_ERR_WIN;
+    }
+    const size_t simple = simple_bytes(c);
+    int code = simple > 0 ? MPI_SUCCESS : check_arguments(w, c);
 
     if (code != MPI_SUCCESS) {
         return code;
     }
-    if (c->to.rank != MPI_PROC_NULL) {
+    if (c->to.rank != MPI_PROC_NULL && !(simple > 0 && copy_directly(w, c, simple))) {
+        const size_t bytes = bytes_of(c->to.count, c->to.type);
+
         code = check_target(w, c);
-        if (code == MPI_SUCCESS && bytes_of(c->to.count, c->to.type) > 0) {
-            code = send_order(w, c, later != NULL ? &handle : NULL);
+        code = code == MPI_SUCCESS ? check_types(c, bytes) : code;
+        if (code == MPI_SUCCESS && bytes > 0) {
+            code = access_target(w, c, later != NULL ? &handle : NULL);
         }
     }
     if (code != MPI_SUCCESS) {
@@ -206,9 +275,10 @@ static int perform_and_wait(const call *c, bool is_atomic)
     const int rank = c->to.rank;
     window *w = code == MPI_SUCCESS && rank != MPI_PROC_NULL ? window_of(c->to.handle, c->name) : NULL;
 
-    if (w != NULL && (is_atomic || (w->peers[rank].lock != LOCK_NONE && !w->epochs.locked_all &&
-                                    w->flavor == MPI_WIN_FLAVOR_ALLOCATE &&
-                                    w->memories[rank].host == w->memories[w->all->rank].host))) {
+    if (w != NULL && w->peers[rank].first != NULL &&
+        (is_atomic ||
+         (w->peers[rank].lock != LOCK_NONE && !w->epochs.locked_all && w->flavor == MPI_WIN_FLAVOR_ALLOCATE &&
+          w->memories[rank].host == w->memories[w->all->rank].host))) {
         window_await(w, rank);
     }
     return code;
@@ -224,7 +294,7 @@ int MPI_Put(const void *buffer, int count, MPI_Datatype type, TARGET_PARAMETERS,
     ENTER;
     const span data = {buffer, count, type};
 
-    return perform(&(call){.name = __func__, .data = &data, .to = TARGET, .op = MPI_REPLACE}, NULL);
+    return perform(&(call){.name = __func__, .data = &data, .to = TARGET, .op = MPI_REPLACE, .is_copy = true}, NULL);
 }
 
 int MPI_Rput(const void *buffer, int count, MPI_Datatype type, TARGET_PARAMETERS, MPI_Win handle, MPI_Request *later)
@@ -232,7 +302,7 @@ int MPI_Rput(const void *buffer, int count, MPI_Datatype type, TARGET_PARAMETERS
     ENTER;
     const span data = {buffer, count, type};
 
-    return perform(&(call){.name = __func__, .data = &data, .to = TARGET, .op = MPI_REPLACE}, later);
+    return perform(&(call){.name = __func__, .data = &data, .to = TARGET, .op = MPI_REPLACE, .is_copy = true}, later);
 }
 
 int MPI_Get(void *buffer, int count, MPI_Datatype type, TARGET_PARAMETERS, MPI_Win handle)
@@ -240,7 +310,8 @@ int MPI_Get(void *buffer, int count, MPI_Datatype type, TARGET_PARAMETERS, MPI_W
     ENTER;
     const span result = {buffer, count, type};
 
-    return perform_and_wait(&(call){.name = __func__, .result = &result, .to = TARGET, .op = MPI_NO_OP}, false);
+    return perform_and_wait(
+        &(call){.name = __func__, .result = &result, .to = TARGET, .op = MPI_NO_OP, .is_copy = true}, false);
 }
 
 int MPI_Rget(void *buffer, int count, MPI_Datatype type, TARGET_PARAMETERS, MPI_Win handle, MPI_Request *later)
@@ -248,7 +319,7 @@ int MPI_Rget(void *buffer, int count, MPI_Datatype type, TARGET_PARAMETERS, MPI_
     ENTER;
     const span result = {buffer, count, type};
 
-    return perform(&(call){.name = __func__, .result = &result, .to = TARGET, .op = MPI_NO_OP}, later);
+    return perform(&(call){.name = __func__, .result = &result, .to = TARGET, .op = MPI_NO_OP, .is_copy = true}, later);
 }
 
 int MPI_Accumulate(const void *buffer, int count, MPI_Datatype type, TARGET_PARAMETERS, MPI_Op op, MPI_Win handle)

@@ -77,6 +77,7 @@ static void start(void)
 {
     int error;
 
+    back_thread_begins();
     threads_background_begins();
     error = cairn_thread_start(&thread, run, NULL);
     if (error != 0) {

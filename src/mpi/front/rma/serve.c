@@ -1,5 +1,5 @@
 /* Carrying out the orders of other ranks on this rank's memory. One thread at a time is in
- * libcairnmpi, so each order is atomic. */
+ * libcairnmpi, and neighbours take the segment's lock, so each order is atomic. */
 #include "mpi/front/rma/window.h"
 #include "mpi/front/types.h"
 
@@ -143,13 +143,16 @@ static void accumulate(const region *r, const char *data, size_t bytes, MPI_Data
     free(values);
 }
 
-static void access_memory(window *w, uint32_t from, const order *o, const layout_run *runs)
+char *window_apply(char *base, segment_head *head, const order *o, bool reads, size_t *bytes)
 {
-    const region r = {(uintptr_t)w->base + (uintptr_t)o->offset, o->elements, o->extent, runs, o->runs};
+    const layout_run *runs = (const void *)(o + 1);
+    const region r = {(uintptr_t)base + (uintptr_t)o->offset, o->elements, o->extent, runs, o->runs};
     const char *data = (const char *)(runs + o->runs);
     const size_t size = size_of(&r);
     MPI_Op op = PMPI_Op_f2c(o->op);
-    char *old = o->reply != 0 ? load(&r, size) : NULL;
+
+    direct_lock(head);
+    char *old = reads ? load(&r, size) : NULL;
 
     if (o->kind == ORDER_SWAP) {
         if (old != NULL && memcmp(old, data, size) == 0) {
@@ -160,8 +163,19 @@ static void access_memory(window *w, uint32_t from, const order *o, const layout
     } else if (o->bytes > 0) {
         accumulate(&r, data, o->bytes, PMPI_Type_f2c(o->unit), op);
     }
+    direct_unlock(head);
+    *bytes = size;
+    return old;
+}
+
+static void access_memory(window *w, uint32_t from, const order *o)
+{
+    const uint32_t reply = o->reply;
+    size_t bytes;
+    char *old = window_apply(w->base, w->head, o, reply != 0, &bytes);
+
     if (old != NULL) { /* last, since the reply confirms the update */
-        request_send_away(w->all, w->all->ranks[from], (int)o->reply, old, size);
+        request_send_away(w->all, roster_rank(w->all->roster, from), (int)reply, old, bytes);
     }
 }
 
@@ -170,12 +184,12 @@ static void access_memory(window *w, uint32_t from, const order *o, const layout
 void window_serve(window *w, uint32_t from, const void *asks)
 {
     const order o = *(const order *)asks;
-    window_peer *peer = &w->peers[w->all->ranks[from]];
+    window_peer *peer = &w->peers[roster_rank(w->all->roster, from)];
 
     switch (o.kind) {
     case ORDER_ACCESS:
     case ORDER_SWAP:
-        access_memory(w, from, &o, (const void *)((const char *)asks + sizeof o));
+        access_memory(w, from, asks);
         break;
     case ORDER_LOCK_SHARED:
     case ORDER_LOCK_EXCLUSIVE:

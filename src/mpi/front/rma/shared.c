@@ -86,6 +86,11 @@ void shared_free(const window *w)
     free(w->shared);
 }
 
+char *shared_base(const window *w, int rank)
+{
+    return address_of(w->shared, &w->shared->segments[rank]);
+}
+
 int MPI_Win_shared_query(MPI_Win handle, int rank, MPI_Aint *size, int *unit, void *base)
 {
     ENTER;

@@ -158,8 +158,15 @@ static int flush(MPI_Win handle, int rank, bool to_all, const char *call)
     if (w->epochs.locks == 0 && window_checks_epochs(w)) {
         return window_error(w, MPI_ERR_RMA_SYNC, call);
     }
-    window_flush(w, to_all ? MPI_ANY_SOURCE : rank);
-    (void)back_serve();
+    if (to_all || w->peers[rank].unconfirmed || w->peers[rank].first != NULL) {
+        window_flush(w, to_all ? MPI_ANY_SOURCE : rank);
+    }
+    __atomic_thread_fence(__ATOMIC_SEQ_CST);
+    if (w->is_direct) {
+        direct_serve();
+    } else {
+        (void)back_serve();
+    }
     return MPI_SUCCESS;
 }
 

@@ -4,6 +4,7 @@
 #include "mpi/front/coll/collective.h"
 #include "mpi/front/coll/schedule.h"
 #include "mpi/front/comm/attribute.h"
+#include "os/host.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -176,6 +177,7 @@ static void destroy(window *w)
     if (w->shared != NULL) {
         shared_free(w);
     }
+    direct_free(w);
     (void)MPI_Comm_free(&(MPI_Comm){w->all->own});
     free(w->allocated);
     free(w->memories);
@@ -199,7 +201,11 @@ static uint64_t hash_of_host(void)
 /* No rank gets past the exchange of sizes before all have listed the window, and can serve it. */
 static int hand_out(window *w, MPI_Win *out)
 {
-    const window_memory own = {.size = w->size, .unit = w->unit, .host = hash_of_host()};
+    const window_memory own = {.size = w->size,
+                               .unit = w->unit,
+                               .host = hash_of_host(),
+                               .place = w->head != NULL ? cairn_place() : 0,
+                               .segment = w->segment};
 
     w->next = windows;
     windows = w;
@@ -231,11 +237,12 @@ int MPI_Win_allocate(MPI_Aint size, int unit, MPI_Info info, MPI_Comm comm, void
     if (w == NULL) {
         return code;
     }
-    if (posix_memalign(&w->allocated, ALIGNMENT, (size_t)size + 1) != 0) {
+    w->base = direct_create(w);
+    if (w->base == NULL && posix_memalign(&w->allocated, ALIGNMENT, (size_t)size + 1) != 0) {
         destroy(w);
         return communicator_error(communicator_of(comm, __func__), MPI_ERR_NO_MEM, __func__);
     }
-    w->base = w->allocated;
+    w->base = w->base != NULL ? w->base : w->allocated;
     memcpy(base, &w->base, sizeof w->base);
     return hand_out(w, out);
 }
@@ -269,6 +276,7 @@ int MPI_Win_allocate_shared(MPI_Aint size, int unit, MPI_Info info, MPI_Comm com
         destroy(w);
         return communicator_error(communicator_of(comm, call), MPI_ERR_RMA_SHARED, call);
     }
+    (void)direct_create(w);
     memcpy(base, &w->base, sizeof w->base);
     return hand_out(w, out);
 }

@@ -7,6 +7,7 @@
  *     sync.c      fences, locks, flushes, post and start
  *     order.c     sending orders, and waiting for their replies
  *     serve.c     carrying them out, at the target
+ *     direct.c    carrying them out at the origin, if the target is on the same host
  *     progress.c  the thread that does so while the program computes
  *     shared.c    memory that all ranks of a host map
  *
@@ -17,6 +18,9 @@
 
 #include "mpi/front/comm/communicator.h"
 #include "mpi/front/layout.h"
+#include "os/memory/shared.h"
+
+typedef struct segment_head segment_head; /* direct.c */
 
 /* A rank that waits for the lock of this rank's memory. */
 typedef struct lock_waiter {
@@ -45,11 +49,16 @@ typedef struct window_peer {
     int posts;            /* its calls of MPI_Win_post, less this rank's of MPI_Win_start */
     int completes;        /* its calls of MPI_Win_complete, less this rank's of MPI_Win_wait */
     bool started, posted; /* it is in the group of the open access epoch; of the exposure epoch */
+    bool is_unmappable;
+    segment_head *head; /* NULL: its memory is not mapped here */
+    char *base;
 } window_peer;
 
 typedef struct window_memory {
     int64_t size, unit; /* bytes of the whole, and of one displacement */
     uint64_t host;      /* a hash of its name */
+    uint64_t place;     /* where the segment's id is valid */
+    cairn_shared_id segment;
 } window_memory;
 
 /* The epochs that this rank has open. */
@@ -69,6 +78,9 @@ struct window {
     int unit, flavor;
     void *allocated;
     struct shared_memory *shared;
+    segment_head *head; /* of this rank's segment; NULL: it neither makes nor gets direct accesses */
+    cairn_shared_id segment;
+    bool is_direct;          /* the last access was */
     window_memory *memories; /* of each rank */
     window_peer *peers;
     window_epochs epochs;
@@ -136,6 +148,27 @@ void window_await(window *w, int rank);
 /* Completes all orders so far to this rank, or to all (MPI_ANY_SOURCE). */
 void window_flush(window *w, int rank);
 
+/* ---------------------------------------------------------------- serve.c */
+
+/* Carries out ORDER_ACCESS or ORDER_SWAP on the memory at `base`. With `reads`, it returns the former
+ * contents, packed, for the caller to free. */
+char *window_apply(char *base, segment_head *head, const order *o, bool reads, size_t *bytes);
+
+/* ---------------------------------------------------------------- direct.c */
+
+/* Creates this rank's segment, and returns the memory in it. NULL: there is none. */
+char *direct_create(window *w);
+void direct_free(window *w);
+/* Whether this rank may access that one's memory until direct_end. Its `head` and `base` are set
+ * then. */
+bool direct_begin(window *w, int rank);
+void direct_end(void);
+/* Serves the other ranks in a small share of its calls. */
+void direct_serve(void);
+/* `head` may be NULL. */
+void direct_lock(segment_head *head);
+void direct_unlock(segment_head *head);
+
 /* ---------------------------------------------------------------- progress.c */
 
 /* There is a window, or none any more: the progress thread runs only in between. */
@@ -149,5 +182,6 @@ void progress_end(void);
 struct shared_memory *shared_make(const window *w, bool apart, char **own);
 /* Collective. */
 void shared_free(const window *w);
+char *shared_base(const window *w, int rank);
 
 #endif

@@ -43,29 +43,26 @@ static bool copy_messages(cairn_process *p, cut *k, const cairn_opened_parcel *o
     return true;
 }
 
-/* The arrays stay in the parcel. */
-static cut *cut_of(cairn_process *p, const cairn_opened_parcel *o)
+/* The arrays stay in the parcel. The cut takes over the counts and the vector clock. */
+static cut *cut_of(cairn_process *p, cairn_opened_parcel *o)
 {
-    size_t counters = (size_t)p->count * CAIRN_STREAMS; /* of messages sent, and received */
-    size_t total = 2 * counters + p->count;             /* and the vector clock */
     cut *k = calloc(1, sizeof *k);
 
     if (k == NULL) {
         return NULL;
     }
-    k->counts = calloc(total, sizeof *k->counts);
     k->states = calloc(o->state_count + 1, sizeof *k->states);
     k->nodes = calloc(o->message_count + 1, sizeof(node *));
     k->node_capacity = o->message_count + 1;
-    if (k->counts == NULL || k->states == NULL || k->nodes == NULL || !copy_states(k, o) || !copy_messages(p, k, o)) {
+    if (k->states == NULL || k->nodes == NULL || !copy_states(k, o) || !copy_messages(p, k, o)) {
         cairn_cut_discard(p, k);
         return NULL;
     }
     k->head = o->head;
-    memcpy(k->counts, o->counts, total * sizeof *k->counts);
-    k->head.sent = k->counts;
-    k->head.received = k->counts + counters;
-    k->head.vector = o->head.vector == NULL ? NULL : k->counts + 2 * counters;
+    k->channels = (cairn_channel_list){o->channels, o->head.channel_count, o->head.channel_count};
+    k->vector = o->vector;
+    o->channels = NULL;
+    o->vector = NULL;
     (void)snprintf(k->head.job, sizeof k->head.job, "%s", p->job);
     (void)snprintf(k->head.run, sizeof k->head.run, "%s", p->run);
     return k;
@@ -75,7 +72,7 @@ static cut *cut_of(cairn_process *p, const cairn_opened_parcel *o)
 static cut *open_part(cairn_process *p, uint64_t number, cairn_status *status)
 {
     copies *c = p->copies;
-    uint64_t total = c->offered[c->fetched_from];
+    uint64_t total = rebuild_offered(c, c->fetched_from);
     pc_event gone = {.kind = PC_GONE, .number = number};
     cairn_opened_parcel o;
     cut *k = NULL;
@@ -125,7 +122,6 @@ static cairn_status adopt(cairn_process *p, uint64_t number, const cut **out)
 cairn_status cairn_copies_fetch(cairn_process *p, uint64_t number, const cut **out)
 {
     copies *c = p->copies;
-    pc_event event = {.kind = PC_WANT, .number = number};
     waiting w = {0};
     cairn_status status = CAIRN_OK;
 
@@ -135,8 +131,9 @@ cairn_status cairn_copies_fetch(cairn_process *p, uint64_t number, const cut **o
     c->has_fetched = false;
     c->unavailable = false;
     rebuild_drop(c);
+    c->offer_count = 0;
     c->fetching = true;
-    (void)copies_step(p, &event);
+    place_want(p, number);
     while (!c->has_fetched && !c->unavailable && status == CAIRN_OK) {
         status = cairn_pause(p, &w);
     }

@@ -21,9 +21,9 @@ static uint32_t member_of(const copies *c, uint32_t process)
 
 static held_copy *held_of(const copies *c, uint32_t owner, uint64_t number)
 {
-    held_copy *h = c->held[c->group_size != 0 ? 0 : owner];
+    held_copy *h = c->held;
 
-    while (h != NULL && h->number != number) {
+    while (h != NULL && (h->number != number || (c->group_size == 0 && h->owner != owner))) {
         h = h->next;
     }
     return h;
@@ -41,13 +41,14 @@ uint64_t held_total(const copies *c, uint32_t owner, uint64_t number)
     return h == NULL ? 0 : total_of(c, h, owner);
 }
 
-static held_copy *new_held(copies *c, uint32_t at)
+static held_copy *new_held(copies *c, uint32_t owner)
 {
     held_copy *h = calloc(1, sizeof *h);
 
     if (h != NULL) {
-        h->next = c->held[at];
-        c->held[at] = h;
+        h->owner = owner;
+        h->next = c->held;
+        c->held = h;
     }
     return h;
 }
@@ -166,13 +167,13 @@ bool held_make(copies *c, uint32_t owner, uint64_t number, uint64_t total)
     return c->group_size != 0 ? make_parity(c, owner, number, total) : make_copy(c, owner, number, total);
 }
 
-static bool is_wanted(const copies *c, uint32_t owner, uint64_t number)
+static bool is_wanted(const copies *c, const held_copy *h)
 {
-    uint32_t first = c->group_size != 0 ? 0 : owner;
-    uint32_t last = c->group_size != 0 ? c->count - 1 : owner;
+    const uint32_t *owners = c->group_size != 0 ? c->group : &h->owner;
+    const uint32_t count = c->group_size != 0 ? c->members : 1;
 
-    for (uint32_t i = first; i <= last; i++) {
-        if (number == pc_copy(c->core, i, true) || number == pc_copy(c->core, i, false)) {
+    for (uint32_t i = 0; i < count; i++) {
+        if (h->number == pc_copy(c->core, owners[i], true) || h->number == pc_copy(c->core, owners[i], false)) {
             return true;
         }
     }
@@ -181,34 +182,30 @@ static bool is_wanted(const copies *c, uint32_t owner, uint64_t number)
 
 void held_collect(copies *c, bool all)
 {
-    for (uint32_t i = 0; i < c->count; i++) {
-        held_copy **at = &c->held[i];
+    held_copy **at = &c->held;
 
-        while (*at != NULL) {
-            held_copy *h = *at;
+    while (*at != NULL) {
+        held_copy *h = *at;
 
-            if (h->number != 0 && !is_wanted(c, i, h->number)) {
-                h->number = 0;
-            }
-            if (all && h->number == 0) {
-                *at = h->next;
-                free_held(h);
-            } else {
-                at = &h->next;
-            }
+        if (h->number != 0 && !is_wanted(c, h)) {
+            h->number = 0;
+        }
+        if (all && h->number == 0) {
+            *at = h->next;
+            free_held(h);
+        } else {
+            at = &h->next;
         }
     }
 }
 
 void held_free(copies *c)
 {
-    for (uint32_t i = 0; i < c->count; i++) {
-        while (c->held[i] != NULL) {
-            held_copy *next = c->held[i]->next;
+    while (c->held != NULL) {
+        held_copy *next = c->held->next;
 
-            free_held(c->held[i]);
-            c->held[i] = next;
-        }
+        free_held(c->held);
+        c->held = next;
     }
 }
 

@@ -2,7 +2,6 @@
  * the runtime tells of snapshots and views. parts.h says what the other files do. */
 #include "process/recovery/partner/partner.h"
 
-#include "os/host.h"
 #include "process/recovery/partner/parts.h"
 #include "process/recovery/recover_parts.h"
 #include "rundir/config.h"
@@ -25,7 +24,7 @@ void cairn_copies_drive(cairn_process *p)
     if (p->self >= p->count) {
         return;
     }
-    if (!c->placed && rc_running(p->recovery->core)) {
+    if (!c->placed && rc_running(&p->recovery->core)) {
         place_copies(p);
     }
     if (pc_has_next(c->core)) {
@@ -86,7 +85,7 @@ void cairn_copies_viewed(cairn_process *p)
     if (c == NULL) {
         return;
     }
-    view = rc_current(p->recovery->core);
+    view = rc_current(&p->recovery->core);
     c->placed = false;
     c->has_fetched = false;
     c->unavailable = false;
@@ -96,9 +95,7 @@ void cairn_copies_viewed(cairn_process *p)
     event.number = view->snapshot;
     event.peer = p->self < p->count ? p->self : PC_NONE;
     (void)copies_step(p, &event);
-    if (c->group_size != 0 && p->self < p->count) {
-        (void)place_read_groups(p); /* if there are any yet */
-    }
+    place_in_group(p);
 }
 
 /* ---------------------------------------------------------------- begin and end */
@@ -106,7 +103,7 @@ void cairn_copies_viewed(cairn_process *p)
 static copies *new_copies(const cairn_process *p, uint32_t group_size)
 {
     copies *c = calloc(1, sizeof *c);
-    void *memory = malloc(pc_bytes(p->count));
+    void *memory = malloc(pc_bytes(NULL, NULL));
 
     if (c == NULL || memory == NULL) {
         free(c);
@@ -114,21 +111,14 @@ static copies *new_copies(const cairn_process *p, uint32_t group_size)
         return NULL;
     }
     c->core = pc_init(memory, p->count, p->self < p->count ? p->self : PC_NONE);
-    c->count = p->count;
     c->in_end = &c->in;
     c->group_size = group_size;
-    c->host = calloc(p->peers, sizeof *c->host);
-    c->sources = calloc(p->peers, sizeof *c->sources);
-    c->held = calloc(p->count, sizeof(held_copy *));
-    c->offered = calloc(p->count, sizeof *c->offered);
     return c;
 }
 
 cairn_status cairn_copies_start(cairn_process *p)
 {
     const char *text = cairn_config_text(CONFIG_COPIES);
-    pc_event grouped = {.kind = PC_GROUPED};
-    copies *c;
     uint32_t size;
 
     if (text == NULL || strcmp(text, "none") == 0) {
@@ -142,15 +132,12 @@ cairn_status cairn_copies_start(cairn_process *p)
         return cairn_fail(&p->error, CAIRN_E_INVALID, "%s: one process has no partner",
                           cairn_config_name(CONFIG_COPIES));
     }
-    p->copies = c = new_copies(p, size);
-    if (c == NULL || c->host == NULL || c->sources == NULL || c->held == NULL || c->offered == NULL) {
+    p->copies = new_copies(p, size);
+    if (p->copies == NULL) {
         return cairn_fail(&p->error, CAIRN_E_NOMEM, "copies in memory");
     }
-    c->host[p->ranks[p->self]] = cairn_place_host() | 1; /* 0: not known */
-    if (c->group_size != 0) {
-        (void)copies_step(p, &grouped); /* which group is not known yet */
-    }
-    return CAIRN_OK;
+    place_in_group(p);
+    return p->fatal;
 }
 
 void cairn_copies_free(cairn_process *p)
@@ -163,16 +150,11 @@ void cairn_copies_free(cairn_process *p)
     for (size_t i = 0; i < OWN_PARTS; i++) {
         cairn_parcel_free(&c->own[i].parcel);
     }
-    if (c->held != NULL) {
-        held_free(c);
-    }
+    held_free(c);
     transfer_free(c);
     rebuild_drop(c);
     free(c->core);
-    free(c->host);
-    free(c->sources);
-    free(c->held);
-    free(c->offered);
+    free(c->offers);
     free(c);
     p->copies = NULL;
 }

@@ -7,8 +7,7 @@
 
 #include "process/recovery/recover.h"
 
-/* Where a process has its state from, in a ready_report. CAIRN_FROM_MEMORY + process: the memory of
- * that one. */
+/* Where a process has its state from, for rc_source. CAIRN_FROM_MEMORY + process: that one's memory. */
 enum { CAIRN_FROM_OWN, CAIRN_FROM_FILE, CAIRN_FROM_GROUP, CAIRN_FROM_MEMORY };
 
 /* At the end of cairn_recovery_start. CAIRN_E_INVALID: CAIRN_COPIES is no kind of copies. */
@@ -38,12 +37,8 @@ cairn_status cairn_copies_fetch(cairn_process *p, uint64_t number, const cut **o
  * still where that memory had it from. */
 void cairn_copies_from(cairn_process *p, uint64_t number, uint32_t source);
 void cairn_copies_resumed(cairn_process *p);
-
-/* Fill in, or take in, what a READY says of host and source. rank: that it is of. */
-void cairn_copies_tell(const cairn_process *p, ready_report *report);
-void cairn_copies_heard(cairn_process *p, uint32_t rank, const ready_report *report);
-/* " (from the memory of process 3)" and the like, of the processes whose carriers are not those in
- * `before`. "" without copies. */
-void cairn_copies_sources(const cairn_process *p, const uint32_t *before, char *text, size_t bytes);
+uint32_t cairn_copies_source(const cairn_process *p);
+/* Appends "from the memory of process 3" or the like. */
+void cairn_copies_describe(uint32_t source, char *text, size_t capacity);
 
 #endif

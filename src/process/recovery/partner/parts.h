@@ -5,7 +5,7 @@
  *   rebuild.c   this process's part, put together from what others send back
  *   step.c      steps the core, and carries out what it says
  *   transfer.c  messages and pieces on their way
- *   sources.c   which host each rank is on, and where it has its state from
+ *   sources.c   where this process has its state from
  *   place.c     who keeps whose copy
  *   fetch.c     a recovery: this process's part becomes a cut again
  *   partner.c           begin, end, and the events of the runtime
@@ -42,6 +42,7 @@ typedef struct piece {
 /* The copy of another process's part. In a group: the parity cells of all its parts. */
 typedef struct held_copy {
     struct held_copy *next;
+    uint32_t owner;  /* in a group: 0 */
     uint64_t number; /* of the snapshot; 0: free for another one */
     uint64_t total, capacity;
     char *data;
@@ -56,26 +57,32 @@ typedef struct own_part {
     cairn_parcel parcel;
 } own_part;
 
+/* A holder has said that the wanted part has `total` bytes. */
+typedef struct copy_offer {
+    uint32_t holder;
+    uint64_t total;
+} copy_offer;
+
 struct copies {
     pc *core;
-    uint32_t count; /* processes */
+    size_t core_bytes;
 
     /* place.c */
     uint32_t group_size; /* as CAIRN_COPIES wants it; 0: partners */
     uint32_t group[PC_GROUP_MAX], members;
     bool placed;
-    bool proposed; /* the groups, by this process */
 
     /* held.c */
-    held_copy **held; /* [count] by owners; in a group: all in the first */
+    held_copy *held;
 
     /* own.c */
     own_part own[OWN_PARTS];
 
     /* rebuild.c */
     bool fetching;
-    uint64_t *offered; /* [count] bytes of the part, as each holder says */
-    char *rebuilt;     /* as far as it has come */
+    copy_offer *offers;
+    uint32_t offer_count, offer_capacity;
+    char *rebuilt; /* as far as it has come */
     uint64_t rebuilt_bytes;
     cairn_digest *expected; /* in a group: of its pieces */
 
@@ -91,10 +98,8 @@ struct copies {
     uint32_t pooled;
 
     /* sources.c */
-    uint64_t *host;    /* [peers] by ranks; 0: not known */
-    uint32_t *sources; /* [peers] by ranks: as the last READY said */
-    uint32_t source;   /* of this process's own state */
-    uint64_t brought;  /* the snapshot that this recovery got from elsewhere; 0: none */
+    uint32_t source;  /* of this process's own state */
+    uint64_t brought; /* the snapshot that this recovery got from elsewhere; 0: none */
     uint32_t brought_from;
 };
 typedef struct copies copies;
@@ -140,6 +145,8 @@ bool own_read(const copies *c, uint64_t number, uint32_t at, piece *x);
 
 /* --- rebuild.c --- */
 void rebuild_drop(copies *c);
+bool rebuild_note_offer(copies *c, uint32_t holder, uint64_t total); /* false: no memory */
+uint64_t rebuild_offered(const copies *c, uint32_t holder);
 bool rebuild_fits(copies *c, const piece *x);
 void rebuild_store(copies *c, const piece *x);
 /* What was added up has the checksums that its pieces had. */
@@ -157,9 +164,11 @@ void transfer_send(cairn_process *p);
 void transfer_free(copies *c);
 
 /* --- place.c --- */
-/* Reads the groups from the log. false: there are none yet. */
-bool place_read_groups(cairn_process *p);
-/* Tells the core who this process's holders are, once that is known. */
+/* Tells the core this process's group, if there are groups and this rank carries a process. */
+void place_in_group(cairn_process *p);
+/* Tells the core this process's holders, once all processes have their state. */
 void place_copies(cairn_process *p);
+/* Asks the processes that may hold this one's part of a snapshot. */
+void place_want(cairn_process *p, uint64_t number);
 
 #endif

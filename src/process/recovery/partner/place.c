@@ -1,9 +1,6 @@
-/* Who keeps whose copy. Partners follow from the hosts, each time that all processes are there.
- *
- * Groups stay as they are for a launch. The key "cairn/groups/RUN/LAUNCH" has the group of each
- * process. Process 0 proposes it when the hosts of all are known. */
-#include "base/parse.h"
-#include "process/coord/keys.h"
+/* Which processes keep this one's copy. Every rank computes that from the map of hosts
+ * (recovery/partner/placement.h), so it takes no messages. Partners follow the hosts of the current
+ * view. Groups follow those of the launch, and stay as they are. */
 #include "process/recovery/partner/parts.h"
 #include "process/recovery/recover_parts.h"
 #include "recovery/partner/placement.h"
@@ -11,139 +8,121 @@
 #include <stdlib.h>
 #include <string.h>
 
-static void groups_key(const cairn_process *p, char key[CAIRN_LOST_KEY_BYTES])
+typedef struct placing {
+    pl_hosts hosts;
+    uint32_t *host;   /* of each process; it owns the memory of the other arrays */
+    uint32_t *result; /* [count] */
+} placing;
+
+/* With the hosts of the launch. If there is no memory, this sets p->fatal and returns false. */
+static bool begin_placing(cairn_process *p, placing *out)
 {
-    (void)snprintf(key, CAIRN_LOST_KEY_BYTES, "cairn/groups/%s/%u", p->run, p->launch);
+    const size_t count = p->count;
+    uint32_t *host = malloc(((2 * count) + pl_scratch_count(p->count, p->peers)) * sizeof *host);
+
+    if (host == NULL) {
+        cairn_set_fatal(p, CAIRN_E_NOMEM, "placing the copies of %u processes", p->count);
+        return false;
+    }
+    memcpy(host, p->hosts, count * sizeof *host);
+    *out = (placing){.hosts = {.count = p->count, .host = host, .limit = p->peers, .scratch = host + (2 * count)},
+                     .host = host,
+                     .result = host + count};
+    return true;
 }
 
-/* "0 1 0 1 ...": the group of each process. */
-static bool take_groups(cairn_process *p, const cairn_kv *kv)
+void place_in_group(cairn_process *p)
 {
     copies *c = p->copies;
-    pc_event event = {.kind = PC_GROUPED, .group = c->group};
-    char *text = strndup(kv->value, kv->bytes);
-    uint32_t *group = calloc(p->count, sizeof *group);
-    uint32_t known = 0;
-    const char *at = text;
+    placing all;
 
-    while (group != NULL && known < p->count && cairn_take_spaces(&at) && cairn_take_u32(&at, &group[known])) {
-        known++;
+    if (c->group_size == 0 || c->members != 0 || p->self >= p->count || !begin_placing(p, &all)) {
+        return;
     }
-    c->members = 0;
-    for (uint32_t i = 0; known == p->count && i < p->count; i++) {
-        if (group[i] == group[p->self] && c->members < PC_GROUP_MAX) {
+    pl_groups(&all.hosts, c->group_size, all.result);
+    for (uint32_t i = 0; i < p->count && c->members < PC_GROUP_MAX; i++) {
+        if (all.result[i] == all.result[p->self]) {
             c->group[c->members++] = i;
         }
     }
-    event.ranks = c->members;
-    free(text);
-    free(group);
-    if (event.ranks != 0) {
-        (void)copies_step(p, &event);
-    }
-    return event.ranks != 0;
+    free(all.host);
+    (void)copies_step(p, &(pc_event){.kind = PC_GROUPED, .processes = c->group, .process_count = c->members});
 }
 
-bool place_read_groups(cairn_process *p)
+static void place_at_partner(cairn_process *p)
 {
-    char key[CAIRN_LOST_KEY_BYTES];
+    placing all;
 
-    groups_key(p, key);
-    const cairn_kv *kv = cairn_peek_key(p, key);
-    return kv != NULL && take_groups(p, kv);
-}
-
-static void on_proposed(void *context, const cairn_response *response)
-{
-    cairn_process *p = context;
-
-    if (response->status != CAIRN_OK && p->copies != NULL) {
-        p->copies->proposed = false; /* once more */
-    }
-}
-
-static void propose_groups(cairn_process *p, const uint64_t *host)
-{
-    copies *c = p->copies;
-    char key[CAIRN_LOST_KEY_BYTES];
-    uint32_t *group = calloc(p->count, 2 * sizeof *group);
-    size_t capacity = (size_t)p->count * 12;
-    char *text = malloc(capacity);
-    cairn_compare none = {.kind = CAIRN_COMPARE_CREATED, .key = key, .number = 0};
-    cairn_do put = {.kind = CAIRN_DO_PUT, .key = key, .value = text};
-    const cairn_txn txn = {.compares = &none, .compare_count = 1, .then = &put, .then_count = 1};
-
-    if (group != NULL && text != NULL) {
-        groups_key(p, key);
-        pl_groups(p->count, host, c->group_size, group, group + p->count);
-        for (uint32_t i = 0; i < p->count; i++) {
-            put.bytes += (size_t)snprintf(text + put.bytes, capacity - put.bytes, "%u ", group[i]);
-        }
-        c->proposed = cairn_submit_txn(p, &txn, on_proposed, p) == CAIRN_OK;
-    }
-    free(group);
-    free(text);
-}
-
-static void place_in_group(cairn_process *p, const uint64_t *host)
-{
-    copies *c = p->copies;
-    uint32_t carriers[PC_GROUP_MAX];
-    pc_event event = {.kind = PC_PLACED, .carriers = carriers};
-
-    if (!place_read_groups(p)) {
-        if (p->self == COORDINATOR && !c->proposed) {
-            propose_groups(p, host);
-        }
+    if (!begin_placing(p, &all)) {
         return;
     }
-    for (uint32_t h = 0; h + 1 < c->members; h++) {
-        carriers[h] = p->ranks[pc_holder(c->core, h)];
+    for (uint32_t i = 0; i < p->count; i++) {
+        all.host[i] = cairn_host_of(p, i);
     }
-    c->placed = true;
-    (void)copies_step(p, &event);
-}
+    pl_partners(&all.hosts, all.result);
+    const uint32_t holder = all.result[p->self];
 
-static void place_at_partner(cairn_process *p, const uint64_t *host)
-{
-    copies *c = p->copies;
-    uint32_t *holder = calloc(p->count, 2 * sizeof *holder);
-    pc_event event = {.kind = PC_PLACED};
-
-    if (holder != NULL) {
-        pl_partners(p->count, host, holder, holder + p->count);
-        event.peer = holder[p->self];
-        event.rank = p->ranks[event.peer];
-        c->placed = true;
-        (void)copies_step(p, &event);
-    }
-    free(holder);
+    free(all.host);
+    (void)copies_step(p, &(pc_event){.kind = PC_PLACED, .peer = holder, .rank = p->ranks[holder]});
 }
 
 void place_copies(cairn_process *p)
 {
     copies *c = p->copies;
-    uint64_t *host;
+    uint32_t carriers[PC_GROUP_MAX];
 
-    for (uint32_t i = 0; i < p->count; i++) {
-        if (c->host[p->ranks[i]] == 0) {
-            return;
-        }
-    }
-    host = calloc(p->count, sizeof *host);
-    if (host == NULL) {
-        return;
-    }
-    for (uint32_t i = 0; i < p->count; i++) {
-        host[i] = c->host[p->ranks[i]];
-    }
-    if (c->group_size != 0) {
-        place_in_group(p, host);
+    c->placed = true;
+    if (c->group_size == 0) {
+        place_at_partner(p);
     } else {
-        place_at_partner(p, host);
+        for (uint32_t i = 0; i + 1 < c->members; i++) {
+            carriers[i] = p->ranks[pc_holder(c->core, i)];
+        }
+        (void)copies_step(p, &(pc_event){.kind = PC_PLACED, .carriers = carriers});
     }
     if (cairn_cut_kept(p) != NULL && pc_is_held(c->core, cairn_cut_kept(p)->head.number)) {
         cairn_beat_set_held(p, cairn_cut_kept(p)->head.number);
     }
-    free(host);
+}
+
+/* The moves of a view are the history of the launch, so they give the hosts in each earlier view. */
+static void list_earlier_partners(cairn_process *p, rank_list *partners)
+{
+    const rc_view *view = rc_current(&p->recovery->core);
+    bool has_changed = true;
+    uint32_t next = 0;
+    placing all;
+
+    if (!begin_placing(p, &all)) {
+        return;
+    }
+    for (uint32_t earlier = 0; earlier < view->number; earlier++) {
+        for (; next < view->move_count && view->moves[next].view == earlier; next++) {
+            const rc_move *move = &view->moves[next];
+
+            has_changed = has_changed || all.host[move->process] != p->hosts[move->rank];
+            all.host[move->process] = p->hosts[move->rank];
+        }
+        if (has_changed) {
+            pl_partners(&all.hosts, all.result);
+        }
+        if (has_changed && !rank_list_has(partners, all.result[p->self])) {
+            rank_list_add(p, partners, all.result[p->self]);
+        }
+        has_changed = false;
+    }
+    free(all.host);
+}
+
+void place_want(cairn_process *p, uint64_t number)
+{
+    rank_list partners = {0};
+
+    if (p->copies->group_size == 0) {
+        list_earlier_partners(p, &partners);
+    }
+    (void)copies_step(
+        p,
+        &(pc_event){.kind = PC_WANT, .number = number, .processes = partners.ranks, .process_count = partners.count});
+    free(partners.ranks);
 }

@@ -2,6 +2,8 @@
  * each piece is the sum, by exclusive or, of what the members send for it. */
 #include "process/recovery/partner/parts.h"
 
+#include "base/array.h"
+
 #include <stdlib.h>
 #include <string.h>
 
@@ -12,6 +14,26 @@ void rebuild_drop(copies *c)
     c->rebuilt = NULL;
     c->rebuilt_bytes = 0;
     c->expected = NULL;
+}
+
+bool rebuild_note_offer(copies *c, uint32_t holder, uint64_t total)
+{
+    copy_offer *added = CAIRN_APPEND(c->offers, c->offer_count, c->offer_capacity);
+
+    if (added != NULL) {
+        *added = (copy_offer){.holder = holder, .total = total};
+    }
+    return added != NULL;
+}
+
+uint64_t rebuild_offered(const copies *c, uint32_t holder)
+{
+    for (uint32_t i = c->offer_count; i-- > 0;) {
+        if (c->offers[i].holder == holder) {
+            return c->offers[i].total;
+        }
+    }
+    return 0;
 }
 
 /* Zeros for whole pieces. */
@@ -29,7 +51,7 @@ static bool begin_sum(copies *c, uint64_t total)
 
 bool rebuild_fits(copies *c, const piece *x)
 {
-    uint64_t total = c->offered[x->peer];
+    uint64_t total = rebuild_offered(c, x->peer);
     uint32_t index = x->note.message.index;
 
     if (c->group_size != 0) {

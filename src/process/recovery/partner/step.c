@@ -1,14 +1,32 @@
 /* Steps the core of copies in memory, and carries out what it says. */
+#include "base/array.h"
 #include "base/invariant.h"
 #include "process/recovery/partner/parts.h"
 
 #include <stdio.h>
+#include <stdlib.h>
+
+static bool grow_core(copies *c, const pc_event *event)
+{
+    const size_t bytes = pc_bytes(c->core, event);
+    char *memory = (char *)c->core;
+
+    if (!CAIRN_RESERVE(memory, c->core_bytes, bytes)) {
+        return false;
+    }
+    c->core = (pc *)(void *)memory;
+    return true;
+}
 
 bool copies_step(cairn_process *p, const pc_event *event)
 {
     copies *c = p->copies;
     pc_output out;
 
+    if (!grow_core(c, event)) {
+        cairn_set_fatal(p, CAIRN_E_NOMEM, "copies in memory");
+        return false;
+    }
     pc_step(c->core, event, &out);
     CAIRN_CHECK_CORE(pc_check, c->core);
     if (out.changed) {

@@ -46,7 +46,7 @@ static void send_note(cairn_process *p, uint32_t to, const copy_note *note)
     const cairn_outgoing frame = {
         .kind = CAIRN_KIND_COPY, .tag = note->message.kind, .payload = note, .bytes = sizeof *note};
 
-    (void)cairn_send_frame(p, to == PC_ALL ? CAIRN_TO_PROCESSES : to, &frame);
+    (void)cairn_send_frame(p, to, &frame);
 }
 
 static void send_small(cairn_process *p, const pc_send *s)
@@ -102,7 +102,7 @@ static void send_piece(cairn_process *p, const pc_send *s, piece *x)
 void transfer_send(cairn_process *p)
 {
     copies *c = p->copies;
-    bool calm = rc_running(p->recovery->core);
+    bool calm = rc_running(&p->recovery->core);
     uint32_t window = calm ? WINDOW : WINDOW_SERVED;
     bool bulk = true;
     pc_send s;
@@ -199,8 +199,8 @@ void cairn_copies_frame(cairn_process *p, const cairn_frame *frame, bool dropped
     }
     event.message = note.message;
     event.rank = from_process ? p->ranks[frame->from] : PC_NONE;
-    if (note.message.kind == PC_HAVE && from_process) {
-        c->offered[frame->from] = note.total;
+    if (note.message.kind == PC_HAVE && from_process && !rebuild_note_offer(c, frame->from, note.total)) {
+        cairn_set_fatal(p, CAIRN_E_NOMEM, "copies in memory");
     }
     if (note.message.kind == PC_HAVE || note.message.kind == PC_BEGIN) {
         event.message.whole = pieces_of(note.total);
@@ -225,7 +225,7 @@ static void take_piece(cairn_process *p, const piece *x)
 {
     pc_event event = {.kind = PC_MESSAGE, .peer = x->peer, .message = x->note.message};
 
-    if (x->dropped || x->peer >= p->count || x->note.message.view != rc_current(p->recovery->core)->number) {
+    if (x->dropped || x->peer >= p->count || x->note.message.view != rc_current(&p->recovery->core)->number) {
         return;
     }
     event.rank = p->ranks[x->peer];

@@ -2,32 +2,26 @@
 #include "process/runtime/messages/transmit.h"
 #include "process/runtime/tracing.h"
 
-#include <string.h>
-
 /* A receive from anybody may be waiting for somebody else's message. */
 #define HELD_ANY_SECONDS 0.005
 
 /* Apart from what follows: there a job that is not traced pays for one test. */
-static __attribute__((noinline)) void note_consumed(cairn_process *p, uint32_t from, uint32_t stream, bool any)
+static __attribute__((noinline)) void note_consumed(cairn_process *p, const channel *c, uint32_t stream, bool any)
 {
     /* An MPI program says only later what it wanted. */
-    cairn_note_receive(p, from, any && p->layer == NULL ? TRACE_STREAM_ANY : stream,
-                       runtime_of(p)->channels[from].consumed[stream]);
+    cairn_note_receive(p, c->peer, any && p->layer == NULL ? TRACE_STREAM_ANY : stream, c->consumed[stream]);
 }
 
-void cairn_consumed(cairn_process *p, uint32_t from, uint32_t stream, bool any, uint64_t lamport,
-                    const uint64_t *vector)
+void cairn_consumed(cairn_process *p, channel *c, uint32_t stream, bool any, uint64_t lamport, const uint64_t *vector)
 {
-    runtime *own = runtime_of(p);
-
     p->lamport = cairn_lamport_receive(p->lamport, lamport);
     if (p->vector != NULL && vector != NULL) {
         cairn_vector_receive(p->vector, vector, p->count, p->self);
     }
-    own->channels[from].consumed[stream]++;
+    c->consumed[stream]++;
     p->activity++;
     if (cairn_is_traced(p)) {
-        note_consumed(p, from, stream, any);
+        note_consumed(p, c, stream, any);
     }
 }
 
@@ -42,36 +36,6 @@ void cairn_describe(const node *n, cairn_message *message)
     }
 }
 
-/* The next message of a channel, or of the next channel in turn, whole or not. */
-static node *pop_next(cairn_process *p, uint32_t from)
-{
-    runtime *own = runtime_of(p);
-
-    if (from != CAIRN_ANY) {
-        return cairn_queue_pop(&own->channels[from].box[0]);
-    }
-    for (uint32_t i = 0; i < p->count; i++) {
-        uint32_t at = (own->turn + i) % p->count;
-
-        if (own->channels[at].box[0].first != NULL) {
-            own->turn = (at + 1) % p->count;
-            return cairn_queue_pop(&own->channels[at].box[0]);
-        }
-    }
-    return NULL;
-}
-
-void cairn_assign_posted(cairn_process *p)
-{
-    runtime *own = runtime_of(p);
-
-    for (cairn_request *r = own->posted; r != NULL; r = r->next) {
-        if (r->got == NULL) {
-            r->got = pop_next(p, r->peer);
-        }
-    }
-}
-
 node *cairn_first_message(cairn_process *p, uint32_t stream, uint32_t from)
 {
     runtime *own = runtime_of(p);
@@ -80,16 +44,13 @@ node *cairn_first_message(cairn_process *p, uint32_t stream, uint32_t from)
         cairn_assign_posted(p);
     }
     if (from != CAIRN_ANY) {
-        node *n = own->channels[from].box[stream].first;
+        node *n = channel_of(p, from)->box[stream].first;
 
         return n != NULL && is_there(n) ? n : NULL;
     }
-    for (uint32_t i = 0; i < p->count; i++) {
-        uint32_t at = (own->turn + i) % p->count;
-        node *n = own->channels[at].box[stream].first;
-
-        if (n != NULL && is_there(n)) {
-            return n;
+    for (const channel *c = TAILQ_FIRST(&own->channels.ready); c != NULL; c = TAILQ_NEXT(c, turn)) {
+        if (is_there(c->box[0].first)) {
+            return c->box[0].first;
         }
     }
     return NULL;
@@ -99,6 +60,7 @@ cairn_status cairn_take(cairn_process *p, uint32_t stream, bool any, node *n, vo
                         cairn_message *message)
 {
     runtime *own = runtime_of(p);
+    channel *c = channel_of(p, n->from);
     const bool left = is_left(n);
     cairn_status status;
 
@@ -112,14 +74,13 @@ cairn_status cairn_take(cairn_process *p, uint32_t stream, bool any, node *n, vo
             return status;
         }
     }
-    (void)cairn_queue_pop(&own->channels[n->from].box[stream]);
-    own->turn = (n->from + 1) % p->count;
-    cairn_consumed(p, n->from, stream, any, n->lamport, n->vector);
+    (void)box_pop(&own->channels, c, stream);
+    cairn_consumed(p, c, stream, any, n->lamport, n->vector);
     if (stream == 0) {
-        flow_release(p, n->from, n->bytes);
+        flow_release(p, c, n->bytes);
     }
-    if (n->bytes != 0 && !n->direct && !left) {
-        memcpy(data, n->payload, (size_t)n->bytes);
+    if (!n->direct && !left) {
+        cairn_copy_payload(data, n->payload, (size_t)n->bytes);
     }
     release(p, n);
     return CAIRN_OK;
@@ -134,9 +95,8 @@ node *cairn_take_any(cairn_process *p)
         return NULL;
     }
     if (n != NULL) {
-        (void)cairn_queue_pop(&own->channels[n->from].box[0]);
-        own->turn = (n->from + 1) % p->count;
-        cairn_consumed(p, n->from, 0, true, n->lamport, n->vector);
+        (void)box_pop(&own->channels, channel_of(p, n->from), 0);
+        cairn_consumed(p, channel_of(p, n->from), 0, true, n->lamport, n->vector);
     }
     return n;
 }
@@ -149,12 +109,12 @@ bool cairn_has_message(cairn_process *p)
 /* Something is held that the job may be waiting for. */
 static bool holds(const cairn_process *p, uint32_t from, uint32_t stream)
 {
-    runtime *own = runtime_of(p);
-    uint32_t first = from == CAIRN_ANY ? 0 : from;
-    uint32_t last = from == CAIRN_ANY ? p->count : from + 1;
+    const channel_table *table = &runtime_of(p)->channels;
+    const channel *first = from == CAIRN_ANY ? table->used : channel_of(p, from);
+    const channel *end = from == CAIRN_ANY ? first + table->count : first + 1;
 
-    for (uint32_t i = first; i < last; i++) {
-        for (const node *n = own->channels[i].held.first; n != NULL; n = n->next) {
+    for (const channel *c = first; c < end; c++) {
+        for (const node *n = c->held.first; n != NULL; n = n->next) {
             if (n->stream == stream) {
                 return true;
             }

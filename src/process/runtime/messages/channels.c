@@ -2,7 +2,9 @@
  * once. */
 #include "process/runtime/runtime_parts.h"
 
+#include "base/array.h"
 #include "base/parse.h"
+#include "channel/launched.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -72,35 +74,81 @@ void cairn_node_release(cairn_process *p, node *n)
     release(p, n);
 }
 
-/* ---------------------------------------------------------------- snapshots */
-
-void cairn_channels_get_counts(const cairn_process *p, uint64_t *sent, uint64_t *consumed)
+void cairn_assign_posted(cairn_process *p)
 {
-    const channel *channels = runtime_of(p)->channels;
+    runtime *own = runtime_of(p);
+    channel_table *table = &own->channels;
 
-    for (uint32_t i = 0; i < p->count; i++) {
-        memcpy(sent + (size_t)i * CAIRN_STREAMS, channels[i].sent, sizeof channels[i].sent);
-        memcpy(consumed + (size_t)i * CAIRN_STREAMS, channels[i].consumed, sizeof channels[i].consumed);
+    for (cairn_request *r = own->posted; r != NULL && !TAILQ_EMPTY(&table->ready); r = r->next) {
+        if (r->got == NULL) {
+            r->got = box_pop(table, r->peer != CAIRN_ANY ? table_use(table, r->peer) : TAILQ_FIRST(&table->ready), 0);
+        }
     }
 }
 
-void cairn_channels_set_counts(cairn_process *p, const uint64_t *sent, const uint64_t *consumed)
-{
-    channel *channels = runtime_of(p)->channels;
+/* ---------------------------------------------------------------- snapshots */
 
-    for (uint32_t i = 0; i < p->count; i++) {
-        memcpy(channels[i].sent, sent + (size_t)i * CAIRN_STREAMS, sizeof channels[i].sent);
-        memcpy(channels[i].consumed, consumed + (size_t)i * CAIRN_STREAMS, sizeof channels[i].consumed);
-        memcpy(channels[i].arrived, channels[i].consumed, sizeof channels[i].arrived);
+cl_channel *cairn_channel_snapshot(cairn_process *p, uint32_t peer)
+{
+    return &channel_of(p, peer)->snapshot;
+}
+
+static int by_peer(const void *left, const void *right)
+{
+    const uint32_t a = ((const cairn_channel_counts *)left)->peer;
+    const uint32_t b = ((const cairn_channel_counts *)right)->peer;
+
+    return (a > b) - (a < b);
+}
+
+bool cairn_channels_get_counts(const cairn_process *p, cairn_channel_list *list)
+{
+    const channel_table *table = &runtime_of(p)->channels;
+
+    list->count = 0;
+    if (!CAIRN_RESERVE(list->items, list->capacity, table->count)) {
+        return false;
+    }
+    for (const channel *c = table->used; c < table->used + table->count; c++) {
+        cairn_channel_counts counts = {.peer = c->peer};
+
+        memcpy(counts.sent, c->sent, sizeof counts.sent);
+        memcpy(counts.received, c->consumed, sizeof counts.received);
+        if (cairn_channel_is_used(&counts)) {
+            list->items[list->count++] = counts;
+        }
+    }
+    if (list->count > 1) {
+        qsort(list->items, list->count, sizeof *list->items, by_peer);
+    }
+    return true;
+}
+
+static void set_counts(channel *c, const cairn_channel_counts *counts)
+{
+    memcpy(c->sent, counts->sent, sizeof c->sent);
+    memcpy(c->consumed, counts->received, sizeof c->consumed);
+    memcpy(c->arrived, counts->received, sizeof c->arrived);
+}
+
+void cairn_channels_set_counts(cairn_process *p, const cairn_channel_counts *counts, size_t count)
+{
+    const channel_table *table = &runtime_of(p)->channels;
+
+    for (channel *c = table->used; c < table->used + table->count; c++) {
+        set_counts(c, &(cairn_channel_counts){0});
+    }
+    for (size_t i = 0; i < count; i++) {
+        set_counts(channel_of(p, counts[i].peer), &counts[i]);
     }
 }
 
 void cairn_channels_put_back(cairn_process *p, node *n)
 {
-    channel *c = &runtime_of(p)->channels[n->from];
+    channel *c = channel_of(p, n->from);
 
     c->arrived[n->stream]++;
-    cairn_queue_push(&c->box[n->stream], n);
+    box_push(&runtime_of(p)->channels, c, n);
 }
 
 void cairn_channels_visit(cairn_process *p, void (*visit)(cairn_process *p, node *n))
@@ -113,23 +161,35 @@ void cairn_channels_visit(cairn_process *p, void (*visit)(cairn_process *p, node
             visit(p, r->got);
         }
     }
-    for (uint32_t i = 0; i < p->count; i++) {
+    for (uint32_t i = 0; i < own->channels.count; i++) {
         for (uint32_t s = 0; s < CAIRN_STREAMS; s++) {
-            for (node *n = own->channels[i].box[s].first; n != NULL; n = n->next) {
+            for (node *n = own->channels.used[i].box[s].first; n != NULL; n = n->next) {
                 visit(p, n);
             }
         }
     }
 }
 
-void cairn_channels_release_held(cairn_process *p)
+void cairn_channels_visit_held(cairn_process *p, void (*visit)(cairn_process *p, node *n))
 {
-    for (uint32_t i = 0; i < p->count; i++) {
-        channel *c = &runtime_of(p)->channels[i];
-        node *n;
+    const channel_table *table = &runtime_of(p)->channels;
 
-        while ((n = cairn_queue_pop(&c->held)) != NULL) {
-            cairn_queue_push(&c->box[n->stream], n);
+    for (const channel *c = table->used; c < table->used + table->count; c++) {
+        for (node *n = c->held.first; n != NULL; n = n->next) {
+            visit(p, n);
+        }
+    }
+}
+
+void cairn_channels_release_held(cairn_process *p, uint32_t from, bool (*stays)(cairn_process *p, const node *n))
+{
+    channel_table *table = &runtime_of(p)->channels;
+    channel *first = from == CAIRN_ANY ? table->used : channel_of(p, from);
+    const channel *end = from == CAIRN_ANY ? first + table->count : first + 1;
+
+    for (channel *c = first; c < end; c++) {
+        while (c->held.first != NULL && !stays(p, c->held.first)) {
+            box_push(table, c, cairn_queue_pop(&c->held));
         }
     }
 }
@@ -145,14 +205,15 @@ static void empty(cairn_process *p, queue *q)
 
 void cairn_channels_empty(cairn_process *p)
 {
-    cairn_flow_reset(p);
-    for (uint32_t i = 0; i < p->count; i++) {
-        channel *c = &runtime_of(p)->channels[i];
+    channel_table *table = &runtime_of(p)->channels;
 
+    cairn_flow_reset(p);
+    for (channel *c = table->used; c < table->used + table->count; c++) {
         for (uint32_t s = 0; s < CAIRN_STREAMS; s++) {
             empty(p, &c->box[s]);
         }
         empty(p, &c->held);
+        table_requeue(table, c);
     }
 }
 
@@ -161,9 +222,9 @@ uint64_t cairn_channels_balance(const cairn_process *p)
     const runtime *own = runtime_of(p);
     uint64_t balance = own->incoming_count; /* these have arrived without their payloads */
 
-    for (uint32_t i = 0; i < p->count; i++) {
+    for (uint32_t i = 0; i < own->channels.count; i++) {
         for (uint32_t s = 0; s < CAIRN_STREAMS; s++) {
-            balance += own->channels[i].sent[s] - own->channels[i].arrived[s];
+            balance += own->channels.used[i].sent[s] - own->channels.used[i].arrived[s];
         }
     }
     return balance;
@@ -219,7 +280,7 @@ static void cut_off(cairn_process *p, queue *q)
 void cairn_channel_end(cairn_process *p, uint32_t who)
 {
     runtime *own = runtime_of(p);
-    channel *c = &own->channels[who];
+    channel *c = channel_of(p, who);
 
     c->gone = true;
     p->gone++;
@@ -231,7 +292,15 @@ void cairn_channel_end(cairn_process *p, uint32_t who)
     for (uint32_t s = 0; s < CAIRN_STREAMS; s++) {
         cut_off(p, &c->box[s]);
     }
+    table_requeue(&own->channels, c);
     cairn_channels_forget_incoming(p, who);
+}
+
+static bool has_ended(const cairn_process *p, uint32_t peer)
+{
+    const channel *c = peer < p->count ? table_find(&runtime_of(p)->channels, peer) : NULL;
+
+    return c != NULL && c->gone;
 }
 
 bool cairn_is_gone(const cairn_process *p, uint32_t from, uint32_t stream)
@@ -242,18 +311,19 @@ bool cairn_is_gone(const cairn_process *p, uint32_t from, uint32_t stream)
     if (stream != 0 || (from == CAIRN_ANY && p->gone == p->count - 1)) {
         return true;
     }
-    return from != CAIRN_ANY && runtime_of(p)->channels[from].gone;
+    return has_ended(p, from);
 }
 
 cairn_status cairn_say_gone(cairn_process *p, uint32_t peer, const char *what)
 {
-    const channel *channels = runtime_of(p)->channels;
+    const channel_table *table = &runtime_of(p)->channels;
 
-    if (peer < p->count && channels[peer].gone) {
+    if (has_ended(p, peer)) {
         return cairn_say(p, CAIRN_E_PEER, "%s: process %u is lost", what, peer);
     }
-    for (peer = 0; !channels[peer].gone;) {
-        peer++;
+    peer = UINT32_MAX;
+    for (const channel *c = table->used; c < table->used + table->count; c++) {
+        peer = c->gone && c->peer < peer ? c->peer : peer;
     }
     return cairn_say(p, CAIRN_E_PEER, "%s: process %u is lost%s", what, peer,
                      p->gone == p->count - 1 && p->gone > 1 ? ", and all others" : "");
@@ -273,22 +343,16 @@ cairn_status cairn_channels_open(cairn_process *p, bool vectors)
     runtime *own = runtime_of(p);
 
     own->shares_cores = !has_own_core(p);
+    own->is_crowded = cairn_launched_is_crowded();
     own->spin_rounds = own->shares_cores ? SPINS_SHARED : SPINS;
     own->posted_end = &own->posted;
-    own->channels = calloc(p->count, sizeof *own->channels);
     p->ranks = calloc(p->peers, sizeof *p->ranks);
     p->vector = vectors ? calloc(p->count, sizeof *p->vector) : NULL;
-    if (own->channels == NULL || p->ranks == NULL || (vectors && p->vector == NULL) || !cairn_flow_open(p)) {
+    if (!channel_table_open(&own->channels, p->count) || p->ranks == NULL || (vectors && p->vector == NULL)) {
         return CAIRN_E_NOMEM;
     }
     for (uint32_t i = 0; i < p->peers; i++) {
         p->ranks[i] = i;
-    }
-    for (uint32_t i = 0; i < p->count; i++) {
-        own->channels[i].held.end = &own->channels[i].held.first;
-        for (uint32_t s = 0; s < CAIRN_STREAMS; s++) {
-            own->channels[i].box[s].end = &own->channels[i].box[s].first;
-        }
     }
     return CAIRN_OK;
 }
@@ -310,8 +374,7 @@ void cairn_channels_free(cairn_process *p)
         free(own->free_requests);
         own->free_requests = next;
     }
-    free(own->channels);
+    channel_table_free(&own->channels);
     free(own->incoming);
-    free(own->flow.windows);
-    free(own->flow.tokens);
+    free(own->cycles.tokens);
 }

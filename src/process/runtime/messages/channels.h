@@ -4,6 +4,7 @@
 #define CAIRN_PROCESS_CHANNELS_H
 
 #include "process/runtime/runtime.h"
+#include "snapshot/chandy_lamport.h"
 
 /* A message in memory. Counted: the channel or a request holds one reference, a cut another. */
 typedef struct node {
@@ -29,19 +30,28 @@ node *cairn_node_new(cairn_process *p, const cairn_envelope *envelope, const uin
 node *cairn_node_in_flight(cairn_process *p, const cairn_in_flight *message);
 void cairn_node_release(cairn_process *p, node *n);
 
-/* How many messages of each stream were sent to and consumed from each process:
- * [count][CAIRN_STREAMS]. */
-void cairn_channels_get_counts(const cairn_process *p, uint64_t *sent, uint64_t *consumed);
-/* Nothing is in the channels, and so many messages have gone through them. */
-void cairn_channels_set_counts(cairn_process *p, const uint64_t *sent, const uint64_t *consumed);
+/* The snapshot core's share of a channel. Its address never changes. */
+cl_channel *cairn_channel_snapshot(cairn_process *p, uint32_t peer);
+
+/* Replaces the contents of `list` by the counts of the channels that have been used, by ascending
+ * peer. Returns false if there is no memory. */
+bool cairn_channels_get_counts(const cairn_process *p, cairn_channel_list *list);
+/* Nothing is in the channels. So many messages have gone through these, and none through others. */
+void cairn_channels_set_counts(cairn_process *p, const cairn_channel_counts *counts, size_t count);
 /* This message was in its channel when a snapshot was taken, and is there again. Takes the
  * reference. */
 void cairn_channels_put_back(cairn_process *p, node *n);
+/* Whether a message in flight belongs to a collective of the first releases (collective.h). If any
+ * rank has restored one, all must keep those algorithms for this launch. */
+bool cairn_collective_is_direct(uint32_t stream, uint32_t tag);
+void cairn_collectives_keep_direct(cairn_process *p);
 /* Every message that was received, is not held, and that the job has not consumed. Deferred payloads
  * are sent and requested, so that all of a cut are on their way before its markers. */
 void cairn_channels_visit(cairn_process *p, void (*visit)(cairn_process *p, node *n));
-/* What was held goes to the job. */
-void cairn_channels_release_held(cairn_process *p);
+void cairn_channels_visit_held(cairn_process *p, void (*visit)(cairn_process *p, node *n));
+/* The held messages of a peer, or of CAIRN_ANY, go to the job: on each channel, up to the first one
+ * that `stays`. */
+void cairn_channels_release_held(cairn_process *p, uint32_t from, bool (*stays)(cairn_process *p, const node *n));
 /* What this process has sent, less what has come to it whole, modulo 2^64. The sum over all
  * processes is 0 when no message is on its way. */
 uint64_t cairn_channels_balance(const cairn_process *p);

@@ -1,268 +1,243 @@
-/* Collectives over channels, in the second stream of each. Linear where the order of folding is
- * promised; a binomial tree where only arrival counts. */
-#include "process/runtime/messages/maximum.h"
-#include "process/runtime/runtime_parts.h"
+/* Barriers, broadcasts and gathers. */
+#include "process/runtime/messages/collective.h"
 
-#include <stdlib.h>
-#include <string.h>
-
-#define STREAM        1
-#define TAG_BARRIER   1
-#define TAG_BROADCAST 2
-#define TAG_REDUCE    3
-#define TAG_GATHER    4
-
-static cairn_status receive(cairn_process *p, uint32_t from, uint32_t tag, void *data, size_t bytes, const char *what)
+/* Up the tree and down again. Rank 0 releases its last child as soon as all others have arrived, so
+ * two ranks only exchange a message. */
+cairn_status cairn_barrier(cairn_process *p)
 {
-    cairn_message m;
-    cairn_status status = cairn_receive_stream(p, STREAM, from, data, bytes, &m, what);
+    const family f = family_of(p);
+    const uint32_t early = p->self == 0 && f.count > 0 ? f.count - 1 : SPANNING_NONE;
+    cairn_status status = CAIRN_OK;
 
-    if (status == CAIRN_OK && (m.tag != tag || m.bytes != bytes)) {
-        cairn_enter(p);
-        return cairn_say(p, CAIRN_E_INVALID, "%s: process %u is in another collective call, or has passed another size",
-                         what, from);
+    for (uint32_t i = 0; i < f.count && status == CAIRN_OK; i++) {
+        if (i == early) {
+            status = send(p, f.children[i].begin, TAG_BARRIER, NULL, 0);
+        }
+        if (status == CAIRN_OK) {
+            status = receive(p, f.children[i].begin, TAG_BARRIER, NULL, 0, "cairn_barrier");
+        }
+    }
+    if (status == CAIRN_OK && p->self != 0 && (status = send(p, f.parent, TAG_BARRIER, NULL, 0)) == CAIRN_OK) {
+        status = receive(p, f.parent, TAG_BARRIER, NULL, 0, "cairn_barrier");
+    }
+    for (uint32_t i = 0; i < f.count && i != early && status == CAIRN_OK; i++) {
+        status = send(p, f.children[i].begin, TAG_BARRIER, NULL, 0);
     }
     return status;
 }
 
-static cairn_status send(cairn_process *p, uint32_t to, uint32_t tag, const void *data, size_t bytes)
+/* Receives from the neighbour on the way to the root, and sends to all other neighbours. */
+static cairn_status flood(cairn_process *p, const family *f, uint32_t root, uint32_t tag, void *data, size_t bytes)
 {
-    return cairn_send_stream(p, STREAM, to, tag, data, bytes);
-}
+    uint32_t source = root == p->self ? SPANNING_NONE : f->parent;
+    cairn_status status = CAIRN_OK;
 
-static cairn_status wrong_root(cairn_process *p, uint32_t root, const char *what)
-{
-    cairn_enter(p);
-    return cairn_say(p, CAIRN_E_RANGE, "%s: process %u of %u does not exist", what, root, p->count);
-}
+    for (uint32_t i = 0; i < f->count; i++) {
+        source = root >= f->children[i].begin && root < f->children[i].end ? f->children[i].begin : source;
+    }
+    if (source != SPANNING_NONE) {
+        status = receive(p, source, tag, data, bytes, "cairn_broadcast");
+    }
+    for (uint32_t i = 0; i <= f->count && status == CAIRN_OK; i++) {
+        const uint32_t to = i == 0 ? f->parent : f->children[i - 1].begin;
 
-/* Dissemination: after round k everybody has heard, directly or not, from the 2^k processes before
- * it. */
-cairn_status cairn_barrier(cairn_process *p)
-{
-    for (uint32_t distance = 1; distance < p->count; distance *= 2) {
-        uint32_t to = (p->self + distance) % p->count;
-        uint32_t from = (p->self + p->count - distance) % p->count;
-        cairn_status status = send(p, to, TAG_BARRIER, NULL, 0);
-
-        if (status == CAIRN_OK) {
-            status = receive(p, from, TAG_BARRIER, NULL, 0, "cairn_barrier");
-        }
-        if (status != CAIRN_OK) {
-            return status;
+        if (to != SPANNING_NONE && to != source) {
+            status = send(p, to, tag, data, bytes);
         }
     }
-    return CAIRN_OK;
+    return status;
 }
 
-/* Binomial tree over ids relative to root: the parent of r is r without its lowest set bit. */
+/* A binomial tree of the ranks, counted from the root. */
+static cairn_status broadcast_directly(cairn_process *p, uint32_t root, void *data, size_t bytes)
+{
+    const uint32_t place = (p->self + p->count - root) % p->count;
+    cairn_status status = CAIRN_OK;
+    uint32_t bit = 1;
+
+    while (bit < p->count && (place & bit) == 0) {
+        bit *= 2;
+    }
+    if (place != 0) {
+        status = receive(p, (place - bit + root) % p->count, TAG_DIRECT_BROADCAST, data, bytes, "cairn_broadcast");
+    }
+    for (bit /= 2; bit > 0 && status == CAIRN_OK; bit /= 2) {
+        if (place + bit < p->count) {
+            status = send(p, (place + bit + root) % p->count, TAG_DIRECT_BROADCAST, data, bytes);
+        }
+    }
+    return status;
+}
+
 cairn_status cairn_broadcast(cairn_process *p, uint32_t root, void *data, size_t bytes)
 {
-    uint32_t relative;
-    uint32_t bit = 1;
+    const family f = family_of(p);
     cairn_status status = CAIRN_OK;
 
     if (root >= p->count) {
         return wrong_root(p, root, "cairn_broadcast");
     }
-    relative = (p->self + p->count - root) % p->count;
-    while (bit < p->count && (relative & bit) == 0) {
-        bit *= 2;
+    if (p->has_direct_collectives) {
+        return broadcast_directly(p, root, data, bytes);
     }
-    if (relative != 0) {
-        status = receive(p, (relative - bit + root) % p->count, TAG_BROADCAST, data, bytes, "cairn_broadcast");
+    for (; bytes > SEGMENT_BYTES && !is_star(p) && status == CAIRN_OK; bytes -= SEGMENT_BYTES) {
+        status = flood(p, &f, root, TAG_BROADCAST | TAG_MORE, data, SEGMENT_BYTES);
+        data = (char *)data + SEGMENT_BYTES;
     }
-    for (bit /= 2; status == CAIRN_OK && bit > 0; bit /= 2) {
-        if (relative + bit < p->count) {
-            status = send(p, (relative + bit + root) % p->count, TAG_BROADCAST, data, bytes);
-        }
-    }
-    return status;
+    return status != CAIRN_OK ? status : flood(p, &f, root, TAG_BROADCAST, data, bytes);
 }
 
-#define FOLD(type)                                                                                                     \
-    do {                                                                                                               \
-        type *a = out;                                                                                                 \
-        const type *b = in;                                                                                            \
-        for (size_t i = 0; i < count; i++) {                                                                           \
-            if (op == CAIRN_SUM) {                                                                                     \
-                a[i] = (type)(a[i] + b[i]);                                                                            \
-            } else if (op == CAIRN_MIN ? b[i] < a[i] : b[i] > a[i]) {                                                  \
-                a[i] = b[i];                                                                                           \
-            }                                                                                                          \
-        }                                                                                                              \
-    } while (0)
+/* ---------------------------------------------------------------- gathering */
 
-/* out = out op in. Signed integers are folded as unsigned ones for sums, since they wrap. */
-static void fold(void *out, const void *in, size_t count, cairn_type type, cairn_op op)
+/* The data of consecutive ranks. On a channel the sizes come first. */
+typedef struct gathered {
+    uint64_t *sizes;
+    char *data;
+} gathered;
+
+static size_t total_of(const uint64_t *sizes, uint32_t count)
 {
-    switch (type) {
-    case CAIRN_U8:
-        FOLD(uint8_t);
-        break;
-    case CAIRN_I32:
-        if (op == CAIRN_SUM) {
-            FOLD(uint32_t);
-        } else {
-            FOLD(int32_t);
-        }
-        break;
-    case CAIRN_U32:
-        FOLD(uint32_t);
-        break;
-    case CAIRN_I64:
-        if (op == CAIRN_SUM) {
-            FOLD(uint64_t);
-        } else {
-            FOLD(int64_t);
-        }
-        break;
-    case CAIRN_U64:
-        FOLD(uint64_t);
-        break;
-    case CAIRN_F32:
-        FOLD(float);
-        break;
-    case CAIRN_F64:
-        FOLD(double);
-        break;
-    }
-}
-
-/* ((0 op 1) op 2) ... at root. */
-static cairn_status fold_all(cairn_process *p, const void *in, void *out, size_t count, cairn_type type, cairn_op op)
-{
-    size_t bytes = count * cairn_type_bytes(type);
-    char *sum = malloc(2 * bytes + 1);
-    char *piece = sum == NULL ? NULL : sum + bytes;
-    cairn_status status = CAIRN_OK;
-
-    if (sum == NULL) {
-        cairn_enter(p);
-        return cairn_say(p, CAIRN_E_NOMEM, "cairn_reduce: %zu bytes", bytes);
-    }
-    for (uint32_t i = 0; status == CAIRN_OK && i < p->count; i++) {
-        if (i != p->self) {
-            status = receive(p, i, TAG_REDUCE, i == 0 ? sum : piece, bytes, "cairn_reduce");
-        } else if (bytes != 0) {
-            memcpy(i == 0 ? sum : piece, in, bytes);
-        }
-        if (status == CAIRN_OK && i > 0) {
-            fold(sum, piece, count, type, op);
-        }
-    }
-    if (status == CAIRN_OK && bytes != 0) {
-        memcpy(out, sum, bytes);
-    }
-    free(sum);
-    cairn_registers_clean();
-    return status;
-}
-
-cairn_status cairn_reduce(cairn_process *p, uint32_t root, const void *in, void *out, size_t count, cairn_type type,
-                          cairn_op op)
-{
-    size_t size = cairn_type_bytes(type);
-
-    if (root >= p->count) {
-        return wrong_root(p, root, "cairn_reduce");
-    }
-    if (size == 0 || (unsigned)op > CAIRN_MAX || (count > 0 && in == NULL)) {
-        cairn_enter(p);
-        return cairn_say(p, CAIRN_E_INVALID, "cairn_reduce: unknown type or op, or no data");
-    }
-    if (p->self != root) {
-        return send(p, root, TAG_REDUCE, in, count * size);
-    }
-    return fold_all(p, in, out, count, type, op);
-}
-
-cairn_status cairn_allreduce(cairn_process *p, const void *in, void *out, size_t count, cairn_type type, cairn_op op)
-{
-    cairn_status status = cairn_reduce(p, 0, in, out, count, type, op);
-
-    return status != CAIRN_OK ? status : cairn_broadcast(p, 0, out, count * cairn_type_bytes(type));
-}
-
-/* Up the tree of cairn_broadcast, and down again. */
-cairn_status cairn_maximum(cairn_process *p, uint64_t *values, size_t count)
-{
-    const size_t bytes = count * sizeof *values;
-    uint64_t *piece = malloc(bytes + 1);
-    cairn_status status = CAIRN_OK;
-    uint32_t bit = 1;
-
-    if (piece == NULL) {
-        cairn_enter(p);
-        return cairn_say(p, CAIRN_E_NOMEM, "cairn_maximum: %zu bytes", bytes);
-    }
-    for (; status == CAIRN_OK && (p->self & bit) == 0 && bit < p->count; bit *= 2) {
-        if (p->self + bit < p->count &&
-            (status = receive(p, p->self + bit, TAG_REDUCE, piece, bytes, "cairn_maximum")) == CAIRN_OK) {
-            fold(values, piece, count, CAIRN_U64, CAIRN_MAX);
-        }
-    }
-    free(piece);
-    if (status == CAIRN_OK && p->self != 0) {
-        status = send(p, p->self - bit, TAG_REDUCE, values, bytes);
-    }
-    return status != CAIRN_OK ? status : cairn_broadcast(p, 0, values, bytes);
-}
-
-static cairn_status gather_at_root(cairn_process *p, const void *data, size_t bytes, void **out, uint64_t *sizes)
-{
-    cairn_status status = CAIRN_OK;
     size_t total = 0;
-    char *all;
 
-    sizes[p->self] = bytes;
-    for (uint32_t i = 0; status == CAIRN_OK && i < p->count; i++) {
-        if (i != p->self) {
-            status = receive(p, i, TAG_GATHER, &sizes[i], sizeof sizes[i], "cairn_gather");
-        }
-        total += status == CAIRN_OK ? (size_t)sizes[i] : 0;
-    }
-    if (status != CAIRN_OK) {
-        return status;
-    }
-    all = malloc(total + 1);
-    if (all == NULL) {
-        cairn_enter(p);
-        return cairn_say(p, CAIRN_E_NOMEM, "cairn_gather: %zu bytes", total);
-    }
-    total = 0;
-    for (uint32_t i = 0; status == CAIRN_OK && i < p->count; i++) {
-        if (i != p->self) {
-            status = receive(p, i, TAG_GATHER, all + total, (size_t)sizes[i], "cairn_gather");
-        } else if (bytes != 0) {
-            memcpy(all + total, data, bytes);
-        }
+    for (uint32_t i = 0; i < count; i++) {
         total += (size_t)sizes[i];
     }
-    if (status != CAIRN_OK) {
-        free(all);
-        cairn_registers_clean();
+    return total;
+}
+
+static cairn_status allocate(cairn_process *p, gathered *g, uint32_t count)
+{
+    const size_t total = total_of(g->sizes, count);
+
+    g->data = malloc(total + 1);
+    return g->data != NULL ? CAIRN_OK : no_memory(p, total, "cairn_gather");
+}
+
+static cairn_status gather_subtree(cairn_process *p, const family *f, const void *data, size_t bytes, gathered *g)
+{
+    cairn_status status = CAIRN_OK;
+
+    g->sizes[0] = bytes;
+    for (uint32_t i = 0; i < f->count && status == CAIRN_OK; i++) {
+        const spanning_range child = f->children[i];
+
+        status = receive(p, child.begin, TAG_GATHER, &g->sizes[child.begin - p->self],
+                         (child.end - child.begin) * sizeof *g->sizes, "cairn_gather");
+    }
+    if (status != CAIRN_OK || (status = allocate(p, g, f->end - p->self)) != CAIRN_OK) {
         return status;
     }
-    *out = all;
-    return CAIRN_OK;
+    copy(g->data, data, bytes);
+    for (uint32_t i = 0; i < f->count && status == CAIRN_OK; i++) {
+        const spanning_range child = f->children[i];
+        const size_t part = total_of(&g->sizes[child.begin - p->self], child.end - child.begin);
+
+        status = receive(p, child.begin, TAG_GATHER, g->data + bytes, part, "cairn_gather");
+        bytes += part;
+    }
+    return status;
+}
+
+static cairn_status send_gathered(cairn_process *p, uint32_t to, const uint64_t *sizes, uint32_t count,
+                                  const void *data)
+{
+    const uint32_t tag = p->has_direct_collectives ? TAG_DIRECT_GATHER : TAG_GATHER;
+    const cairn_status status = send(p, to, tag, sizes, count * sizeof *sizes);
+
+    return status != CAIRN_OK ? status : send(p, to, tag, data, total_of(sizes, count));
+}
+
+static cairn_status gather_directly(cairn_process *p, const void *data, size_t bytes, gathered *g)
+{
+    cairn_status status = CAIRN_OK;
+    size_t at = 0;
+
+    for (uint32_t i = 0; i < p->count && status == CAIRN_OK; i++) {
+        g->sizes[i] = bytes;
+        if (i != p->self) {
+            status = receive(p, i, TAG_DIRECT_GATHER, &g->sizes[i], sizeof *g->sizes, "cairn_gather");
+        }
+    }
+    status = status == CAIRN_OK ? allocate(p, g, p->count) : status;
+    for (uint32_t i = 0; i < p->count && status == CAIRN_OK; at += (size_t)g->sizes[i++]) {
+        if (i == p->self) {
+            copy(g->data + at, data, bytes);
+        } else {
+            status = receive(p, i, TAG_DIRECT_GATHER, g->data + at, (size_t)g->sizes[i], "cairn_gather");
+        }
+    }
+    return status;
+}
+
+static cairn_status receive_all(cairn_process *p, gathered *g)
+{
+    cairn_status status = receive(p, 0, TAG_GATHER, g->sizes, p->count * sizeof *g->sizes, "cairn_gather");
+
+    if (status == CAIRN_OK && (status = allocate(p, g, p->count)) == CAIRN_OK) {
+        status = receive(p, 0, TAG_GATHER, g->data, total_of(g->sizes, p->count), "cairn_gather");
+    }
+    return status;
+}
+
+/* Up the tree. Rank 0 passes all on, unless it is the root. */
+static cairn_status pass_up(cairn_process *p, uint32_t root, const void *data, size_t bytes)
+{
+    const family f = family_of(p);
+    const uint32_t count = f.end - p->self;
+
+    if (f.count == 0 || p->has_direct_collectives) {
+        return send_gathered(p, p->has_direct_collectives ? root : f.parent, &(uint64_t){bytes}, 1, data);
+    }
+    gathered g = {.sizes = calloc(count, sizeof *g.sizes)};
+    cairn_status status = g.sizes != NULL ? gather_subtree(p, &f, data, bytes, &g)
+                                          : no_memory(p, count * sizeof *g.sizes, "cairn_gather");
+
+    if (status == CAIRN_OK && g.sizes != NULL) {
+        status = send_gathered(p, p->self == 0 ? root : f.parent, g.sizes, count, g.data);
+    }
+    free(g.data);
+    free(g.sizes);
+    return status;
 }
 
 cairn_status cairn_gather(cairn_process *p, uint32_t root, const void *data, size_t bytes, void **out, uint64_t *sizes)
 {
-    uint64_t size = bytes;
+    const family f = family_of(p);
+    gathered all = {.sizes = sizes};
     cairn_status status;
 
     if (root >= p->count) {
         return wrong_root(p, root, "cairn_gather");
     }
-    if (p->self == root) {
-        if (out == NULL || sizes == NULL) {
-            cairn_enter(p);
-            return cairn_say(p, CAIRN_E_INVALID, "cairn_gather: root needs out and sizes");
-        }
-        return gather_at_root(p, data, bytes, out, sizes);
+    if (p->self != root) {
+        status = pass_up(p, root, data, bytes);
+    } else if (out == NULL || sizes == NULL) {
+        cairn_enter(p);
+        return cairn_say(p, CAIRN_E_INVALID, "cairn_gather: root needs out and sizes");
+    } else if (p->has_direct_collectives) {
+        status = gather_directly(p, data, bytes, &all);
+    } else if (root == 0) {
+        status = gather_subtree(p, &f, data, bytes, &all);
+    } else if ((status = pass_up(p, root, data, bytes)) == CAIRN_OK) {
+        status = receive_all(p, &all);
     }
-    status = send(p, root, TAG_GATHER, &size, sizeof size);
-    return status != CAIRN_OK ? status : send(p, root, TAG_GATHER, data, bytes);
+    if (status == CAIRN_OK && p->self == root) {
+        *out = all.data;
+    } else {
+        free(all.data);
+    }
+    cairn_registers_clean();
+    return status;
+}
+
+/* ---------------------------------------------------------------- resuming */
+
+bool cairn_collective_is_direct(uint32_t stream, uint32_t tag)
+{
+    return stream == STREAM && tag >= TAG_DIRECT_BROADCAST && tag <= TAG_DIRECT_GATHER;
+}
+
+void cairn_collectives_keep_direct(cairn_process *p)
+{
+    p->has_direct_collectives = true;
 }

@@ -5,12 +5,11 @@
 
 node *cairn_flow_detach(cairn_process *p, uint32_t from)
 {
-    queue *box = &runtime_of(p)->channels[from].box[0];
-    node *n = box->first != NULL && box->first->deferred ? cairn_queue_pop(box) : NULL;
+    channel *c = channel_of(p, from);
+    node *n = c->box[0].first != NULL && c->box[0].first->deferred ? box_pop(&runtime_of(p)->channels, c, 0) : NULL;
 
     if (n != NULL) {
-        runtime_of(p)->turn = (from + 1) % p->count;
-        cairn_consumed(p, from, 0, false, n->lamport, n->vector);
+        cairn_consumed(p, c, 0, false, n->lamport, n->vector);
     }
     return n;
 }
@@ -34,9 +33,9 @@ static cairn_status wait_for_payload(cairn_process *p, node *n, void *data)
         if (is_left(n) && cairn_take_left(p, n, data) == CAIRN_OK) {
             return CAIRN_OK;
         }
-        status = cairn_pause(p, &w);
+        status = n->direct && cairn_arrived(p, n) ? CAIRN_OK : cairn_pause(p, &w);
     }
-    if (n->bytes > 0) {
+    if (n->bytes > 0 && !n->direct) {
         memcpy(data, n->payload, (size_t)n->bytes);
     }
     return CAIRN_OK;
@@ -50,7 +49,7 @@ cairn_status cairn_flow_fetch(cairn_process *p, node *n, void *data)
     const cairn_status status = wait_for_payload(p, n, data);
 
     if (status == CAIRN_OK) {
-        flow_release(p, from, n->bytes);
+        flow_release(p, channel_of(p, from), n->bytes);
         p->activity++;
     }
     release(p, n);
@@ -64,15 +63,15 @@ cairn_status cairn_flow_fetch(cairn_process *p, node *n, void *data)
 
 static bool is_detached(const runtime *own, const node *n)
 {
-    return n != NULL && n->deferred && n->sequence <= own->channels[n->from].consumed[0];
+    return n != NULL && n->deferred && n->sequence <= table_find(&own->channels, n->from)->consumed[0];
 }
 
 static bool is_settled(const cairn_process *p)
 {
     const runtime *own = runtime_of(p);
 
-    for (uint32_t i = 0; i < p->count; i++) {
-        if (is_detached(own, own->channels[i].awaited)) {
+    for (uint32_t i = 0; i < own->channels.count; i++) {
+        if (is_detached(own, own->channels.used[i].awaited)) {
             return false;
         }
     }
@@ -89,9 +88,9 @@ void cairn_flow_settle(cairn_process *p)
     const runtime *own = runtime_of(p);
     waiting w = {0};
 
-    for (uint32_t i = 0; i < p->count; i++) {
-        if (is_detached(own, own->channels[i].awaited)) {
-            cairn_flow_request(p, i, own->channels[i].consumed[0], true);
+    for (const channel *c = own->channels.used; c < own->channels.used + own->channels.count; c++) {
+        if (is_detached(own, c->awaited)) {
+            cairn_flow_request(p, c->peer, c->consumed[0], true);
         }
     }
     while (p->gone == 0 && !is_settled(p) && cairn_pause(p, &w) == CAIRN_OK) {

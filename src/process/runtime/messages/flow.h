@@ -15,7 +15,9 @@
 
 enum {
     FLOW_SHORT_BYTES = 65536, /* the largest eager limit of Open MPI's transports */
-    FLOW_OVERHEAD = 512       /* bytes that a buffered message costs besides its payload */
+    FLOW_OVERHEAD = 512,      /* bytes that a buffered message costs besides its payload */
+    FLOW_WINDOW_MAX = 4 << 20,
+    FLOW_CREDITS_A_WINDOW = 4
 };
 
 /* Both directions between this process and another one. */
@@ -23,12 +25,8 @@ typedef struct flow_window {
     _Atomic int64_t owed, limit;          /* as sender; read without the gate */
     cairn_request *deferred, **last_link; /* as sender: in order */
     int64_t credit;                       /* as receiver: not returned yet; < 0: returned too early */
+    int64_t size;                         /* as receiver: what it has granted */
 } flow_window;
-
-static inline size_t cairn_flow_index(uint32_t peer, uint64_t bytes)
-{
-    return 2 * (size_t)peer + (bytes > FLOW_SHORT_BYTES);
-}
 
 static inline bool cairn_flow_is_full(const flow_window *w)
 {
@@ -38,8 +36,8 @@ static inline bool cairn_flow_is_full(const flow_window *w)
 
 /* ---------------------------------------------------------------- calls that take the gate */
 
-/* Switches flow control on, in every process of the job or in none. Returns the windows. */
-const flow_window *cairn_flow_begin(cairn_process *p);
+/* Switches flow control on, in every process of the job or in none. */
+void cairn_flow_begin(cairn_process *p);
 /* cairn_isend for a message whose window is full. */
 cairn_status cairn_flow_defer(cairn_process *p, uint32_t to, uint32_t tag, const void *data, size_t bytes,
                               cairn_request **request);

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define TRANSFER_LOOKS 50 /* of a wait, each time before it does what else is due */
+#define RECEIVE_LOOKS 16 /* of a wait at one channel, each time before it does what else is due */
 
 static cairn_request *new_request(cairn_process *p)
 {
@@ -61,8 +61,7 @@ static cairn_status start_send(cairn_process *p, bool defers, uint32_t to, uint3
     }
     r->peer = to;
     r->capacity = bytes;
-    status =
-        defers ? cairn_begin_deferred(p, r, tag, data) : cairn_begin_send(p, 0, to, tag, data, bytes, &r->transfer);
+    status = defers ? cairn_begin_deferred(p, r, tag, data) : cairn_begin_send(p, to, tag, data, bytes, &r->transfer);
     if (status != CAIRN_OK) {
         free_request(p, r);
         if (status == CAIRN_E_PEER) {
@@ -138,19 +137,17 @@ static void unpost(cairn_process *p, cairn_request *r)
 }
 
 /* First of the posted receives, and its frame is next in the link: no node, one copy. */
-static bool short_cut_request(cairn_process *p, cairn_request *r, cairn_message *message)
+static bool short_cut_request(cairn_process *p, cairn_request *r, cairn_message *message, uint32_t looks)
 {
-    runtime *own = runtime_of(p);
-    cairn_request *posted = own->posted;
-    bool got;
-
-    if (posted != r || r->got != NULL || r->peer == CAIRN_ANY || r->peer == p->self) {
+    if (runtime_of(p)->posted != r || r->peer == CAIRN_ANY || r->peer == p->self) {
         return false;
     }
-    own->posted = NULL; /* it is this one that takes the message */
-    got = cairn_short_cut(p, 0, r->peer, r->data, r->capacity, message);
-    own->posted = posted;
-    return got;
+    for (uint32_t i = 0; i < looks && r->got == NULL; i++) {
+        if (cairn_short_cut(p, r->peer, r->data, r->capacity, message) == CAIRN_OK) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* Give the receive what came for it. */
@@ -168,14 +165,17 @@ static cairn_status complete_receive(cairn_process *p, cairn_request *r, cairn_m
                        "cairn_irecv: a message of %llu bytes from process %u does not fit a buffer of %zu",
                        (unsigned long long)n->bytes, n->from, r->capacity);
         /* Back to the front of its box, for a receive with more room. */
-        queue *box = &own->channels[n->from].box[0];
+        channel *c = channel_of(p, n->from);
+        queue *box = &c->box[0];
+
         n->next = box->first;
         box->first = n;
         if (n->next == NULL) {
             box->end = &n->next;
+            table_requeue(&own->channels, c);
         }
     } else {
-        cairn_consumed(p, n->from, 0, r->peer == CAIRN_ANY, n->lamport, n->vector);
+        cairn_consumed(p, channel_of(p, n->from), 0, r->peer == CAIRN_ANY, n->lamport, n->vector);
         if (n->bytes != 0 && !n->direct) {
             memcpy(r->data, n->payload, (size_t)n->bytes);
         }
@@ -199,9 +199,9 @@ static cairn_status in_vain(cairn_process *p, const cairn_request *r)
     return CAIRN_E_PEER;
 }
 
-/* CAIRN_E_AGAIN: not yet. Anything else: over, and the request is out of every list. looks: for the
- * end of a send. */
-static cairn_status advance(cairn_process *p, cairn_request *r, cairn_message *message, uint32_t looks)
+/* CAIRN_E_AGAIN: not yet. Anything else: over, and the request is out of every list. waits: it looks
+ * several times. */
+static cairn_status advance(cairn_process *p, cairn_request *r, cairn_message *message, bool waits)
 {
     cairn_status status = CAIRN_OK;
 
@@ -209,7 +209,7 @@ static cairn_status advance(cairn_process *p, cairn_request *r, cairn_message *m
         if (r->deferred_link != NULL) {
             cairn_flow_send_waits(p, r);
         }
-        for (uint32_t i = 0; i < looks && !r->done; i++) {
+        for (uint32_t i = waits && !r->done ? transfer_looks(p) : 1; i > 0 && !r->done; i--) {
             r->done = cairn_transfer_done(p->link, r->transfer);
         }
         if (is_in_vain(p, r)) {
@@ -217,7 +217,7 @@ static cairn_status advance(cairn_process *p, cairn_request *r, cairn_message *m
         }
         return r->done ? CAIRN_OK : CAIRN_E_AGAIN;
     }
-    if (short_cut_request(p, r, message)) {
+    if (short_cut_request(p, r, message, waits && !runtime_of(p)->shares_cores ? RECEIVE_LOOKS : 1)) {
         unpost(p, r);
         return CAIRN_OK;
     }
@@ -226,6 +226,9 @@ static cairn_status advance(cairn_process *p, cairn_request *r, cairn_message *m
         status = in_vain(p, r);
         unpost(p, r);
         return status;
+    }
+    for (uint32_t i = 0; r->got != NULL && r->got->direct && r->got->transfer != NULL && i < TRANSFER_TESTS; i++) {
+        (void)cairn_arrived(p, r->got);
     }
     if (r->got == NULL || r->got->transfer != NULL) {
         return CAIRN_E_AGAIN;
@@ -246,10 +249,10 @@ cairn_status cairn_test(cairn_process *p, cairn_request **request, cairn_message
         cairn_exit_call(p);
         return CAIRN_OK;
     }
-    status = advance(p, *request, message, 1);
+    status = advance(p, *request, message, false);
     if (status == CAIRN_E_AGAIN) {
         cairn_drive(p);
-        status = p->fatal != CAIRN_OK ? p->fatal : advance(p, *request, message, 1);
+        status = p->fatal != CAIRN_OK ? p->fatal : advance(p, *request, message, false);
     }
     if (status == CAIRN_E_ROLLBACK) {
         *request = NULL; /* it goes in cairn_channels_clear */
@@ -282,71 +285,110 @@ static cairn_status wait_failed(cairn_process *p, cairn_request *r, cairn_status
     return cairn_say(p, status, "send of %zu bytes to process %u: not taken within %.3g s", bytes, peer, p->deadline);
 }
 
-cairn_status cairn_wait(cairn_process *p, cairn_request **request, cairn_message *message)
+/* One pause of a wait for this request. An error does not count while MPI has the caller's buffer and
+ * will give it back, nor if the message has come. */
+static cairn_status pause_for(cairn_process *p, const cairn_request *r, waiting *w)
 {
-    runtime *own = runtime_of(p);
+    if (r->receive && r->got == NULL) {
+        cairn_unblock_held(p, r->peer, 0, w); /* before the pause, which may bring it */
+    }
+    const cairn_status status =
+        !r->receive && cairn_pause_shortly(p, w, TRANSFER_PAUSES) ? CAIRN_OK : cairn_pause(p, w);
+
+    if (status == CAIRN_E_STOPPED && (!r->receive || (r->got != NULL && r->got->direct))) {
+        return CAIRN_OK;
+    }
+    return r->got != NULL && r->got->transfer == NULL ? CAIRN_OK : status;
+}
+
+static cairn_status wait_for(cairn_process *p, cairn_request **request, cairn_message *message, bool gives_way)
+{
     cairn_status status = cairn_enter_call(p, 0, true, request, 1, "cairn_wait");
-    cairn_request *r;
-    waiting w = {0};
 
     if (status != CAIRN_OK) {
         return status;
     }
-    r = *request;
-    if (r != NULL && r->receive) {
-        w = cairn_waiting_for(r->peer, 0);
+    cairn_request *r = *request;
+
+    if (r == NULL) {
+        cairn_exit_call(p);
+        return CAIRN_OK;
     }
-    while (r != NULL) {
-        /* A long message for the first posted receive goes straight into its buffer. */
-        if (r->receive && own->posted == r && r->got == NULL) {
-            own->pending_recv = (pending_recv){.open = true, .from = r->peer, .data = r->data, .capacity = r->capacity};
+    waiting w = r->receive ? cairn_waiting_for(r->peer, 0) : (waiting){0};
+
+    r->is_awaited = true;
+    while ((status = advance(p, r, message, true)) == CAIRN_E_AGAIN) {
+        if (gives_way && !p->stopped && cairn_has_message(p)) {
+            cairn_exit_call(p);
+            return CAIRN_E_AGAIN;
         }
-        status = advance(p, r, message, TRANSFER_LOOKS);
-        if (status == CAIRN_E_AGAIN && own->pending_recv.got == NULL) {
-            if (r->receive && r->got == NULL) {
-                cairn_unblock_held(p, r->peer, 0, &w); /* before the pause, which may bring it */
-            }
-            status = !r->receive && cairn_pause_shortly(p, &w, TRANSFER_PAUSES) ? CAIRN_OK : cairn_pause(p, &w);
-        } else if (status != CAIRN_E_AGAIN) {
-            own->pending_recv = (pending_recv){0};
-            break;
-        } else {
-            status = CAIRN_OK;
-        }
-        if (own->pending_recv.got != NULL) {
-            r->got = own->pending_recv.got;
-        }
-        own->pending_recv = (pending_recv){0};
-        if (status == CAIRN_E_STOPPED && (!r->receive || (r->got != NULL && r->got->direct))) {
-            continue;
-        }
-        if (status != CAIRN_OK && !(r->receive && r->got != NULL && r->got->transfer == NULL)) {
+        status = pause_for(p, r, &w);
+        if (status == CAIRN_E_ROLLBACK) { /* the request goes in cairn_channels_clear */
+            r->is_awaited = false;
             *request = NULL;
-            if (status == CAIRN_E_ROLLBACK) {
-                cairn_exit_call(p);
-                return status; /* it goes in cairn_channels_clear */
-            }
+            cairn_exit_call(p);
+            return status;
+        }
+        if (status != CAIRN_OK) {
+            *request = NULL;
             return wait_failed(p, r, status);
         }
     }
-    if (r != NULL) {
-        free_request(p, r);
-        *request = NULL;
-    }
+    free_request(p, r);
+    *request = NULL;
     cairn_exit_call(p);
     return status;
+}
+
+cairn_status cairn_wait(cairn_process *p, cairn_request **request, cairn_message *message)
+{
+    return wait_for(p, request, message, false);
+}
+
+cairn_status cairn_await_send(cairn_process *p, cairn_request **request)
+{
+    return wait_for(p, request, NULL, true);
+}
+
+/* After a stop or an error, cairn_wait refuses the remaining requests. MPI must not go on writing to their buffers. */
+static void finish_awaited(cairn_process *p)
+{
+    waiting w = {0};
+    cairn_status status = CAIRN_OK;
+
+    cairn_enter(p);
+    for (cairn_request *r = runtime_of(p)->posted; r != NULL; r = r->next) {
+        r->is_awaited = false;
+    }
+    for (const cairn_request *r = runtime_of(p)->posted; r != NULL; r = r->next) {
+        while (r->got != NULL && r->got->direct && r->got->transfer != NULL &&
+               (status == CAIRN_OK || status == CAIRN_E_STOPPED)) {
+            status = cairn_pause(p, &w);
+        }
+    }
+    cairn_exit_call(p);
 }
 
 cairn_status cairn_wait_all(cairn_process *p, cairn_request **requests, size_t count)
 {
     cairn_status first = CAIRN_OK;
 
+    cairn_enter(p);
+    for (size_t i = 0; i < count && p->fatal == CAIRN_OK; i++) {
+        if (requests[i] != NULL) {
+            requests[i]->is_awaited = true;
+        }
+    }
+    cairn_exit_call(p);
     for (size_t i = 0; i < count; i++) {
         cairn_status status = requests[i] == NULL ? CAIRN_OK : cairn_wait(p, &requests[i], NULL);
 
         if (first == CAIRN_OK) {
             first = status;
         }
+    }
+    if (first != CAIRN_OK) {
+        finish_awaited(p);
     }
     return first;
 }

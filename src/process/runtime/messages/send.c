@@ -3,16 +3,17 @@
 #include "process/runtime/tracing.h"
 
 static inline __attribute__((always_inline)) void fill_envelope(cairn_process *p, cairn_envelope *e, uint32_t stream,
-                                                                uint32_t to, uint32_t tag, size_t bytes)
+                                                                channel *c, uint32_t tag, size_t bytes)
 {
-    runtime *own = runtime_of(p);
-
+    if (__builtin_expect(!c->snapshot.is_used || p->reports_sends, 0) && c->peer != p->self) {
+        p->hooks->first_send(p, c->peer);
+    }
     p->lamport = cairn_lamport_send(p->lamport);
     if (p->vector != NULL) {
         cairn_vector_local(p->vector, p->count, p->self);
     }
     e->lamport = p->lamport;
-    e->sequence = ++own->channels[to].sent[stream];
+    e->sequence = ++c->sent[stream];
     e->bytes = bytes;
     e->incarnation = p->incarnation;
     e->tag = tag;
@@ -25,39 +26,47 @@ static inline __attribute__((always_inline)) void fill_envelope(cairn_process *p
     p->sent_bytes += bytes;
 }
 
-cairn_status cairn_begin_send(cairn_process *p, uint32_t stream, uint32_t to, uint32_t tag, const void *data,
-                              size_t bytes, cairn_transfer **transfer)
+/* Sent and arrived in one event, between two safe points: no marker can lie in between. */
+static cairn_status send_to_self(cairn_process *p, channel *c, uint32_t stream, const cairn_envelope *e,
+                                 const void *data)
 {
-    runtime *own = runtime_of(p);
+    node *n = cairn_node_new(p, e, p->vector, c->peer, data, NULL);
+
+    if (n == NULL) {
+        return CAIRN_E_NOMEM;
+    }
+    n->stream = stream;
+    c->arrived[stream]++;
+    box_push(&runtime_of(p)->channels, c, n);
+    return CAIRN_OK;
+}
+
+static inline __attribute__((always_inline)) cairn_status begin_send(cairn_process *p, uint32_t stream, uint32_t to,
+                                                                     uint32_t tag, const void *data, size_t bytes,
+                                                                     cairn_transfer **transfer)
+{
+    channel *c = channel_of(p, to);
     cairn_envelope e;
-    cairn_status status;
 
     if (__builtin_expect(p->gone > 0, 0) && cairn_is_gone(p, to, stream)) {
         return CAIRN_E_PEER;
     }
-    fill_envelope(p, &e, stream, to, tag, bytes);
-    if (stream == 0) {
-        flow_charge(p, to, bytes);
-    }
-    if (to == p->self) {
-        /* Sent and arrived in one event, between two safe points: no marker can lie in between. */
-        node *n = cairn_node_new(p, &e, p->vector, to, data, NULL);
+    fill_envelope(p, &e, stream, c, tag, bytes);
+    const cairn_status status = to == p->self ? send_to_self(p, c, stream, &e, data)
+                                              : cairn_link_send_message(p->link, to, &e, p->vector, data, transfer);
 
-        if (n == NULL) {
-            return CAIRN_E_NOMEM;
-        }
-        n->stream = stream;
-        own->channels[to].arrived[stream]++;
-        cairn_queue_push(&own->channels[to].box[stream], n);
-        status = CAIRN_OK;
-    } else if (bytes <= cairn_link_frame_max(p->link)) {
-        status = cairn_link_send(p->link, to, &e, p->vector, data);
-    } else {
-        status = cairn_link_send_announced(p->link, to, &e, p->vector, data, transfer);
+    /* Only now, so that the receiver need not wait for these. */
+    if (stream == 0) {
+        flow_charge(c, bytes);
     }
-    /* Only now: the receiver need not wait until it is written down. */
     cairn_note(p, TRACE_SEND, to, stream, e.sequence);
     return status;
+}
+
+cairn_status cairn_begin_send(cairn_process *p, uint32_t to, uint32_t tag, const void *data, size_t bytes,
+                              cairn_transfer **transfer)
+{
+    return begin_send(p, 0, to, tag, data, bytes, transfer);
 }
 
 cairn_status cairn_begin_deferred(cairn_process *p, cairn_request *r, uint32_t tag, const void *data)
@@ -67,7 +76,7 @@ cairn_status cairn_begin_deferred(cairn_process *p, cairn_request *r, uint32_t t
     if (cairn_is_gone(p, r->peer, 0)) {
         return CAIRN_E_PEER;
     }
-    fill_envelope(p, &e, 0, r->peer, tag, r->capacity);
+    fill_envelope(p, &e, 0, channel_of(p, r->peer), tag, r->capacity);
     e.flags = CAIRN_FLAG_LONG | CAIRN_FLAG_DEFERRED;
     r->data = (char *)(uintptr_t)data;
     r->sequence = e.sequence;
@@ -80,7 +89,7 @@ static cairn_status wait_transfer(cairn_process *p, cairn_transfer *transfer, ui
 {
     waiting w = {0};
     uint32_t rank = p->ranks[to];
-    const uint32_t spins = cairn_spins(p) < TRANSFER_SPINS ? cairn_spins(p) : TRANSFER_SPINS;
+    const uint32_t spins = transfer_looks(p);
     cairn_status status;
 
     for (uint32_t i = 1; !cairn_transfer_done(p->link, transfer); i++) {
@@ -117,7 +126,7 @@ cairn_status cairn_send_stream(cairn_process *p, uint32_t stream, uint32_t to, u
     if (status != CAIRN_OK) {
         return status;
     }
-    status = cairn_begin_send(p, stream, to, tag, data, bytes, &transfer);
+    status = begin_send(p, stream, to, tag, data, bytes, &transfer);
     if (status == CAIRN_E_PEER) {
         return cairn_say_gone(p, to, stream == 0 ? "cairn_send" : "a collective");
     }

@@ -5,6 +5,8 @@
 #include "base/text.h"
 #include "os/memory/available.h"
 #include "os/memory/populate.h"
+#include "os/time.h"
+#include "process/membership/history.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -62,11 +64,6 @@ cairn_status cairn_captured_begin(cairn_process *p, cut *c, uint64_t attempt)
 {
     struct captured *own = p->checkpoint->captured;
 
-    /* Markers leave after the capture. Ranks that waited for them would capture after this one, and
-     * a program whose ranks depend on each other would stand still twice as long. */
-    if (p->self == COORDINATOR) {
-        cairn_notice_send(p, NOTICE_RECORD, attempt);
-    }
     unload(own);
     own->prepare_until = 0.0;
     if (c != NULL) {
@@ -162,6 +159,7 @@ void cairn_captured_recorded(cairn_process *p)
     if (own->awaits_others) {
         own->awaits_others = false;
         own->hooks->all_recorded(own->context);
+        cairn_history_paused(cairn_monotonic() - p->checkpoint->recorded_at);
     }
 }
 

@@ -67,61 +67,84 @@ static void maintained(cairn_process *p, cairn_task *base)
 
 /* ---------------------------------------------------------------- notices */
 
-static void note_refusal(struct captured *own, refusal heard)
+static void send_notice(cairn_process *p, uint32_t to, const cl_message *notice, size_t bytes)
 {
-    if (heard.attempt > own->refused.attempt ||
-        (heard.attempt == own->refused.attempt && heard.kind > own->refused.kind)) {
-        own->refused = heard;
+    const cairn_outgoing frame = {.kind = CAIRN_KIND_SNAPSHOT, .payload = notice, .bytes = bytes};
+
+    if (cairn_send_frame(p, to, &frame) != CAIRN_OK) {
+        cairn_set_fatal(p, CAIRN_E_MPI, "sending a message of the snapshot protocol");
     }
 }
 
-void cairn_notice_take(cairn_process *p, uint32_t from, const cl_message *notice)
+static void obey(cairn_process *p, const cl_message *notice)
 {
     struct captured *own = p->checkpoint->captured;
 
     if (notice->kind == NOTICE_PREPARE) {
         own->prepare_until = cairn_monotonic() + (4.0 * lead_seconds(own));
         own->maintain_at = 0.0;
-    } else if (notice->kind == NOTICE_REFUSED) {
-        const refusal_kind kind = notice->reason == REFUSAL_TEMPORARY ? REFUSAL_TEMPORARY : REFUSAL_LASTING;
-
-        note_refusal(own, (refusal){.attempt = notice->attempt, .kind = kind, .rank = from});
     } else if (notice->kind == NOTICE_PRUNED && !p->finishing) {
         (void)post(p, (cairn_task){.work = call_pruned}, notice->attempt); /* else with the next one */
     }
 }
 
-static void send_notice(cairn_process *p, uint32_t to, const cl_message *notice, size_t bytes)
-{
-    const cairn_outgoing frame = {.kind = CAIRN_KIND_SNAPSHOT, .payload = notice, .bytes = bytes};
-
-    if (p->self == COORDINATOR) {
-        cairn_notice_take(p, p->self, notice);
-    }
-    if (cairn_send_frame(p, to, &frame) != CAIRN_OK) {
-        cairn_set_fatal(p, CAIRN_E_MPI, "sending a message of the snapshot protocol");
-    }
-}
-
 void cairn_notice_send(cairn_process *p, notice_kind kind, uint64_t attempt)
 {
-    send_notice(p, CAIRN_TO_PROCESSES, &(cl_message){.kind = kind, .attempt = attempt}, sizeof(cl_message));
+    const cl_message notice = {.kind = kind, .attempt = attempt};
+
+    obey(p, &notice);
+    send_notice(p, CAIRN_SPREAD_PROCESSES, &notice, sizeof notice);
 }
 
 typedef struct refusal_notice {
     cl_message notice;
+    uint32_t rank, has_cause;
     cairn_error cause;
 } refusal_notice;
 
-static void pass_cause(cairn_process *p, cairn_refusal *refused)
+static bool is_worse(refusal a, refusal b)
+{
+    if (a.attempt != b.attempt) {
+        return a.attempt > b.attempt;
+    }
+    return a.kind != b.kind ? a.kind > b.kind : a.has_cause && !b.has_cause;
+}
+
+static void report_cause(cairn_process *p, const refusal_notice *message)
 {
     const checkpoint *all = p->checkpoint;
+    cairn_refusal refused = {.rank = message->rank,
+                             .attempt = message->notice.attempt,
+                             .newest = all->stats.last,
+                             .is_last = all->stop_begun,
+                             .cause = message->cause};
 
-    refused->newest = all->stats.last;
-    refused->is_last = all->stop_begun;
-    refused->cause.text[sizeof refused->cause.text - 1] = '\0';
+    refused.cause.text[sizeof refused.cause.text - 1] = '\0';
     if (all->captured->hooks->refused != NULL) {
-        all->captured->hooks->refused(all->captured->context, refused);
+        all->captured->hooks->refused(all->captured->context, &refused);
+    }
+}
+
+/* A rank passes on only a refusal that is worse than those before it. That precedes its RECORDED,
+ * so the coordinator has the worst one before the attempt fails. */
+static void take_refusal(cairn_process *p, const refusal_notice *message)
+{
+    struct captured *own = p->checkpoint->captured;
+    const spanning_tree tree = spanning_of(p->count);
+    const refusal heard = {.attempt = message->notice.attempt,
+                           .kind = message->notice.reason == REFUSAL_TEMPORARY ? REFUSAL_TEMPORARY : REFUSAL_LASTING,
+                           .rank = message->rank,
+                           .has_cause = message->has_cause != 0};
+
+    if (p->self == COORDINATOR && heard.has_cause) {
+        report_cause(p, message);
+    }
+    if (!is_worse(heard, own->refused)) {
+        return;
+    }
+    own->refused = heard;
+    if (p->self != COORDINATOR) {
+        send_notice(p, spanning_parent(&tree, p->self), &message->notice, sizeof *message);
     }
 }
 
@@ -129,24 +152,26 @@ void cairn_notice_refuse(cairn_process *p, uint64_t attempt, refusal_kind reason
 {
     const struct captured *own = p->checkpoint->captured;
     const cairn_error *cause = own->hooks->cause == NULL ? NULL : own->hooks->cause(own->context);
-    refusal_notice message = {.notice = {.kind = NOTICE_REFUSED, .reason = reason, .attempt = attempt}};
+    refusal_notice message = {.notice = {.kind = NOTICE_REFUSED, .reason = reason, .attempt = attempt},
+                              .rank = p->self,
+                              .has_cause = cause != NULL};
 
     if (cause != NULL) {
         message.cause = *cause;
     }
-    if (cause != NULL && p->self == COORDINATOR) {
-        pass_cause(p, &(cairn_refusal){.rank = p->self, .attempt = attempt, .cause = *cause});
-    }
-    send_notice(p, COORDINATOR, &message.notice, cause == NULL ? sizeof message.notice : sizeof message);
+    take_refusal(p, &message);
 }
 
-void cairn_notice_take_cause(cairn_process *p, const cairn_frame *frame, uint64_t attempt)
+void cairn_notice_take(cairn_process *p, const cairn_frame *frame)
 {
-    cairn_refusal refused = {.rank = frame->from, .attempt = attempt};
+    const size_t bytes = (size_t)frame->envelope->bytes;
+    refusal_notice message = {0};
 
-    if (frame->envelope->bytes == sizeof(refusal_notice)) {
-        memcpy(&refused.cause, (const char *)frame->payload + offsetof(refusal_notice, cause), sizeof refused.cause);
-        pass_cause(p, &refused);
+    memcpy(&message, frame->payload, bytes < sizeof message ? bytes : sizeof message);
+    if (message.notice.kind == NOTICE_REFUSED) {
+        take_refusal(p, &message);
+    } else {
+        obey(p, &message.notice);
     }
 }
 

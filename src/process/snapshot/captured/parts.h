@@ -18,6 +18,7 @@ typedef struct refusal {
     uint64_t attempt;
     refusal_kind kind;
     uint32_t rank;
+    bool has_cause;
 } refusal;
 
 #define RESTARTED_BYTES 320
@@ -39,15 +40,14 @@ struct captured {
     bool maintaining; /* the writer has such a task */
     double maintain_at, prepare_until;
     double announced; /* coordinator: the time of the snapshot that all were told to prepare for */
-    refusal refused;  /* coordinator: the worst one of the newest attempt that had any */
+    refusal refused;  /* the worst one in this subtree, of the newest attempt that had any */
 };
 
 /* --- notices.c --- */
 /* They travel as cl_messages whose kinds the core does not have. */
 typedef enum notice_kind {
     NOTICE_PREPARE = 64, /* from the coordinator: a snapshot is due soon */
-    NOTICE_RECORD,       /* from the coordinator: it records `attempt` now */
-    NOTICE_REFUSED,      /* to the coordinator. reason: refusal_kind; a cairn_error may follow */
+    NOTICE_REFUSED,      /* up the tree, with the rank and its cause. reason: refusal_kind */
     NOTICE_PRUNED        /* from the coordinator: no snapshot before `attempt` is left */
 } notice_kind;
 
@@ -55,10 +55,7 @@ typedef enum notice_kind {
 void cairn_notice_send(cairn_process *p, notice_kind kind, uint64_t attempt);
 /* NOTICE_REFUSED, with the owner's cause. */
 void cairn_notice_refuse(cairn_process *p, uint64_t attempt, refusal_kind reason);
-/* Passes on the cause that follows NOTICE_REFUSED in this frame, if there is one. */
-void cairn_notice_take_cause(cairn_process *p, const cairn_frame *frame, uint64_t attempt);
-/* All but NOTICE_RECORD, which steps the core. */
-void cairn_notice_take(cairn_process *p, uint32_t from, const cl_message *notice);
+void cairn_notice_take(cairn_process *p, const cairn_frame *frame);
 /* The size that the next state will have, by this estimate of its owner. */
 size_t cairn_captured_expect(struct captured *own, size_t estimate);
 /* `due`: when the next snapshot begins, if this is the coordinator and one will; otherwise 0. */

@@ -22,12 +22,14 @@ class Cairn(CMakePackage):
         description="Checkpoint unmodified programs",
         when="platform=linux target=x86_64:",
     )
+    variant("fortran", default=True, description="Compile the Fortran module")
     variant("uring", default=True, description="Read ahead by io_uring")
     variant("serve", default=True, description="Build cairn serve")
     variant("curl", default=True, description="Reach a job over HTTP with --url")
     variant("otf2", default=False, description="Export traces to OTF2")
 
     depends_on("c", type="build")
+    depends_on("fortran", type="build", when="+fortran")
     depends_on("cmake@3.22:", type="build")
     depends_on("pkgconfig", type="build")
 
@@ -48,6 +50,7 @@ class Cairn(CMakePackage):
             self.define("BUILD_TESTING", False),
             self.define_from_variant("BUILD_SHARED_LIBS", "shared"),
             self.define("CAIRN_TRANSPARENT", self.spec.satisfies("+transparent")),
+            self.define_from_variant("CAIRN_WITH_FORTRAN", "fortran"),
             self.define_from_variant("CAIRN_WITH_URING", "uring"),
             self.define_from_variant("CAIRN_WITH_MICROHTTPD", "serve"),
             self.define_from_variant("CAIRN_WITH_CURL", "curl"),

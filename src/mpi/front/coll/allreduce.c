@@ -1,0 +1,253 @@
+/* Allreduce. It has two orders of combination, each with several algorithms:
+ *
+ *     less than PART_BYTES a rank    the pairs of `doubling`, then its places in a binary tree
+ *     more                           0 op (1 op (2 op ...)) */
+#include "mpi/front/coll/collective.h"
+
+#include "mpi/front/coll/operands.h"
+
+#include <limits.h>
+
+#define PART_BYTES   8192
+#define HALVE_BYTES  16384 /* two places divide an operand of this size between them */
+#define DIRECT_RANKS 8     /* so many, each on its own host, exchange parts with each other */
+#define GATHER_RANKS 256   /* one rank combines the operands of so many scattered ranks, */
+#define GATHER_BYTES 256   /* if they are so short */
+
+/* ---------------------------------------------------------------- in a tree */
+
+doubling collective_doubling(const communicator *c)
+{
+    const int hosts = placement_of(c)->hosts;
+    doubling d = {.power = 1, .group = 1};
+
+    while (d.power <= c->size / 2) {
+        d.power *= 2;
+    }
+    while (d.group <= d.power / 2 / hosts) {
+        d.group *= 2;
+    }
+    d.pairs = c->size - d.power;
+    if (c->rank >= 2 * d.pairs) {
+        d.place = c->rank - d.pairs;
+    } else {
+        d.place = c->rank % 2 == 0 ? -1 : c->rank / 2;
+    }
+    return d;
+}
+
+/* At a level of the tree, the elements for which a rank stays responsible, and those for which its
+ * partner does. They are the same if both compute. */
+typedef struct level {
+    int partner;
+    bool is_shared;
+    range kept, given;
+} level;
+
+static void send_range(schedule *s, const void *buffer, range part, MPI_Datatype type, int to)
+{
+    if (part.count > 0) {
+        schedule_send(s, types_at(buffer, part.first, type), part.count, type, to);
+    }
+}
+
+static void receive_range(schedule *s, void *buffer, range part, MPI_Datatype type, int from)
+{
+    if (part.count > 0) {
+        schedule_receive(s, types_at(buffer, part.first, type), part.count, type, from);
+    }
+}
+
+/* Long operands are halved, as in Rabenseifner's algorithm. Short ones go to the lower partner within
+ * a group, and are exchanged between groups. */
+static level divide(const doubling *d, int bit, range own, MPI_Datatype type)
+{
+    const bool halves = own.count > 1 && (size_t)own.count * types_size(type) >= HALVE_BYTES;
+    const int cut = halves ? operands_cut(own.count / 2, type) : own.count;
+    const range lower = {own.first, cut};
+    const range upper = {own.first + cut, own.count - cut};
+    const int partner = collective_doubling_rank(d, d->place ^ bit);
+
+    if (!halves && bit >= d->group) {
+        return (level){partner, true, own, own};
+    }
+    return (d->place & bit) == 0 ? (level){partner, false, lower, upper} : (level){partner, false, upper, lower};
+}
+
+static void double_up(schedule *s, const void *in, void *out, int count, MPI_Datatype type, MPI_Op op)
+{
+    const communicator *c = schedule_on(s);
+    const doubling d = collective_doubling(c);
+    range own = {0, count};
+    level levels[32];
+    int depth = 0;
+
+    if (d.place < 0) {
+        schedule_send(s, in == MPI_IN_PLACE ? out : in, count, type, c->rank + 1);
+        schedule_then(s);
+        schedule_receive(s, out, count, type, c->rank + 1);
+        return;
+    }
+    operands o = operands_of(s, in, out, count, type, op);
+
+    if (c->rank < 2 * d.pairs) {
+        schedule_receive(s, o.other, count, type, c->rank - 1);
+        schedule_then(s);
+        operands_add(s, &o, own, true);
+    }
+    for (int bit = 1; bit < d.power && own.count > 0; bit *= 2) {
+        const level l = levels[depth++] = divide(&d, bit, own, type);
+
+        own = l.kept;
+        send_range(s, o.sum, l.given, type, l.partner);
+        receive_range(s, o.other, own, type, l.partner);
+        schedule_then(s);
+        operands_add(s, &o, own, l.partner < c->rank);
+    }
+    if (o.sum != out) {
+        schedule_copy(s, types_at(o.sum, own.first, type), own.count, type, types_at(out, own.first, type), own.count,
+                      type);
+    }
+    while (depth-- > 0) {
+        if (!levels[depth].is_shared) {
+            send_range(s, out, levels[depth].kept, type, levels[depth].partner);
+            receive_range(s, out, levels[depth].given, type, levels[depth].partner);
+            schedule_then_received(s);
+        }
+    }
+    if (c->rank < 2 * d.pairs) {
+        schedule_send(s, out, count, type, c->rank - 1);
+    }
+}
+
+/* If the ranks of a host are not consecutive, the tree's lowest edges run between hosts. So rank 0
+ * gathers the operands host by host, and computes the tree alone. A subtree's result lands in the
+ * operand of its last rank. */
+static void gather_and_combine(schedule *s, const void *in, void *out, int count, MPI_Datatype type, MPI_Op op)
+{
+    const communicator *c = schedule_on(s);
+    const doubling d = collective_doubling(c);
+    const pieces all = {
+        .buffer = c->rank == 0 ? schedule_room(s, (int64_t)c->size * count, type) : NULL, .type = type, .count = count};
+
+    collective_gather(s, in == MPI_IN_PLACE ? out : in, count, type, &all, 0);
+    schedule_then(s);
+    if (c->rank == 0) {
+        for (int i = 0; i < d.pairs; i++) {
+            schedule_reduce(s, pieces_at(&all, 2 * i), pieces_at(&all, 2 * i + 1), count, type, op);
+        }
+        for (int bit = 1; bit < d.power; bit *= 2) {
+            for (int last = 2 * bit - 1; last < d.power; last += 2 * bit) {
+                schedule_reduce(s, pieces_at(&all, collective_doubling_rank(&d, last - bit)),
+                                pieces_at(&all, collective_doubling_rank(&d, last)), count, type, op);
+            }
+        }
+        schedule_copy(s, pieces_at(&all, c->size - 1), count, type, out, count, type);
+    }
+    collective_broadcast(s, out, count, type, 0);
+}
+
+/* ---------------------------------------------------------------- one after the other */
+
+static range part_of(const communicator *c, int count, MPI_Datatype type, int rank)
+{
+    const int first = operands_cut((int64_t)rank * count / c->size, type);
+
+    return (range){first, (rank + 1 == c->size ? count : operands_cut((rank + 1LL) * count / c->size, type)) - first};
+}
+
+/* Each process gets all operands of one part, sums it up, and gives it to all. Processes wait for
+ * each other twice only, which counts where they share cores. The operand of the last rank comes
+ * where the sum is to be, unless the process's own one is there (MPI_IN_PLACE). */
+static void exchange_parts(schedule *s, const void *in, void *out, int count, MPI_Datatype type, MPI_Op op)
+{
+    const communicator *c = schedule_on(s);
+    const range part = part_of(c, count, type, c->rank);
+    const int64_t mine = part.count;
+    const void *given = in == MPI_IN_PLACE ? out : in;
+    const void *own = types_at(given, part.first, type);
+    void *sum = types_at(out, part.first, type);
+    void *others = schedule_room(s, c->size * mine, type);
+    const int last = c->size - 1;
+    const bool has_last = c->rank == last || in != MPI_IN_PLACE; /* in `sum` */
+
+    if (c->rank == last && in != MPI_IN_PLACE) {
+        schedule_copy(s, own, mine, type, sum, mine, type);
+    } else if (!has_last) {
+        schedule_copy(s, own, mine, type, types_at(others, c->rank * mine, type), mine, type);
+        own = types_at(others, c->rank * mine, type);
+    }
+    for (int i = 1; i < c->size; i++) {
+        const int to = (c->rank + i) % c->size;
+
+        send_range(s, given, part_of(c, count, type, to), type, to);
+    }
+    for (int i = 1; i < c->size; i++) {
+        const int from = (c->rank + i) % c->size;
+
+        schedule_receive(s, from == last && has_last ? sum : types_at(others, from * mine, type), mine, type, from);
+    }
+    schedule_then(s);
+    if (!has_last) {
+        schedule_copy(s, types_at(others, last * mine, type), mine, type, sum, mine, type);
+    }
+    for (int i = last - 1; i >= 0; i--) {
+        schedule_reduce(s, i == c->rank ? own : types_at(others, i * mine, type), sum, mine, type, op);
+    }
+    for (int i = 1; i < c->size; i++) {
+        schedule_send(s, sum, mine, type, (c->rank + i) % c->size);
+    }
+    for (int i = 1; i < c->size; i++) {
+        const int from = (c->rank + i) % c->size;
+
+        receive_range(s, out, part_of(c, count, type, from), type, from);
+    }
+}
+
+/* Segments flow from the last rank to rank 0, which broadcasts the result. With PART_BYTES a rank
+ * there are enough of them to fill so long a pipeline. */
+static void pass_along_chain(schedule *s, const void *in, void *out, int count, MPI_Datatype type, MPI_Op op)
+{
+    const communicator *c = schedule_on(s);
+    const int each = operands_in(collective_segment((size_t)count * types_size(type), c->size), type);
+    const bool is_last = c->rank == c->size - 1;
+    const void *own = in == MPI_IN_PLACE ? out : in;
+    void *sum = in == MPI_IN_PLACE && !is_last ? schedule_room(s, count, type) : out;
+
+    for (int i = 0; i <= (count - 1) / each; i++) {
+        const range part = operands_segment(count, each, i);
+
+        if (!is_last) {
+            receive_range(s, sum, part, type, c->rank + 1);
+            schedule_then_received(s);
+            schedule_reduce(s, types_at(own, part.first, type), types_at(sum, part.first, type), part.count, type, op);
+        }
+        if (c->rank > 0) {
+            send_range(s, is_last ? own : sum, part, type, c->rank - 1);
+        }
+    }
+    schedule_then(s);
+    if (c->rank == 0 && sum != out) {
+        schedule_copy(s, sum, count, type, out, count, type);
+    }
+    collective_broadcast(s, out, count, type, 0);
+}
+
+void collective_allreduce(schedule *s, const void *in, void *out, int count, MPI_Datatype type, MPI_Op op)
+{
+    const communicator *c = schedule_on(s);
+    const placement *p = placement_of(c);
+    const size_t bytes = (size_t)count * types_size(type);
+
+    if (c->local != NULL) {
+        inter_allreduce(s, in, out, count, type, op);
+    } else if (bytes / (size_t)c->size >= PART_BYTES && c->size > 1 && count >= c->size && count <= INT_MAX - c->size) {
+        const bool is_direct = placement_is_small(p) || (p->hosts == c->size && c->size <= DIRECT_RANKS);
+
+        (is_direct ? exchange_parts : pass_along_chain)(s, in, out, count, type, op);
+    } else if (p->order != NULL && c->size <= GATHER_RANKS && bytes <= GATHER_BYTES) {
+        gather_and_combine(s, in, out, count, type, op);
+    } else {
+        double_up(s, in, out, count, type, op);
+    }
+}

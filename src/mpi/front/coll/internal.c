@@ -1,0 +1,54 @@
+/* Whole collective calls that the front makes for itself. */
+#include "mpi/front/coll/collective.h"
+
+#include "mpi/front/coll/schedule.h"
+#include "os/host.h"
+
+/* A replacement rank must send what its predecessor did, and keep the map that all others have. So
+ * the number passes through the record of the setup phase, as a message to the rank itself. */
+static uint32_t own_host(communicator *world)
+{
+    const uint64_t place = cairn_place();
+    uint32_t host = (uint32_t)(place ^ place >> 32); /* two hosts with one number only cost some time */
+    const int tag = (int)schedule_next_tag(world);
+    const uint32_t context = world->context + 1;
+
+    if (back_is_replaying()) {
+        (void)message_receive_now(world, context, &host, 1, MPI_UINT32_T, world->rank, tag, MPI_STATUS_IGNORE);
+        (void)message_send_short(world, context, &host, 1, MPI_UINT32_T, world->rank, tag);
+    } else if (back_is_recorded()) {
+        (void)message_send_short(world, context, &host, 1, MPI_UINT32_T, world->rank, tag);
+        (void)message_receive_now(world, context, &host, 1, MPI_UINT32_T, world->rank, tag, MPI_STATUS_IGNORE);
+    }
+    return host;
+}
+
+/* A gather and a broadcast use the same edges, and so open fewer channels than an allgather. */
+void collective_learn_hosts(communicator *world)
+{
+    const uint32_t own = own_host(world);
+    uint32_t *hosts = memory_alloc((size_t)world->size * sizeof *hosts);
+    schedule *s = schedule_new(world);
+
+    collective_gather(s, &own, 1, MPI_UINT32_T, &(pieces){.buffer = hosts, .type = MPI_UINT32_T, .count = 1}, 0);
+    schedule_then(s);
+    collective_broadcast(s, hosts, world->size, MPI_UINT32_T, 0);
+    (void)schedule_do(s, "MPI_Init");
+    placement_set_hosts(hosts);
+}
+
+void collective_union(communicator *c, uint64_t *words, int count)
+{
+    schedule *s = schedule_new(c);
+
+    collective_allreduce(s, MPI_IN_PLACE, words, count, MPI_UINT64_T, MPI_BOR);
+    (void)schedule_do(s, "making a communicator");
+}
+
+void collective_tell(communicator *c, const int *mine, int count, int *all)
+{
+    schedule *s = schedule_new(c);
+
+    collective_allgather(s, mine, count, MPI_INT, &(pieces){.buffer = all, .type = MPI_INT, .count = count});
+    (void)schedule_do(s, "making a communicator");
+}

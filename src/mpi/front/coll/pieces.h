@@ -1,0 +1,63 @@
+/* The buffers of collective calls that have a piece for each rank, and their form on the way. */
+#ifndef CAIRN_MPI_PIECES_H
+#define CAIRN_MPI_PIECES_H
+
+#include "mpi/front/coll/placement.h"
+
+/* Elements of all processes one after the other, or where a call with a "v" says. */
+typedef struct pieces {
+    void *buffer;
+    MPI_Datatype type;
+    int64_t count;             /* of each, if counts is NULL */
+    bool varies;               /* a call with a "v". All ranks set it, even if only the root has the rest */
+    const int *counts;         /* [size] */
+    const int *places;         /* [size]: in elements; NULL with counts NULL */
+    const MPI_Datatype *types; /* [size]: then places are in bytes. Alltoall's */
+    const MPI_Aint *offsets;   /* [size]: instead of these places */
+} pieces;
+
+static inline int64_t pieces_count(const pieces *all, int rank)
+{
+    return all->counts == NULL ? all->count : all->counts[rank];
+}
+
+static inline MPI_Datatype pieces_type(const pieces *all, int rank)
+{
+    return all->types == NULL ? all->type : all->types[rank];
+}
+
+void *pieces_at(const pieces *all, int rank);
+size_t pieces_bytes(const pieces *all, int rank); /* when it is sent */
+/* false: the piece has a bad count or datatype, and the schedule has failed. */
+bool pieces_check_one(schedule *s, const pieces *all, int rank);
+/* The same for the first `size`. If they have one datatype, the caller has checked that. */
+bool pieces_check(schedule *s, const pieces *all, int size);
+void pieces_send(schedule *s, const pieces *all, int rank, int to);
+void pieces_receive(schedule *s, const pieces *all, int rank, int from);
+
+/* Pieces packed one after the other by position. Ranks that forward pieces see only this, since they
+ * need not know the datatypes. */
+typedef struct stream {
+    const placement *placement;
+    size_t each;             /* the bytes of a piece, if `offsets` is NULL */
+    const uint64_t *offsets; /* of the pieces from position `first` on, and of their end */
+    int first;
+} stream;
+
+static inline size_t stream_at(const stream *z, int position)
+{
+    return z->offsets == NULL ? z->each * (size_t)position : z->offsets[position - z->first];
+}
+
+static inline size_t stream_bytes(const stream *z, int first, int end)
+{
+    return stream_at(z, end) - stream_at(z, first);
+}
+
+/* The memory of the pieces at these positions, if they lie there as in the stream; else NULL. */
+char *stream_in_place(const stream *z, const pieces *all, int first, int end);
+/* Steps that copy the pieces at these positions to `bytes`, or back. */
+void stream_pack(schedule *s, const stream *z, const pieces *all, int first, int end, char *bytes);
+void stream_unpack(schedule *s, const stream *z, const pieces *all, int first, int end, const char *bytes);
+
+#endif

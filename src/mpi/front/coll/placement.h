@@ -1,0 +1,96 @@
+/* How the ranks of a communicator lie on hosts, and the trees that follow from it.
+ *
+ * A rank's position is its index when the ranks are listed host by host. The first rank of a host is
+ * its leader. The hosts are those of MPI_Init, and all ranks keep that map even when some of them
+ * move, so they always choose the same algorithms. It decides who sends what, and never a result. */
+#ifndef CAIRN_MPI_PLACEMENT_H
+#define CAIRN_MPI_PLACEMENT_H
+
+#include "mpi/front/front.h"
+
+typedef struct placement {
+    int size;
+    int hosts;
+    int widest;        /* the ranks of the largest host */
+    bool is_one_host;  /* then each rank counts as a host, since all are equally near */
+    const int *starts; /* [hosts + 1]: the positions of the leaders; NULL: each rank is one */
+    const int *order;  /* [size]: the rank at each position; NULL: the two are equal */
+    const uint32_t *members;
+} placement;
+
+/* Sets the map: equal numbers for the processes of a host. It is kept. Until then no two ranks
+ * count as sharing a host. */
+void placement_set_hosts(const uint32_t *hosts);
+/* Of the communicator's own group. It is computed once for each roster. */
+const placement *placement_of(const communicator *c);
+
+static inline placement placement_apart(int size)
+{
+    return (placement){.size = size, .hosts = size, .widest = 1};
+}
+
+/* So few ranks, or so near, that they gain nothing from forwarding for each other. */
+static inline bool placement_is_small(const placement *p)
+{
+    return p->size <= (p->is_one_host ? 16 : 3);
+}
+
+static inline int placement_rank(const placement *p, int position)
+{
+    return p->order == NULL ? position : p->order[position];
+}
+
+static inline int placement_start(const placement *p, int host)
+{
+    return p->starts == NULL ? host : p->starts[host];
+}
+
+static inline int placement_leader(const placement *p, int host)
+{
+    return placement_rank(p, placement_start(p, host));
+}
+
+int placement_position(const placement *p, int rank);
+int placement_host(const placement *p, int position);
+
+/* ---------------------------------------------------------------- trees */
+
+/* Consecutive positions: whole hosts, or a part of one. */
+typedef struct span {
+    int first, end;
+    int first_host, end_host;
+} span;
+
+span span_of_hosts(const placement *p, int first_host, int end_host);
+/* Divides between hosts if there are several. `whole` has at least two positions. */
+void span_halve(const placement *p, const span *whole, span halves[2]);
+
+static inline bool span_has(const span *s, int position)
+{
+    return position >= s->first && position < s->end;
+}
+
+#define TREE_CHILDREN 34 /* one for each halving of 2^31 ranks, first by hosts */
+#define TREE_NO_RANK  (-1)
+
+/* One rank's view of a tree. A host is entered by one edge only. */
+typedef struct tree {
+    int parent; /* a rank, or TREE_NO_RANK at the root */
+    span span;  /* of its subtree */
+    int count;
+    struct branch {
+        int rank;
+        span span;
+    } children[TREE_CHILDREN]; /* the largest first */
+} tree;
+
+/* The root of a span serves one half itself, and has a child in the other one. That child lies in
+ * its half as the root does in its own, so a rank has few neighbours over all roots together.
+ * `root` and `own` are positions. */
+void tree_by_halves(const placement *p, span whole, int root, int own, tree *out);
+/* For pipelines: at most two children on other hosts, and two on its own. It has no spans. */
+void tree_binary(const placement *p, span whole, int root, int own, tree *out);
+/* tree_by_halves within the host of a position, from its leader. Returns that host. */
+int tree_of_host(const placement *p, int own, tree *out);
+
+#endif

@@ -1,0 +1,34 @@
+#!/usr/bin/env bash
+# --undo-files: after kills, a stop and a failure, files and standard output equal those of an undisturbed run.
+# shellcheck source=tests/mpi/files/common.sh
+. "$(dirname "$0")/common.sh"
+writer=("$tools/layer_writer" 100)
+reference plain 2 "${writer[@]}"
+
+enter killed
+EVENTS=kill@0,kill@setup,kill@restored, undoing --kill 0@30% --kill 1@60% -- "${writer[@]}"
+expect_restarts 5 "kills before the first snapshot and after it"
+expect_same plain "kills before the first snapshot and after it"
+expect_no_text "$err" "warning" "kills"
+
+enter stopped
+EVENTS=stop@20, undoing -- "${writer[@]}"
+expect_code 85 "a stop"
+expect_text "$err" "leaves early" "what a stopped program prints"
+run "$cairn" verify "$PWD.dir"
+expect_code 0 "verify"
+run "$cairn" run -n 2 --dir "$PWD.dir" -- "${writer[@]}"
+expect_code 2 "a resume without the option"
+expect_text "$err" "was started with --undo-files" "a resume without the option"
+
+cp -p series.1 "$room/series.1" && echo "a note" >>series.1
+undoing -- "${writer[@]}"
+expect_code 66 "a foreign change"
+expect_text "$err" "series.1 has another size.*No file was touched" "a foreign change"
+expect_text series.0 "step 19 " "a refused resume runs no setup"
+cp -p "$room/series.1" series.1
+
+EVENTS=kill@setup,kill@restored, undoing -- "${writer[@]}"
+expect_restarts 2 "kills in the repeated setup"
+expect_same plain "a stop, and kills in the repeated setup"
+report

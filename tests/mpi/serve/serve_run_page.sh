@@ -1,0 +1,32 @@
+#!/usr/bin/env bash
+# timeout: 180
+# wide
+# The web UI in a browser: for a run of `cairn run`, and for the record of a run of weeks.
+# PICTURES=DIRECTORY saves screenshots, of which weeks-light-wide.png is docs/page.png.
+# shellcheck source-path=SCRIPTDIR source=../common.sh
+in_memory=yes
+. "$(dirname "$0")/../common.sh"
+. "$(dirname "$0")/serve_common.bash"
+has_serve || skip "built without libmicrohttpd"
+if ! command -v node >/dev/null || ! command -v chromium >/dev/null; then
+    skip "no node, or no browser"
+fi
+cd "$room" || exit 1
+dir=$room/cairn-heat address='' server=''
+clean_up_more() { end_resumed "$dir"; }
+
+begin "$cairn" run -n 2 --interval 0.5 -- "$jobs/heat" --size 24 --steps 20000 --work 20000
+until_true 30 has_committed "$dir" 1 || give_up "no snapshot"
+mkdir cairn-ocean
+serve_for_browser cairn-ocean
+weeks=$address weeks_server=$server
+serve_for_browser "$dir"
+web=$build/web # with these tools, responses are checked against the OpenAPI document
+[ -e "$web/node_modules/openapi-fetch" ] || web=
+WEB=$web ONE=${address%/*}/v1 run node "$top/tests/mpi/serve/serve_run_page.mjs" \
+    "$address" "$dir" "$weeks" "$room/cairn-ocean"
+expect_code 0 "the page"
+cat "$out"
+end_server "$server"
+end_server "$weeks_server"
+report
