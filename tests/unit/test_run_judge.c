@@ -1,4 +1,6 @@
 /* The supervisor's verdict on a launch of three ranks that has ended, for given evidence. */
+#include "os/host.h"
+#include "supervisor/monitor/failures.h"
 #include "supervisor/monitor/judge.h"
 #include "support/unit.h"
 
@@ -99,6 +101,25 @@ static void a_rank_is_killed_while_all_are_finishing(void)
     CU_ASSERT(is_judged(CAIRN_OUTCOME_DONE, 0, "process 1 was killed"));
 }
 
+static void the_launcher_hangs_after_a_late_kill(void)
+{
+    cairn_failure_watch watch = {0};
+
+    begin(CAIRN_PHASE_FINISHING, NONE, 0);
+    for (int i = 0; i < COUNT; i++) {
+        heartbeats[i].result = 0;
+        heartbeats[i].pid = INT32_MAX; /* there is no such process */
+        heartbeats[i].place = cairn_place();
+    }
+    evidence.ranks.ended = 1;
+    CU_ASSERT_EQUAL(cairn_failures_check(&watch, &evidence, NULL, 1.0).outcome, CAIRN_OUTCOME_NONE);
+    CU_ASSERT_EQUAL(cairn_failures_check(&watch, &evidence, NULL, 100.0).outcome, CAIRN_OUTCOME_RESTART);
+    report_signal(1, SIGKILL);
+    CU_ASSERT_EQUAL(cairn_failures_check(&watch, &evidence, NULL, 100.0).outcome, CAIRN_OUTCOME_LINGERING);
+    evidence.wait_status = W_EXITCODE(0, SIGKILL);
+    CU_ASSERT(is_judged(CAIRN_OUTCOME_DONE, 0, "process 1 was killed"));
+}
+
 static void a_failed_wrapper_while_failures_are_tolerated(void)
 {
     begin(CAIRN_PHASE_FINISHED, 0, 0);
@@ -129,5 +150,6 @@ UNIT_MAIN("run_judge", {"the launcher alone cannot declare success", the_launche
           {"the most telling exit status counts", the_most_telling_exit_status_counts},
           {"a killed rank", a_killed_rank},
           {"a rank is killed while all are finishing", a_rank_is_killed_while_all_are_finishing},
+          {"the launcher hangs after a late kill", the_launcher_hangs_after_a_late_kill},
           {"a failed wrapper while failures are tolerated", a_failed_wrapper_while_failures_are_tolerated},
           {"leaving early on a signal is not done", leaving_early_on_a_signal_is_not_done})

@@ -120,6 +120,9 @@ static cairn_verdict check_unnoticed(cairn_failure_watch *watch, const cairn_evi
         if (now - watch->since <= (cairn_evidence_all_finishing(evidence) ? FINISHED_SECONDS : NOTICE_SECONDS)) {
             return CAIRN_VERDICT(NONE);
         }
+        if (evidence->report.failed_rank >= 0) { /* it has noticed, and hangs in its own shutdown */
+            return CAIRN_VERDICT(LINGERING);
+        }
         return cairn_verdict_restart("process %u died and %s did not notice", i,
                                      evidence->plan->options->launcher->name);
     }

@@ -194,6 +194,7 @@ int main(int argc, char **argv)
         if (process == 1) {
             act("signal:9");
         }
+        act("hang"); /* a death during MPI_Finalize can crash mpirun (docs/internals/open-mpi.md) */
     }
     MPI_Finalize();
     beat.phase = CAIRN_PHASE_FINISHED;
