@@ -13,7 +13,11 @@ cp "$tools/plain_calls" "$tools/plain_files" "$tools/plain_two_phase" "$room/"
 program calls 3 env CALLS_ROUNDS=3 "$room/plain_calls"
 # Built with Open MPI 4, it calls extensions that Open MPI 5 lacks.
 if ldd -r "$room/plain_calls" 2>&1 | grep -q 'undefined symbol: MPIX_'; then undisturbed; else under_mpirun; fi
+# Its files exist for moments only, so there is rarely anything to undo.
+all_ways=("${ways[@]}")
+without_undo
 survives "${KILLS:-3}"
+ways=("${all_ways[@]}")
 
 # OMPIO's own atomic mode does not pass this program's checks.
 program files 3 "$room/plain_files" 30
