@@ -152,7 +152,7 @@ comes_back() {
     await_text "$work/followed" "^$opened$"
     cp -r "$work" "$room/before"
     for id in $(processes_on fern); do # first, or its companion might end it before it tries
-        ! grep -qsxE 'sh|sleep' "/proc/$id/comm" || kill -CONT "$id"
+        ! grep -qsx perl "/proc/$id/comm" || kill -CONT "$id"
     done
     await "the old follower's write" is_writing fern
     signal_hosts CONT fern

@@ -18,12 +18,16 @@ syswrite($paces, "reached $ARGV[0]\n");
 select(undef, undef, undef, 0.1) until -e "$ENV{PWD}.gates/$ARGV[0]";
 syswrite($paces, "passed $ARGV[0]\n");
 PACE
-    # A wrapper script, which on rank 2 also notes each gate that opens, without any message.
+    # A wrapper script, which on rank 2 also notes each gate that opens, without any message. The
+    # follower starts no process, so its write is the only call of it that the journal can hold.
+    cat >"$work/follower" <<'FOLLOWER'
+for my $gate (1 .. $ARGV[0]) {
+    select(undef, undef, undef, 0.1) until -e "$ENV{PWD}.gates/$gate";
+    syswrite(STDOUT, "$gate\n");
+}
+FOLLOWER
     cat >"$work/follow" <<FOLLOW
-[ "\$OMPI_COMM_WORLD_RANK" != 2 ] || for gate in $(seq -s ' ' "$phases"); do
-    until [ -e "\$PWD.gates/\$gate" ]; do sleep 0.1; done
-    echo "\$gate"
-done >>followed &
+[ "\$OMPI_COMM_WORLD_RANK" != 2 ] || exec perl follower $phases >>followed &
 "\$@" && wait
 FOLLOW
     give "$work"
