@@ -643,6 +643,11 @@ bool cl_has_step(const cl *core)
     return core->phase >= PLEDGED && core->phase <= DECIDED;
 }
 
+bool cl_is_unaligned(const cl *core)
+{
+    return core->phase >= DECIDED && core->step == CL_NO_STEP;
+}
+
 bool cl_seen(const cl *core)
 {
     return core->program.seen;

@@ -186,6 +186,8 @@ bool cl_idle(const cl *core);
 void cl_passed(cl *core, uint64_t step);
 /* This process has pledged or been told a step, and has not recorded yet. */
 bool cl_has_step(const cl *core);
+/* The attempt under way is decided, and has no step: each process records at its next safe point. */
+bool cl_is_unaligned(const cl *core);
 /* The program has reached a safe point. */
 bool cl_seen(const cl *core);
 /* The attempt under way, or 0. */

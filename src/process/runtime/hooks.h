@@ -31,6 +31,8 @@ typedef struct cairn_hooks {
     void (*first_send)(cairn_process *p, uint32_t to);
     /* The job waits for a message that is held. */
     void (*waits_for_held)(cairn_process *p);
+    /* Whether other ranks send nothing until this one has recorded, which is as if it were held. */
+    bool (*others_stand_still)(const cairn_process *p);
 
     /* --- from coord/ --- */
     /* A client of the socket asks about a table: as cairn_tables_ask and cairn_tables_forget. */

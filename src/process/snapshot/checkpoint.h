@@ -37,6 +37,7 @@ bool cairn_checkpoint_affords(const cairn_process *p, uint64_t bytes);
 /* Hooks of the runtime. */
 void cairn_checkpoint_arrives(cairn_process *p, uint32_t from, bool *hold, bool *in_cut);
 void cairn_checkpoint_waits_for_held(cairn_process *p);
+bool cairn_no_copy_stops_others(const cairn_process *p);
 void cairn_checkpoint_sends(cairn_process *p, uint32_t to);
 /* CAIRN_KIND_SNAPSHOT came. */
 void cairn_checkpoint_frame(cairn_process *p, const cairn_frame *frame);

@@ -89,7 +89,7 @@ static void announce_recording(cairn_process *p, double now)
     const spanning_tree tree = spanning_of(p->count);
 
     if (cl_get_standing(own->core) != CL_RECORDED || own->absence.announced == cl_attempt(own->core) ||
-        now - own->recorded_at < ANNOUNCE_SECONDS) {
+        (now - own->recorded_at < ANNOUNCE_SECONDS && !cairn_no_copy_stops_others(p))) {
         return;
     }
     own->absence.announced = cl_attempt(own->core);

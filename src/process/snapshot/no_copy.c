@@ -45,6 +45,13 @@ static void check_others(cairn_process *p)
     }
 }
 
+/* Ranks in cairn_serve record at once, and then send nothing until the attempt has ended. A rank
+ * that has left cairn_serve may be waiting for them, as in a closing reduction. */
+bool cairn_no_copy_stops_others(const cairn_process *p)
+{
+    return p->checkpoint->no_copy && cl_is_unaligned(p->checkpoint->core);
+}
+
 /* After the last snapshot another step would be thrown away, and might outlast the grace period. */
 static cairn_status await_stop_order(cairn_process *p, uint64_t attempt)
 {

@@ -59,6 +59,14 @@ no_copy_events() {
     says 'restarted from snapshot'
 }
 
+no_copy_departure() {
+    rm -rf "$dir"
+    what='a rank has left cairn_serve'
+    run "$cairn" run --quiet --dir "$dir" -n 2 --no-copy --interval off -- "$tools/program_state" in-turn
+    expect_code 0 "$what"
+    never_says 'restart|with --no-copy every rank must'
+}
+
 no_copy_stop() {
     rm -rf "$dir"
     what='a stop without a copy'
@@ -77,5 +85,5 @@ no_copy_dependent() {
 }
 
 [ $# -gt 0 ] || set -- rollback_impossible warning_is_true more_ranks refused_ranks no_copy_levels no_copy_events \
-    no_copy_stop no_copy_dependent
+    no_copy_departure no_copy_stop no_copy_dependent
 run_sections "$@"

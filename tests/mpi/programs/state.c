@@ -221,6 +221,35 @@ static bool compute(void)
     return !is_mode("too-large") || stats().failed == 0;
 }
 
+/* ---------------------------------------------------------------- leaving cairn_serve in turn */
+
+static cairn_next on_departure(cairn_process *p, const cairn_message *message, const void *payload, void *context,
+                               cairn_status *status)
+{
+    (void)message, (void)payload, (void)context;
+    *status = cairn_snapshot(p);
+    return *status == CAIRN_OK ? CAIRN_CONTINUE : CAIRN_FAIL;
+}
+
+// NOLINTNEXTLINE(readability-non-const-parameter): the type of a handler
+static cairn_next on_idle(cairn_process *p, void *context, cairn_status *status)
+{
+    (void)context, (void)status;
+    return cairn_id(p) != 0 || stats().abandoned > 0 ? CAIRN_STOP : CAIRN_CONTINUE;
+}
+
+/* Rank 0 serves until it has tried a snapshot, which rank 1 awaits in a barrier. */
+static cairn_status leave_in_turn(void)
+{
+    static const cairn_handlers handlers = {.on_message = on_departure, .on_idle = on_idle};
+
+    MUST(cairn_serve(process, &handlers, NULL));
+    if (cairn_id(process) == 1) {
+        MUST(cairn_send(process, 0, 0, NULL, 0));
+    }
+    return cairn_barrier(process);
+}
+
 int main(int argc, char **argv)
 {
     cairn_restored restored;
@@ -235,6 +264,9 @@ int main(int argc, char **argv)
     status = cairn_restore(process, &restored);
     if (status != CAIRN_OK) {
         return cairn_leave(process, status, "restoring");
+    }
+    if (is_mode("in-turn")) {
+        return cairn_leave(process, leave_in_turn(), "serving");
     }
     if (is_mode("many")) {
         check_and_fill_many(restored.restored);

@@ -125,10 +125,13 @@ static bool holds(const cairn_process *p, uint32_t from, uint32_t stream)
 
 void cairn_unblock_held(cairn_process *p, uint32_t from, uint32_t stream, const waiting *w)
 {
-    if (!p->is_active || !holds(p, from, stream)) {
+    if (!p->is_active) {
         return;
     }
-    if (from != CAIRN_ANY || (w->since > 0.0 && cairn_monotonic() - w->since > HELD_ANY_SECONDS)) {
+    const bool is_held = holds(p, from, stream);
+
+    if ((is_held && from != CAIRN_ANY) || ((is_held || p->hooks->others_stand_still(p)) && w->since > 0.0 &&
+                                           cairn_monotonic() - w->since > HELD_ANY_SECONDS)) {
         p->hooks->waits_for_held(p);
     }
 }
