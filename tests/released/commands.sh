@@ -42,7 +42,7 @@ expect_text "$err" '^cairn: restarted from snapshot [0-9]+ \(step [0-9]+, taken 
 cmp -s "$out" expected || fail "killed: another answer"
 
 echo "- stopped by cairn stop; what is there; the same command goes on"
-begin_slowly 4000 cairn run -n 2 --spares 1 --copies partner --interval auto --mtbf 3600 --dir S -- "${heat[@]}"
+begin_slowly 2000 cairn run -n 2 --spares 1 --copies partner --interval auto --mtbf 3600 --dir S -- "${heat[@]}"
 until_true 30 rank_shows S 1 'phase running activity [1-9]' || fail "it does not begin"
 "$cairn" stop --timeout 120 S >"$room/stop" 2>&1 || fail "cairn stop: $(cat "$room/stop")"
 finish

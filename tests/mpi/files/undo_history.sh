@@ -17,7 +17,7 @@ EVENTS=stop@20, undoing --keep 100 --interval 0 -- "$writer" 40
 expect_code 85 "a stop"
 snapshots=("$PWD".dir/snapshots/*)
 [ "${#snapshots[@]}" -ge 2 ] || give_up "fewer than two snapshots"
-printf x | dd of="${snapshots[-1]}/process-000001.h5" bs=1 seek=2000 conv=notrunc status=none
+printf damage | dd of="${snapshots[-1]}/process-000001.h5" bs=1 seek=2000 conv=notrunc status=none
 undoing --keep 100 -- "$writer" 40
 expect_code 0 "a damaged snapshot"
 expect_text "$err" "not used" "a damaged snapshot"

@@ -2,7 +2,8 @@
  *
  * EVENTS is a list such as "kill@5,stop@9,". Each happens once, in rank 1 before that step's safe
  * point, or at "setup" or "restored", which are the ends of a setup and of what follows cairn_restore
- * in a relaunch. The variants:
+ * in a relaunch. After a stop the steps become ever slower, so that the job does not end before its
+ * last snapshot, which may have to wait for the disk to finish the previous one. The variants:
  *
  *   lazy      opens a file with "w" in its first step
  *   end       has its safe point at the end of a step
@@ -21,6 +22,7 @@
 #include <unistd.h>
 
 #define STEP_MICROSECONDS 2000
+#define SLOW_MICROSECONDS 500000
 #define LARGE_BYTES       300000
 
 static int rank;
@@ -28,6 +30,7 @@ static const char *variant = "";
 static uint64_t step;
 static FILE *series, *appended, *backed_up, *after, *lazy;
 static int table = -1;
+static bool is_stopping;
 
 static void require(int holds, const char *what)
 {
@@ -63,6 +66,7 @@ static void reach(const char *place)
     }
     if (rank == 1 && is_due("stop", place)) {
         (void)raise(SIGUSR2);
+        is_stopping = true;
     }
     require(rank != 1 || !is_due("fail", place), "failing on purpose");
 }
@@ -155,12 +159,14 @@ static void compute(int size)
 
 static cairn_status pass(cairn_process *process, uint64_t steps)
 {
+    static useconds_t microseconds = STEP_MICROSECONDS;
     char place[30];
 
     (void)snprintf(place, sizeof place, "%d", (int)step);
     reach(place);
     cairn_progress(process, step, steps);
-    (void)usleep(STEP_MICROSECONDS);
+    microseconds *= is_stopping && microseconds < SLOW_MICROSECONDS ? 2 : 1;
+    (void)usleep(microseconds);
     return cairn_safepoint(process, step);
 }
 

@@ -61,9 +61,14 @@ heat=("$jobs/heat" --size 256)
 run "$jobs/heat" --size 256 --steps 400
 cp "$out" "$room/expected"
 dir=$room/heat
+has_three() { # snapshot 3 itself is soon pruned
+    local newest
+    newest=$(committed "$dir")
+    [ "$((10#${newest:-0}))" -ge 3 ]
+}
 begin_lasting 1000 "$cairn" run -n 2 --dir "$dir" --interval 0.02 --files host --incremental -- \
     "${heat[@]}" --steps 300 --work 1000
-until_true 20 test -e "$dir/snapshots/000003" || give_up "$what: no snapshot"
+until_true 20 has_three || give_up "$what: no snapshot"
 kill -TERM "$pid" && finish
 far=$(mktemp -d "$outside/cairn-test-XXXXXX")
 clean_up_more() {

@@ -26,9 +26,16 @@ run "$cairn" run --dir "$room/undisturbed" -n 2 --interval off -- "${job[@]}"
 expect_code 0 "undisturbed"
 cp "$out" "$room/expected"
 
+# Snapshot 3 itself is soon pruned.
+has_three() {
+    local newest
+    newest=$(committed "$base")
+    [ "$((10#${newest:-0}))" -ge 3 ]
+}
+
 # A run that was stopped with several snapshots.
 begin_slowly 150 "$cairn" run --dir "$base" -n 2 --interval 0 --keep 5 -- "${job[@]}"
-until_true 30 test -f "$base/snapshots/000003/snapshot.h5" || fail "three snapshots were not committed"
+until_true 30 has_three || fail "three snapshots were not committed"
 kill -TERM "$pid"
 finish
 expect_code 85 "stopped"
@@ -131,7 +138,8 @@ if small_disk 600k; then
 
     # Nobody can agree on a snapshot, or on who is lost: nothing waits for that.
     rm -rf "$room/small/dir"
-    begin_slowly 10000 "$cairn" run --dir "$room/small/dir" --grace 100000 -n 2 -- "${large[@]}"
+    begin "$cairn" run --dir "$room/small/dir" --grace 100000 -n 2 -- \
+        "$jobs/heat" --size 300 --steps 1000000000 --work 1000
     until_true 20 rank_shows "$room/small/dir" 0 'phase running.* vote over' ||
         fail "no room at the begin: it does not run"
     kill -TERM "$pid"

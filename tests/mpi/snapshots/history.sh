@@ -112,7 +112,7 @@ rm -rf "$dir"
 mkdir "$room/local"
 job=("$cairn" run --dir "$dir" -n 2 --interval "shared=1000,local=0.01" --local "$room/local" -- "$tools/program_state")
 begin "${job[@]}"
-until_true 15 compgen -G "$room/local/cairn-*/0000[1-9]?" || fail "no local snapshots"
+until_true 15 compgen -G "$room/local/cairn-*/*[1-9]?*" || fail "no local snapshot with a number of 10 or more"
 kill -TERM "$pid"
 finish
 rm -r "$dir/snapshots"

@@ -102,7 +102,7 @@ echo "- a part is damaged: from the newest in DIR"
 damage() {
     local part
     for part in "$local"/*/*/process-000002.h5; do
-        printf 'X' | dd of="$part" bs=1 seek=$(($(stat -c %s "$part") / 2)) conv=notrunc 2>/dev/null
+        printf damage | dd of="$part" bs=1 seek=$(($(stat -c %s "$part") / 2)) conv=notrunc 2>/dev/null
     done
 }
 place shared=off,local=0.2
@@ -125,19 +125,19 @@ until_true 30 newer || fail "$what: no local snapshot"
 must_kill "$(pid_of 1)"
 answered 1 0
 
-# Puts a file where the hosts' folder was, so that nothing can be written there. The job may make
+# Puts a file where the folder $1 was, so that nothing can be written there. The job may make
 # the folder again between the two steps; they are repeated then.
 put_file() {
-    { rm -rf "$local" && true >"$local"; } 2>/dev/null
+    { rm -rf "$1" && true >"$1"; } 2>/dev/null
 }
 block_folder() {
-    until_true 30 put_file || fail "$what: the folder could not be replaced"
+    until_true 30 put_file "$1" || fail "$what: the folder could not be replaced"
 }
 
 echo "- in place: the folder is gone: all go back to the newest in DIR"
 place shared=off,local=0.3 --spares 1
 in_dir_and_newer
-block_folder
+block_folder "$local"
 must_kill "$(pid_of 1)"
 answered 1 0
 expect_text "$err" 'process 1: its part of snapshot [0-9]+ was not in DIR and is lost: rolling back to an older snapshot' "what is said"
@@ -145,14 +145,14 @@ expect_text "$err" 'process 1: its part of snapshot [0-9]+ was not in DIR and is
 echo "- in place, with copies: from the partner, though the folder is gone"
 place shared=off,local=0.3 --spares 1 --copies partner
 until_true 30 newer || fail "$what: no local snapshot"
-block_folder
+block_folder "$local"
 must_kill "$(pid_of 1)"
 answered 1 0
 expect_text "$err" 'process 1 .* \(from the memory of process 2\)' "the source"
 
 echo "- the folder cannot be written: the next one is in DIR"
 place shared=1000,local=0.2
-block_folder
+block_folder "$local"
 until_true 30 grep -q 'was not written on the hosts: the next one will be written to DIR' "$err" ||
     fail "$what: nothing is said"
 until_true 30 has_committed "$dir" || fail "$what: no snapshot in DIR"
@@ -185,8 +185,7 @@ expect_code 0 "verify what was sent on"
 
 echo "- sent on to a DIR that takes nothing: it is said, and the job goes on"
 place local=0.1,flush=0.1
-rm -rf "$dir/snapshots"
-: >"$dir/snapshots"
+block_folder "$dir/snapshots"
 until_true 30 grep -q "snapshot [0-9]* not copied to $dir: " "$err" || fail "$what: nothing is said"
 rm "$dir/snapshots"
 until_true 30 has_committed "$dir" || fail "$what: not sent on when it could be"

@@ -14,11 +14,11 @@ clean_up_more() {
     done
 }
 
-# start NAME: a run in the background, until it has a local snapshot
+# start NAME: a run in the background, until it has committed a local snapshot
 start() {
     dir=$room/$1
     begin "$cairn" run --quiet -n 2 --dir "$dir" --local "$local" --interval shared=off,local=0.1 -- "${heat[@]}"
-    until_true 30 has_local "$dir" || give_up "$1: no local snapshot"
+    until_true 30 rank_shows "$dir" 0 ' attempt [1-9]' || give_up "$1: no local snapshot"
 }
 
 folder_of() {

@@ -9,8 +9,9 @@ in_memory=yes
 ranks=16
 dir=$room/dir
 
+# A rank that is still in cairn_restore ignores SIGUSR1.
 have_begun() {
-    ranks_show "$dir" "$1" 'phase running' && rank_shows "$dir" 0 ' step [1-9]'
+    ranks_show "$dir" "$1" 'phase running .* step [1-9]'
 }
 
 CAIRN_STATS=1 begin "$cairn" run -n "$ranks" --dir "$dir" --interval off -- \
