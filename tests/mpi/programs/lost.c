@@ -5,6 +5,7 @@
 
 #include <cairn/coord.h>
 
+#include <fcntl.h>
 #include <signal.h>
 #include <unistd.h>
 
@@ -28,6 +29,23 @@ static void die(void)
 {
     (void)usleep(DEATH_US);
     (void)raise(SIGKILL);
+}
+
+/* A barrier of files. Unlike cairn_barrier, it works for a victim that receives nothing, and does not
+ * fail in a slow process when the victim has passed it and died. */
+static void meet(const cairn_process *p, const char *point)
+{
+    char path[4200];
+
+    for (uint32_t i = 0; i < cairn_count(p); i++) {
+        (void)snprintf(path, sizeof path, "%s/%s-%u", getenv("CAIRN_DIR"), point, i);
+        if (i == cairn_id(p)) {
+            CHECK(close(open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600)) == 0);
+        }
+        while (access(path, F_OK) != 0) {
+            (void)usleep(1000);
+        }
+    }
 }
 
 static cairn_status on_lost(cairn_process *p, uint32_t id, void *context)
@@ -87,7 +105,9 @@ static void receives(cairn_process *p, bool late)
                 MUST(cairn_isend(p, i, SMALL + 1, data, 10, &request));
             }
         }
-        (void)usleep(late ? 0 : DEATH_US);
+        if (!late) {
+            meet(p, "received");
+        }
         (void)raise(SIGKILL);
     }
     while (status == CAIRN_OK) {
@@ -98,6 +118,9 @@ static void receives(cairn_process *p, bool late)
             CHECK(m.tag == got);
             CHECK(got < SMALL || memcmp(in, data, m.bytes) == 0);
             got++;
+            if (!late && got == SMALL + 2) {
+                meet(p, "received");
+            }
         }
     }
     CHECK(status == CAIRN_E_PEER);
@@ -130,14 +153,17 @@ static void case_sent(cairn_process *p)
             MUST(i == victim ? CAIRN_OK : cairn_send(p, i, 0, &i, sizeof i));
         }
         cairn_mpi_begin(p); /* takes nothing from here on */
+        meet(p, "deaf");
+        meet(p, "sent");
         die();
     }
     MUST(cairn_recv(p, victim, &word, sizeof word, NULL));
-    (void)usleep(DEATH_US / 4);
+    meet(p, "deaf");
     MUST(cairn_isend(p, victim, 0, data, LONG_BYTES, &request));
     for (uint32_t i = 0; i < 100; i++) {
         MUST(cairn_send(p, victim, 0, data, 2000));
     }
+    meet(p, "sent");
     CHECK(cairn_send(p, victim, 0, data, LONG_BYTES) == CAIRN_E_PEER);
     CHECK(cairn_wait(p, &request, NULL) == CAIRN_E_PEER);
     CHECK(cairn_send(p, victim, 0, data, 1) == CAIRN_E_PEER);
@@ -333,6 +359,7 @@ int main(int argc, char **argv)
     cairn_lost_handler(program_process, on_lost, NULL);
     MUST(cairn_set_deadline(program_process, 200.0));
     MUST(cairn_barrier(program_process));
+    meet(program_process, "begun");
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         if (strcmp(cases[i].name, name) == 0) {
             cases[i].run(program_process);
