@@ -27,7 +27,8 @@ check_operations() {
     what="$* ranks"
     echo "- $what"
     rm -rf "$dir"
-    LINGER_TIMES=1000 begin_lasting 100 "$top/tests/operations" record "$room/trace" \
+    # A leader that loses the CPU for 0.4 s would cause an election, which writes to the acceptors' logs.
+    CAIRN_ELECTION=60 LINGER_TIMES=1000 begin_lasting 100 "$top/tests/operations" record "$room/trace" \
         "$cairn" run --quiet --dir "$dir" --interval off --restarts 0 -n "$@" -- \
         "$jobs/heat" --size 24 --steps 100000 --work 100
     until_true 60 ranks_show "$dir" "$1" 'phase running .* step [1-9]' || give_up "$what: it does not run"
