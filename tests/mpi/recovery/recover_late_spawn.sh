@@ -34,6 +34,8 @@ for victim in 1 1; do
     until_true 60 replaced $victim "$before" || fail "process $victim has no place"
     before=$(pid_of $victim)
     kill -KILL "$before"
+    # A replacement runs before its recovery is complete, and a kill then would merge the two.
+    until_true 60 grep -q 'recovered in place' "$err" || fail "process $victim is not recovered"
 done
 until_true 60 replaced 1 "$before" || fail "process 1 has no third place"
 let_go

@@ -10,7 +10,7 @@ use_named_hosts
 export CAIRN_SPAWNS=0
 printf 'stone slots=4\ncairn slots=3\nrock slots=3\npebble slots=4\n' >"$room/hosts"
 dir=$room/dir
-job=("$jobs/heat" --size 120 --steps 100 --work 1000)
+job=("$jobs/heat" --size 120 --steps 600 --work 1000)
 
 run "$cairn" run --quiet --dir "$dir" -n 10 --interval off -- "${job[@]}"
 expect_code 0 "undisturbed"

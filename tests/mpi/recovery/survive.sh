@@ -79,9 +79,10 @@ done
 echo "- input that cannot be read ends all"
 cp -r "$data" "$room/gone"
 slow=("$jobs/scan" "${query[@]}" --read-rate 2M --block-size 100K)
-begin "$cairn" run --survive -n 3 --dir "$room/error" -- "${slow[@]}" "$room/gone"
+begin_lasting_scan "$cairn" run --survive -n 3 --dir "$room/error" -- "${slow[@]}" "$room/gone"
 until_true 20 rank_shows "$room/error" 0 ' done [1-9]' || fail "a file is gone: nothing was read before"
 rm "$room"/gone/*3.csv
+let_go
 finish
 expect_code 3 "a file is gone"
 expect_text "$err" '^scan: .*: No such file' "a file is gone"

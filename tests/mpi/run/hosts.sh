@@ -155,10 +155,11 @@ survived() {
 }
 expect_text "$err" 'process 3 is lost; the others continue' "a rank is killed, survive mode"
 survived "a rank is killed, survive mode"
-begin "${survive[@]}" -- "$jobs/scan" --read-rate 1M "${query[@]}"
+begin_lasting_scan "${survive[@]}" -- "$jobs/scan" --read-rate 1M "${query[@]}"
 until_true 30 rank_shows "$dir" 3 running || fail "never began"
 sleep 0.5
 must_kill "$(daemon_of "$(mpirun_of "$pid")" cairn)"
+let_go
 finish
 expect_text "$err" '2 processes were lost' "a daemon is killed, survive mode"
 survived "a daemon is killed, survive mode"

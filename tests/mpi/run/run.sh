@@ -91,7 +91,9 @@ echo "- hang"
 fresh
 run "$cairn" run --dir "$dir" -n 3 --hang-timeout "$slowness" -- "$fake" --at 5 2 hang
 expect_code 0 "hang"
-expect_text "$err" "no progress for $slowness s: rank 2 \(.*\) stalled at step 4; restart 1" "hang"
+expect_text "$err" "no progress for [0-9]+ s: rank 2 \(.*\) stalled at step 4; restart 1" "hang"
+idle=$(sed -n '/no progress for/{s/.*no progress for \([0-9]*\) s.*/\1/p;q}' "$err")
+[ "${idle:-0}" -ge "$slowness" ] || fail "hang: reported after $idle s, before the timeout"
 
 echo "- a program with the library of an earlier release"
 fresh
@@ -244,12 +246,13 @@ expect_code 85 "grace time over"
 expect_text "$err" 'killed before it had finished stopping' "grace time over"
 
 echo "- a wish, and a death, while all begin"
-begin env CAIRN_RUN=0123456789abcdef "$jobs/bank" --transfers 10 # alone, without mpirun
+begin_lasting 1000 env CAIRN_RUN=0123456789abcdef "$jobs/bank" --transfers 300 --work 1000 # alone, without mpirun
 in_mpi() {
     [ "$(cat "/proc/$pid/comm")" = bank ] && [ "$(find "/proc/$pid/task" -maxdepth 1 -mindepth 1 | wc -l)" -gt 1 ]
 }
 until_true 20 in_mpi || give_up "a wish: bank does not begin"
 kill -USR1 "$pid"
+let_go
 finish
 [ "$code" -ne $((128 + 10)) ] || fail "a wish while MPI begins ends the process"
 fresh

@@ -103,9 +103,9 @@ what="the coordinator is replaced"
 request_while_stopped 0
 must_kill "$victim"
 reply 0 '^[0-9]+$'
-expect_text "$err" 'recovered in place' "$what"
 kill -TERM "$pid"
 finish
+expect_text "$err" 'recovered in place' "$what"
 
 what="a program without state"
 cd "$room" || exit 1

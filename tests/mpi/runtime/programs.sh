@@ -114,13 +114,15 @@ fix 1 all nve
 thermo 10
 TEXT
 printf '%s\n' 'read_restart melt.restart' 'include forces.in' 'run 50' >"$room/input/go-on.in"
-echo 'until [ -e ../go ]; do sleep 0.1; done' >"$room/input/wait.sh"
+# shellcheck disable=SC2016 # for the script
+echo 'touch "waiting-$OMPI_COMM_WORLD_RANK"; until [ -e ../go ]; do sleep 0.1; done' >"$room/input/wait.sh"
 touch "$room/go"
 over no lammps lmp -in melt.in
 rm "$room/go"
 mkdir "$room/killed" && cp "$room/input"/* "$room/killed" && cd "$room/killed" || exit 1
 begin "$cairn" run --mpi=auto --dir "$room/killed-dir" -n 4 --resume-with '-in go-on.in' -- lmp -in melt.in
-until_true 60 test -s melt.restart || give_up "LAMMPS has written no restart file"
+# Rank 0 has then closed the restart file, for which it needs all ranks.
+until_true 60 test -e waiting-0 -a -s melt.restart || give_up "LAMMPS has written no restart file"
 must_kill "$(ranks_of "$pid" | tail -n 1)"
 finish
 expect_code 0 "LAMMPS, killed"
