@@ -27,8 +27,7 @@ check_operations() {
     what="$* ranks"
     echo "- $what"
     rm -rf "$dir"
-    # A leader that loses the CPU for 0.4 s would cause an election, which writes to the acceptors' logs.
-    CAIRN_ELECTION=60 LINGER_TIMES=1000 begin_lasting 100 "$top/tests/operations" record "$room/trace" \
+    LINGER_TIMES=1000 begin_lasting 100 "$top/tests/operations" record "$room/trace" \
         "$cairn" run --quiet --dir "$dir" --interval off --restarts 0 -n "$@" -- \
         "$jobs/heat" --size 24 --steps 100000 --work 100
     until_true 60 ranks_show "$dir" "$1" 'phase running .* step [1-9]' || give_up "$what: it does not run"
@@ -49,8 +48,9 @@ check_operations() {
     expect_between '^open-read status/host-N$' $((ticks - 1)) $((ticks + 1))
     expect_between '^open-write log/alive$' 0 $((ticks + 1))
     expect_between '^open-read snapshot-requests$' 0 $((ticks / 2 + 1))
+    # A leader that loses the CPU causes an election, which writes to the acceptors' logs.
     grep -Ev ' (status|status/(summary|wish|host-N)|log/alive|run.json|stop|transactions/N.log|seconds)$' \
-        "$room/counts" | grep -v ' snapshot-requests$' >"$room/others"
+        "$room/counts" | grep -Ev ' (snapshot-requests$|consensus/group-N/acceptor-N)' >"$room/others"
     [ ! -s "$room/others" ] || show=$room/others fail "$what: other files are used"
 }
 
