@@ -57,6 +57,7 @@ finish
 rm -rf "${TMPDIR:?}"/*
 
 # Killed in the middle: the kernel ends its hosts, and its folder goes.
+: >"$room/why" # the drill before has printed the same
 "$cairn" lab partition '1|1' --for 60 2>"$room/why" &
 drill=$!
 until_true 60 grep -q 'partitioned for' "$room/why" || show=$room/why fail "no cut"

@@ -65,7 +65,8 @@ check_messages() {
 # The files that are opened in 10 rounds of heartbeats: the bounds of mpi.quiet, which holds for 4
 # ranks. Its strace would slow the launch down too much. Turns lag behind by the depth of the tree.
 check_opens() {
-    until_true 60 grep -q '"computing"' "$dir/log/events.jsonl" || fail "the start is not recorded"
+    # The reply and this record follow the commit, and are not to be counted.
+    until_true 60 grep -q '"event":"snapshot"' "$dir/log/events.jsonl" || fail "the snapshot is not recorded"
     timeout "$patience" inotifywait --quiet --monitor --recursive --event open,close --format '%e %w%f' "$dir" |
         sed --unbuffered -nE "/ISDIR/d; s|^CLOSE_([A-Z]+),CLOSE $dir/|\1 |; T; s/[0-9]+/N/g; p" |
         { # Not awk, which may wait for a whole block.

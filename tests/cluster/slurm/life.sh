@@ -12,6 +12,11 @@ status_has() {
     show=$room/status-$id expect_text "$room/status-$id" "$1" "$what"
 }
 
+# Slurm counts whole seconds, and a job obeys a request of the second in which it was submitted.
+is_stop_past() {
+    [ "$(date +%s)" -gt "$(stat -c %Y "$run_dir/stop")" ]
+}
+
 # resume NODES [OPTION...]: a new job, with an output of its own.
 resume() {
     : >"$run_dir.out"
@@ -37,6 +42,7 @@ life() {
     await 40 "$what" says "restarted from snapshot $first " || return
     at_login stop >/dev/null || fail "$what: it does not stop"
     await 20 "$what" is_over
+    await 5 "$what" is_stop_past
     status_has '"state": "stopped"'
     status_has '"cause": ".*signal 9'
     at_login resume 2>"$room/refusal"

@@ -55,9 +55,10 @@ pattern_of() {
     awk '{ gsub(/[][\\*?]/, "\\\\&") } $0 == "..." { printf "*"; next } { sub(/\.\.\.$/, "*"); printf "\n%s", $0 }' "$1"
 }
 
-# Progress is printed when a run takes long.
+# Progress is printed when a run takes long, and a notice when a recovery takes more than a second.
 seen() {
-    sed -E '/^cairn: run: +([0-9]+%|step [0-9])/d; s/[[:space:]]+$//' "$1"
+    sed -E '/^cairn: run: +([0-9]+%|step [0-9])/d; s/[[:space:]]+$//
+        /^cairn: run: process [0-9]+ died; the job is relaunched unless /d' "$1"
 }
 
 # A plural varies with its number.

@@ -18,6 +18,7 @@ one='' other='' third=''
 serve() {
     local name=$1
     shift
+    : >"$room/$name" # or the addresses of an earlier server may be taken for this one's
     "$cairn" serve --dir "$dir" --timeout "$((10 * slowness))" "$@" >"$room/$name" 2>"$room/$name.err" &
     started+=($!)
     printf -v "$name" %s "$!"

@@ -2,6 +2,7 @@
 // starts a job and watches how it gets over the death of a process.
 import assert from 'node:assert/strict';
 import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
+import { setTimeout as pause } from 'node:timers/promises';
 import { gzipSync } from 'node:zlib';
 
 import { readable } from './serve_contrast.mjs';
@@ -74,16 +75,37 @@ async function small() {
     console.log(`  the page: ${(bytes / 1024).toFixed(0)} KiB compressed`);
 }
 
+/**
+ * Stops rank 1 of a job once that is under way, and returns its pid. After a slow response the page
+ * pauses ten times as long, and the job must not end meanwhile.
+ */
+async function hold(/** @type {string} */ id) {
+    const headers = { Authorization: `Bearer ${token}` };
+    /** @type {{done: string}[]} */
+    let processes = [];
+    while (processes.filter((one) => Number(one.done) >= 10).length < 2) {
+        await pause(100);
+        ({ processes } = await (await fetch(`${url}/jobs/${id}/processes`, { headers })).json());
+    }
+    const pid = rankPid(`${dir}/jobs/${id}`, 1);
+    process.kill(pid, 'SIGSTOP');
+    return pid;
+}
+
 /** A job is started, loses a process, and ends; all of that is seen. */
 async function job() {
     await browser.until(`document.querySelector('#programs option[value=heat]') !== null`);
     await send('Start', ['heat', '--size 32 --steps 200 --work 50000', '2', '0', '0.5', 'on']);
     await browser.until(`/^#jobs\\/[0-9a-f]{16}$/.test(location.hash)`);
     const id = (await browser.value('location.hash')).slice(6);
-    await browser.until(
-        `document.querySelectorAll('td progress').length === 2 && document.querySelector('td progress').value > 1`,
-    );
-    process.kill(rankPid(`${dir}/jobs/${id}`, 1), 'SIGKILL');
+    const victim = await hold(id);
+    try {
+        await browser.until(
+            `document.querySelectorAll('td progress').length === 2 && document.querySelector('td progress').value > 1`,
+        );
+    } finally {
+        process.kill(victim, 'SIGKILL');
+    }
     await browser.until(text('restart 1 of 10'));
     await browser.until(`document.querySelector('h2 .finished') !== null`);
     await browser.until(text('checksum'));
