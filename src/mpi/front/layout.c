@@ -1,19 +1,11 @@
 #include "mpi/front/layout.h"
 
+#include "mpi/front/contents.h"
 #include "mpi/front/memory.h"
 #include "mpi/front/types.h"
 
 #include <stdlib.h>
 #include <string.h>
-
-/* The arguments of a datatype's constructor, as MPI_Type_get_contents returns them. */
-typedef struct contents {
-    int combiner;
-    int integer_count, address_count, type_count;
-    int *integers;
-    MPI_Aint *addresses;
-    MPI_Datatype *types;
-} contents;
 
 static layout describe(MPI_Datatype type);
 
@@ -78,12 +70,6 @@ static void repeat(layout *to, const layout *part, int64_t at, int64_t copies, i
 }
 
 /* ---------------------------------------------------------------- predefined types */
-
-static bool is_predefined(int combiner)
-{
-    return combiner == MPI_COMBINER_NAMED || combiner == MPI_COMBINER_F90_REAL ||
-           combiner == MPI_COMBINER_F90_COMPLEX || combiner == MPI_COMBINER_F90_INTEGER;
-}
 
 static layout describe_predefined(MPI_Datatype type, int combiner)
 {
@@ -245,39 +231,19 @@ static layout describe_derived(const contents *c)
     return out;
 }
 
-static contents envelope_of(MPI_Datatype type)
-{
-    contents c = {0};
-
-    (void)PMPI_Type_get_envelope(type, &c.integer_count, &c.address_count, &c.type_count, &c.combiner);
-    return c;
-}
-
 static layout describe(MPI_Datatype type)
 {
-    contents c = envelope_of(type);
-    layout out;
-
     if (types_size(type) == 0) {
         return (layout){.unit = MPI_DATATYPE_NULL};
     }
-    if (is_predefined(c.combiner)) {
+    const contents c = contents_of(type);
+
+    if (contents_is_predefined(c.combiner)) {
         return describe_predefined(type, c.combiner);
     }
-    c.integers = memory_alloc((size_t)c.integer_count * sizeof *c.integers);
-    c.addresses = memory_alloc((size_t)c.address_count * sizeof *c.addresses);
-    c.types = memory_alloc((size_t)c.type_count * sizeof(MPI_Datatype));
-    (void)PMPI_Type_get_contents(type, c.integer_count, c.address_count, c.type_count, c.integers, c.addresses,
-                                 c.types);
-    out = c.combiner == MPI_COMBINER_STRUCT ? describe_struct(&c) : describe_derived(&c);
-    for (int i = 0; i < c.type_count; i++) { /* MPI has made new handles for the derived ones */
-        if (!is_predefined(envelope_of(c.types[i]).combiner)) {
-            (void)PMPI_Type_free(&c.types[i]);
-        }
-    }
-    free(c.types);
-    free(c.addresses);
-    free(c.integers);
+    const layout out = c.combiner == MPI_COMBINER_STRUCT ? describe_struct(&c) : describe_derived(&c);
+
+    contents_free(&c);
     return out;
 }
 

@@ -1,0 +1,22 @@
+/* How a datatype was constructed. */
+#ifndef CAIRN_MPI_CONTENTS_H
+#define CAIRN_MPI_CONTENTS_H
+
+#include <mpi.h>
+#include <stdbool.h>
+
+/* The arguments of a datatype's constructor, as MPI_Type_get_contents returns them. */
+typedef struct contents {
+    int combiner;
+    int integer_count, address_count, type_count;
+    int *integers;
+    MPI_Aint *addresses;
+    MPI_Datatype *types;
+} contents;
+
+bool contents_is_predefined(int combiner);
+/* A predefined type has only its combiner, and nothing to free. */
+contents contents_of(MPI_Datatype type);
+void contents_free(const contents *c);
+
+#endif
