@@ -93,6 +93,11 @@ cairn_module(rundir LIBCAIRN USES ${jansson})
 
 cairn_module(usage)
 
+cairn_module(symbols USES ${jansson} ${dw})
+if(dw)
+  target_compile_definitions(cairn_symbols PRIVATE CAIRN_HAVE_DW)
+endif()
+
 # Protocols and their files.
 cairn_module(clock LIBCAIRN)
 cairn_module(spanning LIBCAIRN PURE .)

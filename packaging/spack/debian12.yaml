@@ -3,6 +3,7 @@
 packages:
   cmake: {buildable: false, externals: [{spec: cmake@3.25.1, prefix: /usr}]}
   curl: {buildable: false, externals: [{spec: curl@7.88.1, prefix: /usr}]}
+  elfutils: {buildable: false, externals: [{spec: elfutils@0.188, prefix: /usr}]}
   gmake: {buildable: false, externals: [{spec: gmake@4.3, prefix: /usr}]}
   hdf5: {buildable: false, externals: [{spec: hdf5@1.10.8~mpi, prefix: /usr}]}
   hwloc: {buildable: false, externals: [{spec: hwloc@2.9.0, prefix: /usr}]}

@@ -143,6 +143,43 @@ bool cairn_elf_next(const cairn_elf *file, size_t *at, cairn_elf_symbol *symbol)
     return false;
 }
 
+const char *cairn_elf_function_at(const cairn_elf *file, uint64_t address)
+{
+    const elf_section *table = section_of(file, SHT_SYMTAB);
+    const elf_symbol *item;
+    const char *found = NULL;
+
+    table = table != NULL ? table : section_of(file, SHT_DYNSYM);
+    for (size_t i = 0; table != NULL && i < table->sh_size / sizeof *item &&
+                       (item = entry(file, table->sh_offset, sizeof *item, i)) != NULL;
+         i++) {
+        const bool has_it = ELF64_ST_TYPE(item->st_info) == STT_FUNC && address - item->st_value < item->st_size;
+        const char *name = has_it ? text_at(file, table->sh_link, item->st_name) : NULL;
+
+        /* Of aliases such as __read and read, the shortest is the one that programs use. */
+        found = name != NULL && (found == NULL || strlen(name) < strlen(found)) ? name : found;
+    }
+    return found;
+}
+
+const unsigned char *cairn_elf_build_id(const cairn_elf *file, size_t bytes)
+{
+    const elf_section *section;
+
+    for (size_t i = 0; (section = section_at(file, i)) != NULL; i++) {
+        const unsigned char *data = part(file, section->sh_offset, sizeof(ElfW(Nhdr)) + sizeof "GNU" + bytes);
+        ElfW(Nhdr) note = {0};
+
+        if (section->sh_type == SHT_NOTE && data != NULL) {
+            memcpy(&note, data, sizeof note);
+        }
+        if (note.n_type == NT_GNU_BUILD_ID && note.n_namesz == sizeof "GNU" && note.n_descsz >= bytes) {
+            return data + sizeof note + sizeof "GNU";
+        }
+    }
+    return NULL;
+}
+
 bool cairn_elf_holds(const cairn_elf *file, const char *text)
 {
     return memmem(file->data, file->bytes, text, strlen(text) + 1) != NULL;

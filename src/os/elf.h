@@ -4,6 +4,7 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 typedef struct cairn_elf {
     const unsigned char *data;
@@ -24,6 +25,10 @@ const char *cairn_elf_loader(const cairn_elf *file);
 const char *cairn_elf_needed(const cairn_elf *file, size_t *at);
 /* The next dynamic symbol; false: there are no more. Begin with *at = 0. */
 bool cairn_elf_next(const cairn_elf *file, size_t *at, cairn_elf_symbol *symbol);
+/* The name of the function that has this address, or NULL. */
+const char *cairn_elf_function_at(const cairn_elf *file, uint64_t address);
+/* The first `bytes` of its build id, or NULL. */
+const unsigned char *cairn_elf_build_id(const cairn_elf *file, size_t bytes);
 /* Whether it has this text, with its end, anywhere. */
 bool cairn_elf_holds(const cairn_elf *file, const char *text);
 

@@ -49,6 +49,11 @@ cairn_optional(URING "reading ahead by io_uring instead of threads" liburing>=2.
 cairn_optional(MICROHTTPD "cairn serve" libmicrohttpd>=0.9.71)
 cairn_optional(CURL "--url; the library is loaded at run time" libcurl>=7.61)
 cairn_optional(OTF2 "cairn trace export to OTF2" otf2)
+cairn_optional(DW "source lines in the reports of --watch" libdw GLOBAL)
+set(dw)
+if(CAIRN_DW_FOUND)
+  set(dw PkgConfig::CAIRN_DW)
+endif()
 set(uring)
 if(CAIRN_URING_FOUND)
   set(uring PkgConfig::CAIRN_URING)
@@ -68,7 +73,7 @@ endforeach()
 if(NOT DEFINED CMAKE_INSTALL_RPATH AND NOT CMAKE_INSTALL_RPATH_USE_LINK_PATH)
   set(CMAKE_INSTALL_RPATH "")
   foreach(library ${cairn_hdf5} ${MPI_C_LIBRARIES} ${CAIRN_XXHASH_LINK_LIBRARIES} ${CAIRN_JANSSON_LINK_LIBRARIES}
-          ${CAIRN_ZLIB_LINK_LIBRARIES} ${CAIRN_ZSTD_LINK_LIBRARIES} ${CAIRN_URING_LINK_LIBRARIES}
+          ${CAIRN_ZLIB_LINK_LIBRARIES} ${CAIRN_ZSTD_LINK_LIBRARIES} ${CAIRN_URING_LINK_LIBRARIES} ${CAIRN_DW_LINK_LIBRARIES}
           ${CAIRN_MICROHTTPD_LINK_LIBRARIES} ${CAIRN_OTF2_LINK_LIBRARIES} ${CAIRN_CURL_LINK_LIBRARIES} ${CAIRN_HWLOC_LINK_LIBRARIES})
     get_filename_component(library ${library} REALPATH)
     get_filename_component(folder ${library} DIRECTORY)

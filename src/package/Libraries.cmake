@@ -19,6 +19,12 @@ function(cairn_library name type)
                              $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
   target_link_libraries(${name} PUBLIC $<BUILD_INTERFACE:MPI::MPI_C>
                         PRIVATE "$<BUILD_INTERFACE:${arg_USES};Threads::Threads;m;${CMAKE_DL_LIBS}>")
+  # In a program's stack, the section tells Cairn's frames from the program's own (os/rank/site.c).
+  get_target_property(kind ${name} TYPE)
+  if(kind STREQUAL "STATIC_LIBRARY")
+    add_custom_command(TARGET ${name} POST_BUILD VERBATIM COMMAND ${CMAKE_OBJCOPY} --rename-section .text=cairn_text
+                       --rename-section .text.unlikely=cairn_text $<TARGET_FILE:${name}>)
+  endif()
 endfunction()
 
 cairn_library(cairn "" OBJECTS ${libcairn_objects} USES ${cairn_hdf5} ${jansson} ${xxhash} ${zstd})

@@ -31,6 +31,7 @@ endforeach()
 if(TARGET unit_serve)
   target_link_libraries(unit_serve PRIVATE PkgConfig::CAIRN_MICROHTTPD)
 endif()
+target_compile_definitions(unit_symbols PRIVATE CAIRN_HAVE_LINES=$<BOOL:${CAIRN_DW_FOUND}>)
 # These are in no library.
 target_sources(unit_fragment PRIVATE ${PROJECT_SOURCE_DIR}/src/channel/fragment.c)
 if(TARGET unit_collectives) # it needs MPI's handles, but calls none of its functions

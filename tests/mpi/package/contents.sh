@@ -14,7 +14,7 @@ symbols() {
 echo "- no module that only the command and the jobs use"
 symbols --defined-only "$libcairn" "$libcairnmpi" | grep '^cairn_' >held
 grep -qx cairn_init held || fail "the libraries were not read"
-for module in 'dataset_.*' exclusion 'trace_.*' history usage os_cpu client supervisor; do
+for module in 'dataset_.*' exclusion 'trace_.*' history usage symbols os_cpu client supervisor; do
     mapfile -t objects < <(awk -v module="^$module\$" '$1 ~ module { for (i = 2; i <= NF; i++) print $i }' \
         "$build/modules.txt")
     symbols -g --defined-only "${objects[@]}" | sed '/^cairn_/!s/^/cairn__/' >names
@@ -24,7 +24,7 @@ for module in 'dataset_.*' exclusion 'trace_.*' history usage os_cpu client supe
 done
 
 echo "- none of the libraries of those modules"
-others='io_uring_|(in|de)flate|gz[a-z]+$|hwloc_|curl_|MHD_|OTF2_'
+others='io_uring_|(in|de)flate|gz[a-z]+$|hwloc_|curl_|MHD_|OTF2_|dw(fl|arf)_'
 symbols --undefined-only "$libcairn" "$libcairnmpi" | grep -E "^(cairn_private_)?($others)" >found
 [ ! -s found ] || show=found fail "the libraries call these"
 strings "$libcairnmpi" | grep -E 'lib(uring|z|hwloc|curl[a-z-]*|microhttpd)\.so' >found

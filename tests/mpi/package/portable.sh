@@ -12,14 +12,14 @@ cd "$top" || exit
 # Only these headers are taken from this machine, so that none of its C library's gets in.
 mkdir "$room/include"
 for header in jansson.h jansson_config.h xxhash.h zlib.h zconf.h zstd.h zstd_errors.h liburing.h liburing \
-    microhttpd.h otf2 hwloc.h hwloc curl; do
+    microhttpd.h otf2 hwloc.h hwloc curl elfutils dwarf.h gelf.h libelf.h; do
     cp -rs -t "$room/include" /usr/include/{,"$(gcc -print-multiarch)"/}"$header" 2>/dev/null
     [ -e "$room/include/$header" ] || skip "the header $header is missing"
 done
 mapfile -t flags < <(grep -oE -e ' -W[a-z-]+' CMakeLists.txt | tr -d ' ')
 [ "${#flags[@]}" -ge 8 ] || give_up "the warnings were not found in CMakeLists.txt"
 flags+=(-Werror -fsyntax-only -std=c11 -D_POSIX_C_SOURCE=200809L -D_DEFAULT_SOURCE -D_GNU_SOURCE
-    -DCAIRN_HAVE_URING -DCAIRN_HAVE_SERVE -DCAIRN_HAVE_OTF2 -DCAIRN_HAVE_CURL
+    -DCAIRN_HAVE_URING -DCAIRN_HAVE_SERVE -DCAIRN_HAVE_OTF2 -DCAIRN_HAVE_CURL -DCAIRN_HAVE_DW
     '-DCAIRN_LIBEXEC=""' '-DCAIRN_LIBRARIES=""' '-DCAIRN_LIBRARY_VERSION="0"'
     -I include -I src -I jobs -isystem "$room/include")
 for directory in $(mpicc --showme:incdirs); do

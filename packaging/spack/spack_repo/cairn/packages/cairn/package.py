@@ -26,6 +26,7 @@ class Cairn(CMakePackage):
     variant("uring", default=True, description="Read ahead by io_uring")
     variant("serve", default=True, description="Build cairn serve")
     variant("curl", default=True, description="Reach a job over HTTP with --url")
+    variant("dw", default=True, description="Name source lines in reports of hangs")
     variant("otf2", default=False, description="Export traces to OTF2")
 
     depends_on("c", type="build")
@@ -43,6 +44,7 @@ class Cairn(CMakePackage):
     depends_on("liburing@2.2:", when="+uring")
     depends_on("libmicrohttpd@0.9.71:", when="+serve")
     depends_on("curl@7.61:", when="+curl")
+    depends_on("elfutils", when="+dw")
     depends_on("otf2@3.0:", when="+otf2")
 
     def cmake_args(self):
@@ -54,5 +56,6 @@ class Cairn(CMakePackage):
             self.define_from_variant("CAIRN_WITH_URING", "uring"),
             self.define_from_variant("CAIRN_WITH_MICROHTTPD", "serve"),
             self.define_from_variant("CAIRN_WITH_CURL", "curl"),
+            self.define_from_variant("CAIRN_WITH_DW", "dw"),
             self.define_from_variant("CAIRN_WITH_OTF2", "otf2"),
         ]
