@@ -69,6 +69,24 @@ _Noreturn void back_abort(int exit_status, const char *format, ...) CAIRN_PRINTF
 /* Comes before back_abort if the program calls an MPI function that the front lacks. */
 void back_report_missing(const char *function);
 
+#define BACK_EXIT_MISTAKE 87
+
+typedef enum back_watch { BACK_WATCH_NOTHING, BACK_WATCH_DEADLOCK, BACK_WATCH_MPI } back_watch;
+back_watch back_watched(void); /* --watch */
+
+/* A mistake in the use of MPI, and the one or two calls that make it. */
+typedef struct back_finding {
+    bool is_warning; /* it does not fail the run */
+    const char *kind, *text;
+    struct {
+        uint32_t rank;
+        const char *function, *site; /* "": there is none, or it is unknown */
+    } calls[2];
+} back_finding;
+
+/* Keeps it for the report at the end of the run. false: the front must print it itself. */
+bool back_record_finding(const back_finding *finding);
+
 uint32_t back_rank(void);
 uint32_t back_size(void);
 bool back_is_replaying(void); /* the setup phase */

@@ -143,3 +143,21 @@ bool cairn_copies_kind(const char *text, uint32_t *group_size)
            (cairn_take_text(&text, "xor=") && cairn_take_u32(&text, group_size) && *text == '\0' && *group_size >= 2 &&
             *group_size <= CAIRN_COPIES_GROUP_MAX);
 }
+
+cairn_watched cairn_watch_parse(const char *list)
+{
+    cairn_watched watched = {0};
+
+    do {
+        if (cairn_take_text(&list, "mpi")) {
+            watched.mpi = watched.deadlock = true;
+        } else if (cairn_take_text(&list, "deadlock")) {
+            watched.deadlock = true;
+        } else if (cairn_take_text(&list, "keys")) {
+            watched.keys = true;
+        } else {
+            return (cairn_watched){0};
+        }
+    } while (cairn_take_text(&list, ","));
+    return *list == '\0' && watched.deadlock ? watched : (cairn_watched){0};
+}

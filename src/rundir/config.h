@@ -60,4 +60,16 @@ void cairn_choose_checks(void);
 #define CAIRN_COPIES_GROUP_MAX 16
 bool cairn_copies_kind(const char *text, uint32_t *group_size);
 
+/* A value of CAIRN_WATCH or --watch is a list of words, separated by commas. */
+#define CAIRN_WATCH_EXPECTED "`deadlock`, `deadlock,keys`, `mpi` or `mpi,keys`"
+
+typedef struct cairn_watched {
+    bool deadlock; /* `mpi` implies it */
+    bool keys;     /* waits for keys and conditions count as well */
+    bool mpi;      /* libcairnmpi checks how the program uses MPI */
+} cairn_watched;
+
+/* Nothing is set if the list is NULL or invalid. Every valid list sets `deadlock`. */
+cairn_watched cairn_watch_parse(const char *list);
+
 #endif

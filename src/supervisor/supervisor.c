@@ -10,6 +10,7 @@
 #include "supervisor/launcher/preload.h"
 #include "supervisor/lock.h"
 #include "supervisor/logind.h"
+#include "supervisor/mistakes.h"
 #include "supervisor/monitor/monitor.h"
 #include "supervisor/monitor/processes.h"
 #include "supervisor/restart/back.h"
@@ -491,7 +492,7 @@ static int supervise_launch(supervisor *s, cairn_monitor *monitor, cairn_launch 
     cairn_launch_close(launch);
     s->run.newest_snapshot = evidence->ranks.newest_snapshot;
     s->run.has_started = s->run.has_started || !evidence->report.start_failed;
-    return conclude(s, monitor, verdict);
+    return conclude(s, monitor, cairn_mistakes_report(&s->options, verdict, &s->console));
 }
 
 static int launch_once(supervisor *s)

@@ -2,6 +2,7 @@
 #include "usage/usage.h"
 
 #include "base/invariant.h"
+#include "rundir/findings.h"
 
 #include <cairn/status.h>
 
@@ -19,6 +20,7 @@ const cairn_usage_status cairn_usage_statuses[] = {
     {CAIRN_EXIT_AGAIN, "temporary failure: a lost peer, a timeout, or too many pending requests"},
     {CAIRN_EXIT_STOPPED, "stopped on request; the same command resumes from the last snapshot, if any"},
     {CAIRN_EXIT_DEADLOCK, "`cairn run --watch deadlock` found a deadlock and ended the job"},
+    {CAIRN_EXIT_MPI_MISTAKE, "libcairnmpi found a mistake in the program's use of MPI"},
     {0, NULL},
 };
 

@@ -306,6 +306,9 @@ static int check_others(command_line *line)
     if (options->final_from != NULL && !options->final_snapshot && !cairn_config_flag(CONFIG_FINAL_SNAPSHOT)) {
         return REFUSE("--final-from is for --final-snapshot");
     }
+    if (options->watch != NULL && !cairn_watch_parse(options->watch).deadlock) {
+        return REFUSE("--watch %s: must be " CAIRN_WATCH_EXPECTED, options->watch);
+    }
     if (options->json && !options->costs) {
         return REFUSE("--json is for --costs");
     }

@@ -1,6 +1,7 @@
 /* The options and the help of `cairn run` and `cairn resume`. */
 #include "cli/cli.h"
 #include "cli/run/settings.h"
+#include "rundir/findings.h"
 #include "trace/trace.h"
 
 /* Rows that store into a field of cairn_run_options. */
@@ -100,9 +101,11 @@ static const cairn_usage_row rows[] = {
     FLAG("trace", trace, "record every message and snapshot in DIR/trace, for `cairn trace`"),
     INTEGER("trace-size", trace_size, "MIB", 1, TRACE_MIB_MAX,
             "size of each rank's trace (default " USAGE_NUMBER(TRACE_MIB_DEFAULT) "); the oldest events are dropped"),
-    WORD("watch", watch, "deadlock[,keys]", "deadlock deadlock,keys",
-         "detect a deadlock, explain it, and end the job with exit status 86. With `,keys`, waits for keys and "
-         "conditions count too: use it if no outside client changes them"),
+    USAGE_TYPED(STRING, "watch", 0, run_settings, run.watch, .value = "WHAT", .is_open = true,
+                .words = "deadlock deadlock,keys mpi mpi,keys",
+                .help = "`deadlock`: detect a deadlock, explain it, and end the job with exit status 86. `mpi`: also "
+                        "check how the program uses MPI; a mistake gives exit status 87. With `,keys`, waits for keys "
+                        "and conditions count too: use it if no outside client changes them"),
     FLAG("costs", costs,
          "at the end, print the response time, the throughput, and the number and size of messages, and write them "
          "to DIR/costs.json"),
@@ -151,6 +154,7 @@ static const cairn_usage_status statuses[] = {
     {CAIRN_EXIT_IO, "standard output cannot be written"},
     {CAIRN_EXIT_STOPPED, "stopped on request; `cairn resume` resumes the run"},
     {CAIRN_EXIT_DEADLOCK, "--watch has found a deadlock"},
+    {CAIRN_EXIT_MPI_MISTAKE, "the program has a mistake in its use of MPI"},
     {-1, "the job's own exit status, which never causes a restart"},
     {0, NULL},
 };

@@ -1,4 +1,5 @@
 /* Beginning and ending, and what a program asks about that. */
+#include "mpi/front/finding.h"
 #include "mpi/front/fortran/fortran.h"
 #include "mpi/front/front.h"
 #include "mpi/front/rma/window.h"
@@ -38,6 +39,7 @@ int MPI_Init_thread(int *argc, char ***argv, int required, int *provided)
     }
     fortran_redirect(); /* for what was loaded since the program began */
     back_init(argc, argv, required == MPI_THREAD_MULTIPLE, __builtin_return_address(0), &events);
+    finding_watch = back_watched();
     communicator_begin();
     message_begin();
     time_of_life = DURING;

@@ -101,6 +101,19 @@ void back_report_missing(const char *function)
     (void)function;
 }
 
+/* `cairn run` refuses --watch with --transparent. */
+back_watch back_watched(void)
+{
+    return BACK_WATCH_NOTHING;
+}
+
+/* The journal would take back what the program writes to a file. */
+bool back_record_finding(const back_finding *finding)
+{
+    (void)finding;
+    return false;
+}
+
 bool back_is_replaying(void)
 {
     return false;

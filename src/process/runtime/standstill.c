@@ -28,8 +28,8 @@ cairn_status cairn_standstill_open(cairn_process *p)
     if (wanted == NULL || wanted[0] == '\0' || p->dir[0] == '\0') {
         return CAIRN_OK;
     }
-    if (strcmp(wanted, "deadlock") != 0 && strcmp(wanted, "deadlock,keys") != 0) {
-        return cairn_fail(&p->error, CAIRN_E_INVALID, "%s: must be `deadlock` or `deadlock,keys`, not %s",
+    if (!cairn_watch_parse(wanted).deadlock) {
+        return cairn_fail(&p->error, CAIRN_E_INVALID, "%s: must be " CAIRN_WATCH_EXPECTED ", not %s",
                           cairn_config_name(CONFIG_WATCH), wanted);
     }
     s = calloc(1, sizeof *s);

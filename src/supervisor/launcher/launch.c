@@ -6,6 +6,7 @@
 #include "os/shell.h"
 #include "os/time.h"
 #include "rundir/ending.h"
+#include "rundir/findings.h"
 #include "rundir/paths.h"
 
 #include <errno.h>
@@ -146,6 +147,7 @@ cairn_status cairn_launch_start(cairn_launch *launch, const cairn_launch_plan *p
     if (plan->output != NULL && (status = cairn_ending_clear(plan->options->dir, error)) != CAIRN_OK) {
         return status;
     }
+    cairn_findings_clear(plan->options->dir);
     if (plan->traits->is_local) {
         cairn_scratch_create(&launch->scratch, plan->run_id);
     }

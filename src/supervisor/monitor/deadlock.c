@@ -1,5 +1,6 @@
 #include "supervisor/monitor/deadlock.h"
 
+#include "rundir/config.h"
 #include "rundir/paths.h"
 
 #include <stdlib.h>
@@ -135,7 +136,7 @@ static void request_states(cairn_deadlock_watch *watch, double now)
 
 static void search(cairn_deadlock_watch *watch, double now)
 {
-    const bool has_clients = strcmp(watch->evidence->plan->options->watch, "deadlock,keys") != 0;
+    const bool has_clients = !cairn_watch_parse(watch->evidence->plan->options->watch).keys;
     const sample recycled = watch->earlier;
     char text[300];
 

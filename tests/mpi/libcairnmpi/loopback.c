@@ -58,6 +58,17 @@ void back_report_missing(const char *function)
     fprintf(stderr, "loopback: missing %s\n", function);
 }
 
+back_watch back_watched(void)
+{
+    return BACK_WATCH_NOTHING;
+}
+
+bool back_record_finding(const back_finding *finding)
+{
+    (void)finding;
+    return false;
+}
+
 uint32_t back_rank(void)
 {
     return 0;

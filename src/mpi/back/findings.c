@@ -1,0 +1,26 @@
+/* Passes the mistakes that the front finds to `cairn run`. */
+#include "mpi/back.h"
+
+#include "rundir/config.h"
+#include "rundir/findings.h"
+
+_Static_assert(BACK_EXIT_MISTAKE == CAIRN_EXIT_MPI_MISTAKE, "the supervisor must recognise it");
+
+back_watch back_watched(void)
+{
+    const cairn_watched watched = cairn_watch_parse(cairn_config_text(CONFIG_WATCH));
+
+    return watched.mpi ? BACK_WATCH_MPI : watched.deadlock ? BACK_WATCH_DEADLOCK : BACK_WATCH_NOTHING;
+}
+
+bool back_record_finding(const back_finding *finding)
+{
+    const char *const dir = back_scratch_directory();
+    cairn_finding line = {.is_warning = finding->is_warning, .kind = finding->kind, .text = finding->text};
+
+    for (int i = 0; i < 2; i++) {
+        line.calls[i] =
+            (cairn_finding_call){finding->calls[i].rank, finding->calls[i].function, finding->calls[i].site};
+    }
+    return dir != NULL && cairn_findings_append(dir, &line);
+}
