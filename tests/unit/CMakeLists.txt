@@ -41,7 +41,8 @@ if(TARGET unit_collectives) # it needs MPI's handles, but calls none of its func
                  "$<FILTER:$<TARGET_OBJECTS:cairn_mpi_front>,INCLUDE,/(coll/(${algorithms})|comm/roster)[.]c[.]o$>")
   target_link_libraries(unit_collectives PRIVATE MPI::MPI_C)
 endif()
-target_sources(unit_scale_fit PRIVATE ${PROJECT_SOURCE_DIR}/src/cli/scale/fit.c)
+target_sources(unit_scale_fit PRIVATE ${PROJECT_SOURCE_DIR}/src/cli/scale/fit.c
+               ${PROJECT_SOURCE_DIR}/src/cli/scale/evaluate.c)
 target_sources(unit_scan_guard PRIVATE ${PROJECT_SOURCE_DIR}/jobs/scan/guard.c)
 target_include_directories(unit_scan_guard PRIVATE ${PROJECT_SOURCE_DIR}/jobs)
 foreach(short journal_calls journal_hosts journal_undo)

@@ -83,20 +83,20 @@ static void draw_law(const axes *a, double serial, double (*law)(double, double)
 
 static void draw_points(const axes *a, const scale_sweep *sweep, FILE *out)
 {
-    bool weak = sweep->options->weak;
-    double one = scale_one(sweep);
-
     for (uint32_t i = 0; i < sweep->options->count; i++) {
         const scale_point *point = &sweep->points[i];
         const scale_times *t = &point->times;
         double x = x_of(a, t->processes);
-        double middle = scale_speedup(one, scale_median(t), t->processes, weak);
+        double middle = point->speedup.value;
 
+        if (!isfinite(middle)) {
+            continue;
+        }
         fprintf(out, "<g class=\"%s\"><title>%u processes: %.2f</title>",
                 scale_shares_cores(point) ? "shared" : "measured", t->processes, middle);
         fprintf(out, "<path d=\"M%.1f %.1fV%.1f\"/><circle cx=\"%.1f\" cy=\"%.1f\" r=\"4\"/></g>\n", x,
-                y_of(a, scale_speedup(one, t->seconds[t->count - 1], t->processes, weak)),
-                y_of(a, scale_speedup(one, t->seconds[0], t->processes, weak)), x, y_of(a, middle));
+                y_of(a, fmin(point->speedup.low, middle)), y_of(a, fmax(point->speedup.high, middle)), x,
+                y_of(a, middle));
     }
 }
 
@@ -111,9 +111,9 @@ void scale_draw(const scale_sweep *sweep, FILE *out)
     double serial = fmin(fmax(sweep->fit.serial.value, 0), 1);
 
     for (uint32_t i = 0; i < sweep->options->count; i++) { /* faster than ideal happens */
-        const scale_times *t = &sweep->points[i].times;
+        const scale_share *speedup = &sweep->points[i].speedup;
 
-        a.speedup = fmax(a.speedup, scale_speedup(scale_one(sweep), t->seconds[0], t->processes, sweep->options->weak));
+        a.speedup = fmax(a.speedup, fmax(speedup->value, speedup->high));
     }
     fprintf(out,
             "<svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 %g %g\" width=\"%g\" height=\"%g\">\n"
@@ -121,8 +121,10 @@ void scale_draw(const scale_sweep *sweep, FILE *out)
             WIDTH, HEIGHT, WIDTH, HEIGHT, style, WIDTH, HEIGHT);
     draw_axes(&a, out);
     draw_law(&a, serial, ideal, "ideal", 0, out);
-    draw_law(&a, serial, scale_gustafson, "Gustafson", 1, out);
-    draw_law(&a, serial, scale_amdahl, "Amdahl", 2, out);
+    if (sweep->has_fit) {
+        draw_law(&a, serial, scale_gustafson, "Gustafson", 1, out);
+        draw_law(&a, serial, scale_amdahl, "Amdahl", 2, out);
+    }
     draw_points(&a, sweep, out);
     fprintf(out,
             "<g class=\"measured\"><circle cx=\"%.1f\" cy=\"%.1f\" r=\"4\"/></g><text x=\"%.1f\" "

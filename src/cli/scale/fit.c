@@ -83,7 +83,7 @@ static scale_share slope_over_start(const scale_line *line)
 
 /* ---------------------------------------------------------------- laws */
 
-bool scale_fit_laws(const scale_times *times, size_t count, bool weak, double *room, scale_fit *fit)
+bool scale_fit_amdahl(const scale_times *times, size_t count, double *scratch, scale_fit *fit)
 {
     size_t all = 0;
     size_t at = 0;
@@ -92,25 +92,69 @@ bool scale_fit_laws(const scale_times *times, size_t count, bool weak, double *r
     for (size_t i = 0; i < count; i++) {
         all += times[i].count;
     }
-    double *x = room;
-    double *y = room + all;
-    double *weights = room + 2 * all;
+    double *x = scratch;
+    double *y = scratch + all;
+    double *weights = scratch + 2 * all;
     for (size_t i = 0; i < count; i++) {
         double middle = scale_median(&times[i]);
 
         for (uint32_t k = 0; k < times[i].count; k++, at++) {
             x[at] = 1.0 - 1.0 / times[i].processes;
-            y[at] = weak ? 1.0 / times[i].seconds[k] : times[i].seconds[k];
-            weights[at] = weak ? middle * middle : 1.0 / (middle * middle);
+            y[at] = times[i].seconds[k];
+            weights[at] = 1.0 / (middle * middle);
         }
     }
     if (all < 2 || !scale_line_fit(x, y, weights, all, &line) || !(line.a > 0)) {
         return false;
     }
     scale_share slope = slope_over_start(&line);
-    fit->serial = weak ? (scale_share){-slope.value, -slope.high, -slope.low}
-                       : (scale_share){1 + slope.value, 1 + slope.low, 1 + slope.high};
-    fit->one = weak ? 1.0 / line.a : line.a;
+    fit->serial = (scale_share){1 + slope.value, 1 + slope.low, 1 + slope.high};
+    fit->one = line.a;
+    return true;
+}
+
+/* The serial share that round k alone shows: S = P - s (P - 1), solved for s. */
+static double share_of_pair(const scale_pairs *p, uint32_t k)
+{
+    return (p->processes - p->sequential[k] / p->parallel[k]) / (p->processes - 1.0);
+}
+
+/* A relative error e of the speed-up S is an error of e S / (P - 1) of the share. */
+static double weight_of_pairs(const scale_pairs *p)
+{
+    double speedup = 0;
+
+    for (uint32_t k = 0; k < p->count; k++) {
+        speedup += p->sequential[k] / p->parallel[k] / p->count;
+    }
+    return pow((p->processes - 1.0) / speedup, 2);
+}
+
+bool scale_fit_gustafson(const scale_pairs *pairs, size_t count, scale_share *serial)
+{
+    uint32_t all = 0;
+    double weights = 0;
+    double mean = 0;
+    double squares = 0;
+
+    for (size_t i = 0; i < count; i++) { /* a weighted mean and variance in one pass */
+        double weight = weight_of_pairs(&pairs[i]);
+
+        for (uint32_t k = 0; pairs[i].processes > 1 && k < pairs[i].count; k++, all++) {
+            double share = share_of_pair(&pairs[i], k);
+            double distance = share - mean;
+
+            weights += weight;
+            mean += distance * (weight / weights);
+            squares += weight * distance * (share - mean);
+        }
+    }
+    if (all == 0) {
+        return false;
+    }
+    double reach = all > 1 ? student(all - 1) * sqrt(fmax(squares, 0) / (all - 1) / weights) : NAN;
+
+    *serial = (scale_share){mean, mean - reach, mean + reach};
     return true;
 }
 
@@ -124,27 +168,27 @@ double scale_gustafson(double serial, double processes)
     return processes - serial * (processes - 1.0);
 }
 
-double scale_speedup(double one, double seconds, uint32_t processes, bool weak)
-{
-    return one / seconds * (weak ? processes : 1);
-}
-
 double scale_karp_flatt(double speedup, uint32_t processes)
 {
     return (1.0 / speedup - 1.0 / processes) / (1.0 - 1.0 / processes);
 }
 
-scale_share scale_karp_flatt_of(const scale_times *one, double fitted, const scale_times *times, bool weak)
+scale_share scale_ratio(const scale_times *base, const scale_times *times)
 {
-    uint32_t p = times->processes;
-    double middle = one == NULL ? fitted : scale_median(one);
-    double least = one == NULL ? fitted : one->seconds[0];
-    double most = one == NULL ? fitted : one->seconds[one->count - 1];
     bool repeated = times->count > 1;
 
     return (scale_share){
-        scale_karp_flatt(scale_speedup(middle, scale_median(times), p, weak), p),
-        repeated ? scale_karp_flatt(scale_speedup(most, times->seconds[0], p, weak), p) : NAN,
-        repeated ? scale_karp_flatt(scale_speedup(least, times->seconds[times->count - 1], p, weak), p) : NAN,
+        scale_median(base) / scale_median(times),
+        repeated ? base->seconds[0] / times->seconds[times->count - 1] : NAN,
+        repeated ? base->seconds[base->count - 1] / times->seconds[0] : NAN,
     };
+}
+
+scale_share scale_karp_flatt_of(scale_share speedup, uint32_t processes)
+{
+    if (processes == 1) {
+        return (scale_share){NAN, NAN, NAN};
+    }
+    return (scale_share){scale_karp_flatt(speedup.value, processes), scale_karp_flatt(speedup.high, processes),
+                         scale_karp_flatt(speedup.low, processes)};
 }

@@ -17,36 +17,63 @@
 #define TAIL_BYTES 2000
 
 static volatile sig_atomic_t running; /* the `cairn run` of now, or 0 */
+static volatile sig_atomic_t interrupted;
 
 static void pass_on(int number)
 {
-    (void)number;
+    interrupted = number;
     if (running > 0) {
         (void)kill((pid_t)running, SIGTERM);
     }
 }
 
+bool scale_interrupted(void)
+{
+    return interrupted != 0;
+}
+
 /* ---------------------------------------------------------------- arguments */
 
-static bool is_list(const char *text, size_t length)
+/* The '{' of the argument's list of numbers, or NULL if it has none. */
+static const char *find_list(const char *argument)
 {
-    return length > 1 && text[0] != ':' && text[length - 1] != ':' && memchr(text, ':', length) != NULL &&
-           strspn(text, "0123456789.:") >= length;
+    const char *open = strchr(argument, '{');
+
+    if (open == NULL) {
+        return NULL;
+    }
+    const char *text = open + 1;
+    size_t length = strspn(text, "0123456789.:");
+    bool is_list = length > 1 && text[length] == '}' && text[0] != ':' && text[length - 1] != ':' &&
+                   memchr(text, ':', length) != NULL;
+
+    return is_list ? open : NULL;
+}
+
+bool scale_has_list(const scale_options *o)
+{
+    for (size_t i = 0; i < o->job_count; i++) {
+        if (find_list(o->job[i]) != NULL) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* "{100:200:400}" stands for one of its numbers: of the first, second or third number of processes.
  * NULL: out of memory, or the list has another length (*wrong). */
 static char *fill_in(const char *argument, uint32_t at, uint32_t count, bool *wrong)
 {
-    const char *open = strchr(argument, '{');
-    const char *close = open == NULL ? NULL : strchr(open, '}');
-    const char *item = open == NULL ? NULL : open + 1;
+    const char *open = find_list(argument);
     char *text = NULL;
     uint32_t items = 1;
 
-    if (close == NULL || !is_list(item, (size_t)(close - item))) {
+    if (open == NULL) {
         return strdup(argument);
     }
+    const char *close = strchr(open, '}');
+    const char *item = open + 1;
+
     for (const char *c = item; c < close; c++) {
         if (*c == ':') {
             item = items == at ? c + 1 : item;
@@ -67,6 +94,8 @@ static char *fill_in(const char *argument, uint32_t at, uint32_t count, bool *wr
 typedef struct command {
     char **all; /* NULL terminated */
     char **own; /* of `all`: what fill_in made */
+    uint32_t processes;
+    char name[24]; /* of the run, in the names of its directory and output */
     char number[16], dir[CAIRN_PATH_BYTES];
 } command;
 
@@ -84,7 +113,7 @@ static size_t add(command *c, size_t used, const char *word)
     return used + 1;
 }
 
-static bool make_command(command *c, const scale_options *o, uint32_t at, bool traced)
+static bool make_command(command *c, const scale_options *o, uint32_t at, scale_run_kind kind)
 {
     static const char *const always[] = {"cairn", "run",        "--quiet", "--start-over", "--costs", "--interval",
                                          "off",   "--restarts", "0"};
@@ -95,8 +124,10 @@ static bool make_command(command *c, const scale_options *o, uint32_t at, bool t
     while (o->run_args != NULL && o->run_args[extra] != NULL) {
         extra++;
     }
-    (void)snprintf(c->number, sizeof c->number, "%u", o->counts[at]);
-    (void)cairn_path_format(c->dir, NULL, "%s/%u", o->dir, o->counts[at]);
+    c->processes = kind == SCALE_SEQUENTIAL ? 1 : o->counts[at];
+    (void)snprintf(c->number, sizeof c->number, "%u", c->processes);
+    (void)snprintf(c->name, sizeof c->name, "%u%s", o->counts[at], kind == SCALE_SEQUENTIAL ? "-on-1" : "");
+    (void)cairn_path_format(c->dir, NULL, "%s/%s", o->dir, c->name);
     c->own = NULL;
     c->all = calloc(CAIRN_COUNT_OF(always) + extra + o->job_count + 8, sizeof *c->all);
     if (c->all == NULL) {
@@ -109,7 +140,7 @@ static bool make_command(command *c, const scale_options *o, uint32_t at, bool t
     used = add(c, used, c->number);
     used = add(c, used, "--dir");
     used = add(c, used, c->dir);
-    if (traced) {
+    if (kind == SCALE_TRACED) {
         used = add(c, used, "--trace");
     }
     for (size_t i = 0; i < extra; i++) {
@@ -146,7 +177,7 @@ static void print_tail(int output)
     }
 }
 
-static int run_command(const scale_options *o, const command *c, uint32_t processes)
+static int run_command(const scale_options *o, const command *c)
 {
     char path[CAIRN_PATH_BYTES];
     const struct sigaction passing = {.sa_handler = pass_on};
@@ -155,7 +186,7 @@ static int run_command(const scale_options *o, const command *c, uint32_t proces
     if (cairn_make_directories(o->dir, &error) != CAIRN_OK) {
         return cairn_cli_fail("scale", &error);
     }
-    (void)cairn_path_format(path, NULL, "%s/output-%u", o->dir, processes);
+    (void)cairn_path_format(path, NULL, "%s/output-%s", o->dir, c->name);
     int output = open(path, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
     if (output < 0) {
         (void)cairn_fail_errno(&error, errno, path, "cannot be written");
@@ -178,8 +209,8 @@ static int run_command(const scale_options *o, const command *c, uint32_t proces
     running = 0;
     if (code != CAIRN_EXIT_OK) {
         print_tail(output);
-        fprintf(stderr, "cairn: scale: the run on %u process%s ended with status %d; its output is in %s\n", processes,
-                processes == 1 ? "" : "es", code, path);
+        fprintf(stderr, "cairn: scale: the run on %u process%s ended with status %d; its output is in %s\n",
+                c->processes, c->processes == 1 ? "" : "es", code, path);
     }
     (void)close(output);
     return code;
@@ -194,7 +225,7 @@ static double number_or(const json_t *object, const char *name, double other)
     return json_is_number(value) ? json_number_value(value) : other;
 }
 
-static int take_costs(scale_point *p, const char *dir)
+static int take_costs(scale_point *p, const char *dir, scale_run_kind kind)
 {
     char path[CAIRN_PATH_BYTES];
     json_error_t fault;
@@ -209,11 +240,17 @@ static int take_costs(scale_point *p, const char *dir)
         json_decref(costs);
         return CAIRN_EXIT_FAILURE;
     }
-    p->seconds[p->times.count++] = took > 0 ? took : response;
-    p->whole = p->whole || took <= 0;
-    p->messages = number_or(costs, "messages", -1);
-    p->bytes = number_or(costs, "bytes", -1);
-    p->cores = (uint32_t)number_or(costs, "cores", 1);
+    double seconds = took > 0 ? took : response;
+
+    if (kind == SCALE_SEQUENTIAL) {
+        p->sequential_seconds[p->sequential.count++] = seconds;
+    } else {
+        p->seconds[p->times.count++] = seconds;
+        p->whole = p->whole || took <= 0;
+        p->messages = number_or(costs, "messages", -1);
+        p->bytes = number_or(costs, "bytes", -1);
+        p->cores = (uint32_t)number_or(costs, "cores", 1);
+    }
     json_decref(costs);
     return CAIRN_EXIT_OK;
 }
@@ -239,17 +276,17 @@ static int take_trace(scale_point *p, const char *dir)
     return status == CAIRN_OK || status == CAIRN_E_NOT_FOUND ? CAIRN_EXIT_OK : cairn_cli_fail("scale", &error);
 }
 
-int scale_run(scale_sweep *sweep, uint32_t at, bool traced)
+int scale_run(scale_sweep *sweep, uint32_t at, scale_run_kind kind)
 {
     scale_point *p = &sweep->points[at];
     command c;
-    int code = make_command(&c, sweep->options, at, traced) ? CAIRN_EXIT_OK : CAIRN_EXIT_USAGE;
+    int code = make_command(&c, sweep->options, at, kind) ? CAIRN_EXIT_OK : CAIRN_EXIT_USAGE;
 
     if (code == CAIRN_EXIT_OK) {
-        code = run_command(sweep->options, &c, p->times.processes);
+        code = run_command(sweep->options, &c);
     }
     if (code == CAIRN_EXIT_OK) {
-        code = traced ? take_trace(p, c.dir) : take_costs(p, c.dir);
+        code = kind == SCALE_TRACED ? take_trace(p, c.dir) : take_costs(p, c.dir, kind);
     }
     free_command(&c);
     return code;

@@ -8,18 +8,6 @@
 #define SMALL 0.05 /* of the time: no cause to speak of */
 #define VAGUE 0.5  /* an interval of a share that says nothing */
 
-double scale_one(const scale_sweep *sweep)
-{
-    const scale_point *first = &sweep->points[0];
-
-    return first->times.processes == 1 ? scale_median(&first->times) : sweep->fit.one;
-}
-
-static bool knows_one(const scale_sweep *sweep)
-{
-    return sweep->has_fit || sweep->points[0].times.processes == 1;
-}
-
 /* ---------------------------------------------------------------- what limits it */
 
 /* The time that processes waited, in all, and how much of it comes of what. */
@@ -70,13 +58,6 @@ static double unequal(const cairn_limits *l)
 
 /* ---------------------------------------------------------------- the table */
 
-static scale_share karp_flatt(const scale_sweep *sweep, const scale_point *p)
-{
-    const scale_times *first = &sweep->points[0].times;
-
-    return scale_karp_flatt_of(first->processes == 1 ? first : NULL, sweep->fit.one, &p->times, sweep->options->weak);
-}
-
 static void print_share(const char *name, const scale_share *share)
 {
     printf("%s: %.1f %% ", name, 100 * share->value);
@@ -85,34 +66,59 @@ static void print_share(const char *name, const scale_share *share)
     }
 }
 
+/* A dash stands for an unknown value. */
+static void print_number(int width, int decimals, double value)
+{
+    if (isfinite(value)) {
+        printf(" %*.*f", width, decimals, value);
+    } else {
+        printf(" %*s", width, "-");
+    }
+}
+
+static double sequential_median(const scale_point *p)
+{
+    const scale_times *times = p->times.processes == 1 ? &p->times : &p->sequential;
+
+    return times->count > 0 ? scale_median(times) : NAN;
+}
+
+static void print_weak_columns(const scale_point *p)
+{
+    printf(" %21.0f %%", 100 * p->efficiency);
+    print_number(8, 3, sequential_median(p));
+    print_number(15, 2, p->speedup.value);
+}
+
+static void print_strong_columns(const scale_point *p)
+{
+    scale_share e = scale_karp_flatt_of(p->speedup, p->times.processes);
+    char range[40] = "";
+
+    print_number(8, 2, p->speedup.value);
+    if (isfinite(p->efficiency)) {
+        printf(" %5.0f %%", 100 * p->efficiency);
+    } else {
+        printf(" %7s", "-");
+    }
+    if (isfinite(e.low)) {
+        (void)snprintf(range, sizeof range, "%.3f to %.3f", e.low, e.high);
+    }
+    print_number(7, 3, e.value);
+    printf(" %16s", range);
+}
+
 static void print_point(const scale_sweep *sweep, const scale_point *p)
 {
-    double median = scale_median(&p->times);
-    uint32_t processes = p->times.processes;
-
-    printf("%8u%c %9.3f", processes, scale_shares_cores(p) ? '*' : ' ', median);
-    if (knows_one(sweep)) {
-        double speedup = scale_speedup(scale_one(sweep), median, processes, sweep->options->weak);
-
-        printf(" %8.2f %5.0f %%", speedup, 100 * speedup / processes);
+    printf("%8u%c %9.3f", p->times.processes, scale_shares_cores(p) ? '*' : ' ', scale_median(&p->times));
+    if (sweep->options->weak) {
+        print_weak_columns(p);
     } else {
-        printf(" %8s %7s", "-", "-");
-    }
-    if (processes > 1 && knows_one(sweep)) {
-        scale_share e = karp_flatt(sweep, p);
-
-        char range[40] = "";
-
-        if (isfinite(e.low)) {
-            (void)snprintf(range, sizeof range, "%.3f to %.3f", e.low, e.high);
-        }
-        printf(" %7.3f %16s", e.value, range);
-    } else {
-        printf(" %7s %16s", "-", "");
+        print_strong_columns(p);
     }
     if (p->traced) {
         printf(" %4.0f %% %5.0f %% %4.0f %%", 100 * waiting(&p->limits), 100 * unequal(&p->limits),
-               100 * p->limits.alone / p->limits.seconds);
+               100 * scale_alone(p));
     }
     (void)putchar('\n');
 }
@@ -127,7 +133,7 @@ static void print_laws(const scale_sweep *sweep)
                100 * serial->low, 100 * serial->high);
         return;
     }
-    uint32_t most = sweep->fitted[sweep->fitted_count - 1].processes;
+    uint32_t most = sweep->fitted_most;
 
     if (serial->value > 1) {
         printf("%s: more processes are slower than one, which no serial share explains: the job costs more than it "
@@ -139,6 +145,9 @@ static void print_laws(const scale_sweep *sweep)
         print_share("Gustafson", serial);
         printf("of the time is serial: %u processes do %.2f times the work of one\n", most,
                scale_gustafson(serial->value, most));
+        if (sweep->from_trace) {
+            printf("That is estimated from the trace (`alone`), since no grown problem ran on one process\n");
+        }
         return;
     }
     print_share("Amdahl", serial);
@@ -155,8 +164,10 @@ void scale_print(const scale_sweep *sweep)
     const scale_point *limited = last_traced(sweep);
     bool shares = false;
 
-    printf("processes   seconds speed-up effic. Karp-Flatt %13s %s\n", "",
-           limited != NULL ? "waits unequal alone" : "");
+    printf("processes   seconds %s%s\n",
+           sweep->options->weak ? "weak-scaling efficiency   on one scaled speed-up"
+                                : "speed-up effic. Karp-Flatt              ",
+           limited != NULL ? " waits unequal alone" : "");
     for (uint32_t i = 0; i < sweep->options->count; i++) {
         print_point(sweep, &sweep->points[i]);
         shares = shares || scale_shares_cores(&sweep->points[i]);
@@ -170,9 +181,11 @@ void scale_print(const scale_sweep *sweep)
     }
     if (sweep->has_fit) {
         print_laws(sweep);
-        if (sweep->points[0].times.processes != 1) {
-            printf("The time of one process was not measured: by the fit it is %.3f s\n", sweep->fit.one);
+        if (!sweep->options->weak && sweep->points[0].times.processes != 1) {
+            printf("The time of one process was not measured: by the fit it is %.3f s\n", sweep->one);
         }
+    } else if (sweep->options->weak && sweep->fitted_count > 1) {
+        printf("Gustafson: the serial share is unknown: it needs a trace, or a grown problem run on one process\n");
     }
     if (limited != NULL) {
         printf("What limits it on %u processes: %s\n", limited->times.processes, cause_of(sweep, limited));
@@ -194,23 +207,22 @@ static json_t *share_json(const scale_share *share)
 
 static json_t *point_json(const scale_sweep *sweep, const scale_point *p)
 {
-    uint32_t processes = p->times.processes;
-    double median = scale_median(&p->times);
-    double speedup = knows_one(sweep) ? scale_speedup(scale_one(sweep), median, processes, sweep->options->weak) : NAN;
     json_t *seconds = json_array();
-    scale_share e = processes > 1 && knows_one(sweep) ? karp_flatt(sweep, p) : (scale_share){NAN, NAN, NAN};
+    scale_share e = scale_karp_flatt_of(p->speedup, p->times.processes);
+    bool weak = sweep->options->weak;
 
     for (uint32_t i = 0; i < p->times.count; i++) {
         (void)json_array_append_new(seconds, json_real(p->times.seconds[i]));
     }
-    return json_pack("{s:i, s:b, s:o, s:f, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "processes", (int)processes,
-                     "shares_cores", scale_shares_cores(p), "seconds", seconds, "median", median, "speedup",
-                     real(speedup), "efficiency", real(speedup / processes), "karp_flatt", share_json(&e), "messages",
+    return json_pack("{s:i, s:b, s:o, s:f, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "processes",
+                     (int)p->times.processes, "shares_cores", scale_shares_cores(p), "seconds", seconds, "median",
+                     scale_median(&p->times), "speedup", real(p->speedup.value), "efficiency", real(p->efficiency),
+                     "weak_efficiency", real(weak ? p->efficiency : NAN), "sequential",
+                     real(weak ? sequential_median(p) : NAN), "karp_flatt", share_json(&e), "messages",
                      p->messages < 0 ? json_null() : json_integer((json_int_t)p->messages), "bytes",
                      p->bytes < 0 ? json_null() : json_integer((json_int_t)p->bytes), "waiting",
                      real(p->traced ? waiting(&p->limits) : NAN), "unequal",
-                     real(p->traced ? unequal(&p->limits) : NAN), "alone",
-                     real(p->traced ? p->limits.alone / p->limits.seconds : NAN));
+                     real(p->traced ? unequal(&p->limits) : NAN), "alone", real(p->traced ? scale_alone(p) : NAN));
 }
 
 int scale_print_json(const scale_sweep *sweep)
@@ -221,10 +233,10 @@ int scale_print_json(const scale_sweep *sweep)
     for (uint32_t i = 0; i < sweep->options->count; i++) {
         (void)json_array_append_new(points, point_json(sweep, &sweep->points[i]));
     }
-    json_t *all = json_pack("{s:s, s:b, s:b, s:o, s:o, s:o, s:o}", "law", sweep->options->weak ? "gustafson" : "amdahl",
-                            "weak", sweep->options->weak, "with_launch", sweep->points[0].whole, "points", points,
-                            "serial", sweep->has_fit ? share_json(&sweep->fit.serial) : json_null(), "one",
-                            real(knows_one(sweep) ? scale_one(sweep) : NAN), "limit",
-                            limited == NULL ? json_null() : json_string(cause_of(sweep, limited)));
+    json_t *all =
+        json_pack("{s:s, s:b, s:b, s:o, s:o, s:o, s:o}", "law", sweep->options->weak ? "gustafson" : "amdahl", "weak",
+                  sweep->options->weak, "with_launch", sweep->points[0].whole, "points", points, "serial",
+                  sweep->has_fit ? share_json(&sweep->fit.serial) : json_null(), "one", real(sweep->one), "limit",
+                  limited == NULL ? json_null() : json_string(cause_of(sweep, limited)));
     return cairn_cli_print_json("scale", all);
 }

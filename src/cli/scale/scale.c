@@ -17,7 +17,10 @@ static const cairn_usage_row option_rows[] = {
     USAGE_OPTION("processes", 'n', 'n', "N,N,...", USAGE_TEXT, "increasing rank counts, such as 1,2,4,8"),
     USAGE_BOOL("weak", 0, scale_options, weak,
                "weak scaling: fit Gustafson's law instead of Amdahl's. An argument of the job such as `{100:200:400}` "
-               "is replaced by its first number for the first rank count, and so on"),
+               "is replaced by its first number for the first rank count, and so on. Each of these problems also runs "
+               "on one rank, which gives the scaled speed-up"),
+    USAGE_BOOL("no-sequential", 0, scale_options, no_sequential,
+               "with --weak: skip the runs on one rank, and estimate the serial share from the trace"),
     USAGE_UNSIGNED("repeat", 'r', scale_options, repeat, "R", 1, SCALE_REPEAT_MAX, "runs per rank count (default 3)"),
     USAGE_BOOL("no-trace", 0, scale_options, no_trace, "skip the traced runs, which show what limits the speed-up"),
     USAGE_STRING("dir", 0, scale_options, dir, "DIR", USAGE_DIRECTORY,
@@ -107,6 +110,9 @@ static int parse(scale_options *o, int argc, char **argv)
     if (o->dir[0] == '\0') {
         return cairn_cli_usage_error("scale", "--dir '': must name a directory");
     }
+    if (o->no_sequential && !o->weak) {
+        return cairn_cli_usage_error("scale", "--no-sequential needs --weak");
+    }
     o->job = argv + optind;
     o->job_count = (size_t)(argc - optind);
     return o->count == 0       ? cairn_cli_usage_error("scale", "-n is required, such as -n 1,2,4")
@@ -116,6 +122,43 @@ static int parse(scale_options *o, int argc, char **argv)
 
 /* ---------------------------------------------------------------- the sweep */
 
+/* The problem of point `at` on one process. It may not run there, for lack of memory or because an
+ * argument depends on the number of ranks. The sweep then continues without it. */
+static int measure_sequential(scale_sweep *sweep, uint32_t at)
+{
+    const scale_options *o = sweep->options;
+    scale_point *p = &sweep->points[at];
+    int code = scale_run(sweep, at, SCALE_SEQUENTIAL);
+
+    if (code != CAIRN_EXIT_OK && code != CAIRN_EXIT_STOPPED && !scale_interrupted()) {
+        fprintf(stderr, "cairn: scale: the problem of %u processes does not run on one; continuing without that time\n",
+                p->times.processes);
+        p->sequential.count = 0;
+        return CAIRN_EXIT_OK;
+    }
+    if (code == CAIRN_EXIT_OK && !o->quiet) {
+        fprintf(stderr, "cairn: scale: the same problem on 1 process: %.3f s\n",
+                p->sequential_seconds[p->sequential.count - 1]);
+    }
+    return code;
+}
+
+static int measure_point(scale_sweep *sweep, uint32_t at, uint32_t round)
+{
+    const scale_options *o = sweep->options;
+    const scale_point *p = &sweep->points[at];
+    /* Without a list the program grows its problem by itself, and one rank would get the smallest. */
+    bool sequential = o->weak && !o->no_sequential && scale_has_list(o) && p->times.processes > 1;
+    bool has_failed = p->sequential.count < round;
+    int code = scale_run(sweep, at, SCALE_TIMED);
+
+    if (code == CAIRN_EXIT_OK && !o->quiet) {
+        fprintf(stderr, "cairn: scale: %u process%s, run %u of %u: %.3f s\n", p->times.processes,
+                p->times.processes == 1 ? "" : "es", round + 1, o->repeat, p->seconds[round]);
+    }
+    return code == CAIRN_EXIT_OK && sequential && !has_failed ? measure_sequential(sweep, at) : code;
+}
+
 /* In turn, so that a machine that is busy for a while slows all of them. */
 static int measure(scale_sweep *sweep)
 {
@@ -124,35 +167,11 @@ static int measure(scale_sweep *sweep)
     int code = CAIRN_EXIT_OK;
 
     for (uint32_t round = 0; round < rounds; round++) {
-        bool traced = round == o->repeat;
-
         for (uint32_t i = 0; i < o->count && code == CAIRN_EXIT_OK; i++) {
-            const scale_point *p = &sweep->points[i];
-
-            code = scale_run(sweep, i, traced);
-            if (code == CAIRN_EXIT_OK && !o->quiet && !traced) {
-                fprintf(stderr, "cairn: scale: %u process%s, run %u of %u: %.3f s\n", p->times.processes,
-                        p->times.processes == 1 ? "" : "es", round + 1, o->repeat, p->seconds[round]);
-            }
+            code = round == o->repeat ? scale_run(sweep, i, SCALE_TRACED) : measure_point(sweep, i, round);
         }
     }
     return code;
-}
-
-static bool fit(scale_sweep *sweep)
-{
-    const scale_options *o = sweep->options;
-    double *room = calloc((size_t)3 * o->count * o->repeat, sizeof *room);
-
-    for (uint32_t i = 0; i < o->count; i++) {
-        scale_sort(sweep->points[i].seconds, o->repeat);
-        if (!scale_shares_cores(&sweep->points[i])) {
-            sweep->fitted[sweep->fitted_count++] = sweep->points[i].times;
-        }
-    }
-    sweep->has_fit = room != NULL && scale_fit_laws(sweep->fitted, sweep->fitted_count, o->weak, room, &sweep->fit);
-    free(room);
-    return sweep->has_fit;
 }
 
 static int draw(const scale_sweep *sweep)
@@ -174,10 +193,9 @@ static int draw(const scale_sweep *sweep)
     return CAIRN_EXIT_OK;
 }
 
-static int report(scale_sweep *sweep)
+static int report(const scale_sweep *sweep)
 {
     const scale_options *o = sweep->options;
-    bool fitted = fit(sweep);
     int code = CAIRN_EXIT_OK;
 
     if (o->json) {
@@ -185,7 +203,8 @@ static int report(scale_sweep *sweep)
     } else {
         scale_print(sweep);
     }
-    if (!fitted) {
+    /* The weak-scaling efficiency is a result even without a serial share. */
+    if (!sweep->has_fit && !(o->weak && sweep->fitted_count > 1)) {
         fprintf(stderr,
                 "cairn: scale: no law can be fitted: two numbers of processes are needed that have a core for "
                 "each (%u here)\n",
@@ -202,16 +221,22 @@ int cairn_cli_scale(int argc, char **argv)
     int code = parse(&options, argc, argv);
 
     if (code < 0) {
-        double *seconds = calloc((size_t)options.count * options.repeat, sizeof *seconds);
+        size_t runs = (size_t)options.count * options.repeat;
+        double *seconds = calloc(5 * runs, sizeof *seconds); /* parallel, sequential, and scratch for the fit */
 
         sweep.options = &options;
         for (uint32_t i = 0; i < options.count && seconds != NULL; i++) {
-            sweep.points[i].seconds = seconds + (size_t)i * options.repeat;
-            sweep.points[i].times = (scale_times){options.counts[i], 0, sweep.points[i].seconds};
+            scale_point *p = &sweep.points[i];
+
+            p->seconds = seconds + (size_t)i * options.repeat;
+            p->sequential_seconds = p->seconds + runs;
+            p->times = (scale_times){options.counts[i], 0, p->seconds};
+            p->sequential = (scale_times){1, 0, p->sequential_seconds};
         }
         code =
             seconds == NULL ? cairn_cli_fail("scale", &(cairn_error){CAIRN_E_NOMEM, "out of memory"}) : measure(&sweep);
         if (code == CAIRN_EXIT_OK) {
+            scale_evaluate(&sweep, seconds + 2 * runs);
             code = report(&sweep);
         }
         free(seconds);

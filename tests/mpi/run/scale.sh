@@ -44,6 +44,16 @@ else
     left_out "no node: the numbers of a sweep are not checked"
 fi
 
+echo "- weak scaling: each grown problem also runs on one process, unless it fails there"
+problem='echo "size $0 on $OMPI_COMM_WORLD_SIZE" >>"$1"; [ "$0/$OMPI_COMM_WORLD_SIZE" != 30/1 ]'
+run "$cairn" scale --weak -n 1,2,3 --repeat 2 --no-trace --json --dir weak -- sh -c "$problem" '{10:20:30}' "$room/sizes"
+[ "$code" -eq 0 ] || grep -q 'no law can be fitted' "$err" || fail "weak scaling: exit status $code"
+expect_text "$err" 'the problem of 3 processes does not run on one' "weak scaling"
+[ "$(sort sizes | uniq -c | tr -s ' \n' ' ')" = " 2 size 10 on 1 2 size 20 on 1 4 size 20 on 2 1 size 30 on 1 6 size 30 on 3 " ] ||
+    show=sizes fail "weak scaling: other runs than expected"
+[ "$(grep -oE '"sequential": ?(null|[0-9])' "$out" | sed 's/.*[0-9]$/time/; s/.*null/none/' | xargs)" = "time time none" ] ||
+    show=$out fail "weak scaling: the times on one process"
+
 echo "- more processes are slower, as a rule here: that is no serial share above 100 %"
 run "$cairn" scale -n 1,2 --repeat 1 --no-trace --quiet --dir slower -- sh -c 'sleep "0.${OMPI_COMM_WORLD_SIZE}"'
 expect_no_text "$out" '[1-9][0-9][0-9][.][0-9] % .*serial' "more processes are slower"
@@ -71,6 +81,7 @@ refuse '-n 4: one number shows no speed-up' -n 4 -- heat
 refuse '-n 2,1: must be increasing' -n 2,1 -- heat
 refuse '-n is required' -- heat
 refuse 'no job given' -n 1,2
+refuse '--no-sequential needs --weak' -n 1,2 --no-sequential -- heat
 refuse '--repeat 0: ' -n 1,2 --repeat 0 -- heat
 refuse '\{1:2:3\}: needs 2 values' -n 1,2 -- heat --steps '{1:2:3}'
 report
