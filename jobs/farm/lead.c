@@ -8,16 +8,12 @@
 
 #define AHEAD 2 /* tasks that wait for a worker */
 
-uint64_t farm_tasks(const farm *f)
+static void count_answer(farm *f, const answer *reply)
 {
-    return f->plan[PLAN_BELOW] / f->plan[PLAN_TASK] + (f->plan[PLAN_BELOW] % f->plan[PLAN_TASK] != 0);
-}
+    int kind = farm_kind_of(f, reply->task);
 
-static void count_answer(farm *f, const answer *found)
-{
     f->counts[COUNT_DONE]++;
-    f->counts[COUNT_PRIMES] += found->primes;
-    f->counts[COUNT_SUM] += found->sum;
+    farm_kinds[kind].merge(farm_total(f, kind), &reply->found);
     cairn_progress(f->process, f->counts[COUNT_DONE], farm_tasks(f));
 }
 
@@ -70,6 +66,7 @@ static cairn_status start(farm *f)
 {
     cairn_status status = CAIRN_OK;
 
+    job_work(f->serial);
     for (uint32_t round = 0; round < AHEAD; round++) {
         for (uint32_t i = 1; i < cairn_count(f->process) && status == CAIRN_OK; i++) {
             status = hand_out(f, i);

@@ -6,6 +6,7 @@
 void farm_forget(farm *f)
 {
     memset(f->counts, 0, sizeof f->counts);
+    memset(f->totals, 0, sizeof f->totals);
     f->open.count = f->again.count = 0;
 }
 
@@ -40,7 +41,7 @@ static cairn_status load_counts(void *context, const void *data, size_t bytes, u
     if (bytes < head || (bytes - head) % sizeof open != 0) {
         return CAIRN_E_CORRUPT;
     }
-    farm_forget(f);
+    f->open.count = f->again.count = 0;
     memcpy(f->counts, data, sizeof f->counts);
     memcpy(&open, (const char *)data + sizeof f->counts, sizeof open);
     for (uint64_t i = 0; i < (bytes - head) / sizeof open && status == CAIRN_OK; i++) {
@@ -55,12 +56,41 @@ static cairn_status load_counts(void *context, const void *data, size_t bytes, u
     return status;
 }
 
+static cairn_status save_totals(void *context, cairn_sink *sink)
+{
+    const farm *f = context;
+
+    return cairn_sink_write(sink, f->totals, sizeof f->totals);
+}
+
+static cairn_status load_totals(void *context, const void *data, size_t bytes, uint32_t old_process, uint32_t old_count)
+{
+    farm *f = context;
+
+    (void)old_count;
+    if (bytes != sizeof f->totals) {
+        return CAIRN_E_CORRUPT;
+    }
+    if (old_process == 0) {
+        memcpy(f->totals, data, bytes);
+    }
+    return CAIRN_OK;
+}
+
 cairn_status farm_protect(farm *f)
 {
     static const uint64_t plans[1] = {PLANS};
     cairn_status status =
         cairn_protect_callbacks(f->process, "counts", save_counts, load_counts, f, CAIRN_REDIVIDE, NULL);
 
-    return status == CAIRN_OK ? cairn_protect_replicated(f->process, "plan", CAIRN_U64, 1, plans, f->plan, NULL)
-                              : status;
+    if (status == CAIRN_OK) {
+        status = cairn_protect_replicated(f->process, "plan", CAIRN_U64, 1, plans, f->plan, NULL);
+    }
+    if (status != CAIRN_OK || f->kinds == 0) { /* without --kinds, snapshots are those of earlier releases */
+        return status;
+    }
+    status = cairn_protect_replicated(f->process, "kinds", CAIRN_U64, 0, NULL, &f->kinds, NULL);
+    return status == CAIRN_OK
+               ? cairn_protect_callbacks(f->process, "totals", save_totals, load_totals, f, CAIRN_REDIVIDE, NULL)
+               : status;
 }

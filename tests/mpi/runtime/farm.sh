@@ -56,7 +56,19 @@ expect_text "$err" 'from snapshot' "another number of processes"
 expect_primes 78498 "another number of processes"
 cmp -s "$out" alone || fail "another answer on another number of processes"
 
+echo "- tasks of three kinds: killed on three processes, and finished on two"
+kinds=(--kinds "palindromes,primes,collatz" --below 100000 --task 2000 --work 2000)
+CAIRN_KILL_WAITS=1 run "$cairn" run -n 3 --dir kinds --interval 0.05 --restarts 0 --kill 0@50% -- "$jobs/farm" "${kinds[@]}"
+expect_code 69 "several kinds, killed"
+run "$cairn" run -n 2 --dir kinds -- "$jobs/farm" "${kinds[@]}"
+expect_text "$err" 'from snapshot' "several kinds"
+expect_code 0 "several kinds"
+[ "$(xargs <"$out")" = "below 100000 tasks 150 primes 9592 sum 454396537 collatz 351 start 77031 palindromes 1098 total 50045040" ] ||
+    show=$out fail "the results of several kinds"
+
 echo "- wrong arguments"
+run "$jobs/farm" --kinds primes,
+expect_code 3 "--kinds primes,"
 run "$jobs/farm" --task 0
 expect_code 3 "--task 0"
 run "$cairn" run --json -- "$jobs/farm"
