@@ -205,7 +205,7 @@ void window_serve(window *w, uint32_t from, const void *asks);
 
 /* ---------------------------------------------------------------- schedule.c */
 
-void schedule_arrived(schedule *s); /* a message that it waits for */
+void schedule_arrived(const request *r); /* this receive of r->of has its message */
 bool schedule_complete(schedule *s, bool wait);
 bool schedule_borrows(const schedule *s);
 uint32_t schedule_awaits(schedule *s);

@@ -63,9 +63,15 @@ static inline peer *use_peer(match *m, uint32_t process)
     return &m->peers[m->place_of[process]];
 }
 
+static bool differ_in_stamp(uint32_t wanted, uint32_t tag)
+{
+    return (wanted & MATCH_STAMPED) != 0 && ((wanted ^ tag) & ~MATCH_STAMP) == 0;
+}
+
 static bool fits(const match_envelope *envelope, const match_head *head)
 {
-    return envelope->context == head->context && (envelope->tag == MATCH_ANY || envelope->tag == head->tag) &&
+    return envelope->context == head->context &&
+           (envelope->tag == MATCH_ANY || envelope->tag == head->tag || differ_in_stamp(envelope->tag, head->tag)) &&
            (envelope->from == MATCH_ANY || envelope->from == head->from);
 }
 

@@ -25,6 +25,10 @@
 #include <stdint.h>
 
 #define MATCH_ANY UINT32_MAX /* as match_envelope.from or .tag */
+/* A receive whose tag has the bit MATCH_STAMPED ignores all bits of MATCH_STAMP. Collective calls
+ * describe themselves there. */
+#define MATCH_STAMPED 0x80000000U
+#define MATCH_STAMP   0x800ff800U
 
 /* What is compared of a message. */
 typedef struct match_head {

@@ -27,6 +27,15 @@ schedule *collective_begin_within(const char *call, MPI_Comm comm, int count, in
     return communicator_within(comm, call) == NULL ? NULL : collective_begin(call, comm, count, 0, code);
 }
 
+schedule *collective_declare(schedule *s, const collective_call *call, int *code)
+{
+    if (s == NULL || schedule_checked(s, call->function, code) == NULL) {
+        return NULL;
+    }
+    schedule_describe(s, call);
+    return s;
+}
+
 /* A datatype that the call does not look at. */
 #define UNUSED_TYPE MPI_BYTE
 
@@ -65,18 +74,19 @@ COLLECTIVE(MPI_Barrier, MPI_Ibarrier, MPIX_Barrier_init, (MPI_Comm comm), (comm)
     if (s != NULL) {
         collective_barrier(s);
     }
-    return s;
+    return collective_declare(s, &(collective_call){.kind = KIND_BARRIER, .function = call}, code);
 }
 
 COLLECTIVE(MPI_Bcast, MPI_Ibcast, MPIX_Bcast_init,
            (void *buffer, int count, MPI_Datatype type, int root, MPI_Comm comm), (buffer, count, type, root, comm))
 {
+    const pieces data = {.type = type, .count = count};
     schedule *s = begin_rooted(call, comm, count, type, type, root, code);
 
     if (s != NULL) {
         collective_broadcast(s, buffer, count, type, root);
     }
-    return s;
+    return collective_declare(s, &(collective_call){KIND_BCAST, call, &data, &data, root, NULL}, code);
 }
 
 COLLECTIVE(MPI_Gather, MPI_Igather, MPIX_Gather_init,
@@ -84,14 +94,15 @@ COLLECTIVE(MPI_Gather, MPI_Igather, MPIX_Gather_init,
             int root, MPI_Comm comm),
            (in, in_count, in_type, out, out_count, out_type, root, comm))
 {
+    const pieces sent = {.buffer = (void *)(uintptr_t)in, .type = in_type, .count = in_count};
+    const pieces received = {.buffer = out, .type = out_type, .count = out_count};
     schedule *s = begin_rooted(call, comm, in == MPI_IN_PLACE ? 0 : in_count,
                                in == MPI_IN_PLACE ? UNUSED_TYPE : in_type, out_type, root, code);
 
     if (s != NULL) {
-        collective_gather(s, in, in_count, in_type, &(pieces){.buffer = out, .type = out_type, .count = out_count},
-                          root);
+        collective_gather(s, in, in_count, in_type, &received, root);
     }
-    return s == NULL ? NULL : schedule_checked(s, call, code);
+    return collective_declare(s, &(collective_call){KIND_GATHER, call, &sent, &received, root, NULL}, code);
 }
 
 COLLECTIVE(MPI_Gatherv, MPI_Igatherv, MPIX_Gatherv_init,
@@ -99,15 +110,15 @@ COLLECTIVE(MPI_Gatherv, MPI_Igatherv, MPIX_Gatherv_init,
             MPI_Datatype out_type, int root, MPI_Comm comm),
            (in, in_count, in_type, out, counts, places, out_type, root, comm))
 {
+    const pieces sent = {.buffer = (void *)(uintptr_t)in, .type = in_type, .count = in_count};
+    const pieces received = {.buffer = out, .type = out_type, .varies = true, .counts = counts, .places = places};
     schedule *s = begin_rooted(call, comm, in == MPI_IN_PLACE ? 0 : in_count,
                                in == MPI_IN_PLACE ? UNUSED_TYPE : in_type, out_type, root, code);
 
     if (s != NULL) {
-        collective_gather(
-            s, in, in_count, in_type,
-            &(pieces){.buffer = out, .type = out_type, .varies = true, .counts = counts, .places = places}, root);
+        collective_gather(s, in, in_count, in_type, &received, root);
     }
-    return s == NULL ? NULL : schedule_checked(s, call, code);
+    return collective_declare(s, &(collective_call){KIND_GATHERV, call, &sent, &received, root, NULL}, code);
 }
 
 COLLECTIVE(MPI_Scatter, MPI_Iscatter, MPIX_Scatter_init,
@@ -115,14 +126,15 @@ COLLECTIVE(MPI_Scatter, MPI_Iscatter, MPIX_Scatter_init,
             int root, MPI_Comm comm),
            (in, in_count, in_type, out, out_count, out_type, root, comm))
 {
+    const pieces sent = {.buffer = (void *)(uintptr_t)in, .type = in_type, .count = in_count};
+    const pieces received = {.buffer = out, .type = out_type, .count = out_count};
     schedule *s = begin_rooted(call, comm, out == MPI_IN_PLACE ? 0 : out_count,
                                out == MPI_IN_PLACE ? UNUSED_TYPE : out_type, in_type, root, code);
 
     if (s != NULL) {
-        collective_scatter(s, &(pieces){.buffer = (void *)(uintptr_t)in, .type = in_type, .count = in_count}, out,
-                           out_count, out_type, root);
+        collective_scatter(s, &sent, out, out_count, out_type, root);
     }
-    return s == NULL ? NULL : schedule_checked(s, call, code);
+    return collective_declare(s, &(collective_call){KIND_SCATTER, call, &sent, &received, root, NULL}, code);
 }
 
 COLLECTIVE(MPI_Scatterv, MPI_Iscatterv, MPIX_Scatterv_init,
@@ -130,17 +142,16 @@ COLLECTIVE(MPI_Scatterv, MPI_Iscatterv, MPIX_Scatterv_init,
             MPI_Datatype out_type, int root, MPI_Comm comm),
            (in, counts, places, in_type, out, out_count, out_type, root, comm))
 {
+    const pieces sent = {
+        .buffer = (void *)(uintptr_t)in, .type = in_type, .varies = true, .counts = counts, .places = places};
+    const pieces received = {.buffer = out, .type = out_type, .count = out_count};
     schedule *s = begin_rooted(call, comm, out == MPI_IN_PLACE ? 0 : out_count,
                                out == MPI_IN_PLACE ? UNUSED_TYPE : out_type, in_type, root, code);
 
     if (s != NULL) {
-        collective_scatter(
-            s,
-            &(pieces){
-                .buffer = (void *)(uintptr_t)in, .type = in_type, .varies = true, .counts = counts, .places = places},
-            out, out_count, out_type, root);
+        collective_scatter(s, &sent, out, out_count, out_type, root);
     }
-    return s == NULL ? NULL : schedule_checked(s, call, code);
+    return collective_declare(s, &(collective_call){KIND_SCATTERV, call, &sent, &received, root, NULL}, code);
 }
 
 COLLECTIVE(MPI_Allgather, MPI_Iallgather, MPIX_Allgather_init,
@@ -148,12 +159,14 @@ COLLECTIVE(MPI_Allgather, MPI_Iallgather, MPIX_Allgather_init,
             MPI_Comm comm),
            (in, in_count, in_type, out, out_count, out_type, comm))
 {
+    const pieces sent = {.buffer = (void *)(uintptr_t)in, .type = in_type, .count = in_count};
+    const pieces received = {.buffer = out, .type = out_type, .count = out_count};
     schedule *s = begin_mutual(call, comm, out_count, in, in_type, out_type, code);
 
     if (s != NULL) {
-        collective_allgather(s, in, in_count, in_type, &(pieces){.buffer = out, .type = out_type, .count = out_count});
+        collective_allgather(s, in, in_count, in_type, &received);
     }
-    return s == NULL ? NULL : schedule_checked(s, call, code);
+    return collective_declare(s, &(collective_call){KIND_ALLGATHER, call, &sent, &received, 0, NULL}, code);
 }
 
 COLLECTIVE(MPI_Allgatherv, MPI_Iallgatherv, MPIX_Allgatherv_init,
@@ -161,14 +174,14 @@ COLLECTIVE(MPI_Allgatherv, MPI_Iallgatherv, MPIX_Allgatherv_init,
             MPI_Datatype out_type, MPI_Comm comm),
            (in, in_count, in_type, out, counts, places, out_type, comm))
 {
+    const pieces sent = {.buffer = (void *)(uintptr_t)in, .type = in_type, .count = in_count};
+    const pieces received = {.buffer = out, .type = out_type, .varies = true, .counts = counts, .places = places};
     schedule *s = begin_mutual(call, comm, 0, in, in_type, out_type, code);
 
     if (s != NULL) {
-        collective_allgather(
-            s, in, in_count, in_type,
-            &(pieces){.buffer = out, .type = out_type, .varies = true, .counts = counts, .places = places});
+        collective_allgather(s, in, in_count, in_type, &received);
     }
-    return s == NULL ? NULL : schedule_checked(s, call, code);
+    return collective_declare(s, &(collective_call){KIND_ALLGATHERV, call, &sent, &received, 0, NULL}, code);
 }
 
 COLLECTIVE(MPI_Alltoall, MPI_Ialltoall, MPIX_Alltoall_init,
@@ -176,13 +189,14 @@ COLLECTIVE(MPI_Alltoall, MPI_Ialltoall, MPIX_Alltoall_init,
             MPI_Comm comm),
            (in, in_count, in_type, out, out_count, out_type, comm))
 {
+    const pieces sent = {.buffer = (void *)(uintptr_t)in, .type = in_type, .count = in_count};
+    const pieces received = {.buffer = out, .type = out_type, .count = out_count};
     schedule *s = begin_mutual(call, comm, out_count, in, in_type, out_type, code);
 
     if (s != NULL) {
-        collective_alltoall(s, &(pieces){.buffer = (void *)(uintptr_t)in, .type = in_type, .count = in_count},
-                            &(pieces){.buffer = out, .type = out_type, .count = out_count});
+        collective_alltoall(s, &sent, &received);
     }
-    return s == NULL ? NULL : schedule_checked(s, call, code);
+    return collective_declare(s, &(collective_call){KIND_ALLTOALL, call, &sent, &received, 0, NULL}, code);
 }
 
 COLLECTIVE(MPI_Alltoallv, MPI_Ialltoallv, MPIX_Alltoallv_init,
@@ -190,19 +204,16 @@ COLLECTIVE(MPI_Alltoallv, MPI_Ialltoallv, MPIX_Alltoallv_init,
             const int *out_counts, const int *out_places, MPI_Datatype out_type, MPI_Comm comm),
            (in, in_counts, in_places, in_type, out, out_counts, out_places, out_type, comm))
 {
+    const pieces sent = {
+        .buffer = (void *)(uintptr_t)in, .type = in_type, .varies = true, .counts = in_counts, .places = in_places};
+    const pieces received = {
+        .buffer = out, .type = out_type, .varies = true, .counts = out_counts, .places = out_places};
     schedule *s = begin_mutual(call, comm, 0, in, in_type, out_type, code);
 
     if (s != NULL) {
-        collective_alltoall(
-            s,
-            &(pieces){.buffer = (void *)(uintptr_t)in,
-                      .type = in_type,
-                      .varies = true,
-                      .counts = in_counts,
-                      .places = in_places},
-            &(pieces){.buffer = out, .type = out_type, .varies = true, .counts = out_counts, .places = out_places});
+        collective_alltoall(s, &sent, &received);
     }
-    return s == NULL ? NULL : schedule_checked(s, call, code);
+    return collective_declare(s, &(collective_call){KIND_ALLTOALLV, call, &sent, &received, 0, NULL}, code);
 }
 
 COLLECTIVE(MPI_Alltoallw, MPI_Ialltoallw, MPIX_Alltoallw_init,
@@ -210,17 +221,14 @@ COLLECTIVE(MPI_Alltoallw, MPI_Ialltoallw, MPIX_Alltoallw_init,
             const int *out_counts, const int *out_places, const MPI_Datatype *out_types, MPI_Comm comm),
            (in, in_counts, in_places, in_types, out, out_counts, out_places, out_types, comm))
 {
+    const pieces sent = {
+        .buffer = (void *)(uintptr_t)in, .types = in_types, .varies = true, .counts = in_counts, .places = in_places};
+    const pieces received = {
+        .buffer = out, .types = out_types, .varies = true, .counts = out_counts, .places = out_places};
     schedule *s = collective_begin(call, comm, 0, 0, code);
 
     if (s != NULL) {
-        collective_alltoall(
-            s,
-            &(pieces){.buffer = (void *)(uintptr_t)in,
-                      .types = in_types,
-                      .varies = true,
-                      .counts = in_counts,
-                      .places = in_places},
-            &(pieces){.buffer = out, .types = out_types, .varies = true, .counts = out_counts, .places = out_places});
+        collective_alltoall(s, &sent, &received);
     }
-    return s == NULL ? NULL : schedule_checked(s, call, code);
+    return collective_declare(s, &(collective_call){KIND_ALLTOALLW, call, &sent, &received, 0, NULL}, code);
 }

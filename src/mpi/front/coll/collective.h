@@ -9,11 +9,23 @@
 #define CAIRN_MPI_COLLECTIVE_H
 
 #include "mpi/front/coll/pieces.h"
+#include "mpi/front/coll/stamp.h"
+
+/* What the ranks must agree on in a call of the program. */
+typedef struct collective_call {
+    collective_kind kind;
+    const char *function;
+    const pieces *in, *out; /* what this rank sends to each of its peers, and receives from each */
+    int root;               /* 0 if it has none */
+    MPI_Op op;              /* NULL if it has none */
+} collective_call;
 
 /* The schedule of a call. NULL: the arguments are wrong, and *code is what the program gets. */
 schedule *collective_begin(const char *call, MPI_Comm comm, int count, int root, int *code);
 /* The same of a call that intercommunicators do not have. */
 schedule *collective_begin_within(const char *call, MPI_Comm comm, int count, int *code);
+/* Once all steps are added. Returns `s`, or NULL like collective_begin; `s` may be NULL. */
+schedule *collective_declare(schedule *s, const collective_call *call, int *code);
 
 /* ---------------------------------------------------------------- adding a call's steps to a schedule */
 
@@ -35,7 +47,7 @@ void collective_reduce_scatter(schedule *s, const void *in, void *out, const int
  * none, and the schedule has no steps. */
 bool collective_neighbours(schedule *s, const pieces *in, const pieces *out);
 /* The same piece for each. */
-bool collective_neighbours_same(schedule *s, const void *in, int count, MPI_Datatype type, const pieces *out);
+bool collective_neighbours_same(schedule *s, const pieces *in, const pieces *out);
 
 /* A communicator that is being made gets its number from one process. */
 void collective_number(schedule *s, communicator *made);

@@ -1,30 +1,16 @@
 /* MPI's neighbourhood collective calls. */
 #include "mpi/front/coll/define.h"
 
-/* The schedule, or NULL after an error: there are no neighbours, or an argument is bad. */
-static schedule *checked(const char *call, schedule *s, bool has_neighbours, int *code)
+static schedule *exchange(collective_kind kind, const char *call, MPI_Comm comm, const pieces *in, const pieces *out,
+                          int *code)
 {
-    if (!has_neighbours) {
-        *code = communicator_error(schedule_on(s), MPI_ERR_TOPOLOGY, call);
-        schedule_free(s);
-        return NULL;
-    }
-    return schedule_checked(s, call, code);
-}
-
-static schedule *allgather(const char *call, MPI_Comm comm, const void *in, int count, MPI_Datatype type,
-                           const pieces *out, int *code)
-{
-    schedule *s = collective_begin(call, comm, count, 0, code);
-
-    return s == NULL ? NULL : checked(call, s, collective_neighbours_same(s, in, count, type, out), code);
-}
-
-static schedule *alltoall(const char *call, MPI_Comm comm, const pieces *in, const pieces *out, int *code)
-{
+    const bool sends_same = kind == KIND_NEIGHBOR_ALLGATHER || kind == KIND_NEIGHBOR_ALLGATHERV;
     schedule *s = collective_begin(call, comm, (int)in->count, 0, code);
 
-    return s == NULL ? NULL : checked(call, s, collective_neighbours(s, in, out), code);
+    if (s != NULL && !(sends_same ? collective_neighbours_same(s, in, out) : collective_neighbours(s, in, out))) {
+        schedule_fail(s, MPI_ERR_TOPOLOGY);
+    }
+    return collective_declare(s, &(collective_call){kind, call, in, out, 0, NULL}, code);
 }
 
 COLLECTIVE(MPI_Neighbor_allgather, MPI_Ineighbor_allgather, MPIX_Neighbor_allgather_init,
@@ -32,9 +18,10 @@ COLLECTIVE(MPI_Neighbor_allgather, MPI_Ineighbor_allgather, MPIX_Neighbor_allgat
             MPI_Comm comm),
            (in, in_count, in_type, out, out_count, out_type, comm))
 {
+    const pieces sent = {.buffer = (void *)(uintptr_t)in, .type = in_type, .count = in_count};
     const pieces received = {.buffer = out, .type = out_type, .count = out_count};
 
-    return allgather(call, comm, in, in_count, in_type, &received, code);
+    return exchange(KIND_NEIGHBOR_ALLGATHER, call, comm, &sent, &received, code);
 }
 
 COLLECTIVE(MPI_Neighbor_allgatherv, MPI_Ineighbor_allgatherv, MPIX_Neighbor_allgatherv_init,
@@ -42,9 +29,10 @@ COLLECTIVE(MPI_Neighbor_allgatherv, MPI_Ineighbor_allgatherv, MPIX_Neighbor_allg
             MPI_Datatype out_type, MPI_Comm comm),
            (in, in_count, in_type, out, counts, places, out_type, comm))
 {
+    const pieces sent = {.buffer = (void *)(uintptr_t)in, .type = in_type, .count = in_count};
     const pieces received = {.buffer = out, .type = out_type, .counts = counts, .places = places};
 
-    return allgather(call, comm, in, in_count, in_type, &received, code);
+    return exchange(KIND_NEIGHBOR_ALLGATHERV, call, comm, &sent, &received, code);
 }
 
 COLLECTIVE(MPI_Neighbor_alltoall, MPI_Ineighbor_alltoall, MPIX_Neighbor_alltoall_init,
@@ -55,7 +43,7 @@ COLLECTIVE(MPI_Neighbor_alltoall, MPI_Ineighbor_alltoall, MPIX_Neighbor_alltoall
     const pieces sent = {.buffer = (void *)(uintptr_t)in, .type = in_type, .count = in_count};
     const pieces received = {.buffer = out, .type = out_type, .count = out_count};
 
-    return alltoall(call, comm, &sent, &received, code);
+    return exchange(KIND_NEIGHBOR_ALLTOALL, call, comm, &sent, &received, code);
 }
 
 COLLECTIVE(MPI_Neighbor_alltoallv, MPI_Ineighbor_alltoallv, MPIX_Neighbor_alltoallv_init,
@@ -66,7 +54,7 @@ COLLECTIVE(MPI_Neighbor_alltoallv, MPI_Ineighbor_alltoallv, MPIX_Neighbor_alltoa
     const pieces sent = {.buffer = (void *)(uintptr_t)in, .type = in_type, .counts = in_counts, .places = in_places};
     const pieces received = {.buffer = out, .type = out_type, .counts = out_counts, .places = out_places};
 
-    return alltoall(call, comm, &sent, &received, code);
+    return exchange(KIND_NEIGHBOR_ALLTOALLV, call, comm, &sent, &received, code);
 }
 
 COLLECTIVE(MPI_Neighbor_alltoallw, MPI_Ineighbor_alltoallw, MPIX_Neighbor_alltoallw_init,
@@ -77,5 +65,5 @@ COLLECTIVE(MPI_Neighbor_alltoallw, MPI_Ineighbor_alltoallw, MPIX_Neighbor_alltoa
     const pieces sent = {.buffer = (void *)(uintptr_t)in, .types = in_types, .counts = in_counts, .offsets = in_places};
     const pieces received = {.buffer = out, .types = out_types, .counts = out_counts, .offsets = out_places};
 
-    return alltoall(call, comm, &sent, &received, code);
+    return exchange(KIND_NEIGHBOR_ALLTOALLW, call, comm, &sent, &received, code);
 }

@@ -39,17 +39,16 @@ bool collective_neighbours(schedule *s, const pieces *in, const pieces *out)
     return true;
 }
 
-bool collective_neighbours_same(schedule *s, const void *in, int count, MPI_Datatype type, const pieces *out)
+bool collective_neighbours_same(schedule *s, const pieces *in, const pieces *out)
 {
-    const pieces own = {.buffer = (void *)(uintptr_t)in, .type = type, .count = count};
     neighbours n;
 
     if (!find_neighbours(s, &n)) {
         return false;
     }
     for (int i = 0; i < n.destinations; i++) {
-        if (n.to[i] != MPI_PROC_NULL && pieces_check_one(s, &own, 0)) {
-            pieces_send(s, &own, 0, n.to[i]);
+        if (n.to[i] != MPI_PROC_NULL && pieces_check_one(s, in, 0)) {
+            pieces_send(s, in, 0, n.to[i]);
         }
     }
     receive_of_neighbours(s, &n, out);

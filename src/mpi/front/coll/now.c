@@ -32,8 +32,12 @@ static void give(const numbers *n, int to)
 
 static void get(numbers *n, void *into, int from)
 {
-    note_error(
-        n, message_receive_now(n->on, n->on->context + 1, into, n->count, n->type, from, n->tag, MPI_STATUS_IGNORE));
+    MPI_Status status;
+
+    note_error(n, message_receive_now(n->on, n->on->context + 1, into, n->count, n->type, from, n->tag, &status));
+    if (stamp_differs((uint32_t)n->tag, (uint32_t)status.MPI_TAG)) {
+        stamp_refuse(n->on, (uint32_t)n->tag, (uint32_t)status.MPI_TAG, n->on->members[from], true);
+    }
 }
 
 /* MPI puts a result where its second operand was. */
@@ -89,7 +93,8 @@ bool collective_allreduce_now(const char *call, const void *in, void *out, int c
     _Alignas(16) char room[2][MOST_BYTES];
     numbers n = {.on = c, .count = count, .type = type, .op = op, .sum = room[0], .other = room[1]};
 
-    if (threads_many || c->local != NULL || count <= 0 || count > MOST_BYTES || !message_is_short(c->context + 1)) {
+    if (threads_many || schedule_under_way() || c->local != NULL || count <= 0 || count > MOST_BYTES ||
+        !message_is_short(c->context + 1)) {
         return false;
     }
     n.bytes = types_flat(type) * (size_t)count;
@@ -97,7 +102,7 @@ bool collective_allreduce_now(const char *call, const void *in, void *out, int c
         return false;
     }
     back_trace_call(call);
-    n.tag = (int)schedule_next_tag(c);
+    n.tag = (int)(schedule_next_tag(c) | stamp_of(KIND_ALLREDUCE, 0, op));
     memcpy(n.sum, in == MPI_IN_PLACE ? out : in, n.bytes);
     double_up(&n, out);
     *code = n.error == MPI_SUCCESS ? MPI_SUCCESS : communicator_error(c, n.error, call);

@@ -16,6 +16,33 @@ static bool is_right(const char *call, MPI_Datatype type, MPI_Op op, MPI_Comm co
     return false;
 }
 
+/* collective_declare for operands of one size. */
+static schedule *declare(schedule *s, collective_call call, int64_t count, MPI_Datatype type, int *code)
+{
+    const pieces operand = {.type = type, .count = count};
+
+    call.in = call.out = &operand;
+    return collective_declare(s, &call, code);
+}
+
+/* The same for a result that is divided among the ranks of `c`. The groups of an intercommunicator need
+ * agree only on its whole size. */
+static schedule *declare_scattered(schedule *s, const communicator *c, collective_call call, const pieces *result,
+                                   int *code)
+{
+    int64_t total = 0;
+
+    if (c->local == NULL) {
+        call.in = result;
+        call.out = &(pieces){.type = result->type, .count = pieces_count(result, c->rank)};
+        return collective_declare(s, &call, code);
+    }
+    for (int i = 0; i < c->size; i++) {
+        total += pieces_count(result, i);
+    }
+    return declare(s, call, total, result->type, code);
+}
+
 COLLECTIVE(MPI_Reduce, MPI_Ireduce, MPIX_Reduce_init,
            (const void *in, void *out, int count, MPI_Datatype type, MPI_Op op, int root, MPI_Comm comm),
            (in, out, count, type, op, root, comm))
@@ -27,7 +54,8 @@ COLLECTIVE(MPI_Reduce, MPI_Ireduce, MPIX_Reduce_init,
     if (s != NULL) {
         collective_reduce(s, in, out, count, type, op, root);
     }
-    return s;
+    return declare(s, (collective_call){.kind = KIND_REDUCE, .function = call, .root = root, .op = op}, count, type,
+                   code);
 }
 
 COLLECTIVE_NONBLOCKING(MPI_Allreduce, MPI_Iallreduce, MPIX_Allreduce_init,
@@ -39,7 +67,7 @@ COLLECTIVE_NONBLOCKING(MPI_Allreduce, MPI_Iallreduce, MPIX_Allreduce_init,
     if (s != NULL) {
         collective_allreduce(s, in, out, count, type, op);
     }
-    return s;
+    return declare(s, (collective_call){.kind = KIND_ALLREDUCE, .function = call, .op = op}, count, type, code);
 }
 
 int MPI_Allreduce(const void *in, void *out, int count, MPI_Datatype type, MPI_Op op, MPI_Comm comm)
@@ -66,7 +94,7 @@ COLLECTIVE(MPI_Scan, MPI_Iscan, MPIX_Scan_init,
     if (s != NULL) {
         collective_scan(s, in, out, count, type, op, false);
     }
-    return s;
+    return declare(s, (collective_call){.kind = KIND_SCAN, .function = call, .op = op}, count, type, code);
 }
 
 COLLECTIVE(MPI_Exscan, MPI_Iexscan, MPIX_Exscan_init,
@@ -78,7 +106,7 @@ COLLECTIVE(MPI_Exscan, MPI_Iexscan, MPIX_Exscan_init,
     if (s != NULL) {
         collective_scan(s, in, out, count, type, op, true);
     }
-    return s;
+    return declare(s, (collective_call){.kind = KIND_EXSCAN, .function = call, .op = op}, count, type, code);
 }
 
 COLLECTIVE(MPI_Reduce_scatter, MPI_Ireduce_scatter, MPIX_Reduce_scatter_init,
@@ -87,10 +115,14 @@ COLLECTIVE(MPI_Reduce_scatter, MPI_Ireduce_scatter, MPIX_Reduce_scatter_init,
 {
     schedule *s = is_right(call, type, op, comm, code) ? collective_begin(call, comm, 0, 0, code) : NULL;
 
-    if (s != NULL) {
-        collective_reduce_scatter(s, in, out, counts, 0, type, op);
+    if (s == NULL) {
+        return NULL;
     }
-    return s == NULL ? NULL : schedule_checked(s, call, code);
+    const communicator *c = schedule_on(s);
+
+    collective_reduce_scatter(s, in, out, counts, 0, type, op);
+    return declare_scattered(s, c, (collective_call){.kind = KIND_REDUCE_SCATTER, .function = call, .op = op},
+                             &(pieces){.type = type, .varies = true, .counts = counts}, code);
 }
 
 COLLECTIVE(MPI_Reduce_scatter_block, MPI_Ireduce_scatter_block, MPIX_Reduce_scatter_block_init,
@@ -99,8 +131,12 @@ COLLECTIVE(MPI_Reduce_scatter_block, MPI_Ireduce_scatter_block, MPIX_Reduce_scat
 {
     schedule *s = is_right(call, type, op, comm, code) ? collective_begin(call, comm, count, 0, code) : NULL;
 
-    if (s != NULL) {
-        collective_reduce_scatter(s, in, out, NULL, count, type, op);
+    if (s == NULL) {
+        return NULL;
     }
-    return s;
+    const communicator *c = schedule_on(s);
+
+    collective_reduce_scatter(s, in, out, NULL, count, type, op);
+    return declare_scattered(s, c, (collective_call){.kind = KIND_REDUCE_SCATTER_BLOCK, .function = call, .op = op},
+                             &(pieces){.type = type, .count = count}, code);
 }

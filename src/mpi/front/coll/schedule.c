@@ -1,5 +1,6 @@
 #include "mpi/front/coll/schedule.h"
 
+#include "mpi/front/coll/collective.h"
 #include "mpi/front/types.h"
 
 #include <limits.h>
@@ -44,6 +45,10 @@ struct schedule {
     communicator *on;
     communicator *now; /* schedule_on */
     uint32_t tag;
+    /* A call begins only after an earlier one with its number has begun all its steps. */
+    schedule *earlier, *later;
+    schedule *next_starting;
+    bool is_starting;
     step *steps;
     uint32_t count, capacity;
     unsigned at;    /* the next one to begin */
@@ -59,6 +64,8 @@ struct schedule {
 };
 
 static schedule *spare;
+/* Nonblocking calls that have steps left to begin, by their number; the newest first. */
+static schedule *starting[STAMP_NUMBERS];
 static unsigned doing;  /* blocking calls */
 static unsigned kept;   /* those that can be started again */
 static unsigned begun;  /* nonblocking calls that are not complete */
@@ -69,7 +76,7 @@ static unsigned dropped_count;
 
 uint32_t schedule_next_tag(communicator *on)
 {
-    return on->first_tag + on->calls++ % SCHEDULE_TAGS;
+    return MATCH_STAMPED | on->first_tag | on->calls++ % STAMP_NUMBERS;
 }
 
 schedule *schedule_new(communicator *on)
@@ -88,6 +95,12 @@ schedule *schedule_new(communicator *on)
     *s = (schedule){.on = on, .now = on, .steps = steps, .capacity = capacity, .tag = schedule_next_tag(on)};
     on->users++;
     return s;
+}
+
+/* The groups of an intercommunicator name the root differently, so its stamp has none. */
+void schedule_describe(schedule *s, const collective_call *call)
+{
+    s->tag |= stamp_of(call->kind, s->on->local == NULL ? call->root : 0, call->op);
 }
 
 communicator *schedule_on(const schedule *s)
@@ -274,7 +287,24 @@ static bool finish_begun(schedule *s, bool wait)
     return true;
 }
 
-static void advance(schedule *s)
+/* Returns the call that has waited for this one, or NULL. */
+static schedule *end_starting(schedule *s)
+{
+    schedule **at = &starting[s->tag % STAMP_NUMBERS];
+
+    while (*at != s) {
+        at = &(*at)->next_starting;
+    }
+    *at = s->next_starting;
+    s->is_starting = false;
+    if (s->later != NULL) {
+        s->later->earlier = NULL;
+        s->later->open--;
+    }
+    return s->later;
+}
+
+static void begin_steps(schedule *s)
 {
     while (s->open == 0 && s->at < s->count) {
         (void)finish_begun(s, s->at > 0 && s->steps[s->at - 1].kind != STEP_THEN_RECEIVED);
@@ -287,8 +317,48 @@ static void advance(schedule *s)
     }
 }
 
-void schedule_arrived(schedule *s)
+static void advance(schedule *s)
 {
+    while (s != NULL) {
+        begin_steps(s);
+        s = s->is_starting && s->earlier == NULL && s->at == s->count ? end_starting(s) : NULL;
+    }
+}
+
+/* Numbers wrap around. Two calls with one number match in the right order if each rank posts all
+ * messages of the earlier one first. */
+static void follow_earlier(schedule *s)
+{
+    for (schedule *other = starting[s->tag % STAMP_NUMBERS]; other != NULL; other = other->next_starting) {
+        if (other->on == s->on) {
+            other->later = s;
+            s->earlier = other;
+            s->open++;
+            return;
+        }
+    }
+}
+
+static void start_nonblocking(schedule *s)
+{
+    schedule **list = &starting[s->tag % STAMP_NUMBERS];
+
+    s->earlier = s->later = NULL;
+    follow_earlier(s);
+    s->next_starting = *list;
+    s->is_starting = true;
+    *list = s;
+    begun++;
+    advance(s);
+}
+
+void schedule_arrived(const request *r)
+{
+    schedule *s = r->of;
+
+    if (stamp_differs(s->tag, (uint32_t)r->got_tag)) {
+        stamp_refuse(s->on, s->tag, (uint32_t)r->got_tag, r->receive.envelope.from, !s->holds && !threads_many);
+    }
     if (--s->open == 0) {
         advance(s);
     }
@@ -301,6 +371,9 @@ bool schedule_borrows(const schedule *s)
 
 uint32_t schedule_awaits(schedule *s)
 {
+    if (s->earlier != NULL) {
+        return BACK_ANY;
+    }
     s->look = s->look > s->first ? s->look : s->first;
     while (s->steps[s->look].kind != STEP_RECEIVE || s->steps[s->look].request->open == 0) {
         s->look++;
@@ -357,6 +430,7 @@ static void drop_operations(void)
 void schedule_undone(void)
 {
     begun = doing = 0;
+    memset((void *)starting, 0, sizeof starting);
     if (kept == 0) {
         drop_operations();
     }
@@ -389,6 +463,9 @@ void schedule_free(schedule *s)
 void schedule_run(schedule *s)
 {
     doing++;
+    if (begun > 0) {
+        follow_earlier(s);
+    }
     advance(s);
     (void)schedule_complete(s, true);
     doing--;
@@ -435,8 +512,7 @@ static request *hand_out(schedule *s, bool is_persistent, MPI_Request *out)
 int schedule_begin(schedule *s, MPI_Request *out)
 {
     hand_out(s, false, out)->active = true;
-    begun++;
-    advance(s);
+    start_nonblocking(s);
     return MPI_SUCCESS;
 }
 
@@ -454,11 +530,10 @@ void schedule_start(schedule *s)
     for (unsigned i = 0; i < s->count; i++) {
         s->steps[i].request = NULL;
     }
-    s->tag = schedule_next_tag(s->on);
+    s->tag = schedule_next_tag(s->on) | (s->tag & MATCH_STAMP);
     s->at = s->first = s->look = s->open = 0;
     s->error = MPI_SUCCESS;
-    begun++;
-    advance(s);
+    start_nonblocking(s);
 }
 
 void schedule_rest(void)

@@ -13,8 +13,11 @@
 
 /* Counts as the next collective call of this communicator. */
 schedule *schedule_new(communicator *on);
-/* The same for a call that needs no schedule: the tag of its messages. */
+/* The same for a call that needs no schedule: the tag of its messages, without a stamp (stamp.h). */
 uint32_t schedule_next_tag(communicator *on);
+/* Which call of the program it is, once all steps are added. */
+struct collective_call;
+void schedule_describe(schedule *s, const struct collective_call *call);
 /* Whose ranks the next steps say: it begins with the call's own communicator. */
 communicator *schedule_on(const schedule *s);
 /* Of an intercommunicator's call: the next steps are within its own group, or with the other one. */

@@ -2,7 +2,7 @@
  *
  * A channel carries 32 bits beside the bytes of a message. Most communicators and tags fit there:
  *
- *     0, context (11 bits), tag (20 bits)
+ *     MATCH_STAMPED (1 bit), context (11 bits), tag (20 bits)
  *
  * Others, and synchronous sends, have a head sent before them, a message of its own. So have long
  * ones, if the back cannot look at a message without copying it. The receiver answers a synchronous
@@ -20,7 +20,8 @@
 
 #define TAG_BITS           20
 #define CONTEXT_BITS       11
-#define WORD_HEAD          0x80000000U /* a wire_head; its message follows */
+#define WORD_TAG           (MATCH_STAMPED | ((1U << TAG_BITS) - 1)) /* context 0 has no stamped tags */
+#define WORD_HEAD          0x80000000U                              /* a wire_head; its message follows */
 #define WORD_BODY          0x80000001U
 #define WORD_ANSWER        0x80000002U /* the number of a synchronous send that is received */
 #define WORD_HEAD_DEFERRED 0x80000003U /* as WORD_HEAD; the message was deferred */
@@ -58,13 +59,18 @@ static void send_answer(const match_head *head)
     }
 }
 
+/* Whether both fit in a word. */
+static bool has_word(uint32_t context, uint32_t tag)
+{
+    return message_is_short(context) && (tag & ~WORD_TAG) == 0;
+}
+
 /* The word of the message itself, after its head if it needs one. */
 static uint32_t announce(uint32_t to, uint32_t context, uint32_t tag, uint64_t answer, size_t bytes, bool defers)
 {
     const wire_head head = {.context = context, .tag = tag, .answer = answer, .bytes = bytes};
 
-    if (answer == 0 && (bytes < LONG_BYTES || defers || back_is_zero_copy(to, bytes)) && context >> CONTEXT_BITS == 0 &&
-        tag >> TAG_BITS == 0) {
+    if (answer == 0 && (bytes < LONG_BYTES || defers || back_is_zero_copy(to, bytes)) && has_word(context, tag)) {
         return context << TAG_BITS | tag;
     }
     back_send(to, defers ? WORD_HEAD_DEFERRED : WORD_HEAD, &head,
@@ -118,8 +124,7 @@ bool message_send_short(const communicator *c, uint32_t context, const void *dat
     const size_t flat = types_flat(type);
     const size_t bytes = flat * (size_t)count;
 
-    if (to == MPI_PROC_NULL || flat == 0 || bytes > SHORT_BYTES || !message_is_short(context) ||
-        (uint32_t)tag >> TAG_BITS != 0) {
+    if (to == MPI_PROC_NULL || flat == 0 || bytes > SHORT_BYTES || !has_word(context, (uint32_t)tag)) {
         return false;
     }
     const uint32_t word = context << TAG_BITS | (uint32_t)tag;
@@ -139,7 +144,7 @@ bool message_send_now(const communicator *c, const void *data, int count, MPI_Da
     const size_t flat = types_flat(type);
     const size_t bytes = flat * (size_t)count;
 
-    if (to == MPI_PROC_NULL || flat == 0 || !message_is_short(c->context) || (uint32_t)tag >> TAG_BITS != 0 ||
+    if (to == MPI_PROC_NULL || flat == 0 || !has_word(c->context, (uint32_t)tag) ||
         (bytes > SHORT_BYTES && (match_posted(message_core) > 0 || !back_is_zero_copy(c->members[to], bytes))) ||
         back_is_congested(c->members[to], bytes)) {
         return false;
@@ -176,7 +181,7 @@ static void finish(request *r, const match_head *head)
     send_answer(head);
     r->open--;
     if (r->of != NULL) {
-        schedule_arrived(r->of);
+        schedule_arrived(r);
     }
 }
 
@@ -275,8 +280,8 @@ static bool is_in_slot(const back_message *m)
 static void take_in(back_message *m)
 {
     match_head head = {.from = m->from,
-                       .context = m->word >> TAG_BITS,
-                       .tag = m->word & ((1U << TAG_BITS) - 1),
+                       .context = (m->word & ~WORD_TAG) >> TAG_BITS,
+                       .tag = m->word & WORD_TAG,
                        .number = (uint32_t)m->number};
     const void *data;
     match_receive *receive;
@@ -408,12 +413,9 @@ static bool is_next(const match_envelope *envelope)
 }
 
 /* As it nearly always is: the next message is the one. */
-static bool fits(const back_message *m, const match_envelope *envelope, size_t room)
+static bool fits(const back_message *m, uint32_t from, const back_target *target)
 {
-    const uint32_t tag = m->word & ((1U << TAG_BITS) - 1);
-
-    return m->from == envelope->from && m->word >> TAG_BITS == envelope->context &&
-           (envelope->tag == MATCH_ANY || envelope->tag == tag) && m->bytes <= room;
+    return m->from == from && ((m->word ^ target->word) & target->mask) == 0 && m->bytes <= target->capacity;
 }
 
 int message_receive_now(communicator *c, uint32_t context, void *buffer, int count, MPI_Datatype type, int from,
@@ -424,9 +426,9 @@ int message_receive_now(communicator *c, uint32_t context, void *buffer, int cou
                                      .tag = tag == MPI_ANY_TAG ? MATCH_ANY : (uint32_t)tag};
     const size_t flat = types_flat(type);
     const uint32_t tags = (1U << TAG_BITS) - 1;
-    const bool next = flat != 0 && message_is_short(context) && (envelope.tag == MATCH_ANY || envelope.tag <= tags) &&
-                      is_next(&envelope);
-    const back_target direct = {.word = context << TAG_BITS | (envelope.tag & tags),
+    const uint32_t wanted = envelope.tag == MATCH_ANY ? 0 : envelope.tag;
+    const bool next = flat != 0 && has_word(context, wanted) && is_next(&envelope);
+    const back_target direct = {.word = context << TAG_BITS | wanted,
                                 .mask = envelope.tag == MATCH_ANY ? ~tags : UINT32_MAX,
                                 .data = buffer,
                                 .capacity = flat * (size_t)count};
@@ -437,7 +439,7 @@ int message_receive_now(communicator *c, uint32_t context, void *buffer, int cou
     if (next) {
         const bool is_here = back_receive_into(envelope.from, &direct, slot, sizeof slot, &m);
 
-        if (is_here || fits(&m, &envelope, direct.capacity)) {
+        if (is_here || fits(&m, envelope.from, &direct)) {
             if (!is_here && !is_in_slot(&m)) {
                 back_fetch(&m, buffer);
             } else if (!is_here && m.bytes > 0) {
@@ -445,7 +447,7 @@ int message_receive_now(communicator *c, uint32_t context, void *buffer, int cou
             }
             if (status != MPI_STATUS_IGNORE) {
                 status->MPI_SOURCE = from;
-                status->MPI_TAG = (int)(m.word & tags);
+                status->MPI_TAG = (int)(m.word & WORD_TAG);
                 status->_ucount = m.bytes;
                 status->_cancelled = 0;
             }
