@@ -33,6 +33,7 @@ typedef struct back_sending back_sending;   /* a send that still reads the calle
 typedef struct back_deferred back_deferred; /* a message whose bytes flow control left with its sender */
 typedef struct back_landing back_landing;   /* a receive that still writes to the caller's buffer */
 typedef struct back_sink back_sink;         /* the front's state on its way into a snapshot */
+struct cairn_blocked;                       /* rundir/blocked.h */
 
 /* ---------------------------------------------------------------- the job */
 
@@ -56,6 +57,13 @@ typedef struct back_events {
      * another number of ranks, and then only drops the messages that the front has. */
     cairn_status (*save)(back_sink *sink);
     cairn_status (*load)(const void *data, size_t bytes);
+    /* For a back that records waits, which calls it from time to time while it waits or polls. Adds
+     * the calls that were already waiting at the last time, and sets `by`. false: there is none.
+     * `waits_in_cairn`: the back has a lasting wait of its own, which counts unless the thread is in
+     * one of the front's; then this adds only what the front holds, and leaves `by` alone. */
+    bool (*describe)(struct cairn_blocked *record, bool waits_in_cairn);
+    /* After that: a message that is still in its channel. `data` is NULL if it has not arrived. */
+    void (*describe_queued)(struct cairn_blocked *record, uint32_t from, uint32_t word, const void *data, size_t bytes);
 } back_events;
 
 /* Initialises Open MPI and joins the job. Collective. `threads` asks Open MPI for
@@ -211,6 +219,8 @@ void back_yielded(void);
 /* A BACK_POLL has found nothing, and the program's only thread in MPI waits for a send or another
  * request that needs no message. The back may wait a moment for something to happen. */
 void back_idle(void);
+/* What back_events.describe has said is about to be wrong: a call returns, or a lock is passed on. */
+void back_wait_ends(void);
 
 /* Which message a receive or a probe of the program has matched. */
 typedef struct back_match {

@@ -11,6 +11,9 @@ int cairn_thread_start(pthread_t *thread, void *(*run)(void *), void *argument)
     (void)pthread_sigmask(SIG_SETMASK, &all, &old);
     const int failure = pthread_create(thread, NULL, run, argument);
     (void)pthread_sigmask(SIG_SETMASK, &old, NULL);
+    if (failure == 0) {
+        (void)pthread_setname_np(*thread, CAIRN_THREAD_NAME);
+    }
     return failure;
 }
 

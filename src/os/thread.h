@@ -4,6 +4,8 @@
 
 #include <pthread.h>
 
+#define CAIRN_THREAD_NAME "cairn/internal" /* of these threads; no program's name has a slash */
+
 /* pthread_create with all signals blocked in the new thread, so that they reach the program's own
  * threads. Returns 0 or an errno. */
 int cairn_thread_start(pthread_t *thread, void *(*run)(void *), void *argument);

@@ -1,4 +1,6 @@
 #include "rundir/blocked.h"
+
+#include "base/array.h"
 #include "base/checksum.h"
 #include "os/durable.h"
 #include "os/file.h"
@@ -10,11 +12,16 @@
 #include <string.h>
 #include <unistd.h>
 
-/* The file: a cairn_blocked, both counts, and the checksum of all that. */
-static size_t bytes_of(uint32_t count)
-{
-    return sizeof(cairn_blocked) + 2 * sizeof(uint64_t) * BLOCKED_STREAMS * count + sizeof(cairn_digest);
-}
+/* The file: the record up to its lists; each list as a count and its items; the checksum of all
+ * that. The rest of an earlier, longer version may follow. */
+#define HEAD_BYTES offsetof(cairn_blocked, waits)
+#define FILE_MAX   ((size_t)1 << 30)
+#define LISTS(X)   X(waits) X(terms) X(communicators) X(runs) X(unmatched) X(window_locks) X(channels)
+
+typedef struct cursor {
+    char *at;
+    size_t left;
+} cursor;
 
 uint64_t cairn_blocked_lock(const char *key)
 {
@@ -42,6 +49,12 @@ size_t cairn_blocked_text(const cairn_blocked *b, char *text, size_t bytes)
                                 BLOCKED_KEY_BYTES - 1, b->key);
     case BLOCKED_BY_ANY:
         return (size_t)snprintf(text, bytes, "waits for a message from any process");
+    case BLOCKED_BY_MPI:
+        if (b->waits.items[0].terms.count == 1 && b->terms.items[0].need == BLOCKED_RECEIVE &&
+            b->terms.items[0].peer != BLOCKED_ANY) {
+            return (size_t)snprintf(text, bytes, "waits for a message from %" PRIu32, b->terms.items[0].peer);
+        }
+        return (size_t)snprintf(text, bytes, "waits in %s", b->waits.items[0].call);
     case BLOCKED_BY_END:
         return (size_t)snprintf(text, bytes, "is done and waits");
     default:
@@ -50,22 +63,51 @@ size_t cairn_blocked_text(const cairn_blocked *b, char *text, size_t bytes)
     }
 }
 
-bool cairn_blocked_write(const char *path, const cairn_blocked *blocked, const cairn_blocked_counts *counts)
+bool cairn_blocked_equals(const cairn_blocked *a, const cairn_blocked *b)
 {
-    size_t bytes = bytes_of(blocked->count);
-    size_t each = sizeof(uint64_t) * BLOCKED_STREAMS * blocked->count;
+    bool equals = memcmp(a, b, HEAD_BYTES) == 0;
+
+#define COMPARE(list)                                                                                                  \
+    equals = equals && a->list.count == b->list.count &&                                                               \
+             (a->list.count == 0 || memcmp(a->list.items, b->list.items, a->list.count * sizeof *a->list.items) == 0);
+    LISTS(COMPARE)
+    return equals;
+}
+
+void cairn_blocked_free(cairn_blocked *blocked)
+{
+#define FREE(list) free(blocked->list.items);
+    LISTS(FREE)
+    *blocked = (cairn_blocked){0};
+}
+
+static char *put(char *at, const void *data, size_t bytes)
+{
+    if (bytes > 0) {
+        memcpy(at, data, bytes);
+    }
+    return at + bytes;
+}
+
+bool cairn_blocked_write(const char *path, const cairn_blocked *blocked)
+{
+    size_t bytes = HEAD_BYTES + sizeof(cairn_digest);
+
+#define ITEM_BYTES(list) (blocked->list.count * sizeof *blocked->list.items)
+#define MEASURE(list)    bytes += sizeof(uint32_t) + ITEM_BYTES(list);
+    LISTS(MEASURE)
     char *all = malloc(bytes);
-    int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
+    const int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
     bool good = all != NULL && fd >= 0;
 
     if (good) {
-        cairn_digest digest;
+        char *at = put(all, blocked, HEAD_BYTES);
 
-        memcpy(all, blocked, sizeof *blocked);
-        memcpy(all + sizeof *blocked, counts->sent, each);
-        memcpy(all + sizeof *blocked + each, counts->consumed, each);
-        digest = cairn_digest_of(all, bytes - sizeof digest);
-        memcpy(all + bytes - sizeof digest, &digest, sizeof digest);
+#define PUT(list) at = put(put(at, &blocked->list.count, sizeof(uint32_t)), blocked->list.items, ITEM_BYTES(list));
+        LISTS(PUT)
+        const cairn_digest digest = cairn_digest_of(all, (size_t)(at - all));
+
+        (void)put(at, &digest, sizeof digest);
         good = cairn_write_at(fd, all, bytes, 0, path, NULL) == CAIRN_OK;
     }
     free(all);
@@ -87,25 +129,111 @@ void cairn_blocked_clear(const char *path)
     (void)unlink(path); /* the disk may be full */
 }
 
-bool cairn_blocked_read(const char *path, uint32_t launch, uint32_t count, cairn_blocked *blocked,
-                        const cairn_blocked_counts *counts)
+static bool take(cursor *c, void *data, size_t bytes)
 {
-    size_t bytes = bytes_of(count);
-    size_t each = sizeof(uint64_t) * BLOCKED_STREAMS * count;
-    char *all = malloc(bytes);
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
-    bool good = all != NULL && fd >= 0 && cairn_read_at(fd, all, bytes, 0, path, NULL) == CAIRN_OK;
-
-    if (good) {
-        cairn_digest digest = cairn_digest_of(all, bytes - sizeof digest);
-
-        memcpy(blocked, all, sizeof *blocked);
-        memcpy(counts->sent, all + sizeof *blocked, each);
-        memcpy(counts->consumed, all + sizeof *blocked + each, each);
-        good = memcmp(&digest, all + bytes - sizeof digest, sizeof digest) == 0 && blocked->serial != 0 &&
-               blocked->launch == launch && blocked->count == count;
+    if (bytes > c->left) {
+        return false;
     }
+    memcpy(data, c->at, bytes);
+    c->at += bytes;
+    c->left -= bytes;
+    return true;
+}
+
+/* `items` is the address of the list's pointer. */
+static bool take_list(cursor *c, void *items, uint32_t *count, size_t item_bytes)
+{
+    void *block;
+
+    if (!take(c, count, sizeof *count) || *count > c->left / item_bytes ||
+        !cairn_array_resize(items, *count, item_bytes)) {
+        return false;
+    }
+    memcpy((void *)&block, items, sizeof block);
+    return take(c, block, *count * item_bytes);
+}
+
+static bool unpack(char *all, size_t bytes, cairn_blocked *b)
+{
+    cursor c = {all, bytes};
+    cairn_digest stored;
+
+#define TAKE(list) &&take_list(&c, (void *)&b->list.items, &b->list.count, sizeof *b->list.items)
+    if (!(take(&c, b, HEAD_BYTES) && b->serial != 0 LISTS(TAKE))) {
+        return false;
+    }
+    const cairn_digest digest = cairn_digest_of(all, bytes - c.left);
+
+    return take(&c, &stored, sizeof stored) && memcmp(&digest, &stored, sizeof digest) == 0;
+}
+
+static bool is_within(cairn_blocked_span span, uint32_t count)
+{
+    return (uint64_t)span.first + span.count <= count;
+}
+
+#define HAS_END(text) (memchr(text, '\0', sizeof(text)) != NULL)
+
+static bool waits_are_valid(const cairn_blocked *b)
+{
+    bool good = b->waits.count > 0 && is_within(b->posted, b->terms.count);
+
+    for (uint32_t i = 0; good && i < b->waits.count; i++) {
+        const cairn_blocked_wait *w = &b->waits.items[i];
+
+        good = is_within(w->terms, b->terms.count) && HAS_END(w->call) && HAS_END(w->site);
+    }
+    for (uint32_t i = 0; good && i < b->terms.count; i++) {
+        const cairn_blocked_term *t = &b->terms.items[i];
+
+        good = t->need <= BLOCKED_GENERALIZED && t->communicator < b->communicators.count &&
+               (t->peer < b->count || t->peer == BLOCKED_ANY);
+    }
+    for (uint32_t i = 0; good && i < b->unmatched.count; i++) {
+        const cairn_blocked_message *m = &b->unmatched.items[i];
+
+        good = m->from < b->count && (m->communicator < b->communicators.count || m->communicator == BLOCKED_NONE);
+    }
+    return good;
+}
+
+static bool ranks_are_valid(const cairn_blocked *b)
+{
+    bool good = true;
+
+    for (uint32_t i = 0; good && i < b->communicators.count; i++) {
+        good = is_within(b->communicators.items[i].members, b->runs.count) && HAS_END(b->communicators.items[i].name);
+    }
+    for (uint32_t i = 0; good && i < b->runs.count; i++) {
+        const cairn_blocked_run *run = &b->runs.items[i];
+        const int64_t last = run->first + (((int64_t)run->count - 1) * run->stride);
+
+        good = run->count > 0 && run->count <= b->count && run->first < b->count && last >= 0 && last < b->count;
+    }
+    for (uint32_t i = 0; good && i < b->window_locks.count; i++) {
+        good = b->window_locks.items[i].target < b->count;
+    }
+    for (uint32_t i = 0; good && i < b->channels.count; i++) {
+        good = b->channels.items[i].peer < b->count;
+    }
+    return good;
+}
+
+bool cairn_blocked_read(const char *path, uint32_t launch, uint32_t count, cairn_blocked *blocked)
+{
+    char *all;
+    size_t bytes;
+
+    cairn_blocked_free(blocked);
+    const bool good = cairn_file_read(path, FILE_MAX, &all, &bytes, NULL) == CAIRN_OK && unpack(all, bytes, blocked) &&
+                      blocked->launch == launch && blocked->count == count && blocked->by <= BLOCKED_BY_MPI &&
+                      blocked->peer < count && blocked->stream < BLOCKED_STREAMS &&
+                      blocked->held_count <= BLOCKED_HELD_MAX && HAS_END(blocked->key) && waits_are_valid(blocked) &&
+                      ranks_are_valid(blocked);
+
     free(all);
-    cairn_close(&fd);
+    if (!good) {
+        cairn_blocked_free(blocked);
+    }
     return good;
 }

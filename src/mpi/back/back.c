@@ -3,10 +3,12 @@
 
 #include "base/parse.h"
 #include "channel/link.h"
+#include "os/rank/asleep.h"
 #include "process/membership/membership.h"
 #include "process/runtime/gate.h"
 #include "process/runtime/messages/flow.h"
 #include "process/runtime/messages/transmit.h"
+#include "process/runtime/standstill.h"
 #include "process/runtime/tracing.h"
 #include "process/snapshot/checkpoint.h"
 
@@ -28,6 +30,7 @@
 #define YIELD_MISSES    20 /* empty polls in a row before the first yield */
 #define ROUNDS_A_DRIVE  8  /* of a wait that spins: the others look only at the awaited rank */
 #define CLOCK_ROUNDS    64 /* rounds of a wait before it reads the clock */
+#define POLLS_A_LOOK    64 /* at whether a wait is to be recorded */
 #define YIELD_ROUNDS    200
 #define YIELD_SECONDS   0.002 /* a slow yield */
 #define NO_YIELDS       2000  /* rounds that sleep instead, after a slow yield */
@@ -54,9 +57,11 @@ static unsigned misses;         /* in a row */
 static double missed_at;        /* the first of them */
 static const uint32_t *awaited; /* back_await_any_of */
 static size_t awaited_count;
-static bool has_yielded;        /* since the last poll */
-static bool is_serving;         /* in back_serve */
-static jmp_buf *background_end; /* in back_serve_in_background; else NULL */
+static bool has_yielded; /* since the last poll */
+static bool is_finalizing;
+static bool is_serving;          /* in back_serve */
+static cairn_sleepers *sleepers; /* with MPI_THREAD_MULTIPLE; else NULL */
+static jmp_buf *background_end;  /* in back_serve_in_background; else NULL */
 
 /* ---------------------------------------------------------------- the job */
 
@@ -68,6 +73,9 @@ static void check(cairn_status status, const char *what)
             longjmp(*background_end, 1); // NOLINT(cert-err52-cpp): the callers cannot fail
         }
         is_serving = false;
+        if (process->stands_still) {
+            back_wait_ends();
+        }
         if (status == CAIRN_E_ROLLBACK) {
             return_to_program(process, front);
             what = "this program cannot roll back in place (it needs cairn_mpi_restore)";
@@ -115,15 +123,41 @@ static cairn_status load(void *context, const void *data, size_t bytes, uint32_t
     return front->load(data, bytes);
 }
 
+/* With MPI_THREAD_MULTIPLE, a thread outside MPI may still make the call that ends a wait. */
+static bool describe_waits(cairn_blocked *record, bool waits_in_cairn)
+{
+    if (!front->describe(record, waits_in_cairn)) {
+        return false;
+    }
+    if (sleepers != NULL && record->is_active == 0 && !is_finalizing) {
+        for (uint32_t i = 0; i < record->waits.count; i++) {
+            cairn_sleepers_except(sleepers, (pid_t)record->waits.items[i].thread);
+        }
+        record->is_active = !cairn_sleepers_check(sleepers);
+    }
+    return true;
+}
+
+void back_wait_ends(void)
+{
+    cairn_enter(process);
+    cairn_standstill_end(process);
+    cairn_exit_call(process);
+}
+
 void back_init(int *argc, char ***argv, bool threads, const void *caller, const back_events *events)
 {
-    static cairn_layer layer = {.started = setup_ended, .left = left, .go_back = go_back};
+    static cairn_layer layer = {.started = setup_ended, .left = left, .go_back = go_back, .describe = describe_waits};
 
     libraries_load();
     refuse_preloaded_job(caller);
     cairn_link_threads = threads ? MPI_THREAD_MULTIPLE : MPI_THREAD_SERIALIZED;
+    sleepers = threads ? cairn_sleepers_begin() : NULL;
     const cairn_status status = cairn_init(&process, argc, argv);
 
+    if (threads && !cairn_sleepers_adopt(sleepers)) {
+        back_abort(CAIRN_EXIT_FAILURE, "out of memory");
+    }
     if (status != CAIRN_OK) {
         exit(cairn_exit_code(status));
     }
@@ -131,6 +165,7 @@ void back_init(int *argc, char ***argv, bool threads, const void *caller, const 
     layer.restarted = events->restarted;
     layer.undone = events->rolled_back;
     layer.alone = events->exclusive;
+    layer.describe_queued = events->describe_queued;
     deadline = process->deadline;
     cairn_flow_begin(process);
     setup_begin(process);
@@ -140,6 +175,7 @@ void back_init(int *argc, char ***argv, bool threads, const void *caller, const 
 
 void back_finalize(void)
 {
+    is_finalizing = true;
     check(cairn_finalize(process), "MPI_Finalize");
     setup_remove_record();
     process = NULL;
@@ -423,8 +459,14 @@ static void stop_holding(uint32_t from, double since)
 
 static bool poll_channels(uint32_t likely, bool drives, void *data, size_t capacity, back_message *out)
 {
+    static unsigned polls;
     cairn_message message;
 
+    if (++polls % POLLS_A_LOOK == 0 && !is_serving) {
+        cairn_enter(process);
+        cairn_standstill_look(process, NULL);
+        cairn_exit_call(process);
+    }
     return got(cairn_try_recv_likely(process, likely, drives, data, capacity, &message), &message, out);
 }
 

@@ -3,6 +3,7 @@
 #include "mpi/front/fortran/fortran.h"
 #include "mpi/front/front.h"
 #include "mpi/front/rma/window.h"
+#include "mpi/front/waits.h"
 
 static enum { BEFORE, DURING, AFTER } time_of_life;
 static int level; /* of threads */
@@ -13,6 +14,7 @@ static void rolled_back(void)
     communicator_undone();
     windows_undone();
     files_undone();
+    waits_undone();
     threads_undone();
 }
 
@@ -31,7 +33,9 @@ int MPI_Init_thread(int *argc, char ***argv, int required, int *provided)
                                        .exclusive = threads_alone,
                                        .is_single_threaded = threads_are_one,
                                        .save = message_save,
-                                       .load = message_load};
+                                       .load = message_load,
+                                       .describe = waits_describe,
+                                       .describe_queued = message_describe_queued};
     int available = MPI_THREAD_SINGLE;
 
     if (time_of_life != BEFORE) {

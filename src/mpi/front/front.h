@@ -54,6 +54,7 @@ typedef struct request {
     bool synchronous;
     bool buffered; /* a send that flow control does not defer */
     bool deferred; /* a send of the program that it has deferred: it may wait long for its receiver */
+    bool strict;   /* it waits only because --watch mpi does not buffer */
     bool cancelled;
     unsigned open; /* events that it waits for */
     communicator *on;
@@ -153,6 +154,10 @@ int message_receive_now(communicator *c, uint32_t context, void *buffer, int cou
 /* Bytes for a receive of another process, or a question to its window. They are the caller's again. */
 void message_answer(const communicator *c, uint32_t to, uint32_t tag, const void *data, size_t bytes);
 
+/* back_events.describe_queued. */
+void message_describe_queued(struct cairn_blocked *record, uint32_t from, uint32_t word, const void *data,
+                             size_t bytes);
+
 /* A message that has come before its receive: for probes. */
 typedef struct message message;
 message *message_find(const communicator *c, int source, int tag); /* NULL: none yet */
@@ -184,8 +189,8 @@ communicator *communicator_within(MPI_Comm handle, const char *call);
 int communicator_error(const communicator *comm, int code, const char *call);
 /* fault.c: is it MPI_DATATYPE_NULL, or not committed? */
 bool fault_is_bad_type(MPI_Datatype type);
-/* Does one of them have this context? */
-bool communicator_has(uint32_t context);
+/* The one that has this context, or NULL. */
+const communicator *communicator_with(uint32_t context);
 /* A request that used it is gone. */
 void communicator_leave(communicator *c);
 
@@ -209,6 +214,7 @@ void schedule_arrived(const request *r); /* this receive of r->of has its messag
 bool schedule_complete(schedule *s, bool wait);
 bool schedule_borrows(const schedule *s);
 uint32_t schedule_awaits(schedule *s);
+const schedule *schedule_ahead(const schedule *s); /* the call whose receives it waits for: as a rule, itself */
 bool schedule_under_way(void); /* a nonblocking call that the program has not completed, or one of another thread */
 void schedule_undone(void);
 /* MPI_Start of a persistent one, and its end. */

@@ -14,9 +14,14 @@
 #define ROUNDS_A_SLEEP 16
 
 bool threads_many;
+const char *threads_call;
+const void *threads_caller;
+struct wait_frame *threads_wait;
 
 static pthread_mutex_t gate = PTHREAD_MUTEX_INITIALIZER;
-static int wanted;                   /* threads at the gate */
+static int wanted;   /* threads at the gate */
+static int entering; /* those of them that are not resting */
+static threads_absent *resting;
 static _Thread_local unsigned depth; /* the layer's functions call each other */
 static _Thread_local unsigned rests; /* in a row */
 static _Thread_local unsigned no_yields;
@@ -28,27 +33,48 @@ static bool is_background;  /* and has the lock */
  * window. The progress thread stays out until it has. */
 static bool in_unlocked_call;
 
-static void take_gate(void)
+static void take_gate(bool enters)
 {
     if (pthread_mutex_trylock(&gate) == 0) {
         return;
     }
     (void)__atomic_add_fetch(&wanted, 1, __ATOMIC_RELAXED);
+    (void)__atomic_add_fetch(&entering, enters, __ATOMIC_RELAXED);
     (void)pthread_mutex_lock(&gate);
+    (void)__atomic_sub_fetch(&entering, enters, __ATOMIC_RELAXED);
     (void)__atomic_sub_fetch(&wanted, 1, __ATOMIC_RELAXED);
 }
 
-threads_entry threads_enter(void)
+static threads_absent set_aside(unsigned held)
+{
+    const threads_absent absent = {.call = threads_call, .caller = threads_caller, .wait = threads_wait, .depth = held};
+
+    threads_wait = NULL;
+    return absent;
+}
+
+static void take_up(const threads_absent *absent)
+{
+    threads_call = absent->call;
+    threads_caller = absent->caller;
+    threads_wait = absent->wait;
+}
+
+threads_entry threads_enter(const char *call, const void *caller)
 {
     if (__builtin_expect(!threads_many && !has_background, 1)) {
         if (__atomic_load_n(&in_unlocked_call, __ATOMIC_RELAXED)) {
             return THREADS_NESTED;
         }
         __atomic_store_n(&in_unlocked_call, true, __ATOMIC_RELAXED);
+        threads_call = call;
+        threads_caller = caller;
         return THREADS_UNLOCKED;
     }
     if (depth++ == 0) {
-        take_gate();
+        take_gate(true);
+        threads_call = call;
+        threads_caller = caller;
         callers += threads_many && !is_counted;
         is_counted = true;
     }
@@ -69,7 +95,7 @@ void threads_alone(bool begins)
     static threads_entry entered;
 
     if (begins) {
-        entered = threads_enter();
+        entered = threads_enter("cairn_safepoint", NULL);
     } else {
         const threads_entry own = entered; /* the next thread may overwrite it */
 
@@ -99,23 +125,34 @@ void threads_background_leave(void)
     (void)pthread_mutex_unlock(&gate);
 }
 
-unsigned threads_step_out(void)
+threads_absent threads_step_out(void)
 {
-    const unsigned held = depth > 0 && is_background ? 0 : depth; /* as in threads_rest */
+    const threads_absent absent = set_aside(is_background ? 0 : depth); /* as in threads_rest */
 
-    if (held > 0) {
+    if (absent.depth > 0) {
         depth = 0;
         (void)pthread_mutex_unlock(&gate);
     }
-    return held;
+    return absent;
 }
 
-void threads_step_in(const unsigned *held)
+void threads_step_in(const threads_absent *absent)
 {
-    if (*held > 0) {
-        take_gate();
-        depth = *held;
+    if (absent->depth > 0) {
+        take_gate(true);
+        depth = absent->depth;
     }
+    take_up(absent);
+}
+
+const threads_absent *threads_resting(void)
+{
+    return resting;
+}
+
+bool threads_are_entering(void)
+{
+    return __atomic_load_n(&entering, __ATOMIC_RELAXED) > 0;
 }
 
 bool threads_are_one(void)
@@ -125,6 +162,7 @@ bool threads_are_one(void)
 
 void threads_undone(void)
 {
+    threads_wait = NULL;
     __atomic_store_n(&in_unlocked_call, false, __ATOMIC_RELEASE);
     if (depth > 0) {
         depth = 0;
@@ -157,6 +195,11 @@ void threads_rest(void)
     if (held == 0 || is_background) { /* the progress thread holds the runtime, too */
         return;
     }
+    threads_absent absent = set_aside(held);
+    threads_absent **link = &resting;
+
+    absent.next = resting;
+    resting = &absent;
     depth = 0;
     (void)pthread_mutex_unlock(&gate);
     if (rests++ < YIELDS && no_yields == 0 && __atomic_load_n(&wanted, __ATOMIC_RELAXED) == 0) {
@@ -165,7 +208,12 @@ void threads_rest(void)
         no_yields -= no_yields > 0;
         cairn_sleep(SLEEP_SECONDS * (1U << (doubles < SLEEP_DOUBLES ? doubles : SLEEP_DOUBLES)));
     }
-    take_gate();
+    take_gate(false);
     depth = held;
+    while (*link != &absent) {
+        link = &(*link)->next;
+    }
+    *link = absent.next;
+    take_up(&absent);
     back_yielded(); /* a yield with the lock held would stop all threads for a time slice */
 }

@@ -6,13 +6,31 @@
 #include <stdbool.h>
 
 /* The first line of each of MPI's functions; it ends with the function. */
-#define ENTER const threads_entry entered __attribute__((cleanup(threads_leave), unused)) = threads_enter()
+#define ENTER ENTER_AS(__func__)
+#define ENTER_AS(call)                                                                                                 \
+    const threads_entry entered __attribute__((cleanup(threads_leave), unused)) =                                      \
+        threads_enter(call, __builtin_return_address(0))
 
 typedef enum threads_entry { THREADS_NESTED, THREADS_UNLOCKED, THREADS_LOCKED } threads_entry;
 
 extern bool threads_many; /* this process has MPI_THREAD_MULTIPLE */
 
-threads_entry threads_enter(void);
+/* Of the thread that is in the front: the function that the program has called, its return address,
+ * and the innermost wait (waits.h) or NULL. */
+extern const char *threads_call;
+extern const void *threads_caller;
+extern struct wait_frame *threads_wait;
+
+/* The same of a thread that has let others in. */
+typedef struct threads_absent {
+    const char *call;
+    const void *caller;
+    struct wait_frame *wait;
+    unsigned depth;
+    struct threads_absent *next;
+} threads_absent;
+
+threads_entry threads_enter(const char *call, const void *caller);
 void threads_leave(const threads_entry *entered);
 void threads_alone(bool begins); /* the same two, as a call of its own */
 
@@ -24,10 +42,14 @@ void threads_background_leave(void);
 
 /* The first line of a function that calls a callback of the program: other threads may call MPI until
  * it ends, since the callback may wait for one of them. */
-#define STEP_OUT const unsigned held __attribute__((cleanup(threads_step_in), unused)) = threads_step_out()
-unsigned threads_step_out(void);
-void threads_step_in(const unsigned *held);
+#define STEP_OUT const threads_absent absent __attribute__((cleanup(threads_step_in), unused)) = threads_step_out()
+threads_absent threads_step_out(void);
+void threads_step_in(const threads_absent *absent);
 
+/* The threads that are in threads_rest. */
+const threads_absent *threads_resting(void);
+/* Whether a thread other than these waits for the lock. */
+bool threads_are_entering(void);
 /* Only one thread has ever called. */
 bool threads_are_one(void);
 /* This thread leaves the call that it is in by another way. */

@@ -236,14 +236,20 @@ match_message *match_first(const match *m)
     return m->kept.first;
 }
 
-match_receive *match_any_posted(const match *m)
+match_receive *match_next_posted(const match *m, const match_receive *after)
 {
-    match_receive *found = m->from_any.first;
+    match_receive *found = after == NULL ? m->from_any.first : after->next;
+    uint32_t place = after == NULL || after->envelope.from == MATCH_ANY ? 0 : m->place_of[after->envelope.from];
 
-    for (uint32_t i = 1; found == NULL && i <= m->used; i++) {
-        found = m->peers[i].posted.first;
+    while (found == NULL && place < m->used) {
+        found = m->peers[++place].posted.first;
     }
     return found;
+}
+
+match_receive *match_any_posted(const match *m)
+{
+    return match_next_posted(m, NULL);
 }
 
 match_send *match_any_send(const match *m)

@@ -238,6 +238,10 @@ void back_await_any_of(const uint32_t *senders, size_t count)
     has_alternatives = count > 1;
 }
 
+void back_wait_ends(void)
+{
+}
+
 void back_yielded(void)
 {
     wait_yielded();

@@ -269,12 +269,10 @@ static void look_at_condition(const coord_question *q, const char *condition, wa
     cairn_process *p = q->coord->process;
     uint64_t revision = cairn_consensus_revision(p);
 
-    if (p->standstill == NULL || (revision == w->seen && w->by == BLOCKED_BY_CONDITION)) {
+    if (!cairn_standstill_is_on(p) || (revision == w->seen && w->by == BLOCKED_BY_CONDITION)) {
         return;
     }
-    if (p->stands_still) {
-        cairn_standstill_end(p);
-    }
+    cairn_standstill_end(p);
     w->by = cairn_consensus_waits(p, q->coord->session, q->sequence) ? BLOCKED_BY_CONDITION : BLOCKED_NOT;
     w->lock = condition;
     w->seen = revision;

@@ -179,10 +179,8 @@ cairn_status cairn_pause(cairn_process *p, waiting *w)
         cairn_link_rest(p->link, next_sleep(slept > YIELD_ROUNDS ? slept - YIELD_ROUNDS : 0));
     }
     /* On a busy machine a yield may take so long that none is followed by a sleep. */
-    if (p->standstill != NULL) {
-        cairn_standstill_look(p, w);
-        p->has_waited = p->has_waited || p->stands_still;
-    }
+    cairn_standstill_look(p, w);
+    p->has_waited = p->has_waited || p->stands_still;
     return CAIRN_OK;
 }
 

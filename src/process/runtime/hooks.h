@@ -55,6 +55,8 @@ typedef struct cairn_hooks {
     void (*committed)(cairn_process *p, uint64_t number);
 } cairn_hooks;
 
+struct cairn_blocked;
+
 /* What a layer between the job and its channels is told (libcairnmpi). By the job's thread, which
  * is in no call of Cairn's then, or in its first lines. */
 typedef struct cairn_layer {
@@ -70,6 +72,9 @@ typedef struct cairn_layer {
     /* A safe point is to return CAIRN_E_ROLLBACK. Does not return if there is another way back. */
     void (*go_back)(void);
     void (*alone)(bool begins); /* at a safe point no other thread of the program is in a call */
+    /* These two are called within a wait, with the gate held. mpi/back.h describes them. */
+    bool (*describe)(struct cairn_blocked *record, bool waits_in_cairn);
+    void (*describe_queued)(struct cairn_blocked *record, uint32_t from, uint32_t word, const void *data, size_t bytes);
 } cairn_layer;
 
 #endif

@@ -23,7 +23,7 @@
 #include "process/runtime/control.h"
 #include "process/runtime/hooks.h"
 #include "process/runtime/writer.h"
-#include "rundir/blocked.h"
+#include "rundir/blocked_by.h"
 #include "snapshot/part/image.h"
 
 #include <cairn/cairn.h>
@@ -102,8 +102,9 @@ struct cairn_process {
         CAIRN_OWNED uint64_t *vector;  /* [count], or NULL */
         struct cairn_trace *trace;     /* tracing.h; NULL: this job is not traced */
         uint32_t traced;               /* the incarnation that its file is of */
-        struct standstill *standstill; /* standstill.h; NULL: nobody watches for deadlocks */
-        bool stands_still;             /* and a wait is written down */
+        struct standstill *standstill; /* standstill.h */
+        bool stands_still;             /* a wait is recorded */
+        bool stands_in_mpi;            /* it is one of libcairnmpi, which spans many calls */
         double waits_since;            /* of a traced job: this call waits; 0: it does not */
         bool has_waited;               /* something is to be done when this call ends */
         cairn_link *link;
@@ -274,6 +275,7 @@ static inline waiting cairn_waiting_for(uint32_t from, uint32_t stream)
 {
     return (waiting){.by = from == CAIRN_ANY ? BLOCKED_BY_ANY : BLOCKED_BY_MESSAGE, .peer = from, .stream = stream};
 }
+/* Records the wait if it has lasted (standstill.h). NULL: libcairnmpi polls. */
 void cairn_standstill_look(cairn_process *p, const waiting *w);
 /* cairn_recv for libcairnmpi: a message with these bits of its tag goes into a buffer of its own, if
  * it is there at the right moment. *placed says so. */

@@ -10,20 +10,21 @@
 #include <stdarg.h>
 #include <string.h>
 
-/* The wait that was written down (standstill.c) is over. */
 void cairn_standstill_end(cairn_process *p)
 {
     char path[CAIRN_PATH_BYTES];
 
-    p->stands_still = false;
-    (void)cairn_rundir_numbered(path, p->dir, RUNDIR_BLOCKED, p->self, NULL);
-    cairn_blocked_clear(path);
+    if (p->stands_still) {
+        p->stands_still = false;
+        (void)cairn_rundir_numbered(path, p->dir, RUNDIR_BLOCKED, p->self, NULL);
+        cairn_blocked_clear(path);
+    }
 }
 
 void cairn_wait_over(cairn_process *p)
 {
     p->has_waited = false;
-    if (p->stands_still) {
+    if (!p->stands_in_mpi) {
         cairn_standstill_end(p);
     }
     if (p->waits_since > 0.0) {

@@ -179,7 +179,8 @@ void cairn_deadlocked_drive(cairn_process *p)
     const cairn_blocked *wait = cairn_standstill_wait(p);
     uint64_t serial;
 
-    if (wait == NULL || wait->serial == own->serial || !cairn_beat_request()->states || !cairn_is_waiting(p)) {
+    if (wait == NULL || wait->serial == own->serial || !cairn_beat_request()->states ||
+        (wait->by != BLOCKED_BY_MPI && !cairn_is_waiting(p))) {
         return;
     }
     serial = own->serial = wait->serial;

@@ -10,43 +10,25 @@
 #define RESPOND_SECONDS  10.0 /* for a rank to begin writing its state */
 #define WRITE_SECONDS    60.0 /* for it to finish */
 
-typedef struct sample {
-    cairn_blocked *blocked;
-    cairn_blocked_counts *counts;
-    uint64_t *storage; /* of all counts */
-} sample;
-
 typedef enum phase { FIRST_SAMPLE, SAMPLING, AWAITING_SNAPSHOT, AWAITING_STATES, ENDED } phase;
 
 struct cairn_deadlock_watch {
     const cairn_evidence *evidence;
     cairn_requests *requests;
     phase phase;
-    sample earlier, latest;
-    cairn_deadlock found; /* valid from AWAITING_SNAPSHOT on */
+    cairn_blocked *earlier, *latest; /* two samples of all ranks */
+    cairn_deadlock found;            /* valid from AWAITING_SNAPSHOT on */
     double requested_at;
     uint64_t previous_snapshot; /* the newest one at that time */
     bool has_warned;
 };
 
-static bool allocate_sample(sample *s, uint32_t count)
+static void free_sample(cairn_blocked *sample, uint32_t count)
 {
-    const size_t per_rank = (size_t)count * BLOCKED_STREAMS;
-
-    s->blocked = calloc(count, sizeof *s->blocked);
-    s->counts = calloc(count, sizeof *s->counts);
-    s->storage = calloc((size_t)count * 2, per_rank * sizeof *s->storage);
-    for (size_t i = 0; i < count && s->counts != NULL && s->storage != NULL; i++) {
-        s->counts[i] = (cairn_blocked_counts){s->storage + 2 * i * per_rank, s->storage + (2 * i + 1) * per_rank};
+    for (uint32_t i = 0; sample != NULL && i < count; i++) {
+        cairn_blocked_free(&sample[i]);
     }
-    return s->blocked != NULL && s->counts != NULL && s->storage != NULL;
-}
-
-static void free_sample(sample *s)
-{
-    free(s->blocked);
-    free(s->counts);
-    free(s->storage);
+    free(sample);
 }
 
 cairn_deadlock_watch *cairn_deadlock_watch_new(const cairn_evidence *evidence, cairn_requests *requests)
@@ -62,8 +44,9 @@ cairn_deadlock_watch *cairn_deadlock_watch_new(const cairn_evidence *evidence, c
     watch->found.count = count;
     watch->found.stuck = calloc(count, sizeof *watch->found.stuck);
     watch->found.cycle = calloc(count, sizeof *watch->found.cycle);
-    if (watch->found.stuck == NULL || watch->found.cycle == NULL || !allocate_sample(&watch->earlier, count) ||
-        !allocate_sample(&watch->latest, count)) {
+    watch->earlier = calloc(count, sizeof *watch->earlier);
+    watch->latest = calloc(count, sizeof *watch->latest);
+    if (watch->found.stuck == NULL || watch->found.cycle == NULL || watch->earlier == NULL || watch->latest == NULL) {
         cairn_deadlock_watch_free(watch);
         return NULL;
     }
@@ -73,23 +56,21 @@ cairn_deadlock_watch *cairn_deadlock_watch_new(const cairn_evidence *evidence, c
 void cairn_deadlock_watch_free(cairn_deadlock_watch *watch)
 {
     if (watch != NULL) {
-        free_sample(&watch->earlier);
-        free_sample(&watch->latest);
+        free_sample(watch->earlier, watch->found.count);
+        free_sample(watch->latest, watch->found.count);
         free(watch->found.stuck);
         free(watch->found.cycle);
         free(watch);
     }
 }
 
-static void take_sample(const cairn_launch_plan *plan, sample *s)
+static void take_sample(const cairn_launch_plan *plan, cairn_blocked *sample)
 {
     char path[CAIRN_PATH_BYTES];
 
     for (uint32_t i = 0; i < plan->options->ranks; i++) {
         (void)cairn_rundir_numbered(path, plan->options->dir, RUNDIR_BLOCKED, i, NULL);
-        if (!cairn_blocked_read(path, plan->number, plan->options->ranks, &s->blocked[i], &s->counts[i])) {
-            s->blocked[i].serial = 0;
-        }
+        (void)cairn_blocked_read(path, plan->number, plan->options->ranks, &sample[i]);
     }
 }
 
@@ -97,9 +78,9 @@ static void take_sample(const cairn_launch_plan *plan, sample *s)
 static bool detect(cairn_deadlock_watch *watch, bool has_clients)
 {
     cairn_deadlock *const found = &watch->found;
-    const cairn_deadlock_look earlier = {watch->earlier.blocked, watch->earlier.counts, has_clients};
+    const cairn_deadlock_look earlier = {watch->earlier, has_clients};
 
-    found->waits = (cairn_deadlock_look){watch->latest.blocked, watch->latest.counts, has_clients};
+    found->waits = (cairn_deadlock_look){watch->latest, has_clients};
     found->stuck_count = cairn_deadlock_find(&earlier, &found->waits, found->count, found->stuck);
     if (found->stuck_count > 0) {
         found->cycle_length = cairn_deadlock_cycle(found->waits.blocked, found->stuck, found->count, found->cycle);
@@ -129,7 +110,7 @@ static void request_snapshot(cairn_deadlock_watch *watch, double now)
 static void request_states(cairn_deadlock_watch *watch, double now)
 {
     watch->requested_at = now;
-    watch->found.states = watch->earlier.blocked; /* the detector has finished with that sample */
+    watch->found.states = watch->earlier; /* the detector has finished with that sample */
     cairn_deadlock_remove_states(watch->requests->dir, false);
     watch->phase = cairn_requests_send(watch->requests, CAIRN_REQUEST_STATES) ? AWAITING_STATES : ENDED;
 }
@@ -137,7 +118,7 @@ static void request_states(cairn_deadlock_watch *watch, double now)
 static void search(cairn_deadlock_watch *watch, double now)
 {
     const bool has_clients = !cairn_watch_parse(watch->evidence->plan->options->watch).keys;
-    const sample recycled = watch->earlier;
+    cairn_blocked *const recycled = watch->earlier;
     char text[300];
 
     if (!cairn_ranks_any_blocked(&watch->evidence->ranks)) {
@@ -145,7 +126,7 @@ static void search(cairn_deadlock_watch *watch, double now)
     }
     watch->earlier = watch->latest;
     watch->latest = recycled;
-    take_sample(watch->evidence->plan, &watch->latest);
+    take_sample(watch->evidence->plan, watch->latest);
     if (watch->phase == FIRST_SAMPLE) {
         watch->phase = SAMPLING;
     } else if (detect(watch, has_clients)) {
@@ -178,7 +159,7 @@ static void await_states(cairn_deadlock_watch *watch, double now)
     const cairn_deadlock *const found = &watch->found;
     bool has_moved = false;
 
-    take_sample(watch->evidence->plan, &watch->earlier);
+    take_sample(watch->evidence->plan, watch->earlier);
     for (uint32_t i = 0; i < found->count; i++) {
         if (cairn_deadlock_state_is_pending(&found->states[i], found->stuck[i], now - watch->requested_at)) {
             return;

@@ -163,15 +163,15 @@ static json_t *rank_to_json(const cairn_deadlock *deadlock, uint32_t rank)
     }
     describe_wait(deadlock, rank, wait, sizeof wait);
     return json_pack("{s:I, s:s, s:b, s:b, s:o}", "process", (json_int_t)rank, "waits", wait, "for_ever",
-                     deadlock->stuck[rank], "safe_point", blocked->safe != 0, "holds", holds);
+                     deadlock->stuck[rank] != 0, "safe_point", blocked->safe != 0, "holds", holds);
 }
 
 /* The counts of a rank that is not waiting are out of date. */
 static void add_channels(json_t *channels, const cairn_deadlock_look *waits, uint32_t from, uint32_t to)
 {
     for (uint32_t stream = 0; stream < BLOCKED_STREAMS; stream++) {
-        const uint64_t sent = waits->counts[from].sent[(size_t)to * BLOCKED_STREAMS + stream];
-        const uint64_t received = waits->counts[to].consumed[(size_t)from * BLOCKED_STREAMS + stream];
+        const uint64_t sent = cairn_deadlock_channel(&waits->blocked[from], to)->sent[stream];
+        const uint64_t received = cairn_deadlock_channel(&waits->blocked[to], from)->consumed[stream];
 
         if (waits->blocked[from].serial != 0 && waits->blocked[to].serial != 0 && sent > 0) {
             (void)json_array_append_new(channels, json_pack("{s:I, s:I, s:b, s:I, s:I}", "from", (json_int_t)from, "to",
@@ -188,8 +188,9 @@ static bool write_json(const cairn_deadlock *deadlock, uint64_t snapshot, const 
 
     for (uint32_t from = 0; from < deadlock->count; from++) {
         (void)json_array_append_new(ranks, rank_to_json(deadlock, from));
-        for (uint32_t to = 0; to < deadlock->count; to++) {
-            add_channels(channels, &deadlock->waits, from, to);
+        for (uint32_t i = 0; i < deadlock->waits.blocked[from].channels.count; i++) {
+            add_channels(channels, &deadlock->waits, from,
+                         (uint32_t)deadlock->waits.blocked[from].channels.items[i].peer);
         }
     }
     json_t *const all =

@@ -10,7 +10,7 @@ typedef struct cairn_deadlock {
     uint32_t count; /* of all ranks */
     /* The ranks that wait stood still together, so their waits and counts are a consistent cut. */
     cairn_deadlock_look waits;
-    bool *stuck; /* for each rank */
+    uint8_t *stuck; /* for each rank: cairn_stuck */
     uint32_t stuck_count;
     uint32_t *cycle; /* each of these ranks waits for the next, and the last for the first */
     uint32_t cycle_length;

@@ -190,6 +190,10 @@ bool back_may_defer(void) { return false; }
 void back_count_buffered(uint32_t from, size_t bytes, bool begins) {}
 void back_await_any_of(const uint32_t *senders, size_t count) {}
 bool back_has_direct_access(void) { return false; }
+void back_wait_ends(void)
+{
+}
+
 void back_yielded(void) {}
 void back_idle(void) {}
 void back_trace_call(const char *function) {}

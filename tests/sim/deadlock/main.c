@@ -42,8 +42,7 @@ typedef enum mood { ALL_KINDS, NO_SERVICE, ONLY_LOCKS, ONLY_SERVICE } mood;
 
 typedef struct look {
     cairn_blocked blocked[PROCESSES_MAX];
-    uint64_t sent[PROCESSES_MAX][PROCESSES_MAX][BLOCKED_STREAMS];
-    uint64_t consumed[PROCESSES_MAX][PROCESSES_MAX][BLOCKED_STREAMS];
+    cairn_blocked_channel channels[PROCESSES_MAX][PROCESSES_MAX];
 } look;
 
 static process all[PROCESSES_MAX];
@@ -289,26 +288,26 @@ static void deliver(void)
 static uint32_t look_at_one(void)
 {
     look *now = &looks[1];
-    cairn_blocked_counts counts[2][PROCESSES_MAX];
-    bool stuck[PROCESSES_MAX];
+    uint8_t stuck[PROCESSES_MAX];
     uint32_t found;
 
     now->blocked[looked_at] = all[looked_at].note;
-    memcpy(now->sent[looked_at], all[looked_at].note_sent, sizeof all[looked_at].note_sent);
-    memcpy(now->consumed[looked_at], all[looked_at].note_consumed, sizeof all[looked_at].note_consumed);
+    now->blocked[looked_at].channels.items = now->channels[looked_at];
+    now->blocked[looked_at].channels.count = count;
+    for (uint32_t i = 0; i < count; i++) {
+        cairn_blocked_channel *c = &now->channels[looked_at][i];
+
+        c->peer = i;
+        memcpy(c->sent, all[looked_at].note_sent[i], sizeof c->sent);
+        memcpy(c->consumed, all[looked_at].note_consumed[i], sizeof c->consumed);
+    }
     if (++looked_at < count) {
         return 0;
     }
     looked_at = 0;
-    for (uint32_t i = 0; i < count; i++) {
-        for (int k = 0; k < 2; k++) {
-            counts[k][i] = (cairn_blocked_counts){looks[k].sent[i][0], looks[k].consumed[i][0]};
-        }
-    }
-    found = whole_looks++ == 0
-                ? 0
-                : cairn_deadlock_find(&(cairn_deadlock_look){looks[0].blocked, counts[0], false},
-                                      &(cairn_deadlock_look){now->blocked, counts[1], false}, count, stuck);
+    found = whole_looks++ == 0 ? 0
+                               : cairn_deadlock_find(&(cairn_deadlock_look){looks[0].blocked, false},
+                                                     &(cairn_deadlock_look){now->blocked, false}, count, stuck);
     for (uint32_t i = 0; i < count && found > 0; i++) {
         all[i].called_stuck = all[i].called_stuck || stuck[i];
     }

@@ -2,6 +2,7 @@
 
 #include "mpi/front/coll/collective.h"
 #include "mpi/front/types.h"
+#include "mpi/front/waits.h"
 
 #include <limits.h>
 #include <stdlib.h>
@@ -369,6 +370,14 @@ bool schedule_borrows(const schedule *s)
     return s->open == 0; /* all that is left is to finish sends */
 }
 
+const schedule *schedule_ahead(const schedule *s)
+{
+    while (s->earlier != NULL) {
+        s = s->earlier;
+    }
+    return s;
+}
+
 uint32_t schedule_awaits(schedule *s)
 {
     if (s->earlier != NULL) {
@@ -467,6 +476,8 @@ void schedule_run(schedule *s)
         follow_earlier(s);
     }
     advance(s);
+    WAIT_FOR(.kind = WAIT_SCHEDULE, .schedule = s);
+
     (void)schedule_complete(s, true);
     doing--;
 }

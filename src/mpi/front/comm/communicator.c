@@ -113,7 +113,7 @@ void communicator_begin(void)
 
 void communicator_delete_last_attributes(void)
 {
-    ENTER;
+    ENTER_AS("MPI_Finalize");
 
     (void)attribute_delete_all((attribute_owner){communicator_of(MPI_COMM_SELF, "MPI_Finalize"), MPI_WIN_NULL}, true);
     (void)attribute_delete_all((attribute_owner){world, MPI_WIN_NULL}, true);
@@ -170,14 +170,14 @@ communicator *communicator_within(MPI_Comm handle, const char *call)
     return c;
 }
 
-bool communicator_has(uint32_t context)
+const communicator *communicator_with(uint32_t context)
 {
-    for (const communicator *c = next_after(NULL); c != NULL; c = next_after(c)) {
-        if (c->context == (context & ~1U)) {
-            return true;
-        }
+    const communicator *c = next_after(NULL);
+
+    while (c != NULL && c->context != (context & ~1U)) {
+        c = next_after(c);
     }
-    return false;
+    return c;
 }
 
 void communicator_started(void)

@@ -1,5 +1,6 @@
 /* MPI's waits and tests. */
 #include "mpi/front/front.h"
+#include "mpi/front/waits.h"
 
 #include <stdbool.h>
 #include <stdlib.h>
@@ -133,15 +134,22 @@ static int end_all(int count, MPI_Request *handles, MPI_Status *statuses, const 
     return result;
 }
 
-int MPI_Waitall(int count, MPI_Request *handles, MPI_Status *statuses)
+static void await_all(int count, const MPI_Request *handles)
 {
-    ENTER;
+    WAIT_FOR(.kind = WAIT_ALL, .several = {handles, count});
 
     for (int i = 0; i < count; i++) {
         if (!is_idle(handles[i])) {
             (void)request_complete(of(handles[i]), true);
         }
     }
+}
+
+int MPI_Waitall(int count, MPI_Request *handles, MPI_Status *statuses)
+{
+    ENTER;
+
+    await_all(count, handles);
     return end_all(count, handles, statuses, "MPI_Waitall");
 }
 
@@ -222,6 +230,24 @@ static void await_any(int count, const MPI_Request *handles)
     message_wait(sender_count > 0 ? senders[0] : BACK_ANY, 0);
 }
 
+/* None is complete: waits until one is. */
+static void await_one(int count, const MPI_Request *handles)
+{
+    WAIT_FOR(.kind = WAIT_ANY, .several = {handles, count});
+    int open = 0;
+
+    for (;;) {
+        await_any(count, handles);
+        if (find_complete(count, handles, 0, &open) < count) {
+            return;
+        }
+        take_messages(count, handles);
+        if (find_complete(count, handles, 0, &open) < count) {
+            return;
+        }
+    }
+}
+
 static int test_any(const char *call, int count, MPI_Request *handles, int *index, int *flag, MPI_Status *status)
 {
     int open = 0;
@@ -260,7 +286,7 @@ int MPI_Waitany(int count, MPI_Request *handles, int *index, MPI_Status *status)
         if (flag) {
             return code;
         }
-        await_any(count, handles);
+        await_one(count, handles);
     }
 }
 
@@ -298,7 +324,7 @@ int MPI_Waitsome(int count, MPI_Request *handles, int *done, int *indices, MPI_S
         if (*done != 0) {
             return code;
         }
-        await_any(count, handles);
+        await_one(count, handles);
     }
 }
 

@@ -12,6 +12,7 @@
  * are fetched when a receive has got it. Heads and answers are never deferred. */
 #include "mpi/front/p2p/message_parts.h"
 #include "mpi/front/types.h"
+#include "mpi/front/waits.h"
 
 #include "base/invariant.h"
 
@@ -131,6 +132,7 @@ bool message_send_short(const communicator *c, uint32_t context, const void *dat
 
     if (back_is_congested(c->members[to], bytes)) {
         back_sending *sending = back_send_deferred(c->members[to], word, data, bytes);
+        WAIT_FOR_PEER(BLOCKED_TRANSFER, c, to, tag);
 
         (void)back_send_complete(&sending, true);
     } else {
@@ -343,10 +345,12 @@ static void finish_landings(void)
 
 static inline void arrived(back_message *m)
 {
+    waits_handlers++;
     take_in(m);
     if (landings != NULL) {
         finish_landings();
     }
+    waits_handlers--;
 }
 
 bool message_look(uint32_t from)
@@ -371,7 +375,7 @@ void message_wait(uint32_t from, unsigned own)
 
     if (threads_many) { /* another one may get what this one waits for */
         if (!message_look(from)) {
-            threads_rest();
+            waits_rest();
         }
         return;
     }
@@ -437,8 +441,13 @@ int message_receive_now(communicator *c, uint32_t context, void *buffer, int cou
     int error;
 
     if (next) {
-        const bool is_here = back_receive_into(envelope.from, &direct, slot, sizeof slot, &m);
+        bool is_here;
 
+        {
+            WAIT_FOR_PEER(context == c->context ? BLOCKED_RECEIVE : BLOCKED_COLLECTIVE, c, from, tag);
+
+            is_here = back_receive_into(envelope.from, &direct, slot, sizeof slot, &m);
+        }
         if (is_here || fits(&m, envelope.from, &direct)) {
             if (!is_here && !is_in_slot(&m)) {
                 back_fetch(&m, buffer);
@@ -471,6 +480,18 @@ int message_receive_now(communicator *c, uint32_t context, void *buffer, int cou
     error = r->error;
     request_free(r);
     return error;
+}
+
+void message_describe_queued(cairn_blocked *record, uint32_t from, uint32_t word, const void *data, size_t bytes)
+{
+    wire_head wire = {.context = (word & ~WORD_TAG) >> TAG_BITS, .tag = word & WORD_TAG};
+
+    if ((word == WORD_HEAD || word == WORD_HEAD_DEFERRED) && data != NULL && bytes >= offsetof(wire_head, answer)) {
+        memcpy(&wire, data, offsetof(wire_head, answer));
+    } else if (word >> TAG_BITS == WORD_HEAD >> TAG_BITS) {
+        return;
+    }
+    waits_add_message(record, &(match_head){.from = from, .context = wire.context, .tag = wire.tag});
 }
 
 /* ---------------------------------------------------------------- probes */

@@ -146,7 +146,7 @@ cairn_status message_load(const void *data, size_t bytes)
         if (kept.bytes > (size_t)(end - at) || kept.head.from >= back_size()) {
             return CAIRN_E_CORRUPT;
         }
-        if (!communicator_has(kept.head.context)) {
+        if (communicator_with(kept.head.context) == NULL) {
             return CAIRN_E_MISMATCH; /* made after cairn_restore, so that it is not there yet */
         }
         message_keep(&kept.head, kept.bytes, at, NULL);

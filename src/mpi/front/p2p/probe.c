@@ -1,5 +1,6 @@
 /* MPI's probes. A matched probe takes a message out of the core: MPI_Message points to it. */
 #include "mpi/front/front.h"
+#include "mpi/front/waits.h"
 
 #include <stdlib.h>
 
@@ -46,12 +47,15 @@ static message *find(const communicator *c, int from, int tag, bool wait)
     const uint32_t process = from == MPI_ANY_SOURCE ? BACK_ANY : c->members[from];
     message *m = message_find(c, from, tag);
 
-    while (m == NULL) {
-        if (wait) {
+    if (m == NULL && wait) {
+        WAIT_FOR_PEER(BLOCKED_PROBE, c, from, tag);
+
+        while (m == NULL) {
             message_wait(process, 0);
-        } else if (!message_look(process)) {
-            return NULL;
+            m = message_find(c, from, tag);
         }
+    }
+    while (m == NULL && message_look(process)) {
         m = message_find(c, from, tag);
     }
     return m;

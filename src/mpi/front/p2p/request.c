@@ -1,6 +1,7 @@
 /* The life of a request: made, begun, complete, used again or freed. */
 #include "mpi/front/p2p/message_parts.h"
 #include "mpi/front/types.h"
+#include "mpi/front/waits.h"
 
 #include <stdlib.h>
 
@@ -142,7 +143,7 @@ void request_idle(void)
         if (!threads_many) {
             back_idle();
         }
-        threads_rest();
+        waits_rest();
     }
 }
 
@@ -192,12 +193,8 @@ static bool complete_send(request *r, bool wait)
     return give_back(r, wait);
 }
 
-bool request_complete(request *r, bool wait)
+static inline bool complete(request *r, bool wait)
 {
-    if (__builtin_expect(r->round != request_round, 0)) {
-        request_refuse("MPI_Wait or a similar call");
-        return true;
-    }
     if (r->kind == REQUEST_SCHEDULE) {
         if (!schedule_complete(r->of, wait)) {
             return false;
@@ -222,6 +219,23 @@ bool request_complete(request *r, bool wait)
         }
     }
     return true;
+}
+
+bool request_complete(request *r, bool wait)
+{
+    if (__builtin_expect(r->round != request_round, 0)) {
+        request_refuse("MPI_Wait or a similar call");
+        return true;
+    }
+    if (r->open == 0 && r->kind <= REQUEST_SEND) {
+        return true;
+    }
+    if (!wait) {
+        return complete(r, false);
+    }
+    WAIT_FOR(.kind = WAIT_REQUEST, .request = r);
+
+    return complete(r, true);
 }
 
 /* Those that are complete by now are freed. A long list is gone through only when it has grown by a

@@ -4,6 +4,7 @@
  * the list of replies: it remembers how many must have arrived. */
 #include "mpi/front/rma/window.h"
 #include "mpi/front/types.h"
+#include "mpi/front/waits.h"
 
 #include <stdlib.h>
 
@@ -73,6 +74,7 @@ void window_await(window *w, int rank)
 {
     window_peer *peer = &w->peers[rank];
     const uint64_t goal = peer->awaited;
+    WAIT_FOR(.kind = WAIT_REPLIES, .window = {w, rank, goal});
 
     if (!peer->unconfirmed) {
         peer->unflushed = 0;

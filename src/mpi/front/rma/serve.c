@@ -2,6 +2,7 @@
  * libcairnmpi, and neighbours take the segment's lock, so each order is atomic. */
 #include "mpi/front/rma/window.h"
 #include "mpi/front/types.h"
+#include "mpi/front/waits.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -42,6 +43,9 @@ static void unlock(window *w, uint32_t from, const order *o)
 {
     w->holders = w->holders < 0 ? 0 : w->holders - 1;
     confirm(w, from, o->reply);
+    if (w->waiting != NULL) {
+        waits_retract(); /* the record implies that these requests are still queued */
+    }
     grant(w);
 }
 

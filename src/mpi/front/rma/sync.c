@@ -2,6 +2,7 @@
 #include "mpi/front/coll/collective.h"
 #include "mpi/front/coll/schedule.h"
 #include "mpi/front/rma/window.h"
+#include "mpi/front/waits.h"
 
 /* The window of a call whose assertion has no other bits than `allowed`, and whose rank is one of
  * the window's. NULL: the call ends with *code, which is MPI_SUCCESS for MPI_PROC_NULL. */
@@ -48,13 +49,20 @@ int MPI_Win_fence(int assertion, MPI_Win handle)
  * an epoch while another takes an exclusive lock. */
 static void lock(window *w, int rank, order_kind kind, int assertion)
 {
+    window_peer *peer = &w->peers[rank];
+
     w->epochs.fenced = false; /* the last fence has begun no epoch after all */
     w->epochs.locks++;
-    w->peers[rank].lock = (assertion & MPI_MODE_NOCHECK) != 0 ? LOCK_ASSUMED : LOCK_HELD;
-    if (w->peers[rank].lock == LOCK_HELD) {
-        window_tell(w, rank, kind, true);
-        window_await(w, rank);
+    if ((assertion & MPI_MODE_NOCHECK) != 0) {
+        peer->lock = LOCK_ASSUMED;
+        return;
     }
+    peer->lock = LOCK_REQUESTED;
+    peer->is_exclusive = kind == ORDER_LOCK_EXCLUSIVE;
+    peer->lock_reply = peer->awaited + 1;
+    window_tell(w, rank, kind, true);
+    window_await(w, rank);
+    peer->lock = LOCK_HELD;
 }
 
 /* Ends the epochs of the ranks from `first` to `last`. */
@@ -275,6 +283,8 @@ int MPI_Win_post(MPI_Group group, int assertion, MPI_Win handle)
 
 static void await_posts(window *w)
 {
+    WAIT_FOR(.kind = WAIT_POSTS, .window = {.of = w});
+
     for (int i = 0; i < w->all->size; i++) {
         while (w->peers[i].posts < 0) {
             message_wait(w->all->members[i], 0);
@@ -331,6 +341,17 @@ int MPI_Win_complete(MPI_Win handle)
     return MPI_SUCCESS;
 }
 
+static void await_completes(window *w)
+{
+    WAIT_FOR(.kind = WAIT_COMPLETES, .window = {.of = w});
+
+    for (int i = 0; i < w->all->size; i++) {
+        while (w->peers[i].posted && w->peers[i].completes == 0) {
+            message_wait(w->all->members[i], 0);
+        }
+    }
+}
+
 /* Ends the exposure epoch if all its origins have completed. `wait`: until they have. */
 static int end_exposure(MPI_Win handle, bool wait, int *ended, const char *call)
 {
@@ -343,11 +364,12 @@ static int end_exposure(MPI_Win handle, bool wait, int *ended, const char *call)
         return window_error(w, MPI_ERR_RMA_SYNC, call);
     }
     *ended = 0;
+    if (wait) {
+        await_completes(w);
+    }
     for (int i = 0; i < w->all->size; i++) {
         while (w->peers[i].posted && w->peers[i].completes == 0) {
-            if (wait) {
-                message_wait(w->all->members[i], 0);
-            } else if (!message_look(w->all->members[i])) {
+            if (!message_look(w->all->members[i])) {
                 return MPI_SUCCESS;
             }
         }

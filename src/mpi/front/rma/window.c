@@ -45,6 +45,11 @@ window *window_with(uint32_t context)
     return w;
 }
 
+const window *windows_first(void)
+{
+    return windows;
+}
+
 bool windows_open(void)
 {
     return windows != NULL;
@@ -128,7 +133,7 @@ static void quiesce(window *w, const char *call)
 /* Other ranks may still access a window that the program never frees. */
 void windows_finalize(void)
 {
-    ENTER;
+    ENTER_AS("MPI_Finalize");
 
     for (window *w = windows; w != NULL; w = w->next) {
         quiesce(w, "MPI_Finalize");

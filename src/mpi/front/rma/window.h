@@ -37,7 +37,7 @@ typedef struct pending_reply {
 } pending_reply;
 
 /* LOCK_ASSUMED: the program has asserted MPI_MODE_NOCHECK, and the target knows nothing of it. */
-typedef enum lock_state { LOCK_NONE, LOCK_HELD, LOCK_ASSUMED } lock_state;
+typedef enum lock_state { LOCK_NONE, LOCK_REQUESTED, LOCK_HELD, LOCK_ASSUMED } lock_state;
 
 /* What this rank knows of one rank of a window. */
 typedef struct window_peer {
@@ -46,6 +46,8 @@ typedef struct window_peer {
     bool unconfirmed;           /* an order was sent after the last one whose reply is listed */
     size_t unflushed;           /* bytes of the orders since the last flush, and of their replies */
     lock_state lock;
+    bool is_exclusive;    /* that lock */
+    uint64_t lock_reply;  /* the value of `awaited` that counts its grant */
     int posts;            /* its calls of MPI_Win_post, less this rank's of MPI_Win_start */
     int completes;        /* its calls of MPI_Win_complete, less this rank's of MPI_Win_wait */
     bool started, posted; /* it is in the group of the open access epoch; of the exposure epoch */
@@ -119,6 +121,8 @@ window *window_of(MPI_Win handle, const char *call);
 /* Must operations and flushes lie in an epoch? Open MPI does not check that in windows whose memory
  * it allocates on one host, and programs rely on it. */
 bool window_checks_epochs(const window *w);
+/* The newest one; `next` leads to the others. */
+const window *windows_first(void);
 /* A new launch has loaded a snapshot. */
 void windows_restarted(void);
 /* In MPI_Finalize: collective over each window that the program has not freed. */
