@@ -52,6 +52,9 @@ typedef struct back_events {
     void (*exclusive)(bool begins);
     /* Whether only one thread has called MPI, as a rollback in place requires. */
     bool (*is_single_threaded)(void);
+    /* While back_needs_buffering, sends that are synchronous only because of --watch mpi complete without
+     * their receives. true: there was one, and a back_receive that waits returns false. */
+    bool (*release_sends)(void);
     /* The messages that have left their channels but not reached the program. `save` writes them
      * with back_write; if it fails, there is no snapshot at this safe point. `load` gets NULL on
      * another number of ranks, and then only drops the messages that the front has. */
@@ -122,6 +125,9 @@ back_sending *back_send_begin(uint32_t to, uint32_t word, const void *data, size
 bool back_send_complete(back_sending **sending, bool wait);
 /* Waits until the send is complete, as above. It may instead return false once BACK_POLL has a message. */
 bool back_send_await(back_sending **sending);
+/* Whether a standard send must not wait for its receive, because the receiver may first wait for this rank in
+ * a safe point or in cairn_restore. */
+bool back_needs_buffering(void);
 /* Whether a message of this size stays in the sender's memory until the receiver has a buffer. */
 bool back_is_zero_copy(uint32_t to, size_t bytes);
 
@@ -142,7 +148,8 @@ typedef enum back_wait {
 } back_wait;
 
 /* Describes the next message, and copies it to `data` if it fits and is not deferred. One that does
- * not fit stays first in its channel. false: BACK_POLL has found none. */
+ * not fit stays first in its channel. false: BACK_POLL has found none, or back_events.release_sends has
+ * ended the wait. */
 bool back_receive(uint32_t from, back_wait wait, void *data, size_t capacity, back_message *message);
 /* Copies a message that back_receive has not copied, or else the next one of message->from, whose
  * size the front knows. */

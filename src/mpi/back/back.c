@@ -59,6 +59,7 @@ static const uint32_t *awaited; /* back_await_any_of */
 static size_t awaited_count;
 static bool has_yielded; /* since the last poll */
 static bool is_finalizing;
+static bool may_restore;         /* the program knows Cairn, and has not called cairn_restore yet */
 static bool is_serving;          /* in back_serve */
 static cairn_sleepers *sleepers; /* with MPI_THREAD_MULTIPLE; else NULL */
 static jmp_buf *background_end;  /* in back_serve_in_background; else NULL */
@@ -89,6 +90,7 @@ static void setup_ended(void)
     while (back_is_replaying() && back_serve()) { /* what the progress thread has left */
     }
     setup_end();
+    may_restore = false;
     front->setup_ended();
 }
 
@@ -162,6 +164,7 @@ void back_init(int *argc, char ***argv, bool threads, const void *caller, const 
         exit(cairn_exit_code(status));
     }
     front = events;
+    may_restore = !is_preloaded();
     layer.restarted = events->restarted;
     layer.undone = events->rolled_back;
     layer.alone = events->exclusive;
@@ -359,6 +362,12 @@ bool back_may_defer(void)
     return !is_in_setup();
 }
 
+/* A replay must also receive at the same places as the record, which a released send would not. */
+bool back_needs_buffering(void)
+{
+    return process->is_active || is_in_setup() || may_restore;
+}
+
 bool back_is_congested(uint32_t to, size_t bytes)
 {
     return flow_is_congested(process, to, bytes) && back_may_defer();
@@ -433,6 +442,11 @@ static bool got(cairn_status status, const cairn_message *message, back_message 
     return true;
 }
 
+static bool release_sends(void)
+{
+    return back_needs_buffering() && front->release_sends();
+}
+
 /* A wait, unlike a poll, gives up the attempt at a snapshot that holds back what is waited for.
  * This is the shortest one; for a message of anybody the runtime takes a moment before it does
  * so. */
@@ -495,7 +509,9 @@ static void missed(uint32_t from)
         returned_at = cairn_monotonic();
         if (may_be_held(returned_at - missed_at)) {
             misses = 0;
-            stop_holding(from, missed_at);
+            if (!release_sends()) {
+                stop_holding(from, missed_at);
+            }
         }
     }
 }
@@ -540,7 +556,7 @@ _Noreturn static void give_up(uint32_t from)
 
 /* A wait for anybody would give up attempts at snapshots whenever one process is slow. So this
  * polls all channels, and waits for `from` and the first `others` of `awaited` alone. */
-static void wait_for_any(uint32_t from, size_t others, void *data, size_t capacity, back_message *out)
+static bool wait_for_any(uint32_t from, size_t others, void *data, size_t capacity, back_message *out)
 {
     double began = 0;
     double let_go_at = HELD_SECONDS;
@@ -556,6 +572,9 @@ static void wait_for_any(uint32_t from, size_t others, void *data, size_t capaci
         if (round == CLOCK_ROUNDS) {
             began = cairn_monotonic();
         } else if (round > CLOCK_ROUNDS && cairn_monotonic() - began > let_go_at) {
+            if (release_sends()) {
+                return false;
+            }
             if (let_go_at > deadline) {
                 give_up(from);
             }
@@ -571,6 +590,7 @@ static void wait_for_any(uint32_t from, size_t others, void *data, size_t capaci
         cairn_note_wait(process, began);
         cairn_exit_call(process);
     }
+    return true;
 }
 
 void back_await_any_of(const uint32_t *senders, size_t count)
@@ -595,8 +615,7 @@ static bool receive(uint32_t from, back_wait wait, void *data, size_t capacity, 
         return false;
     }
     if ((wait == BACK_WAIT_ANY || others > 1) && from != BACK_ANY) {
-        wait_for_any(from, others, data, capacity, out);
-        return true;
+        return wait_for_any(from, others, data, capacity, out);
     }
     return got(cairn_recv(process, from, data, capacity, &message), &message, out);
 }

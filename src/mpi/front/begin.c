@@ -2,6 +2,7 @@
 #include "mpi/front/finding.h"
 #include "mpi/front/fortran/fortran.h"
 #include "mpi/front/front.h"
+#include "mpi/front/p2p/audit.h"
 #include "mpi/front/rma/window.h"
 #include "mpi/front/waits.h"
 
@@ -32,6 +33,7 @@ int MPI_Init_thread(int *argc, char ***argv, int required, int *provided)
                                        .rolled_back = rolled_back,
                                        .exclusive = threads_alone,
                                        .is_single_threaded = threads_are_one,
+                                       .release_sends = message_release_sends,
                                        .save = message_save,
                                        .load = message_load,
                                        .describe = waits_describe,
@@ -66,6 +68,9 @@ int MPI_Finalize(void)
 {
     communicator_delete_last_attributes();
     windows_finalize();
+    if (finding_checks_mpi()) {
+        audit_finalize();
+    }
     request_finish_left();
     back_finalize();
     time_of_life = AFTER;

@@ -74,6 +74,12 @@ typedef struct request {
     bool nonblocking;    /* it may be complete while the program does not know */
     bool got;            /* message_state.c has it in a list */
     struct request *next_got, *before_got;
+    /* with --watch (audit.h) */
+    bool is_handed_out;        /* the program has its handle */
+    bool was_seen_complete;    /* by MPI_Request_get_status */
+    const char *made_by;       /* the program's call, */
+    const void *made_at;       /* and its return address */
+    struct audit_label *label; /* of a send */
     /* its outcome */
     int source, got_tag, error;
     size_t bytes;
@@ -94,6 +100,8 @@ void request_let_go(MPI_Request *handle);
 /* A send of bytes that are from malloc, and are freed when they have gone. */
 void request_send_away(communicator *on, int to, int tag, void *data, size_t bytes);
 void request_finish_left(void); /* in MPI_Finalize: what such sends borrow */
+/* Visits every request that exists, even unused ones. */
+void request_visit_all(void (*visit)(request *r));
 /* Begin what it says. Persistent ones may begin again when they are complete. */
 void request_start(request *r);
 /* Is it complete? wait: it is when this returns. */
@@ -133,6 +141,8 @@ void message_begin(void); /* in MPI_Init */
 void message_undone(void);
 /* back_events.restarted: the requests that the start has left open go on from the snapshot. */
 void message_restarted(void);
+/* back_events.release_sends */
+bool message_release_sends(void);
 cairn_status message_save(back_sink *sink);
 cairn_status message_load(const void *data, size_t bytes);
 /* Take what has come, without waiting for more; true: something had. */

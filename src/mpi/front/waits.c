@@ -188,7 +188,7 @@ static bool add_request(cairn_blocked *b, const request *r)
     } else if (r->kind == REQUEST_RECEIVE && r->receive.posted) {
         (void)add_receive(b, r);
     } else if (r->kind == REQUEST_SEND && r->open > 0) {
-        const bool needs_match = r->synchronous && r->of == NULL && r->open > (r->sending != NULL);
+        const bool needs_match = (r->synchronous || r->strict) && r->of == NULL && r->open > (r->sending != NULL);
 
         add_term(b, needs_match ? BLOCKED_SYNCHRONOUS : BLOCKED_TRANSFER, r->on, r->peer, r->tag)->is_strict =
             needs_match && r->strict;

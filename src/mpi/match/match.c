@@ -16,7 +16,7 @@ typedef struct messages {
 typedef struct peer {
     receives posted;
     messages kept;
-    match_send *sends; /* in any order */
+    match_send *sends, *last_send; /* the oldest first, as most answers come */
     uint32_t process;
 } peer;
 
@@ -73,6 +73,11 @@ static bool fits(const match_envelope *envelope, const match_head *head)
     return envelope->context == head->context &&
            (envelope->tag == MATCH_ANY || envelope->tag == head->tag || differ_in_stamp(envelope->tag, head->tag)) &&
            (envelope->from == MATCH_ANY || envelope->from == head->from);
+}
+
+bool match_fits(const match_envelope *envelope, const match_head *head)
+{
+    return fits(envelope, head);
 }
 
 /* ---------------------------------------------------------------- posted receives */
@@ -198,8 +203,9 @@ uint64_t match_send_begins(match *m, match_send *send)
     peer *to = use_peer(m, send->to);
 
     send->answer = m->answer++;
-    send->next = to->sends;
-    to->sends = send;
+    send->next = NULL;
+    *(to->sends != NULL ? &to->last_send->next : &to->sends) = send;
+    to->last_send = send;
     return send->answer;
 }
 
@@ -215,15 +221,16 @@ void match_answers_from(match *m, uint64_t least)
 
 match_send *match_answered(match *m, uint32_t from, uint64_t answer)
 {
-    match_send **at = &use_peer(m, from)->sends;
-    match_send *found;
+    peer *to = use_peer(m, from);
+    match_send *before = NULL;
+    match_send *found = to->sends;
 
-    while (*at != NULL && (*at)->answer != answer) {
-        at = &(*at)->next;
+    for (; found != NULL && found->answer != answer; found = found->next) {
+        before = found;
     }
-    found = *at;
     if (found != NULL) {
-        *at = found->next;
+        *(before != NULL ? &before->next : &to->sends) = found->next;
+        to->last_send = to->last_send == found ? before : to->last_send;
         found->next = NULL;
     }
     return found;

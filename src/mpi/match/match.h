@@ -74,6 +74,8 @@ size_t match_bytes(uint32_t count);
 /* In memory of that size. */
 match *match_init(void *memory, uint32_t count);
 
+bool match_fits(const match_envelope *envelope, const match_head *head);
+
 /* A message has come. The posted receive that gets it, which is posted no more; or NULL: it is
  * to be kept. */
 match_receive *match_arrive(match *m, const match_head *head);

@@ -129,6 +129,11 @@ bool back_may_defer(void)
     return true;
 }
 
+bool back_needs_buffering(void)
+{
+    return false;
+}
+
 /* The lone Open MPI has no other user. */
 void back_mpi_begin(void)
 {

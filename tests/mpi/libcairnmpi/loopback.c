@@ -187,6 +187,7 @@ back_landing *back_fetch_begin(const back_message *message, void *data) { back_f
 bool back_is_zero_copy(uint32_t to, size_t bytes) { return false; }
 bool back_is_congested(uint32_t to, size_t bytes) { return false; }
 bool back_may_defer(void) { return false; }
+bool back_needs_buffering(void) { return false; }
 void back_count_buffered(uint32_t from, size_t bytes, bool begins) {}
 void back_await_any_of(const uint32_t *senders, size_t count) {}
 bool back_has_direct_access(void) { return false; }

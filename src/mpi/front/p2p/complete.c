@@ -114,6 +114,7 @@ int MPI_Request_get_status(MPI_Request handle, int *flag, MPI_Status *status)
     if (*flag) {
         const int error = outcome_of(of(handle), status);
 
+        of(handle)->was_seen_complete = true;
         if (error != MPI_SUCCESS && of(handle)->kind == REQUEST_GENERAL) {
             return communicator_error(of(handle)->on, error, "MPI_Request_get_status");
         }

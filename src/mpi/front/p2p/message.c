@@ -10,6 +10,7 @@
  *
  * A message to a congested receiver is deferred (back.h). It is matched like any other, and its bytes
  * are fetched when a receive has got it. Heads and answers are never deferred. */
+#include "mpi/front/p2p/audit.h"
 #include "mpi/front/p2p/message_parts.h"
 #include "mpi/front/types.h"
 #include "mpi/front/waits.h"
@@ -37,6 +38,12 @@ typedef struct wire_head {
     uint64_t answer;
 } wire_head;
 
+/* The head of a send that --watch examines. */
+typedef struct labelled_head {
+    wire_head head;
+    audit_label label;
+} labelled_head;
+
 /* A receive whose bytes the back is still bringing. Several do so at once, and all end before the program goes on. */
 typedef struct landing {
     struct landing *next;
@@ -48,12 +55,13 @@ typedef struct landing {
 match *message_core;
 static landing *landings, **landings_end = &landings;
 static _Alignas(16) char slot[SHORT_BYTES];
-static bool chooses;    /* this program has received from MPI_ANY_SOURCE, and is traced */
-static unsigned claims; /* messages of MPI_Mprobe that the program has not received */
+static bool chooses;        /* this program has received from MPI_ANY_SOURCE, and is traced */
+static unsigned claims;     /* messages of MPI_Mprobe that the program has not received */
+static size_t strict_sends; /* that wait for an answer */
 
 /* ---------------------------------------------------------------- sending */
 
-static void send_answer(const match_head *head)
+void message_acknowledge(const match_head *head)
 {
     if (head->answer != 0) {
         back_send(head->from, WORD_ANSWER, &head->answer, sizeof head->answer);
@@ -79,6 +87,15 @@ static uint32_t announce(uint32_t to, uint32_t context, uint32_t tag, uint64_t a
     return WORD_BODY;
 }
 
+static uint32_t announce_labelled(const request *r, uint32_t to, uint64_t answer, size_t bytes, bool defers)
+{
+    const labelled_head labelled = {
+        .head = {.context = r->context, .tag = (uint32_t)r->tag, .answer = answer, .bytes = bytes}, .label = *r->label};
+
+    back_send(to, defers ? WORD_HEAD_DEFERRED : WORD_HEAD, &labelled, sizeof labelled);
+    return WORD_BODY;
+}
+
 void message_start_send(request *r)
 {
     const uint32_t to = r->on->members[r->peer];
@@ -90,7 +107,8 @@ void message_start_send(request *r)
     if (r->flat == 0) {
         data = r->packed = types_pack(r->buffer, r->count, r->type, &bytes);
     }
-    if (r->synchronous) {
+    if (r->synchronous || (r->strict && r->label != NULL && !back_needs_buffering())) {
+        strict_sends += !r->synchronous;
         r->answered.to = to;
         answer = match_send_begins(message_core, &r->answered);
         r->open++;
@@ -98,7 +116,8 @@ void message_start_send(request *r)
     const bool defers = !r->buffered && back_is_congested(to, bytes);
 
     r->deferred = defers && r->of == NULL; /* a collective call may wait while a message is taken in */
-    word = announce(to, r->context, (uint32_t)r->tag, answer, bytes, defers);
+    word = r->label != NULL ? announce_labelled(r, to, answer, bytes, defers)
+                            : announce(to, r->context, (uint32_t)r->tag, answer, bytes, defers);
     if (defers || bytes > SHORT_BYTES) {
         r->sending = defers ? back_send_deferred(to, word, data, bytes) : back_send_begin(to, word, data, bytes);
         if (r->sending != NULL) {
@@ -180,7 +199,7 @@ static void note_match(const match_head *head, bool any_source, bool any_tag)
 
 static void finish(request *r, const match_head *head)
 {
-    send_answer(head);
+    message_acknowledge(head);
     r->open--;
     if (r->of != NULL) {
         schedule_arrived(r);
@@ -231,7 +250,8 @@ static void hand_over(request *r, const match_head *head, size_t bytes, const vo
     landings_end = &(*landings_end)->next;
 }
 
-void message_keep(const match_head *head, size_t bytes, const void *data, const back_message *waiting)
+void message_keep(const match_head *head, const audit_label *label, size_t bytes, const void *data,
+                  const back_message *waiting)
 {
     back_deferred *deferred = data == NULL && back_may_defer() ? waiting->deferred : NULL;
     message *m = memory_alloc(sizeof *m + (deferred != NULL ? 0 : bytes));
@@ -239,6 +259,7 @@ void message_keep(const match_head *head, size_t bytes, const void *data, const 
     m->match.head = *head;
     m->bytes = bytes;
     m->deferred = deferred;
+    m->label = label != NULL ? memcpy(memory_alloc(sizeof *label), label, sizeof *label) : NULL;
     m->buffered = waiting != NULL && deferred == NULL && !back_is_replaying();
     if (m->buffered) {
         back_count_buffered(head->from, bytes, true);
@@ -249,6 +270,9 @@ void message_keep(const match_head *head, size_t bytes, const void *data, const 
         back_fetch(waiting, m->data);
     }
     match_keep(message_core, &m->match);
+    if (finding_checks_mpi()) {
+        audit_kept(m);
+    }
 }
 
 void message_answered(uint32_t from, uint64_t answer)
@@ -256,8 +280,29 @@ void message_answered(uint32_t from, uint64_t answer)
     match_send *send = match_answered(message_core, from, answer);
 
     if (send != NULL) {
-        ((request *)(void *)((char *)send - offsetof(request, answered)))->open--;
+        request *r = (request *)(void *)((char *)send - offsetof(request, answered));
+
+        r->open--;
+        strict_sends -= !r->synchronous;
     }
+}
+
+/* The number of an answer is never used again, so that of an unused request does no harm. */
+static void release_if_strict(request *r)
+{
+    if (r->kind == REQUEST_SEND && !r->synchronous && r->answered.answer != 0) {
+        message_answered(r->answered.to, r->answered.answer);
+    }
+}
+
+bool message_release_sends(void)
+{
+    if (strict_sends == 0) {
+        return false;
+    }
+    waits_retract();
+    request_visit_all(release_if_strict);
+    return true;
 }
 
 /* One-sided calls of another process. data NULL: still in the channel. */
@@ -289,6 +334,8 @@ static void take_in(back_message *m)
     match_receive *receive;
     window *asked;
     wire_head wire = {0};
+    audit_label copy;
+    const audit_label *label = NULL;
 
     if (m->word == WORD_ANSWER) {
         uint64_t answer;
@@ -298,7 +345,10 @@ static void take_in(back_message *m)
         return;
     }
     if (m->word == WORD_HEAD || m->word == WORD_HEAD_DEFERRED) {
-        memcpy(&wire, slot, m->bytes);
+        memcpy(&wire, slot, m->bytes < sizeof wire ? m->bytes : sizeof wire);
+        if (m->bytes == sizeof(labelled_head)) {
+            label = memcpy(&copy, slot + offsetof(labelled_head, label), sizeof copy);
+        }
         head = (match_head){.from = m->from,
                             .context = wire.context,
                             .tag = wire.tag,
@@ -317,9 +367,12 @@ static void take_in(back_message *m)
     }
     receive = match_arrive(message_core, &head);
     if (receive != NULL) {
+        if (label != NULL) {
+            audit_matched((request *)(void *)receive, &head, label);
+        }
         hand_over((request *)(void *)receive, &head, m->bytes, data, m);
     } else {
-        message_keep(&head, m->bytes, data, m);
+        message_keep(&head, label, m->bytes, data, m);
     }
     CAIRN_CHECK_CORE(match_check, message_core);
 }
@@ -371,7 +424,7 @@ void message_wait(uint32_t from, unsigned own)
 {
     back_message m;
 
-    const bool alone = match_posted(message_core) <= own && !windows_open();
+    const bool alone = match_posted(message_core) <= own && !windows_open() && strict_sends == 0;
 
     if (threads_many) { /* another one may get what this one waits for */
         if (!message_look(from)) {
@@ -379,8 +432,12 @@ void message_wait(uint32_t from, unsigned own)
         }
         return;
     }
-    (void)back_receive(from, alone ? BACK_WAIT : BACK_WAIT_ANY, slot, sizeof slot, &m);
-    arrived(&m);
+    if (strict_sends > 0 && from == BACK_ANY) { /* only a wait for one rank ends for message_release_sends */
+        from = back_rank();
+    }
+    if (back_receive(from, alone ? BACK_WAIT : BACK_WAIT_ANY, slot, sizeof slot, &m)) {
+        arrived(&m);
+    }
 }
 
 static void receive_kept(message *m, request *r)
@@ -389,6 +446,13 @@ static void receive_kept(message *m, request *r)
 
     if (m->buffered) {
         back_count_buffered(waiting.from, m->bytes, false);
+    }
+    if (m->label != NULL) {
+        audit_matched(r, &m->match.head, m->label);
+        free(m->label);
+    }
+    if (finding_checks_mpi() && r->peer == MPI_ANY_SOURCE && r->made_by != NULL) {
+        audit_alternatives(r, waiting.from);
     }
     hand_over(r, &m->match.head, m->bytes, m->deferred != NULL ? NULL : m->data, &waiting);
     free(m);
@@ -521,9 +585,10 @@ unsigned message_claims(void)
     return claims;
 }
 
-void message_claims_undone(void)
+void message_counts_undone(void)
 {
     claims = 0;
+    strict_sends = 0;
 }
 
 void message_give(message *m, request *r)

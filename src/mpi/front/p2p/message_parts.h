@@ -6,10 +6,11 @@
 
 /* One that came before its receive. */
 struct message {
-    match_message match;     /* the core's; first */
-    unsigned round;          /* request_round, if a program has claimed it */
-    bool buffered;           /* back_count_buffered was told */
-    back_deferred *deferred; /* NULL: its bytes are in `data` */
+    match_message match;       /* the core's; first */
+    unsigned round;            /* request_round, if a program has claimed it */
+    bool buffered;             /* back_count_buffered was told */
+    back_deferred *deferred;   /* NULL: its bytes are in `data` */
+    struct audit_label *label; /* from malloc, or NULL */
     uint64_t bytes;
     char data[];
 };
@@ -21,12 +22,16 @@ void message_start_send(request *r);
 void message_start_receive(request *r);
 /* There is no receive for it yet. data NULL: back_fetch is to get the bytes of `waiting`. waiting
  * NULL: it comes from a snapshot. */
-void message_keep(const match_head *head, size_t bytes, const void *data, const back_message *waiting);
+void message_keep(const match_head *head, const struct audit_label *label, size_t bytes, const void *data,
+                  const back_message *waiting);
+/* Tells the sender of a synchronous send that it is complete. */
+void message_acknowledge(const match_head *head);
 
 /* A synchronous send needs no answer any more. Nothing happens if it is not known. */
 void message_answered(uint32_t from, uint64_t answer);
 
-void message_claims_undone(void);
+/* No message is claimed, and no strict send is open. */
+void message_counts_undone(void);
 
 /* ---------------------------------------------------------------- message_state.c */
 

@@ -4,6 +4,7 @@
  *  - one that a nonblocking receive has got, while the program has not heard of it from MPI_Wait or
  *    the like. The program makes that receive again when it starts again.
  * Before them stands the number that the next synchronous send gets. */
+#include "mpi/front/p2p/audit.h"
 #include "mpi/front/p2p/message_parts.h"
 #include "mpi/front/types.h"
 
@@ -100,6 +101,7 @@ static void forget_kept(void)
             back_discard(deferred);
         }
         match_take(message_core, m);
+        free(((message *)(void *)m)->label);
         free(m);
     }
 }
@@ -113,7 +115,7 @@ void message_undone(void)
     }
     forget_kept();
     match_forget(message_core);
-    message_claims_undone();
+    message_counts_undone();
     schedule_undone();
 }
 
@@ -124,6 +126,7 @@ cairn_status message_load(const void *data, size_t bytes)
     kept_head kept;
 
     request_leaving = false;
+    audit_forget();
     forget_kept();
     if (data == NULL) {
         return CAIRN_OK;
@@ -149,7 +152,7 @@ cairn_status message_load(const void *data, size_t bytes)
         if (communicator_with(kept.head.context) == NULL) {
             return CAIRN_E_MISMATCH; /* made after cairn_restore, so that it is not there yet */
         }
-        message_keep(&kept.head, kept.bytes, at, NULL);
+        message_keep(&kept.head, NULL, kept.bytes, at, NULL);
         at += kept.bytes;
     }
     return CAIRN_OK;

@@ -1,6 +1,6 @@
 /* MPI's point-to-point calls. A ready send is a standard one. So is a buffered send, except that
  * flow control never makes it wait for its receiver. */
-#include "mpi/front/front.h"
+#include "mpi/front/p2p/audit.h"
 #include "mpi/front/types.h"
 
 #include <stdlib.h>
@@ -49,13 +49,40 @@ static int send_now(const char *call, enum mode mode, const void *buffer, int co
     if (c == NULL) {
         return code;
     }
-    if (mode != SYNCHRONOUS && message_send_now(c, buffer, count, type, to, tag)) {
+    const bool is_audited = audit_is_on() && audit_examines(count, type);
+
+    if (mode != SYNCHRONOUS && !is_audited && message_send_now(c, buffer, count, type, to, tag)) {
         return MPI_SUCCESS;
     }
     r = request_new(REQUEST_SEND, c, buffer, count, type, to, tag);
     r->synchronous = mode == SYNCHRONOUS;
     r->buffered = mode == BUFFERED;
+    if (is_audited) {
+        audit_made_blocking_send(r);
+    }
     return request_do(r, MPI_STATUS_IGNORE);
+}
+
+static request *receive_begin(communicator *c, void *buffer, int count, MPI_Datatype type, int from, int tag)
+{
+    request *r = request_new(REQUEST_RECEIVE, c, buffer, count, type, from, tag);
+
+    if (finding_checks_mpi()) {
+        audit_made(r);
+    }
+    request_start(r);
+    return r;
+}
+
+static int receive_rest(const char *call, request *receive, MPI_Status *status)
+{
+    int code;
+
+    (void)request_complete(receive, true);
+    request_status(receive, status);
+    code = receive->error == MPI_SUCCESS ? MPI_SUCCESS : communicator_error(receive->on, receive->error, call);
+    request_free(receive);
+    return code;
 }
 
 int MPI_Recv(void *buffer, int count, MPI_Datatype type, int from, int tag, MPI_Comm comm, MPI_Status *status)
@@ -66,6 +93,9 @@ int MPI_Recv(void *buffer, int count, MPI_Datatype type, int from, int tag, MPI_
 
     if (c == NULL) {
         return code;
+    }
+    if (finding_checks_mpi()) {
+        return receive_rest("MPI_Recv", receive_begin(c, buffer, count, type, from, tag), status);
     }
     code = message_receive_now(c, c->context, buffer, count, type, from, tag, status);
     return code == MPI_SUCCESS ? code : communicator_error(c, code, "MPI_Recv");
@@ -99,17 +129,6 @@ int MPI_Rsend(const void *buffer, int count, MPI_Datatype type, int to, int tag,
     return send_now("MPI_Rsend", PLAIN, buffer, count, type, to, tag, comm);
 }
 
-static int receive_rest(const char *call, request *receive, MPI_Status *status)
-{
-    int code;
-
-    (void)request_complete(receive, true);
-    request_status(receive, status);
-    code = receive->error == MPI_SUCCESS ? MPI_SUCCESS : communicator_error(receive->on, receive->error, call);
-    request_free(receive);
-    return code;
-}
-
 int MPI_Sendrecv(const void *out, int out_count, MPI_Datatype out_type, int to, int out_tag, void *in, int in_count,
                  MPI_Datatype in_type, int from, int in_tag, MPI_Comm comm, MPI_Status *status)
 {
@@ -121,10 +140,14 @@ int MPI_Sendrecv(const void *out, int out_count, MPI_Datatype out_type, int to, 
     if (c == NULL || check("MPI_Sendrecv", comm, in, in_count, in_type, from, in_tag, true, &code) == NULL) {
         return code;
     }
-    receive = request_new(REQUEST_RECEIVE, c, in, in_count, in_type, from, in_tag);
-    request_start(receive);
-    if (!message_send_short(c, c->context, out, out_count, out_type, to, out_tag)) {
-        (void)request_do(request_new(REQUEST_SEND, c, out, out_count, out_type, to, out_tag), MPI_STATUS_IGNORE);
+    receive = receive_begin(c, in, in_count, in_type, from, in_tag);
+    if (finding_checks_mpi() || !message_send_short(c, c->context, out, out_count, out_type, to, out_tag)) {
+        request *send = request_new(REQUEST_SEND, c, out, out_count, out_type, to, out_tag);
+
+        if (finding_checks_mpi()) {
+            audit_made_send(send, out_count, out_type);
+        }
+        (void)request_do(send, MPI_STATUS_IGNORE);
     }
     return receive_rest("MPI_Sendrecv", receive, status);
 }
@@ -142,16 +165,18 @@ int MPI_Sendrecv_replace(void *buffer, int count, MPI_Datatype type, int to, int
     if (c == NULL || check("MPI_Sendrecv_replace", comm, buffer, count, type, from, in_tag, true, &code) == NULL) {
         return code;
     }
-    receive = request_new(REQUEST_RECEIVE, c, buffer, count, type, from, in_tag);
     if (to == MPI_PROC_NULL) {
-        request_start(receive);
+        receive = receive_begin(c, buffer, count, type, from, in_tag);
     } else { /* packed, since an element may reach from static memory to the stack */
         out = types_pack(buffer, (size_t)count, type, &bytes);
         request *send = request_new(REQUEST_SEND, c, out, 0, MPI_BYTE, to, out_tag);
 
         send->count = bytes;
         send->packed = out; /* freed with it */
-        request_start(receive);
+        if (finding_checks_mpi()) {
+            audit_made_send(send, count, type);
+        }
+        receive = receive_begin(c, buffer, count, type, from, in_tag);
         (void)request_do(send, MPI_STATUS_IGNORE);
     }
     return receive_rest("MPI_Sendrecv_replace", receive, status);
@@ -176,6 +201,9 @@ static int hand_out(const char *call, request_kind kind, enum mode mode, begin w
     r->buffered = mode == BUFFERED;
     r->persistent = when == LATER;
     request_hand_out(r, out);
+    if (finding_checks_mpi() && kind == REQUEST_SEND) {
+        audit_made_send(r, count, type);
+    }
     if (when == AT_ONCE) {
         request_start(r);
     }
@@ -261,6 +289,9 @@ int MPI_Start(MPI_Request *handle)
 
     if (*handle == MPI_REQUEST_NULL || !((const request *)(void *)*handle)->persistent) {
         return communicator_error(communicator_of(MPI_COMM_WORLD, "MPI_Start"), MPI_ERR_REQUEST, "MPI_Start");
+    }
+    if (finding_checks_mpi()) {
+        audit_start((request *)(void *)*handle);
     }
     request_start((request *)(void *)*handle);
     return MPI_SUCCESS;

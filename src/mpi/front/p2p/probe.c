@@ -1,5 +1,5 @@
 /* MPI's probes. A matched probe takes a message out of the core: MPI_Message points to it. */
-#include "mpi/front/front.h"
+#include "mpi/front/p2p/audit.h"
 #include "mpi/front/waits.h"
 
 #include <stdlib.h>
@@ -157,6 +157,8 @@ static request *receive(void *buffer, int count, MPI_Datatype type, MPI_Message 
 
     if (out != NULL) {
         request_hand_out(r, out);
+    } else if (finding_checks_mpi()) {
+        audit_made(r);
     }
     request_start(r);
     if (!nobody) {

@@ -1,4 +1,5 @@
 /* The life of a request: made, begun, complete, used again or freed. */
+#include "mpi/front/p2p/audit.h"
 #include "mpi/front/p2p/message_parts.h"
 #include "mpi/front/types.h"
 #include "mpi/front/waits.h"
@@ -14,6 +15,8 @@ request request_blank; /* not static: the compiler would make a slower string in
 
 static request *spare; /* to be used again */
 static request *left;  /* the program has let them go before they were complete */
+static request **all;  /* that were ever allocated */
+static size_t all_count, all_capacity;
 
 request *request_new(request_kind kind, communicator *on, const void *buffer, int count, MPI_Datatype type, int peer,
                      int tag)
@@ -26,6 +29,8 @@ request *request_new(request_kind kind, communicator *on, const void *buffer, in
         fortran = r->fortran;
     } else {
         r = memory_alloc(sizeof *r);
+        memory_require(CAIRN_RESERVE(all, all_capacity, all_count + 1));
+        all[all_count++] = r;
     }
     *r = request_blank;
     r->fortran = fortran;
@@ -51,7 +56,18 @@ void request_hand_out(request *r, MPI_Request *handle)
         r->holds = true;
     }
     r->nonblocking = true;
+    if (finding_checks_mpi()) {
+        audit_made(r);
+        r->is_handed_out = true;
+    }
     *handle = (MPI_Request)(void *)r;
+}
+
+void request_visit_all(void (*visit)(request *r))
+{
+    for (size_t i = 0; i < all_count; i++) {
+        visit(all[i]);
+    }
 }
 
 void request_end(MPI_Request *handle)
@@ -98,6 +114,9 @@ void request_free(request *r)
     } else if (r->kind == REQUEST_GENERAL) {
         (void)general_release(r->general);
         free(r->general);
+    }
+    if (r->label != NULL) {
+        free(r->label);
     }
     communicator_leave(r->on);
     r->next_free = spare;
@@ -272,6 +291,7 @@ void request_let_go(MPI_Request *handle)
 
     message_known(r);
     r->nonblocking = false; /* a message for it is known when it comes */
+    r->is_handed_out = false;
     r->next_free = left;
     left = r;
     *handle = MPI_REQUEST_NULL;
@@ -341,6 +361,8 @@ int request_cancel(request *r)
     if (r->kind == REQUEST_RECEIVE && r->open > 0 && match_cancel(message_core, &r->receive)) {
         r->cancelled = true;
         r->open = 0;
+    } else if (r->kind == REQUEST_SEND && r->strict) { /* a wait for a cancelled request must not block */
+        message_answered(r->answered.to, r->answered.answer);
     }
     return MPI_SUCCESS;
 }
