@@ -52,8 +52,8 @@ typedef struct back_events {
     void (*exclusive)(bool begins);
     /* Whether only one thread has called MPI, as a rollback in place requires. */
     bool (*is_single_threaded)(void);
-    /* While back_needs_buffering, sends that are synchronous only because of --watch mpi complete without
-     * their receives. true: there was one, and a back_receive that waits returns false. */
+    /* For a back with --watch mpi, from time to time while it waits or polls. true: sends have ceased to
+     * wait for their receives (back_needs_buffering), and a back_receive that waits returns false. */
     bool (*release_sends)(void);
     /* The messages that have left their channels but not reached the program. `save` writes them
      * with back_write; if it fails, there is no snapshot at this safe point. `load` gets NULL on

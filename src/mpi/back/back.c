@@ -442,11 +442,6 @@ static bool got(cairn_status status, const cairn_message *message, back_message 
     return true;
 }
 
-static bool release_sends(void)
-{
-    return back_needs_buffering() && front->release_sends();
-}
-
 /* A wait, unlike a poll, gives up the attempt at a snapshot that holds back what is waited for.
  * This is the shortest one; for a message of anybody the runtime takes a moment before it does
  * so. */
@@ -509,7 +504,7 @@ static void missed(uint32_t from)
         returned_at = cairn_monotonic();
         if (may_be_held(returned_at - missed_at)) {
             misses = 0;
-            if (!release_sends()) {
+            if (!front->release_sends()) {
                 stop_holding(from, missed_at);
             }
         }
@@ -572,7 +567,7 @@ static bool wait_for_any(uint32_t from, size_t others, void *data, size_t capaci
         if (round == CLOCK_ROUNDS) {
             began = cairn_monotonic();
         } else if (round > CLOCK_ROUNDS && cairn_monotonic() - began > let_go_at) {
-            if (release_sends()) {
+            if (front->release_sends()) {
                 return false;
             }
             if (let_go_at > deadline) {

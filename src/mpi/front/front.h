@@ -141,7 +141,9 @@ void message_begin(void); /* in MPI_Init */
 void message_undone(void);
 /* back_events.restarted: the requests that the start has left open go on from the snapshot. */
 void message_restarted(void);
-/* back_events.release_sends */
+/* If this is a strict send, it no longer waits for its receive. */
+void message_release(request *r);
+/* back_events.release_sends: the same for all of them, if that is necessary. */
 bool message_release_sends(void);
 cairn_status message_save(back_sink *sink);
 cairn_status message_load(const void *data, size_t bytes);

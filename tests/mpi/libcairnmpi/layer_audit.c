@@ -8,7 +8,6 @@
  *   layer_audit steps      each message is received after the next safe point */
 #include <cairn/mpi.h>
 #include <mpi.h>
-#include <stdio.h>
 #include <string.h>
 
 #define WORLD  MPI_COMM_WORLD
@@ -18,6 +17,13 @@
 
 static int rank;
 static double out[LONG], in[LONG];
+
+static void require(int condition)
+{
+    if (!condition) {
+        MPI_Abort(WORLD, 1);
+    }
+}
 
 /* {1 first, 2 second} */
 static MPI_Datatype record(MPI_Datatype first, MPI_Datatype second)
@@ -117,6 +123,11 @@ static void right_requests(void)
     MPI_Wait(&request, IGNORE);
     MPI_Recv(in, 1, MPI_INT, rank, 3, WORLD, IGNORE);
 
+    MPI_Isend(out, 1, MPI_INT, rank, 5, WORLD, &request);
+    MPI_Test(&request, &is_complete, IGNORE);
+    require(is_complete); /* a polling loop would hang without a report */
+    MPI_Recv(in, 1, MPI_INT, rank, 5, WORLD, IGNORE);
+
     MPI_Send_init(out, 1, MPI_INT, rank, 4, WORLD, &request);
     MPI_Wait(&request, IGNORE);
     for (int i = 0; i < 2; i++) {
@@ -189,13 +200,6 @@ static void crossing(void)
     MPI_Recv(in, LONG, MPI_DOUBLE, 1 - rank, 0, WORLD, IGNORE);
 }
 
-static void require(int condition)
-{
-    if (!condition) {
-        MPI_Abort(WORLD, 1);
-    }
-}
-
 /* Rank 0 sends the number of the next step to rank 1. */
 static void steps(void)
 {
@@ -239,9 +243,7 @@ int main(int argc, char **argv)
                 require(cairn_restore(cairn_mpi_process(), NULL) == CAIRN_OK);
             }
             cases[i].run();
-            MPI_Finalize();
-            puts("finished");
-            return 0;
+            return MPI_Finalize();
         }
     }
     return MPI_Abort(WORLD, 3);

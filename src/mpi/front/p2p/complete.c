@@ -1,5 +1,5 @@
 /* MPI's waits and tests. */
-#include "mpi/front/front.h"
+#include "mpi/front/finding.h"
 #include "mpi/front/waits.h"
 
 #include <stdbool.h>
@@ -76,6 +76,16 @@ static void end_one_of_several(MPI_Request *handle, MPI_Status *status, const ch
     }
 }
 
+/* A program that tests for a strict send may poll forever, which no deadlock detector can tell. */
+static void release_tested(int count, const MPI_Request *handles)
+{
+    for (int i = 0; finding_checks_mpi() && i < count; i++) {
+        if (!is_idle(handles[i])) {
+            message_release(of(handles[i]));
+        }
+    }
+}
+
 int MPI_Wait(MPI_Request *handle, MPI_Status *status)
 {
     ENTER;
@@ -97,6 +107,7 @@ int MPI_Test(MPI_Request *handle, int *flag, MPI_Status *status)
         set_empty(status);
         return MPI_SUCCESS;
     }
+    release_tested(1, handle);
     *flag = request_complete(of(*handle), false);
     return *flag ? end(handle, status, "MPI_Test") : MPI_SUCCESS;
 }
@@ -110,6 +121,7 @@ int MPI_Request_get_status(MPI_Request handle, int *flag, MPI_Status *status)
         set_empty(status);
         return MPI_SUCCESS;
     }
+    release_tested(1, &handle);
     *flag = request_complete(of(handle), false);
     if (*flag) {
         const int error = outcome_of(of(handle), status);
@@ -158,6 +170,7 @@ int MPI_Testall(int count, MPI_Request *handles, int *flag, MPI_Status *statuses
 {
     ENTER;
 
+    release_tested(count, handles);
     for (int i = 0; i < count; i++) {
         if (!is_idle(handles[i]) && !request_complete(of(handles[i]), false)) {
             *flag = 0;
@@ -273,6 +286,7 @@ int MPI_Testany(int count, MPI_Request *handles, int *index, int *flag, MPI_Stat
 {
     ENTER;
 
+    release_tested(count, handles);
     return test_any("MPI_Testany", count, handles, index, flag, status);
 }
 
@@ -312,6 +326,7 @@ int MPI_Testsome(int count, MPI_Request *handles, int *done, int *indices, MPI_S
 {
     ENTER;
 
+    release_tested(count, handles);
     return test_some("MPI_Testsome", count, handles, done, indices, statuses);
 }
 

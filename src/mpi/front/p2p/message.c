@@ -16,6 +16,7 @@
 #include "mpi/front/waits.h"
 
 #include "base/invariant.h"
+#include "os/time.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -29,6 +30,7 @@
 #define WORD_HEAD_DEFERRED 0x80000003U /* as WORD_HEAD; the message was deferred */
 #define SHORT_BYTES        4096        /* have room in the slot */
 #define LONG_BYTES         32768       /* a copy costs more than a head */
+#define STUCK_SECONDS      30
 
 /* The first 16 bytes go in one cache line with their envelope, and are all if nobody waits for an
  * answer. */
@@ -58,6 +60,7 @@ static _Alignas(16) char slot[SHORT_BYTES];
 static bool chooses;        /* this program has received from MPI_ANY_SOURCE, and is traced */
 static unsigned claims;     /* messages of MPI_Mprobe that the program has not received */
 static size_t strict_sends; /* that wait for an answer */
+static bool was_stuck;      /* they have waited for STUCK_SECONDS, so all later ones are buffered */
 
 /* ---------------------------------------------------------------- sending */
 
@@ -107,7 +110,7 @@ void message_start_send(request *r)
     if (r->flat == 0) {
         data = r->packed = types_pack(r->buffer, r->count, r->type, &bytes);
     }
-    if (r->synchronous || (r->strict && r->label != NULL && !back_needs_buffering())) {
+    if (r->synchronous || (r->strict && !was_stuck && !back_needs_buffering())) {
         strict_sends += !r->synchronous;
         r->answered.to = to;
         answer = match_send_begins(message_core, &r->answered);
@@ -288,20 +291,36 @@ void message_answered(uint32_t from, uint64_t answer)
 }
 
 /* The number of an answer is never used again, so that of an unused request does no harm. */
-static void release_if_strict(request *r)
+void message_release(request *r)
 {
-    if (r->kind == REQUEST_SEND && !r->synchronous && r->answered.answer != 0) {
+    if (r->kind == REQUEST_SEND && r->strict && r->open > 0) {
         message_answered(r->answered.to, r->answered.answer);
     }
 }
 
+/* The deadlock detector cannot see a cycle through a rank that polls, or that waits outside MPI. */
+static bool are_sends_stuck(void)
+{
+    static uint64_t next_answer;
+    static size_t open;
+    static double since;
+
+    if (next_answer != match_next_answer(message_core) || open != strict_sends) {
+        next_answer = match_next_answer(message_core);
+        open = strict_sends;
+        since = cairn_monotonic();
+    }
+    was_stuck = was_stuck || cairn_monotonic() - since > STUCK_SECONDS;
+    return was_stuck;
+}
+
 bool message_release_sends(void)
 {
-    if (strict_sends == 0) {
+    if (strict_sends == 0 || !(back_needs_buffering() || are_sends_stuck())) {
         return false;
     }
     waits_retract();
-    request_visit_all(release_if_strict);
+    request_visit_all(message_release);
     return true;
 }
 

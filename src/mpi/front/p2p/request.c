@@ -361,8 +361,7 @@ int request_cancel(request *r)
     if (r->kind == REQUEST_RECEIVE && r->open > 0 && match_cancel(message_core, &r->receive)) {
         r->cancelled = true;
         r->open = 0;
-    } else if (r->kind == REQUEST_SEND && r->strict) { /* a wait for a cancelled request must not block */
-        message_answered(r->answered.to, r->answered.answer);
     }
+    message_release(r); /* a wait for a cancelled request must not block */
     return MPI_SUCCESS;
 }
