@@ -134,8 +134,10 @@ static uint32_t blocker_of_term(const graph *g, uint32_t rank, const cairn_block
     case BLOCKED_LOCK_SHARED:
     case BLOCKED_LOCK_EXCLUSIVE:
         return blocker_of_lock(g, rank, term);
-    case BLOCKED_TRANSFER:
     case BLOCKED_GENERALIZED:
+        is_blocked = g->stuck[peer] != STUCK_NOT;
+        break;
+    case BLOCKED_TRANSFER:
         break;
     }
     return is_blocked ? peer : BLOCKED_NONE;

@@ -52,7 +52,7 @@ typedef enum cairn_blocked_need {
     BLOCKED_LOCK_SHARED,    /* the lock of the peer's window */
     BLOCKED_LOCK_EXCLUSIVE, /* the same */
     BLOCKED_TRANSFER,       /* a long or deferred send, which flow control completes in any case */
-    BLOCKED_GENERALIZED     /* MPI_Grequest_complete; no peer */
+    BLOCKED_GENERALIZED     /* MPI_Grequest_complete; the peer is the rank itself, or ANY: unknown */
 } cairn_blocked_need;
 
 /* One thing that a call needs. With BLOCKED_ANY as the peer it is an OR node: any member of the

@@ -126,6 +126,7 @@ int request_cancel(request *r); /* an error code */
 
 /* ---------------------------------------------------------------- general.c */
 
+bool general_is_complete(const struct general *general);
 bool general_complete(const struct general *general, bool wait);
 /* MPI_Request_free. A request that is not complete lives until it is. */
 int general_forget(request *req);

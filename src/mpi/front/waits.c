@@ -184,7 +184,11 @@ static bool add_request(cairn_blocked *b, const request *r)
         return add_schedule(b, r->of);
     }
     if (r->kind == REQUEST_GENERAL) {
-        (void)add_term(b, BLOCKED_GENERALIZED, r->on, MPI_ANY_SOURCE, MPI_ANY_TAG);
+        if (general_is_complete(r->general)) {
+            return false;
+        }
+        /* Without MPI_THREAD_MULTIPLE other threads are not examined, but programs complete it there. */
+        (void)add_term(b, BLOCKED_GENERALIZED, r->on, threads_many ? r->on->rank : MPI_ANY_SOURCE, MPI_ANY_TAG);
     } else if (r->kind == REQUEST_RECEIVE && r->receive.posted) {
         (void)add_receive(b, r);
     } else if (r->kind == REQUEST_SEND && r->open > 0) {
@@ -292,7 +296,7 @@ static void add_wait(cairn_blocked *b, const char *call, wait_frame *frame)
         .terms = {first, b->terms.count - first});
     cairn_blocked_wait *wait = &b->waits.items[b->waits.count - 1];
 
-    (void)snprintf(wait->call, sizeof wait->call, "%s", call);
+    (void)snprintf(wait->call, sizeof wait->call, "%s", call != NULL ? call : "MPI_Init");
     memcpy(wait->site, frame->note->site, sizeof wait->site);
     frame->note->is_recorded = true;
 }

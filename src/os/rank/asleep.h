@@ -9,8 +9,8 @@
 
 typedef struct cairn_sleepers cairn_sleepers;
 
-/* The threads that the calling one starts between these two calls, and their descendants, are a
- * library's. NULL and false: there is no memory; the second accepts NULL. */
+/* The threads that the calling one starts between these two calls are a library's. NULL and false:
+ * there is no memory; the second accepts NULL. */
 cairn_sleepers *cairn_sleepers_begin(void);
 bool cairn_sleepers_adopt(cairn_sleepers *sleepers);
 

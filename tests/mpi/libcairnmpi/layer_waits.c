@@ -1,7 +1,8 @@
 /* layer_waits ring FILE | threads: MPI programs for waits.sh. Each first waits in ways that look like
  * a deadlock and are none, prints "no deadlock so far", and then deadlocks.
  *
- *     ring     each rank waits for the next one in another call, so all of them must be seen
+ *     ring     each rank waits for the next one in another call, so all of them must be seen; one
+ *              more rank keeps sending messages that match nothing
  *     threads  two ranks with MPI_THREAD_MULTIPLE */
 #include <mpi.h>
 #include <pthread.h>
@@ -186,6 +187,10 @@ static void ring(const char *path)
         }
     }
     report_progress();
+    for (int to = 0; rank == RANKS; to = (to + 1) % RANKS) {
+        send_to(to, UNWANTED);
+        (void)nanosleep(&(struct timespec){0, 2000000}, NULL);
+    }
     send_to((rank + RANKS - 1) % RANKS, UNWANTED);
     wait_for_next(&own);
 }
@@ -233,7 +238,10 @@ static void threads(void)
     report_progress();
     (void)pthread_create(&thread, NULL, receive_in_thread, &never_sent);
     if (rank == 0) {
-        MPI_Probe(1, NEVER_SENT, MPI_COMM_WORLD, MPI_STATUS_IGNORE);
+        MPI_Request generalized;
+
+        MPI_Grequest_start(NULL, NULL, NULL, NULL, &generalized);
+        MPI_Wait(&generalized, MPI_STATUS_IGNORE); // NOLINT(clang-analyzer-optin.mpi.MPI-Checker): it is started
     }
     (void)pthread_join(thread, NULL);
 }

@@ -5,20 +5,20 @@
 in_memory=yes
 . "$(dirname "$0")/../common.sh"
 
-# deadlocks RANKS ARGUMENT...
+# deadlocks RANKS STUCK CASE ARGUMENT...
 deadlocks() {
-    echo "- $2"
-    run "$cairn" run --quiet -n "$1" --dir "$room/$2" --watch deadlock -- "$tools/layer_waits" "${@:2}"
-    expect_code 86 "$2"
-    expect_text "$out" '^no deadlock so far$' "$2"
-    expect_no_text "$out" 'has returned' "$2"
-    [ "$(grep -c '"for_ever": true' "$room/$2/deadlock.json")" -eq "$1" ] ||
-        show=$room/$2/deadlock.json fail "$2: not all ranks are stuck"
+    echo "- $3"
+    run "$cairn" run --quiet -n "$1" --dir "$room/$3" --watch deadlock -- "$tools/layer_waits" "${@:3}"
+    expect_code 86 "$3"
+    expect_text "$out" '^no deadlock so far$' "$3"
+    expect_no_text "$out" 'has returned' "$3"
+    [ "$(grep -c '"for_ever": true' "$room/$3/deadlock.json")" -eq "$2" ] ||
+        show=$room/$3/deadlock.json fail "$3: other ranks are stuck than those that wait"
 }
 
-deadlocks 13 ring "$room/file"
+deadlocks 14 13 ring "$room/file"
 if [ -r /proc/self/syscall ]; then
-    deadlocks 2 threads
+    deadlocks 2 2 threads
 else
     left_out "deadlocks of threads: /proc does not show system calls here"
 fi

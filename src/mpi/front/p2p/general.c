@@ -79,7 +79,7 @@ int general_forget(request *req)
     return reach(req, FORGOTTEN, "MPI_Request_free");
 }
 
-static bool is_complete(const struct general *general)
+bool general_is_complete(const struct general *general)
 {
     return (__atomic_load_n(&general->state, __ATOMIC_ACQUIRE) & COMPLETE) != 0;
 }
@@ -87,13 +87,13 @@ static bool is_complete(const struct general *general)
 /* Other ranks may need this one's progress before the request can complete. */
 bool general_complete(const struct general *general, bool wait)
 {
-    if (!wait && !is_complete(general)) {
+    if (!wait && !general_is_complete(general)) {
         (void)message_look(back_rank());
     }
-    while (wait && !is_complete(general)) {
+    while (wait && !general_is_complete(general)) {
         request_idle();
     }
-    return is_complete(general);
+    return general_is_complete(general);
 }
 
 int general_query(const struct general *general, MPI_Status *status)
@@ -117,7 +117,7 @@ int general_query(const struct general *general, MPI_Status *status)
 int general_cancel(const struct general *general)
 {
     STEP_OUT;
-    MPI_Fint complete = is_complete(general);
+    MPI_Fint complete = general_is_complete(general);
     MPI_Fint error = MPI_SUCCESS;
 
     if (general->cancel != NULL && general->is_fortran) {

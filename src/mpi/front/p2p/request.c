@@ -321,6 +321,8 @@ void request_send_away(communicator *on, int to, int tag, void *data, size_t byt
 
 void request_finish_left(void)
 {
+    ENTER_AS("MPI_Finalize");
+
     for (request *r = left; r != NULL; r = r->next_free) {
         if (r->kind == REQUEST_SEND && !request_is_void(r)) {
             (void)request_complete(r, true);
