@@ -3,6 +3,7 @@
 #include "mpi/front/coll/collective.h"
 
 #include "mpi/front/coll/schedule.h"
+#include "mpi/front/finding.h"
 #include "mpi/front/types.h"
 
 #include <string.h>
@@ -93,8 +94,8 @@ bool collective_allreduce_now(const char *call, const void *in, void *out, int c
     _Alignas(16) char room[2][MOST_BYTES];
     numbers n = {.on = c, .count = count, .type = type, .op = op, .sum = room[0], .other = room[1]};
 
-    if (threads_many || schedule_under_way() || c->local != NULL || count <= 0 || count > MOST_BYTES ||
-        !message_is_short(c->context + 1)) {
+    if (threads_many || finding_checks_mpi() || schedule_under_way() || c->local != NULL || count <= 0 ||
+        count > MOST_BYTES || !message_is_short(c->context + 1)) {
         return false;
     }
     n.bytes = types_flat(type) * (size_t)count;

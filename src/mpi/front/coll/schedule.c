@@ -1,6 +1,7 @@
 #include "mpi/front/coll/schedule.h"
 
-#include "mpi/front/coll/collective.h"
+#include "mpi/front/coll/check.h"
+#include "mpi/front/finding.h"
 #include "mpi/front/types.h"
 #include "mpi/front/waits.h"
 
@@ -56,6 +57,9 @@ struct schedule {
     unsigned first; /* whose request is not freed */
     unsigned look;  /* no receive before this one is open */
     unsigned open;  /* receives, and one more while steps are begun */
+    /* Under --watch mpi the first steps compare the call with those of the other ranks. */
+    call_check *check;
+    uint32_t check_steps;
     memory_of *memory;
     bool holds;             /* types, since the program has got a request */
     uint32_t held_steps;    /* those that it had by then; a function has added the others */
@@ -95,13 +99,27 @@ schedule *schedule_new(communicator *on)
     capacity = s->capacity;
     *s = (schedule){.on = on, .now = on, .steps = steps, .capacity = capacity, .tag = schedule_next_tag(on)};
     on->users++;
+    if (finding_checks_mpi()) {
+        s->check = check_new(s);
+        s->check_steps = s->count;
+    }
     return s;
 }
 
-/* The groups of an intercommunicator name the root differently, so its stamp has none. */
+call_check *schedule_check(const schedule *s)
+{
+    return s->check;
+}
+
+/* A check needs no stamp, and its own messages must match whatever the calls are. The groups of an
+ * intercommunicator name the root differently, so its stamp has none. */
 void schedule_describe(schedule *s, const collective_call *call)
 {
-    s->tag |= stamp_of(call->kind, s->on->local == NULL ? call->root : 0, call->op);
+    if (s->check != NULL) {
+        check_describe(s->check, s, call);
+    } else {
+        s->tag |= stamp_of(call->kind, s->on->local == NULL ? call->root : 0, call->op);
+    }
 }
 
 communicator *schedule_on(const schedule *s)
@@ -185,6 +203,11 @@ void schedule_call(schedule *s, schedule_function function, void *context, int a
     one->peer = argument;
 }
 
+void schedule_drop_rest(schedule *s)
+{
+    s->count = s->at;
+}
+
 void schedule_then_received(schedule *s)
 {
     (void)add(s, STEP_THEN_RECEIVED);
@@ -234,6 +257,7 @@ static void communicate(schedule *s, step *one, request_kind kind, const void *b
     r->count = (size_t)one->count;
     r->context = context;
     r->of = s;
+    r->strict = s->at <= s->check_steps && check_is_only_wait(s->check);
     one->request = r;
     s->open += kind == REQUEST_RECEIVE;
     request_start(r);

@@ -15,9 +15,10 @@
 schedule *schedule_new(communicator *on);
 /* The same for a call that needs no schedule: the tag of its messages, without a stamp (stamp.h). */
 uint32_t schedule_next_tag(communicator *on);
-/* Which call of the program it is, once all steps are added. */
 struct collective_call;
+/* Which call of the program it is, once all steps are added. */
 void schedule_describe(schedule *s, const struct collective_call *call);
+struct call_check *schedule_check(const schedule *s); /* NULL without --watch mpi */
 /* Whose ranks the next steps say: it begins with the call's own communicator. */
 communicator *schedule_on(const schedule *s);
 /* Of an intercommunicator's call: the next steps are within its own group, or with the other one. */
@@ -43,6 +44,8 @@ void schedule_reduce(schedule *s, const void *in, void *inout, int64_t count, MP
  * that the schedule holds already. */
 typedef void (*schedule_function)(schedule *s, void *context, int argument);
 void schedule_call(schedule *s, schedule_function function, void *context, int argument);
+/* For such a function: the steps after its own are removed, which makes it the last. */
+void schedule_drop_rest(schedule *s);
 void schedule_then(schedule *s);
 /* The same for receives alone. Sends may still read their buffers, so a pipeline need not wait for them. */
 void schedule_then_received(schedule *s);

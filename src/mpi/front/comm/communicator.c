@@ -246,6 +246,7 @@ void communicator_meet(bool has_threads)
 {
     uint64_t any_has = has_threads;
 
+    threads_call = "MPI_Init"; /* also for MPI_Init_thread, which other ranks may have called */
     collective_learn_hosts(world);
     collective_union(world, &any_has, 1);
     late_alone = any_has != 0;

@@ -1,5 +1,6 @@
 /* Graphs of processes: MPI_Graph_*, which every process knows as a whole, and MPI_Dist_graph_*, of
  * which it knows its own neighbours. */
+#include "mpi/front/coll/check.h"
 #include "mpi/front/coll/route.h"
 #include "mpi/front/comm/communicator.h"
 #include "mpi/front/comm/topology.h"
@@ -142,6 +143,8 @@ int MPI_Graph_create(MPI_Comm comm, int nodes, const int *index, const int *edge
     if (nodes < 0 || nodes > c->size || (nodes > 0 && !is_graph(nodes, index, edges))) {
         return communicator_error(c, MPI_ERR_ARG, "MPI_Graph_create");
     }
+    check_arguments(c, nodes, index, NULL);
+    check_arguments(c, nodes > 0 ? index[nodes - 1] : 0, edges, NULL);
     code = communicator_create("MPI_Graph_create", c, c->rank < nodes ? nodes : 0, c->members, out);
     if (*out != MPI_COMM_NULL) {
         g = room(false, nodes, index[nodes - 1]);

@@ -1,4 +1,5 @@
 /* Cartesian grids of processes, numbered row by row. */
+#include "mpi/front/coll/check.h"
 #include "mpi/front/comm/communicator.h"
 #include "mpi/front/comm/topology.h"
 
@@ -128,6 +129,7 @@ int MPI_Cart_create(MPI_Comm comm, int count, const int *sizes, const int *perio
     if (total < 0) {
         return communicator_error(c, MPI_ERR_DIMS, "MPI_Cart_create");
     }
+    check_arguments(c, count, sizes, periodic);
     code = communicator_create("MPI_Cart_create", c, c->rank < total ? (int)total : 0, c->members, out);
     if (*out != MPI_COMM_NULL) {
         g = room(count);
@@ -192,6 +194,7 @@ int MPI_Cart_sub(MPI_Comm comm, const int *stays, MPI_Comm *out)
     if (out == NULL) {
         return communicator_error(c, MPI_ERR_ARG, __func__);
     }
+    check_arguments(c, c->grid->count, NULL, stays);
     kept = room(c->grid->count);
     kept->count = 0;
     for (int i = 0; i < c->grid->count; i++) {
