@@ -8,20 +8,26 @@
 
 #include <unistd.h>
 
-#define WATCH_SECONDS 2
+#define WATCH_SECONDS  2
+#define STACKS_SECONDS 10
 
 typedef struct status_settings {
-    bool json, watch, all;
-    double interval;
+    bool json, watch, all, stacks;
+    double interval, timeout;
 } status_settings;
 
 static const cairn_usage_row rows[] = {
-    USAGE_BOOL("all", 'a', status_settings, all, "list every failure, and describe each of several runs in full"),
+    USAGE_BOOL("all", 'a', status_settings, all,
+               "list every failure, and describe each of several runs in full; with --stacks, print every line"),
     USAGE_BOOL("json", 'j', status_settings, json, "print a JSON object; for several runs, an array of them"),
     USAGE_BOOL("watch", 'w', status_settings, watch,
                "keep the report up to date until no run is running; with --json, print a line each time"),
     USAGE_TIME("interval", 'n', status_settings, interval, 0.1, 86400,
                "time between the updates of --watch (default " USAGE_NUMBER(WATCH_SECONDS) "s)"),
+    USAGE_BOOL("stacks", 's', status_settings, stacks,
+               "ask the ranks of a running job which call each is in, where, and whether they are deadlocked"),
+    USAGE_TIME("timeout", 't', status_settings, timeout, 0.1, 86400,
+               "how long --stacks waits for a rank's answer (default " USAGE_NUMBER(STACKS_SECONDS) "s)"),
     USAGE_HELP('h'),
     USAGE_HEADING("States"),
     USAGE_TERM("running", "a job is using DIR"),
@@ -32,9 +38,12 @@ static const cairn_usage_row rows[] = {
 };
 
 static const cairn_usage_status statuses[] = {
-    {CAIRN_EXIT_OK, "reported, whatever the state"},        {CAIRN_EXIT_FAILURE, "a DIR is not the directory of a run"},
-    {CAIRN_EXIT_USAGE, "usage error, or no run was found"}, {CAIRN_EXIT_DAMAGED, "DIR/run.json is damaged"},
-    {CAIRN_EXIT_CANNOT_WRITE, "permission denied"},         {0, NULL},
+    {CAIRN_EXIT_OK, "reported, whatever the state"},
+    {CAIRN_EXIT_FAILURE, "a DIR is not the directory of a run; --stacks: no job could be asked"},
+    {CAIRN_EXIT_USAGE, "usage error, or no run was found"},
+    {CAIRN_EXIT_DAMAGED, "DIR/run.json is damaged"},
+    {CAIRN_EXIT_CANNOT_WRITE, "permission denied"},
+    {0, NULL},
 };
 
 static const cairn_usage_entry files[] = {
@@ -45,6 +54,7 @@ static const cairn_usage_entry files[] = {
 static const cairn_usage_entry examples[] = {
     {"cairn status", "See how the runs in this directory are doing:"},
     {"cairn status --watch cairn-heat", "Follow one of them until it ends:"},
+    {"cairn status --stacks cairn-heat", "Find out why it seems to hang:"},
     {NULL, NULL},
 };
 
@@ -53,7 +63,8 @@ const cairn_usage cairn_status_usage = {
     .summary = "show how a run is doing",
     .synopsis = "cairn status [OPTIONS] [DIR ...]",
     .about = "Show whether the run in DIR is running, how far it is, its newest snapshot, its failures and what they "
-             "have cost, and how to resume it. DIR is only read, from any host that sees it. Several runs are listed "
+             "have cost, and how to resume it. DIR is read from any host that sees it; only --stacks writes to it. "
+             "Several runs are listed "
              "in a table. Without DIR, it is CAIRN_DIR, or else every run in ./cairn-*.",
     .rows = rows,
     .notes = "Availability is the share of time spent on work that no failure has undone. Time between two jobs, such "
@@ -143,6 +154,11 @@ static int show(cli_run *runs, size_t count, const status_settings *settings, bo
 
 static int show_all(char *const *dirs, size_t count, const status_settings *settings)
 {
+    if (settings->stacks) {
+        return count > 1 ? cairn_cli_usage_error("status", "--stacks takes one DIR")
+                         : cairn_cli_status_stacks(dirs[0], settings->timeout > 0 ? settings->timeout : STACKS_SECONDS,
+                                                   settings->json, settings->all);
+    }
     cli_run *const runs = calloc(count, sizeof *runs);
     bool is_running;
 
@@ -173,6 +189,12 @@ int cairn_cli_status(int argc, char **argv)
     }
     if (settings.interval > 0 && !settings.watch) {
         return cairn_cli_usage_error("status", "--interval needs --watch");
+    }
+    if (settings.timeout > 0 && !settings.stacks) {
+        return cairn_cli_usage_error("status", "--timeout needs --stacks");
+    }
+    if (settings.stacks && settings.watch) {
+        return cairn_cli_usage_error("status", "--stacks and --watch exclude each other");
     }
     if (optind < argc) {
         return show_all(argv + optind, (size_t)(argc - optind), &settings);

@@ -15,5 +15,7 @@ typedef struct cli_run {
 void cairn_cli_status_report(const cairn_run_status *status, bool is_full, cairn_pack *out);
 /* A line for each run. */
 void cairn_cli_status_table(const cli_run *runs, size_t count, cairn_pack *out);
+/* Prints the ranks' stacks, and returns the exit status. Without `is_full`, they fit a screen. */
+int cairn_cli_status_stacks(const char *dir, double timeout, bool is_json, bool is_full);
 
 #endif

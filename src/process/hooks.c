@@ -1,5 +1,6 @@
 #include "process/hooks.h"
 
+#include "process/membership/stacks.h"
 #include "process/recovery/partner/partner.h"
 #include "process/recovery/recover.h"
 #include "process/replication/tables.h"
@@ -46,6 +47,7 @@ static void timers(cairn_process *p)
         cairn_deadlocked_drive(p);
     }
     cairn_beat_drive(p, now);
+    cairn_stacks_drive(p, now);
 }
 
 /* Of one runtime to another. */

@@ -16,7 +16,7 @@ static void begin(void)
 static void round_trip(void)
 {
     const cairn_run_request requests[] = {
-        {.launch = 0}, {UINT32_MAX, UINT32_MAX, true, true}, {.launch = 7, .snapshots = 3}};
+        {.launch = 0}, {UINT32_MAX, UINT32_MAX, UINT32_MAX, true, true}, {.launch = 7, .snapshots = 3}};
     cairn_run_request back;
 
     begin();
@@ -25,6 +25,7 @@ static void round_trip(void)
         CU_ASSERT_EQUAL(cairn_run_request_write(folder, &requests[i], NULL), CAIRN_OK);
         CU_ASSERT_EQUAL_FATAL(cairn_run_request_read(folder, requests[i].launch, &back), CAIRN_OK);
         CU_ASSERT_EQUAL(back.snapshots, requests[i].snapshots);
+        CU_ASSERT_EQUAL(back.stacks, requests[i].stacks);
         CU_ASSERT_EQUAL(back.stop, requests[i].stop);
         CU_ASSERT_EQUAL(back.states, requests[i].states);
         CU_ASSERT_EQUAL(cairn_run_request_read(folder, requests[i].launch + 1, &back), CAIRN_E_NOT_FOUND);

@@ -41,6 +41,7 @@ static owner owner_of_file(const char *path)
         {"libc-", OWNER_SYSTEM},      {"libm.so", OWNER_SYSTEM},    {"libpthread", OWNER_SYSTEM},
         {"ld-", OWNER_SYSTEM},        {"linux-vdso", OWNER_SYSTEM}, {"libgcc_s", OWNER_SYSTEM},
         {"libstdc++.", OWNER_SYSTEM}, {"libgomp.", OWNER_SYSTEM},   {"libgfortran.", OWNER_SYSTEM},
+        {"libasan.", OWNER_SYSTEM},   {"libtsan.", OWNER_SYSTEM},
     };
 
     for (size_t i = 0; i < CAIRN_COUNT_OF(libraries); i++) {
@@ -138,6 +139,11 @@ static owner owner_of(uintptr_t address)
     const bool is_linked_in = address >= (uintptr_t)section_start && address < (uintptr_t)section_end;
 
     return is_linked_in ? OWNER_CAIRN : cached_segment(address)->owner;
+}
+
+bool cairn_site_is_program(uintptr_t address)
+{
+    return owner_of(address) == OWNER_PROGRAM;
 }
 
 uint64_t cairn_site_pack(const void *address)

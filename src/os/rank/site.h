@@ -12,6 +12,7 @@
 #ifndef CAIRN_OS_RANK_SITE_H
 #define CAIRN_OS_RANK_SITE_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -29,6 +30,7 @@ void cairn_site_text(const void *address, char *text, size_t capacity);
 /* The addresses of instructions of this process, innermost first. */
 void cairn_site_format(const uintptr_t *addresses, size_t count, char *text, size_t capacity);
 
+bool cairn_site_is_program(uintptr_t address);
 /* The return address into the program's innermost frame, or NULL. If `return_address` is in the
  * program, that is the result, within nanoseconds. Otherwise, as with NULL, the stack is unwound. */
 const void *cairn_site_caller(const void *return_address);

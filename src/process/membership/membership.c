@@ -1,5 +1,6 @@
 /* Begin and end of the module, and the key of the view. */
 #include "process/membership/membership_parts.h"
+#include "process/membership/stacks.h"
 
 #include "base/parse.h"
 #include "rundir/config.h"
@@ -72,4 +73,5 @@ void cairn_membership_free(cairn_process *p)
     own->lost = NULL;
     own->losses = NULL;
     cairn_attendance_close(p);
+    cairn_stacks_end();
 }

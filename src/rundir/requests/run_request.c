@@ -22,8 +22,9 @@ cairn_status cairn_run_request_write(const char *dir, const cairn_run_request *r
     cairn_status status;
 
     (void)cairn_rundir_path(path, dir, RUNDIR_REQUEST, NULL);
-    (void)snprintf(text, sizeof text, "cairn-wish 1 launch %" PRIu32 " snapshots %" PRIu32 " stop %d from %016d%s",
-                   request->launch, request->snapshots, request->stop ? 1 : 0, 0, request->states ? STATES : "");
+    (void)snprintf(
+        text, sizeof text, "cairn-wish 1 launch %" PRIu32 " snapshots %" PRIu32 " stop %d from %016" PRIx32 "%s",
+        request->launch, request->snapshots, request->stop ? 1 : 0, request->stacks, request->states ? STATES : "");
     (void)snprintf(line, sizeof line, "%-*s\n", CAIRN_RUN_REQUEST_BYTES - 1, text);
     int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
     if (fd < 0) {
@@ -53,6 +54,7 @@ cairn_status cairn_run_request_read(const char *dir, uint32_t launch, cairn_run_
         !cairn_take_hex(&at, &from)) {
         return CAIRN_E_NOT_FOUND;
     }
+    found.stacks = from <= UINT32_MAX ? (uint32_t)from : 0;
     found.stop = stop == 1;
     found.states = cairn_take_text(&at, STATES);
     if (strcmp(at + strspn(at, " "), "\n") != 0 || stop > 1 || found.launch != launch) {

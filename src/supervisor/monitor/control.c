@@ -2,6 +2,7 @@
 
 #include "os/time.h"
 #include "rundir/paths.h"
+#include "rundir/requests/stacks_request.h"
 #include "rundir/requests/stop_request.h"
 
 #include <errno.h>
@@ -78,6 +79,7 @@ void cairn_control_close(const char *dir, cairn_lock *lease)
     char path[CAIRN_PATH_BYTES];
 
     if (lease != NULL && !cairn_lock_is_lost(lease)) {
+        (void)cairn_stacks_request_take(dir);
         (void)cairn_rundir_path(path, dir, RUNDIR_SNAPSHOT_REQUESTS, NULL);
         (void)rmdir(path);
     }

@@ -1,7 +1,9 @@
 #include "supervisor/monitor/deadlock_report.h"
 
 #include "base/fail.h"
+#include "base/json.h"
 #include "base/text.h"
+#include "diagnosis/diagnosis.h"
 #include "os/dir.h"
 #include "os/durable.h"
 #include "rundir/paths.h"
@@ -11,45 +13,45 @@
 #include <jansson.h>
 #include <unistd.h>
 
-#define WAIT_BYTES 90 /* a typical description of one wait */
-#define NAMED_MAX  8  /* ranks whose state is missing */
+#define NAMED_MAX      8 /* ranks whose state is missing */
+#define HEADLINE_BYTES 700
 
-/* Appends "0 waits for a message from 2", with the holder if it waits for a lock. */
-static void describe_wait(const cairn_deadlock *deadlock, uint32_t rank, char *text, size_t capacity)
+static cairn_diagnosis diagnosis_of(const cairn_deadlock *deadlock)
 {
-    const cairn_blocked *const blocked = &deadlock->waits.blocked[rank];
-    const uint32_t awaited = cairn_deadlock_next(deadlock->waits.blocked, deadlock->stuck, deadlock->count, rank);
-    char wait[BLOCKED_KEY_BYTES + 40];
-
-    (void)cairn_blocked_text(blocked, wait, sizeof wait);
-    (void)cairn_text_append(text, capacity, "%u %s", rank, wait);
-    if (blocked->by == BLOCKED_BY_LOCK) {
-        (void)cairn_text_append(text, capacity, blocked->permits == 0 ? " that %u holds" : " of which %u has a permit",
-                                awaited);
-    } else if (blocked->by == BLOCKED_BY_BARRIER || blocked->by == BLOCKED_BY_END) {
-        (void)cairn_text_append(text, capacity, " for %u", awaited);
-    }
+    return (cairn_diagnosis){.count = deadlock->count,
+                             .blocked = deadlock->waits.blocked,
+                             .stuck = deadlock->stuck,
+                             .cycle = deadlock->cycle,
+                             .cycle_length = deadlock->cycle_length};
 }
 
 void cairn_deadlock_describe(const cairn_deadlock *deadlock, char *text, size_t capacity)
 {
-    const uint32_t others = deadlock->stuck_count - deadlock->cycle_length;
+    const cairn_diagnosis diagnosis = diagnosis_of(deadlock);
 
-    (void)snprintf(text, capacity, "deadlock");
-    for (uint32_t i = 0; i < deadlock->cycle_length && strlen(text) + WAIT_BYTES < capacity; i++) {
-        (void)cairn_text_append(text, capacity, "%s", i == 0 ? ": " : ", ");
-        describe_wait(deadlock, deadlock->cycle[i], text, capacity);
+    cairn_diagnosis_headline(&diagnosis, text, capacity);
+}
+
+/* Whether a call would have returned if `--watch mpi` allowed buffering. */
+static bool relies_on_buffering(const cairn_blocked *blocked)
+{
+    for (uint32_t i = 0; i < blocked->waits.count; i++) {
+        const cairn_blocked_span terms = blocked->waits.items[i].terms;
+
+        for (uint32_t k = terms.first; k < terms.first + terms.count; k++) {
+            if (blocked->terms.items[k].is_strict != 0) {
+                return true;
+            }
+        }
     }
-    if (others > 0) {
-        (void)cairn_text_append(text, capacity, "; %u more %s for these", others,
-                                cairn_plural_of(others, "waits", "wait"));
-    }
+    return false;
 }
 
 /* Coffman, Elphick and Shoshani, "System Deadlocks" (1971). */
 static const char *explain_conditions(const cairn_deadlock *deadlock)
 {
     uint32_t idle = 0;
+    bool is_mpi = false;
 
     for (uint32_t i = 0; i < deadlock->cycle_length; i++) {
         const cairn_blocked *const blocked = &deadlock->waits.blocked[deadlock->cycle[i]];
@@ -58,7 +60,15 @@ static const char *explain_conditions(const cairn_deadlock *deadlock)
             return "all of Coffman's conditions hold: mutual exclusion, hold and wait, no preemption, circular wait. "
                    "Removing any one of them prevents the deadlock";
         }
+        if (relies_on_buffering(blocked)) {
+            return "the program relies on buffering, which MPI does not promise and --watch mpi withholds. Unless a "
+                   "receive is missing or wrong, post it first with MPI_Irecv, or use MPI_Sendrecv";
+        }
         idle += blocked->safe;
+        is_mpi = is_mpi || blocked->by == BLOCKED_BY_MPI;
+    }
+    if (is_mpi) {
+        return "this is a circular wait: each of these calls needs one that a waiting rank has not reached";
     }
     return idle > 0 && idle == deadlock->cycle_length
                ? "this is a circular wait in which all ranks are idle and no message is in flight: the job is over "
@@ -136,74 +146,46 @@ void cairn_deadlock_report_states(const cairn_deadlock *deadlock, const char *di
 
 /* ---------------------------------------------------------------- the files */
 
-/* A held lock is recorded only as a hash. Its name is known if some rank waits for it. */
-static json_t *name_of_lock(const cairn_deadlock *deadlock, uint64_t lock)
+static bool write_json(json_t *details, uint64_t snapshot, const char *path)
 {
-    for (uint32_t i = 0; i < deadlock->count; i++) {
-        const cairn_blocked *const blocked = &deadlock->waits.blocked[i];
-
-        if (blocked->serial != 0 && blocked->by == BLOCKED_BY_LOCK && blocked->lock == lock) {
-            return json_stringn(blocked->key, strnlen(blocked->key, BLOCKED_KEY_BYTES - 1));
-        }
-    }
-    return json_null();
-}
-
-static json_t *rank_to_json(const cairn_deadlock *deadlock, uint32_t rank)
-{
-    const cairn_blocked *const blocked = &deadlock->waits.blocked[rank];
-    char wait[200] = "";
-
-    if (blocked->serial == 0) {
-        return json_pack("{s:I, s:n}", "process", (json_int_t)rank, "waits");
-    }
-    json_t *const holds = json_array();
-    for (uint32_t i = 0; i < blocked->held_count && i < BLOCKED_HELD_MAX; i++) {
-        (void)json_array_append_new(holds, name_of_lock(deadlock, blocked->held[i]));
-    }
-    describe_wait(deadlock, rank, wait, sizeof wait);
-    return json_pack("{s:I, s:s, s:b, s:b, s:o}", "process", (json_int_t)rank, "waits", wait, "for_ever",
-                     deadlock->stuck[rank] != 0, "safe_point", blocked->safe != 0, "holds", holds);
-}
-
-/* The counts of a rank that is not waiting are out of date. */
-static void add_channels(json_t *channels, const cairn_deadlock_look *waits, uint32_t from, uint32_t to)
-{
-    for (uint32_t stream = 0; stream < BLOCKED_STREAMS; stream++) {
-        const uint64_t sent = cairn_deadlock_channel(&waits->blocked[from], to)->sent[stream];
-        const uint64_t received = cairn_deadlock_channel(&waits->blocked[to], from)->consumed[stream];
-
-        if (waits->blocked[from].serial != 0 && waits->blocked[to].serial != 0 && sent > 0) {
-            (void)json_array_append_new(channels, json_pack("{s:I, s:I, s:b, s:I, s:I}", "from", (json_int_t)from, "to",
-                                                            (json_int_t)to, "collective", stream == 1, "sent",
-                                                            (json_int_t)sent, "received", (json_int_t)received));
-        }
-    }
-}
-
-static bool write_json(const cairn_deadlock *deadlock, uint64_t snapshot, const char *path)
-{
-    json_t *const ranks = json_array();
-    json_t *const channels = json_array();
-
-    for (uint32_t from = 0; from < deadlock->count; from++) {
-        (void)json_array_append_new(ranks, rank_to_json(deadlock, from));
-        for (uint32_t i = 0; i < deadlock->waits.blocked[from].channels.count; i++) {
-            add_channels(channels, &deadlock->waits, from,
-                         (uint32_t)deadlock->waits.blocked[from].channels.items[i].peer);
-        }
-    }
-    json_t *const all =
-        json_pack("{s:o, s:o, s:o}", "snapshot", snapshot > 0 ? json_integer((json_int_t)snapshot) : json_null(),
-                  "processes", ranks, "channels", channels);
-    char *const text = all == NULL ? NULL : json_dumps(all, JSON_INDENT(1));
+    json_t *const all = json_pack("{s:o}", "snapshot", snapshot > 0 ? json_integer((json_int_t)snapshot) : json_null());
+    char *const text = json_object_update(all, details) != 0 ? NULL : json_dumps(all, JSON_INDENT(1));
     const bool is_written = text != NULL && cairn_replace_file(path, text, strlen(text), NULL) == CAIRN_OK;
+
     json_decref(all);
     free(text);
     return is_written;
 }
 
-static cairn_status write_diagram(const cairn_launch_plan *plan, const char *path, cairn_error *error)
+static void append_line(void *lines, const char *line)
+{
+    (void)json_array_append_new(lines, json_string(line));
+}
+
+/* What trace/page/deadlock.js shows, to be freed. NULL: no memory. */
+static char *page_data(const cairn_deadlock *deadlock, const json_t *details)
+{
+    json_t *const cycle = json_array();
+    json_t *const lines = json_array();
+    char headline[HEADLINE_BYTES];
+
+    for (uint32_t i = 0; i < deadlock->cycle_length; i++) {
+        const json_t *const rank = json_array_get(json_object_get(details, "processes"), deadlock->cycle[i]);
+        json_t *const call = json_object_get(json_array_get(json_object_get(rank, "calls"), 0), "call");
+
+        (void)json_array_append_new(cycle,
+                                    json_pack("{s:I, s:O?}", "rank", (json_int_t)deadlock->cycle[i], "call", call));
+    }
+    cairn_diagnosis_print(details, SIZE_MAX, append_line, lines);
+    cairn_deadlock_describe(deadlock, headline, sizeof headline);
+    json_t *const data =
+        json_pack("{s:o, s:o, s:o}", "headline", cairn_json_text(headline), "cycle", cycle, "lines", lines);
+    char *const text = data == NULL ? NULL : json_dumps(data, JSON_COMPACT);
+    json_decref(data);
+    return text;
+}
+
+static cairn_status write_diagram(const cairn_launch_plan *plan, const char *data, const char *path, cairn_error *error)
 {
     cairn_trace_set trace = {0};
     cairn_past past = {0};
@@ -215,7 +197,8 @@ static cairn_status write_diagram(const cairn_launch_plan *plan, const char *pat
     if (status == CAIRN_OK) {
         FILE *const page = fopen(path, "we");
 
-        status = page == NULL ? CAIRN_OK : cairn_trace_draw_page(&trace, &past, plan->options->dir, NULL, page, error);
+        status =
+            page == NULL ? CAIRN_OK : cairn_trace_draw_deadlock(&trace, &past, plan->options->dir, data, page, error);
         const bool has_failed = page == NULL || ferror(page) != 0;
         if (((page != NULL && fclose(page) != 0) || has_failed) && status == CAIRN_OK) {
             status = cairn_fail_errno(error, errno, path, "cannot be written");
@@ -226,13 +209,36 @@ static cairn_status write_diagram(const cairn_launch_plan *plan, const char *pat
     return status;
 }
 
+static void report_page(const cairn_deadlock *deadlock, const json_t *details, const cairn_launch_plan *plan,
+                        cairn_console *console)
+{
+    char *const data = page_data(deadlock, details);
+    char path[CAIRN_PATH_BYTES];
+    cairn_error error;
+
+    if (cairn_rundir_path(path, plan->options->dir, RUNDIR_DEADLOCK_PAGE, &error) == CAIRN_OK &&
+        write_diagram(plan, data, path, &error) == CAIRN_OK) {
+        cairn_console_print(console, "%s shows the cycle and the events that led to it, in a browser", path);
+    } else {
+        cairn_console_print(console, "cannot draw the deadlock: %s", error.text);
+    }
+    free(data);
+}
+
+static void print_line(void *console, const char *line)
+{
+    cairn_console_print(console, "  %s", line);
+}
+
 void cairn_deadlock_report(const cairn_deadlock *deadlock, const cairn_launch_plan *plan, uint64_t snapshot,
                            cairn_console *console)
 {
     const char *const dir = plan->options->dir;
+    const cairn_diagnosis diagnosis = diagnosis_of(deadlock);
+    json_t *const details = cairn_diagnosis_json(&diagnosis);
     char path[CAIRN_PATH_BYTES];
-    cairn_error error;
 
+    cairn_diagnosis_print(details, DIAGNOSIS_LINES_MAX, print_line, console);
     cairn_console_print(console, "%s", explain_conditions(deadlock));
     if (deadlock->states == NULL) {
         cairn_console_print(console, "snapshot %llu has the deadlocked state. To inspect it: cairn show %s",
@@ -244,17 +250,11 @@ void cairn_deadlock_report(const cairn_deadlock *deadlock, const cairn_launch_pl
         }
         cairn_deadlock_report_states(deadlock, dir, console);
     }
-    if (cairn_rundir_path(path, dir, RUNDIR_DEADLOCK_REPORT, NULL) == CAIRN_OK &&
-        write_json(deadlock, snapshot, path)) {
+    if (cairn_rundir_path(path, dir, RUNDIR_DEADLOCK_REPORT, NULL) == CAIRN_OK && write_json(details, snapshot, path)) {
         cairn_console_print(console, "%s has the wait of each rank and the message counts of all channels", path);
     }
-    if (!plan->options->trace) {
-        return;
+    if (plan->options->trace) {
+        report_page(deadlock, details, plan, console);
     }
-    if (cairn_rundir_path(path, dir, RUNDIR_DEADLOCK_PAGE, &error) == CAIRN_OK &&
-        write_diagram(plan, path, &error) == CAIRN_OK) {
-        cairn_console_print(console, "%s shows the events that led to the deadlock, in a browser", path);
-    } else {
-        cairn_console_print(console, "cannot draw the deadlock: %s", error.text);
-    }
+    json_decref(details);
 }

@@ -1,7 +1,10 @@
 #include "supervisor/monitor/requests.h"
 
+#include "base/array.h"
+#include "os/dir.h"
 #include "rundir/paths.h"
 #include "rundir/requests/snapshot_request.h"
+#include "rundir/requests/stacks_request.h"
 
 #include <stdlib.h>
 #include <unistd.h>
@@ -23,6 +26,7 @@ bool cairn_requests_send(cairn_requests *requests, cairn_request_kind kind)
     cairn_error error;
 
     sent->snapshots += kind == CAIRN_REQUEST_SNAPSHOT;
+    sent->stacks += kind == CAIRN_REQUEST_STACKS;
     sent->stop = sent->stop || kind == CAIRN_REQUEST_STOP;
     sent->states = sent->states || kind == CAIRN_REQUEST_STATES;
     if (cairn_run_request_write(requests->dir, sent, &error) != CAIRN_OK ||
@@ -63,20 +67,27 @@ static void reply_with(cairn_requests *requests, cairn_reply_result result, cons
     pass_reply(requests, &reply);
 }
 
+/* One listing serves both kinds. Requests for snapshots stay while earlier ones are served. */
 static void take_requests(cairn_requests *requests, const cairn_evidence *evidence)
 {
     const bool may_never_join = evidence->plan->program->kind == CAIRN_PROGRAM_UNKNOWN && evidence->ranks.joined == 0;
+    const bool is_serving = requests->waiting_count > 0;
     char path[CAIRN_PATH_BYTES];
-    size_t count = 0;
+    size_t capacity = 0;
+    uint64_t id;
 
-    free(requests->waiting);
     (void)cairn_rundir_path(path, requests->dir, RUNDIR_SNAPSHOT_REQUESTS, NULL);
-    (void)cairn_rundir_list(path, RUNDIR_SNAPSHOT_REQUEST, &requests->waiting, &count, NULL);
-    for (size_t i = 0; i < count; i++) {
-        (void)cairn_rundir_numbered(path, requests->dir, RUNDIR_SNAPSHOT_REQUEST, requests->waiting[i], NULL);
-        if (unlink(path) == 0) { /* or it would be served again and again */
-            requests->waiting[requests->waiting_count++] = requests->waiting[i];
+    CAIRN_DIR_EACH(entry, path) { /* a request that cannot be removed would be served again and again */
+        if (cairn_rundir_match(entry.name, RUNDIR_STACKS_REQUEST, NULL) && cairn_stacks_request_take(requests->dir)) {
+            (void)cairn_requests_send(requests, CAIRN_REQUEST_STACKS);
+        } else if (!is_serving && cairn_rundir_match(entry.name, RUNDIR_SNAPSHOT_REQUEST, &id) &&
+                   CAIRN_RESERVE(requests->waiting, capacity, requests->waiting_count + 1) &&
+                   unlinkat(entry.fd, entry.name, 0) == 0) {
+            requests->waiting[requests->waiting_count++] = id;
         }
+    }
+    if (is_serving) {
+        return;
     }
     reply_with(requests, CAIRN_REPLY_PENDING,
                may_never_join
@@ -127,7 +138,7 @@ static void forward(cairn_requests *requests)
 void cairn_requests_serve(cairn_requests *requests, const cairn_evidence *evidence)
 {
     check_reply(requests);
-    if (requests->waiting_count == 0 && requests->ticks++ % LISTING_TICKS == 0) {
+    if (requests->ticks++ % LISTING_TICKS == 0) {
         take_requests(requests, evidence);
     }
     if (requests->waiting_count == 0) {

@@ -14,6 +14,7 @@
 typedef enum cairn_request_kind {
     CAIRN_REQUEST_NOTHING, /* creates the files, before the ranks start */
     CAIRN_REQUEST_SNAPSHOT,
+    CAIRN_REQUEST_STACKS,
     CAIRN_REQUEST_STOP,  /* after a last snapshot */
     CAIRN_REQUEST_STATES /* of the ranks that are in a deadlock */
 } cairn_request_kind;
@@ -34,7 +35,7 @@ typedef struct cairn_requests {
 /* After a failure prints a warning and returns false. */
 bool cairn_requests_send(cairn_requests *requests, cairn_request_kind kind);
 
-/* Serves `cairn snapshot`. Call it on every tick. */
+/* Serves `cairn snapshot` and `cairn status --stacks`. Call it on every tick. */
 void cairn_requests_serve(cairn_requests *requests, const cairn_evidence *evidence);
 /* Replies to those that still wait when the launch has ended. */
 void cairn_requests_close(cairn_requests *requests, const cairn_evidence *evidence, const cairn_verdict *verdict);

@@ -320,8 +320,17 @@ static void put_about(const packing *p, const cairn_trace_set *set, const char *
     (void)fputs("]}</script>\n", p->out);
 }
 
-cairn_status cairn_trace_draw_page(const cairn_trace_set *set, const cairn_past *h, const char *title,
-                                   const cairn_trace_window *window, FILE *out, cairn_error *error)
+static void put_deadlock(FILE *out, const char *json)
+{
+    (void)fputs("<script type=\"application/json\" id=\"deadlock-data\">", out);
+    for (const char *at = json; *at != '\0'; at++) {
+        (void)(*at == '<' ? fputs("\\u003c", out) : fputc(*at, out));
+    }
+    (void)fputs("</script>\n", out);
+}
+
+static cairn_status draw(const cairn_trace_set *set, const cairn_past *h, const char *title,
+                         const cairn_trace_window *window, const char *deadlock, FILE *out, cairn_error *error)
 {
     const char *page = (const char *)cairn_trace_page;
     const char *data = strstr(page, "<!-- data -->");
@@ -346,6 +355,9 @@ cairn_status cairn_trace_draw_page(const cairn_trace_set *set, const cairn_past 
         (void)fwrite(page, 1, (size_t)(data - page), out);
         put_columns(p);
         put_about(p, set, title, window);
+        if (deadlock != NULL) {
+            put_deadlock(out, deadlock);
+        }
         (void)fputs(data, out);
         (void)deflateEnd(&p->deflate);
         status = p->no_memory ? cairn_fail(error, CAIRN_E_NOMEM, "a page of %" PRIu64 " events", h->events) : CAIRN_OK;
@@ -355,4 +367,16 @@ cairn_status cairn_trace_draw_page(const cairn_trace_set *set, const cairn_past 
     free(p->last);
     free(p);
     return status;
+}
+
+cairn_status cairn_trace_draw_page(const cairn_trace_set *set, const cairn_past *h, const char *title,
+                                   const cairn_trace_window *window, FILE *out, cairn_error *error)
+{
+    return draw(set, h, title, window, NULL, out, error);
+}
+
+cairn_status cairn_trace_draw_deadlock(const cairn_trace_set *set, const cairn_past *h, const char *title,
+                                       const char *deadlock, FILE *out, cairn_error *error)
+{
+    return draw(set, h, title, NULL, deadlock, out, error);
 }

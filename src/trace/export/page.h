@@ -15,5 +15,9 @@ extern const char cairn_trace_page_sources[];
  * Errors of `out` are the caller's to see. */
 CAIRN_MUST_CHECK cairn_status cairn_trace_draw_page(const cairn_trace_set *set, const cairn_past *h, const char *title,
                                                     const cairn_trace_window *window, FILE *out, cairn_error *error);
+/* The same page, which opens on a deadlock. page/deadlock.js has the members of that JSON. */
+CAIRN_MUST_CHECK cairn_status cairn_trace_draw_deadlock(const cairn_trace_set *set, const cairn_past *h,
+                                                        const char *title, const char *deadlock, FILE *out,
+                                                        cairn_error *error);
 
 #endif

@@ -1,4 +1,5 @@
 // The page: its fields, and what it says about the chosen event.
+import { ranksOfInterest, readDeadlock, showDeadlock } from './deadlock.js';
 import { Diagram } from './diagram.js';
 import { find, readProcesses, sentence } from './find.js';
 import { NOWHERE, readHistory } from './history.js';
@@ -168,6 +169,10 @@ async function main() {
         field('from').valueAsNumber = h.clockFrom;
         field('to').valueAsNumber = h.clockTo;
     }
+    const deadlock = readDeadlock();
+    if (deadlock !== undefined) {
+        field('processes').value = ranksOfInterest(deadlock, h.processes);
+    }
     const tip = element('tip', HTMLElement);
     /** @type {Diagram} */
     const diagram = new Diagram(
@@ -192,7 +197,13 @@ async function main() {
         showEvent(diagram, diagram.frame.cone?.event);
     });
     listenToSearch(diagram);
-    showFailure(diagram);
+    if (deadlock === undefined) {
+        showFailure(diagram);
+    } else {
+        showDeadlock(deadlock, diagram);
+        element('said', HTMLElement).textContent =
+            'The last event of each rank in the cycle is marked. Click a rank to see its past. Home shows all events.';
+    }
     requestAnimationFrame(() => requestAnimationFrame(() => performance.mark('drawn')));
 }
 

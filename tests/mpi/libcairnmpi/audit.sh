@@ -47,7 +47,8 @@ audit restart 87 --watch mpi
 expect_mistake request-active 'started again'
 
 audit ring 86 --watch mpi
-expect_text "$err" 'MPI_Send' "$what"
+expect_text "$err" 'waits in MPI_Send for .* \(unbuffered\)' "$what"
+expect_text "$err" 'the program relies on buffering' "$what"
 
 audit crossing 0 --watch deadlock
 expect_text "$err" 'warning \(relies-on-buffering\)' "$what"

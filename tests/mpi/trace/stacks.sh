@@ -1,0 +1,112 @@
+#!/usr/bin/env bash
+# timeout: 200
+# The report of a deadlock, and cairn status --stacks: calls, tags, near misses and source lines.
+# shellcheck source-path=SCRIPTDIR source=../common.sh
+. "$(dirname "$0")/../common.sh"
+sources=$top/tests/mpi/trace/hang
+dir=$room/dir
+cd "$room" || exit
+
+has_lines=yes
+ldd "$cairn" | grep -q libdw || { has_lines= && left_out "source lines: Cairn is built without libdw"; }
+
+# place NAME FUNCTION: a pattern for the line with the comment "line: NAME".
+place() {
+    if [ -n "$has_lines" ]; then
+        echo "$(cd "$sources" && grep -n "line: $1\b" ./* | cut -d: -f1,2 | cut -c3-) in $2"
+    else
+        echo ".*"
+    fi
+}
+
+mpicc -g -O2 -shared -fPIC "$sources/exchange.c" -o libexchange.so &&
+    mpicc -g "$sources/main.c" -o hang -L. -lexchange -Wl,-rpath,"$room" || give_up "the program does not compile"
+halo="each rank r of 0-3 waits in MPI_Waitall for tag 8 from rank r-1 and tag 7 from rank r\+1 on MPI_COMM_WORLD"
+halo+=", at $(place waitall await_all), from $(place inlined exchange)"
+miss='near miss: each rank r of 0-3 waits for tag 8 from rank r-1, which has sent tag 7$'
+
+echo "- a halo exchange with wrong tags, in a library of a stripped program"
+strip hang -o stripped
+run "$cairn" run --quiet --dir "$dir" -n 4 --watch deadlock --trace -- ./stripped
+expect_code 86 "the halo"
+expect_text "$err" "^cairn: run: +$halo" "the halo"
+expect_text "$err" ' in exchange, from stripped\+0x[0-9a-f]+$' "the halo"
+expect_text "$err" "$miss" "the halo"
+tr -d ' \n' <"$dir/deadlock.json" >json
+expect_text json '"call":"MPI_Waitall".*"kind":"receive","peer":3,"local_peer":3,"tag":8,' "deadlock.json"
+expect_text json '"near_miss":\{"differs_in":"tag","from":3,"to":0,"tag":7,.*"function":"exchange"' "deadlock.json"
+expect_text "$dir/deadlock.html" 'id="deadlock-data">.*"cycle":\[\{"rank":.,"call":"MPI_Waitall"' "the page"
+run "$cairn" status --stacks "$dir"
+expect_code 1 "a job that has ended"
+expect_text "$err" 'no job is running' "a job that has ended"
+
+echo "- Fortran's bindings and Cairn's own functions are no frames of the program"
+if mpifort -g "$sources/cross.f90" -o cross 2>/dev/null; then
+    run "$cairn" run --quiet --dir fortran -n 2 --watch deadlock -- ./cross
+    expect_text "$err" "rank 1 waits in MPI_Recv for tag 3 from rank 0 .*, at $(place fortran receive_first)" "Fortran"
+else
+    left_out "Fortran: mpifort cannot compile"
+fi
+run "$cairn" run --quiet --dir dinner -n 3 --watch deadlock -- "$jobs/philosophers" --order left
+expect_text "$err" "rank 0 waits .*for the lock .fork 1. that rank 1 holds, at philosophers[^,]* in (take|eat|dine|main)" "locks"
+
+# shows PATTERN...: one picture has them all.
+shows() {
+    local pattern
+    "$cairn" status --stacks "${asking[@]}" "$dir" >picture 2>&1 || return 1
+    for pattern; do
+        grep -Eq -- "$pattern" picture || return 1
+    done
+}
+
+# expect_picture WHAT PATTERN...: each call takes a second or more, and the ranks may still be starting.
+expect_picture() {
+    local deadline=$((SECONDS + patience))
+    until shows "${@:2}"; do
+        [ "$SECONDS" -lt "$deadline" ] && still_lives "$pid" || show=picture give_up "$1"
+        nap 0.2
+    done
+}
+
+hold() {
+    asking=()
+    rm -rf "$dir" flag fifo
+    mkfifo fifo
+    begin "$cairn" run --quiet --dir "$dir" -n 4 --interval off --restarts 0 "$@" -- ./hang flag fifo
+}
+
+expect_deadlock_after_release() {
+    touch flag
+    timeout "$patience" sh -c ': >fifo'
+    expect_picture "$1: the deadlock" '^deadlock: ' "^  $halo, from $(place exchange main)$" "$miss"
+    "$cairn" status --stacks --json "$dir" | tr -d ' \n' >json
+    expect_text json '"deadlock":"deadlock:.*"cycle":\[[0-3],.*"for_ever":true' "$1: --json"
+    still_lives "$pid" || fail "$1: the job has ended"
+    must_kill "$(rank_pid "$dir" 0)"
+    finish
+}
+
+waits=("^  rank 1 waits in MPI_Recv for tag 4711 from rank 0 on MPI_COMM_WORLD, at $(place recv hold)"
+    "^  rank 3 waits in MPI_Barrier for rank [0-2] to join .*, at $(place barrier hold)")
+
+echo "- the stacks of a job without --watch"
+hosts=()
+if [ "$(id -u)" -eq 0 ] && unshare --uts --mount true 2>/dev/null; then
+    use_named_hosts
+    printf 'one slots=2\ntwo slots=2\n' >hostfile
+    hosts=(--hostfile hostfile)
+fi
+computes='^  rank 0 computes'
+printf '5.17\n%s\n' "$(uname -r)" | sort -CV && computes+=", at $(place compute compute)$"
+hold --mpi yes "${hosts[@]}"
+expect_picture "slow ranks" '^no deadlock; waiting ranks: 2 of 4$' "${waits[@]}" "$computes" \
+    '^  rank 2 is blocked outside MPI, in poll$'
+stopped=$(rank_pid "$dir" 3)
+kill -STOP "$stopped"
+asking=(--timeout 1)
+expect_picture "a stopped rank" '^no deadlock among' '^  (rank 3|each of ranks .*3) does not answer$'
+kill -CONT "$stopped"
+asking=()
+expect_deadlock_after_release "without --watch"
+
+report
