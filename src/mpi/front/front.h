@@ -227,7 +227,8 @@ void schedule_arrived(const request *r); /* this receive of r->of has its messag
 bool schedule_complete(schedule *s, bool wait);
 bool schedule_borrows(const schedule *s);
 uint32_t schedule_awaits(schedule *s);
-const schedule *schedule_ahead(const schedule *s); /* the call whose receives it waits for: as a rule, itself */
+/* Goes through the open receives for which it waits, from *at = 0 until the result is NULL. */
+const request *schedule_next_receive(const schedule *s, uint32_t *at);
 bool schedule_under_way(void); /* a nonblocking call that the program has not completed, or one of another thread */
 void schedule_undone(void);
 /* MPI_Start of a persistent one, and its end. */

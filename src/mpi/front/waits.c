@@ -164,12 +164,10 @@ static const request *next_posted(const request *r)
 static bool add_schedule(cairn_blocked *b, const schedule *s)
 {
     const uint32_t first = b->terms.count;
-    const schedule *ahead = schedule_ahead(s);
+    uint32_t at = 0;
 
-    for (const request *r = next_posted(NULL); r != NULL; r = next_posted(r)) {
-        if (r->of == ahead) {
-            add_receive(b, r)->request = first;
-        }
+    for (const request *r; (r = schedule_next_receive(s, &at)) != NULL;) {
+        add_receive(b, r)->request = first;
     }
     return b->terms.count > first;
 }
@@ -333,24 +331,15 @@ static void add_waits(cairn_blocked *b)
 /* The receives of one collective call are adjacent, as one request. */
 static void add_posted(cairn_blocked *b)
 {
-    BLOCKED_LIST(const schedule *) added = {0};
-
     b->posted.first = b->terms.count;
     for (const request *r = next_posted(NULL); r != NULL; r = next_posted(r)) {
-        uint32_t at = 0;
-
-        while (at < added.count && added.items[at] != r->of) {
-            at++;
-        }
         if (r->of == NULL) {
             (void)add_receive(b, r);
-        } else if (at == added.count) {
-            ADD(added, r->of);
+        } else if (r == schedule_next_receive(r->of, &(uint32_t){0})) {
             (void)add_schedule(b, r->of);
         }
     }
     b->posted.count = b->terms.count - b->posted.first;
-    free((void *)added.items);
 }
 
 static void add_locks(cairn_blocked *b)

@@ -11,6 +11,7 @@
 
 #define LASTING_SECONDS 0.2 /* shorter waits are not recorded */
 #define LOOK_SECONDS    0.1
+#define LOOK_SHARE      0.1 /* of the time, at most: a look at thousands of requests is slow */
 #define QUEUED_MAX      256 /* messages of a channel that are shown to libcairnmpi */
 
 struct standstill {
@@ -208,7 +209,6 @@ void cairn_standstill_look(cairn_process *p, const waiting *w)
     if (now < s->next_look) {
         return;
     }
-    s->next_look = now + LOOK_SECONDS;
     s->until = now < s->until ? s->until : 0.0;
 
     const bool lasts = w != NULL && w->by != BLOCKED_NOT && w->deadline - w->since >= 0.999 * s->timeout &&
@@ -229,6 +229,7 @@ void cairn_standstill_look(cairn_process *p, const waiting *w)
         publish(p, &b);
     }
     cairn_blocked_free(&b);
+    s->next_look = now + LOOK_SECONDS + ((cairn_monotonic() - now) / LOOK_SHARE);
 }
 
 const cairn_blocked *cairn_standstill_wait(const cairn_process *p)

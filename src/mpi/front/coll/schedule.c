@@ -394,12 +394,21 @@ bool schedule_borrows(const schedule *s)
     return s->open == 0; /* all that is left is to finish sends */
 }
 
-const schedule *schedule_ahead(const schedule *s)
+const request *schedule_next_receive(const schedule *s, uint32_t *at)
 {
     while (s->earlier != NULL) {
         s = s->earlier;
     }
-    return s;
+    *at = *at > s->first ? *at : s->first;
+    for (; *at < s->at; ++*at) {
+        const step *one = &s->steps[*at];
+
+        if (one->kind == STEP_RECEIVE && one->request != NULL && one->request->receive.posted) {
+            ++*at;
+            return one->request;
+        }
+    }
+    return NULL;
 }
 
 uint32_t schedule_awaits(schedule *s)
