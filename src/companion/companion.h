@@ -11,6 +11,7 @@
  *   hold.c       when the program resumes after its cut
  *   capture.c    what a snapshot saves and loads
  *   begin.c      the collective part of a start or rollback
+ *   stacks.c     the reply to `cairn status --stacks`
  *   serve.c      the event loop, and the notes that companions exchange
  *   main.c */
 #ifndef CAIRN_COMPANION_COMPANION_H
@@ -116,6 +117,11 @@ typedef struct companion {
     pthread_mutex_t files_mutex; /* the writer's thread takes `files` */
     cairn_tree_files *files;     /* mapped by the newest image, and not yet copied */
 
+    struct {
+        uint32_t request; /* that the program has been asked for; 0: none */
+        double deadline;
+    } stacks;
+
     bool is_ending;      /* the run ends before its work is done */
     int exit_status;     /* of the companions then */
     cairn_ending ending; /* if this rank has declared it; otherwise its text is empty */
@@ -192,6 +198,10 @@ cairn_status capture_protect(companion *c);
 /* Rolls the files back to c->saved, and lets the program run. Collective, after cairn_restore and
  * cairn_recover. If that is refused, it returns CAIRN_OK and c->is_ending is set on all ranks. */
 cairn_status begin_program(companion *c);
+
+/* --- stacks.c --- */
+/* Call it a few times a second. */
+void stacks_serve(companion *c);
 
 /* --- serve.c --- */
 /* Returns CAIRN_OK when all programs have ended, or when the run is ending. */

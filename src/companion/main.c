@@ -2,6 +2,7 @@
 #include "companion/companion.h"
 
 #include "os/proc.h"
+#include "process/membership/stacks.h"
 #include "rundir/config.h"
 #include "rundir/paths.h"
 
@@ -223,6 +224,7 @@ int main(int argc, char **argv)
         fprintf(stderr, "cairn: out of memory\n");
         return CAIRN_EXIT_FAILURE;
     }
+    cairn_stacks_delegate();
     const cairn_status status = cairn_init(&c->process, &argc, &argv);
     if (status != CAIRN_OK) {
         return cairn_exit_code(status);

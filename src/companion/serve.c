@@ -239,6 +239,7 @@ static cairn_status tick(loop *l)
     (void)program_observe(c);
     note_commit(c);
     obstacles_review(c);
+    stacks_serve(c);
     const cairn_status status = c->program.state == PROGRAM_KILLED ? CAIRN_OK : tell_warning(c);
     if (status != CAIRN_OK || l->has_told_mpi || l->phase == CAIRN_RELAY_NO_MPI) {
         return status;
@@ -357,6 +358,7 @@ cairn_status serve_program(companion *c)
         cairn_enter(c->process);
         return cairn_say(c->process, CAIRN_E_IO, "timerfd: %s", strerror(cause));
     }
+    c->stacks.request = 0; /* the new program has not been asked */
     const cairn_status status = cairn_serve(c->process, &handlers, &l);
     cairn_close(&l.timer);
     return status;

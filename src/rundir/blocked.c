@@ -1,6 +1,5 @@
 #include "rundir/blocked.h"
 
-#include "base/array.h"
 #include "base/checksum.h"
 #include "os/durable.h"
 #include "os/file.h"
@@ -12,16 +11,8 @@
 #include <string.h>
 #include <unistd.h>
 
-/* The file: the record up to its lists; each list as a count and its items; the checksum of all
- * that. The rest of an earlier, longer version may follow. */
-#define HEAD_BYTES offsetof(cairn_blocked, waits)
-#define FILE_MAX   ((size_t)1 << 30)
-#define LISTS(X)   X(waits) X(terms) X(communicators) X(runs) X(unmatched) X(window_locks) X(channels)
-
-typedef struct cursor {
-    char *at;
-    size_t left;
-} cursor;
+/* The file: the packed record, and its checksum. The rest of an earlier, longer version may follow. */
+#define FILE_MAX ((size_t)1 << 30)
 
 uint64_t cairn_blocked_lock(const char *key)
 {
@@ -63,54 +54,21 @@ size_t cairn_blocked_text(const cairn_blocked *b, char *text, size_t bytes)
     }
 }
 
-bool cairn_blocked_equals(const cairn_blocked *a, const cairn_blocked *b)
-{
-    bool equals = memcmp(a, b, HEAD_BYTES) == 0;
-
-#define COMPARE(list)                                                                                                  \
-    equals = equals && a->list.count == b->list.count &&                                                               \
-             (a->list.count == 0 || memcmp(a->list.items, b->list.items, a->list.count * sizeof *a->list.items) == 0);
-    LISTS(COMPARE)
-    return equals;
-}
-
-void cairn_blocked_free(cairn_blocked *blocked)
-{
-#define FREE(list) free(blocked->list.items);
-    LISTS(FREE)
-    *blocked = (cairn_blocked){0};
-}
-
-static char *put(char *at, const void *data, size_t bytes)
-{
-    if (bytes > 0) {
-        memcpy(at, data, bytes);
-    }
-    return at + bytes;
-}
-
 bool cairn_blocked_write(const char *path, const cairn_blocked *blocked)
 {
-    size_t bytes = HEAD_BYTES + sizeof(cairn_digest);
+    cairn_pack all = {0};
 
-#define ITEM_BYTES(list) (blocked->list.count * sizeof *blocked->list.items)
-#define MEASURE(list)    bytes += sizeof(uint32_t) + ITEM_BYTES(list);
-    LISTS(MEASURE)
-    char *all = malloc(bytes);
-    const int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
-    bool good = all != NULL && fd >= 0;
+    cairn_blocked_pack(blocked, &all);
+    if (cairn_pack_ok(&all)) {
+        const cairn_digest digest = cairn_digest_of(all.data, all.bytes);
 
-    if (good) {
-        char *at = put(all, blocked, HEAD_BYTES);
-
-#define PUT(list) at = put(put(at, &blocked->list.count, sizeof(uint32_t)), blocked->list.items, ITEM_BYTES(list));
-        LISTS(PUT)
-        const cairn_digest digest = cairn_digest_of(all, (size_t)(at - all));
-
-        (void)put(at, &digest, sizeof digest);
-        good = cairn_write_at(fd, all, bytes, 0, path, NULL) == CAIRN_OK;
+        cairn_pack_bytes(&all, &digest, sizeof digest);
     }
-    free(all);
+    const int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
+    const bool good =
+        cairn_pack_ok(&all) && fd >= 0 && cairn_write_at(fd, all.data, all.bytes, 0, path, NULL) == CAIRN_OK;
+
+    free(all.data);
     return (fd < 0 || close(fd) == 0) && good;
 }
 
@@ -129,42 +87,17 @@ void cairn_blocked_clear(const char *path)
     (void)unlink(path); /* the disk may be full */
 }
 
-static bool take(cursor *c, void *data, size_t bytes)
+static bool unpack(const char *all, size_t bytes, cairn_blocked *b)
 {
-    if (bytes > c->left) {
+    cairn_unpack from = {.data = (const uint8_t *)all, .bytes = bytes};
+
+    if (!cairn_blocked_unpack(&from, b)) {
         return false;
     }
-    memcpy(data, c->at, bytes);
-    c->at += bytes;
-    c->left -= bytes;
-    return true;
-}
+    const cairn_digest digest = cairn_digest_of(all, from.at);
+    const uint8_t *const stored = cairn_unpack_bytes(&from, sizeof digest);
 
-/* `items` is the address of the list's pointer. */
-static bool take_list(cursor *c, void *items, uint32_t *count, size_t item_bytes)
-{
-    void *block;
-
-    if (!take(c, count, sizeof *count) || *count > c->left / item_bytes ||
-        !cairn_array_resize(items, *count, item_bytes)) {
-        return false;
-    }
-    memcpy((void *)&block, items, sizeof block);
-    return take(c, block, *count * item_bytes);
-}
-
-static bool unpack(char *all, size_t bytes, cairn_blocked *b)
-{
-    cursor c = {all, bytes};
-    cairn_digest stored;
-
-#define TAKE(list) &&take_list(&c, (void *)&b->list.items, &b->list.count, sizeof *b->list.items)
-    if (!(take(&c, b, HEAD_BYTES) && b->serial != 0 LISTS(TAKE))) {
-        return false;
-    }
-    const cairn_digest digest = cairn_digest_of(all, bytes - c.left);
-
-    return take(&c, &stored, sizeof stored) && memcmp(&digest, &stored, sizeof digest) == 0;
+    return stored != NULL && memcmp(&digest, stored, sizeof digest) == 0;
 }
 
 static bool is_within(cairn_blocked_span span, uint32_t count)

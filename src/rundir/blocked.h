@@ -11,6 +11,7 @@
 #ifndef CAIRN_RUNDIR_BLOCKED_H
 #define CAIRN_RUNDIR_BLOCKED_H
 
+#include "base/pack.h"
 #include "os/rank/site.h"
 #include "rundir/blocked_by.h"
 
@@ -152,6 +153,9 @@ size_t cairn_blocked_text(const cairn_blocked *blocked, char *text, size_t bytes
 bool cairn_blocked_equals(const cairn_blocked *a, const cairn_blocked *b);
 /* Frees the lists, and leaves an empty record. */
 void cairn_blocked_free(cairn_blocked *blocked);
+void cairn_blocked_pack(const cairn_blocked *blocked, cairn_pack *into);
+/* Fills an empty record, to be freed also after a failure. Only cairn_blocked_read checks its contents. */
+bool cairn_blocked_unpack(cairn_unpack *from, cairn_blocked *blocked);
 /* Returns false if the file could not be written. */
 bool cairn_blocked_write(const char *path, const cairn_blocked *blocked);
 /* The wait has ended. Returns when all readers can see that. */

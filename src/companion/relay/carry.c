@@ -32,6 +32,7 @@ void relay_reset(cairn_relay *relay)
     }
     relay->first_send = 0;
     relay->send_count = 0;
+    relay->has_stack = false;
     relay->cursor = 0;
     relay->down = (stamped_writer){.lane = relay->own.down, .limit = DOWN_FIRST};
     memset(relay->accounts, 0, relay->count * sizeof *relay->accounts);
@@ -84,6 +85,11 @@ static cairn_status send_piece(cairn_relay *relay, const port_piece *piece, cons
 
         (void)snprintf(label, sizeof label, "%.*s", (int)(record->bytes - sizeof *piece), (const char *)(piece + 1));
         cairn_event_labelled(relay->process, label);
+    } else if (piece->kind == PIECE_STACK) {
+        if (piece->word == relay->own.header->stack_request) {
+            cairn_pack_bytes(&relay->stack, piece + 1, record->bytes - sizeof *piece);
+            relay->has_stack = piece->value == 0 && cairn_pack_ok(&relay->stack);
+        }
     } else {
         relay->accounts[piece->peer].unconfirmed += record->bytes + PIECE_COST;
         status = record->bytes <= cairn_link_frame_max(relay->process->link)
@@ -124,6 +130,23 @@ static cairn_status forward(cairn_relay *relay)
         status = send_piece(relay, piece, &record);
     }
     return status == CAIRN_OK ? finish_sends(relay) : status;
+}
+
+/* With the port's random key, a reply that a snapshot has brought back fits no request. */
+void cairn_relay_request_stack(cairn_relay *relay, uint32_t request)
+{
+    port_header *const header = relay->own.header;
+
+    free(relay->stack.data);
+    relay->stack = (cairn_pack){0};
+    relay->has_stack = false;
+    header->stack_request = request == 0 ? 0 : (((uint32_t)header->key + request) << 1U) | 1U;
+    cairn_futex_wake(&header->sleeps);
+}
+
+const cairn_pack *cairn_relay_stack(const cairn_relay *relay)
+{
+    return relay->has_stack ? &relay->stack : NULL;
 }
 
 bool cairn_relay_is_drained(const cairn_relay *relay)

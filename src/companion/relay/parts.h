@@ -62,6 +62,8 @@ struct cairn_relay {
     relay_account *accounts;
     bool must_wake; /* the program */
     bool has_moved; /* since the last wait */
+    cairn_pack stack;
+    bool has_stack;
 
     /* state.c: what was loaded, until cairn_relay_begin applies it */
     char *loaded;

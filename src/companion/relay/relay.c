@@ -127,6 +127,7 @@ void cairn_relay_close(cairn_relay *relay)
     free(relay->sends);
     free(relay->accounts);
     free(relay->loaded);
+    free(relay->stack.data);
     free(relay);
 }
 
@@ -220,6 +221,11 @@ static void check_program(cairn_relay *relay)
     if (relay->tree != NULL && !relay->is_gone && known != 0) {
         relay->is_gone = has_program_ended(relay, known) && header->pid == known;
     }
+}
+
+pid_t cairn_relay_program(const cairn_relay *relay)
+{
+    return relay->program.pid != 0 && !relay->is_gone ? (pid_t)relay->program.pid : cairn_tree_pid(relay->tree);
 }
 
 cairn_relay_report cairn_relay_get_report(const cairn_relay *relay)

@@ -3,6 +3,7 @@
 #ifndef CAIRN_COMPANION_RELAY_RELAY_H
 #define CAIRN_COMPANION_RELAY_RELAY_H
 
+#include "base/pack.h"
 #include "image/tree.h"
 
 #include <cairn/process.h>
@@ -44,6 +45,13 @@ cairn_status cairn_relay_receive(cairn_relay *relay, const cairn_message *messag
 cairn_status cairn_relay_wait(cairn_relay *relay, struct pollfd *others, size_t count);
 /* All that the program has sent has left this rank. */
 bool cairn_relay_is_drained(const cairn_relay *relay);
+
+/* Asks the program for its stack, or with 0 ceases to. */
+void cairn_relay_request_stack(cairn_relay *relay, uint32_t request);
+/* The program's reply, or NULL until it is complete. */
+const cairn_pack *cairn_relay_stack(const cairn_relay *relay);
+/* The present id of the MPI process, or else of the program's first one. The tree must exist. */
+pid_t cairn_relay_program(const cairn_relay *relay);
 
 typedef enum cairn_relay_phase {
     CAIRN_RELAY_NO_MPI, /* no process has called MPI_Init */

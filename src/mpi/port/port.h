@@ -33,7 +33,8 @@ typedef enum port_piece_kind {
     PIECE_WINDOW,  /* value: the sender's enlarged window */
     PIECE_PROBE,   /* looks for a cycle of waits (mpi/remote/flow.c) */
     PIECE_FINAL,   /* of the barrier in MPI_Finalize; word: the round */
-    PIECE_LABEL    /* to the rank's own companion; body: an event for the trace */
+    PIECE_LABEL,   /* to the rank's own companion; body: an event for the trace */
+    PIECE_STACK    /* the same; word: the stack_request; value: the bytes that follow in further pieces */
 } port_piece_kind;
 
 typedef struct port_piece {
@@ -71,6 +72,8 @@ typedef struct port_header {
     bool is_oversubscribed; /* there are more ranks than processors */
     bool needs_polling;     /* some messages arrive only while the companion polls MPI */
     bool is_traced;
+    /* The companion sets this at any time (mpi/remote/stacks.c). 0: none. Older images ignore it. */
+    _Atomic uint32_t stack_request;
 
     /* The program writes these. */
     _Alignas(STAMPED_LINE) _Atomic uint32_t phase; /* port_phase */
@@ -84,6 +87,7 @@ typedef struct port_header {
     stamped_control up, down;
     char scratch[CAIRN_PATH_BYTES]; /* back_scratch_directory */
 } port_header;
+_Static_assert(offsetof(port_header, phase) == STAMPED_LINE, "stored images expect it there");
 
 /* Offsets in a port. */
 typedef struct port_layout {

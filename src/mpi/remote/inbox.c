@@ -134,6 +134,17 @@ void inbox_claim_queued(claim *wanted)
     free(l);
 }
 
+uint64_t inbox_visit(uint32_t from, void (*visit)(const back_message *message, const void *data, void *context),
+                     void *context)
+{
+    uint64_t taken = sources[from].messages;
+
+    for (const letter *l = sources[from].first; l != NULL; l = l->next, taken--) {
+        visit(&l->message, l->is_complete && l->message.deferred == NULL ? l + 1 : NULL, context);
+    }
+    return taken;
+}
+
 /* ---------------------------------------------------------------- pieces */
 
 static void expect(source *s, char *data, uint64_t bytes, bool *is_complete)

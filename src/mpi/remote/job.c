@@ -17,6 +17,7 @@ void back_init(int *argc, char ***argv, bool threads, const void *caller, const 
     outbox_open();
     flow_open();
     inbox_open();
+    stacks_open(events, threads);
     lone_begin(argc, argv, threads);
 }
 
@@ -48,6 +49,7 @@ void back_finalize(void)
     }
     background_end();
     flow_finish();
+    stacks_finalizing();
     await_all();
     routes_close();
     remote_detach();

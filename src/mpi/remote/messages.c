@@ -27,6 +27,7 @@ static void await_sending(const back_sending *sending)
 static bool try_send(back_sending *sending, uint32_t to, uint32_t word, const void *data, size_t bytes)
 {
     wait_hit();
+    stacks_count_sent(to);
     if (to == back_rank()) {
         inbox_add_own(word, data, bytes);
         return true;
@@ -72,6 +73,7 @@ back_sending *back_send_deferred(uint32_t to, uint32_t word, const void *data, s
 {
     remote_enter();
     wait_hit();
+    stacks_count_sent(to);
     back_sending *sending = flow_offer(to, word, data, bytes);
 
     leave();
@@ -186,7 +188,7 @@ bool back_receive_into(uint32_t from, const back_target *target, void *data, siz
 
 static void fetch_deferred(back_deferred *deferred, void *data)
 {
-    waiter w = {.awaited = deferred->from};
+    waiter w = {.awaited = deferred->from, .is_fetching = true};
 
     remote_enter();
     flow_request(deferred, data);
@@ -236,10 +238,6 @@ void back_await_any_of(const uint32_t *senders, size_t count)
 {
     (void)senders;
     has_alternatives = count > 1;
-}
-
-void back_wait_ends(void)
-{
 }
 
 void back_yielded(void)

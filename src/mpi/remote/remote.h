@@ -9,6 +9,7 @@
  *   outbox.c      sends that are cut into pieces, and wait for space
  *   flow.c        flow control
  *   inbox.c       taking pieces in order, into the program's buffer or a queue
+ *   stacks.c      the reply to `cairn status --stacks`
  *   wait.c        spinning and sleeping
  *   background.c  the thread that continues sends while the program computes
  *   messages.c    the calls of back.h that send and receive
@@ -143,12 +144,26 @@ bool inbox_poll_lane(uint32_t from, claim *wanted);
 bool inbox_poll(claim *wanted);
 /* Whether the barrier of MPI_Finalize has its piece of this round, or is known to be complete. */
 bool inbox_has_final(uint32_t round);
+/* Shows the queued messages of a rank; `data` is NULL until all of it is there. Returns how many of
+ * its messages the front has taken. */
+uint64_t inbox_visit(uint32_t from, void (*visit)(const back_message *message, const void *data, void *context),
+                     void *context);
+
+/* ---------------------------------------------------------------- stacks.c */
+
+void stacks_open(const back_events *front, bool has_threads);
+void stacks_count_sent(uint32_t to);
+void stacks_finalizing(void);
+/* Call it repeatedly while the program waits, but not for the rest of a message that it has begun to
+ * receive. Returns true if the next call should come soon. */
+bool stacks_serve(double now);
 
 /* ---------------------------------------------------------------- wait.c */
 
 typedef struct waiter {
     uint32_t awaited;          /* a rank, or BACK_ANY */
     bool has_alternatives;     /* another rank may end the wait too */
+    bool is_fetching;          /* the bytes of a deferred message */
     claim *wanted;             /* or NULL */
     const back_sending *offer; /* or NULL */
     /* Zero at first, and after each progress. */

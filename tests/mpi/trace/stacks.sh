@@ -59,7 +59,7 @@ shows() {
     done
 }
 
-# expect_picture WHAT PATTERN...: each call takes a second or more, and the ranks may still be starting.
+# expect_picture WHAT PATTERN...: asks until the ranks have got that far.
 expect_picture() {
     local deadline=$((SECONDS + patience))
     until shows "${@:2}"; do
@@ -79,8 +79,6 @@ expect_deadlock_after_release() {
     touch flag
     timeout "$patience" sh -c ': >fifo'
     expect_picture "$1: the deadlock" '^deadlock: ' "^  $halo, from $(place exchange main)$" "$miss"
-    "$cairn" status --stacks --json "$dir" | tr -d ' \n' >json
-    expect_text json '"deadlock":"deadlock:.*"cycle":\[[0-3],.*"for_ever":true' "$1: --json"
     still_lives "$pid" || fail "$1: the job has ended"
     must_kill "$(rank_pid "$dir" 0)"
     finish
@@ -103,10 +101,17 @@ expect_picture "slow ranks" '^no deadlock; waiting ranks: 2 of 4$' "${waits[@]}"
     '^  rank 2 is blocked outside MPI, in poll$'
 stopped=$(rank_pid "$dir" 3)
 kill -STOP "$stopped"
-asking=(--timeout 1)
-expect_picture "a stopped rank" '^no deadlock among' '^  (rank 3|each of ranks .*3) does not answer$'
+asking=(--timeout 1 --json)
+expect_picture "a stopped rank" '"deadlock": ?null' '"activity": ?"silent"' '"(rank 3|each of ranks .*3) does not answer"'
 kill -CONT "$stopped"
 asking=()
 expect_deadlock_after_release "without --watch"
 
+if [ -x "$build/libexec/cairn/cairn-companion" ]; then
+    echo "- the same with --transparent"
+    hold --transparent "${hosts[@]}"
+    expect_picture "slow ranks, transparent" '^no deadlock; waiting ranks: 2 of 4$' "${waits[@]}" \
+        '^  rank 0 computes$' '^  rank 2 is blocked outside MPI$'
+    expect_deadlock_after_release "transparent"
+fi
 report
