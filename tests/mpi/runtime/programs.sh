@@ -13,14 +13,15 @@ scalapack=$(compgen -G '/usr/lib/*/scalapack/openmpi-tests' | head -n 1)
 [ -n "$scalapack" ] || skip "the tests of ScaLAPACK are not there"
 
 # over HOW NAME COMMAND...: four processes of it in a folder of their own, with Open MPI alone (no)
-# or over libcairnmpi (auto). All that it says is in NAME.HOW.
+# over libcairnmpi (auto), or with --watch mpi (watch). All that it says is in NAME.HOW.
 over() {
-    local how=$1 name=$2
+    local how=$1 name=$2 option=--mpi=$1
+    [ "$how" != watch ] || option=--watch=mpi
     shift 2
     mkdir -p "$room/$name-$how" && cp "$room/input"/* "$room/$name-$how" && cd "$room/$name-$how" || exit 1
-    run "$cairn" run --quiet --mpi="$how" --dir "$room/dir" --start-over -n 4 -- "$@"
-    expect_code 0 "$name, --mpi=$how"
-    expect_no_text "$err" 'without libcairnmpi' "$name"
+    run "$cairn" run --quiet "$option" --dir "$room/dir" --start-over -n 4 -- "$@"
+    expect_code 0 "$name, $option"
+    expect_no_text "$err" 'without libcairnmpi|cairn: run: warning' "$name"
     cat "$out" hpccoutf.txt >"$room/$name.$how" 2>/dev/null
 }
 
@@ -77,7 +78,7 @@ TEXT
 cp "$(readlink -f "$scalapack/QR.dat")" "$room/input/QR.dat"
 
 echo "- hpcc, with all its checks"
-for how in no auto; do
+for how in no auto watch; do
     over $how hpcc hpcc
 done
 expect_text "$room/hpcc.auto" '^Success=1$' hpcc
@@ -117,6 +118,7 @@ printf '%s\n' 'read_restart melt.restart' 'include forces.in' 'run 50' >"$room/i
 # shellcheck disable=SC2016 # for the script
 echo 'touch "waiting-$OMPI_COMM_WORLD_RANK"; until [ -e ../go ]; do sleep 0.1; done' >"$room/input/wait.sh"
 touch "$room/go"
+over watch lammps lmp -in melt.in
 over no lammps lmp -in melt.in
 rm "$room/go"
 mkdir "$room/killed" && cp "$room/input"/* "$room/killed" && cd "$room/killed" || exit 1

@@ -100,7 +100,8 @@ void audit_made_send(request *r, int count, MPI_Datatype type)
     }
     add_label(r, signature_of(type, (uint64_t)count));
     peer_of(r->on->members[r->peer])->was_sent_to = true;
-    r->strict = !r->synchronous && !r->buffered;
+    /* An empty message needs no buffer, so no MPI library makes its sender wait. */
+    r->strict = !r->synchronous && !r->buffered && r->label->signature.bytes > 0;
 }
 
 bool audit_examines(int count, MPI_Datatype type)
