@@ -96,13 +96,14 @@ static void extend_name(run *of, const char *text)
 
 static run describe_sequence(int count, const int *lengths, const MPI_Datatype *types)
 {
-    run out = {.copies = 1, .digest = empty, .name = "{", .parts = memory_alloc((size_t)count * sizeof(run))};
+    run *parts = memory_alloc((size_t)count * sizeof *parts);
+    run out = {.copies = 1, .digest = empty, .name = "{", .parts = parts};
 
     for (int i = 0; i < count; i++) {
         if (lengths[i] == 0 || types_size(types[i]) == 0) {
             continue;
         }
-        run *part = &out.parts[out.part_count++];
+        run *part = &parts[out.part_count++];
         char copies[sizeof "18446744073709551615 "];
 
         *part = describe(types[i]);

@@ -55,10 +55,13 @@ expect_text "$err" 'warning \(relies-on-buffering\)' "$what"
 expect_text "$err" 'MPI_Rsend' "$what"
 expect_findings 1
 
-# The kill waits for a snapshot, which rank 0 would prevent if its send waited for the receive.
-export CAIRN_KILL_WAITS=1
-audit steps 0 --watch mpi --interval 0.05 --no-copy --kill 1@50%
+# Rank 1 stays at its safe point until the snapshot is taken, so the send of rank 0 must stop waiting for it.
+AUDIT_STOPS=1 audit steps 85 --watch mpi --interval off --no-copy
+what="the restart"
+run "$cairn" run -n 3 --dir "$room/dir" --watch mpi -- "$tools/layer_audit" steps
+expect_code 0 "$what"
 expect_text "$err" 'restarted from snapshot' "$what"
-audit steps 0 --watch mpi --interval 0.05 --spares 1 --kill 0@50%
+
+CAIRN_KILL_WAITS=1 audit steps 0 --watch mpi --interval 0.05 --spares 1 --kill 0@50%
 expect_text "$err" 'recovered in place' "$what"
 report

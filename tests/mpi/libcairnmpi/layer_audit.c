@@ -8,6 +8,7 @@
  *   layer_audit steps      each message is received after the next safe point */
 #include <cairn/mpi.h>
 #include <mpi.h>
+#include <stdlib.h>
 #include <string.h>
 
 #define WORLD  MPI_COMM_WORLD
@@ -200,6 +201,18 @@ static void crossing(void)
     MPI_Recv(in, LONG, MPI_DOUBLE, 1 - rank, 0, WORLD, IGNORE);
 }
 
+/* Ranks 1 and 2 stop at their next safe point, once rank 0 is in its send. */
+static void stop_during_send(cairn_process *process)
+{
+    if (rank == 1) {
+        MPI_Probe(0, 0, WORLD, IGNORE);
+        MPI_Send(NULL, 0, MPI_INT, 2, 0, WORLD);
+    } else {
+        MPI_Recv(NULL, 0, MPI_INT, 1, 0, WORLD, IGNORE);
+    }
+    require(cairn_request_stop(process) == CAIRN_OK);
+}
+
 /* Rank 0 sends the number of the next step to rank 1. */
 static void steps(void)
 {
@@ -215,7 +228,11 @@ static void steps(void)
         int32_t number = step + 1;
 
         cairn_progress(process, (uint64_t)step, STEPS);
-        require(cairn_safepoint(process, (uint64_t)step) == CAIRN_OK);
+        const cairn_status status = cairn_safepoint(process, (uint64_t)step);
+
+        if (status != CAIRN_OK) {
+            exit(cairn_leave(process, status, "computing"));
+        }
         if (rank == 1) {
             MPI_Recv(&number, 1, MPI_INT32_T, 0, 0, WORLD, IGNORE);
             require(number == step);
@@ -223,6 +240,8 @@ static void steps(void)
         MPI_Barrier(WORLD);
         if (rank == 0 && number < STEPS) {
             MPI_Send(&number, 1, MPI_INT32_T, 1, 0, WORLD);
+        } else if (rank != 0 && step == 1 && getenv("AUDIT_STOPS") != NULL) {
+            stop_during_send(process);
         }
     }
 }
