@@ -238,5 +238,7 @@ typedef struct back_match {
 /* Add an event to the trace. false: the job is not traced. */
 void back_trace_call(const char *function);
 bool back_trace_match(const back_match *match);
+/* A message begins or ceases to wait for a receive. false: the job is not traced. */
+bool back_trace_unmatched(const back_match *message, bool is_unmatched);
 
 #endif

@@ -1,8 +1,7 @@
 /* What a trace is made of: one record an event, the same in memory and in the file (file.h).
  *
- * Only a local event, a send and a receive are events in Lamport's sense: they move the clock. The
- * others are marks at their place in the life of a process, and carry the clock of the event before
- * them. */
+ * Only a local event, a send and a receive move the clock that a rank keeps. The others carry the
+ * clock of the event before them. analysis/clocks.h extends that clock to the store and to Paxos. */
 #ifndef CAIRN_TRACE_EVENT_H
 #define CAIRN_TRACE_EVENT_H
 
@@ -34,13 +33,22 @@ typedef enum cairn_trace_kind {
     TRACE_WAIT,    /* until here it has waited for `number` microseconds                     */
     TRACE_BALLOT,  /* this process stands for election with the ballot of this round         */
     TRACE_PROMISE, /* it promises the ballot `number` of peer to accept no lower one         */
-    TRACE_CHOSEN,  /* it knows that a value is chosen in the slot `number` of the consensus  */
+    TRACE_CHOSEN,  /* it knows that a value is chosen in the slot `number` of the consensus;
+                    * stream 1: peer has told it so                                          */
     TRACE_VALUE,   /* right behind it: the digest `number` of that value                     */
     TRACE_MATCH,   /* an MPI program gets the message `number` of peer; stream: two bits     */
     TRACE_TAG,     /* right behind it: that message's tag `number`, and the context `peer` of its
                     * communicator                                                           */
+    /* From version 3 on. stream: a cairn_trace_phase; number: the ballot's round in phase 1, and
+     * the slot in phase 2. */
+    TRACE_PAXOS_SEND,
+    TRACE_PAXOS_RECEIVE,
+    TRACE_UNRECEIVED, /* at the end, no receive has matched the MPI message `number` of peer;
+                       * TRACE_TAG follows */
     TRACE_KINDS
 } cairn_trace_kind;
+
+typedef enum cairn_trace_phase { TRACE_PREPARE, TRACE_PROMISED, TRACE_ACCEPT, TRACE_ACCEPTED } cairn_trace_phase;
 
 typedef struct cairn_trace_event {
     uint64_t lamport; /* after the event */
@@ -63,6 +71,7 @@ typedef struct cairn_trace_event {
 #define TRACE_STREAM_ANY 2
 
 #define TRACE_PROCESSES_MAX 65535 /* a peer has 16 bits */
+#define TRACE_LABELS        256
 
 static inline bool cairn_trace_moves_clock(const cairn_trace_event *e)
 {
@@ -72,6 +81,11 @@ static inline bool cairn_trace_moves_clock(const cairn_trace_event *e)
 static inline bool cairn_trace_is_access(const cairn_trace_event *e)
 {
     return e->kind >= TRACE_READ && e->kind <= TRACE_RELEASE;
+}
+
+static inline bool cairn_trace_is_paxos_message(const cairn_trace_event *e)
+{
+    return e->kind == TRACE_PAXOS_SEND || e->kind == TRACE_PAXOS_RECEIVE;
 }
 
 static inline bool cairn_trace_is_choice(const cairn_trace_event *e)

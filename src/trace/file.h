@@ -8,6 +8,10 @@
  *             with the labels. Files that are older than these sums have none.
  *   attributes of the root: cairn_trace (version of this layout), run (id), job (name)
  *
+ * The newest events of a file that was not ended are in its tail (tail.h).
+ *
+ * Version 2 had no tail, and no events from TRACE_PAXOS_SEND on. It is still read.
+ *
  * Version 1 had, instead of pieces, /events [capacity] of cairn_trace_event, a ring of which event
  * i (from 0) was at i % capacity, and /vectors [capacity][processes] u64. It is still read.
  *
@@ -21,9 +25,8 @@
 
 #include <cairn/status.h>
 
-#define TRACE_VERSION      2
-#define TRACE_RING_PIECES  4 /* in memory, before they are written */
-#define TRACE_LABELS       256
+#define TRACE_VERSION      3
+#define TRACE_RING_PIECES  4  /* in memory, before they are written */
 #define TRACE_LABEL_BYTES  48 /* TRACE_NAME_MAX of trace.h */
 #define TRACE_INCARNATIONS 16 /* files that are kept of one process */
 
@@ -72,6 +75,8 @@ cairn_status cairn_trace_read_version(int64_t file, const char *path, uint32_t *
 /* CAIRN_E_VERSION if the file is a trace of a newer version; CAIRN_OK whatever else it is. */
 cairn_status cairn_trace_check_version(const char *path, cairn_error *error);
 
+/* The tail of the trace `path`, whose name ends with ".h5". tail: [CAIRN_PATH_BYTES], returned. */
+const char *cairn_trace_tail_path(char *tail, const char *path);
 /* "2.0.h5": false when a name is none of a trace. */
 bool cairn_trace_name_read(const char *name, uint32_t *process, uint32_t *incarnation);
 

@@ -5,6 +5,7 @@
 #include "os/path.h"
 #include "sealed/sealed.h"
 #include "trace/file.h"
+#include "trace/tail.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -16,9 +17,9 @@
 #include <unistd.h>
 
 static const char *const kind_names[TRACE_KINDS] = {
-    "none",      "local", "send",     "receive", "marker", "record",  "in channel", "commit",
-    "suspicion", "death", "recovery", "read",    "write",  "acquire", "release",    "join",
-    "leave",     "wait",  "ballot",   "promise", "chosen", "value",   "match",      "tag"};
+    "none",   "local",    "send",   "receive", "marker",  "record",  "in channel", "commit",        "suspicion",
+    "death",  "recovery", "read",   "write",   "acquire", "release", "join",       "leave",         "wait",
+    "ballot", "promise",  "chosen", "value",   "match",   "tag",     "paxos send", "paxos receive", "unreceived"};
 
 const char *cairn_trace_kind_name(cairn_trace_kind kind)
 {
@@ -258,6 +259,12 @@ cairn_status cairn_trace_check_version(const char *path, cairn_error *error)
     }
     cairn_quiet_end(quiet);
     return status == CAIRN_E_VERSION ? status : CAIRN_OK;
+}
+
+const char *cairn_trace_tail_path(char *tail, const char *path)
+{
+    (void)cairn_path_format(tail, NULL, "%.*s" TRACE_TAIL_SUFFIX, (int)(strlen(path) - strlen(".h5")), path);
+    return tail;
 }
 
 bool cairn_trace_name_read(const char *name, uint32_t *process, uint32_t *incarnation)

@@ -28,8 +28,9 @@
 
 struct cairn_trace {
     /* Whoever puts events. */
-    cairn_trace_front front; /* the first */
-    uint8_t *ring;
+    cairn_trace_front front;          /* the first */
+    uint8_t *ring;                    /* behind front.tail */
+    cairn_trace_tail *unmapped;       /* the tail while there is no file for it */
     uint64_t ring_bytes, piece_bytes; /* powers of 2 */
     uint64_t limit;                   /* so far `head` may go before there must be another piece */
     _Atomic uint64_t head;
@@ -44,7 +45,8 @@ struct cairn_trace {
     uint64_t written;
     cairn_trace_frame frame;
     cairn_trace_state state;
-    uint64_t *sums; /* [frame.capacity + 1] */
+    cairn_trace_piece opened; /* both clocks at cairn_trace_open */
+    uint64_t *sums;           /* [frame.capacity + 1] */
     cairn_trace_label_text labels[TRACE_LABELS];
     uint32_t label_count, labels_written;
     char folder[CAIRN_PATH_BYTES];
@@ -99,6 +101,27 @@ static void give_up(cairn_trace *t, const cairn_error *error)
     t->fd = -1;
 }
 
+/* A reader needs this for the times of the events in the tail. */
+static void measure_step(cairn_trace *t)
+{
+    const uint64_t steps = cairn_trace_steps();
+    const uint64_t time = cairn_wall_ns();
+
+    if (steps > t->opened.steps && time > t->opened.time) {
+        t->front.tail->step_ns = (double)(time - t->opened.time) / (double)(steps - t->opened.steps);
+    }
+}
+
+/* The events in the tail cannot be read without their labels, and the snapshot that they follow. */
+static void publish_state(cairn_trace *t)
+{
+    cairn_error error;
+
+    if (t->fd >= 0 && write_state(t, &error) != CAIRN_OK) {
+        give_up(t, &error);
+    }
+}
+
 static void flush(cairn_trace *t)
 {
     uint64_t end = atomic_load_explicit(&t->head, memory_order_acquire);
@@ -111,6 +134,7 @@ static void flush(cairn_trace *t)
         t->state.written = end;
         t->state.steps = cairn_trace_steps();
         t->state.time = cairn_wall_ns();
+        measure_step(t);
         if (status == CAIRN_OK) {
             status = write_state(t, &error);
         }
@@ -164,6 +188,8 @@ static void note_snapshot(cairn_trace *t, cairn_trace_kind kind, uint64_t number
     (void)pthread_mutex_lock(&t->mutex);
     if (kind == TRACE_RECOVERY) {
         t->state.snapshot = number;
+        publish_state(t);
+        memset(t->front.tail->unmatched, 0, sizeof t->front.tail->unmatched); /* they are dropped */
     }
     (void)pthread_cond_signal(&t->wake);
     (void)pthread_mutex_unlock(&t->mutex);
@@ -179,16 +205,20 @@ static void put(cairn_trace *t, const cairn_trace_event *event, const uint64_t *
         at = atomic_load_explicit(&t->head, memory_order_relaxed);
     }
     uint8_t *to = t->ring + (at & (t->ring_bytes - 1));
-    const uint8_t *end = cairn_trace_pack(&t->packer, to, event, vector);
 
+    at += (uint64_t)(cairn_trace_pack(&t->packer, to, event, vector) - to);
     t->events++;
-    atomic_store_explicit(&t->head, at + (uint64_t)(end - to), memory_order_release);
+    atomic_store_explicit(&t->front.tail->end, cairn_trace_tail_end(at, t->events, event->lamport),
+                          memory_order_release);
+    atomic_store_explicit(&t->head, at, memory_order_release);
 }
 
 void cairn_trace_put_received(cairn_trace *t)
 {
-    put(t, &t->front.received, NULL);
-    t->front.received.kind = TRACE_NONE;
+    put(t, &t->front.tail->received, NULL);
+    atomic_signal_fence(memory_order_seq_cst); /* a kill may come at any instruction */
+    t->front.tail->received.kind = TRACE_NONE;
+    atomic_signal_fence(memory_order_seq_cst);
 }
 
 void cairn_trace_put(cairn_trace *t, cairn_trace_kind kind, uint32_t peer, uint32_t stream, uint64_t number,
@@ -209,6 +239,28 @@ void cairn_trace_put(cairn_trace *t, cairn_trace_kind kind, uint32_t peer, uint3
     }
 }
 
+void cairn_trace_set_unmatched(cairn_trace *t, const cairn_trace_unmatched *message, bool is_unmatched)
+{
+    cairn_trace_tail_list(t->front.tail, message, is_unmatched);
+}
+
+void cairn_trace_put_unmatched(cairn_trace *t, uint64_t lamport, const uint64_t *vector)
+{
+    for (size_t i = 0; i < TRACE_UNMATCHED; i++) {
+        cairn_trace_unmatched *message = &t->front.tail->unmatched[i];
+        cairn_trace_event events[2];
+
+        if (message->number == 0) {
+            continue;
+        }
+        cairn_trace_unmatched_events(message, events);
+        message->number = 0;
+        for (int k = 0; k < 2; k++) {
+            cairn_trace_put(t, events[k].kind, events[k].peer, 0, events[k].number, lamport, vector);
+        }
+    }
+}
+
 uint32_t cairn_trace_label(cairn_trace *t, const char *text)
 {
     uint32_t number = 1;
@@ -226,6 +278,7 @@ uint32_t cairn_trace_label(cairn_trace *t, const char *text)
         (void)pthread_mutex_lock(&t->mutex);
         (void)snprintf(t->labels[number], TRACE_LABEL_BYTES, "%s", text);
         t->label_count = number;
+        publish_state(t);
         (void)pthread_mutex_unlock(&t->mutex);
     }
     return number;
@@ -233,17 +286,30 @@ uint32_t cairn_trace_label(cairn_trace *t, const char *text)
 
 /* ---------------------------------------------------------------- beginning and end */
 
+/* Begins with an empty tail. mapped NULL: it is in memory only. */
+static void use_tail(cairn_trace *t, cairn_trace_tail *mapped)
+{
+    if (t->front.tail != NULL && t->front.tail != t->unmapped) {
+        cairn_trace_tail_unmap(t->front.tail, t->ring_bytes);
+    }
+    t->front.tail = mapped != NULL ? mapped : memset(t->unmapped, 0, sizeof *t->unmapped);
+    t->ring = (uint8_t *)(t->front.tail + 1);
+}
+
 static bool make_ring(cairn_trace *t, const cairn_trace_options *o)
 {
     t->piece_bytes = cairn_trace_piece_bytes(o->processes, o->vectors);
     t->ring_bytes = t->piece_bytes * TRACE_RING_PIECES;
     t->packer.processes = o->processes;
     t->packer.vector = o->vectors ? calloc(o->processes, sizeof *t->packer.vector) : NULL;
-    t->ring = malloc(t->ring_bytes);
+    t->unmapped = malloc(sizeof *t->unmapped + t->ring_bytes);
+    if (t->unmapped != NULL) {
+        use_tail(t, NULL);
+    }
     /* One ring more than is promised. */
     t->frame.capacity = (o->bytes / t->ring_bytes + 2) * TRACE_RING_PIECES;
     t->sums = calloc(t->frame.capacity + 1, sizeof *t->sums);
-    return t->ring != NULL && t->sums != NULL && (t->packer.vector != NULL || !o->vectors);
+    return t->unmapped != NULL && t->sums != NULL && (t->packer.vector != NULL || !o->vectors);
 }
 
 static bool start_thread(cairn_trace *t)
@@ -289,6 +355,7 @@ cairn_status cairn_trace_open(cairn_trace **out, const cairn_trace_options *o, c
     }
     t->fd = -1;
     t->frame.memory = -1;
+    t->opened = (cairn_trace_piece){.steps = cairn_trace_steps(), .time = cairn_wall_ns()};
     (void)cairn_rundir_path(t->folder, o->dir, RUNDIR_TRACE, NULL);
     status = make_ring(t, o) ? check_old(t, error) : cairn_fail(error, CAIRN_E_NOMEM, "a trace");
     if (status == CAIRN_OK) {
@@ -314,12 +381,14 @@ cairn_status cairn_trace_open(cairn_trace **out, const cairn_trace_options *o, c
 static void remove_old(const cairn_trace *t, uint32_t process, uint32_t incarnation)
 {
     CAIRN_DIR_EACH(entry, t->folder) {
+        char tail[CAIRN_PATH_BYTES];
         uint32_t of;
         uint32_t in;
 
         if (cairn_trace_name_read(entry.name, &of, &in) &&
             (of == process || (process == 0 && incarnation == 0 && of >= t->packer.processes)) &&
             (incarnation == 0 || in + TRACE_INCARNATIONS <= incarnation)) {
+            (void)unlinkat(entry.fd, cairn_trace_tail_path(tail, entry.name), 0);
             (void)unlinkat(entry.fd, entry.name, 0);
         }
     }
@@ -327,6 +396,7 @@ static void remove_old(const cairn_trace *t, uint32_t process, uint32_t incarnat
 
 static void end_file(cairn_trace *t)
 {
+    char tail[CAIRN_PATH_BYTES];
     cairn_error error;
 
     flush(t);
@@ -342,11 +412,13 @@ static void end_file(cairn_trace *t)
         }
         (void)close(t->fd);
         t->fd = -1;
+        (void)unlink(cairn_trace_tail_path(tail, t->path));
     }
 }
 
 cairn_status cairn_trace_begin(cairn_trace *t, uint32_t process, uint32_t incarnation, cairn_error *error)
 {
+    char tail[CAIRN_PATH_BYTES];
     cairn_status status;
 
     cairn_trace_settle(t);
@@ -354,6 +426,8 @@ cairn_status cairn_trace_begin(cairn_trace *t, uint32_t process, uint32_t incarn
     end_file(t);
     remove_old(t, process, incarnation);
     (void)cairn_path_format(t->path, NULL, "%s/%" PRIu32 ".%" PRIu32 ".h5", t->folder, process, incarnation);
+    use_tail(t, cairn_trace_tail_map(cairn_trace_tail_path(tail, t->path), t->ring_bytes));
+    measure_step(t);
     t->written = 0;
     t->events = 0;
     t->limit = 0; /* the first event begins a piece */
@@ -384,13 +458,14 @@ void cairn_trace_close(cairn_trace *t)
         (void)pthread_mutex_unlock(&t->mutex);
         (void)pthread_join(t->thread, NULL);
         end_file(t);
+        use_tail(t, NULL);
         (void)pthread_cond_destroy(&t->wake);
         (void)pthread_mutex_destroy(&t->mutex);
     }
     if (t->frame.memory >= 0) {
         (void)close(t->frame.memory);
     }
-    free(t->ring);
+    free(t->unmapped);
     free(t->sums);
     free(t->packer.vector);
     free(t);

@@ -1,16 +1,16 @@
 /* Writing down what happens in this process, while it happens.
  *
  * Events go into a ring in memory. A thread writes them to the file a few times a second; whoever
- * finds the ring full does so as well. So a process that is killed loses no more than the last
- * moment. Both the ring and the file are bounded: when the file is full, the oldest events are
- * overwritten.
+ * finds the ring full does so as well. The ring is a mapped file (tail.h), so a process that is
+ * killed loses nothing. Both the ring and the file are bounded: when the file is full, the oldest
+ * events are overwritten.
  *
  * One thread at a time puts events. */
 #ifndef CAIRN_TRACE_TRACE_H
 #define CAIRN_TRACE_TRACE_H
 
 #include "os/time.h"
-#include "trace/event.h"
+#include "trace/tail.h"
 
 #include <cairn/status.h>
 
@@ -44,6 +44,12 @@ uint32_t cairn_trace_label(cairn_trace *t, const char *text);
 void cairn_trace_put(cairn_trace *t, cairn_trace_kind kind, uint32_t peer, uint32_t stream, uint64_t number,
                      uint64_t lamport, const uint64_t *vector);
 
+/* An MPI message begins or ceases to wait for a receive. That is no event: only those that still
+ * wait when the trace ends are recorded. */
+void cairn_trace_set_unmatched(cairn_trace *t, const cairn_trace_unmatched *message, bool is_unmatched);
+/* Records those, before cairn_trace_close. A reader finds those of a killed process in its tail. */
+void cairn_trace_put_unmatched(cairn_trace *t, uint64_t lamport, const uint64_t *vector);
+
 /* ---------------------------------------------------------------- in passing
  *
  * An answer waits for the receive before it, and nobody for what comes after a send. So a receive is
@@ -51,7 +57,7 @@ void cairn_trace_put(cairn_trace *t, cairn_trace_kind kind, uint32_t peer, uint3
 
 typedef struct cairn_trace_front { /* a cairn_trace begins with it */
     uint64_t steps;                /* of the clock, read ahead for the next event; 0: none */
-    cairn_trace_event received;    /* TRACE_NONE: nothing is to be put */
+    cairn_trace_tail *tail;        /* has the receive that is to be put */
 } cairn_trace_front;
 
 #define TRACE_STEP_SHIFT 5 /* a step of time is 2^5 ticks: some 10 ns */
@@ -82,7 +88,7 @@ void cairn_trace_put_received(cairn_trace *t); /* there is one */
 
 static inline void cairn_trace_settle(cairn_trace *t)
 {
-    if (((cairn_trace_front *)t)->received.kind != TRACE_NONE) {
+    if (((cairn_trace_front *)t)->tail->received.kind != TRACE_NONE) {
         cairn_trace_put_received(t);
     }
 }
@@ -92,14 +98,16 @@ static inline void cairn_trace_receive(cairn_trace *t, uint32_t peer, uint32_t s
                                        uint64_t lamport)
 {
     cairn_trace_front *front = (cairn_trace_front *)t;
+    cairn_trace_event *received = &front->tail->received;
 
     cairn_trace_settle(t);
-    front->received = (cairn_trace_event){.lamport = lamport,
-                                          .time = front->steps != 0 ? front->steps : cairn_trace_steps(),
-                                          .number = (uint32_t)number,
-                                          .peer = (uint16_t)peer,
-                                          .kind = TRACE_RECEIVE,
-                                          .stream = (uint8_t)stream};
+    *received = (cairn_trace_event){.lamport = lamport,
+                                    .time = front->steps != 0 ? front->steps : cairn_trace_steps(),
+                                    .number = (uint32_t)number,
+                                    .peer = (uint16_t)peer,
+                                    .stream = (uint8_t)stream};
+    atomic_signal_fence(memory_order_release); /* a kill may come at any instruction */
+    received->kind = TRACE_RECEIVE;
     front->steps = 0;
 }
 

@@ -123,6 +123,12 @@ unpack traced
 run "$cairn" trace check traced
 expect_text "$out" '^messages: 50 received' "a trace"
 expect_code 0 "a trace"
+zstd -dqc "$top/tests/released/trace-3.tar.zst" | tar -x --no-same-owner # counter, and layer_ending crash
+run "$cairn" trace why trace-3/counter c0:3 c1:1
+expect_text "$out" 'by 1 Paxos message' "a trace of version 3"
+run "$cairn" trace check trace-3/crash
+expect_text "$out" '^not received: .* with tag 5' "the tail of a trace"
+expect_text "$out" '^unfinished: 2 traces' "the tail of a trace"
 run "$cairn" kv check "$samples/history.jsonl" --model linearizable
 expect_text "$out" '^linearizable: kept by 6 operations' "a history"
 unpack local

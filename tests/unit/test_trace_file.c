@@ -16,9 +16,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#define WRAP_BYTES  UINT64_C(400000) /* of a file: so many events do not fit */
-#define EVENT_LEAST 2                /* bytes */
-#define KILLS       20
+#define WRAP_BYTES UINT64_C(400000) /* of a file: so many events do not fit */
+#define KILLS      20
 
 static char room[] = "/tmp/cairn-trace-XXXXXX";
 
@@ -102,7 +101,7 @@ static void events_come_back(void)
     cairn_trace_close(t);
 
     cairn_trace_set set = read_all();
-    CU_ASSERT_EQUAL_FATAL(set.line_count, 2);
+    CU_ASSERT_EQUAL_FATAL(set.line_count, 3);
     const cairn_trace_line *l = &set.lines[0];
     CU_ASSERT_EQUAL_FATAL(l->event_count, 2);
     CU_ASSERT_FALSE(l->cut_off);
@@ -116,8 +115,9 @@ static void events_come_back(void)
     CU_ASSERT_EQUAL(set.lines[1].process, 1);
     CU_ASSERT_EQUAL(set.lines[1].incarnation, 2);
     CU_ASSERT_EQUAL(set.lines[1].snapshot, 12);
-    CU_ASSERT_EQUAL_FATAL(set.lines[1].event_count, 2);
-    CU_ASSERT_EQUAL(set.lines[1].events[0].lamport, 3);
+    CU_ASSERT_EQUAL_FATAL(set.lines[1].event_count, 1);
+    CU_ASSERT(set.lines[2].role == ROLE_CONSENSUS && set.lines[2].process == 1 && set.lines[2].after[0] == 0);
+    CU_ASSERT_EQUAL(set.lines[2].events[0].lamport, 3);
     CU_ASSERT_EQUAL(set.lines[1].vectors[1], 8);
     cairn_trace_set_free(&set);
 }
@@ -299,11 +299,9 @@ ssize_t pwrite(int fd, const void *data, size_t bytes, off_t at)
     return syscall(SYS_pwrite64, fd, data, bytes, at);
 }
 
-/* The file is being overwritten when the kill comes. It has all events but those that were in
- * memory. */
+/* The file is being overwritten when the kill comes. It has all events. */
 static void kills_while_it_wraps(void)
 {
-    const uint64_t in_memory = cairn_trace_piece_bytes(1, false) * TRACE_RING_PIECES / EVENT_LEAST;
     uint64_t *put = mmap(NULL, sizeof *put, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     uint64_t random = 88172645463325252u;
 
@@ -332,7 +330,7 @@ static void kills_while_it_wraps(void)
         uint64_t wrong = 0;
 
         CU_ASSERT_TRUE(l->dropped > 0 && l->event_count >= WRAP_BYTES / 5);
-        CU_ASSERT_TRUE(l->dropped + l->event_count + in_memory >= *put);
+        CU_ASSERT_TRUE(l->has_tail && l->dropped + l->event_count + 1 >= *put);
         for (uint64_t k = 0; k < l->event_count; k++) {
             wrong += l->events[k].lamport != l->dropped + k + 1;
         }
@@ -340,6 +338,54 @@ static void kills_while_it_wraps(void)
         cairn_trace_set_free(&set);
     }
     (void)munmap(put, sizeof *put);
+}
+
+/* Kills itself at once, with a receive that is only noted and a message that nothing has matched. */
+static void die_with_a_tail(void)
+{
+    const cairn_trace_unmatched taken = {.number = 1, .tag = 4, .peer = 1};
+    const cairn_trace_unmatched left = {.number = 2, .tag = 5, .peer = 1};
+    cairn_trace *t = open_trace(2, false, 100000);
+
+    begin(t, 0, 0);
+    cairn_trace_put(t, TRACE_LOCAL, 0, 0, cairn_trace_label(t, "last words"), 1, NULL);
+    cairn_trace_set_unmatched(t, &taken, true);
+    cairn_trace_set_unmatched(t, &left, true);
+    cairn_trace_set_unmatched(t, &taken, false);
+    cairn_trace_receive(t, 1, 0, 3, 9);
+    (void)raise(SIGKILL);
+}
+
+static void the_tail_has_the_end(void)
+{
+    const uint64_t before = cairn_wall_ns();
+    const uint64_t slack = UINT64_C(600000000000);
+    char path[64];
+    const pid_t child = fork();
+
+    if (child == 0) {
+        die_with_a_tail();
+    }
+    (void)waitpid(child, NULL, 0);
+    cairn_trace_set set = read_all();
+    const cairn_trace_event *e = set.lines[0].events;
+
+    CU_ASSERT_FATAL(set.lines[0].cut_off && set.lines[0].has_tail && set.lines[0].event_count == 4);
+    CU_ASSERT_STRING_EQUAL(set.labels[0][e[0].number], "last words");
+    CU_ASSERT(e[1].kind == TRACE_RECEIVE && e[1].number == 3 && e[1].lamport == 9);
+    CU_ASSERT(e[2].kind == TRACE_UNRECEIVED && e[2].number == 2 && e[3].kind == TRACE_TAG && e[3].number == 5);
+    CU_ASSERT(e[0].time >= before && e[1].time >= e[0].time && e[1].time < before + slack);
+    cairn_trace_set_free(&set);
+
+    /* As if a host had failed, and saved only some pages: the trace is read without its tail. */
+    (void)snprintf(path, sizeof path, "%s/trace/0.0.tail", room);
+    const int fd = open(path, O_WRONLY | O_CLOEXEC);
+
+    CU_ASSERT_EQUAL(pwrite(fd, "\xff", 1, 4), 1);
+    (void)close(fd);
+    set = read_all();
+    CU_ASSERT(!set.lines[0].has_tail && set.lines[0].event_count <= 1);
+    cairn_trace_set_free(&set);
 }
 
 /* Flip a bit of a dataset's element `at`, counted in bytes. */
@@ -431,6 +477,7 @@ int main(void)
                                       {"version 1 is read", version_1_is_read},
                                       {"a killed process leaves its trace", killed_process_leaves_its_trace},
                                       {"kills while the file wraps", kills_while_it_wraps},
+                                      {"the tail has the end", the_tail_has_the_end},
                                       {"every bit counts", every_bit_counts},
                                       {"damage is an error", damage_is_an_error},
                                       {"a newer one is refused and kept", newer_is_refused_and_kept},

@@ -6,6 +6,7 @@
 #include "support/unit.h"
 #include "trace/analysis/check.h"
 #include "trace/analysis/gaps.h"
+#include "trace/analysis/path.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -534,7 +535,7 @@ static uint16_t messages_of(const cairn_past *h, const uint64_t *path, size_t le
     uint16_t messages = 0;
 
     for (size_t i = 1; i < length; i++) {
-        messages = (uint16_t)(messages + cairn_past_is_message(h, path[i - 1], path[i]));
+        messages = (uint16_t)(messages + (cairn_past_edge_between(h, path[i - 1], path[i]) == EDGE_MESSAGE));
     }
     return length == 0 ? FAR : messages;
 }

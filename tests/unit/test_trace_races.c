@@ -2,15 +2,19 @@
  * of, and just those receives that could have taken another message, and reads that could have found
  * another value. Method: runs of a few
  * processes with a shared store are played step by step, with all that each process knows in a set
- * of events. The core sees the traces only, and has to say the same. Then the lecture's lost
+ * of events. The core sees the traces only, and has to say the same; so have `why` and the
+ * clocks. Then the lecture's lost
  * update, by hand. */
 #include "support/unit.h"
+#include "trace/analysis/clocks.h"
+#include "trace/analysis/path.h"
 #include "trace/analysis/races.h"
+
+#include <stdlib.h>
 
 #define PROCESSES  4
 #define EVENTS_MAX 60
 #define KEYS       2
-#define STRIDE     8
 #define IDS        (PROCESSES * EVENTS_MAX)
 #define LOCK_LABEL 5
 #define MEET_LABEL 6
@@ -28,6 +32,7 @@ static cairn_trace_event events[PROCESSES][EVENTS_MAX];
 static uint8_t any[PROCESSES][EVENTS_MAX];
 static uint32_t counts[PROCESSES];
 static knowledge knows[PROCESSES];
+static knowledge pasts[PROCESSES][EVENTS_MAX];
 static message channels[PROCESSES][PROCESSES][EVENTS_MAX]; /* from, to */
 static uint32_t sent[PROCESSES][PROCESSES], received[PROCESSES][PROCESSES];
 static struct {
@@ -68,6 +73,7 @@ static uint32_t add(uint32_t process, cairn_trace_event event)
 
     events[process][at] = event;
     knows[process].of[process][at] = true;
+    pasts[process][at] = knows[process];
     return at;
 }
 
@@ -168,25 +174,89 @@ static void count_told(void *context, const cairn_race *race)
     ++*(uint64_t *)context;
 }
 
-static cairn_races found(uint64_t *told)
+/* The last `clients` lines are those of the clients of ranks 0, 1 ... */
+static void build(cairn_past *history, uint32_t clients)
 {
-    static uint32_t keys[PROCESSES * STRIDE];
-    cairn_trace_line lines[PROCESSES];
+    static cairn_trace_line lines[PROCESSES];
+
+    for (uint32_t i = 0; i < PROCESSES; i++) {
+        const bool is_client = i + clients >= PROCESSES;
+
+        lines[i] = (cairn_trace_line){.role = is_client ? ROLE_CLIENTS : ROLE_PROGRAM,
+                                      .process = is_client ? i + clients - PROCESSES : i,
+                                      .count = PROCESSES - clients,
+                                      .event_count = counts[i],
+                                      .events = events[i],
+                                      .any = any[i]};
+    }
+    CU_ASSERT_FATAL(cairn_past_build(history, lines, PROCESSES));
+}
+
+static cairn_races found_with(uint64_t *told, uint32_t clients)
+{
     cairn_past history;
     cairn_races races;
 
-    for (uint32_t i = 0; i < PROCESSES; i++) {
-        lines[i] = (cairn_trace_line){
-            .process = i, .count = PROCESSES, .event_count = counts[i], .events = events[i], .any = any[i]};
-        for (uint32_t j = 0; j < STRIDE; j++) {
-            keys[i * STRIDE + j] = j;
-        }
-    }
     *told = 0;
-    CU_ASSERT_FATAL(cairn_past_build(&history, lines, PROCESSES));
-    CU_ASSERT_FATAL(cairn_past_races(&history, keys, STRIDE, true, &races, count_told, told));
+    build(&history, clients);
+    CU_ASSERT_FATAL(cairn_past_races(&history, true, &races, count_told, told));
     cairn_past_free(&history);
     return races;
+}
+
+static cairn_races found(uint64_t *told)
+{
+    return found_with(told, 0);
+}
+
+static bool has_path(const cairn_past *h, uint64_t a, uint64_t b)
+{
+    uint64_t *path;
+    size_t length;
+
+    CU_ASSERT_FATAL(cairn_past_path(h, a, b, &path, &length));
+    free(path);
+    return length > 0;
+}
+
+static uint64_t vectors[IDS][PROCESSES];
+
+static void keep_vector(void *context, uint32_t line, uint64_t id, uint64_t *vector)
+{
+    cairn_vector_tick(context, line, id, vector);
+    memcpy(vectors[id], vector, sizeof vectors[id]);
+}
+
+static bool is_less(const uint64_t *a, const uint64_t *b)
+{
+    bool is_above = false;
+
+    for (int i = 0; i < PROCESSES; i++) {
+        is_above = is_above || a[i] > b[i];
+    }
+    return !is_above && memcmp(a, b, sizeof vectors[0]) != 0;
+}
+
+/* The pairs of events for which `why`, the vectors or the Lamport clocks disagree with the run. */
+static uint64_t count_disagreements(void)
+{
+    cairn_past h;
+    uint64_t wrong = 0;
+
+    build(&h, 0);
+    CU_ASSERT_FATAL(cairn_past_walk(&h, cairn_vector_width(&h), keep_vector, &h));
+    for (uint64_t i = 0; i < h.events * h.events; i++) {
+        const uint64_t a = i / h.events;
+        const uint64_t b = i % h.events;
+        const uint32_t from = cairn_past_line(&h, a);
+        const uint32_t to = cairn_past_line(&h, b);
+        const bool is_before = a != b && pasts[to][b - h.first[to]].of[from][a - h.first[from]];
+
+        wrong += has_path(&h, a, b) != is_before || is_less(vectors[a], vectors[b]) != is_before ||
+                 (is_before && h.clocks[a] >= h.clocks[b]);
+    }
+    cairn_past_free(&h);
+    return wrong;
 }
 
 static void clear(void)
@@ -234,6 +304,7 @@ static void random_runs(void)
         CU_ASSERT(races.raced == raced);
         CU_ASSERT(races.overtaken == overtaken);
         CU_ASSERT(told == lost + raced + overtaken);
+        CU_ASSERT(run % 20 != 0 || count_disagreements() == 0);
         all[0] += lost;
         all[1] += raced;
         all[2] += overtaken;
@@ -267,22 +338,37 @@ static void lost_update(void)
     CU_ASSERT(found(&told).concurrent == 2);
 }
 
-/* Process 0 serves a client outside of the job, and then overwrites what that has written. Two writes
- * of clients are not compared. */
+/* Process 0 serves a client outside of the job, and then overwrites what that has written. All
+ * clients count as one, whichever rank serves them. */
 static void clients(void)
 {
+    enum { OF_0 = 2, OF_1 = 3 };
     uint64_t told;
 
     clear();
-    (void)add(1, (cairn_trace_event){.kind = TRACE_WRITE, .peer = 1, .number = 1, .stream = TRACE_OUTSIDE});
-    (void)add(0, (cairn_trace_event){.kind = TRACE_WRITE, .peer = 1, .number = 2, .stream = TRACE_OUTSIDE});
-    CU_ASSERT(found(&told).concurrent == 0);
-    (void)add(0, (cairn_trace_event){.kind = TRACE_WRITE, .peer = 1, .number = 3});
-    CU_ASSERT(found(&told).concurrent == 1);
-    (void)add(0, (cairn_trace_event){.kind = TRACE_READ, .peer = 1, .number = 3, .stream = TRACE_OUTSIDE});
-    (void)add(1,
-              (cairn_trace_event){.kind = TRACE_WRITE, .peer = 1, .number = 4, .stream = TRACE_OUTSIDE | TRACE_SECOND});
-    CU_ASSERT(found(&told).concurrent == 1);
+    (void)add(OF_1, (cairn_trace_event){.kind = TRACE_WRITE, .peer = 1, .number = 1, .time = 1});
+    (void)add(OF_0, (cairn_trace_event){.kind = TRACE_WRITE, .peer = 1, .number = 2, .time = 2});
+    CU_ASSERT(found_with(&told, 2).concurrent == 0);
+    (void)add(0, (cairn_trace_event){.kind = TRACE_WRITE, .peer = 1, .number = 3, .time = 3});
+    CU_ASSERT(found_with(&told, 2).concurrent == 1);
+    (void)add(OF_0, (cairn_trace_event){.kind = TRACE_READ, .peer = 1, .number = 3, .time = 4});
+    (void)add(OF_1, (cairn_trace_event){.kind = TRACE_WRITE, .peer = 1, .number = 4, .time = 5});
+    CU_ASSERT(found_with(&told, 2).concurrent == 1);
+}
+
+/* Process 0 has the response to an asynchronous write only after a message of a reader of it. */
+static void late_response_makes_no_cycle(void)
+{
+    cairn_past h;
+
+    clear();
+    (void)add(0, (cairn_trace_event){.kind = TRACE_RECEIVE, .peer = 1, .number = 1});
+    (void)add(0, (cairn_trace_event){.kind = TRACE_WRITE, .peer = 1, .number = 1});
+    (void)add(1, (cairn_trace_event){.kind = TRACE_READ, .peer = 1, .number = 1});
+    (void)add(1, (cairn_trace_event){.kind = TRACE_SEND, .peer = 0, .number = 1});
+    build(&h, 0);
+    CU_ASSERT(has_path(&h, 2, 1) && !has_path(&h, 1, 2) && h.clocks[2] < h.clocks[1]);
+    cairn_past_free(&h);
 }
 
 /* An MPI program: process 0 gets a message of process 1 that it has asked anybody for, and later one
@@ -327,4 +413,4 @@ static void matches(void)
 }
 
 UNIT_MAIN("trace_races", {"random runs", random_runs}, {"the lost update", lost_update}, {"clients", clients},
-          {"receives of an MPI program", matches})
+          {"a late response makes no cycle", late_response_makes_no_cycle}, {"receives of an MPI program", matches})

@@ -13,8 +13,7 @@
 /* The part of the trace that was asked for, or all of it. */
 static cairn_trace_window window_of(const cairn_past *h, const trace_options *o)
 {
-    bool whole;
-    cairn_trace_window window = cairn_trace_window_last(h, UINT64_MAX, &whole);
+    cairn_trace_window window = cairn_trace_window_all(h);
 
     window.from = o->has_from ? o->window.from : window.from;
     window.to = o->has_to ? o->window.to : window.to;

@@ -20,8 +20,12 @@ typedef struct trace_options {
 /* What a command does with the trace of `dir`. Returns the exit status. */
 typedef int trace_action(const char *dir, const cairn_trace_set *set, const cairn_past *h, const trace_options *o);
 
-trace_action cairn_trace_cli_check, cairn_trace_cli_list;  /* look.c */
+trace_action cairn_trace_cli_check;                        /* check.c */
+trace_action cairn_trace_cli_list;                         /* events.c */
 trace_action cairn_trace_cli_draw, cairn_trace_cli_export; /* draw.c */
 int cairn_trace_cli_why(const cairn_trace_set *set, const cairn_past *h, char *const names[2]);
+
+/* All ranks have a trace, and no event was overwritten. */
+bool cairn_trace_cli_is_whole(const cairn_past *h);
 
 #endif

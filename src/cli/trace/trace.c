@@ -13,8 +13,9 @@
 static const cairn_usage_row option_rows[] = {
     USAGE_HEADING("Commands"),
     USAGE_COMMAND("check", "DIR", "pair sends with receives, and verify their order, the clocks and the snapshots"),
-    USAGE_COMMAND("why", "DIR EVENT EVENT", "show which event happened before the other, and through which messages"),
-    USAGE_COMMAND("list", "DIR", "list all events in the order of their Lamport clocks"),
+    USAGE_COMMAND("why", "DIR EVENT EVENT",
+                  "show which event happened before the other, and through which messages or locks"),
+    USAGE_COMMAND("list", "DIR", "list all events with their Lamport and vector clocks"),
     USAGE_COMMAND("draw", "DIR", "draw the space-time diagram, as SVG or interactive HTML"),
     USAGE_COMMAND("export", "DIR", "write the events in the format of another tool"),
 
@@ -50,6 +51,7 @@ static const cairn_usage_status statuses[] = {
 
 static const cairn_usage_entry files[] = {
     {"DIR/trace/PROCESS.INCARNATION.h5", "the events of one rank, until it failed or rolled back"},
+    {"DIR/trace/PROCESS.INCARNATION.tail", "its newest events, if it has not ended in order"},
     {NULL, NULL},
 };
 
@@ -69,7 +71,8 @@ const cairn_usage cairn_trace_usage = {
                 "cairn trace export --format FORMAT [OPTIONS] [DIR]",
     .about = "Analyse the events that `cairn run --trace` recorded in DIR. " CLI_DEFAULT_DIR_HELP "\n"
              "An EVENT is PROCESS:NUMBER, as list prints it: 2:17 is the 17th event of rank 2, and 2.1:17 that of its "
-             "incarnation 1, after a recovery.",
+             "incarnation 1, after a recovery. c2:17 is an event of its Paxos member, and k2:17 a request of an "
+             "outside client that it served.",
     .rows = option_rows,
     .statuses = statuses,
     .operands = USAGE_DIRECTORY,

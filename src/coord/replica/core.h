@@ -140,6 +140,9 @@ struct cairn_replica {
 
     replica_news news;
     px_ballot noted; /* the last one that host.note was told this process stands with */
+    /* For host.note: the sender of the last message, and the slots that it knew to be chosen. */
+    uint32_t teller;
+    uint64_t told_chosen;
     ask_book ask;
     lease_book lease;
     image_work images;
@@ -160,6 +163,8 @@ typedef enum wire_kind { WIRE_PAXOS = 1, WIRE_REQUEST, WIRE_RESPONSE, WIRE_IMAGE
 void wire_begin(cairn_replica *r, wire_kind kind);
 void wire_end(cairn_replica *r, uint32_t to); /* checksum, and off it goes */
 void wire_message(cairn_replica *r, const mp_send *send);
+/* Tells host.note of a message of phase 1 or 2. */
+void wire_note(const cairn_replica *r, cairn_replica_note_kind kind, uint32_t member, const mp_message *m);
 /* false: not whole. *kind and the rest. */
 bool wire_open(const void *data, size_t bytes, wire_kind *kind, cairn_unpack *rest);
 bool wire_read_message(cairn_unpack *unpack, uint32_t value_max, mp_message *message);

@@ -26,6 +26,11 @@ cairn_status cairn_replica_message(cairn_replica *r, uint32_t from, const void *
         if (wire_read_message(&rest, r->options.paxos.value_max, &message)) {
             r->stats.counted += message.kind == MP_ACCEPTED ? 1 : 0;
             r->stats.phase_2_bytes += message.kind == MP_ACCEPTED ? bytes : 0;
+            if (r->host.note != NULL) {
+                r->teller = from;
+                r->told_chosen = message.chosen;
+                wire_note(r, REPLICA_RECEIVES, from, &message);
+            }
             replica_step(r, &event);
         }
     } else if (kind == WIRE_REQUEST) {

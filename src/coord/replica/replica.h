@@ -16,10 +16,20 @@
 typedef struct cairn_replica cairn_replica;
 
 /* What a trace has of the consensus. */
-typedef enum cairn_replica_note {
-    REPLICA_STANDS,   /* number: of its ballot's round                             */
-    REPLICA_PROMISES, /* number: the same of the ballot of the member `of`         */
-    REPLICA_CHOSEN    /* number: of the slot; of: the digest of the value          */
+typedef enum cairn_replica_note_kind {
+    REPLICA_STANDS,   /* number: the round of its ballot */
+    REPLICA_PROMISES, /* number: the round of the ballot of `member` */
+    REPLICA_CHOSEN,   /* number: the slot; member: the one that has told it so, or else itself */
+    REPLICA_SENDS,    /* a message of phase 1 or 2 to `member`; number: its round, or its last slot */
+    REPLICA_RECEIVES  /* the same from `member` */
+} cairn_replica_note_kind;
+
+typedef struct cairn_replica_note {
+    cairn_replica_note_kind kind;
+    uint64_t number;
+    uint32_t member;
+    uint32_t digest; /* of a chosen value */
+    mp_kind message;
 } cairn_replica_note;
 
 typedef struct cairn_replica_host {
@@ -41,7 +51,7 @@ typedef struct cairn_replica_host {
     /* Something that a person should know: a line without "cairn:" and newline. May be NULL. */
     void (*say)(void *context, const char *line);
     /* May be NULL: nobody traces this. */
-    void (*note)(void *context, cairn_replica_note what, uint64_t number, uint32_t of);
+    void (*note)(void *context, const cairn_replica_note *note);
 } cairn_replica_host;
 
 typedef struct cairn_replica_options {

@@ -53,7 +53,12 @@ cairn_status replica_apply_chosen(cairn_replica *r)
         }
         r->applied++;
         if (r->host.note != NULL && !r->recovering) {
-            r->host.note(r->host.context, REPLICA_CHOSEN, r->applied, digest_of(&value));
+            const cairn_replica_note note = {.kind = REPLICA_CHOSEN,
+                                             .number = r->applied,
+                                             .member = r->applied <= r->told_chosen ? r->teller : r->self,
+                                             .digest = digest_of(&value)};
+
+            r->host.note(r->host.context, &note);
         }
         if (value.type == MP_COMMANDS && apply_commands(r, &value) != CAIRN_OK) {
             return r->fatal;

@@ -2,22 +2,26 @@
  * says is left in `news`, for replica.c. */
 #include "coord/replica/core.h"
 
+static void note_ballot(const cairn_replica *r, cairn_replica_note_kind kind, px_ballot ballot)
+{
+    r->host.note(r->host.context,
+                 &(cairn_replica_note){.kind = kind, .number = px_round(ballot), .member = px_owner(ballot)});
+}
+
 /* A ballot is sent again until it is answered. */
 static void note(cairn_replica *r, const mp_output *out)
 {
-    for (uint32_t i = 0; i < out->record_count; i++) {
-        px_ballot promised = out->records[i].ballot;
-
-        if (out->records[i].kind == MP_RECORD_PROMISE) {
-            r->host.note(r->host.context, REPLICA_PROMISES, px_round(promised), px_owner(promised));
-        }
-    }
     for (uint32_t i = 0; i < out->send_count; i++) {
         const mp_message *m = &out->sends[i].message;
 
         if (m->kind == MP_PREPARE && m->ballot != r->noted) {
             r->noted = m->ballot;
-            r->host.note(r->host.context, REPLICA_STANDS, px_round(m->ballot), px_owner(m->ballot));
+            note_ballot(r, REPLICA_STANDS, m->ballot);
+        }
+    }
+    for (uint32_t i = 0; i < out->record_count; i++) {
+        if (out->records[i].kind == MP_RECORD_PROMISE) {
+            note_ballot(r, REPLICA_PROMISES, out->records[i].ballot);
         }
     }
 }

@@ -67,6 +67,22 @@ static void pack_message(cairn_pack *pack, const mp_message *m)
     }
 }
 
+void wire_note(const cairn_replica *r, cairn_replica_note_kind kind, uint32_t member, const mp_message *m)
+{
+    cairn_replica_note note = {.kind = kind, .member = member, .message = m->kind};
+
+    if (m->kind == MP_PREPARE || m->kind == MP_PROMISE) {
+        note.number = px_round(m->ballot);
+    } else if (m->kind == MP_ACCEPT && m->vote_count > 0) {
+        note.number = m->votes[0].slot;
+    } else if (m->kind == MP_ACCEPTED) {
+        note.number = m->to;
+    } else {
+        return;
+    }
+    r->host.note(r->host.context, &note);
+}
+
 void wire_message(cairn_replica *r, const mp_send *send)
 {
     uint32_t receivers[MP_RECEIVERS_MAX];
@@ -79,6 +95,9 @@ void wire_message(cairn_replica *r, const mp_send *send)
     }
     for (uint32_t i = 0; i < receiver_count; i++) {
         count(r, send->message.kind);
+        if (r->host.note != NULL) {
+            wire_note(r, REPLICA_SENDS, receivers[i], &send->message);
+        }
         r->host.send(r->host.context, receivers[i], r->pack.data, r->pack.bytes);
     }
 }

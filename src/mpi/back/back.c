@@ -273,6 +273,20 @@ bool back_trace_match(const back_match *m)
     return true;
 }
 
+bool back_trace_unmatched(const back_match *m, bool is_unmatched)
+{
+    const cairn_trace_unmatched message = {
+        .number = m->number, .tag = m->tag, .peer = (uint16_t)m->from, .context = (uint16_t)m->context};
+
+    if (process->trace == NULL) {
+        return false;
+    }
+    cairn_enter(process);
+    cairn_trace_set_unmatched(process->trace, &message, is_unmatched);
+    cairn_exit_call(process);
+    return true;
+}
+
 void back_abort(int exit_status, const char *format, ...)
 {
     if (format != NULL) {

@@ -97,6 +97,13 @@ bool back_trace_match(const back_match *match)
     return false;
 }
 
+bool back_trace_unmatched(const back_match *message, bool is_unmatched)
+{
+    (void)message;
+    (void)is_unmatched;
+    return false;
+}
+
 /* back_abort follows, and names the function. */
 void back_report_missing(const char *function)
 {

@@ -127,15 +127,38 @@ static void host_say(void *context, const char *line)
     fprintf(stderr, "cairn: process %u: %s\n", ((cairn_process *)context)->self, line);
 }
 
-static void host_note(void *context, cairn_replica_note what, uint64_t number, uint32_t of)
+static cairn_trace_phase phase_of(mp_kind message)
+{
+    switch (message) {
+    case MP_PREPARE:
+        return TRACE_PREPARE;
+    case MP_PROMISE:
+        return TRACE_PROMISED;
+    case MP_ACCEPT:
+        return TRACE_ACCEPT;
+    default:
+        return TRACE_ACCEPTED;
+    }
+}
+
+/* A spare's number is no process, and it has no trace. */
+static void host_note(void *context, const cairn_replica_note *note)
 {
     cairn_process *p = context;
+    const uint32_t peer = cairn_consensus_speaker(p, note->member);
 
-    if (what == REPLICA_CHOSEN) {
-        cairn_note(p, TRACE_CHOSEN, 0, 0, number);
-        cairn_note(p, TRACE_VALUE, 0, 0, of);
-    } else if (of < p->count) { /* a spare's number is no process */
-        cairn_note(p, what == REPLICA_STANDS ? TRACE_BALLOT : TRACE_PROMISE, of, 0, number);
+    if (note->kind == REPLICA_CHOSEN) {
+        const bool is_told = note->member != p->consensus->self && peer < p->count;
+
+        cairn_note(p, TRACE_CHOSEN, is_told ? peer : 0, is_told, note->number);
+        cairn_note(p, TRACE_VALUE, 0, 0, note->digest);
+    } else if (note->kind == REPLICA_STANDS || note->kind == REPLICA_PROMISES) {
+        if (note->member < p->count) {
+            cairn_note(p, note->kind == REPLICA_STANDS ? TRACE_BALLOT : TRACE_PROMISE, note->member, 0, note->number);
+        }
+    } else if (peer < p->count) {
+        cairn_note(p, note->kind == REPLICA_SENDS ? TRACE_PAXOS_SEND : TRACE_PAXOS_RECEIVE, peer,
+                   phase_of(note->message), note->number);
     }
 }
 

@@ -65,6 +65,9 @@ void cairn_tracing_restored(cairn_process *p, uint64_t snapshot)
 
 void cairn_tracing_end(cairn_process *p)
 {
+    if (p->trace != NULL) {
+        cairn_trace_put_unmatched(p->trace, p->lamport, p->vector);
+    }
     cairn_trace_close(p->trace);
     p->trace = NULL;
 }

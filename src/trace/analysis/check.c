@@ -163,6 +163,17 @@ static void check_slot(checking *c, uint32_t line, uint64_t id, const cairn_trac
     }
 }
 
+static void check_slots(checking *c, uint32_t line)
+{
+    const cairn_trace_line *l = &c->h->lines[line];
+
+    for (uint64_t i = 0; i < l->event_count; i++) {
+        if (l->events[i].kind == TRACE_CHOSEN) {
+            check_slot(c, line, c->h->first[line] + i, &l->events[i]);
+        }
+    }
+}
+
 /* ---------------------------------------------------------------- a line */
 
 /* What the line has received so far of each channel: that is in the state that it goes on from. */
@@ -191,9 +202,10 @@ static inline void check_event(checking *c, uint32_t line, uint64_t id, const ca
     if (e->peer >= h->count || e->stream >= STREAMS) {
         return;
     }
-    if (e->kind == TRACE_CHOSEN) {
+    if (e->kind == TRACE_CHOSEN) { /* before version 3 the consensus has no lines of its own */
         check_slot(c, line, id, e);
     }
+    c->check->unreceived += e->kind == TRACE_UNRECEIVED && id < h->alive[line];
     if (e->kind == TRACE_SEND && h->sender[id] == TRACE_NOWHERE && id < h->alive[line]) {
         c->check->open++;
     }
@@ -355,8 +367,11 @@ bool cairn_past_check(const cairn_past *h, cairn_check *check, cairn_violation_t
     c.peers = malloc(((size_t)h->count + 1) * sizeof *c.peers);
     memset(check, 0, sizeof *check);
     bool good = records != NULL && lines != NULL && c.last != NULL && c.vector != NULL && c.peers != NULL;
-    for (uint32_t line = 0; good && line < h->line_count; line++) {
+    for (uint32_t line = 0; good && line < h->programs; line++) {
         check_line(&c, line);
+    }
+    for (uint32_t line = h->programs; good && line < h->line_count; line++) {
+        check_slots(&c, line);
     }
     /* A snapshot is known by its first process's record. */
     for (uint64_t i = 0; good && i < h->mark_count; i++) {

@@ -33,13 +33,14 @@ typedef struct cairn_violation {
 } cairn_violation;
 
 typedef struct cairn_check {
-    uint64_t messages;  /* received, and their sends are in the trace */
-    uint64_t open;      /* sent, not undone, and not received */
-    uint64_t clocks;    /* compared with those directly before them */
-    uint64_t vectors;   /* the same */
-    uint64_t snapshots; /* that were committed, and that all processes recorded in the trace */
-    uint64_t crossing;  /* messages that cross these */
-    uint64_t slots;     /* of the consensus, that somebody knows to be chosen */
+    uint64_t messages;   /* received, and their sends are in the trace */
+    uint64_t open;       /* sent, not undone, and not received */
+    uint64_t unreceived; /* of `messages`, MPI messages that no receive has matched */
+    uint64_t clocks;     /* compared with those directly before them */
+    uint64_t vectors;    /* the same */
+    uint64_t snapshots;  /* that were committed, and that all processes recorded in the trace */
+    uint64_t crossing;   /* messages that cross these */
+    uint64_t slots;      /* of the consensus, that somebody knows to be chosen */
     uint64_t violations;
 } cairn_check;
 

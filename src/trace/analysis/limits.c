@@ -78,7 +78,7 @@ static uint64_t time_alone(row *rows, uint32_t count, uint64_t from, uint64_t to
 
 static bool is_newest(const cairn_past *h, uint32_t line)
 {
-    return line + 1 == h->line_count || h->lines[line + 1].process != h->lines[line].process;
+    return line + 1 == h->programs || h->lines[line + 1].process != h->lines[line].process;
 }
 
 /* When the job began in this process: its trace begins while it joins. */
@@ -98,7 +98,7 @@ static void find_span(const cairn_past *h, uint64_t *from, uint64_t *to)
     uint64_t whole = UINT64_MAX;
 
     *from = *to = 0;
-    for (uint32_t line = 0; line < h->line_count; line++) {
+    for (uint32_t line = 0; line < h->programs; line++) {
         const cairn_trace_line *l = &h->lines[line];
 
         if (!is_newest(h, line) || l->event_count == 0) {
@@ -139,7 +139,7 @@ bool cairn_past_limits(const cairn_past *h, cairn_limits *limits)
     memset(limits, 0, sizeof *limits);
     find_span(h, &from, &to);
     bool good = waits != NULL && rows != NULL && to > from;
-    for (uint32_t line = 0; good && line < h->line_count; line++) {
+    for (uint32_t line = 0; good && line < h->programs; line++) {
         if (is_newest(h, line)) {
             row *r = &rows[limits->processes++];
 

@@ -42,7 +42,7 @@ uint64_t cairn_past_previous(const cairn_past *h, uint64_t id)
 uint32_t cairn_past_find(const cairn_past *h, uint32_t process, uint32_t incarnation)
 {
     uint32_t low = 0;
-    uint32_t high = h->line_count;
+    uint32_t high = h->programs;
 
     while (low < high) {
         uint32_t middle = low + (high - low) / 2;
@@ -54,7 +54,7 @@ uint32_t cairn_past_find(const cairn_past *h, uint32_t process, uint32_t incarna
             high = middle;
         }
     }
-    return low < h->line_count && h->lines[low].process == process && h->lines[low].incarnation == incarnation
+    return low < h->programs && h->lines[low].process == process && h->lines[low].incarnation == incarnation
                ? low
                : UINT32_MAX;
 }
@@ -84,7 +84,7 @@ bool cairn_past_killed(const cairn_past *h, uint32_t line)
     if (!l->cut_off) {
         return false;
     }
-    if (line + 1 < h->line_count && h->lines[line + 1].process == l->process) {
+    if (line + 1 < h->programs && h->lines[line + 1].process == l->process) {
         return true;
     }
     for (uint64_t i = 0; i < h->mark_count; i++) {
@@ -160,10 +160,10 @@ static bool is_move(const cairn_past *h, const cairn_trace_event *e)
 static uint64_t sort_moves(cairn_past *h)
 {
     uint64_t states = 0;
-    uint64_t slots = (uint64_t)h->line_count * 2 * h->count * STREAMS;
+    uint64_t slots = (uint64_t)h->programs * 2 * h->count * STREAMS;
     uint64_t sum = 0;
 
-    for (uint32_t line = 0; line < h->line_count; line++) {
+    for (uint32_t line = 0; line < h->programs; line++) {
         for (uint64_t i = 0; i < h->lines[line].event_count; i++) {
             const cairn_trace_event *e = &h->lines[line].events[i];
 
@@ -180,7 +180,7 @@ static uint64_t sort_moves(cairn_past *h)
         h->slots[i] = sum;
         sum += here;
     }
-    for (uint32_t line = 0; line < h->line_count; line++) {
+    for (uint32_t line = 0; line < h->programs; line++) {
         for (uint64_t i = 0; i < h->lines[line].event_count; i++) {
             const cairn_trace_event *e = &h->lines[line].events[i];
 
@@ -321,7 +321,7 @@ static void match_channel(cairn_past *h, uint32_t to, uint32_t peer, uint32_t st
 
 static void match(cairn_past *h, uint64_t states)
 {
-    for (uint32_t line = 0; line < h->line_count; line++) {
+    for (uint32_t line = 0; line < h->programs; line++) {
         for (uint32_t i = 0; i < h->count * STREAMS; i++) {
             match_channel(h, line, i / STREAMS, i % STREAMS);
         }
@@ -339,7 +339,7 @@ static void match(cairn_past *h, uint64_t states)
  * record counts. */
 static void find_origins(cairn_past *h)
 {
-    for (uint32_t line = 0; line < h->line_count; line++) {
+    for (uint32_t line = 0; line < h->programs; line++) {
         const cairn_trace_line *l = &h->lines[line];
 
         h->origin[line] = TRACE_NOWHERE;
@@ -358,10 +358,10 @@ static void find_origins(cairn_past *h)
 static void find_alive(cairn_past *h)
 {
     memset(h->alive, 0, h->line_count * sizeof *h->alive);
-    for (uint32_t line = 0; line < h->line_count; line++) {
+    for (uint32_t line = 0; line < h->programs; line++) {
         uint32_t at = line;
 
-        if (line + 1 < h->line_count && h->lines[line + 1].process == h->lines[line].process) {
+        if (line + 1 < h->programs && h->lines[line + 1].process == h->lines[line].process) {
             continue; /* not the newest of its process */
         }
         h->alive[at] = h->first[at + 1];
@@ -374,7 +374,20 @@ static void find_alive(cairn_past *h)
     }
 }
 
-bool cairn_past_build(cairn_past *h, const cairn_trace_line *lines, uint32_t line_count)
+/* The other roles continue where they were. */
+static void continue_roles(cairn_past *h)
+{
+    for (uint32_t line = h->programs; line < h->line_count; line++) {
+        const cairn_trace_line *l = &h->lines[line];
+        const bool continues =
+            line > 0 && l[-1].role == l->role && l[-1].process == l->process && l[-1].event_count > 0;
+
+        h->origin[line] = continues ? h->first[line] - 1 : TRACE_NOWHERE;
+        h->alive[line] = h->first[line + 1];
+    }
+}
+
+bool cairn_past_pair(cairn_past *h, const cairn_trace_line *lines, uint32_t line_count)
 {
     memset(h, 0, sizeof *h);
     h->lines = lines;
@@ -388,6 +401,7 @@ bool cairn_past_build(cairn_past *h, const cairn_trace_line *lines, uint32_t lin
     }
     for (uint32_t i = 0; i < line_count; i++) {
         h->first[i] = h->events;
+        h->programs += lines[i].role == ROLE_PROGRAM;
         h->events += lines[i].event_count;
         h->count = lines[i].count > h->count ? lines[i].count : h->count;
         h->count = lines[i].process >= h->count ? lines[i].process + 1 : h->count;
@@ -399,7 +413,7 @@ bool cairn_past_build(cairn_past *h, const cairn_trace_line *lines, uint32_t lin
     h->sender = malloc(((size_t)h->events + 1) * sizeof *h->sender);
     h->moves = calloc((size_t)h->events + 1, sizeof *h->moves);
     h->marks = malloc(((size_t)h->events + 1) * sizeof *h->marks);
-    h->slots = calloc((size_t)line_count * 2 * h->count * STREAMS + 1, sizeof *h->slots);
+    h->slots = calloc((size_t)h->programs * 2 * h->count * STREAMS + 1, sizeof *h->slots);
     if (h->sender == NULL || h->moves == NULL || h->marks == NULL || h->slots == NULL) {
         cairn_past_free(h);
         return false;
@@ -409,6 +423,7 @@ bool cairn_past_build(cairn_past *h, const cairn_trace_line *lines, uint32_t lin
 
     find_origins(h);
     find_alive(h);
+    continue_roles(h);
     match(h, states);
     return true;
 }
@@ -422,5 +437,9 @@ void cairn_past_free(cairn_past *h)
     free(h->slots);
     free(h->moves);
     free(h->marks);
+    free(h->edges);
+    free(h->causes);
+    free(h->sources);
+    free(h->clocks);
     memset(h, 0, sizeof *h);
 }

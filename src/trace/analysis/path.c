@@ -1,55 +1,56 @@
-/* Why an event came before another one: by which messages.
- *
- * The past of b is searched backwards, all that one message more leads to at a time. So an event is
- * reached by the fewest messages there are, and is looked at once. */
-#include "trace/analysis/past.h"
+/* The past of b is searched backwards, all that one more edge leads to at a time. So an event is
+ * reached by the fewest edges there are, and is looked at once. */
+#include "trace/analysis/path.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-/* `id` and all of its process's life before it are in the past, by as many messages as was found so
- * far. What it received there leads further: to *received, of which the number is returned. */
-static size_t walk(const cairn_past *h, uint64_t id, uint64_t *after, uint64_t *received)
+/* Reaches `id` and all earlier events of its process, and appends them to `queue`. Returns how many. */
+static size_t reach(const cairn_past *h, uint64_t id, uint64_t *after, uint64_t *queue)
 {
-    size_t found = 0;
+    size_t count = 0;
 
     for (;;) {
-        uint64_t previous = cairn_past_previous(h, id);
+        const uint64_t previous = cairn_past_previous(h, id);
 
-        if (cairn_past_event(h, id)->kind == TRACE_RECEIVE && h->sender[id] != TRACE_NOWHERE) {
-            received[found++] = id;
-        }
+        queue[count++] = id;
         if (previous == TRACE_NOWHERE || after[previous] != TRACE_NOWHERE) {
-            return found;
+            return count;
         }
         after[previous] = id;
         id = previous;
     }
 }
 
-bool cairn_past_is_message(const cairn_past *h, uint64_t a, uint64_t b)
+cairn_edge_kind cairn_past_edge_between(const cairn_past *h, uint64_t a, uint64_t b)
 {
-    return cairn_past_event(h, b)->kind == TRACE_RECEIVE && h->sender[b] == a &&
-           h->lines[cairn_past_line(h, a)].process != h->lines[cairn_past_line(h, b)].process;
+    const uint32_t line = cairn_past_line(h, b);
+    const cairn_trace_line *from = &h->lines[cairn_past_line(h, a)];
+
+    if (from->role == h->lines[line].role && from->process == h->lines[line].process && !cairn_past_undone(h, a)) {
+        return EDGE_KINDS;
+    }
+    for (cairn_causes c = cairn_causes_of(h, line, b); cairn_causes_next(&c);) {
+        if (c.from == a && c.kind != EDGE_RECOVERY) {
+            return c.kind;
+        }
+    }
+    return EDGE_KINDS;
 }
 
-/* From a to b along `after`; only messages are kept. */
+/* From a to b along `after`; only the ends of edges are kept. */
 static size_t follow(const cairn_past *h, uint64_t a, uint64_t b, const uint64_t *after, uint64_t *path)
 {
     size_t length = 0;
-    uint64_t at = a;
 
     path[length++] = a;
-    while (at != b) {
-        uint64_t next = after[at];
-
-        if (cairn_past_is_message(h, at, next)) {
+    for (uint64_t at = a; at != b; at = after[at]) {
+        if (cairn_past_edge_between(h, at, after[at]) != EDGE_KINDS) {
             if (path[length - 1] != at) {
                 path[length++] = at;
             }
-            path[length++] = next;
+            path[length++] = after[at];
         }
-        at = next;
     }
     if (path[length - 1] != b) {
         path[length++] = b;
@@ -59,10 +60,9 @@ static size_t follow(const cairn_past *h, uint64_t a, uint64_t b, const uint64_t
 
 bool cairn_past_path(const cairn_past *h, uint64_t a, uint64_t b, uint64_t **path, size_t *length)
 {
-    size_t events = (size_t)h->events;
+    const size_t events = (size_t)h->events;
     uint64_t *after = malloc((events + 1) * sizeof *after); /* the next event towards b, or TRACE_NOWHERE */
-    uint64_t *queue = malloc((events + 1) * sizeof *queue); /* receives, those by fewer messages first */
-    size_t count;
+    uint64_t *queue = malloc((events + 1) * sizeof *queue); /* reached events, by fewer edges first */
 
     *path = NULL;
     *length = 0;
@@ -73,13 +73,14 @@ bool cairn_past_path(const cairn_past *h, uint64_t a, uint64_t b, uint64_t **pat
     }
     memset(after, 0xff, events * sizeof *after);
     after[b] = b;
-    count = walk(h, b, after, queue);
-    for (size_t i = 0; i < count && after[a] == TRACE_NOWHERE; i++) {
-        uint64_t send = h->sender[queue[i]];
+    size_t count = reach(h, b, after, queue);
 
-        if (after[send] == TRACE_NOWHERE) {
-            after[send] = queue[i];
-            count += walk(h, send, after, queue + count);
+    for (size_t i = 0; i < count && after[a] == TRACE_NOWHERE; i++) {
+        for (cairn_causes c = cairn_causes_of(h, cairn_past_line(h, queue[i]), queue[i]); cairn_causes_next(&c);) {
+            if (after[c.from] == TRACE_NOWHERE) {
+                after[c.from] = queue[i];
+                count += reach(h, c.from, after, queue + count);
+            }
         }
     }
     if (a != b && after[a] != TRACE_NOWHERE) {

@@ -7,12 +7,7 @@
  *   reads      a read of a key and the next write to it: neither was before the other, so the read
  *              could have found what was written
  *
- * Before is here Lamport's relation, and also: whoever reads a key knows of what was written to it,
- * whoever gets a lock knows what its last holder did, and whoever leaves a barrier what all did
- * before it. After a recovery everybody knows all.
- *
- * Who asked by `cairn kv` from outside of the job is one more process, of which no messages are
- * known.
+ * Before is the relation of edges.h. Accesses on both sides of a recovery are not compared.
  *
  * So a write that is made under a lock, or on condition that nothing has changed, loses nothing. Of
  * three writes in a row only neighbours are compared. */
@@ -37,10 +32,8 @@ typedef struct cairn_races {
 
 typedef void cairn_race_told(void *context, const cairn_race *race);
 
-/* keys: [line_count * stride] of each label of a line a number, the same for the same text. all:
- * look also at receives and reads. Whoever lost the beginning of his trace knows nothing: do not
- * ask then. false: no memory. */
-bool cairn_past_races(const cairn_past *h, const uint32_t *keys, uint32_t stride, bool all, cairn_races *races,
-                      cairn_race_told *tell, void *context);
+/* all: also look at receives and reads. The result is wrong if a part of the trace is missing.
+ * false: no memory. */
+bool cairn_past_races(const cairn_past *h, bool all, cairn_races *races, cairn_race_told *tell, void *context);
 
 #endif

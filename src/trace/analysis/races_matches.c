@@ -69,7 +69,7 @@ static size_t collect(const cairn_trace_line *l, candidate *all)
     return count;
 }
 
-bool cairn_races_judge_matches(const racing *r, uint32_t line, cairn_races *races, cairn_race_told *tell, void *context)
+bool cairn_races_judge_matches(const race_search *r, uint32_t line)
 {
     const cairn_past *h = r->h;
     const cairn_trace_line *l = &h->lines[line];
@@ -90,9 +90,9 @@ bool cairn_races_judge_matches(const racing *r, uint32_t line, cairn_races *race
             const uint64_t send =
                 other == NULL ? TRACE_NOWHERE : cairn_past_send(h, line, from, 0, l->events[other->at].number);
 
-            if (send != TRACE_NOWHERE && !cairn_races_knows(r, send, l->process, h->first[line] + i)) {
-                races->raced++;
-                tell(context, &(cairn_race){.at = h->first[line] + i, .with = h->first[line] + other->at});
+            if (send != TRACE_NOWHERE && !race_is_before(r, h->first[line] + i, send)) {
+                r->races->raced++;
+                r->tell(r->context, &(cairn_race){.at = h->first[line] + i, .with = h->first[line] + other->at});
                 break;
             }
         }

@@ -7,7 +7,7 @@
 
 bool cairn_export_has(const trace_export *e, uint64_t id)
 {
-    uint64_t clock = cairn_past_event(e->h, id)->lamport;
+    uint64_t clock = e->h->clocks[id];
 
     return clock >= e->window.from && clock <= e->window.to;
 }
@@ -17,14 +17,6 @@ uint64_t cairn_export_time(const trace_export *e, uint64_t id)
     uint64_t time = cairn_past_event(e->h, id)->time;
 
     return time > e->h->began ? time - e->h->began : 0;
-}
-
-void cairn_export_line(const trace_export *e, uint32_t line, char name[TRACE_NAME_BYTES])
-{
-    const cairn_trace_line *l = &e->h->lines[line];
-
-    (void)snprintf(name, TRACE_NAME_BYTES, l->incarnation == 0 ? "%" PRIu32 : "%" PRIu32 ".%" PRIu32, l->process,
-                   l->incarnation);
 }
 
 void cairn_export_text(FILE *out, const char *text)
@@ -43,12 +35,13 @@ void cairn_export_text(FILE *out, const char *text)
     (void)fputc('"', out);
 }
 
-/* The send of a receive, if both are in the window; else TRACE_NOWHERE. */
-static uint64_t send_of(const trace_export *e, uint64_t id)
+/* "process 2", "consensus c2.1". */
+static void name_line(const cairn_trace_line *l, char title[TRACE_NAME_BYTES])
 {
-    uint64_t send = cairn_past_event(e->h, id)->kind == TRACE_RECEIVE ? e->h->sender[id] : TRACE_NOWHERE;
+    char name[TRACE_LINE_NAME_BYTES];
 
-    return send != TRACE_NOWHERE && cairn_export_has(e, send) ? send : TRACE_NOWHERE;
+    cairn_trace_line_name(l, name);
+    (void)snprintf(title, TRACE_NAME_BYTES, "%s %s", cairn_trace_role_name(l->role), name);
 }
 
 /* ---------------------------------------------------------------- Trace Event Format: Chrome,
@@ -75,15 +68,17 @@ static uint64_t *begin_slices(const trace_export *e)
     return begins;
 }
 
-static void put_flow(const trace_export *e, const uint64_t *begins, uint64_t id, uint64_t receive, char phase)
+/* One end of the arrow `flow`. */
+static void put_flow(const trace_export *e, const uint64_t *begins, uint64_t id, uint64_t flow, cairn_edge_kind kind,
+                     char phase)
 {
     uint64_t time = begins[id];
 
     (void)fprintf(e->out,
                   ",\n{\"ph\":\"%c\",\"pid\":0,\"tid\":%" PRIu32 ",\"ts\":%" PRIu64 ".%03" PRIu64 ",\"id\":%" PRIu64
-                  ",\"cat\":\"message\",\"name\":\"message\"%s}",
-                  phase, cairn_past_line(e->h, id), time / 1000, time % 1000, receive,
-                  phase == 'f' ? ",\"bp\":\"e\"" : "");
+                  ",\"cat\":\"%s\",\"name\":\"%s\"%s}",
+                  phase, cairn_past_line(e->h, id), time / 1000, time % 1000, flow, cairn_edge_name(kind),
+                  cairn_edge_name(kind), phase == 'f' ? ",\"bp\":\"e\"" : "");
 }
 
 static void put_slice(const trace_export *e, const uint64_t *begins, uint64_t id)
@@ -103,13 +98,13 @@ static void put_slice(const trace_export *e, const uint64_t *begins, uint64_t id
                   line, time / 1000, time % 1000, length / 1000, length % 1000,
                   cairn_trace_kind_name((cairn_trace_kind)cairn_past_event(e->h, id)->kind));
     cairn_export_text(e->out, text);
-    (void)fprintf(e->out, ",\"args\":{\"event\":\"%s\",\"clock\":%" PRIu64 "}}", name,
-                  cairn_past_event(e->h, id)->lamport);
+    (void)fprintf(e->out, ",\"args\":{\"event\":\"%s\",\"clock\":%" PRIu64 "}}", name, e->h->clocks[id]);
 }
 
 cairn_status cairn_export_chrome(const trace_export *e, cairn_error *error)
 {
     uint64_t *begins = begin_slices(e);
+    uint64_t flows = 0;
 
     if (begins == NULL) {
         return cairn_fail(error, CAIRN_E_NOMEM, "slices of %" PRIu64 " events", e->h->events);
@@ -120,23 +115,22 @@ cairn_status cairn_export_chrome(const trace_export *e, cairn_error *error)
     for (uint32_t line = 0; line < e->h->line_count; line++) {
         char name[TRACE_NAME_BYTES];
 
-        cairn_export_line(e, line, name);
+        name_line(&e->h->lines[line], name);
         (void)fprintf(e->out,
                       ",\n{\"ph\":\"M\",\"pid\":0,\"tid\":%" PRIu32
-                      ",\"name\":\"thread_name\",\"args\":{\"name\":\"process %s\"}}",
+                      ",\"name\":\"thread_name\",\"args\":{\"name\":\"%s\"}}",
                       line, name);
     }
     for (uint64_t id = 0; id < e->h->events; id++) {
-        uint64_t send;
-
         if (!cairn_export_has(e, id)) {
             continue;
         }
         put_slice(e, begins, id);
-        send = send_of(e, id);
-        if (send != TRACE_NOWHERE) {
-            put_flow(e, begins, send, id, 's');
-            put_flow(e, begins, id, id, 'f');
+        for (cairn_causes c = cairn_causes_of(e->h, cairn_past_line(e->h, id), id); cairn_causes_next(&c);) {
+            if (cairn_export_has(e, c.from)) {
+                put_flow(e, begins, c.from, ++flows, c.kind, 's');
+                put_flow(e, begins, id, flows, c.kind, 'f');
+            }
         }
     }
     (void)fputs("\n]}\n", e->out);
@@ -146,7 +140,7 @@ cairn_status cairn_export_chrome(const trace_export *e, cairn_error *error)
 
 /* ---------------------------------------------------------------- Graphviz */
 
-/* A process is a row of its events; arrows between rows are messages. */
+/* A process is a row of its events; arrows between rows are the edges of happened-before. */
 cairn_status cairn_export_dot(const trace_export *e, cairn_error *error)
 {
     (void)error;
@@ -155,8 +149,8 @@ cairn_status cairn_export_dot(const trace_export *e, cairn_error *error)
         char name[TRACE_NAME_BYTES];
         uint64_t last = TRACE_NOWHERE;
 
-        cairn_export_line(e, line, name);
-        (void)fprintf(e->out, "  subgraph \"cluster %s\" {\n    label=\"process %s\";\n", name, name);
+        name_line(&e->h->lines[line], name);
+        (void)fprintf(e->out, "  subgraph \"cluster %s\" {\n    label=\"%s\";\n", name, name);
         for (uint64_t id = e->h->first[line]; id < e->h->first[line + 1]; id++) {
             char text[TRACE_TEXT_BYTES];
 
@@ -176,11 +170,14 @@ cairn_status cairn_export_dot(const trace_export *e, cairn_error *error)
         (void)fputs("  }\n", e->out);
     }
     for (uint64_t id = 0; id < e->h->events; id++) {
-        uint64_t send = cairn_export_has(e, id) ? send_of(e, id) : TRACE_NOWHERE;
+        const uint32_t line = cairn_past_line(e->h, id);
 
-        if (send != TRACE_NOWHERE) {
-            (void)fprintf(e->out, "  e%" PRIu64 " -> e%" PRIu64 " [color=blue, constraint=%s];\n", send, id,
-                          cairn_past_line(e->h, send) == cairn_past_line(e->h, id) ? "false" : "true");
+        for (cairn_causes c = cairn_causes_of(e->h, line, id); cairn_export_has(e, id) && cairn_causes_next(&c);) {
+            if (cairn_export_has(e, c.from)) {
+                (void)fprintf(e->out, "  e%" PRIu64 " -> e%" PRIu64 " [color=%s, constraint=%s, tooltip=\"%s\"];\n",
+                              c.from, id, c.kind == EDGE_MESSAGE ? "blue" : "darkgreen",
+                              cairn_past_line(e->h, c.from) == line ? "false" : "true", cairn_edge_name(c.kind));
+            }
         }
     }
     (void)fputs("}\n", e->out);
@@ -189,110 +186,38 @@ cairn_status cairn_export_dot(const trace_export *e, cairn_error *error)
 
 /* ---------------------------------------------------------------- ShiViz */
 
-/* ShiViz wants vectors whose own entry counts all events of a line without a gap. So they are
- * worked out here, and a trace needs none: each event once those before it are done. */
-typedef struct counting {
-    const trace_export *e;
-    uint32_t **vectors; /* [events] of sends and records, when they are done */
-    uint32_t *now;      /* [lines][lines] */
-    uint64_t *next;     /* [lines] */
-} counting;
-
-/* What was before an event besides the one before it in the line; TRACE_NOWHERE: nothing else. */
-static uint64_t other_before(const trace_export *e, uint32_t line, uint64_t id)
+/* ShiViz wants vectors whose own entry counts all events of a line without a gap. */
+static void put_vector(void *context, uint32_t line, uint64_t id, uint64_t *vector)
 {
-    uint64_t origin = id == e->h->first[line] ? e->h->origin[line] : TRACE_NOWHERE;
-
-    return origin != TRACE_NOWHERE && cairn_export_has(e, origin) ? origin : send_of(e, id);
-}
-
-/* false: no memory. */
-static bool count_event(counting *c, uint32_t line, uint64_t id, uint64_t before)
-{
-    uint32_t lines = c->e->h->line_count;
-    uint32_t *now = c->now + (size_t)line * lines;
-    uint8_t kind = cairn_past_event(c->e->h, id)->kind;
+    const trace_export *e = context;
     char name[TRACE_NAME_BYTES];
     char text[TRACE_TEXT_BYTES];
     const char *between = "";
 
-    for (uint32_t i = 0; i < lines && before != TRACE_NOWHERE; i++) {
-        now[i] = c->vectors[before][i] > now[i] ? c->vectors[before][i] : now[i];
+    if (!cairn_export_has(e, id)) {
+        return;
     }
-    now[line]++;
-    cairn_trace_name(c->e->h, id, name);
-    cairn_trace_describe(c->e->set, c->e->h, id, text);
-    (void)fprintf(c->e->out, "%s %s\n", name, text);
-    cairn_export_line(c->e, line, name);
-    (void)fprintf(c->e->out, "%s {", name);
-    for (uint32_t i = 0; i < lines; i++) {
-        if (now[i] > 0) {
-            cairn_export_line(c->e, i, name);
-            (void)fprintf(c->e->out, "%s\"%s\":%" PRIu32, between, name, now[i]);
+    vector[line]++;
+    cairn_trace_name(e->h, id, name);
+    cairn_trace_describe(e->set, e->h, id, text);
+    (void)fprintf(e->out, "%s %s\n", name, text);
+    cairn_trace_line_name(&e->h->lines[line], name);
+    (void)fprintf(e->out, "%s {", name);
+    for (uint32_t i = 0; i < e->h->line_count; i++) {
+        if (vector[i] > 0) {
+            cairn_trace_line_name(&e->h->lines[i], name);
+            (void)fprintf(e->out, "%s\"%s\":%" PRIu64, between, name, vector[i]);
             between = ", ";
         }
     }
-    (void)fputs("}\n", c->e->out);
-    if (kind == TRACE_SEND || kind == TRACE_RECORD) {
-        c->vectors[id] = malloc(lines * sizeof *now);
-        if (c->vectors[id] == NULL) {
-            return false;
-        }
-        memcpy(c->vectors[id], now, lines * sizeof *now);
-    }
-    return true;
-}
-
-/* All of a line that can be done now. *done: some was. */
-static bool count_line(counting *c, uint32_t line, bool *done)
-{
-    const cairn_past *h = c->e->h;
-
-    for (; c->next[line] < h->first[line + 1]; c->next[line]++) {
-        uint64_t id = c->next[line];
-        uint64_t before = other_before(c->e, line, id);
-
-        if (!cairn_export_has(c->e, id)) {
-            continue;
-        }
-        if (before != TRACE_NOWHERE && c->vectors[before] == NULL) {
-            return true;
-        }
-        if (!count_event(c, line, id, before)) {
-            return false;
-        }
-        *done = true;
-    }
-    return true;
+    (void)fputs("}\n", e->out);
 }
 
 cairn_status cairn_export_shiviz(const trace_export *e, cairn_error *error)
 {
-    const cairn_past *h = e->h;
-    size_t lines = h->line_count;
-    counting c = {.e = e,
-                  .vectors = calloc((size_t)h->events + 1, sizeof *c.vectors),
-                  .now = calloc(lines * lines + 1, sizeof *c.now),
-                  .next = calloc(lines + 1, sizeof *c.next)};
-    bool good = c.vectors != NULL && c.now != NULL && c.next != NULL;
-    bool done = true;
+    trace_export context = *e;
 
-    if (good) {
-        memcpy(c.next, h->first, lines * sizeof *c.next);
-    }
-    while (good && done) {
-        done = false;
-        for (uint32_t line = 0; line < h->line_count && good; line++) {
-            good = count_line(&c, line, &done);
-        }
-    }
-    for (uint64_t id = 0; c.vectors != NULL && id < h->events; id++) {
-        free(c.vectors[id]);
-    }
-    free(c.vectors);
-    free(c.now);
-    free(c.next);
-    return good ? CAIRN_OK
-                : cairn_fail(error, CAIRN_E_NOMEM, "vectors of %" PRIu64 " events; --from and --to choose fewer",
-                             h->events);
+    return cairn_past_walk(e->h, e->h->line_count, put_vector, &context)
+               ? CAIRN_OK
+               : cairn_fail(error, CAIRN_E_NOMEM, "vectors of %" PRIu64 " events", e->h->events);
 }

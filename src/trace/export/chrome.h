@@ -21,8 +21,6 @@ export_format cairn_export_chrome, cairn_export_dot, cairn_export_shiviz, cairn_
 bool cairn_export_has(const trace_export *e, uint64_t id);
 /* Nanoseconds since the first event of the trace. */
 uint64_t cairn_export_time(const trace_export *e, uint64_t id);
-/* The name of a line: "2", and after a recovery "2.1". */
-void cairn_export_line(const trace_export *e, uint32_t line, char name[TRACE_NAME_BYTES]);
 /* A text between quotes, as JSON and C have it. */
 void cairn_export_text(FILE *out, const char *text);
 

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define LEFT   66.0 /* names of processes */
+#define LEFT   84.0 /* names of processes */
 #define TOP    22.0
 #define COLUMN 18.0
 #define ROW    46.0
@@ -22,14 +22,19 @@ typedef struct drawing {
     double *y;              /* [line_count] */
     double bottom;
     bool *kept; /* [events] a send whose message is in the channel state of a snapshot */
-    bool cuts, channels, kills;
+    bool cuts, channels, kills, paxos, store;
 } drawing;
 
 /* ---------------------------------------------------------------- places */
 
-static bool is_drawn(const cairn_trace_event *e)
+static bool ticks(const cairn_past *h, uint64_t id)
 {
-    return cairn_trace_moves_clock(e) || e->kind == TRACE_RECORD || e->kind == TRACE_RECOVERY;
+    return cairn_past_ticks(&h->lines[cairn_past_line(h, id)], cairn_past_event(h, id));
+}
+
+static bool is_drawn(const cairn_trace_line *l, const cairn_trace_event *e)
+{
+    return cairn_past_ticks(l, e) || e->kind == TRACE_RECORD || e->kind == TRACE_RECOVERY;
 }
 
 static size_t column_of(const drawing *d, uint64_t clock)
@@ -51,9 +56,7 @@ static size_t column_of(const drawing *d, uint64_t clock)
 
 static double x_of(const drawing *d, uint64_t id)
 {
-    const cairn_trace_event *e = cairn_past_event(d->h, id);
-
-    return LEFT + COLUMN * ((double)column_of(d, e->lamport) + (cairn_trace_moves_clock(e) ? 0.5 : 0.5 + BESIDE));
+    return LEFT + COLUMN * ((double)column_of(d, d->h->clocks[id]) + (ticks(d->h, id) ? 0.5 : 0.5 + BESIDE));
 }
 
 static double y_of(const drawing *d, uint64_t id)
@@ -91,10 +94,10 @@ static bool find_columns(drawing *d, cairn_trace_window window)
 
         d->first[line] = TRACE_NOWHERE;
         for (uint64_t i = 0; i < l->event_count; i++) {
-            const cairn_trace_event *e = &l->events[i];
+            const uint64_t clock = d->h->clocks[d->h->first[line] + i];
 
-            if (is_drawn(e) && e->lamport >= window.from && e->lamport <= window.to) {
-                d->clocks[count++] = e->lamport;
+            if (is_drawn(l, &l->events[i]) && clock >= window.from && clock <= window.to) {
+                d->clocks[count++] = clock;
                 d->last[line] = d->h->first[line] + i;
                 d->first[line] = d->first[line] == TRACE_NOWHERE ? d->last[line] : d->first[line];
             }
@@ -109,7 +112,7 @@ static bool find_columns(drawing *d, cairn_trace_window window)
     return true;
 }
 
-/* By incarnation, then by process. */
+/* By incarnation, then by role and process. */
 static bool find_rows(drawing *d)
 {
     const cairn_past *h = d->h;
@@ -182,7 +185,7 @@ static void put_title(const drawing *d, uint64_t id)
     cairn_trace_describe(d->set, d->h, id, text);
     (void)fprintf(d->out, "<title>%s ", name);
     put_text(d->out, text);
-    (void)fprintf(d->out, ", clock %" PRIu64 "</title>", cairn_past_event(d->h, id)->lamport);
+    (void)fprintf(d->out, ", clock %" PRIu64 "</title>", d->h->clocks[id]);
 }
 
 /* ---------------------------------------------------------------- lines */
@@ -193,7 +196,7 @@ static bool is_whole_before(const drawing *d, uint32_t line)
     const cairn_trace_event *events = d->h->lines[line].events;
     uint64_t i = d->first[line] - d->h->first[line];
 
-    while (i > 0 && !is_drawn(&events[i - 1])) {
+    while (i > 0 && !is_drawn(&d->h->lines[line], &events[i - 1])) {
         i--;
     }
     return i == 0;
@@ -203,8 +206,7 @@ static void draw_line(drawing *d, uint32_t line)
 {
     const cairn_trace_line *l = &d->h->lines[line];
     bool begins = is_whole_before(d, line);
-    bool ends = d->last[line] + 1 >= d->h->first[line + 1] ||
-                cairn_past_event(d->h, d->last[line])->lamport == l->events[l->event_count - 1].lamport;
+    bool ends = d->h->clocks[d->last[line]] == d->h->clocks[d->h->first[line + 1] - 1];
     double from = begins ? x_of(d, d->first[line]) - COLUMN * 0.5 : LEFT;
     double to = ends ? x_of(d, d->last[line]) + COLUMN * 0.6 : LEFT + COLUMN * (double)d->columns;
     double y = d->y[line];
@@ -214,8 +216,8 @@ static void draw_line(drawing *d, uint32_t line)
         from = x_of(d, origin);
         (void)fprintf(d->out, "<path class=\"back\" d=\"M%.1f %.1fV%.1f\"/>\n", from, y_of(d, origin), y);
     }
-    (void)fprintf(d->out, "<text class=\"process\" x=\"%.1f\" y=\"%.1f\">%s%" PRIu32 "</text>\n", LEFT - 10, y + 4,
-                  l->incarnation == 0 ? "process " : "again ", l->process);
+    (void)fprintf(d->out, "<text class=\"process\" x=\"%.1f\" y=\"%.1f\">%s %" PRIu32 "</text>\n", LEFT - 10, y + 4,
+                  l->incarnation > 0 && l->role == ROLE_PROGRAM ? "again" : cairn_trace_role_name(l->role), l->process);
     (void)fprintf(d->out, "<path class=\"line\" d=\"M%.1f %.1fH%.1f\"/>\n", from, y, to);
     if (ends && cairn_past_killed(d->h, line)) {
         d->kills = true;
@@ -262,6 +264,31 @@ static void draw_open(drawing *d, uint64_t send)
     (void)fputs("</path>\n", d->out);
 }
 
+/* The other edges that lead to an event. Of those of a barrier only the one from the last arrival. */
+static void draw_edges(drawing *d, uint32_t line, uint64_t id)
+{
+    cairn_causes last = {.from = TRACE_NOWHERE};
+
+    for (cairn_causes c = cairn_causes_of(d->h, line, id); cairn_causes_next(&c);) {
+        if (c.kind <= EDGE_PAXOS && c.kind != EDGE_CLIENT && is_seen(d, c.from) &&
+            (last.from == TRACE_NOWHERE || d->h->clocks[c.from] > d->h->clocks[last.from])) {
+            last = c;
+        }
+    }
+    if (last.from == TRACE_NOWHERE) {
+        return;
+    }
+    const bool is_paxos = last.kind == EDGE_PAXOS || last.kind == EDGE_CHOSEN;
+
+    d->paxos = d->paxos || is_paxos;
+    d->store = d->store || !is_paxos;
+    (void)fprintf(d->out, "<path class=\"%s%s\" marker-end=\"url(#tip-%s)\" d=\"M%.1f %.1fL%.1f %.1f\">",
+                  is_paxos ? "paxos" : "store", last.kind == EDGE_CHOSEN ? " learned" : "",
+                  is_paxos ? "paxos" : "store", x_of(d, last.from), y_of(d, last.from), x_of(d, id), d->y[line]);
+    put_title(d, id);
+    (void)fputs("</path>\n", d->out);
+}
+
 static void draw_messages(drawing *d)
 {
     for (uint32_t line = 0; line < d->h->line_count; line++) {
@@ -274,6 +301,7 @@ static void draw_messages(drawing *d)
             } else if (e->kind == TRACE_SEND && other == TRACE_NOWHERE) {
                 draw_open(d, id);
             }
+            draw_edges(d, line, id);
         }
     }
 }
@@ -327,24 +355,43 @@ static void draw_cuts(drawing *d)
     }
 }
 
+/* What is written at the dot of the event i, or "". A message to several members has one label. */
+static const char *label_of(const drawing *d, uint32_t line, uint64_t i, char text[TRACE_TEXT_BYTES])
+{
+    const cairn_trace_event *e = &d->h->lines[line].events[i];
+    const bool is_repeated = i > 0 && e[-1].kind == e->kind && e[-1].stream == e->stream && e[-1].number == e->number;
+
+    if (e->kind == TRACE_LOCAL) {
+        return d->set->labels[line][e->number];
+    }
+    if (cairn_trace_is_access(e)) {
+        return cairn_trace_kind_name(e->kind);
+    }
+    if ((e->kind != TRACE_PAXOS_SEND || is_repeated) && e->kind != TRACE_CHOSEN) {
+        return "";
+    }
+    (void)snprintf(text, TRACE_TEXT_BYTES, "%s %" PRIu32,
+                   e->kind == TRACE_CHOSEN ? "chosen" : cairn_trace_phase_name(e), e->number);
+    return text;
+}
+
 static void draw_dots(drawing *d, uint32_t line)
 {
-    const cairn_trace_line *l = &d->h->lines[line];
-
     for (uint64_t id = d->first[line]; id != TRACE_NOWHERE && id <= d->last[line]; id++) {
-        const cairn_trace_event *e = cairn_past_event(d->h, id);
+        char text[TRACE_TEXT_BYTES];
+        const char *label = label_of(d, line, id - d->h->first[line], text);
 
-        if (!cairn_trace_moves_clock(e)) {
+        if (!ticks(d->h, id)) {
             continue;
         }
         (void)fprintf(d->out, "<circle%s cx=\"%.1f\" cy=\"%.1f\" r=\"3\">",
                       cairn_past_undone(d->h, id) ? " class=\"undone\"" : "", x_of(d, id), d->y[line]);
         put_title(d, id);
         (void)fputs("</circle>\n", d->out);
-        if (e->kind == TRACE_LOCAL && e->number > 0 && l->count > 0) {
+        if (label[0] != '\0') {
             (void)fprintf(d->out, "<text class=\"label\" transform=\"translate(%.1f %.1f)rotate(-30)\">",
                           x_of(d, id) + 2, d->y[line] - 6);
-            put_text(d->out, d->set->labels[line][e->number]);
+            put_text(d->out, label);
             (void)fputs("</text>\n", d->out);
         }
     }
@@ -358,11 +405,16 @@ static const char style[] =
     "path{fill:none}.line{stroke:#222;stroke-width:1.2}.message{stroke:#555}.kept{stroke:#d9730d;stroke-width:1.6}"
     ".open{stroke:#999;stroke-dasharray:2 2}.cut{stroke:#1f6fb4;stroke-width:1.6;stroke-dasharray:6 3}"
     ".back{stroke:#222;stroke-dasharray:1 3}.kill{stroke:#c00;stroke-width:2.4}circle{fill:#222}"
+    ".paxos{stroke:#7a3fb0}.learned{stroke-dasharray:2 2}.store{stroke:#1a8049}"
     ".undone{opacity:.35}</style>\n"
     "<defs><marker id=\"tip\" viewBox=\"0 0 8 8\" refX=\"11\" refY=\"4\" markerWidth=\"7\" markerHeight=\"7\" "
     "orient=\"auto\"><path d=\"M0 1L8 4L0 7z\" style=\"fill:#555\"/></marker>"
     "<marker id=\"tip-kept\" viewBox=\"0 0 8 8\" refX=\"10\" refY=\"4\" markerWidth=\"5\" markerHeight=\"5\" "
-    "orient=\"auto\"><path d=\"M0 1L8 4L0 7z\" style=\"fill:#d9730d\"/></marker></defs>\n";
+    "orient=\"auto\"><path d=\"M0 1L8 4L0 7z\" style=\"fill:#d9730d\"/></marker>"
+    "<marker id=\"tip-paxos\" viewBox=\"0 0 8 8\" refX=\"11\" refY=\"4\" markerWidth=\"7\" markerHeight=\"7\" "
+    "orient=\"auto\"><path d=\"M0 1L8 4L0 7z\" style=\"fill:#7a3fb0\"/></marker>"
+    "<marker id=\"tip-store\" viewBox=\"0 0 8 8\" refX=\"11\" refY=\"4\" markerWidth=\"7\" markerHeight=\"7\" "
+    "orient=\"auto\"><path d=\"M0 1L8 4L0 7z\" style=\"fill:#1a8049\"/></marker></defs>\n";
 
 static void draw_axis(const drawing *d)
 {
@@ -375,9 +427,10 @@ static void draw_axis(const drawing *d)
 
 static void draw_legend(const drawing *d)
 {
-    if (d->cuts || d->channels || d->kills) {
-        (void)fprintf(d->out, "<text class=\"label\" x=\"10\" y=\"%.1f\">%s%s%s</text>\n", d->bottom + 32,
+    if (d->cuts || d->channels || d->kills || d->paxos || d->store) {
+        (void)fprintf(d->out, "<text class=\"label\" x=\"10\" y=\"%.1f\">%s%s%s%s%s</text>\n", d->bottom + 32,
                       d->cuts ? "Blue: a snapshot's cut. " : "", d->channels ? "Orange: messages that cross one. " : "",
+                      d->paxos ? "Purple: Paxos. " : "", d->store ? "Green: locks, barriers and values. " : "",
                       d->kills ? "Cross: a process was killed; pale: what was undone." : "");
     }
 }
@@ -422,32 +475,41 @@ static bool find_kept(drawing *d)
     return d->kept != NULL;
 }
 
-cairn_trace_window cairn_trace_window_last(const cairn_past *h, uint64_t most, bool *whole)
+/* The clocks of the first `events`. */
+static cairn_trace_window window_of(const cairn_past *h, uint64_t events)
 {
     cairn_trace_window window = {.from = UINT64_MAX, .to = 0};
 
-    for (uint32_t line = 0; line < h->line_count; line++) {
-        for (uint64_t i = 0; i < h->lines[line].event_count; i++) {
-            uint64_t clock = h->lines[line].events[i].lamport;
-
-            window.from = clock < window.from ? clock : window.from;
-            window.to = clock > window.to ? clock : window.to;
-        }
+    for (uint64_t id = 0; id < events; id++) {
+        window.from = h->clocks[id] < window.from ? h->clocks[id] : window.from;
+        window.to = h->clocks[id] > window.to ? h->clocks[id] : window.to;
     }
-    *whole = window.from > window.to || window.to - window.from < most;
-    window.from = *whole ? window.from : window.to - most + 1;
     return window;
 }
 
+cairn_trace_window cairn_trace_window_all(const cairn_past *h)
+{
+    return window_of(h, h->events);
+}
+
+/* The programs choose the window, since the clocks of the consensus may be far ahead of theirs. */
 cairn_trace_window cairn_trace_window_default(const cairn_past *h, uint64_t most, bool *whole)
 {
-    const cairn_trace_window last = cairn_trace_window_last(h, most, whole);
+    const cairn_trace_window all = cairn_trace_window_all(h);
+    const cairn_trace_window programs = window_of(h, h->first[h->programs]);
     const uint64_t failure = cairn_past_last_failure(h);
 
-    if (*whole || failure == TRACE_NOWHERE) {
+    *whole = all.from > all.to || all.to - all.from < most;
+    if (*whole) {
+        return all;
+    }
+    const uint64_t end = programs.to > all.from + most - 1 ? programs.to : all.from + most - 1;
+    const cairn_trace_window last = {end - most + 1, end};
+
+    if (failure == TRACE_NOWHERE) {
         return last;
     }
-    const uint64_t clock = cairn_past_event(h, failure)->lamport;
+    const uint64_t clock = h->clocks[failure];
     const uint64_t before = most - (most / 4) - 1; /* more, since the recovery goes back to there */
     const uint64_t from = clock > before ? clock - before : 0;
 
@@ -458,9 +520,9 @@ cairn_status cairn_trace_find_drawn(const cairn_past *h, cairn_trace_window wind
 {
     for (uint32_t line = 0; line < h->line_count; line++) {
         for (uint64_t i = 0; i < h->lines[line].event_count; i++) {
-            const cairn_trace_event *e = &h->lines[line].events[i];
+            const uint64_t clock = h->clocks[h->first[line] + i];
 
-            if (is_drawn(e) && e->lamport >= window.from && e->lamport <= window.to) {
+            if (is_drawn(&h->lines[line], &h->lines[line].events[i]) && clock >= window.from && clock <= window.to) {
                 return CAIRN_OK;
             }
         }

@@ -1,5 +1,5 @@
 /* The space-time diagram of a trace as an SVG: a line a process, time to the right, a dot an event,
- * an arrow a message.
+ * an arrow an edge of happened-before.
  *
  * What happens after a recovery is drawn below, in lines that begin where the snapshot was
  * recorded: logical time went back to that, too. The clock's values that no event has take no
@@ -15,9 +15,8 @@ typedef struct cairn_trace_window {
     uint64_t from, to; /* Lamport clocks, both included */
 } cairn_trace_window;
 
-/* All of it, or the last so many values of the clock. *whole: it is all. */
-cairn_trace_window cairn_trace_window_last(const cairn_past *h, uint64_t most, bool *whole);
-/* The same, but if a process has failed, the clocks around the newest failure. */
+cairn_trace_window cairn_trace_window_all(const cairn_past *h);
+/* `most` clocks: those around the newest failure, or else the last ones. *whole: these are all. */
 cairn_trace_window cairn_trace_window_default(const cairn_past *h, uint64_t most, bool *whole);
 
 /* CAIRN_E_NOT_FOUND: nothing happened there that an SVG shows. */

@@ -1,7 +1,8 @@
 /* OTF2, by its own library: an archive that Vampir, ViTE and Scalasca read.
  *
- * A process is a location, with all that its incarnations did. Its event is a region that is
- * entered and left at once; in it is the message, if it is one. Readers pair messages by
+ * A rank has a location for each role, with all that its incarnations did. An event is a region that
+ * is entered and left at once; in it is the message, if it is one of the program.
+ * Readers pair messages by
  * communicator, tag and order. So the tag is the message's number in its channel, and the
  * communicator stands for the incarnation of the send and the stream: what a recovery sends again
  * is not taken for what it has undone. The trace does not know how long messages are. */
@@ -20,6 +21,7 @@ cairn_status cairn_export_otf2(const trace_export *e, cairn_error *error)
 #include <stdlib.h>
 #include <string.h>
 
+#define ROLES             (ROLE_CLIENTS + 1U)
 #define CHUNK_EVENTS      (1 << 20)
 #define CHUNK_DEFINITIONS (4 << 20)
 
@@ -105,11 +107,27 @@ static void put_event(archive *a, OTF2_EvtWriter *to, uint64_t id, uint64_t time
     must(a, OTF2_EvtWriter_Leave(to, NULL, time, region));
 }
 
+static uint32_t location_of(const cairn_past *h, uint32_t line)
+{
+    return ((uint32_t)h->lines[line].role * h->count) + h->lines[line].process;
+}
+
+/* Every rank has the location of its program. */
+static bool has_location(const cairn_past *h, uint32_t location)
+{
+    bool is_there = location < h->count;
+
+    for (uint32_t line = h->programs; line < h->line_count && !is_there; line++) {
+        is_there = location_of(h, line) == location;
+    }
+    return is_there;
+}
+
 /* Returns how many records it has. */
-static uint64_t put_process(archive *a, uint32_t process)
+static uint64_t put_location(archive *a, uint32_t location)
 {
     const cairn_past *h = a->e->h;
-    OTF2_EvtWriter *to = OTF2_Archive_GetEvtWriter(a->file, process);
+    OTF2_EvtWriter *to = OTF2_Archive_GetEvtWriter(a->file, location);
     uint64_t last = 0;
     uint64_t records = 0;
 
@@ -118,7 +136,7 @@ static uint64_t put_process(archive *a, uint32_t process)
         return 0;
     }
     for (uint32_t line = 0; line < h->line_count; line++) {
-        for (uint64_t id = h->first[line]; id < h->first[line + 1] && h->lines[line].process == process; id++) {
+        for (uint64_t id = h->first[line]; id < h->first[line + 1] && location_of(h, line) == location; id++) {
             if (cairn_export_has(a->e, id)) {
                 uint64_t time = cairn_export_time(a->e, id);
 
@@ -182,15 +200,21 @@ static void put_definitions(archive *a, const uint64_t *records, uint64_t length
     }
     must(a, OTF2_GlobalDefWriter_WriteSystemTreeNode(a->all, 0, put_string(a, "job"), put_string(a, "job"),
                                                      OTF2_UNDEFINED_SYSTEM_TREE_NODE));
-    for (uint32_t i = 0; i < h->count; i++) {
+    for (uint32_t i = 0; i < ROLES * h->count; i++) {
         char name[32];
-        OTF2_StringRef string;
 
-        (void)snprintf(name, sizeof name, "process %u", i);
-        string = put_string(a, name);
-        must(a, OTF2_GlobalDefWriter_WriteLocationGroup(a->all, i, string, OTF2_LOCATION_GROUP_TYPE_PROCESS, 0,
-                                                        OTF2_UNDEFINED_LOCATION_GROUP));
-        must(a, OTF2_GlobalDefWriter_WriteLocation(a->all, i, string, OTF2_LOCATION_TYPE_CPU_THREAD, records[i], i));
+        if (!has_location(h, i)) {
+            continue;
+        }
+        (void)snprintf(name, sizeof name, "%s %u", cairn_trace_role_name(i / h->count), i % h->count);
+        const OTF2_StringRef string = put_string(a, name);
+
+        if (i < h->count) {
+            must(a, OTF2_GlobalDefWriter_WriteLocationGroup(a->all, i, string, OTF2_LOCATION_GROUP_TYPE_PROCESS, 0,
+                                                            OTF2_UNDEFINED_LOCATION_GROUP));
+        }
+        must(a, OTF2_GlobalDefWriter_WriteLocation(a->all, i, string, OTF2_LOCATION_TYPE_CPU_THREAD, records[i],
+                                                   i % h->count));
     }
     put_communicators(a, nothing);
 }
@@ -206,14 +230,16 @@ static void put_all(archive *a, uint64_t *records)
     must(a, OTF2_Archive_SetFlushCallbacks(a->file, &flush, NULL));
     must(a, OTF2_Archive_SetSerialCollectiveCallbacks(a->file));
     must(a, OTF2_Archive_OpenEvtFiles(a->file));
-    for (uint32_t i = 0; i < h->count && a->bad == OTF2_SUCCESS; i++) {
-        records[i] = put_process(a, i);
+    for (uint32_t i = 0; i < ROLES * h->count && a->bad == OTF2_SUCCESS; i++) {
+        records[i] = has_location(h, i) ? put_location(a, i) : 0;
     }
     must(a, OTF2_Archive_CloseEvtFiles(a->file));
     /* Readers want a file of definitions for each location, also an empty one. */
     must(a, OTF2_Archive_OpenDefFiles(a->file));
-    for (uint32_t i = 0; i < h->count && a->bad == OTF2_SUCCESS; i++) {
-        must(a, OTF2_Archive_CloseDefWriter(a->file, OTF2_Archive_GetDefWriter(a->file, i)));
+    for (uint32_t i = 0; i < ROLES * h->count && a->bad == OTF2_SUCCESS; i++) {
+        if (has_location(h, i)) {
+            must(a, OTF2_Archive_CloseDefWriter(a->file, OTF2_Archive_GetDefWriter(a->file, i)));
+        }
     }
     must(a, OTF2_Archive_CloseDefFiles(a->file));
     for (uint32_t line = 0; line < h->line_count; line++) {
@@ -231,7 +257,7 @@ static void put_all(archive *a, uint64_t *records)
 cairn_status cairn_export_otf2(const trace_export *e, cairn_error *error)
 {
     archive a = {.e = e, .bad = OTF2_SUCCESS};
-    uint64_t *records = calloc((size_t)e->h->count + 1, sizeof *records);
+    uint64_t *records = calloc(((size_t)ROLES * e->h->count) + 1, sizeof *records);
     cairn_status status = CAIRN_OK;
 
     if (records == NULL || !name_regions(&a)) {

@@ -10,6 +10,9 @@
  *   and the difference to the one before it in the channel
  *   of messages, the number: the difference to what is due, which is 0 for most
  *   the time in steps of TIME_NS, as the difference to the event before; it never goes back
+ *   three numbers for each edge (analysis/edges.h) that is no message and no recovery: the event that
+ *   it leads to, as the difference to that of the edge before; the event that it comes from, as the
+ *   difference to that; its kind
  *
  * A number has a byte, as nearly all of them fit into one. So the browser uses the first columns as
  * they are, and adds up the others without a look at what a byte means. A larger number has the
@@ -31,7 +34,7 @@
 #define BUFFER      65536
 #define NUMBER_MOST 10 /* bytes */
 #define STREAMS     2
-#define COLUMNS     8
+#define COLUMNS     9
 #define MORE        255 /* in a column: the number is behind it */
 #define TIME_NS     10  /* as exact as the times of a trace are */
 
@@ -49,7 +52,8 @@ typedef struct packing {
     uint64_t *last; /* [processes][STREAMS][2] of a line */
     uint8_t *large; /* numbers that are to stand behind this column */
     size_t large_count, large_room;
-    uint64_t count; /* numbers of this column */
+    uint64_t edge_to; /* of the last edge */
+    uint64_t count;   /* numbers of this column */
     struct {
         uint64_t count, bytes;
     } columns[COLUMNS];
@@ -163,10 +167,9 @@ static void put_clocks(packing *p, const cairn_trace_line *l, uint64_t first)
 {
     uint64_t last = 0;
 
-    (void)first;
-    for (uint64_t i = 0; i < l->event_count; i++) {
-        put_number(p, cairn_trace_folded((int64_t)(l->events[i].lamport - last)));
-        last = l->events[i].lamport;
+    for (uint64_t id = first; id < first + l->event_count; id++) {
+        put_number(p, cairn_trace_folded((int64_t)(p->h->clocks[id] - last)));
+        last = p->h->clocks[id];
     }
 }
 
@@ -230,10 +233,26 @@ static void put_sends(packing *p, const cairn_trace_line *l, uint64_t first)
     }
 }
 
+static void put_edges(packing *p, const cairn_trace_line *l, uint64_t first)
+{
+    const uint32_t line = (uint32_t)(l - p->h->lines);
+
+    for (uint64_t id = first; id < first + l->event_count; id++) {
+        for (cairn_causes c = cairn_causes_of(p->h, line, id); cairn_causes_next(&c);) {
+            if (c.kind < EDGE_MESSAGE) {
+                put_number(p, id - p->edge_to);
+                put_number(p, cairn_trace_folded((int64_t)(c.from - id)));
+                put_number(p, c.kind);
+                p->edge_to = id;
+            }
+        }
+    }
+}
+
 static void put_columns(packing *p)
 {
-    static column *const columns[COLUMNS] = {put_kinds,   put_streams, put_peers,           put_clocks,
-                                             put_numbers, put_sends,   put_message_numbers, put_times};
+    static column *const columns[COLUMNS] = {put_kinds, put_streams,         put_peers, put_clocks, put_numbers,
+                                             put_sends, put_message_numbers, put_times, put_edges};
 
     for (size_t i = 0; i < COLUMNS; i++) {
         uint64_t before = p->bytes + p->raw_count;
@@ -274,12 +293,12 @@ static void put_line(const packing *p, const cairn_trace_set *set, uint32_t line
 {
     const cairn_past *h = p->h;
     const cairn_trace_line *l = &h->lines[line];
-    int labels = TRACE_LABELS;
+    int labels = l->role == ROLE_CONSENSUS ? 0 : TRACE_LABELS;
 
     (void)fprintf(p->out,
-                  "{\"process\":%" PRIu32 ",\"incarnation\":%" PRIu32 ",\"count\":%" PRIu64 ",\"dropped\":%" PRIu64
-                  ",\"origin\":%" PRId64 ",\"alive\":%" PRIu64 ",\"killed\":%s,\"labels\":[",
-                  l->process, l->incarnation, l->event_count, l->dropped,
+                  "{\"role\":%d,\"process\":%" PRIu32 ",\"incarnation\":%" PRIu32 ",\"count\":%" PRIu64
+                  ",\"dropped\":%" PRIu64 ",\"origin\":%" PRId64 ",\"alive\":%" PRIu64 ",\"killed\":%s,\"labels\":[",
+                  (int)l->role, l->process, l->incarnation, l->event_count, l->dropped,
                   h->origin[line] == TRACE_NOWHERE ? -1 : (int64_t)h->origin[line], h->alive[line],
                   cairn_past_killed(h, line) ? "true" : "false");
     while (labels > 0 && set->labels[line][labels - 1][0] == '\0') {
@@ -294,8 +313,7 @@ static void put_line(const packing *p, const cairn_trace_set *set, uint32_t line
 
 static void put_about(const packing *p, const cairn_trace_set *set, const char *title, const cairn_trace_window *window)
 {
-    bool whole;
-    cairn_trace_window all = cairn_trace_window_last(p->h, UINT64_MAX, &whole);
+    const cairn_trace_window all = cairn_trace_window_all(p->h);
 
     (void)fputs("<script type=\"application/json\" id=\"about\">{\"title\":", p->out);
     put_text(p->out, title);

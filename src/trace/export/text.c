@@ -7,17 +7,39 @@
 #include <stdlib.h>
 #include <string.h>
 
-void cairn_trace_name(const cairn_past *h, uint64_t id, char name[TRACE_NAME_BYTES])
+void cairn_trace_line_name(const cairn_trace_line *l, char name[TRACE_LINE_NAME_BYTES])
 {
-    uint32_t line = cairn_past_line(h, id);
-    const cairn_trace_line *l = &h->lines[line];
-    uint64_t number = l->dropped + id - h->first[line] + 1;
+    static const char *const prefixes[] = {"", "c", "k"};
 
     if (l->incarnation == 0) {
-        (void)snprintf(name, TRACE_NAME_BYTES, "%" PRIu32 ":%" PRIu64, l->process, number);
+        (void)snprintf(name, TRACE_LINE_NAME_BYTES, "%s%" PRIu32, prefixes[l->role], l->process);
     } else {
-        (void)snprintf(name, TRACE_NAME_BYTES, "%" PRIu32 ".%" PRIu32 ":%" PRIu64, l->process, l->incarnation, number);
+        (void)snprintf(name, TRACE_LINE_NAME_BYTES, "%s%" PRIu32 ".%" PRIu32, prefixes[l->role], l->process,
+                       l->incarnation);
     }
+}
+
+const char *cairn_trace_role_name(cairn_trace_role role)
+{
+    static const char *const names[] = {"process", "consensus", "clients"};
+
+    return names[role];
+}
+
+const char *cairn_trace_phase_name(const cairn_trace_event *e)
+{
+    static const char *const names[] = {"prepare", "promise", "accept", "accepted"};
+
+    return names[e->stream % 4];
+}
+
+void cairn_trace_name(const cairn_past *h, uint64_t id, char name[TRACE_NAME_BYTES])
+{
+    const uint32_t line = cairn_past_line(h, id);
+    char of[TRACE_LINE_NAME_BYTES];
+
+    cairn_trace_line_name(&h->lines[line], of);
+    (void)snprintf(name, TRACE_NAME_BYTES, "%s:%" PRIu64, of, h->lines[line].dropped + id - h->first[line] + 1);
 }
 
 /* Digits up to `end`, which is left behind. */
@@ -34,7 +56,8 @@ static bool take_number(const char **at, char end, uint64_t most, uint64_t *numb
 
 bool cairn_trace_named(const cairn_past *h, const char *name, uint64_t *id, char why[TRACE_TEXT_BYTES])
 {
-    const char *at = name;
+    const cairn_trace_role role = name[0] == 'c' ? ROLE_CONSENSUS : name[0] == 'k' ? ROLE_CLIENTS : ROLE_PROGRAM;
+    const char *at = name + (role != ROLE_PROGRAM);
     uint64_t process;
     uint64_t incarnation = 0;
     uint64_t number;
@@ -45,8 +68,12 @@ bool cairn_trace_named(const cairn_past *h, const char *name, uint64_t *id, char
         (void)snprintf(why, TRACE_TEXT_BYTES, "is not an event; PROCESS:NUMBER is needed, such as 2:17");
         return false;
     }
-    uint32_t line = cairn_past_find(h, (uint32_t)process, (uint32_t)incarnation);
-    if (line == UINT32_MAX) {
+    uint32_t line = 0;
+    while (line < h->line_count && (h->lines[line].role != role || h->lines[line].process != process ||
+                                    h->lines[line].incarnation != incarnation)) {
+        line++;
+    }
+    if (line == h->line_count) {
         (void)snprintf(why, TRACE_TEXT_BYTES, "there is no trace of this process");
         return false;
     }
@@ -76,6 +103,15 @@ static void describe_access(const cairn_trace_event *e, const char *key, char te
     } else {
         (void)snprintf(text, TRACE_TEXT_BYTES, "gives %s back%s", key, whom);
     }
+}
+
+static void describe_paxos(const cairn_trace_event *e, char text[TRACE_TEXT_BYTES])
+{
+    const bool sends = e->kind == TRACE_PAXOS_SEND;
+
+    (void)snprintf(text, TRACE_TEXT_BYTES, "%s %s for %s %" PRIu32 " %s %u", sends ? "sends" : "receives",
+                   cairn_trace_phase_name(e), e->stream < TRACE_ACCEPT ? "ballot" : "slot", e->number,
+                   sends ? "to" : "from", e->peer);
 }
 
 void cairn_trace_describe(const cairn_trace_set *set, const cairn_past *h, uint64_t id, char text[TRACE_TEXT_BYTES])
@@ -150,6 +186,14 @@ void cairn_trace_describe(const cairn_trace_set *set, const cairn_past *h, uint6
         break;
     case TRACE_TAG:
         (void)snprintf(text, TRACE_TEXT_BYTES, "that message has tag %" PRIu32, e->number);
+        break;
+    case TRACE_PAXOS_SEND:
+    case TRACE_PAXOS_RECEIVE:
+        describe_paxos(e, text);
+        break;
+    case TRACE_UNRECEIVED:
+        (void)snprintf(text, TRACE_TEXT_BYTES, "no receive has matched message %" PRIu32 " from %u", e->number,
+                       e->peer);
         break;
     default:
         (void)snprintf(text, TRACE_TEXT_BYTES, "nothing");

@@ -1,14 +1,23 @@
 /* Events in words. An event is called PROCESS:NUMBER, as 2:17 for the 17th of process 2; after a
- * recovery PROCESS.INCARNATION:NUMBER, as 2.1:17. */
+ * recovery PROCESS.INCARNATION:NUMBER, as 2.1:17. Those of the rank's consensus begin with c, as
+ * c2:17, and those of its outside clients with k. */
 #ifndef CAIRN_TRACE_TEXT_H
 #define CAIRN_TRACE_TEXT_H
 
 #include "trace/analysis/check.h"
+#include "trace/analysis/clocks.h"
 #include "trace/read/read.h"
 
-#define TRACE_NAME_BYTES 48
-#define TRACE_TEXT_BYTES 160
+#define TRACE_LINE_NAME_BYTES 24
+#define TRACE_NAME_BYTES      48
+#define TRACE_TEXT_BYTES      160
 
+/* "2", "2.1", "c2". */
+void cairn_trace_line_name(const cairn_trace_line *l, char name[TRACE_LINE_NAME_BYTES]);
+/* "process", "consensus", "clients". */
+const char *cairn_trace_role_name(cairn_trace_role role);
+/* Of a Paxos message: "prepare", "promise", "accept", "accepted". */
+const char *cairn_trace_phase_name(const cairn_trace_event *e);
 void cairn_trace_name(const cairn_past *h, uint64_t id, char name[TRACE_NAME_BYTES]);
 /* The event of this name: false, and `why` says what is wrong with it. */
 bool cairn_trace_named(const cairn_past *h, const char *name, uint64_t *id, char why[TRACE_TEXT_BYTES]);

@@ -89,6 +89,25 @@ export class Column {
 }
 
 /**
+ * The first place in [low, high) of sorted numbers that is not below the value.
+ * @param {ArrayLike<number>} sorted
+ * @param {number} low
+ * @param {number} high
+ * @param {number} value
+ */
+export function lower(sorted, low, high, value) {
+    while (low < high) {
+        const middle = (low + high) >>> 1;
+        if (sorted[middle] < value) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return low;
+}
+
+/**
  * 0, -1, 1, -2, 2 ... were written as 0, 1, 2, 3, 4 ...
  * @param {number} value
  */

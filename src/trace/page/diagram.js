@@ -1,9 +1,9 @@
 // The canvas: what it shows, and what a reader does to it with a pointer or with keys.
-import { NOWHERE } from './history.js';
+import { lower } from './data.js';
+import { EDGE_PAXOS, NOWHERE } from './history.js';
 import { BOTTOM, LEFT, middleOf, paint, pixelOf, scaleOf, stepOf } from './paint.js';
 import { coneOf, lineOf } from './past.js';
 import { Raster, pixelColour } from './raster.js';
-import { lower } from './scene.js';
 
 /** @typedef {import('./scene.js').Scene} Scene */
 /** @typedef {import('./paint.js').Frame} Frame */
@@ -15,7 +15,20 @@ const AROUND = 12; // and be from what it points at
 /** Those of page.css, light or dark. */
 function readColours() {
     const style = getComputedStyle(document.documentElement);
-    const names = ['paper', 'ink', 'faint', 'message', 'cut', 'kept', 'kill', 'past', 'future', 'chosen'];
+    const names = [
+        'paper',
+        'ink',
+        'faint',
+        'message',
+        'cut',
+        'kept',
+        'paxos',
+        'store',
+        'kill',
+        'past',
+        'future',
+        'chosen',
+    ];
     const all = names.map((name) => [name, style.getPropertyValue(`--${name}`).trim()]);
     const colours = /** @type {Colours} */ (Object.fromEntries(all));
     const pixels = Object.fromEntries(all.map(([name, hex]) => [name, pixelColour(hex)]));
@@ -291,10 +304,17 @@ export class Diagram {
         }
     }
 
-    /** The message to its other end. */
+    /** Along the arrow of the chosen event to its other end. */
     follow() {
         const { scene, cone } = this.frame;
-        const other = cone === undefined ? NOWHERE : scene.h.partner[cone.event];
+        if (cone === undefined) {
+            return;
+        }
+        const { partner, edges } = scene.h;
+        const edge = edges.kind.findIndex(
+            (kind, i) => kind <= EDGE_PAXOS && (edges.to[i] === cone.event || edges.from[i] === cone.event),
+        );
+        const other = edge < 0 ? partner[cone.event] : edges.from[edge] + edges.to[edge] - cone.event;
         if (other !== NOWHERE) {
             this.visit(other);
         }

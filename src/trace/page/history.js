@@ -11,6 +11,12 @@ export const RECEIVE = 3;
 export const RECORD = 5;
 export const STATE = 6;
 export const COMMIT = 7;
+export const PAXOS_SEND = 24;
+
+/** Kinds of edges, as edges.h has them. */
+export const EDGE_CLIENT = 1;
+export const EDGE_CHOSEN = 4;
+export const EDGE_PAXOS = 5;
 
 /** No such event. */
 export const NOWHERE = -1;
@@ -20,6 +26,7 @@ const TIME_STEP = 1e-8; // seconds
 /**
  * What one process did between two recoveries.
  * @typedef {object} Line
+ * @property {number} role 0: the program; 1: the rank's consensus; 2: its outside clients
  * @property {number} process
  * @property {number} incarnation
  * @property {number} count of its events
@@ -41,6 +48,14 @@ const TIME_STEP = 1e-8; // seconds
  */
 
 /**
+ * The edges of happened-before other than messages and recoveries, sorted by `to`.
+ * @typedef {object} Edges
+ * @property {Int32Array} from
+ * @property {Int32Array} to
+ * @property {Uint8Array} kind
+ */
+
+/**
  * @typedef {object} History
  * @property {string} title
  * @property {string[]} kinds names, by number
@@ -50,7 +65,7 @@ const TIME_STEP = 1e-8; // seconds
  * @property {number} clockFrom what is to be shown first, or -1: all
  * @property {number} clockTo
  * @property {number} failure the last event before the newest failure, or NOWHERE
- * @property {Line[]} lines by process, then by incarnation
+ * @property {Line[]} lines by role, process and incarnation
  * @property {number} count of events
  * @property {Uint8Array} kind
  * @property {Uint8Array} stream of a local event, 1: the one before it was the same
@@ -61,6 +76,7 @@ const TIME_STEP = 1e-8; // seconds
  * @property {Int32Array} partner of a receive and of a message in a channel: the send; of a send:
  *     the first receive
  * @property {Map<number, number[]>} again later receives of a send: recoveries repeat them
+ * @property {Edges} edges
  * @property {Cut[]} cuts of committed snapshots
  */
 
@@ -196,6 +212,24 @@ function readTimes(column, lines) {
 }
 
 /**
+ * @param {Column} column
+ * @returns {Edges}
+ */
+function readEdges(column) {
+    const { small } = column;
+    const count = small.length / 3;
+    const edges = { from: new Int32Array(count), to: new Int32Array(count), kind: new Uint8Array(count) };
+    const numberAt = (/** @type {number} */ at) => (small[at] === MORE ? column.next() : small[at]);
+    for (let i = 0, to = 0; i < count; i++) {
+        to += numberAt(3 * i);
+        edges.to[i] = to;
+        edges.from[i] = to + unfolded(numberAt(3 * i + 1));
+        edges.kind[i] = small[3 * i + 2];
+    }
+    return edges;
+}
+
+/**
  * @param {Events & Pick<History, 'number' | 'partner'>} h
  * @returns {Cut[]}
  */
@@ -238,7 +272,7 @@ export async function readHistory() {
         count += line.count;
         line.end = count;
     }
-    const [kinds, streams, peers, clocks, numbers, sends, messages, times] = await readColumns(about.columns);
+    const [kinds, streams, peers, clocks, numbers, sends, messages, times, edges] = await readColumns(about.columns);
     const kind = kinds.small;
     const events = { lines, count, processes, kind, stream: streams.small, peer: readPeers(peers) };
     const marks = { ...events, number: readNumbers(numbers, kind), ...readSends(sends, events) };
@@ -250,6 +284,7 @@ export async function readHistory() {
         ...marks,
         clock: readClocks(clocks, lines, about.clockMost),
         cuts: findCuts(marks),
+        edges: readEdges(edges),
         get number() {
             if (!numbered) {
                 numberMessages(messages, events, marks.number);

@@ -5,7 +5,7 @@ import { find, readProcesses, sentence } from './find.js';
 import { NOWHERE, readHistory } from './history.js';
 import { lineOf } from './past.js';
 import { layScene } from './scene.js';
-import { duration, nameOf } from './text.js';
+import { duration, nameOf, nameOfLine } from './text.js';
 
 /** @typedef {import('./history.js').History} History */
 /** @typedef {import('./scene.js').Choice} Choice */
@@ -92,11 +92,11 @@ function showEvent(diagram, id) {
         return cell;
     };
     const rows = scene.rows.map(({ line }) => {
-        const { first, end, process, incarnation } = h.lines[line];
+        const { first, end } = h.lines[line];
         const row = document.createElement('tr');
         const name = document.createElement('th');
         name.scope = 'row';
-        name.textContent = `${process}${incarnation === 0 ? '' : `.${incarnation}`}`;
+        name.textContent = nameOfLine(h.lines[line]);
         const past = cone.past[line] - 1 - (cone.past[line] - 1 === id ? 1 : 0);
         const future = cone.future[line] + (cone.future[line] === id ? 1 : 0);
         row.append(name, link(past >= first ? past : -1), link(future < end ? future : -1));

@@ -1,8 +1,9 @@
 // Arrows, and the cuts that they cross.
-import { NOWHERE, RECEIVE, SEND } from './history.js';
+import { lower } from './data.js';
+import { EDGE_CHOSEN, EDGE_CLIENT, EDGE_PAXOS, NOWHERE, RECEIVE, SEND } from './history.js';
 import { LEFT, middleOf, pixelOf } from './paint.js';
 import { lineOf } from './past.js';
-import { BLOCK, lower, reachOf } from './scene.js';
+import { BLOCK, reachOf } from './scene.js';
 
 /** @typedef {import('./paint.js').Frame} Frame */
 
@@ -115,6 +116,34 @@ export function paintMessages(frame, rows) {
             }
         }
         left = Math.max(left - cut.crossing.length, 0);
+    }
+    return all;
+}
+
+/**
+ * The arrows of Paxos and of the store that end in the window; of too many, some at all places.
+ * @param {Frame} frame
+ * @param {number[]} rows
+ * @returns {boolean} all are drawn
+ */
+export function paintEdges(frame, rows) {
+    const { scene, view, pixels } = frame;
+    const { h, x, choice } = scene;
+    const { from, to, kind } = h.edges;
+    const each = Math.max(ARROWS / 2 / Math.max(rows.length, 1), 1);
+    let all = true;
+    for (const { first, end } of rows.map((i) => h.lines[scene.rows[i].line])) {
+        const begin = lower(to, 0, to.length, lower(x, first, end, view.from));
+        const stop = lower(to, begin, to.length, lower(x, first, end, Math.min(view.to, scene.right + 1e-9)));
+        const step = Math.max(Math.floor((stop - begin) / each), 1);
+        all = all && step === 1;
+        for (let i = Math.ceil(begin / step) * step; i < stop; i += step) {
+            const isHidden = choice.kinds.has(h.kind[from[i]]) || choice.kinds.has(h.kind[to[i]]);
+            if (kind[i] <= EDGE_PAXOS && kind[i] !== EDGE_CLIENT && !isHidden) {
+                const colour = kind[i] >= EDGE_CHOSEN ? pixels.paxos : pixels.store;
+                arrow(frame, from[i], to[i], colour, step === 1 && kind[i] !== EDGE_CHOSEN ? 230 : 90, step === 1);
+            }
+        }
     }
     return all;
 }

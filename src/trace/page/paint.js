@@ -4,11 +4,12 @@
 //
 // First come lines and dots, as pixels, then what the canvas draws over them: texts, cuts and
 // rings.
-import { LOCAL } from './history.js';
-import { paintCuts, paintMessages } from './messages.js';
+import { lower } from './data.js';
+import { LOCAL, PAXOS_SEND } from './history.js';
+import { paintCuts, paintEdges, paintMessages } from './messages.js';
 import { lineOf } from './past.js';
-import { isRepeated, lower } from './scene.js';
-import { duration } from './text.js';
+import { isRepeated } from './scene.js';
+import { PHASES, ROLES, duration } from './text.js';
 
 /** @typedef {import('./scene.js').Scene} Scene */
 /** @typedef {import('./scene.js').Row} Row */
@@ -24,7 +25,7 @@ import { duration } from './text.js';
  * @property {number} height
  */
 
-/** @typedef {'paper' | 'ink' | 'faint' | 'message' | 'cut' | 'kept'} PlainColour */
+/** @typedef {'paper' | 'ink' | 'faint' | 'message' | 'cut' | 'kept' | 'paxos' | 'store'} PlainColour */
 /** @typedef {PlainColour | 'kill' | 'past' | 'future' | 'chosen'} Colour */
 /** @typedef {Record<Colour, string>} Colours */
 
@@ -202,7 +203,8 @@ function paintWords(frame, i) {
     const y = middleOf(frame, i);
     canvas.fillStyle = colours.ink;
     canvas.textAlign = 'right';
-    canvas.fillText(`${line.incarnation === 0 ? 'process' : 'again'} ${line.process}`, LEFT - 10, y + 4);
+    const role = line.incarnation > 0 && line.role === 0 ? 'again' : ROLES[line.role];
+    canvas.fillText(`${role} ${line.process}`, LEFT - 10, y + 4);
     if (line.first === line.end) {
         return;
     }
@@ -252,6 +254,8 @@ function paintLabels(frame, row, y) {
             const label = line.labels[h.number[id]] ?? '';
             const text = times > RUN ? `over ${RUN} × ${label}` : times > 1 ? `${times} × ${label}` : label;
             canvas.fillText(text, pixelOf(frame, scene.at[i]) - DOT, y - DOT - 5);
+        } else if (h.kind[id] === PAXOS_SEND && h.kind[id - 1] !== PAXOS_SEND) {
+            canvas.fillText(PHASES[h.stream[id]], pixelOf(frame, scene.at[i]) - DOT, y - DOT - 5);
         }
     }
 }
@@ -334,7 +338,7 @@ export function paint(frame) {
             raster.bar(from, middleOf(frame, i) - 0.5, pixelOf(frame, scene.x[end - 1]) + 8 - from, 1, pixels.ink);
         }
     }
-    const all = paintMessages(frame, seen);
+    const all = [paintMessages(frame, seen), paintEdges(frame, seen)].every(Boolean);
     seen.forEach((i) => paintEvents(frame, i));
     canvas.putImageData(raster.image, 0, 0);
     canvas.font = '11px system-ui, sans-serif';

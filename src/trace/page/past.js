@@ -1,4 +1,6 @@
-// What was before an event, what came of it, and what is concurrent with it: the rules of past.c.
+// What was before an event, what came of it, and what is concurrent with it: it follows the edges
+// that edges.c has found.
+import { lower } from './data.js';
 import { NOWHERE, RECEIVE, SEND } from './history.js';
 
 /** @typedef {import('./history.js').History} History */
@@ -53,6 +55,10 @@ function findPast(h, event) {
                 todo.push(h.partner[at]);
             }
         }
+        const { from, to } = h.edges;
+        for (let i = lower(to, 0, to.length, known); to[i] <= id; i++) {
+            todo.push(from[i]);
+        }
         if (known === first && origin !== NOWHERE) {
             todo.push(origin);
         }
@@ -73,6 +79,9 @@ function findFuture(h, event) {
             heirs[lineOf(h, origin)].push(line);
         }
     });
+    const { from, to } = h.edges;
+    const order = Uint32Array.from(from.keys()).sort((a, b) => from[a] - from[b]);
+    const starts = order.map((i) => from[i]);
     const todo = [event];
     for (let id = todo.pop(); id !== undefined; id = todo.pop()) {
         const line = lineOf(h, id);
@@ -85,6 +94,9 @@ function findFuture(h, event) {
             if (h.kind[at] === SEND && h.partner[at] !== NOWHERE) {
                 todo.push(h.partner[at], ...(h.again.get(at) ?? []));
             }
+        }
+        for (let i = lower(starts, 0, starts.length, id); starts[i] < known; i++) {
+            todo.push(to[order[i]]);
         }
         for (const heir of heirs[line]) {
             if (h.lines[heir].origin >= id && h.lines[heir].first < h.lines[heir].end) {

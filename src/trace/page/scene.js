@@ -1,4 +1,5 @@
 // Where events are: their places along the axis, and which of them are shown.
+import { lower } from './data.js';
 import { LOCAL, NOWHERE, RECEIVE } from './history.js';
 
 /** @typedef {import('./history.js').History} History */
@@ -47,25 +48,6 @@ const MARK = 0.45;
 const COLUMNS_MAX = 2 ** 28;
 
 /**
- * The first place in [low, high) of sorted numbers that is not below the value.
- * @param {ArrayLike<number>} sorted
- * @param {number} low
- * @param {number} high
- * @param {number} value
- */
-export function lower(sorted, low, high, value) {
-    while (low < high) {
-        const middle = (low + high) >>> 1;
-        if (sorted[middle] < value) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
-    return low;
-}
-
-/**
  * Such an event repeats the local event before it, with the same label.
  * @param {number} kind
  * @param {number} stream
@@ -111,7 +93,7 @@ function layEvents(h, { wall, collapse }) {
     const x = new Float64Array(h.count);
     const columns = wall ? undefined : layColumns(h, collapse);
     const time = wall ? h.time : undefined;
-    for (const { first, end } of h.lines) {
+    for (const { first, end, role } of h.lines) {
         let last = -Infinity;
         for (let id = first; id < end; id++) {
             let here = 0;
@@ -119,7 +101,8 @@ function layEvents(h, { wall, collapse }) {
                 here = time[id];
             } else {
                 here = clock[id] - least;
-                here = (columns === undefined ? here : columns[here]) + (kind[id] <= RECEIVE ? 0 : MARK);
+                const ticks = kind[id] <= RECEIVE || (id > first ? clock[id] > clock[id - 1] : role > 0);
+                here = (columns === undefined ? here : columns[here]) + (ticks ? 0 : MARK);
             }
             last = here > last ? here : last;
             x[id] = last;

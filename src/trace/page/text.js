@@ -3,15 +3,27 @@ import { lineOf } from './past.js';
 
 /** @typedef {import('./history.js').History} History */
 
+/** By role. */
+export const ROLES = ['process', 'consensus', 'clients'];
+
+/** By the stream of a Paxos message. */
+export const PHASES = ['prepare', 'promise', 'accept', 'accepted'];
+
 /**
- * PROCESS:NUMBER, and after a recovery PROCESS.INCARNATION:NUMBER.
+ * PROCESS, and after a recovery PROCESS.INCARNATION; with a letter if it is not the program.
+ * @param {import('./history.js').Line} line
+ */
+export function nameOfLine({ role, process, incarnation }) {
+    return `${['', 'c', 'k'][role]}${process}${incarnation === 0 ? '' : `.${incarnation}`}`;
+}
+
+/**
  * @param {History} h
  * @param {number} id
  */
 export function nameOf(h, id) {
     const line = h.lines[lineOf(h, id)];
-    const incarnation = line.incarnation === 0 ? '' : `.${line.incarnation}`;
-    return `${line.process}${incarnation}:${line.dropped + id - line.first + 1}`;
+    return `${nameOfLine(line)}:${line.dropped + id - line.first + 1}`;
 }
 
 /**
@@ -20,12 +32,12 @@ export function nameOf(h, id) {
  * @param {string} name
  */
 export function namedEvent(h, name) {
-    const found = /^(\d+)(?:\.(\d+))?:(\d+)$/.exec(name.trim());
-    const line = h.lines.find((l) => l.process === Number(found?.[1]) && l.incarnation === Number(found?.[2] ?? 0));
+    const found = /^([ck]?\d+(?:\.[1-9]\d*)?)(?:\.0)?:(\d+)$/.exec(name.trim());
+    const line = h.lines.find((l) => nameOfLine(l) === found?.[1]);
     if (found === null || line === undefined) {
         return undefined;
     }
-    const id = line.first + Number(found[3]) - line.dropped - 1;
+    const id = line.first + Number(found[2]) - line.dropped - 1;
     return id >= line.first && id < line.end ? id : undefined;
 }
 
@@ -48,6 +60,14 @@ function describeAccess(h, id) {
         default:
             return (second ? `comes to ${key}` : `gives ${key} back`) + whom;
     }
+}
+
+/**
+ * @param {History} h
+ * @param {number} id of a Paxos message
+ */
+function describePhase(h, id) {
+    return `${PHASES[h.stream[id]]} for ${h.stream[id] < 2 ? 'ballot' : 'slot'} ${h.number[id]}`;
 }
 
 /**
@@ -104,6 +124,12 @@ export function describe(h, id) {
             return `gets message ${number} of ${peer}${(h.stream[id] & 1) !== 0 ? ', and asked for one from any source' : ''}`;
         case 'tag':
             return `that message has tag ${number}`;
+        case 'paxos send':
+            return `sends ${describePhase(h, id)} to ${peer}`;
+        case 'paxos receive':
+            return `receives ${describePhase(h, id)} from ${peer}`;
+        case 'unreceived':
+            return `no receive has matched message ${number} from ${peer}`;
         default:
             return 'nothing';
     }

@@ -14,7 +14,7 @@ static int by_text(const void *left, const void *right)
     return strcmp(((const labelled *)left)->text, ((const labelled *)right)->text);
 }
 
-uint32_t *cairn_trace_keys(const cairn_trace_set *set)
+bool cairn_trace_find_keys(cairn_trace_set *set)
 {
     size_t count = (size_t)set->line_count * TRACE_LABELS;
     labelled *all = malloc((count + 1) * sizeof *all);
@@ -39,7 +39,11 @@ uint32_t *cairn_trace_keys(const cairn_trace_set *set)
     free(all);
     if (all == NULL) {
         free(keys);
-        return NULL;
+        return false;
     }
-    return keys;
+    for (uint32_t line = 0; line < set->line_count && keys != NULL; line++) {
+        set->lines[line].keys = keys + ((size_t)line * TRACE_LABELS);
+    }
+    set->keys = keys;
+    return keys != NULL;
 }

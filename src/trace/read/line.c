@@ -3,6 +3,7 @@
 #include "sealed/sealed.h"
 #include "trace/packed.h"
 #include "trace/read/read.h"
+#include "trace/read/tail.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -140,11 +141,12 @@ static cairn_status read_plain(reading *r)
 
 /* ---------------------------------------------------------------- pieces */
 
-/* [count] pieces, of which `bytes` are written. */
-static cairn_status unpack(const reading *r, const uint8_t *pieces, uint64_t count, uint64_t piece_bytes,
-                           uint64_t bytes, cairn_trace_unpacked *all)
+/* Pieces of which `bytes` are written. tail: NULL, or the one that has the last of these. */
+static cairn_status unpack(const reading *r, const uint8_t *pieces, uint64_t piece_bytes, uint64_t bytes,
+                           cairn_tail_copy *tail, cairn_trace_unpacked *all)
 {
     const cairn_trace_state *s = &r->state;
+    const uint64_t count = (bytes + piece_bytes - 1) / piece_bytes;
     cairn_trace_packer k = {.processes = s->processes};
     cairn_trace_unpack_result result = UNPACKED;
 
@@ -158,6 +160,8 @@ static cairn_status unpack(const reading *r, const uint8_t *pieces, uint64_t cou
 
         if (i + 1 < count) {
             memcpy(&until, piece + piece_bytes, sizeof until);
+        } else if (tail != NULL) {
+            until = cairn_tail_until(tail, piece);
         }
         result = cairn_trace_unpack(all, &k, piece, i + 1 < count ? piece_bytes : bytes - i * piece_bytes, &until);
     }
@@ -199,6 +203,27 @@ static cairn_status check_sums(const reading *r, const uint8_t *pieces, uint64_t
     return status;
 }
 
+/* Unpacks the `bytes` of `pieces` together with those that only the tail has. false: there is no
+ * tail that continues them, and *all is left empty. pieces: has space for a ring more. */
+static bool unpack_with_tail(const reading *r, uint8_t *pieces, uint64_t piece_bytes, uint64_t bytes,
+                             cairn_trace_unpacked *all)
+{
+    cairn_tail_copy tail;
+
+    if (r->state.ended == 1 || !cairn_tail_read(&tail, r->path, r->state.written, piece_bytes, pieces + bytes)) {
+        return false;
+    }
+    const bool fits = unpack(r, pieces, piece_bytes, bytes + tail.bytes, &tail, all) == CAIRN_OK &&
+                      cairn_tail_finish(&tail, all, r->state.processes);
+
+    if (!fits) {
+        free(all->events);
+        free(all->vectors);
+        *all = (cairn_trace_unpacked){0};
+    }
+    return fits;
+}
+
 static cairn_status read_pieces(reading *r)
 {
     const cairn_trace_state *s = &r->state;
@@ -213,7 +238,7 @@ static cairn_status read_pieces(reading *r)
     /* Whoever was killed may have been overwriting the oldest. */
     uint64_t room = s->ended == 1 ? shape[0] : shape[0] - TRACE_RING_PIECES;
     uint64_t from = count > room ? count - room : 0;
-    uint8_t *pieces = malloc((size_t)((count - from) * shape[1] + 1));
+    uint8_t *pieces = calloc(count - from + TRACE_RING_PIECES + 1, shape[1]);
 
     if (pieces == NULL) {
         return cairn_fail(r->error, CAIRN_E_NOMEM, "%s", r->path);
@@ -225,8 +250,9 @@ static cairn_status read_pieces(reading *r)
     if (status == CAIRN_OK && count > from && has_sums(r)) {
         status = check_sums(r, pieces, shape[0], from, count - from, shape[1], s->written - from * shape[1]);
     }
-    if (status == CAIRN_OK) {
-        status = unpack(r, pieces, count - from, shape[1], s->written - from * shape[1], &all);
+    r->line->has_tail = status == CAIRN_OK && unpack_with_tail(r, pieces, shape[1], s->written - from * shape[1], &all);
+    if (status == CAIRN_OK && !r->line->has_tail) {
+        status = unpack(r, pieces, shape[1], s->written - from * shape[1], NULL, &all);
     }
     free(pieces);
     r->line->events = all.events;
@@ -247,6 +273,8 @@ static bool is_sound(const cairn_trace_line *l, const cairn_trace_event *e)
     case TRACE_RELEASE:
         return e->peer < TRACE_LABELS;
     case TRACE_MATCH:
+    case TRACE_PAXOS_SEND:
+    case TRACE_PAXOS_RECEIVE:
         return e->peer < l->count;
     case TRACE_TAG:
         return true; /* peer is no process */
@@ -357,6 +385,7 @@ static cairn_status read_line(reading *r)
     *r->line = (cairn_trace_line){.process = s->process,
                                   .incarnation = s->incarnation,
                                   .count = s->processes,
+                                  .version = r->version,
                                   .snapshot = s->snapshot,
                                   .cut_off = s->ended != 1};
     status = read_labels(r);

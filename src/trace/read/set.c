@@ -16,10 +16,21 @@ static void free_line(cairn_trace_line *line, void *labels)
     free((void *)(uintptr_t)line->events);
     free((void *)(uintptr_t)line->vectors);
     free((void *)(uintptr_t)line->any);
-    free(labels);
+    free((void *)(uintptr_t)line->after);
+    if (line->role == ROLE_PROGRAM) {
+        free(labels);
+    }
 }
 
 /* ---------------------------------------------------------------- all of them */
+
+static bool is_after(const cairn_trace_line *a, const cairn_trace_line *b)
+{
+    if (a->role != b->role) {
+        return a->role > b->role;
+    }
+    return a->process != b->process ? a->process > b->process : a->incarnation > b->incarnation;
+}
 
 /* false: no memory. */
 static bool add(cairn_trace_set *set, const cairn_trace_line *line, cairn_trace_label_text *of)
@@ -30,9 +41,7 @@ static bool add(cairn_trace_set *set, const cairn_trace_line *line, cairn_trace_
         return false;
     }
     cairn_trace_line *lines = set->lines;
-    for (; at > 0 && (lines[at - 1].process > line->process ||
-                      (lines[at - 1].process == line->process && lines[at - 1].incarnation > line->incarnation));
-         at--) {
+    for (; at > 0 && is_after(&lines[at - 1], line); at--) {
         lines[at] = lines[at - 1];
         set->labels[at] = set->labels[at - 1];
     }
@@ -61,6 +70,25 @@ static cairn_status read_file(cairn_trace_set *set, const char *path, const char
     return status == CAIRN_OK && wanted ? cairn_fail(error, CAIRN_E_NOMEM, "%s", path) : status;
 }
 
+/* Gives each role its own lines, behind those of the programs. false: no memory. */
+static bool separate_roles(cairn_trace_set *set)
+{
+    const uint32_t programs = set->line_count;
+
+    for (uint32_t i = 0; i < 2 * programs; i++) {
+        cairn_trace_line part;
+
+        if (!cairn_trace_take_role(&set->lines[i / 2], i % 2 == 0 ? ROLE_CLIENTS : ROLE_CONSENSUS, &part)) {
+            return false;
+        }
+        if (part.event_count > 0 && !add(set, &part, set->labels[i / 2])) {
+            free_line(&part, NULL);
+            return false;
+        }
+    }
+    return true;
+}
+
 cairn_status cairn_trace_read(cairn_trace_set *set, const char *dir, const char *run, cairn_error *error)
 {
     char folder[CAIRN_PATH_BYTES];
@@ -84,6 +112,9 @@ cairn_status cairn_trace_read(cairn_trace_set *set, const char *dir, const char 
     if (status == CAIRN_OK && set->line_count == 0) {
         status = cairn_fail(error, CAIRN_E_NOT_FOUND, "%s: no trace of its run (cairn run --trace makes one)", dir);
     }
+    if (status == CAIRN_OK && (!separate_roles(set) || !cairn_trace_find_keys(set))) {
+        status = cairn_fail(error, CAIRN_E_NOMEM, "%s", folder);
+    }
     if (status != CAIRN_OK) {
         cairn_trace_set_free(set);
     }
@@ -97,5 +128,6 @@ void cairn_trace_set_free(cairn_trace_set *set)
     }
     free(set->lines);
     free(set->labels);
+    free(set->keys);
     memset(set, 0, sizeof *set);
 }

@@ -199,6 +199,7 @@ void back_yielded(void) {}
 void back_idle(void) {}
 void back_trace_call(const char *function) {}
 bool back_trace_match(const back_match *match) { return false; }
+bool back_trace_unmatched(const back_match *message, bool is_unmatched) { return false; }
 
 /* By back.h, the front has no reason to call these. */
 cairn_status back_write(back_sink *sink, const void *data, size_t bytes) { abort(); }

@@ -17,7 +17,7 @@ function check(good, what) {
 
 /**
  * Trace Event Format: slices of a thread do not overlap, and a flow goes from one slice to another.
- * @param {{ph: string, tid: number, ts: number, dur: number, id: number, bp: string}[]} events
+ * @param {{ph: string, tid: number, ts: number, dur: number, id: number, bp: string, cat: string}[]} events
  */
 function checkChrome(events) {
     /** @type {Map<number, {from: number, to: number}[]>} */
@@ -35,13 +35,13 @@ function checkChrome(events) {
         threads.get(tid)?.some(({ from, to }) => ts >= from && ts <= to);
     const begun = new Set();
     let flows = 0;
-    for (const { ph, tid, ts, id, bp } of events.filter((e) => e.ph === 's' || e.ph === 'f')) {
+    for (const { ph, tid, ts, id, bp, cat } of events.filter((e) => e.ph === 's' || e.ph === 'f')) {
         check(inSlice(tid, ts) === true, `flow ${id} is bound to no slice`);
         if (ph === 's') {
             begun.add(id);
         } else {
             check(begun.delete(id) && bp === 'e', `flow ${id} ends, and did not begin`);
-            flows++;
+            flows += cat === 'message' ? 1 : 0;
         }
     }
     check(begun.size === 0, `${begun.size} flows do not end`);

@@ -44,20 +44,27 @@ const words = new Map(
     trace('list', dir)
         .trim()
         .split('\n')
-        .map((line) => [line.split(' ')[0], line.replace(/^\S+ +\S+ +\S+ +/, '')]),
+        .map((line) => [line.split(' ')[0], line.replace(/^(\S+ +){4}/, '')]),
 );
 const received = [...events.values()].filter((e) => e.kind === 'receive' && e.event.startsWith('1.'));
 const chosen = received[Math.floor(received.length / 2)].event;
+const accepted = [...words].find(([, text]) => text.startsWith('receives accepted'))?.[0] ?? '';
 const browser = new Browser(program);
 const byId = (/** @type {string} */ id) => `document.getElementById('${id}')`;
 
 const said = () => browser.value(`${byId('said')}.textContent`);
 
-async function clickTheEvent() {
-    await browser.value(`${byId('find')}.focus()`);
-    await browser.send('Input.insertText', { text: chosen });
+/** @param {string} event */
+async function search(event) {
+    await browser.value(`${byId('find')}.focus(); ${byId('find')}.value = ''`);
+    await browser.send('Input.insertText', { text: event });
     await browser.press('Enter');
-    await browser.until(`${byId('said')}.textContent.startsWith('${chosen} ')`);
+    await browser.until(`${byId('said')}.textContent.startsWith('${event} ')`);
+    check((await said()).startsWith(`${event} ${words.get(event)}, clock `), `the page says: ${await said()}`);
+}
+
+async function clickTheEvent() {
+    await search(chosen);
     await browser.value(`${byId('diagram')}.focus()`);
     await browser.press('Escape');
     check((await said()) === '', 'Escape ends the choice');
@@ -76,22 +83,24 @@ async function clickTheEvent() {
     check(false, `nothing in the middle is ${chosen}`);
 }
 
-async function comparePast() {
+/** @param {string} event that the page has chosen */
+async function comparePast(event) {
     const rows = await browser.value(
         "Array.from(document.querySelectorAll('#around tr'), (row) => Array.from(row.cells, (cell) => cell.textContent))",
     );
-    check(rows.length === 6, `${rows.length} lines instead of 6`);
+    const lines = new Set([...events.keys()].map((name) => name.split(':')[0]));
+    check(rows.length === lines.size, `${rows.length} lines instead of ${lines.size}`);
     let compared = 0;
     for (const [, before, after] of rows) {
         const next = before && beside(before, 1);
         const previous = after && beside(after, -1);
-        check(before === '' || isBefore(before, chosen), `${before} is before ${chosen}`);
-        check(!next || !isBefore(next, chosen), `${next} is not before ${chosen}`);
-        check(after === '' || isBefore(chosen, after), `${after} is after ${chosen}`);
-        check(!previous || !isBefore(chosen, previous), `${previous} is not after ${chosen}`);
+        check(before === '' || isBefore(before, event), `${before} is before ${event}`);
+        check(!next || !isBefore(next, event), `${next} is not before ${event}`);
+        check(after === '' || isBefore(event, after), `${after} is after ${event}`);
+        check(!previous || !isBefore(event, previous), `${previous} is not after ${event}`);
         compared += (before ? 1 : 0) + (after ? 1 : 0);
     }
-    check(compared >= 6, `only ${compared} events of the past and the future were compared`);
+    check(compared >= 4, `only ${compared} events of the past and the future were compared`);
 }
 
 async function useKeys() {
@@ -110,7 +119,7 @@ async function chooseLess() {
     const names = await browser.value(
         "Array.from(document.querySelectorAll('#around th'), (name) => name.textContent)",
     );
-    check(names.join() === '0,2,0.1,2.1', `processes 0 and 2, not ${names}`);
+    check(/^0,2,c0,c2,0.1,2.1(,c[02].1)*$/.test(names.join()), `processes 0 and 2, not ${names}`);
     await browser.value(`${byId('wall')}.click()`);
     await browser.value(
         `${byId('find')}.value = 'SENDS message 1 to'; ${byId('find')}.dispatchEvent(new Event('input'))`,
@@ -166,8 +175,10 @@ try {
     check(/^The newest failure: process 1 ends/.test(await said()), `it opens at the failure: ${await said()}`);
     await clickTheEvent();
     check((await said()).startsWith(`${chosen} ${words.get(chosen)}, clock `), `the page says: ${await said()}`);
-    await comparePast();
+    await comparePast(chosen);
     await useKeys();
+    await search(accepted);
+    await comparePast(accepted);
     await chooseLess();
     check(browser.errors.length === 0, `errors of the page: ${browser.errors.join('; ')}`);
     if (process.env.PICTURE) {

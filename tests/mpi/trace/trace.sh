@@ -54,7 +54,7 @@ expect_code 0 "draw"
 for what in "<svg xmlns" 'class="cut"' 'class="kept"' 'class="kill"' 'class="back"' "again 1</text>" "</svg>"; do
     grep -q "$what" "$room/all.svg" || show=$room/list fail "no $what in the diagram"
 done
-[ "$(grep -c 'class="line"' "$room/all.svg")" -eq 6 ] || fail "not six lines"
+[ "$(grep -cE '>(process|again) [0-2]</text>' "$room/all.svg")" -eq 6 ] || fail "not six lines of programs"
 run "$cairn" trace draw --from 900000 --output "$room/all.svg" "$room/dir"
 expect_code 1 "nothing to draw"
 grep -q "</svg>" "$room/all.svg" || fail "the diagram that was there is gone"
@@ -66,7 +66,7 @@ expect_code 0 "a new launch"
 run "$cairn" trace check "$room/again"
 expect_code 0 "check of a new launch"
 run "$cairn" trace draw --from 0 --to 9999 "$room/again"
-[ "$(grep -c 'class="back"' "$out")" -eq 2 ] || fail "the new launch does not begin at the snapshot"
+[ "$(grep -B 1 '>again ' "$out" | grep -c 'class="back"')" -eq 2 ] || fail "the new launch does not begin at the snapshot"
 run "$cairn" trace draw "$room/again"
 expect_text "$err" 'are drawn; --from' "the trace is longer than a diagram"
 expect_text "$out" 'class="kill"' "the default diagram shows the failure"
@@ -95,7 +95,7 @@ else
 fi
 
 echo "- other tools read it"
-received=$(grep -c ' receives ' "$room/list")
+received=$(grep -cE ' receives (collective )?message ' "$room/list")
 events=$(($(wc -l <"$room/list") - 1))
 for format in chrome shiviz; do
     run "$cairn" trace export --format $format --output "$room/$format" "$room/dir"

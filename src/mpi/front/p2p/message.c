@@ -200,6 +200,18 @@ static void note_match(const match_head *head, bool any_source, bool any_tag)
     }
 }
 
+/* For `cairn trace check`, which names the program's messages that no receive has matched. */
+static void note_unmatched(const match_head *head, bool is_unmatched)
+{
+    static bool is_traced = true;
+
+    if (is_traced && head->context % 2 == 0) { /* the odd ones are of collectives */
+        is_traced = back_trace_unmatched(
+            &(back_match){.from = head->from, .context = head->context, .tag = head->tag, .number = head->number},
+            is_unmatched);
+    }
+}
+
 static void finish(request *r, const match_head *head)
 {
     message_acknowledge(head);
@@ -392,6 +404,7 @@ static void take_in(back_message *m)
         hand_over((request *)(void *)receive, &head, m->bytes, data, m);
     } else {
         message_keep(&head, label, m->bytes, data, m);
+        note_unmatched(&head, true);
     }
     CAIRN_CHECK_CORE(match_check, message_core);
 }
@@ -466,6 +479,7 @@ static void receive_kept(message *m, request *r)
     if (m->buffered) {
         back_count_buffered(waiting.from, m->bytes, false);
     }
+    note_unmatched(&m->match.head, false);
     if (m->label != NULL) {
         audit_matched(r, &m->match.head, m->label);
         free(m->label);
