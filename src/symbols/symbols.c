@@ -124,6 +124,13 @@ static json_t *function_name(cairn_symbols *symbols, const char *symbol)
     return name;
 }
 
+/* The Fortran module is compiled into the program, so a rank takes its frames for the program's. */
+static bool is_of_fortran_module(const char *symbol)
+{
+    return symbol != NULL && (cairn_starts_with(symbol, "__cairn_MOD_") ||
+                              cairn_starts_with(symbol, "cairn_fortran_") || cairn_starts_with(symbol, "cairn_f_"));
+}
+
 /* Returns false after main, and after the main program of Fortran. */
 static bool add_frames(cairn_symbols *symbols, const open_file *file, uint64_t offset, json_t *frames)
 {
@@ -131,7 +138,7 @@ static bool add_frames(cairn_symbols *symbols, const open_file *file, uint64_t o
     const size_t count = file->object == NULL ? 1 : symbols_object_find(file->object, offset, places, INLINED_MAX);
     const char *const symbol = file->object == NULL ? NULL : symbols_object_symbol(file->object, offset);
 
-    for (size_t i = 0; i < count; i++) {
+    for (size_t i = 0; i < count && !is_of_fortran_module(symbol); i++) {
         const bool has_line = places[i].file != NULL && places[i].line > 0;
 
         (void)json_array_append_new(
