@@ -331,11 +331,11 @@ static void add_activity(narrator *n, uint32_t rank)
     stories_add(&n->all, &s);
 }
 
-/* A story of a stuck rank comes first if some rank of the cycle has the same words. */
-static void rank_behind_cycle(narrator *n)
+/* The story of a stuck rank keeps its place at the top only if a rank of the cycle has the same words. */
+static void demote_bystanders(narrator *n)
 {
     const cairn_diagnosis *const d = n->d;
-    bool *const is_in_cycle = calloc(d->count, sizeof *is_in_cycle);
+    bool *const is_in_cycle = calloc((size_t)d->count + 1, sizeof *is_in_cycle);
     json_t *const words = json_object();
 
     for (uint32_t i = 0; is_in_cycle != NULL && i < d->cycle_length; i++) {
@@ -368,7 +368,7 @@ json_t *summary_json(const cairn_diagnosis *d, cairn_symbols *symbols)
             add_activity(&n, rank);
         }
     }
-    rank_behind_cycle(&n);
+    demote_bystanders(&n);
     return stories_fold(&n.all, d->count);
 }
 

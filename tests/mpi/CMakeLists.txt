@@ -43,6 +43,10 @@ foreach(name calls lacks mismatch ring)
   set_target_properties(plain_${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests)
 endforeach()
 
+# stacks.sh compiles these itself, with its own flags. The target gives the linters a compile command.
+add_library(hang_sources OBJECT EXCLUDE_FROM_ALL trace/hang/main.c trace/hang/exchange.c)
+target_link_libraries(hang_sources PRIVATE cairn_flags MPI::MPI_C)
+
 # Those for --transparent: transparent/plain_NAME.c becomes build/tests/plain_NAME.
 file(GLOB programs CONFIGURE_DEPENDS transparent/plain_*.c)
 foreach(file ${programs})

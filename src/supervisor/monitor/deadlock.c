@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define SETTLE_SECONDS   1.0  /* for the other ranks to reach their waits, which the report should have */
 #define SNAPSHOT_SECONDS 5.0  /* for the last snapshot */
 #define RESPOND_SECONDS  10.0 /* for a rank to begin writing its state */
 #define WRITE_SECONDS    60.0 /* for it to finish */
@@ -18,6 +19,7 @@ struct cairn_deadlock_watch {
     phase phase;
     cairn_blocked *earlier, *latest; /* two samples of all ranks */
     cairn_deadlock found;            /* valid from AWAITING_SNAPSHOT on */
+    double found_at;                 /* when the first ranks were stuck; 0: none is */
     double requested_at;
     uint64_t previous_snapshot; /* the newest one at that time */
     bool has_warned;
@@ -129,7 +131,12 @@ static void search(cairn_deadlock_watch *watch, double now)
     take_sample(watch->evidence->plan, watch->latest);
     if (watch->phase == FIRST_SAMPLE) {
         watch->phase = SAMPLING;
+        watch->found_at = 0;
     } else if (detect(watch, has_clients)) {
+        watch->found_at = watch->found_at > 0 ? watch->found_at : now;
+        if (watch->found.stuck_count < watch->found.count && now - watch->found_at < SETTLE_SECONDS) {
+            return;
+        }
         if (all_wait_at_safe_points(&watch->found)) {
             request_snapshot(watch, now);
         } else {
