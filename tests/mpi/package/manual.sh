@@ -104,6 +104,12 @@ link_python() {
     return 1
 }
 
+# As `cairn scale` counts them.
+has_two_cores() {
+    run "$cairn" run --quiet -n 1 --costs --dir "$room/cores" -- true
+    ! grep -q '"cores":1[,}]' "$room/cores/costs.json"
+}
+
 # The script of a page that has examples, in directories of its own.
 prepare() {
     local page=$1 base=$2 item pkgconfig=
@@ -112,6 +118,10 @@ prepare() {
     [ -s "$base.sh" ] || return 0
     if grep -q '^import h5py' "$page" && ! link_python "$base/python"; then
         left_out "$page: no python3 has h5py"
+        return 0
+    fi
+    if grep -q '^cairn scale' "$base.sh" && ! has_two_cores; then
+        left_out "$page: there is one core only"
         return 0
     fi
     for item in "$top"/* "$top/.ci"; do
@@ -177,9 +187,13 @@ anchors_of() {
         sed -E 's/\[([^]]*)\]\([^)]*\)/\1/g; s/[^[:alnum:] _-]//g; s/ /-/g'
 }
 
-# LINE TARGET of the links of a page, outside of code.
+# LINE TARGET of the links of a page, outside of code. A reference [`LABEL`] that no line
+# "[`LABEL`]: TARGET" defines has the target "undefined".
 links_of() {
-    awk '/^ *```/ { inside = !inside } !inside { gsub(/`[^`]*`/, ""); while (match($0, /\]\([^) ]+\)/)) {
+    awk '/^\[`.*`\]: / { print NR, $NF; defined[substr($0, 1, index($0, "]"))] = 1; next }
+        match($0, /\[`[^`]*`\]( |$)/) { label = substr($0, RSTART, RLENGTH); sub(/ $/, "", label); used[label] = NR }
+        END { for (label in used) if (!(label in defined)) print used[label], "undefined" }
+        /^ *```/ { inside = !inside } !inside { gsub(/`[^`]*`/, ""); while (match($0, /\]\([^) ]+\)/)) {
         print NR, substr($0, RSTART + 2, RLENGTH - 3); $0 = substr($0, RSTART + RLENGTH) } }' "$1"
 }
 
