@@ -72,7 +72,8 @@ enum {
     CAIRN_EXIT_IO = 74,           /* reading or writing failed */
     CAIRN_EXIT_AGAIN = 75,        /* temporary failure: a lost peer, a timeout, or overload */
     CAIRN_EXIT_STOPPED = 85,      /* stopped on request; the same command resumes */
-    CAIRN_EXIT_DEADLOCK = 86      /* cairn run --watch deadlock found a deadlock */
+    CAIRN_EXIT_DEADLOCK = 86,     /* cairn run --watch deadlock found a deadlock */
+    CAIRN_EXIT_MPI_MISTAKE = 87   /* libcairnmpi found a mistake in the program's use of MPI */
 };
 
 int cairn_exit_code(cairn_status status);

@@ -134,8 +134,7 @@ static uint32_t rank_at(const json_t *ranks, size_t i)
     return (uint32_t)json_integer_value(json_array_get(ranks, i));
 }
 
-/* "0-3, 8, 10, 12, ..., 30" */
-static void print_ranks(const json_t *ranks, cairn_pack *out)
+void fold_print_ranks(const json_t *ranks, cairn_pack *out)
 {
     const size_t count = json_array_size(ranks);
     size_t i = 0;
@@ -272,7 +271,7 @@ static json_t *line_to_json(const line *l, uint32_t rank_count)
                       json_array_size(ranks) == 1 ? "rank "
                       : mentions_r                ? "each rank r of "
                                                   : "each of ranks ");
-    print_ranks(ranks, &text);
+    fold_print_ranks(ranks, &text);
     cairn_pack_bytes(&text, predicate.data, predicate.bytes);
     json_t *const json = json_pack("{s:o, s:o}", "ranks", ranks, "text", predicate.failed ? NULL : string_of(&text));
     free(predicate.data);

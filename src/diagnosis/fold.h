@@ -43,4 +43,7 @@ void stories_add(stories *all, story *s);
 /* Returns [{"ranks": [...], "text": LINE}], or NULL if there is no memory. Frees the stories. */
 json_t *stories_fold(stories *all, uint32_t rank_count);
 
+/* Appends an array of rising ranks as "0-3, 8, 10, ..., 30". */
+void fold_print_ranks(const json_t *ranks, cairn_pack *out);
+
 #endif

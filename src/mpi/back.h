@@ -80,8 +80,6 @@ _Noreturn void back_abort(int exit_status, const char *format, ...) CAIRN_PRINTF
 /* Comes before back_abort if the program calls an MPI function that the front lacks. */
 void back_report_missing(const char *function);
 
-#define BACK_EXIT_MISTAKE 87
-
 typedef enum back_watch { BACK_WATCH_NOTHING, BACK_WATCH_DEADLOCK, BACK_WATCH_MPI } back_watch;
 back_watch back_watched(void); /* --watch */
 

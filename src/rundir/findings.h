@@ -10,8 +10,6 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define CAIRN_EXIT_MPI_MISTAKE 87
-
 typedef struct cairn_finding_call {
     uint32_t rank;
     const char *function; /* "": there is no such call */

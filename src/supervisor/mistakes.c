@@ -2,13 +2,13 @@
 
 #include "base/array.h"
 #include "base/text.h"
+#include "diagnosis/fold.h"
 #include "os/file.h"
 #include "rundir/findings.h"
 #include "rundir/paths.h"
 #include "symbols/symbols.h"
 
-#define SHOWN_MAX  20 /* mistakes */
-#define RANGES_MAX 8  /* of ranks, in a line */
+#define SHOWN_MAX 20 /* mistakes */
 
 typedef struct findings {
     cairn_finding *all;
@@ -45,46 +45,34 @@ static int compare_findings(const void *left, const void *right)
     return order != 0 ? order : strcmp(a->text, b->text);
 }
 
-/* Appends "ranks 0, 2-5". */
-static void print_ranks(const bool *is_listed, uint32_t ranks, cairn_pack *line)
+/* The ranks that make the first or the second call of one mistake, in rising order. */
+static json_t *ranks_of(const findings *same, int side, uint32_t ranks)
 {
-    uint32_t count = 0;
-    uint32_t ranges = 0;
+    bool *const is_listed = calloc(ranks, sizeof *is_listed);
+    json_t *const list = json_array();
 
-    for (uint32_t i = 0; i < ranks; i++) {
-        count += is_listed[i];
-    }
-    cairn_pack_printf(line, "rank%s", cairn_plural(count));
-    for (uint32_t i = 0; i < ranks && ranges < RANGES_MAX; i++) {
-        const bool is_first = i == 0 || !is_listed[i - 1];
-        const bool is_last = i + 1 == ranks || !is_listed[i + 1];
-
-        if (is_listed[i] && (is_first || is_last)) {
-            cairn_pack_printf(line, "%s%u", !is_first ? "-" : ranges > 0 ? ", " : " ", i);
-            ranges += is_last;
+    for (size_t i = 0; i < same->count && is_listed != NULL; i++) {
+        if (same->all[i].calls[side].rank < ranks) {
+            is_listed[same->all[i].calls[side].rank] = true;
         }
-        count -= is_listed[i];
     }
-    if (count > 0) {
-        cairn_pack_printf(line, " and %u more", count);
+    for (uint32_t i = 0; i < ranks && is_listed != NULL; i++) {
+        if (is_listed[i]) {
+            (void)json_array_append_new(list, json_integer(i));
+        }
     }
+    free(is_listed);
+    return list;
 }
 
-/* Prints the first or the second call of the findings of one mistake. */
 static void print_call(const findings *same, int side, uint32_t ranks, cairn_symbols *symbols, cairn_console *console)
 {
     const cairn_finding_call *const call = &same->all[0].calls[side];
-    bool *const has_it = calloc(ranks, sizeof *has_it);
+    json_t *const list = ranks_of(same, side, ranks);
     cairn_pack line = {0};
 
-    for (size_t i = 0; i < same->count && has_it != NULL; i++) {
-        if (same->all[i].calls[side].rank < ranks) {
-            has_it[same->all[i].calls[side].rank] = true;
-        }
-    }
-    if (has_it != NULL) {
-        print_ranks(has_it, ranks, &line);
-    }
+    cairn_pack_printf(&line, "rank%s ", cairn_plural(json_array_size(list)));
+    fold_print_ranks(list, &line);
     cairn_pack_printf(&line, ": %s", call->function);
     if (symbols != NULL && call->site[0] != '\0') {
         cairn_pack_printf(&line, " at ");
@@ -94,7 +82,7 @@ static void print_call(const findings *same, int side, uint32_t ranks, cairn_sym
         cairn_console_print(console, "  %s", (const char *)line.data);
     }
     free(line.data);
-    free(has_it);
+    json_decref(list);
 }
 
 /* Returns the number of mistakes, without the warnings. */

@@ -2,7 +2,6 @@
 #include "usage/usage.h"
 
 #include "base/invariant.h"
-#include "rundir/findings.h"
 
 #include <cairn/status.h>
 

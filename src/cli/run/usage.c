@@ -1,7 +1,6 @@
 /* The options and the help of `cairn run` and `cairn resume`. */
 #include "cli/cli.h"
 #include "cli/run/settings.h"
-#include "rundir/findings.h"
 #include "trace/trace.h"
 
 /* Rows that store into a field of cairn_run_options. */

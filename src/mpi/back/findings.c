@@ -4,8 +4,6 @@
 #include "rundir/config.h"
 #include "rundir/findings.h"
 
-_Static_assert(BACK_EXIT_MISTAKE == CAIRN_EXIT_MPI_MISTAKE, "the supervisor must recognise it");
-
 back_watch back_watched(void)
 {
     const cairn_watched watched = cairn_watch_parse(cairn_config_text(CONFIG_WATCH));

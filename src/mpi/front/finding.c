@@ -106,7 +106,7 @@ void finding_warn(const char *kind, const finding_call *call, const finding_call
 
 void finding_end(void)
 {
-    back_abort(BACK_EXIT_MISTAKE, NULL);
+    back_abort(CAIRN_EXIT_MPI_MISTAKE, NULL);
 }
 
 const char *finding_communicator(const communicator *c, char name[MPI_MAX_OBJECT_NAME])

@@ -27,13 +27,14 @@ typedef struct communicator {
     bool freed;                /* by the program; requests may still use it */
     uint32_t context;          /* of the program's messages; those of collectives have the next one */
     uint32_t calls;            /* collective ones so far */
+    uint32_t persistents;      /* persistent ones that were created */
     uint32_t first_tag;        /* of collective calls */
     int size, rank;            /* rank: MPI_UNDEFINED in none that a program has */
     int peers;                 /* with whom messages are exchanged: */
     roster *roster;
     const uint32_t *members;    /* [peers]: those of the roster */
     struct communicator *local; /* an intercommunicator's own group. Its peers are the other one */
-    uint32_t calls_at_start;
+    uint32_t calls_at_start, persistents_at_start;
     bool of_start;                /* it was made in the program's start */
     bool is_void;                 /* it was made in a step that is undone */
     unsigned users;               /* requests, and the program while it has the handle */

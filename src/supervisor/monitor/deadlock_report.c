@@ -32,19 +32,19 @@ void cairn_deadlock_describe(const cairn_deadlock *deadlock, char *text, size_t 
     cairn_diagnosis_headline(&diagnosis, text, capacity);
 }
 
-/* Whether a call would have returned if `--watch mpi` allowed buffering. */
-static bool relies_on_buffering(const cairn_blocked *blocked)
+/* What the rank would not wait for without `--watch mpi`, or NULL. */
+static const cairn_blocked_term *find_strict_term(const cairn_blocked *blocked)
 {
     for (uint32_t i = 0; i < blocked->waits.count; i++) {
         const cairn_blocked_span terms = blocked->waits.items[i].terms;
 
         for (uint32_t k = terms.first; k < terms.first + terms.count; k++) {
             if (blocked->terms.items[k].is_strict != 0) {
-                return true;
+                return &blocked->terms.items[k];
             }
         }
     }
-    return false;
+    return NULL;
 }
 
 /* Coffman, Elphick and Shoshani, "System Deadlocks" (1971). */
@@ -55,12 +55,17 @@ static const char *explain_conditions(const cairn_deadlock *deadlock)
 
     for (uint32_t i = 0; i < deadlock->cycle_length; i++) {
         const cairn_blocked *const blocked = &deadlock->waits.blocked[deadlock->cycle[i]];
+        const cairn_blocked_term *const strict = find_strict_term(blocked);
 
         if (blocked->by == BLOCKED_BY_LOCK) {
             return "all of Coffman's conditions hold: mutual exclusion, hold and wait, no preemption, circular wait. "
                    "Removing any one of them prevents the deadlock";
         }
-        if (relies_on_buffering(blocked)) {
+        if (strict != NULL && strict->need == BLOCKED_COLLECTIVE) {
+            return "unless a call is missing, the program relies on a collective call returning before all ranks have "
+                   "entered it, which MPI does not promise and --watch mpi prevents";
+        }
+        if (strict != NULL) {
             return "the program relies on buffering, which MPI does not promise and --watch mpi withholds. Unless a "
                    "receive is missing or wrong, post it first with MPI_Irecv, or use MPI_Sendrecv";
         }

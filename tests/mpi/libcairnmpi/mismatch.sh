@@ -34,7 +34,11 @@ launch 87 order 2 --mpi=yes
 says 'mistake \(collective-call\)'
 launch 87 operation 2 --mpi=yes
 says 'MPI_Allreduce on MPI_COMM_WORLD has the operations MPI_(SUM and MPI_MAX|MAX and MPI_SUM)'
-launch 0 many 5 --mpi=yes
+launch 0 correct 5 --mpi=yes
+if [ -x "$build/libexec/cairn/cairn-companion" ]; then
+    launch 87 call 2 --transparent
+    says 'mistake \(collective-call\)'
+fi
 
 echo "- without a supervisor"
 run mpirun --oversubscribe "${raw[@]}" -n 2 -x "LD_PRELOAD=$build/src/libcairnmpi.so" "$tools/plain_mismatch" reduce
@@ -64,9 +68,9 @@ finds grid collective-arguments 'MPI_Cart_create on MPI_COMM_WORLD describes dif
 
 echo "- a program that needs a collective call not to synchronise"
 launch 86 unsynchronised 2 --watch mpi
-says 'MPI_Bcast'
+says 'relies on a collective call returning before all ranks have entered it'
 
 echo "- no false alarm"
-launch 0 other_types 5 --watch mpi
+launch 0 correct 5 --watch mpi
 expect_no_text "$err" 'mistake|warning' "$what"
 report

@@ -1,12 +1,15 @@
 /* Collective calls that differ between ranks, and correct ones that look as if they did. The argument
  * names the case. It runs on 5 ranks, unless mismatch.sh says otherwise. */
 #include <mpi.h>
+#if MPI_VERSION < 4
+#include <mpi-ext.h>
+#define MPI_Allreduce_init MPIX_Allreduce_init
+#endif
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #define RANKS      5
-#define OPEN_CALLS 5000 /* more than twice as many as the tags of collective calls have numbers */
+#define OPEN_CALLS 2500 /* more than twice as many as the tags of collective calls have numbers */
 #define WORLD      MPI_COMM_WORLD
 
 static int rank;
@@ -151,6 +154,36 @@ static void use_other_types(void)
                make_intercommunicator());
 }
 
+/* Each call's result is its index. */
+static void complete(int count, MPI_Request *requests, const int *values)
+{
+    for (int i = 0; i < count; i++) {
+        MPI_Wait(&requests[i], MPI_STATUS_IGNORE);
+        if (values[i] != i) {
+            (void)fprintf(stderr, "rank %d: call %d gives %d\n", rank, i, values[i]);
+            MPI_Abort(WORLD, 1);
+        }
+    }
+}
+
+/* So many that some have long tags. */
+static void start_in_any_order(void)
+{
+    enum { CALLS = 1030 };
+    static MPI_Request requests[CALLS];
+    static int values[CALLS];
+
+    for (int i = 0; i < CALLS; i++) {
+        values[i] = i;
+        MPI_Allreduce_init(MPI_IN_PLACE, &values[i], 1, MPI_INT, i % 2 ? MPI_MIN : MPI_MAX, WORLD, MPI_INFO_NULL,
+                           &requests[i]);
+    }
+    for (int i = 0; i < CALLS; i++) {
+        MPI_Start(&requests[rank % 2 ? CALLS - 1 - i : i]);
+    }
+    complete(CALLS, requests, values);
+}
+
 /* Rank 4 begins late, so that the others have all calls open at once. The reductions then send to ranks
  * to which later broadcasts with the same numbers could have sent already. */
 static void open_many(void)
@@ -172,13 +205,14 @@ static void open_many(void)
     if (rank != 4) {
         MPI_Send(NULL, 0, MPI_INT, 4, 0, WORLD);
     }
-    for (int i = 0; i < OPEN_CALLS; i++) {
-        MPI_Wait(&requests[i], MPI_STATUS_IGNORE);
-        if (values[i] != i) {
-            fprintf(stderr, "rank %d: call %d gives %d\n", rank, i, values[i]);
-            MPI_Abort(WORLD, 1);
-        }
-    }
+    complete(OPEN_CALLS, requests, values);
+}
+
+static void correct(void)
+{
+    use_other_types();
+    start_in_any_order();
+    open_many();
 }
 
 int main(int argc, char **argv)
@@ -186,20 +220,11 @@ int main(int argc, char **argv)
     static const struct {
         const char *name;
         void (*run)(void);
-    } cases[] = {{"call", call},
-                 {"order", order},
-                 {"root", root},
-                 {"reduce", reduce},
-                 {"operation", operation},
-                 {"size", size},
-                 {"type", type},
-                 {"no_root", no_root},
-                 {"creation", creation},
-                 {"grid", grid},
-                 {"neighbours", neighbours},
-                 {"unsynchronised", unsynchronised},
-                 {"other_types", use_other_types},
-                 {"many", open_many}};
+    } cases[] = {{"call", call},      {"order", order},           {"root", root},
+                 {"reduce", reduce},  {"operation", operation},   {"size", size},
+                 {"type", type},      {"no_root", no_root},       {"creation", creation},
+                 {"grid", grid},      {"neighbours", neighbours}, {"unsynchronised", unsynchronised},
+                 {"correct", correct}};
 
     MPI_Init(&argc, &argv);
     MPI_Comm_rank(WORLD, &rank);

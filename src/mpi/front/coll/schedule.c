@@ -81,7 +81,16 @@ static unsigned dropped_count;
 
 uint32_t schedule_next_tag(communicator *on)
 {
-    return MATCH_STAMPED | on->first_tag | on->calls++ % STAMP_NUMBERS;
+    return MATCH_STAMPED | on->first_tag | on->calls++ % STAMP_PERSISTENT;
+}
+
+/* Ranks create persistent calls in one order, but may start them in any. So each keeps a tag of its own. */
+static uint32_t next_persistent_tag(communicator *on)
+{
+    const uint32_t number = on->persistents++;
+
+    return SCHEDULE_TAGS * (number / STAMP_PERSISTENT % STAMP_PERSISTENT) + STAMP_PERSISTENT +
+           number % STAMP_PERSISTENT;
 }
 
 schedule *schedule_new(communicator *on)
@@ -355,7 +364,7 @@ static void advance(schedule *s)
 static void follow_earlier(schedule *s)
 {
     for (schedule *other = starting[s->tag % STAMP_NUMBERS]; other != NULL; other = other->next_starting) {
-        if (other->on == s->on) {
+        if (other->on == s->on && ((other->tag ^ s->tag) & ~MATCH_STAMP) == 0) {
             other->later = s;
             s->earlier = other;
             s->open++;
@@ -562,6 +571,7 @@ int schedule_begin(schedule *s, MPI_Request *out)
 
 int schedule_keep(schedule *s, MPI_Request *out)
 {
+    s->tag = next_persistent_tag(s->on) | (s->tag & MATCH_STAMP);
     (void)hand_out(s, true, out);
     kept++;
     return MPI_SUCCESS;
@@ -574,7 +584,6 @@ void schedule_start(schedule *s)
     for (unsigned i = 0; i < s->count; i++) {
         s->steps[i].request = NULL;
     }
-    s->tag = schedule_next_tag(s->on) | (s->tag & MATCH_STAMP);
     s->at = s->first = s->look = s->open = 0;
     s->error = MPI_SUCCESS;
     start_nonblocking(s);

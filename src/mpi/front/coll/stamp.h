@@ -11,6 +11,7 @@
 #include "mpi/front/front.h"
 
 #define STAMP_NUMBERS    2048U
+#define STAMP_PERSISTENT 1024U /* the numbers from here on are those of persistent calls */
 #define STAMP_DETAILS    16U
 #define STAMP_KIND_SHIFT 15
 

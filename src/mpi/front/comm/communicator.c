@@ -186,6 +186,7 @@ void communicator_started(void)
     for (communicator *c = next_after(NULL); c != NULL; c = next_after(c)) {
         c->of_start = true;
         c->calls_at_start = c->calls;
+        c->persistents_at_start = c->persistents;
     }
 }
 
@@ -195,6 +196,7 @@ void communicator_undone(void)
     late = late_at_start;
     for (communicator *c = next_after(NULL); c != NULL; c = next_after(c)) {
         c->calls = c->calls_at_start;
+        c->persistents = c->persistents_at_start;
         if (!c->of_start && !c->is_void) {
             c->is_void = true; /* until the program frees it */
             mark_number(c->context / 2, false);
