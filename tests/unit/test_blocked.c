@@ -23,10 +23,10 @@ static cairn_blocked *receive(uint32_t rank, uint32_t from)
                                   .launch = LAUNCH,
                                   .count = RANKS,
                                   .by = BLOCKED_BY_MPI,
-                                  .waits = {&call, 1},
-                                  .terms = {&terms[rank], 1},
-                                  .communicators = {&world, 1},
-                                  .runs = {&everybody, 1}};
+                                  .waits = {&call, 1, 1},
+                                  .terms = {&terms[rank], 1, 1},
+                                  .communicators = {&world, 1, 1},
+                                  .runs = {&everybody, 1, 1}};
     return &ranks[rank];
 }
 

@@ -46,7 +46,7 @@ typedef struct wait_frame {
 /* The thread waits for this until the end of the block. */
 #define WAIT_FOR(...)                                                                                                  \
     wait_frame frame __attribute__((cleanup(waits_leave))) = {.outer = threads_wait, __VA_ARGS__};                     \
-    threads_wait = &frame
+    waits_enter(&frame)
 #define WAIT_FOR_PEER(need, on, rank, tag) WAIT_FOR(.kind = WAIT_PEER, .peer = {on, need, rank, tag})
 
 /* Messages that have left their channels and have not had their whole effect. While there is one,
@@ -54,6 +54,15 @@ typedef struct wait_frame {
 extern unsigned waits_handlers;
 
 void waits_forget(wait_frame *frame);
+
+#ifdef __clang_analyzer__ /* it ignores cleanup functions, and would see a dangling pointer */
+void waits_enter(wait_frame *frame);
+#else
+static inline void waits_enter(wait_frame *frame)
+{
+    threads_wait = frame;
+}
+#endif
 
 static inline void waits_leave(wait_frame *frame)
 {

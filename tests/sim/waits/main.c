@@ -361,15 +361,16 @@ static void act(uint32_t r, uint32_t t)
     } else if (what == 9) {
         (void)start(r, t, (request){.need = BLOCKED_SYNCHRONOUS, .peer = peer, .tag = tag});
     } else if (what == 10) {
-        (void)start(
-            r, t,
-            (request){.need = BLOCKED_COLLECTIVE, .peer = peer, .parts = 1U << below(count) | 1U << below(count)});
+        const uint32_t source = below(count);
+
+        (void)start(r, t,
+                    (request){.need = BLOCKED_COLLECTIVE, .peer = peer, .parts = 1U << source | 1U << below(count)});
     } else if (what == 11 && has_windows) {
         wait_for(r, t, start(r, t, (request){.need = BLOCKED_REPLY, .peer = peer}), false);
     } else if (what == 12 && thread_count == 1 && below(8) == 0) {
         ranks[r].has_finished = true;
     } else {
-        wait_for(r, t, requests_of(&ranks[r], t) & below(1U << REQUESTS), below(2) == 0);
+        wait_for(r, t, requests_of(&ranks[r], t) & below(1U << REQUESTS), tag == 0);
     }
 }
 
