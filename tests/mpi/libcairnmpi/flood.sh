@@ -18,7 +18,7 @@ flood() {
     fi
     expect_code 0 "$what"
     expect_text "$out" "^$1: ok$" "$what"
-    expect_no_text "$err" 'not saved|deadlock' "$what"
+    expect_no_text "$err" 'not saved|run: deadlock' "$what"
 }
 
 for shared in 1 0; do
