@@ -25,8 +25,8 @@ import { PHASES, ROLES, duration } from './text.js';
  * @property {number} height
  */
 
-/** @typedef {'paper' | 'ink' | 'faint' | 'message' | 'cut' | 'kept' | 'paxos' | 'store'} PlainColour */
-/** @typedef {PlainColour | 'kill' | 'past' | 'future' | 'chosen'} Colour */
+/** @typedef {'paper' | 'ink' | 'faint' | 'message' | 'cut' | 'kept'} PlainColour */
+/** @typedef {PlainColour | 'paxos' | 'store' | 'kill' | 'past' | 'future' | 'chosen'} Colour */
 /** @typedef {Record<Colour, string>} Colours */
 
 /**

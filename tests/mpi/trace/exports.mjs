@@ -15,9 +15,11 @@ function check(good, what) {
     }
 }
 
+/** @typedef {{ph: string, tid: number, ts: number, dur: number}} Slice */
+
 /**
  * Trace Event Format: slices of a thread do not overlap, and a flow goes from one slice to another.
- * @param {{ph: string, tid: number, ts: number, dur: number, id: number, bp: string, cat: string}[]} events
+ * @param {(Slice & {id: number, bp: string, cat: string})[]} events
  */
 function checkChrome(events) {
     /** @type {Map<number, {from: number, to: number}[]>} */
