@@ -156,7 +156,7 @@ void stacks_count_sent(uint32_t to);
 void stacks_finalizing(void);
 /* Call it repeatedly while the program waits, but not for the rest of a message that it has begun to
  * receive. Returns true if the next call should come soon. */
-bool stacks_serve(double now);
+bool stacks_answer(double now);
 
 /* ---------------------------------------------------------------- wait.c */
 

@@ -107,7 +107,7 @@ static void send_reply(const cairn_blocked *wait)
     state.replied = state.request;
 }
 
-bool stacks_serve(double now)
+bool stacks_answer(double now)
 {
     const uint32_t request = atomic_load_explicit(&remote_port.header->stack_request, memory_order_relaxed);
 

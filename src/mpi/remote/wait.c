@@ -107,7 +107,7 @@ static void rest(waiter *w, bool may_spin, long longest_ns)
         return;
     }
     const bool is_receiving = w->is_fetching || (w->wanted != NULL && w->wanted->is_described);
-    const bool is_asked = !is_receiving && stacks_serve(now);
+    const bool is_asked = !is_receiving && stacks_answer(now);
     long nanoseconds = elapsed < LONG_SECONDS || is_asked ? SLEEP_NS : SLEEP_LONG_NS;
 
     nanoseconds = outbox_is_empty() ? nanoseconds : SLEEP_SPACE_NS;
@@ -173,7 +173,7 @@ void wait_missed(const back_sending *offer)
     polls.since = polls.since > 0 ? polls.since : now;
     flow_stalled(&(flow_stall){.awaited = BACK_ANY, .offer = polls.offer, .now = now});
     if (is_dense) {
-        (void)stacks_serve(now);
+        (void)stacks_answer(now);
     }
     if (rings) {
         const double pause = (now - polls.since) / 4;
