@@ -266,7 +266,8 @@ static void communicate(schedule *s, step *one, request_kind kind, const void *b
     r->count = (size_t)one->count;
     r->context = context;
     r->of = s;
-    r->strict = s->at <= s->check_steps && check_is_only_wait(s->check);
+    /* A strict send would need its receiver in finish_begun. */
+    r->strict = kind == REQUEST_RECEIVE && s->at <= s->check_steps && check_is_only_wait(s->check);
     one->request = r;
     s->open += kind == REQUEST_RECEIVE;
     request_start(r);
