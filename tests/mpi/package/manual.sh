@@ -61,9 +61,9 @@ seen() {
         /^cairn: run: process [0-9]+ died; the job is relaunched unless /d' "$1"
 }
 
-# A plural varies with its number.
+# A sign and a plural vary with their number.
 without_numbers() {
-    sed -E 's/0x[0-9a-f.p+-]+/N/g; s/[0-9]+([.:T-][0-9]+)*Z?/N/g; s/ +/ /g; s/N ([a-z]+[^s ])s\b/N \1/g'
+    sed -E 's/0x[0-9a-f.p+-]+/N/g; s/[0-9]+([.:T-][0-9]+)*Z?/N/g; s/ -N/ N/g; s/ +/ /g; s/N ([a-z]+[^s ])s\b/N \1/g'
 }
 
 compare() {
