@@ -43,6 +43,12 @@ int cairn_cli_status_stacks(const char *dir, double timeout, bool is_json, bool 
     const char *const headline = json_string_value(json_object_get(picture, "deadlock"));
     const size_t silent = count_activity(ranks, "silent");
 
+    if (silent == json_array_size(ranks)) {
+        printf("no rank answers: the job is starting or stopped, or its MPI calls bypass Cairn\n"
+               "Start an MPI program that does not link Cairn with `cairn run --mpi yes`.\n");
+        json_decref(picture);
+        return CAIRN_EXIT_OK;
+    }
     if (json_array_size(json_object_get(picture, "cycle")) > 0) {
         printf("%s\n", headline != NULL ? headline : "deadlock");
     } else {
