@@ -58,7 +58,10 @@ export class Diagram {
             found: new Set(),
         };
         this.waiting = false;
-        new ResizeObserver(() => this.resize()).observe(element);
+        new ResizeObserver(() => {
+            this.resize();
+            paint(this.frame); // resizing clears the canvas to black, after this frame's repaint
+        }).observe(element);
         matchMedia('(prefers-color-scheme: dark)').addEventListener('change', () => {
             Object.assign(this.frame, readColours());
             this.repaint();

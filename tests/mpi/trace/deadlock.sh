@@ -17,6 +17,12 @@ fork='[0-9] waits for the lock `fork [0-9]` that [0-9] holds'
 expect_text "$err" "^cairn: run: deadlock: $fork, $fork, $fork: the job's own failure, not restarted$" "left forks"
 expect_text "$err" "Coffman's conditions hold: mutual exclusion, hold and wait, no preemption, circular wait" "left forks"
 grep -q 'id="about"' "$room/dir/deadlock.html" || fail "there is no diagram"
+if command -v node >/dev/null && command -v chromium >/dev/null; then
+    run node "$top/tests/mpi/trace/cycle.mjs" chromium "$cairn" "$room/dir"
+    expect_code 0 "the page of the deadlock in a browser"
+else
+    left_out "no browser, or no node: the page of the deadlock is not opened"
+fi
 waits=$(tr -d ' \n' <"$room/dir/deadlock.json")
 [[ $waits == *'"process":2,"waits":"2waitsforthelock`fork0`that0holds","for_ever":true,"safe_point":false,"holds":["fork2"]'* ]] ||
     show=$room/dir/deadlock.json fail "the waits are not recorded"
