@@ -39,7 +39,7 @@ add_executable(plain_lacks libcairnmpi/plain_lacks.c)
 add_executable(plain_mismatch libcairnmpi/plain_mismatch.c)
 add_executable(plain_ring libcairnmpi/plain_ring.c)
 foreach(name calls lacks mismatch ring)
-  target_link_libraries(plain_${name} PRIVATE cairn_flags MPI::MPI_C)
+  target_link_libraries(plain_${name} PRIVATE cairn_flags MPI::MPI_C Threads::Threads)
   set_target_properties(plain_${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests)
 endforeach()
 

@@ -71,6 +71,8 @@ launch 86 unsynchronised 2 --watch mpi
 says 'relies on a collective call returning before all ranks have entered it'
 
 echo "- no false alarm"
-launch 0 correct 5 --watch mpi
-expect_no_text "$err" 'mistake|warning' "$what"
+for case in correct threads; do
+    launch 0 "$case" 5 --watch mpi
+    expect_no_text "$err" 'mistake|warning' "$what"
+done
 report

@@ -5,6 +5,7 @@
 #include <mpi-ext.h>
 #define MPI_Allreduce_init MPIX_Allreduce_init
 #endif
+#include <pthread.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -215,18 +216,50 @@ static void correct(void)
     open_many();
 }
 
+static void *broadcast_and_reduce(void *comm)
+{
+    for (int i = 0; i < 100; i++) {
+        int value = i;
+        int sum = 0;
+
+        MPI_Bcast(&value, 1, MPI_INT, i % RANKS, *(MPI_Comm *)comm);
+        MPI_Reduce(&value, &sum, 1, MPI_INT, MPI_SUM, 0, *(MPI_Comm *)comm);
+    }
+    return NULL;
+}
+
+/* With threads, new communicators have contexts that do not fit in a message's word. */
+static void threads(void)
+{
+    enum { THREADS = 3 };
+    MPI_Comm comms[THREADS];
+    pthread_t workers[THREADS];
+
+    for (int i = 0; i < THREADS; i++) {
+        MPI_Comm_dup(WORLD, &comms[i]);
+        if (pthread_create(&workers[i], NULL, broadcast_and_reduce, (void *)&comms[i]) != 0) {
+            MPI_Abort(WORLD, 1);
+        }
+    }
+    for (int i = 0; i < THREADS; i++) {
+        (void)pthread_join(workers[i], NULL);
+    }
+}
+
 int main(int argc, char **argv)
 {
     static const struct {
         const char *name;
         void (*run)(void);
-    } cases[] = {{"call", call},      {"order", order},           {"root", root},
-                 {"reduce", reduce},  {"operation", operation},   {"size", size},
-                 {"type", type},      {"no_root", no_root},       {"creation", creation},
-                 {"grid", grid},      {"neighbours", neighbours}, {"unsynchronised", unsynchronised},
-                 {"correct", correct}};
+    } cases[] = {{"call", call},       {"order", order},           {"root", root},
+                 {"reduce", reduce},   {"operation", operation},   {"size", size},
+                 {"type", type},       {"no_root", no_root},       {"creation", creation},
+                 {"grid", grid},       {"neighbours", neighbours}, {"unsynchronised", unsynchronised},
+                 {"correct", correct}, {"threads", threads}};
+    const int level = argc == 2 && strcmp(argv[1], "threads") == 0 ? MPI_THREAD_MULTIPLE : MPI_THREAD_SINGLE;
+    int provided;
 
-    MPI_Init(&argc, &argv);
+    MPI_Init_thread(&argc, &argv, level, &provided);
     MPI_Comm_rank(WORLD, &rank);
     for (size_t i = 0; argc == 2 && i < sizeof cases / sizeof *cases; i++) {
         if (strcmp(argv[1], cases[i].name) == 0) {
