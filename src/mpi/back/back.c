@@ -28,6 +28,7 @@
 #define GLANCE_SECONDS  1e-6   /* the two timeouts of let_go */
 #define ANYBODY_SECONDS 0.008
 #define YIELD_MISSES    20 /* empty polls in a row before the first yield */
+#define QUICK_POLLS     63 /* between two yields of a rank that has its own core */
 #define ROUNDS_A_DRIVE  8  /* of a wait that spins: the others look only at the awaited rank */
 #define CLOCK_ROUNDS    64 /* rounds of a wait before it reads the clock */
 #define POLLS_A_LOOK    64 /* at whether a wait is to be recorded */
@@ -54,6 +55,7 @@ static const back_events *front;
 static node *discarded;         /* back_discard may be called with or without the gate: they are released later */
 static double deadline;         /* of a whole wait, in seconds */
 static unsigned misses;         /* in a row */
+static unsigned quick_polls;    /* to come, which neither drive the runtime nor read the clock */
 static double missed_at;        /* the first of them */
 static const uint32_t *awaited; /* back_await_any_of */
 static size_t awaited_count;
@@ -452,7 +454,7 @@ static bool got(cairn_status status, const cairn_message *message, back_message 
     if (status == CAIRN_E_TRUNCATED) {
         out->deferred = detach(out->from);
     }
-    misses = 0;
+    misses = quick_polls = 0;
     return true;
 }
 
@@ -506,13 +508,18 @@ static void missed(uint32_t from)
 {
     static double returned_at;
 
-    cairn_flow_polls(process, from);
     if (misses++ == 0) {
         missed_at = cairn_monotonic();
     }
+    if (quick_polls > 0) {
+        quick_polls--;
+        return;
+    }
+    cairn_flow_polls(process, from);
     if (misses > YIELD_MISSES) {
         if (!has_yielded && cairn_monotonic() - returned_at < POLLING_SECONDS) {
             (void)sched_yield();
+            quick_polls = cairn_shares_cores(process) ? 0 : QUICK_POLLS;
         }
         has_yielded = false;
         returned_at = cairn_monotonic();
@@ -615,7 +622,7 @@ static bool receive(uint32_t from, back_wait wait, void *data, size_t capacity, 
 
     awaited_count = 0;
     if (wait == BACK_POLL) {
-        if (poll_channels(from, true, data, capacity, out)) {
+        if (poll_channels(from, quick_polls == 0 || is_serving, data, capacity, out)) {
             return true;
         }
         if (!is_serving) {

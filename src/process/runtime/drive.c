@@ -203,6 +203,11 @@ uint32_t cairn_spins(const cairn_process *p)
     return runtime_of(p)->spin_rounds;
 }
 
+bool cairn_shares_cores(const cairn_process *p)
+{
+    return runtime_of(p)->shares_cores;
+}
+
 void cairn_spin_less(cairn_process *p, uint32_t rounds)
 {
     runtime *own = runtime_of(p);

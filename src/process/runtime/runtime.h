@@ -297,6 +297,8 @@ bool cairn_pause_shortly(cairn_process *p, waiting *w, uint32_t in_a_row);
 bool cairn_is_waiting(const cairn_process *p);
 /* So many rounds of a wait go by before it gives the core away. */
 uint32_t cairn_spins(const cairn_process *p);
+/* Whether this host has more ranks than cores. */
+bool cairn_shares_cores(const cairn_process *p);
 /* Each look at the links costs more from now on: waits spin for so many rounds at most. */
 void cairn_spin_less(cairn_process *p, uint32_t rounds);
 
