@@ -1,5 +1,6 @@
 #include "mpi/front/waits.h"
 
+#include "mpi/front/finding.h"
 #include "mpi/front/p2p/message_parts.h"
 #include "mpi/front/rma/window.h"
 
@@ -368,8 +369,22 @@ static bool is_awaited(const cairn_blocked *b, const match_head *head)
     return false;
 }
 
+static bool has_posted_receive(const match_head *head)
+{
+    const request *r = next_posted(NULL);
+
+    while (r != NULL && !match_fits(&r->receive.envelope, head)) {
+        r = next_posted(r);
+    }
+    return r != NULL;
+}
+
 void waits_add_message(cairn_blocked *record, const match_head *head)
 {
+    /* Cairn's own waits match no MPI messages. A strict send to such a rank is only late. */
+    if (finding_checks_mpi() && has_posted_receive(head)) {
+        record->is_active = 1;
+    }
     if (record->unmatched.count == BLOCKED_UNMATCHED_MAX || window_with(head->context) != NULL) {
         return;
     }
