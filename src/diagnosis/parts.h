@@ -10,13 +10,7 @@
 #include "symbols/symbols.h"
 
 /* The best explanation comes first. */
-typedef enum miss_kind {
-    MISS_TAG,
-    MISS_COMMUNICATOR,
-    MISS_SOURCE,
-    MISS_DESTINATION,
-    MISS_NONE
-} miss_kind;
+typedef enum miss_kind { MISS_TAG, MISS_COMMUNICATOR, MISS_SOURCE, MISS_DESTINATION, MISS_NONE } miss_kind;
 
 /* A message that was sent and not received, and nearly matches a receive. */
 typedef struct near_miss {

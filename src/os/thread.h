@@ -3,6 +3,8 @@
 #define CAIRN_OS_THREAD_H
 
 #include <pthread.h>
+#include <sys/syscall.h>
+#include <unistd.h>
 
 #define CAIRN_THREAD_NAME "cairn/internal" /* of these threads; no program's name has a slash */
 
@@ -11,5 +13,11 @@
 int cairn_thread_start(pthread_t *thread, void *(*run)(void *), void *argument);
 /* Initialises a condition whose timed waits take cairn_timespec(cairn_monotonic() + seconds). */
 void cairn_condition_init(pthread_cond_t *condition);
+
+/* The kernel's id of the calling thread. glibc has gettid only since 2.30. */
+static inline pid_t cairn_thread_id(void)
+{
+    return (pid_t)syscall(SYS_gettid);
+}
 
 #endif

@@ -3,6 +3,7 @@
 #include "mpi/front/finding.h"
 #include "mpi/front/p2p/message_parts.h"
 #include "mpi/front/rma/window.h"
+#include "os/thread.h"
 
 #include <stdio.h>
 #include <unistd.h>
@@ -67,7 +68,7 @@ static wait_frame *whole(wait_frame *frame)
 static void fill_note(const wait_frame *frame)
 {
     if (frame != NULL && frame->note != NULL && frame->note->thread == 0) {
-        frame->note->thread = gettid();
+        frame->note->thread = cairn_thread_id();
         cairn_site_stack(frame->note->site, sizeof frame->note->site);
     }
 }

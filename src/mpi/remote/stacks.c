@@ -3,6 +3,7 @@
  * or its call site if no wait lasts. */
 #include "mpi/remote/remote.h"
 
+#include "os/thread.h"
 #include "rundir/blocked.h"
 
 #include <unistd.h>
@@ -72,7 +73,7 @@ static bool describe(cairn_blocked *b)
     }
     if (b->by != BLOCKED_BY_MPI) {
         memory_require(CAIRN_RESERVE(b->waits.items, b->waits.capacity, 1));
-        b->waits.items[0] = (cairn_blocked_wait){.call = "MPI_Finalize", .thread = (uint32_t)gettid()};
+        b->waits.items[0] = (cairn_blocked_wait){.call = "MPI_Finalize", .thread = (uint32_t)cairn_thread_id()};
         cairn_site_stack(b->waits.items[0].site, sizeof b->waits.items[0].site);
         b->waits.count = 1;
         b->by = BLOCKED_BY_END;

@@ -218,8 +218,8 @@ static bool list_sleepers(const cairn_sleepers *s, thread_list *found, bool *lib
     for (pid_t thread; good && (thread = cairn_proc_next(&all)) > 0;) {
         thread_status status;
 
-        has_self = has_self || thread == gettid();
-        if (thread == gettid() || has(&s->excepted, thread)) {
+        has_self = has_self || thread == cairn_thread_id();
+        if (thread == cairn_thread_id() || has(&s->excepted, thread)) {
             continue;
         }
         const bool waits = waits_for_a_thread(thread);

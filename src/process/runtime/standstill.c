@@ -1,6 +1,7 @@
 #include "process/runtime/standstill.h"
 
 #include "base/array.h"
+#include "os/thread.h"
 #include "process/runtime/runtime_parts.h"
 #include "rundir/config.h"
 #include "rundir/paths.h"
@@ -159,7 +160,7 @@ static bool add_call_of_cairn(const cairn_process *p, const waiting *w, cairn_bl
         *wait = s->written.waits.items[0];
         return true;
     }
-    *wait = (cairn_blocked_wait){.thread = (uint32_t)gettid()};
+    *wait = (cairn_blocked_wait){.thread = (uint32_t)cairn_thread_id()};
     if (p->layer != NULL && w->by == BLOCKED_BY_END) {
         (void)snprintf(wait->call, sizeof wait->call, "MPI_Finalize");
     }
