@@ -1,16 +1,19 @@
 /* The control block: memory that the owner, the keeper and all agents of one tree share.
  *
- * An image contains its agent, so a change to a layout or a protocol in this file needs a new
- * CAIRN_IMAGE_VERSION. */
+ * An image contains its agent, and images of all releases are restored. So the layouts and protocols
+ * in this file may be extended, but not changed: one tree may have agents of several releases. */
 #ifndef CAIRN_IMAGE_CONTROL_H
 #define CAIRN_IMAGE_CONTROL_H
+
+#include "image/ipc/table.h"
 
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
-#define CAIRN_IMAGE_VERSION 1
+#define CAIRN_CONTROL_VERSION 1
 
 /* The signal that stops a thread is the one with which glibc runs setuid in all threads. glibc lets
  * no program handle or block it, and leaves it unblocked in its own threads. */
@@ -94,7 +97,13 @@ typedef struct cairn_control {
      * process, as cairn_sent_bit; the high half has sent_to_groups.count from when the process was
      * created. */
     _Atomic uint32_t sent[CAIRN_ID_LIMIT];
+
+    /* Agents of image version 1 know nothing from here on. */
+    cairn_ipc_table ipc;
 } cairn_control;
+
+/* The part of it that every agent has mapped. */
+#define CAIRN_CONTROL_FIRST_BYTES (offsetof(cairn_control, sent) + (CAIRN_ID_LIMIT * sizeof(uint32_t)))
 
 /* What the owner reads in the memory of a stopped process. */
 typedef struct cairn_stopped_process {

@@ -17,11 +17,17 @@ typedef struct cursor {
     uint64_t page_bytes;
 } cursor;
 
+static size_t section_count(const cairn_image_header *header)
+{
+    return header->version == 1 ? CAIRN_SECTION_PAGES + 1 : CAIRN_SECTIONS;
+}
+
 uint64_t cairn_image_layout(const cairn_image_header *header, uint64_t offsets[CAIRN_SECTIONS])
 {
-    uint64_t end = sizeof *header;
+    const size_t count = section_count(header);
+    uint64_t end = offsetof(cairn_image_header, bytes) + (count * sizeof *header->bytes);
 
-    for (size_t i = 0; i < CAIRN_SECTIONS; i++) {
+    for (size_t i = 0; i < count; i++) {
         if (header->bytes[i] > UINT64_MAX / 2 / CAIRN_SECTIONS) {
             return 0;
         }
@@ -78,6 +84,7 @@ static bool has_source(const cairn_image *image, const cairn_image_mapping *mapp
     case CAIRN_MAPPING_OBJECT:
         return mapping->source < image->object_count;
     case CAIRN_MAPPING_EXTERNAL:
+    case CAIRN_MAPPING_SYSTEM_V: /* cairn_ipc_read checks it */
         return true;
     default:
         return mapping->kind < CAIRN_MAPPING_KINDS && mapping->source == 0 && mapping->offset == 0;
@@ -131,7 +138,8 @@ static const char *check_mappings(cursor *at, const cairn_image_process *process
         low = mapping->end;
         has_entry |= contains(mapping, process->entry, PROT_EXEC);
         has_thread |= contains(mapping, process->thread_pointer, PROT_WRITE);
-        has_control |= mapping->kind == CAIRN_MAPPING_CONTROL && mapping->end - mapping->start >= sizeof(cairn_control);
+        has_control |=
+            mapping->kind == CAIRN_MAPPING_CONTROL && mapping->end - mapping->start >= CAIRN_CONTROL_FIRST_BYTES;
         has_vdso |= contains(mapping, process->first_vdso, PROT_EXEC) && has_vdso_functions(process, mapping);
     }
     return has_entry && has_thread && has_control && has_vdso ? NULL : "the agent's place in a process";
@@ -252,14 +260,14 @@ static cairn_status read_header(cairn_image *image, const unsigned char *data, s
     if (memcmp(header.magic, CAIRN_IMAGE_MAGIC, sizeof header.magic) != 0 || header.version == 0) {
         return damaged(error, "its header");
     }
-    if (header.version != CAIRN_IMAGE_VERSION) {
+    if (header.version > CAIRN_IMAGE_VERSION) {
         return cairn_format_check("the process image", header.version, CAIRN_IMAGE_VERSION, error);
     }
     if (header.zero != 0 || cairn_image_layout(&header, offsets) != bytes ||
         header.bytes[CAIRN_SECTION_TREE] != sizeof(cairn_image_tree)) {
         return damaged(error, "its size");
     }
-    for (size_t i = 0; i < CAIRN_SECTIONS; i++) {
+    for (size_t i = 0; i < section_count(&header); i++) {
         image->sections[i] = data + offsets[i];
         image->bytes[i] = header.bytes[i];
     }

@@ -9,10 +9,11 @@
 #include "base/checksum.h"
 #include "image/control.h"
 
-#define CAIRN_IMAGE_MAGIC "CAIRNIMG"
-#define CAIRN_IMAGE_NONE  UINT32_MAX
-#define CAIRN_PAGE_BYTES  UINT64_C(4096)
-#define CAIRN_USER_END    UINT64_C(0x7ffffffff000)
+#define CAIRN_IMAGE_VERSION 2
+#define CAIRN_IMAGE_MAGIC   "CAIRNIMG"
+#define CAIRN_IMAGE_NONE    UINT32_MAX
+#define CAIRN_PAGE_BYTES    UINT64_C(4096)
+#define CAIRN_USER_END      UINT64_C(0x7ffffffff000)
 
 typedef enum cairn_image_section {
     CAIRN_SECTION_TREE,
@@ -26,6 +27,9 @@ typedef enum cairn_image_section {
     CAIRN_SECTION_FILES,       /* host/files.h */
     CAIRN_SECTION_DESCRIPTORS, /* descriptors/descriptors.h */
     CAIRN_SECTION_PAGES,
+    /* Version 1 ends here. Each of the others may be empty. */
+    CAIRN_SECTION_IDENTITIES, /* a cairn_image_identity for each process */
+    CAIRN_SECTION_SYSTEM_V,   /* ipc/ipc.h */
     CAIRN_SECTIONS
 } cairn_image_section;
 
@@ -71,6 +75,11 @@ typedef struct cairn_image_process {
     char directory[4096];
 } cairn_image_process;
 
+/* What /proc shows of a process, and a restore would change. */
+typedef struct cairn_image_identity {
+    char executable[4096]; /* "" for a zombie */
+} cairn_image_identity;
+
 typedef struct cairn_image_thread {
     int32_t stable, previous, library; /* as in cairn_control_id */
     uint32_t affinity;
@@ -90,6 +99,7 @@ typedef enum cairn_mapping_kind {
     CAIRN_MAPPING_UNNAMED,     /* the same with an open descriptor; an index in DESCRIPTORS */
     CAIRN_MAPPING_EXTERNAL,    /* its id */
     CAIRN_MAPPING_CONTROL,
+    CAIRN_MAPPING_SYSTEM_V, /* an attached segment; ipc/ipc.h has the meaning of `source` */
     CAIRN_MAPPING_KINDS
 } cairn_mapping_kind;
 

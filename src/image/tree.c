@@ -2,6 +2,7 @@
 #include "base/fail.h"
 #include "base/parse.h"
 #include "base/text.h"
+#include "image/ipc/ipc.h"
 #include "image/tree_parts.h"
 #include "os/child.h"
 #include "os/file.h"
@@ -60,7 +61,7 @@ cairn_status cairn_tree_create(cairn_tree **out, const cairn_tree_options *optio
         return CAIRN_E_NOMEM;
     }
     tree->control = control;
-    tree->control->version = CAIRN_IMAGE_VERSION;
+    tree->control->version = CAIRN_CONTROL_VERSION;
     tree->control->owner = getpid();
     tree->control->is_shielded = options->shielded;
     (void)snprintf(tree->control->tools, sizeof tree->control->tools, "%s", options->tools);
@@ -395,6 +396,7 @@ void cairn_tree_free(cairn_tree *tree)
         (void)kill(tree->keeper, SIGCONT);
         if (cairn_child_wait(tree->keeper) > 128) {
             kill_strays(tree);
+            cairn_ipc_remove(tree->control);
         }
     }
     cairn_close(&tree->socket);

@@ -4,6 +4,7 @@
 #define CAIRN_TESTS_SUPPORT_TREE_BED_H
 
 #include "base/text.h"
+#include "image/format.h"
 #include "image/tree.h"
 #include "os/child.h"
 #include "os/dir.h"
@@ -193,6 +194,45 @@ static inline int bed_finish(tree_bed *bed)
     CU_ASSERT(!bed_await_gate(bed) && cairn_tree_has_ended(bed->tree, &status));
     bed_free(bed);
     return status;
+}
+
+/* Makes the image one of another kernel. */
+static inline void bed_change_kernel(tree_bed *bed)
+{
+    cairn_image_header header;
+    uint64_t offsets[CAIRN_SECTIONS];
+
+    memcpy(&header, bed->image, sizeof header);
+    CU_ASSERT_FATAL(cairn_image_layout(&header, offsets) == bed->bytes);
+    bed->image[offsets[CAIRN_SECTION_TREE] + offsetof(cairn_image_tree, vdso)] ^= 1;
+}
+
+/* One snapshot that is not used, then three restores, of which the second is under another
+ * kernel. */
+static inline void bed_cycle(tree_bed *bed)
+{
+    CU_ASSERT_FATAL(bed_await_gate(bed));
+    BED_OK(bed, bed_save(bed));
+    cairn_tree_resume(bed->tree);
+    for (int i = 0; i < 3; i++) {
+        const pid_t before = cairn_tree_pid(bed->tree);
+
+        BED_OK(bed, bed_save(bed));
+        if (i == 1) {
+            bed_change_kernel(bed);
+        }
+        bed_restore(bed);
+        CU_ASSERT(cairn_tree_pid(bed->tree) != before);
+    }
+}
+
+static inline void bed_run_case(const char *name)
+{
+    tree_bed bed;
+
+    bed_start(&bed, SUBJECT(name));
+    bed_cycle(&bed);
+    CU_ASSERT_EQUAL(bed_finish(&bed), 0);
 }
 
 #endif

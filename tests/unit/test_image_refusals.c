@@ -120,8 +120,8 @@ static void unusable_images(void)
         CU_ASSERT(bed_is(&bed, restore_changed(&bed, offsets[changes[i].section] + changes[i].offset, changes[i].value),
                          CAIRN_E_CORRUPT, "damaged"));
     }
-    CU_ASSERT(
-        bed_is(&bed, restore_changed(&bed, offsetof(cairn_image_header, version), 2), CAIRN_E_VERSION, "newer Cairn"));
+    CU_ASSERT(bed_is(&bed, restore_changed(&bed, offsetof(cairn_image_header, version), CAIRN_IMAGE_VERSION + 1),
+                     CAIRN_E_VERSION, "newer Cairn"));
     CU_ASSERT(cairn_tree_check(&bed.options, bed.image, bed.bytes - 1, NULL) == CAIRN_E_CORRUPT);
     CU_ASSERT(cairn_tree_check(&bed.options, bed.image, 3, NULL) == CAIRN_E_CORRUPT);
     BED_OK(&bed, cairn_tree_check(&bed.options, bed.image, bed.bytes, &bed.error));

@@ -11,49 +11,10 @@
 #include <sys/ioctl.h>
 #include <sys/mount.h>
 
-/* Makes the image one of another kernel. */
-static void change_kernel(tree_bed *bed)
-{
-    cairn_image_header header;
-    uint64_t offsets[CAIRN_SECTIONS];
-
-    memcpy(&header, bed->image, sizeof header);
-    CU_ASSERT_FATAL(cairn_image_layout(&header, offsets) == bed->bytes);
-    bed->image[offsets[CAIRN_SECTION_TREE] + offsetof(cairn_image_tree, vdso)] ^= 1;
-}
-
-/* One snapshot that is not used, then three restores, of which the second is under another
- * kernel. */
-static void cycle(tree_bed *bed)
-{
-    CU_ASSERT_FATAL(bed_await_gate(bed));
-    BED_OK(bed, bed_save(bed));
-    cairn_tree_resume(bed->tree);
-    for (int i = 0; i < 3; i++) {
-        const pid_t before = cairn_tree_pid(bed->tree);
-
-        BED_OK(bed, bed_save(bed));
-        if (i == 1) {
-            change_kernel(bed);
-        }
-        bed_restore(bed);
-        CU_ASSERT(cairn_tree_pid(bed->tree) != before);
-    }
-}
-
-static void run_case(const char *name)
-{
-    tree_bed bed;
-
-    bed_start(&bed, SUBJECT(name));
-    cycle(&bed);
-    CU_ASSERT_EQUAL(bed_finish(&bed), 0);
-}
-
 #define CASE(name)                                                                                                     \
     static void name(void)                                                                                             \
     {                                                                                                                  \
-        run_case(#name);                                                                                               \
+        bed_run_case(#name);                                                                                           \
     }
 
 CASE(memory)
@@ -82,7 +43,7 @@ static void sparse(void)
     tree_bed bed;
 
     bed_start(&bed, SUBJECT("sparse"));
-    cycle(&bed);
+    bed_cycle(&bed);
     /* Older kernels do not tell the page of zeros from others. */
     CU_ASSERT(bed.bytes < (size_t)(has_page_scan() ? 8 : 72) << 20);
     CU_ASSERT_EQUAL(bed_finish(&bed), 0);
@@ -104,7 +65,7 @@ static void at_any_instruction(void)
         }
         BED_OK(&bed, bed_save(&bed));
         if (i % 8 == 7) {
-            change_kernel(&bed);
+            bed_change_kernel(&bed);
         }
         bed_restore(&bed);
     }
@@ -117,9 +78,9 @@ static void check_script(const char *const *argv, const char *expected)
     tree_bed bed;
 
     bed_start(&bed, argv);
-    cycle(&bed);
+    bed_cycle(&bed);
     bed_open_gate(&bed);
-    cycle(&bed);
+    bed_cycle(&bed);
     CU_ASSERT(!cairn_tree_take_death(bed.tree, &death));
     CU_ASSERT_EQUAL(bed_finish(&bed), W_EXITCODE(7, 0));
     CU_ASSERT_STRING_EQUAL(bed.text, expected);
@@ -176,7 +137,7 @@ static void affinities(void)
     CU_ASSERT(result.words[0] == 0 && result.words[1] == 1);
     cairn_affinity_translate(&(cairn_image_affinity){{0x11}}, &before, &now, &result);
     CU_ASSERT(result.words[0] == 0x11 && result.words[1] == 0);
-    run_case("affinity");
+    bed_run_case("affinity");
 }
 
 /* Runs a part of a test that changes its process for good. */
@@ -217,7 +178,7 @@ static void with_few_calls(void)
     refuse_call(SYS_vmsplice, EPERM);
     refuse_call(SYS_ioctl, ENOTTY);
     bed_start_with(&bed, SUBJECT("memory"), "NO_GUARDS=1", false);
-    cycle(&bed);
+    bed_cycle(&bed);
     /* What Yama would make necessary. */
     BED_OK(&bed, cairn_tree_stop(bed.tree, &bed.error));
     bed.tree->processes[0].memory = cairn_tree_borrow(bed.tree, 0, CAIRN_LEND_MEMORY);
@@ -270,7 +231,7 @@ static void as_another_host(void)
     }
     with_repeated_ids();
     CU_ASSERT_FATAL(mkdir("/run/nscd", 0700) == 0);
-    run_case("name_cache");
+    bed_run_case("name_cache");
 }
 
 static bool map_id(const char *path, unsigned id)

@@ -107,7 +107,7 @@ static cairn_control *map_control(int32_t keeper)
     const long address = CAIRN_SYSTEM_CALL(SYS_mmap, 0, sizeof(cairn_control), PROT_READ | PROT_WRITE, MAP_SHARED, fd);
     (void)CAIRN_SYSTEM_CALL(SYS_close, fd);
     cairn_control *control = address < 0 ? NULL : (cairn_control *)address;
-    if (control != NULL && control->version != CAIRN_IMAGE_VERSION) {
+    if (control != NULL && control->version != CAIRN_CONTROL_VERSION) {
         (void)CAIRN_SYSTEM_CALL(SYS_munmap, control, sizeof *control);
         return NULL;
     }

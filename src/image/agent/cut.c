@@ -169,6 +169,7 @@ static _Noreturn void continue_thread(const cairn_thread_state *thread)
     cairn_control *control = cairn_self.control;
     const uint32_t round = control->round;
 
+    cairn_ids_thread_restored();
     cairn_state_restore_thread(thread);
     control->restored++;
     notify_owner();
@@ -180,7 +181,7 @@ static _Noreturn void continue_thread(const cairn_thread_state *thread)
 
 static int begin_thread(void *thread)
 {
-    if (!cairn_id_is_taken(cairn_self.control, (int32_t)CAIRN_SYSTEM_CALL(SYS_gettid))) {
+    if (cairn_ids_is_usable((int32_t)CAIRN_SYSTEM_CALL(SYS_gettid))) {
         continue_thread(thread);
     }
     return 0;
@@ -194,9 +195,11 @@ static void create_thread(cairn_thread_state *thread)
 
     for (;;) {
         is_alive = 1;
+        cairn_ids_before_clone(thread->shown.id);
         const int id = clone(begin_thread, thread->stack, flags, thread, NULL, thread->shown.thread_pointer, &is_alive);
         cairn_agent_require(id < 0 ? -errno : 0, "cannot create a thread");
-        if (!cairn_id_is_taken(cairn_self.control, id)) {
+        cairn_ids_after_clone();
+        if (cairn_ids_is_usable(id)) {
             cairn_agent_entry(thread->shown.id)->real = id;
             return;
         }

@@ -29,6 +29,24 @@ int32_t cairn_ids_stable(int32_t real)
     return control != NULL && real > 0 ? cairn_id_stable(control, real) : real;
 }
 
+void cairn_ids_before_clone(int32_t previous)
+{
+    (void)previous;
+}
+
+void cairn_ids_after_clone(void)
+{
+}
+
+bool cairn_ids_is_usable(int32_t real)
+{
+    return !cairn_id_is_taken(cairn_self.control, real);
+}
+
+void cairn_ids_thread_restored(void)
+{
+}
+
 static unsigned ids_in(long number, const long arguments[6])
 {
     switch (number) {

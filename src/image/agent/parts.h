@@ -15,6 +15,7 @@
 
 #include "image/agent/agent.h"
 #include "image/agent/hooks.h"
+#include "image/agent/ids.h"
 #include "image/system_call.h"
 
 #include <dlfcn.h>
@@ -141,17 +142,6 @@ void cairn_children_settle(void);
 
 /* robust.c: makes the kernel release the robust mutexes of this restored thread when it exits. */
 void cairn_robust_restore(void);
-
-/* paths.c: a restored process's /proc/self/exe is the loader. */
-void cairn_paths_save(void);
-#define CAIRN_PROC_PATH_BYTES 256
-/* Returns `path`, or what it means now. */
-const char *cairn_paths_translate(const char *path, char buffer[static CAIRN_PROC_PATH_BYTES]);
-
-/* ids.c: these keep the sign, which stands for a process group. Call them while no stop is
- * possible. */
-int32_t cairn_ids_real(int32_t stable);
-int32_t cairn_ids_stable(int32_t real);
 
 /* preload.c: the environment for a new program, with Cairn's libraries at the end of
  * LD_PRELOAD. It is on the caller's stack, because a child of vfork can allocate nothing else. */

@@ -133,7 +133,7 @@ CAIRN_WRAPPER int pthread_create(pthread_t *thread, const pthread_attr_t *attrib
 {
     const int failure = create(thread, attributes, function, argument);
 
-    return failure == EINVAL && attributes != NULL && cairn_self.control != NULL && cairn_self.control->id_count != 0
+    return failure == EINVAL && attributes != NULL && cairn_self.restores > 0
                ? create_unbound(thread, attributes, function, argument)
                : failure;
 }

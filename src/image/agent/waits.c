@@ -6,7 +6,6 @@
 #include <poll.h>
 #include <sys/epoll.h>
 #include <sys/select.h>
-#include <sys/sem.h>
 #include <sys/socket.h>
 #include <sys/uio.h>
 #include <threads.h>
@@ -207,18 +206,6 @@ CAIRN_WRAPPER int sigwait(const sigset_t *set, int *signal)
     sigset_t copy;
 
     return CAIRN_NEXT(sigwait)(without_cut(&copy, set), signal);
-}
-
-CAIRN_WRAPPER int semtimedop(int id, struct sembuf *operations, size_t count, const struct timespec *timeout)
-{
-    cairn_countdown countdown = CAIRN_COUNTDOWN(timeout);
-
-    return CAIRN_REPEAT(CAIRN_NEXT(semtimedop)(id, operations, count, cairn_countdown_next(&countdown)));
-}
-
-CAIRN_WRAPPER int semop(int id, struct sembuf *operations, size_t count)
-{
-    return semtimedop(id, operations, count, NULL);
 }
 
 /* These are interrupted on a socket with SO_RCVTIMEO. Its timeout then begins anew. */

@@ -4,6 +4,7 @@
 #include "image/capture/parts.h"
 #include "image/host/caches.h"
 #include "image/host/files.h"
+#include "image/ipc/ipc.h"
 #include "image/loader/orders.h"
 #include "os/file.h"
 #include "os/proc.h"
@@ -42,9 +43,6 @@ static const char *obstacle(const cairn_maps_entry *entry)
 {
     const char *path = entry->path;
 
-    if (cairn_starts_with(path, "/SYSV")) {
-        return "System V shared memory";
-    }
     if (strstr(path, "[io_uring]") != NULL || cairn_starts_with(path, "/[aio]")) {
         return "a ring for asynchronous input and output";
     }
@@ -269,6 +267,9 @@ static cairn_status classify(process_capture *from, const cairn_maps_entry *entr
     }
     if (obstacle(entry) != NULL) {
         return refuse(from, entry, obstacle(entry));
+    }
+    if (cairn_starts_with(path, "/SYSV")) {
+        return cairn_ipc_add_mapping(from->capture, from->index, entry, mapping);
     }
     if (strcmp(path, "[vdso]") == 0) {
         mapping->kind = CAIRN_MAPPING_VDSO;

@@ -1,5 +1,5 @@
-/* A capture. capture.c describes the processes and writes the image, mappings.c decides what
- * becomes of each mapping, pages.c finds the pages to save, and access.c reads from the stopped
+/* A capture. capture.c writes the image, processes.c describes the processes, mappings.c decides
+ * what becomes of each mapping, pages.c finds the pages to save, and access.c reads from the stopped
  * processes. */
 #ifndef CAIRN_IMAGE_CAPTURE_PARTS_H
 #define CAIRN_IMAGE_CAPTURE_PARTS_H
@@ -25,7 +25,7 @@ typedef struct cairn_capture_share {
 typedef struct cairn_image_capture {
     cairn_tree *tree;
     cairn_error *error;
-    cairn_pack sections[CAIRN_SECTION_DESCRIPTORS];
+    cairn_pack sections[CAIRN_SECTIONS]; /* DESCRIPTORS and PAGES are written in place */
     uint64_t page_bytes;
     cairn_descriptors *descriptors;
     cairn_tree_files *files;
@@ -35,6 +35,11 @@ typedef struct cairn_image_capture {
     cairn_capture_share *shares;
     size_t share_count, share_capacity;
 } cairn_image_capture;
+
+/* Adds a process with its threads and mappings. */
+cairn_status cairn_capture_process(cairn_image_capture *capture, size_t index);
+/* Returns the index of a thread's affinity. A thread of which it is unknown gets the keeper's. */
+uint32_t cairn_capture_affinity(cairn_image_capture *capture, pid_t id);
 
 /* Adds the mappings of a process and their runs, and sets its mapping_count and vdso. */
 cairn_status cairn_capture_mappings(cairn_image_capture *capture, size_t index, cairn_image_process *process);

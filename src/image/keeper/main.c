@@ -3,6 +3,7 @@
  * was killed. When the owner's end of the socket closes, it kills the tree. */
 #include "base/parse.h"
 #include "image/control.h"
+#include "image/ipc/ipc.h"
 #include "os/child.h"
 #include "os/file.h"
 #include "os/proc.h"
@@ -163,7 +164,7 @@ int main(void)
     cairn_control *control = mmap(NULL, sizeof *control, PROT_READ | PROT_WRITE, MAP_SHARED, CAIRN_KEEPER_CONTROL, 0);
     sigset_t set;
 
-    if (control == MAP_FAILED || control->version != CAIRN_IMAGE_VERSION) {
+    if (control == MAP_FAILED || control->version != CAIRN_CONTROL_VERSION) {
         (void)fputs(CAIRN_KEEPER_NAME ": only `cairn run --transparent` of the same release can start this\n", stderr);
         return CAIRN_EXIT_USAGE;
     }
@@ -187,5 +188,6 @@ int main(void)
     }
     serve(control, signals);
     kill_tree(control->program, signals);
+    cairn_ipc_remove(control);
     return CAIRN_EXIT_OK;
 }

@@ -1,9 +1,13 @@
 /* The orders that give a loader the memory of a saved process. */
+#include "base/fail.h"
+#include "image/ipc/ipc.h"
 #include "image/restore/parts.h"
 #include "image/vdso.h"
 
+#include <errno.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
+#include <unistd.h>
 
 /* The headers of Linux 4.18 lack these. */
 #define ADVICE_POPULATE_WRITE 23
@@ -117,11 +121,42 @@ int cairn_restore_source(const cairn_image_restore *restore, const cairn_image_m
     }
 }
 
+cairn_status cairn_restore_open_sources(cairn_image_restore *restore, cairn_error *error)
+{
+    const cairn_image *image = &restore->image;
+
+    for (size_t i = 0; i < image->object_count; i++) {
+        restore->objects[i] = memfd_create("cairn-shared", MFD_CLOEXEC);
+        if (restore->objects[i] < 0 || ftruncate(restore->objects[i], (off_t)image->objects[i]) != 0) {
+            return cairn_fail_errno(error, errno, "the program's shared memory", "cannot be created");
+        }
+    }
+    const cairn_status status = cairn_descriptors_open(restore->descriptors, restore->options->externals, error);
+    for (size_t i = 0; status == CAIRN_OK && i < image->mapping_count; i++) {
+        const cairn_image_mapping *mapping = &image->mappings[i];
+
+        if (mapping->kind >= CAIRN_MAPPING_FILE && mapping->kind != CAIRN_MAPPING_SYSTEM_V &&
+            cairn_restore_source(restore, mapping) < 0) {
+            return mapping->kind == CAIRN_MAPPING_EXTERNAL
+                       ? cairn_fail(error, CAIRN_E_MISMATCH,
+                                    "the program had mapped external %llu, which it does not get now",
+                                    (unsigned long long)mapping->source)
+                       : cairn_fail(error, CAIRN_E_CORRUPT,
+                                    "the process image is damaged: the file of a mapping is wrong");
+        }
+    }
+    return status;
+}
+
 static void map(cairn_image_restore *restore, const cairn_image_mapping *mapping)
 {
     cairn_batch *batch = &restore->batch;
     const uint64_t bytes = mapping->end - mapping->start;
 
+    if (mapping->kind == CAIRN_MAPPING_SYSTEM_V) {
+        cairn_ipc_attach(restore, mapping);
+        return;
+    }
     if (mapping->kind < CAIRN_MAPPING_FILE) {
         map_anonymous(batch, mapping->start, bytes, mapping->protection,
                       mapping->kind == CAIRN_MAPPING_STACK ? MAP_GROWSDOWN : 0);

@@ -76,6 +76,8 @@ typedef struct cairn_image_restore {
 void cairn_restore_clear(cairn_image_restore *restore, uint64_t vdso);
 /* Gives the selected loader the memory of the next process. Returns the address of its vDSO. */
 uint64_t cairn_restore_memory(cairn_image_restore *restore, const cairn_image_process *process);
+/* Opens the descriptors, and all that the mappings refer to. */
+cairn_status cairn_restore_open_sources(cairn_image_restore *restore, cairn_error *error);
 /* Returns the descriptor of a mapping that has one, or -1. */
 int cairn_restore_source(const cairn_image_restore *restore, const cairn_image_mapping *mapping);
 

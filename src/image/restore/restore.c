@@ -3,6 +3,7 @@
  * does the rest. */
 #include "base/fail.h"
 #include "image/host/cpu.h"
+#include "image/ipc/ipc.h"
 #include "image/restore/parts.h"
 #include "image/system_call.h"
 #include "os/file.h"
@@ -50,6 +51,9 @@ static cairn_status check(cairn_image_restore *restore, const void *data, size_t
     status = cairn_descriptors_read(&restore->descriptors, image->sections[CAIRN_SECTION_DESCRIPTORS],
                                     image->bytes[CAIRN_SECTION_DESCRIPTORS], restore->running_count, error);
     if (status == CAIRN_OK) {
+        status = cairn_ipc_read(restore, error);
+    }
+    if (status == CAIRN_OK) {
         status = cairn_cpu_check(image->sections[CAIRN_SECTION_CPU], image->bytes[CAIRN_SECTION_CPU], error);
     }
     if (status == CAIRN_OK && !cairn_tree_is_supported()) {
@@ -58,32 +62,6 @@ static cairn_status check(cairn_image_restore *restore, const void *data, size_t
     if (status == CAIRN_OK) {
         status = cairn_files_open(&restore->files, restore->options->files, image->sections[CAIRN_SECTION_FILES],
                                   image->bytes[CAIRN_SECTION_FILES], with_data, error);
-    }
-    return status;
-}
-
-static cairn_status open_sources(cairn_image_restore *restore, cairn_error *error)
-{
-    const cairn_image *image = &restore->image;
-
-    for (size_t i = 0; i < image->object_count; i++) {
-        restore->objects[i] = memfd_create("cairn-shared", MFD_CLOEXEC);
-        if (restore->objects[i] < 0 || ftruncate(restore->objects[i], (off_t)image->objects[i]) != 0) {
-            return cairn_fail_errno(error, errno, "the program's shared memory", "cannot be created");
-        }
-    }
-    const cairn_status status = cairn_descriptors_open(restore->descriptors, restore->options->externals, error);
-    for (size_t i = 0; status == CAIRN_OK && i < image->mapping_count; i++) {
-        const cairn_image_mapping *mapping = &image->mappings[i];
-
-        if (mapping->kind >= CAIRN_MAPPING_FILE && cairn_restore_source(restore, mapping) < 0) {
-            return mapping->kind == CAIRN_MAPPING_EXTERNAL
-                       ? cairn_fail(error, CAIRN_E_MISMATCH,
-                                    "the program had mapped external %llu, which it does not get now",
-                                    (unsigned long long)mapping->source)
-                       : cairn_fail(error, CAIRN_E_CORRUPT,
-                                    "the process image is damaged: the file of a mapping is wrong");
-        }
     }
     return status;
 }
@@ -119,9 +97,10 @@ static cairn_status prepare(cairn_image_restore *restore, cairn_error *error)
     restore->mapping = image->mappings;
     restore->run = image->runs;
     restore->pages = image->sections[CAIRN_SECTION_PAGES];
-    const cairn_status status = cairn_kernel_vdso_read(&restore->vdso, error);
+    cairn_status status = cairn_kernel_vdso_read(&restore->vdso, error);
     restore->has_same_vdso = cairn_digest_equal(restore->vdso.digest, image->tree->vdso);
-    return status == CAIRN_OK ? open_sources(restore, error) : status;
+    status = status == CAIRN_OK ? cairn_ipc_create(restore, error) : status;
+    return status == CAIRN_OK ? cairn_restore_open_sources(restore, error) : status;
 }
 
 /* ---------------------------------------------------------------- the shape of the tree */

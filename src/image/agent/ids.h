@@ -1,0 +1,27 @@
+/* Process ids and thread ids over a restore, and the paths that contain them. */
+#ifndef CAIRN_IMAGE_AGENT_IDS_H
+#define CAIRN_IMAGE_AGENT_IDS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+/* paths.c: a restored process's /proc/self/exe is the loader. */
+void cairn_paths_save(void);
+#define CAIRN_PROC_PATH_BYTES 256
+/* Returns `path`, or what it means now. */
+const char *cairn_paths_translate(const char *path, char buffer[static CAIRN_PROC_PATH_BYTES]);
+
+/* ids.c: these keep the sign, which stands for a process group. Call them while no stop is
+ * possible. */
+int32_t cairn_ids_real(int32_t stable);
+int32_t cairn_ids_stable(int32_t real);
+
+/* A restore creates the thread that had the id `previous` between these two. If its new id is not
+ * usable, it must exit, and is created again. */
+void cairn_ids_before_clone(int32_t previous);
+void cairn_ids_after_clone(void);
+bool cairn_ids_is_usable(int32_t real);
+/* Each restored thread calls this when it creates no more threads for the restore. */
+void cairn_ids_thread_restored(void);
+
+#endif
