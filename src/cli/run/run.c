@@ -266,7 +266,7 @@ static int check_transparent(command_line *line)
     bool kills_by_progress = false;
 
     if (!options->transparent) {
-        return CONTINUE;
+        return options->ignore_cpu_features ? REFUSE("--ignore-cpu-features is for --transparent") : CONTINUE;
     }
     for (uint32_t i = 0; i < options->kill_count; i++) {
         kills_by_progress = kills_by_progress || options->kills[i].is_percent;

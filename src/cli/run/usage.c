@@ -39,6 +39,9 @@ static const cairn_usage_row rows[] = {
            "directory for the run's snapshots, log and state (default: ./cairn-JOBNAME)"),
     FLAG("start-over", start_over, "start a new run even if DIR holds an unfinished one"),
     FLAG("other-input", other_input, "resume an unfinished run even if its standard input has changed"),
+    FLAG("ignore-cpu-features", ignore_cpu_features,
+         "with --transparent: resume although this processor lacks a feature that the program started with, such as "
+         "TSX after a microcode update. The program crashes if it uses that feature"),
     STRING("from", from, "PATH", USAGE_DIRECTORY,
            "start a new run from a snapshot of another one, SOURCE/snapshots/N, or from the newest in SOURCE, which "
            "is only read. The job may have other arguments. The same command later resumes the new run"),

@@ -110,6 +110,7 @@ static void describe_launch(const cairn_launch_plan *plan, cairn_command *comman
     cairn_command_setenv(command, cairn_config_name(CONFIG_HANG_TIMEOUT), "%g", plan->options->hang_timeout);
     override(command, CONFIG_REASON, plan->number > 0 ? plan->reason : "");
     override(command, CONFIG_SURVIVE, plan->options->survive ? "1" : "");
+    override(command, CONFIG_IGNORE_CPU_FEATURES, plan->options->ignore_cpu_features ? "1" : "");
     override(command, CONFIG_SPARES, spares);
     override(command, CONFIG_ANCHOR, plan->traits->has_anchor ? "1" : "");
     override(command, CONFIG_INPUT, plan->input->reference);
