@@ -1,4 +1,6 @@
 /* System V shared memory, message queues and semaphores. */
+#include "image/agent/system_v.h"
+
 #include "image/agent/parts.h"
 #include "image/agent/timing.h"
 
@@ -14,4 +16,26 @@ CAIRN_WRAPPER int semtimedop(int id, struct sembuf *operations, size_t count, co
 CAIRN_WRAPPER int semop(int id, struct sembuf *operations, size_t count)
 {
     return semtimedop(id, operations, count, NULL);
+}
+
+bool cairn_system_v_syscall(long number, const long arguments[6], long *result)
+{
+    (void)number;
+    (void)arguments;
+    (void)result;
+    return false;
+}
+
+const char *cairn_system_v_save(void)
+{
+    return NULL;
+}
+
+void cairn_system_v_restore(void)
+{
+}
+
+void cairn_system_v_continue(ucontext_t *context)
+{
+    (void)context;
 }

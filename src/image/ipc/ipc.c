@@ -41,3 +41,10 @@ void cairn_ipc_remove(cairn_control *control)
 {
     (void)control;
 }
+
+cairn_status cairn_ipc_finish(cairn_image_restore *restore, cairn_error *error)
+{
+    (void)restore;
+    (void)error;
+    return CAIRN_OK;
+}

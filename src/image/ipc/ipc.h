@@ -20,6 +20,8 @@ cairn_status cairn_ipc_read(struct cairn_image_restore *restore, cairn_error *er
 cairn_status cairn_ipc_create(struct cairn_image_restore *restore, cairn_error *error);
 /* Orders the selected loader to attach a segment. */
 void cairn_ipc_attach(struct cairn_image_restore *restore, const cairn_image_mapping *mapping);
+/* Gives the objects their modes, when all agents are ready and before the program continues. */
+cairn_status cairn_ipc_finish(struct cairn_image_restore *restore, cairn_error *error);
 
 /* Removes the objects of a tree whose processes are gone. The keeper calls it, and the owner if the
  * keeper was killed. */
