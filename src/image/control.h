@@ -180,6 +180,20 @@ static inline bool cairn_ring_has(const cairn_control_ring *ring, int32_t pid, i
     return false;
 }
 
+static inline bool cairn_signal_is_crash(int signal)
+{
+    return signal == SIGILL || signal == SIGTRAP || signal == SIGABRT || signal == SIGBUS || signal == SIGFPE ||
+           signal == SIGSEGV || signal == SIGSYS;
+}
+
+/* Whether a user, a batch system or a lack of memory ends a process with this signal. The others
+ * come from the program's own timers, limits, pipes and terminals. */
+static inline bool cairn_signal_is_kill(int signal)
+{
+    return signal == SIGKILL || signal == SIGTERM || signal == SIGINT || signal == SIGQUIT || signal == SIGUSR1 ||
+           signal == SIGUSR2;
+}
+
 /* The rare signals above SIGTERM share a bit. */
 static inline uint32_t cairn_sent_bit(int signal)
 {
@@ -205,7 +219,8 @@ static inline uint32_t cairn_control_sent_to(const cairn_control *control, int32
  * whether it is news, of which the keeper must be told by SIGCHLD. */
 static inline bool cairn_control_note_death(cairn_control *control, int32_t pid, int signal)
 {
-    if (signal == SIGPIPE || (cairn_control_sent_to(control, pid) & cairn_sent_bit(signal)) != 0 ||
+    if ((!cairn_signal_is_kill(signal) && !cairn_signal_is_crash(signal)) ||
+        (cairn_control_sent_to(control, pid) & cairn_sent_bit(signal)) != 0 ||
         cairn_ring_has(&control->deaths, pid, signal)) {
         return false;
     }

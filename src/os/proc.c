@@ -92,6 +92,19 @@ char *cairn_proc_read(int64_t pid, const char *file, size_t *bytes)
     return content;
 }
 
+pid_t cairn_proc_inner_id(int64_t id)
+{
+    char *status = cairn_proc_read(id, "status", NULL);
+    const char *at = status != NULL ? strstr(status, "\nNSpid:") : NULL;
+    uint32_t inner = status != NULL ? (uint32_t)id : 0;
+
+    for (bool more = cairn_take_text(&at, "\nNSpid:"); more;) {
+        more = cairn_take_text(&at, "\t") && cairn_take_u32(&at, &inner);
+    }
+    free(status);
+    return (pid_t)inner;
+}
+
 /* Returns the value, to be freed, or NULL. */
 static char *read_variable(int64_t pid, const char *name)
 {

@@ -37,6 +37,9 @@ const char *cairn_proc_path(char path[static CAIRN_PATH_BYTES], int64_t pid, con
     CAIRN_PRINTF(3, 4);
 /* Returns /proc/PID/FILE with a NUL appended, to be freed, or NULL. `bytes` may be NULL. */
 char *cairn_proc_read(int64_t pid, const char *file, size_t *bytes);
+/* The id by which a process or a thread knows itself, which differs in a PID namespace below this
+ * process's. 0: it has ended. */
+pid_t cairn_proc_inner_id(int64_t id);
 /* Copies a variable of the environment with which the process began. False: absent, or too long. */
 bool cairn_proc_getenv(int64_t pid, const char *name, char *value, size_t capacity);
 /* Whether that environment has the variable with this value; NULL: with any. */

@@ -86,7 +86,8 @@ static unsigned ids_in(long number, const long arguments[6])
     }
 }
 
-/* A process that the tree kills is not reported as a death, unless it kills itself. */
+/* A process that the tree kills is not reported as a death. A crash is, although abort and many
+ * handlers of crashes raise a signal. */
 static void note_signal(int32_t target, int signal)
 {
     cairn_control *control = cairn_self.control;
@@ -100,10 +101,16 @@ static void note_signal(int32_t target, int signal)
         if (target <= 0) {
             cairn_ring_add(&control->sent_to_groups, 0, signal);
         }
-        if (target != sender && target > -CAIRN_ID_LIMIT && target < CAIRN_ID_LIMIT) {
+        if ((target != sender || !cairn_signal_is_crash(signal)) && target > -CAIRN_ID_LIMIT &&
+            target < CAIRN_ID_LIMIT) {
             control->sent[target < 0 ? -target : target] |= cairn_sent_bit(signal);
         }
     }
+}
+
+void cairn_ids_note_own_signal(int signal)
+{
+    note_signal((int32_t)CAIRN_SYSTEM_CALL(SYS_getpid), signal);
 }
 
 static long own_id(long number)

@@ -16,6 +16,10 @@ const char *cairn_paths_translate(const char *path, char buffer[static CAIRN_PRO
 int32_t cairn_ids_real(int32_t stable);
 int32_t cairn_ids_stable(int32_t real);
 
+/* The process is about to send itself this signal, or has asked the kernel to. A death by it is then
+ * the program's own business. */
+void cairn_ids_note_own_signal(int signal);
+
 /* A restore creates the thread that had the id `previous` between these two. If its new id is not
  * usable, it must exit, and is created again. */
 void cairn_ids_before_clone(int32_t previous);
