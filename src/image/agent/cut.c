@@ -1,8 +1,10 @@
 /* Stops threads, and brings them back. A stopped thread waits in the handler of the signal, so its
  * registers, with those of the floating-point unit, its signal mask and its alternate stack are on
- * its stack. After a restore a new thread takes over that stack and returns from the handler. */
+ * the agent's stack (stacks.c). After a restore a new thread takes over that stack and returns from
+ * the handler. */
 #include "image/agent/clocks.h"
 #include "image/agent/parts.h"
+#include "image/agent/system_v.h"
 #include "image/vdso.h"
 
 #include <linux/futex.h>
@@ -138,8 +140,12 @@ static void on_signal(int signal, siginfo_t *info, void *context)
 {
     if (info->si_code == SI_QUEUE) {
         const int error_number = errno;
+        const bool is_restored = stop((uint32_t)info->si_value.sival_int, context);
 
-        cairn_clocks_leave(context, stop((uint32_t)info->si_value.sival_int, context));
+        if (is_restored) {
+            cairn_system_v_continue(context);
+        }
+        cairn_clocks_leave(context, is_restored);
         errno = error_number;
     } else if (library_action.handler > (uint64_t)SIG_IGN) {
         ((void (*)(int, siginfo_t *, void *))library_action.handler)(signal, info, context);
@@ -149,7 +155,7 @@ static void on_signal(int signal, siginfo_t *info, void *context)
 void cairn_cut_claim(void)
 {
     const cairn_kernel_action action = {.handler = (uint64_t)on_signal,
-                                        .flags = SA_SIGINFO | SA_RESTART | CAIRN_SA_RESTORER,
+                                        .flags = SA_SIGINFO | SA_ONSTACK | SA_RESTART | CAIRN_SA_RESTORER,
                                         .restorer = (uint64_t)cairn_agent_sigreturn,
                                         .mask = UINT64_MAX};
     cairn_kernel_action old = {0};
@@ -246,21 +252,24 @@ static void after_fork(void)
     cairn_self.pid = (pid_t)CAIRN_SYSTEM_CALL(SYS_getpid);
     cairn_this_thread.real_id = 0;
     save_lock = 0;
+    cairn_handlers_after_fork();
 }
 
 __attribute__((constructor)) static void start(void)
 {
     const uint64_t signal = CAIRN_SIGNAL_BIT(CAIRN_CUT_SIGNAL);
     const int error_number = errno;
+    void *stack = cairn_agent_attach() != NULL ? cairn_stack_new() : NULL;
 
-    if (cairn_agent_attach() != NULL && pthread_atfork(NULL, NULL, after_fork) == 0) {
+    if (stack != NULL && pthread_atfork(NULL, NULL, after_fork) == 0) {
+        cairn_stack_use(stack);
         vdso_start = getauxval(AT_SYSINFO_EHDR);
         if (vdso_start != 0) {
             vdso_bytes = cairn_vdso_find((const char *)vdso_start, cairn_shown_process.vdso_functions);
         }
         cairn_shown_process.first_vdso = vdso_start;
         cairn_shown_process.entry = (uint64_t)enter;
-        cairn_shield_install();
+        cairn_handlers_install();
         cairn_cut_claim();
         (void)CAIRN_SYSTEM_CALL(SYS_rt_sigprocmask, SIG_UNBLOCK, &signal, NULL, 8);
     }

@@ -5,8 +5,9 @@
  *     state.c    what only the kernel knows      shell.c     system and popen
  *     timers.c   POSIX timers                    exec.c      keeps the signal from a new program
  *     lend.c     descriptors for the owner       threads.c   pthread functions that use a thread's id
- *     shield.c   signals from a batch system     robust.c    robust mutexes
+ *     handlers.c the program's handlers; shield  robust.c    robust mutexes
  *     preload.c  keeps LD_PRELOAD complete       paths.c     process ids in paths
+ *     stacks.c   a stack for the agent's handlers
  *
  * It uses only the C library. Its handler runs at any instruction, so that part makes its system
  * calls itself and allocates by mmap. */
@@ -74,6 +75,17 @@ static inline long cairn_agent_result(long result)
     return result;
 }
 
+#define CAIRN_CANCEL_SIGNAL 32 /* glibc's, also for its timers */
+
+/* Sets the thread's signal mask, also for glibc's own signals, and returns the old one. */
+static inline uint64_t cairn_agent_set_mask(uint64_t mask)
+{
+    uint64_t old = 0;
+
+    (void)CAIRN_SYSTEM_CALL(SYS_rt_sigprocmask, SIG_SETMASK, &mask, &old, 8);
+    return old;
+}
+
 /* Where a handler returns to that is installed without the C library. */
 #define CAIRN_SA_RESTORER 0x04000000
 void cairn_agent_sigreturn(void);
@@ -133,9 +145,25 @@ void cairn_timers_restore(void);
 /* lend.c: serves the request in the control block. */
 void cairn_lend(const cairn_control *control);
 
-/* shield.c */
-void cairn_shield_install(void);
+/* handlers.c: takes over the handlers that the kernel has, at the start and after a restore. */
+void cairn_handlers_install(void);
+void cairn_handlers_after_fork(void);
 bool cairn_shield_drops(const siginfo_t *info);
+
+/* stacks.c: a new stack is NULL if there is no memory. The thread that uses it frees it at its
+ * exit. Until then its last `bytes` may carry something to that thread. */
+void *cairn_stack_new(void);
+void cairn_stack_free(void *stack);
+void *cairn_stack_top(void *stack, size_t bytes);
+void cairn_stack_use(void *stack);
+/* The program has taken the agent's stacks for its own, so its handlers stay on them. */
+void cairn_stack_note_adoption(void);
+/* Before a handler of the program, with all signals blocked: returns the frame on which it is to
+ * run, or NULL if its alternate stack is too small. And after the handler. */
+ucontext_t *cairn_stack_deliver(ucontext_t *context, bool wants_alternate);
+void cairn_stack_return(ucontext_t *context);
+/* sigaltstack, for syscall(2) too. */
+long cairn_stack_change(const stack_t *next, stack_t *old);
 
 /* children.c: a wait that has returned must learn its child's stable id before a stop. */
 void cairn_children_settle(void);

@@ -2,6 +2,7 @@
  * the kernel after a restore. All signals are blocked. */
 #include "image/agent/clocks.h"
 #include "image/agent/parts.h"
+#include "image/agent/system_v.h"
 
 #include <asm/prctl.h>
 #include <stddef.h>
@@ -155,6 +156,7 @@ static uint64_t save_process(void)
     (void)CAIRN_SYSTEM_CALL(SYS_arch_prctl, GET_XSAVE_PERMITTED, &xsave_permitted);
     cairn_paths_save();
     cairn_clocks_save();
+    refuse(cairn_system_v_save());
     pending_count = 0;
     do {
         set = pending_set();
@@ -176,7 +178,7 @@ void cairn_state_restore_process(void)
                                 "cannot set the action of a signal");
         }
     }
-    cairn_shield_install();
+    cairn_handlers_install();
     restore_pending(0);
     (void)CAIRN_SYSTEM_CALL(SYS_umask, creation_mask);
     (void)CAIRN_SYSTEM_CALL(SYS_prctl, PR_SET_CHILD_SUBREAPER, is_subreaper);
@@ -188,6 +190,7 @@ void cairn_state_restore_process(void)
                             "cannot set an interval timer");
     }
     cairn_clocks_restore();
+    cairn_system_v_restore();
 }
 
 /* ---------------------------------------------------------------- threads */

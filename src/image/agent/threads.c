@@ -1,4 +1,6 @@
-/* glibc keeps the old id of a restored thread, because locks name their owner by it. These wrappers
+/* Starts threads, each with a stack for the agent's handlers.
+ *
+ * glibc keeps the old id of a restored thread, because locks name their owner by it. These wrappers
  * keep that id from the kernel, where it may be another process's, and from new threads. */
 #include "image/agent/parts.h"
 
@@ -8,17 +10,20 @@
 #include <threads.h>
 #include <time.h>
 
-#define CANCEL_SIGNAL 32
-
 /* ---------------------------------------------------------------- new threads */
 
 enum { UNDECIDED, ACCEPTED, REJECTED };
 
+typedef struct id_check {
+    _Atomic uint32_t verdict;
+    long id;
+} id_check;
+
+/* It lies in the agent's stack of the new thread. */
 typedef struct thread_start {
     void *(*function)(void *);
     void *argument;
-    _Atomic uint32_t verdict;
-    long id;
+    id_check *check; /* NULL: the creator does not wait */
 } thread_start;
 
 static _Atomic bool has_threads;
@@ -39,23 +44,26 @@ static bool shares_id(void)
     return false;
 }
 
-static void *begin_thread(void *context)
+static bool is_accepted(id_check *check)
 {
-    thread_start *start = context;
-    void *(*function)(void *) = start->function;
-    void *argument = start->argument;
-
     cairn_cut_claim();
     cairn_agent_defer();
     const bool is_rejected = shares_id();
-    start->id = CAIRN_SYSTEM_CALL(SYS_gettid);
-    start->verdict = is_rejected ? REJECTED : ACCEPTED;
-    (void)CAIRN_SYSTEM_CALL(SYS_futex, &start->verdict, FUTEX_WAKE_PRIVATE, 1);
-    if (is_rejected) {
-        return NULL; /* it is not stopped any more */
+    check->id = CAIRN_SYSTEM_CALL(SYS_gettid);
+    check->verdict = is_rejected ? REJECTED : ACCEPTED;
+    (void)CAIRN_SYSTEM_CALL(SYS_futex, &check->verdict, FUTEX_WAKE_PRIVATE, 1);
+    if (!is_rejected) { /* or it is not stopped any more */
+        cairn_agent_allow();
     }
-    cairn_agent_allow();
-    return function(argument);
+    return !is_rejected;
+}
+
+static void *begin_thread(void *stack)
+{
+    const thread_start start = *(const thread_start *)cairn_stack_top(stack, sizeof start);
+
+    cairn_stack_use(stack);
+    return start.check == NULL || is_accepted(start.check) ? start.function(start.argument) : NULL;
 }
 
 /* A detached thread cannot be joined, and may be on a stack of the caller's that is about to be
@@ -83,29 +91,37 @@ static int create(pthread_t *thread, const pthread_attr_t *attributes, void *(*f
     const __typeof__(&pthread_create) next = CAIRN_NEXT(pthread_create);
     const cairn_control *control = cairn_agent_attach();
 
-    for (;;) {
-        thread_start start = {.function = function, .argument = argument};
+    if (control == NULL) {
+        return next(thread, attributes, function, argument);
+    }
+    for (void *stack; (stack = cairn_stack_new()) != NULL;) {
+        id_check check = {0};
 
         cairn_agent_defer();
-        const bool is_plain = control == NULL || (has_threads && control->id_count == 0);
-        const int failure =
-            is_plain ? next(thread, attributes, function, argument) : next(thread, attributes, begin_thread, &start);
+        const bool is_plain = has_threads && control->id_count == 0;
+        *(thread_start *)cairn_stack_top(stack, sizeof(thread_start)) =
+            (thread_start){function, argument, is_plain ? NULL : &check};
+        const int failure = next(thread, attributes, begin_thread, stack);
         if (!is_plain) {
             cairn_cut_claim();
-            has_threads = true;
+            has_threads |= failure == 0;
         }
         cairn_agent_allow();
+        if (failure != 0) {
+            cairn_stack_free(stack);
+        }
         if (is_plain || failure != 0) {
             return failure;
         }
-        while (start.verdict == UNDECIDED) {
-            (void)CAIRN_SYSTEM_CALL(SYS_futex, &start.verdict, FUTEX_WAIT_PRIVATE, UNDECIDED);
+        while (check.verdict == UNDECIDED) {
+            (void)CAIRN_SYSTEM_CALL(SYS_futex, &check.verdict, FUTEX_WAIT_PRIVATE, UNDECIDED);
         }
-        if (start.verdict == ACCEPTED) {
+        if (check.verdict == ACCEPTED) {
             return 0;
         }
-        await_rejected(*thread, attributes, start.id);
+        await_rejected(*thread, attributes, check.id);
     }
+    return EAGAIN;
 }
 
 /* An OpenMP library binds new threads to the processors of the allocation in which it has
@@ -190,7 +206,7 @@ CAIRN_WRAPPER int pthread_kill(pthread_t thread, int signal)
     }
     cairn_agent_defer();
     const int32_t id = restored_id(thread);
-    const int failure = id == 0 || signal == CANCEL_SIGNAL || signal == CAIRN_CUT_SIGNAL
+    const int failure = id == 0 || signal == CAIRN_CANCEL_SIGNAL || signal == CAIRN_CUT_SIGNAL
                             ? CAIRN_NEXT(pthread_kill)(thread, signal)
                             : (int)-CAIRN_SYSTEM_CALL(SYS_tgkill, cairn_self.pid, id, signal);
     cairn_agent_allow();
@@ -209,7 +225,7 @@ CAIRN_WRAPPER int pthread_cancel(pthread_t thread)
     const int32_t id = restored_id(thread);
     int failure = next(thread);
     if (failure == ESRCH && id != 0) {
-        (void)CAIRN_SYSTEM_CALL(SYS_tgkill, cairn_self.pid, id, CANCEL_SIGNAL);
+        (void)CAIRN_SYSTEM_CALL(SYS_tgkill, cairn_self.pid, id, CAIRN_CANCEL_SIGNAL);
         failure = 0;
     }
     cairn_agent_allow();
