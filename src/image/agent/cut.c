@@ -136,6 +136,8 @@ static bool stop(uint32_t slot, const ucontext_t *context)
     return cairn_cut_call(&thread, wait_stopped, &thread.stack);
 }
 
+void cairn_continue_learn(const siginfo_t *info) __attribute__((weak));
+
 static void on_signal(int signal, siginfo_t *info, void *context)
 {
     if (info->si_code == SI_QUEUE) {
@@ -144,6 +146,9 @@ static void on_signal(int signal, siginfo_t *info, void *context)
 
         if (is_restored) {
             cairn_system_v_continue(context);
+        }
+        if (cairn_continue_learn != NULL) {
+            cairn_continue_learn(info);
         }
         cairn_clocks_leave(context, is_restored);
         errno = error_number;
