@@ -6,6 +6,8 @@
 #include <linux/audit.h>
 #include <signal.h>
 #include <sys/mman.h>
+#include <sys/socket.h>
+#include <sys/un.h>
 
 #define WRITE_APPEND    0x10 /* RWF_APPEND */
 #define WRITE_NO_APPEND 0x20 /* RWF_NOAPPEND */
@@ -145,6 +147,35 @@ static void act(jn_request *request, action what, int directory, uint64_t addres
     }
 }
 
+/* The path in an address need not be terminated. */
+static void bind_socket(jn_request *request, uint64_t address, uint32_t bytes)
+{
+    struct {
+        struct sockaddr_un address;
+        char end;
+    } name = {0};
+    const char *path = name.address.sun_path;
+    PLACE(place);
+
+    if (bytes <= sizeof name.address && fetch(request, address, &name, bytes) && name.address.sun_family == AF_UNIX &&
+        path[0] != '\0' &&
+        jn_succeeds(request,
+                    jn_resolve(&request->journal->disk.files, request->call->thread, AT_FDCWD, path, false, &place))) {
+        jn_create_place(request, &place, false);
+    }
+}
+
+/* An access list includes the mode, and `cp -p` sets the mode in this way. */
+static void set_attribute(jn_request *request, uint64_t name_address, int directory, uint64_t address, uint64_t flags)
+{
+    static const char access_list[] = "system.posix_acl_access";
+    char name[sizeof access_list];
+
+    if (fetch(request, name_address, name, sizeof name) && memcmp(name, access_list, sizeof name) == 0) {
+        act(request, SET_MODE, directory, address, flags);
+    }
+}
+
 static void truncate_file(jn_request *request, uint64_t address, uint64_t size)
 {
     PLACE(place);
@@ -266,6 +297,9 @@ static void decode_names(jn_request *request, const uint64_t *a)
     case SYS_symlinkat:
         act(request, CREATE, (int)a[1], a[2], AT_SYMLINK_NOFOLLOW);
         break;
+    case SYS_bind:
+        bind_socket(request, a[1], (uint32_t)a[2]);
+        break;
     case SYS_unlink:
     case SYS_rmdir:
         act(request, REMOVE, AT_FDCWD, a[0], AT_SYMLINK_NOFOLLOW);
@@ -292,6 +326,16 @@ static void decode_names(jn_request *request, const uint64_t *a)
     case JN_SYS_FCHMODAT2:
         act(request, SET_MODE, fd, a[1], number == SYS_fchmodat ? 0 : a[3]);
         break;
+    case SYS_setxattr:
+    case SYS_lsetxattr:
+        set_attribute(request, a[1], AT_FDCWD, a[0], number == SYS_setxattr ? 0 : AT_SYMLINK_NOFOLLOW);
+        break;
+    case SYS_fsetxattr:
+        set_attribute(request, a[1], fd, 0, AT_EMPTY_PATH);
+        break;
+    case JN_SYS_SETXATTRAT:
+        set_attribute(request, a[3], fd, a[1], a[2]);
+        break;
     case SYS_utime:
     case SYS_utimes:
         act(request, SET_TIME, AT_FDCWD, a[0], 0);
@@ -311,7 +355,7 @@ void jn_decode(jn_request *request)
 
     if (call->architecture != AUDIT_ARCH_X86_64 || (call->number & JN_X32_BIT) != 0) {
         lose_sight(request, "the program makes 32-bit system calls, which the journal does not decode");
-    } else if (call->number == JN_SYS_IO_URING_SETUP) {
+    } else if (call->number == JN_SYS_IO_URING_ENTER) { /* on a ring that is older than the filter */
         lose_sight(request, "the program uses io_uring, which changes files without system calls");
     } else if (call->number == SYS_rt_sigaction) {
         install_handler(request, (int)call->arguments[0], call->arguments[1]);

@@ -7,7 +7,13 @@
 #include <sys/syscall.h>
 
 /* Calls that the headers of Linux 4.18 lack, on x86-64. */
-enum { JN_SYS_IO_URING_SETUP = 425, JN_SYS_OPENAT2 = 437, JN_SYS_FCHMODAT2 = 452 };
+enum {
+    JN_SYS_IO_URING_SETUP = 425,
+    JN_SYS_IO_URING_ENTER = 426,
+    JN_SYS_OPENAT2 = 437,
+    JN_SYS_FCHMODAT2 = 452,
+    JN_SYS_SETXATTRAT = 463
+};
 #define JN_X32_BIT      0x40000000
 #define JN_FICLONE      0x40049409 /* linux/fs.h cannot be included beside the C library's headers */
 #define JN_FICLONERANGE 0x4020940d
@@ -15,11 +21,12 @@ enum { JN_SYS_IO_URING_SETUP = 425, JN_SYS_OPENAT2 = 437, JN_SYS_FCHMODAT2 = 452
 /* The calls that are always stopped, and that never wait for a pipe or a socket. */
 /* clang-format off */
 #define JN_FILE_CALLS(X)                                                                                               \
-    X(SYS_pwrite64) X(SYS_pwritev) X(SYS_copy_file_range) X(SYS_io_submit) X(JN_SYS_IO_URING_SETUP)                    \
+    X(SYS_pwrite64) X(SYS_pwritev) X(SYS_copy_file_range) X(SYS_io_submit) X(JN_SYS_IO_URING_ENTER)                    \
     X(SYS_creat) X(JN_SYS_OPENAT2) X(SYS_truncate) X(SYS_ftruncate) X(SYS_fallocate)                                   \
     X(SYS_rename) X(SYS_renameat) X(SYS_renameat2) X(SYS_link) X(SYS_linkat) X(SYS_symlink) X(SYS_symlinkat)           \
     X(SYS_mkdir) X(SYS_mkdirat) X(SYS_mknod) X(SYS_mknodat) X(SYS_unlink) X(SYS_unlinkat) X(SYS_rmdir)                 \
     X(SYS_chmod) X(SYS_fchmod) X(SYS_fchmodat) X(JN_SYS_FCHMODAT2)                                                     \
+    X(SYS_setxattr) X(SYS_lsetxattr) X(SYS_fsetxattr) X(JN_SYS_SETXATTRAT) X(SYS_bind)                                 \
     X(SYS_utime) X(SYS_utimes) X(SYS_futimesat) X(SYS_utimensat)
 /* clang-format on */
 
