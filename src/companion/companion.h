@@ -12,6 +12,7 @@
  *   capture.c    what a snapshot saves and loads
  *   begin.c      the collective part of a start or rollback
  *   stacks.c     the reply to `cairn status --stacks`
+ *   look.c       looking for obstacles between snapshots
  *   serve.c      the event loop, and the notes that companions exchange
  *   main.c */
 #ifndef CAIRN_COMPANION_COMPANION_H

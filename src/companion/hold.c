@@ -1,6 +1,7 @@
-/* When a program resumes after its cut. Most do at once. But shared windows and file locks carry
- * information between ranks, and no marker travels with it. A program that has one of them stays
- * stopped until all ranks have recorded, and the windows are copied (windows.h). */
+/* When a program resumes after its cut. Most do at once. But shared windows, file locks and mapped
+ * files carry information between ranks, and no marker travels with it. A program that has one of
+ * them stays stopped until all ranks have recorded, and the windows (windows.h) and the mapped files
+ * are copied. */
 #include "companion/companion.h"
 
 #include "os/time.h"
@@ -24,13 +25,17 @@ void hold_release(companion *c)
     c->hold.is_on = false;
     if (c->is_stopped_for_it) {
         c->is_stopped_for_it = false;
-        cairn_tree_resume(c->program.tree);
+        if (cairn_journal_save_mapped(c->journal)) { /* otherwise the event loop ends the run */
+            cairn_tree_resume(c->program.tree);
+        }
     }
 }
 
 void hold_after_cut(companion *c)
 {
-    c->hold.is_on = c->is_stopped_for_it && (cairn_windows_hold(c->windows) || cairn_tree_holds_locks(c->program.tree));
+    c->hold.is_on =
+        c->is_stopped_for_it && (cairn_windows_hold(c->windows) || cairn_tree_holds_locks(c->program.tree) ||
+                                 cairn_journal_has_mapped(c->journal));
     if (!c->hold.is_on) {
         hold_release(c);
     }

@@ -1,6 +1,7 @@
 /* The companion from its start to its exit. */
 #include "companion/companion.h"
 
+#include "base/parse.h"
 #include "os/proc.h"
 #include "process/membership/stacks.h"
 #include "rundir/config.h"
@@ -56,6 +57,24 @@ static void warn(void *context, const char *text)
     obstacles_warn(context, text);
 }
 
+/* A program may have any environment, so its ancestors are examined too. A process that has ended
+ * meanwhile is no obstacle. */
+static bool is_of_job(void *context, pid_t process)
+{
+    char run[CAIRN_PATH_BYTES] = "";
+
+    (void)context;
+    (void)cairn_proc_getenv(getpid(), cairn_config_name(CONFIG_RUN), run, sizeof run);
+    while (process > 0 && !cairn_proc_has_env(process, cairn_config_name(CONFIG_RUN), run)) {
+        char *status = cairn_proc_read(process, "status", NULL);
+        const char *parent = status != NULL ? strstr(status, "\nPPid:") : NULL;
+
+        process = parent != NULL ? (pid_t)cairn_leading_u64(parent + strlen("\nPPid:"), 0) : -1;
+        free(status);
+    }
+    return process != 0;
+}
+
 static cairn_status open_parts(companion *c, cairn_error *error)
 {
     char journal[CAIRN_PATH_BYTES];
@@ -89,6 +108,7 @@ static cairn_status open_parts(companion *c, cairn_error *error)
                                            .clock = cairn_relay_clock(c->relay),
                                            .maximum = maximum,
                                            .warn = warn,
+                                           .is_of_job = is_of_job,
                                            .context = c};
     return cairn_journal_open(&c->journal, &options, error);
 }

@@ -77,10 +77,9 @@ static bool has_source(const cairn_image *image, const cairn_image_mapping *mapp
 {
     switch (mapping->kind) {
     case CAIRN_MAPPING_FILE:
+    case CAIRN_MAPPING_SHARED_FILE: /* mmap refuses to write to a file that FILES has as read-only */
     case CAIRN_MAPPING_UNNAMED:
         return mapping->source < UINT32_MAX;
-    case CAIRN_MAPPING_SHARED_FILE:
-        return mapping->source < UINT32_MAX && (mapping->protection & PROT_WRITE) == 0;
     case CAIRN_MAPPING_OBJECT:
         return mapping->source < image->object_count;
     case CAIRN_MAPPING_EXTERNAL:

@@ -94,7 +94,7 @@ typedef enum cairn_mapping_kind {
     CAIRN_MAPPING_STACK,
     CAIRN_MAPPING_VDSO,
     CAIRN_MAPPING_FILE,        /* private; `source` is an index in FILES */
-    CAIRN_MAPPING_SHARED_FILE, /* read-only */
+    CAIRN_MAPPING_SHARED_FILE, /* the image has none of its pages */
     CAIRN_MAPPING_OBJECT,      /* memory that the tree shares; an index in OBJECTS */
     CAIRN_MAPPING_UNNAMED,     /* the same with an open descriptor; an index in DESCRIPTORS */
     CAIRN_MAPPING_EXTERNAL,    /* its id */

@@ -157,7 +157,7 @@ static void note_change(jn_request *request, jn_target *target, jn_entry change,
     }
     if (request->failure == 0 &&
         (!jn_add_running(journal, running) ||
-         ((change.flags & JN_MAPPED) != 0 && !jn_table_set(&journal->mapped, target->state.inode, 0, 1)))) {
+         ((change.flags & JN_MAPPED) != 0 && !jn_table_set(&journal->writable, target->state.inode, 0, 1)))) {
         request->failure = ENOMEM;
     }
 }
@@ -305,6 +305,7 @@ void jn_remove_place(jn_request *request, const jn_place *place)
 {
     if (place->state.mode != 0 && place->link[0] == '\0' && is_named(request, place) &&
         may_note(request, place->path)) {
+        jn_count_names(request->journal, &place->state, false);
         request->failure = jn_note_remove(&request->journal->recorder, place->path);
     }
 }
@@ -319,6 +320,9 @@ void jn_rename_place(jn_request *request, const jn_place *from, const jn_place *
     if (S_ISSOCK(from->state.mode)) {
         jn_remove_place(request, to);
     } else if (jn_succeeds(request, remember_if_long(request->journal, to)) && may_note(request, from->path)) {
+        if ((flags & RENAME_EXCHANGE) == 0) {
+            jn_count_names(request->journal, &to->state, false);
+        }
         request->failure =
             jn_note_rename(&request->journal->recorder, from->path, to->path, (flags & RENAME_EXCHANGE) != 0);
     }
@@ -330,6 +334,10 @@ void jn_link_place(jn_request *request, const jn_place *from, const jn_place *to
         jn_state state = from->state;
 
         if (from->path != NULL || jn_succeeds(request, jn_look_through(from->link, true, &state))) {
+            jn_count_names(request->journal, &state, true);
+            if (state.links == 0) { /* it may have been mapped unseen */
+                (void)jn_table_set(&request->journal->writable, state.inode, 0, 1);
+            }
             request->failure = jn_note_link(&request->journal->recorder, from->path, &state, to->path);
         }
     }

@@ -1,6 +1,5 @@
 /* The life of a rank's journal between two undos: watching, cuts and syncs. */
 #include "base/fail.h"
-#include "base/parse.h"
 #include "journal/state.h"
 #include "os/durable.h"
 #include "os/file.h"
@@ -67,9 +66,9 @@ static bool retire_segment(cairn_journal *journal)
         return false;
     }
     jn_recorder_reset(recorder);
-    free(journal->mapped.cells);
+    free(journal->writable.cells);
     free(journal->threads.cells);
-    journal->mapped = journal->threads = (jn_table){0};
+    journal->writable = journal->threads = (jn_table){0};
     jn_writer_end(journal->retired);
     journal->retired = journal->writer;
     journal->writer = NULL;
@@ -105,7 +104,7 @@ cairn_status cairn_journal_watch(cairn_journal *journal, cairn_error *error)
     }
     journal->keeps_channel = journal->options.watches_itself;
     atomic_store(&journal->is_halted, false);
-    journal->is_closing = false;
+    journal->is_closing = journal->has_unsaved_mapping = false;
     journal->wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     const int failure = journal->wake < 0 ? errno : cairn_thread_start(&journal->thread, jn_serve, journal);
     if (failure != 0) {
@@ -155,6 +154,9 @@ void cairn_journal_unwatch(cairn_journal *journal)
     jn_writer_end(journal->retired);
     journal->retired = NULL;
     jn_caller_forget(&journal->caller);
+    jn_forget_mapped(journal);
+    free(journal->names_left.cells);
+    journal->names_left = (jn_table){0};
     (void)pthread_mutex_unlock(&journal->lock);
     (void)pthread_mutex_unlock(&journal->syncing);
 }
@@ -172,6 +174,8 @@ void cairn_journal_close(cairn_journal *journal)
     (void)pthread_mutex_destroy(&journal->syncing);
     (void)pthread_mutex_destroy(&journal->lock);
     free(journal->held);
+    free(journal->mapped);
+    free(journal->deleted);
     free(journal->running);
     free(journal->data);
     free(journal);
@@ -211,30 +215,6 @@ typedef struct inspection {
     cairn_error *error;
 } inspection;
 
-/* A line of maps has the addresses, permissions, offset, device, inode and path. */
-static void inspect_mappings(inspection *found, pid_t process)
-{
-    char *maps = cairn_proc_read(process, "maps", NULL);
-    char *rest = maps;
-
-    for (char *line; found->status == CAIRN_OK && (line = strsep(&rest, "\n")) != NULL;) {
-        const char *fields[5];
-        uint64_t inode;
-
-        for (size_t i = 0; i < 5; i++) {
-            fields[i] = strsep(&line, " ");
-        }
-        if (line != NULL && strchr(fields[1], 's') != NULL && cairn_take_u64(&fields[4], &inode) &&
-            jn_table_get(&found->journal->mapped, inode, 0) != 0 && strstr(line, " (deleted)") == NULL) {
-            found->status =
-                cairn_fail(found->error, CAIRN_E_STATE,
-                           "the program has mapped %s shared and may write to it, which the journal cannot see",
-                           line + strspn(line, " "));
-        }
-    }
-    free(maps);
-}
-
 static void inspect(void *context, pid_t process)
 {
     inspection *found = context;
@@ -242,18 +222,23 @@ static void inspect(void *context, pid_t process)
     char directory[JN_LINK_BYTES];
     char link[CAIRN_PATH_BYTES];
 
-    if (journal->mapped.count > 0) {
-        inspect_mappings(found, process);
+    if (found->status == CAIRN_OK) {
+        found->status = jn_inspect_mappings(journal, process, found->error);
     }
     (void)snprintf(directory, sizeof directory, JN_PROC "/%d/fd", process);
     CAIRN_DIR_EACH(entry, directory) {
         jn_place place = {0};
         struct stat about;
 
-        /* The mode of the link is that of the descriptor. */
-        if (fstatat(entry.fd, entry.name, &about, AT_SYMLINK_NOFOLLOW) == 0 && (about.st_mode & S_IWUSR) != 0 &&
-            find_recorded_file(journal, cairn_path_join(link, directory, entry.name), &place) &&
-            !jn_add_named(&journal->open_files, place.path, &place.state, false)) {
+        if (found->status != CAIRN_OK || fstatat(entry.fd, entry.name, &about, AT_SYMLINK_NOFOLLOW) != 0) {
+            continue;
+        }
+        const bool writes = (about.st_mode & S_IWUSR) != 0; /* the mode of the link is that of the descriptor */
+
+        (void)cairn_path_join(link, directory, entry.name);
+        if (!writes || !find_recorded_file(journal, link, &place)) {
+            found->status = jn_inspect_deleted(journal, link, writes, found->error);
+        } else if (!jn_add_named(&journal->open_files, place.path, &place.state, false)) {
             found->status = cairn_fail(found->error, CAIRN_E_NOMEM, "no memory for the journal");
         }
         jn_place_free(&place);
@@ -274,13 +259,26 @@ static cairn_status cut(cairn_journal *journal, uint64_t attempt, cairn_error *e
         return cairn_fail(error, CAIRN_E_STATE, "%s", journal->halt.text);
     }
     jn_free_named(&journal->open_files);
+    jn_forget_mapped(journal);
     if (journal->is_watching && journal->channel.first > 0) {
         jn_each_process(journal->channel.first, inspect, &found);
     }
-    if (found.status == CAIRN_OK && !jn_begin_segment(journal, journal->writer->name.generation, attempt)) {
-        return cairn_fail(error, CAIRN_E_NOMEM, "no memory for the journal");
+    cairn_status status = found.status == CAIRN_OK ? jn_check_mapped(journal, error) : found.status;
+
+    status = status == CAIRN_OK ? jn_check_deleted(journal, attempt, error) : status;
+    jn_forget_deleted(journal);
+    if (status == CAIRN_OK && !jn_begin_segment(journal, journal->writer->name.generation, attempt)) {
+        status = cairn_fail(error, CAIRN_E_NOMEM, "no memory for the journal");
     }
-    return found.status;
+    for (size_t i = 0; status == CAIRN_OK && i < journal->mapped_count; i++) {
+        if (!jn_table_set(&journal->writable, journal->mapped[i].inode, 0, 1)) {
+            (void)cairn_fail(&journal->blindness, CAIRN_E_STATE, "no memory for the journal");
+        }
+    }
+    if (status != CAIRN_OK) { /* the last segment continues, and has saved them */
+        jn_forget_mapped(journal);
+    }
+    return status;
 }
 
 cairn_status cairn_journal_cut(cairn_journal *journal, uint64_t attempt, cairn_journal_position *position,

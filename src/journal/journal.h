@@ -14,6 +14,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <sys/types.h>
 
 typedef struct cairn_journal cairn_journal;
 
@@ -37,6 +38,8 @@ typedef struct cairn_journal_options {
     void (*warn)(void *context, const char *text);
     /* Names further paths that do not roll back. It may be NULL, and any thread may call it. */
     bool (*is_exempt)(void *context, const char *path);
+    /* Whether a process of this host belongs to any rank. NULL: all are taken to. */
+    bool (*is_of_job)(void *context, pid_t process);
     void *context;
     /* A thread of this very process calls cairn_journal_attach, once. Its calls wait from each undo
      * to the next cairn_journal_watch. No recorded thread may call the other functions. */
@@ -83,6 +86,13 @@ cairn_status cairn_journal_cut(cairn_journal *journal, uint64_t attempt, cairn_j
                                cairn_error *error);
 /* Thread-safe. Does nothing without a cut before it. */
 void cairn_journal_release(cairn_journal *journal);
+
+/* Whether the program has a file mapped shared and writable at the last cut. It must then stay
+ * stopped until all ranks have been cut, and until cairn_journal_save_mapped. */
+bool cairn_journal_has_mapped(cairn_journal *journal);
+/* Saves what stores to those files could change. If it returns false, the program must not resume,
+ * and cairn_journal_check fails. */
+bool cairn_journal_save_mapped(cairn_journal *journal);
 
 /* Makes durable all that the program has written before the newest cut, or before
  * cairn_journal_unwatch. Thread-safe. */

@@ -2,6 +2,8 @@
  *
  *   running.c   the calls that have been resumed, until they are known to have returned
  *   changes.c   turns a change of a file or a name into entries
+ *   deleted.c   refuses a cut if a private copy cannot stand for a deleted file
+ *   mapped.c    saves the files that are mapped for writing at a cut
  *   calls.c     decodes system calls into such changes
  *   serve.c     the thread that answers the calls
  *   sources.c   chooses and reads the files of the journal for an undo
@@ -44,6 +46,21 @@ typedef struct jn_named_list {
     size_t count, capacity;
 } jn_named_list;
 
+/* A file that is mapped for writing at a cut. Device and inode are those of /proc/PID/maps. */
+typedef struct jn_mapped {
+    char *path;
+    int fd;
+    uint64_t device, inode;
+    uint64_t offset; /* the lowest; mremap may extend a mapping */
+    pid_t process;
+} jn_mapped;
+
+typedef struct jn_deleted {
+    char *shown; /* its path in /proc */
+    uint64_t inode;
+    bool writes;
+} jn_deleted;
+
 struct cairn_journal {
     cairn_journal_options options;
     char directory[CAIRN_PATH_BYTES], tools[CAIRN_PATH_BYTES];
@@ -57,11 +74,18 @@ struct cairn_journal {
     jn_named_list unsynced;      /* what was changed before the last cut */
     jn_named_list open_files;    /* for writing, at the last cut */
     jn_named_list long_paths;    /* of files that /proc cannot name */
-    jn_table mapped;             /* inodes that were mapped for writing since the last cut */
+    jn_table writable;           /* inodes that are or were mapped for writing since the last cut */
+    jn_table names_left;         /* by inode, of files that have lost one of several names */
     jn_table threads;            /* that have a JN_PROCESS entry in the segment */
     cairn_error blindness;       /* why calls may go unseen, for as long as the program runs */
     cairn_error halt;            /* why a call was not allowed; it is constant once `is_halted` is set */
     atomic_bool is_halted;
+
+    jn_mapped *mapped; /* at the last cut, until they are saved */
+    size_t mapped_count, mapped_capacity;
+    bool has_unsaved_mapping, has_warned_of_cost;
+    jn_deleted *deleted; /* during a cut */
+    size_t deleted_count, deleted_capacity;
 
     bool is_watching, is_closing, is_holding;
     bool keeps_channel; /* between two watches of its own process */
@@ -122,6 +146,24 @@ void jn_remove_place(jn_request *request, const jn_place *place);
 void jn_rename_place(jn_request *request, const jn_place *from, const jn_place *to, uint64_t flags);
 void jn_link_place(jn_request *request, const jn_place *from, const jn_place *to);
 void jn_chmod_place(jn_request *request, const jn_place *place);
+
+/* deleted.c */
+/* A file is about to gain or lose a name. A mapping does not show how many it has. */
+void jn_count_names(cairn_journal *journal, const jn_state *state, bool gains);
+/* At a cut, for each descriptor by its link in /proc, and for each mapping of a removed name. */
+cairn_status jn_inspect_deleted(cairn_journal *journal, const char *link, bool writes, cairn_error *error);
+cairn_status jn_add_deleted_mapping(cairn_journal *journal, const char *shown, uint64_t inode, bool writes,
+                                    cairn_error *error);
+/* Refuses those of them that a rank on another host has too. */
+cairn_status jn_check_deleted(const cairn_journal *journal, uint64_t attempt, cairn_error *error);
+void jn_forget_deleted(cairn_journal *journal);
+
+/* mapped.c */
+/* At a cut: adds the files of a process to journal->mapped. */
+cairn_status jn_inspect_mappings(cairn_journal *journal, pid_t process, cairn_error *error);
+/* Refuses those of them that a process outside the job may write to. */
+cairn_status jn_check_mapped(const cairn_journal *journal, cairn_error *error);
+void jn_forget_mapped(cairn_journal *journal);
 
 /* calls.c */
 void jn_decode(jn_request *request);

@@ -364,9 +364,11 @@ static void what_cannot_be_undone(void)
     char *picture = bed_picture();
     bed_resume(START);
     CALL(map_or_unmap);
-    CU_ASSERT_TRUE(refuses_cut("work/state shared"));
+    (void)bed_snapshot();
+    CU_ASSERT_TRUE(cairn_journal_has_mapped(bed.journal) && cairn_journal_save_mapped(bed.journal));
     CALL(map_or_unmap);
     (void)bed_snapshot();
+    CU_ASSERT_FALSE(cairn_journal_has_mapped(bed.journal));
     bed_resume(START);
     CU_ASSERT_TRUE(bed_shows(picture));
 

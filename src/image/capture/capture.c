@@ -191,14 +191,14 @@ static cairn_status blame_death(cairn_tree *tree, cairn_status status, cairn_err
 cairn_status cairn_tree_capture(cairn_tree *tree, cairn_tree_externals externals, cairn_tree_reserve reserve,
                                 void *context, cairn_error *error)
 {
-    cairn_image_capture capture = {.tree = tree, .error = error};
+    cairn_image_capture capture = {.tree = tree, .error = error, .only_looks = reserve == NULL};
 
     if (tree->state != CAIRN_TREE_STOPPED) {
         return cairn_fail(error, CAIRN_E_INVALID, "the program has not been stopped");
     }
     cairn_status status = describe(&capture, externals);
-    status = status == CAIRN_OK ? write_image(&capture, reserve, context) : status;
-    if (status == CAIRN_OK) {
+    status = status == CAIRN_OK && reserve != NULL ? write_image(&capture, reserve, context) : status;
+    if (status == CAIRN_OK && reserve != NULL) {
         cairn_tree_files *older = tree->files;
 
         tree->files = capture.files;

@@ -7,14 +7,12 @@
 #include "image/ipc/ipc.h"
 #include "image/loader/orders.h"
 #include "os/file.h"
+#include "os/links.h"
 #include "os/proc.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/mman.h>
-#include <sys/stat.h>
-
-#define DELETED " (deleted)"
 
 typedef struct process_capture {
     cairn_image_capture *capture;
@@ -23,13 +21,6 @@ typedef struct process_capture {
     cairn_page_map pages;
     bool has_loader;
 } process_capture;
-
-static bool is_deleted(const char *path)
-{
-    const size_t length = strlen(path);
-
-    return length > strlen(DELETED) && strcmp(path + length - strlen(DELETED), DELETED) == 0;
-}
 
 /* Memory that the kernel shows as a file, though no process can open it. */
 static bool is_anonymous(const cairn_maps_entry *entry)
@@ -89,22 +80,6 @@ static bool is_in_tree(const cairn_tree *tree, pid_t pid)
     return false;
 }
 
-/* sem_open maps a file under a temporary name, which it then replaces by the real one. */
-static bool has_other_name(const cairn_maps_entry *entry)
-{
-    struct stat status;
-
-    if (!cairn_starts_with(entry->path, "/dev/shm/")) {
-        return false;
-    }
-    CAIRN_DIR_EACH(file, "/dev/shm") {
-        if (fstatat(file.fd, file.name, &status, AT_SYMLINK_NOFOLLOW) == 0 && status.st_ino == entry->inode.number) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* Ranks may have opened shared memory and then removed its name. The search is long, so it is made
  * once. */
 static bool is_shared_outside(cairn_tree *tree, const cairn_maps_entry *entry)
@@ -113,9 +88,6 @@ static bool is_shared_outside(cairn_tree *tree, const cairn_maps_entry *entry)
         if (cairn_is_same_inode(tree->unshared[i], entry->inode)) {
             return false;
         }
-    }
-    if (has_other_name(entry)) {
-        return true;
     }
     CAIRN_PROC_EACH(pid) {
         if (!is_in_tree(tree, pid) && cairn_maps_shares(pid, entry->inode)) {
@@ -179,16 +151,38 @@ static cairn_status add_object(const process_capture *from, const cairn_maps_ent
     return CAIRN_OK;
 }
 
+static cairn_status add_written(const process_capture *from, const cairn_maps_entry *entry, const char *path,
+                                cairn_image_mapping *mapping)
+{
+    cairn_image_capture *capture = from->capture;
+    uint32_t index = CAIRN_FILES_NONE;
+    const cairn_status status = cairn_files_add(capture->files, path, entry->inode.number, &index, capture->error);
+
+    if (status != CAIRN_OK || index == CAIRN_FILES_NONE) {
+        return status != CAIRN_OK ? status : refuse(from, entry, "a file for writing that cannot be read");
+    }
+    cairn_files_set_written(capture->files, index);
+    mapping->kind = CAIRN_MAPPING_SHARED_FILE;
+    mapping->source = index;
+    return CAIRN_OK;
+}
+
 /* Shared memory that has no name, or that the process could write to. */
 static cairn_status add_shared(const process_capture *from, const cairn_maps_entry *entry, cairn_image_mapping *mapping)
 {
+    char path[CAIRN_PATH_BYTES];
     uint32_t unnamed = 0;
 
-    if (!is_anonymous(entry) && !is_deleted(entry->path)) {
-        return refuse(from, entry, "a file for writing");
+    if (!is_anonymous(entry) && cairn_link_find(entry->path, entry->inode.number, path)) {
+        return add_written(from, entry, path, mapping);
+    }
+    if (!is_anonymous(entry) && !cairn_link_is_removed(entry->path)) {
+        return refuse(from, entry, "a file for writing that cannot be found by its path");
     }
     if (!is_anonymous(entry) && is_shared_outside(from->capture->tree, entry)) {
-        return refuse(from, entry, "memory that it shares with another process");
+        return refuse(from, entry,
+                      "memory that it shares with another process (ranks can share a file that keeps its name, or a "
+                      "window of MPI_Win_allocate_shared)");
     }
     if (cairn_descriptors_find_unnamed(from->capture->descriptors, entry->inode.device, entry->inode.number,
                                        &unnamed)) {
@@ -229,9 +223,12 @@ static cairn_status add_own_pages(process_capture *from, const cairn_maps_entry 
 static cairn_status add_file(process_capture *from, const cairn_maps_entry *entry, cairn_image_mapping *mapping)
 {
     cairn_image_capture *capture = from->capture;
+    char other[CAIRN_PATH_BYTES];
+    const bool has_other = entry->is_shared && cairn_link_is_removed(entry->path) &&
+                           cairn_link_find(entry->path, entry->inode.number, other);
     uint32_t index = CAIRN_FILES_NONE;
     const cairn_status status =
-        cairn_files_add(capture->files, entry->path, entry->inode.number, &index, capture->error);
+        cairn_files_add(capture->files, has_other ? other : entry->path, entry->inode.number, &index, capture->error);
 
     if (status != CAIRN_OK) {
         return status;

@@ -112,7 +112,7 @@ bool cairn_capture_own_pages(cairn_image_capture *capture, cairn_page_map *map, 
     const bool may_have_guards = mapping->kind != CAIRN_MAPPING_FILE && map->can_scan_guards;
     const bool may_have_pages = entry->has_own_pages || cairn_maps_has_flag(entry, "ht");
 
-    if (!may_have_guards && !may_have_pages) {
+    if (capture->only_looks || (!may_have_guards && !may_have_pages)) {
         return true;
     }
     const uint64_t scanned = scan(capture, map, mapping);

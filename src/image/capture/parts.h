@@ -25,6 +25,7 @@ typedef struct cairn_capture_share {
 typedef struct cairn_image_capture {
     cairn_tree *tree;
     cairn_error *error;
+    bool only_looks;                     /* for obstacles: no page is listed, and no image is made */
     cairn_pack sections[CAIRN_SECTIONS]; /* DESCRIPTORS and PAGES are written in place */
     uint64_t page_bytes;
     cairn_descriptors *descriptors;

@@ -65,7 +65,9 @@ static cairn_status describe_proc(fd_scan *scan, const fd_entry *entry, uint64_t
     const bool in_task = cairn_take_text(&rest, "/task/") && cairn_take_u64(&rest, &thread);
 
     for (size_t i = 0; i < scan->tree->count && thread == pid && !cairn_fd_is_deleted(entry); i++) {
-        if ((uint64_t)scan->tree->processes[i].pid == pid) {
+        const pid_t own = scan->tree->processes[i].pid;
+
+        if ((uint64_t)own == pid || (uint64_t)cairn_proc_inner_id(own) == pid) {
             fd_object *object = cairn_fd_add_object(scan->model, FD_PROC, rest, strlen(rest));
 
             if (object == NULL) {

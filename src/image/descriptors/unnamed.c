@@ -6,6 +6,7 @@
 #include "image/host/caches.h"
 #include "os/durable.h"
 #include "os/file.h"
+#include "os/links.h"
 #include "os/proc.h"
 
 #include <errno.h>
@@ -34,19 +35,10 @@ bool cairn_fd_is_deleted(const fd_entry *entry)
            (lstat(entry->link, &about) != 0 || about.st_ino != entry->inode);
 }
 
-/* A client of NFS renames an open file that is removed, until it is closed. */
-static bool is_removed_on_nfs(const char *path)
-{
-    const char *base = cairn_path_base(path);
-
-    return cairn_starts_with(base, ".nfs") && strlen(base) >= 20 &&
-           base[4 + strspn(base + 4, "0123456789abcdef")] == '\0';
-}
-
 bool cairn_fd_is_unnamed(const fd_entry *entry)
 {
     return S_ISREG(entry->mode) && !cairn_starts_with(entry->link, "/proc/") &&
-           (cairn_fd_is_deleted(entry) || is_removed_on_nfs(entry->link) || cairn_is_name_cache(entry->link));
+           (cairn_fd_is_deleted(entry) || cairn_link_is_nfs_remnant(entry->link) || cairn_is_name_cache(entry->link));
 }
 
 static bool find_extents(fd_object *object)
@@ -69,11 +61,29 @@ static bool find_extents(fd_object *object)
     return true;
 }
 
+static bool is_written(const fd_scan *scan, const fd_entry *file)
+{
+    for (const fd_entry *entry = scan->entries; entry < scan->entries + scan->count; entry++) {
+        if (entry->inode == file->inode && entry->device == file->device && cairn_fd_writes(entry->flags)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 cairn_status cairn_fd_describe_unnamed(fd_scan *scan, const fd_entry *entry, cairn_error *error)
 {
     const bool is_cache = cairn_is_name_cache(entry->link);
     const char *path = is_cache ? MEMFD "name-cache" : entry->link;
+    char other[CAIRN_PATH_BYTES];
 
+    /* The journal refuses a link in another directory, since only it knows which links are its own. */
+    if (entry->links > 0 && !is_cache && cairn_link_find(entry->link, entry->inode, other)) {
+        fd_entry named = *entry;
+
+        named.link = other;
+        return cairn_fd_describe_named(scan, &named, is_written(scan, entry), error);
+    }
     /* The kernel names a file of O_TMPFILE "#INODE", also after linkat(2) has given it a name. */
     if (entry->links > 0 && (entry->flags & O_TMPFILE) == O_TMPFILE) {
         return cairn_fd_refuse(entry, error, "the temporary file %s that was linked to an unknown name", entry->link);
@@ -133,7 +143,7 @@ static const fd_entry *find_shared(const fd_scan *scan, pid_t pid)
         const ssize_t length = readlinkat(fd.fd, fd.name, link, sizeof link - 1);
 
         link[length > 0 ? length : 0] = '\0';
-        if (link[length_without_suffix(link)] == '\0' && !is_removed_on_nfs(link)) {
+        if (!cairn_link_is_removed(link)) {
             continue;
         }
         for (const fd_entry *entry = scan->entries; entry < scan->entries + scan->count; entry++) {

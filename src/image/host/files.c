@@ -1,5 +1,5 @@
 /* The section: a u32 count, and for each file its path as a text, the six u64 of its identity, and
- * a u8 that tells whether the job may be writing it.
+ * a u8: 1 if the job may be writing it, 2 if it is mapped for writing, and otherwise 0.
  *
  * Programs and libraries are always copied. Other files are not if they are large, or if the job
  * may be writing them, so that the journal rolls them back. A restore needs their originals. */
@@ -7,6 +7,7 @@
 
 #include "base/array.h"
 #include "base/fail.h"
+#include "image/descriptors/model.h"
 #include "image/host/caches.h"
 #include "image/host/copies.h"
 #include "image/host/identity.h"
@@ -28,10 +29,12 @@
 /* Some file systems count whole seconds, so a write this soon after another one may not show. */
 #define TIME_RESOLUTION_NS UINT64_C(2000000000)
 
+enum { STORED_WRITTEN = 2 };
+
 typedef struct mapped_file {
     char *path;
     cairn_file_identity identity;
-    bool recent;
+    bool recent, is_written;
     int fd; /* keeps the contents reachable if the file is replaced before it is copied, or -1 */
 } mapped_file;
 
@@ -156,6 +159,12 @@ cairn_status cairn_files_add(cairn_tree_files *files, const char *path, uint64_t
     return CAIRN_OK;
 }
 
+void cairn_files_set_written(cairn_tree_files *files, uint32_t index)
+{
+    files->items[index].is_written = true;
+    cairn_close(&files->items[index].fd);
+}
+
 void cairn_files_pack(cairn_tree_files *files, cairn_pack *pack)
 {
     const size_t begin = pack->bytes;
@@ -166,7 +175,7 @@ void cairn_files_pack(cairn_tree_files *files, cairn_pack *pack)
 
         cairn_pack_text(pack, file->path, strlen(file->path));
         cairn_pack_bytes(pack, &file->identity, sizeof file->identity);
-        cairn_pack_u8(pack, file->recent);
+        cairn_pack_u8(pack, file->is_written ? STORED_WRITTEN : file->recent);
     }
     if (cairn_pack_ok(pack)) {
         files->id = cairn_digest_of(pack->data + begin, pack->bytes - begin);
@@ -217,6 +226,10 @@ static cairn_status keep_one(const char *directory, mapped_file *file, bool wait
 {
     cairn_file_identity now = {0};
 
+    if (file->is_written) {
+        *digest = NOT_COPIED;
+        return CAIRN_OK;
+    }
     if (cairn_identity_recall(&file->identity, digest) && !file->recent &&
         cairn_copy_exists(directory, *digest, file->identity.size)) {
         return CAIRN_OK;
@@ -282,9 +295,9 @@ static cairn_status read_section(cairn_tree_files *files, const void *section, s
         size_t length = 0;
         const char *path = (const char *)cairn_unpack_text(&in, &length);
         const uint8_t *identity = cairn_unpack_bytes(&in, sizeof(cairn_file_identity));
-        const uint8_t recent = cairn_unpack_u8(&in);
+        const uint8_t use = cairn_unpack_u8(&in);
 
-        in.bad = in.bad || recent > 1 || length == 0 || path[0] != '/' || memchr(path, '\0', length) != NULL;
+        in.bad = in.bad || use > STORED_WRITTEN || length == 0 || path[0] != '/' || memchr(path, '\0', length) != NULL;
         if (!in.bad) {
             mapped_file *file = append(files, path, length);
 
@@ -292,6 +305,7 @@ static cairn_status read_section(cairn_tree_files *files, const void *section, s
                 return no_memory(error);
             }
             memcpy(&file->identity, identity, sizeof file->identity);
+            file->is_written = use == STORED_WRITTEN;
         }
     }
     if (in.bad || cairn_unpack_left(&in) > 0) {
@@ -348,6 +362,20 @@ static cairn_status open_changed(const char *directory, mapped_file *file, cairn
     return status == CAIRN_OK ? make_executable(file, error) : status;
 }
 
+static cairn_status open_written(mapped_file *file, cairn_error *error)
+{
+    struct stat about;
+
+    errno = EINVAL;
+    if (stat(file->path, &about) == 0 && S_ISREG(about.st_mode)) {
+        file->fd = cairn_fd_open_own(file->path, O_RDWR, about.st_mode);
+    }
+    return file->fd >= 0 ? CAIRN_OK
+                         : cairn_fail(error, CAIRN_E_MISMATCH,
+                                      "%s, which the program has mapped for writing, cannot be opened again: %s",
+                                      file->path, strerror(errno));
+}
+
 /* On the same host, with the same files, nothing is read at all. */
 static cairn_status open_all(cairn_tree_files *files, cairn_digest *digests, bool with_data, cairn_error *error)
 {
@@ -358,6 +386,10 @@ static cairn_status open_all(cairn_tree_files *files, cairn_digest *digests, boo
         mapped_file *file = &files->items[i];
         cairn_file_identity now = {0};
 
+        if (file->is_written) {
+            status = with_data ? open_written(file, error) : CAIRN_OK;
+            continue;
+        }
         file->fd = open_regular(file->path, &now);
         if (file->fd >= 0 && cairn_identity_equal(&now, &file->identity)) {
             continue;

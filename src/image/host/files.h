@@ -16,11 +16,15 @@ cairn_status cairn_files_begin(cairn_tree_files **out, const char *directory, ca
  * so the image must have all pages of the mapping. Nothing is read or copied here. */
 cairn_status cairn_files_add(cairn_tree_files *files, const char *path, uint64_t inode, uint32_t *index,
                              cairn_error *error);
+/* The file is mapped shared and writable. Its contents are the owner's to roll back, and a restore
+ * opens whatever has its path. */
+void cairn_files_set_written(cairn_tree_files *files, uint32_t index);
 /* Appends the section. No file is added afterwards. */
 void cairn_files_pack(cairn_tree_files *files, cairn_pack *pack);
 
 /* By index, a read-only descriptor with the contents that the file had, which can be mapped for
- * execution: the original if it is unchanged, and otherwise its verified copy. */
+ * execution: the original if it is unchanged, and otherwise its verified copy. That of a written
+ * file is open for writing too. */
 typedef struct cairn_files_opened {
     int *fds;
     uint32_t count;

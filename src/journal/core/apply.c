@@ -331,7 +331,9 @@ static bool write_pieces(jn_plan *plan, const jn_node *node, const char *path, i
         if (data == NULL || !commit(plan, false)) {
             return false;
         }
-        if (piece->range.from < node->state.size || (plan->items[piece->item].entry.flags & JN_ZEROS) == 0) {
+        if ((plan->items[piece->item].entry.flags & JN_HOLE) != 0) {
+            *failure = files->clear(files->context, path, piece->range);
+        } else if (piece->range.from < node->state.size || (plan->items[piece->item].entry.flags & JN_ZEROS) == 0) {
             *failure = files->write(files->context, path, piece->range.from, data, piece->range.to - piece->range.from);
         }
     }

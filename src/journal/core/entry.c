@@ -53,6 +53,9 @@ bool jn_entry_is_valid(const jn_entry *entry, const char *payload)
     case JN_NAME:
         return jn_type(entry->parent) == S_IFDIR && is_name(payload, bytes);
     case JN_BYTES:
+        if ((entry->flags & JN_HOLE) != 0) {
+            return is_regular && (entry->flags & JN_ZEROS) != 0 && bytes == 0;
+        }
         return (is_regular || jn_type(entry->node) == S_IFLNK) && entry->length <= JN_PAYLOAD_BYTES &&
                bytes == ((entry->flags & JN_ZEROS) != 0 ? 0 : entry->length);
     case JN_KEPT:

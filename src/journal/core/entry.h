@@ -88,7 +88,9 @@ enum {
     /* JN_FILE */
     JN_LINKED = 1 << 25, /* a guard of what JN_KEPT keeps; it counts if the job changes nothing in it */
     /* JN_ALIAS */
-    JN_ADOPTED = 1 << 26 /* a forced undo has found the new node in the old one's place */
+    JN_ADOPTED = 1 << 26, /* a forced undo has found the new node in the old one's place */
+    /* JN_BYTES with JN_ZEROS */
+    JN_HOLE = 1 << 27 /* the range takes no space, and may have any length */
 };
 
 typedef struct jn_range {
@@ -127,9 +129,14 @@ typedef struct jn_files {
     int (*classify)(void *context, const char *path, uint32_t *flags);
     /* Of a regular file, or the target of a symbolic link. Fewer bytes are read only at the end. */
     int (*read)(void *context, const char *path, uint64_t offset, void *data, size_t bytes, size_t *got);
+    /* The first range from `offset` on that is no hole. If there is none, it is empty and at the end
+     * of the file. */
+    int (*find_data)(void *context, const char *path, uint64_t offset, jn_range *data);
     /* The rest is for the undo. `list` stops when `each` returns false. */
     int (*list)(void *context, const char *path, bool (*each)(void *argument, const char *name), void *argument);
     int (*write)(void *context, const char *path, uint64_t offset, const void *data, size_t bytes);
+    /* Makes a hole, or else writes zeros. */
+    int (*clear)(void *context, const char *path, jn_range range);
     int (*resize)(void *context, const char *path, uint64_t size);
     int (*set_mode)(void *context, const char *path, uint32_t mode);
     int (*set_time)(void *context, const char *path, int64_t mtime);

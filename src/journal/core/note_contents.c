@@ -97,7 +97,7 @@ static int touch(jn_recorder *recorder, const jn_target *target, jn_known *known
     return 0;
 }
 
-static int save_gap(jn_recorder *recorder, const char *access, jn_id id, jn_range gap)
+static int save_data(jn_recorder *recorder, const char *access, jn_id id, jn_range gap)
 {
     const jn_files *files = recorder->files;
     char *buffer = buffer_of(recorder);
@@ -121,6 +121,31 @@ static int save_gap(jn_recorder *recorder, const char *access, jn_id id, jn_rang
         }
     }
     return 0;
+}
+
+/* A sparse file may be far larger than the disk, so its holes are not read. */
+static int save_gap(jn_recorder *recorder, const char *access, jn_id id, jn_range gap)
+{
+    const jn_files *files = recorder->files;
+    int failure = 0;
+    jn_range data;
+
+    while (failure == 0 && gap.to - gap.from > recorder->limits.sample &&
+           files->find_data(files->context, access, gap.from, &data) == 0 && data.to > gap.from) {
+        data = (jn_range){jn_min(data.from, gap.to), jn_min(data.to, gap.to)};
+        if (data.from > gap.from) {
+            const jn_entry hole = {.kind = JN_BYTES,
+                                   .flags = JN_ZEROS | JN_HOLE,
+                                   .node = id,
+                                   .offset = gap.from,
+                                   .length = data.from - gap.from};
+
+            jn_put(recorder, hole, NULL, 0);
+        }
+        failure = save_data(recorder, access, id, data);
+        gap.from = data.to;
+    }
+    return failure != 0 ? failure : save_data(recorder, access, id, gap);
 }
 
 /* Saves the old bytes of a range. The extent doubles while the program writes sequentially. */

@@ -96,7 +96,7 @@ const char *jn_read_piece(jn_plan *plan, const jn_piece *piece)
         const int failure = zeros ? 0 : plan->read_payload(plan->context, item, plan->payload);
 
         if (zeros) {
-            memset(plan->payload, 0, item->entry.length);
+            memset(plan->payload, 0, jn_min(item->entry.length, JN_PAYLOAD_BYTES));
         }
         plan->payload_item = failure == 0 ? piece->item : 0;
         if (failure != 0) {
@@ -104,5 +104,5 @@ const char *jn_read_piece(jn_plan *plan, const jn_piece *piece)
             return NULL;
         }
     }
-    return plan->payload + (piece->range.from - item->entry.offset);
+    return plan->payload + ((item->entry.flags & JN_HOLE) != 0 ? 0 : piece->range.from - item->entry.offset);
 }

@@ -168,7 +168,8 @@ bool jn_fail(jn_plan *plan, int error, const char *why, char *path);
 /* Works out the size, time and bytes of a regular file at the snapshot. *is_whole: those that it
  * lacks now are among them. */
 bool jn_find_pieces(jn_plan *plan, jn_node *node, bool *is_whole);
-/* Returns the bytes of a piece, in plan->payload, or NULL. */
+/* Returns the bytes of a piece, in plan->payload, or NULL. Of a hole it has only the first
+ * JN_PAYLOAD_BYTES. */
 const char *jn_read_piece(jn_plan *plan, const jn_piece *piece);
 /* Sets *why if a regular file holds something that the job has not put there. */
 bool jn_verify(jn_plan *plan, uint32_t node, const char **why);

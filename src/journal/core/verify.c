@@ -111,7 +111,7 @@ static bool review_chain(review *r)
             r->is_touched |= has_exact_time(r, last) && entry->mtime != last->mtime;
         }
         r->why = has(entry, JN_RESIZED_BY_OTHER) ? RESIZED : r->why;
-        r->is_touched |= has(entry, JN_TOUCHED_BY_OTHER);
+        r->is_touched |= has(entry, JN_TOUCHED_BY_OTHER) && (r->flags & JN_MAPPED) == 0;
         was_freed = false;
         last = entry;
     }

@@ -237,6 +237,45 @@ static int write_file(void *context, const char *path, uint64_t offset, const vo
     return lseek(disk->fd, (off_t)offset, SEEK_SET) < 0 || !cairn_write_all(disk->fd, data, bytes) ? errno : 0;
 }
 
+/* For the file that is open. */
+static int seek_data(const jn_disk *disk, uint64_t offset, jn_range *data)
+{
+    const off_t from = lseek(disk->fd, (off_t)offset, SEEK_DATA);
+    const off_t to = from >= 0 ? lseek(disk->fd, from, SEEK_HOLE) : errno == ENXIO ? lseek(disk->fd, 0, SEEK_END) : -1;
+
+    if (to < 0) {
+        return errno;
+    }
+    *data = (jn_range){from >= 0 ? (uint64_t)from : (uint64_t)to, (uint64_t)to};
+    return 0;
+}
+
+static int find_data(void *context, const char *path, uint64_t offset, jn_range *data)
+{
+    const int failure = open_file(context, path, false);
+
+    return failure != 0 ? failure : seek_data(context, offset, data);
+}
+
+static int clear(void *context, const char *path, jn_range range)
+{
+    static const char zeros[1 << 16];
+    const jn_disk *disk = context;
+    int failure = open_file(context, path, true);
+    jn_range data = {0};
+
+    if (failure != 0 || fallocate(disk->fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, (off_t)range.from,
+                                  (off_t)(range.to - range.from)) == 0) {
+        return failure;
+    }
+    while (failure == 0 && (failure = seek_data(disk, range.from, &data)) == 0 &&
+           data.from < jn_min(data.to, range.to)) {
+        range.from = jn_min(jn_min(data.to, range.to), data.from + sizeof zeros);
+        failure = write_file(context, path, data.from, zeros, range.from - data.from);
+    }
+    return failure;
+}
+
 static int resize(void *context, const char *path, uint64_t size)
 {
     jn_disk *disk = context;
@@ -416,6 +455,8 @@ void jn_disk_init(jn_disk *disk, uint64_t shared_device)
                              .look = look,
                              .classify = classify,
                              .read = read_file,
+                             .find_data = find_data,
+                             .clear = clear,
                              .list = list,
                              .write = write_file,
                              .resize = resize,

@@ -4,6 +4,7 @@
  *   kept-G-A-R/    the hard links of that segment, named by their inodes
  *   broken-G-A-R   stands for a segment that could not be written, and says why
  *   undo-G-A-R     the log of the undo to attempt A that began generation G
+ *   deleted-G-A-0/ a claim for each deleted file that a host has open at that cut
  *   fence-G        that undo has begun: writers of earlier generations must stop
  *   pruned         the oldest attempt that the journal reaches back to
  *   origin         the directory's own path, which tells a copy from the original

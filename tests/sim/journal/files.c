@@ -458,10 +458,36 @@ static int sync_file(void *context, const char *path)
     return failure;
 }
 
+/* Every zero is a hole. */
+static int find_data(void *context, const char *path, uint64_t offset, jn_range *data)
+{
+    uint32_t inode;
+    const int failure = step_on(path, &inode);
+    const contents *now = &the.fs.nodes[inode].now;
+
+    (void)context;
+    for (data->from = jn_min(offset, now->size); data->from < now->size && now->bytes[data->from] == 0;) {
+        data->from++;
+    }
+    for (data->to = data->from; data->to < now->size && now->bytes[data->to] != 0;) {
+        data->to++;
+    }
+    return failure;
+}
+
+static int clear(void *context, const char *path, jn_range range)
+{
+    static const char zeros[FILE_BYTES];
+
+    return write_file(context, path, range.from, zeros, range.to - range.from);
+}
+
 const jn_files model_files = {.digest = digest,
                               .look = look,
                               .classify = classify,
                               .read = read_file,
+                              .find_data = find_data,
+                              .clear = clear,
                               .list = list,
                               .write = write_file,
                               .resize = resize,

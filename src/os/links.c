@@ -1,0 +1,66 @@
+#include "os/links.h"
+
+#include "base/text.h"
+#include "os/path.h"
+
+#include <dirent.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#define DELETED " (deleted)"
+
+bool cairn_link_is_nfs_remnant(const char *shown)
+{
+    const char *base = cairn_path_base(shown);
+
+    return cairn_starts_with(base, ".nfs") && strlen(base) >= 20 &&
+           base[4 + strspn(base + 4, "0123456789abcdef")] == '\0';
+}
+
+bool cairn_link_is_removed(const char *shown)
+{
+    const size_t length = strlen(shown);
+
+    return (length > strlen(DELETED) && strcmp(shown + length - strlen(DELETED), DELETED) == 0) ||
+           cairn_link_is_nfs_remnant(shown);
+}
+
+bool cairn_link_is_memory(const char *shown)
+{
+    return shown[0] != '/' || cairn_starts_with(shown, "/memfd:") || cairn_starts_with(shown, "/dev/zero") ||
+           cairn_starts_with(shown, "/SYSV") || cairn_starts_with(shown, "/anon_hugepage") ||
+           cairn_starts_with(shown, "/[aio]");
+}
+
+static bool is_name_of(const char *path, uint64_t inode)
+{
+    struct stat about;
+
+    return !cairn_link_is_nfs_remnant(path) && lstat(path, &about) == 0 && S_ISREG(about.st_mode) &&
+           about.st_ino == inode;
+}
+
+bool cairn_link_find(const char *shown, uint64_t inode, char path[static CAIRN_PATH_BYTES])
+{
+    char parent[CAIRN_PATH_BYTES];
+    bool is_found = false;
+
+    if (cairn_link_is_memory(shown)) {
+        return false;
+    }
+    if (is_name_of(shown, inode)) {
+        return snprintf(path, CAIRN_PATH_BYTES, "%s", shown) < CAIRN_PATH_BYTES;
+    }
+    /* The entries have their inodes, so a large directory costs no call for each. */
+    DIR *directory = opendir(cairn_path_parent(parent, shown));
+
+    if (directory == NULL) {
+        return false;
+    }
+    for (const struct dirent *entry; !is_found && (entry = readdir(directory)) != NULL;) {
+        is_found = entry->d_ino == inode && is_name_of(cairn_path_join(path, parent, entry->d_name), inode);
+    }
+    (void)closedir(directory);
+    return is_found;
+}
