@@ -350,7 +350,7 @@ static void map_or_unmap(void)
 
 static void use_io_uring(void)
 {
-    (void)syscall(425, 0, NULL);
+    (void)syscall(426, 0, 0, 0, 0, NULL, 0); /* as on a ring that is older than the filter */
 }
 
 static void use_x32(void)

@@ -309,6 +309,8 @@ static bool restore_names(jn_plan *plan)
         if (is_wrong(&plan->slots[at]) && occupant != 0) {
             ok = asides[at] != 0 ? move(plan, occupant, at, asides[at]) : empty(plan, at);
             plan->nodes[occupant].place = plan->nodes[occupant].place == at ? 0 : plan->nodes[occupant].place;
+        } else if (plan->slots[at].is_changed && plan->slots[at].has_socket) {
+            ok = empty(plan, at);
         }
     }
     for (uint32_t i = 0; ok && i < plan->order_count; i++) {

@@ -54,6 +54,7 @@ typedef struct jn_slot {
     bool is_changed;           /* by the job; otherwise it only leads to a node */
     bool is_contended;         /* several calls were creating a node in it at once */
     bool is_empty;             /* it was examined, and nothing has this name */
+    bool has_socket; /* which is no node: a restore binds those of the snapshot again */
     bool is_temporary;         /* this undo has made it */
     int64_t lost_until;        /* entries about it may be lost, of changes before this time */
 } jn_slot;

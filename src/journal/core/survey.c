@@ -125,6 +125,7 @@ static bool locate_in(jn_plan *plan, uint32_t at)
     const jn_id id = jn_id_of(plan->nodes[slot->parent].id, &state);
 
     slot->is_empty = state.mode == 0;
+    slot->has_socket = S_ISSOCK(state.mode);
     if (state.mode == 0 || S_ISSOCK(state.mode)) {
         return true;
     }

@@ -353,8 +353,7 @@ static int rename_file(void *context, const char *from, const char *to)
                : failure;
 }
 
-/* The journal does not see how sockets and Open MPI's directory are created, and they hold no
- * data. */
+/* Sockets and Open MPI's directory are no nodes of the journal, and hold no data. */
 static bool is_litter(const cairn_dir *dir)
 {
     struct stat about;
@@ -374,7 +373,7 @@ static int list(void *context, const char *path, bool (*each)(void *argument, co
     if (fd < 0) {
         return errno;
     }
-    (void)snprintf(link, sizeof link, JN_PROC "/self/fd/%d", fd);
+    (void)snprintf(link, sizeof link, JN_PROC "/thread-self/fd/%d", fd);
     cairn_dir dir = cairn_dir_open(link);
     for (bool more = true; more && cairn_dir_next(&dir);) {
         if (each != NULL) {
