@@ -53,7 +53,8 @@ cairn_status cairn_set_deadline(cairn_process *process, double seconds);
  * are not saved: post them again after a restart.
  *
  * CAIRN_E_STOPPED: a stop was requested and the last snapshot is committed; clean up and leave.
- * CAIRN_E_STATE: the step has not increased. */
+ * CAIRN_E_STATE: the step has not increased.
+ * A step below that of the restored snapshot ends the job with CAIRN_EXIT_JOB_USAGE. */
 CAIRN_MUST_CHECK cairn_status cairn_safepoint(cairn_process *process, uint64_t step);
 
 /* Event style: every return from a handler is a safe point. */

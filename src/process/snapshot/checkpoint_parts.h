@@ -226,6 +226,7 @@ typedef struct checkpoint {
     snapshot_traffic traffic[2];   /* by the attempt's parity, since two attempts may overlap */
     snapshot_traffic last_traffic; /* of the newest committed one */
     bool restored_once;
+    uint64_t restored_step; /* of the state that was loaded last; 0: none was, or it has no step */
 
     chosen_snapshot *chosen; /* coordinator: the snapshots that the log has chosen, as of the launch */
     size_t chosen_count;

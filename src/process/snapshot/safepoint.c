@@ -3,6 +3,9 @@
 #include "process/runtime/messages/flow.h"
 #include "process/snapshot/checkpoint_parts.h"
 
+#include <inttypes.h>
+#include <stdio.h>
+
 #define OTHERS_SECONDS 2.0  /* for the others to record a last snapshot, and for the order to stop */
 #define AIM_SECONDS    10.0 /* for the coordinator to propose the step of a last snapshot */
 #define IDLE_SECONDS   5.0  /* for an attempt to end, before a planned one begins */
@@ -115,6 +118,19 @@ static cairn_status pass(cairn_process *p, uint64_t step, bool is_planned)
     return status;
 }
 
+/* The program would repeat steps on state that has had them. This ends the job instead of returning a
+ * status, since a program that ignored it would print a wrong result. Nothing was recorded yet. */
+static __attribute__((cold, noinline)) void refuse_earlier_step(cairn_process *p, uint64_t step)
+{
+    fprintf(
+        stderr,
+        "cairn: cairn_safepoint: rank %" PRIu32 " is at step %" PRIu64 ", "
+        "but the restored state is that of step %" PRIu64 ". Protect the step counter, and start the loop from its "
+        "restored value: `for (; step < n; step++)`, or in Fortran `do while (step < n)`. The snapshots are intact\n",
+        p->self, step, p->checkpoint->restored_step);
+    cairn_end_all(p, CAIRN_EXIT_JOB_USAGE);
+}
+
 static cairn_status pass_step(cairn_process *p, uint64_t step)
 {
     cairn_status status = CAIRN_OK;
@@ -127,6 +143,9 @@ static cairn_status pass_step(cairn_process *p, uint64_t step)
     if (__builtin_expect((p->step != CAIRN_NO_STEP && step <= p->step) || step == CAIRN_NO_STEP, 0)) {
         return cairn_say(p, CAIRN_E_STATE, "cairn_safepoint: step %llu after step %llu", (unsigned long long)step,
                          (unsigned long long)p->step);
+    }
+    if (__builtin_expect(step < p->checkpoint->restored_step, 0)) {
+        refuse_earlier_step(p, step);
     }
     if (__builtin_expect(p->checkpoint->files != NULL, 0)) {
         p->checkpoint->files->arrive(p, step);

@@ -25,6 +25,27 @@ run "$cairn" run --quiet -n 3 --dir second --from stopped/snapshots/000001 -- ./
 expect_code 0 "the second version"
 [ "$(cat "$out")" = "tokens 21" ] || show=$out fail "the second version"
 
+echo "- a do statement resets the restored step"
+cat >resets.f90 <<'END'
+use mpi; use cairn
+integer, target :: step
+call MPI_Init(i)
+call cairn_protect_replicated("step", step)
+call cairn_restore()
+do step = 1, 100
+    if (step == 50) call cairn_request_stop()
+    call cairn_safepoint(step)
+end do
+call MPI_Finalize(i)
+end
+END
+compile cairn-fortran mpif90 resets.f90 -o resets
+for status in 85 3; do
+    run "$cairn" run --quiet -n 1 --dir reset -- ./resets
+    expect_code "$status" "a do statement"
+done
+expect_text "$err" 'is at step 1, but the restored state is that of step 50' "a do statement"
+
 echo "- mistakes"
 run mpirun -n 1 "${raw[@]}" ./versions mistakes
 expect_code 1 "an error without stat"

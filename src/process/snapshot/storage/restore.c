@@ -217,6 +217,11 @@ static cairn_status put_back_messages(cairn_process *p, cairn_part *part)
     return CAIRN_OK;
 }
 
+static void note_restored_step(cairn_process *p, const cairn_part_head *head)
+{
+    p->checkpoint->restored_step = head->step == CAIRN_NO_STEP ? 0 : head->step;
+}
+
 cairn_status cairn_snapshot_apply(cairn_process *p, opened *o, cairn_restored *out)
 {
     const snapshot_summary *summary = &o->summary;
@@ -232,6 +237,7 @@ cairn_status cairn_snapshot_apply(cairn_process *p, opened *o, cairn_restored *o
     if (status != CAIRN_OK) {
         return status;
     }
+    note_restored_step(p, h);
     out->restored = true;
     out->number = summary->number;
     out->old_count = summary->count;
@@ -357,6 +363,7 @@ cairn_status cairn_restore_cut(cairn_process *p, const cut *c, cairn_restored *o
     if (status != CAIRN_OK) {
         return status;
     }
+    note_restored_step(p, h);
     cairn_set_clock(p, h->lamport, h->vector);
     cairn_channels_set_counts(p, h->channels, h->channel_count);
     for (size_t i = 0; i < c->node_count; i++) {
