@@ -23,6 +23,8 @@ typedef struct cairn_diagnosis {
 
 /* Writes "deadlock: 0 waits for a message from 1, 1 waits for ...". There must be a cycle. */
 void cairn_diagnosis_headline(const cairn_diagnosis *d, char *text, size_t capacity);
+/* Writes the probable mistake and its cure. There must be a cycle. */
+void cairn_diagnosis_advice(const cairn_diagnosis *d, char *text, size_t capacity);
 /* Returns {"cycle", "summary", "processes", "channels"}, or NULL if there is no memory. */
 json_t *cairn_diagnosis_json(const cairn_diagnosis *d);
 /* Passes the lines of the summary in that JSON to `print`: at most `max`, and one for the rest. */

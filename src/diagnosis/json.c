@@ -142,8 +142,10 @@ static json_t *rank_to_json(const cairn_diagnosis *d, uint32_t rank, cairn_symbo
         return json_pack("{s:I, s:n}", "process", (json_int_t)rank, "waits");
     }
     const json_t *const place = cairn_symbols_resolve(symbols, d->replies[rank].site);
-    return json_pack("{s:I, s:n, s:s, s:O?, s:O?}", "process", (json_int_t)rank, "waits", "activity",
-                     activities[d->replies[rank].activity], "function", json_object_get(place, "called"), "frames",
+    const char *const function = summary_function(&d->replies[rank], place);
+
+    return json_pack("{s:I, s:n, s:s, s:o, s:O?}", "process", (json_int_t)rank, "waits", "activity",
+                     activities[d->replies[rank].activity], "function", text_or_null(function), "frames",
                      json_object_get(place, "frames"));
 }
 

@@ -2,6 +2,7 @@
  *
  *   cause.c    why a term of a wait is not satisfied
  *   summary.c  the sentences, which fold.c folds
+ *   advice.c   the probable mistake, and its cure
  *   json.c     the same facts for each rank */
 #ifndef CAIRN_DIAGNOSIS_PARTS_H
 #define CAIRN_DIAGNOSIS_PARTS_H
@@ -35,6 +36,8 @@ static inline const cairn_blocked_communicator *communicator_at(const cairn_bloc
 void summary_brief(const cairn_diagnosis *d, uint32_t rank, char *text, size_t capacity);
 /* The name of the function in which a thread waits or runs, or NULL. `recorded` may be "". */
 const char *summary_call(const char *recorded, const json_t *place);
+/* The same of a rank that does not wait. Outside MPI it is a function of the C library. */
+const char *summary_function(const cairn_stack_reply *reply, const json_t *place);
 /* The folded lines, as stories_fold returns them. */
 json_t *summary_json(const cairn_diagnosis *d, cairn_symbols *symbols);
 

@@ -135,6 +135,12 @@ const char *summary_call(const char *recorded, const json_t *place)
                : NULL;
 }
 
+const char *summary_function(const cairn_stack_reply *reply, const json_t *place)
+{
+    return reply->activity == ACTIVITY_CALLS ? summary_call("", place)
+                                             : json_string_value(json_object_get(place, "called"));
+}
+
 static void say_term(story *s, const cairn_blocked_term *term, uint32_t awaited)
 {
     switch ((cairn_blocked_need)term->need) {
@@ -305,7 +311,7 @@ static void add_activity(narrator *n, uint32_t rank)
 {
     const cairn_stack_reply *const reply = &n->d->replies[rank];
     const json_t *const place = cairn_symbols_resolve(n->symbols, reply->site);
-    const char *const called = json_string_value(json_object_get(place, "called"));
+    const char *const called = summary_function(reply, place);
     story s = {.rank = rank, .section = reply->activity == ACTIVITY_SILENT ? SILENT : NOT_WAITING};
 
     switch ((cairn_activity)reply->activity) {
@@ -313,7 +319,7 @@ static void add_activity(narrator *n, uint32_t rank)
         story_say(&s, " does not answer");
         break;
     case ACTIVITY_CALLS:
-        story_say(&s, " is running, in %s", summary_call("", place) != NULL ? called : "a call of MPI or Cairn");
+        story_say(&s, " is running, in %s", called != NULL ? called : "a call of MPI or Cairn");
         break;
     case ACTIVITY_COMPUTES:
     case ACTIVITY_SLEEPS:

@@ -5,7 +5,8 @@
 
 #include <stdbool.h>
 
-/* The first line of each of MPI's functions; it ends with the function. */
+/* The first line of each of MPI's functions; it ends with the function. Reports show the name, so a
+ * helper gives that of MPI's function to ENTER_AS. */
 #define ENTER ENTER_AS(__func__)
 #define ENTER_AS(call)                                                                                                 \
     const threads_entry entered __attribute__((cleanup(threads_leave), unused)) =                                      \

@@ -15,6 +15,7 @@
 
 #define NAMED_MAX      8 /* ranks whose state is missing */
 #define HEADLINE_BYTES 700
+#define ADVICE_BYTES   500
 
 static cairn_diagnosis diagnosis_of(const cairn_deadlock *deadlock)
 {
@@ -30,55 +31,6 @@ void cairn_deadlock_describe(const cairn_deadlock *deadlock, char *text, size_t 
     const cairn_diagnosis diagnosis = diagnosis_of(deadlock);
 
     cairn_diagnosis_headline(&diagnosis, text, capacity);
-}
-
-/* What the rank would not wait for without `--watch mpi`, or NULL. */
-static const cairn_blocked_term *find_strict_term(const cairn_blocked *blocked)
-{
-    for (uint32_t i = 0; i < blocked->waits.count; i++) {
-        const cairn_blocked_span terms = blocked->waits.items[i].terms;
-
-        for (uint32_t k = terms.first; k < terms.first + terms.count; k++) {
-            if (blocked->terms.items[k].is_strict != 0) {
-                return &blocked->terms.items[k];
-            }
-        }
-    }
-    return NULL;
-}
-
-/* Coffman, Elphick and Shoshani, "System Deadlocks" (1971). */
-static const char *explain_conditions(const cairn_deadlock *deadlock)
-{
-    uint32_t idle = 0;
-    bool is_mpi = false;
-
-    for (uint32_t i = 0; i < deadlock->cycle_length; i++) {
-        const cairn_blocked *const blocked = &deadlock->waits.blocked[deadlock->cycle[i]];
-        const cairn_blocked_term *const strict = find_strict_term(blocked);
-
-        if (blocked->by == BLOCKED_BY_LOCK) {
-            return "all of Coffman's conditions hold: mutual exclusion, hold and wait, no preemption, circular wait. "
-                   "Removing any one of them prevents the deadlock";
-        }
-        if (strict != NULL && strict->need == BLOCKED_COLLECTIVE) {
-            return "unless a call is missing, the program relies on a collective call returning before all ranks have "
-                   "entered it, which MPI does not promise and --watch mpi prevents";
-        }
-        if (strict != NULL) {
-            return "the program relies on buffering, which MPI does not promise and --watch mpi withholds. Unless a "
-                   "receive is missing or wrong, post it first with MPI_Irecv, or use MPI_Sendrecv";
-        }
-        idle += blocked->safe;
-        is_mpi = is_mpi || blocked->by == BLOCKED_BY_MPI;
-    }
-    if (is_mpi) {
-        return "this is a circular wait: each of these calls needs one that a waiting rank has not reached";
-    }
-    return idle > 0 && idle == deadlock->cycle_length
-               ? "this is a circular wait in which all ranks are idle and no message is in flight: the job is over "
-                 "and no rank ends it, or a token is lost"
-               : "this is a circular wait without locks: a message was never sent, or a token is lost";
 }
 
 /* ---------------------------------------------------------------- the ranks' states */
@@ -241,10 +193,12 @@ void cairn_deadlock_report(const cairn_deadlock *deadlock, const cairn_launch_pl
     const char *const dir = plan->options->dir;
     const cairn_diagnosis diagnosis = diagnosis_of(deadlock);
     json_t *const details = cairn_diagnosis_json(&diagnosis);
+    char advice[ADVICE_BYTES];
     char path[CAIRN_PATH_BYTES];
 
     cairn_diagnosis_print(details, DIAGNOSIS_LINES_MAX, print_line, console);
-    cairn_console_print(console, "%s", explain_conditions(deadlock));
+    cairn_diagnosis_advice(&diagnosis, advice, sizeof advice);
+    cairn_console_print(console, "%s", advice);
     if (deadlock->states == NULL) {
         cairn_console_print(console, "snapshot %llu has the deadlocked state. To inspect it: cairn show %s",
                             (unsigned long long)snapshot, dir);

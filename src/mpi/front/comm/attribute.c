@@ -66,7 +66,7 @@ extern __typeof__(attribute_create_cxx_key) ompi_attr_create_keyval __attribute_
 int attribute_create_cxx_key(int kind, attribute_callback copy, attribute_callback release, int *key, void *extra,
                              int flags, void *bindings_state)
 {
-    ENTER;
+    ENTER_AS("MPI_Comm_create_keyval");
 
     enum { OF_COMMUNICATOR = 1, OF_DATATYPE, OF_WINDOW }; /* Open MPI's ompi_attribute_type_t */
     const int code = ompi_attr_create_keyval(kind, copy, release, key, extra, flags, bindings_state);

@@ -11,7 +11,7 @@ static int raise_on(const communicator *comm, int code, const char *call)
 static int create_key(const char *call, attribute_callback copy, attribute_callback release, attribute_value extra,
                       int *key)
 {
-    ENTER;
+    ENTER_AS(call);
     const communicator *world = communicator_of(MPI_COMM_WORLD, call);
 
     return raise_on(world, attribute_create_key(false, copy, release, extra, key), call);
@@ -19,7 +19,7 @@ static int create_key(const char *call, attribute_callback copy, attribute_callb
 
 static int free_key(const char *call, int *key)
 {
-    ENTER;
+    ENTER_AS(call);
     const communicator *world = communicator_of(MPI_COMM_WORLD, call);
 
     return raise_on(world, attribute_free_key(false, key), call);
@@ -27,7 +27,7 @@ static int free_key(const char *call, int *key)
 
 static int set(const char *call, MPI_Comm handle, int key, attribute_value value)
 {
-    ENTER;
+    ENTER_AS(call);
     communicator *comm = communicator_of(handle, call);
 
     return comm == NULL ? MPI_ERR_COMM
@@ -57,7 +57,7 @@ static int get_predefined(int key, attribute_type type, void *out, int *found)
 
 static int get(const char *call, MPI_Comm handle, int key, attribute_type type, void *out, int *found)
 {
-    ENTER;
+    ENTER_AS(call);
     communicator *comm = communicator_of(handle, call);
 
     if (comm == NULL) {
@@ -74,7 +74,7 @@ static int get(const char *call, MPI_Comm handle, int key, attribute_type type, 
 
 static int erase(const char *call, MPI_Comm handle, int key)
 {
-    ENTER;
+    ENTER_AS(call);
     communicator *comm = communicator_of(handle, call);
 
     return comm == NULL ? MPI_ERR_COMM

@@ -56,7 +56,7 @@ static size_t group_capacity;
 
 static MPI_Group stand_in_of(MPI_Group own)
 {
-    ENTER;
+    ENTER_AS("MPI_Group_c2f");
     const int first = 0;
     MPI_Group self, made;
 

@@ -282,7 +282,7 @@ static void flush_channels(communicator *world)
 
 void audit_finalize(void)
 {
-    ENTER;
+    ENTER_AS("MPI_Finalize");
     const finding_call own = finding_this_call("MPI_Finalize");
 
     request_visit_all(report_if_active);

@@ -19,7 +19,7 @@ enum { COMPLETE = 1, FORGOTTEN = 2 }; /* bits of the state */
 
 static MPI_Request start(struct general general)
 {
-    ENTER;
+    ENTER_AS("MPI_Grequest_start");
     request *req = request_new(REQUEST_GENERAL, communicator_of(MPI_COMM_WORLD, "MPI_Grequest_start"), NULL, 0,
                                MPI_BYTE, MPI_PROC_NULL, 0);
 

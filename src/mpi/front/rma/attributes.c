@@ -17,15 +17,15 @@ static int raise_on_world(int code, const char *call)
 
 static int create_key(attribute_callback copy, attribute_callback release, attribute_value extra, int *key)
 {
-    ENTER;
+    ENTER_AS("MPI_Win_create_keyval");
 
     return raise_on_world(attribute_create_key(true, copy, release, extra, key), "MPI_Win_create_keyval");
 }
 
 static int set(MPI_Win handle, int key, attribute_value value)
 {
-    ENTER;
     const char *call = "MPI_Win_set_attr";
+    ENTER_AS(call);
     const window *win = window_of(handle, call);
 
     return win == NULL ? MPI_ERR_WIN
@@ -66,8 +66,8 @@ static bool find_predefined(window *win, int key, void **pointer, MPI_Aint *numb
 
 static int get(MPI_Win handle, int key, attribute_type type, void *out, int *found)
 {
-    ENTER;
     const char *call = "MPI_Win_get_attr";
+    ENTER_AS(call);
     window *win = window_of(handle, call);
     void *pointer;
     MPI_Aint number;
