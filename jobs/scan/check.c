@@ -117,8 +117,24 @@ static bool find_plan(const scan *s, const scan_blob *blob, cairn_plan *then)
     return found;
 }
 
-/* Rank 0: whether its first blob is of the files and the query of now. */
-static verdict judge_input(const scan *s, const scan_blob *blob, cairn_error *error)
+/* Earlier releases read blank rows, and kept the spaces around names. Returns whether the snapshot's plan
+ * differs from the present one in nothing else. */
+static bool fits_by_earlier_rules(const scan *s, const scan_blob *blob, const cairn_plan *then)
+{
+    cairn_plan earlier = s->plan;
+    bool fits = then->columns.count == earlier.columns.count;
+
+    for (uint32_t i = 0; i < then->columns.count && fits; i++) {
+        fits = cairn_same_when_trimmed(then->columns.name[i], earlier.columns.name[i]);
+    }
+    earlier.columns = then->columns;
+    earlier.edits.skips_blank_rows = false;
+    return fits && has_fingerprint(s, blob, &earlier);
+}
+
+/* Rank 0: whether its first blob is of the files and the query of now. *reads_blank_rows is set if
+ * the snapshot was made so. */
+static verdict judge_input(const scan *s, const scan_blob *blob, bool *reads_blank_rows, cairn_error *error)
 {
     const bool is_old = scan_blob_format(blob) == SCAN_FORMAT_0_1;
     cairn_plan then = {0};
@@ -132,6 +148,10 @@ static verdict judge_input(const scan *s, const scan_blob *blob, cairn_error *er
     } else if (is_old && has_fingerprint(s, blob, &then) &&
                cairn_plan_compare_files(&then, &s->plan, error) == CAIRN_OK) {
         found = was_read_alike(s, &then) ? FITS : READ_OTHERWISE;
+        *reads_blank_rows = true;
+    } else if (!is_old && fits_by_earlier_rules(s, blob, &then)) {
+        found = FITS;
+        *reads_blank_rows = true;
     } else if (cairn_plan_compare(&then, &s->plan, error) == CAIRN_OK) {
         (void)cairn_fail(error, CAIRN_E_MISMATCH, "the arguments differ from those that the snapshot was taken with");
     }
@@ -141,6 +161,7 @@ static verdict judge_input(const scan *s, const scan_blob *blob, cairn_error *er
 
 cairn_status scan_check_blobs(scan *s, bool *anew, uint32_t *generation, cairn_error *error)
 {
+    bool reads_blank_rows = !s->plan.edits.skips_blank_rows;
     verdict own = FITS;
 
     *error = (cairn_error){CAIRN_OK, ""}; /* of looking for a catalogue, say */
@@ -154,12 +175,12 @@ cairn_status scan_check_blobs(scan *s, bool *anew, uint32_t *generation, cairn_e
         own = found > own ? found : own;
     }
     if (s->id == 0 && own != NEWER) {
-        verdict found = judge_input(s, &s->blobs[0], error);
+        verdict found = judge_input(s, &s->blobs[0], &reads_blank_rows, error);
 
         own = found > own ? found : own;
     }
-    uint64_t all[2] = {own, *generation};
-    cairn_status status = cairn_allreduce(s->process, all, all, 2, CAIRN_U64, CAIRN_MAX);
+    uint64_t all[3] = {own, *generation, s->id == 0 && reads_blank_rows};
+    cairn_status status = cairn_allreduce(s->process, all, all, 3, CAIRN_U64, CAIRN_MAX);
 
     if (status != CAIRN_OK) {
         return status;
@@ -169,7 +190,15 @@ cairn_status scan_check_blobs(scan *s, bool *anew, uint32_t *generation, cairn_e
         (void)cairn_fail(error, CAIRN_E_VERSION, "%s: a run there was written by a newer Cairn", s->spill_folder);
     }
     *anew = all[0] == READ_OTHERWISE;
-    *generation = (uint32_t)all[1] + SCAN_DIVIDED; /* messages in flight are of an older one */
+    *generation = (uint32_t)all[1] + SCAN_DIVIDED;                         /* messages in flight are of an older one */
+    if (all[0] == FITS && all[2] != 0 && s->plan.edits.skips_blank_rows) { /* one rule for all rows */
+        s->plan.edits.skips_blank_rows = false;
+        if (s->id == 0) {
+            fputs("scan: note: the run was begun by an earlier release, and still counts rows that have only "
+                  "delimiters or spaces; --start-over skips them\n",
+                  stderr);
+        }
+    }
     if (*anew && s->id == 0) {
         fputs("scan: warning: the snapshot is of version 0.1, which parsed some of these values differently (times, "
               "NA, inf or floats): all rows are read again\n",

@@ -111,6 +111,7 @@ static void pieces(void)
     write_file(path);
     rng_state = seed;
     CU_ASSERT_FATAL(cairn_plan_make(&plan, paths, 1, &(cairn_plan_options){.delimiter = ','}, NULL) == CAIRN_OK);
+    plan.edits.skips_blank_rows = false; /* a row may have only empty cells */
     CU_ASSERT_FATAL(cairn_pieces_open(&all, &plan) == CAIRN_OK && cairn_rows_open(&rows, &plan) == CAIRN_OK);
     while (same && cairn_pieces_next(all, &piece, NULL) == CAIRN_OK && piece.bytes > 0) {
         CU_ASSERT(piece.number == number++);

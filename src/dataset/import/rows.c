@@ -10,7 +10,7 @@
 
 cairn_status cairn_rows_open(cairn_rows *r, const cairn_plan *plan)
 {
-    *r = (cairn_rows){.columns = plan->columns.count, .delimiter = plan->delimiter, .trims = plan->trims};
+    *r = (cairn_rows){.plan = plan, .columns = plan->columns.count, .delimiter = plan->delimiter, .trims = plan->trims};
     r->room = r->columns < FIELDS ? FIELDS / r->columns : 1;
     r->begin = calloc(r->room * (r->columns + (size_t)1), sizeof *r->begin); /* one too many */
     r->bytes = calloc(r->room * (r->columns + (size_t)1), sizeof *r->bytes);
@@ -30,6 +30,7 @@ void cairn_rows_close(cairn_rows *r)
 void cairn_rows_begin(cairn_rows *r, const cairn_piece *piece)
 {
     r->piece = piece;
+    r->skips_blank_rows = cairn_plan_skips_blank_rows(r->plan, piece->file);
     r->at = r->text = piece->text;
     r->used = 0;
     r->fault = CAIRN_ROW_GOOD;
@@ -139,6 +140,10 @@ static size_t take_odd(cairn_rows *r)
         bool more;
         const char *end = take_row(r, &s, row, rows, &found, &more);
 
+        if (r->skips_blank_rows && cairn_csv_is_blank(row, end, r->delimiter)) {
+            row = end + 1;
+            continue;
+        }
         r->found = found;
         if (found != r->columns) {
             if (found == 1 && end < s.end && is_empty(row, end)) {
@@ -162,7 +167,7 @@ static size_t take_odd(cairn_rows *r)
 
 /* ---------------------------------------------------------------- plain rows */
 
-/* Each of these rows has as many fields as there are columns. */
+/* Each of these rows has as many fields as there are columns, and none is to be skipped. */
 static bool is_plain(const cairn_rows *r, const cairn_ends *ends)
 {
     const uint32_t *end = r->place + r->columns;
@@ -170,7 +175,9 @@ static bool is_plain(const cairn_rows *r, const cairn_ends *ends)
 
     /* With as many line feeds as rows, and one at the end of each, there is none inside of any. */
     for (uint32_t i = 0; i < ends->lines && plain; i++, end += r->columns) {
-        plain = r->at[*end] == '\n';
+        const char *row = i == 0 ? r->at : r->at + *(end - r->columns) + 1;
+
+        plain = r->at[*end] == '\n' && !(r->skips_blank_rows && cairn_csv_is_blank(row, r->at + *end, r->delimiter));
     }
     return plain;
 }

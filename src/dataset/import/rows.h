@@ -38,6 +38,8 @@ typedef enum cairn_row_fault { CAIRN_ROW_GOOD, CAIRN_ROW_TOO_MANY, CAIRN_ROW_UNC
 
 /* Some rows of one piece, column by column: so loops over a column are short ones. */
 typedef struct cairn_rows {
+    const cairn_plan *plan;
+    bool skips_blank_rows; /* in this piece */
     uint32_t columns;
     char delimiter;
     bool trims;            /* spaces around fields are dropped */

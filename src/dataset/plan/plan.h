@@ -155,6 +155,12 @@ static inline unsigned cairn_plan_cleaning(const cairn_plan *plan, uint32_t colu
            (plan->holds != NULL && cairn_holds_absent(plan->holds[column]) ? CAIRN_CLEAN_ABSENT : 0);
 }
 
+/* The text that is printed of an HDF5 file has a blank row where all values are missing. */
+static inline bool cairn_plan_skips_blank_rows(const cairn_plan *plan, uint32_t file)
+{
+    return plan->edits.skips_blank_rows && plan->files[file].compression != CAIRN_HDF5;
+}
+
 /* The places of a file: 0 is its path, the others are in the replicas. */
 #define CAIRN_PLAN_PATH_BYTES 4096
 uint32_t cairn_plan_places(const cairn_plan *plan);

@@ -98,14 +98,38 @@ static const char *find_doubt(const cairn_plan *plan, const plan_sampled *s, uin
     return NULL;
 }
 
-static void trim_names(cairn_columns *columns)
+static bool has_twin(const cairn_columns *columns, uint32_t column)
 {
     for (uint32_t i = 0; i < columns->count; i++) {
-        cairn_field name = cairn_field_trim((cairn_field){columns->name[i], strlen(columns->name[i])});
-
-        memmove(columns->name[i], name.text, name.bytes);
-        columns->name[i][name.bytes] = '\0';
+        if (i != column && cairn_same_when_trimmed(columns->name[i], columns->name[column])) {
+            return true;
+        }
     }
+    return false;
+}
+
+/* Unless `all`, names that differ only in their spaces keep them, so that a query can name each. */
+static void trim_names(cairn_columns *columns, bool all)
+{
+    for (uint32_t i = 0; i < columns->count; i++) {
+        const size_t bytes = strlen(columns->name[i]);
+        const cairn_field name = cairn_field_trim((cairn_field){columns->name[i], bytes});
+
+        if (name.bytes < bytes && (all || !has_twin(columns, i))) {
+            memmove(columns->name[i], name.text, name.bytes);
+            columns->name[i][name.bytes] = '\0';
+        }
+    }
+}
+
+static uint32_t count_text_files(const cairn_plan *plan)
+{
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < plan->file_count; i++) {
+        count += plan->files[i].compression != CAIRN_HDF5;
+    }
+    return count;
 }
 
 cairn_status plan_judge_columns(cairn_plan *plan, const plan_sampled *s)
@@ -119,8 +143,13 @@ cairn_status plan_judge_columns(cairn_plan *plan, const plan_sampled *s)
         return CAIRN_E_NOMEM;
     }
     plan->trims = said->spaces_said ? said->trim : s->padded;
-    if (plan->trims) {
-        trim_names(&plan->columns);
+    const uint32_t text_files = s->options->as_is ? 0 : count_text_files(plan);
+
+    /* With one column, a blank line is how a missing value is written. */
+    plan->edits.skips_blank_rows = text_files > 0 && plan->columns.count > 1;
+    /* The columns of an HDF5 file are looked up by their names. */
+    if (plan->trims || (!said->spaces_said && text_files == plan->file_count)) {
+        trim_names(&plan->columns, plan->trims);
     }
     if (s->kinds == NULL) {
         return CAIRN_OK;

@@ -5,6 +5,7 @@
 enum { PLAN_MAGIC = 0x394c5043, PLAN_MAGIC_FORMS = 0x414c5043 }; /* "CPL9", "CPLA" */
 /* Before either of them, if rules follow the plan. */
 enum { PLAN_MAGIC_RULES = 0x424c5043 }; /* "CPLB" */
+enum { RULE_TRIMS = 1, RULE_SKIPS_BLANK_ROWS = 2 };
 
 static bool has_forms(const cairn_plan *plan)
 {
@@ -70,7 +71,7 @@ void cairn_plan_pack_rules(const cairn_plan *plan, cairn_pack *pack)
 {
     const char *missing = plan->edits.missing == NULL ? "" : plan->edits.missing;
 
-    cairn_pack_u8(pack, plan->trims);
+    cairn_pack_u8(pack, (plan->trims ? RULE_TRIMS : 0) | (plan->edits.skips_blank_rows ? RULE_SKIPS_BLANK_ROWS : 0));
     cairn_pack_u8(pack, (uint8_t)plan->edits.comment);
     cairn_pack_u8(pack, (uint8_t)plan->edits.thousands);
     cairn_pack_text(pack, missing, strlen(missing));
@@ -153,7 +154,10 @@ static void unpack_units(cairn_plan_file *file, uint32_t columns, cairn_unpack *
 
 static void unpack_rules(cairn_plan *plan, cairn_unpack *unpack)
 {
-    plan->trims = cairn_unpack_u8(unpack) != 0;
+    const uint8_t rules = cairn_unpack_u8(unpack);
+
+    plan->trims = (rules & RULE_TRIMS) != 0;
+    plan->edits.skips_blank_rows = (rules & RULE_SKIPS_BLANK_ROWS) != 0;
     plan->edits.comment = (char)cairn_unpack_u8(unpack);
     plan->edits.thousands = (char)cairn_unpack_u8(unpack);
     plan->edits.missing = unpack_string(unpack);

@@ -82,6 +82,13 @@ typedef struct row_work {
     uint32_t rows_most; /* in hand */
 } row_work;
 
+static inline bool reader_skips_blank_rows(const cairn_reader *reader, uint32_t block)
+{
+    const cairn_plan *plan = reader->plan;
+
+    return plan->edits.skips_blank_rows && cairn_plan_skips_blank_rows(plan, plan->blocks[block].file);
+}
+
 /* --- batch.c --- */
 /* For what this reader is asked. NULL: no memory. */
 row_work *reader_open_work(const cairn_reader *reader);
@@ -114,7 +121,7 @@ CAIRN_MUST_CHECK cairn_status reader_add_text(const cairn_reader *reader, cairn_
                                               size_t row);
 
 /* --- batch_plain.c --- */
-struct plain_text *reader_open_plain(void); /* NULL: no memory; to be freed */
+struct plain_text *reader_open_plain(char delimiter); /* NULL: no memory; to be freed */
 /* Takes rows from text + *at on as long as they are plain; *at and *rows go on. What follows, up to
  * *until, is for reader_take_any. */
 CAIRN_MUST_CHECK cairn_status reader_take_plain(cairn_reader *reader, const char *text, size_t bytes, size_t limit,

@@ -195,6 +195,7 @@ cairn_status reader_take_any(cairn_reader *reader, const char *text, size_t byte
                              uint32_t block, uint64_t *first, cairn_groups *groups, size_t *next)
 {
     const uint32_t columns = reader->plan->columns.count;
+    const bool skips_blank_rows = reader_skips_blank_rows(reader, block);
     const char *const stop = text + limit;
     const char *row = text, *behind = text;
     row_batch batch = {.source = &any_source, .block = block, .first = *first};
@@ -210,7 +211,8 @@ cairn_status reader_take_any(cairn_reader *reader, const char *text, size_t byte
         if (behind == NULL) {
             break;
         }
-        if (look.fields == 1 && columns > 1 && is_empty_line(row, behind)) {
+        if ((look.fields == 1 && columns > 1 && is_empty_line(row, behind)) ||
+            (skips_blank_rows && cairn_csv_is_blank(row, behind, w.delimiter))) {
             continue;
         }
         if (look.fields < columns || look.has_more) { /* a delimiter at the end is no field */

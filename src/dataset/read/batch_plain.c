@@ -16,6 +16,7 @@ typedef struct plain_text {
     /* Pieces that are not tried after one that was not plain, twice as many each time; and those of
      * them that are left. */
     uint32_t pause, paused;
+    uint8_t is_blank[UINT8_MAX + 1]; /* cairn_csv_is_blank_byte of each byte */
     /* Ends of fields. The first one is that of the row before the piece. */
     uint32_t end[1 + PIECE + CAIRN_CSV_SLACK];
 } plain_text;
@@ -26,8 +27,10 @@ typedef struct plain_rows {
     const char *text;
     const uint32_t *end;
     uint32_t columns;
-    bool quoted;       /* fields may be in quotes */
-    bool has_comments; /* a row but the first may begin with # */
+    bool quoted;             /* fields may be in quotes */
+    bool has_comments;       /* a row but the first may begin with # */
+    bool may_have_blanks;    /* a row but the first begins as a blank one would */
+    const uint8_t *is_blank; /* of plain_text */
 } plain_rows;
 
 static const plain_rows *plain_of(const row_batch *batch)
@@ -35,7 +38,7 @@ static const plain_rows *plain_of(const row_batch *batch)
     return (const plain_rows *)(const void *)batch;
 }
 
-plain_text *reader_open_plain(void)
+plain_text *reader_open_plain(char delimiter)
 {
     plain_text *plain = malloc(sizeof *plain);
 
@@ -43,6 +46,9 @@ plain_text *reader_open_plain(void)
         plain->vectors = cairn_vectors_best();
         plain->pause = plain->paused = 0;
         plain->end[0] = UINT32_MAX;
+        for (size_t c = 0; c < sizeof plain->is_blank; c++) {
+            plain->is_blank[c] = cairn_csv_is_blank_byte((char)c, delimiter);
+        }
     }
     return plain;
 }
@@ -343,9 +349,12 @@ static const row_source plain_source = {
 
 /* The last byte of each row and the first of the next one are loaded at once. The low byte of the
  * result is 0 if all rows end with a line feed. The subtraction borrows if a # follows, and unless
- * `exact` also for a quote or a space, which saves an instruction a row. */
-INSTANCE uint32_t look_at_ends(const plain_rows *r, uint32_t lines, bool exact)
+ * `exact` also for a quote or a space, which saves an instruction a row. Also sets
+ * r->may_have_blanks. */
+INSTANCE uint32_t look_at_ends(plain_rows *r, uint32_t lines, bool exact)
 {
+    const uint8_t *const is_blank = r->is_blank;
+    uint8_t blanks = 0;
     const unsigned char *const text = (const unsigned char *)r->text;
     const size_t columns = r->columns;
     const uint32_t *end = r->end + columns - 1;
@@ -357,8 +366,10 @@ INSTANCE uint32_t look_at_ends(const plain_rows *r, uint32_t lines, bool exact)
         const uint32_t two = (uint32_t)(at[0] | at[1] << 8);
 
         seen |= exact ? (two ^ ('\n' | '#' << 8)) - 0x100 : two - ('\n' | ('#' + 1) << 8);
+        blanks |= is_blank[at[1]];
         end += columns;
     }
+    r->may_have_blanks = blanks != 0;
     return seen;
 }
 
@@ -373,6 +384,19 @@ static bool is_plain(plain_rows *r, const cairn_ends *ends)
 
     r->has_comments = seen > UINT16_MAX;
     return (seen & 0xff) == 0;
+}
+
+/* Of the first `count` rows, which are plain. */
+static bool has_blank_row(const plain_rows *r, uint32_t count, char delimiter)
+{
+    for (uint32_t i = 0; i < count && (i == 0 || r->may_have_blanks); i++) {
+        const uint32_t *const end = r->end + (size_t)i * r->columns;
+
+        if (cairn_csv_is_blank(r->text + (uint32_t)(end[-1] + 1), r->text + end[r->columns - 1], delimiter)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* Of the first `count` rows. */
@@ -417,6 +441,7 @@ cairn_status reader_take_plain(cairn_reader *reader, const char *text, size_t by
 {
     plain_text *plain = reader->plain;
     const char delimiter = reader->plan->delimiter;
+    const bool skips_blank_rows = reader_skips_blank_rows(reader, block);
     cairn_status status = CAIRN_OK;
     bool quoted = false;
 
@@ -435,8 +460,9 @@ cairn_status reader_take_plain(cairn_reader *reader, const char *text, size_t by
                         .text = text + *at,
                         .end = plain->end + 1,
                         .columns = reader->plan->columns.count,
-                        .quoted = quoted};
-        if (!is_plain(&r, &ends)) {
+                        .quoted = quoted,
+                        .is_blank = plain->is_blank};
+        if (!is_plain(&r, &ends) || (skips_blank_rows && has_blank_row(&r, ends.lines, delimiter))) {
             plain->pause = plain->pause < PAUSE_MAX ? plain->pause * 2 + 1 : PAUSE_MAX;
             plain->paused = plain->pause;
         } else if (ends.lines == 0) { /* the piece ends before the row does */

@@ -65,7 +65,7 @@ static bool make_parts(cairn_reader *reader)
     find_slots(reader);
     reader->work = reader_open_work(reader);
     reader->front = reader_open_front();
-    reader->plain = reader_open_plain();
+    reader->plain = reader_open_plain(reader->plan->delimiter);
     reader->any = reader->work == NULL ? NULL : reader_open_any(reader);
     return reader->any != NULL && reader->front != NULL && reader->plain != NULL && reader_open_columns(reader);
 }

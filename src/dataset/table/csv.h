@@ -82,6 +82,21 @@ bool cairn_csv_quoted(const char *at, const char *end, bool final, char delimite
 bool cairn_csv_take_field(const char **at, const char *end, bool whole, char delimiter, char *room, size_t *used,
                           cairn_field *field, bool *last, cairn_quote_fault *fault);
 
+static inline bool cairn_csv_is_blank_byte(char c, char delimiter)
+{
+    return c == delimiter || c == ' ' || c == '\t' || c == '\r';
+}
+
+/* The row at `row` has only delimiters and spaces, as spreadsheets leave their unused rows. It ends at
+ * a line feed, or at `end`. */
+static inline bool cairn_csv_is_blank(const char *row, const char *end, char delimiter)
+{
+    while (row != end && cairn_csv_is_blank_byte(*row, delimiter)) {
+        row++;
+    }
+    return row == end || *row == '\n';
+}
+
 /* A field that can be written without quotes. */
 bool cairn_csv_is_plain(const char *text, size_t bytes, char delimiter);
 

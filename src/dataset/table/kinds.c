@@ -25,6 +25,14 @@ cairn_field cairn_field_trim(cairn_field field)
     return field;
 }
 
+bool cairn_same_when_trimmed(const char *a, const char *b)
+{
+    const cairn_field one = cairn_field_trim((cairn_field){a, strlen(a)});
+    const cairn_field other = cairn_field_trim((cairn_field){b, strlen(b)});
+
+    return one.bytes == other.bytes && memcmp(one.text, other.text, one.bytes) == 0;
+}
+
 static bool is_word(cairn_field field, const char *word)
 {
     return field.bytes == strlen(word) && strncasecmp(field.text, word, field.bytes) == 0;

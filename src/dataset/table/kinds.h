@@ -81,6 +81,7 @@ static inline bool cairn_field_is_absent(cairn_field field)
 
 /* Without spaces and tabs at its ends. */
 cairn_field cairn_field_trim(cairn_field field);
+bool cairn_same_when_trimmed(const char *a, const char *b);
 
 enum { CAIRN_CLEAN_SPACES = 1, CAIRN_CLEAN_ABSENT = 2 };
 

@@ -429,7 +429,8 @@ static void change_field(cairn_recoder *r)
         bytes = cairn_mend_decimal(field, bytes);
     }
     if (r->edits.missing != NULL && is_edited(r) && is_listed(r->edits.missing, value_of(field, bytes))) {
-        bytes = 0;
+        bytes = r->edits.skips_blank_rows && bytes > 0 ? 2 : 0;
+        memset(field, '"', bytes);
     }
     r->made.bytes = r->field + bytes;
 }

@@ -57,6 +57,9 @@ typedef struct cairn_edits {
     char comment;        /* lines that begin with it are left out; 0: none are */
     char thousands;      /* it is dropped between groups of digits; a space stands for no-break ones too */
     const char *missing; /* fields that become empty, comma between; NULL or "": none */
+    /* Readers skip the rows of cairn_csv_is_blank. So that `missing` makes no such row, its fields
+     * become a pair of quotes. */
+    bool skips_blank_rows;
 } cairn_edits;
 
 typedef struct cairn_recoder cairn_recoder;

@@ -382,6 +382,7 @@ uint32_t cairn_rows_with_names(cairn_sample s, size_t at, char delimiter, uint32
 
     while (fits && next != end && rows < ROWS_MAX) {
         const char *row = next;
+        const bool is_blank = cairn_csv_is_blank(row, end, delimiter);
         uint32_t fields = 0;
         bool last = false;
 
@@ -394,10 +395,10 @@ uint32_t cairn_rows_with_names(cairn_sample s, size_t at, char delimiter, uint32
             }
             first[rows] = fields == 0 ? field : first[rows];
             /* A trailing delimiter is none, and neither is a decimal with a comma. */
-            fits = fits && !(last && fields == names && field.bytes == 0);
+            fits = fits && (is_blank || !(last && fields == names && field.bytes == 0));
         }
-        if (fields == 1 && first[rows].bytes == 0) {
-            continue; /* an empty line */
+        if (is_blank || (fields == 1 && first[rows].bytes == 0)) {
+            continue;
         }
         fits = fits && fields == names + 1 && first[rows].bytes > 0 &&
                (names > 1 || delimiter != ',' || *row == '"' ||
