@@ -15,7 +15,7 @@ function(cairn_without_sanitizers target)
   set_target_properties(${target} PROPERTIES C_VISIBILITY_PRESET hidden INTERPROCEDURAL_OPTIMIZATION OFF)
 endfunction()
 
-file(GLOB agent_files CONFIGURE_DEPENDS image/agent/*.c)
+file(GLOB_RECURSE agent_files CONFIGURE_DEPENDS image/agent/*.c)
 add_library(cairn_agent SHARED ${agent_files})
 cairn_without_sanitizers(cairn_agent)
 # A signal handler can resolve no symbol and allocate no thread-local storage.

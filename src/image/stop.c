@@ -345,7 +345,7 @@ static cairn_status explain_no_agent(pid_t pid, cairn_error *error)
     if (!is_readable) {
         reason = "cannot be inspected: it is set-user-ID, or has made itself undumpable";
     } else if (is_static) {
-        reason = "is statically linked";
+        reason = "is statically linked; link it dynamically (Go: CGO_ENABLED=1 go build -ldflags=-linkmode=external)";
     } else if (has_begun && !preloads) {
         reason = "was started without " CAIRN_AGENT_NAME " in LD_PRELOAD";
     }
