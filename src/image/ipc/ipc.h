@@ -1,4 +1,11 @@
-/* The System V objects of a tree: shared memory, message queues and semaphores. */
+/* The System V objects of a tree: shared memory, message queues and semaphores.
+ *
+ *     table.h    what the agents note of them     section.c  their stored form
+ *     save.c     saves or refuses them            create.c   creates them at a restore
+ *     listing.c  reads /proc/sysvipc              remove.c   removes them with the tree
+ *
+ * The `source` of a mapping is the index of its segment in the section, times 2, plus 1 if it was
+ * attached with SHM_RDONLY. */
 #ifndef CAIRN_IMAGE_IPC_IPC_H
 #define CAIRN_IMAGE_IPC_IPC_H
 
@@ -7,6 +14,12 @@
 
 struct cairn_image_capture;
 struct cairn_image_restore;
+
+/* Before a tree starts or is restored. A program that exits leaves its objects, and so does a tree
+ * that is killed together with its keeper and its owner. A rollback must remove those, or their keys
+ * would be taken. So the file `record` lists a tree's objects, and this removes what an earlier tree
+ * has listed there under the same `key`, which must differ between runs and between hosts. */
+void cairn_ipc_begin(cairn_control *control, const char *record, uint64_t key);
 
 /* Fills the section SYSTEM_V, before any mapping is added. */
 cairn_status cairn_ipc_describe(struct cairn_image_capture *capture);
@@ -23,8 +36,8 @@ void cairn_ipc_attach(struct cairn_image_restore *restore, const cairn_image_map
 /* Gives the objects their modes, when all agents are ready and before the program continues. */
 cairn_status cairn_ipc_finish(struct cairn_image_restore *restore, cairn_error *error);
 
-/* Removes the objects of a tree whose processes are gone. The keeper calls it, and the owner if the
- * keeper was killed. */
+/* Removes the objects of a tree whose processes are gone, unless its program has exited. The keeper
+ * calls it, and then the owner. */
 void cairn_ipc_remove(cairn_control *control);
 
 #endif
