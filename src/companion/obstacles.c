@@ -1,7 +1,8 @@
 /* Rank 0 reports what keeps snapshots from being taken: once, however many ranks and attempts meet
  * it. A lasting obstacle is reported at once. A temporary one is reported if it stays, and so is
- * any that comes after an earlier report, since a program may open a socket in every step. */
-#include "companion/companion.h"
+ * any that comes after an earlier report, since a program may open a socket in every step.
+ * `cairn status` shows each obstacle for as long as it lasts. */
+#include "companion/look.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -16,15 +17,29 @@ static uint64_t newest_snapshot(const companion *c)
     return stats.last;
 }
 
-static void note_commit(obstacle_log *log, uint64_t newest)
+static void publish(const companion *c, uint32_t rank, const char *cause)
 {
-    if (log->attempt == 0 || newest <= log->attempt) {
+    char text[WARNING_BYTES] = "";
+
+    if (cause != NULL) {
+        (void)snprintf(text, sizeof text, "rank %u cannot be saved: %s", rank, cause);
+    }
+    cairn_obstacle_write(c->process->dir, c->process->launch, text);
+}
+
+static void note_commit(companion *c, uint64_t newest)
+{
+    obstacle_log *const log = &c->obstacles;
+
+    if (log->since <= 0 || newest <= log->attempt) {
         return;
     }
+    publish(c, 0, NULL);
     if (log->is_reported) {
         fprintf(stderr, "cairn: snapshots are taken again: snapshot %" PRIu64 " is committed\n", newest);
     }
     log->attempt = 0;
+    log->since = 0;
     log->is_reported = false;
     log->is_reported_as_lasting = false;
 }
@@ -34,7 +49,7 @@ void obstacles_review(companion *c)
     const uint64_t newest = newest_snapshot(c);
 
     cairn_enter(c->process);
-    note_commit(&c->obstacles, newest);
+    note_commit(c, newest);
     cairn_exit_call(c->process);
 }
 
@@ -53,16 +68,20 @@ static void report(const cairn_refusal *found)
 
 void obstacles_add(void *context, const cairn_refusal *found)
 {
-    obstacle_log *const log = &((companion *)context)->obstacles;
+    companion *const c = context;
+    obstacle_log *const log = &c->obstacles;
     const bool is_lasting = found->cause.status != CAIRN_E_AGAIN;
     const double now = cairn_monotonic();
 
-    note_commit(log, found->newest);
+    note_commit(c, found->newest);
     if (found->attempt < found->newest) {
         return;
     }
-    log->since = log->attempt == 0 ? now : log->since;
+    log->since = log->since > 0 ? log->since : now;
     log->attempt = found->attempt;
+    if (is_lasting || now - log->since > TEMPORARY_SECONDS) {
+        publish(c, found->rank, found->cause.text);
+    }
     if (log->is_reported_as_lasting || (log->is_reported && !is_lasting)) {
         return;
     }
@@ -72,6 +91,31 @@ void obstacles_add(void *context, const cairn_refusal *found)
         log->is_reported_as_lasting = is_lasting;
         log->was_ever_reported = log->was_ever_reported || is_lasting;
     }
+}
+
+void obstacles_add_found(companion *c, uint32_t rank, const char *cause)
+{
+    obstacle_log *const log = &c->obstacles;
+    cairn_refusal found = {.rank = rank, .newest = newest_snapshot(c)};
+
+    (void)cairn_fail(&found.cause, CAIRN_E_STATE, "%s", cause);
+    cairn_enter(c->process);
+    note_commit(c, found.newest);
+    log->since = log->since > 0 ? log->since : cairn_monotonic();
+    log->attempt = log->attempt > found.newest ? log->attempt : found.newest;
+    publish(c, rank, cause);
+    if (!log->is_reported_as_lasting) {
+        report(&found);
+        log->is_reported = log->is_reported_as_lasting = log->was_ever_reported = true;
+    }
+    cairn_exit_call(c->process);
+}
+
+void obstacles_withdraw(companion *c)
+{
+    cairn_enter(c->process);
+    publish(c, 0, NULL);
+    cairn_exit_call(c->process);
 }
 
 /* ---------------------------------------------------------------- warnings */

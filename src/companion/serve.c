@@ -6,6 +6,7 @@
 #include "companion/companion.h"
 
 #include "base/array.h"
+#include "companion/look.h"
 #include "os/file.h"
 #include "process/membership/membership.h"
 
@@ -29,14 +30,16 @@ enum note_tag {
     /* To rank 0, and from there to all. number: the exit status. */
     NOTE_ENDING,
     /* From rank 0: all programs have ended, and their output is durable. */
-    NOTE_FINISH
+    NOTE_FINISH,
+    /* To rank 0. number: 1 if a look has found the obstacle `warning`, 0 if that is gone. */
+    NOTE_OBSTACLE
 };
-_Static_assert(NOTE_FINISH < CAIRN_RELAY_FIRST_TAG, "tags of notes");
+_Static_assert(NOTE_OBSTACLE < CAIRN_RELAY_FIRST_TAG, "tags of notes");
 
 typedef struct note {
     uint32_t launch, incarnation;
     uint64_t number;
-    char warning[WARNING_BYTES]; /* only in NOTE_WARNING */
+    char warning[WARNING_BYTES]; /* only in NOTE_WARNING and NOTE_OBSTACLE */
 } note;
 
 enum { POLL_TICK, POLL_OUTPUT, POLL_TREE, POLL_HOLD, POLL_COUNT };
@@ -49,8 +52,10 @@ typedef struct loop {
     bool has_told_mpi, has_told_done;
     double leave_at; /* the run is ending, and the others are told; 0: it is not */
     bool is_finished;
+    look look;
 
     /* On rank 0. */
+    uint32_t obstructed; /* ranks whose looks find an obstacle */
     uint32_t done;
     uint32_t with_mpi, done_without_mpi; /* any such rank */
 } loop;
@@ -74,6 +79,14 @@ static cairn_status tell_warning(companion *c)
     note n = new_note(c, 0);
 
     return obstacles_take_warning(c, n.warning) ? cairn_send(c->process, 0, NOTE_WARNING, &n, sizeof n) : CAIRN_OK;
+}
+
+static cairn_status tell_obstacle(const loop *l)
+{
+    note n = new_note(l->c, l->look.obstacle.status != CAIRN_OK);
+
+    (void)snprintf(n.warning, sizeof n.warning, "%s", l->look.obstacle.text);
+    return cairn_send(l->c->process, 0, NOTE_OBSTACLE, &n, sizeof n);
 }
 
 static cairn_status tell_others(const loop *l, enum note_tag tag, uint64_t number)
@@ -129,6 +142,14 @@ static cairn_status take_note(loop *l, const cairn_message *message, const void 
         return take_done(l, message->from, n.number);
     case NOTE_ENDING:
         ending_join(c, (int)n.number);
+        break;
+    case NOTE_OBSTACLE:
+        if (n.number != 0) {
+            l->obstructed++;
+            obstacles_add_found(c, message->from, n.warning);
+        } else if (--l->obstructed == 0) {
+            obstacles_withdraw(c);
+        }
         break;
     case NOTE_FINISH:
         l->is_finished = true;
@@ -240,7 +261,10 @@ static cairn_status tick(loop *l)
     note_commit(c);
     obstacles_review(c);
     stacks_serve(c);
-    const cairn_status status = c->program.state == PROGRAM_KILLED ? CAIRN_OK : tell_warning(c);
+    cairn_status status = c->program.state == PROGRAM_KILLED ? CAIRN_OK : tell_warning(c);
+    if (status == CAIRN_OK && c->program.state != PROGRAM_KILLED && look_review(&l->look, c)) {
+        status = tell_obstacle(l);
+    }
     if (status != CAIRN_OK || l->has_told_mpi || l->phase == CAIRN_RELAY_NO_MPI) {
         return status;
     }
@@ -357,6 +381,9 @@ cairn_status serve_program(companion *c)
         cairn_close(&l.timer);
         cairn_enter(c->process);
         return cairn_say(c->process, CAIRN_E_IO, "timerfd: %s", strerror(cause));
+    }
+    if (c->rank == 0) { /* a rollback removes all obstacles */
+        obstacles_withdraw(c);
     }
     c->stacks.request = 0; /* the new program has not been asked */
     const cairn_status status = cairn_serve(c->process, &handlers, &l);

@@ -12,16 +12,17 @@
 #include <string.h>
 #include <unistd.h>
 
-#define LINE_BYTES 768
-#define STATUS_MAX 255
-#define PREFIX     "cairn-ending 1 launch "
+#define LINE_BYTES      768
+#define STATUS_MAX      255
+#define PREFIX          "cairn-ending 1 launch "
+#define OBSTACLE_PREFIX "cairn-obstacle 1 launch "
 
-static cairn_status write_line(const char *text, cairn_error *error, const char *dir)
+static cairn_status write_line(const char *dir, cairn_rundir_entry entry, const char *text, cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
     char line[LINE_BYTES + 1];
 
-    (void)cairn_rundir_path(path, dir, RUNDIR_ENDING, NULL);
+    (void)cairn_rundir_path(path, dir, entry, NULL);
     (void)snprintf(line, sizeof line, "%-*.*s\n", LINE_BYTES - 1, LINE_BYTES - 1, text);
     const int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
     if (fd < 0) {
@@ -31,9 +32,24 @@ static cairn_status write_line(const char *text, cairn_error *error, const char 
     return close(fd) != 0 && status == CAIRN_OK ? cairn_fail_errno(error, errno, path, "close") : status;
 }
 
+/* Removes the padding. */
+static bool read_line(const char *dir, cairn_rundir_entry entry, char line[LINE_BYTES + 2])
+{
+    char path[CAIRN_PATH_BYTES];
+
+    (void)cairn_rundir_path(path, dir, entry, NULL);
+    if (cairn_file_read_start(path, line, LINE_BYTES + 2) != LINE_BYTES || line[LINE_BYTES - 1] != '\n') {
+        return false;
+    }
+    for (size_t length = LINE_BYTES; length > 0 && (line[length - 1] == ' ' || line[length - 1] == '\n');) {
+        line[--length] = '\0';
+    }
+    return true;
+}
+
 cairn_status cairn_ending_clear(const char *dir, cairn_error *error)
 {
-    return write_line("", error, dir);
+    return write_line(dir, RUNDIR_ENDING, "", error);
 }
 
 cairn_status cairn_ending_write(const char *dir, uint32_t launch, const cairn_ending *ending, cairn_error *error)
@@ -46,33 +62,46 @@ cairn_status cairn_ending_write(const char *dir, uint32_t launch, const cairn_en
     }
     (void)snprintf(text, sizeof text, PREFIX "%" PRIu32 " status %d %s %s", launch, ending->status,
                    ending->is_own ? "own" : "cairn", ending->text);
-    return write_line(text, error, dir);
+    return write_line(dir, RUNDIR_ENDING, text, error);
 }
 
 bool cairn_ending_read(const char *dir, uint32_t launch, cairn_ending *ending)
 {
-    char path[CAIRN_PATH_BYTES];
     char line[LINE_BYTES + 2];
     const char *at = line;
     uint32_t found = 0;
     uint32_t status = 0;
 
-    (void)cairn_rundir_path(path, dir, RUNDIR_ENDING, NULL);
-    if (cairn_file_read_start(path, line, sizeof line) != LINE_BYTES || line[LINE_BYTES - 1] != '\n' ||
-        !cairn_take_text(&at, PREFIX) || !cairn_take_u32(&at, &found) || !cairn_take_text(&at, " status ") ||
-        !cairn_take_u32(&at, &status) || !cairn_take_text(&at, " ") || found != launch || status > STATUS_MAX) {
+    if (!read_line(dir, RUNDIR_ENDING, line) || !cairn_take_text(&at, PREFIX) || !cairn_take_u32(&at, &found) ||
+        !cairn_take_text(&at, " status ") || !cairn_take_u32(&at, &status) || !cairn_take_text(&at, " ") ||
+        found != launch || status > STATUS_MAX) {
         return false;
     }
-    const bool is_own = cairn_take_text(&at, "own ");
-    if (!is_own && !cairn_take_text(&at, "cairn ")) {
+    const bool is_own = cairn_take_text(&at, "own");
+    if ((!is_own && !cairn_take_text(&at, "cairn")) || (*at != '\0' && !cairn_take_text(&at, " "))) {
         return false;
-    }
-    size_t length = strlen(at);
-    while (length > 0 && (at[length - 1] == ' ' || at[length - 1] == '\n')) {
-        length--;
     }
     ending->status = (int)status;
     ending->is_own = is_own;
-    (void)snprintf(ending->text, sizeof ending->text, "%.*s", (int)length, at);
+    (void)snprintf(ending->text, sizeof ending->text, "%.*s", (int)sizeof ending->text - 1, at);
     return true;
+}
+
+void cairn_obstacle_write(const char *dir, uint32_t launch, const char *text)
+{
+    char line[LINE_BYTES];
+
+    (void)snprintf(line, sizeof line, OBSTACLE_PREFIX "%" PRIu32 " %s", launch, text);
+    (void)write_line(dir, RUNDIR_OBSTACLE, line, NULL);
+}
+
+void cairn_obstacle_read(const char *dir, uint32_t launch, char *text, size_t capacity)
+{
+    char line[LINE_BYTES + 2];
+    const char *at = line;
+    uint32_t found = 0;
+    const bool exists = read_line(dir, RUNDIR_OBSTACLE, line) && cairn_take_text(&at, OBSTACLE_PREFIX) &&
+                        cairn_take_u32(&at, &found) && found == launch && cairn_take_text(&at, " ");
+
+    (void)snprintf(text, capacity, "%s", exists ? at : "");
 }

@@ -5,12 +5,16 @@
  * RUNDIR_ENDING holds one line of fixed length, padded with spaces:
  *   cairn-ending 1 launch L status S own|cairn TEXT
  * The supervisor writes it blank before each launch, and a rank overwrites it in place. So it works
- * on a full disk, and on NFS, where other hosts see a new name late. */
+ * on a full disk, and on NFS, where other hosts see a new name late.
+ *
+ * RUNDIR_OBSTACLE is such a line too, and says why a transparent program cannot be saved now:
+ *   cairn-obstacle 1 launch L TEXT */
 #ifndef CAIRN_RUNDIR_ENDING_H
 #define CAIRN_RUNDIR_ENDING_H
 
 #include <cairn/status.h>
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 typedef struct cairn_ending {
@@ -24,5 +28,9 @@ cairn_status cairn_ending_clear(const char *dir, cairn_error *error);
 cairn_status cairn_ending_write(const char *dir, uint32_t launch, const cairn_ending *ending, cairn_error *error);
 /* Returns false if this launch has none. */
 bool cairn_ending_read(const char *dir, uint32_t launch, cairn_ending *ending);
+
+/* The text "" means that there is no obstacle. A failure costs only the warning of `cairn status`. */
+void cairn_obstacle_write(const char *dir, uint32_t launch, const char *text);
+void cairn_obstacle_read(const char *dir, uint32_t launch, char *text, size_t capacity);
 
 #endif

@@ -59,13 +59,11 @@ const char *cairn_companion_hint(void)
     return cairn_companion_find(path, NULL) == CAIRN_OK ? "; add --transparent to checkpoint it" : "";
 }
 
-static cairn_inspection inspect(const cairn_program *program, const char *executable)
+static cairn_inspection inspect(const char *executable, const char *library_path)
 {
-    char tools[CAIRN_PATH_BYTES];
-    char path[CAIRN_PATH_BYTES];
     cairn_elf library = {0};
 
-    (void)cairn_elf_open(&library, cairn_path_join(path, cairn_path_parent(tools, program->companion), MPI_LIBRARY));
+    (void)cairn_elf_open(&library, library_path);
     const cairn_inspection found = cairn_inspect(executable, &library);
     cairn_elf_close(&library);
     return found;
@@ -76,30 +74,36 @@ cairn_status cairn_companion_choose(cairn_program *program, const cairn_run_opti
 {
     const char *const executable = cairn_program_behind_env(program, options->job);
     const char *const name = executable[0] != '\0' ? cairn_path_base(executable) : program->name;
-    const cairn_inspection found = inspect(program, executable);
+    char tools[CAIRN_PATH_BYTES];
+    char library[CAIRN_PATH_BYTES];
     char gap[300];
 
+    (void)cairn_path_join(library, cairn_path_parent(tools, program->companion), MPI_LIBRARY);
+    const cairn_inspection found = inspect(executable, library);
+    program->may_be_serial = !found.uses_mpi;
     if (found.uses_cairn) {
         return cairn_fail(error, CAIRN_E_INVALID,
                           "--transparent: %s is linked with Cairn, and saves its own state: run it without this option",
                           name);
     }
-    if (found.other_mpi[0] != '\0' && !found.uses_mpi) {
-        return cairn_fail(error, CAIRN_E_INVALID,
-                          "--transparent: %s is linked with %s, which is not the Open MPI that Cairn was built with",
-                          name, found.other_mpi);
+    if (cairn_inspection_check_mpi(&found, executable, library, error) != CAIRN_OK) {
+        return CAIRN_E_INVALID;
     }
+    const char *const cure =
+        found.is_go ? "build it with CGO_ENABLED=1 and -ldflags=-linkmode=external" : "link it without -static";
     if (found.is_static && options->in_place) {
         return cairn_fail(error, CAIRN_E_INVALID,
-                          "--spares: %s is linked statically, so it cannot be saved, and would use the spares as ranks",
-                          name);
+                          "--spares: %s is linked statically, so it cannot be saved, and would use the spares as "
+                          "ranks: %s",
+                          name, cure);
     }
     if (found.is_static) {
         program->kind = CAIRN_PROGRAM_UNMODIFIED;
+        program->static_cure = cure;
         cairn_console_print(console,
                             "%s is linked statically, so --transparent cannot save it: it runs without snapshots, and "
-                            "%s after a failure",
-                            name, options->restarts > 0 ? "starts from the beginning" : "is not restarted");
+                            "%s after a failure. To have it saved, %s",
+                            name, options->restarts > 0 ? "starts from the beginning" : "is not restarted", cure);
         return CAIRN_OK;
     }
     if (found.missing > 0 || found.uses_gpu) {
@@ -109,4 +113,17 @@ cairn_status cairn_companion_choose(cairn_program *program, const cairn_run_opti
     }
     program->kind = CAIRN_PROGRAM_TRANSPARENT;
     return CAIRN_OK;
+}
+
+void cairn_companion_recall(cairn_program *program, const cairn_run_options *options)
+{
+    char here[CAIRN_PATH_BYTES];
+    const char *name = cairn_program_behind_env(program, options->job);
+
+    if (options->program != NULL) {
+        name = options->program;
+    } else if (!cairn_find_in_path(name, here)) {
+        name = cairn_path_join(here, ".", name);
+    }
+    program->may_be_serial = !cairn_inspect(name, &(cairn_elf){0}).uses_mpi;
 }

@@ -21,4 +21,7 @@ const char *cairn_companion_hint(void);
 cairn_status cairn_companion_choose(cairn_program *program, const cairn_run_options *options, cairn_console *console,
                                     cairn_error *error);
 
+/* For a run that resumes images: sets what the launch needs to know, without refusing anything. */
+void cairn_companion_recall(cairn_program *program, const cairn_run_options *options);
+
 #endif

@@ -35,6 +35,7 @@ typedef struct cairn_run_options {
     cairn_invocation *invocation;        /* is completed, and stored in DIR */
     const char *dir;                     /* absolute, since ranks on other hosts start elsewhere */
     uint32_t ranks;                      /* without spares */
+    bool has_rank_per_core;              /* nothing has chosen their number */
     cairn_preload_mode preload;
     bool transparent; /* whole processes are saved */
     bool undo_files;  /* files and standard output roll back without that */

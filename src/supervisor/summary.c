@@ -242,7 +242,8 @@ void cairn_summary_failed(const cairn_run *run, const cairn_evidence *evidence, 
         cairn_console_write_err(run->console, report->last_message, strlen(report->last_message));
     }
     if (has_joined) {
-        cairn_console_event(run->console, &event, "%s: the job's own failure, not restarted", failure);
+        cairn_console_event(run->console, &event, "%s%s not restarted", failure,
+                            run->options->transparent ? ";" : ": the job's own failure,");
     } else {
         (void)cairn_rundir_path(log, run->options->dir, RUNDIR_LAUNCHER_LOG, NULL);
         cairn_console_event(run->console, &event, "%s; not restarted (the full output is in %s)", failure, log);

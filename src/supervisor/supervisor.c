@@ -76,16 +76,23 @@ static int examine(supervisor *s)
         s->program.name = options->job[0];
         s->program.kind = CAIRN_PROGRAM_TRANSPARENT;
         (void)cairn_path_format(s->program.path, NULL, "%s", options->job[0]);
+        cairn_companion_recall(&s->program, options);
     } else if (!cairn_program_find(&s->program, options, &s->console)) {
         return CAIRN_EXIT_USAGE;
-    }
-    if (options->launcher->probe(options, &s->traits, &error) != CAIRN_OK) {
-        return fail(s, &error, CAIRN_EXIT_FAILURE);
     }
     if (!resumes_images &&
         (options->transparent ? cairn_companion_choose(&s->program, options, &s->console, &error)
                               : cairn_preload_choose(&s->program, options, &s->console, &error)) != CAIRN_OK) {
         return fail(s, &error, CAIRN_EXIT_USAGE);
+    }
+    if (options->launcher->probe(options, &s->program, &s->traits, &error) != CAIRN_OK) {
+        return fail(s, &error, CAIRN_EXIT_FAILURE);
+    }
+    if (options->has_rank_per_core && options->ranks > 1 && s->program.may_be_serial && !resumes_images) {
+        cairn_console_print(&s->console,
+                            "warning: nothing shows that %s uses MPI, and without -n it is started %u times, once for "
+                            "each core. To run it once, give -n 1",
+                            s->program.name, options->ranks);
     }
     options->transparent = s->program.kind == CAIRN_PROGRAM_TRANSPARENT;
     if (options->undo_files && cairn_undo_files_check(&s->program, &error) != CAIRN_OK) {

@@ -1,4 +1,5 @@
 /* The supervisor's progress display, on a simulated clock. */
+#include "os/time.h"
 #include "supervisor/monitor/progress.h"
 #include "support/unit.h"
 
@@ -84,5 +85,41 @@ static void time_left_after_a_restart(void)
     check_resumed((cairn_heartbeat){.step = UINT64_MAX, .total = 1000}); /* 0 %, before cairn_restore */
 }
 
+static bool warns(const cairn_evidence *evidence, const char *text)
+{
+    cairn_progress_display display = {0};
+
+    cairn_progress_assess(&display, evidence, false);
+    return text != NULL ? strstr(display.warning, text) != NULL : display.warning[0] == '\0';
+}
+
+static void warns_when_nothing_is_saved(void)
+{
+    cairn_run_options options = {.interval = "30"};
+    cairn_program program = {.kind = CAIRN_PROGRAM_UNMODIFIED};
+    const cairn_launch_plan plan = {.options = &options, .program = &program};
+    cairn_evidence e = {.plan = &plan, .started = cairn_monotonic() + DAY};
+    beat_history *const history = &e.ranks.published.history;
+
+    CU_ASSERT(warns(&e, "no program that uses Cairn"));
+    program.kind = CAIRN_PROGRAM_UNKNOWN;
+    CU_ASSERT(warns(&e, NULL));
+    e.started -= 2 * DAY;
+    CU_ASSERT(warns(&e, "no program that uses Cairn"));
+    e.ranks.joined = e.ranks.published.count = e.ranks.published.report.all.ranks = COUNT;
+    CU_ASSERT(warns(&e, "cairn_restore"));
+    *history = (beat_history){.first.at = 1, .now = 20, .period = 30};
+    CU_ASSERT(warns(&e, NULL));
+    history->now = 60;
+    CU_ASSERT(warns(&e, "safe point"));
+    e.ranks.summary.fewest_steps = 1;
+    CU_ASSERT(warns(&e, NULL));
+    options.interval = "off";
+    CU_ASSERT(warns(&e, "--interval off"));
+    e.ranks.newest_snapshot = 1;
+    CU_ASSERT(warns(&e, NULL));
+}
+
 UNIT_MAIN("run_progress", {"progress becomes rare", progress_becomes_rare},
-          {"time left after a restart", time_left_after_a_restart})
+          {"time left after a restart", time_left_after_a_restart},
+          {"warns when nothing is saved", warns_when_nothing_is_saved})

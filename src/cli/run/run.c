@@ -131,6 +131,7 @@ static int choose_ranks(command_line *line)
         return CONTINUE;
     }
     options->ranks = origin->ranks > 0 ? origin->ranks : options->cores;
+    options->has_rank_per_core = origin->ranks == 0;
     return origin->was_allocated && options->hostfile == NULL && options->ranks > options->cores
                ? REFUSE("the snapshot has %u ranks from a Slurm allocation, and this is none: give -n", options->ranks)
                : CONTINUE;

@@ -198,7 +198,8 @@ const cairn_usage cairn_run_usage = {
     .synopsis = "cairn run [OPTIONS] -- JOB [ARGS]",
     .about = "Launch a job, watch it, and restart it from its newest snapshot (a checkpoint of all ranks) when a rank "
              "is killed, crashes or hangs, or a host is lost. If DIR holds an unfinished run with the same arguments "
-             "and input, resume it. JOB is a program, found as a shell finds it, or one of Cairn's own jobs: heat, "
+             "and input, resume it. JOB is a program, found in PATH or in the working directory, or else one of "
+             "Cairn's own jobs: heat, "
              "scan, bank, farm, coord, stations, philosophers, counter.",
     .rows = rows + RESUME_ROWS,
     .notes = "A TIME is in seconds, or has the units d, h, m and s.\n"

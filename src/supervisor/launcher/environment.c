@@ -131,13 +131,11 @@ static void set_for_slurm(const cairn_launch_plan *plan, cairn_command *command)
     }
 }
 
-static void set_for_preloading(cairn_command *command)
+static void admit_preloading(cairn_command *command)
 {
     static const char any_order[] = "verify_asan_link_order=0";
     const char *const sanitizer = getenv("ASAN_OPTIONS");
 
-    /* An unmodified program may compute for hours while other ranks wait for its message. */
-    cairn_command_default_env(command, cairn_config_name(CONFIG_WAIT_TIMEOUT), "1e9");
     /* A shared AddressSanitizer refuses to start after a preloaded library, which might hide
      * functions that it intercepts. libcairnmpi defines none of them. The library has this default
      * as well (mpi/back/preloaded.c), but a program may have defaults of its own. */
@@ -158,6 +156,10 @@ void cairn_launch_environment(const cairn_launch_plan *plan, cairn_command *comm
         set_for_slurm(plan, command);
     }
     if (plan->program->is_preloaded || plan->options->transparent) {
-        set_for_preloading(command);
+        /* An unmodified program may compute for hours while other ranks wait for its message. */
+        cairn_command_default_env(command, cairn_config_name(CONFIG_WAIT_TIMEOUT), "1e9");
+    }
+    if (plan->program->preload_list != NULL || plan->options->transparent) {
+        admit_preloading(command);
     }
 }

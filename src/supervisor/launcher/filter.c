@@ -9,6 +9,7 @@
 #include "base/array.h"
 #include "base/parse.h"
 #include "base/text.h"
+#include "os/rank/other_mpi.h"
 
 #include <ctype.h>
 
@@ -115,11 +116,13 @@ static bool is_launcher_line(const char *line)
            strstr(line, " mca_btl_tcp_frag_") != NULL; /* also in the second half of a line */
 }
 
-/* Whether a line is not the job's. The loader's warnings count only for libcairnmpi. */
+/* Whether a line is not the job's. The loader's warnings count only for Cairn's libraries. */
 static bool is_hidden(const char *line)
 {
     return is_library_line(line) || is_launcher_line(line) || starts_with_any(line, slurm_prefixes) ||
-           (strstr(line, loader_prefixes[0]) != NULL && strstr(line, "/libcairnmpi.so") != NULL);
+           cairn_starts_with(line, CAIRN_OTHER_MPI_MARK) ||
+           (strstr(line, loader_prefixes[0]) != NULL &&
+            (strstr(line, "/libcairnmpi.so") != NULL || strstr(line, CAIRN_GUARD_NAME) != NULL));
 }
 
 /* Whether an incomplete line may still become a rule or a hidden line. */
@@ -247,6 +250,9 @@ static size_t consume_hidden(cairn_filter *filter, const char *line, size_t leng
         cairn_report_parse_line(filter->report, interruption);
         (void)show(filter, line, (size_t)(interruption - line));
         return length + 1;
+    }
+    if (strstr(line, CAIRN_OTHER_MPI_MARK) != NULL || strstr(line, CAIRN_LOOKUP_ERROR) != NULL) {
+        cairn_report_parse_line(filter->report, line); /* also after an incomplete line of the job */
     }
     if (continues_line) {
         return 0;

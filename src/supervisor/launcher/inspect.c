@@ -1,7 +1,9 @@
 #include "supervisor/launcher/inspect.h"
 
+#include "base/fail.h"
 #include "base/text.h"
 #include "os/child.h"
+#include "os/rank/other_mpi.h"
 #include "rundir/config.h"
 #include "supervisor/launcher/program.h"
 
@@ -93,16 +95,29 @@ static void inspect_symbols(const cairn_elf *file, const cairn_elf *cairnmpi, ca
     found->uses_gpu = found->uses_gpu || (calls_mpi && cairn_elf_holds(file, "libcuda.so.1"));
 }
 
+static void inspect_mpi(const char *path, const cairn_elf *cairnmpi, cairn_inspection *found)
+{
+    const char *const name = cairn_path_base(path);
+    const char *const own = cairn_needed_mpi(cairnmpi);
+    cairn_elf library;
+
+    if (!cairn_is_mpi_name(name) || !cairn_elf_open(&library, path)) {
+        return;
+    }
+    if (cairn_elf_holds(&library, CAIRN_OPEN_MPI_SYMBOL) && (own == NULL || cairn_starts_with(name, own))) {
+        found->uses_mpi = realpath(path, found->mpi_path) != NULL;
+    } else {
+        (void)snprintf(found->other_mpi, sizeof found->other_mpi, "%s", name);
+    }
+    cairn_elf_close(&library);
+}
+
 static void inspect_library(const char *path, const cairn_elf *cairnmpi, cairn_inspection *found)
 {
     const char *const name = cairn_path_base(path);
-    const char *const mpi = cairn_needed_mpi(cairnmpi);
     cairn_elf library;
 
-    found->uses_mpi = found->uses_mpi || cairn_starts_with(name, mpi != NULL ? mpi : "libmpi.");
-    if (!found->uses_mpi && starts_with_any(name, CAIRN_ARGV("libmpi.", "libmpich.", "libmpi_cray.", "libmpi_ibm."))) {
-        (void)snprintf(found->other_mpi, sizeof found->other_mpi, "%s", name);
-    }
+    inspect_mpi(path, cairnmpi, found);
     found->uses_cairn = found->uses_cairn || cairn_starts_with(name, "libcairn");
     found->uses_cairnmpi = found->uses_cairnmpi || cairn_starts_with(name, "libcairnmpi.");
     found->uses_gpu =
@@ -116,10 +131,10 @@ static void inspect_library(const char *path, const cairn_elf *cairnmpi, cairn_i
 
 /* The program's loader lists the libraries that it would load, those of LD_PRELOAD included, in
  * lines such as "\tlibm.so.6 => /lib/libm.so.6 (0x00007f5d)". Returns false if it fails. */
-static bool inspect_libraries(const char *loader, const char *program, const cairn_elf *cairnmpi,
-                              cairn_inspection *found)
+static bool inspect_libraries(const char *loader, const char *program, const char *const *environment,
+                              const cairn_elf *cairnmpi, cairn_inspection *found)
 {
-    const cairn_child list = {.argv = CAIRN_ARGV(loader, "--list", program)};
+    const cairn_child list = {.argv = CAIRN_ARGV(loader, "--list", program), .env = environment};
     char *output = NULL;
     const bool is_listed = cairn_child_run(&list, false, 0, &output, NULL) == 0;
 
@@ -136,7 +151,7 @@ static bool inspect_libraries(const char *loader, const char *program, const cai
     return is_listed;
 }
 
-cairn_inspection cairn_inspect(const char *name, const cairn_elf *cairnmpi)
+static cairn_inspection inspect(const char *name, const char *const *environment, const cairn_elf *cairnmpi)
 {
     char path[CAIRN_PATH_BYTES];
     cairn_inspection found = {0};
@@ -146,12 +161,48 @@ cairn_inspection cairn_inspect(const char *name, const cairn_elf *cairnmpi)
         const char *const loader = cairn_elf_loader(&program);
 
         found.is_static = loader == NULL;
-        if (loader != NULL && inspect_libraries(loader, path, cairnmpi, &found)) {
+        found.is_go = found.is_static && cairn_elf_holds(&program, ".go.buildinfo");
+        if (loader != NULL && inspect_libraries(loader, path, environment, cairnmpi, &found)) {
             inspect_symbols(&program, cairnmpi, &found);
         }
         cairn_elf_close(&program);
     }
     return found;
+}
+
+cairn_inspection cairn_inspect(const char *name, const cairn_elf *cairnmpi)
+{
+    return inspect(name, NULL, cairnmpi);
+}
+
+/* Open MPI 3, 4 and 5 have one soname. The number after it differs, as in libmpi.so.40.30.4. */
+static bool is_same_series(const char *path, const char *other)
+{
+    const char *const name = cairn_path_base(path);
+    const char *const last = strrchr(name, '.');
+
+    return last == NULL || strncmp(name, cairn_path_base(other), (size_t)(last - name) + 1) == 0;
+}
+
+cairn_status cairn_inspection_check_mpi(const cairn_inspection *found, const char *name, const char *preloaded,
+                                        cairn_error *error)
+{
+    char variable[CAIRN_PATH_BYTES + 16];
+
+    if (found->other_mpi[0] != '\0' && !found->uses_mpi) {
+        return cairn_fail(error, CAIRN_E_INVALID, "%s is linked with %s, " CAIRN_OTHER_MPI_CURE, cairn_path_base(name),
+                          found->other_mpi);
+    }
+    if (preloaded == NULL || !found->uses_mpi) {
+        return CAIRN_OK;
+    }
+    /* A program that needs libmpi only through its Fortran bindings gets that of Cairn's library. */
+    (void)snprintf(variable, sizeof variable, "LD_PRELOAD=%s", preloaded);
+    const cairn_inspection with = inspect(name, CAIRN_ARGV(variable), &(cairn_elf){0});
+    return !with.uses_mpi || is_same_series(found->mpi_path, with.mpi_path)
+               ? CAIRN_OK
+               : cairn_fail(error, CAIRN_E_INVALID, "%s is linked with %s, " CAIRN_OTHER_MPI_CURE " (%s)",
+                            cairn_path_base(name), found->mpi_path, with.mpi_path);
 }
 
 void cairn_inspection_describe_gap(const cairn_inspection *found, char *text, size_t capacity)

@@ -67,7 +67,8 @@ static void log_command(const cairn_launch_plan *plan, const cairn_command *comm
     }
     cairn_pack_printf(&line, "== launch %u, %s:", plan->number, when);
     for (size_t i = 0; i < command->arguments.count; i++) {
-        cairn_pack_printf(&line, " %s", command->arguments.items[i]);
+        cairn_pack_printf(&line, " %s",
+                          i == 0 && plan->traits->path[0] != '\0' ? plan->traits->path : command->arguments.items[i]);
     }
     cairn_pack_printf(&line, "\n");
     if (cairn_pack_ok(&line)) {
@@ -111,6 +112,8 @@ static cairn_status start_launcher(cairn_launch *launch, const cairn_launch_plan
     if (open_pipe(&launch->out, &out) && open_pipe(&launch->err, &err)) {
         const cairn_child launcher = {
             .argv = (const char *const *)command->arguments.items,
+            /* With a path in argv[0], mpirun would put its directory first in the ranks' PATH. */
+            .program = plan->traits->path[0] != '\0' ? plan->traits->path : NULL,
             .env = (const char *const *)command->environment.items,
             .fds = {{STDIN_FILENO, input >= 0 ? input : CAIRN_CHILD_NULL},
                     {STDOUT_FILENO, out},
@@ -146,6 +149,9 @@ cairn_status cairn_launch_start(cairn_launch *launch, const cairn_launch_plan *p
                              .scratch = CAIRN_SCRATCH_NONE};
     if (plan->output != NULL && (status = cairn_ending_clear(plan->options->dir, error)) != CAIRN_OK) {
         return status;
+    }
+    if (plan->options->transparent) {
+        cairn_obstacle_write(plan->options->dir, plan->number, "");
     }
     cairn_findings_clear(plan->options->dir);
     if (plan->traits->is_local) {

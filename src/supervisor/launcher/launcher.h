@@ -11,6 +11,7 @@
 /* What `probe` finds out about the installed launcher, once for each run. */
 typedef struct cairn_launcher_traits {
     const struct cairn_openmpi *openmpi; /* for mpirun.c */
+    char path[CAIRN_PATH_BYTES];         /* of the launcher; "": the one in PATH */
     bool is_local;                       /* all ranks are known to run on this host */
     /* One more rank is launched, which only waits: mpirun ends a job when the last rank that it
      * launched has ended, even if ranks that were spawned later still run. */
@@ -50,7 +51,8 @@ typedef struct cairn_launcher {
     /* Refuses options that this launcher cannot honour, with CAIRN_E_INVALID. May be NULL. */
     cairn_status (*check)(const cairn_run_options *options, cairn_error *error);
     /* Examines the installed launcher, and fails if it is unusable. */
-    cairn_status (*probe)(const cairn_run_options *options, cairn_launcher_traits *traits, cairn_error *error);
+    cairn_status (*probe)(const cairn_run_options *options, const cairn_program *program, cairn_launcher_traits *traits,
+                          cairn_error *error);
     /* Adds the launcher's own options and variables. The ranks' variables are set already. */
     void (*build)(const cairn_launch_plan *plan, const cairn_scratch *scratch, cairn_command *command);
 } cairn_launcher;

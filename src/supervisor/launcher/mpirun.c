@@ -3,9 +3,11 @@
 #include "base/array.h"
 #include "os/dir.h"
 #include "rundir/config.h"
+#include "supervisor/launcher/inspect.h"
 #include "supervisor/launcher/launcher.h"
 #include "supervisor/launcher/openmpi.h"
 
+#include <strings.h>
 #include <unistd.h>
 
 #define VARIABLE_BYTES 128
@@ -32,25 +34,80 @@ static bool is_set(const cairn_run_options *options, const cairn_openmpi *openmp
 
 /* ---------------------------------------------------------------- probing */
 
-static cairn_status find_version(const cairn_openmpi **openmpi, cairn_error *error)
+/* Returns the first line of `mpirun --version`, which the caller frees, or NULL. */
+static char *read_version(const char *path, cairn_error *error)
 {
-    char path[CAIRN_PATH_BYTES];
+    const cairn_child mpirun = {.program = path, .argv = CAIRN_ARGV("mpirun", "--version")};
     char *output = NULL;
 
-    if (!cairn_find_in_path("mpirun", path)) {
-        return cairn_fail(error, CAIRN_E_NOT_FOUND, "mpirun (of Open MPI): not found in PATH");
+    if (cairn_child_run(&mpirun, true, 0, &output, error) >= 0) {
+        const char *const own = strstr(output, "(Open MPI) "); /* a wrapper may print more */
+
+        output[own != NULL ? (size_t)(own - output) + strcspn(own, "\n") : strcspn(output, "\n")] = '\0';
     }
-    if (cairn_child_run(&(cairn_child){.argv = CAIRN_ARGV("mpirun", "--version")}, true, 0, &output, error) < 0) {
-        return error->status;
+    return output;
+}
+
+static bool is_same_file(const char *path, const char *other)
+{
+    char real[2][CAIRN_PATH_BYTES];
+
+    return realpath(path, real[0]) != NULL && realpath(other, real[1]) != NULL && strcmp(real[0], real[1]) == 0;
+}
+
+/* Finds the mpirun of the libmpi that the companion loads, which is in PREFIX/lib or a directory below
+ * that. Returns its version as read_version does, or NULL if it is the file `in_path`. On Debian, mpirun itself may be MPICH's. */
+static char *find_companions_mpirun(const cairn_program *program, const char *in_path, char path[CAIRN_PATH_BYTES])
+{
+    static const char *const places[] = {"../bin/mpirun", "../../bin/mpirun", "../../bin/mpirun.openmpi"};
+    const cairn_inspection found = cairn_inspect(program->companion, &(cairn_elf){0});
+    char directory[CAIRN_PATH_BYTES];
+    char place[CAIRN_PATH_BYTES];
+
+    for (size_t i = 0; found.uses_mpi && i < CAIRN_COUNT_OF(places); i++) {
+        (void)cairn_path_join(place, cairn_path_parent(directory, found.mpi_path), places[i]);
+        if (!cairn_find_in_path(place, path)) {
+            continue;
+        }
+        if (in_path != NULL && is_same_file(path, in_path)) {
+            return NULL;
+        }
+        char *const version = read_version(path, NULL);
+        if (version != NULL && cairn_openmpi_of_version(version) != NULL) {
+            return version;
+        }
+        free(version);
     }
-    *openmpi = cairn_openmpi_of_version(output);
-    if (*openmpi == NULL) {
-        (void)cairn_fail(error, CAIRN_E_INVALID,
-                         "the mpirun in PATH is not Open MPI's: `mpirun --version` prints: %.*s",
-                         (int)strcspn(output, "\n"), output);
+    return NULL;
+}
+
+/* The companions need the mpirun of their own Open MPI. The one in PATH is kept if it has that version,
+ * since it may be the site's wrapper. */
+static cairn_status find_mpirun(const cairn_program *program, cairn_launcher_traits *traits, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+    char own_path[CAIRN_PATH_BYTES];
+    const bool is_in_path = cairn_find_in_path("mpirun", path);
+    char *const version = is_in_path ? read_version(path, error) : NULL;
+    const bool is_open_mpi = version != NULL && cairn_openmpi_of_version(version) != NULL;
+    char *const own = program->kind == CAIRN_PROGRAM_TRANSPARENT
+                          ? find_companions_mpirun(program, is_open_mpi ? path : NULL, own_path)
+                          : NULL;
+    cairn_status status = CAIRN_OK;
+
+    if (own != NULL && (version == NULL || strstr(version, own) == NULL)) {
+        traits->openmpi = cairn_openmpi_of_version(own);
+        memcpy(traits->path, own_path, sizeof own_path);
+    } else if (version == NULL) {
+        status = is_in_path ? error->status
+                            : cairn_fail(error, CAIRN_E_NOT_FOUND, "mpirun (of Open MPI): not found in PATH");
+    } else if ((traits->openmpi = cairn_openmpi_of_version(version)) == NULL) {
+        status = cairn_fail(error, CAIRN_E_INVALID,
+                            "the mpirun in PATH is not Open MPI's: `mpirun --version` prints: %s", version);
     }
-    free(output);
-    return *openmpi == NULL ? CAIRN_E_INVALID : CAIRN_OK;
+    free(version);
+    free(own);
+    return status;
 }
 
 /* GNU env has this option since coreutils 8.31. */
@@ -61,10 +118,12 @@ static bool can_block_sigterm(void)
     return cairn_child_run(&env, false, 0, NULL, NULL) == 0;
 }
 
-static cairn_status probe(const cairn_run_options *options, cairn_launcher_traits *traits, cairn_error *error)
+static cairn_status probe(const cairn_run_options *options, const cairn_program *program, cairn_launcher_traits *traits,
+                          cairn_error *error)
 {
-    const cairn_openmpi *openmpi = NULL;
-    const cairn_status status = find_version(&openmpi, error);
+    *traits = (cairn_launcher_traits){0};
+    const cairn_status status = find_mpirun(program, traits, error);
+    const cairn_openmpi *const openmpi = traits->openmpi;
 
     if (openmpi == NULL) {
         return status;
@@ -72,19 +131,16 @@ static cairn_status probe(const cairn_run_options *options, cairn_launcher_trait
     const bool has_other_hosts =
         is_in_arguments(options, "host") || is_in_environment(openmpi->launcher_prefix, openmpi->default_hostfile);
 
-    *traits = (cairn_launcher_traits){
-        .openmpi = openmpi,
-        .is_local = options->hostfile == NULL && !cairn_in_batch_job() && !has_other_hosts,
-        /* In a batch job the order is the allocation's, which a user's hostfile need not have. */
-        .follows_hostfile = !has_other_hosts && (options->hostfile == NULL || !cairn_in_batch_job()),
-        .has_anchor =
-            options->in_place && openmpi->agent_without_epoll != NULL && cairn_config_number(CONFIG_SPAWNS, 1) > 0,
-        /* When Slurm ends a job it sends SIGTERM to all processes at once, and SIGKILL after
-         * KillWait. The ranks need mpirun and its daemons for a last snapshot in between. */
-        .blocks_sigterm = options->allocation.nodes.count > 0 && can_block_sigterm(),
-        /* A user who sets the verbosity may have turned the reports off. */
-        .reports_rank_ends = !is_set(options, openmpi, openmpi->end_reports),
-    };
+    traits->is_local = options->hostfile == NULL && !cairn_in_batch_job() && !has_other_hosts;
+    /* In a batch job the order is the allocation's, which a user's hostfile need not have. */
+    traits->follows_hostfile = !has_other_hosts && (options->hostfile == NULL || !cairn_in_batch_job());
+    traits->has_anchor =
+        options->in_place && openmpi->agent_without_epoll != NULL && cairn_config_number(CONFIG_SPAWNS, 1) > 0;
+    /* When Slurm ends a job it sends SIGTERM to all processes at once, and SIGKILL after KillWait.
+     * The ranks need mpirun and its daemons for a last snapshot in between. */
+    traits->blocks_sigterm = options->allocation.nodes.count > 0 && can_block_sigterm();
+    /* A user who sets the verbosity may have turned the reports off. */
+    traits->reports_rank_ends = !is_set(options, openmpi, openmpi->end_reports);
     return CAIRN_OK;
 }
 
@@ -119,21 +175,45 @@ static void add_launcher_parameter(const builder *b, const char *name, const cha
     add_default(b, name, CAIRN_ARGV(b->openmpi->launcher_option, name, value));
 }
 
-/* mpirun binds each of up to two ranks to one core, and each of more ranks to at most a socket.
- * That confines a rank's threads as well, the program's and those that write snapshots. So a rank
- * that has a host (almost) to itself is not bound. */
+/* Whether OpenMP pins each thread. In ranks that are not bound, it picks the same cores. */
+static bool pins_threads(void)
+{
+    const char *const bind = getenv("OMP_PROC_BIND");
+
+    return bind != NULL ? strcasecmp(bind, "false") != 0
+                        : getenv("OMP_PLACES") != NULL || getenv("KMP_AFFINITY") != NULL;
+}
+
+/* mpirun binds each of up to two ranks to a core, each of more to a socket or NUMA node, and none if
+ * they exceed the slots. That is left to it, except in the three cases below. */
 static void add_binding(const builder *b)
 {
-    static const char *const keywords[] = {"bind-to", "cpus-per-", "cpu-set", "cpu-list", "rankfile", "pe=", "PE="};
-    const uint32_t ranks = cairn_plan_ranks(b->plan);
+    static const char *const keywords[] = {"bind-to",  "cpus-per-", "cpu-set", "cpu-list",
+                                           "rankfile", "pe=",       "PE=",     "hwthread"};
+    const cairn_launch_plan *const plan = b->plan;
+    const uint32_t ranks = plan->options->ranks;
+    const uint32_t launched = cairn_plan_ranks(plan);
+    const char *policy = NULL;
 
     for (size_t i = 0; i < CAIRN_COUNT_OF(keywords); i++) {
         if (user_sets(b, keywords[i])) {
             return;
         }
     }
-    if (ranks <= 2 || ranks < 2 * b->plan->placement.hosts.count) {
-        add_default(b, b->openmpi->binding_policy, CAIRN_ARGV("--bind-to", "none"));
+    if (plan->program->is_bundled) {
+        /* Cairn's own jobs pin no threads, and `cairn serve` runs several at once. */
+        policy = launched <= 2 || launched < 2 * plan->placement.hosts.count ? "none" : NULL;
+    } else if (ranks == 1 && plan->program->may_be_serial) {
+        /* Without Cairn it would run without mpirun, and its threads and children on all cores. */
+        policy = "none";
+    } else if (ranks <= 2 && launched > 2 && ranks <= plan->placement.slots &&
+               (launched <= plan->placement.slots || pins_threads())) {
+        /* mpirun would count the spares. A spare without a core of its own is bound only if need be,
+         * since it may share that core with a rank for the rest of the launch. */
+        policy = b->openmpi->bind_to_core;
+    }
+    if (policy != NULL) {
+        add_default(b, b->openmpi->binding_policy, CAIRN_ARGV("--bind-to", policy));
     }
 }
 
@@ -258,11 +338,11 @@ static void build(const cairn_launch_plan *plan, const cairn_scratch *scratch, c
         add_failure_tolerance(&b);
     }
     add_binding(&b);
-    if (plan->program->is_preloaded) { /* -x sets a variable for the ranks, and not for mpirun */
+    if (plan->program->preload_list != NULL) { /* -x sets a variable for the ranks, and not for mpirun */
         cairn_command_add(command, CAIRN_ARGV("-x"));
         cairn_command_add_format(command, "LD_PRELOAD=%s", plan->program->preload_list);
     }
-    if (plan->program->is_preloaded || plan->options->transparent) {
+    if (plan->program->preload_list != NULL || plan->options->transparent) {
         add_default(&b, "ASAN_OPTIONS", CAIRN_ARGV("-x", "ASAN_OPTIONS"));
     }
     if (plan->traits->is_local) {

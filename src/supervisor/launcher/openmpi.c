@@ -18,6 +18,7 @@ static const cairn_openmpi version_4 = {
     .binding_policy = "hwloc_base_binding_policy",
     .kill_timeout = "odls_base_sigkill_timeout",
     .launch_agent = "orte_launch_agent",
+    .bind_to_core = "core:overload-allowed,if-supported",
     .local_btl = "self,vader,tcp",
     .local_plm = "isolated",
     .agent_without_epoll = "env EVENT_NOEPOLL=1 orted",
@@ -44,6 +45,7 @@ static const cairn_openmpi version_5 = {
     .default_hostfile = "prte_default_hostfile",
     .binding_policy = "hwloc_default_binding_policy",
     .launch_agent = "prte_launch_agent",
+    .bind_to_core = "core:overload-allowed:if-supported",
     .local_btl = "self,sm",
     .agent_without_sigterm = "env --block-signal=TERM prted",
 };

@@ -26,6 +26,7 @@ typedef struct cairn_openmpi {
 
     /* Values of parameters. */
     const char *end_reports_level;
+    const char *bind_to_core;          /* also with more processes than cores */
     const char *local_btl, *local_plm; /* the transports and the starter for one host */
     const char *agent_without_epoll;   /* NULL: this version cannot spawn ranks that all can reach */
     const char *agent_without_sigterm;

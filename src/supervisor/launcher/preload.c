@@ -6,6 +6,9 @@
 #include "rundir/paths.h"
 #include "supervisor/companion.h"
 #include "supervisor/launcher/inspect.h"
+#include "supervisor/launcher/report.h"
+
+#include <unistd.h>
 
 #define LIBRARY_NAME "libcairnmpi.so." CAIRN_LIBRARY_VERSION
 
@@ -113,15 +116,45 @@ static void announce_unmodified(const char *name, const cairn_run_options *optio
                         cairn_path_base(name), recovery, cairn_companion_hint());
 }
 
-static cairn_status list_libraries(cairn_program *program, cairn_error *error)
+/* The guard (src/guard) refuses another MPI where the executable does not show one. It is left out
+ * if the user controls the ranks' LD_PRELOAD, or has a list of variables, beside which mpirun
+ * accepts no -x. */
+static bool find_guard(const cairn_program *program, const cairn_run_options *options, char path[CAIRN_PATH_BYTES])
 {
-    const char *const others = getenv("LD_PRELOAD");
+    const char *const arguments = options->launcher_arguments != NULL ? options->launcher_arguments : "";
+    char tools[CAIRN_PATH_BYTES];
+
+    return program->may_be_serial && options->preload != CAIRN_PRELOAD_NO && strstr(arguments, "LD_PRELOAD") == NULL &&
+           strstr(arguments, "env_list") == NULL && getenv("OMPI_MCA_mca_base_env_list") == NULL &&
+           cairn_companion_find(path, NULL) == CAIRN_OK &&
+           access(cairn_path_join(path, cairn_path_parent(tools, path), CAIRN_GUARD_NAME), R_OK) == 0;
+}
+
+/* Returns false without memory. */
+static bool list_libraries(cairn_program *program, const cairn_run_options *options)
+{
+    char guard[CAIRN_PATH_BYTES];
+    const bool has_guard = find_guard(program, options, guard);
+    const char *const libraries[] = {program->is_preloaded ? program->library : NULL, getenv("LD_PRELOAD"),
+                                     has_guard ? guard : NULL};
     cairn_pack list = {0};
 
-    cairn_pack_printf(&list, "%s%s%s", program->library, others != NULL ? ":" : "", others != NULL ? others : "");
-    const bool is_complete = cairn_pack_string(&list) != NULL;
+    free(program->preload_list);
+    program->preload_list = NULL;
+    if (!program->is_preloaded && !has_guard) {
+        return true;
+    }
+    for (size_t i = 0; i < CAIRN_COUNT_OF(libraries); i++) {
+        if (libraries[i] != NULL) {
+            cairn_pack_printf(&list, "%s%s", list.bytes > 0 ? ":" : "", libraries[i]);
+        }
+    }
+    if (cairn_pack_string(&list) == NULL) {
+        free(list.data);
+        return false;
+    }
     program->preload_list = (char *)list.data;
-    return is_complete ? CAIRN_OK : cairn_fail(error, CAIRN_E_NOMEM, "LD_PRELOAD");
+    return true;
 }
 
 cairn_status cairn_preload_choose(cairn_program *program, const cairn_run_options *options, cairn_console *console,
@@ -137,12 +170,18 @@ cairn_status cairn_preload_choose(cairn_program *program, const cairn_run_option
     }
     const cairn_inspection found = cairn_inspect(executable, &library);
     const fit fits = fit_of(&found);
-    const cairn_status status = check_fit(&found, options, console, error);
+    /* An interpreter loads MPI later. A shell script may as well start a job that links Cairn. */
+    const bool is_presumed = fits == FIT_UNKNOWN && options->watch != NULL && cairn_is_interpreted(executable);
+
     cairn_elf_close(&library);
+    program->may_be_serial = fits == FIT_UNKNOWN || fits == FIT_STATIC;
+    program->is_preloaded = has_library && fits != FIT_LINKED && (fits == FIT_YES || is_forced || is_presumed);
+    cairn_status status =
+        cairn_inspection_check_mpi(&found, executable, program->is_preloaded ? program->library : NULL, error);
+    status = status == CAIRN_OK && !is_presumed ? check_fit(&found, options, console, error) : status;
     if (status != CAIRN_OK) {
         return status;
     }
-    program->is_preloaded = has_library && fits != FIT_LINKED && (fits == FIT_YES || is_forced);
     /* Only a call shows that the C++ bindings are in use. The program then runs as it would have if
      * its symbols had shown that. */
     program->may_drop_preload = found.may_spawn && !is_forced && !options->in_place;
@@ -154,7 +193,7 @@ cairn_status cairn_preload_choose(cairn_program *program, const cairn_run_option
     if (program->kind == CAIRN_PROGRAM_UNMODIFIED && !options->quiet) {
         announce_unmodified(executable[0] != '\0' ? executable : program->name, options, console);
     }
-    return program->is_preloaded ? list_libraries(program, error) : CAIRN_OK;
+    return list_libraries(program, options) ? CAIRN_OK : cairn_fail(error, CAIRN_E_NOMEM, "LD_PRELOAD");
 }
 
 bool cairn_preload_drop(cairn_program *program, const cairn_run_options *options, const char *load_error,
@@ -177,5 +216,6 @@ bool cairn_preload_drop(cairn_program *program, const cairn_run_options *options
         return false;
     }
     program->is_preloaded = false;
+    (void)list_libraries(program, options); /* the run can do without the guard */
     return true;
 }

@@ -1,5 +1,6 @@
 /* Whether libcairnmpi is preloaded into the program: only if --mpi or an option that needs the
- * library asks for it, and never into a program that is linked with Cairn. */
+ * library asks for it, and never into a program that is linked with Cairn. A program that shows no
+ * MPI gets the guard too. */
 #ifndef CAIRN_SUPERVISOR_LAUNCHER_PRELOAD_H
 #define CAIRN_SUPERVISOR_LAUNCHER_PRELOAD_H
 

@@ -90,6 +90,24 @@ const char *cairn_program_behind_env(const cairn_program *program, const char *c
     return "";
 }
 
+bool cairn_is_interpreted(const char *executable)
+{
+    static const char *const interpreters[] = {"python", "pypy", "julia", "Rscript"};
+    char path[CAIRN_PATH_BYTES];
+    char head[256] = "";
+    bool found = false;
+
+    if (cairn_find_in_path(executable, path)) {
+        (void)cairn_file_read_start(path, head, sizeof head);
+    }
+    head[cairn_starts_with(head, "#!") ? strcspn(head, "\n") : 0] = '\0';
+    for (size_t i = 0; i < CAIRN_COUNT_OF(interpreters); i++) {
+        found = found || cairn_starts_with(cairn_path_base(executable), interpreters[i]) ||
+                strstr(cairn_path_base(head), interpreters[i]) != NULL;
+    }
+    return found;
+}
+
 /* ---------------------------------------------------------------- diagnosis */
 
 /* Suggests a job in `directory` whose name is close to `name`, unless there is a hint already. */
@@ -120,7 +138,7 @@ static void print_not_found(const char *name, cairn_console *console)
     char hint[400] = "";
 
     if (access(name, F_OK) == 0) {
-        (void)snprintf(hint, sizeof hint, "; to run the file in this directory, write ./%s", name);
+        (void)snprintf(hint, sizeof hint, "; to run the file in this directory, write ./%.255s", name);
     }
     for (size_t i = 0; i < CAIRN_COUNT_OF(job_directories); i++) {
         if (cairn_resolve_installed(job_directories[i], directory)) {
@@ -181,16 +199,28 @@ static const char *diagnose(const char *path)
     return access(path, X_OK) != 0 ? "is not executable (chmod +x fixes that)" : diagnose_script(path);
 }
 
-bool cairn_program_find(cairn_program *program, const cairn_run_options *options, cairn_console *console)
+static bool is_bundled(const char *path)
 {
-    const char *const name = options->job[0];
-    const bool is_path = name[0] == '\0' || strchr(name, '/') != NULL;
-    const bool is_in_path = !is_path && cairn_find_in_path(name, program->path);
+    char own[CAIRN_PATH_BYTES];
+    char real[CAIRN_PATH_BYTES];
+
+    return cairn_find_own_job(cairn_path_base(path), own) && realpath(path, real) != NULL && strcmp(real, own) == 0;
+}
+
+static bool find(cairn_program *program, const cairn_run_options *options, cairn_console *console)
+{
+    const char *name = options->job[0];
+    char here[CAIRN_PATH_BYTES];
 
     program->name = name;
     if (options->program != NULL) {
         return cairn_path_format(program->path, NULL, "%s", options->program) == CAIRN_OK;
     }
+    const bool is_in_path = strchr(name, '/') == NULL && cairn_find_in_path(name, program->path);
+    if (!is_in_path && strchr(name, '/') == NULL && is_executable(cairn_path_join(here, ".", name))) {
+        name = here;
+    }
+    const bool is_path = name[0] == '\0' || strchr(name, '/') != NULL;
     if (!is_path && !is_in_path && cairn_find_own_job(name, program->path)) {
         return true;
     }
@@ -208,4 +238,12 @@ bool cairn_program_find(cairn_program *program, const cairn_run_options *options
         cairn_console_print(console, "%s: %s", name[0] == '\0' ? "''" : name, fault);
     }
     return fault == NULL;
+}
+
+bool cairn_program_find(cairn_program *program, const cairn_run_options *options, cairn_console *console)
+{
+    const bool is_found = find(program, options, console);
+
+    program->is_bundled = is_found && is_bundled(program->path);
+    return is_found;
 }

@@ -1,5 +1,5 @@
-/* The program that the ranks run, and how it is found: first as a shell would find it, then among
- * Cairn's own jobs. */
+/* The program that the ranks run, and how it is found: as mpirun would find it, in PATH and then in
+ * the working directory, and last among Cairn's own jobs. */
 #ifndef CAIRN_SUPERVISOR_LAUNCHER_PROGRAM_H
 #define CAIRN_SUPERVISOR_LAUNCHER_PROGRAM_H
 
@@ -17,22 +17,28 @@ typedef enum cairn_program_kind {
 typedef struct cairn_program {
     const char *name;            /* as the user wrote it */
     char path[CAIRN_PATH_BYTES]; /* for the launcher; a name in PATH stays a name */
+    bool is_bundled;             /* one of Cairn's own jobs */
 
     /* Set by preload.h. */
     cairn_program_kind kind;
+    bool may_be_serial;             /* nothing shows that it uses MPI */
     bool is_preloaded;              /* with libcairnmpi */
     bool may_drop_preload;          /* if it calls a function that libcairnmpi lacks */
     char library[CAIRN_PATH_BYTES]; /* the path of libcairnmpi */
-    char *preload_list;             /* the library and the user's LD_PRELOAD; owned */
+    char *preload_list;             /* LD_PRELOAD of the ranks, or NULL for the user's; owned */
 
     char companion[CAIRN_PATH_BYTES]; /* set by supervisor/companion.h */
+    const char *static_cure;          /* --transparent cannot save it, since it is static; or NULL */
 } cairn_program;
 
-/* Sets `name` and `path`. If the program cannot be started, prints why and returns false. */
+/* Sets `name`, `path` and `is_bundled`. If the program cannot be started, prints why and returns false. */
 bool cairn_program_find(cairn_program *program, const cairn_run_options *options, cairn_console *console);
 
 /* Looks through `env NAME=VALUE... PROGRAM`. Returns "" if env has options or sets LD_*. */
 const char *cairn_program_behind_env(const cairn_program *program, const char *const *job);
+
+/* Whether the executable is an interpreter with MPI bindings, such as Python, or a script of one. */
+bool cairn_is_interpreted(const char *executable);
 
 /* Whether the launcher's ranks are jobs of libcairn, and not of MPI. */
 static inline bool cairn_program_is_native(const cairn_program *program)

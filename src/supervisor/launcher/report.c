@@ -3,6 +3,7 @@
 #include "base/array.h"
 #include "base/parse.h"
 #include "base/text.h"
+#include "os/rank/other_mpi.h"
 
 #include <ctype.h>
 #include <signal.h>
@@ -353,6 +354,9 @@ static void parse_loader(cairn_report *report, const char *line)
     const char *reason = after(line, " cannot be preloaded (");
     const char *const end = reason == NULL ? NULL : strstr(reason, "): ignored");
 
+    if (strstr(line, CAIRN_GUARD_NAME) != NULL) { /* a rank runs as well without it */
+        return;
+    }
     if (end != NULL) {
         report->preload_ignored = true;
     } else {
@@ -362,6 +366,23 @@ static void parse_loader(cairn_report *report, const char *line)
         const size_t length = end != NULL ? (size_t)(end - reason) : strlen(reason);
 
         (void)snprintf(report->load_error, sizeof report->load_error, "%.*s", (int)length, reason);
+    }
+}
+
+/* Bindings of another release of Open MPI fail before Cairn's code runs, with
+ * "./program: symbol lookup error: /opt/lib/libmpi_mpifh.so.40: undefined symbol: PMPIX_Comm_revoke". */
+static void parse_other_mpi(cairn_report *report, const char *line)
+{
+    const char *const marked = after(line, CAIRN_OTHER_MPI_MARK);
+    const char *const library = after(line, CAIRN_LOOKUP_ERROR);
+    const char *const name = library != NULL ? strstr(library, "/libmpi_") : NULL;
+    const int length = library != NULL ? (int)strcspn(library, ":") : 0;
+
+    if (marked != NULL) {
+        (void)snprintf(report->other_mpi, sizeof report->other_mpi, "%s", marked);
+    } else if (report->replaces_libmpi && name != NULL && name < library + length) {
+        (void)snprintf(report->other_mpi, sizeof report->other_mpi,
+                       "the program has loaded %.*s, " CAIRN_OTHER_MPI_CURE, length, library);
     }
 }
 
@@ -392,6 +413,7 @@ void cairn_report_parse_line(cairn_report *report, const char *line)
 {
     parse_backtrace(report, line);
     parse_loader(report, line);
+    parse_other_mpi(report, line);
     parse_mpi_error(report, line);
     parse_signal(report, line);
     parse_orte_state(report, line);

@@ -8,6 +8,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#define CAIRN_GUARD_NAME   "libcairn-guard.so"
+#define CAIRN_LOOKUP_ERROR ": symbol lookup error: "
+
 /* How a rank has ended. mpirun reports this for every rank only while failures are tolerated. */
 typedef struct cairn_rank_end {
     enum { CAIRN_END_UNREPORTED, CAIRN_END_SUCCESS, CAIRN_END_FAILURE, CAIRN_END_SIGNAL } how;
@@ -17,6 +20,7 @@ typedef struct cairn_rank_end {
 /* Ranks, signals and statuses are -1 if they have not been reported, and strings are "". */
 typedef struct cairn_report {
     bool tasks_are_ranks; /* as in cairn_launcher */
+    bool replaces_libmpi; /* a preloaded library of Cairn brings its own */
 
     /* The failure for which the launcher has ended the job. */
     int32_t failed_rank;
@@ -24,6 +28,8 @@ typedef struct cairn_report {
     int32_t unfinalized_rank; /* exited without MPI_Finalize */
     char last_message[2048];  /* for the user, when nothing else explains a failure */
     char mpi_error[400];      /* the lines with which Open MPI has aborted on an MPI error */
+
+    char other_mpi[500]; /* a rank has loaded another MPI; the message for the user */
 
     /* While failures are tolerated. */
     cairn_rank_end *ends;

@@ -21,13 +21,15 @@ static cairn_status check(const cairn_run_options *options, cairn_error *error)
     return CAIRN_OK;
 }
 
-static cairn_status probe(const cairn_run_options *options, cairn_launcher_traits *traits, cairn_error *error)
+static cairn_status probe(const cairn_run_options *options, const cairn_program *program, cairn_launcher_traits *traits,
+                          cairn_error *error)
 {
     const cairn_child list = {.argv = CAIRN_ARGV("srun", "--mpi=list")};
     char path[CAIRN_PATH_BYTES];
     char *output = NULL;
 
     (void)options;
+    (void)program;
     *traits = (cairn_launcher_traits){0};
     if (!cairn_find_in_path("srun", path)) {
         return cairn_fail(error, CAIRN_E_NOT_FOUND, "srun: not found in PATH");
@@ -78,7 +80,7 @@ static void build(const cairn_launch_plan *plan, const cairn_scratch *scratch, c
     (void)scratch;
     set_environment(command);
     cairn_command_add(command, CAIRN_ARGV("--mpi=pmix"));
-    if (plan->program->is_preloaded) {
+    if (plan->program->preload_list != NULL) {
         /* srun would prefer the LD_PRELOAD of its own environment to that of --export. */
         cairn_command_unsetenv(command, "LD_PRELOAD");
         cairn_command_add_format(command, "--export=ALL,LD_PRELOAD=%s", plan->program->preload_list);

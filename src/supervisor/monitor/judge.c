@@ -7,8 +7,10 @@
 #include <sys/wait.h>
 
 #define SIGNAL_STATUS 128 /* as in a shell, plus the signal's number */
-#define SIGNAL_MAX    64
-#define NAMED_MAX     4 /* ranks that have vanished */
+/* A transparent program's own failure comes as an ending (rundir/ending.h), and is not judged here. */
+#define COMPANION  "Cairn's own process (cairn-companion)"
+#define SIGNAL_MAX 64
+#define NAMED_MAX  4 /* ranks that have vanished */
 
 /* ---------------------------------------------------------------- questions about the evidence */
 
@@ -103,7 +105,8 @@ static cairn_verdict exited(const cairn_evidence *e, int32_t rank, int status)
     if (status == CAIRN_EXIT_AGAIN) {
         return cairn_verdict_restart("process %d gave up (exit status 75: a peer was lost or a wait timed out)", rank);
     }
-    return cairn_verdict_failed(status, "process %d ended with exit status %d%s", rank, status,
+    return cairn_verdict_failed(status, "%s %d ended with exit status %d%s",
+                                e->plan->options->transparent ? COMPANION " of rank" : "process", rank, status,
                                 e->shutdown->phase != CAIRN_SHUTDOWN_NONE ? " while the job was stopping" : "");
 }
 
@@ -242,7 +245,7 @@ static cairn_verdict judge_success(const cairn_evidence *e)
 static cairn_verdict judge_unjoined(const cairn_evidence *e)
 {
     const cairn_report *const report = &e->report;
-    const char *const program = e->plan->program->name;
+    const char *const program = e->plan->options->transparent ? COMPANION : e->plan->program->name;
     const bool is_unmodified = e->plan->program->kind == CAIRN_PROGRAM_UNMODIFIED; /* it need not join */
     const int status = launcher_status(e);
     const int signal = fatal_signal(e);
@@ -250,7 +253,11 @@ static cairn_verdict judge_unjoined(const cairn_evidence *e)
     if (signal > 0) {
         const cairn_verdict loss = killed(report->failed_rank, signal);
 
-        return cairn_is_crash(signal) ? cairn_verdict_failed(SIGNAL_STATUS + signal, "%s", loss.text) : loss;
+        return cairn_is_crash(signal)
+                   ? cairn_verdict_failed(SIGNAL_STATUS + signal, "%s%s", loss.text,
+                                          e->plan->options->transparent ? ": " COMPANION ", before the program began"
+                                                                        : "")
+                   : loss;
     }
     /* mpirun counts such a rank several times. It may think that all have ended, and fail. */
     if (report->first_abnormal_by_signal && !e->plan->traits->is_local) {

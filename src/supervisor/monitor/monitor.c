@@ -47,7 +47,7 @@ struct cairn_monitor {
     bool has_ended;        /* the launcher has */
     double aborted_at;     /* when the launcher was asked to end; 0: it was not */
     cairn_verdict verdict; /* for which it was */
-    bool output_has_failed;
+    bool output_has_failed, has_warned_of_watch;
     pid_t transaction_resolver; /* 0: none is running */
 };
 
@@ -76,6 +76,7 @@ cairn_monitor *cairn_monitor_new(const cairn_launch_plan *plan, uint64_t newest_
         cairn_monitor_free(m);
         return NULL;
     }
+    m->evidence.report.replaces_libmpi = options->transparent || plan->program->is_preloaded;
     beat_file_prepare(options->dir);
     (void)cairn_requests_send(&m->requests, CAIRN_REQUEST_NOTHING);
     return m;
@@ -250,11 +251,21 @@ static cairn_verdict confirmed(cairn_monitor *m, cairn_verdict (*check)(cairn_mo
     return check(m, now);
 }
 
+/* A script may ignore the refusal, and exit with 0. */
+static cairn_verdict check_other_mpi(const cairn_monitor *m)
+{
+    cairn_verdict verdict = cairn_verdict_failed(CAIRN_EXIT_USAGE, "%s", m->evidence.report.other_mpi);
+
+    verdict.outcome = verdict.text[0] != '\0' ? CAIRN_OUTCOME_ENDED : CAIRN_OUTCOME_NONE;
+    return verdict;
+}
+
 static cairn_verdict run_watchdogs(cairn_monitor *m, double now)
 {
     cairn_evidence *const evidence = &m->evidence;
-    cairn_verdict verdict = cairn_crashes_check(&m->crashes, evidence);
+    cairn_verdict verdict = check_other_mpi(m);
 
+    verdict = verdict.outcome != CAIRN_OUTCOME_NONE ? verdict : cairn_crashes_check(&m->crashes, evidence);
     verdict = verdict.outcome != CAIRN_OUTCOME_NONE ? verdict : confirmed(m, check_failures, now);
     if (verdict.outcome == CAIRN_OUTCOME_NONE && m->deadlock != NULL) {
         /* Ranks that wait for a dead one are about to hear of its failure. */
@@ -294,6 +305,20 @@ static cairn_ranks_interest interest_in_ranks(const cairn_monitor *m)
     return tolerates_failures || has_requests(m) ? CAIRN_RANKS_IF_AMISS : CAIRN_RANKS_SUMMARY;
 }
 
+static void warn_if_unwatched(cairn_monitor *m, bool is_due)
+{
+    const cairn_launch_plan *const plan = m->evidence.plan;
+
+    if (is_due && !m->has_warned_of_watch && m->deadlock != NULL && plan->program->kind == CAIRN_PROGRAM_UNKNOWN &&
+        m->evidence.ranks.joined == 0) {
+        m->has_warned_of_watch = true;
+        cairn_console_print(m->console,
+                            "warning: --watch has seen no rank: if %s starts an MPI program that does not link Cairn, "
+                            "add --mpi=yes",
+                            plan->program->name);
+    }
+}
+
 static void tick(cairn_monitor *m, double now)
 {
     cairn_ranks_update(&m->evidence.ranks, m->requests.dir, interest_in_ranks(m), now);
@@ -317,6 +342,7 @@ static void tick(cairn_monitor *m, double now)
     cairn_filter_poll(&m->filter, now);
     if (m->evidence.plan->program->kind == CAIRN_PROGRAM_UNKNOWN) { /* a script need not run a job of Cairn's */
         m->progress->is_unmodified = m->evidence.ranks.joined == 0 && now - m->launch->started > SCRIPT_SECONDS;
+        warn_if_unwatched(m, m->progress->is_unmodified);
     }
     cairn_progress_assess(m->progress, &m->evidence, false);
     cairn_progress_display_update(m->progress, &m->evidence.ranks, now);
@@ -437,6 +463,9 @@ static cairn_verdict final_verdict(cairn_monitor *monitor)
     const cairn_launch_plan *const plan = monitor->evidence.plan;
     cairn_ending ending;
 
+    if (monitor->evidence.report.other_mpi[0] != '\0') {
+        return check_other_mpi(monitor);
+    }
     if (plan->output != NULL && cairn_ending_read(plan->options->dir, plan->number, &ending)) {
         cairn_verdict verdict = cairn_verdict_failed(ending.status, "%s", ending.text);
 
@@ -472,6 +501,7 @@ cairn_verdict cairn_monitor_watch(cairn_monitor *monitor, cairn_launch *launch)
     drain(monitor);
 
     const cairn_verdict verdict = final_verdict(monitor);
+    warn_if_unwatched(monitor, verdict.outcome == CAIRN_OUTCOME_DONE);
     cairn_requests_close(&monitor->requests, &monitor->evidence, &verdict);
     return verdict;
 }

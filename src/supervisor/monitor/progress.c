@@ -1,6 +1,10 @@
 #include "supervisor/monitor/progress.h"
 
 #include "base/text.h"
+#include "os/time.h"
+#include "rundir/config.h"
+#include "rundir/ending.h"
+#include "snapshot/interval.h"
 
 #include <math.h>
 #include <sys/ioctl.h>
@@ -8,6 +12,9 @@
 #define BAR_WIDTH           24
 #define MEASURE_SECONDS     120.0 /* a job of weeks takes hours for half a percent */
 #define FIRST_SECONDS       10.0
+#define JOIN_SECONDS        3.0  /* for a script to start a job of Cairn's */
+#define SETUP_SECONDS       10.0 /* for a job to call cairn_restore, or to take a snapshot that is due */
+#define OBSTACLE_SECONDS    1.0
 #define PRINT_SECONDS_MAX   1800.0
 #define PUBLISH_SECONDS_MAX 300.0
 
@@ -108,6 +115,55 @@ static bool is_due(cairn_backoff *backoff, double started, double now, double ma
     return true;
 }
 
+static bool is_interval_off(const cairn_run_options *options)
+{
+    const char *const text = options->interval != NULL ? options->interval : cairn_config_text(CONFIG_INTERVAL);
+    cairn_intervals intervals;
+
+    return text != NULL && cairn_intervals_parse(text, &intervals) && intervals.shared < 0 && !intervals.shared_auto &&
+           intervals.local < 0 && intervals.memory < 0;
+}
+
+/* Returns why no snapshot is even attempted, or NULL. */
+static const char *find_idleness(const cairn_evidence *evidence, double now)
+{
+    const cairn_run_options *const options = evidence->plan->options;
+    const cairn_program_kind kind = evidence->plan->program->kind;
+    const cairn_ranks *const ranks = &evidence->ranks;
+    const beat_history *const history = &ranks->published.history;
+    const double age = now - evidence->started;
+
+    if (kind == CAIRN_PROGRAM_UNMODIFIED || (kind == CAIRN_PROGRAM_UNKNOWN && ranks->joined == 0)) {
+        /* With --resume-with the program has restart files of its own. */
+        return options->resume_arguments != NULL || (kind == CAIRN_PROGRAM_UNKNOWN && age < JOIN_SECONDS)
+                   ? NULL
+                   : "no program that uses Cairn is running, so no snapshots are taken; use --transparent";
+    }
+    if (history->first.at <= 0) {
+        return ranks->newest_snapshot == 0 && !options->transparent && age > SETUP_SECONDS &&
+                       beat_all_have_started(&ranks->published)
+                   ? "the program has not protected its state and called cairn_restore, so no snapshots are taken"
+                   : NULL;
+    }
+    if (ranks->newest_snapshot == 0 && is_interval_off(options)) {
+        return "there is no snapshot, and with --interval off one is taken only on request";
+    }
+    return !options->transparent && history->commits.count == 0 && ranks->summary.fewest_steps == 0 &&
+                   history->period > 0 && history->now - history->first.at > history->period + SETUP_SECONDS
+               ? "a snapshot is overdue, and not every rank has passed a safe point"
+               : NULL;
+}
+
+static void read_obstacle(cairn_progress_display *display, const cairn_launch_plan *plan, bool has_ended, double now)
+{
+    if (has_ended) {
+        display->obstacle[0] = '\0';
+    } else if (plan->options->transparent && now - display->obstacle_read_at >= OBSTACLE_SECONDS) {
+        display->obstacle_read_at = now;
+        cairn_obstacle_read(plan->options->dir, plan->number, display->obstacle, sizeof display->obstacle);
+    }
+}
+
 void cairn_progress_assess(cairn_progress_display *display, const cairn_evidence *evidence, bool has_ended)
 {
     const cairn_ranks *const ranks = &evidence->ranks;
@@ -116,16 +172,26 @@ void cairn_progress_assess(cairn_progress_display *display, const cairn_evidence
     /* The root may have ended before it could publish its last commit. */
     const bool is_outdated =
         has_ended && ranks->newest_snapshot > history->commits.number && ranks->newest_snapshot > misses->number;
+    const cairn_program *const program = evidence->plan->program;
+    const double now = cairn_monotonic();
+    const char *const idleness = has_ended ? NULL : find_idleness(evidence, now);
     char *const text = display->warning;
 
-    text[0] = '\0';
-    if (evidence->plan->program->kind == CAIRN_PROGRAM_UNMODIFIED) {
+    read_obstacle(display, evidence->plan, has_ended, now);
+    (void)snprintf(text, sizeof display->warning, "%s", idleness != NULL ? idleness : "");
+    if (program->static_cure != NULL && !has_ended) {
+        (void)snprintf(text, sizeof display->warning, "the program is linked statically, and cannot be saved: %s",
+                       program->static_cure);
+    }
+    if (program->kind == CAIRN_PROGRAM_UNMODIFIED) {
         return;
     }
     if (evidence->plan->options->survive && ranks->summary.lost > 0 && history->first.at > 0) {
         (void)snprintf(text, sizeof display->warning, "the job has lost a rank, and takes no more snapshots");
     } else if (cairn_ranks_lack_consensus(ranks)) {
         (void)snprintf(text, sizeof display->warning, "the ranks' disks are full or have failed");
+    } else if (display->obstacle[0] != '\0') {
+        (void)snprintf(text, sizeof display->warning, "%s", display->obstacle);
     } else if (misses->count > 0 && !is_outdated) {
         (void)snprintf(text, sizeof display->warning, "%llu snapshot%s in a row failed%s",
                        (unsigned long long)misses->count, cairn_plural(misses->count),

@@ -21,7 +21,9 @@ typedef struct cairn_progress_display {
 
     bool is_unmodified;     /* the program may never report; the monitor sets it */
     cairn_run_event latest; /* a RUN_EVENT_PROGRESS: all that is shown comes from it */
-    char warning[128];      /* why snapshots fail; "": they do not */
+    char warning[540];      /* why work is not saved; "": it is */
+    char obstacle[540];     /* of a transparent program, when it was last read */
+    double obstacle_read_at;
     cairn_backoff printed, published;
     char last_line[160];
     /* The time left is estimated from the speed since `base_time`; 0: there is no base yet. */
@@ -30,7 +32,7 @@ typedef struct cairn_progress_display {
     double fraction, base_time, base_fraction;
 } cairn_progress_display;
 
-/* Finds out whether snapshots fail. Call it before each of the next two. */
+/* Finds out whether snapshots fail, or none are taken. Call it before each of the next two. */
 void cairn_progress_assess(cairn_progress_display *display, const cairn_evidence *evidence, bool has_ended);
 void cairn_progress_display_update(cairn_progress_display *display, const cairn_ranks *ranks, double now);
 /* Records how far a launch has come, when it has ended. */

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # The command line of `cairn`: what is mistyped is named, with what may have been meant; processes
-# are counted as mpirun is told them; a job's name means a program in PATH, then one of Cairn's own
-# jobs.
+# are counted as mpirun is told them; a job's name means a program in PATH or the working
+# directory, then one of Cairn's own jobs.
 . "$(dirname "$0")/../common.sh"
 cd "$room" || exit 1
 
@@ -91,6 +91,8 @@ printf '#!/bin/sh\necho my own heat\n' >own/heat
 chmod +x own/heat
 PATH=$room/own:$PATH run "$cairn" run --start-over -n 1 -- heat
 expect_text "$out" 'my own heat' "one in PATH goes first"
+run env -C own "$cairn" run -n 1 -- heat
+expect_text "$out" 'my own heat' "then one in the working directory"
 cp "$cairn" installed/bin/cairn && cp own/heat installed/libexec/cairn/heat
 run installed/bin/cairn run -n 1 -- heat
 expect_text "$out" 'my own heat' "an installed job"

@@ -1,16 +1,23 @@
 #!/usr/bin/env bash
-# What `cairn run` tells the launcher, and what it refuses or warns of before: cores for threads,
+# What `cairn run` tells the launcher, and what it refuses or warns of before: cores for ranks,
 # srun's options, a folder that systemd empties. Stand-ins for mpirun, srun, loginctl and busctl say
 # what they were called with.
 . "$(dirname "$0")/../common.sh"
 unset "${!SLURM_@}" "${!SRUN_@}" OMPI_MCA_hwloc_base_binding_policy PRTE_MCA_hwloc_default_binding_policy
+unset OMP_PROC_BIND OMP_PLACES KMP_AFFINITY
 own=$(grep Cpus_allowed_list /proc/self/status)
 if [[ $own =~ [,-] ]]; then
-    echo "- real processes of a hostfile may use all cores"
-    echo "localhost slots=2" >"$room/hosts"
-    run "$cairn" run --dir "$room/dir" --hostfile "$room/hosts" -n 2 -- grep Cpus_allowed_list /proc/self/status
-    expect_code 0 "cores"
-    [ "$(grep -Fxc "$own" "$out")" -eq 2 ] || show=$out fail "cores: each has $own"
+    echo "- ranks get the cores that mpirun gives them"
+    cores=(sh -c 'echo "$OMPI_COMM_WORLD_RANK $(grep Cpus_allowed_list /proc/self/status)"')
+    run mpirun --allow-run-as-root --oversubscribe -n 2 "${cores[@]}"
+    sort "$out" >"$room/plain"
+    run "$cairn" run --dir "$room/dir" -n 2 -- "${cores[@]}"
+    sort "$out" | cmp -s - "$room/plain" || show=$out fail "cores: mpirun gives $(cat "$room/plain")"
+    if [ -x "$build/libexec/cairn/cairn-companion" ] && [ "$(cut -f2 "$room/plain" | uniq | wc -l)" -eq 2 ]; then
+        OMP_PROC_BIND=true run "$cairn" run --dir "$room/dir" --transparent -n 2 --spares 1 -- "${cores[@]}"
+        [ "$(cut -f2 "$out" | grep -Fvx "${own#*$'\t'}" | sort -u | wc -l)" -eq 2 ] ||
+            show=$out fail "cores: beside a spare, the ranks have no cores of their own"
+    fi
 else
     echo "SKIPPED: one core tells nothing of binding"
 fi
@@ -39,23 +46,43 @@ BUSCTL
 chmod 755 "$room"/fake/*
 export PATH=$room/fake:$PATH
 
-# bound WHAT HOSTS ARGUMENTS: whether mpirun is told to bind to nothing
-told() {
-    local hosts=$1
-    shift
-    printf '%s\n' "$hosts" >"$room/hosts"
-    run "$cairn" run --dir "$room/dir" --hostfile "$room/hosts" "$@" -- true
-    expect_code 0 "$*"
-    grep -q -e '--bind-to none' "$out"
+# binds POLICY ARGUMENT...: what mpirun is told last, on three hosts with four slots. "": nothing.
+binds() {
+    run "$cairn" run --dir "$room/dir" --start-over --hostfile "$room/hosts" "${@:2}"
+    [ -s "$out" ] || fail "${*:2}: no launch"
+    [ "$(sed -n 's/.*--bind-to \([a-z]*\).*/\1/p' "$out")" = "$1" ] || show=$out fail "${*:2}: the binding is not '$1'"
 }
 
 echo "- which binding"
-three=$'a slots=4\nb slots=4\nc slots=4'
-told "$three" -n 2 || fail "two processes are bound to one core each"
-told "$three" -n 3 || fail "one process a host is bound to a part of it"
-told "$three" -n 12 && fail "four processes a host are not left to mpirun"
-told "$three" -n 2 --mpirun-args '--bind-to core' && fail "what the user chose is overridden"
-told "$three" -n 2 --mpirun-args '--map-by slot:PE=2' && fail "PE= and no binding contradict each other"
+printf '%s slots=4\n' a b c >"$room/hosts"
+binds '' -n 2 -- true
+binds '' -n 3 -- true
+binds '' -n 1 -- "$tools/plain_ring"
+binds none -n 1 -- true
+binds none -n 2 -- heat
+binds '' -n 12 -- heat
+binds core -n 2 --spares 1 -- true
+binds '' -n 2 --spares 11 -- true
+OMP_PROC_BIND=true binds core -n 2 --spares 11 -- true
+binds socket -n 2 --mpirun-args '--bind-to socket' -- heat
+binds '' -n 2 --mpirun-args '--map-by slot:PE=2' -- heat
+OMPI_MCA_hwloc_base_binding_policy=socket binds '' -n 2 --spares 1 -- true
+
+echo "- a program without MPI is not started on each core in silence"
+HWLOC_SYNTHETIC='core:2 pu:1' HWLOC_THISSYSTEM=1 run "$cairn" run --quiet --dir "$room/serial" -- true
+[[ ! $own =~ 0[,-] ]] || expect_text "$err" 'nothing shows that true uses MPI.* started 2 times' "no -n"
+run "$cairn" run --dir "$room/serial" -n 2 -- true
+expect_no_text "$err" 'nothing shows' "-n"
+
+echo "- --watch preloads libcairnmpi into Python"
+printf '#!/usr/bin/env python3\n' >"$room/x.py" && chmod +x "$room/x.py" && cp /bin/true "$room/fake/python3"
+for job in "python3 $room/x.py" "$room/x.py"; do
+    read -ra words <<<"$job"
+    run "$cairn" run --dir "$room/watch" --watch mpi -n 2 -- "${words[@]}"
+    show=$out expect_text "$out" 'LD_PRELOAD=[^ ]*/libcairnmpi' "$job"
+done
+run "$cairn" run --dir "$room/watch" --watch mpi -n 2 -- sh -c true
+expect_text "$err" 'warning: --watch has seen no rank.*--mpi=yes' "a shell script"
 
 echo "- words for mpirun, in quotes or not"
 # passes ARGS WORDS...: --mpirun-args ARGS gives mpirun these words.

@@ -21,6 +21,8 @@ for option in --survive '--watch deadlock' '--wait-timeout 5' '--hang-timeout 5'
     refuses "${words[0]}.* does not work with --transparent: [A-Za-z]" -n 2 "${words[@]}" -- "$program"
 done
 refuses "mpirun's --tag-output does not work" --mpirun-args '--map-by node --tag-output' -- "$program"
+run "$cairn" run --ignore-cpu-features --dir "$dir" -- "$program"
+expect_text "$err" 'ignore-cpu-features is for --transparent' "--ignore-cpu-features alone"
 refuses 'no-such-program: not found' -- no-such-program
 refuses 'cairn-companion: not found' -- cairn-companion
 

@@ -1,0 +1,48 @@
+#!/usr/bin/env bash
+# An obstacle is reported long before the first snapshot is due, and `cairn status` warns for as long
+# as nothing is saved.
+in_memory=yes
+# shellcheck source=tests/mpi/transparent/common.sh
+. "$(dirname "$0")/common.sh"
+
+warns() {
+    "$cairn" status "$dir" | grep -Eq "WARNING +the run is not protected: $1"
+}
+
+is_protected() {
+    "$cairn" status --json "$dir" | grep -Eq '"warning": ?null'
+}
+
+# Rank 1 has an inotify descriptor from file 1 until file 2.
+echo '#include <stdlib.h>
+#include <sys/inotify.h>
+#include <unistd.h>
+static void await(const char *name) { while (access(name, F_OK)) usleep(50000); }
+int main(void) { await("1"); int fd = atoi(getenv("OMPI_COMM_WORLD_RANK")) ? inotify_init() : -1;
+    await("2"); close(fd); await("3"); return 0; }' >"$room/watcher.c"
+gcc "$room/watcher.c" -o "$room/watcher" || give_up "the program"
+
+echo "- an obstacle comes and goes"
+touch "$work/1"
+begin_transparent -n 2 --interval 1h -- "$room/watcher"
+await_text "$err" '^cairn: rank 1 cannot be saved: .*inotify.* starts from the beginning$'
+await "the warning" warns 'rank 1 cannot be saved: .*inotify'
+is_protected && fail "the JSON has no warning"
+touch "$work/2"
+await "the end of the warning" is_protected
+take_snapshot
+[ "$(newest_snapshot)" -eq 1 ] || fail "a look has used a snapshot's number"
+touch "$work/3" && finish
+expect_code 0 "an obstacle"
+[ "$(grep -c 'cannot be saved:' "$err")" -eq 1 ] || fail "the obstacle is not reported once"
+
+echo "- a static program is told its cure before the launch"
+echo 'char go[] __attribute__((section(".go.buildinfo"))) = "x";' >>"$room/watcher.c"
+gcc -static "$room/watcher.c" -o "$room/static" || { left_out "a static program: none can be linked" && report; }
+fresh
+begin_transparent -n 1 -- "$room/static"
+await "the warning" warns 'the program is linked statically.*CGO_ENABLED=1'
+expect_text "$err" 'static is linked statically.*CGO_ENABLED=1 and -ldflags=-linkmode=external' "a static program"
+touch "$work"/{1,2,3} && finish
+expect_code 0 "a static program"
+report
