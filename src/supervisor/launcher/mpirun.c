@@ -1,6 +1,7 @@
 /* Open MPI's mpirun as the launcher. Whatever the user has set, in --mpirun-args or in the
  * environment, takes precedence over what is chosen here. */
 #include "base/array.h"
+#include "base/parse.h"
 #include "os/dir.h"
 #include "rundir/config.h"
 #include "supervisor/launcher/inspect.h"
@@ -184,8 +185,18 @@ static bool pins_threads(void)
                         : getenv("OMP_PLACES") != NULL || getenv("KMP_AFFINITY") != NULL;
 }
 
+/* Whether the user has asked Slurm for several cores for each rank, of which mpirun would give one, and
+ * the ranks can share those of a host. */
+static bool has_cores_from_slurm(const cairn_launch_plan *plan)
+{
+    const cairn_run_options *const options = plan->options;
+
+    return options->allocation.nodes.count > 0 && cairn_leading_u64(getenv("SLURM_CPUS_PER_TASK"), 0) > 1 &&
+           (!pins_threads() || options->ranks <= plan->placement.hosts.count);
+}
+
 /* mpirun binds each of up to two ranks to a core, each of more to a socket or NUMA node, and none if
- * they exceed the slots. That is left to it, except in the three cases below. */
+ * they exceed the slots. That is left to it, except in the cases below. */
 static void add_binding(const builder *b)
 {
     static const char *const keywords[] = {"bind-to",  "cpus-per-", "cpu-set", "cpu-list",
@@ -200,7 +211,7 @@ static void add_binding(const builder *b)
             return;
         }
     }
-    if (plan->program->is_bundled) {
+    if (plan->program->is_bundled || has_cores_from_slurm(plan)) {
         /* Cairn's own jobs pin no threads, and `cairn serve` runs several at once. */
         policy = launched <= 2 || launched < 2 * plan->placement.hosts.count ? "none" : NULL;
     } else if (ranks == 1 && plan->program->may_be_serial) {

@@ -99,6 +99,8 @@ run "$cairn" run --launcher srun --spares 1 --dir "$room/dir" -- true
 expect_code 2 "srun and --spares"
 expect_text "$err" '--spares needs --launcher mpirun' "srun and --spares"
 export SLURM_JOB_ID=7 SLURM_JOB_NODELIST=a SLURM_CPUS_PER_TASK=3
+run "$cairn" run --dir "$room/dir" -n 2 -- true
+show=$out expect_text "$out" '--bind-to none' "mpirun with several cores for each task"
 run "$cairn" run --launcher srun --dir "$room/dir" -n 1 -- true
 expect_text "$out" '^cpus per task: 3; ' "SLURM_CPUS_PER_TASK"
 SRUN_CPUS_PER_TASK=5 run "$cairn" run --launcher srun --dir "$room/dir" -n 1 -- true
