@@ -2,6 +2,7 @@
 #include "os/time.h"
 #include "process/runtime/messages/flow.h"
 #include "process/snapshot/checkpoint_parts.h"
+#include "rundir/config.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -120,14 +121,20 @@ static cairn_status pass(cairn_process *p, uint64_t step, bool is_planned)
 
 /* The program would repeat steps on state that has had them. This ends the job instead of returning a
  * status, since a program that ignored it would print a wrong result. Nothing was recorded yet. */
-static __attribute__((cold, noinline)) void refuse_earlier_step(cairn_process *p, uint64_t step)
+static __attribute__((cold, noinline)) void check_earlier_step(cairn_process *p, uint64_t step)
 {
-    fprintf(
-        stderr,
-        "cairn: cairn_safepoint: rank %" PRIu32 " is at step %" PRIu64 ", "
-        "but the restored state is that of step %" PRIu64 ". Protect the step counter, and start the loop from its "
-        "restored value: `for (; step < n; step++)`, or in Fortran `do while (step < n)`. The snapshots are intact\n",
-        p->self, step, p->checkpoint->restored_step);
+    double is_allowed = 0.0;
+
+    if (cairn_config_read(CONFIG_RENUMBER_STEPS, &is_allowed, NULL) == CAIRN_OK && is_allowed > 0.0) {
+        p->checkpoint->restored_step = 0;
+        return;
+    }
+    fprintf(stderr,
+            "cairn: cairn_safepoint: rank %" PRIu32 " is at step %" PRIu64 ", "
+            "but the restored state is that of step %" PRIu64 ". Protect the step counter, and start the loop from "
+            "its restored value: `for (; step < n; step++)`, or in Fortran `do while (step < n)`. If no result "
+            "depends on the count, set %s=1. The snapshots are intact\n",
+            p->self, step, p->checkpoint->restored_step, cairn_config_name(CONFIG_RENUMBER_STEPS));
     cairn_end_all(p, CAIRN_EXIT_JOB_USAGE);
 }
 
@@ -145,7 +152,7 @@ static cairn_status pass_step(cairn_process *p, uint64_t step)
                          (unsigned long long)p->step);
     }
     if (__builtin_expect(step < p->checkpoint->restored_step, 0)) {
-        refuse_earlier_step(p, step);
+        check_earlier_step(p, step);
     }
     if (__builtin_expect(p->checkpoint->files != NULL, 0)) {
         p->checkpoint->files->arrive(p, step);

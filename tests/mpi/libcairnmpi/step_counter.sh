@@ -37,4 +37,9 @@ echo "- a finished run is continued"
 count stopped stop -n 2 --from-finished
 expect_code 0 "a finished run"
 expect_text "$out" '^sum 100$' "a finished run"
+
+echo "- steps that are only labels"
+CAIRN_RENUMBER_STEPS=1 STARTS_AGAIN=1 count relaunched kill -n 2
+expect_code 0 "renumbered steps"
+expect_text "$err" 'restarted from snapshot' "renumbered steps"
 report

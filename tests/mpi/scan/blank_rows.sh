@@ -37,7 +37,7 @@ run "$cairn" data import "$room/table" "$room/in"
 expect_code 0 "import"
 answer "the table" "$sums" "${query[@]}" "$room/table"
 CAIRN_KILL_WAITS=1 run "$cairn" run --quiet -n 3 --dir "$room/dir" --interval 0.05 --kill 1@50% -- \
-    "$jobs/scan" --format csv --block 16K "${query[@]}" "$room/in"
+    "$jobs/scan" --format csv --block-size 16K "${query[@]}" "$room/in"
 expect_code 0 "three ranks and a kill"
 [ "$(paste -sd '~' "$out")" = "$sums" ] || show=$out fail "three ranks and a kill"
 
