@@ -9,6 +9,7 @@
 #include <sys/sendfile.h>
 #include <sys/time.h>
 #include <sys/uio.h>
+#include <sys/un.h>
 
 #define SETUP                                                                                                          \
     "mkdir -p d/e empty; for f in a b c d/f d/e/g; do seq -f \"$f %g\" 3000 >$f; done; seq 400000 >large; "            \
@@ -120,8 +121,21 @@ static void change_names(void)
     MUST(write(unnamed, "text", 4) == 4 && linkat(AT_FDCWD, link, AT_FDCWD, "c", AT_SYMLINK_FOLLOW) == 0);
 }
 
+/* The probe for io_uring must not end the recording. */
+static void bind_sockets(void)
+{
+    const struct sockaddr_un addresses[] = {{AF_UNIX, "socket"}, {AF_UNIX, "down/socket"}, {AF_UNIX, "c"}};
+
+    MUST(syscall(425, 1, (uint64_t[32]){0}) < 0 && errno == ENOSYS && unlink("c") == 0);
+    for (size_t i = 0; i < 3; i++) {
+        MUST(bind(socket(AF_UNIX, SOCK_STREAM, 0), (const struct sockaddr *)&addresses[i], sizeof *addresses) == 0);
+    }
+}
+
 static void names(void)
 {
+    roll_back_both_ways(bind_sockets, NULL);
+    roll_back_both_ways(NULL, "echo >t; chmod 600 t; cp -p t a");
     roll_back_both_ways(change_names, NULL);
     roll_back_both_ways(
         NULL, "mv a t; mv b a; mv t b; echo new >t; mv t c; rm large fifo soft nothing; rmdir empty; echo x >empty");
