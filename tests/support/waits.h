@@ -10,6 +10,7 @@
 #include <semaphore.h>
 #include <signal.h>
 #include <stdbool.h>
+#include <stdio.h>
 #include <sys/epoll.h>
 #include <sys/select.h>
 #include <sys/socket.h>
@@ -223,13 +224,44 @@ static int by_mutex_clock(int ms)
 }
 #endif
 
+/* The kernel counts this timeout in ticks, so it may be a tick short. */
+static int socket_with_timeout(int fd, int ms)
+{
+    ms += 20;
+    (void)setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &(struct timeval){ms / 1000, (long)(ms % 1000) * 1000},
+                     sizeof(struct timeval));
+    return fd;
+}
+
 static int by_socket(int ms)
 {
     int ends[2] = {-1, -1};
 
     (void)socketpair(AF_UNIX, SOCK_STREAM, 0, ends);
-    (void)setsockopt(ends[0], SOL_SOCKET, SO_RCVTIMEO, &(struct timeval){ms / 1000, 0}, sizeof(struct timeval));
-    return outcome_of(recv(ends[0], &(char){0}, 1, 0));
+    return outcome_of(recv(socket_with_timeout(ends[0], ms), &(char){0}, 1, 0));
+}
+
+/* No wrapper sees the next three. */
+static int by_stream(int ms)
+{
+    int ends[2] = {-1, -1};
+
+    (void)socketpair(AF_UNIX, SOCK_STREAM, 0, ends);
+    return outcome_of(fgetc(fdopen(socket_with_timeout(ends[0], ms), "r")));
+}
+
+static int by_raw_sleep(int ms)
+{
+    const struct timespec *duration = DURATION(ms);
+    long result = 0;
+
+    __asm__ volatile("mov $35, %%eax; syscall" : "=&a"(result) : "D"(duration), "S"(0L) : "rcx", "r11", "memory");
+    return (int)-result;
+}
+
+static int by_poll_by_number(int ms)
+{
+    return outcome_of(syscall(SYS_poll, NULL, 0, ms));
 }
 
 static int by_pause(int ms)
@@ -282,7 +314,10 @@ static const wait_kind WAITS[] = {
     {"condition clock", by_condition_clock, CLOCK_MONOTONIC, true, false},
     {"mutex clock", by_mutex_clock, CLOCK_MONOTONIC, true, false},
 #endif
-    {"socket", by_socket, CLOCK_MONOTONIC, false, true},
+    {"socket", by_socket, ORDINARY},
+    {"stream", by_stream, ORDINARY},
+    {"raw sleep", by_raw_sleep, ORDINARY},
+    {"poll by number", by_poll_by_number, ORDINARY},
     {"pause", by_pause, CLOCK_MONOTONIC, false, true},
     {"sigsuspend", by_sigsuspend, CLOCK_MONOTONIC, false, true},
 };

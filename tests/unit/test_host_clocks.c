@@ -15,8 +15,9 @@
 #define CLONE_NEWTIME 0x80
 #endif
 
-#define SHORT_MS   500
-#define ENDLESS_MS 4000000
+#define SHORT_MS      500
+#define ENDLESS_MS    4000000
+#define HANDLER_BYTES (1 << 17)
 
 /* ---------------------------------------------------------------- the program */
 
@@ -165,12 +166,12 @@ static void sleep_until_signal(void)
     MUST(by_nanosleep(ENDLESS_MS) == EINTR && signals == 1 && takes(1, "woken\n"));
 }
 
-/* The owner cuts while this handler is blocked in a write that no wrapper sees. */
+/* The owner cuts while this handler is blocked in a write. */
 static void write_in_handler(int signal)
 {
-    static char bytes[1 << 17];
+    static char bytes[HANDLER_BYTES];
 
-    signals += signal == SIGALRM && syscall(SYS_write, 1, bytes, sizeof bytes) > 0;
+    signals += signal == SIGALRM && syscall(SYS_write, 1, bytes, sizeof bytes) == sizeof bytes;
 }
 
 static void sleep_with_busy_handler(void)
@@ -317,6 +318,9 @@ static void cut_in_handler(void)
     await_sleep(&t);
     MUST(kill(cairn_tree_pid(t.tree), SIGALRM) == 0 && tree_has_news(&t, -1));
     cut(&t);
+    for (ssize_t done = 0; done < HANDLER_BYTES; done += read(t.output, text, sizeof text)) {
+        MUST(tree_has_news(&t, -1));
+    }
     tree_expect_success(&t);
 }
 

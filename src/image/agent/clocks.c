@@ -1,6 +1,7 @@
 /* The program's clocks. After a restore each of them continues from its value at the cut. */
 #include "image/agent/clocks.h"
 
+#include "image/agent/continue.h"
 #include "image/agent/parts.h"
 #include "image/agent/timing.h"
 
@@ -42,8 +43,6 @@ static _Thread_local struct {
     volatile cairn_deadline program;
     struct timespec kernel;
 } deadline;
-
-_Thread_local volatile long cairn_cut_result;
 
 static int64_t ns_of(struct timespec time)
 {
@@ -210,6 +209,9 @@ CAIRN_WRAPPER clock_t times(struct tms *ticks)
     struct rusage own = {0};
     struct rusage children = {0};
 
+    if (ticks != NULL && CAIRN_SYSTEM_CALL(SYS_times, ticks) == -EFAULT) {
+        return CAIRN_NEXT(times)(ticks);
+    }
     if (ticks != NULL && getrusage(RUSAGE_SELF, &own) == 0 && getrusage(RUSAGE_CHILDREN, &children) == 0) {
         *ticks = (struct tms){ticks_of(own.ru_utime), ticks_of(own.ru_stime), ticks_of(children.ru_utime),
                               ticks_of(children.ru_stime)};
@@ -250,12 +252,11 @@ const struct timespec *cairn_countdown_next(cairn_countdown *countdown)
 {
     const struct timespec *total = countdown->total;
 
-    if (total == NULL || (total->tv_sec == 0 && total->tv_nsec == 0)) {
-        return total;
-    }
     if (countdown->began < 0) {
-        countdown->began = cairn_clock_now();
-        countdown->left = *total; /* nanosleep may overwrite the original */
+        if (cairn_is_readable(total, sizeof *total) && (total->tv_sec != 0 || total->tv_nsec != 0)) {
+            countdown->began = cairn_clock_now();
+            countdown->left = *total;
+        }
         return total;
     }
     const int64_t now = cairn_clock_now();
@@ -356,27 +357,8 @@ static void let_main_thread_choose(uint64_t blocked)
     }
 }
 
-/* Lets the program's pending signals in, and returns whether a handler ran in this thread. */
-static bool run_handlers(uint64_t blocked)
-{
-    for (bool cut = true; cut && has_signal(blocked);) {
-        struct timespec no_time = {0};
-        const cairn_watch watch = cairn_watch_begin();
-        const long result = CAIRN_SYSTEM_CALL(SYS_ppoll, NULL, 0, &no_time, &blocked, sizeof blocked);
-
-        cut = cairn_watch_end(&watch, result);
-        if (result == -EINTR && !cut) {
-            return true;
-        }
-    }
-    return false;
-}
-
 void cairn_clocks_leave(ucontext_t *context, bool restored)
 {
-    greg_t *registers = context->uc_mcontext.gregs;
-    const uint64_t blocked = context->uc_sigmask.__val[0];
-
     if (restored) {
         restore_usage(&thread_usage, CAIRN_SYSTEM_CALL(SYS_gettid));
         translate_deadline();
@@ -384,18 +366,8 @@ void cairn_clocks_leave(ucontext_t *context, bool restored)
     if (is_main_thread()) {
         is_main_stopped = false;
     } else if (was_stopped) {
-        let_main_thread_choose(blocked);
+        let_main_thread_choose(context->uc_sigmask.__val[0]);
     }
     was_stopped = false;
-    /* The instruction `syscall` leaves the address behind it in RCX. */
-    const long result = registers[REG_RAX];
-    if (registers[REG_RCX] != registers[REG_RIP] || (result != -EINTR && result <= 0)) {
-        return;
-    }
-    /* A signal that came during the stop would have ended the call too. */
-    cairn_cut_result = run_handlers(blocked) ? 0 : result;
-    /* Another cut may come before the next instruction, and must not undo that. */
-    if (cairn_cut_result == 0 && result == -EINTR && registers[REG_R11] == registers[REG_EFL]) {
-        registers[REG_RCX] = 0;
-    }
+    cairn_continue_after_cut(context);
 }

@@ -3,6 +3,7 @@
  * the agent's stack (stacks.c). After a restore a new thread takes over that stack and returns from
  * the handler. */
 #include "image/agent/clocks.h"
+#include "image/agent/continue.h"
 #include "image/agent/parts.h"
 #include "image/agent/system_v.h"
 #include "image/vdso.h"
@@ -136,8 +137,6 @@ static bool stop(uint32_t slot, const ucontext_t *context)
     return cairn_cut_call(&thread, wait_stopped, &thread.stack);
 }
 
-void cairn_continue_learn(const siginfo_t *info) __attribute__((weak));
-
 static void on_signal(int signal, siginfo_t *info, void *context)
 {
     if (info->si_code == SI_QUEUE) {
@@ -147,9 +146,7 @@ static void on_signal(int signal, siginfo_t *info, void *context)
         if (is_restored) {
             cairn_system_v_continue(context);
         }
-        if (cairn_continue_learn != NULL) {
-            cairn_continue_learn(info);
-        }
+        cairn_continue_learn(info);
         cairn_clocks_leave(context, is_restored);
         errno = error_number;
     } else if (library_action.handler > (uint64_t)SIG_IGN) {

@@ -1,5 +1,7 @@
 /* Calls with an absolute deadline, which is a time of the program's clock (clocks.c). */
+#include "image/agent/continue.h"
 #include "image/agent/parts.h"
+#include "image/agent/system_v.h"
 #include "image/agent/timing.h"
 
 #include <linux/futex.h>
@@ -9,7 +11,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <sys/timerfd.h>
+#include <sys/times.h>
 #include <unistd.h>
 
 /* Returns the result of `call`, in which `kernel` is the translated deadline. */
@@ -30,28 +34,38 @@ static int sleep_once(clockid_t clock, int flags, const struct timespec *time, s
     return failure != 0 ? -1 : 0;
 }
 
+/* `left` is written only if a signal of the program ends the sleep. */
+int cairn_sleep_on(clockid_t clock, int flags, const struct timespec *time, struct timespec *left)
+{
+    if (!cairn_is_readable(time, sizeof *time)) {
+        return sleep_once(clock, flags, time, left);
+    }
+    if ((flags & TIMER_ABSTIME) != 0) {
+        return UNTIL(clock, time, CAIRN_REPEAT(sleep_once(clock, flags, kernel, NULL)));
+    }
+    struct timespec rest = *time;
+    cairn_countdown countdown = CAIRN_COUNTDOWN(&rest);
+    /* Only the kernel can count processor time down. */
+    const bool is_processor = clock == CLOCK_PROCESS_CPUTIME_ID || clock < 0;
+    const int result =
+        CAIRN_REPEAT(sleep_once(clock, flags, is_processor ? &rest : cairn_countdown_next(&countdown), &rest));
+
+    if (result != 0 && errno == EINTR && left != NULL) {
+        if (CAIRN_SYSTEM_CALL(SYS_clock_getres, CLOCK_REALTIME, left) == -EFAULT) { /* it is not writable */
+            return (int)cairn_agent_result(-EFAULT);
+        }
+        *left = rest;
+    }
+    return result;
+}
+
 CAIRN_WRAPPER int clock_nanosleep(clockid_t clock, int flags, const struct timespec *time, struct timespec *left)
 {
     const int before = errno;
-    int result = 0;
+    const int failure = cairn_sleep_on(clock, flags, time, left) == 0 ? 0 : errno;
 
-    if ((flags & TIMER_ABSTIME) != 0) {
-        result = UNTIL(clock, time, CAIRN_REPEAT(sleep_once(clock, flags, kernel, NULL)));
-    } else if (clock == CLOCK_PROCESS_CPUTIME_ID || clock < 0) {
-        struct timespec rest = *time; /* of processor time, which only the kernel can count down */
-
-        result = CAIRN_REPEAT(sleep_once(clock, flags, &rest, &rest));
-        if (result != 0 && left != NULL) {
-            *left = rest;
-        }
-    } else {
-        cairn_countdown countdown = CAIRN_COUNTDOWN(time);
-
-        result = CAIRN_REPEAT(sleep_once(clock, flags, cairn_countdown_next(&countdown), left));
-    }
-    result = result == 0 ? 0 : errno;
     errno = before;
-    return result;
+    return failure;
 }
 
 /* No function tells the clock of a condition variable, and its layout differs between releases of
@@ -149,15 +163,24 @@ static struct itimerspec translate(clockid_t clock, const struct itimerspec *tim
     return kernel;
 }
 
+/* The kernel is left to reject a setting that is not valid. */
+static bool needs_translation(bool is_absolute, const struct itimerspec *times)
+{
+    return is_absolute && (cairn_clock_offset(CLOCK_MONOTONIC) != 0 || cairn_self.restores > 0) &&
+           cairn_is_readable(times, sizeof *times) && times->it_value.tv_sec >= 0 && times->it_interval.tv_sec >= 0 &&
+           (unsigned long)times->it_value.tv_nsec < CAIRN_NS && (unsigned long)times->it_interval.tv_nsec < CAIRN_NS;
+}
+
 CAIRN_WRAPPER int timerfd_settime(int fd, int flags, const struct itimerspec *times, struct itimerspec *before)
 {
-    struct itimerspec kernel = *times;
+    struct itimerspec kernel;
 
     cairn_agent_defer();
-    if ((flags & TFD_TIMER_ABSTIME) != 0 && cairn_clock_offset(CLOCK_MONOTONIC) != 0) {
+    if (needs_translation((flags & TFD_TIMER_ABSTIME) != 0, times)) {
         kernel = translate(clock_of_timerfd(fd), times);
+        times = &kernel;
     }
-    const long result = CAIRN_SYSTEM_CALL(SYS_timerfd_settime, fd, flags, &kernel, before);
+    const long result = CAIRN_SYSTEM_CALL(SYS_timerfd_settime, fd, flags, times, before);
     cairn_agent_allow();
     return (int)cairn_agent_result(result);
 }
@@ -178,15 +201,14 @@ static timer_setter *next_timer_settime(void)
 
 /* No function tells the clock of a POSIX timer. So this sets the timer to a distant deadline, and
  * finds the clock that is as far from that as the timer is. Returns false with errno set. */
-static bool find_clock(timer_t timer, clockid_t *clock, struct itimerspec *before)
+static bool find_clock(timer_setter *next, timer_t timer, clockid_t *clock, struct itimerspec *before)
 {
     static const clockid_t clocks[] = {CLOCK_MONOTONIC, CLOCK_BOOTTIME, CLOCK_REALTIME, CLOCK_PROCESS_CPUTIME_ID};
     const struct itimerspec distant = {.it_value.tv_sec = INT64_C(1) << 32};
     struct itimerspec left = {0};
     int64_t nearest = INT64_MAX;
 
-    if (next_timer_settime()(timer, TIMER_ABSTIME, &distant, before) != 0 ||
-        next_timer_settime()(timer, TIMER_ABSTIME, &distant, &left) != 0) {
+    if (next(timer, TIMER_ABSTIME, &distant, before) != 0 || next(timer, TIMER_ABSTIME, &distant, &left) != 0) {
         return false;
     }
     for (size_t i = 0; i < sizeof clocks / sizeof clocks[0]; i++) {
@@ -202,22 +224,42 @@ static bool find_clock(timer_t timer, clockid_t *clock, struct itimerspec *befor
     return true;
 }
 
-CAIRN_WRAPPER int timer_settime(timer_t timer, int flags, const struct itimerspec *times, struct itimerspec *before)
+static int set_timer(timer_setter *next, timer_t timer, int flags, const struct itimerspec *times,
+                     struct itimerspec *before)
 {
-    timer_setter *const next = next_timer_settime();
     clockid_t clock = CLOCK_REALTIME;
     int result = -1;
 
     cairn_agent_defer();
-    if ((flags & TIMER_ABSTIME) == 0 || cairn_clock_offset(CLOCK_MONOTONIC) == 0) {
+    if (!needs_translation((flags & TIMER_ABSTIME) != 0, times)) {
         result = next(timer, flags, times, before);
-    } else if (find_clock(timer, &clock, before)) {
+    } else if (find_clock(next, timer, &clock, before)) {
         const struct itimerspec kernel = translate(clock, times);
 
         result = next(timer, flags, &kernel, NULL);
     }
     cairn_agent_allow();
     return result;
+}
+
+CAIRN_WRAPPER int timer_settime(timer_t timer, int flags, const struct itimerspec *times, struct itimerspec *before)
+{
+    return set_timer(next_timer_settime(), timer, flags, times, before);
+}
+
+/* ---------------------------------------------------------------- syscall(2) */
+
+static int set_kernel_timer(timer_t timer, int flags, const struct itimerspec *times, struct itimerspec *before)
+{
+    return (int)cairn_agent_result(CAIRN_SYSTEM_CALL(SYS_timer_settime, timer, flags, times, before));
+}
+
+/* The vDSO would fault on a bad pointer. */
+static long read_clock(clockid_t clock, struct timespec *time)
+{
+    const long result = CAIRN_SYSTEM_CALL(SYS_clock_gettime, cairn_clock_real_id(clock), time);
+
+    return result != 0 ? cairn_agent_result(result) : clock_gettime(clock, time);
 }
 
 static long call_futex(const long *a, const struct timespec *time)
@@ -236,7 +278,7 @@ static long futex(const long *a)
 
         return CAIRN_REPEAT(call_futex(a, cairn_countdown_next(&countdown)));
     }
-    if ((operation & ~FUTEX_CLOCK_REALTIME) == FUTEX_WAIT_BITSET && time != NULL) {
+    if ((operation & ~FUTEX_CLOCK_REALTIME) == FUTEX_WAIT_BITSET && cairn_is_readable(time, sizeof *time)) {
         return UNTIL(operation == FUTEX_WAIT_BITSET ? CLOCK_MONOTONIC : CLOCK_REALTIME, time,
                      CAIRN_REPEAT(call_futex(a, kernel)));
     }
@@ -258,12 +300,32 @@ CAIRN_WRAPPER long syscall(long number, ...)
     case SYS_futex:
         return futex(a);
     case SYS_clock_gettime:
-        return clock_gettime((clockid_t)a[0], (struct timespec *)a[1]);
+        return read_clock((clockid_t)a[0], (struct timespec *)a[1]);
+    case SYS_clock_getres:
+        a[0] = cairn_clock_real_id((clockid_t)a[0]);
+        break;
     case SYS_nanosleep:
         return nanosleep((const struct timespec *)a[0], (struct timespec *)a[1]);
+    case SYS_clock_nanosleep: /* glibc has an error of its own for the thread's clock */
+        if ((clockid_t)a[0] != CLOCK_THREAD_CPUTIME_ID) {
+            return cairn_sleep_on((clockid_t)a[0], (int)a[1], (const struct timespec *)a[2], (struct timespec *)a[3]);
+        }
+        break;
+    case SYS_timerfd_settime:
+        return timerfd_settime((int)a[0], (int)a[1], (const struct itimerspec *)a[2], (struct itimerspec *)a[3]);
+    case SYS_timer_settime:
+        return set_timer(set_kernel_timer, (timer_t)a[0], (int)a[1], (const struct itimerspec *)a[2],
+                         (struct itimerspec *)a[3]);
+    case SYS_getrusage:
+        return getrusage((__rusage_who_t)a[0], (struct rusage *)a[1]);
+    case SYS_times:
+        result = CAIRN_SYSTEM_CALL(SYS_times, a[0]);
+        return result == -EFAULT ? cairn_agent_result(result) : times((struct tms *)a[0]);
     default:
-        return cairn_agent_syscall(number, a, &result)
-                   ? result
-                   : cairn_agent_result(cairn_system_call(number, a[0], a[1], a[2], a[3], a[4], a[5]));
+        if (cairn_system_v_syscall(number, a, &result) || cairn_agent_syscall(number, a, &result)) {
+            return result;
+        }
     }
+    return cairn_agent_result(
+        CAIRN_NAMED(number, a[0], a[1], cairn_system_call(number, a[0], a[1], a[2], a[3], a[4], a[5])));
 }

@@ -1,11 +1,13 @@
 /* Stands between the kernel and the program's signal handlers. The kernel has the agent's entry for
  * each of them, with the program's flags and mask, and the program sees its own action. The entry
- * gives a handler the stack that it would have without the agent (stacks.c).
+ * gives a handler the stack that it would have without the agent (stacks.c). Its action
+ * always has SA_RESTART (os/rank/restart.h).
  *
  * It is also the shield, which drops the signals that a batch system sends to every process of a
  * job (cairn_tree_options.shielded). Otherwise they would kill the program before its last
  * snapshot, or set a flag in it that the snapshot keeps. */
 #include "image/agent/clocks.h"
+#include "image/agent/continue.h"
 #include "image/agent/parts.h"
 
 #define SIGNALS      64
@@ -14,13 +16,12 @@
 /* The kernel's ucontext has a shorter mask than glibc's, and the siginfo follows it. */
 #define INFO_OF(context) ((siginfo_t *)(void *)((char *)&(context)->uc_sigmask + sizeof(uint64_t)))
 
-void cairn_clocks_handled(ucontext_t *context) __attribute__((weak));
-
 cairn_kernel_action cairn_program_actions[SIGNALS + 1];
 _Static_assert(sizeof(cairn_kernel_action) == 32, "the entry finds a handler by a shift");
 
 static bool is_active;
 static _Atomic bool is_changing;
+static _Atomic uint64_t interrupting; /* the signals that siginterrupt has named */
 
 static bool is_shielded(int signal)
 {
@@ -145,11 +146,10 @@ void cairn_handler_run(int signal, ucontext_t *context, uint64_t mask)
         mask &= ~CAIRN_SIGNAL_BIT(CAIRN_CUT_SIGNAL);
         action->handler = (action->flags & SA_RESETHAND) != 0 ? (uint64_t)SIG_DFL : handler;
     }
+    const cairn_interrupted outer = cairn_continue_before_handler(context, (action->flags & SA_RESTART) != 0);
     (void)CAIRN_SYSTEM_CALL(SYS_rt_sigprocmask, SIG_SETMASK, &mask, NULL, 8);
     ((void (*)(int, siginfo_t *, void *))handler)(signal, INFO_OF(context), context);
-    if (cairn_clocks_handled != NULL) {
-        cairn_clocks_handled(context);
-    }
+    cairn_continue_after_handler(&outer);
     cairn_stack_return(context);
 }
 
@@ -167,42 +167,40 @@ static bool is_of_go(int signal, const cairn_kernel_action *action)
            (action->mask | never_blocked) == UINT64_MAX;
 }
 
-static void install(int signal)
+/* Keeps an action of the program, and returns the kernel's for it. */
+static cairn_kernel_action wrap(int signal, cairn_kernel_action action)
 {
-    cairn_kernel_action action = {0};
-
-    if (CAIRN_SYSTEM_CALL(SYS_rt_sigaction, signal, NULL, &action, 8) != 0 || action.handler == (uint64_t)SIG_IGN ||
-        action.handler == (uint64_t)cairn_handler_entry ||
+    if (action.handler == (uint64_t)SIG_IGN || action.handler == (uint64_t)cairn_handler_entry ||
         (action.handler == (uint64_t)SIG_DFL && !is_shielded(signal))) {
-        return;
+        return action;
     }
     if (is_of_go(signal, &action)) {
         cairn_stack_note_adoption();
     }
     cairn_program_actions[signal] = action;
     if (is_shielded(signal)) {
-        action.flags = (action.flags & ~SHIELD_FLAGS) | SA_SIGINFO | SA_ONSTACK | CAIRN_SA_RESTORER |
-                       (action.handler == (uint64_t)SIG_DFL ? SA_RESTART : 0);
+        action.flags = (action.flags & ~SHIELD_FLAGS) | SA_SIGINFO | SA_ONSTACK | CAIRN_SA_RESTORER;
         /* An image must not hold a signal that is yet to be judged: its next launch may have no
          * shield. */
         action.mask |= CAIRN_SIGNAL_BIT(CAIRN_CUT_SIGNAL);
         action.restorer = (uint64_t)cairn_agent_sigreturn;
     }
+    action.flags |= SA_RESTART;
     action.handler = (uint64_t)cairn_handler_entry;
-    (void)CAIRN_SYSTEM_CALL(SYS_rt_sigaction, signal, &action, NULL, 8);
+    return action;
 }
 
-/* siginterrupt changes SA_RESTART behind the wrappers. */
-static void uninstall(int signal)
+/* After a restore the shield may have come or gone. */
+static void install(int signal)
 {
-    cairn_kernel_action action = cairn_program_actions[signal];
     cairn_kernel_action now = {0};
 
-    if (CAIRN_SYSTEM_CALL(SYS_rt_sigaction, signal, NULL, &now, 8) == 0 &&
-        now.handler == (uint64_t)cairn_handler_entry) {
-        if (action.handler != (uint64_t)SIG_DFL) {
-            action.flags = (action.flags & ~(uint64_t)SA_RESTART) | (now.flags & SA_RESTART);
-        }
+    (void)CAIRN_SYSTEM_CALL(SYS_rt_sigaction, signal, NULL, &now, 8);
+    cairn_kernel_action action = now.handler == (uint64_t)cairn_handler_entry ? cairn_program_actions[signal] : now;
+
+    action.restorer = now.restorer;
+    action = wrap(signal, action);
+    if (action.handler != now.handler || action.flags != now.flags) {
         (void)CAIRN_SYSTEM_CALL(SYS_rt_sigaction, signal, &action, NULL, 8);
     }
 }
@@ -216,8 +214,6 @@ void cairn_handlers_install(void)
 {
     for (int signal = 1; signal <= SIGNALS; signal++) {
         if (is_for_program(signal)) {
-            /* After a restore the shield may have come or gone. */
-            uninstall(signal);
             install(signal);
         }
     }
@@ -229,26 +225,40 @@ void cairn_handlers_after_fork(void)
     is_changing = false;
 }
 
-/* The C library's functions run between these two, while the kernel has the program's action. A
- * child of vfork must leave its parent's memory alone, and is about to execute a program. */
-static uint64_t begin_change(int signal)
+/* The kernel never has the program's own action, which another thread could meet. A child of vfork
+ * must leave its parent's memory alone, and is about to execute a program. */
+static int change(int signal, struct sigaction *action, struct sigaction *old)
 {
-    const uint64_t mask = cairn_agent_set_mask(UINT64_MAX);
+    const bool owns_memory = CAIRN_SYSTEM_CALL(SYS_getpid) == cairn_self.pid;
 
-    while (CAIRN_SYSTEM_CALL(SYS_getpid) == cairn_self.pid && atomic_exchange(&is_changing, true)) {
+    while (owns_memory && atomic_exchange(&is_changing, true)) {
         (void)CAIRN_SYSTEM_CALL(SYS_poll, NULL, 0, 1);
     }
-    uninstall(signal);
-    return mask;
-}
+    const cairn_kernel_action before = cairn_program_actions[signal];
 
-static void end_change(int signal, uint64_t mask)
-{
-    if (CAIRN_SYSTEM_CALL(SYS_getpid) == cairn_self.pid) {
-        install(signal);
+    if (action != NULL && owns_memory) {
+        const cairn_kernel_action kernel =
+            wrap(signal, (cairn_kernel_action){.handler = (uint64_t)action->sa_handler,
+                                               .flags = (unsigned)action->sa_flags | CAIRN_SA_RESTORER,
+                                               .mask = action->sa_mask.__val[0]});
+
+        action->sa_handler = (sighandler_t)kernel.handler;
+        action->sa_flags = (int)kernel.flags;
+        action->sa_mask.__val[0] = kernel.mask;
+    }
+    const int result = CAIRN_NEXT(sigaction)(signal, action, old);
+
+    if (result == 0 && (uint64_t)old->sa_handler == (uint64_t)cairn_handler_entry) {
+        const uint64_t own_flags = SHIELD_FLAGS | SA_RESTART | CAIRN_SA_RESTORER;
+
+        old->sa_handler = (sighandler_t)before.handler;
+        old->sa_flags = (int)(((unsigned)old->sa_flags & ~own_flags) | (before.flags & own_flags));
+        old->sa_mask.__val[0] &= before.mask;
+    }
+    if (owns_memory) {
         is_changing = false;
     }
-    (void)cairn_agent_set_mask(mask);
+    return result;
 }
 
 /* A bad pointer faults in glibc too, and must do so while the program can handle that. */
@@ -257,43 +267,66 @@ CAIRN_WRAPPER int sigaction(int signal, const struct sigaction *action, struct s
     if (!is_active || !is_for_program(signal)) {
         return CAIRN_NEXT(sigaction)(signal, action, old);
     }
-    const struct sigaction given = action != NULL ? *action : (struct sigaction){0};
+    struct sigaction given = action != NULL ? *action : (struct sigaction){0};
     struct sigaction before = {0};
-    const uint64_t mask = begin_change(signal);
-    const int result = CAIRN_NEXT(sigaction)(signal, action != NULL ? &given : NULL, &before);
-    end_change(signal, mask);
+    const uint64_t mask = cairn_agent_set_mask(UINT64_MAX);
+    const int result = change(signal, action != NULL ? &given : NULL, &before);
+
+    (void)cairn_agent_set_mask(mask);
     if (result == 0 && old != NULL) {
         *old = before;
     }
     return result;
 }
 
-static sighandler_t set_handler(sighandler_t (*next)(int, sighandler_t), int signal, sighandler_t handler)
+/* The C library's other functions would call its own sigaction. */
+static sighandler_t set_handler(int signal, sighandler_t handler, bool is_system_v)
 {
-    if (!is_active || !is_for_program(signal)) {
-        return next(signal, handler);
+    struct sigaction action = {.sa_handler = handler, .sa_flags = (int)(SA_RESETHAND | SA_NODEFER)};
+    struct sigaction old;
+
+    if (handler == SIG_ERR || !is_for_program(signal)) {
+        errno = EINVAL;
+        return SIG_ERR;
     }
-    const uint64_t mask = begin_change(signal);
-    const sighandler_t old = next(signal, handler);
-    end_change(signal, mask);
-    return old;
+    if (!is_system_v) {
+        action.sa_flags = (interrupting & CAIRN_SIGNAL_BIT(signal)) != 0 ? 0 : SA_RESTART;
+        action.sa_mask.__val[0] = CAIRN_SIGNAL_BIT(signal);
+    }
+    return sigaction(signal, &action, &old) == 0 ? old.sa_handler : SIG_ERR;
 }
 
-#define WRAP(name)                                                                                                     \
+CAIRN_WRAPPER int siginterrupt(int signal, int interrupts)
+{
+    struct sigaction action;
+
+    if (sigaction(signal, NULL, &action) != 0) {
+        return -1;
+    }
+    if (interrupts != 0) {
+        interrupting |= CAIRN_SIGNAL_BIT(signal);
+        action.sa_flags &= ~SA_RESTART;
+    } else {
+        interrupting &= ~CAIRN_SIGNAL_BIT(signal);
+        action.sa_flags |= SA_RESTART;
+    }
+    return sigaction(signal, &action, NULL);
+}
+
+#define WRAP(name, is_system_v)                                                                                        \
     CAIRN_WRAPPER sighandler_t name(int number, sighandler_t handler)                                                  \
     {                                                                                                                  \
-        return set_handler(CAIRN_NEXT(name), number, handler);                                                         \
+        return set_handler(number, handler, is_system_v);                                                              \
     }
 
 sighandler_t bsd_signal(int number, sighandler_t handler);
 
-WRAP(signal)
-WRAP(bsd_signal)
-WRAP(ssignal)
-WRAP(sysv_signal)
-WRAP(__sysv_signal) /* `signal` in a program that was compiled as strict ISO C */
+WRAP(signal, false)
+WRAP(bsd_signal, false)
+WRAP(ssignal, false)
+WRAP(sysv_signal, true)
+WRAP(__sysv_signal, true) /* `signal` in a program that was compiled as strict ISO C */
 
-/* It changes the mask too, so glibc's cannot run while all signals are blocked. */
 CAIRN_WRAPPER sighandler_t sigset(int signal, sighandler_t handler)
 {
     const struct sigaction action = {.sa_handler = handler};

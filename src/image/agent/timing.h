@@ -31,30 +31,34 @@ typedef struct cairn_deadline {
 const struct timespec *cairn_deadline_begin(cairn_deadline *outer, clockid_t clock, const struct timespec *given);
 void cairn_deadline_end(const cairn_deadline *outer);
 
-/* Set if a cut, and no handler of the program, has come as a system call of this thread returned.
- * It is that call's result: -EINTR or a count. */
+/* Whether a wrapper will repeat this thread's call. The cut itself continues others
+ * (continue.h). */
+extern _Thread_local volatile bool cairn_is_watched;
+/* -EINTR if a cut, and no handler of the program, has ended the watched call. */
 extern _Thread_local volatile long cairn_cut_result;
 
 /* Tells whether a cut ends the call before cairn_watch_end. Signal handlers may nest this. */
 typedef struct cairn_watch {
     long outer;
+    bool has_outer;
     int error_number;
 } cairn_watch;
 
 static inline cairn_watch cairn_watch_begin(void)
 {
-    const cairn_watch watch = {cairn_cut_result, errno};
+    const cairn_watch watch = {cairn_cut_result, cairn_is_watched, errno};
 
     cairn_cut_result = 0;
+    cairn_is_watched = true;
     return watch;
 }
 
-/* `result` is the C library's. It must be that of the cut, which may also have come at another
- * call, in the handler of a signal that has ended this one. */
+/* `result` is the C library's. */
 static inline bool cairn_watch_end(const cairn_watch *watch, long result)
 {
     const long cut = cairn_cut_result;
 
+    cairn_is_watched = watch->has_outer;
     cairn_cut_result = watch->outer;
     return cut != 0 && cut == (result == -1 ? -errno : result);
 }
@@ -62,7 +66,8 @@ static inline bool cairn_watch_end(const cairn_watch *watch, long result)
 /* Ends the watch, unless the call has failed with EINTR because of a cut. */
 static inline bool cairn_watch_repeats(const cairn_watch *watch, long result)
 {
-    if (!cairn_watch_end(watch, result) || result != -1) {
+    if (result != -1 || errno != EINTR || cairn_cut_result != -EINTR) {
+        (void)cairn_watch_end(watch, result);
         return false;
     }
     errno = watch->error_number;
@@ -90,7 +95,10 @@ typedef struct cairn_countdown {
 
 #define CAIRN_COUNTDOWN(timeout) ((cairn_countdown){.total = (timeout), .began = -1})
 /* Returns the timeout for the next call: at first the program's own, and then what is left of
- * it. */
+ * it. A bad pointer is passed on. */
 const struct timespec *cairn_countdown_next(cairn_countdown *countdown);
+
+/* clock_nanosleep that returns -1 with errno set. */
+int cairn_sleep_on(clockid_t clock, int flags, const struct timespec *time, struct timespec *left);
 
 #endif

@@ -1,5 +1,7 @@
 /* Calls that a signal handler ends early, even with SA_RESTART. They continue after a cut, with
- * the time that is left. Calls with absolute deadlines are in deadlines.c. */
+ * the time that is left. Calls with absolute deadlines are in deadlines.c, and continue.h is for
+ * those that have no wrapper. */
+#include "image/agent/continue.h"
 #include "image/agent/parts.h"
 #include "image/agent/timing.h"
 
@@ -11,7 +13,23 @@
 #include <threads.h>
 #include <unistd.h>
 
-#define NS_PER_MS 1000000
+#define NS_PER_MS  1000000
+#define PAGE_BYTES 4096
+
+/* rt_sigprocmask reads its set before it finds the operation invalid. */
+bool cairn_is_readable(const void *data, size_t bytes)
+{
+    const uintptr_t own_page = (uintptr_t)__builtin_frame_address(0) / PAGE_BYTES;
+    const uintptr_t first = (uintptr_t)data / PAGE_BYTES;
+    const uintptr_t last = ((uintptr_t)data + bytes - 1) / PAGE_BYTES;
+    bool is_readable = first != 0 && last >= first;
+
+    for (uintptr_t page = first; is_readable && page <= last; page++) {
+        is_readable =
+            page == own_page || CAIRN_SYSTEM_CALL(SYS_rt_sigprocmask, -1, page * PAGE_BYTES, NULL, 8) != -EFAULT;
+    }
+    return is_readable || bytes == 0;
+}
 
 typedef struct ms_countdown {
     int total; /* negative: none */
@@ -32,11 +50,10 @@ static int ms_next(ms_countdown *countdown)
 /* A set that was filled by hand may have the signal of the cut. */
 static const sigset_t *without_cut(sigset_t *copy, const sigset_t *set)
 {
-    if (set == NULL) {
-        return NULL;
+    if (!cairn_is_readable(set, sizeof set->__val[0])) {
+        return set;
     }
-    *copy = *set;
-    copy->__val[0] &= ~CAIRN_SIGNAL_BIT(CAIRN_CUT_SIGNAL);
+    *copy = (sigset_t){{set->__val[0] & ~CAIRN_SIGNAL_BIT(CAIRN_CUT_SIGNAL)}};
     return copy;
 }
 
@@ -52,14 +69,14 @@ static void mask_begin(call_mask *mask, const sigset_t *set)
 {
     mask->set = without_cut(&mask->copy, set);
     mask->before = 0;
-    if (set != NULL) {
+    if (mask->set == &mask->copy) {
         (void)CAIRN_SYSTEM_CALL(SYS_rt_sigprocmask, SIG_BLOCK, mask->set, &mask->before, sizeof mask->before);
     }
 }
 
 static int mask_end(const call_mask *mask, int result)
 {
-    if (mask->set != NULL && (mask->copy.__val[0] & ~mask->before) != 0) {
+    if (mask->set == &mask->copy && (mask->copy.__val[0] & ~mask->before) != 0) {
         (void)CAIRN_SYSTEM_CALL(SYS_rt_sigprocmask, SIG_SETMASK, &mask->before, NULL, sizeof mask->before);
     }
     return result;
@@ -67,9 +84,7 @@ static int mask_end(const call_mask *mask, int result)
 
 CAIRN_WRAPPER int nanosleep(const struct timespec *duration, struct timespec *left)
 {
-    cairn_countdown countdown = CAIRN_COUNTDOWN(duration);
-
-    return CAIRN_REPEAT(CAIRN_NEXT(nanosleep)(cairn_countdown_next(&countdown), left));
+    return cairn_sleep_on(CLOCK_REALTIME, 0, duration, left);
 }
 
 CAIRN_WRAPPER unsigned sleep(unsigned seconds)
@@ -185,7 +200,7 @@ CAIRN_WRAPPER int sigsuspend(const sigset_t *set)
     call_mask mask;
 
     mask_begin(&mask, set);
-    return mask_end(&mask, CAIRN_REPEAT(CAIRN_NEXT(sigsuspend)(&mask.copy)));
+    return mask_end(&mask, CAIRN_REPEAT(CAIRN_NEXT(sigsuspend)(mask.set)));
 }
 
 CAIRN_WRAPPER int sigtimedwait(const sigset_t *set, siginfo_t *info, const struct timespec *timeout)
@@ -208,75 +223,44 @@ CAIRN_WRAPPER int sigwait(const sigset_t *set, int *signal)
     return CAIRN_NEXT(sigwait)(without_cut(&copy, set), signal);
 }
 
-/* These are interrupted on a socket with SO_RCVTIMEO. Its timeout then begins anew. */
+/* ---------------------------------------------------------------- calls that the cut continues */
+
 CAIRN_WRAPPER ssize_t read(int fd, void *data, size_t bytes)
 {
-    return CAIRN_REPEAT(CAIRN_NEXT(read)(fd, data, bytes));
+    return CAIRN_NAMED(SYS_read, fd, data, CAIRN_NEXT(read)(fd, data, bytes));
 }
 
 CAIRN_WRAPPER ssize_t recv(int fd, void *data, size_t bytes, int flags)
 {
-    return CAIRN_REPEAT(CAIRN_NEXT(recv)(fd, data, bytes, flags));
+    return CAIRN_NAMED(SYS_recvfrom, fd, data, CAIRN_NEXT(recv)(fd, data, bytes, flags));
 }
 
 CAIRN_WRAPPER ssize_t recvfrom(int fd, void *data, size_t bytes, int flags, __SOCKADDR_ARG address, socklen_t *length)
 {
-    return CAIRN_REPEAT(CAIRN_NEXT(recvfrom)(fd, data, bytes, flags, address, length));
+    return CAIRN_NAMED(SYS_recvfrom, fd, data, CAIRN_NEXT(recvfrom)(fd, data, bytes, flags, address, length));
 }
 
 CAIRN_WRAPPER ssize_t recvmsg(int fd, struct msghdr *message, int flags)
 {
-    return CAIRN_REPEAT(CAIRN_NEXT(recvmsg)(fd, message, flags));
-}
-
-/* A blocking write to a pipe, a terminal or a socket returns what it has written when a signal
- * comes. Few programs expect that. `flags` are those of send, or -1 for write. */
-static ssize_t write_whole(int fd, const char *data, size_t bytes, int flags)
-{
-    const int before = errno;
-
-    for (size_t done = 0;;) {
-        const cairn_watch watch = cairn_watch_begin();
-        const ssize_t result = flags < 0 ? CAIRN_NEXT(write)(fd, data + done, bytes - done)
-                                         : CAIRN_NEXT(send)(fd, data + done, bytes - done, flags);
-        const bool cut = cairn_watch_end(&watch, result);
-
-        done += result > 0 ? (size_t)result : 0;
-        if (!cut || done == bytes) {
-            errno = done > 0 || result == 0 ? before : errno;
-            return done > 0 ? (ssize_t)done : result;
-        }
-    }
+    return CAIRN_NAMED(SYS_recvmsg, fd, message, CAIRN_NEXT(recvmsg)(fd, message, flags));
 }
 
 CAIRN_WRAPPER ssize_t write(int fd, const void *data, size_t bytes)
 {
-    return write_whole(fd, data, bytes, -1);
-}
-
-CAIRN_WRAPPER ssize_t send(int fd, const void *data, size_t bytes, int flags)
-{
-    return write_whole(fd, data, bytes, flags & INT32_MAX);
+    return CAIRN_NAMED(SYS_write, fd, data, CAIRN_NEXT(write)(fd, data, bytes));
 }
 
 CAIRN_WRAPPER ssize_t writev(int fd, const struct iovec *parts, int count)
 {
-    const cairn_watch watch = cairn_watch_begin();
-    ssize_t done = CAIRN_NEXT(writev)(fd, parts, count);
-    bool cut = cairn_watch_end(&watch, done);
-    size_t skipped = done > 0 ? (size_t)done : 0;
+    return CAIRN_NAMED(SYS_writev, fd, parts, CAIRN_NEXT(writev)(fd, parts, count));
+}
 
-    for (int i = 0; cut && done > 0 && i < count; i++) {
-        if (skipped >= parts[i].iov_len) {
-            skipped -= parts[i].iov_len;
-            continue;
-        }
-        const size_t rest = parts[i].iov_len - skipped;
-        const ssize_t result = write(fd, (const char *)parts[i].iov_base + skipped, rest);
+CAIRN_WRAPPER ssize_t send(int fd, const void *data, size_t bytes, int flags)
+{
+    return CAIRN_NAMED(SYS_sendto, fd, data, CAIRN_NEXT(send)(fd, data, bytes, flags));
+}
 
-        done += result > 0 ? result : 0;
-        cut = result == (ssize_t)rest;
-        skipped = 0;
-    }
-    return done;
+CAIRN_WRAPPER ssize_t sendmsg(int fd, const struct msghdr *message, int flags)
+{
+    return CAIRN_NAMED(SYS_sendmsg, fd, message, CAIRN_NEXT(sendmsg)(fd, message, flags));
 }
