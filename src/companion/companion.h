@@ -14,6 +14,7 @@
  *   stacks.c     the reply to `cairn status --stacks`
  *   look.c       looking for obstacles between snapshots
  *   serve.c      the event loop, and the notes that companions exchange
+ *   cores.c      a replacement takes the cores of the lost rank
  *   main.c */
 #ifndef CAIRN_COMPANION_COMPANION_H
 #define CAIRN_COMPANION_COMPANION_H

@@ -2,6 +2,7 @@
 #include "companion/companion.h"
 
 #include "base/parse.h"
+#include "companion/cores.h"
 #include "os/proc.h"
 #include "process/membership/stacks.h"
 #include "rundir/config.h"
@@ -257,6 +258,7 @@ int main(int argc, char **argv)
     if (!cairn_config_is_set(CONFIG_WAIT_TIMEOUT)) {
         (void)cairn_set_deadline(c->process, FOREVER_SECONDS);
     }
+    cores_take_over(c);
     if (open_parts(c, &error) != CAIRN_OK) {
         fail(c, &error);
     }
