@@ -84,13 +84,19 @@ static cairn_status undo(companion *c, failure *own, uint64_t *worst)
     if (status == CAIRN_OK || c->collective != CAIRN_OK) {
         return c->collective != CAIRN_OK ? c->collective : agree(c, own, worst);
     }
-    error.status = status;
+    error.status = status == CAIRN_E_BUSY ? CAIRN_E_MISMATCH : status;
     own->ending = ending_of_refusal(c, &error);
     if (c->snapshot == 0) {
         (void)snprintf(own->ending.text, sizeof own->ending.text,
                        "the program's files cannot be rolled back to the start of the run: %s", error.text);
     }
-    set_number(c, own, true);
+    /* The spare may be on another host, which a relaunch corrects. */
+    const bool is_misplaced = status == CAIRN_E_BUSY && c->incarnation != c->process->launch;
+
+    if (is_misplaced) {
+        (void)snprintf(own->ending.text, sizeof own->ending.text, "cannot recover in place: %s", error.text);
+    }
+    set_number(c, own, !is_misplaced);
     own->number |= error.text[0] != '\0' ? FAILURE_HAS_CAUSE : 0;
     return agree(c, own, worst);
 }

@@ -3,6 +3,7 @@
 
 #include "base/parse.h"
 #include "companion/cores.h"
+#include "image/host/files.h"
 #include "os/proc.h"
 #include "process/membership/stacks.h"
 #include "rundir/config.h"
@@ -15,6 +16,7 @@
 #include <sys/timerfd.h>
 #include <unistd.h>
 
+#define TEMPORARY_MIB   64
 #define FOREVER_SECONDS 1e9 /* a program may compute, and files may be rolled back, for any time */
 
 /* MPI_Init adds to the environment. The strings stay. Returns NULL without memory. */
@@ -76,6 +78,11 @@ static bool is_of_job(void *context, pid_t process)
     return process != 0;
 }
 
+static bool is_restored(void *context, const char *path)
+{
+    return cairn_journal_restores(((companion *)context)->journal, path);
+}
+
 static cairn_status open_parts(companion *c, cairn_error *error)
 {
     char journal[CAIRN_PATH_BYTES];
@@ -102,15 +109,19 @@ static cairn_status open_parts(companion *c, cairn_error *error)
     if (status != CAIRN_OK) {
         return status;
     }
-    const cairn_journal_options options = {.directory = journal,
-                                           .tools = c->tools,
-                                           .rank = c->rank,
-                                           .ranks = c->count,
-                                           .clock = cairn_relay_clock(c->relay),
-                                           .maximum = maximum,
-                                           .warn = warn,
-                                           .is_of_job = is_of_job,
-                                           .context = c};
+    const cairn_journal_options options = {
+        .directory = journal,
+        .tools = c->tools,
+        .rank = c->rank,
+        .ranks = c->count,
+        .clock = cairn_relay_clock(c->relay),
+        .maximum = maximum,
+        .warn = warn,
+        .is_of_job = is_of_job,
+        .saves_temporary = true,
+        .temporary_bytes = (uint64_t)(cairn_config_number(CONFIG_TEMPORARY_SIZE, TEMPORARY_MIB) * (1 << 20)),
+        .context = c};
+    cairn_files_trust(is_restored, c);
     return cairn_journal_open(&c->journal, &options, error);
 }
 

@@ -96,6 +96,28 @@ static cairn_status read_all(audit *a, const jn_sources *sources, jn_each each, 
     return status;
 }
 
+static cairn_status pass(void *context, const jn_entry *entry, const char *payload, uint64_t place, cairn_error *error)
+{
+    (void)context, (void)entry, (void)payload, (void)place, (void)error;
+    return CAIRN_OK;
+}
+
+static cairn_status read_temporary(const char *directory, cairn_journal_position position, cairn_error *error)
+{
+    jn_listing index;
+    cairn_status status = jn_list_index(directory, &index, error);
+
+    for (size_t i = 0; status == CAIRN_OK && i < index.count; i++) {
+        const jn_name name = index.names[i];
+
+        if (jn_is(name, "temporary") && name.generation == position.generation && name.attempt == position.attempt) {
+            status = jn_temporary_read(directory, name, pass, NULL, error);
+        }
+    }
+    free(index.names);
+    return status;
+}
+
 cairn_status cairn_journal_verify(const char *directory, cairn_journal_position position, cairn_error *error)
 {
     jn_sources sources = {.directory = directory, .position = position, .generation = UINT64_MAX};
@@ -111,6 +133,7 @@ cairn_status cairn_journal_verify(const char *directory, cairn_journal_position 
         status = status == CAIRN_OK ? read_all(&a, &sources, excuse, error) : status;
         status = status == CAIRN_OK ? read_all(&a, &sources, report, error) : status;
     }
+    status = status == CAIRN_OK ? read_temporary(directory, position, error) : status;
     jn_disk_forget(&a.disk);
     jn_free_sources(&sources);
     free(a.suspects.cells);

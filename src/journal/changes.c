@@ -140,6 +140,7 @@ static void note_change(jn_request *request, jn_target *target, jn_entry change,
     }
     const jn_known *known = jn_knows(&journal->recorder, &target->state);
 
+    (void)jn_track(journal, target->path, JN_USAGE_CHANGES);
     /* Other calls may just have been found to have returned. The time is needed only after a
      * pause. */
     if (known != NULL && (target->path != NULL || (known->last.flags & JN_SETTLED) != 0)) {
@@ -283,6 +284,7 @@ void jn_create_place(jn_request *request, const jn_place *place, bool truncates)
     bool is_added = false;
 
     if (is_writable(parent) && may_note(request, place->path)) {
+        running.is_temporary = jn_track(request->journal, place->path, JN_USAGE_CHANGES);
         request->failure = jn_note_create(&request->journal->recorder, place->path, &running.creation);
         is_added = request->failure == 0 && running.path != NULL && jn_add_running(request->journal, running);
     }
@@ -306,6 +308,7 @@ void jn_remove_place(jn_request *request, const jn_place *place)
     if (place->state.mode != 0 && place->link[0] == '\0' && is_named(request, place) &&
         may_note(request, place->path)) {
         jn_count_names(request->journal, &place->state, false);
+        (void)jn_track(request->journal, place->path, JN_USAGE_REMOVES);
         request->failure = jn_note_remove(&request->journal->recorder, place->path);
     }
 }
@@ -320,6 +323,9 @@ void jn_rename_place(jn_request *request, const jn_place *from, const jn_place *
     if (S_ISSOCK(from->state.mode)) {
         jn_remove_place(request, to);
     } else if (jn_succeeds(request, remember_if_long(request->journal, to)) && may_note(request, from->path)) {
+        (void)jn_track(request->journal, from->path,
+                       (flags & RENAME_EXCHANGE) != 0 ? JN_USAGE_MOVES_IN : JN_USAGE_REMOVES);
+        (void)jn_track(request->journal, to->path, JN_USAGE_MOVES_IN);
         if ((flags & RENAME_EXCHANGE) == 0) {
             jn_count_names(request->journal, &to->state, false);
         }
@@ -334,6 +340,7 @@ void jn_link_place(jn_request *request, const jn_place *from, const jn_place *to
         jn_state state = from->state;
 
         if (from->path != NULL || jn_succeeds(request, jn_look_through(from->link, true, &state))) {
+            (void)jn_track(request->journal, to->path, JN_USAGE_CHANGES);
             jn_count_names(request->journal, &state, true);
             if (state.links == 0) { /* it may have been mapped unseen */
                 (void)jn_table_set(&request->journal->writable, state.inode, 0, 1);
@@ -347,6 +354,7 @@ void jn_chmod_place(jn_request *request, const jn_place *place)
 {
     if (place->state.mode != 0 && !S_ISLNK(place->state.mode) && is_named(request, place) &&
         may_note(request, place->path)) {
+        (void)jn_track(request->journal, place->path, JN_USAGE_CHANGES);
         request->failure = jn_note_mode(&request->journal->recorder, place->path);
     }
 }

@@ -39,6 +39,7 @@ cairn_status cairn_journal_open(cairn_journal **out, const cairn_journal_options
     for (int i = 0; i < 2; i++) {
         (void)jn_look_through(jn_link_of(link, getpid(), STDOUT_FILENO + i), false, &journal->streams[i]);
     }
+    jn_temporary_open(journal);
     (void)pthread_mutex_init(&journal->syncing, NULL);
     (void)pthread_mutex_init(&journal->lock, NULL);
     *out = journal;
@@ -154,6 +155,8 @@ void cairn_journal_unwatch(cairn_journal *journal)
     jn_writer_end(journal->retired);
     journal->retired = NULL;
     jn_caller_forget(&journal->caller);
+    (void)jn_temporary_finish(journal->temporary.writer);
+    journal->temporary.writer = NULL;
     jn_forget_mapped(journal);
     free(journal->names_left.cells);
     journal->names_left = (jn_table){0};
@@ -173,6 +176,10 @@ void cairn_journal_close(cairn_journal *journal)
     jn_free_named(&journal->long_paths);
     (void)pthread_mutex_destroy(&journal->syncing);
     (void)pthread_mutex_destroy(&journal->lock);
+    jn_track_compact(&journal->temporary, true);
+    jn_catalog_free(&journal->temporary.catalog);
+    free(journal->temporary.items);
+    free(journal->temporary.hosts);
     free(journal->held);
     free(journal->mapped);
     free(journal->deleted);
@@ -267,6 +274,7 @@ static cairn_status cut(cairn_journal *journal, uint64_t attempt, cairn_error *e
 
     status = status == CAIRN_OK ? jn_check_deleted(journal, attempt, error) : status;
     jn_forget_deleted(journal);
+    status = status == CAIRN_OK ? jn_temporary_save(journal, attempt, error) : status;
     if (status == CAIRN_OK && !jn_begin_segment(journal, journal->writer->name.generation, attempt)) {
         status = cairn_fail(error, CAIRN_E_NOMEM, "no memory for the journal");
     }
@@ -353,12 +361,20 @@ cairn_status cairn_journal_sync(cairn_journal *journal, cairn_error *error)
     (void)pthread_mutex_lock(&journal->lock);
     jn_named_list list = journal->unsynced;
     jn_writer *retired = journal->retired;
+    jn_writer *copies = journal->temporary.writer;
+    const int earlier = journal->temporary.failure;
+    journal->temporary.writer = NULL;
+    journal->temporary.failure = 0;
     journal->unsynced = (jn_named_list){0};
     journal->retired = NULL;
     (void)pthread_mutex_unlock(&journal->lock);
 
     jn_writer_end(retired);
-    const cairn_status status = sync_files(&journal->disk.files, &list, error);
+    const int failure = jn_temporary_finish(copies);
+    const cairn_status status =
+        failure != 0 || earlier != 0
+            ? cairn_fail_errno(error, failure != 0 ? failure : earlier, journal->directory, "save the temporary files")
+            : sync_files(&journal->disk.files, &list, error);
 
     (void)pthread_mutex_lock(&journal->lock);
     for (size_t i = 0; status != CAIRN_OK && i < list.count; i++) { /* for the next attempt */

@@ -44,6 +44,9 @@ typedef struct cairn_journal_options {
     /* A thread of this very process calls cairn_journal_attach, once. Its calls wait from each undo
      * to the next cairn_journal_watch. No recorded thread may call the other functions. */
     bool watches_itself;
+    /* Each cut copies the rank's temporary files (temporary/temporary.h), up to so many bytes. */
+    bool saves_temporary;
+    uint64_t temporary_bytes;
 } cairn_journal_options;
 
 cairn_status cairn_journal_open(cairn_journal **out, const cairn_journal_options *options, cairn_error *error);
@@ -59,8 +62,13 @@ void cairn_journal_close(cairn_journal *journal);
  * A failure of `maximum` is returned as it is. Otherwise all ranks return the same status, and the
  * error has a text only on the ranks that found the cause. CAIRN_E_MISMATCH: something other than
  * the job has changed a file, or the journal does not reach back to the position. No file was
- * touched, and the error says what the user can do. */
+ * touched, and the error says what the user can do. CAIRN_E_BUSY: the files are rolled back, but
+ * the temporary ones cannot be supplied with the ranks on these hosts. */
 cairn_status cairn_journal_undo(cairn_journal *journal, cairn_journal_position position, cairn_error *error);
+
+/* After cairn_journal_undo: whether the journal vouches that this host has the file as it was at the
+ * position. That holds for temporary files, and for those that some rank has mapped for writing. */
+bool cairn_journal_restores(cairn_journal *journal, const char *path);
 
 /* After cairn_journal_undo: prepares to record a new process and its descendants. That process must
  * call cairn_journal_attach with the journal before it executes anything, while it still has this

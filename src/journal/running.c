@@ -65,6 +65,9 @@ static bool finish(cairn_journal *journal, size_t index, bool has_returned)
     if (call.path != NULL) {
         /* Without the result, the undo accepts an empty file in the slot. */
         (void)jn_created(&journal->recorder, call.path, &call.creation);
+        if (call.is_temporary) {
+            jn_own(journal, call.path);
+        }
         free(call.path);
     } else {
         jn_finish(&journal->recorder, call.file, outcome);

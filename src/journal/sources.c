@@ -204,6 +204,10 @@ static void remove_from(const char *directory, bool logs, uint64_t generation, j
     for (size_t i = 0; i < listing.count; i++) {
         const jn_name name = listing.names[i];
 
+        /* The snapshot that an undo has gone back to may be restored again. */
+        if (jn_is(name, "temporary") && name.attempt == attempts.from) {
+            continue;
+        }
         if (jn_is(name, "undo") == logs && name.generation < generation && name.attempt >= attempts.from &&
             name.attempt < attempts.to) {
             (void)cairn_remove_tree(jn_path(path, directory, name), NULL);

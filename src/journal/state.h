@@ -11,7 +11,8 @@
  *   journal.c   opens, watches, cuts, syncs
  *   undo.c      the undo, on all ranks together
  *
- * core/ decides, store/ has the files, and intercept/ stops the calls. */
+ * core/ decides, store/ has the files, intercept/ stops the calls, and temporary/ copies what
+ * another host would lack. */
 #ifndef CAIRN_JOURNAL_STATE_H
 #define CAIRN_JOURNAL_STATE_H
 
@@ -19,6 +20,7 @@
 #include "journal/intercept/channel.h"
 #include "journal/journal.h"
 #include "journal/store/segment.h"
+#include "journal/temporary/temporary.h"
 
 #include <pthread.h>
 
@@ -29,6 +31,7 @@ typedef struct jn_running {
     uint32_t file;
     char *path;
     jn_creation creation;
+    bool is_temporary; /* `path` */
     bool is_counted;
     jn_counters before;
     uint64_t bytes;
@@ -86,6 +89,8 @@ struct cairn_journal {
     bool has_unsaved_mapping, has_warned_of_cost;
     jn_deleted *deleted; /* during a cut */
     size_t deleted_count, deleted_capacity;
+
+    jn_temporary temporary;
 
     bool is_watching, is_closing, is_holding;
     bool keeps_channel; /* between two watches of its own process */

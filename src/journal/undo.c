@@ -60,6 +60,11 @@ static int read_payload(void *context, const jn_item *item, void *data)
                            data);
 }
 
+static bool has_copy(void *context, const char *path)
+{
+    return (jn_catalog_find(((const undo *)context)->journal, path) & JN_COMES_BACK) != 0;
+}
+
 /* Writes the first path of a fault, with what is wrong with it. */
 static void describe(const undo *u, const jn_fault *fault, char *text, size_t capacity)
 {
@@ -190,6 +195,7 @@ static cairn_status load(undo *u)
 
     status = status == CAIRN_OK && u->rank == 0 ? check_origin(u) : status;
     status = status == CAIRN_OK && u->rank == 0 ? stop_writers(u) : status;
+    status = status == CAIRN_OK ? jn_catalog_read(u->journal, u->error) : status;
     u->plan.sources = u->sources.items;
     u->plan.source_count = u->sources.count;
     for (u->source = 0; status == CAIRN_OK && u->source < u->sources.count; u->source++) {
@@ -221,7 +227,8 @@ static cairn_status check(undo *u)
                            .force = u->force,
                            .context = u,
                            .read_payload = read_payload,
-                           .reach = reach};
+                           .reach = reach,
+                           .has_copy = has_copy};
     char text[sizeof u->error->text];
 
     u->plan = blank;
@@ -339,7 +346,9 @@ static cairn_status finish(undo *u)
 static cairn_status begin(undo *u, uint64_t generation)
 {
     u->sources.generation = generation;
-    return jn_begin_segment(u->journal, generation, u->sources.position.attempt) ? CAIRN_OK : log_failure(u, ENOMEM);
+    return jn_begin_segment(u->journal, generation, u->sources.position.attempt)
+               ? jn_temporary_begin(u->journal, u->sources.position, generation, u->hosts, u->error)
+               : log_failure(u, ENOMEM);
 }
 
 /* Returns the status on which all ranks agree. values[0] is for it. */
@@ -360,9 +369,23 @@ static cairn_status agree(undo *u, uint64_t *values, size_t count)
     return u->error->status = (cairn_status)values[0];
 }
 
+/* This comes when the entries are gone, since a new file may get the inode of one in them. */
+static cairn_status supply(undo *u)
+{
+    uint64_t value = 0;
+
+    if (u->status == CAIRN_OK && leader_of(u, u->hosts[u->rank]) == u->rank) {
+        u->status = jn_temporary_supply(u->journal, u->force, u->error);
+    }
+    const cairn_status status = agree(u, &value, 1);
+
+    u->status = status == CAIRN_OK ? jn_temporary_resume(u->journal, u->error) : u->status;
+    return status == CAIRN_OK ? agree(u, &value, 1) : status;
+}
+
 static cairn_status run(undo *u)
 {
-    enum { STATUS, GENERATION, NEEDS_OTHERS, FORCE, VALUES };
+    enum { STATUS, GENERATION, NEEDS_OTHERS, FORCE, HAS_TEMPORARY, VALUES };
     char path[CAIRN_PATH_BYTES];
     uint64_t values[VALUES] = {0};
 
@@ -375,6 +398,7 @@ static cairn_status run(undo *u)
         u->status = u->status == CAIRN_OK && !u->needs_others ? finish(u) : u->status;
         values[NEEDS_OTHERS] = u->needs_others;
         values[FORCE] = u->force;
+        values[HAS_TEMPORARY] = u->journal->temporary.catalog.count > 0;
     }
     cairn_status status = agree(u, values, VALUES);
     const bool takes_part = leader_of(u, u->hosts[u->rank]) == u->rank;
@@ -384,14 +408,15 @@ static cairn_status run(undo *u)
         u->status = begin(u, values[GENERATION]);
     }
     if (status != CAIRN_OK || values[NEEDS_OTHERS] == 0) {
-        return status != CAIRN_OK ? status : u->status;
+        return status != CAIRN_OK ? status : values[HAS_TEMPORARY] != 0 ? supply(u) : u->status;
     }
     u->status = u->status == CAIRN_OK && takes_part && u->rank != 0 ? check(u) : u->status;
     status = agree(u, values, 1);
     u->status = status == CAIRN_OK && takes_part ? apply(u) : u->status;
     status = status == CAIRN_OK ? agree(u, values, 1) : status;
     u->status = status == CAIRN_OK && u->rank == 0 ? finish(u) : u->status;
-    return status == CAIRN_OK ? agree(u, values, 1) : status;
+    status = status == CAIRN_OK ? agree(u, values, 1) : status;
+    return status == CAIRN_OK && values[HAS_TEMPORARY] != 0 ? supply(u) : status;
 }
 
 cairn_status cairn_journal_undo(cairn_journal *journal, cairn_journal_position position, cairn_error *error)

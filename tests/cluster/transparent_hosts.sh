@@ -185,8 +185,76 @@ host_is_lost() {
     finish_run
 }
 
+# start_script 'HOST:SLOTS...' SCRIPT: its ranks call `pause PHASE`.
+start_script() {
+    tr ' ' '\n' <<<"$1" | sed 's/:/ slots=/' >"$room/hostfile"
+    # shellcheck disable=SC2016 # for the inner shell
+    begin_transparent -n 3 --hostfile "$room/hostfile" --interval off -- bash -c 'set -e; rank=$OMPI_COMM_WORLD_RANK
+        pause() { : >"at-$1.$rank"; until [ -e "$HOME/go-$1" ]; do sleep 0.05; done; }
+        '"$2"
+}
+
+# reach_pause PHASE
+reach_pause() {
+    : >"$room/home/go-$(($1 - 1))"
+    await "phase $1" ls "$work/at-$1."{0,1,2}
+}
+
+snapshot_on_hosts() {
+    local before
+    before=$(newest_snapshot)
+    kill -USR1 "$(pgrep -P "$pid")"
+    await "a snapshot" has_snapshot_above "$before"
+}
+
+# Ranks 0 and 1 share a directory, and rank 1 reads a file of rank 0. Ranks 0 and 2 use one name.
+temporary_files() {
+    # shellcheck disable=SC2016 # for the inner shell
+    local script='mkdir -p /tmp/session; exec 3>"/tmp/session/log.$rank"
+        [ "$rank" = 1 ] || echo "of $rank" >/tmp/same
+        for phase in 1 2 3 4; do
+            echo "$phase" >&3; mkdir "/tmp/session/$rank.$phase"; pause "$phase"
+            rmdir "/tmp/session/$rank.$phase"
+        done
+        cat /tmp/same "/tmp/session/log.$rank" >"result.$rank"; ! ls -d "/tmp/session/$rank".* 2>/dev/null'
+    what="temporary files follow their ranks, also back to a host that has old ones"
+    echo "- $what"
+    fresh && rm -f "$room"/home/go-*
+    start_script 'stone:2 moss:1' "$script"
+    reach_pause 1 && snapshot_on_hosts
+    reach_pause 2 && fail_all
+    start_script 'reed:3' "$script"
+    finish
+    expect_code 66 "$what"
+    expect_text "$err" 'ranks [02] and [02] each have a file /tmp/same' "$what"
+    start_script 'fern:1 reed:1 moss:1' "$script"
+    reach_pause 3 && snapshot_on_hosts
+    expect_text "$err" "no longer see each other's changes" "$what"
+    on reed grep -qx 'of 0' /tmp/same || fail "$what: rank 1 lacks the file of rank 0"
+    reach_pause 4 && fail_all
+    : >"$room/home/go-4"
+    start_script 'stone:2 moss:1' "$script"
+    finish
+    expect_code 0 "$what"
+    [ "$(cat "$work"/result.* | xargs)" = 'of 0 1 2 3 4 of 0 1 2 3 4 of 2 1 2 3 4' ] || fail "$what: wrong results"
+}
+
+deleted_file() {
+    what="a deleted file that hosts share is refused"
+    echo "- $what"
+    fresh && rm -f "$room"/home/go-*
+    start_script 'stone:1 moss:1 fern:1' 'exec 3>>scratch; pause 1; rm -f scratch; pause 2; exec 3>&-; pause 3'
+    reach_pause 1 && reach_pause 2
+    kill -USR1 "$(pgrep -P "$pid")"
+    await_text "$err" 'shares the file .*/scratch \(deleted\) with a rank on host'
+    reach_pause 3 && snapshot_on_hosts
+    : >"$room/home/go-3"
+    finish
+    expect_code 0 "$what"
+}
+
 make_hosts
-[ $# -gt 0 ] || set -- moves ranks_are_lost comes_back host_is_lost
+[ $# -gt 0 ] || set -- moves ranks_are_lost comes_back host_is_lost temporary_files deleted_file
 for scenario; do
     "$scenario"
 done

@@ -5,6 +5,7 @@
 #include "base/parse.h"
 #include "base/text.h"
 #include "image/descriptors/kinds.h"
+#include "image/host/files.h"
 #include "os/file.h"
 #include "os/proc.h"
 
@@ -218,7 +219,9 @@ cairn_status cairn_fd_open_named(const cairn_descriptors *model, fd_description 
         description->fd = cairn_fd_open_own(object->path, flags, object->named.mode);
     }
     if (description->fd >= 0) {
-        return check(model, object, description->fd, error);
+        const cairn_status status = check(model, object, description->fd, error);
+
+        return status == CAIRN_E_MISMATCH && cairn_files_is_restored(object->path) ? CAIRN_OK : status;
     }
     const int why = errno;
     if (why == EMFILE || why == ENFILE || why == ENOMEM || why == EIO) {

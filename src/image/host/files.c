@@ -47,6 +47,22 @@ struct cairn_tree_files {
 
 static const cairn_digest NOT_COPIED = {0, 0};
 
+static struct {
+    bool (*is_restored)(void *context, const char *path);
+    void *context;
+} owner;
+
+void cairn_files_trust(bool (*is_restored)(void *context, const char *path), void *context)
+{
+    owner.is_restored = is_restored;
+    owner.context = context;
+}
+
+bool cairn_files_is_restored(const char *path)
+{
+    return owner.is_restored != NULL && owner.is_restored(owner.context, path);
+}
+
 static cairn_status no_memory(cairn_error *error)
 {
     return cairn_fail(error, CAIRN_E_NOMEM, "no memory for the list of mapped files");
@@ -340,7 +356,8 @@ static cairn_status open_changed(const char *directory, mapped_file *file, cairn
     cairn_digest found = {0};
 
     if (cairn_digest_equal(digest, NOT_COPIED)) {
-        return file->fd >= 0 && cairn_identity_is_unwritten(&file->identity, file->fd)
+        return file->fd >= 0 &&
+                       (cairn_identity_is_unwritten(&file->identity, file->fd) || cairn_files_is_restored(file->path))
                    ? CAIRN_OK
                    : cairn_fail(error, CAIRN_E_MISMATCH, "%s, a data file that the program has mapped, %s", file->path,
                                 file->fd < 0 ? "is missing" : "has changed since the snapshot");
@@ -348,6 +365,9 @@ static cairn_status open_changed(const char *directory, mapped_file *file, cairn
     if (file->fd >= 0 && fstat(file->fd, &about) == 0 && (uint64_t)about.st_size == file->identity.size &&
         cairn_identity_digest(file->fd, file->path, &found, NULL) == CAIRN_OK && cairn_digest_equal(found, digest)) {
         return make_executable(file, error);
+    }
+    if (file->fd >= 0 && !is_elf(file->fd) && cairn_files_is_restored(file->path)) {
+        return CAIRN_OK;
     }
     cairn_close(&file->fd);
     file->fd = open(cairn_copy_path(path, directory, digest), O_RDONLY | O_CLOEXEC);

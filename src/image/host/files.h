@@ -22,6 +22,12 @@ void cairn_files_set_written(cairn_tree_files *files, uint32_t index);
 /* Appends the section. No file is added afterwards. */
 void cairn_files_pack(cairn_tree_files *files, cairn_pack *pack);
 
+/* The owner may vouch for files that it has brought back, or that other trees were writing when
+ * this one was captured. A restore asks before it refuses or replaces an open or mapped file that
+ * differs from the image's description. This holds for all trees of the process. */
+void cairn_files_trust(bool (*is_restored)(void *context, const char *path), void *context);
+bool cairn_files_is_restored(const char *path);
+
 /* By index, a read-only descriptor with the contents that the file had, which can be mapped for
  * execution: the original if it is unchanged, and otherwise its verified copy. That of a written
  * file is open for writing too. */

@@ -68,6 +68,8 @@ bool jn_entry_is_valid(const jn_entry *entry, const char *payload)
         return jn_type(entry->node) != 0 && bytes == 0;
     case JN_PROCESS:
         return bytes == 0;
+    case JN_TEMPORARY:
+        return bytes > 2 && payload[0] == '/' && memchr(payload, '\0', bytes) != NULL;
     default:
         return false;
     }

@@ -49,6 +49,11 @@ typedef enum jn_kind {
     JN_CHANGE,   /* `length` bytes at `offset` are about to change, in a file of `size` */
     JN_ALIAS,    /* an undo has created `node` anew, with the id `parent` */
     JN_PROCESS,  /* the process `offset`, started at `length`, may be changing files */
+    /* Not in segments. The payload is a path, a NUL, and the target of a symbolic link. `mode` is 0
+     * if nothing is there, `digest` is the key of jn_identify, and `stamp` the host's monotonic
+     * time. JN_PRIVATE: on the host's own disk. JN_WRITE: open or mapped for writing. JN_LINKED: it
+     * has several names. JN_MAPPED: no temporary file, but one that is mapped for writing. */
+    JN_TEMPORARY,
     JN_KINDS
 } jn_kind;
 
@@ -90,7 +95,9 @@ enum {
     /* JN_ALIAS */
     JN_ADOPTED = 1 << 26, /* a forced undo has found the new node in the old one's place */
     /* JN_BYTES with JN_ZEROS */
-    JN_HOLE = 1 << 27 /* the range takes no space, and may have any length */
+    JN_HOLE = 1 << 27, /* the range takes no space, and may have any length */
+    /* JN_TEMPORARY */
+    JN_OMITTED = 1 << 28 /* its contents do not follow */
 };
 
 typedef struct jn_range {

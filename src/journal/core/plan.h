@@ -54,7 +54,7 @@ typedef struct jn_slot {
     bool is_changed;           /* by the job; otherwise it only leads to a node */
     bool is_contended;         /* several calls were creating a node in it at once */
     bool is_empty;             /* it was examined, and nothing has this name */
-    bool has_socket; /* which is no node: a restore binds those of the snapshot again */
+    bool has_socket;           /* which is no node: a restore binds those of the snapshot again */
     bool is_temporary;         /* this undo has made it */
     int64_t lost_until;        /* entries about it may be lost, of changes before this time */
 } jn_slot;
@@ -95,6 +95,7 @@ typedef struct jn_node {
 
     /* What becomes of it. */
     bool survives, is_foreign, is_assumed;
+    bool is_replaced; /* it is gone, and left to its copy */
     bool has_size;
     uint64_t size;
     int64_t mtime;
@@ -122,6 +123,8 @@ typedef struct jn_plan {
     void *context;
     int (*read_payload)(void *context, const jn_item *item, void *data);
     jn_reach (*reach)(void *context, const jn_entry *root);
+    /* Whether a copy will stand for what the snapshot has at this path, if it is gone. May be NULL. */
+    bool (*has_copy)(void *context, const char *path);
 
     jn_fault fault;      /* why a call has failed */
     jn_fault lost;       /* foreign changes that not even `force` rolls back */

@@ -114,6 +114,15 @@ static bool look(jn_plan *plan, char *path, jn_state *state)
     return true;
 }
 
+/* Takes the path over. */
+static bool has_copy(const jn_plan *plan, char *path)
+{
+    const bool has = path != NULL && plan->has_copy != NULL && plan->has_copy(plan->context, path);
+
+    free(path);
+    return has;
+}
+
 static bool locate_in(jn_plan *plan, uint32_t at)
 {
     jn_slot *slot = &plan->slots[at];
@@ -133,6 +142,10 @@ static bool locate_in(jn_plan *plan, uint32_t at)
         return false;
     }
     slot->occupant = slot->is_changed ? jn_node_of(plan, id) : jn_table_get(&plan->by_id, id.volume, id.inode);
+    /* After a disk was cleaned, a new directory may have the inode of any node that was there. */
+    if (!slot->is_changed && slot->occupant != slot->seen && has_copy(plan, jn_slot_path(plan, at))) {
+        slot->occupant = 0;
+    }
     if (slot->occupant == 0) {
         return !slot->is_changed;
     }
@@ -316,6 +329,19 @@ static const char *find_loss(const jn_plan *plan, const jn_node *node, bool is_w
     return node->survives && !is_whole ? "was shortened or removed by something other than the job" : NULL;
 }
 
+/* A link of the journal may have outlived the directory of its file. */
+static bool leave_to_copy(jn_plan *plan, uint32_t index)
+{
+    jn_node *node = &plan->nodes[index];
+    const bool is_gone = node->state.mode == 0 || (node->place == 0 && !node->survives);
+
+    node->is_replaced = is_gone && has_copy(plan, known_path(plan, index));
+    if (node->is_replaced) {
+        node->survives = node->has_size = node->has_mode = node->has_changed_slot = node->is_guarded = false;
+    }
+    return node->is_replaced;
+}
+
 static bool check_node(jn_plan *plan, uint32_t index)
 {
     jn_node *node = &plan->nodes[index];
@@ -330,6 +356,9 @@ static bool check_node(jn_plan *plan, uint32_t index)
     }
     const char *loss = find_loss(plan, node, is_whole);
 
+    if (loss != NULL && leave_to_copy(plan, index)) {
+        return true;
+    }
     if (loss == NULL && is_found && is_regular && (node->survives || node->place != 0) &&
         !jn_verify(plan, index, &why)) {
         return false;
@@ -417,7 +446,8 @@ bool jn_plan_check(jn_plan *plan)
         const jn_reach reach = reach_of(plan, node);
 
         ok = reach == JN_ELSEWHERE || (check_node(plan, i) && check_directory(plan, i));
-        if (ok && reach == JN_NOWHERE && !node->is_foreign && !node->is_fixed && !node->is_freed && node->hint != 0) {
+        if (ok && reach == JN_NOWHERE && !node->is_foreign && !node->is_replaced && !node->is_fixed &&
+            !node->is_freed && node->hint != 0) {
             report(plan, &plan->skipped, i, "stays", jn_node_path(plan, i));
         }
     }
