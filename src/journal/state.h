@@ -1,8 +1,8 @@
 /* The journal of a rank, for the files of this directory. A file calls only those above it:
  *
  *   running.c   the calls that have been resumed, until they are known to have returned
- *   changes.c   turns a change of a file or a name into entries
  *   deleted.c   refuses a cut if a private copy cannot stand for a deleted file
+ *   changes.c   turns a change of a file or a name into entries
  *   mapped.c    saves the files that are mapped for writing at a cut
  *   calls.c     decodes system calls into such changes
  *   serve.c     the thread that answers the calls

@@ -77,16 +77,18 @@ cairn_status cairn_fd_describe_unnamed(fd_scan *scan, const fd_entry *entry, cai
     const char *path = is_cache ? MEMFD "name-cache" : entry->link;
     char other[CAIRN_PATH_BYTES];
 
+    /* The kernel names a file of O_TMPFILE "#INODE", also after linkat(2) has given it a name. */
+    if (entry->links > 0 && (entry->flags & O_TMPFILE) == O_TMPFILE) {
+        return cairn_fd_refuse(entry, error,
+                               "the temporary file %s that was linked to an unknown name (open it again by that name)",
+                               entry->link);
+    }
     /* The journal refuses a link in another directory, since only it knows which links are its own. */
     if (entry->links > 0 && !is_cache && cairn_link_find(entry->link, entry->inode, other)) {
         fd_entry named = *entry;
 
         named.link = other;
         return cairn_fd_describe_named(scan, &named, is_written(scan, entry), error);
-    }
-    /* The kernel names a file of O_TMPFILE "#INODE", also after linkat(2) has given it a name. */
-    if (entry->links > 0 && (entry->flags & O_TMPFILE) == O_TMPFILE) {
-        return cairn_fd_refuse(entry, error, "the temporary file %s that was linked to an unknown name", entry->link);
     }
     fd_object *object = cairn_fd_add_object(scan->model, FD_UNNAMED, path, length_without_suffix(path));
     if (object == NULL) {
