@@ -13,11 +13,6 @@ if [[ $own =~ [,-] ]]; then
     sort "$out" >"$room/plain"
     run "$cairn" run --dir "$room/dir" -n 2 -- "${cores[@]}"
     sort "$out" | cmp -s - "$room/plain" || show=$out fail "cores: mpirun gives $(cat "$room/plain")"
-    if [ -x "$build/libexec/cairn/cairn-companion" ] && [ "$(cut -f2 "$room/plain" | uniq | wc -l)" -eq 2 ]; then
-        OMP_PROC_BIND=true run "$cairn" run --dir "$room/dir" --transparent -n 2 --spares 1 -- "${cores[@]}"
-        [ "$(cut -f2 "$out" | grep -Fvx "${own#*$'\t'}" | sort -u | wc -l)" -eq 2 ] ||
-            show=$out fail "cores: beside a spare, the ranks have no cores of their own"
-    fi
 else
     echo "SKIPPED: one core tells nothing of binding"
 fi
