@@ -1,12 +1,13 @@
 /* Removes the objects of a tree that has gone. The keeper links this file.
  *
- * The record is a line "cairn-system-v 1 KEY", and a line "KIND ID" for each object. It matters
- * only until the host restarts, so it is not synced. */
+ * The record is a line "cairn-system-v 1 KEY", and a line "KIND ID own" or "KIND ID foreign" for
+ * each object. It matters only until the host restarts, so it is not synced. */
 #include "base/parse.h"
 #include "base/text.h"
 #include "image/ipc/parts.h"
 #include "os/file.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -15,44 +16,69 @@
 
 #define PREFIX "cairn-system-v 1 "
 
+/* The keeper writes no record: its calls on files would wait for the journal. */
+static bool is_owner;
+
 static bool is_left(uint64_t word)
 {
     return (word & (CAIRN_IPC_OWN | CAIRN_IPC_REMOVED)) == CAIRN_IPC_OWN;
 }
 
-void cairn_ipc_begin(cairn_control *control, const char *record, uint64_t key)
+/* The calls that an earlier tree has made on an object of someone else will be made again. */
+static void warn_of_foreign(cairn_ipc_kind kind, int id)
 {
-    char *text = NULL;
+    cairn_ipc_status status;
+
+    if (cairn_ipc_control(kind, id, IPC_STAT, &status) == 0 || errno == EACCES) {
+        (void)fprintf(stderr,
+                      "cairn: warning: the program has used %s (id %d) that its rank has not created, and that is not "
+                      "rolled back; its results may be wrong\n",
+                      cairn_ipc_name(kind), id);
+    }
+}
+
+static void follow_record(const char *at, uint64_t key)
+{
     uint64_t recorded = 0;
     uint32_t kind = 0;
     uint32_t id = 0;
+
+    if (!cairn_take_text(&at, PREFIX) || !cairn_take_hex(&at, &recorded) || !cairn_take_text(&at, "\n") ||
+        recorded != key) {
+        return;
+    }
+    while (cairn_take_u32(&at, &kind) && kind < CAIRN_IPC_KINDS && cairn_take_text(&at, " ") &&
+           cairn_take_u32(&at, &id)) {
+        if (cairn_take_text(&at, " own\n")) {
+            (void)cairn_ipc_control(kind, (int)id, IPC_RMID, NULL);
+        } else if (cairn_take_text(&at, " foreign\n")) {
+            warn_of_foreign(kind, (int)id);
+        }
+    }
+}
+
+void cairn_ipc_begin(cairn_control *control, const char *record, uint64_t key)
+{
+    char *text = NULL;
 
     if (record == NULL || strlen(record) >= sizeof control->ipc.record) {
         return;
     }
     (void)snprintf(control->ipc.record, sizeof control->ipc.record, "%s", record);
     control->ipc.record_key = key;
-    if (cairn_file_read(record, SIZE_MAX / 2, &text, NULL, NULL) != CAIRN_OK) {
-        return;
-    }
-    const char *at = text;
-    if (cairn_take_text(&at, PREFIX) && cairn_take_hex(&at, &recorded) && cairn_take_text(&at, "\n") &&
-        recorded == key) {
-        while (cairn_take_u32(&at, &kind) && kind < CAIRN_IPC_KINDS && cairn_take_text(&at, " ") &&
-               cairn_take_u32(&at, &id) && cairn_take_text(&at, "\n")) {
-            (void)cairn_ipc_control(kind, (int)id, IPC_RMID, NULL);
-        }
+    is_owner = true;
+    if (cairn_file_read(record, SIZE_MAX / 2, &text, NULL, NULL) == CAIRN_OK) {
+        follow_record(text, key);
+        (void)unlink(record);
     }
     free(text);
-    (void)unlink(record);
 }
 
 void cairn_ipc_record(cairn_ipc_table *table)
 {
     cairn_pack text = {0};
-    bool has_used = false;
 
-    if (table->record[0] == '\0') {
+    if (!is_owner || table->record[0] == '\0') {
         return;
     }
     cairn_pack_printf(&text, PREFIX "%016" PRIx64 "\n", table->record_key);
@@ -61,9 +87,9 @@ void cairn_ipc_record(cairn_ipc_table *table)
         for (uint32_t slot = 0; slot < table->limits[kind]; slot++) {
             const uint64_t word = table->entries[kind][slot].word;
 
-            has_used = true;
-            if (is_left(word)) {
-                cairn_pack_printf(&text, "%u %d\n", (unsigned)kind, (int)cairn_ipc_id_in(word));
+            if ((word & (CAIRN_IPC_USED | CAIRN_IPC_REMOVED)) == CAIRN_IPC_USED) {
+                cairn_pack_printf(&text, "%u %d %s\n", (unsigned)kind, (int)cairn_ipc_id_in(word),
+                                  is_left(word) ? "own" : "foreign");
             }
         }
     }
@@ -72,9 +98,10 @@ void cairn_ipc_record(cairn_ipc_table *table)
 
         (void)(fd >= 0 && cairn_write_all(fd, text.data, text.bytes));
         cairn_close(&fd);
-    } else if (has_used) {
+    } else if (table->has_record) {
         (void)unlink(table->record);
     }
+    table->has_record = text.bytes > empty;
     free(text.data);
 }
 

@@ -3,6 +3,7 @@
 #include "base/text.h"
 #include "image/capture/parts.h"
 #include "image/ipc/parts.h"
+#include "os/file.h"
 #include "os/proc.h"
 #include "os/time.h"
 
@@ -290,6 +291,14 @@ static cairn_status pack_object(const found_object *found)
 
 /* ---------------------------------------------------------------- all objects */
 
+/* The kernel then removes a segment when the owner has read or filled it, and detaches. */
+static bool is_removal_forced(void)
+{
+    char line[8];
+
+    return cairn_file_read_line("/proc/sys/kernel/shm_rmid_forced", line, sizeof line) && line[0] == '1';
+}
+
 static cairn_status save(const found_object *found, const segment_use *uses)
 {
     const cairn_tree *tree = found->capture->tree;
@@ -305,6 +314,10 @@ static cairn_status save(const found_object *found, const segment_use *uses)
     }
     if (found->table->surveyed != tree->control->saving + 1) {
         return refuse(found, 0, "that only processes of an earlier release are left with", CURE_UNKNOWN);
+    }
+    if (found->kind == CAIRN_IPC_SEGMENT && is_removal_forced()) {
+        return refuse(found, 0, "on a host with kernel.shm_rmid_forced, where a restore would lose it",
+                      "Use POSIX shared memory, or have that setting changed");
     }
     if (found->kind == CAIRN_IPC_SEGMENT && use->count > 0 && use->bytes != cairn_ipc_mapped_bytes(row->size)) {
         return refuse(found, 0, "in a mapping of another size", "Attach all of it, and without SHM_HUGETLB");

@@ -64,6 +64,7 @@ typedef struct cairn_ipc_table {
     /* See cairn_ipc_begin. */
     uint64_t record_key;
     char record[4096];
+    bool has_record;
 
     cairn_ipc_id ids[CAIRN_IPC_SLOTS]; /* of the restored objects, in the image's order */
     cairn_ipc_entry entries[CAIRN_IPC_KINDS][CAIRN_IPC_SLOTS];
