@@ -12,7 +12,7 @@
  * end. The last row needs no line feed; a quoted field that never ends takes the rest of the file
  * and is reported. Empty lines are skipped, except in files of one column, where they are rows with
  * a missing value. A UTF-8 byte order mark at the start of a file is skipped. Text that is written
- * otherwise is recoded (recode.h). */
+ * otherwise is recoded (recode.h). A plan may also skip the rows of cairn_csv_is_blank. */
 #ifndef CAIRN_DATASET_TABLE_CSV_H
 #define CAIRN_DATASET_TABLE_CSV_H
 

@@ -30,7 +30,8 @@ function table(index) {
     const end = pick(['\n', '\r\n']);
     const lines = ['k,t,n,m,x'];
     for (let i = 0; i < rows; i++) {
-        lines.push([quoted(pick(texts)), quoted(pick(texts)), pick(numbers), pick(numbers), pick(extreme)].join(','));
+        const line = [quoted(pick(texts)), quoted(pick(texts)), pick(numbers), pick(numbers), pick(extreme)].join(',');
+        lines.push(line === ',,,,' ? '"",,,,' : line); // scan skips a blank row, and DuckDB does not
     }
     const path = `${folder}/table-${index}.csv`;
     writeFileSync(path, lines.join(end) + (random(2) === 0 ? end : ''));
