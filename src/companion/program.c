@@ -6,8 +6,10 @@
 #include "os/rank/descendants.h"
 #include "os/rank/request_signals.h"
 #include "rundir/config.h"
+#include "rundir/paths.h"
 
 #include <errno.h>
+#include <math.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
@@ -56,10 +58,29 @@ static int before_exec(void *context)
     return cairn_journal_attach(c->journal);
 }
 
+static void warn(void *context, const char *text)
+{
+    obstacles_warn(context, text);
+}
+
+/* Multiples of the golden ratio keep neighbouring ranks far apart. The snapshot's number keeps a rank
+ * from the ids that it had after its last restore. */
+static double id_position(const companion *c)
+{
+    return fmod((0.6180339887 * c->rank) + (0.4142135624 * (double)c->snapshot), 1);
+}
+
 static cairn_tree_options options_of(companion *c)
 {
-    return (cairn_tree_options){
-        .tools = c->tools, .files = c->mapped, .shielded = c->is_shielded, .before_exec = before_exec, .context = c};
+    return (cairn_tree_options){.tools = c->tools,
+                                .files = c->mapped,
+                                .shielded = c->is_shielded,
+                                .before_exec = before_exec,
+                                .context = c,
+                                .translates_ids = cairn_config_number(CONFIG_PID_NAMESPACE, 1) == 0,
+                                .id_position = id_position(c),
+                                .ignores_cpu_features = cairn_config_flag(CONFIG_IGNORE_CPU_FEATURES),
+                                .warn = warn};
 }
 
 cairn_status program_check(companion *c, cairn_error *error)
@@ -88,6 +109,7 @@ cairn_status program_launch(companion *c, cairn_error *error)
 {
     program *const own = &c->program;
     cairn_tree_options options = options_of(c);
+    char system_v[CAIRN_PATH_BYTES];
 
     c->committed_age_ms = c->saved.age_ms;
     own->state = c->saved.state;
@@ -108,6 +130,8 @@ cairn_status program_launch(companion *c, cairn_error *error)
     if (!list_externals(c, &options.externals)) {
         return cairn_fail(error, CAIRN_E_NOMEM, "no memory for the program's descriptors");
     }
+    (void)cairn_rundir_child(system_v, cairn_path_parent(system_v, c->mapped), RUNDIR_SYSTEM_V, c->rank, NULL);
+    options.system_v = system_v;
     status = c->snapshot == 0 ? start(c, &options, error)
                               : cairn_tree_restore(&own->tree, &options, c->image, c->image_bytes, error);
     free_externals(options.externals);

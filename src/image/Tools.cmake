@@ -1,5 +1,5 @@
 # The parts of src/image that run inside a process tree.
-add_executable(cairn_keeper image/keeper/main.c)
+add_executable(cairn_keeper image/keeper/main.c image/keeper/broker.c image/keeper/namespace.c)
 target_link_libraries(cairn_keeper PRIVATE cairn_serial)
 target_link_options(cairn_keeper PRIVATE LINKER:--as-needed) # it starts without LD_LIBRARY_PATH
 cairn_tool(cairn_keeper cairn-keeper)

@@ -61,6 +61,43 @@ typedef struct cairn_control_ring {
 
 #define CAIRN_LEND_MEMORY (-1)
 
+/* A restored tree has its old ids for real if the keeper can give it a PID namespace
+ * (keeper/namespace.h). The table of ids is then empty once it runs. All ids in the control block
+ * are those inside the namespace, but for `owner` and `outer_program`. */
+typedef struct cairn_control_namespace {
+    /* The owner's request. */
+    int32_t parent_id; /* for the program's parent; 0: no namespace is wanted */
+    int32_t loader_id, highest_id;
+    int32_t first_new_id; /* for the first process or thread that the program creates */
+    int64_t clocks[2];    /* CLOCK_MONOTONIC and CLOCK_BOOTTIME continue from here, in nanoseconds */
+
+    /* The keeper's answer. */
+    int32_t is_active;
+    int32_t lends_capability; /* the loaders have CAP_SYS_ADMIN, which the agents must drop */
+    int32_t error;            /* the errno of `step`, if there is no namespace */
+    char step[64];
+    int64_t clock_shifts[2]; /* the tree's clocks minus the owner's */
+    uint32_t broker_bytes;
+    char broker[16]; /* an abstract socket (keeper/broker.h) */
+
+    _Atomic int32_t outer_program;
+    _Atomic uint32_t clone_lock; /* held from choosing an id until a thread has it */
+} cairn_control_namespace;
+
+#define CAIRN_NS_PER_TICK 10000000 /* of the times in /proc/PID/stat */
+
+/* The start times of the restored processes, by which psutil and Java recognise them. */
+typedef struct cairn_control_births {
+    uint64_t restored_at; /* in ticks; a process that has started later only has the same id */
+    uint32_t count;
+    struct {
+        int32_t stable;
+        uint64_t ticks;
+    } items[CAIRN_CONTROL_THREADS];
+} cairn_control_births;
+
+#define CAIRN_CONTROL_EXTERNALS 16
+
 typedef struct cairn_control {
     uint32_t version;
     int32_t owner, keeper;
@@ -99,7 +136,24 @@ typedef struct cairn_control {
     _Atomic uint32_t sent[CAIRN_ID_LIMIT];
 
     /* Agents of image version 1 know nothing from here on. */
+    cairn_control_namespace namespace;
+    int32_t session, real_session; /* around the tree: its first id, and the kernel's now */
+    struct {
+        uint64_t id;
+        int32_t fd; /* the owner's */
+    } externals[CAIRN_CONTROL_EXTERNALS];
+    uint32_t external_count;
+    cairn_control_births births;
+    /* What this launch has passed on to the program, such as its nice value (agent/settings.c). */
+    _Atomic uint32_t has_inherited[2]; /* for a process, for a thread */
+    _Atomic int64_t inherited[2][24];
     cairn_ipc_table ipc;
+    /* The processor time that restored threads and processes had used, by their clocks' ids. */
+    _Atomic uint32_t used_count;
+    struct {
+        int32_t clock;
+        int64_t ns;
+    } used[2 * CAIRN_CONTROL_THREADS];
 } cairn_control;
 
 /* The part of it that every agent has mapped. */
@@ -112,6 +166,10 @@ typedef struct cairn_stopped_process {
     uint64_t first_vdso; /* the one that glibc knows */
     uint64_t vdso_functions[CAIRN_VDSO_FUNCTIONS];
     char refusal[128]; /* what it has that cannot be saved, or "" */
+
+    /* Agents of image version 1 have nothing from here on. */
+    uint32_t restores;
+    char executable[4096];
 } cairn_stopped_process;
 
 typedef struct cairn_stopped_thread {
@@ -163,6 +221,17 @@ static inline bool cairn_id_is_taken(const cairn_control *control, int32_t real)
         }
     }
     return false;
+}
+
+/* `shown` is the start time in the process's /proc/PID/stat, as the tree sees it. */
+static inline uint64_t cairn_control_birth(const cairn_control *control, int32_t stable, uint64_t shown)
+{
+    for (uint32_t i = 0; i < control->births.count && shown <= control->births.restored_at; i++) {
+        if (control->births.items[i].stable == stable) {
+            return control->births.items[i].ticks;
+        }
+    }
+    return shown;
 }
 
 static inline void cairn_ring_add(cairn_control_ring *ring, int32_t pid, int signal)

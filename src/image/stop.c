@@ -5,6 +5,7 @@
  * the child of its vfork. So after a while all continue, and the next round has twice the time. */
 #include "base/array.h"
 #include "base/parse.h"
+#include "image/blocked_call.h"
 #include "image/system_call.h"
 #include "image/tree_parts.h"
 #include "os/proc.h"
@@ -23,6 +24,7 @@
 typedef struct stop_round {
     cairn_tree *tree;
     uint32_t number;
+    uint64_t seccomp;    /* seccomp_state of the keeper */
     bool is_complete;    /* in this pass, so far */
     pid_t late;          /* a process that has not stopped in this pass */
     pid_t without_agent; /* one that has had no agent in all passes; -1 before the first ends */
@@ -52,6 +54,18 @@ static bool has_cut_signal(const char *status, const char *label)
            (set & CAIRN_SIGNAL_BIT(CAIRN_CUT_SIGNAL)) != 0;
 }
 
+/* The sum of the seccomp mode and the number of filters, which Linux shows from 5.9 on. */
+static uint64_t seccomp_state(const char *status)
+{
+    uint64_t sum = 0;
+
+    for (const char *at = status;
+         at != NULL && (at = strstr(at, "\nSeccomp")) != NULL && (at = strchr(at, '\t')) != NULL;) {
+        sum += cairn_leading_u64(at, 0);
+    }
+    return sum;
+}
+
 /* The signal is sent only to a process that handles it, and never piles up in a thread that blocks
  * it. */
 static void signal_thread(stop_round *round, const cairn_tree_process *process, size_t slot)
@@ -62,10 +76,13 @@ static void signal_thread(stop_round *round, const cairn_tree_process *process, 
     siginfo_t info = {.si_signo = CAIRN_CUT_SIGNAL, .si_code = SI_QUEUE};
 
     info.si_value.sival_int = (int)slot;
-    if (status != NULL && has_cut_signal(status, "\nSigCgt:\t") && !has_cut_signal(status, "\nSigPnd:\t")) {
-        const uint64_t wanted = cairn_slot_wanted(round->number, id);
+    if (status != NULL && seccomp_state(status) > round->seccomp) { /* it might kill the agent's handler */
+        round->status = cairn_tree_fail(round->error, CAIRN_E_STATE, process->pid, "has installed a seccomp filter");
+    } else if (status != NULL && has_cut_signal(status, "\nSigCgt:\t") && !has_cut_signal(status, "\nSigPnd:\t")) {
+        const uint64_t wanted = cairn_slot_wanted(round->number, round->tree->threads[slot].inner_id);
 
         *value = wanted;
+        cairn_blocked_call_describe(id, &info);
         if (CAIRN_SYSTEM_CALL(SYS_rt_tgsigqueueinfo, process->pid, id, CAIRN_CUT_SIGNAL, &info) != 0) {
             (void)atomic_compare_exchange_strong(value, &(uint64_t){wanted}, 0);
         }
@@ -124,7 +141,7 @@ static uint32_t find_slot(stop_round *round, pid_t pid, pid_t id)
         return CAIRN_TREE_NONE;
     }
     tree->control->slots[tree->thread_count] = 0;
-    tree->threads[tree->thread_count] = (cairn_tree_thread){.id = id};
+    tree->threads[tree->thread_count] = (cairn_tree_thread){.id = id, .inner_id = cairn_tree_inner(tree, id)};
     return (uint32_t)tree->thread_count++;
 }
 
@@ -165,8 +182,8 @@ static void visit_zombie(stop_round *round, cairn_tree_process *process, int wai
     if (process->parent == CAIRN_TREE_NONE) {
         note_late(round, process->pid); /* the keeper is about to reap it */
     } else if (WIFSIGNALED(wait_status) &&
-               cairn_control_note_death(tree->control, process->pid, WTERMSIG(wait_status))) {
-        (void)kill(tree->keeper, SIGCHLD);
+               cairn_control_note_death(tree->control, cairn_tree_inner(tree, process->pid), WTERMSIG(wait_status))) {
+        (void)kill(tree->parent, SIGCHLD);
     }
 }
 
@@ -224,9 +241,9 @@ static void make_pass(stop_round *round)
         no_memory(round);
         return;
     }
-    tree->processes[0] = (cairn_tree_process){.pid = tree->control->program, .parent = CAIRN_TREE_NONE, .memory = -1};
+    tree->processes[0] = (cairn_tree_process){.pid = tree->program, .parent = CAIRN_TREE_NONE, .memory = -1};
     tree->process_count = 1;
-    add_children(round, tree->keeper, tree->keeper, CAIRN_TREE_NONE);
+    add_children(round, tree->parent, tree->parent, CAIRN_TREE_NONE);
     for (uint32_t i = 0; i < tree->process_count && round->status == CAIRN_OK; i++) {
         visit_process(round, i);
     }
@@ -379,6 +396,9 @@ cairn_status cairn_tree_stop(cairn_tree *tree, cairn_error *error)
     if (!cairn_tree_is_supported()) {
         return cairn_fail(error, CAIRN_E_STATE, CAIRN_TREE_UNSUPPORTED);
     }
+    char *given = cairn_proc_read(tree->parent, "status", NULL);
+    const uint64_t seccomp = given != NULL ? seccomp_state(given) : UINT64_MAX;
+    free(given);
     for (int i = 0; i < ROUNDS && status == CAIRN_E_TIMEOUT; i++) {
         const double seconds = FIRST_ROUND_SECONDS * (1 << i);
 
@@ -386,9 +406,12 @@ cairn_status cairn_tree_stop(cairn_tree *tree, cairn_error *error)
         if (i > 0) {
             cairn_sleep(seconds / 4); /* or the threads would stop again before they have released anything */
         }
-        round = (stop_round){.tree = tree, .number = tree->control->round, .without_agent = -1, .error = error};
+        round = (stop_round){
+            .tree = tree, .number = tree->control->round, .seccomp = seccomp, .without_agent = -1, .error = error};
         status = gather(&round, cairn_monotonic() + seconds);
-        if (status == CAIRN_E_TIMEOUT && round.without_agent > 0) {
+        if (status == CAIRN_E_TIMEOUT && cairn_tree_check_namespaces(tree, round.late, round.late, error) != CAIRN_OK) {
+            status = CAIRN_E_STATE;
+        } else if (status == CAIRN_E_TIMEOUT && round.without_agent > 0) {
             status = explain_no_agent(round.without_agent, error);
         }
     }

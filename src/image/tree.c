@@ -6,6 +6,7 @@
 #include "image/tree_parts.h"
 #include "os/child.h"
 #include "os/file.h"
+#include "os/host.h"
 #include "os/path.h"
 #include "os/pid_handle.h"
 #include "os/proc.h"
@@ -65,6 +66,11 @@ cairn_status cairn_tree_create(cairn_tree **out, const cairn_tree_options *optio
     tree->control->owner = getpid();
     tree->control->is_shielded = options->shielded;
     (void)snprintf(tree->control->tools, sizeof tree->control->tools, "%s", options->tools);
+    for (size_t i = 0; i < options->externals.count && i < CAIRN_CONTROL_EXTERNALS; i++) {
+        tree->control->externals[i].id = options->externals.items[i].id;
+        tree->control->externals[tree->control->external_count++].fd = options->externals.items[i].fd;
+    }
+    cairn_ipc_begin(tree->control, options->system_v, cairn_place());
     *out = tree;
     return CAIRN_OK;
 }
@@ -201,6 +207,9 @@ cairn_status cairn_tree_start(cairn_tree **out, const cairn_tree_options *option
         cairn_tree_free(tree);
         return status;
     }
+    tree->program = tree->control->program;
+    tree->parent = tree->keeper;
+    tree->control->session = tree->control->real_session;
     *out = tree;
     return CAIRN_OK;
 }
@@ -221,6 +230,7 @@ void cairn_tree_forget(cairn_tree *tree)
 {
     for (size_t i = 0; i < tree->process_count; i++) {
         cairn_close(&tree->processes[i].memory);
+        free(tree->processes[i].executable);
     }
     tree->process_count = 0;
     tree->thread_count = 0;
@@ -265,8 +275,8 @@ static void read_notices(cairn_tree *tree)
     while (!tree->control->has_ended && !tree->is_keeper_lost && got > 0) {
         got = recv(tree->socket, bytes, sizeof bytes, MSG_DONTWAIT);
         tree->is_keeper_lost = got == 0 || (got < 0 && errno != EAGAIN && errno != EINTR);
-        if (tree->is_keeper_lost && tree->control->program > 0) {
-            (void)kill(-tree->control->program, SIGKILL);
+        if (tree->is_keeper_lost && tree->program > 0 && !tree->control->namespace.is_active) {
+            (void)kill(-tree->program, SIGKILL);
         }
     }
     if (tree->control->has_ended) {
@@ -305,25 +315,12 @@ bool cairn_tree_take_death(cairn_tree *tree, cairn_tree_death *death)
 
 pid_t cairn_tree_pid(const cairn_tree *tree)
 {
-    return tree->control->program;
+    return tree->program;
 }
 
 pid_t cairn_tree_keeper(const cairn_tree *tree)
 {
     return tree->keeper;
-}
-
-pid_t cairn_tree_find(const cairn_tree *tree, pid_t known)
-{
-    const pid_t real = known > 0 ? cairn_id_real(tree->control, known) : 0;
-    cairn_tree_stat stat;
-
-    for (pid_t pid = real; pid > 1 && cairn_tree_read_stat(pid, &stat); pid = (pid_t)stat.fields[CAIRN_STAT_PARENT]) {
-        if ((pid_t)stat.fields[CAIRN_STAT_PARENT] == tree->keeper) {
-            return cairn_proc_has_ended(real) ? 0 : real;
-        }
-    }
-    return 0;
 }
 
 bool cairn_tree_read_stat(pid_t id, cairn_tree_stat *stat)
@@ -339,14 +336,6 @@ bool cairn_tree_read_stat(pid_t id, cairn_tree_stat *stat)
     }
     free(text);
     return ok;
-}
-
-void cairn_tree_signal(cairn_tree *tree, int signal)
-{
-    if (!tree->is_keeper_lost) {
-        cairn_ring_add(&tree->control->sent_to_groups, 0, signal);
-        (void)kill(-tree->control->program, signal);
-    }
 }
 
 cairn_tree_files *cairn_tree_take_files(cairn_tree *tree)
@@ -396,12 +385,12 @@ void cairn_tree_free(cairn_tree *tree)
         (void)kill(tree->keeper, SIGCONT);
         if (cairn_child_wait(tree->keeper) > 128) {
             kill_strays(tree);
-            cairn_ipc_remove(tree->control);
         }
     }
     cairn_close(&tree->socket);
     cairn_close(&tree->control_fd);
     if (tree->control != NULL) {
+        cairn_ipc_remove(tree->control);
         (void)munmap(tree->control, sizeof *tree->control);
     }
     cairn_tree_forget(tree);
@@ -412,5 +401,6 @@ void cairn_tree_free(cairn_tree *tree)
     free(tree->processes);
     free(tree->threads);
     free(tree->files_directory);
+    free(tree->first_cpu.data);
     free(tree);
 }

@@ -35,6 +35,9 @@ typedef struct cairn_tree_externals {
 typedef struct cairn_tree_options {
     const char *tools; /* the directory of the agent, the loader and the keeper */
     const char *files; /* a directory for copies of mapped files, which all hosts can reach */
+    /* A file that lists the tree's System V objects, so that the tree which replaces it can remove
+     * those that it has left. May be NULL. */
+    const char *system_v;
     cairn_tree_externals externals;
     /* Runs in the tree's first process before it executes anything, and must be async-signal-safe.
      * Returns 0 or an errno. May be NULL. */
@@ -43,6 +46,15 @@ typedef struct cairn_tree_options {
     /* The processes drop SIGTERM, SIGUSR1 and SIGUSR2 unless the tree or its owner has sent them. A
      * batch system sends these to every process of a job, and the owner is to answer them. */
     bool shielded;
+
+    /* These are for a restore. */
+    bool translates_ids; /* it gets no PID namespace, even if the host allows one */
+    /* From 0 to 1: where new ids begin in that namespace. Trees of one host should differ in it,
+     * because programs name their temporary files by their ids. */
+    double id_position;
+    bool ignores_cpu_features;
+    /* Reports what the restored program may notice, in one line. May be NULL. */
+    void (*warn)(void *context, const char *text);
 } cairn_tree_options;
 
 /* Starts a program with exactly this environment, plus the agent in LD_PRELOAD. Of the externals it
@@ -93,22 +105,20 @@ int cairn_tree_descriptor(const cairn_tree *tree);
 bool cairn_tree_has_ended(cairn_tree *tree, int *wait_status);
 /* The program's present process id. */
 pid_t cairn_tree_pid(const cairn_tree *tree);
-/* The program's parent, which ends only when the tree is empty, unless it is killed. */
+/* The program's ancestor, which ends only when the tree is empty, unless it is killed. */
 pid_t cairn_tree_keeper(const cairn_tree *tree);
 /* The present id of the process to which getpid returns `known`, before and after any restore. 0 if
  * that process has ended or is not in the tree. */
 pid_t cairn_tree_find(const cairn_tree *tree, pid_t known);
-/* Sends a signal to the program's process group, as mpirun does. */
-void cairn_tree_signal(cairn_tree *tree, int signal);
 
 typedef struct cairn_tree_death {
     pid_t pid; /* as getpid returned it there */
     int signal;
 } cairn_tree_death;
 
-/* Returns the next descendant of the program that a signal has killed, other than SIGPIPE, one that
- * a process of the tree has sent with kill(2), and one of cairn_tree_signal. It is known here
- * before its parent can act on it. No stop succeeds until it is taken. */
+/* Returns the next descendant of the program that has crashed, or was killed by a signal that the
+ * tree has neither sent nor asked for. It is known here before its parent can act on it. No stop
+ * succeeds until it is taken. */
 bool cairn_tree_take_death(cairn_tree *tree, cairn_tree_death *death);
 
 /* Kills all processes of the tree, and returns when they are gone. Accepts NULL. */

@@ -3,6 +3,7 @@
 #ifndef CAIRN_IMAGE_TREE_PARTS_H
 #define CAIRN_IMAGE_TREE_PARTS_H
 
+#include "base/pack.h"
 #include "image/maps.h"
 #include "image/tree.h"
 
@@ -16,11 +17,14 @@ typedef struct cairn_tree_process {
     bool is_zombie;
     int wait_status;
     int memory; /* its /proc/PID/mem once that is needed, or -1 */
+    /* From its agent, at a capture. */
+    char *executable;
+    bool is_restored; /* or forked from such a process */
 } cairn_tree_process;
 
 /* Its index is that of its slot in the control block. */
 typedef struct cairn_tree_thread {
-    pid_t id;
+    pid_t id, inner_id;
     uint32_t process;
     bool is_listed; /* in the newest pass over the tree; otherwise it has exited */
     bool was_stopped;
@@ -28,14 +32,18 @@ typedef struct cairn_tree_thread {
 
 typedef enum cairn_tree_state { CAIRN_TREE_RUNNING, CAIRN_TREE_STOPPED, CAIRN_TREE_RESTORED } cairn_tree_state;
 
+/* Its ids are those of the owner's PID namespace, unless they are called inner. */
 struct cairn_tree {
     pid_t keeper;
+    pid_t program, parent; /* the parent is the keeper, or in namespaces a descendant of it */
     int socket;
     bool is_keeper_lost;
     cairn_control *control;
     int control_fd;
     uint32_t deaths_taken;
     char *files_directory;
+    bool has_old_agents;  /* it was restored from an image that has agents of version 1 */
+    cairn_pack first_cpu; /* the section CPU of the image that it was restored from */
 
     cairn_tree_state state;
     /* While it is stopped. The program is the first process. */
@@ -65,6 +73,11 @@ cairn_status cairn_tree_launch(cairn_tree *tree, const cairn_tree_options *optio
 /* Returns the descriptor of an external, or -1. */
 int cairn_tree_find_external(cairn_tree_externals externals, uint64_t id);
 
+/* The id of a process or a thread as the tree's kernel calls and the control block have it. */
+pid_t cairn_tree_inner(const cairn_tree *tree, pid_t id);
+/* CAIRN_E_STATE: the process has a namespace or a root directory that its tree was not given. */
+cairn_status cairn_tree_check_namespaces(const cairn_tree *tree, pid_t pid, pid_t thread, cairn_error *error);
+
 /* Makes all waiting threads look at the control block. */
 void cairn_tree_wake(cairn_tree *tree);
 /* Waits until `to_owner` differs from `seen`, or for a short time. */
@@ -78,6 +91,7 @@ enum {
     CAIRN_STAT_GROUP = 5,
     CAIRN_STAT_SESSION = 6,
     CAIRN_STAT_THREADS = 20,
+    CAIRN_STAT_STARTED = 22,
     CAIRN_STAT_WAIT_STATUS = 52,
     CAIRN_STAT_FIELDS
 };

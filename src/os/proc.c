@@ -92,17 +92,33 @@ char *cairn_proc_read(int64_t pid, const char *file, size_t *bytes)
     return content;
 }
 
-pid_t cairn_proc_inner_id(int64_t id)
+/* The line has an id for each namespace, the innermost last. A kernel without namespaces lacks it. */
+static pid_t read_inner(int64_t id, const char *label, pid_t outer)
 {
     char *status = cairn_proc_read(id, "status", NULL);
-    const char *at = status != NULL ? strstr(status, "\nNSpid:") : NULL;
-    uint32_t inner = status != NULL ? (uint32_t)id : 0;
+    const char *at = status != NULL ? strstr(status, label) : NULL;
+    uint32_t inner = status != NULL ? (uint32_t)outer : 0;
 
-    for (bool more = cairn_take_text(&at, "\nNSpid:"); more;) {
+    for (bool more = cairn_take_text(&at, label); more;) {
         more = cairn_take_text(&at, "\t") && cairn_take_u32(&at, &inner);
     }
     free(status);
     return (pid_t)inner;
+}
+
+pid_t cairn_proc_inner_id(int64_t id)
+{
+    return read_inner(id, "\nNSpid:", (pid_t)id);
+}
+
+pid_t cairn_proc_inner_group(int64_t pid)
+{
+    return read_inner(pid, "\nNSpgid:", getpgid((pid_t)pid));
+}
+
+pid_t cairn_proc_inner_session(int64_t pid)
+{
+    return read_inner(pid, "\nNSsid:", getsid((pid_t)pid));
 }
 
 /* Returns the value, to be freed, or NULL. */

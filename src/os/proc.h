@@ -40,6 +40,9 @@ char *cairn_proc_read(int64_t pid, const char *file, size_t *bytes);
 /* The id by which a process or a thread knows itself, which differs in a PID namespace below this
  * process's. 0: it has ended. */
 pid_t cairn_proc_inner_id(int64_t id);
+/* The same for the ids of its process group and its session. 0: that lies outside its namespace. */
+pid_t cairn_proc_inner_group(int64_t pid);
+pid_t cairn_proc_inner_session(int64_t pid);
 /* Copies a variable of the environment with which the process began. False: absent, or too long. */
 bool cairn_proc_getenv(int64_t pid, const char *name, char *value, size_t capacity);
 /* Whether that environment has the variable with this value; NULL: with any. */

@@ -4,6 +4,7 @@
 #include "image/format.h"
 #include "image/host/cpu.h"
 #include "image/loader/orders.h"
+#include "image/origin.h"
 
 #include <stdlib.h>
 
@@ -62,7 +63,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     }
     (void)cairn_descriptors_read(&descriptors, image.sections[CAIRN_SECTION_DESCRIPTORS],
                                  image.bytes[CAIRN_SECTION_DESCRIPTORS], walk(&image, data + size), NULL);
-    (void)cairn_cpu_check(image.sections[CAIRN_SECTION_CPU], image.bytes[CAIRN_SECTION_CPU], NULL);
+    (void)cairn_cpu_check(image.sections[CAIRN_SECTION_CPU], image.bytes[CAIRN_SECTION_CPU], false, NULL);
+    cairn_origin origin;
+    (void)cairn_origin_read(&origin, &image, NULL);
+    free(origin.processes);
     cairn_descriptors_free(descriptors);
     cairn_image_release(&image);
     return 0;

@@ -9,6 +9,7 @@ in_memory=yes
 cd "$room" || exit 1
 zstd -dqc "$top/tests/released/a81aea3/collectives.tar.zst" | tar -x --no-same-owner || give_up "no sample"
 export PATH=$tools:$PATH
+export CAIRN_RENUMBER_STEPS=1 # the program's steps are only labels, and begin at 0 in every launch
 
 begin "$cairn" run -n 7 --spares 1 --dir collectives --interval off -- program_released_collectives gate
 until_true 30 grep -q 'the first round is complete' "$err" || give_up "the collectives are not completed"

@@ -14,6 +14,8 @@
 
 #include <fcntl.h>
 #include <grp.h>
+#include <linux/filter.h>
+#include <linux/seccomp.h>
 #include <poll.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
@@ -31,6 +33,7 @@ typedef struct tree_bed {
     cairn_tree_external externals[4];
     int input[2], output[2];
     char text[1000]; /* the output but for the gates */
+    char warnings[1000];
     unsigned char *image;
     size_t bytes;
     cairn_error error;
@@ -87,20 +90,31 @@ static inline bool bed_is(const tree_bed *bed, cairn_status status, cairn_status
 
 #define BED_OK(bed, call) CU_ASSERT_FATAL(bed_is(bed, call, CAIRN_OK, ""))
 
+static inline void bed_warn(void *context, const char *text)
+{
+    tree_bed *bed = context;
+
+    (void)cairn_text_append(bed->warnings, sizeof bed->warnings, "%s\n", text);
+}
+
 /* `variable` is one more for the program, or NULL. */
 static inline void bed_start_with(tree_bed *bed, const char *const *argv, const char *variable, bool shielded)
 {
     bed_prepare();
     bed_new_external();
-    *bed = (tree_bed){
-        .options = {.tools = bed_directory, .files = "files", .externals = {bed->externals, 4}, .shielded = shielded}};
+    *bed = (tree_bed){.options = {.tools = bed_directory,
+                                  .files = "files",
+                                  .externals = {bed->externals, 4},
+                                  .shielded = shielded,
+                                  .warn = bed_warn,
+                                  .context = bed}};
     CU_ASSERT_FATAL(pipe2(bed->input, O_CLOEXEC) == 0 && pipe2(bed->output, O_CLOEXEC) == 0);
     bed->externals[0] = (cairn_tree_external){0, bed->input[0]};
     bed->externals[1] = (cairn_tree_external){1, bed->output[1]};
     bed->externals[2] = (cairn_tree_external){2, STDERR_FILENO};
     bed->externals[3] = (cairn_tree_external){BED_EXTERNAL, BED_EXTERNAL};
-    BED_OK(bed, cairn_tree_start(&bed->tree, &bed->options, argv,
-                                 CAIRN_ARGV("PATH=/usr/bin:/bin", "EXTERNAL=99", variable), &bed->error));
+    BED_OK(bed,
+           cairn_tree_start(&bed->tree, &bed->options, argv, CAIRN_ARGV("PATH=/usr/bin:/bin", variable), &bed->error));
 }
 
 static inline void bed_start(tree_bed *bed, const char *const *argv)
@@ -226,13 +240,47 @@ static inline void bed_cycle(tree_bed *bed)
     }
 }
 
+/* Once with real ids, where this host allows them, and once with translated ones. */
 static inline void bed_run_case(const char *name)
 {
     tree_bed bed;
 
-    bed_start(&bed, SUBJECT(name));
-    bed_cycle(&bed);
-    CU_ASSERT_EQUAL(bed_finish(&bed), 0);
+    for (int translates = 0; translates < 2; translates++) {
+        bed_start(&bed, SUBJECT(name));
+        bed.options.translates_ids = translates;
+        bed_cycle(&bed);
+        CU_ASSERT_EQUAL(bed_finish(&bed), 0);
+    }
+}
+
+/* Runs a part of a test that changes its process for good. */
+static inline void bed_in_child(void (*part)(void))
+{
+    bed_prepare();
+    const unsigned failures = CU_get_number_of_failures();
+    const pid_t pid = cairn_fork(SIGKILL);
+    if (pid == 0) {
+        jmp_buf fatal;
+
+        CU_get_current_test()->pJumpBuf = &fatal;
+        if (setjmp(fatal) == 0) {
+            part();
+        }
+        (void)fflush(NULL);
+        _exit(CU_get_number_of_failures() != failures);
+    }
+    CU_ASSERT_EQUAL(cairn_child_wait(pid), 0);
+}
+
+static inline void bed_refuse_call(uint32_t number, uint32_t error_number)
+{
+    struct sock_filter code[] = {BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, nr)),
+                                 BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, number, 0, 1),
+                                 BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | error_number),
+                                 BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW)};
+
+    CU_ASSERT_FATAL(prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) == 0 &&
+                    prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &(struct sock_fprog){4, code}) == 0);
 }
 
 #endif

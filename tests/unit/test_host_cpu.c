@@ -46,7 +46,7 @@ static cairn_status check(const record *edited)
             cairn_pack_u32(&pack, edited->offsets[i]);
         }
     }
-    const cairn_status status = cairn_cpu_check(pack.data, pack.bytes, &error);
+    const cairn_status status = cairn_cpu_check(pack.data, pack.bytes, false, &error);
     free(pack.data);
     return status;
 }
@@ -126,7 +126,7 @@ static void damage(void)
 
     cairn_cpu_pack(&pack);
     for (size_t bytes = 0; bytes < pack.bytes; bytes++) {
-        CU_ASSERT_EQUAL(cairn_cpu_check(pack.data, bytes, NULL), CAIRN_E_CORRUPT);
+        CU_ASSERT_EQUAL(cairn_cpu_check(pack.data, bytes, false, NULL), CAIRN_E_CORRUPT);
     }
     free(pack.data);
     edited.names[1] = '\033';

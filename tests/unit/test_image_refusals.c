@@ -21,10 +21,8 @@ static void refusals(void)
     check_refusal(CAIRN_ARGV("./static_subject"), "is statically linked");
     check_refusal(CAIRN_ARGV("sh", "-c", "./static_subject; exit $?"), "static_subject (process");
     check_refusal(SUBJECT("no_agent"), "without libcairn-agent.so in LD_PRELOAD");
-    check_refusal(SUBJECT("system_v"), "System V shared memory");
     check_refusal(SUBJECT("inheritance"), "priority inheritance");
     check_refusal(SUBJECT("thread_timer"), "POSIX timer");
-    check_refusal(SUBJECT("no_directory"), "working directory");
     check_refusal(SUBJECT("undumpable"), "undumpable");
 
     const int fd = open("both", O_RDWR | O_CREAT | O_CLOEXEC, 0600);
@@ -49,7 +47,7 @@ static void check_temporary(const char *name, cairn_status status, const char *t
 
 static void temporary_obstacles(void)
 {
-    check_temporary("written_file", CAIRN_E_STATE, "a file for writing");
+    check_temporary("no_directory", CAIRN_E_STATE, "working directory");
     check_temporary("deaf", CAIRN_E_AGAIN, "has a thread that does not stop");
 }
 
@@ -264,7 +262,7 @@ static void shield(void)
     bed_open_gate(&bed);
     CU_ASSERT_FATAL(bed_await_gate(&bed));
     BED_OK(&bed, cairn_tree_stop(bed.tree, &bed.error));
-    cairn_tree_signal(bed.tree, SIGUSR1);
+    CU_ASSERT(sigqueue(cairn_tree_pid(bed.tree), SIGUSR1, (union sigval){0}) == 0);
     cairn_tree_resume(bed.tree);
     BED_OK(&bed, bed_save(&bed));
     bed_restore(&bed);

@@ -5,8 +5,6 @@
 #include "support/tree_bed.h"
 
 #include <errno.h>
-#include <linux/filter.h>
-#include <linux/seccomp.h>
 #include <sched.h>
 #include <sys/ioctl.h>
 #include <sys/mount.h>
@@ -72,18 +70,25 @@ static void at_any_instruction(void)
     CU_ASSERT_EQUAL(bed_finish(&bed), 0);
 }
 
-static void check_script(const char *const *argv, const char *expected)
+static void run_script(const char *const *argv, const char *expected, bool translates_ids)
 {
     cairn_tree_death death;
     tree_bed bed;
 
     bed_start(&bed, argv);
+    bed.options.translates_ids = translates_ids;
     bed_cycle(&bed);
     bed_open_gate(&bed);
     bed_cycle(&bed);
     CU_ASSERT(!cairn_tree_take_death(bed.tree, &death));
     CU_ASSERT_EQUAL(bed_finish(&bed), W_EXITCODE(7, 0));
     CU_ASSERT_STRING_EQUAL(bed.text, expected);
+}
+
+static void check_script(const char *const *argv, const char *expected)
+{
+    run_script(argv, expected, false);
+    run_script(argv, expected, true);
 }
 
 /* The second program is started by a shell that has been restored. */
@@ -140,43 +145,13 @@ static void affinities(void)
     bed_run_case("affinity");
 }
 
-/* Runs a part of a test that changes its process for good. */
-static void in_child(void (*part)(void))
-{
-    bed_prepare();
-    const unsigned failures = CU_get_number_of_failures();
-    const pid_t pid = cairn_fork(SIGKILL);
-    if (pid == 0) {
-        jmp_buf fatal;
-
-        CU_get_current_test()->pJumpBuf = &fatal;
-        if (setjmp(fatal) == 0) {
-            part();
-        }
-        (void)fflush(NULL);
-        _exit(CU_get_number_of_failures() != failures);
-    }
-    CU_ASSERT_EQUAL(cairn_child_wait(pid), 0);
-}
-
-static void refuse_call(uint32_t number, uint32_t error_number)
-{
-    struct sock_filter code[] = {BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, nr)),
-                                 BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, number, 0, 1),
-                                 BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | error_number),
-                                 BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW)};
-
-    CU_ASSERT_FATAL(prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) == 0 &&
-                    prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &(struct sock_fprog){4, code}) == 0);
-}
-
 static void with_few_calls(void)
 {
     tree_bed bed;
 
-    refuse_call(SYS_process_vm_readv, EPERM);
-    refuse_call(SYS_vmsplice, EPERM);
-    refuse_call(SYS_ioctl, ENOTTY);
+    bed_refuse_call(SYS_process_vm_readv, EPERM);
+    bed_refuse_call(SYS_vmsplice, EPERM);
+    bed_refuse_call(SYS_ioctl, ENOTTY);
     bed_start_with(&bed, SUBJECT("memory"), "NO_GUARDS=1", false);
     bed_cycle(&bed);
     /* What Yama would make necessary. */
@@ -190,7 +165,7 @@ static void with_few_calls(void)
 
 static void on_an_old_kernel(void)
 {
-    in_child(with_few_calls);
+    bed_in_child(with_few_calls);
 }
 
 /* This is the test's own namespace of process ids. */
@@ -207,6 +182,7 @@ static void with_repeated_ids(void)
 
     give_out_ids_after(20);
     bed_start(&bed, SUBJECT("new_ids"));
+    bed.options.translates_ids = true;
     for (int gate = 0; gate < 2; gate++) {
         CU_ASSERT_FATAL(bed_await_gate(&bed));
         BED_OK(&bed, bed_save(&bed));
@@ -253,12 +229,12 @@ static void in_namespaces(void)
         (void)puts("\nSKIPPED: another host: no user namespaces");
         return;
     }
-    in_child(as_another_host);
+    bed_in_child(as_another_host);
 }
 
 static void another_host(void)
 {
-    in_child(in_namespaces);
+    bed_in_child(in_namespaces);
 }
 
 UNIT_MAIN("image restore", {"memory", memory}, {"sparse memory", sparse}, {"shared memory", shared},

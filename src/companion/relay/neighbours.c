@@ -63,7 +63,7 @@ static bool add_neighbour(cairn_relay *relay, uint32_t rank, const port_card *ca
     if (!CAIRN_RESERVE(relay->neighbours, relay->neighbour_capacity, relay->neighbour_count + 1)) {
         return false;
     }
-    port_header *front = port_map_neighbour(card, &relay->own.layout, relay->rank, NULL);
+    port_header *front = port_map_neighbour(cairn_port_open_file, card, &relay->own.layout, relay->rank, NULL);
 
     if (front != NULL) {
         relay->neighbours[relay->neighbour_count++] = (relay_neighbour){.rank = rank, .front = front};

@@ -89,8 +89,7 @@ cairn_status cairn_relay_open(cairn_relay **out, cairn_process *process, cairn_e
                            .count = cairn_count(process),
                            .accounts = accounts,
                            .program = {.fd = -1},
-                           .externals = {{CAIRN_RELAY_FIRST_EXTERNAL + RELAY_PORT, -1},
-                                         {CAIRN_RELAY_FIRST_EXTERNAL + RELAY_BELL, cairn_idle_bell(process)}}};
+                           .externals = {{PORT_EXTERNAL, -1}, {PORT_EXTERNAL + RELAY_BELL, cairn_idle_bell(process)}}};
     cairn_status status = relay->externals[RELAY_BELL].fd < 0
                               ? cairn_fail_errno(error, errno, "the companion's doorbell", "create")
                               : make_port(relay, error);

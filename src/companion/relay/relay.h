@@ -12,8 +12,7 @@
 
 typedef struct cairn_relay cairn_relay;
 
-#define CAIRN_RELAY_FIRST_TAG      16 /* lower tags are not the relay's */
-#define CAIRN_RELAY_FIRST_EXTERNAL 16 /* its externals have ids from here to 255 */
+#define CAIRN_RELAY_FIRST_TAG 16 /* lower tags are not the relay's */
 
 /* Protects the state "messages". Not collective. */
 cairn_status cairn_relay_open(cairn_relay **out, cairn_process *process, cairn_error *error);

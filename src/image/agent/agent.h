@@ -20,6 +20,11 @@ void cairn_agent_allow(void);
 uint32_t cairn_agent_restores(void);
 /* The process that owns the tree now, or 0 outside a tree. */
 pid_t cairn_agent_owner(void);
+/* Opens a memfd of the owner, or of another process outside the tree, for reading and writing. Call
+ * it between cairn_agent_defer and cairn_agent_allow. Returns -1 with errno set. */
+int cairn_agent_open_memfd(pid_t pid, int fd);
+/* The same for the external with this id (image/tree.h). */
+int cairn_agent_open_external(uint64_t id);
 /* This process. */
 pid_t cairn_agent_pid(void);
 

@@ -5,22 +5,30 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* paths.c: a restored process's /proc/self/exe is the loader. */
+/* paths.c: the link /proc/self/exe of a restored process may name the loader. */
 void cairn_paths_save(void);
+void cairn_paths_restore(void);
+/* The program's executable if that is so, and otherwise NULL. */
+const char *cairn_paths_lost_executable(void);
 #define CAIRN_PROC_PATH_BYTES 256
 /* Returns `path`, or what it means now. */
 const char *cairn_paths_translate(const char *path, char buffer[static CAIRN_PROC_PATH_BYTES]);
+
+/* proc.c: `fd` has just been opened for reading by this path of the program's. If it would show new
+ * ids or start times, it is replaced by a copy with the old ones. */
+void cairn_proc_correct(int fd, const char *path);
 
 /* ids.c: these keep the sign, which stands for a process group. Call them while no stop is
  * possible. */
 int32_t cairn_ids_real(int32_t stable);
 int32_t cairn_ids_stable(int32_t real);
+int32_t cairn_ids_session(int32_t real);
 
 /* The process is about to send itself this signal, or has asked the kernel to. A death by it is then
  * the program's own business. */
 void cairn_ids_note_own_signal(int signal);
 
-/* A restore creates the thread that had the id `previous` between these two. If its new id is not
+/* clone.c: a restore creates the thread that had the id `previous` between these two. If its new id is not
  * usable, it must exit, and is created again. */
 void cairn_ids_before_clone(int32_t previous);
 void cairn_ids_after_clone(void);

@@ -7,6 +7,7 @@
 #include <sys/socket.h>
 #include <sys/un.h>
 
+/* From inside a namespace, the owner has no id. */
 static bool connect_to_owner(const cairn_control *control, long socket)
 {
     struct sockaddr_un address = {.sun_family = AF_UNIX};
@@ -17,7 +18,8 @@ static bool connect_to_owner(const cairn_control *control, long socket)
     return CAIRN_SYSTEM_CALL(SYS_connect, socket, &address,
                              offsetof(struct sockaddr_un, sun_path) + control->address_bytes) == 0 &&
            CAIRN_SYSTEM_CALL(SYS_getsockopt, socket, SOL_SOCKET, SO_PEERCRED, &peer, &peer_bytes) == 0 &&
-           peer.pid == control->owner;
+           (control->namespace.is_active ? peer.pid == 0 && peer.uid == (uid_t)CAIRN_SYSTEM_CALL(SYS_geteuid)
+                                         : peer.pid == control->owner);
 }
 
 static void send_descriptor(long socket, int fd)

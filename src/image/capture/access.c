@@ -59,7 +59,7 @@ int cairn_tree_borrow(void *context, size_t process, int number)
         return -1;
     }
     control->lent = number;
-    control->lender = tree->processes[process].live;
+    control->lender = cairn_tree_inner(tree, tree->processes[process].live);
     cairn_tree_wake(tree);
     for (uint32_t seen = control->to_owner;
          control->lender != 0 && cairn_monotonic() < deadline && !cairn_proc_has_ended(pid); seen = control->to_owner) {

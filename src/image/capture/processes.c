@@ -2,9 +2,11 @@
 #include "image/capture/parts.h"
 #include "os/proc.h"
 
+#include <linux/kcmp.h>
 #include <sched.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 /* ---------------------------------------------------------------- threads */
@@ -30,8 +32,9 @@ uint32_t cairn_capture_affinity(cairn_image_capture *capture, pid_t id)
 
 static void add_thread(cairn_image_capture *capture, cairn_image_process *process, pid_t id, int32_t library_id)
 {
-    const cairn_image_thread thread = {.stable = cairn_id_stable(capture->tree->control, id),
-                                       .previous = id,
+    const pid_t inner = cairn_tree_inner(capture->tree, id);
+    const cairn_image_thread thread = {.stable = cairn_id_stable(capture->tree->control, inner),
+                                       .previous = inner,
                                        .library = library_id,
                                        .affinity = library_id != 0 ? cairn_capture_affinity(capture, id) : 0};
 
@@ -39,12 +42,44 @@ static void add_thread(cairn_image_capture *capture, cairn_image_process *proces
     process->thread_count++;
 }
 
+/* Returns 0 if two threads share the resource, 1 if they do not, and -1 if that is unknown. */
+static int compare(pid_t a, pid_t b, int resource)
+{
+    const long result = syscall(SYS_kcmp, a, b, resource, 0, 0);
+
+    return result > 0 ? 1 : (int)result;
+}
+
+/* A restore makes threads as pthread_create does, and processes as fork does. */
+static cairn_status check_thread(const cairn_image_capture *capture, const cairn_tree_process *member, pid_t id)
+{
+    const cairn_tree *tree = capture->tree;
+
+    if (id != member->live) {
+        return compare(id, member->live, KCMP_FILES) == 1 || compare(id, member->live, KCMP_FS) == 1
+                   ? cairn_tree_fail(capture->error, CAIRN_E_STATE, member->pid,
+                                     "has a thread with descriptors or a working directory of its own (unshare)")
+                   : CAIRN_OK;
+    }
+    const cairn_status status = cairn_tree_check_namespaces(tree, member->pid, id, capture->error);
+    if (status != CAIRN_OK || member->parent == CAIRN_TREE_NONE) {
+        return status;
+    }
+    const pid_t parent = tree->processes[member->parent].live;
+    if (compare(id, parent, KCMP_VM) == 0 || compare(id, parent, KCMP_FILES) == 0 ||
+        compare(id, parent, KCMP_FS) == 0) {
+        return cairn_tree_fail(capture->error, CAIRN_E_STATE, member->pid,
+                               "shares its memory, its descriptors or its working directory with its parent (clone)");
+    }
+    return CAIRN_OK;
+}
+
 /* /proc lists the main thread first, so it has the process's first slot unless it has exited. */
 static cairn_status add_threads(cairn_image_capture *capture, size_t index, cairn_image_process *process,
                                 cairn_stopped_process *shown)
 {
     cairn_tree *tree = capture->tree;
-    const cairn_tree_process *member = &tree->processes[index];
+    cairn_tree_process *member = &tree->processes[index];
     cairn_stopped_thread thread = {0};
 
     if (member->live != member->pid) {
@@ -59,15 +94,24 @@ static cairn_status add_threads(cairn_image_capture *capture, size_t index, cair
                              sizeof thread)) {
             return cairn_capture_fail_reading(capture, index, "memory");
         }
-        if (thread.id != tree->threads[slot].id || (process->thread_count == 0 && thread.id != member->pid)) {
+        if (thread.id != tree->threads[slot].inner_id ||
+            (process->thread_count == 0 && tree->threads[slot].id != member->pid)) {
             return cairn_tree_fail(capture->error, CAIRN_E_AGAIN, member->pid, "has changed while it was stopped");
         }
         process->thread_pointer = process->thread_pointer != 0 ? process->thread_pointer : thread.thread_pointer;
-        add_thread(capture, process, thread.id, thread.library_id);
+        add_thread(capture, process, tree->threads[slot].id, thread.library_id);
+        const cairn_status status = check_thread(capture, member, tree->threads[slot].id);
+        if (status != CAIRN_OK) {
+            return status;
+        }
     }
-    if (!cairn_tree_read(tree, index, shown, thread.process, sizeof *shown)) {
+    if (!cairn_tree_read(tree, index, shown, thread.process,
+                         tree->has_old_agents ? offsetof(cairn_stopped_process, restores) : sizeof *shown)) {
         return cairn_capture_fail_reading(capture, index, "memory");
     }
+    free(member->executable);
+    member->executable = strndup(shown->executable, sizeof shown->executable - 1);
+    member->is_restored = shown->restores > 0;
     if (shown->refusal[0] != '\0') {
         return cairn_tree_fail(capture->error, CAIRN_E_STATE, member->pid, "%.*s", (int)sizeof shown->refusal,
                                shown->refusal);
@@ -154,7 +198,7 @@ cairn_status cairn_capture_process(cairn_image_capture *capture, size_t index)
     const pid_t group = getpgid(member->pid);
     cairn_image_process process = {.parent = member->parent,
                                    .group = CAIRN_IMAGE_NONE,
-                                   .sent = cairn_control_sent_to(tree->control, member->pid),
+                                   .sent = cairn_control_sent_to(tree->control, cairn_tree_inner(tree, member->pid)),
                                    .flags = getsid(member->pid) == member->pid ? CAIRN_PROCESS_LEADS_SESSION : 0};
     cairn_status status = CAIRN_OK;
 

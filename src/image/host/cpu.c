@@ -243,19 +243,20 @@ static cairn_status check_layout(const xsave_layout *saved, cairn_error *error)
     return CAIRN_OK;
 }
 
-cairn_status cairn_cpu_check(const void *section, size_t bytes, cairn_error *error)
+/* Returns false if the section is damaged. */
+static bool read_section(const void *section, size_t bytes, xsave_layout *saved,
+                         char lacking[static CAIRN_CPU_NAMES_BYTES])
 {
     cairn_unpack in = {.data = section, .bytes = bytes};
-    xsave_layout saved = {0};
-    char lacking[400] = "";
     size_t length = 0;
     const char *names = (const char *)cairn_unpack_text(&in, &length);
 
     (void)pthread_once(&once, read_host);
-    saved.components = cairn_unpack_u64(&in);
-    saved.bytes = cairn_unpack_u32(&in);
+    lacking[0] = '\0';
+    saved->components = cairn_unpack_u64(&in);
+    saved->bytes = cairn_unpack_u32(&in);
     for (unsigned i = 0; i < XSAVE_COMPONENTS; i++) {
-        saved.offsets[i] = (saved.components >> i & 1) != 0 ? cairn_unpack_u32(&in) : 0;
+        saved->offsets[i] = (saved->components >> i & 1) != 0 ? cairn_unpack_u32(&in) : 0;
     }
     for (size_t begin = 0, end = 0; end < length && !in.bad; end++) {
         if (names[end] != ' ') {
@@ -263,15 +264,32 @@ cairn_status cairn_cpu_check(const void *section, size_t bytes, cairn_error *err
             continue;
         }
         if (!host_has(names + begin, end - begin)) {
-            (void)cairn_text_append(lacking, sizeof lacking, " %.*s", (int)(end - begin), names + begin);
+            (void)cairn_text_append(lacking, CAIRN_CPU_NAMES_BYTES, " %.*s", (int)(end - begin), names + begin);
         }
         begin = end + 1;
     }
-    if (in.bad || cairn_unpack_left(&in) > 0) {
+    return !in.bad && cairn_unpack_left(&in) == 0;
+}
+
+bool cairn_cpu_lacks(const void *section, size_t bytes, char names[static CAIRN_CPU_NAMES_BYTES])
+{
+    xsave_layout saved;
+
+    return read_section(section, bytes, &saved, names) && names[0] != '\0';
+}
+
+cairn_status cairn_cpu_check(const void *section, size_t bytes, bool ignores_features, cairn_error *error)
+{
+    char lacking[CAIRN_CPU_NAMES_BYTES];
+    xsave_layout saved;
+
+    if (!read_section(section, bytes, &saved, lacking)) {
         return cairn_fail(error, CAIRN_E_CORRUPT, "the image's description of the processor is damaged");
     }
-    if (lacking[0] != '\0') {
-        return cairn_fail(error, CAIRN_E_MISMATCH, "this host's processor lacks features that the program may use:%s",
+    if (lacking[0] != '\0' && !ignores_features) {
+        return cairn_fail(error, CAIRN_E_MISMATCH,
+                          "this host's processor lacks features that the program may use:%s; if it uses none of them, "
+                          "resume with --ignore-cpu-features",
                           lacking);
     }
     return check_layout(&saved, error);

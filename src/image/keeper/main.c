@@ -1,9 +1,14 @@
 /* cairn-keeper: the parent of a tree's program, and of every process of the tree that loses its
  * own. It sends its owner a byte when the program has started, when it has ended and when a process
- * was killed. When the owner's end of the socket closes, it kills the tree. */
+ * was killed. When the owner's end of the socket closes, it kills the tree.
+ *
+ * For a tree in namespaces, one keeper inside and one outside share this work (namespace.h). */
+#include "base/array.h"
 #include "base/parse.h"
 #include "image/control.h"
 #include "image/ipc/ipc.h"
+#include "image/keeper/broker.h"
+#include "image/keeper/namespace.h"
 #include "os/child.h"
 #include "os/file.h"
 #include "os/proc.h"
@@ -24,6 +29,23 @@
 /* Between two looks at the owner. */
 #define RUNNING_MS   1000
 #define SUSPENDED_MS 50
+
+typedef struct keeper {
+    cairn_control *control;
+    int signals;
+    int broker;  /* or -1 */
+    pid_t first; /* as cairn_namespace_enter has returned it */
+} keeper;
+
+static bool is_inside(const keeper *self)
+{
+    return self->first == 0;
+}
+
+static bool is_outside(const keeper *self)
+{
+    return self->first > 0;
+}
 
 /* A byte that does not fit is not missed, because the socket is readable then. */
 static void notify_owner(void)
@@ -100,27 +122,46 @@ static void reap(cairn_control *control)
  * Returns whether the program is suspended now. */
 static bool follow_owner(const cairn_control *control, bool is_suspended)
 {
+    const pid_t program = control->namespace.is_active ? control->namespace.outer_program : control->program;
     cairn_proc_stat owner;
     const bool is_stopped =
         cairn_proc_read_stat(control->owner, control->owner, &owner) == CAIRN_OK && owner.state == 'T';
 
-    if (is_stopped != is_suspended && control->program > 0) {
-        (void)kill(-control->program, is_stopped ? SIGSTOP : SIGCONT);
+    if (is_stopped != is_suspended && program > 0) {
+        (void)kill(-program, is_stopped ? SIGSTOP : SIGCONT);
     }
     return is_stopped;
 }
 
-static void serve(cairn_control *control, int signals)
+static bool has_ended(pid_t child)
 {
-    struct pollfd events[] = {{.fd = CAIRN_KEEPER_SOCKET, .events = POLLIN}, {.fd = signals, .events = POLLIN}};
+    siginfo_t info = {0};
+
+    return waitid(P_PID, (id_t)child, &info, WEXITED | WNOHANG | WNOWAIT) != 0 || info.si_pid != 0;
+}
+
+/* Returns when the owner has closed the socket, or the namespace has ended. */
+static void serve(const keeper *self)
+{
+    cairn_control *control = self->control;
+    struct pollfd events[] = {{.fd = CAIRN_KEEPER_SOCKET, .events = POLLIN},
+                              {.fd = self->signals, .events = POLLIN},
+                              {.fd = self->broker, .events = POLLIN}};
     struct signalfd_siginfo signal;
     uint32_t deaths = 0;
     bool is_suspended = false;
 
-    while ((poll(events, 2, is_suspended ? SUSPENDED_MS : RUNNING_MS) >= 0 || errno == EINTR) &&
+    while ((poll(events, CAIRN_COUNT_OF(events), is_suspended ? SUSPENDED_MS : RUNNING_MS) >= 0 || errno == EINTR) &&
            events[0].revents == 0) {
-        is_suspended = follow_owner(control, is_suspended);
-        (void)!read(signals, &signal, sizeof signal);
+        is_suspended = !is_inside(self) && follow_owner(control, is_suspended);
+        (void)!read(self->signals, &signal, sizeof signal);
+        if (is_outside(self)) {
+            if (has_ended(self->first)) {
+                return;
+            }
+            cairn_broker_serve(self->broker);
+            continue;
+        }
         reap(control);
         if (deaths != control->deaths.count) {
             deaths = control->deaths.count;
@@ -159,9 +200,49 @@ static void kill_tree(pid_t program, int signals)
     }
 }
 
+static void enter_namespace(keeper *self)
+{
+    cairn_control_namespace *shared = &self->control->namespace;
+
+    self->broker = cairn_broker_open(shared);
+    self->first = self->broker >= 0 ? cairn_namespace_enter(shared) : -1;
+    if (!is_outside(self)) {
+        cairn_close(&self->broker);
+    }
+}
+
+/* Returns whether there is a tree to serve. */
+static bool start(keeper *self)
+{
+    cairn_control *control = self->control;
+    sigset_t set;
+
+    (void)sigemptyset(&set);
+    (void)sigaddset(&set, SIGCHLD);
+    self->signals = signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
+    if (!is_outside(self)) {
+        const bool is_ready =
+            self->signals >= 0 && prctl(PR_SET_CHILD_SUBREAPER, 1) == 0 && prctl(PR_SET_NAME, CAIRN_KEEPER_NAME) == 0;
+
+        control->keeper = getpid();
+        control->real_session = getsid(0);
+        control->start_error = is_ready ? start_program(control) : errno;
+        cairn_namespace_drop_capabilities(&control->namespace);
+    }
+    for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++) {
+        (void)close(fd);
+    }
+    (void)close(CAIRN_KEEPER_COMMAND);
+    if (!is_outside(self)) {
+        notify_owner();
+    }
+    return control->start_error == 0;
+}
+
 int main(void)
 {
     cairn_control *control = mmap(NULL, sizeof *control, PROT_READ | PROT_WRITE, MAP_SHARED, CAIRN_KEEPER_CONTROL, 0);
+    keeper self = {.control = control, .broker = -1, .first = -1};
     sigset_t set;
 
     if (control == MAP_FAILED || control->version != CAIRN_CONTROL_VERSION) {
@@ -170,24 +251,23 @@ int main(void)
     }
     (void)sigfillset(&set);
     (void)sigprocmask(SIG_SETMASK, &set, NULL);
-    (void)sigemptyset(&set);
-    (void)sigaddset(&set, SIGCHLD);
     (void)signal(SIGCHLD, SIG_DFL);
-    control->keeper = getpid();
-    const int signals = signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
-    const bool is_ready =
-        signals >= 0 && prctl(PR_SET_CHILD_SUBREAPER, 1) == 0 && prctl(PR_SET_NAME, CAIRN_KEEPER_NAME) == 0;
-    control->start_error = is_ready ? start_program(control) : errno;
-    for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++) {
-        (void)close(fd);
+    if (control->namespace.parent_id != 0) {
+        enter_namespace(&self);
     }
-    (void)close(CAIRN_KEEPER_COMMAND);
-    notify_owner();
-    if (control->start_error != 0) {
+    if (!start(&self)) {
         return CAIRN_EXIT_FAILURE;
     }
-    serve(control, signals);
-    kill_tree(control->program, signals);
+    serve(&self);
+    if (is_inside(&self)) {
+        return CAIRN_EXIT_OK;
+    }
+    if (is_outside(&self)) {
+        (void)kill(self.first, SIGKILL);
+        (void)cairn_child_wait(self.first); /* it ends last of its namespace */
+    } else {
+        kill_tree(control->program, self.signals);
+    }
     cairn_ipc_remove(control);
     return CAIRN_EXIT_OK;
 }

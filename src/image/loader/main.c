@@ -2,13 +2,14 @@
  * (orders.h). */
 #include "image/descriptors/receive.h"
 #include "image/loader/orders.h"
-#include "image/system_call.h"
+#include "image/next_id.h"
 
 #include <elf.h>
 #include <errno.h>
 #include <signal.h>
 #include <stdbool.h>
 #include <string.h>
+#include <sys/prctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -110,6 +111,14 @@ static long fork_loader(uint64_t flags)
     return pid;
 }
 
+static void set_executable(struct prctl_mm_map *bounds, uint64_t index)
+{
+    if (index < fd_count) {
+        bounds->exe_fd = (uint32_t)fds[index];
+        (void)CAIRN_SYSTEM_CALL(SYS_prctl, PR_SET_MM, PR_SET_MM_MAP, bounds, sizeof *bounds);
+    }
+}
+
 static void receive_descriptors(void)
 {
     (void)CAIRN_SYSTEM_CALL(SYS_close, CAIRN_LOADER_PIPE);
@@ -138,6 +147,11 @@ static long execute(const cairn_order *order)
         return fill(with[0], with[1]);
     case CAIRN_ORDER_FORK:
         return fork_loader(with[0]);
+    case CAIRN_ORDER_NEXT_ID:
+        return cairn_set_next_id((int32_t)with[0]);
+    case CAIRN_ORDER_EXECUTABLE:
+        set_executable((struct prctl_mm_map *)with[0], with[1]);
+        return 0;
     case CAIRN_ORDER_DESCRIPTORS:
         receive_descriptors();
         return 0;

@@ -1,7 +1,9 @@
 /* Sends orders to a loader (loader/orders.h). The contents of memory go through a pipe, into which
  * vmsplice lends the image's own pages, so that they are copied once and no right to trace is
  * needed. */
+#include "base/fail.h"
 #include "image/restore/parts.h"
+#include "os/file.h"
 #include "os/time.h"
 
 #include <errno.h>
@@ -73,13 +75,48 @@ static bool send_data(cairn_batch *batch)
     return true;
 }
 
-bool cairn_batch_greet(cairn_batch *batch, int socket, cairn_order_reply *reply)
+static bool receive_reply(cairn_batch *batch, int socket, cairn_order_reply *reply, struct msghdr *message)
 {
+    struct iovec data = {reply, sizeof *reply};
+
     if (batch->status != CAIRN_OK) {
         return false;
     }
-    const ssize_t got = TEMP_FAILURE_RETRY(recv(socket, reply, sizeof *reply, 0));
+    message->msg_iov = &data;
+    message->msg_iovlen = 1;
+    const ssize_t got = TEMP_FAILURE_RETRY(recvmsg(socket, message, 0));
+    message->msg_iov = NULL;
     return got == (ssize_t)sizeof *reply || fail(batch, "cannot hear " CAIRN_LOADER_NAME, got < 0 ? errno : EPIPE);
+}
+
+static bool pass_credentials(int socket, int is_on)
+{
+    return setsockopt(socket, SOL_SOCKET, SO_PASSCRED, &is_on, sizeof is_on) == 0;
+}
+
+bool cairn_batch_connect(cairn_batch *batch, int ends[2])
+{
+    ends[0] = ends[1] = -1;
+    if (batch->status == CAIRN_OK &&
+        (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) != 0 || !pass_credentials(ends[0], true))) {
+        batch->status = cairn_fail_errno(batch->error, errno, CAIRN_LOADER_NAME, "cannot be started");
+        cairn_close(&ends[0]);
+        cairn_close(&ends[1]);
+    }
+    return batch->status == CAIRN_OK;
+}
+
+bool cairn_batch_greet(cairn_batch *batch, int socket, cairn_order_reply *reply, pid_t *pid)
+{
+    _Alignas(struct cmsghdr) char space[CMSG_SPACE(sizeof(struct ucred))] = {0};
+    struct ucred sender;
+
+    if (!receive_reply(batch, socket, reply, &(struct msghdr){.msg_control = space, .msg_controllen = sizeof space})) {
+        return false;
+    }
+    memcpy(&sender, CMSG_DATA((const struct cmsghdr *)(const void *)space), sizeof sender);
+    *pid = sender.pid;
+    return (sender.pid > 0 && pass_credentials(socket, false)) || fail(batch, "cannot find " CAIRN_LOADER_NAME, ESRCH);
 }
 
 bool cairn_batch_post(cairn_batch *batch)
@@ -95,7 +132,8 @@ bool cairn_batch_execute(cairn_batch *batch)
     const size_t count = batch->order_count;
     cairn_order_reply reply = {0};
 
-    if (count > 0 && cairn_batch_post(batch) && cairn_batch_greet(batch, batch->socket, &reply) && reply.result < 0) {
+    if (count > 0 && cairn_batch_post(batch) && receive_reply(batch, batch->socket, &reply, &(struct msghdr){0}) &&
+        reply.result < 0) {
         return fail(batch, reply.index < count ? batch->steps[reply.index] : CAIRN_LOADER_NAME, (int)-reply.result);
     }
     return batch->status == CAIRN_OK;

@@ -1,5 +1,6 @@
-/* A restore. restore.c has its steps, memory.c rebuilds the memory of one process, affinity.c binds
- * its threads, and batch.c talks to the loaders. */
+/* A restore. restore.c has its steps, shape.c creates the processes, identity.c gives them what /proc
+ * has shown of them, memory.c rebuilds the memory of one, attributes.c sets limits and affinities,
+ * and batch.c talks to the loaders. */
 #ifndef CAIRN_IMAGE_RESTORE_PARTS_H
 #define CAIRN_IMAGE_RESTORE_PARTS_H
 
@@ -7,6 +8,7 @@
 #include "image/format.h"
 #include "image/host/files.h"
 #include "image/loader/orders.h"
+#include "image/origin.h"
 #include "image/tree_parts.h"
 
 #include <sys/syscall.h>
@@ -41,18 +43,22 @@ void cairn_batch_fill(cairn_batch *batch, uint64_t address, const void *data, si
 bool cairn_batch_execute(cairn_batch *batch);
 /* Sends orders to which no reply comes. */
 bool cairn_batch_post(cairn_batch *batch);
-/* Receives the reply with which a new loader begins. */
-bool cairn_batch_greet(cairn_batch *batch, int socket, cairn_order_reply *reply);
+/* Creates the sockets for a new loader. The first is the owner's. */
+bool cairn_batch_connect(cairn_batch *batch, int ends[2]);
+/* Receives the reply with which it begins, and sets its id in the owner's PID namespace. */
+bool cairn_batch_greet(cairn_batch *batch, int socket, cairn_order_reply *reply, pid_t *pid);
 
 typedef struct cairn_restored_process {
     int socket;
-    pid_t pid;
+    pid_t pid, inner_id; /* 0: it has not been created */
+    int32_t session;     /* the one that it is in now, as in cairn_origin_process */
     size_t first_thread;
 } cairn_restored_process;
 
 typedef struct cairn_image_restore {
     const cairn_tree_options *options;
     cairn_image image;
+    cairn_origin origin;
     size_t running_count; /* the processes but for zombies */
     cairn_descriptors *descriptors;
     cairn_files_opened files;
@@ -62,7 +68,8 @@ typedef struct cairn_image_restore {
 
     cairn_tree *tree;
     cairn_batch batch;
-    int first_loader; /* its socket; it is the keeper's child, and makes the keeper's other children */
+    cairn_restored_process first_loader; /* it is the keeper's child, and makes the keeper's other children */
+    int32_t spare_id;                    /* the last one that a loader got which is not to stay */
     cairn_restored_process *processes;
     int *objects;
 
@@ -71,6 +78,25 @@ typedef struct cairn_image_restore {
     const cairn_image_run *run;
     const unsigned char *pages;
 } cairn_image_restore;
+
+/* Calls options->warn. */
+void cairn_restore_warn(const cairn_image_restore *restore, const char *format, ...) CAIRN_PRINTF(2, 3);
+
+/* Asks for a namespace if the image and the options allow one. */
+void cairn_restore_request_namespace(cairn_image_restore *restore);
+/* Returns an id that nothing of the image has, and that it has not returned before. */
+int32_t cairn_restore_spare_id(cairn_image_restore *restore);
+/* Starts the keeper, and makes a loader for each process, with its parent, session and group. */
+void cairn_restore_shape(cairn_image_restore *restore);
+/* Makes the selected loader's /proc/self/exe the process's executable, if that is possible. */
+void cairn_restore_executable(cairn_image_restore *restore, size_t index);
+/* When all threads exist. */
+void cairn_restore_identities(cairn_image_restore *restore);
+
+/* Sets a soft and a hard limit, as far as the present hard limit allows. */
+void cairn_restore_limit(pid_t pid, unsigned resource, const uint64_t wanted[2]);
+/* When all threads exist: their limits and affinities. */
+void cairn_restore_attributes(const cairn_image_restore *restore);
 
 /* Leaves the selected loader nothing but itself and its vDSO, which is at this address so far. */
 void cairn_restore_clear(cairn_image_restore *restore, uint64_t vdso);

@@ -18,7 +18,7 @@
 
 static const char *own_link(char link[static JN_LINK_BYTES], int fd)
 {
-    (void)snprintf(link, JN_LINK_BYTES, JN_PROC "/self/fd/%d", fd);
+    (void)snprintf(link, JN_LINK_BYTES, JN_PROC "/thread-self/fd/%d", fd);
     return link;
 }
 
@@ -77,6 +77,13 @@ static int read_path(const char *link, bool is_directory, char **path)
     return failure;
 }
 
+static bool is_in_proc(const char *path)
+{
+    struct statfs about;
+
+    return statfs(path, &about) == 0 && about.f_type == PROC_TYPE;
+}
+
 int jn_resolve_link(const jn_files *files, const char *link, jn_place *place)
 {
     int failure = jn_look_through(link, false, &place->state);
@@ -92,6 +99,8 @@ int jn_resolve_link(const jn_files *files, const char *link, jn_place *place)
         }
         free(place->path);
         place->path = NULL;
+        /* The /proc of a PID namespace has other files under the same names, and none rolls back. */
+        place->state.links = is_in_proc(link) ? 0 : place->state.links;
     }
     return failure;
 }
@@ -132,6 +141,15 @@ static int enter(walk *w, const char *name)
     return next < 0 ? errno : 0;
 }
 
+/* In the /proc of the caller's PID namespace these links lead nowhere for this process. */
+static bool names_caller(const walk *w, const char *component)
+{
+    char link[JN_LINK_BYTES];
+
+    return (strcmp(component, "self") == 0 || strcmp(component, "thread-self") == 0) &&
+           is_in_proc(own_link(link, w->fd));
+}
+
 /* Sets *name to the last component, unless the path ends in "." or in the link of a descriptor. */
 static int walk_path(walk *w, bool follows, const char **name)
 {
@@ -151,13 +169,13 @@ static int walk_path(walk *w, bool follows, const char **name)
         const bool is_link = bytes >= 0 || (errno == ENAMETOOLONG && (follows || !is_last));
 
         target[bytes > 0 ? bytes : 0] = '\0';
-        if (!is_link && is_last && !is_dots) {
+        if ((follows || !is_last) && names_caller(w, component)) {
+            (void)snprintf(target, sizeof target, JN_PROC "/%d", w->thread);
+            failure = begin_at(w, target);
+        } else if (!is_link && is_last && !is_dots) {
             *name = component;
         } else if (is_link && fstatfs(w->fd, &about) == 0 && about.f_type != PROC_TYPE) {
             failure = bytes < 0 ? ENOENT : redirect(w, target);
-        } else if (is_link && (strcmp(component, "self") == 0 || strcmp(component, "thread-self") == 0)) {
-            (void)snprintf(target, sizeof target, "%d", w->thread);
-            failure = redirect(w, target);
         } else {
             failure = enter(w, component);
         }

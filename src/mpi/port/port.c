@@ -76,9 +76,10 @@ static bool is_port_of(int fd, const port_card *card, const port_layout *layout)
            cairn_pread_all(fd, &key, sizeof key, offsetof(port_header, key)) == (ssize_t)sizeof key && key == card->key;
 }
 
-port_header *port_map_neighbour(const port_card *card, const port_layout *layout, uint32_t from, char **lane)
+port_header *port_map_neighbour(int (*open_file)(pid_t, int), const port_card *card, const port_layout *layout,
+                                uint32_t from, char **lane)
 {
-    int fd = cairn_port_open_file(card->pid, card->fd);
+    int fd = open_file(card->pid, card->fd);
     port_header *front = fd >= 0 && is_port_of(fd, card, layout) ? port_map(NULL, fd, 0, layout->up) : NULL;
 
     if (front != NULL && lane != NULL) {

@@ -18,6 +18,8 @@
 #define PORT_MAGIC   UINT64_C(0x74726f706e726163) /* "carnport" */
 #define PORT_VERSION 1U
 
+#define PORT_EXTERNAL 16 /* its id in the process tree (image/tree.h) */
+
 #define PORT_RELAY_SPAN (4U << 20)   /* of `up` and `down` */
 #define PORT_PIECE_MAX  (512U << 10) /* the longest body of a piece */
 
@@ -134,7 +136,9 @@ int cairn_port_open_file(pid_t pid, int fd);
 /* Maps a part of a port, at `address` unless that is NULL. Returns NULL with errno set. */
 void *port_map(void *address, int fd, size_t offset, size_t bytes);
 /* Maps the front of a neighbour's port and, unless `lane` is NULL, the lane that leads to it from
- * `from`. NULL: it cannot be reached, or is not the port that the card names. */
-port_header *port_map_neighbour(const port_card *card, const port_layout *layout, uint32_t from, char **lane);
+ * `from`. `open_file` is cairn_port_open_file or does the same. NULL: it cannot be reached, or is not
+ * the port that the card names. */
+port_header *port_map_neighbour(int (*open_file)(pid_t, int), const port_card *card, const port_layout *layout,
+                                uint32_t from, char **lane);
 
 #endif

@@ -1,10 +1,7 @@
 #include "mpi/remote/attach.h"
 
-#include "base/parse.h"
-#include "base/text.h"
 #include "channel/bell.h"
 #include "image/agent/agent.h"
-#include "image/tree.h"
 #include "mpi/back.h"
 #include "os/file.h"
 
@@ -12,6 +9,8 @@
 #include <pthread.h>
 #include <sched.h>
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 #include <sys/mman.h>
 
 port remote_port;
@@ -89,44 +88,17 @@ static void report_exit(int status, void *unused)
 
 /* ---------------------------------------------------------------- attaching */
 
-/* The size of a process's table of descriptors. */
-static int descriptors_of(pid_t pid)
-{
-    static const char field[] = "\nFDSize:";
-    char path[64];
-    char text[1024];
-
-    (void)snprintf(path, sizeof path, "/proc/%d/status", (int)pid);
-    const char *at = cairn_file_read_start(path, text, sizeof text) > 0 ? strstr(text, field) : NULL;
-
-    return at == NULL ? 0 : (int)cairn_leading_i64(at + strlen(field), 0);
-}
-
-/* Returns a descriptor of the companion's port and the start of its header, or -1. No variable can
- * name it, because the environment may be older than the companion. */
-static int open_port(pid_t companion, port_header *header)
+/* Returns a descriptor of the companion's port and the start of its header, or -1. */
+static int open_port(port_header *header)
 {
     const size_t bytes = offsetof(port_header, phase);
-    const int count = descriptors_of(companion);
+    int fd = cairn_agent_open_external(PORT_EXTERNAL);
 
-    for (int number = 0; number < count; number++) {
-        char path[64];
-        char target[64] = "";
-
-        (void)snprintf(path, sizeof path, "/proc/%d/fd/%d", (int)companion, number);
-        if (readlink(path, target, sizeof target - 1) < 0 ||
-            !cairn_starts_with(target, "/memfd:" CAIRN_TREE_DISPOSABLE)) {
-            continue;
-        }
-        int fd = cairn_port_open_file(companion, number);
-
-        if (fd < 0 || (cairn_pread_all(fd, header, bytes, 0) == (ssize_t)bytes && header->magic == PORT_MAGIC)) {
-            return fd;
-        }
+    if (fd >= 0 && (cairn_pread_all(fd, header, bytes, 0) != (ssize_t)bytes || header->magic != PORT_MAGIC)) {
         cairn_close(&fd);
+        errno = ENOENT;
     }
-    errno = ENOENT;
-    return -1;
+    return fd;
 }
 
 static void unmap(void)
@@ -151,7 +123,7 @@ static bool map(int fd, const port_header *header)
         return false;
     }
     remote_port = port_at(memory, header->count);
-    int bell_fd = cairn_port_open_file(header->companion, header->bell_fd);
+    int bell_fd = cairn_agent_open_memfd(header->companion, header->bell_fd);
 
     bell_file = bell_fd < 0 ? NULL : port_map(NULL, bell_fd, 0, CAIRN_BELL_FILE_BYTES);
     cairn_close(&bell_fd);
@@ -159,11 +131,11 @@ static bool map(int fd, const port_header *header)
 }
 
 /* Returns NULL, or why it has failed, with errno set or 0. */
-static const char *connect_to(pid_t companion)
+static const char *connect_to_companion(void)
 {
     port_header header;
     int32_t nobody = 0;
-    int fd = open_port(companion, &header);
+    int fd = open_port(&header);
 
     if (fd < 0) {
         return "cannot reach the rank's companion";
@@ -191,11 +163,9 @@ static const char *connect_to(pid_t companion)
 void remote_attach(void)
 {
     cairn_agent_defer();
-    const pid_t companion = cairn_agent_owner();
-
     errno = 0;
     const char *failure =
-        companion > 0 ? connect_to(companion) : "this library works only under cairn run --transparent";
+        cairn_agent_owner() > 0 ? connect_to_companion() : "this library works only under cairn run --transparent";
     const int cause = errno;
 
     if (failure != NULL) {
@@ -222,5 +192,6 @@ int remote_open_offered(void)
 {
     const port_header *header = remote_port.header;
 
-    return header == NULL || header->offered_fd < 0 ? -1 : cairn_port_open_file(header->companion, header->offered_fd);
+    return header == NULL || header->offered_fd < 0 ? -1
+                                                    : cairn_agent_open_memfd(header->companion, header->offered_fd);
 }

@@ -134,10 +134,13 @@ keeper_of() {
         echo $((10#${words[5]}))
 }
 
-# All processes of the rank's program. The first is the one that the command names.
+# All processes of the rank's program. The first is the one that the command names. A restored rank
+# has further keepers.
 processes_of() {
-    local keeper
-    keeper=$(keeper_of "$1") && below "$keeper" | grep .
+    local keeper id name
+    keeper=$(keeper_of "$1") && for id in $(below "$keeper"); do
+        { read -r name <"/proc/$id/comm"; } 2>/dev/null && [ "$name" != cairn-keeper ] && echo "$id"
+    done | grep .
 }
 
 # program_of RANK [NAME]: the first of them, or the first with this name (of at most 15 characters).

@@ -3,6 +3,8 @@
 
 #include <dlfcn.h>
 
+#define EXTERNAL 99 /* as in support/tree_bed.h */
+
 void fail(const char *file, int line, const char *condition)
 {
     (void)dprintf(STDERR_FILENO, "%s:%d: %s (errno %d)\n", file, line, condition, errno);
@@ -19,12 +21,11 @@ void gate(void)
 
 _Atomic uint64_t *map_external(size_t page)
 {
-    const __typeof__(&cairn_agent_owner) owner = (__typeof__(owner))dlsym(RTLD_DEFAULT, "cairn_agent_owner");
-    char path[64];
+    const __typeof__(&cairn_agent_open_external) open_external =
+        (__typeof__(open_external))dlsym(RTLD_DEFAULT, "cairn_agent_open_external");
 
-    CHECK(owner != NULL);
-    (void)snprintf(path, sizeof path, "/proc/%d/fd/%s", (int)owner(), getenv("EXTERNAL"));
-    const int fd = open(path, O_RDWR);
+    CHECK(open_external != NULL);
+    const int fd = open_external(EXTERNAL);
     void *address = mmap(NULL, PAGE, PROT_READ | PROT_WRITE, MAP_SHARED, fd, (off_t)(page * PAGE));
     CHECK(address != MAP_FAILED && close(fd) == 0);
     return address;

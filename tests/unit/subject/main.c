@@ -2,7 +2,6 @@
 
 #include <dlfcn.h>
 #include <sys/prctl.h>
-#include <sys/shm.h>
 #include <sys/stat.h>
 
 /* ---------------------------------------------------------------- what cannot be saved */
@@ -17,29 +16,11 @@ static void *map_file(const char *path)
     return address;
 }
 
-/* The second gate shows that a refusal ends with its cause. */
-static void case_written_file(void)
-{
-    void *address = map_file("written");
-
-    gate();
-    CHECK(munmap(address, PAGE) == 0);
-    gate();
-}
-
 /* The test has mapped it too. */
 static void case_shared_outside(void)
 {
     (void)map_file("both");
     CHECK(unlink("both") == 0);
-    gate();
-}
-
-static void case_system_v(void)
-{
-    const int id = shmget(IPC_PRIVATE, PAGE, 0600);
-
-    CHECK(id >= 0 && (intptr_t)shmat(id, NULL, 0) != -1 && shmctl(id, IPC_RMID, NULL) == 0);
     gate();
 }
 
@@ -60,9 +41,12 @@ static void case_thread_timer(void)
     gate();
 }
 
+/* The second gate shows that a refusal ends with its cause. */
 static void case_no_directory(void)
 {
     CHECK(mkdir("gone", 0700) == 0 && chdir("gone") == 0 && rmdir("../gone") == 0);
+    gate();
+    CHECK(chdir("/") == 0);
     gate();
 }
 
@@ -97,12 +81,11 @@ int main(int argc, char **argv)
     static const struct {
         const char *name;
         void (*run)(void);
-    } cases[] = {CASE(memory),      CASE(sparse),       CASE(shared),       CASE(name_cache),     CASE(attributes),
-                 CASE(locks),       CASE(thread_ids),   CASE(affinity),     CASE(main_exits),     CASE(busy),
-                 CASE(signals),     CASE(timers),       CASE(shield),       CASE(children),       CASE(own_kills),
-                 CASE(shell),       CASE(new_ids),      CASE(written_file), CASE(shared_outside), CASE(system_v),
-                 CASE(inheritance), CASE(thread_timer), CASE(no_directory), CASE(no_agent),       CASE(undumpable),
-                 CASE(deaf),        {"gate", gate}};
+    } cases[] = {CASE(memory),       CASE(sparse),     CASE(shared),         CASE(name_cache),  CASE(attributes),
+                 CASE(locks),        CASE(thread_ids), CASE(affinity),       CASE(main_exits),  CASE(busy),
+                 CASE(signals),      CASE(timers),     CASE(shield),         CASE(children),    CASE(own_kills),
+                 CASE(shell),        CASE(new_ids),    CASE(shared_outside), CASE(inheritance), CASE(thread_timer),
+                 CASE(no_directory), CASE(no_agent),   CASE(undumpable),     CASE(deaf),        {"gate", gate}};
 
     for (size_t i = 0; argc > 1 && i < sizeof cases / sizeof *cases; i++) {
         if (strcmp(argv[1], cases[i].name) == 0) {

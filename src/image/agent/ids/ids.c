@@ -1,13 +1,22 @@
 /* Gives the program the same process ids and thread ids after a restore, and the kernel its own.
- * The control block has the table; it is empty in a tree that has not been restored. */
+ * The control block has the table; it is empty in a tree that has not been restored, or that has its
+ * old ids in a PID namespace. */
 #include "image/agent/parts.h"
 
 #include <sched.h>
 #include <string.h>
 #include <sys/resource.h>
+#include <sys/uio.h>
 #include <unistd.h>
+#if __GLIBC_PREREQ(2, 36)
+#include <sys/pidfd.h>
+#endif
 
-#define SYSTEM_CALL_PIDFD_OPEN 434 /* the headers of Linux 4.18 lack it */
+/* The headers of Linux 4.18 lack these. */
+#define SYSTEM_CALL_PIDFD_SEND_SIGNAL 424
+#define SYSTEM_CALL_PIDFD_OPEN        434
+
+#define IO_PRIORITY_OF_USER 3
 
 /* Where a system call has ids. */
 enum { FIRST = 1, SECOND = 2, RESULT = 4 };
@@ -29,22 +38,12 @@ int32_t cairn_ids_stable(int32_t real)
     return control != NULL && real > 0 ? cairn_id_stable(control, real) : real;
 }
 
-void cairn_ids_before_clone(int32_t previous)
+int32_t cairn_ids_session(int32_t real)
 {
-    (void)previous;
-}
+    const cairn_control *control = cairn_agent_attach();
 
-void cairn_ids_after_clone(void)
-{
-}
-
-bool cairn_ids_is_usable(int32_t real)
-{
-    return !cairn_id_is_taken(cairn_self.control, real);
-}
-
-void cairn_ids_thread_restored(void)
-{
+    return control != NULL && real == control->real_session && control->session != 0 ? control->session
+                                                                                     : cairn_ids_stable(real);
 }
 
 static unsigned ids_in(long number, const long arguments[6])
@@ -59,6 +58,7 @@ static unsigned ids_in(long number, const long arguments[6])
     case SYS_getsid:
         return FIRST | RESULT;
     case SYS_setpgid:
+    case SYS_kcmp:
     case SYS_tgkill:
     case SYS_rt_tgsigqueueinfo:
         return FIRST | SECOND;
@@ -73,6 +73,10 @@ static unsigned ids_in(long number, const long arguments[6])
     case SYS_sched_getparam:
     case SYS_sched_setattr:
     case SYS_sched_getattr:
+    case SYS_sched_rr_get_interval:
+    case SYS_get_robust_list:
+    case SYS_process_vm_readv:
+    case SYS_process_vm_writev:
     case SYS_prlimit64:
     case SYS_migrate_pages:
     case SYS_move_pages:
@@ -81,6 +85,11 @@ static unsigned ids_in(long number, const long arguments[6])
     case SYS_getpriority:
     case SYS_setpriority:
         return (int)arguments[0] == PRIO_USER ? 0 : SECOND;
+    case SYS_ioprio_get:
+    case SYS_ioprio_set:
+        return (int)arguments[0] == IO_PRIORITY_OF_USER ? 0 : SECOND;
+    case SYS_perf_event_open:
+        return SECOND;
     default:
         return 0;
     }
@@ -113,6 +122,20 @@ void cairn_ids_note_own_signal(int signal)
     note_signal((int32_t)CAIRN_SYSTEM_CALL(SYS_getpid), signal);
 }
 
+/* The descriptor's entry in /proc has a line with the process's id. */
+static void note_signal_by_descriptor(int fd, int signal)
+{
+    char path[40] = "/proc/self/fdinfo/";
+    char text[256];
+
+    *cairn_agent_digits(path + strlen(path), fd > 0 ? fd : 0) = '\0';
+    const char *at = cairn_agent_read(path, text, sizeof text) > 0 ? strstr(text, "\nPid:\t") : NULL;
+    const uint64_t pid = at != NULL ? cairn_agent_number(at + strlen("\nPid:\t"), 10) : 0;
+    if (pid > 0) {
+        note_signal((int32_t)pid, signal);
+    }
+}
+
 static long own_id(long number)
 {
     for (;;) {
@@ -138,10 +161,12 @@ static long translate(long number, const long given[6])
     const long second = (ids & SECOND) != 0 ? cairn_ids_real((int32_t)given[1]) : given[1];
     if (number == SYS_kill || number == SYS_rt_sigqueueinfo) {
         note_signal((int32_t)first, (int)second);
+    } else if (number == SYS_tgkill || number == SYS_rt_tgsigqueueinfo) {
+        note_signal((int32_t)first, (int)given[2]);
     }
     long result = cairn_system_call(number, first, second, given[2], given[3], given[4], given[5]);
     if ((ids & RESULT) != 0) {
-        result = cairn_ids_stable((int32_t)result);
+        result = number == SYS_getsid ? cairn_ids_session((int32_t)result) : cairn_ids_stable((int32_t)result);
     }
     if ((mask & signal) == 0) {
         (void)CAIRN_SYSTEM_CALL(SYS_rt_sigprocmask, SIG_UNBLOCK, &signal, NULL, 8);
@@ -151,13 +176,21 @@ static long translate(long number, const long given[6])
 
 #define TRANSLATE(number, ...) ((int)translate(number, (const long[6]){__VA_ARGS__}))
 
+bool cairn_settings_call(long number, const long arguments[6], long *result) __attribute__((weak));
+
 bool cairn_agent_syscall(long number, const long arguments[6], long *result)
 {
     const unsigned ids = ids_in(number, arguments);
 
+    if (cairn_settings_call != NULL && cairn_settings_call(number, arguments, result)) {
+        return true;
+    }
     if (number == SYS_execve || number == SYS_execveat) {
         *result = cairn_exec(number, arguments);
         return true;
+    }
+    if (number == SYSTEM_CALL_PIDFD_SEND_SIGNAL) {
+        note_signal_by_descriptor((int)arguments[0], (int)arguments[1]);
     }
     if (ids != 0) {
         *result = ids == RESULT ? own_id(number) : translate(number, arguments);
@@ -233,6 +266,55 @@ CAIRN_WRAPPER int sigqueue(pid_t pid, int signal, const union sigval value)
     info.si_uid = getuid();
     info.si_value = value;
     return TRANSLATE(SYS_rt_sigqueueinfo, pid, signal, (long)&info);
+}
+
+/* glibc's own makes the system call itself. */
+CAIRN_WRAPPER int raise(int signal)
+{
+    cairn_ids_note_own_signal(signal);
+    return CAIRN_NEXT(raise)(signal);
+}
+
+#if __GLIBC_PREREQ(2, 36)
+CAIRN_WRAPPER int pidfd_open(pid_t pid, unsigned flags)
+{
+    return TRANSLATE(SYSTEM_CALL_PIDFD_OPEN, pid, flags);
+}
+
+CAIRN_WRAPPER int pidfd_send_signal(int fd, int signal, siginfo_t *info, unsigned flags)
+{
+    note_signal_by_descriptor(fd, signal);
+    return (int)cairn_agent_result(CAIRN_SYSTEM_CALL(SYSTEM_CALL_PIDFD_SEND_SIGNAL, fd, signal, info, flags));
+}
+#endif
+
+CAIRN_WRAPPER ssize_t process_vm_readv(pid_t pid, const struct iovec *local, unsigned long local_count,
+                                       const struct iovec *remote, unsigned long remote_count, unsigned long flags)
+{
+    return translate(SYS_process_vm_readv, (const long[6]){pid, (long)local, (long)local_count, (long)remote,
+                                                           (long)remote_count, (long)flags});
+}
+
+CAIRN_WRAPPER ssize_t process_vm_writev(pid_t pid, const struct iovec *local, unsigned long local_count,
+                                        const struct iovec *remote, unsigned long remote_count, unsigned long flags)
+{
+    return translate(SYS_process_vm_writev, (const long[6]){pid, (long)local, (long)local_count, (long)remote,
+                                                            (long)remote_count, (long)flags});
+}
+
+CAIRN_WRAPPER pid_t tcgetpgrp(int fd)
+{
+    return cairn_ids_stable(CAIRN_NEXT(tcgetpgrp)(fd));
+}
+
+CAIRN_WRAPPER int tcsetpgrp(int fd, pid_t group)
+{
+    return CAIRN_NEXT(tcsetpgrp)(fd, cairn_ids_real(group));
+}
+
+CAIRN_WRAPPER int sched_rr_get_interval(pid_t thread, struct timespec *interval)
+{
+    return TRANSLATE(SYS_sched_rr_get_interval, thread, (long)interval);
 }
 
 CAIRN_WRAPPER int sched_setaffinity(pid_t thread, size_t bytes, const cpu_set_t *set)
