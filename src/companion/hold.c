@@ -23,11 +23,10 @@ void hold_release(companion *c)
 {
     set_timer(c, 0);
     c->hold.is_on = false;
-    if (c->is_stopped_for_it) {
+    /* If the files cannot be saved, the event loop ends the run. */
+    if (c->is_stopped_for_it && cairn_journal_save_mapped(c->journal)) {
         c->is_stopped_for_it = false;
-        if (cairn_journal_save_mapped(c->journal)) { /* otherwise the event loop ends the run */
-            cairn_tree_resume(c->program.tree);
-        }
+        cairn_tree_resume(c->program.tree);
     }
 }
 

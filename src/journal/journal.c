@@ -141,6 +141,7 @@ void cairn_journal_unwatch(cairn_journal *journal)
         (void)pthread_join(journal->thread, NULL);
         (void)pthread_mutex_lock(&journal->lock);
         journal->is_watching = false;
+        jn_guard_unmapped(journal);
         cairn_close(&journal->wake);
         if (!journal->keeps_channel) {
             journal->held_count = 0;

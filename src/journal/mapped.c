@@ -7,6 +7,7 @@
 #include "os/file.h"
 #include "os/links.h"
 #include "os/proc.h"
+#include "os/thread.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -181,6 +182,25 @@ void jn_forget_mapped(cairn_journal *journal)
     journal->mapped_count = 0;
 }
 
+/* Some file systems set the time only when they write the pages. */
+void jn_guard_unmapped(cairn_journal *journal)
+{
+    const jn_files *files = &journal->disk.files;
+    jn_recorder *recorder = &journal->recorder;
+    jn_state state;
+
+    for (uint32_t i = 0; !journal->options.watches_itself && i < recorder->known_count; i++) {
+        const jn_known *known = &recorder->known[i];
+
+        if ((known->last.flags & JN_MAPPED) != 0 && !known->is_remote && !known->is_removed && !known->is_kept &&
+            files->look(files->context, known->path, false, &state) == 0 && state.mode != 0 &&
+            state.inode == known->id.inode && files->sync(files->context, known->path) == 0) {
+            (void)jn_note_guard(recorder, known->path, JN_UNMAPPED);
+        }
+    }
+    jn_disk_forget(&journal->disk);
+}
+
 bool cairn_journal_has_mapped(cairn_journal *journal)
 {
     (void)pthread_mutex_lock(&journal->lock);
@@ -194,7 +214,7 @@ static int save_file(cairn_journal *journal, const jn_mapped *file)
 {
     char link[JN_LINK_BYTES];
     jn_place place = {0};
-    int failure = jn_find_open_file(journal, jn_link_of(link, getpid(), file->fd), &place);
+    int failure = jn_find_open_file(journal, jn_link_of(link, cairn_thread_id(), file->fd), &place);
 
     if (failure == 0 && place.state.links > 0) {
         const jn_target target = {place.path, link, place.state};

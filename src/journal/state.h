@@ -7,6 +7,7 @@
  *   calls.c     decodes system calls into such changes
  *   serve.c     the thread that answers the calls
  *   sources.c   chooses and reads the files of the journal for an undo
+ *   writers.c   ends the processes that may still write to them
  *   audit.c     checks them for `cairn verify`
  *   journal.c   opens, watches, cuts, syncs
  *   undo.c      the undo, on all ranks together
@@ -169,6 +170,8 @@ cairn_status jn_inspect_mappings(cairn_journal *journal, pid_t process, cairn_er
 /* Refuses those of them that a process outside the job may write to. */
 cairn_status jn_check_mapped(const cairn_journal *journal, cairn_error *error);
 void jn_forget_mapped(cairn_journal *journal);
+/* The program is gone, so the times of the files that it had mapped show foreign changes again. */
+void jn_guard_unmapped(cairn_journal *journal);
 
 /* calls.c */
 void jn_decode(jn_request *request);
@@ -198,6 +201,9 @@ void jn_remove_sources(const char *directory, bool logs, uint64_t generation, jn
 
 /* Lets the journal reach back to this attempt again, after an undo that was forced. */
 void jn_forget_pruning(const char *directory, uint64_t attempt);
+
+/* writers.c. `boot` is the cairn_place_host of this host. */
+cairn_status jn_stop_writers(const jn_sources *sources, uint64_t boot, cairn_error *error);
 
 /* journal.c: begins a segment. Returns false if there is no memory. */
 bool jn_begin_segment(cairn_journal *journal, uint64_t generation, uint64_t attempt);

@@ -6,17 +6,12 @@
 #include "journal/state.h"
 #include "os/durable.h"
 #include "os/file.h"
-#include "os/pid_handle.h"
-#include "os/proc.h"
-#include "os/time.h"
+#include "os/path.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <signal.h>
 #include <stdio.h>
 #include <unistd.h>
-
-#define KILL_TIMEOUT 30.0 /* seconds; a killed process may be waiting for a file server */
 
 typedef struct undo {
     cairn_journal *journal;
@@ -25,6 +20,7 @@ typedef struct undo {
     bool force;
     bool is_discarded; /* `force` has passed over a damaged journal */
     bool needs_others;
+    jn_table mapped; /* files that a program on an absent host may still have mapped */
     jn_sources sources;
     size_t source; /* that is being read */
     jn_plan plan;
@@ -103,56 +99,6 @@ static cairn_status explain(const undo *u)
                       u->plan.lost.count > 0 ? "with wrong files, unless they are exact copies" : "all the same");
 }
 
-static cairn_status kill_writer(void *context, const jn_entry *entry, const char *payload, uint64_t place,
-                                cairn_error *error)
-{
-    const int64_t pid = (int64_t)entry->offset;
-    const double deadline = cairn_monotonic() + KILL_TIMEOUT;
-    cairn_pid_handle handle;
-    cairn_proc_stat about;
-
-    (void)context, (void)payload, (void)place;
-    if (entry->kind != JN_PROCESS || pid <= 1 || pid > INT32_MAX || pid == getpid() || !cairn_pid_open(&handle, pid)) {
-        return CAIRN_OK;
-    }
-    bool is_alive = cairn_proc_read_stat(pid, pid, &about) == CAIRN_OK && about.started == entry->length &&
-                    cairn_pid_signal(&handle, SIGKILL);
-
-    while (is_alive && (is_alive = !cairn_pid_has_ended(&handle)) && cairn_monotonic() < deadline) {
-        cairn_sleep(0.001);
-    }
-    cairn_pid_close(&handle);
-    return is_alive ? cairn_fail(error, CAIRN_E_TIMEOUT,
-                                 "process %d may still change the program's files, and does not end", (int)pid)
-                    : CAIRN_OK;
-}
-
-/* A writer that has not ended may be alive, and a call that it has allowed may be running. */
-static cairn_status stop_writers(undo *u)
-{
-    const uint64_t here = cairn_place();
-    char path[CAIRN_PATH_BYTES];
-    bool must_wait = false;
-
-    for (size_t i = 0; i < u->sources.count; i++) {
-        if (u->sources.items[i].is_ended || u->sources.uses[i] != JN_USE_ALL) {
-            continue;
-        }
-        if (u->sources.headers[i].boot == u->boots[0]) { /* the undo must not rest on entries that may yet be lost */
-            (void)jn_sync_path(jn_path(path, u->sources.directory, jn_name_of(&u->sources.items[i])));
-        }
-        must_wait |= u->sources.headers[i].place != here;
-        if (u->sources.headers[i].place == here &&
-            jn_read_source(&u->sources, i, kill_writer, NULL, u->error) == CAIRN_E_TIMEOUT) {
-            return CAIRN_E_TIMEOUT;
-        }
-    }
-    for (const double end = cairn_monotonic() + (1.25 * JN_FENCE_SECONDS); must_wait && cairn_monotonic() < end;) {
-        cairn_sleep(end - cairn_monotonic());
-    }
-    return CAIRN_OK;
-}
-
 /* A copy of the journal describes the files of the original, whose run may still need them. */
 static cairn_status check_origin(undo *u)
 {
@@ -180,7 +126,13 @@ static cairn_status add_entry(void *context, const jn_entry *entry, const char *
 {
     undo *u = context;
 
+    const jn_source *source = &u->sources.items[u->source];
+
     (void)error;
+    if (entry->kind == JN_CHANGE && (entry->flags & JN_MAPPED) != 0 && source->is_distant && !source->is_ended &&
+        u->sources.uses[u->source] == JN_USE_ALL) {
+        (void)jn_table_set(&u->mapped, entry->node.volume, entry->node.inode, (uint32_t)u->source + 1);
+    }
     u->needs_others |= entry->kind == JN_ROOT && reach(u, entry) == JN_ELSEWHERE;
     return (u->sources.uses[u->source] == JN_USE_ALIASES && entry->kind != JN_ALIAS) ||
                    jn_plan_add(&u->plan, (uint32_t)u->source, entry, payload, place)
@@ -194,7 +146,7 @@ static cairn_status load(undo *u)
     cairn_status status = jn_find_sources(&u->sources, u->boots, u->ranks, u->error);
 
     status = status == CAIRN_OK && u->rank == 0 ? check_origin(u) : status;
-    status = status == CAIRN_OK && u->rank == 0 ? stop_writers(u) : status;
+    status = status == CAIRN_OK && u->rank == 0 ? jn_stop_writers(&u->sources, u->boots[0], u->error) : status;
     status = status == CAIRN_OK ? jn_catalog_read(u->journal, u->error) : status;
     u->plan.sources = u->sources.items;
     u->plan.source_count = u->sources.count;
@@ -215,6 +167,28 @@ static void warn(const undo *u, const char *what, const char *consequence)
 
     (void)snprintf(text, sizeof text, "%s; %s", what, consequence);
     u->journal->options.warn(u->journal->options.context, text);
+}
+
+/* The fence stops system calls, but no store. */
+static void warn_of_mappings(const undo *u)
+{
+    char text[sizeof u->error->text];
+
+    for (uint32_t i = 1; u->mapped.count > 0 && i <= u->plan.node_count; i++) {
+        const jn_node *node = &u->plan.nodes[i];
+        const uint32_t source = jn_table_get(&u->mapped, node->id.volume, node->id.inode);
+        char *path = source != 0 && node->survives && (jn_volume_flags(&u->plan, node) & JN_REMOTE) != 0
+                         ? jn_node_path(&u->plan, i)
+                         : NULL;
+
+        if (path != NULL) {
+            (void)snprintf(text, sizeof text, "%.300s was mapped for writing on host %.100s, which has failed", path,
+                           u->sources.headers[source - 1].host);
+            warn(u, text, "make sure that the program no longer runs there, or it may still change that file");
+            free(path);
+            return;
+        }
+    }
 }
 
 static cairn_status check(undo *u)
@@ -265,6 +239,7 @@ static cairn_status check(undo *u)
         describe(u, &u->plan.assumed, text, sizeof text);
         warn(u, text, "its time is that of the failure of a host, so it is taken for the job's, and is rolled back");
     }
+    warn_of_mappings(u);
     if (u->plan.skipped.count > 0) {
         describe(u, &u->plan.skipped, text, sizeof text);
         warn(u, text, "what the job has created there after the snapshot is not removed");
@@ -451,6 +426,7 @@ cairn_status cairn_journal_undo(cairn_journal *journal, cairn_journal_position p
     }
     jn_plan_free(&u.plan);
     jn_free_sources(&u.sources);
+    free(u.mapped.cells);
     free(values);
     return status;
 }

@@ -35,11 +35,11 @@ static const char *obstacle(const cairn_maps_entry *entry)
     const char *path = entry->path;
 
     if (strstr(path, "[io_uring]") != NULL || cairn_starts_with(path, "/[aio]")) {
-        return "a ring for asynchronous input and output";
+        return "a ring for asynchronous input and output (POSIX aio and plain reads and writes can be saved)";
     }
     if (cairn_starts_with(path, "/dev/nvidia") || cairn_starts_with(path, "/dev/kfd") ||
         cairn_starts_with(path, "/dev/dri/")) {
-        return "the memory of a GPU";
+        return "the memory of a GPU (" CAIRN_GPU_CURE ")";
     }
     if ((cairn_starts_with(path, "/dev/") && !cairn_starts_with(path, "/dev/shm/") &&
          !cairn_starts_with(path, "/dev/hugepages/") && !is_anonymous(entry)) ||
@@ -51,7 +51,7 @@ static const char *obstacle(const cairn_maps_entry *entry)
         return "memory under userfaultfd";
     }
     if (cairn_maps_has_flag(entry, "ss")) {
-        return "a shadow stack";
+        return "a shadow stack (GLIBC_TUNABLES=glibc.cpu.hwcaps=-SHSTK turns it off)";
     }
     if (entry->has_key && entry->protection != PROT_EXEC) {
         return "memory with a protection key";
@@ -159,7 +159,9 @@ static cairn_status add_written(const process_capture *from, const cairn_maps_en
     const cairn_status status = cairn_files_add(capture->files, path, entry->inode.number, &index, capture->error);
 
     if (status != CAIRN_OK || index == CAIRN_FILES_NONE) {
-        return status != CAIRN_OK ? status : refuse(from, entry, "a file for writing that cannot be read");
+        return status != CAIRN_OK
+                   ? status
+                   : refuse(from, entry, "a file for writing that cannot be read (give its owner that permission)");
     }
     cairn_files_set_written(capture->files, index);
     mapping->kind = CAIRN_MAPPING_SHARED_FILE;

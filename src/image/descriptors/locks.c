@@ -50,7 +50,7 @@ cairn_status cairn_fd_describe_locks(fd_scan *scan, const fd_entry *entry, cairn
         fd_lock lock = {.slot = model->slot_count - 1};
 
         if (!parse(++at, &lock)) {
-            return cairn_fd_refuse(entry, error, "%s with a lease (F_SETLEASE)", entry->link);
+            return cairn_fd_refuse(entry, error, "%s with a lease (F_SETLEASE; a lock can be saved)", entry->link);
         }
         if (CAIRN_APPEND(model->locks, model->lock_count, model->lock_capacity) == NULL) {
             return cairn_fd_no_memory(error);
@@ -62,8 +62,9 @@ cairn_status cairn_fd_describe_locks(fd_scan *scan, const fd_entry *entry, cairn
 
 cairn_status cairn_fd_fail_locked(const char *path, cairn_error *error)
 {
-    return cairn_fail(error, CAIRN_E_MISMATCH,
-                      "%s is locked by another process, and the program has locked it in the snapshot", path);
+    return cairn_fail(
+        error, CAIRN_E_MISMATCH,
+        "%s is locked by another process, and the program has locked it in the snapshot; end that process", path);
 }
 
 static bool try_lock(int fd, const fd_lock *lock)

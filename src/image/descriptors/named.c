@@ -52,7 +52,7 @@ static cairn_status refuse_device(const fd_entry *entry, cairn_error *error)
 
     for (size_t i = 0; i < CAIRN_COUNT_OF(gpus); i++) {
         if (cairn_starts_with(entry->link, gpus[i])) {
-            return cairn_fd_refuse(entry, error, "the GPU %s", entry->link);
+            return cairn_fd_refuse(entry, error, "the GPU %s (%s)", entry->link, CAIRN_GPU_CURE);
         }
     }
     return cairn_fd_refuse(entry, error, "the device %s", entry->link);
@@ -79,7 +79,8 @@ static cairn_status describe_proc(fd_scan *scan, const fd_entry *entry, uint64_t
             return CAIRN_OK;
         }
     }
-    return cairn_fd_refuse(entry, error, "%s, a file of a thread or of another program", entry->link);
+    return cairn_fd_refuse(entry, error, "%s, a file of a thread or of another program (close it after reading)",
+                           entry->link);
 }
 
 static cairn_status describe_input(fd_scan *scan, const fd_entry *entry, fd_object *object, cairn_error *error)
@@ -121,7 +122,7 @@ cairn_status cairn_fd_describe_named(fd_scan *scan, const fd_entry *entry, bool 
     const bool of_kernel = cairn_path_is_within(entry->link, "/proc") || cairn_path_is_within(entry->link, "/sys");
     if (statx(AT_FDCWD, entry->link, AT_SYMLINK_NOFOLLOW, STATX_INO, &at_path) != 0 ||
         (at_path.stx_ino != entry->inode && !of_kernel)) {
-        return cairn_fd_refuse(entry, error, "a %s that is no longer at its path %s",
+        return cairn_fd_refuse(entry, error, "a %s that is no longer at its path %s (close it before removing it)",
                                S_ISDIR(entry->mode) ? "directory" : "file", entry->link);
     }
     fd_object *object = cairn_fd_add_object(scan->model, FD_NAMED, entry->link, strlen(entry->link));
@@ -146,20 +147,24 @@ static cairn_status check_input(const fd_object *object, const struct stat *abou
     cairn_digest digest = {0};
 
     if ((uint64_t)about->st_size != object->named.size) {
-        return cairn_fail(error, CAIRN_E_MISMATCH, "%s %s: its size was %" PRIu64 " and is %" PRIu64, object->path,
+        return cairn_fail(error, CAIRN_E_MISMATCH,
+                          "%s %s: its size was %" PRIu64 " and is %" PRIu64 "; put the old file back", object->path,
                           changed, object->named.size, (uint64_t)about->st_size);
     }
     if (object->named.check == FD_CHECK_TIME) {
         return modified_ns(about) == object->named.modified_ns
                    ? CAIRN_OK
-                   : cairn_fail(error, CAIRN_E_MISMATCH, "%s %s: its modification time differs", object->path, changed);
+                   : cairn_fail(error, CAIRN_E_MISMATCH,
+                                "%s %s: its modification time differs; put the old file back, with its time",
+                                object->path, changed);
     }
     int plain = cairn_fd_reopen(fd, O_RDONLY); /* `fd` may have O_DIRECT */
     const cairn_status status = plain < 0 ? cairn_fail_errno(error, errno, object->path, "open")
                                           : cairn_digest_fd(plain, 0, &digest, NULL, object->path, error);
     cairn_close(&plain);
     if (status == CAIRN_OK && !cairn_digest_equal(digest, object->named.digest)) {
-        return cairn_fail(error, CAIRN_E_MISMATCH, "%s %s: its contents differ", object->path, changed);
+        return cairn_fail(error, CAIRN_E_MISMATCH, "%s %s: its contents differ; put the old file back", object->path,
+                          changed);
     }
     return status;
 }

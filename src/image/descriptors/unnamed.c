@@ -176,7 +176,9 @@ cairn_status cairn_fd_check_unshared(const fd_scan *scan, cairn_error *error)
         const fd_entry *shared = find_shared(scan, pid);
 
         if (shared != NULL) {
-            return cairn_fd_refuse(shared, error, "the file %s that it shares with process %d", shared->link, (int)pid);
+            return cairn_fd_refuse(shared, error,
+                                   "the file %s that it shares with process %d (remove it only after closing it)",
+                                   shared->link, (int)pid);
         }
     }
     searched = files;

@@ -359,8 +359,10 @@ static cairn_status open_changed(const char *directory, mapped_file *file, cairn
         return file->fd >= 0 &&
                        (cairn_identity_is_unwritten(&file->identity, file->fd) || cairn_files_is_restored(file->path))
                    ? CAIRN_OK
-                   : cairn_fail(error, CAIRN_E_MISMATCH, "%s, a data file that the program has mapped, %s", file->path,
-                                file->fd < 0 ? "is missing" : "has changed since the snapshot");
+                   : cairn_fail(
+                         error, CAIRN_E_MISMATCH,
+                         "%s, a data file that the program has mapped, %s; put it back, with its modification time",
+                         file->path, file->fd < 0 ? "is missing" : "has changed since the snapshot");
     }
     if (file->fd >= 0 && fstat(file->fd, &about) == 0 && (uint64_t)about.st_size == file->identity.size &&
         cairn_identity_digest(file->fd, file->path, &found, NULL) == CAIRN_OK && cairn_digest_equal(found, digest)) {

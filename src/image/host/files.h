@@ -9,6 +9,8 @@
 /* Begins the list of one capture. */
 cairn_status cairn_files_begin(cairn_tree_files **out, const char *directory, cairn_error *error);
 
+#define CAIRN_GPU_CURE "if the program can do without, hide it with CUDA_VISIBLE_DEVICES= or the like"
+
 #define CAIRN_FILES_NONE UINT32_MAX
 
 /* Adds the file of a mapping, with the path and inode that /proc/PID/maps shows. The same file gets

@@ -97,7 +97,9 @@ enum {
     /* JN_BYTES with JN_ZEROS */
     JN_HOLE = 1 << 27, /* the range takes no space, and may have any length */
     /* JN_TEMPORARY */
-    JN_OMITTED = 1 << 28 /* its contents do not follow */
+    JN_OMITTED = 1 << 28, /* its contents do not follow */
+    /* JN_FILE */
+    JN_UNMAPPED = 1 << 29 /* a guard that was taken when the rank's mappings were gone */
 };
 
 typedef struct jn_range {

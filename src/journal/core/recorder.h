@@ -90,7 +90,8 @@ int jn_note_rename(jn_recorder *recorder, const char *from, const char *to, bool
 /* `from` is NULL for a file without a name. */
 int jn_note_link(jn_recorder *recorder, const char *from, const jn_state *state, const char *to);
 int jn_note_mode(jn_recorder *recorder, const char *path);
-/* The file is open for writing in the snapshot of the last cut. `flags` is 0 or JN_STILL. */
+/* The file is open for writing in the snapshot of the last cut. `flags` is 0, JN_STILL or
+ * JN_UNMAPPED. */
 int jn_note_guard(jn_recorder *recorder, const char *path, uint32_t flags);
 
 int jn_commit(jn_recorder *recorder);

@@ -74,7 +74,7 @@ static void compare_size(review *r, const jn_entry *last, uint64_t size)
 
 static bool has_exact_time(const review *r, const jn_entry *last)
 {
-    return is_settled(last) && !r->is_remote && (r->flags & JN_MAPPED) == 0;
+    return is_settled(last) && !r->is_remote && ((r->flags & JN_MAPPED) == 0 || has(last, JN_UNMAPPED));
 }
 
 static void compare_final_time(review *r, const jn_entry *last)

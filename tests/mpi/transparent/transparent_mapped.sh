@@ -1,7 +1,7 @@
 #!/bin/bash
 # Files that are mapped shared and writable roll back, in place and after the job was killed and
-# /dev/shm was cleaned. A writer outside the job, and a hard link that a restore would not find, are
-# refused.
+# /dev/shm was cleaned. A writer outside the job, an edit after a stop, and a hard link that a restore
+# would not find are refused.
 # shellcheck disable=SC2016 # the scripts are for inner shells
 # shellcheck source=tests/mpi/transparent/steps.bash
 . "$(dirname "$0")/steps.bash"
@@ -35,6 +35,15 @@ rm "/dev/shm/$shm" "/dev/shm/sem.$shm"
 begin_transparent "${command[@]}"
 reach 6 && kill_program 0 && await_recoveries 1
 expect_completion
+
+afresh "an edit of a mapped file after a stop"
+begin_transparent "${command[@]}"
+reach 1 && run "$cairn" stop "$dir"
+finish
+printf edited | dd of="$work/guarded.0.0" conv=notrunc status=none
+run_transparent "${command[@]}"
+expect_code 66 "$what"
+expect_text "$err" "/guarded.0.0 was modified by something other than the job" "$what"
 
 afresh "a hard link in another directory"
 begin_transparent -n 1 --interval off -- bash -c 'mkdir d; exec 3>file; ln file d/link; rm file

@@ -3,7 +3,8 @@
  *
  * The programs are free of races: calls that conflict do not overlap, and a message carries the
  * Lamport clock from one to the next. All others are in no order: appends, writes to different
- * bytes, creations of one file, and a change inside a directory that is being renamed. */
+ * bytes, creations of one file, and a change inside a directory that is being renamed. Files are
+ * mapped only if the clocks agree, since a mapping counts as a change of all bytes. */
 #include "world.h"
 
 #include <inttypes.h>
@@ -19,6 +20,7 @@ typedef struct call {
     char paths[2][PATH_BYTES];
     uint64_t offset, length;
     char data[FILE_BYTES];
+    bool is_store; /* a WRITE through a mapping */
     uint32_t file;
     jn_creation creation;
     jn_outcome outcome;
@@ -30,6 +32,7 @@ typedef struct rank {
     source *segment;
     phase phase;
     bool is_held;
+    uint32_t mapped; /* the node that it has recorded as mapped since its cut, or 0 */
     call call;
 } rank;
 
@@ -45,6 +48,7 @@ typedef struct history {
 static rank ranks[RANKS_MAX];
 static history histories[NODES_MAX];
 static bool unsynced[NODES_MAX];
+static bool was_mapped[NODES_MAX]; /* in any launch, so that its time tells nothing */
 static uint64_t generation;
 
 static void begin_segment(uint32_t id, uint64_t attempt)
@@ -52,6 +56,7 @@ static void begin_segment(uint32_t id, uint64_t attempt)
     rank *r = &ranks[id];
 
     jn_recorder_reset(&r->recorder);
+    r->mapped = 0;
     r->segment =
         source_new((jn_source){.generation = generation, .attempt = attempt, .rank = id}, id % the.hosts, &r->clock);
     r->recorder = (jn_recorder){.files = &model_files, .log = &r->segment->log, .limits = the.limits};
@@ -62,6 +67,9 @@ void job_begin(uint64_t number, uint64_t attempt)
     generation = number;
     memset(histories, 0, sizeof histories);
     memset(unsynced, 0, sizeof unsynced);
+    if (number == 1) {
+        memset(was_mapped, 0, sizeof was_mapped);
+    }
     for (uint32_t id = 0; id < the.ranks; id++) {
         begin_segment(id, attempt);
         ranks[id].clock = 0;
@@ -160,6 +168,7 @@ static bool pick_call(call *c)
     for (size_t i = 0; i < c->length; i++) {
         c->data[i] = (char)('a' + below(26));
     }
+    c->is_store = c->kind == WRITE && c->offset + c->length <= file->now.size && !the.is_skewed && one_in(3);
     if (c->kind < CREATE) {
         c->parents[0] = 0;
         return c->kind == CHMOD ? !S_ISLNK(file->mode)
@@ -172,6 +181,26 @@ static bool pick_call(call *c)
         (void)pick_slot(c, 1);
     }
     return inode != 0 && (c->kind != LINK || (S_ISREG(file->mode) && the.has_links));
+}
+
+/* Only the first store to a file is preceded by an entry. */
+static int record_mapping(rank *r)
+{
+    call *c = &r->call;
+    jn_target target = {.path = c->paths[0], .access = c->paths[0]};
+    int failure = 0;
+
+    was_mapped[c->nodes[0]] = true;
+    if (r->mapped != c->nodes[0]) {
+        r->mapped = c->nodes[0];
+        (void)model_files.look(NULL, c->paths[0], true, &target.state);
+        failure = jn_note_change(&r->recorder, &target, (jn_entry){.flags = JN_MAPPED, .length = JN_END}, &c->file);
+        if (failure == 0) {
+            jn_finish(&r->recorder, c->file, JN_UNKNOWN);
+            failure = jn_commit(&r->recorder);
+        }
+    }
+    return failure;
 }
 
 static int record_call(rank *r)
@@ -252,7 +281,7 @@ static void notice_return(rank *r)
 {
     const call *c = &r->call;
 
-    if (r->phase == RETURNED && c->kind <= RESIZE) {
+    if (r->phase == RETURNED && c->kind <= RESIZE && !c->is_store) {
         jn_finish(&r->recorder, c->file, c->outcome);
     } else if (r->phase == RETURNED && c->kind >= CREATE && c->kind <= SYMLINK) {
         (void)jn_created(&r->recorder, c->paths[0], &c->creation);
@@ -288,7 +317,7 @@ static void begin_call(uint32_t id)
     exchange_clocks(r, true);
     r->phase = RECORDING;
     the.meanwhile = write_meanwhile;
-    const int failure = record_call(r);
+    const int failure = c->is_store ? record_mapping(r) : record_call(r);
     the.meanwhile = NULL;
 
     histories[c->nodes[0]].writers |= c->kind <= RESIZE && the.steps_left != 0 ? 1U << id : 0;
@@ -301,7 +330,12 @@ static void begin_call(uint32_t id)
         histories[i].is_unsure |= moves_directory || i == c->nodes[0] ||
                                   i == c->nodes[1]; /* its writer may not find it any more, to record its time */
     }
-    if ((failure != 0 || jn_commit(&r->recorder) != 0) && the.steps_left != 0) {
+    for (uint32_t other = 0; other < the.ranks && c->kind >= REMOVE; other++) {
+        uint32_t *mapped = &ranks[other].mapped;
+
+        *mapped = *mapped == c->nodes[0] || *mapped == c->nodes[1] ? 0 : *mapped; /* its inode may be reused */
+    }
+    if ((failure != 0 || (!c->is_store && jn_commit(&r->recorder) != 0)) && the.steps_left != 0) {
         fail("record", "rank %u cannot record its call: error %d", id, failure);
     }
     r->phase = the.steps_left != 0 ? RECORDED : IDLE;
@@ -426,7 +460,7 @@ bool job_is_unsure_of(uint32_t inode, bool is_quiet)
             return true;
         }
     }
-    return histories[inode].is_unsure || (histories[inode].may_be_resized && !is_quiet);
+    return histories[inode].is_unsure || was_mapped[inode] || (histories[inode].may_be_resized && !is_quiet);
 }
 
 void job_forget(void)
