@@ -28,7 +28,7 @@ typedef enum cairn_image_section {
     CAIRN_SECTION_DESCRIPTORS, /* descriptors/descriptors.h */
     CAIRN_SECTION_PAGES,
     /* Version 1 ends here. Each of the others may be empty. */
-    CAIRN_SECTION_IDENTITIES, /* a cairn_image_identity for each process */
+    CAIRN_SECTION_IDENTITIES, /* origin.h */
     CAIRN_SECTION_SYSTEM_V,   /* ipc/ipc.h */
     CAIRN_SECTIONS
 } cairn_image_section;
@@ -74,11 +74,6 @@ typedef struct cairn_image_process {
     uint64_t auxv[96];
     char directory[4096];
 } cairn_image_process;
-
-/* What /proc shows of a process, and a restore would change. */
-typedef struct cairn_image_identity {
-    char executable[4096]; /* "" for a zombie */
-} cairn_image_identity;
 
 typedef struct cairn_image_thread {
     int32_t stable, previous, library; /* as in cairn_control_id */

@@ -2,9 +2,9 @@
  * is known; the pages are then copied once, straight into the image. */
 #include "base/array.h"
 #include "image/capture/parts.h"
-#include "image/host/cpu.h"
 #include "image/host/files.h"
 #include "image/ipc/ipc.h"
+#include "image/origin.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -53,7 +53,7 @@ static cairn_status describe_descriptors(cairn_image_capture *capture, cairn_tre
 static cairn_status describe(cairn_image_capture *capture, cairn_tree_externals externals)
 {
     cairn_tree *tree = capture->tree;
-    cairn_image_tree whole = {.keeper = cairn_id_stable(tree->control, tree->keeper)};
+    cairn_image_tree whole = {0};
     cairn_kernel_vdso vdso;
 
     capture->control = cairn_inode_of(tree->control_fd);
@@ -75,10 +75,10 @@ static cairn_status describe(cairn_image_capture *capture, cairn_tree_externals 
     if (status != CAIRN_OK) {
         return status;
     }
+    cairn_origin_capture(capture, &whole);
     whole.vdso = vdso.digest;
     memcpy(whole.clocks, tree->control->clocks, sizeof whole.clocks);
     cairn_pack_bytes(&capture->sections[CAIRN_SECTION_TREE], &whole, sizeof whole);
-    cairn_cpu_pack(&capture->sections[CAIRN_SECTION_CPU]);
     cairn_files_pack(capture->files, &capture->sections[CAIRN_SECTION_FILES]);
     for (size_t i = 0; i < CAIRN_COUNT_OF(capture->sections); i++) {
         status = cairn_pack_ok(&capture->sections[i]) ? status : no_memory(capture->error);
