@@ -1,10 +1,11 @@
 /* Decodes the system calls of x86-64 that the filter stops. */
+#include "journal/intercept/actions.h"
 #include "journal/state.h"
 
 #include <fcntl.h>
 #include <linux/aio_abi.h>
 #include <linux/audit.h>
-#include <signal.h>
+#include <stdio.h>
 #include <sys/mman.h>
 #include <sys/socket.h>
 #include <sys/un.h>
@@ -205,18 +206,27 @@ static void rename_or_link(jn_request *request, bool links, const uint64_t a[sta
     }
 }
 
-/* Handlers of other signals end the program, or are installed by nearly every runtime just in
- * case. */
+/* The agent and actions.c give handlers SA_RESTART. So this is for static programs, raw system
+ * calls, children of a rank with --undo-files, and images of earlier releases. */
 static void install_handler(jn_request *request, int signal, uint64_t address)
 {
-    const bool recurs = signal == SIGALRM || signal == SIGVTALRM || signal == SIGPROF || signal == SIGCHLD ||
-                        signal == SIGUSR1 || signal == SIGUSR2 || signal == SIGIO || signal == SIGURG ||
-                        signal == SIGWINCH || signal == SIGCONT || signal >= SIGRTMIN;
-    uint64_t handler[2]; /* its address and its flags */
+    cairn_journal *journal = request->journal;
+    const pid_t thread = request->call->thread;
+    jn_action handler;
+    char text[300];
 
-    if (recurs && jn_read_memory(request->call->thread, address, handler, sizeof handler) == 0 &&
-        handler[0] > (uint64_t)SIG_IGN && (handler[1] & SA_RESTART) == 0) {
-        jn_channel_shield(&request->journal->channel, request->call->thread);
+    if (jn_read_memory(thread, address, &handler, sizeof handler) != 0 || !jn_action_interrupts(signal, &handler)) {
+        return;
+    }
+    const int failure = jn_channel_shield(&journal->channel, thread);
+
+    if (failure != 0 && !journal->channel.has_warned && jn_channel_is_waiting(&journal->channel, request->call)) {
+        journal->channel.has_warned = true;
+        (void)snprintf(text, sizeof text,
+                       "process %d handles signal %d without SA_RESTART, and cannot be traced (%s). If that signal "
+                       "comes, a write to a file may fail with EINTR: install the handler with SA_RESTART",
+                       (int)jn_process_of(thread), signal, strerror(failure));
+        journal->options.warn(journal->options.context, text);
     }
 }
 

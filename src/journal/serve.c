@@ -1,6 +1,7 @@
 /* The journal's thread. It records each call that the filter stops, and then resumes it. */
 #include "base/array.h"
 #include "base/fail.h"
+#include "journal/intercept/actions.h"
 #include "journal/state.h"
 
 #include <errno.h>
@@ -71,6 +72,9 @@ static bool answer(cairn_journal *journal, const jn_call *call)
     int tries = 0;
 
     jn_thread_has_returned(journal, call->thread);
+    if (journal->options.watches_itself && jn_actions_answer(&journal->channel, call)) {
+        return true;
+    }
     const uint64_t end = journal->writer->end;
 
     do { /* another rank may be renaming or removing the file */

@@ -19,7 +19,6 @@
 cairn_kernel_action cairn_program_actions[SIGNALS + 1];
 _Static_assert(sizeof(cairn_kernel_action) == 32, "the entry finds a handler by a shift");
 
-static bool is_active;
 static _Atomic bool is_changing;
 static _Atomic uint64_t interrupting; /* the signals that siginterrupt has named */
 
@@ -217,7 +216,6 @@ void cairn_handlers_install(void)
             install(signal);
         }
     }
-    is_active = true;
 }
 
 void cairn_handlers_after_fork(void)
@@ -264,7 +262,7 @@ static int change(int signal, struct sigaction *action, struct sigaction *old)
 /* A bad pointer faults in glibc too, and must do so while the program can handle that. */
 CAIRN_WRAPPER int sigaction(int signal, const struct sigaction *action, struct sigaction *old)
 {
-    if (!is_active || !is_for_program(signal)) {
+    if (cairn_agent_attach() == NULL || !is_for_program(signal)) {
         return CAIRN_NEXT(sigaction)(signal, action, old);
     }
     struct sigaction given = action != NULL ? *action : (struct sigaction){0};

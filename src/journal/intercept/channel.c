@@ -1,6 +1,7 @@
 #include "journal/intercept/channel.h"
 
 #include "base/fail.h"
+#include "journal/intercept/actions.h"
 #include "os/child.h"
 #include "os/file.h"
 #include "os/path.h"
@@ -43,7 +44,7 @@ typedef union one_descriptor {
 
 cairn_status jn_channel_open(jn_channel *channel, const char *tools, cairn_error *error)
 {
-    *channel = (jn_channel){.tools = tools, .greeting = {-1, -1}, .listener = -1, .tracer = -1};
+    *channel = (jn_channel){.tools = tools, .greeting = {-1, -1}, .listener = -1, .tracer = -1, .opener = getpid()};
     return socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, channel->greeting) == 0
                ? CAIRN_OK
                : cairn_fail_errno(error, errno, "the journal", "create a socket");
@@ -89,7 +90,12 @@ static int greet(int socket, step which, int error, int fd)
 int jn_channel_attach(const jn_channel *channel)
 {
     const int socket = channel->greeting[1];
-    const int listener = jn_filter_with_listener();
+    const bool is_own = syscall(SYS_getpid) == channel->opener;
+
+    if (is_own) {
+        jn_actions_adopt();
+    }
+    const int listener = jn_filter_with_listener(is_own);
 
     if (listener >= 0) {
         const int answer = greet(socket, HAS_LISTENER, 0, listener);
@@ -224,9 +230,21 @@ void jn_channel_resume(const jn_channel *channel, const jn_call *call)
     }
 }
 
-void jn_channel_shield(jn_channel *channel, pid_t thread)
+bool jn_channel_complete(const jn_channel *channel, const jn_call *call)
 {
-    if (channel->listener >= 0 && start_tracer(channel) == 0 && ask_tracer(channel, JN_SHIELD, thread) != 0) {
+    return ioctl(channel->listener, NOTIF_SEND, &(response){.id = call->id}) == 0;
+}
+
+int jn_channel_shield(jn_channel *channel, pid_t thread)
+{
+    if (channel->listener < 0) { /* no signal ends a stop for the tracer */
+        return 0;
+    }
+    int failure = start_tracer(channel);
+
+    failure = failure != 0 ? failure : ask_tracer(channel, JN_SHIELD, thread);
+    if (failure == EPIPE) {
         end_tracer(channel);
     }
+    return failure;
 }

@@ -13,7 +13,9 @@ typedef struct jn_channel {
     int listener;
     int tracer; /* a socket */
     pid_t tracer_pid;
-    pid_t first; /* the process that has attached */
+    pid_t opener;    /* the journal's process */
+    bool has_warned; /* that a process cannot be shielded */
+    pid_t first;     /* the process that has attached */
 } jn_channel;
 
 cairn_status jn_channel_open(jn_channel *channel, const char *tools, cairn_error *error);
@@ -33,7 +35,11 @@ bool jn_channel_receive(jn_channel *channel, int events, jn_call *call);
 /* False if the call was interrupted, or its thread is gone. */
 bool jn_channel_is_waiting(const jn_channel *channel, const jn_call *call);
 void jn_channel_resume(const jn_channel *channel, const jn_call *call);
-/* Keeps signals from failing the calls of the thread's process with EINTR, if ptrace is allowed. */
-void jn_channel_shield(jn_channel *channel, pid_t thread);
+/* Lets a call that waits for the listener return 0 without being made. False if it no longer
+ * waits. */
+bool jn_channel_complete(const jn_channel *channel, const jn_call *call);
+/* Keeps signals from failing the calls of the thread's process with EINTR, by ptrace. Returns 0 or
+ * an errno. */
+int jn_channel_shield(jn_channel *channel, pid_t thread);
 
 #endif

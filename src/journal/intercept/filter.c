@@ -29,7 +29,7 @@
 #define RULE(call)      ALWAYS(call),
 #define WRITES          (O_WRONLY | O_RDWR | O_CREAT | O_TRUNC)
 
-static int install(uint32_t action, unsigned flags)
+static int install(uint32_t action, unsigned flags, bool stops_queries)
 {
     /* clang-format off */
     struct sock_filter rules[] = {
@@ -40,7 +40,7 @@ static int install(uint32_t action, unsigned flags)
         IS(SYS_open, 0, 4), LOAD(args[1]), HAS(WRITES, 0, 1), STOP, ALLOW,
         IS(SYS_mmap, 0, 5), LOAD(args[3]), HAS(MAP_ANONYMOUS, 2, 0), HAS(MAP_SHARED, 0, 1), STOP, ALLOW,
         IS(SYS_ioctl, 0, 5), LOAD(args[1]), IS(JN_FICLONE, 1, 0), IS(JN_FICLONERANGE, 0, 1), STOP, ALLOW,
-        IS(SYS_rt_sigaction, 0, 4), LOAD(args[1]), IS(0, 1, 0), STOP, ALLOW,
+        IS(SYS_rt_sigaction, 0, 4), LOAD(args[1]), IS(0, !stops_queries, 0), STOP, ALLOW,
         /* A ring changes files without system calls. Libraries do without, as on an older kernel. */
         IS(JN_SYS_IO_URING_SETUP, 0, 1), ABSENT,
         ALWAYS(SYS_splice), JN_FILE_CALLS(RULE)
@@ -67,20 +67,23 @@ static bool can_continue(void)
            cairn_take_u32(&at, &minor) && (major > 5 || (major == 5 && minor >= 5));
 }
 
-int jn_filter_with_listener(void)
+int jn_filter_with_listener(bool stops_queries)
 {
     if (!can_continue()) {
         errno = ENOSYS;
         return -1;
     }
-    const int listener = install(RETURN_USER_NOTIF, FLAG_NEW_LISTENER | FLAG_SPEC_ALLOW | FLAG_WAIT_KILLABLE);
+    const int listener =
+        install(RETURN_USER_NOTIF, FLAG_NEW_LISTENER | FLAG_SPEC_ALLOW | FLAG_WAIT_KILLABLE, stops_queries);
 
-    return listener < 0 && errno == EINVAL ? install(RETURN_USER_NOTIF, FLAG_NEW_LISTENER | FLAG_SPEC_ALLOW) : listener;
+    return listener < 0 && errno == EINVAL
+               ? install(RETURN_USER_NOTIF, FLAG_NEW_LISTENER | FLAG_SPEC_ALLOW, stops_queries)
+               : listener;
 }
 
 int jn_filter_with_tracer(void)
 {
-    const int result = install(SECCOMP_RET_TRACE, FLAG_SPEC_ALLOW);
+    const int result = install(SECCOMP_RET_TRACE, FLAG_SPEC_ALLOW, false);
 
-    return result < 0 && errno == EINVAL ? install(SECCOMP_RET_TRACE, 0) : result;
+    return result < 0 && errno == EINVAL ? install(SECCOMP_RET_TRACE, 0, false) : result;
 }

@@ -52,8 +52,9 @@ enum {
 
 /* These install it in the calling thread, and are async-signal-safe. They return -1 with errno
  * set. */
-/* Returns the listener. It needs Linux 5.5, and no other listener among the thread's filters. */
-int jn_filter_with_listener(void);
+/* Returns the listener. It needs Linux 5.5, and no other listener among the thread's filters.
+ * `stops_queries`: also calls that only read the action of a signal (actions.h). */
+int jn_filter_with_listener(bool stops_queries);
 /* The calls stop for the thread's tracer. */
 int jn_filter_with_tracer(void);
 

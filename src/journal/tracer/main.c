@@ -2,11 +2,12 @@
  * passes the calls that the filter stops to the journal, and resumes them when the journal answers.
  * It is a process of its own, since a tracer's waitpid would disturb that of the companion.
  *
- * Beside a listener it shields processes with signal handlers that lack SA_RESTART. A signal ends a
- * thread's wait for the listener with EINTR, which no program expects of a write to a file. The
- * tracer sees the signal first, and makes the call restart.
+ * Beside a listener it shields processes with signal handlers that lack SA_RESTART, where Cairn
+ * cannot add that flag (os/rank/restart.h). A signal ends a thread's wait for the listener with
+ * EINTR. The tracer sees the signal first, and makes the call restart.
  *
  * Its standard input is a socket to the journal, and it ends when that is closed. */
+#include "base/parse.h"
 #include "journal/intercept/filter.h"
 #include "os/file.h"
 #include "os/proc.h"
@@ -17,6 +18,8 @@
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 #include <sys/ptrace.h>
 #include <sys/signalfd.h>
 #include <sys/socket.h>
@@ -121,6 +124,8 @@ static void handle_stop(pid_t thread, int status)
 
     if (event == PTRACE_EVENT_SECCOMP && !is_beside_listener) {
         report_call(thread);
+    } else if (event == PTRACE_EVENT_EXEC) { /* the new program has no handlers */
+        (void)ptrace(PTRACE_DETACH, thread, NULL, NULL);
     } else if (event == PTRACE_EVENT_STOP && signal != SIGTRAP) { /* job control */
         (void)ptrace(PTRACE_LISTEN, thread, NULL, NULL);
     } else {
@@ -131,19 +136,32 @@ static void handle_stop(pid_t thread, int status)
     }
 }
 
-/* Threads that are traced already, or may not be, are left as they are. */
-static void shield(pid_t process)
+static bool is_traced_here(pid_t thread)
 {
+    char *status = cairn_proc_read(thread, "status", NULL);
+    const char *at = status != NULL ? strstr(status, "TracerPid:\t") : NULL;
+    const bool is_traced = at != NULL && cairn_take_text(&at, "TracerPid:\t") && cairn_leading_i64(at, 0) == getpid();
+
+    free(status);
+    return is_traced;
+}
+
+/* A child of fork inherits the handlers. Returns 0 or an errno. */
+static int shield(pid_t process)
+{
+    const long options = PTRACE_O_TRACECLONE | PTRACE_O_TRACEFORK | PTRACE_O_TRACEEXEC;
+
     is_beside_listener = true;
     for (bool found = true; found;) {
         cairn_dir threads = cairn_proc_threads(process);
 
         found = false;
         for (pid_t thread; (thread = cairn_proc_next(&threads)) > 0;) {
-            found |= ptrace(PTRACE_SEIZE, thread, NULL, (void *)PTRACE_O_TRACECLONE) == 0;
+            found |= ptrace(PTRACE_SEIZE, thread, NULL, (void *)options) == 0;
         }
         cairn_dir_close(&threads);
     }
+    return is_traced_here(process) ? 0 : EPERM;
 }
 
 static void obey(jn_call *message)
@@ -158,7 +176,7 @@ static void obey(jn_call *message)
     if (message->flags == JN_TRACE) {
         message->number = ptrace(PTRACE_SEIZE, message->thread, NULL, (void *)everything) == 0 ? 0 : errno;
     } else {
-        shield(message->thread);
+        message->number = shield(message->thread);
     }
     tell(message);
 }
