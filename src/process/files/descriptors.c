@@ -235,11 +235,8 @@ static uint64_t sample_of(const cairn_file_position *saved)
 {
     char data[SAMPLE_BYTES];
     const size_t wanted = saved->position < sizeof data ? (size_t)saved->position : sizeof data;
-    int fd = open(saved->path, O_RDONLY | O_CLOEXEC);
-    const ssize_t got = fd < 0 ? 0 : cairn_pread_all(fd, data, wanted, saved->position - wanted);
 
-    cairn_close(&fd);
-    return cairn_digest_of(data, got > 0 ? (size_t)got : 0).low;
+    return cairn_digest_of(data, worker_read(saved->path, data, wanted, saved->position - wanted)).low;
 }
 
 /* Takes a file out of `late`. Several descriptors of one file are matched in their order. */
@@ -288,18 +285,16 @@ static bool is_text(const cairn_file_position *saved)
     char data[SAMPLE_BYTES];
     int32_t length = 0;
     int32_t leading = 0;
-    int fd = open(saved->path, O_RDONLY | O_CLOEXEC);
-    const ssize_t got = cairn_pread_all(fd, data, sizeof data, 0);
+    const size_t got = worker_read(saved->path, data, sizeof data, 0);
     const uint64_t end = saved->position - sizeof length;
-    const bool ends_record =
-        saved->position >= 2 * sizeof length && cairn_pread_all(fd, &length, sizeof length, end) == sizeof length &&
-        (uint64_t)llabs(length) + sizeof length <= end &&
-        cairn_pread_all(fd, &leading, sizeof leading, end - (uint64_t)llabs(length) - sizeof length) ==
-            sizeof leading &&
-        llabs(leading) == llabs(length);
+    const bool ends_record = saved->position >= 2 * sizeof length &&
+                             worker_read(saved->path, &length, sizeof length, end) == sizeof length &&
+                             (uint64_t)llabs(length) + sizeof length <= end &&
+                             worker_read(saved->path, &leading, sizeof leading,
+                                         end - (uint64_t)llabs(length) - sizeof length) == sizeof leading &&
+                             llabs(leading) == llabs(length);
 
-    cairn_close(&fd);
-    return !ends_record || got <= 0 || memchr(data, '\0', (size_t)got) == NULL;
+    return !ends_record || memchr(data, '\0', got) == NULL;
 }
 
 /* The first WRITE to a unit without OPEN would truncate its file. So the unit is opened here. */
@@ -336,8 +331,12 @@ void descriptors_restore(const cairn_process *p, const cairn_file_state *saved, 
         late[late_count].saved = &saved->files[late_count];
     }
     for (size_t i = 0; i < noted.count; i++) {
+        locks_note(p, noted.items[i].fd, noted.items[i].path);
+    }
+    for (size_t i = 0; i < noted.count; i++) {
         restore(p, &noted.items[i], warns);
     }
+    locks_take_again(p);
     restore_implicit_units(p);
     for (size_t i = 0; i < late_count; i++) {
         late[i].sample = sample_of(late[i].saved);

@@ -145,7 +145,7 @@ static void arrive(cairn_process *p, uint64_t step)
 
 static cairn_status sync_files(cairn_error *error)
 {
-    const cairn_status status = cairn_journal_sync(journal, error);
+    const cairn_status status = worker_sync(error);
 
     return status == CAIRN_OK ? output_sync(error) : status;
 }

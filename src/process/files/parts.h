@@ -2,7 +2,8 @@
  *
  *   ending.c       ends the run with a message
  *   output.c       standard output
- *   worker.c       the thread that uses the journal
+ *   worker.c       the threads that use the journal
+ *   locks.c        the locks on descriptors that an undo reconnects
  *   descriptors.c  the files that the program has open
  *   newest.c       finds the newest snapshot before the program has named its state
  *   rollback.c     the steps of a launch, up to its first safe point
@@ -39,7 +40,7 @@ void output_notify(void);
 cairn_status output_sync(cairn_error *error);
 
 /* --- worker.c --- */
-/* Opens the journal and starts the thread. The journal lasts until the process ends. */
+/* Opens the journal and starts the threads. The journal lasts until the process ends. */
 cairn_journal *worker_start(cairn_process *p);
 /* Replaces each value by its maximum over all ranks. */
 void worker_agree(uint64_t *values, size_t count);
@@ -50,6 +51,15 @@ void worker_release(void);
 /* Whether this rank has changed a file since the last undo. */
 bool worker_has_changes(void);
 bool worker_rolls_back(int fd, char path[static CAIRN_PATH_BYTES]);
+/* In any thread. */
+cairn_status worker_sync(cairn_error *error);
+/* Reads a file of the program without releasing its locks. Returns the count, or 0 after an error. */
+size_t worker_read(const char *path, void *data, size_t bytes, uint64_t offset);
+
+/* --- locks.c: failures end the run --- */
+/* `path` must last until locks_take_again. */
+void locks_note(const cairn_process *p, int fd, const char *path);
+void locks_take_again(const cairn_process *p);
 
 /* --- descriptors.c --- */
 /* Ends the run if the program has opened a file for writing already. */

@@ -1,16 +1,22 @@
 /* The journal's filter stops the writes of the job's thread. If that thread used the journal, it
- * would wait for itself. So a thread that is older than the filter does that on its behalf, while
- * the caller waits and lends it the gate. Between tasks it announces output, and ends the run if the
- * journal cannot be written. */
+ * would wait for itself. So threads that are older than the filter do that on its behalf, while the
+ * caller waits and lends them the gate.
+ *
+ * The threads that open the program's files have their own descriptors (journal/apart.h). MPI needs
+ * the program's, so one more thread talks to the other ranks for them. Between tasks that one
+ * announces output, and ends the run if the journal cannot be written. */
 #include "process/files/parts.h"
 
 #include "base/fail.h"
 #include "base/text.h"
+#include "journal/apart.h"
+#include "os/file.h"
 #include "os/path.h"
 #include "os/thread.h"
 #include "rundir/config.h"
 #include "rundir/paths.h"
 
+#include <fcntl.h>
 #include <inttypes.h>
 #include <unistd.h>
 
@@ -23,9 +29,19 @@ typedef struct task {
     uint64_t snapshot;
     int fd;
     char *path;
-    bool answer;
+    const char *source;
+    void *data;
+    size_t count;
+    uint64_t offset;
+    bool answer, is_done;
     cairn_error error;
 } task;
+
+typedef struct executor {
+    pthread_mutex_t mutex;
+    pthread_cond_t changed;
+    task *task; /* that is not done yet */
+} executor;
 
 static struct {
     cairn_process *process;
@@ -34,45 +50,74 @@ static struct {
     char dir[CAIRN_PATH_BYTES], local[CAIRN_PATH_BYTES], history[CAIRN_PATH_BYTES]; /* without links */
     char scratch[CAIRN_RUN_BYTES + 16]; /* the name of Open MPI's directories (launcher/scratch.c) */
     double notice_interval;
-    pthread_mutex_t mutex;
-    pthread_cond_t changed;
-    task *task; /* that is not done yet; the gate admits one caller at a time */
-} worker = {.mutex = PTHREAD_MUTEX_INITIALIZER};
+    executor linked;  /* has the program's descriptors */
+    executor apart;   /* has the journal's */
+    executor syncing; /* too, so that a long sync delays no other task */
+} worker;
 
-static void *serve(void *unused)
+static void look_after_output(void)
 {
-    double next = 0;
     cairn_error error;
 
-    (void)pthread_mutex_lock(&worker.mutex);
+    if (cairn_journal_check(worker.journal, &error) != CAIRN_OK) {
+        files_fail(worker.process, &error);
+    }
+    output_notify();
+}
+
+static void *serve(void *argument)
+{
+    executor *e = argument;
+    double next = 0;
+
+    (void)pthread_mutex_lock(&e->mutex);
     for (;;) {
         const struct timespec until = cairn_timespec(next);
 
-        if (worker.task != NULL) {
-            worker.task->run(worker.task);
-            worker.task = NULL;
-            (void)pthread_cond_broadcast(&worker.changed);
+        if (e->task != NULL) {
+            e->task->run(e->task);
+            e->task->is_done = true;
+            e->task = NULL;
+            (void)pthread_cond_broadcast(&e->changed);
+        } else if (e != &worker.linked) {
+            (void)pthread_cond_wait(&e->changed, &e->mutex);
         } else if (cairn_monotonic() < next) {
-            (void)pthread_cond_timedwait(&worker.changed, &worker.mutex, &until);
-        } else if (cairn_journal_check(worker.journal, &error) != CAIRN_OK) {
-            files_fail(worker.process, &error);
+            (void)pthread_cond_timedwait(&e->changed, &e->mutex, &until);
         } else {
-            output_notify();
+            look_after_output();
             next = cairn_monotonic() + worker.notice_interval;
         }
     }
-    return unused;
+    return NULL;
 }
 
-static void delegate(task *t)
+/* The thread shares the caller's descriptors. */
+static void start(executor *e)
 {
-    (void)pthread_mutex_lock(&worker.mutex);
-    worker.task = t;
-    (void)pthread_cond_broadcast(&worker.changed);
-    while (worker.task != NULL) {
-        (void)pthread_cond_wait(&worker.changed, &worker.mutex);
+    cairn_error error;
+    pthread_t thread;
+
+    (void)pthread_mutex_init(&e->mutex, NULL);
+    cairn_condition_init(&e->changed);
+    const int failure = cairn_thread_start(&thread, serve, e);
+
+    if (failure != 0) {
+        (void)cairn_fail_errno(&error, failure, "the journal", "start a thread");
+        files_fail(worker.process, &error);
     }
-    (void)pthread_mutex_unlock(&worker.mutex);
+}
+
+static void delegate(executor *e, task *t)
+{
+    (void)pthread_mutex_lock(&e->mutex);
+    while (!t->is_done) {
+        if (e->task == NULL) {
+            e->task = t;
+            (void)pthread_cond_broadcast(&e->changed);
+        }
+        (void)pthread_cond_wait(&e->changed, &e->mutex);
+    }
+    (void)pthread_mutex_unlock(&e->mutex);
 }
 
 /* ---------------------------------------------------------------- what the journal asks */
@@ -87,10 +132,15 @@ void worker_agree(uint64_t *values, size_t count)
     }
 }
 
+static void agree(task *t)
+{
+    worker_agree(t->data, t->count);
+}
+
 static cairn_status maximum(void *context, uint64_t *values, size_t count, cairn_error *error)
 {
     (void)context, (void)error;
-    worker_agree(values, count);
+    delegate(&worker.linked, &(task){.run = agree, .data = values, .count = count});
     return CAIRN_OK;
 }
 
@@ -135,6 +185,21 @@ static _Atomic uint64_t *choose_clock(cairn_process *p)
     return &worker.clock;
 }
 
+static void set_apart(task *t)
+{
+    char text[sizeof t->error + 100];
+    const cairn_status status = cairn_journal_set_apart(worker.journal, &t->error);
+
+    if (status == CAIRN_E_STATE) {
+        (void)snprintf(text, sizeof text, "%s, so --undo-files releases the program's fcntl locks: use flock",
+                       t->error.text);
+        warn(NULL, text);
+    } else if (status != CAIRN_OK) {
+        files_fail(worker.process, &t->error);
+    }
+    start(&worker.syncing);
+}
+
 cairn_journal *worker_start(cairn_process *p)
 {
     char directory[CAIRN_PATH_BYTES];
@@ -149,7 +214,6 @@ cairn_journal *worker_start(cairn_process *p)
                                            .is_exempt = is_exempt,
                                            .watches_itself = true};
     cairn_error error;
-    pthread_t thread;
 
     worker.process = p;
     worker.notice_interval = cairn_output_notice_interval(p->count);
@@ -159,17 +223,13 @@ cairn_journal *worker_start(cairn_process *p)
     if (p->checkpoint->local[0] != '\0') {
         resolve(worker.local, cairn_store_local_root(local, p->checkpoint->local, p->run));
     }
-    cairn_condition_init(&worker.changed);
     if (cairn_rundir_of_run(directory, p->dir, p->run, RUNDIR_JOURNAL, &error) != CAIRN_OK ||
         cairn_journal_open(&worker.journal, &options, &error) != CAIRN_OK) {
         files_fail(p, &error);
     }
-    const int failure = cairn_thread_start(&thread, serve, NULL);
-
-    if (failure != 0) {
-        (void)cairn_fail_errno(&error, failure, "the journal", "start a thread");
-        files_fail(p, &error);
-    }
+    start(&worker.linked);
+    start(&worker.apart);
+    delegate(&worker.apart, &(task){.run = set_apart});
     return worker.journal;
 }
 
@@ -190,7 +250,7 @@ _Noreturn static void refuse(uint64_t snapshot, const cairn_error *cause)
         (void)snprintf(text, sizeof text, "the program's files cannot be rolled back to %s: %s", target, cause->text);
         files_declare_end(worker.process, exit_status, text);
     }
-    worker_agree(&unused, 1);
+    (void)maximum(NULL, &unused, 1, NULL);
     _exit(exit_status);
 }
 
@@ -207,7 +267,7 @@ static void undo(task *t)
 
 void worker_undo(cairn_journal_position position, uint64_t snapshot)
 {
-    delegate(&(task){.run = undo, .position = position, .snapshot = snapshot});
+    delegate(&worker.apart, &(task){.run = undo, .position = position, .snapshot = snapshot});
 }
 
 static void cut_journal(task *t)
@@ -219,7 +279,7 @@ cairn_status worker_cut(uint64_t attempt, cairn_journal_position *position, cair
 {
     task t = {.run = cut_journal, .position.attempt = attempt};
 
-    delegate(&t);
+    delegate(&worker.apart, &t);
     *position = t.position;
     *error = t.error;
     return t.error.status;
@@ -233,7 +293,7 @@ static void release(task *t)
 
 void worker_release(void)
 {
-    delegate(&(task){.run = release});
+    delegate(&worker.apart, &(task){.run = release});
 }
 
 static void find_changes(task *t)
@@ -245,7 +305,7 @@ bool worker_has_changes(void)
 {
     task t = {.run = find_changes};
 
-    delegate(&t);
+    delegate(&worker.apart, &t);
     return t.answer;
 }
 
@@ -259,6 +319,36 @@ bool worker_rolls_back(int fd, char path[static CAIRN_PATH_BYTES])
     task t = {.run = examine, .fd = fd};
 
     t.path = path;
-    delegate(&t);
+    delegate(&worker.apart, &t);
     return t.answer;
+}
+
+static void sync_journal(task *t)
+{
+    t->error.status = cairn_journal_sync(worker.journal, &t->error);
+}
+
+cairn_status worker_sync(cairn_error *error)
+{
+    task t = {.run = sync_journal};
+
+    delegate(&worker.syncing, &t);
+    return t.error.status == CAIRN_OK ? CAIRN_OK : cairn_fail(error, t.error.status, "%s", t.error.text);
+}
+
+static void read_file(task *t)
+{
+    int fd = open(t->source, O_RDONLY | O_CLOEXEC);
+    const ssize_t got = fd < 0 ? 0 : cairn_pread_all(fd, t->data, t->count, t->offset);
+
+    t->count = got > 0 ? (size_t)got : 0;
+    cairn_close(&fd);
+}
+
+size_t worker_read(const char *path, void *data, size_t bytes, uint64_t offset)
+{
+    task t = {.run = read_file, .source = path, .data = data, .count = bytes, .offset = offset};
+
+    delegate(&worker.apart, &t);
+    return t.count;
 }
