@@ -10,6 +10,8 @@
 #include <sys/times.h>
 
 #define TICKS_PER_SECOND 100 /* USER_HZ */
+#define OF_THREAD        4   /* in the id of a clock */
+#define EXACT            2   /* the kind of clock that the C library uses */
 
 enum { MONOTONIC, RAW, BOOT, HOST_CLOCKS };
 enum { CURRENT, SAVED, BEING_SET };
@@ -44,18 +46,13 @@ static _Thread_local struct {
     struct timespec kernel;
 } deadline;
 
-static int64_t ns_of(struct timespec time)
-{
-    return (time.tv_sec * CAIRN_NS) + time.tv_nsec;
-}
-
 /* By a system call, because the vDSO may not be in place during a restore. */
 static int64_t kernel_ns(clockid_t clock)
 {
     struct timespec now = {0};
 
     (void)CAIRN_SYSTEM_CALL(SYS_clock_gettime, clock, &now);
-    return ns_of(now);
+    return cairn_time_ns(now);
 }
 
 struct timespec cairn_time_plus(struct timespec time, int64_t ns)
@@ -74,20 +71,26 @@ struct timespec cairn_time_plus(struct timespec time, int64_t ns)
 
 /* A negative id is a clock of processor time: the complement of an id, then a bit for "thread" and
  * two for the kind, of which 3 means a device instead. */
+static clockid_t processor_clock(long id, int bits)
+{
+    return (clockid_t)((~(uint32_t)id << 3) | (uint32_t)bits);
+}
+
+/* glibc names a thread by the id that it had when it was created. */
 clockid_t cairn_clock_real_id(clockid_t clock)
 {
     const cairn_control *control = cairn_self.control;
     const int32_t id = ~(clock >> 3);
 
-    if (clock >= 0 || (clock & 3) == 3 || control == NULL) {
+    if (clock >= 0 || (clock & 3) == 3 || control == NULL || id == 0) {
         return clock;
     }
-    for (uint32_t i = 0; i < control->id_count; i++) {
-        if (((clock & 4) != 0 ? control->ids[i].library : control->ids[i].stable) == id) {
-            return (clockid_t)((~(uint32_t)control->ids[i].real << 3) | ((uint32_t)clock & 7));
-        }
+    int32_t real = cairn_ids_real(id);
+
+    for (uint32_t i = 0; (clock & OF_THREAD) != 0 && i < control->id_count; i++) {
+        real = control->ids[i].library == id ? control->ids[i].real : real;
     }
-    return clock;
+    return processor_clock(real, clock & 7);
 }
 
 static bool is_owner(const usage *used)
@@ -97,11 +100,21 @@ static bool is_owner(const usage *used)
 
 static int64_t processor_offset(clockid_t clock)
 {
-    const bool of_thread = clock == CLOCK_THREAD_CPUTIME_ID || (clock < 0 && (clock & 4) != 0);
+    const bool of_thread = clock == CLOCK_THREAD_CPUTIME_ID || (clock < 0 && (clock & OF_THREAD) != 0);
     const usage *used = of_thread ? &thread_usage : &process_usage;
     const int32_t id = clock < 0 ? ~(cairn_clock_real_id(clock) >> 3) : 0;
 
-    return (id == 0 || id == used->owner) && is_owner(used) ? used->offset : 0;
+    if (id == 0 || id == CAIRN_SYSTEM_CALL(of_thread ? SYS_gettid : SYS_getpid)) {
+        return is_owner(used) ? used->offset : 0;
+    }
+    const cairn_control *control = cairn_self.control;
+
+    for (uint32_t i = 0; i < control->used_count; i++) {
+        if (control->used[i].clock == processor_clock(id, of_thread ? OF_THREAD : 0)) {
+            return control->used[i].ns;
+        }
+    }
+    return 0;
 }
 
 int64_t cairn_clock_offset(clockid_t clock)
@@ -151,19 +164,44 @@ CAIRN_WRAPPER int clock_gettime(clockid_t clock, struct timespec *time)
     return result;
 }
 
+CAIRN_WRAPPER int clock_getres(clockid_t clock, struct timespec *resolution)
+{
+    uint32_t before = 0;
+    int result = 0;
+
+    do {
+        before = restores();
+        result = CAIRN_NEXT(clock_getres)(cairn_clock_real_id(clock), resolution);
+    } while (before != restores());
+    return result;
+}
+
+/* The clock has the id that the program knows, so it holds over a restore. */
+CAIRN_WRAPPER int clock_getcpuclockid(pid_t pid, clockid_t *clock)
+{
+    const int error_number = errno;
+    const bool exists = clock_getres(processor_clock(pid, EXACT), NULL) == 0;
+
+    errno = error_number;
+    if (exists) {
+        *clock = processor_clock(pid, EXACT);
+    }
+    return exists ? 0 : ESRCH;
+}
+
 int64_t cairn_clock_now(void)
 {
     struct timespec now = {0};
 
     (void)clock_gettime(CLOCK_MONOTONIC, &now);
-    return ns_of(now);
+    return cairn_time_ns(now);
 }
 
 CAIRN_WRAPPER clock_t clock(void)
 {
     struct timespec used;
 
-    return clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &used) == 0 ? ns_of(used) / (CAIRN_NS / CLOCKS_PER_SEC) : -1;
+    return clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &used) == 0 ? cairn_time_ns(used) / (CAIRN_NS / CLOCKS_PER_SEC) : -1;
 }
 
 static long read_usage(int who, const usage *used, struct rusage *sum)
@@ -278,6 +316,16 @@ static void restore_usage(usage *used, long owner)
     used->owner = owner;
 }
 
+/* Other threads and processes can read the clock too. */
+static void publish_usage(const usage *used, int bits)
+{
+    cairn_control *control = cairn_self.control;
+    const uint32_t at = control->used_count++;
+
+    control->used[at].clock = processor_clock(used->owner, bits);
+    control->used[at].ns = used->offset;
+}
+
 void cairn_clocks_save(void)
 {
     static const clockid_t clocks[HOST_CLOCKS] = {CLOCK_MONOTONIC, CLOCK_MONOTONIC_RAW, CLOCK_BOOTTIME};
@@ -313,6 +361,13 @@ void cairn_clocks_restore(void)
     }
     restore_usage(&process_usage, CAIRN_SYSTEM_CALL(SYS_getpid));
     restore_usage(&children_usage, process_usage.owner);
+    publish_usage(&process_usage, 0);
+}
+
+void cairn_clocks_restore_thread(void)
+{
+    restore_usage(&thread_usage, CAIRN_SYSTEM_CALL(SYS_gettid));
+    publish_usage(&thread_usage, OF_THREAD);
 }
 
 static bool is_main_thread(void)

@@ -52,7 +52,7 @@ static bool shorten(cairn_continuation *call, long *timeout, long rest)
     const struct timespec *total = (const struct timespec *)(rest != 0 ? rest : *timeout);
 
     if (cairn_is_readable(total, sizeof *total) && total->tv_sec < ENDLESS_SECONDS) {
-        call->left = cairn_time_plus((struct timespec){0}, ns_left(call, (total->tv_sec * CAIRN_NS) + total->tv_nsec));
+        call->left = cairn_time_plus((struct timespec){0}, ns_left(call, cairn_time_ns(*total)));
         *timeout = (long)&call->left;
     }
     return true;

@@ -1,21 +1,32 @@
 /* POSIX timers. The program knows them by the kernel's numbers, which a new process gives out in
  * order. */
+#include "image/agent/clocks.h"
 #include "image/agent/parts.h"
+#include "image/agent/timing.h"
 
 #include <string.h>
 #include <time.h>
 
-#define OWN_PROCESS_CLOCK (-6) /* CLOCK_PROCESS_CPUTIME_ID as the kernel knows it */
+#define OWN_PROCESS_CLOCK (-6)      /* CLOCK_PROCESS_CPUTIME_ID as the kernel knows it */
+#define LONGEST_PERIOD    INT32_MAX /* seconds */
 
 typedef struct saved_timer {
     int id;
     int clock;
     struct sigevent event;
     struct itimerspec setting;
+    int64_t missed; /* the expiries that its pending signal stands for */
 } saved_timer;
 
 static cairn_agent_buffer text, timers;
 static size_t timer_count;
+static _Atomic bool reads_overruns;
+
+CAIRN_WRAPPER int timer_getoverrun(timer_t timer)
+{
+    reads_overruns = true;
+    return CAIRN_NEXT_VERSION(timer_getoverrun, "GLIBC_2.3.3")(timer);
+}
 
 static bool read_list(void)
 {
@@ -71,12 +82,52 @@ const char *cairn_timers_save(void)
         if (CAIRN_SYSTEM_CALL(SYS_timer_gettime, timer->id, &timer->setting) != 0) {
             return "cannot read one of its POSIX timers";
         }
+        if (reads_overruns && CAIRN_SYSTEM_CALL(SYS_timer_getoverrun, timer->id) > 0) {
+            return "has a POSIX timer whose last signal was late, and the result of timer_getoverrun cannot be saved";
+        }
         if (timer->event.sigev_notify == SIGEV_THREAD_ID &&
             CAIRN_SYSTEM_CALL(SYS_tgkill, cairn_self.pid, timer->event._sigev_un._tid, 0) != 0) {
             timer->event.sigev_notify = SIGEV_NONE;
         }
     }
     return NULL;
+}
+
+/* A timer that is set to a past time raises its signal at once, and counts the overruns since. A
+ * queued copy of the signal would not keep it from raising a second one. */
+static long set_timer(const saved_timer *timer)
+{
+    struct itimerspec setting = timer->setting;
+    struct timespec now = {0};
+
+    if (timer->missed == 0) {
+        return CAIRN_SYSTEM_CALL(SYS_timer_settime, timer->id, 0, &setting);
+    }
+    (void)CAIRN_SYSTEM_CALL(SYS_clock_gettime, timer->clock, &now);
+    const int64_t period = cairn_time_ns(setting.it_interval);
+    const int64_t next = cairn_time_ns(now) + cairn_time_ns(setting.it_value);
+    const int64_t possible = (next - 1) / period; /* since the host has started */
+
+    setting.it_value =
+        cairn_time_plus((struct timespec){0}, next - (period * (timer->missed < possible ? timer->missed : possible)));
+    return CAIRN_SYSTEM_CALL(SYS_timer_settime, timer->id, TIMER_ABSTIME, &setting);
+}
+
+/* Processor time starts from zero after a restore, and so has no past. */
+bool cairn_timers_take(const siginfo_t *info)
+{
+    saved_timer *timer = timers.data;
+
+    for (size_t i = 0; info->si_code == SI_TIMER && i < timer_count; i++, timer++) {
+        const struct timespec period = timer->setting.it_interval;
+
+        if (timer->id == info->si_timerid && timer->clock >= 0 && period.tv_sec < LONGEST_PERIOD &&
+            cairn_time_ns(period) > 0 && CAIRN_SYSTEM_CALL(SYS_timer_gettime, timer->id, &timer->setting) == 0) {
+            timer->missed += (int64_t)info->si_overrun + 1;
+            return set_timer(timer) == 0;
+        }
+    }
+    return false;
 }
 
 static void restore_timer(const saved_timer *timer)
@@ -94,7 +145,7 @@ static void restore_timer(const saved_timer *timer)
             (void)CAIRN_SYSTEM_CALL(SYS_timer_delete, id);
         }
     }
-    cairn_agent_require(CAIRN_SYSTEM_CALL(SYS_timer_settime, id, 0, &timer->setting), "cannot set a timer");
+    cairn_agent_require(set_timer(timer), "cannot set a timer");
 }
 
 void cairn_timers_restore(void)

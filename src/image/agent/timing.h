@@ -11,6 +11,11 @@
 
 #define CAIRN_NS 1000000000
 
+static inline int64_t cairn_time_ns(struct timespec time)
+{
+    return (time.tv_sec * CAIRN_NS) + time.tv_nsec;
+}
+
 /* Nanoseconds to add to the kernel's clock; 0 for the calendar. */
 int64_t cairn_clock_offset(clockid_t clock);
 /* The kernel's id for a clock that names a thread or a process. */
