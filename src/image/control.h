@@ -73,12 +73,13 @@ typedef struct cairn_control_namespace {
 
     /* The keeper's answer. */
     int32_t is_active;
-    int32_t lends_capability; /* the loaders have CAP_SYS_ADMIN, which the agents must drop */
-    int32_t error;            /* the errno of `step`, if there is no namespace */
+    int32_t has_user_namespace; /* the loaders then have CAP_SYS_ADMIN, which the agents must drop */
+    int32_t error;              /* the errno of `step`, if there is no namespace */
     char step[64];
     int64_t clock_shifts[2]; /* the tree's clocks minus the owner's */
     uint32_t broker_bytes;
-    char broker[16]; /* an abstract socket (keeper/broker.h) */
+    char broker[16];        /* an abstract socket (keeper/broker.h) */
+    uint32_t groups[65536]; /* what getgroups returns outside */
 
     _Atomic int32_t outer_program;
     _Atomic uint32_t clone_lock; /* held from choosing an id until a thread has it */

@@ -25,6 +25,7 @@
 
 #define BED_EXTERNAL  99 /* its id and its descriptor */
 #define BED_NOBODY    65534
+#define BED_PROJECT   4242 /* a further group of that user */
 #define SUBJECT(name) CAIRN_ARGV("./image_subject", name)
 
 typedef struct tree_bed {
@@ -63,7 +64,7 @@ static inline void bed_prepare(void)
                                                  ".")};
     CU_ASSERT_FATAL(cairn_child_run(&copy, false, 0, NULL, NULL) == 0);
     if (getuid() == 0 && chown(".", BED_NOBODY, BED_NOBODY) == 0) {
-        CU_ASSERT_FATAL(setgroups(0, NULL) == 0 && setgid(BED_NOBODY) == 0 && setuid(BED_NOBODY) == 0);
+        CU_ASSERT_FATAL(setgroups(1, &(gid_t){BED_PROJECT}) == 0 && setgid(BED_NOBODY) == 0 && setuid(BED_NOBODY) == 0);
         CU_ASSERT_FATAL(prctl(PR_SET_DUMPABLE, 1) == 0);
     }
     CU_ASSERT_FATAL(mkdir("files", 0700) == 0);

@@ -18,6 +18,14 @@ const char *cairn_paths_translate(const char *path, char buffer[static CAIRN_PRO
  * ids or start times, it is replaced by a copy with the old ones. */
 void cairn_proc_correct(int fd, const char *path);
 
+/* broker.c: replaces a request by its reply. `fd` goes with it, unless that is -1. Returns the
+ * reply's descriptor, 0 or a negative errno. No stop must be possible meanwhile. */
+struct cairn_broker_message;
+long cairn_broker_ask(struct cairn_broker_message *body, int fd);
+
+/* owners.c: corrects the ids that fstatat has just returned for these arguments. */
+void cairn_owners_correct(int directory, const char *path, int flags, uint32_t *user, uint32_t *group);
+
 /* ids.c: these keep the sign, which stands for a process group. Call them while no stop is
  * possible. */
 int32_t cairn_ids_real(int32_t stable);

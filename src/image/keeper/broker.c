@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/un.h>
 #include <unistd.h>
 
@@ -30,24 +31,46 @@ int cairn_broker_open(cairn_control_namespace *shared)
     return fd;
 }
 
-static int open_memfd(const cairn_broker_request *request)
+static int open_memfd(pid_t pid, int fd)
 {
     char path[CAIRN_PATH_BYTES];
     char target[16] = "";
 
-    if (readlink(cairn_proc_path(path, request->pid, "fd/%d", request->fd), target, sizeof target - 1) < 0) {
+    if (readlink(cairn_proc_path(path, pid, "fd/%d", fd), target, sizeof target - 1) < 0) {
         return -1;
     }
     errno = EBADF;
     return cairn_starts_with(target, "/memfd:") ? open(path, O_RDWR | O_CLOEXEC | O_NOCTTY | O_NONBLOCK) : -1;
 }
 
-static void reply(int broker, const struct msghdr *received, int fd, int32_t failure)
+/* Makes the request its reply. Returns the reply's descriptor, or -1. */
+static int execute(cairn_broker_message *message, int file)
+{
+    const int32_t operation = message->code;
+    struct stat status;
+    int fd = -1;
+    bool is_done = false;
+
+    errno = EINVAL;
+    if (operation == CAIRN_BROKER_OPEN_MEMFD) {
+        fd = open_memfd(message->values[0], message->values[1]);
+        is_done = fd >= 0;
+    } else if (operation == CAIRN_BROKER_SET_OWNER) {
+        is_done = fchownat(file, "", (uid_t)message->values[0], (gid_t)message->values[1], AT_EMPTY_PATH) == 0;
+    } else if (operation == CAIRN_BROKER_GET_OWNER && fstat(file, &status) == 0) {
+        *message = (cairn_broker_message){.values = {(int32_t)status.st_uid, (int32_t)status.st_gid}};
+        is_done = true;
+    }
+    message->code = is_done ? 0 : errno;
+    return fd;
+}
+
+static void reply(int broker, const struct msghdr *received, cairn_broker_message *body, int fd)
 {
     _Alignas(struct cmsghdr) char space[CMSG_SPACE(sizeof fd)] = {0};
     const struct msghdr message = {.msg_name = received->msg_name,
                                    .msg_namelen = received->msg_namelen,
-                                   .msg_iov = &(struct iovec){&failure, sizeof failure},
+                                   .msg_iov = &(struct iovec){body, sizeof *body},
                                    .msg_iovlen = 1,
                                    .msg_control = space,
                                    .msg_controllen = fd >= 0 ? sizeof space : 0};
@@ -56,33 +79,42 @@ static void reply(int broker, const struct msghdr *received, int fd, int32_t fai
     *header = (struct cmsghdr){.cmsg_len = CMSG_LEN(sizeof fd), .cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS};
     memcpy(CMSG_DATA(header), &fd, sizeof fd);
     if (sendmsg(broker, &message, MSG_NOSIGNAL) < 0) {
-        failure = errno;
-        (void)sendto(broker, &failure, sizeof failure, MSG_NOSIGNAL, message.msg_name, message.msg_namelen);
+        body->code = errno;
+        (void)sendto(broker, body, sizeof *body, MSG_NOSIGNAL, message.msg_name, message.msg_namelen);
     }
 }
 
-/* Any user can reach an abstract socket. This one's could open the file without help. */
+/* Any user can reach an abstract socket. Only this one is served, who needs no help outside. */
 void cairn_broker_serve(int broker)
 {
-    _Alignas(struct cmsghdr) char space[CMSG_SPACE(sizeof(struct ucred))] = {0};
-    cairn_broker_request request;
+    _Alignas(struct cmsghdr) char space[CMSG_SPACE(sizeof(struct ucred)) + CMSG_LEN(sizeof(int))] = {0};
+    cairn_broker_message body;
     struct sockaddr_un client;
     struct msghdr message = {.msg_name = &client,
                              .msg_namelen = sizeof client,
-                             .msg_iov = &(struct iovec){&request, sizeof request},
+                             .msg_iov = &(struct iovec){&body, sizeof body},
                              .msg_iovlen = 1,
                              .msg_control = space,
                              .msg_controllen = sizeof space};
-    const struct cmsghdr *header = (const struct cmsghdr *)(const void *)space;
-    struct ucred sender;
+    const ssize_t got = recvmsg(broker, &message, MSG_CMSG_CLOEXEC);
+    struct ucred sender = {.uid = (uid_t)-1};
+    int file = -1;
 
-    if (recvmsg(broker, &message, MSG_CMSG_CLOEXEC) != (ssize_t)sizeof request ||
-        header->cmsg_type != SCM_CREDENTIALS) {
-        return;
+    for (struct cmsghdr *header = got >= 0 ? CMSG_FIRSTHDR(&message) : NULL; header != NULL;
+         header = CMSG_NXTHDR(&message, header)) {
+        if (header->cmsg_type == SCM_CREDENTIALS) {
+            memcpy(&sender, CMSG_DATA(header), sizeof sender);
+        } else if (header->cmsg_type == SCM_RIGHTS) {
+            memcpy(&file, CMSG_DATA(header), sizeof file);
+        }
     }
-    memcpy(&sender, CMSG_DATA(header), sizeof sender);
-    errno = EACCES;
-    int fd = sender.uid == getuid() ? open_memfd(&request) : -1;
-    reply(broker, &message, fd, fd >= 0 ? 0 : errno);
-    cairn_close(&fd);
+    if (got == (ssize_t)sizeof body) {
+        body.code = sender.uid == getuid() ? body.code : -1;
+        int fd = execute(&body, file);
+
+        cairn_close(&file); /* before the program continues: on NFS an open file cannot be removed */
+        reply(broker, &message, &body, fd);
+        cairn_close(&fd);
+    }
+    cairn_close(&file);
 }

@@ -1,5 +1,6 @@
 #include "image/keeper/namespace.h"
 
+#include "base/array.h"
 #include "base/parse.h"
 #include "image/next_id.h"
 #include "image/tree_clocks.h"
@@ -111,7 +112,7 @@ static bool prepare(cairn_control_namespace *request, uid_t user, gid_t group)
     const bool is_ready =
         succeeds(request, prctl(PR_SET_PDEATHSIG, SIGKILL) == 0, "set a parent-death signal") &&
         succeeds(request, mount_proc(), "mount /proc") &&
-        (!request->lends_capability ||
+        (!request->has_user_namespace ||
          succeeds(request,
                   write_text("/proc/self/setgroups", "deny") && map_own_id("/proc/self/uid_map", user) &&
                       map_own_id("/proc/self/gid_map", group),
@@ -132,7 +133,7 @@ static void be_first_process(cairn_control_namespace *request, uid_t user, gid_t
     const pid_t parent = prepare(request, user, group) ? cairn_fork(0) : -1;
 
     if (parent == 0) {
-        if (!succeeds(request, !request->lends_capability || lend_capability(), "keep a capability") ||
+        if (!succeeds(request, !request->has_user_namespace || lend_capability(), "keep a capability") ||
             !succeeds(request, set_next_id(request->loader_id), "choose an id") ||
             send(ready, "", 1, MSG_NOSIGNAL) != 1) {
             _exit(CAIRN_EXIT_FAILURE);
@@ -160,7 +161,8 @@ pid_t cairn_namespace_enter(cairn_control_namespace *request)
     if (!succeeds(request, socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) == 0, "create a socket")) {
         return -1;
     }
-    request->lends_capability = user != 0;
+    request->has_user_namespace = user != 0;
+    (void)!getgroups(CAIRN_COUNT_OF(request->groups), request->groups);
     const pid_t first = (pid_t)syscall(SYS_clone, flags | SIGCHLD, NULL, NULL, NULL, 0);
     (void)succeeds(request, first >= 0, user != 0 ? "create a user namespace" : "create a PID namespace");
     cairn_close(&ends[first == 0 ? 0 : 1]);
@@ -176,7 +178,7 @@ pid_t cairn_namespace_enter(cairn_control_namespace *request)
     if (first > 0) {
         (void)cairn_child_wait(first);
     }
-    request->lends_capability = false;
+    request->has_user_namespace = false;
     memset(request->clock_shifts, 0, sizeof request->clock_shifts);
     return -1;
 }
@@ -184,7 +186,7 @@ pid_t cairn_namespace_enter(cairn_control_namespace *request)
 /* An agent opens the control block through /proc, which is denied if this process has more. */
 void cairn_namespace_drop_capabilities(const cairn_control_namespace *request)
 {
-    if (request->lends_capability) {
+    if (request->has_user_namespace) {
         (void)set_capabilities(0);
     }
 }

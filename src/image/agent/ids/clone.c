@@ -39,7 +39,7 @@ void cairn_ids_thread_restored(void)
     struct __user_cap_header_struct header = {.version = _LINUX_CAPABILITY_VERSION_3};
     const struct __user_cap_data_struct none[_LINUX_CAPABILITY_U32S_3] = {{0}};
 
-    if (cairn_self.control->namespace.lends_capability) {
+    if (cairn_self.control->namespace.has_user_namespace) {
         cairn_agent_require(CAIRN_SYSTEM_CALL(SYS_capset, &header, none), "cannot drop a capability");
     }
     cairn_paths_restore();

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define PROC "/proc/"
@@ -192,17 +193,36 @@ WRAPPER(ssize_t, __readlink_chk, const char *path, char *target, size_t capacity
 
 /* ---------------------------------------------------------------- attributes */
 
-static int status_of(int directory, const char *path, void *status, int flags)
+static const char by_descriptor[] = "";
+
+static int status_of(int directory, const char *path, struct stat *status, int flags)
 {
     char buffer[CAIRN_PROC_PATH_BYTES];
 
     path = translate(path, (flags & AT_SYMLINK_NOFOLLOW) == 0, buffer);
-    return (int)cairn_agent_result(CAIRN_SYSTEM_CALL(SYS_newfstatat, directory, path, status, flags));
+    const long result = path == by_descriptor ? CAIRN_SYSTEM_CALL(SYS_fstat, directory, status)
+                                              : CAIRN_SYSTEM_CALL(SYS_newfstatat, directory, path, status, flags);
+    if (result == 0) {
+        cairn_owners_correct(directory, path, flags, &status->st_uid, &status->st_gid);
+    }
+    return (int)cairn_agent_result(result);
+}
+
+WRAPPER(int, statx, int directory, const char *path, int flags, unsigned mask, struct statx *status)
+{
+    char buffer[CAIRN_PROC_PATH_BYTES];
+
+    path = translate(path, (flags & AT_SYMLINK_NOFOLLOW) == 0, buffer);
+    const int result = CAIRN_NEXT(statx)(directory, path, flags, mask, status);
+    if (result == 0) {
+        cairn_owners_correct(directory, path, flags, &status->stx_uid, &status->stx_gid);
+    }
+    return result;
 }
 
 /* Which of the names a program calls depends on the glibc with which it was built. On x86-64 all
  * versions have the same structure. */
-#define WRAP_STAT(name, old_name, directory, flags, ...)                                                               \
+#define WRAP_STAT(name, old_name, directory, path, flags, ...)                                                         \
     WRAPPER(int, name, __VA_ARGS__)                                                                                    \
     {                                                                                                                  \
         return status_of(directory, path, status, flags);                                                              \
@@ -213,12 +233,14 @@ static int status_of(int directory, const char *path, void *status, int flags)
         return status_of(directory, path, status, flags);                                                              \
     }
 
-WRAP_STAT(stat, __xstat, AT_FDCWD, 0, const char *path, void *status)
-WRAP_STAT(stat64, __xstat64, AT_FDCWD, 0, const char *path, void *status)
-WRAP_STAT(lstat, __lxstat, AT_FDCWD, AT_SYMLINK_NOFOLLOW, const char *path, void *status)
-WRAP_STAT(lstat64, __lxstat64, AT_FDCWD, AT_SYMLINK_NOFOLLOW, const char *path, void *status)
-WRAP_STAT(fstatat, __fxstatat, directory, flags, int directory, const char *path, void *status, int flags)
-WRAP_STAT(fstatat64, __fxstatat64, directory, flags, int directory, const char *path, void *status, int flags)
+WRAP_STAT(stat, __xstat, AT_FDCWD, path, 0, const char *path, void *status)
+WRAP_STAT(stat64, __xstat64, AT_FDCWD, path, 0, const char *path, void *status)
+WRAP_STAT(lstat, __lxstat, AT_FDCWD, path, AT_SYMLINK_NOFOLLOW, const char *path, void *status)
+WRAP_STAT(lstat64, __lxstat64, AT_FDCWD, path, AT_SYMLINK_NOFOLLOW, const char *path, void *status)
+WRAP_STAT(fstat, __fxstat, fd, by_descriptor, 0, int fd, void *status)
+WRAP_STAT(fstat64, __fxstat64, fd, by_descriptor, 0, int fd, void *status)
+WRAP_STAT(fstatat, __fxstatat, directory, path, flags, int directory, const char *path, void *status, int flags)
+WRAP_STAT(fstatat64, __fxstatat64, directory, path, flags, int directory, const char *path, void *status, int flags)
 
 /* ---------------------------------------------------------------- all others */
 
@@ -243,7 +265,6 @@ WRAP(access, a, true)
 WRAP(eaccess, a, true)
 WRAP(euidaccess, a, true)
 WRAP(faccessat, b, (d & AT_SYMLINK_NOFOLLOW) == 0)
-WRAP(statx, b, (c & AT_SYMLINK_NOFOLLOW) == 0)
 WRAP(statfs, a, true)
 WRAP(statfs64, a, true)
 WRAP(statvfs, a, true)

@@ -1,6 +1,6 @@
-/* Opens the shared memory of processes outside the tree. */
-#include "image/agent/parts.h"
+/* Requests to the keeper outside the namespaces (keeper/broker.h), and the memfds of the owner. */
 #include "image/keeper/broker.h"
+#include "image/agent/parts.h"
 
 #include <fcntl.h>
 #include <string.h>
@@ -15,28 +15,31 @@
         result_;                                                                                                       \
     })
 
-static long receive_descriptor(long socket)
+static long exchange(long socket, cairn_broker_message *body, int fd)
 {
-    _Alignas(struct cmsghdr) char space[CMSG_SPACE(sizeof(int))] = {0};
-    int32_t failure = 0;
-    struct msghdr message = {.msg_iov = &(struct iovec){&failure, sizeof failure},
+    _Alignas(struct cmsghdr) char space[CMSG_SPACE(sizeof fd)] = {0};
+    struct cmsghdr *header = (struct cmsghdr *)(void *)space;
+    struct msghdr message = {.msg_iov = &(struct iovec){body, sizeof *body},
                              .msg_iovlen = 1,
                              .msg_control = space,
-                             .msg_controllen = sizeof space};
-    const long got = REPEAT(CAIRN_SYSTEM_CALL(SYS_recvmsg, socket, &message, MSG_CMSG_CLOEXEC));
-    int fd = -EMFILE;
+                             .msg_controllen = fd >= 0 ? sizeof space : 0};
+    const bool gets_descriptor = body->code == CAIRN_BROKER_OPEN_MEMFD;
 
-    if (got < 0 || failure != 0) {
-        return got < 0 ? got : -failure;
+    *header = (struct cmsghdr){.cmsg_len = CMSG_LEN(sizeof fd), .cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS};
+    memcpy(CMSG_DATA(header), &fd, sizeof fd);
+    long result = REPEAT(CAIRN_SYSTEM_CALL(SYS_sendmsg, socket, &message, MSG_NOSIGNAL));
+    message.msg_controllen = sizeof space;
+    result = result >= 0 ? REPEAT(CAIRN_SYSTEM_CALL(SYS_recvmsg, socket, &message, MSG_CMSG_CLOEXEC)) : result;
+    if (result < 0 || body->code != 0 || !gets_descriptor) {
+        return result < 0 ? result : -body->code;
     }
-    if (message.msg_controllen >= CMSG_LEN(sizeof fd)) {
-        memcpy(&fd, CMSG_DATA((const struct cmsghdr *)(const void *)space), sizeof fd);
-    }
-    return fd;
+    memcpy(&fd, CMSG_DATA(header), sizeof fd);
+    return message.msg_controllen >= CMSG_LEN(sizeof fd) ? fd : -EMFILE;
 }
 
-static long ask_broker(const cairn_control_namespace *shared, cairn_broker_request request)
+long cairn_broker_ask(cairn_broker_message *body, int fd)
 {
+    const cairn_control_namespace *shared = &cairn_self.control->namespace;
     const long socket = CAIRN_SYSTEM_CALL(SYS_socket, AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     struct sockaddr_un address = {.sun_family = AF_UNIX};
 
@@ -48,10 +51,7 @@ static long ask_broker(const cairn_control_namespace *shared, cairn_broker_reque
     if (result >= 0) {
         result = CAIRN_SYSTEM_CALL(SYS_connect, socket, &address, sizeof address.sun_family + shared->broker_bytes);
     }
-    if (result >= 0) {
-        result = REPEAT(CAIRN_SYSTEM_CALL(SYS_sendto, socket, &request, sizeof request, MSG_NOSIGNAL));
-    }
-    result = result >= 0 ? receive_descriptor(socket) : result;
+    result = result >= 0 ? exchange(socket, body, fd) : result;
     (void)CAIRN_SYSTEM_CALL(SYS_close, socket);
     return result;
 }
@@ -62,7 +62,8 @@ int cairn_agent_open_memfd(pid_t pid, int fd)
     char path[48];
 
     if (control != NULL && control->namespace.is_active) {
-        return (int)cairn_agent_result(ask_broker(&control->namespace, (cairn_broker_request){pid, fd}));
+        return (int)cairn_agent_result(
+            cairn_broker_ask(&(cairn_broker_message){CAIRN_BROKER_OPEN_MEMFD, {pid, fd}}, -1));
     }
     (void)cairn_agent_proc_path(path, pid, "/fd/");
     *cairn_agent_digits(path + strlen(path), fd) = '\0';
