@@ -216,8 +216,11 @@ static cairn_status pack_queue(const found_object *found, cairn_pack *pack)
 {
     const cairn_ipc_entry *entry = cairn_ipc_entry_of(found->table, found->kind, found->row.id);
     long *message = calloc(1, sizeof *message + found->row.size);
-    cairn_status status = message != NULL ? CAIRN_OK : fail_reading(found);
+    cairn_status status = CAIRN_OK;
 
+    if (message == NULL) {
+        return fail_reading(found);
+    }
     for (size_t i = 0; status == CAIRN_OK && i < 2; i++) {
         status = check_last_user(found, found->row.pids[i], entry->is_inside[i]);
     }
