@@ -5,6 +5,7 @@
 #include "image/agent/parts.h"
 #include "image/agent/timing.h"
 
+#include <aio.h>
 #include <poll.h>
 #include <sys/epoll.h>
 #include <sys/select.h>
@@ -221,6 +222,19 @@ CAIRN_WRAPPER int sigwait(const sigset_t *set, int *signal)
     sigset_t copy;
 
     return CAIRN_NEXT(sigwait)(without_cut(&copy, set), signal);
+}
+
+/* glibc makes the timeout a deadline on the kernel's clock, which a restore changes. */
+CAIRN_WRAPPER int aio_suspend(const struct aiocb *const list[], int count, const struct timespec *timeout)
+{
+    cairn_countdown countdown = CAIRN_COUNTDOWN(timeout);
+
+    return CAIRN_REPEAT(CAIRN_NEXT(aio_suspend)(list, count, cairn_countdown_next(&countdown)));
+}
+
+CAIRN_WRAPPER int aio_suspend64(const struct aiocb64 *const list[], int count, const struct timespec *timeout)
+{
+    return aio_suspend((const struct aiocb *const *)(const void *)list, count, timeout);
 }
 
 /* ---------------------------------------------------------------- calls that the cut continues */
