@@ -12,9 +12,7 @@
 #include <pthread.h>
 #include <sched.h>
 #include <sys/auxv.h>
-
-#define XSAVE_FEATURES_AT 472 /* in the signal frame's FXSAVE area */
-#define XSAVE_TILE_DATA   (UINT64_C(1) << 18)
+#include <sys/prctl.h>
 
 static cairn_kernel_action library_action;
 static uint64_t vdso_start, vdso_bytes;
@@ -22,6 +20,7 @@ static uint64_t vdso_start, vdso_bytes;
 static _Atomic uint32_t save_lock;
 static uint32_t saved_round;
 static cairn_thread_state *saved_threads;
+static bool has_main;
 
 /* cairn_cut_call saves the registers that a function must keep, sets *stack, calls the function and
  * returns false. cairn_cut_return makes that call return true, in any thread. */
@@ -71,6 +70,7 @@ static void save(cairn_thread_state *thread)
     saved_round = thread->round;
     thread->next = is_first ? NULL : saved_threads;
     saved_threads = thread;
+    has_main = thread->is_main || (has_main && !is_first);
     cairn_state_save(thread, is_first);
     save_lock = 0;
     wake_one(&save_lock);
@@ -113,7 +113,6 @@ static bool stop(uint32_t slot, const ucontext_t *context)
     cairn_thread_state thread = {
         .shown.id = (int32_t)CAIRN_SYSTEM_CALL(SYS_gettid), .round = control->round, .slot = slot};
     uint64_t wanted = cairn_slot_wanted(thread.round, thread.shown.id);
-    uint64_t features = 0;
 
     if (slot >= CAIRN_CONTROL_THREADS || control->slots[slot] != wanted ||
         CAIRN_SYSTEM_CALL(SYS_getpid) != cairn_self.pid) {
@@ -129,8 +128,7 @@ static bool stop(uint32_t slot, const ucontext_t *context)
         notify_owner();
         return false;
     }
-    memcpy(&features, (const char *)context->uc_mcontext.fpregs + XSAVE_FEATURES_AT, sizeof features);
-    thread.has_tiles = (features & XSAVE_TILE_DATA) != 0;
+    thread.context = context;
     thread.is_main = thread.shown.id == cairn_self.pid;
     cairn_children_settle();
     cairn_clocks_enter();
@@ -149,6 +147,11 @@ static void on_signal(int signal, siginfo_t *info, void *context)
         cairn_continue_learn(info);
         cairn_clocks_leave(context, is_restored);
         errno = error_number;
+        if (is_restored) {
+            cairn_frame_fit(context);
+        }
+    } else if (info->si_code == CAIRN_CODE_CREDENTIALS) {
+        cairn_threads_follow(info->si_value.sival_ptr);
     } else if (library_action.handler > (uint64_t)SIG_IGN) {
         ((void (*)(int, siginfo_t *, void *))library_action.handler)(signal, info, context);
     }
@@ -172,6 +175,9 @@ void cairn_cut_claim(void)
 
 /* ---------------------------------------------------------------- the restore */
 
+/* The kernel sends a parent-death signal when the parent's thread exits, as a restore makes a main
+ * thread do that had exited before. So the signal is asked for only when all that is over, unless
+ * the parent is the keeper. */
 static _Noreturn void continue_thread(const cairn_thread_state *thread)
 {
     cairn_control *control = cairn_self.control;
@@ -179,10 +185,19 @@ static _Noreturn void continue_thread(const cairn_thread_state *thread)
 
     cairn_ids_thread_restored();
     cairn_state_restore_thread(thread);
+    const long parent = CAIRN_SYSTEM_CALL(SYS_getppid);
+    (void)CAIRN_SYSTEM_CALL(SYS_prctl, PR_SET_PDEATHSIG, parent == control->keeper ? thread->death_signal : 0);
+    while (!has_main && thread == saved_threads && !cairn_threads_has_main_exited()) {
+        (void)CAIRN_SYSTEM_CALL(SYS_poll, NULL, 0, 1);
+    }
     control->restored++;
     notify_owner();
     for (uint32_t seen = control->to_threads; control->round == round; seen = control->to_threads) {
         wait_while(&control->to_threads, seen);
+    }
+    if (thread->death_signal != 0 && CAIRN_SYSTEM_CALL(SYS_prctl, PR_SET_PDEATHSIG, thread->death_signal) == 0 &&
+        CAIRN_SYSTEM_CALL(SYS_getppid) != parent) {
+        (void)CAIRN_SYSTEM_CALL(SYS_kill, cairn_self.pid, thread->death_signal);
     }
     cairn_cut_return(thread->stack);
 }
@@ -255,6 +270,7 @@ static void after_fork(void)
     cairn_this_thread.real_id = 0;
     save_lock = 0;
     cairn_handlers_after_fork();
+    cairn_notify_after_fork();
 }
 
 __attribute__((constructor)) static void start(void)
@@ -265,6 +281,8 @@ __attribute__((constructor)) static void start(void)
 
     if (stack != NULL && pthread_atfork(NULL, NULL, after_fork) == 0) {
         cairn_stack_use(stack);
+        cairn_settings_start();
+        cairn_frames_start();
         vdso_start = getauxval(AT_SYSINFO_EHDR);
         if (vdso_start != 0) {
             vdso_bytes = cairn_vdso_find((const char *)vdso_start, cairn_shown_process.vdso_functions);

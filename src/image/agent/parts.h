@@ -1,13 +1,17 @@
 /* The inside of the agent, which is preloaded into every process of a tree.
  *
- *     attach.c   finds the control block         ids.c       process ids in system calls
- *     cut.c      stops and restores threads      children.c  fork and wait
- *     state.c    what only the kernel knows      shell.c     system and popen
- *     timers.c   POSIX timers                    exec.c      keeps the signal from a new program
- *     lend.c     descriptors for the owner       threads.c   pthread functions that use a thread's id
- *     handlers.c the program's handlers; shield  robust.c    robust mutexes
- *     preload.c  keeps LD_PRELOAD complete       paths.c     process ids in paths
- *     stacks.c   a stack for the agent's handlers
+ *     attach.c   finds the control block         ids/       process ids in calls, waits and paths
+ *     cut.c      stops and restores threads      shell.c    system and popen
+ *     state.c    what only the kernel knows      exec.c     keeps the signal from a new program
+ *     settings.c nice values, prctl and such     preload.c  keeps LD_PRELOAD complete
+ *     timers.c   POSIX timers                    lend.c     descriptors for the owner
+ *     handlers.c the program's handlers; shield
+ *
+ * In threads/:
+ *
+ *     threads.c  new threads, and their ids      stacks.c   the agent's own stacks
+ *     notify.c   threads that glibc starts       frames.c   vector registers in signal frames
+ *     robust.c   robust mutexes
  *
  * It uses only the C library. Its handler runs at any instruction, so that part makes its system
  * calls itself and allocates by mmap. */
@@ -51,12 +55,20 @@ typedef struct cairn_agent_process {
     const char *_Atomic refusal; /* what the program has used that cannot be saved */
 } cairn_agent_process;
 
+#define CAIRN_SYSTEM_CALL_RSEQ 334 /* older headers lack it */
+
+typedef struct cairn_rseq {
+    uint64_t area; /* 0: none */
+    uint32_t bytes, signature;
+} cairn_rseq;
+
 typedef struct cairn_agent_thread {
     volatile uint32_t deferrals;
     volatile uint32_t deferred_slot; /* plus 1; 0: no stop is waiting for the thread */
     /* Set by a restore, and 0 in a thread that has not been through one. */
     int32_t real_id, library_id;
     int32_t *id_word; /* where glibc has library_id */
+    cairn_rseq rseq;  /* what the program has registered through syscall(2) */
 } cairn_agent_thread;
 
 extern cairn_agent_process cairn_self;
@@ -116,7 +128,42 @@ cairn_control_id *cairn_agent_entry(int32_t previous);
 /* cut.c: makes the agent's handler that of the signal, and passes glibc's uses of it on. */
 void cairn_cut_claim(void);
 
-/* state.c: what is saved of a thread, on its own stack. */
+/* settings.c: NULL in place of a thread's settings means those of the process. Saving returns what
+ * cannot be saved, or NULL. */
+#define CAIRN_SETTINGS 24
+typedef struct cairn_settings {
+    long values[CAIRN_SETTINGS]; /* negative: as the launch has passed it on */
+} cairn_settings;
+
+void cairn_settings_start(void);
+const char *cairn_settings_save(cairn_settings *of_thread);
+void cairn_settings_restore(const cairn_settings *of_thread);
+/* For syscall(2), like cairn_agent_syscall. */
+bool cairn_settings_call(long number, const long arguments[6], long *result);
+
+/* frames.c: the first three are for the process. */
+void cairn_frames_start(void);
+void cairn_frames_save(void);
+void cairn_frames_restore(void);
+void cairn_frame_restore(const ucontext_t *context);
+size_t cairn_frame_state_bytes(const ucontext_t *context);
+/* The last step of a handler that may have lived through a restore. It may return from the
+ * handler. */
+void cairn_frame_fit(ucontext_t *context);
+
+/* threads.c: glibc takes the agent's signal when it starts its first thread. After
+ * cairn_threads_prepare that has happened. */
+void cairn_threads_prepare(void);
+bool cairn_threads_start_own(void *(*function)(void *), pthread_t *thread);
+bool cairn_threads_has_main_exited(void);
+/* The agent's signal with this code asks a restored thread to change its credentials. */
+#define CAIRN_CODE_CREDENTIALS (-100)
+void cairn_threads_follow(void *change);
+
+/* notify.c */
+void cairn_notify_after_fork(void);
+
+/* state.c: what is saved of a thread, on the stack of its handler. */
 typedef struct cairn_thread_state {
     cairn_stopped_thread shown;
     struct cairn_thread_state *next;
@@ -124,11 +171,13 @@ typedef struct cairn_thread_state {
     uint32_t round;
     uint32_t slot;
     bool is_main;
-    bool has_tiles;
+    const ucontext_t *context;
     int death_signal;
     int32_t *id_word;
     uint64_t gs_base, robust_list, robust_list_bytes;
     char name[16];
+    cairn_rseq rseq;
+    cairn_settings settings;
 } cairn_thread_state;
 
 extern cairn_stopped_process cairn_shown_process;
@@ -159,7 +208,8 @@ void cairn_stack_use(void *stack);
 /* The program has taken the agent's stacks for its own, so its handlers stay on them. */
 void cairn_stack_note_adoption(void);
 /* Before a handler of the program, with all signals blocked: returns the frame on which it is to
- * run, or NULL if its alternate stack is too small. And after the handler. */
+ * run, or NULL if its alternate stack is too small. And last after the handler, from which it may
+ * return. */
 ucontext_t *cairn_stack_deliver(ucontext_t *context, bool wants_alternate);
 void cairn_stack_return(ucontext_t *context);
 /* sigaltstack, for syscall(2) too. */

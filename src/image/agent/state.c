@@ -12,12 +12,8 @@
 
 #define SIGNALS 64
 
-/* The headers of Linux 4.18 lack these. */
-#define SYSTEM_CALL_RSEQ    334
-#define RSEQ_SIGNATURE      0x53053053
-#define GET_XSAVE_PERMITTED 0x1022
-#define REQUEST_XSAVE       0x1023
-#define XSAVE_TILE_DATA     18
+#define RSEQ_SIGNATURE 0x53053053 /* glibc's */
+#define RSEQ_BYTES     32
 
 /* glibc has these from 2.35 on. */
 extern const ptrdiff_t __rseq_offset __attribute__((weak)); // NOLINT(readability-identifier-naming): glibc's
@@ -34,7 +30,6 @@ static cairn_kernel_action actions[SIGNALS + 1];
 static struct itimerval interval_timers[3];
 static long creation_mask;
 static int is_subreaper;
-static uint64_t xsave_permitted;
 static cairn_agent_buffer pending;
 static size_t pending_count;
 
@@ -153,7 +148,8 @@ static uint64_t save_process(void)
     creation_mask = CAIRN_SYSTEM_CALL(SYS_umask, 0);
     (void)CAIRN_SYSTEM_CALL(SYS_umask, creation_mask);
     (void)CAIRN_SYSTEM_CALL(SYS_prctl, PR_GET_CHILD_SUBREAPER, &is_subreaper);
-    (void)CAIRN_SYSTEM_CALL(SYS_arch_prctl, GET_XSAVE_PERMITTED, &xsave_permitted);
+    refuse(cairn_settings_save(NULL));
+    cairn_frames_save();
     cairn_paths_save();
     cairn_clocks_save();
     refuse(cairn_system_v_save());
@@ -182,9 +178,8 @@ void cairn_state_restore_process(void)
     restore_pending(0);
     (void)CAIRN_SYSTEM_CALL(SYS_umask, creation_mask);
     (void)CAIRN_SYSTEM_CALL(SYS_prctl, PR_SET_CHILD_SUBREAPER, is_subreaper);
-    if ((xsave_permitted >> XSAVE_TILE_DATA & 1) != 0) {
-        cairn_agent_require(CAIRN_SYSTEM_CALL(SYS_arch_prctl, REQUEST_XSAVE, XSAVE_TILE_DATA), "cannot enable AMX");
-    }
+    cairn_settings_restore(NULL);
+    cairn_frames_restore();
     for (int which = ITIMER_REAL; which <= ITIMER_PROF; which++) {
         cairn_agent_require(CAIRN_SYSTEM_CALL(SYS_setitimer, which, &interval_timers[which]),
                             "cannot set an interval timer");
@@ -194,6 +189,38 @@ void cairn_state_restore_process(void)
 }
 
 /* ---------------------------------------------------------------- threads */
+
+/* glibc's area, with the number of the processor in its second word while it is registered. */
+static cairn_rseq library_rseq(uint64_t thread_pointer)
+{
+    if (&__rseq_size == NULL || __rseq_size == 0) {
+        return (cairn_rseq){0};
+    }
+    const uint64_t area = thread_pointer + (uint64_t)__rseq_offset;
+    return (cairn_rseq){((const int32_t *)area)[1] >= 0 ? area : 0, __rseq_size < RSEQ_BYTES ? RSEQ_BYTES : __rseq_size,
+                        RSEQ_SIGNATURE};
+}
+
+/* The kernel looks at an impossible address only if the thread has no area. */
+static void save_rseq(cairn_thread_state *thread)
+{
+    thread->rseq =
+        cairn_this_thread.rseq.area != 0 ? cairn_this_thread.rseq : library_rseq(thread->shown.thread_pointer);
+    if (thread->rseq.area == 0 && CAIRN_SYSTEM_CALL(CAIRN_SYSTEM_CALL_RSEQ, UINT64_C(1) << 63, RSEQ_BYTES) == -EINVAL) {
+        refuse("has registered restartable sequences (rseq) without the C library");
+    }
+}
+
+static void restore_rseq(const cairn_rseq *rseq)
+{
+    const long result =
+        rseq->area != 0 ? CAIRN_SYSTEM_CALL(CAIRN_SYSTEM_CALL_RSEQ, rseq->area, rseq->bytes, 0, rseq->signature) : 0;
+
+    if (result != 0) {
+        cairn_agent_require(cairn_this_thread.rseq.area != 0 ? result : 0, "cannot register restartable sequences");
+        ((int32_t *)rseq->area)[1] = -2; /* this makes glibc ask the kernel */
+    }
+}
 
 void cairn_state_save(cairn_thread_state *thread, bool is_first)
 {
@@ -213,18 +240,8 @@ void cairn_state_save(cairn_thread_state *thread, bool is_first)
     (void)CAIRN_SYSTEM_CALL(SYS_prctl, PR_GET_TID_ADDRESS, &thread->id_word);
     thread->shown.library_id = thread->id_word != NULL ? *thread->id_word : 0;
     refuse(thread->id_word == NULL ? "has a thread that the C library has not created" : NULL);
-    refuse(thread->has_tiles ? "uses the tile registers of AMX" : NULL);
-}
-
-static void register_rseq(uint64_t thread_pointer)
-{
-    if (&__rseq_size == NULL || __rseq_size == 0) {
-        return;
-    }
-    int32_t *area = (int32_t *)(thread_pointer + (uint64_t)__rseq_offset);
-    if (CAIRN_SYSTEM_CALL(SYSTEM_CALL_RSEQ, area, __rseq_size < 32 ? 32 : __rseq_size, 0, RSEQ_SIGNATURE) != 0) {
-        area[1] = -2; /* as its cpu_id, this makes glibc ask the kernel */
-    }
+    refuse(cairn_settings_save(&thread->settings));
+    save_rseq(thread);
 }
 
 /* glibc keeps the thread's old id, because the locks that it holds name their owner by it. */
@@ -241,8 +258,9 @@ void cairn_state_restore_thread(const cairn_thread_state *thread)
                             "cannot register robust mutexes");
         cairn_robust_restore();
     }
-    register_rseq(thread->shown.thread_pointer);
+    restore_rseq(&thread->rseq);
+    cairn_frame_restore(thread->context);
+    cairn_settings_restore(&thread->settings);
     (void)CAIRN_SYSTEM_CALL(SYS_prctl, PR_SET_NAME, thread->name);
-    (void)CAIRN_SYSTEM_CALL(SYS_prctl, PR_SET_PDEATHSIG, thread->death_signal);
     restore_pending(thread->shown.id);
 }

@@ -4,11 +4,15 @@
  * keep that id from the kernel, where it may be another process's, and from new threads. */
 #include "image/agent/parts.h"
 
+#include <grp.h>
 #include <linux/futex.h>
 #include <pthread.h>
 #include <string.h>
 #include <threads.h>
 #include <time.h>
+#include <unistd.h>
+
+#define OWN_STACK_BYTES ((size_t)256 << 10)
 
 /* ---------------------------------------------------------------- new threads */
 
@@ -68,7 +72,7 @@ static void *begin_thread(void *stack)
 
 /* A detached thread cannot be joined, and may be on a stack of the caller's that is about to be
  * used again. */
-static void await_rejected(pthread_t thread, const pthread_attr_t *attributes, long id)
+static void await_exit(pthread_t thread, const pthread_attr_t *attributes, long id)
 {
     int state = PTHREAD_CREATE_JOINABLE;
 
@@ -119,7 +123,7 @@ static int create(pthread_t *thread, const pthread_attr_t *attributes, void *(*f
         if (check.verdict == ACCEPTED) {
             return 0;
         }
-        await_rejected(*thread, attributes, check.id);
+        await_exit(*thread, attributes, check.id);
     }
     return EAGAIN;
 }
@@ -162,14 +166,41 @@ CAIRN_WRAPPER int thrd_create(thrd_t *thread, thrd_start_t function, void *argum
     return failure == 0 ? thrd_success : failure == ENOMEM ? thrd_nomem : thrd_error;
 }
 
-/* With SIGEV_THREAD it creates a thread, which may be the first. */
-CAIRN_WRAPPER int timer_create(clockid_t clock, struct sigevent *event, timer_t *timer)
+bool cairn_threads_start_own(void *(*function)(void *), pthread_t *thread)
 {
-    cairn_agent_defer();
-    const int result = CAIRN_NEXT_VERSION(timer_create, "GLIBC_2.3.3")(clock, event, timer);
-    cairn_cut_claim();
-    cairn_agent_allow();
-    return result;
+    pthread_attr_t attributes;
+
+    if (pthread_attr_init(&attributes) != 0) {
+        return false;
+    }
+    /* The thread-local variables of a program may need more than this, and then the default. */
+    const bool has_started = (pthread_attr_setstacksize(&attributes, OWN_STACK_BYTES) == 0 &&
+                              create(thread, &attributes, function, NULL) == 0) ||
+                             create(thread, NULL, function, NULL) == 0;
+    (void)pthread_attr_destroy(&attributes);
+    return has_started;
+}
+
+static void *do_nothing(void *unused)
+{
+    return unused;
+}
+
+/* The thread must not take a signal that is meant for the program. */
+void cairn_threads_prepare(void)
+{
+    if (has_threads || cairn_agent_attach() == NULL) {
+        return;
+    }
+    const int error_number = errno;
+    const uint64_t mask = cairn_agent_set_mask(~CAIRN_SIGNAL_BIT(CAIRN_CUT_SIGNAL));
+    pthread_t thread;
+
+    if (cairn_threads_start_own(do_nothing, &thread)) {
+        await_exit(thread, NULL, 0);
+    }
+    (void)cairn_agent_set_mask(mask);
+    errno = error_number;
 }
 
 /* The kernel looks up the owner of such a mutex by the id in it. */
@@ -182,6 +213,14 @@ CAIRN_WRAPPER int pthread_mutexattr_setprotocol(pthread_mutexattr_t *attributes,
 }
 
 /* ---------------------------------------------------------------- restored threads */
+
+bool cairn_threads_has_main_exited(void)
+{
+    char line[128]; /* "PID (NAME) S ..." */
+    const char *end = cairn_agent_read("/proc/self/stat", line, sizeof line) > 0 ? strrchr(line, ')') : NULL;
+
+    return end != NULL && end[2] == 'Z';
+}
 
 /* A pthread_t is the thread pointer, from which the agent's variables are equally far in all
  * threads. */
@@ -204,6 +243,7 @@ CAIRN_WRAPPER int pthread_kill(pthread_t thread, int signal)
     if (pthread_equal(thread, pthread_self())) {
         return raise(signal) == 0 ? 0 : errno;
     }
+    cairn_ids_note_own_signal(signal);
     cairn_agent_defer();
     const int32_t id = restored_id(thread);
     const int failure = id == 0 || signal == CAIRN_CANCEL_SIGNAL || signal == CAIRN_CUT_SIGNAL
@@ -276,3 +316,70 @@ WRAP(pthread_sigqueue, (pthread_t thread, int signal, const union sigval value),
 WRAP(pthread_setschedparam, (pthread_t thread, int policy, const struct sched_param *parameters), policy, parameters)
 WRAP(pthread_getschedparam, (pthread_t thread, int *policy, struct sched_param *parameters), policy, parameters)
 WRAP(pthread_setschedprio, (pthread_t thread, int priority), priority)
+
+/* ---------------------------------------------------------------- credentials */
+
+/* glibc changes credentials in all threads by the agent's signal, which no image holds. So the
+ * caller is not stopped meanwhile. And glibc misses the restored threads that have new ids. */
+typedef struct credentials_change {
+    long number, arguments[3];
+    _Atomic uint32_t is_done;
+} credentials_change;
+
+void cairn_threads_follow(void *argument)
+{
+    credentials_change *change = argument;
+
+    (void)CAIRN_SYSTEM_CALL(change->number, change->arguments[0], change->arguments[1], change->arguments[2]);
+    change->is_done = true;
+    (void)CAIRN_SYSTEM_CALL(SYS_futex, &change->is_done, FUTEX_WAKE_PRIVATE, 1);
+}
+
+static void tell_restored_threads(credentials_change *change)
+{
+    const cairn_control *control = cairn_self.control;
+    const long pid = CAIRN_SYSTEM_CALL(SYS_getpid);
+    const long self = CAIRN_SYSTEM_CALL(SYS_gettid);
+    siginfo_t info = {.si_signo = CAIRN_CUT_SIGNAL, .si_code = CAIRN_CODE_CREDENTIALS};
+
+    info.si_value.sival_ptr = change;
+    for (uint32_t i = 0; control != NULL && i < control->id_count; i++) {
+        const cairn_control_id *id = &control->ids[i];
+
+        change->is_done = false;
+        if (id->library == 0 || id->library == id->real || id->real == self ||
+            CAIRN_SYSTEM_CALL(SYS_rt_tgsigqueueinfo, pid, id->real, CAIRN_CUT_SIGNAL, &info) != 0) {
+            continue;
+        }
+        /* A thread may exit instead, but a main thread that has done so keeps its id. */
+        while (!change->is_done && CAIRN_SYSTEM_CALL(SYS_tgkill, pid, id->real, 0) == 0 &&
+               !(id->real == pid && cairn_threads_has_main_exited())) {
+            (void)CAIRN_SYSTEM_CALL(SYS_futex, &change->is_done, FUTEX_WAIT_PRIVATE, 0,
+                                    &(struct timespec){.tv_nsec = 1000000});
+        }
+    }
+}
+
+#define WRAP_CHANGE(name, parameters, given, call, ...)                                                                \
+    CAIRN_WRAPPER int name parameters                                                                                  \
+    {                                                                                                                  \
+        cairn_agent_defer();                                                                                           \
+        const int result = CAIRN_NEXT(name) given;                                                                     \
+        if (result == 0) {                                                                                             \
+            tell_restored_threads(&(credentials_change){.number = (call), .arguments = {__VA_ARGS__}});                \
+        }                                                                                                              \
+        cairn_agent_allow();                                                                                           \
+        return result;                                                                                                 \
+    }
+
+WRAP_CHANGE(setuid, (uid_t id), (id), SYS_setuid, id)
+WRAP_CHANGE(setgid, (gid_t id), (id), SYS_setgid, id)
+WRAP_CHANGE(seteuid, (uid_t id), (id), SYS_setresuid, -1, id, -1)
+WRAP_CHANGE(setegid, (gid_t id), (id), SYS_setresgid, -1, id, -1)
+WRAP_CHANGE(setreuid, (uid_t real, uid_t effective), (real, effective), SYS_setreuid, real, effective)
+WRAP_CHANGE(setregid, (gid_t real, gid_t effective), (real, effective), SYS_setregid, real, effective)
+WRAP_CHANGE(setresuid, (uid_t real, uid_t effective, uid_t saved), (real, effective, saved), SYS_setresuid, real,
+            effective, saved)
+WRAP_CHANGE(setresgid, (gid_t real, gid_t effective, gid_t saved), (real, effective, saved), SYS_setresgid, real,
+            effective, saved)
+WRAP_CHANGE(setgroups, (size_t count, const gid_t *list), (count, list), SYS_setgroups, (long)count, (long)list)

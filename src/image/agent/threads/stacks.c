@@ -17,10 +17,6 @@
 #define RED_ZONE    128
 #define AUTODISARM  INT32_MIN /* SS_AUTODISARM */
 
-#define FXSAVE_BYTES     512
-#define XSAVE_MAGIC      0x46505853U
-#define XSAVE_MAGIC_WORD 116 /* in the FXSAVE area; the size of the whole state follows */
-
 static const stack_t disabled = {.ss_flags = SS_DISABLE};
 
 static _Thread_local char *own;
@@ -154,14 +150,14 @@ void cairn_stack_note_adoption(void)
  * floating-point unit, which is aligned to 64. Returns NULL if the frame would reach `limit`. */
 static ucontext_t *move_frame(ucontext_t *context, uintptr_t top, uintptr_t limit)
 {
-    const uint32_t *state = (const uint32_t *)context->uc_mcontext.fpregs;
-    const size_t state_bytes = state[XSAVE_MAGIC_WORD] == XSAVE_MAGIC ? state[XSAVE_MAGIC_WORD + 1] : FXSAVE_BYTES;
+    const uintptr_t state = (uintptr_t)context->uc_mcontext.fpregs;
+    const size_t state_bytes = cairn_frame_state_bytes(context);
     const uintptr_t new_state = (top - state_bytes) & ~(uintptr_t)63;
-    const uintptr_t distance = new_state - (uintptr_t)state;
+    const uintptr_t distance = new_state - state;
     ucontext_t *moved = (ucontext_t *)((uintptr_t)context + distance);
     uintptr_t from = (uintptr_t)context - sizeof(void *);
     uintptr_t to = from + distance;
-    size_t bytes = (uintptr_t)state + state_bytes - from;
+    size_t bytes = state + state_bytes - from;
 
     if (to <= limit) {
         return NULL;
@@ -198,7 +194,7 @@ ucontext_t *cairn_stack_deliver(ucontext_t *context, bool wants_alternate)
 }
 
 /* The kernel takes the alternate stack from the frame when a handler returns. */
-void cairn_stack_return(ucontext_t *context)
+static void take_stack_from(ucontext_t *context)
 {
     stack_t *saved = &context->uc_stack;
 
@@ -212,6 +208,12 @@ void cairn_stack_return(ucontext_t *context)
         arm();
     }
     *saved = own_stack();
+}
+
+void cairn_stack_return(ucontext_t *context)
+{
+    take_stack_from(context);
+    cairn_frame_fit(context);
 }
 
 /* ---------------------------------------------------------------- what the program sees */
