@@ -90,6 +90,10 @@ static cairn_status add_mapped(cairn_journal *journal, pid_t process, const mapp
         return CAIRN_E_STATE;
     }
     journal->mapped[journal->mapped_count++] = file;
+    /* Something else may remove this last name, as a logout does in /dev/shm. */
+    if (place.state.links == 1 && jn_table_get(&journal->names_left, seen->inode, 0) != 0) {
+        (void)jn_table_set(&journal->names_left, seen->inode, 0, 0);
+    }
     return CAIRN_OK;
 }
 

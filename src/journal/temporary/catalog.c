@@ -324,7 +324,7 @@ cairn_status jn_catalog_read(cairn_journal *journal, cairn_error *error)
     }
     cairn_status status = read_lists(&r, error);
 
-    if (status == CAIRN_OK && catalog->count > 0) {
+    if (status == CAIRN_OK && r.old_hosts != NULL && catalog->count > 0) {
         qsort(catalog->items, catalog->count, sizeof *catalog->items, by_path);
         status = choose(&r) ? CAIRN_OK : cairn_fail(error, CAIRN_E_NOMEM, "no memory for the list of temporary files");
     }

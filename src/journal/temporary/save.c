@@ -62,7 +62,7 @@ static bool list(saving *s, const jn_tracked *item)
     entry.mtime = (about.stx_mtime.tv_sec * INT64_C(1000000000)) + about.stx_mtime.tv_nsec;
     entry.flags |= (item->usage & JN_USAGE_HOLDS) == JN_USAGE_HOLDS ? JN_WRITE : 0;
     entry.flags |= is_regular && about.stx_nlink > 1 ? JN_LINKED : 0;
-    entry.flags |= is_regular && access(item->path, R_OK) != 0 ? JN_OMITTED : 0;
+    entry.flags |= entry.size > 0 && access(item->path, R_OK) != 0 ? JN_OMITTED : 0;
     s->items[s->count++] = (listed){entry, item->path, jn_min(entry.size, about.stx_blocks * BLOCK_BYTES)};
     return true;
 }
