@@ -134,7 +134,12 @@ static void taken_key(void)
 
 static void end_refused(tree_bed *bed, const char *text)
 {
-    CU_ASSERT(bed_is(bed, bed_save(bed), CAIRN_E_STATE, text));
+    const cairn_status status = bed_save(bed);
+
+    CU_ASSERT(bed_is(bed, status, CAIRN_E_STATE, text));
+    if (status == CAIRN_OK) {
+        cairn_tree_resume(bed->tree);
+    }
     CU_ASSERT_EQUAL(bed_finish(bed), 0);
     CU_ASSERT_EQUAL(remove_keyed(), 1);
 }
