@@ -2,7 +2,8 @@
  * agent's handler and the list no longer changes (control.h has the protocol).
  *
  * A thread that cannot be stopped at once may need one that has stopped already, for a lock or as
- * the child of its vfork. So after a while all continue, and the next round has twice the time. */
+ * the child of its vfork. So after a while without progress all continue, and the next round has
+ * twice the time. */
 #include "base/array.h"
 #include "base/parse.h"
 #include "image/blocked_call.h"
@@ -287,12 +288,29 @@ static cairn_status check_alive(cairn_tree *tree, cairn_error *error)
     return CAIRN_OK;
 }
 
+static size_t count_stopped(const cairn_tree *tree)
+{
+    size_t count = 0;
+
+    for (size_t slot = 0; slot < tree->thread_count; slot++) {
+        count += is_stopped(tree, slot);
+    }
+    return count;
+}
+
 /* CAIRN_E_TIMEOUT: the round is over. Only the second complete pass in a row is sure to have seen
  * every thread, because one may have been created behind the first. */
-static cairn_status gather(stop_round *round, double deadline)
+static cairn_status gather(stop_round *round, double seconds)
 {
+    double deadline = 0;
+    size_t most_stopped = 0;
+
     for (int complete = 0; complete < 2;) {
         make_pass(round);
+        if (deadline <= 0 || count_stopped(round->tree) > most_stopped) {
+            most_stopped = count_stopped(round->tree);
+            deadline = cairn_monotonic() + seconds;
+        }
         complete = round->is_complete ? complete + 1 : 0;
         const cairn_status status = round->status != CAIRN_OK ? round->status : check_alive(round->tree, round->error);
         if (status != CAIRN_OK) {
@@ -372,6 +390,21 @@ static cairn_status explain_no_agent(pid_t pid, cairn_error *error)
     return cairn_tree_fail(error, CAIRN_E_STATE, pid, "%s", reason);
 }
 
+/* After a round has ended. CAIRN_E_TIMEOUT: another one may succeed. */
+static cairn_status find_obstacle(const stop_round *round)
+{
+    const cairn_status status = cairn_tree_check_namespaces(round->tree, round->late, round->late, round->error);
+    cairn_tree_stat stat;
+
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    if (cairn_tree_read_stat(round->late, &stat) && stat.state == 'T') {
+        return cairn_tree_fail(round->error, CAIRN_E_AGAIN, round->late, "is suspended");
+    }
+    return round->without_agent > 0 ? explain_no_agent(round->without_agent, round->error) : CAIRN_E_TIMEOUT;
+}
+
 static cairn_status explain_late(const stop_round *round)
 {
     cairn_tree_stat stat;
@@ -379,10 +412,11 @@ static cairn_status explain_late(const stop_round *round)
     if (round->without_agent > 0) {
         return cairn_tree_fail(round->error, CAIRN_E_AGAIN, round->without_agent, "has not loaded " CAIRN_AGENT_NAME);
     }
-    const bool is_suspended = cairn_tree_read_stat(round->late, &stat) && (stat.state == 'T' || stat.state == 't');
-    return cairn_tree_fail(
-        round->error, CAIRN_E_AGAIN, round->late, "%s",
-        is_suspended ? "is suspended" : "has a thread that does not stop: it blocks signal 33, or waits in the kernel");
+    const bool is_traced = cairn_tree_read_stat(round->late, &stat) && stat.state == 't';
+    return cairn_tree_fail(round->error, CAIRN_E_AGAIN, round->late, "%s",
+                           is_traced ? "is suspended"
+                                     : "has a thread that does not stop: it blocks signal 33, waits in the kernel, or "
+                                       "was not made by fork or pthread_create");
 }
 
 cairn_status cairn_tree_stop(cairn_tree *tree, cairn_error *error)
@@ -408,12 +442,8 @@ cairn_status cairn_tree_stop(cairn_tree *tree, cairn_error *error)
         }
         round = (stop_round){
             .tree = tree, .number = tree->control->round, .seccomp = seccomp, .without_agent = -1, .error = error};
-        status = gather(&round, cairn_monotonic() + seconds);
-        if (status == CAIRN_E_TIMEOUT && cairn_tree_check_namespaces(tree, round.late, round.late, error) != CAIRN_OK) {
-            status = CAIRN_E_STATE;
-        } else if (status == CAIRN_E_TIMEOUT && round.without_agent > 0) {
-            status = explain_no_agent(round.without_agent, error);
-        }
+        status = gather(&round, seconds);
+        status = status == CAIRN_E_TIMEOUT ? find_obstacle(&round) : status;
     }
     status = status == CAIRN_OK ? save(tree, error) : status == CAIRN_E_TIMEOUT ? explain_late(&round) : status;
     if (status != CAIRN_OK) {

@@ -29,15 +29,16 @@ RULES
 # Columns: the rule, a file that may break it, and why.
 cat >"$work/exceptions" <<'EXCEPTIONS'
 proc src/mpi/port/port.c opens another process's memfd
-proc src/mpi/remote/attach.c finds the companion's memfd, and may not allocate meanwhile
+proc src/image/agent/ids/proc.c recognises the program's directories of /proc
+proc src/image/keeper/namespace.c mounts /proc in a new namespace
 proc src/cli/lab/hosts.c mounts /proc in a new namespace
 proc src/journal/store/disk.h the journal opens the descriptors and directories of the calling threads
 proc src/journal/tracer/main.c examines the descriptor of an interrupted write
 proc src/image/descriptors/named.c recognises the files of /proc that a program has open
-children src/image/agent/children.c wraps the C library's fork and posix_spawn
+children src/image/agent/ids/children.c wraps the C library's fork and posix_spawn
 children src/image/agent/exec.c wraps the C library's exec functions
 children src/image/agent/shell.c replaces the C library's system and popen
-directories src/image/agent/paths.c wraps the C library's opendir
+locks src/process/files/locks.c takes the program's own locks again
 clocks src/image/agent/clocks.c wraps the C library's clocks
 clocks src/image/agent/deadlines.c wraps the C library's clocks
 clocks src/image/agent/waits.c wraps the C library's sleeps

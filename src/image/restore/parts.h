@@ -50,8 +50,9 @@ bool cairn_batch_greet(cairn_batch *batch, int socket, cairn_order_reply *reply,
 
 typedef struct cairn_restored_process {
     int socket;
-    pid_t pid, inner_id; /* 0: it has not been created */
-    int32_t session;     /* the one that it is in now, as in cairn_origin_process */
+    pid_t pid, inner_id;   /* 0: it has not been created */
+    int32_t session;       /* the one that it is in now, as in cairn_origin_process */
+    int32_t first_session; /* the one that it must be forked in */
     size_t first_thread;
 } cairn_restored_process;
 

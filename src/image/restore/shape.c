@@ -13,7 +13,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define PIPE_BYTES (1 << 20)
+#define PIPE_BYTES  (1 << 20)
+#define ANY_SESSION (-1)
 
 static bool has_namespace(const cairn_image_restore *restore)
 {
@@ -181,10 +182,35 @@ static bool leads_session(const cairn_image_restore *restore, size_t index)
     return (restore->image.processes[index].flags & CAIRN_PROCESS_LEADS_SESSION) != 0;
 }
 
-/* Whether a child was forked before its parent began a session. */
-static bool precedes_session(const cairn_image_restore *restore, size_t child, size_t parent)
+/* Whether a group has this process's id. The process itself may have left it. */
+static bool names_group(const cairn_image_restore *restore, size_t index)
 {
-    return restore->origin.processes != NULL && restore->origin.processes[child].session != stable_id(restore, parent);
+    bool does = false;
+
+    for (size_t i = 0; i < restore->image.process_count; i++) {
+        does |= restore->image.processes[i].group == index;
+    }
+    return does;
+}
+
+/* Sets the session that each process must be forked in. That of a leader matters only if it has a
+ * descendant from before it began its own. */
+static void find_first_sessions(cairn_image_restore *restore)
+{
+    for (size_t i = 0; i < restore->image.process_count; i++) {
+        const bool is_known = restore->origin.processes != NULL && !leads_session(restore, i);
+
+        restore->processes[i].first_session = is_known ? restore->origin.processes[i].session : ANY_SESSION;
+    }
+    for (size_t i = restore->image.process_count; i-- > 0;) {
+        const uint32_t parent = restore->image.processes[i].parent;
+        const int32_t session = restore->processes[i].first_session;
+
+        if (parent != CAIRN_IMAGE_NONE && leads_session(restore, parent) && session != ANY_SESSION &&
+            session != stable_id(restore, parent)) {
+            restore->processes[parent].first_session = session;
+        }
+    }
 }
 
 static void create_process(cairn_image_restore *restore, size_t index, const cairn_restored_process *parent,
@@ -194,8 +220,9 @@ static void create_process(cairn_image_restore *restore, size_t index, const cai
 static void create_children(cairn_image_restore *restore, size_t index)
 {
     for (size_t i = index + 1; i < restore->image.process_count; i++) {
-        const bool is_next = !leads_session(restore, index) || precedes_session(restore, i, index) ||
-                             restore->processes[index].session == stable_id(restore, index);
+        const int32_t present = restore->processes[index].session;
+        const bool is_next = !leads_session(restore, index) || present == stable_id(restore, index) ||
+                             present == restore->processes[i].first_session;
 
         if (restore->image.processes[i].parent == index && restore->processes[i].pid == 0 && is_next) {
             create_process(restore, i, &restore->processes[index], 0);
@@ -219,7 +246,7 @@ static void create_process(cairn_image_restore *restore, size_t index, const cai
     control->sent[process->inner_id] = saved->sent & UINT16_MAX;
     control->program = restore->processes[0].inner_id;
     control->namespace.outer_program = restore->tree->program = restore->processes[0].pid;
-    if (saved->group == index && !leads_session(restore, index)) {
+    if (names_group(restore, index) && !leads_session(restore, index)) {
         CAIRN_BATCH_CALL(batch, "cannot create a process group", SYS_setpgid, 0);
     }
     create_children(restore, index);
@@ -231,15 +258,8 @@ static void create_process(cairn_image_restore *restore, size_t index, const cai
     }
 }
 
-/* The session of a child of the keeper, if it has inherited that from a parent that has ended. */
-static int32_t inherited_session(const cairn_image_restore *restore, size_t index)
-{
-    return restore->origin.processes != NULL && !leads_session(restore, index)
-               ? restore->origin.processes[index].session
-               : 0;
-}
-
-/* Such a process, as a daemon is, gets a parent in that session, which then ends again. */
+/* A child of the keeper in another session, such as a daemon, gets a parent in that session, which
+ * then ends again. */
 static void create_orphan(cairn_image_restore *restore, size_t index, int32_t session)
 {
     const cairn_restored_process *source = &restore->first_loader;
@@ -323,19 +343,24 @@ void cairn_restore_shape(cairn_image_restore *restore)
     const cairn_image *image = &restore->image;
     cairn_batch *batch = &restore->batch;
 
+    find_first_sessions(restore);
     start_first_loader(restore);
     for (size_t i = 0; i < image->process_count && batch->status == CAIRN_OK; i++) {
-        if (image->processes[i].parent == CAIRN_IMAGE_NONE && (i == 0 || inherited_session(restore, i) == 0)) {
+        if (image->processes[i].parent == CAIRN_IMAGE_NONE && (i == 0 || restore->processes[i].first_session <= 0)) {
             create_process(restore, i, &restore->first_loader, CLONE_PARENT);
         }
     }
     for (size_t i = 0; i < image->process_count && batch->status == CAIRN_OK; i++) {
         if (image->processes[i].parent == CAIRN_IMAGE_NONE && restore->processes[i].pid == 0) {
-            create_orphan(restore, i, inherited_session(restore, i));
+            create_orphan(restore, i, restore->processes[i].first_session);
         }
     }
-    for (size_t i = 0; i < image->process_count && batch->status == CAIRN_OK; i++) {
-        join_group(restore, i);
+    for (int are_leaders = 0; are_leaders < 2; are_leaders++) { /* a group ends with its last member */
+        for (size_t i = 0; i < image->process_count && batch->status == CAIRN_OK; i++) {
+            if (names_group(restore, i) == are_leaders) {
+                join_group(restore, i);
+            }
+        }
     }
     cairn_batch_select(batch, restore->first_loader.socket);
     if (has_namespace(restore)) {

@@ -176,13 +176,11 @@ static long translate(long number, const long given[6])
 
 #define TRANSLATE(number, ...) ((int)translate(number, (const long[6]){__VA_ARGS__}))
 
-bool cairn_settings_call(long number, const long arguments[6], long *result) __attribute__((weak));
-
 bool cairn_agent_syscall(long number, const long arguments[6], long *result)
 {
     const unsigned ids = ids_in(number, arguments);
 
-    if (cairn_settings_call != NULL && cairn_settings_call(number, arguments, result)) {
+    if (cairn_settings_call(number, arguments, result)) {
         return true;
     }
     if (number == SYS_execve || number == SYS_execveat) {
