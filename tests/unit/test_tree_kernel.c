@@ -42,6 +42,11 @@ static void the_next_launch_has_its_own_settings(void)
     CU_ASSERT_EQUAL(bed_finish(&bed), 0);
 }
 
+static void bad_pointers(void)
+{
+    bed_run_case("bad_pointers");
+}
+
 /* The program ends before its gate if it cannot do that here. */
 static void check_refusal(const char *name, const char *text)
 {
@@ -65,4 +70,5 @@ static void refusals(void)
 }
 
 UNIT_MAIN("tree kernel", {"threads of the library", threads_of_the_library}, {"settings come back", settings_come_back},
-          {"the next launch has its own settings", the_next_launch_has_its_own_settings}, {"refusals", refusals})
+          {"the next launch has its own settings", the_next_launch_has_its_own_settings},
+          {"bad pointers", bad_pointers}, {"refusals", refusals})

@@ -31,12 +31,29 @@ int cairn_exec(long number, const long arguments[6])
     return after_failure(&old);
 }
 
+/* The kernel would answer EFAULT, where adding the libraries would crash. */
+static bool has_bad_pointer(char *const environment[])
+{
+    for (char *const *entry = environment; entry != NULL; entry++) {
+        if (!cairn_is_readable((const void *)entry, sizeof *entry) ||
+            (*entry != NULL && !cairn_is_readable(*entry, 1))) {
+            return true;
+        }
+        if (*entry == NULL) {
+            break;
+        }
+    }
+    return false;
+}
+
+#define WITH_LIBRARIES(environment) (has_bad_pointer(environment) ? (environment) : CAIRN_WITH_LIBRARIES(environment))
+
 static int execute(const char *path, char *const argv[], char *const environment[], bool searches)
 {
     char buffer[CAIRN_PROC_PATH_BYTES];
 
     path = cairn_paths_translate(path, buffer);
-    environment = CAIRN_WITH_LIBRARIES(environment);
+    environment = WITH_LIBRARIES(environment);
     if (!searches) {
         return cairn_exec(SYS_execve, (const long[6]){(long)path, (long)argv, (long)environment});
     }
@@ -71,12 +88,20 @@ int execveat(int directory, const char *path, char *const argv[], char *const en
 
 CAIRN_WRAPPER int execveat(int directory, const char *path, char *const argv[], char *const environment[], int flags)
 {
-    environment = CAIRN_WITH_LIBRARIES(environment);
+    char buffer[CAIRN_PROC_PATH_BYTES];
+
+    path = cairn_paths_translate(path, buffer);
+    environment = WITH_LIBRARIES(environment);
     return cairn_exec(SYS_execveat, (const long[6]){directory, (long)path, (long)argv, (long)environment, flags});
 }
 
 CAIRN_WRAPPER int fexecve(int fd, char *const argv[], char *const environment[])
 {
+    char *const *volatile arguments = argv; /* glibc declares that it is not NULL, and checks it */
+
+    if (fd < 0 || arguments == NULL || environment == NULL) {
+        return (int)cairn_agent_result(-EINVAL);
+    }
     return execveat(fd, "", argv, environment, AT_EMPTY_PATH);
 }
 

@@ -311,7 +311,6 @@ WRAP(pthread_getaffinity_np, (pthread_t thread, size_t bytes, cpu_set_t *set), b
 WRAP(pthread_getattr_np, (pthread_t thread, pthread_attr_t *attributes), attributes)
 WRAP(pthread_setname_np, (pthread_t thread, const char *name), name)
 WRAP(pthread_getname_np, (pthread_t thread, char *name, size_t capacity), name, capacity)
-WRAP(pthread_getcpuclockid, (pthread_t thread, clockid_t *clock), clock)
 WRAP(pthread_sigqueue, (pthread_t thread, int signal, const union sigval value), signal, value)
 WRAP(pthread_setschedparam, (pthread_t thread, int policy, const struct sched_param *parameters), policy, parameters)
 WRAP(pthread_getschedparam, (pthread_t thread, int *policy, struct sched_param *parameters), policy, parameters)
