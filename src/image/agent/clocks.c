@@ -415,7 +415,6 @@ static void let_main_thread_choose(uint64_t blocked)
 void cairn_clocks_leave(ucontext_t *context, bool restored)
 {
     if (restored) {
-        restore_usage(&thread_usage, CAIRN_SYSTEM_CALL(SYS_gettid));
         translate_deadline();
     }
     if (is_main_thread()) {

@@ -1,0 +1,59 @@
+/* System calls of a tree continue over cuts and restores (trees/calls.c). */
+#include "support/tree_bed.h"
+
+static void transfers(void)
+{
+    bed_run_case("transfers");
+}
+
+/* A timeout that each cut begins anew never ends. */
+static void under_cuts(void)
+{
+    tree_bed bed;
+
+    bed_start(&bed, SUBJECT("under cuts"));
+    CU_ASSERT_FATAL(bed_await_gate(&bed));
+    bed_open_gate(&bed);
+    while (poll(&(struct pollfd){.fd = bed.output[0], .events = POLLIN}, 1, 2) == 0) {
+        BED_OK(&bed, cairn_tree_stop(bed.tree, &bed.error));
+        cairn_tree_resume(bed.tree);
+    }
+    CU_ASSERT_FATAL(bed_await_gate(&bed));
+    CU_ASSERT_EQUAL(bed_finish(&bed), 0);
+}
+
+static void bad_arguments(void)
+{
+    bed_run_case("bad arguments");
+}
+
+static void processor_clocks(void)
+{
+    tree_bed bed;
+
+    bed_start(&bed, SUBJECT("processor clocks"));
+    bed_cycle(&bed);
+    bed_open_gate(&bed);
+    bed_cycle(&bed);
+    CU_ASSERT_EQUAL(bed_finish(&bed), 0);
+}
+
+static void overruns(void)
+{
+    tree_bed bed;
+
+    bed_start(&bed, SUBJECT("overruns"));
+    bed_cycle(&bed);
+    bed_open_gate(&bed);
+    CU_ASSERT_FATAL(bed_await_gate(&bed));
+    CU_ASSERT(bed_is(&bed, bed_save(&bed), CAIRN_E_STATE, "timer_getoverrun"));
+    CU_ASSERT_EQUAL(bed_finish(&bed), 0);
+}
+
+static void own_signals(void)
+{
+    bed_run_case("own signals");
+}
+
+UNIT_MAIN("tree_calls", {"transfers", transfers}, {"under cuts", under_cuts}, {"bad arguments", bad_arguments},
+          {"processor clocks", processor_clocks}, {"overruns", overruns}, {"own signals", own_signals})
