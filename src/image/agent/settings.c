@@ -1,6 +1,6 @@
 /* Settings that the kernel keeps for a process or a thread, such as its nice value. Those that the
- * tree has changed come back at a restore, or prevent a snapshot. The others are the batch system's,
- * and the next launch has its own. */
+ * tree has changed come back at a restore, or prevent a snapshot. The others are the batch
+ * system's, and the next launch has its own. */
 #include "image/agent/parts.h"
 
 #include <fcntl.h>

@@ -29,9 +29,24 @@ WRAP(lio_listio, "GLIBC_2.4", (int mode, struct aiocb *const list[], int count, 
      mode, list, count, event)
 WRAP(lio_listio64, "GLIBC_2.4", (int mode, struct aiocb64 *const list[], int count, struct sigevent *event),
      mode, list, count, event)
-WRAP(getaddrinfo_a, NULL, (int mode, struct gaicb *list[], int count, struct sigevent *event),
-     mode, list, count, event)
 /* clang-format on */
+
+/* Before glibc 2.34 it is in libanl, which a plugin may have loaded out of the agent's sight. */
+CAIRN_WRAPPER int getaddrinfo_a(int mode, struct gaicb *list[], int count, struct sigevent *event)
+{
+    __typeof__(&getaddrinfo_a) next = CAIRN_NEXT(getaddrinfo_a);
+    void *library = next == NULL ? dlopen("libanl.so.1", RTLD_NOW) : NULL;
+
+    if (library != NULL) {
+        next = (__typeof__(next))dlsym(library, "getaddrinfo_a");
+    }
+    if (next == NULL) {
+        errno = ENOSYS;
+        return EAI_SYSTEM;
+    }
+    cairn_threads_prepare();
+    return next(mode, list, count, event);
+}
 
 CAIRN_WRAPPER int mq_notify(mqd_t queue, const struct sigevent *event)
 {

@@ -3,7 +3,8 @@
  *
  * The kernel knows that stack as the thread's alternate one. The program's own alternate stack is
  * only recorded here, and the frames of its handlers are moved to where the kernel would have put
- * them. A stack that the program sets by a raw system call replaces the agent's, and serves both. */
+ * them. A stack that the program sets by a raw system call replaces the agent's, and serves
+ * both. */
 #include "image/agent/parts.h"
 
 #include <limits.h>
