@@ -5,8 +5,8 @@
  *
  *   crash.c      whether a crash repeats an earlier one
  *   fence.c      the tree of this rank's previous companion is gone
- *   program.c    starting, watching and ending the program; what its end means
  *   obstacles.c  reporting what keeps snapshots from being taken
+ *   program.c    starting, watching and ending the program; what its end means
  *   ending.c     a rank dies, or ends the run
  *   hold.c       when the program resumes after its cut
  *   capture.c    what a snapshot saves and loads

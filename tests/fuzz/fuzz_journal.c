@@ -67,6 +67,11 @@ static int write_file(void *context, const char *path, uint64_t offset, const vo
     return use(context, path);
 }
 
+static int clear(void *context, const char *path, jn_range range)
+{
+    return (void)range, use(context, path);
+}
+
 static int resize(void *context, const char *path, uint64_t size)
 {
     return (void)size, use(context, path);
@@ -124,8 +129,8 @@ static void add(jn_plan *plan, const uint8_t *in, uint64_t place)
     static const char *const names[] = {"a", "b", "c", "..", "a/b"};
     static const char bytes[256] = "target";
     const uint32_t flags = in[1] | (uint32_t)in[2] << 8 | (uint32_t)in[3] << 16 | (uint32_t)(in[0] >> 7) << 24;
-    jn_entry entry = {.kind = in[0] % 16 % JN_KINDS,
-                      .flags = flags,
+    jn_entry entry = {.kind = in[0] % 16 % JN_TEMPORARY, /* the kinds of a segment */
+                      .flags = flags | (in[4] >= 192 ? JN_ZEROS | JN_HOLE : 0),
                       .stamp = in[9] == 255 ? UINT64_MAX : in[9],
                       .node = id_of(in[4]),
                       .parent = id_of(in[4] / 8),
@@ -138,9 +143,9 @@ static void add(jn_plan *plan, const uint8_t *in, uint64_t place)
                       .mode = in[8]};
     const char *payload = entry.kind == JN_ROOT ? "/root" : entry.kind <= JN_NAME ? names[in[8] % 5] : bytes;
 
-    entry.payload_bytes = (uint32_t)(payload != bytes         ? strlen(payload)
-                                     : entry.kind == JN_BYTES ? entry.length % 32
-                                                              : 0);
+    entry.payload_bytes = (uint32_t)(payload != bytes                        ? strlen(payload)
+                                     : entry.kind == JN_BYTES && in[4] < 192 ? entry.length % 32
+                                                                             : 0);
     if (jn_entry_is_valid(&entry, payload)) {
         (void)jn_plan_add(plan, in[0] / 16 % 4, &entry, payload, place);
     }
@@ -148,8 +153,20 @@ static void add(jn_plan *plan, const uint8_t *in, uint64_t place)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    static const jn_files files = {NULL,   0,        digest,   look, NULL, read_file, list, write_file,
-                                   resize, set_mode, set_time, make, move, move,      use,  use};
+    static const jn_files files = {.digest = digest,
+                                   .look = look,
+                                   .read = read_file,
+                                   .list = list,
+                                   .write = write_file,
+                                   .clear = clear,
+                                   .resize = resize,
+                                   .set_mode = set_mode,
+                                   .set_time = set_time,
+                                   .make = make,
+                                   .link = move,
+                                   .rename = move,
+                                   .remove = use,
+                                   .sync = use};
     static const jn_log log = {.stamp = stamp, .put = put, .commit = commit};
     char kept[] = "/kept";
     jn_source sources[] = {{.generation = 1, .kept = kept},
