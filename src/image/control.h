@@ -270,6 +270,10 @@ static inline uint32_t cairn_sent_bit(int signal)
     return signal <= SIGTERM ? 1U << signal : 1U;
 }
 
+/* In `sent`, in place of a signal that never counts: the C library has created the process. A parent
+ * that does without it, as Go does, also kills its children where no agent sees that. */
+#define CAIRN_SENT_IS_WATCHED (1U << SIGPIPE)
+
 /* The signals that the tree has sent to a process, or to any group while the process existed. */
 static inline uint32_t cairn_control_sent_to(const cairn_control *control, int32_t pid)
 {
@@ -289,8 +293,10 @@ static inline uint32_t cairn_control_sent_to(const cairn_control *control, int32
  * whether it is news, of which the keeper must be told by SIGCHLD. */
 static inline bool cairn_control_note_death(cairn_control *control, int32_t pid, int signal)
 {
-    if ((!cairn_signal_is_kill(signal) && !cairn_signal_is_crash(signal)) ||
-        (cairn_control_sent_to(control, pid) & cairn_sent_bit(signal)) != 0 ||
+    const bool is_failure = cairn_signal_is_crash(signal) ||
+                            (cairn_signal_is_kill(signal) && (control->sent[pid] & CAIRN_SENT_IS_WATCHED) != 0);
+
+    if (!is_failure || (cairn_control_sent_to(control, pid) & cairn_sent_bit(signal)) != 0 ||
         cairn_ring_has(&control->deaths, pid, signal)) {
         return false;
     }

@@ -114,6 +114,7 @@ static void reap(cairn_control *control)
         if (child.si_code != CLD_EXITED) {
             (void)cairn_control_note_death(control, child.si_pid, child.si_status);
         }
+        control->sent[child.si_pid] = 0;
         (void)waitpid(child.si_pid, NULL, 0);
     }
 }

@@ -140,6 +140,9 @@ void cairn_restore_identities(cairn_image_restore *restore)
     const int64_t now = cairn_tree_clock(CAIRN_TREE_BOOTTIME) + control->namespace.clock_shifts[CAIRN_TREE_BOOTTIME];
 
     if (restore->origin.processes == NULL) {
+        for (size_t i = 0; i < restore->image.process_count; i++) {
+            control->sent[restore->processes[i].inner_id] |= CAIRN_SENT_IS_WATCHED; /* old agents do not say */
+        }
         return;
     }
     for (size_t i = 0; i < restore->image.process_count; i++) {

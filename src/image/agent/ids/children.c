@@ -30,7 +30,10 @@ static pid_t after_child(pid_t real)
     const pid_t stable = cairn_ids_stable(real);
 
     if (real > 0 && cairn_self.control != NULL) {
-        cairn_self.control->sent[real] = group_signals_before << 16;
+        _Atomic uint32_t *sent = &cairn_self.control->sent[real];
+
+        *sent &= UINT16_MAX; /* the child may have sent itself a signal already */
+        *sent |= group_signals_before << 16 | CAIRN_SENT_IS_WATCHED;
     }
     cairn_agent_allow();
     return stable;
@@ -148,6 +151,11 @@ static int wait_for(idtype_t type, pid_t id, siginfo_t *info, int options, struc
     } while (result == -ECHILD && restores != cairn_self.restores);
     (void)pthread_setcanceltype(cancel_type, NULL);
     const wait_result own = exchange(&outer);
+    const int code = own.info.si_code;
+    if (cairn_self.control != NULL && restores == cairn_self.restores && (options & WNOWAIT) == 0 &&
+        (code == CLD_EXITED || code == CLD_KILLED || code == CLD_DUMPED)) {
+        cairn_self.control->sent[own.info.si_pid] = 0; /* for the next process with this id */
+    }
     if (info != NULL && result == 0) {
         *info = own.info;
         info->si_pid = own.stable;
