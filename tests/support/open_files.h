@@ -127,6 +127,22 @@ typedef union bed_rights {
     char space[CMSG_SPACE(sizeof(int))];
 } bed_rights;
 
+/* Reads one byte, and returns the descriptor that comes with it, or -1. */
+static inline int bed_receive_descriptor(int socket)
+{
+    bed_rights rights = {.space = ""};
+    char byte = 0;
+    struct iovec buffer = {&byte, 1};
+    struct msghdr message = {
+        .msg_iov = &buffer, .msg_iovlen = 1, .msg_control = &rights, .msg_controllen = sizeof rights};
+    int fd = -1;
+
+    if (recvmsg(socket, &message, 0) == 1 && message.msg_controllen > 0) {
+        memcpy(&fd, CMSG_DATA(&rights.header), sizeof fd);
+    }
+    return fd;
+}
+
 static inline bool bed_send_descriptor(int socket, int fd)
 {
     bed_rights rights = {.space = ""};
@@ -157,17 +173,8 @@ static inline void bed_stand_still(void)
 static inline int bed_borrow(void *sockets, size_t process, int number)
 {
     const int socket = ((int *)sockets)[process];
-    bed_rights rights = {.space = ""};
-    char byte = 0;
-    struct iovec buffer = {&byte, 1};
-    struct msghdr message = {
-        .msg_iov = &buffer, .msg_iovlen = 1, .msg_control = &rights, .msg_controllen = sizeof rights};
-    int fd = -1;
 
-    if (cairn_write_all(socket, &number, sizeof number) && recvmsg(socket, &message, 0) == 1) {
-        memcpy(&fd, CMSG_DATA(&rights.header), sizeof fd);
-    }
-    return fd;
+    return cairn_write_all(socket, &number, sizeof number) ? bed_receive_descriptor(socket) : -1;
 }
 
 static inline cairn_tree_externals bed_externals(const bed *b, cairn_tree_external all[static 4])
@@ -246,7 +253,7 @@ static inline cairn_status bed_save(bed *b, bool disturbs_nothing)
     for (size_t i = 0; i < count; i++) {
         MUST(cairn_read_all(sockets[i], &processes[i].pid, sizeof(pid_t)) == sizeof(pid_t));
     }
-    const cairn_descriptors_tree tree = {processes, count, bed_externals(b, externals), bed_borrow, sockets};
+    const cairn_descriptors_tree tree = {processes, count, bed_externals(b, externals), bed_borrow, sockets, 0};
     cairn_status status = bed_capture(b, &tree);
     status = status == CAIRN_OK ? bed_capture(b, &tree) : status;
     MUST(close(sockets[1]) == 0 && (!disturbs_nothing || cairn_write_all(sockets[0], &(int){-1}, sizeof(int))));
@@ -329,6 +336,15 @@ static inline void bed_refuses(void (*prepare)(void), const char *text)
     bed b = {.prepare = prepare};
 
     bed_expect(&b, bed_save(&b, false), CAIRN_E_STATE, text);
+    free(b.section);
+}
+
+/* The check, if there is one, shows that the attempt has changed nothing. */
+static inline void bed_defers(void (*prepare)(void), void (*check)(void), const char *text)
+{
+    bed b = {.prepare = prepare, .check = check};
+
+    bed_expect(&b, bed_save(&b, true), CAIRN_E_AGAIN, text);
     free(b.section);
 }
 

@@ -11,12 +11,14 @@
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
 #include <sys/file.h>
+#include <sys/inotify.h>
 #include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/resource.h>
 #include <sys/signalfd.h>
 #include <sys/timerfd.h>
 #include <sys/un.h>
+#include <termios.h>
 
 #define GIB ((off_t)1 << 30)
 
@@ -355,6 +357,78 @@ static void events(void)
     bed_round_trip(open_events, check_events);
 }
 
+static void open_spent_watches(void)
+{
+    struct epoll_event events[2];
+
+    put(epoll_create1(0), 10);
+    make_pair(SOCK_STREAM, 12);
+    make_pipe(14);
+    MUST(takes(13, "a") && takes(15, "b"));
+    watch(10, 12, EPOLLIN | EPOLLONESHOT, 1);
+    watch(10, 14, EPOLLIN | EPOLLET, 2);
+    MUST(epoll_wait(10, events, 2, 0) == 2 && close(13) == 0);
+    put(inotify_init1(IN_NONBLOCK), 16);
+}
+
+static void check_spent_watches(void)
+{
+    struct epoll_event event;
+
+    MUST(epoll_wait(10, &event, 1, 0) == 0 && takes(15, "c"));
+    MUST(epoll_wait(10, &event, 1, 0) == 1 && event.data.u64 == 2);
+    MUST(inotify_add_watch(16, ".", IN_CREATE) == 1);
+}
+
+static void spent_watches(void)
+{
+    bed_round_trip(open_spent_watches, check_spent_watches);
+}
+
+static void open_terminal(int number)
+{
+    put(posix_openpt(O_RDWR | O_NOCTTY), number);
+    MUST(unlockpt(number) == 0);
+    put(open(ptsname(number), O_RDWR | O_NOCTTY), number + 1);
+}
+
+static void open_terminals(void)
+{
+    struct termios raw;
+
+    open_terminal(10);
+    MUST(ioctl(10, TIOCSWINSZ, &(struct winsize){.ws_row = 11, .ws_col = 22}) == 0);
+    MUST(takes(10, "one\ntwo\4\4ha") && gives(10, "o") && takes(11, "out\n"));
+    open_terminal(12);
+    MUST(tcgetattr(13, &raw) == 0);
+    cfmakeraw(&raw);
+    MUST(tcsetattr(13, TCSANOW, &raw) == 0 && takes(12, "\3\r\26\177"));
+    open_terminal(14);
+    MUST(takes(15, "last") && close(15) == 0);
+    open_terminal(16);
+    MUST(close(16) == 0);
+}
+
+static void check_terminals(void)
+{
+    struct winsize size;
+
+    MUST(ioctl(11, TIOCGWINSZ, &size) == 0 && size.ws_row == 11 && size.ws_col == 22);
+    for (const char *rest = "ne\r\ntwohaout\r\n"; *rest != '\0'; rest++) {
+        MUST(gives(10, (char[]){*rest, '\0'}));
+    }
+    MUST(would_block(10) && read(11, block, 99) == 4 && read(11, block, 99) == 3 && read(11, block, 99) == 0);
+    MUST(would_block(11) && takes(10, "lf\r") && gives(11, "half\n"));
+    MUST(gives(13, "\3\r\26\177") && would_block(13) && would_block(12));
+    MUST(gives(14, "last") && read(14, block, 1) == -1 && errno == EIO);
+    MUST(read(17, block, 1) == 0 && write(17, "x", 1) == -1 && errno == EIO);
+}
+
+static void terminals(void)
+{
+    bed_round_trip(open_terminals, check_terminals);
+}
+
 /* Kernels before 6.5 do not show the flag. */
 static void semaphore_probe(void)
 {
@@ -491,6 +565,8 @@ static void open_everything(void)
     make_pair(SOCK_DGRAM, 30);
     MUST(takes(30, "message") && fcntl(10, F_SETPIPE_SZ, sizeof block) > 0 && read(10, block, sizeof block - 9) > 0);
     put(memfd_create("small", 0), 32);
+    open_terminal(34);
+    MUST(takes(34, "line\n") && bed_send_descriptor(30, 32));
     put(epoll_create1(0), 33);
     watch(33, 30, EPOLLIN, 0);
     MUST(takes(32, "contents") && flock(32, LOCK_SH) == 0);
@@ -530,6 +606,7 @@ static void on_an_old_kernel(void)
 
 UNIT_MAIN("descriptors", {"begin", bed_enter}, {"named files", named_files}, {"shared by fork", shared_by_fork},
           {"externals", externals}, {"pipes", pipes}, {"sockets", sockets}, {"full sockets", full_sockets},
-          {"the system log", system_log}, {"events", events}, {"semaphore probe", semaphore_probe},
-          {"unnamed files", unnamed_files}, {"locks", locks}, {"many descriptors", many_descriptors},
-          {"damaged sections", damaged_sections}, {"on an old kernel", on_an_old_kernel})
+          {"the system log", system_log}, {"events", events}, {"spent watches", spent_watches},
+          {"terminals", terminals}, {"semaphore probe", semaphore_probe}, {"unnamed files", unnamed_files},
+          {"locks", locks}, {"many descriptors", many_descriptors}, {"damaged sections", damaged_sections},
+          {"on an old kernel", on_an_old_kernel})

@@ -24,9 +24,10 @@ static int listen_on_loopback(struct sockaddr_in *address)
     return fd;
 }
 
-static void open_listener(void)
+static void own_socket(void)
 {
-    put(listen_on_loopback(&server), 10);
+    put(socket(AF_UNIX, SOCK_STREAM, 0), 10);
+    MUST(fcntl(10, F_SETOWN, getpid()) == 0);
 }
 
 static void open_connection(void)
@@ -41,16 +42,9 @@ static void open_local_connection(void)
     MUST(connect(10, (const struct sockaddr *)&local_server, sizeof local_server) == 0);
 }
 
-static void open_datagram_socket(void)
+static void open_netlink(void)
 {
-    put(socket(AF_INET, SOCK_DGRAM, 0), 10);
-}
-
-static void send_descriptor(void)
-{
-    int ends[2];
-
-    MUST(socketpair(AF_UNIX, SOCK_STREAM, 0, ends) == 0 && takes(ends[0], "first") && bed_send_descriptor(ends[0], 2));
+    put(socket(AF_NETLINK, SOCK_DGRAM, 0), 10);
 }
 
 static void send_empty_message(void)
@@ -70,11 +64,10 @@ static void sockets(void)
     (void)snprintf(text, sizeof text, "is a TCP socket connected to 127.0.0.1:%u,", ntohs(server.sin_port));
     bed_refuses(open_connection, text);
     bed_refuses(open_connection, "descriptor 10 of unit_descriptor");
-    bed_refuses(open_listener, "is a TCP socket that listens on 127.0.0.1:");
+    bed_refuses(own_socket, "(F_SETOWN)");
     bed_refuses(open_local_connection, "is a Unix socket connected to server,");
-    bed_refuses(open_datagram_socket, "is a UDP socket");
-    bed_refuses(send_descriptor, "descriptors in transit");
-    bed_refuses(send_empty_message, "an empty message"); /* at the second capture */
+    bed_refuses(open_netlink, "is a netlink socket");
+    bed_defers(send_empty_message, NULL, "an empty message");
     MUST(close(listener) == 0 && close(local) == 0);
 }
 
@@ -132,6 +125,16 @@ static void open_terminal(void)
 static void open_inotify(void)
 {
     put(inotify_init(), 10);
+    MUST(inotify_add_watch(10, ".", IN_CREATE) >= 0);
+}
+
+static void open_message_queue(void)
+{
+    char name[32];
+
+    (void)snprintf(name, sizeof name, "cairn-test-%d", (int)getpid());
+    put((int)syscall(SYS_mq_open, name, O_RDWR | O_CREAT | O_EXCL, 0600, NULL), 10);
+    MUST(syscall(SYS_mq_unlink, name) == 0);
 }
 
 static int create_ring(void)
@@ -201,8 +204,9 @@ static void others(void)
         bed_refuses(open_ring, "is an io_uring,");
     }
     cairn_close(&ring);
-    bed_refuses(open_terminal, "is the device /dev/p");
-    bed_refuses(open_inotify, "is an inotify instance,");
+    bed_defers(open_terminal, NULL, "whose other end is not open in the program");
+    bed_refuses(open_message_queue, "is the POSIX message queue /cairn-test-");
+    bed_refuses(open_inotify, "is an inotify instance that watches files,");
     bed_refuses(watch_closed, "watches the closed descriptor 11");
     bed_refuses(open_other_process, "of another program");
     bed_refuses(open_removed_directory, "a directory that is no longer at its path");

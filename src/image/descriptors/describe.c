@@ -1,12 +1,16 @@
 #include "base/array.h"
 #include "image/descriptors/kinds.h"
 #include "image/descriptors/section.h"
+#include "image/descriptors/sockets/sockets.h"
 #include "image/host/limit.h"
+#include "os/proc.h"
 
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
+#include <sys/vfs.h>
 
 #define MEMORY_DEVICES 1 /* the major number of /dev/null and its kin */
+#define MQUEUE_MAGIC   0x19800202
 
 /* The entries of one inode. */
 typedef struct inode_group {
@@ -21,6 +25,18 @@ typedef struct inode_group {
 static bool is_anonymous(const fd_entry *entry)
 {
     return entry->link[0] != '/' && !S_ISFIFO(entry->mode) && !S_ISSOCK(entry->mode);
+}
+
+/* A queue shows as a file in the root directory, so statfs(2) is rarely needed. */
+static bool is_message_queue(const fd_entry *entry)
+{
+    char path[CAIRN_PATH_BYTES];
+    struct statfs about;
+
+    return S_ISREG(entry->mode) &&
+           (strrchr(entry->link, '/') == entry->link || strstr(entry->link, "/mqueue/") != NULL) &&
+           statfs(cairn_proc_path(path, entry->pid, "fd/%d", entry->number), &about) == 0 &&
+           about.f_type == MQUEUE_MAGIC;
 }
 
 static const fd_entry *find_external(const fd_entry *entries, size_t count, int number)
@@ -75,7 +91,13 @@ static cairn_status find_object(fd_scan *scan, inode_group *group, const fd_entr
     }
     if (S_ISSOCK(entry->mode) && (entry->flags & O_PATH) == 0) {
         group->object = *object;
-        return cairn_fd_describe_socket(scan, entry, error);
+        return cairn_fd_add_socket(scan, entry, error);
+    }
+    if (cairn_fd_is_terminal(entry)) {
+        return cairn_fd_add_terminal(scan, entry, error);
+    }
+    if (is_message_queue(entry)) {
+        return cairn_fd_refuse(entry, error, "the POSIX message queue %s", entry->link);
     }
     if (cairn_fd_is_unnamed(entry)) {
         group->object = *object;
@@ -105,6 +127,7 @@ static cairn_status add_slot(fd_scan *scan, const fd_entry *entry, cairn_error *
     if (slot == NULL) {
         return cairn_fd_no_memory(error);
     }
+    scan->entries[entry - scan->entries].slot = model->slot_count - 1;
     *slot = (fd_slot){entry->process, (uint32_t)entry->number, model->description_count - 1,
                       (entry->flags & O_CLOEXEC) != 0};
     return cairn_fd_describe_locks(scan, entry, error);
@@ -182,7 +205,8 @@ static cairn_status describe_all(fd_scan *scan, cairn_error *error)
             status = describe_shared(scan, &group, &scan->entries[first], at - first, by_object, error);
         }
     }
-    status = status == CAIRN_OK ? cairn_fd_pair_sockets(scan, by_object, error) : status;
+    status = status == CAIRN_OK ? cairn_fd_describe_sockets(scan, error) : status;
+    status = status == CAIRN_OK ? cairn_fd_describe_terminals(scan, by_object, error) : status;
     free((void *)by_object);
     return status == CAIRN_OK ? cairn_fd_check_unshared(scan, error) : status;
 }

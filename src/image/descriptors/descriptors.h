@@ -21,9 +21,11 @@ typedef struct cairn_descriptors_tree {
      * pidfd_getfd(2) fails, for sockets, and for shared files if kcmp(2) fails too. May be NULL. */
     int (*borrow)(void *context, size_t process, int number);
     void *context;
+    size_t zombie_count; /* these follow the others in `processes`; a pidfd may refer to one */
 } cairn_descriptors_tree;
 
-/* CAIRN_E_STATE: a descriptor cannot be saved, and the error names it. */
+/* CAIRN_E_STATE: a descriptor cannot be saved, and the error names it. CAIRN_E_AGAIN: the same for
+ * a state that usually passes. */
 cairn_status cairn_descriptors_describe(cairn_descriptors **out, const cairn_descriptors_tree *tree,
                                         cairn_error *error);
 size_t cairn_descriptors_bytes(const cairn_descriptors *descriptors);
@@ -45,6 +47,11 @@ cairn_status cairn_descriptors_read(cairn_descriptors **out, const void *section
 cairn_status cairn_descriptors_open(cairn_descriptors *descriptors, cairn_tree_externals externals, cairn_error *error);
 /* The recreated file of cairn_descriptors_find_unnamed, open to read and write, or -1. */
 int cairn_descriptors_unnamed(const cairn_descriptors *descriptors, uint32_t index);
+/* The controlling terminal of a session's leader, or -1. The leader must take it with TIOCSCTTY
+ * before it creates its children. */
+int cairn_descriptors_terminal(const cairn_descriptors *descriptors, size_t process);
+/* Says how many zombies follow the other processes in the `pids` of cairn_descriptors_send. */
+void cairn_descriptors_set_zombies(cairn_descriptors *descriptors, size_t count);
 /* Gives one process its descriptors through a blocking Unix socket, at whose other end it calls
  * cairn_descriptors_receive. Returns when that call does. `pids` has the new ids of all
  * processes. */

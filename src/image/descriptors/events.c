@@ -1,4 +1,4 @@
-/* Eventfds, timerfds, signalfds and epoll sets, from their lines in /proc/PID/fdinfo. */
+/* Eventfds, timerfds, signalfds, epoll sets and inotify instances, from their lines in /proc/PID/fdinfo. */
 #include "base/array.h"
 #include "base/fail.h"
 #include "base/parse.h"
@@ -7,13 +7,12 @@
 #include "os/time.h"
 
 #include <errno.h>
-#include <linux/kcmp.h>
 #include <signal.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
+#include <sys/inotify.h>
 #include <sys/ioctl.h>
 #include <sys/signalfd.h>
-#include <sys/syscall.h>
 #include <sys/timerfd.h>
 #include <unistd.h>
 
@@ -94,8 +93,6 @@ static bool describe_timer(const fd_entry *entry, fd_object *object)
 static cairn_status refuse(const fd_entry *entry, cairn_error *error)
 {
     static const char *const names[][2] = {{"io_uring", "an io_uring"},
-                                           {"inotify", "an inotify instance"},
-                                           {"pidfd", "a pidfd"},
                                            {"perf_event", "a performance counter (perf_event)"}};
 
     for (size_t i = 0; i < CAIRN_COUNT_OF(names); i++) {
@@ -106,8 +103,27 @@ static cairn_status refuse(const fd_entry *entry, cairn_error *error)
     return cairn_fd_refuse(entry, error, "the kernel object %s", entry->link);
 }
 
+static cairn_status check_inotify(const fd_scan *scan, const fd_entry *entry, cairn_error *error)
+{
+    if (strstr(entry->info, "\ninotify ") != NULL) {
+        return cairn_fd_refuse(entry, error, "an inotify instance that watches files");
+    }
+    int fd = cairn_fd_borrow(scan, entry);
+    int bytes = 0;
+    const bool known = fd >= 0 && ioctl(fd, FIONREAD, &bytes) == 0;
+
+    cairn_close(&fd);
+    if (!known) {
+        return cairn_fd_fail(entry, "read its state", error);
+    }
+    return bytes == 0 ? CAIRN_OK : cairn_fd_defer(entry, error, "an inotify instance with unread events");
+}
+
 cairn_status cairn_fd_describe_event(fd_scan *scan, const fd_entry *entry, cairn_error *error)
 {
+    if (strstr(entry->link, "pidfd") != NULL) {
+        return cairn_fd_describe_pidfd(scan, entry, error);
+    }
     const char *mask = cairn_fd_field(entry, "sigmask");
     fd_object *object = cairn_fd_add_object(scan->model, FD_EPOLL, "", 0);
     bool ok = true;
@@ -125,63 +141,13 @@ cairn_status cairn_fd_describe_event(fd_scan *scan, const fd_entry *entry, cairn
     } else if (strcmp(entry->link, "anon_inode:[signalfd]") == 0) {
         object->kind = FD_SIGNAL;
         ok = cairn_take_hex(&mask, &object->signal.mask);
+    } else if (strcmp(entry->link, "anon_inode:inotify") == 0) {
+        object->kind = FD_INOTIFY;
+        return check_inotify(scan, entry, error);
     } else if (strcmp(entry->link, "anon_inode:[eventpoll]") != 0) {
         return refuse(entry, error);
     }
     return ok ? CAIRN_OK : cairn_fd_fail(entry, "read its state", error);
-}
-
-/* Whether the process of `set` still has the watched file under the number by which it was
- * added. */
-static bool has_target(const fd_scan *scan, const fd_entry *set, uint32_t number, uint64_t inode)
-{
-    struct kcmp_epoll_slot slot = {.efd = (uint32_t)set->number, .tfd = number};
-
-    for (const fd_entry *entry = scan->entries; entry < scan->entries + scan->count; entry++) {
-        if (entry->process == set->process && entry->number == (int)number) {
-            return entry->inode == inode && syscall(SYS_kcmp, set->pid, set->pid, KCMP_EPOLL_TFD, number, &slot) <= 0;
-        }
-    }
-    return false;
-}
-
-static bool take_named_hex(const char **at, const char *name, uint64_t *value)
-{
-    *at = strstr(*at, name);
-    return cairn_take_text(at, name) && cairn_take_spaces(at) && cairn_take_hex(at, value);
-}
-
-cairn_status cairn_fd_describe_watches(fd_scan *scan, const fd_entry *entries, size_t count, cairn_error *error)
-{
-    cairn_descriptors *model = scan->model;
-
-    for (const char *at = entries->info; (at = strstr(at, "\ntfd:")) != NULL;) {
-        const fd_entry *set = entries;
-        fd_watch watch = {0};
-        uint64_t events = 0;
-        uint64_t inode = 0;
-
-        if (!cairn_take_text(&at, "\ntfd:") || !cairn_take_spaces(&at) || !cairn_take_u32(&at, &watch.target) ||
-            !take_named_hex(&at, "events:", &events) || !take_named_hex(&at, "data:", &watch.data) ||
-            !take_named_hex(&at, "ino:", &inode)) {
-            errno = EPROTO;
-            return cairn_fd_fail(entries, "read its state", error);
-        }
-        while (set < entries + count && !has_target(scan, set, watch.target, inode)) {
-            set++;
-        }
-        if (set == entries + count) {
-            return cairn_fd_refuse(entries, error, "an epoll set that watches the closed descriptor %u", watch.target);
-        }
-        watch.process = set->process;
-        watch.set = (uint32_t)set->number;
-        watch.events = (uint32_t)events;
-        if (CAIRN_APPEND(model->watches, model->watch_count, model->watch_capacity) == NULL) {
-            return cairn_fd_no_memory(error);
-        }
-        model->watches[model->watch_count - 1] = watch;
-    }
-    return CAIRN_OK;
 }
 
 static struct timespec timespec_of(uint64_t ns)
@@ -212,6 +178,8 @@ cairn_status cairn_fd_make_event(fd_object *object, cairn_error *error)
 
         memcpy(&mask, &object->signal.mask, sizeof object->signal.mask);
         object->fd = signalfd(-1, &mask, SFD_CLOEXEC);
+    } else if (object->kind == FD_INOTIFY) {
+        object->fd = inotify_init1(IN_CLOEXEC);
     } else {
         object->fd = epoll_create1(EPOLL_CLOEXEC);
     }

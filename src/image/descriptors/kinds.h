@@ -27,14 +27,20 @@ cairn_status cairn_fd_describe_pipe(fd_scan *scan, const fd_entry *entries, size
 /* object->fd is open to read and write, and must be closed once the descriptions are open. */
 cairn_status cairn_fd_make_pipe(fd_object *object, cairn_error *error);
 
-/* Sockets are described in two steps, the second when all of them are objects. `entries` has, by
- * object, an entry that refers to it. */
-cairn_status cairn_fd_describe_socket(fd_scan *scan, const fd_entry *entry, cairn_error *error);
-cairn_status cairn_fd_pair_sockets(fd_scan *scan, const fd_entry *const *entries, cairn_error *error);
-/* Makes its peer too. */
-cairn_status cairn_fd_make_socket(cairn_descriptors *model, fd_object *object, cairn_error *error);
+/* Whether the entry is an end of a pseudo-terminal, or /dev/tty. These are described in two steps,
+ * the second when all of them are objects. `entries` has, by object, an entry that refers to it. */
+bool cairn_fd_is_terminal(const fd_entry *entry);
+cairn_status cairn_fd_add_terminal(fd_scan *scan, const fd_entry *entry, cairn_error *error);
+cairn_status cairn_fd_describe_terminals(fd_scan *scan, const fd_entry *const *entries, cairn_error *error);
+bool cairn_fd_is_valid_terminal(const cairn_descriptors *model, const fd_object *object);
+/* Opens either end. The object of the master keeps both until the model is freed. */
+cairn_status cairn_fd_open_terminal(cairn_descriptors *model, fd_description *description, cairn_error *error);
 
-/* All that has no file system: eventfd, timerfd, signalfd and epoll, and what is refused. */
+cairn_status cairn_fd_describe_pidfd(fd_scan *scan, const fd_entry *entry, cairn_error *error);
+cairn_status cairn_fd_open_pidfd(const cairn_descriptors *model, fd_description *description, const pid_t *pids,
+                                 cairn_error *error);
+
+/* All that has no file system: eventfd, timerfd, signalfd, epoll and inotify, and what is refused. */
 cairn_status cairn_fd_describe_event(fd_scan *scan, const fd_entry *entry, cairn_error *error);
 /* `count` is the number of entries of the set's description. */
 cairn_status cairn_fd_describe_watches(fd_scan *scan, const fd_entry *entries, size_t count, cairn_error *error);

@@ -1,12 +1,17 @@
 #include "image/descriptors/model.h"
 
 #include "base/array.h"
+#include "image/descriptors/sockets/sockets.h"
 #include "image/host/limit.h"
 #include "os/file.h"
+#include "os/pid_handle.h"
 #include "os/proc.h"
 
 #include <errno.h>
+#include <sched.h>
+#include <signal.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 cairn_status cairn_fd_no_memory(cairn_error *error)
@@ -23,7 +28,7 @@ fd_object *cairn_fd_add_object(cairn_descriptors *model, fd_kind kind, const cha
         free(copy);
         return NULL;
     }
-    *object = (fd_object){.kind = kind, .path = copy, .fd = -1};
+    *object = (fd_object){.kind = kind, .path = copy, .other_fd = -1, .fd = -1};
     return object;
 }
 
@@ -63,6 +68,34 @@ int cairn_fd_reopen(int fd, int flags)
     return fstat(fd, &about) != 0
                ? -1
                : cairn_fd_open_own(cairn_proc_path(path, getpid(), "fd/%d", fd), flags, about.st_mode);
+}
+
+int cairn_fd_run_apart(int (*function)(void *), void *context, int *pidfd)
+{
+    _Alignas(16) char stack[32768];
+    cairn_pid_handle handle;
+    sigset_t all;
+    sigset_t before;
+    int status = 0;
+
+    (void)sigfillset(&all);
+    (void)pthread_sigmask(SIG_SETMASK, &all, &before);
+    const pid_t child = clone(function, stack + sizeof stack, CLONE_VM | CLONE_VFORK | CLONE_FILES, context);
+    const int why = errno;
+    (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
+    if (child < 0) {
+        return why;
+    }
+    if (pidfd != NULL) {
+        *pidfd = cairn_pid_open(&handle, child) ? handle.fd : -1;
+    }
+    return TEMP_FAILURE_RETRY(waitpid(child, &status, __WALL)) == child && WIFEXITED(status) ? WEXITSTATUS(status)
+                                                                                             : ECHILD;
+}
+
+void cairn_descriptors_set_zombies(cairn_descriptors *descriptors, size_t count)
+{
+    descriptors->zombie_count = count;
 }
 
 bool cairn_descriptors_hold_locks(const cairn_descriptors *descriptors)
@@ -108,6 +141,8 @@ void cairn_descriptors_free(cairn_descriptors *descriptors)
     }
     for (uint32_t i = 0; i < descriptors->object_count; i++) {
         cairn_close(&descriptors->objects[i].fd);
+        cairn_close(&descriptors->objects[i].other_fd);
+        cairn_fd_free_socket(descriptors->objects[i].socket);
         free(descriptors->objects[i].path);
         free(descriptors->objects[i].content.data);
     }

@@ -4,7 +4,8 @@
  *     scan.c      reads /proc, and finds the descriptors that share a description
  *     describe.c  makes the model of them        section.c  writes and reads it
  *     restore.c   opens it, and sends it         receive.c  runs in the restored process
- *     named.c, unnamed.c, pipes.c, sockets.c, events.c, locks.c: describe and open one kind each */
+ *     named.c, unnamed.c, pipes.c, sockets/, terminals.c, events.c, watches.c, pidfds.c, locks.c:
+ *     describe and open one kind each */
 #ifndef CAIRN_IMAGE_DESCRIPTORS_MODEL_H
 #define CAIRN_IMAGE_DESCRIPTORS_MODEL_H
 
@@ -16,6 +17,7 @@
 #include <fcntl.h>
 
 #define FD_NONE       UINT32_MAX
+#define FD_IN_TRANSIT (FD_NONE - 1) /* as a process: the descriptor is in the queue of a socket */
 #define FD_BOOT_BYTES 40
 /* The flags of a description that are saved, and that open(2) accepts again. */
 #define FD_SAVED_FLAGS (O_ACCMODE | O_APPEND | O_NONBLOCK | O_DSYNC | O_SYNC | O_DIRECT | O_NOATIME | O_PATH)
@@ -27,11 +29,16 @@ typedef enum fd_kind {
     FD_PROC,    /* a file of /proc/PID for a process of the tree */
     FD_UNNAMED, /* a deleted file or a memfd */
     FD_PIPE,    /* or a FIFO, which has a path */
-    FD_SOCKET,  /* one end of a pair */
+    FD_PAIR,    /* an end of a socket pair in version 1, which is read as FD_SOCKET */
     FD_EVENT,
     FD_TIMER,
     FD_SIGNAL,
     FD_EPOLL,
+    FD_SOCKET,
+    FD_MASTER, /* of a pseudo-terminal; it has the state of both ends */
+    FD_SLAVE,
+    FD_PIDFD,
+    FD_INOTIFY, /* without watches */
     FD_KINDS
 } fd_kind;
 
@@ -45,6 +52,8 @@ typedef enum fd_check {
 } fd_check;
 
 #define FD_WORDS 8
+
+typedef struct fd_socket fd_socket;
 
 typedef struct fd_object {
     fd_kind kind;
@@ -69,7 +78,16 @@ typedef struct fd_object {
         } pipe;
         struct {
             uint64_t type, peer, input_closed, send_buffer, receive_buffer, passes_credentials, send_us, receive_us;
-        } socket;
+        } pair;
+        struct {
+            uint64_t number, mode, leader, foreground; /* the last two are processes, or FD_NONE */
+        } master;
+        struct {
+            uint64_t master; /* an object, or FD_NONE if that is closed */
+        } slave;
+        struct {
+            uint64_t process; /* FD_NONE: it has been reaped */
+        } pidfd;
         struct {
             uint64_t count, semaphore;
         } event;
@@ -80,10 +98,12 @@ typedef struct fd_object {
             uint64_t mask;
         } signal;
     };
-    /* A pipe's bytes, a socket's messages as texts, or an unnamed file's extents as offset and
-     * length. */
+    /* A pipe's bytes, an unnamed file's extents as offset and length, or what sockets/stored.c and
+     * terminals.c describe. */
     cairn_pack content;
     const uint8_t *stored; /* the bytes of those extents, in a section that was read */
+    fd_socket *socket;     /* of FD_SOCKET, and otherwise NULL */
+    int other_fd;          /* the slave of FD_MASTER in this process, or -1 */
     int fd;                /* the object in this process, or -1 */
 } fd_object;
 
@@ -96,6 +116,9 @@ typedef struct fd_description {
 typedef struct fd_slot {
     uint32_t process, number, description, close_on_exec;
 } fd_slot;
+
+/* In the events of a watch: the program has received its event, so a restore must not report it. */
+#define FD_WATCH_SPENT (UINT32_C(1) << 26)
 
 /* An entry of an epoll set. The kernel knows it by the number that its target has in a process. */
 typedef struct fd_watch {
@@ -118,7 +141,7 @@ struct cairn_descriptors {
     fd_lock *locks;
     uint32_t object_count, description_count, slot_count, watch_count, lock_count;
     uint32_t object_capacity, description_capacity, slot_capacity, watch_capacity, lock_capacity;
-    size_t process_count;
+    size_t process_count, zombie_count;
     char host[CAIRN_HOST_NAME_BYTES], boot[FD_BOOT_BYTES];
     cairn_pack head;        /* the section, but for the bytes of unnamed files */
     uint64_t earlier_limit; /* see image/host/limit.h */
@@ -134,6 +157,21 @@ int cairn_fd_open_own(const char *path, int flags, uint64_t mode);
 /* The same for the file that this process has open as `fd`. The result is a new description. */
 int cairn_fd_reopen(int fd, int flags);
 cairn_status cairn_fd_no_memory(cairn_error *error);
+/* Calls `function`, which returns 0 or an errno, in a child that shares this process's memory and
+ * descriptors but not its working directory. Returns that result. If `pidfd` is not NULL, it gets a
+ * pidfd of the child, or -1. */
+int cairn_fd_run_apart(int (*function)(void *), void *context, int *pidfd);
+
+static inline fd_object *cairn_fd_object_of(const cairn_descriptors *model, uint32_t slot)
+{
+    return &model->objects[model->descriptions[model->slots[slot].description].object];
+}
+
+/* Whether it can be opened only when the restored processes exist. */
+static inline bool cairn_fd_needs_process(const fd_object *object)
+{
+    return object->kind == FD_PROC || object->kind == FD_PIDFD;
+}
 
 static inline bool cairn_fd_writes(uint32_t flags)
 {

@@ -79,6 +79,15 @@ cairn_status cairn_fd_describe_pipe(fd_scan *scan, const fd_entry *entries, size
                                entries->link[0] == '/' ? "the FIFO " : "a pipe",
                                entries->link[0] == '/' ? entries->link : "");
     }
+    for (size_t i = 0; i < count; i++) {
+        int fd = i == 0 || entries[i].first != entries[i - 1].first ? cairn_fd_borrow(scan, &entries[i]) : -1;
+        const cairn_status status = fd >= 0 ? cairn_fd_check_no_owner(&entries[i], fd, error) : CAIRN_OK;
+
+        cairn_close(&fd);
+        if (status != CAIRN_OK) {
+            return status;
+        }
+    }
     fd_object *object = cairn_fd_add_object(scan->model, FD_PIPE, entries->link, named ? strlen(entries->link) : 0);
     if (object == NULL) {
         return cairn_fd_no_memory(error);

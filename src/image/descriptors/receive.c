@@ -5,6 +5,7 @@
 
 #include <errno.h>
 #include <stddef.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 
 /* Returns the result, or a negative errno. */
@@ -36,6 +37,19 @@ static long place(int *socket, int fd, const fd_request *request)
     return result < 0 ? result : call(SYS_fcntl, request->number, F_SETFD, request->argument, 0);
 }
 
+/* epoll_ctl always adds EPOLLHUP, so only an event disarms a one-shot entry. Any event serves. */
+static long add_spent_watch(const fd_request *request)
+{
+    struct epoll_event event = request->event;
+
+    event.events |= (event.events & EPOLLONESHOT) != 0 ? EPOLLIN | EPOLLOUT : 0;
+    long result = call(SYS_epoll_ctl, request->number, EPOLL_CTL_ADD, request->argument, (long)&event);
+
+    result = result < 0 ? result : call(SYS_epoll_wait, request->number, (long)&event, 1, 0);
+    return result != 0 ? result
+                       : call(SYS_epoll_ctl, request->number, EPOLL_CTL_MOD, request->argument, (long)&request->event);
+}
+
 static long serve(int *socket, int fd, const fd_request *request)
 {
     if (request->operation == FD_PLACE) {
@@ -43,6 +57,18 @@ static long serve(int *socket, int fd, const fd_request *request)
     }
     if (request->operation == FD_WATCH) {
         return call(SYS_epoll_ctl, request->number, EPOLL_CTL_ADD, request->argument, (long)&request->event);
+    }
+    if (request->operation == FD_SPENT_WATCH) {
+        return add_spent_watch(request);
+    }
+    if (request->operation == FD_LISTEN) {
+        return call(SYS_listen, request->number, request->argument, 0, 0);
+    }
+    if (request->operation == FD_FOREGROUND) {
+        const long result = call(SYS_ioctl, fd, TIOCSPGRP, (long)&request->argument, 0);
+
+        (void)call(SYS_close, fd, 0, 0, 0);
+        return result;
     }
     return request->operation == FD_LOCK ? call(SYS_fcntl, request->number, F_SETLK, (long)&request->range, 0) : 0;
 }

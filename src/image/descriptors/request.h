@@ -8,16 +8,19 @@
 #include <sys/epoll.h>
 
 typedef enum fd_operation {
-    FD_PLACE, /* the descriptor that comes with the request gets `number` */
-    FD_WATCH, /* `number` is the epoll set */
+    FD_PLACE,       /* the descriptor that comes with the request gets `number` */
+    FD_WATCH,       /* `number` is the epoll set */
+    FD_SPENT_WATCH, /* the same, and its event is taken */
     FD_LOCK,
+    FD_LISTEN,
+    FD_FOREGROUND, /* of the terminal that comes with the request */
     FD_DONE
 } fd_operation;
 
 typedef struct fd_request {
     fd_operation operation;
     int number;
-    int argument; /* FD_PLACE: the flags of F_SETFD. FD_WATCH: the target */
+    int argument; /* the flags of F_SETFD, a watch's target, a backlog or a process group */
     union {
         struct flock range;
         struct epoll_event event;

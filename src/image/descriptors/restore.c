@@ -1,8 +1,10 @@
 #include "base/fail.h"
 #include "image/descriptors/kinds.h"
 #include "image/descriptors/request.h"
+#include "image/descriptors/sockets/sockets.h"
 #include "image/host/limit.h"
 #include "os/file.h"
+#include "os/proc.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -61,15 +63,13 @@ static cairn_status open_external(const fd_object *object, cairn_tree_externals 
     return CAIRN_OK;
 }
 
-static cairn_status make_object(cairn_descriptors *model, fd_object *object, cairn_error *error)
+static cairn_status make_object(fd_object *object, cairn_error *error)
 {
     switch (object->kind) {
     case FD_UNNAMED:
         return cairn_fd_make_unnamed(object, error);
     case FD_PIPE:
         return cairn_fd_make_pipe(object, error);
-    case FD_SOCKET:
-        return cairn_fd_make_socket(model, object, error);
     default:
         return cairn_fd_make_event(object, error);
     }
@@ -81,8 +81,12 @@ static cairn_status open_description(cairn_descriptors *model, fd_description *d
     fd_object *object = &model->objects[description->object];
     cairn_status status = CAIRN_OK;
 
-    if (object->kind == FD_PROC) {
-        return CAIRN_OK; /* its process does not exist yet */
+    if (cairn_fd_needs_process(object)) {
+        return CAIRN_OK;
+    }
+    if (object->kind == FD_MASTER || object->kind == FD_SLAVE) {
+        status = cairn_fd_open_terminal(model, description, error);
+        return status == CAIRN_OK ? adjust(object, description, error) : status;
     }
     if (object->kind == FD_EXTERNAL) {
         return open_external(object, externals, description, error);
@@ -90,7 +94,7 @@ static cairn_status open_description(cairn_descriptors *model, fd_description *d
     if (object->kind == FD_NAMED) {
         status = cairn_fd_open_named(model, description, error);
     } else if (object->fd < 0) {
-        status = make_object(model, object, error);
+        status = make_object(object, error);
     }
     if (status != CAIRN_OK) {
         return status;
@@ -99,6 +103,8 @@ static cairn_status open_description(cairn_descriptors *model, fd_description *d
         description->fd = cairn_fd_reopen(object->fd, (int)description->flags & ~O_DIRECT);
     } else if (object->kind == FD_UNNAMED) {
         description->fd = cairn_fd_reopen(object->fd, (int)description->flags);
+    } else if (object->kind == FD_SOCKET) {
+        description->fd = fcntl(object->fd, F_DUPFD_CLOEXEC, 0);
     } else if (object->kind != FD_NAMED) {
         description->fd = object->fd; /* it has only this description */
         object->fd = -1;
@@ -108,9 +114,9 @@ static cairn_status open_description(cairn_descriptors *model, fd_description *d
 
 cairn_status cairn_descriptors_open(cairn_descriptors *descriptors, cairn_tree_externals externals, cairn_error *error)
 {
-    cairn_status status = CAIRN_OK;
-
     descriptors->earlier_limit = cairn_open_limit_raise();
+    cairn_status status = cairn_fd_make_sockets(descriptors, error);
+
     for (uint32_t i = 0; i < descriptors->description_count && status == CAIRN_OK; i++) {
         fd_object *object = &descriptors->objects[descriptors->descriptions[i].object];
         const bool is_last = i + 1 == descriptors->description_count ||
@@ -124,7 +130,7 @@ cairn_status cairn_descriptors_open(cairn_descriptors *descriptors, cairn_tree_e
     for (uint32_t i = 0; i < descriptors->lock_count && status == CAIRN_OK; i++) {
         status = cairn_fd_take_lock(descriptors, &descriptors->locks[i], error);
     }
-    return status;
+    return status == CAIRN_OK ? cairn_fd_fill_sockets(descriptors, error) : status;
 }
 
 /* Sends a request, with `fd` unless that is negative. Returns 0 or an errno. */
@@ -165,15 +171,22 @@ static cairn_status send_slot(cairn_descriptors *model, const fd_slot *slot, con
     const fd_request request = {
         .operation = FD_PLACE, .number = (int)slot->number, .argument = slot->close_on_exec ? FD_CLOEXEC : 0};
 
-    if (object->kind == FD_PROC && description->fd < 0) {
-        cairn_status status = cairn_fd_open_proc(object, pids[object->proc.process], description, error);
+    if (cairn_fd_needs_process(object) && description->fd < 0) {
+        cairn_status status = object->kind == FD_PROC
+                                  ? cairn_fd_open_proc(object, pids[object->proc.process], description, error)
+                                  : cairn_fd_open_pidfd(model, description, pids, error);
 
         status = status == CAIRN_OK ? adjust(object, description, error) : status;
         if (status != CAIRN_OK) {
             return status;
         }
     }
-    const int why = ask(socket, &request, description->fd);
+    fd_request listen = {.operation = FD_LISTEN, .number = request.number};
+    int why = ask(socket, &request, description->fd);
+
+    if (why == 0 && cairn_fd_is_listener_of(object, slot->process, &listen.argument)) {
+        why = ask(socket, &listen, -1);
+    }
     if (why == EBADF || why == EMFILE) {
         return cairn_fail(
             error, CAIRN_E_MISMATCH,
@@ -185,9 +198,11 @@ static cairn_status send_slot(cairn_descriptors *model, const fd_slot *slot, con
 
 static cairn_status send_watch(const fd_watch *watch, int socket, cairn_error *error)
 {
-    fd_request request = {.operation = FD_WATCH, .number = (int)watch->set, .argument = (int)watch->target};
+    fd_request request = {.operation = (watch->events & FD_WATCH_SPENT) != 0 ? FD_SPENT_WATCH : FD_WATCH,
+                          .number = (int)watch->set,
+                          .argument = (int)watch->target};
 
-    request.event = (struct epoll_event){.events = watch->events, .data.u64 = watch->data};
+    request.event = (struct epoll_event){.events = watch->events & ~FD_WATCH_SPENT, .data.u64 = watch->data};
     const int why = ask(socket, &request, -1);
     return why == 0 ? CAIRN_OK : fail_request(why, "the epoll entry for the descriptor", watch->target, error);
 }
@@ -208,19 +223,44 @@ static cairn_status send_lock(const cairn_descriptors *model, const fd_lock *loc
     return why == 0 ? CAIRN_OK : fail_request(why, "a lock on the descriptor", slot->number, error);
 }
 
+static cairn_status send_foreground(const fd_object *master, const pid_t *pids, int socket, cairn_error *error)
+{
+    const fd_request request = {.operation = FD_FOREGROUND,
+                                .argument = cairn_proc_inner_id(pids[master->master.foreground])};
+    const int why = ask(socket, &request, master->other_fd);
+
+    return why == 0 ? CAIRN_OK
+                    : fail_request(why, "the foreground group of the terminal", (uint32_t)master->master.number, error);
+}
+
 cairn_status cairn_descriptors_send(cairn_descriptors *descriptors, size_t process, const pid_t *pids, int socket,
                                     cairn_error *error)
 {
     cairn_status status = CAIRN_OK;
 
+    if (process == 0) {
+        cairn_fd_mark_peers(descriptors, pids);
+    }
+    for (uint32_t i = 0; i < descriptors->object_count && status == CAIRN_OK; i++) {
+        const fd_object *object = &descriptors->objects[i];
+
+        if (object->kind == FD_MASTER && object->master.leader == process && object->master.foreground != FD_NONE) {
+            status = send_foreground(object, pids, socket, error);
+        }
+    }
     for (uint32_t i = 0; i < descriptors->slot_count && status == CAIRN_OK; i++) {
         if (descriptors->slots[i].process == process) {
             status = send_slot(descriptors, &descriptors->slots[i], pids, socket, error);
         }
     }
-    for (uint32_t i = 0; i < descriptors->watch_count && status == CAIRN_OK; i++) {
-        if (descriptors->watches[i].process == process) {
-            status = send_watch(&descriptors->watches[i], socket, error);
+    /* Spent watches come first, so that no other event is taken in their place. */
+    for (int is_spent = 1; is_spent >= 0; is_spent--) {
+        for (uint32_t i = 0; i < descriptors->watch_count && status == CAIRN_OK; i++) {
+            const fd_watch *watch = &descriptors->watches[i];
+
+            if (watch->process == process && ((watch->events & FD_WATCH_SPENT) != 0) == is_spent) {
+                status = send_watch(watch, socket, error);
+            }
         }
     }
     /* These come last, because placing a descriptor closes another one of the same file. */

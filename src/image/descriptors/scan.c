@@ -3,6 +3,7 @@
 #include "base/array.h"
 #include "base/fail.h"
 #include "base/parse.h"
+#include "image/descriptors/sockets/sockets.h"
 #include "os/file.h"
 #include "os/pid_handle.h"
 #include "os/proc.h"
@@ -26,6 +27,9 @@ static const char *name_of(const fd_entry *entry, char name[static NAME_BYTES])
     char path[CAIRN_PATH_BYTES];
     char program[32];
 
+    if (entry->process == FD_IN_TRANSIT) {
+        return "a descriptor that the program has sent through a socket";
+    }
     (void)cairn_file_read_line(cairn_proc_path(path, entry->pid, "comm"), program, sizeof program);
     (void)snprintf(name, NAME_BYTES, "descriptor %d of %s (process %d)", entry->number, program, (int)entry->pid);
     return name;
@@ -41,6 +45,47 @@ cairn_status cairn_fd_refuse(const fd_entry *entry, cairn_error *error, const ch
     (void)vsnprintf(what, sizeof what, format, arguments);
     va_end(arguments);
     return cairn_fail(error, CAIRN_E_STATE, "%s is %s, which cannot be saved", name_of(entry, name), what);
+}
+
+cairn_status cairn_fd_defer(const fd_entry *entry, cairn_error *error, const char *format, ...)
+{
+    char name[NAME_BYTES];
+    char what[380];
+    va_list arguments;
+
+    va_start(arguments, format);
+    (void)vsnprintf(what, sizeof what, format, arguments);
+    va_end(arguments);
+    return cairn_fail(error, CAIRN_E_AGAIN, "%s is %s", name_of(entry, name), what);
+}
+
+cairn_status cairn_fd_advise(cairn_error *error, cairn_status status, const char *cure)
+{
+    const size_t length = error != NULL ? strlen(error->text) : 0;
+
+    if (error != NULL) {
+        (void)snprintf(error->text + length, sizeof error->text - length, "; %s", cure);
+    }
+    return status;
+}
+
+cairn_status cairn_fd_check_no_owner(const fd_entry *entry, int fd, cairn_error *error)
+{
+    struct f_owner_ex owner = {0};
+
+    return fcntl(fd, F_GETOWN_EX, &owner) != 0 || owner.pid == 0
+               ? CAIRN_OK
+               : cairn_fd_refuse(entry, error, "%s with an owner for signals (F_SETOWN)", entry->link);
+}
+
+uint32_t cairn_fd_find_process(const fd_scan *scan, int64_t pid, bool with_zombies)
+{
+    for (uint32_t i = 0; i < scan->tree->count + (with_zombies ? scan->tree->zombie_count : 0); i++) {
+        if (scan->tree->processes[i].pid == pid) {
+            return i;
+        }
+    }
+    return FD_NONE;
 }
 
 cairn_status cairn_fd_fail(const fd_entry *entry, const char *action, cairn_error *error)
@@ -79,7 +124,7 @@ int cairn_fd_borrow(const fd_scan *scan, const fd_entry *entry)
     cairn_pid_handle handle;
     int fd = -1;
 
-    if (entry->process == FD_NONE) {
+    if (entry->process == FD_NONE || entry->process == FD_IN_TRANSIT) {
         return fcntl(entry->number, F_DUPFD_CLOEXEC, 0);
     }
     if (cairn_pid_open(&handle, entry->pid)) {
@@ -146,6 +191,18 @@ static cairn_status add_entry(fd_scan *scan, fd_entry identity, cairn_error *err
     entry->device = makedev(about.stx_dev_major, about.stx_dev_minor);
     entry->special = makedev(about.stx_rdev_major, about.stx_rdev_minor);
     return CAIRN_OK;
+}
+
+cairn_status cairn_fd_add_transit(fd_scan *scan, int fd, uint64_t carrier, uint32_t place, cairn_error *error)
+{
+    if (!CAIRN_RESERVE(scan->entries, scan->capacity, scan->count + 1)) {
+        return cairn_fd_no_memory(error);
+    }
+    const int own = fcntl(fd, F_DUPFD_CLOEXEC, 0);
+
+    return add_entry(
+        scan, (fd_entry){.process = FD_IN_TRANSIT, .place = place, .id = carrier, .pid = getpid(), .number = own},
+        error);
 }
 
 static bool is_hidden(const cairn_descriptors_process *process, int number)
@@ -294,12 +351,16 @@ cairn_status cairn_fd_scan(fd_scan *scan, cairn_error *error)
     for (uint32_t i = 0; i < scan->tree->count && status == CAIRN_OK; i++) {
         status = add_process(scan, i, error);
     }
+    status = status == CAIRN_OK ? cairn_fd_scan_transits(scan, error) : status;
     return status == CAIRN_OK ? group(scan, error) : status;
 }
 
 void cairn_fd_scan_free(fd_scan *scan)
 {
     for (size_t i = 0; i < scan->count; i++) {
+        if (scan->entries[i].process == FD_IN_TRANSIT) {
+            cairn_close(&scan->entries[i].number);
+        }
         free(scan->entries[i].link);
         free(scan->entries[i].info);
     }

@@ -5,8 +5,11 @@
 #include "image/descriptors/model.h"
 
 typedef struct fd_entry {
-    uint32_t process; /* FD_NONE: an external, with this `id` */
+    /* FD_NONE: an external, with this `id`. FD_IN_TRANSIT: a duplicate of the descriptor at this
+     * `place` in the queue of the socket whose inode is `id`. */
+    uint32_t process, place;
     uint64_t id;
+    uint32_t slot; /* set when it is described */
     pid_t pid;
     int number;
     char *link, *info; /* /proc/PID/fd/NUMBER and /proc/PID/fdinfo/NUMBER */
@@ -28,6 +31,9 @@ typedef struct fd_scan {
 /* Fills the entries. They must be freed after a failure too. */
 cairn_status cairn_fd_scan(fd_scan *scan, cairn_error *error);
 void cairn_fd_scan_free(fd_scan *scan);
+cairn_status cairn_fd_add_transit(fd_scan *scan, int fd, uint64_t carrier, uint32_t place, cairn_error *error);
+/* The index of the process with this id, or FD_NONE. */
+uint32_t cairn_fd_find_process(const fd_scan *scan, int64_t pid, bool with_zombies);
 
 /* Returns what follows "KEY:" and white space in a line of the entry's information, or NULL. */
 const char *cairn_fd_field(const fd_entry *entry, const char *key);
@@ -39,6 +45,12 @@ int cairn_fd_open_entry(const fd_entry *entry, int flags);
 
 /* Fails with CAIRN_E_STATE: "descriptor 5 of lmp (process 77) is WHAT, which cannot be saved". */
 cairn_status cairn_fd_refuse(const fd_entry *entry, cairn_error *error, const char *format, ...) CAIRN_PRINTF(3, 4);
+/* The same with CAIRN_E_AGAIN, for a state that usually passes. */
+cairn_status cairn_fd_defer(const fd_entry *entry, cairn_error *error, const char *format, ...) CAIRN_PRINTF(3, 4);
+/* Appends a cure to the error, and returns `status`. */
+cairn_status cairn_fd_advise(cairn_error *error, cairn_status status, const char *cure);
+/* Refuses a description, which this process has as `fd`, that sends signals to a process. */
+cairn_status cairn_fd_check_no_owner(const fd_entry *entry, int fd, cairn_error *error);
 /* Fails with errno, and names the descriptor and the action. */
 cairn_status cairn_fd_fail(const fd_entry *entry, const char *action, cairn_error *error);
 

@@ -3,6 +3,7 @@
 #include "base/array.h"
 #include "base/limits.h"
 #include "image/descriptors/kinds.h"
+#include "image/descriptors/sockets/sockets.h"
 
 #include <limits.h>
 
@@ -132,9 +133,11 @@ static bool read_objects(cairn_descriptors *model, cairn_unpack *in)
         if (length > 0) {
             cairn_pack_bytes(&object->content, content, length);
         }
-        if (!cairn_pack_ok(&object->content)) {
+        const cairn_status status = kind == FD_PAIR || kind == FD_SOCKET ? cairn_fd_read_socket(object) : CAIRN_OK;
+        if (!cairn_pack_ok(&object->content) || status == CAIRN_E_NOMEM) {
             return false;
         }
+        in->bad = in->bad || status != CAIRN_OK;
     }
     return true;
 }
@@ -168,7 +171,8 @@ static bool read_slots(cairn_descriptors *model, cairn_unpack *in)
     for (; model->slot_count < count; model->slot_count++) {
         fd_slot *slot = &model->slots[model->slot_count];
 
-        slot->process = take_below(in, model->process_count);
+        slot->process = cairn_unpack_u32(in);
+        in->bad = in->bad || (slot->process >= model->process_count && slot->process != FD_IN_TRANSIT);
         slot->number = take_below(in, INT_MAX);
         slot->description = take_below(in, model->description_count);
         slot->close_on_exec = take_below(in, 2);
@@ -215,20 +219,6 @@ static bool read_locks(cairn_descriptors *model, cairn_unpack *in)
     return true;
 }
 
-static bool is_valid_socket(const cairn_descriptors *model, uint32_t index)
-{
-    const fd_object *object = &model->objects[index];
-    const uint64_t peer = object->socket.peer;
-    cairn_unpack messages = {.data = object->content.data, .bytes = object->content.bytes};
-
-    for (size_t bytes = 0; cairn_unpack_left(&messages) > 0;) {
-        (void)cairn_unpack_text(&messages, &bytes);
-    }
-    return !messages.bad &&
-           (peer == FD_NONE || (peer < model->object_count && peer != index && model->objects[peer].kind == FD_SOCKET &&
-                                model->objects[peer].socket.peer == index));
-}
-
 /* Checks what the kernel will not, and takes the bytes of an unnamed file. */
 static bool is_valid_object(cairn_descriptors *model, uint32_t index, cairn_unpack *in)
 {
@@ -245,7 +235,10 @@ static bool is_valid_object(cairn_descriptors *model, uint32_t index, cairn_unpa
     case FD_PIPE:
         return object->pipe.capacity <= INT_MAX && object->content.bytes <= object->pipe.capacity;
     case FD_SOCKET:
-        return is_valid_socket(model, index);
+        return cairn_fd_is_valid_socket(model, index);
+    case FD_MASTER:
+    case FD_SLAVE:
+        return cairn_fd_is_valid_terminal(model, object);
     default:
         return true;
     }

@@ -9,6 +9,7 @@
 #include <signal.h>
 #include <stdbool.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -152,6 +153,8 @@ static long execute(const cairn_order *order)
     case CAIRN_ORDER_EXECUTABLE:
         set_executable((struct prctl_mm_map *)with[0], with[1]);
         return 0;
+    case CAIRN_ORDER_TERMINAL:
+        return with[0] < fd_count ? CAIRN_SYSTEM_CALL(SYS_ioctl, fds[with[0]], TIOCSCTTY, 0) : -EBADF;
     case CAIRN_ORDER_DESCRIPTORS:
         receive_descriptors();
         return 0;

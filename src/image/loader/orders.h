@@ -31,6 +31,7 @@ typedef enum cairn_order_kind {
     CAIRN_ORDER_FORK,        /* flags of clone. The child is a loader, whose socket is the batch's descriptor. */
     CAIRN_ORDER_NEXT_ID,     /* image/next_id.h */
     CAIRN_ORDER_EXECUTABLE,  /* tries PR_SET_MM_MAP: the address of its argument, and an index as for MAP */
+    CAIRN_ORDER_TERMINAL,    /* TIOCSCTTY, with an index as for MAP */
     CAIRN_ORDER_DESCRIPTORS, /* descriptors/receive.h; no reply follows */
     CAIRN_ORDER_ENTER        /* a function and its two arguments; no reply follows */
 } cairn_order_kind;

@@ -149,11 +149,10 @@ static void load_processes(cairn_image_restore *restore)
         restore->batch.status = cairn_fail(restore->batch.error, CAIRN_E_NOMEM, "no memory to restore the program");
         return;
     }
-    for (size_t i = 0, running = 0; i < image->process_count; i++) {
-        if (!is_zombie(&image->processes[i])) {
-            pids[running++] = restore->processes[i].pid;
-        }
+    for (size_t i = 0, running = 0, ended = restore->running_count; i < image->process_count; i++) {
+        pids[is_zombie(&image->processes[i]) ? ended++ : running++] = restore->processes[i].pid;
     }
+    cairn_descriptors_set_zombies(restore->descriptors, image->process_count - restore->running_count);
     if (restore->batch.status == CAIRN_OK && restore->tree->control->namespace.is_active) {
         restore->batch.status =
             cairn_descriptors_move(restore->descriptors, restore->tree->parent, pids, restore->batch.error);

@@ -213,6 +213,24 @@ static void find_first_sessions(cairn_image_restore *restore)
     }
 }
 
+/* Only children that are created afterwards inherit a controlling terminal. */
+static void take_terminal(cairn_image_restore *restore, size_t index)
+{
+    const cairn_image_process *processes = restore->image.processes;
+    size_t running = 0;
+
+    for (size_t i = 0; i < index; i++) {
+        running += (processes[i].flags & CAIRN_PROCESS_ZOMBIE) == 0;
+    }
+    const int terminal = cairn_descriptors_terminal(restore->descriptors, running);
+
+    if (terminal >= 0 && (processes[index].flags & CAIRN_PROCESS_ZOMBIE) == 0) {
+        const uint64_t place = cairn_batch_descriptor(&restore->batch, terminal);
+
+        cairn_batch_add(&restore->batch, "cannot take its terminal", (cairn_order){CAIRN_ORDER_TERMINAL, 0, {place}});
+    }
+}
+
 static void create_process(cairn_image_restore *restore, size_t index, const cairn_restored_process *parent,
                            uint64_t flags);
 
@@ -253,6 +271,7 @@ static void create_process(cairn_image_restore *restore, size_t index, const cai
     if (leads_session(restore, index)) {
         cairn_batch_select(batch, process->socket);
         CAIRN_BATCH_CALL(batch, "cannot create a session", SYS_setsid, 0);
+        take_terminal(restore, index);
         process->session = stable_id(restore, index);
         create_children(restore, index);
     }

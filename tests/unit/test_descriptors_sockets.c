@@ -1,0 +1,371 @@
+/* image/descriptors/sockets: sockets with names, addresses and descriptors in transit. */
+#include "support/open_files.h"
+
+#include "base/pack.h"
+
+#include <arpa/inet.h>
+#include <netinet/tcp.h>
+#include <poll.h>
+#include <sys/mman.h>
+#include <sys/un.h>
+
+typedef struct address {
+    socklen_t bytes;
+    union {
+        struct sockaddr any;
+        struct sockaddr_in v4;
+        struct sockaddr_in6 v6;
+        struct sockaddr_un local;
+    };
+} address;
+
+/* By descriptor, shared with the children: what the saved one saw. */
+static address *noted;
+static char block[1 << 16];
+
+static void begin(void)
+{
+    bed_enter();
+    noted = mmap(NULL, 64 * sizeof *noted, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    MUST(noted != MAP_FAILED);
+}
+
+static address name_of(int fd)
+{
+    address found = {.bytes = sizeof found.local, .local = {0}};
+
+    MUST(getsockname(fd, &found.any, &found.bytes) == 0);
+    return found;
+}
+
+static void note_names(int last)
+{
+    for (int fd = 10; fd <= last; fd++) {
+        noted[fd] = fcntl(fd, F_GETFD) >= 0 ? name_of(fd) : (address){0};
+    }
+}
+
+static bool is_same(address a, address b)
+{
+    return a.bytes == b.bytes && memcmp(&a.any, &b.any, a.bytes) == 0;
+}
+
+static void check_names(int last)
+{
+    for (int fd = 10; fd <= last; fd++) {
+        MUST(noted[fd].bytes == 0 || is_same(noted[fd], name_of(fd)));
+    }
+}
+
+static address path(const char *name)
+{
+    address result = {.bytes = sizeof result.local, .local = {AF_UNIX}};
+
+    (void)snprintf(result.local.sun_path, sizeof result.local.sun_path, "%s", name);
+    return result;
+}
+
+static const address abstract = {.bytes = sizeof(sa_family_t), .local = {AF_UNIX}}; /* the kernel chooses */
+
+static address ipv4(uint32_t host, in_port_t port)
+{
+    return (address){.bytes = sizeof(struct sockaddr_in), .v4 = {AF_INET, port, {htonl(host)}, {0}}};
+}
+
+static void bind_at(int number, int type, address at)
+{
+    put(socket(at.any.sa_family, type, 0), number);
+    MUST(bind(number, &at.any, at.bytes) == 0 && (type == SOCK_DGRAM || listen(number, 7) == 0));
+}
+
+static void connect_at(int number, int type, address to)
+{
+    put(socket(to.any.sa_family, type, 0), number);
+    MUST(connect(number, &to.any, to.bytes) == 0);
+}
+
+/* The client gets `number`, and the accepted socket the next one. */
+static void connect_through(int listener, int number, int type, address to)
+{
+    connect_at(number, type, to);
+    put(accept(listener, NULL, NULL), number + 1);
+}
+
+static int option(int fd, int level, int name)
+{
+    int value = -1;
+
+    MUST(getsockopt(fd, level, name, &value, &(socklen_t){sizeof value}) == 0);
+    return value;
+}
+
+static bool has_event(int fd, short event, int ms)
+{
+    return poll(&(struct pollfd){.fd = fd, .events = event}, 1, ms) == 1;
+}
+
+static bool gives_from(int fd, const char *text, in_port_t port, const address *name)
+{
+    address from = {.bytes = sizeof from.local, .local = {0}};
+
+    return recvfrom(fd, block, sizeof block, 0, &from.any, &from.bytes) == (ssize_t)strlen(text) &&
+           memcmp(block, text, strlen(text)) == 0 && (name != NULL ? is_same(from, *name) : from.v4.sin_port == port);
+}
+
+static bool sends_to(int fd, const char *text, address to)
+{
+    return sendto(fd, text, strlen(text), 0, &to.any, to.bytes) == (ssize_t)strlen(text);
+}
+
+static void open_unix(void)
+{
+    bind_at(10, SOCK_STREAM, path("server"));
+    MUST(chmod("server", 0640) == 0);
+    connect_through(10, 11, SOCK_STREAM, path("server"));
+    MUST(takes(11, "request") && takes(12, "reply") && shutdown(11, SHUT_WR) == 0);
+    connect_through(10, 13, SOCK_STREAM, path("server"));
+    MUST(takes(13, "unread") && takes(14, "bye") && close(14) == 0);
+    connect_at(16, SOCK_STREAM, path("server"));
+    connect_at(15, SOCK_STREAM, path("server"));
+    bind_at(17, SOCK_SEQPACKET, abstract);
+    connect_through(17, 18, SOCK_SEQPACKET, name_of(17));
+    MUST(takes(18, "a") && takes(18, "bc") && shutdown(18, SHUT_WR) == 0);
+    bind_at(20, SOCK_DGRAM, path("inbox"));
+    bind_at(21, SOCK_DGRAM, abstract);
+    connect_at(22, SOCK_DGRAM, path("inbox"));
+    MUST(sends_to(21, "named", path("inbox")) && takes(22, "nameless"));
+    put(socket(AF_UNIX, SOCK_STREAM, 0), 23);
+    bind_at(24, SOCK_STREAM, path("gone"));
+    connect_through(24, 25, SOCK_STREAM, path("gone"));
+    MUST(close(24) == 0 && unlink("gone") == 0);
+    note_names(26);
+}
+
+static void check_unix(void)
+{
+    struct stat about;
+
+    check_names(26);
+    MUST(stat("server", &about) == 0 && about.st_mode == (S_IFSOCK | 0640) && access("gone", F_OK) != 0);
+    MUST(gives(12, "request") && read(12, block, 1) == 0 && takes(12, "!") && gives(11, "reply!"));
+    MUST(gives(13, "bye") && read(13, block, 1) == -1 && errno == ECONNRESET);
+    MUST(takes(16, "first") && takes(15, "second") && gives(accept(10, NULL, NULL), "first") &&
+         gives(accept(10, NULL, NULL), "second") && !has_event(10, POLLIN, 0));
+    MUST(read(19, block, 9) == 1 && read(19, block, 9) == 2 && read(19, block, 9) == 0 &&
+         option(19, SOL_SOCKET, SO_PASSCRED) == 0 && option(19, SOL_SOCKET, SO_PEEK_OFF) == -1);
+    MUST(gives_from(20, "named", 0, &noted[21]) && gives(20, "nameless") && takes(22, "more") && gives(20, "more"));
+    MUST(connect(23, &noted[10].any, noted[10].bytes) == 0 && takes(25, "x") && gives(26, "x"));
+    connect_through(17, 40, SOCK_SEQPACKET, noted[17]);
+}
+
+static void unix_sockets(void)
+{
+    bed b = {.prepare = open_unix, .check = check_unix};
+
+    bed_expect(&b, bed_save(&b, true), CAIRN_OK, NULL);
+    bed_expect(&b, bed_restore(&b), CAIRN_OK, NULL); /* the files are stale */
+    MUST(unlink("server") == 0 && unlink("inbox") == 0);
+    bed_expect(&b, bed_restore(&b), CAIRN_OK, NULL);
+    MUST(unlink("server") == 0);
+    bind_at(50, SOCK_STREAM, path("server"));
+    bed_expect(&b, bed_restore(&b), CAIRN_E_MISMATCH, "/server cannot be made again: something else has that name");
+    CU_ASSERT(!has_event(50, POLLIN, 0) && close(50) == 0);
+    free(b.section);
+}
+
+static void send_descriptors(void)
+{
+    int outer[2];
+    int inner[2];
+    int ends[2];
+
+    MUST(socketpair(AF_UNIX, SOCK_STREAM, 0, outer) == 0 && socketpair(AF_UNIX, SOCK_DGRAM, 0, inner) == 0);
+    MUST(pipe(ends) == 0 && takes(ends[1], "piped"));
+    put(memfd_create("shared", 0), 12);
+    MUST(takes(outer[0], "plain") && bed_send_descriptor(outer[0], 12) && bed_send_descriptor(inner[0], ends[0]) &&
+         bed_send_descriptor(outer[0], inner[1]) && takes(outer[0], "end"));
+    MUST(close(ends[0]) == 0 && close(inner[1]) == 0 && close(outer[0]) == 0);
+    put(outer[1], 10);
+    put(ends[1], 11);
+}
+
+static void check_descriptors(void)
+{
+    MUST(gives(10, "plain") && takes(bed_receive_descriptor(10), "abc") && lseek(12, 0, SEEK_CUR) == 3);
+    MUST(takes(11, "!") && gives(bed_receive_descriptor(bed_receive_descriptor(10)), "piped!") && gives(10, "end"));
+}
+
+static void descriptors_in_transit(void)
+{
+    bed_round_trip(send_descriptors, check_descriptors);
+}
+
+static address loopback_of(int fd)
+{
+    return ipv4(INADDR_LOOPBACK, name_of(fd).v4.sin_port);
+}
+
+static void open_tcp(void)
+{
+    const int probe = socket(AF_INET6, SOCK_STREAM, 0);
+    const address v6 = {.bytes = sizeof v6.v6, .v6 = {.sin6_family = AF_INET6, .sin6_addr = IN6ADDR_LOOPBACK_INIT}};
+    const bool has_v6 = bind(probe, &v6.any, v6.bytes) == 0;
+
+    bind_at(10, SOCK_STREAM, ipv4(INADDR_ANY, 0));
+    connect_through(10, 11, SOCK_STREAM, loopback_of(10));
+    MUST(setsockopt(11, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int)) == 0);
+    MUST(takes(11, "re") && takes(11, "quest") && takes(12, "re") && takes(12, "ply"));
+    MUST(write(12, block, 50000) == 50000);
+    connect_through(10, 13, SOCK_STREAM, loopback_of(10));
+    MUST(takes(13, "half") && shutdown(13, SHUT_WR) == 0);
+    connect_through(10, 15, SOCK_STREAM, loopback_of(10));
+    MUST(takes(16, "bye") && close(16) == 0 && has_event(15, POLLRDHUP, -1));
+    connect_through(10, 17, SOCK_STREAM, loopback_of(10));
+    MUST(takes(17, "over") && shutdown(17, SHUT_WR) == 0 && shutdown(18, SHUT_WR) == 0 && has_event(18, 0, -1));
+    connect_at(19, SOCK_STREAM, loopback_of(10));
+    bind_at(20, SOCK_STREAM, has_v6 ? v6 : ipv4(INADDR_LOOPBACK, 0));
+    connect_through(20, 21, SOCK_STREAM, name_of(20));
+    put(socket(AF_INET, SOCK_STREAM, 0), 23);
+    note_names(23);
+}
+
+static void check_tcp(void)
+{
+    check_names(23);
+    MUST(option(11, IPPROTO_TCP, TCP_NODELAY) == 1 && option(12, IPPROTO_TCP, TCP_NODELAY) == 0 &&
+         option(10, SOL_SOCKET, SO_REUSEADDR) == 0 && option(12, SOL_SOCKET, SO_REUSEADDR) == 0 &&
+         option(11, SOL_SOCKET, SO_RCVLOWAT) == 1);
+    MUST(gives(12, "request") && gives(11, "reply") && recv(11, block, 50000, MSG_WAITALL) == 50000 &&
+         !has_event(11, POLLIN, 0));
+    MUST(gives(14, "half") && read(14, block, 1) == 0 && takes(14, "back") && gives(13, "back") && !takes(13, "x"));
+    MUST(gives(15, "bye") && read(15, block, 1) == 0);
+    MUST(gives(18, "over") && read(18, block, 1) == 0 && !takes(18, "x"));
+    MUST(takes(19, "waited") && gives(accept(10, NULL, NULL), "waited") && takes(21, "six") && gives(22, "six"));
+    MUST(connect(23, &noted[12].any, noted[12].bytes) == 0);
+    /* These leave ports of both kinds in TIME_WAIT. */
+    MUST(close(12) == 0 && read(11, block, 1) == 0 && close(21) == 0 && read(22, block, 1) == 0);
+}
+
+static void tcp(void)
+{
+    bed b = {.prepare = open_tcp, .check = check_tcp};
+
+    bed_expect(&b, bed_save(&b, true), CAIRN_OK, NULL);
+    bed_expect(&b, bed_restore(&b), CAIRN_OK, NULL);
+    bed_expect(&b, bed_restore(&b), CAIRN_OK, NULL);
+    free(b.section);
+}
+
+static void open_udp(void)
+{
+    bind_at(10, SOCK_DGRAM, ipv4(INADDR_ANY, 0));
+    connect_at(11, SOCK_DGRAM, loopback_of(10));
+    bind_at(12, SOCK_DGRAM, ipv4(INADDR_LOOPBACK, 0));
+    MUST(takes(11, "one") && sends_to(12, "two", loopback_of(10)) && sends_to(10, "back", name_of(11)));
+    put(socket(AF_INET, SOCK_DGRAM, 0), 13);
+    note_names(13);
+}
+
+static void check_udp(void)
+{
+    check_names(13);
+    MUST(gives_from(10, "one", 0, &noted[11]) && gives_from(10, "two", 0, &noted[12]) && !has_event(10, POLLIN, 0));
+    MUST(gives_from(11, "back", noted[10].v4.sin_port, NULL) && takes(11, "more") && gives(10, "more"));
+}
+
+static void udp(void)
+{
+    bed_round_trip(open_udp, check_udp);
+}
+
+static void open_listener(void)
+{
+    bind_at(10, SOCK_STREAM, ipv4(INADDR_LOOPBACK, 0));
+    note_names(10);
+}
+
+static void taken_port(void)
+{
+    bed b = {.prepare = open_listener};
+
+    bed_expect(&b, bed_save(&b, false), CAIRN_OK, NULL);
+    bind_at(50, SOCK_STREAM, noted[10]);
+    bed_expect(&b, bed_restore(&b), CAIRN_E_MISMATCH, "something else has taken that port");
+    CU_ASSERT(!has_event(50, POLLIN, 0) && close(50) == 0);
+    free(b.section);
+}
+
+static size_t sent;
+
+static void fill_connection(void)
+{
+    open_listener();
+    connect_through(10, 11, SOCK_STREAM, name_of(10));
+    for (ssize_t bytes = 0; (bytes = send(11, block, sizeof block, MSG_DONTWAIT)) > 0;) {
+        sent += (size_t)bytes;
+    }
+}
+
+static void check_full_connection(void)
+{
+    MUST(close(11) == 0);
+    for (ssize_t bytes = 0; (bytes = read(12, block, sizeof block)) > 0;) {
+        sent -= (size_t)bytes;
+    }
+    MUST(sent == 0);
+}
+
+static void send_before_accept(void)
+{
+    bind_at(10, SOCK_STREAM, noted[0]);
+    connect_at(11, SOCK_STREAM, name_of(10));
+    MUST(takes(11, "early"));
+}
+
+static void check_early_data(void)
+{
+    MUST(gives(accept(10, NULL, NULL), "early"));
+}
+
+static void passing_states(void)
+{
+    bed_defers(fill_connection, check_full_connection, "than that end can take");
+    noted[0] = abstract;
+    bed_defers(send_before_accept, check_early_data, "has not yet accepted");
+    noted[0] = ipv4(INADDR_LOOPBACK, 0);
+    bed_defers(send_before_accept, check_early_data, "not yet accepted");
+}
+
+static void check_old_pair(void)
+{
+    MUST(gives(10, "old") && takes(11, "new") && gives(10, "new") && option(11, SOL_SOCKET, SO_SNDBUF) == 60000);
+}
+
+static void pack_words(cairn_pack *pack, size_t count, const uint32_t *words)
+{
+    for (size_t i = 0; i < count; i++) {
+        cairn_pack_u32(pack, words[i]);
+    }
+}
+
+/* A section as the first release wrote it. */
+static void version_1(void)
+{
+    cairn_pack pack = {0};
+
+    pack_words(&pack, 3, (uint32_t[]){0, 0, 2});
+    for (uint32_t i = 0; i < 2; i++) {
+        pack_words(&pack, 18, (uint32_t[18]){5, 0, SOCK_STREAM, 0, 1 - i, 0, 0, 0, 60000, 0, 60000});
+        cairn_pack_text(&pack, "\3\0\0\0old", i == 0 ? 7 : 0);
+    }
+    pack_words(&pack, 9, (uint32_t[]){2, 0, O_RDWR, 0, 0, 1, O_RDWR, 0, 0});
+    pack_words(&pack, 11, (uint32_t[]){2, 0, 10, 0, 0, 0, 11, 1, 0, 0, 0});
+    bed b = {.check = check_old_pair, .section = pack.data, .bytes = pack.bytes};
+
+    bed_expect(&b, bed_restore(&b), CAIRN_OK, NULL);
+    free(pack.data);
+}
+
+UNIT_MAIN("descriptors: sockets", {"begin", begin}, {"Unix sockets", unix_sockets},
+          {"descriptors in transit", descriptors_in_transit}, {"TCP", tcp}, {"UDP", udp}, {"a taken port", taken_port},
+          {"passing states", passing_states}, {"version 1", version_1})
