@@ -67,6 +67,13 @@ static uint64_t seccomp_state(const char *status)
     return sum;
 }
 
+static bool is_traced_within(const cairn_tree *tree, const char *status)
+{
+    const char *at = strstr(status, "\nTracerPid:");
+
+    return cairn_take_text(&at, "\nTracerPid:") && cairn_tree_has_member(tree, (pid_t)cairn_leading_u64(at, 0));
+}
+
 /* The signal is sent only to a process that handles it, and never piles up in a thread that blocks
  * it. */
 static void signal_thread(stop_round *round, const cairn_tree_process *process, size_t slot)
@@ -79,6 +86,9 @@ static void signal_thread(stop_round *round, const cairn_tree_process *process, 
     info.si_value.sival_int = (int)slot;
     if (status != NULL && seccomp_state(status) > round->seccomp) { /* it might kill the agent's handler */
         round->status = cairn_tree_fail(round->error, CAIRN_E_STATE, process->pid, "has installed a seccomp filter");
+    } else if (status != NULL && is_traced_within(round->tree, status)) {
+        round->status = cairn_tree_fail(round->error, CAIRN_E_STATE, process->pid,
+                                        "is traced by another process of the program; run it without strace or gdb");
     } else if (status != NULL && has_cut_signal(status, "\nSigCgt:\t") && !has_cut_signal(status, "\nSigPnd:\t")) {
         const uint64_t wanted = cairn_slot_wanted(round->number, round->tree->threads[slot].inner_id);
 

@@ -12,7 +12,7 @@ pid_t cairn_tree_inner(const cairn_tree *tree, pid_t id)
     return tree->control->namespace.is_active ? cairn_proc_inner_id(id) : id;
 }
 
-static bool is_member(const cairn_tree *tree, pid_t pid)
+bool cairn_tree_has_member(const cairn_tree *tree, pid_t pid)
 {
     cairn_tree_stat stat;
 
@@ -38,7 +38,7 @@ static pid_t find_in_namespace(const cairn_tree *tree, pid_t inner)
     free(pids);
     if (found == 0) {
         CAIRN_PROC_EACH(pid) {
-            if (cairn_proc_inner_id(pid) == inner && is_member(tree, pid)) {
+            if (cairn_proc_inner_id(pid) == inner && cairn_tree_has_member(tree, pid)) {
                 return pid;
             }
         }
@@ -53,7 +53,7 @@ pid_t cairn_tree_find(const cairn_tree *tree, pid_t known)
     }
     const pid_t real =
         tree->control->namespace.is_active ? find_in_namespace(tree, known) : cairn_id_real(tree->control, known);
-    return is_member(tree, real) && !cairn_proc_has_ended(real) ? real : 0;
+    return cairn_tree_has_member(tree, real) && !cairn_proc_has_ended(real) ? real : 0;
 }
 
 /* What cannot be compared counts as equal: the kernel lacks the kind, or a later step names a

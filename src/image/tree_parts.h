@@ -75,6 +75,7 @@ int cairn_tree_find_external(cairn_tree_externals externals, uint64_t id);
 
 /* The id of a process or a thread as the tree's kernel calls and the control block have it. */
 pid_t cairn_tree_inner(const cairn_tree *tree, pid_t id);
+bool cairn_tree_has_member(const cairn_tree *tree, pid_t pid);
 /* CAIRN_E_STATE: the process has a namespace or a root directory that its tree was not given. */
 cairn_status cairn_tree_check_namespaces(const cairn_tree *tree, pid_t pid, pid_t thread, cairn_error *error);
 

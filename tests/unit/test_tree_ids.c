@@ -110,17 +110,24 @@ static void own_deaths(void)
     CU_ASSERT_EQUAL(bed_finish(&bed), 0);
 }
 
-static void a_container(void)
+/* The subject ends at once if this host does not allow it to do that. */
+static void check_refusal(const char *name, const char *text)
 {
     tree_bed bed;
 
-    bed_start(&bed, SUBJECT("container"));
+    bed_start(&bed, SUBJECT(name));
     if (bed_await_gate(&bed)) {
-        CU_ASSERT(bed_is(&bed, bed_save(&bed), CAIRN_E_STATE, "has a mount namespace of its own"));
+        CU_ASSERT(bed_is(&bed, bed_save(&bed), CAIRN_E_STATE, text));
     } else {
-        (void)puts("\nSKIPPED: a container: no user namespaces");
+        (void)printf("\nSKIPPED: %s: this host does not allow it\n", name);
     }
     bed_free(&bed);
+}
+
+static void refusals(void)
+{
+    check_refusal("container", "has a mount namespace of its own");
+    check_refusal("traced", "is traced by another process");
 }
 
 static void with_lower_limits(void)
@@ -187,6 +194,6 @@ static void a_missing_feature(void)
 
 UNIT_MAIN("tree ids", {"through the C library", through_the_library}, {"by system calls", by_system_calls},
           {"a host without namespaces", a_host_without_namespaces}, {"other users and groups", owners},
-          {"sessions and groups", sessions}, {"deaths that the program arranges", own_deaths},
-          {"a container", a_container}, {"lower limits", lower_limits},
-          {"a stay on a newer node", a_stay_on_a_newer_node}, {"a missing feature", a_missing_feature})
+          {"sessions and groups", sessions}, {"deaths that the program arranges", own_deaths}, {"refusals", refusals},
+          {"lower limits", lower_limits}, {"a stay on a newer node", a_stay_on_a_newer_node},
+          {"a missing feature", a_missing_feature})

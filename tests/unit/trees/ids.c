@@ -7,6 +7,7 @@
 #include <linux/capability.h>
 #include <sched.h>
 #include <sys/prctl.h>
+#include <sys/ptrace.h>
 #include <sys/stat.h>
 #include <sys/uio.h>
 #include <time.h>
@@ -307,14 +308,27 @@ static void case_container(void)
     }
 }
 
+static void case_traced(void)
+{
+    CHECK(pipe(release) == 0);
+    if (ptrace(PTRACE_SEIZE, start_child(), NULL, NULL) == 0) {
+        gate();
+    }
+}
+
 int main(int argc, char **argv)
 {
     static const struct {
         const char *name;
         void (*run)(void);
-    } cases[] = {
-        {"library", case_library},       {"owners", case_owners},       {"raw", case_raw}, {"sessions", case_sessions},
-        {"own_deaths", case_own_deaths}, {"container", case_container}, {"gate", gate}};
+    } cases[] = {{"library", case_library},
+                 {"owners", case_owners},
+                 {"raw", case_raw},
+                 {"sessions", case_sessions},
+                 {"own_deaths", case_own_deaths},
+                 {"container", case_container},
+                 {"traced", case_traced},
+                 {"gate", gate}};
 
     for (size_t i = 0; argc == 2 && i < sizeof cases / sizeof *cases; i++) {
         if (strcmp(argv[1], cases[i].name) == 0) {

@@ -4,7 +4,9 @@
 #include "image/agent/parts.h"
 
 #include <sched.h>
+#include <stdarg.h>
 #include <string.h>
+#include <sys/ptrace.h>
 #include <sys/resource.h>
 #include <sys/uio.h>
 #include <unistd.h>
@@ -298,6 +300,21 @@ CAIRN_WRAPPER ssize_t process_vm_writev(pid_t pid, const struct iovec *local, un
 {
     return translate(SYS_process_vm_writev, (const long[6]){pid, (long)local, (long)local_count, (long)remote,
                                                             (long)remote_count, (long)flags});
+}
+
+CAIRN_WRAPPER long ptrace(enum __ptrace_request request, ...)
+{
+    va_list rest;
+
+    va_start(rest, request);
+    const pid_t pid = cairn_ids_real(va_arg(rest, pid_t));
+    void *const address = va_arg(rest, void *);
+    void *const data = va_arg(rest, void *);
+    va_end(rest);
+    if (request == PTRACE_KILL) {
+        note_signal(pid, SIGKILL);
+    }
+    return CAIRN_NEXT(ptrace)(request, pid, address, data);
 }
 
 CAIRN_WRAPPER pid_t tcgetpgrp(int fd)
