@@ -42,6 +42,11 @@ static cairn_status describe_descriptors(cairn_image_capture *capture, cairn_tre
             processes[described.count++].pid = tree->processes[i].live;
         }
     }
+    for (size_t i = 0; has_memory && i < tree->process_count; i++) {
+        if (tree->processes[i].is_zombie) {
+            processes[described.count + described.zombie_count++].pid = tree->processes[i].pid;
+        }
+    }
     const cairn_status status = has_memory
                                     ? cairn_descriptors_describe(&capture->descriptors, &described, capture->error)
                                     : no_memory(capture->error);
