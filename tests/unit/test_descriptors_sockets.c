@@ -327,8 +327,18 @@ static void check_early_data(void)
     MUST(gives(accept(10, NULL, NULL), "early"));
 }
 
+static void send_pipe_before_accept(void)
+{
+    int ends[2];
+
+    bind_at(10, SOCK_STREAM, abstract);
+    connect_at(11, SOCK_STREAM, name_of(10));
+    MUST(pipe(ends) == 0 && bed_send_descriptor(11, ends[0]) && close(ends[0]) == 0 && close(11) == 0);
+}
+
 static void passing_states(void)
 {
+    bed_defers(send_pipe_before_accept, NULL, NULL);
     bed_defers(fill_connection, check_full_connection, "than that end can take");
     noted[0] = abstract;
     bed_defers(send_before_accept, check_early_data, "has not yet accepted");

@@ -4,14 +4,10 @@
 #include "image/descriptors/sockets/sockets.h"
 #include "image/host/limit.h"
 #include "os/file.h"
-#include "os/pid_handle.h"
 #include "os/proc.h"
 
 #include <errno.h>
-#include <sched.h>
-#include <signal.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 cairn_status cairn_fd_no_memory(cairn_error *error)
@@ -68,29 +64,6 @@ int cairn_fd_reopen(int fd, int flags)
     return fstat(fd, &about) != 0
                ? -1
                : cairn_fd_open_own(cairn_proc_path(path, getpid(), "fd/%d", fd), flags, about.st_mode);
-}
-
-int cairn_fd_run_apart(int (*function)(void *), void *context, int *pidfd)
-{
-    _Alignas(16) char stack[32768];
-    cairn_pid_handle handle;
-    sigset_t all;
-    sigset_t before;
-    int status = 0;
-
-    (void)sigfillset(&all);
-    (void)pthread_sigmask(SIG_SETMASK, &all, &before);
-    const pid_t child = clone(function, stack + sizeof stack, CLONE_VM | CLONE_VFORK | CLONE_FILES, context);
-    const int why = errno;
-    (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
-    if (child < 0) {
-        return why;
-    }
-    if (pidfd != NULL) {
-        *pidfd = cairn_pid_open(&handle, child) ? handle.fd : -1;
-    }
-    return TEMP_FAILURE_RETRY(waitpid(child, &status, __WALL)) == child && WIFEXITED(status) ? WEXITSTATUS(status)
-                                                                                             : ECHILD;
 }
 
 void cairn_descriptors_set_zombies(cairn_descriptors *descriptors, size_t count)

@@ -86,7 +86,7 @@ typedef struct fd_object {
             uint64_t master; /* an object, or FD_NONE if that is closed */
         } slave;
         struct {
-            uint64_t process; /* FD_NONE: it has been reaped */
+            uint64_t process; /* zombies follow the others */
         } pidfd;
         struct {
             uint64_t count, semaphore;
@@ -157,10 +157,6 @@ int cairn_fd_open_own(const char *path, int flags, uint64_t mode);
 /* The same for the file that this process has open as `fd`. The result is a new description. */
 int cairn_fd_reopen(int fd, int flags);
 cairn_status cairn_fd_no_memory(cairn_error *error);
-/* Calls `function`, which returns 0 or an errno, in a child that shares this process's memory and
- * descriptors but not its working directory. Returns that result. If `pidfd` is not NULL, it gets a
- * pidfd of the child, or -1. */
-int cairn_fd_run_apart(int (*function)(void *), void *context, int *pidfd);
 
 static inline fd_object *cairn_fd_object_of(const cairn_descriptors *model, uint32_t slot)
 {

@@ -1,8 +1,7 @@
-/* Pidfds of processes of the tree, and of processes that have been reaped. */
+/* Pidfds of processes of the tree. */
 #include "base/parse.h"
 #include "image/descriptors/kinds.h"
 #include "os/pid_handle.h"
-#include "os/proc.h"
 
 #include <errno.h>
 
@@ -20,10 +19,9 @@ cairn_status cairn_fd_describe_pidfd(fd_scan *scan, const fd_entry *entry, cairn
     if ((entry->flags & O_EXCL) != 0) { /* PIDFD_THREAD */
         return cairn_fd_refuse(entry, error, "a pidfd of a thread");
     }
-    if (process == FD_NONE && pid >= 0) {
-        return cairn_proc_has_ended(pid) && pid > 0
-                   ? cairn_fd_defer(entry, error, "a pidfd of process %d, which has just ended", (int)pid)
-                   : cairn_fd_refuse(entry, error, "a pidfd of process %d outside the program", (int)pid);
+    if (process == FD_NONE) {
+        return pid < 0 ? cairn_fd_defer(entry, error, "a pidfd of a process that has been reaped")
+                       : cairn_fd_refuse(entry, error, "a pidfd of process %d outside the program", (int)pid);
     }
     fd_object *object = cairn_fd_add_object(scan->model, FD_PIDFD, "", 0);
     if (object == NULL) {
@@ -33,23 +31,16 @@ cairn_status cairn_fd_describe_pidfd(fd_scan *scan, const fd_entry *entry, cairn
     return CAIRN_OK;
 }
 
-static int do_nothing(void *context)
-{
-    (void)context;
-    return 0;
-}
-
 cairn_status cairn_fd_open_pidfd(const cairn_descriptors *model, fd_description *description, const pid_t *pids,
                                  cairn_error *error)
 {
     const uint64_t process = model->objects[description->object].pidfd.process;
     cairn_pid_handle handle;
 
-    if (process == FD_NONE) {
-        (void)cairn_fd_run_apart(do_nothing, NULL, &description->fd);
-    } else if (process >= model->process_count + model->zombie_count) {
+    if (process >= model->process_count + model->zombie_count) {
         return cairn_fail(error, CAIRN_E_CORRUPT, "the image has a pidfd of an unknown process");
-    } else if (cairn_pid_open(&handle, pids[process])) {
+    }
+    if (cairn_pid_open(&handle, pids[process])) {
         description->fd = handle.fd;
     }
     return description->fd >= 0 ? CAIRN_OK

@@ -92,19 +92,17 @@ static bool has_ended(int pidfd, int ms)
 
 static void case_pidfds(void)
 {
-    pid_t pids[3];
+    pid_t pids[2];
     const int running = start_child(true, &pids[0]);
     const int zombie = start_child(false, &pids[1]);
-    const int reaped = start_child(false, &pids[2]);
 
     if (running < 0 && errno == ENOSYS) {
         gate();
         CHECK(kill(pids[0], SIGKILL) == 0 && reap(pids[0]) == SIGKILL);
         return;
     }
-    CHECK(has_ended(zombie, -1) && WEXITSTATUS(reap(pids[2])) == 7);
+    CHECK(has_ended(zombie, -1));
     gate();
-    CHECK(syscall(PIDFD_SEND_SIGNAL, reaped, 0, NULL, 0) == -1 && errno == ESRCH);
     CHECK(has_ended(zombie, 0) && syscall(PIDFD_SEND_SIGNAL, zombie, 0, NULL, 0) == 0);
     CHECK(WEXITSTATUS(reap(pids[1])) == 7 && syscall(PIDFD_SEND_SIGNAL, zombie, 0, NULL, 0) == -1);
     CHECK(!has_ended(running, 0) && kill(pids[0], SIGTERM) == 0 && has_ended(running, -1) && reap(pids[0]) == SIGTERM);

@@ -263,6 +263,20 @@ cairn_status cairn_fd_scan_transits(fd_scan *scan, cairn_error *error)
     return status;
 }
 
+bool cairn_fd_may_hide_transits(const fd_scan *scan)
+{
+    bool may_hide = false;
+
+    for (const fd_entry *entry = scan->entries; entry < scan->entries + scan->count && !may_hide; entry++) {
+        int fd = S_ISSOCK(entry->mode) && entry->process != FD_NONE ? cairn_fd_borrow(scan, entry) : -1;
+
+        may_hide = fd >= 0 && cairn_socket_get(fd, SO_DOMAIN) == AF_UNIX && cairn_socket_get(fd, SO_ACCEPTCONN) == 1 &&
+                   (cairn_socket_events(fd) & POLLIN) != 0;
+        cairn_close(&fd);
+    }
+    return may_hide;
+}
+
 /* ---------------------------------------------------------------- the messages */
 
 /* FD_NONE: it has arrived since the scan, from outside. */

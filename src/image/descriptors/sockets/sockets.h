@@ -7,6 +7,8 @@
 
 /* Appends an entry for each descriptor that was sent to a socket and is not yet received. */
 cairn_status cairn_fd_scan_transits(fd_scan *scan, cairn_error *error);
+/* Whether a Unix listener has a connection to accept. Descriptors in that one are invisible. */
+bool cairn_fd_may_hide_transits(const fd_scan *scan);
 /* Sockets are described in two steps, the second when all objects and slots exist. */
 cairn_status cairn_fd_add_socket(fd_scan *scan, const fd_entry *entry, cairn_error *error);
 cairn_status cairn_fd_describe_sockets(fd_scan *scan, cairn_error *error);
