@@ -1,0 +1,52 @@
+#!/usr/bin/env bash
+# timeout: 600
+# wide
+# Python's process pools, Go and Java with their default options under `cairn run --transparent`,
+# with kills at random moments. KILLS=N kills each program N times.
+in_memory=yes
+# shellcheck source-path=SCRIPTDIR source=common.sh
+. "$(dirname "$0")/common.sh"
+# shellcheck source-path=SCRIPTDIR source=kills.bash
+. "$(dirname "$0")/kills.bash"
+sources=$top/tests/mpi/transparent
+without_undo
+
+# compile COMMAND...
+compile() {
+    run "$@"
+    [ "$code" -eq 0 ] || give_up "$*"
+}
+
+is_always_saved() {
+    under_mpirun
+    survives "${KILLS:-2}"
+    expect_no_text "$err" 'cannot be saved' "$name"
+}
+
+if [ -x /usr/bin/python3 ]; then
+    for method in fork spawn forkserver; do
+        program "$method" 1 /usr/bin/python3 -B plain_pools.py "$method" 60
+        cp "$sources/plain_pools.py" "$room/inputs/$method/"
+        is_always_saved
+    done
+else
+    left_out "there is no /usr/bin/python3"
+fi
+
+# With cgo, which the package net uses, the program is linked dynamically.
+if command -v go >/dev/null; then
+    compile env GOCACHE="${GOCACHE:-$room/go}" CGO_ENABLED=1 go build -o "$room/service" "$sources/plain_service.go"
+    program go 1 "$room/service"
+    is_always_saved
+else
+    left_out "there is no go"
+fi
+
+if command -v javac >/dev/null; then
+    program java 1 java PlainService
+    compile javac -d "$room/inputs/java" "$sources/PlainService.java"
+    is_always_saved
+else
+    left_out "there is no javac"
+fi
+report_kills
