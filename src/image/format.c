@@ -54,7 +54,8 @@ static const char *check_runs(cursor *at, const cairn_image_mapping *mapping)
     uint64_t low = mapping->start;
 
     if (mapping->run_count > at->image->run_count - at->run ||
-        (mapping->run_count > 0 && mapping->kind > CAIRN_MAPPING_FILE && !is_object)) {
+        (mapping->run_count > 0 && mapping->kind > CAIRN_MAPPING_FILE && !is_object &&
+         !cairn_mapping_is_private_file(mapping->kind))) {
         return "the number of a mapping's runs";
     }
     for (uint32_t i = 0; i < mapping->run_count; i++) {
@@ -79,6 +80,7 @@ static bool has_source(const cairn_image *image, const cairn_image_mapping *mapp
     case CAIRN_MAPPING_FILE:
     case CAIRN_MAPPING_SHARED_FILE: /* mmap refuses to write to a file that FILES has as read-only */
     case CAIRN_MAPPING_UNNAMED:
+    case CAIRN_MAPPING_PRIVATE_UNNAMED:
         return mapping->source < UINT32_MAX;
     case CAIRN_MAPPING_OBJECT:
         return mapping->source < image->object_count;

@@ -94,9 +94,16 @@ typedef enum cairn_mapping_kind {
     CAIRN_MAPPING_UNNAMED,     /* the same with an open descriptor; an index in DESCRIPTORS */
     CAIRN_MAPPING_EXTERNAL,    /* its id */
     CAIRN_MAPPING_CONTROL,
-    CAIRN_MAPPING_SYSTEM_V, /* an attached segment; ipc/ipc.h has the meaning of `source` */
+    CAIRN_MAPPING_SYSTEM_V,        /* an attached segment; ipc/ipc.h has the meaning of `source` */
+    CAIRN_MAPPING_PRIVATE_UNNAMED, /* private, of a deleted file that is open; an index in DESCRIPTORS */
     CAIRN_MAPPING_KINDS
 } cairn_mapping_kind;
+
+/* Whether the pages that the image lacks are those of a file. */
+static inline bool cairn_mapping_is_private_file(uint32_t kind)
+{
+    return kind == CAIRN_MAPPING_FILE || kind == CAIRN_MAPPING_PRIVATE_UNNAMED;
+}
 
 /* The bits of `advice`, lowest first: the name in /proc/PID/smaps, and the argument of madvise. The
  * last stands for mlock. */

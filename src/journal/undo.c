@@ -224,6 +224,7 @@ static cairn_status check(undo *u)
     } else if (status != CAIRN_OK) {
         return status;
     }
+    journal->disk.lends = true;
     if (!jn_plan_check(&u->plan)) {
         return explain(u);
     }
@@ -270,6 +271,7 @@ static cairn_status apply(undo *u)
                     (jn_plan_apply(&u->plan, &u->log->log) && jn_plan_guard(&u->plan, &journal->recorder));
 
     jn_disk_forget(&journal->disk);
+    jn_return_permissions(&journal->disk);
     return ok ? CAIRN_OK : explain(u);
 }
 
@@ -418,6 +420,7 @@ cairn_status cairn_journal_undo(cairn_journal *journal, cairn_journal_position p
     (void)pthread_mutex_lock(&journal->syncing);
     jn_free_named(&journal->unsynced); /* the snapshot's part of them was synced before it was committed */
     status = status == CAIRN_OK ? run(&u) : status;
+    jn_return_permissions(&journal->disk);
     jn_writer_end(u.log);
     jn_disk_forget(&journal->disk);
     (void)pthread_mutex_unlock(&journal->syncing);

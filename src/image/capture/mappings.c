@@ -235,6 +235,13 @@ static cairn_status add_file(process_capture *from, const cairn_maps_entry *entr
     if (status != CAIRN_OK) {
         return status;
     }
+    /* The mapping shows what is written through a descriptor. */
+    if (index == CAIRN_FILES_NONE &&
+        cairn_descriptors_find_unnamed(capture->descriptors, entry->inode.device, entry->inode.number, &index)) {
+        mapping->kind = entry->is_shared ? CAIRN_MAPPING_UNNAMED : CAIRN_MAPPING_PRIVATE_UNNAMED;
+        mapping->source = index;
+        return entry->is_shared ? CAIRN_OK : add_own_pages(from, entry, mapping);
+    }
     if (index == CAIRN_FILES_NONE) {
         const uint64_t end = readable_end(from, entry);
 

@@ -50,7 +50,7 @@ void cairn_capture_run(cairn_image_capture *capture, cairn_image_mapping *mappin
  * zeros. */
 static uint64_t scan(cairn_image_capture *capture, cairn_page_map *map, cairn_image_mapping *mapping)
 {
-    const uint64_t unwanted = SCAN_FILE | (mapping->kind == CAIRN_MAPPING_FILE ? 0 : SCAN_ZERO);
+    const uint64_t unwanted = SCAN_FILE | (cairn_mapping_is_private_file(mapping->kind) ? 0 : SCAN_ZERO);
     scan_region regions[256];
     uint64_t at = mapping->start;
 
@@ -109,7 +109,7 @@ bool cairn_capture_own_pages(cairn_image_capture *capture, cairn_page_map *map, 
                              cairn_image_mapping *mapping)
 {
     /* smaps counts neither guard pages nor those of hugetlbfs. */
-    const bool may_have_guards = mapping->kind != CAIRN_MAPPING_FILE && map->can_scan_guards;
+    const bool may_have_guards = !cairn_mapping_is_private_file(mapping->kind) && map->can_scan_guards;
     const bool may_have_pages = entry->has_own_pages || cairn_maps_has_flag(entry, "ht");
 
     if (capture->only_looks || (!may_have_guards && !may_have_pages)) {

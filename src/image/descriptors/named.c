@@ -4,6 +4,7 @@
 #include "base/fail.h"
 #include "base/parse.h"
 #include "base/text.h"
+#include "image/descriptors/files.h"
 #include "image/descriptors/kinds.h"
 #include "image/host/files.h"
 #include "os/file.h"
@@ -130,6 +131,9 @@ cairn_status cairn_fd_describe_named(fd_scan *scan, const fd_entry *entry, bool 
         return cairn_fd_no_memory(error);
     }
     object->named.mode = entry->mode;
+    if (S_ISDIR(entry->mode) && !only_path && !of_kernel) {
+        return cairn_fd_describe_directory(entry, object, error);
+    }
     if (!S_ISREG(entry->mode) || only_path || of_kernel) {
         return CAIRN_OK;
     }
@@ -226,6 +230,9 @@ cairn_status cairn_fd_open_named(const cairn_descriptors *model, fd_description 
     if (description->fd >= 0) {
         const cairn_status status = check(model, object, description->fd, error);
 
+        if (status == CAIRN_OK && S_ISDIR(object->named.mode)) {
+            return cairn_fd_find_position(object, description, error);
+        }
         return status == CAIRN_E_MISMATCH && cairn_files_is_restored(object->path) ? CAIRN_OK : status;
     }
     const int why = errno;

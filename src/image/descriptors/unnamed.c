@@ -2,6 +2,7 @@
  * holes. */
 #include "base/fail.h"
 #include "base/text.h"
+#include "image/descriptors/files.h"
 #include "image/descriptors/kinds.h"
 #include "image/host/caches.h"
 #include "os/durable.h"
@@ -274,4 +275,17 @@ cairn_status cairn_fd_make_unnamed(fd_object *object, cairn_error *error)
         status = cairn_fail_errno(error, errno, object->path, "set its mode and seals");
     }
     return status == CAIRN_OK ? status : cairn_wrap(error, status, "cannot restore a deleted file of the program");
+}
+
+/* A memfd can be executed while its first description is open, but not while one that was opened for
+ * writing is. */
+int cairn_fd_open_unnamed(const cairn_descriptors *model, const fd_description *description)
+{
+    const fd_object *object = &model->objects[description->object];
+    bool is_first = cairn_starts_with(object->path, MEMFD) && (description->flags & (O_ACCMODE | O_PATH)) == O_RDWR;
+
+    for (const fd_description *other = model->descriptions; is_first && other < description; other++) {
+        is_first = other->object != description->object || (other->flags & (O_ACCMODE | O_PATH)) != O_RDWR;
+    }
+    return is_first ? fcntl(object->fd, F_DUPFD_CLOEXEC, 0) : cairn_fd_reopen(object->fd, (int)description->flags);
 }

@@ -111,6 +111,7 @@ int cairn_restore_source(const cairn_image_restore *restore, const cairn_image_m
     case CAIRN_MAPPING_OBJECT:
         return restore->objects[mapping->source];
     case CAIRN_MAPPING_UNNAMED:
+    case CAIRN_MAPPING_PRIVATE_UNNAMED:
         return cairn_descriptors_unnamed(restore->descriptors, (uint32_t)mapping->source);
     case CAIRN_MAPPING_EXTERNAL:
         return cairn_tree_find_external(restore->options->externals, mapping->source);
@@ -162,7 +163,8 @@ static void map(cairn_image_restore *restore, const cairn_image_mapping *mapping
                       mapping->kind == CAIRN_MAPPING_STACK ? MAP_GROWSDOWN : 0);
         return;
     }
-    const uint64_t flags = MAP_FIXED | MAP_NORESERVE | (mapping->kind == CAIRN_MAPPING_FILE ? MAP_PRIVATE : MAP_SHARED);
+    const uint64_t flags =
+        MAP_FIXED | MAP_NORESERVE | (cairn_mapping_is_private_file(mapping->kind) ? MAP_PRIVATE : MAP_SHARED);
     const uint64_t fd = cairn_batch_descriptor(batch, cairn_restore_source(restore, mapping));
     cairn_batch_add(
         batch, "cannot map one of its files",

@@ -154,7 +154,6 @@ static int look(void *context, const char *path, bool fresh, jn_state *state)
     const int flags = (is_descriptor(path) ? 0 : AT_SYMLINK_NOFOLLOW) | (fresh ? AT_STATX_FORCE_SYNC : 0);
     SPOT(at, path);
 
-    (void)context;
     if (fresh && at.directory != -1 && !is_descriptor(path)) {
         refresh_parent(&at);
     }
@@ -168,6 +167,9 @@ static int look(void *context, const char *path, bool fresh, jn_state *state)
         state->inode ^= digest(target, length < 0 ? 0 : (size_t)length);
     }
     state->mode = failure == 0 ? state->mode : 0;
+    if (context != NULL && S_ISDIR(state->mode) && (~state->mode & (S_IRUSR | S_IXUSR)) != 0) {
+        (void)jn_lend_permissions(context, path, state->mode);
+    }
     return failure == ENOENT || failure == ENOTDIR ? 0 : failure;
 }
 
@@ -288,7 +290,9 @@ static int set_mode(void *context, const char *path, uint32_t mode)
 {
     SPOT(at, path);
 
-    (void)context;
+    if (jn_lend_permissions(context, path, mode)) {
+        return 0;
+    }
     return at.directory == -1 ? errno : result_of(fchmodat(at.directory, at.rest, mode, 0));
 }
 

@@ -6,6 +6,13 @@
 
 #define JN_PROC "/proc"
 
+/* A directory that has more permissions than its mode for the time of an undo. */
+typedef struct jn_lent {
+    int fd;
+    uint32_t mode;
+    uint64_t device, inode;
+} jn_lent;
+
 typedef struct jn_disk {
     jn_files files;
     uint64_t shared_device; /* of the journal's directory, which all hosts reach */
@@ -13,12 +20,20 @@ typedef struct jn_disk {
     char *path;
     int fd;
     bool is_writable;
+    bool lends; /* until jn_return_permissions */
+    jn_lent *lent;
+    size_t lent_count, lent_capacity;
 } jn_disk;
 
 void jn_disk_init(jn_disk *disk, uint64_t shared_device);
 /* Closes the file that was read last. On NFS an open file would keep its directory from being
  * removed. */
 void jn_disk_forget(jn_disk *disk);
+
+/* permissions.c: if disk->lends, a directory of this user that is to have `mode` stays readable for
+ * now. Returns whether that has set its mode. */
+bool jn_lend_permissions(jn_disk *disk, const char *path, uint32_t mode);
+void jn_return_permissions(jn_disk *disk);
 
 /* open(2) for a path of any length. */
 int jn_open(const char *path, int flags);

@@ -52,8 +52,14 @@ static bool list(saving *s, const jn_tracked *item)
     if ((failure == ENOENT || failure == ENOTDIR) && s->journal->options.ranks > 1) {
         s->items[s->count++] = (listed){entry, item->path, 0};
     }
+    if (failure == EACCES && item->usage != JN_USAGE_REMOVES) { /* the job has locked its directory */
+        entry.mode = S_IFREG;
+        entry.flags |= JN_OMITTED;
+        s->items[s->count++] = (listed){entry, item->path, 0};
+        return true;
+    }
     if (failure != 0 || item->usage == JN_USAGE_REMOVES || about.stx_uid != geteuid() || S_ISSOCK(about.stx_mode)) {
-        return failure == EACCES;
+        return false;
     }
     const bool is_regular = S_ISREG(about.stx_mode);
 

@@ -69,9 +69,10 @@ static finding examine(supply *s, const jn_copied *item)
     const bool is_omitted = (item->entry.flags & JN_OMITTED) != 0;
     struct statx about;
     uint64_t key;
+    const int failure = jn_identify(s->journal, item->path, &about, &key);
 
-    if (jn_identify(s->journal, item->path, &about, &key) != 0) {
-        return MISSING;
+    if (failure != 0) {
+        return failure == EACCES && is_omitted ? RIGHT : MISSING;
     }
     const bool is_same = key == item->entry.digest;
 

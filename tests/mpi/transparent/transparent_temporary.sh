@@ -16,9 +16,11 @@ script='set -e; exec {never}<> <(:); session=$2/job/session
         read -r value <"$session/pointer"; echo $((value * 7 + phase)) >"$session/twin"
         mv "$session/at-$((phase - 1))" "$session/at-$phase"; mkdir "$session/at-$phase/$phase"
         mv "$session/old-$((phase - 1))" "$session/old-$phase"
+        mkdir -p "locked-$phase/in"; chmod 300 "locked-$phase/in"; chmod 0 "locked-$phase"
         echo "phase $phase: $value"
         until [ -e "$1/$phase" ]; do read -rt 0.02 -u "$never" || true; done
     done
+    stat -c %a locked-*; chmod 700 locked-*; rmdir locked-*/in
     cd "$session"; find . -printf "%p %M\n" | sort; cat log at-6/fixed; wc -c large'
 steps=(bash -c "$script" bash "$gates" "$scratch")
 command=(-n 1 --interval off -- "${steps[@]}")
