@@ -59,13 +59,14 @@ static void check_names(int last)
 
 static address path(const char *name)
 {
-    address result = {.bytes = sizeof result.local, .local = {AF_UNIX}};
+    address result = {.bytes = sizeof result.local, .local = {.sun_family = AF_UNIX}};
 
     (void)snprintf(result.local.sun_path, sizeof result.local.sun_path, "%s", name);
     return result;
 }
 
-static const address abstract = {.bytes = sizeof(sa_family_t), .local = {AF_UNIX}}; /* the kernel chooses */
+static const address abstract = {.bytes = sizeof(sa_family_t),
+                                 .local = {.sun_family = AF_UNIX}}; /* the kernel chooses */
 
 static address ipv4(uint32_t host, in_port_t port)
 {
@@ -151,7 +152,7 @@ static void check_unix(void)
     MUST(gives(13, "bye") && read(13, block, 1) == -1 && errno == ECONNRESET);
     MUST(takes(16, "first") && takes(15, "second") && gives(accept(10, NULL, NULL), "first") &&
          gives(accept(10, NULL, NULL), "second") && !has_event(10, POLLIN, 0));
-    MUST(read(19, block, 9) == 1 && read(19, block, 9) == 2 && read(19, block, 9) == 0 &&
+    MUST(read(19, block, 9) == 1 && read(19, block, 8) == 2 && read(19, block, 7) == 0 &&
          option(19, SOL_SOCKET, SO_PASSCRED) == 0 && option(19, SOL_SOCKET, SO_PEEK_OFF) == -1);
     MUST(gives_from(20, "named", 0, &noted[21]) && gives(20, "nameless") && takes(22, "more") && gives(20, "more"));
     MUST(connect(23, &noted[10].any, noted[10].bytes) == 0 && takes(25, "x") && gives(26, "x"));
@@ -231,7 +232,10 @@ static void open_tcp(void)
 
 static void check_tcp(void)
 {
+    address peer = {.bytes = sizeof peer.v4};
+
     check_names(23);
+    MUST(getsockopt(17, SOL_SOCKET, SO_PEERNAME, &peer.any, &peer.bytes) == 0 && is_same(peer, noted[18]));
     MUST(option(11, IPPROTO_TCP, TCP_NODELAY) == 1 && option(12, IPPROTO_TCP, TCP_NODELAY) == 0 &&
          option(10, SOL_SOCKET, SO_REUSEADDR) == 0 && option(12, SOL_SOCKET, SO_REUSEADDR) == 0 &&
          option(11, SOL_SOCKET, SO_RCVLOWAT) == 1);
@@ -263,12 +267,15 @@ static void open_udp(void)
     bind_at(12, SOCK_DGRAM, ipv4(INADDR_LOOPBACK, 0));
     MUST(takes(11, "one") && sends_to(12, "two", loopback_of(10)) && sends_to(10, "back", name_of(11)));
     put(socket(AF_INET, SOCK_DGRAM, 0), 13);
+    connect_at(14, SOCK_DGRAM, name_of(12));
+    MUST(shutdown(14, SHUT_WR) == 0);
     note_names(13);
 }
 
 static void check_udp(void)
 {
     check_names(13);
+    MUST(!takes(14, "x") && errno == EPIPE);
     MUST(gives_from(10, "one", 0, &noted[11]) && gives_from(10, "two", 0, &noted[12]) && !has_event(10, POLLIN, 0));
     MUST(gives_from(11, "back", noted[10].v4.sin_port, NULL) && takes(11, "more") && gives(10, "more"));
 }

@@ -1,4 +1,5 @@
 #include "base/fail.h"
+#include "image/descriptors/files.h"
 #include "image/descriptors/kinds.h"
 #include "image/descriptors/request.h"
 #include "image/descriptors/sockets/sockets.h"
@@ -102,7 +103,7 @@ static cairn_status open_description(cairn_descriptors *model, fd_description *d
     if (object->kind == FD_PIPE) {
         description->fd = cairn_fd_reopen(object->fd, (int)description->flags & ~O_DIRECT);
     } else if (object->kind == FD_UNNAMED) {
-        description->fd = cairn_fd_reopen(object->fd, (int)description->flags);
+        description->fd = cairn_fd_open_unnamed(model, description);
     } else if (object->kind == FD_SOCKET) {
         description->fd = fcntl(object->fd, F_DUPFD_CLOEXEC, 0);
     } else if (object->kind != FD_NAMED) {

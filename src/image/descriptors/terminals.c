@@ -224,7 +224,7 @@ static cairn_status describe_master(const fd_scan *scan, const fd_entry *entry, 
     const cairn_descriptors *model = scan->model;
     fd_object *object = &model->objects[index];
     bool has_slave = false;
-    struct stat about;
+    struct stat about = {0};
 
     for (uint32_t i = 0; i < model->object_count; i++) {
         has_slave |= model->objects[i].kind == FD_SLAVE && model->objects[i].slave.master == index;

@@ -60,8 +60,8 @@ static void case_terminal(void)
     if (leader == 0) {
         const pid_t job = fork();
 
-        while (job == 0) {
-            (void)pause();
+        if (job == 0) {
+            _exit(pause());
         }
         CHECK(setpgid(job, job) == 0 && signal(SIGTTOU, SIG_IGN) != SIG_ERR && tcsetpgrp(STDIN_FILENO, job) == 0);
         CHECK(open("/dev/tty", O_RDWR) >= 0 && write(STDOUT_FILENO, "x", 1) == 1);

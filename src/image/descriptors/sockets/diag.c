@@ -123,11 +123,19 @@ static bool take_inet(void *context, cairn_unpack in)
         return false;
     }
     memcpy(&found, bytes, sizeof found);
+    bool is_output_closed = false;
+    while (cairn_unpack_left(&in) > 0) {
+        struct nlattr header = {0};
+        cairn_unpack value = take_record(&in, &header, sizeof header, sizeof header.nla_len);
+
+        is_output_closed |= header.nla_type == INET_DIAG_SHUTDOWN && (cairn_unpack_u8(&value) & SEND_SHUTDOWN) != 0;
+    }
     if (ntohs(found.id.idiag_sport) == list->port) {
         list->items[list->count++] =
             (fd_inet_facts){.own = address_from(found.idiag_family, found.id.idiag_src, found.id.idiag_sport),
                             .remote = address_from(found.idiag_family, found.id.idiag_dst, found.id.idiag_dport),
-                            .is_open = found.idiag_inode != 0,
+                            .inode = found.idiag_inode,
+                            .is_output_closed = is_output_closed,
                             .is_in_time_wait = found.idiag_state == TCP_TIME_WAIT};
     }
     return true;

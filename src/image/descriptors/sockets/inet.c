@@ -83,6 +83,30 @@ static cairn_status check_addresses(const fd_socket *socket, cairn_error *error)
                : cairn_fd_advise(error, status, "if it is used only within the rank, use the address 127.0.0.1");
 }
 
+/* getpeername fails once a connection has ended. */
+static fd_address last_peer(const fd_socket *socket, int fd)
+{
+    fd_address peer = {.bytes = socket->own.bytes, .terminated = ""};
+
+    return socket->has_ended && getsockopt(fd, SOL_SOCKET, SO_PEERNAME, peer.terminated, &peer.bytes) == 0 &&
+                   cairn_address_is_loopback(&peer) && cairn_address_is_loopback(&socket->own)
+               ? peer
+               : (fd_address){.terminated = ""};
+}
+
+/* A newer connection may have the ports of one that has ended, which then gets others. */
+static void yield_ports(const cairn_descriptors *model, fd_socket *socket)
+{
+    for (uint32_t i = 0; i < model->object_count; i++) {
+        const fd_socket *other = inet_socket(model, i);
+
+        if (is_connection(other) && other != socket && cairn_address_equal(&other->own, &socket->own) &&
+            cairn_address_equal(&other->remote, &socket->remote)) {
+            socket->remote = (fd_address){.terminated = ""};
+        }
+    }
+}
+
 static cairn_status read_tcp_state(fd_socket *socket, int fd, cairn_error *error)
 {
     const bool has_sent_all = socket->state == FD_LISTENING || cairn_socket_queued(fd, SIOCOUTQ) == 0;
@@ -95,8 +119,9 @@ static cairn_status read_tcp_state(fd_socket *socket, int fd, cairn_error *error
     } else if (info.tcpi_state == CLOSED) {
         /* A connection that has ended may still hold data. */
         socket->state = (socket->events & POLLRDHUP) != 0 ? FD_CONNECTED : FD_UNCONNECTED;
-        socket->flags |= socket->state == FD_CONNECTED ? FD_OUTPUT_CLOSED : 0;
-        socket->remote = (fd_address){.terminated = ""};
+        socket->has_ended = socket->state == FD_CONNECTED;
+        socket->flags |= socket->has_ended ? FD_OUTPUT_CLOSED : 0;
+        socket->remote = last_peer(socket, fd);
     } else if (socket->state != FD_CONNECTED) {
         return cairn_fd_defer(socket->entry, error, "a TCP socket that is connecting");
     } else if (!has_sent_all ||
@@ -105,9 +130,7 @@ static cairn_status read_tcp_state(fd_socket *socket, int fd, cairn_error *error
                               cairn_address_text(&socket->remote, text));
     } else {
         socket->flags |= info.tcpi_state == FIN_WAIT2 ? FD_OUTPUT_CLOSED : 0;
-        return CAIRN_OK;
     }
-    socket->is_placed = true;
     return CAIRN_OK;
 }
 
@@ -122,7 +145,8 @@ static uint32_t find_peer(const cairn_descriptors *model, const fd_socket *socke
         if (other == NULL || other->type != socket->type || !cairn_address_covers(&other->own, &socket->remote)) {
             continue;
         }
-        if (cairn_fd_is_udp(socket) || (other != socket && cairn_address_equal(&other->remote, &socket->own))) {
+        if (cairn_fd_is_udp(socket) || (other != socket && other->has_ended == socket->has_ended &&
+                                        cairn_address_equal(&other->remote, &socket->own))) {
             return i;
         }
         found = other->state == FD_LISTENING ? i : found;
@@ -139,7 +163,7 @@ static bool is_peer_open(const fd_socket *socket, bool counts_listeners)
                                     cairn_address_port(&socket->remote), &list, &count);
 
     for (size_t i = 0; i < count; i++) {
-        is_open |= list[i].is_open && cairn_address_covers(&list[i].own, &socket->remote) &&
+        is_open |= list[i].inode != 0 && cairn_address_covers(&list[i].own, &socket->remote) &&
                    (cairn_address_is_named(&list[i].remote) ? cairn_address_equal(&list[i].remote, &socket->own)
                                                             : counts_listeners);
     }
@@ -156,6 +180,9 @@ static cairn_status place_connected(const cairn_descriptors *model, uint32_t ind
 
     if (found != FD_NONE && !has_listener) {
         socket->peer = found;
+        return CAIRN_OK;
+    }
+    if (socket->has_ended) {
         return CAIRN_OK;
     }
     const struct tcp_info info = info_of(model->objects[index].fd);
@@ -201,6 +228,22 @@ static uint32_t option_memory(int fd)
     return memory[SK_MEMINFO_OPTMEM];
 }
 
+static bool is_output_closed(const fd_socket *socket)
+{
+    fd_inet_facts *list = NULL;
+    size_t count = 0;
+    bool is_closed = (socket->events & POLLHUP) != 0;
+
+    if (cairn_address_is_named(&socket->own) &&
+        cairn_diag_inet(IPPROTO_UDP, cairn_address_port(&socket->own), &list, &count)) {
+        for (size_t i = 0; i < count; i++) {
+            is_closed |= list[i].inode == socket->entry->inode && list[i].is_output_closed;
+        }
+        free(list);
+    }
+    return is_closed;
+}
+
 static cairn_status check_udp(fd_socket *saved, int fd, cairn_error *error)
 {
     int fresh = socket((int)saved->domain, SOCK_DGRAM | SOCK_CLOEXEC, 0);
@@ -208,7 +251,7 @@ static cairn_status check_udp(fd_socket *saved, int fd, cairn_error *error)
     const bool is_member = option_memory(fd) > option_memory(fresh);
 
     cairn_close(&fresh);
-    saved->flags |= (saved->events & POLLHUP) != 0 ? FD_OUTPUT_CLOSED : 0;
+    saved->flags |= is_output_closed(saved) ? FD_OUTPUT_CLOSED : 0;
     if (is_member) {
         return cairn_fd_refuse(saved->entry, error, "a UDP socket in a multicast group");
     }
@@ -228,10 +271,15 @@ static cairn_status place_all(const cairn_descriptors *model, cairn_error *error
             status = (cairn_fd_is_tcp(socket) ? read_tcp_state : check_udp)(socket, model->objects[i].fd, error);
         }
     }
+    for (uint32_t i = 0; i < model->object_count; i++) {
+        if (inet_socket(model, i) != NULL && inet_socket(model, i)->has_ended) {
+            yield_ports(model, inet_socket(model, i));
+        }
+    }
     for (uint32_t i = 0; i < model->object_count && status == CAIRN_OK; i++) {
         const fd_socket *socket = inet_socket(model, i);
 
-        if (socket != NULL && socket->state == FD_CONNECTED && !socket->is_placed) {
+        if (socket != NULL && socket->state == FD_CONNECTED && socket->remote.bytes > 0) {
             status = place_connected(model, i, error);
         }
     }

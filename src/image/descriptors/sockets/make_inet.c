@@ -60,7 +60,7 @@ static bool end_time_wait(uint16_t port)
         return port != 0;
     }
     for (size_t i = 0; i < count; i++) {
-        has_remains |= !list[i].is_open;
+        has_remains |= list[i].inode == 0;
         has_listener |= !cairn_address_is_named(&list[i].remote);
     }
     for (size_t i = 0; i < count && !has_listener; i++) {
@@ -127,13 +127,13 @@ static bool try_connection(fd_object *object, const fd_address *own, const fd_so
 static bool try_with_stand_in(fd_object *object, bool may_differ)
 {
     fd_socket *socket = object->socket;
-    const bool has_ended = socket->remote.bytes == 0;
+    const bool has_ended = (socket->flags & FD_OUTPUT_CLOSED) != 0;
     const fd_address *host = cairn_address_is_loopback(&socket->own) ? &socket->own : &loopback;
     const fd_address any = cairn_address_convert(host, socket->domain, 0);
     const fd_address own = cairn_address_convert(host, socket->domain, cairn_address_port(&socket->own));
 
     return try_connection(object, has_ended && may_differ ? &any : &own, NULL,
-                          has_ended || may_differ ? &any : &socket->remote, &socket->stand_in);
+                          socket->remote.bytes == 0 || may_differ ? &any : &socket->remote, &socket->stand_in);
 }
 
 static bool try_make(cairn_descriptors *model, fd_object *object, bool may_differ)

@@ -14,7 +14,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-static const fd_address unnamed = {.bytes = sizeof(sa_family_t), .local = {AF_UNIX}};
+static const fd_address unnamed = {.bytes = sizeof(sa_family_t), .local = {.sun_family = AF_UNIX}};
 
 static int new_socket(const fd_socket *like)
 {

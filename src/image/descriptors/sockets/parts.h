@@ -65,6 +65,7 @@ struct fd_socket {
     int events;     /* of poll(2) */
     bool is_placed; /* its state and peer are known */
     bool is_queue_dropped;
+    bool has_ended; /* a TCP connection that is closed in both directions, or reset */
 
     /* At a restore, or -1. */
     int stand_in; /* for a peer that is closed */
@@ -142,8 +143,8 @@ bool cairn_diag_unix(uint64_t inode, fd_unix_facts *facts);
 
 typedef struct fd_inet_facts {
     fd_address own, remote;
-    bool is_open; /* some process has a descriptor of it */
-    bool is_in_time_wait;
+    uint32_t inode; /* 0: no process has it open */
+    bool is_in_time_wait, is_output_closed;
 } fd_inet_facts;
 /* Lists this host's TCP or UDP sockets that have this port. The list must be freed. */
 bool cairn_diag_inet(int protocol, uint16_t port, fd_inet_facts **list, size_t *count);

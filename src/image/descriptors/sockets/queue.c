@@ -290,6 +290,12 @@ static uint32_t slot_of_transit(const fd_scan *scan, uint64_t carrier, uint32_t 
     return FD_NONE;
 }
 
+/* A restore opens these after it has filled the queues (namespace.h). */
+static bool is_opened_late(const fd_object *object)
+{
+    return cairn_fd_needs_process(object) || (object->kind == FD_NAMED && S_ISDIR(object->named.mode));
+}
+
 /* Returns false if a restore could not send the datagram from its address. */
 static bool find_sender(const walk *w, const fd_address *from, uint32_t *sender)
 {
@@ -334,8 +340,9 @@ static cairn_status add_message(walk *w, const peeked *found)
     for (uint32_t i = 0; i < found->right_count; i++) {
         const uint32_t slot = message.slots[i] = slot_of_transit(w->scan, w->entry->inode, w->rights_seen++);
 
-        if (slot == FD_NONE || cairn_fd_needs_process(cairn_fd_object_of(model, slot))) {
-            return cairn_fd_defer(w->entry, w->error, "a socket with a pidfd or a file of a process in transit");
+        if (slot == FD_NONE || is_opened_late(cairn_fd_object_of(model, slot))) {
+            return cairn_fd_defer(w->entry, w->error,
+                                  "a socket with a directory, a pidfd or a file of a process in transit");
         }
     }
     cairn_socket_pack_message(w->socket, &message);
