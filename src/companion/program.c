@@ -289,6 +289,12 @@ static program_state judge(companion *c)
     const bool lingers = exit_status == 0 && program_has_writers(c);
     const cairn_relay_report report = cairn_relay_get_report(c->relay);
 
+    if (cairn_tree_has_library_failed(own->tree) && (own->has_exited || report.phase == CAIRN_RELAY_ABORTED)) {
+        own->failure = (cairn_ending){.status = CAIRN_EXIT_FAILURE};
+        (void)snprintf(own->failure.text, sizeof own->failure.text,
+                       "Cairn's MPI library has failed in rank %u, and says why above: not restarted", c->rank);
+        return PROGRAM_FAILED;
+    }
     if (report.phase == CAIRN_RELAY_ABORTED) {
         return failed(c, report.abort_status, "called MPI_Abort with error code", &report.abort_status);
     }

@@ -145,6 +145,7 @@ typedef struct cairn_control {
     } externals[CAIRN_CONTROL_EXTERNALS];
     uint32_t external_count;
     cairn_control_births births;
+    _Atomic int32_t has_library_failed; /* cairn_agent_note_failure */
     /* What this launch has passed on to the program, such as its nice value (agent/settings.c). */
     _Atomic uint32_t has_inherited[2]; /* for a process, for a thread */
     _Atomic int64_t inherited[2][24];

@@ -313,6 +313,11 @@ bool cairn_tree_take_death(cairn_tree *tree, cairn_tree_death *death)
     return true;
 }
 
+bool cairn_tree_has_library_failed(const cairn_tree *tree)
+{
+    return tree->control->has_library_failed;
+}
+
 pid_t cairn_tree_pid(const cairn_tree *tree)
 {
     return tree->program;

@@ -103,6 +103,8 @@ void cairn_tree_files_free(cairn_tree_files *files);
 int cairn_tree_descriptor(const cairn_tree *tree);
 /* If the program has ended, sets its status as waitpid does. */
 bool cairn_tree_has_ended(cairn_tree *tree, int *wait_status);
+/* Whether a library of Cairn's in the program has called cairn_agent_note_failure. */
+bool cairn_tree_has_library_failed(const cairn_tree *tree);
 /* The program's present process id. */
 pid_t cairn_tree_pid(const cairn_tree *tree);
 /* The program's ancestor, which ends only when the tree is empty, unless it is killed. */

@@ -25,6 +25,8 @@ pid_t cairn_agent_owner(void);
 int cairn_agent_open_memfd(pid_t pid, int fd);
 /* The same for the external with this id (image/tree.h). */
 int cairn_agent_open_external(uint64_t id);
+/* Tells the owner that this process is about to end for a failure of Cairn's, not the program's. */
+void cairn_agent_note_failure(void);
 /* This process. */
 pid_t cairn_agent_pid(void);
 

@@ -192,6 +192,15 @@ pid_t cairn_agent_owner(void)
     return control != NULL ? control->owner : 0;
 }
 
+void cairn_agent_note_failure(void)
+{
+    cairn_control *control = cairn_agent_attach();
+
+    if (control != NULL) {
+        control->has_library_failed = true;
+    }
+}
+
 pid_t cairn_agent_pid(void)
 {
     return (pid_t)CAIRN_SYSTEM_CALL(SYS_getpid);

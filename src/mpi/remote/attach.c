@@ -77,6 +77,12 @@ void back_abort(int exit_status, const char *format, ...)
     _exit(exit_status); /* as Open MPI does: an exit handler might wait for other ranks */
 }
 
+void remote_fail(const char *what, int cause)
+{
+    cairn_agent_note_failure();
+    back_abort(CAIRN_EXIT_FAILURE, "%s%s%s", what, cause != 0 ? ": " : "", cause != 0 ? strerror(cause) : "");
+}
+
 /* A later exit handler may still call MPI_Finalize. */
 static void report_exit(int status, void *unused)
 {
@@ -138,20 +144,21 @@ static const char *connect_to_companion(void)
     int fd = open_port(&header);
 
     if (fd < 0) {
-        return "cannot reach the rank's companion";
+        return "MPI_Init: cannot reach the rank's companion";
     }
     errno = 0;
     const bool is_mapped = header.version == PORT_VERSION && map(fd, &header);
 
     cairn_close(&fd);
     if (!is_mapped) {
-        return errno != 0 ? "cannot map the companion's memory" : "the companion is of another release of Cairn";
+        return errno != 0 ? "MPI_Init: cannot map the companion's memory"
+                          : "MPI_Init: the companion is of another release of Cairn";
     }
     rank = header.rank;
     size = header.count;
     errno = 0;
     if (!atomic_compare_exchange_strong(&remote_port.header->pid, &nobody, getpid())) {
-        return "another process of this rank has called MPI_Init, and not MPI_Finalize";
+        return "MPI_Init: another process of this rank has called MPI_Init, and not MPI_Finalize";
     }
     /* In this order, or the companion might take the new session for finalized, and drop its
      * pieces. */
@@ -164,17 +171,18 @@ void remote_attach(void)
 {
     cairn_agent_defer();
     errno = 0;
-    const char *failure =
-        cairn_agent_owner() > 0 ? connect_to_companion() : "this library works only under cairn run --transparent";
+    const char *failure = cairn_agent_owner() > 0 ? connect_to_companion()
+                                                  : "MPI_Init: this library works only under cairn run --transparent";
     const int cause = errno;
 
     if (failure != NULL) {
         unmap();
     }
     cairn_agent_allow();
-    if (failure != NULL) {
-        back_abort(CAIRN_EXIT_FAILURE, "MPI_Init: %s%s%s", failure, cause != 0 ? ": " : "",
-                   cause != 0 ? strerror(cause) : "");
+    if (failure != NULL && cause != 0) {
+        remote_fail(failure, cause);
+    } else if (failure != NULL) {
+        back_abort(CAIRN_EXIT_FAILURE, "%s", failure);
     }
     if (pthread_atfork(NULL, NULL, unmap) != 0 || on_exit(report_exit, NULL) != 0) {
         back_abort(CAIRN_EXIT_FAILURE, "MPI_Init: out of memory");

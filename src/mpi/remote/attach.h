@@ -18,6 +18,9 @@ void remote_ring_companion(void);
  * slice. */
 void remote_run_companion(void);
 
+/* Ends the run for a failure that is not the program's. `cause` is an errno, or 0. */
+_Noreturn void remote_fail(const char *what, int cause);
+
 /* A new descriptor of the file that the companion has given to cairn_relay_offer, or -1. Call it
  * between cairn_agent_defer and cairn_agent_allow. */
 int remote_open_offered(void);

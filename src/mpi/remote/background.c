@@ -73,7 +73,7 @@ void remote_leave(void)
         const int error = cairn_thread_start(&thread, run, NULL);
 
         if (error != 0) {
-            back_abort(CAIRN_EXIT_FAILURE, "cannot start the thread that continues sends: %s", strerror(error));
+            remote_fail("cannot start the thread that continues sends", error);
         }
         is_started = true;
     }

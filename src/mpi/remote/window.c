@@ -41,7 +41,7 @@ static bool attach(void)
         return true;
     }
     if (host == NULL && (host = map(0, window_host_bytes(back_size()))) == NULL) {
-        back_abort(CAIRN_EXIT_FAILURE, "MPI_Win_allocate_shared: cannot map the host's memory: %s", strerror(errno));
+        remote_fail("MPI_Win_allocate_shared: cannot map the host's memory", errno);
     }
     atomic_store(&host->ranks[back_rank()].is_in_use, true);
     if (host->region_bytes > WINDOW_TABLE_BYTES) {

@@ -57,6 +57,12 @@ run_transparent -n 2 -- ./script
 expect_code 127 "$what"
 expect_count "$err" '^cairn: run: rank 0 cannot start the program' 1
 
+afresh "a failure of Cairn's library, which a script ignores"
+# shellcheck disable=SC2016 # for the inner shell
+run_transparent -n 1 -- sh -c 'prlimit --nofile=4 "$@"; true' sh "${steps[@]}"
+expect_code 1 "$what"
+expect_count "$err" "^cairn: run: Cairn's MPI library has failed in rank 0" 1
+
 afresh "a limit on file sizes that is too low"
 as_user+=(prlimit --fsize=$((14 << 20)))
 run_transparent -n 1 -- true
