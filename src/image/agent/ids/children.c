@@ -190,7 +190,7 @@ CAIRN_WRAPPER pid_t wait4(pid_t pid, int *status, int options, struct rusage *us
     siginfo_t info = {0};
 
     if ((options & (WEXITED | WNOWAIT)) != 0 || pid == INT32_MIN) {
-        return (pid_t)cairn_agent_result(-EINVAL);
+        return (pid_t)cairn_agent_result(pid == INT32_MIN ? -ESRCH : -EINVAL);
     }
     if (wait_for(type, pid == 0 ? getpgrp() : pid > 0 ? pid : -pid, &info, options | WEXITED, usage) != 0) {
         return -1;
