@@ -291,6 +291,29 @@ static void open_listener(void)
     note_names(10);
 }
 
+static void share_port(void)
+{
+    for (int fd = 10; fd <= 11; fd++) {
+        const address at = fd == 10 ? ipv4(INADDR_LOOPBACK, 0) : name_of(10);
+
+        put(socket(AF_INET, SOCK_STREAM, 0), fd);
+        MUST(setsockopt(fd, SOL_SOCKET, SO_REUSEPORT, &(int){1}, sizeof(int)) == 0 &&
+             bind(fd, &at.any, at.bytes) == 0 && listen(fd, 1) == 0);
+    }
+    MUST(setsockopt(10, SOL_SOCKET, SO_REUSEPORT, &(int){0}, sizeof(int)) == 0);
+}
+
+static void check_shared_port(void)
+{
+    MUST(is_same(name_of(10), name_of(11)) && option(10, SOL_SOCKET, SO_REUSEPORT) == 0 &&
+         option(11, SOL_SOCKET, SO_REUSEPORT) == 1);
+}
+
+static void shared_port(void)
+{
+    bed_round_trip(share_port, check_shared_port);
+}
+
 static void taken_port(void)
 {
     bed b = {.prepare = open_listener};
@@ -384,5 +407,6 @@ static void version_1(void)
 }
 
 UNIT_MAIN("descriptors: sockets", {"begin", begin}, {"Unix sockets", unix_sockets},
-          {"descriptors in transit", descriptors_in_transit}, {"TCP", tcp}, {"UDP", udp}, {"a taken port", taken_port},
-          {"passing states", passing_states}, {"version 1", version_1})
+          {"descriptors in transit", descriptors_in_transit}, {"TCP", tcp}, {"UDP", udp},
+          {"a shared port", shared_port}, {"a taken port", taken_port}, {"passing states", passing_states},
+          {"version 1", version_1})

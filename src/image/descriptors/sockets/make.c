@@ -175,8 +175,9 @@ static bool configure(const cairn_descriptors *model, uint32_t index)
         ok = ok && send(object->fd, "", 1, MSG_DONTWAIT | MSG_NOSIGNAL) == 1;
     }
     cairn_close(&socket->stand_in);
-    return ok && (socket->state == FD_LISTENING || (cairn_socket_set(object->fd, SO_REUSEADDR, 0) &&
-                                                    cairn_socket_set_options(socket, object->fd, false)));
+    return ok && cairn_socket_set(object->fd, SO_REUSEADDR, 0) &&
+           (socket->domain == AF_UNIX || cairn_socket_set(object->fd, SO_REUSEPORT, 0)) &&
+           cairn_socket_set_options(socket, object->fd, false);
 }
 
 /* An unconnected socket reports ENOTCONN, and is shut down all the same. */

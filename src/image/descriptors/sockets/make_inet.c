@@ -16,7 +16,7 @@ static const fd_address loopback = {
     .v6 = {.sin6_family = AF_INET6, .sin6_addr.s6_addr = {[10] = 0xff, 0xff, 127, 0, 0, 1}}};
 
 /* Returns -1 with errno set. `like` has the options, and may be NULL. */
-static int bound_socket(const fd_socket *like, const fd_address *address)
+static int bound_socket(const fd_socket *like, const fd_address *address, bool shares_port)
 {
     const int type = like != NULL ? (int)like->type : SOCK_STREAM;
     int fd = socket(address->any.sa_family, type | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
@@ -24,6 +24,7 @@ static int bound_socket(const fd_socket *like, const fd_address *address)
 
     if (fd >= 0 && ((like != NULL && !cairn_socket_set_options(like, fd, true)) ||
                     (type == SOCK_STREAM && !cairn_socket_set(fd, SO_REUSEADDR, 1)) ||
+                    (shares_port && !cairn_socket_set(fd, SO_REUSEPORT, 1)) ||
                     (is_bound && bind(fd, &address->any, address->bytes) != 0))) {
         cairn_close(&fd);
     }
@@ -66,7 +67,7 @@ static bool end_time_wait(uint16_t port)
     for (size_t i = 0; i < count && !has_listener; i++) {
         int fd = list[i].is_in_time_wait && cairn_address_is_loopback(&list[i].remote) &&
                          cairn_address_is_loopback(&list[i].own)
-                     ? bound_socket(NULL, &list[i].remote)
+                     ? bound_socket(NULL, &list[i].remote, false)
                      : -1;
 
         if (fd >= 0) {
@@ -93,14 +94,14 @@ bool cairn_socket_free_ports(const fd_socket *socket)
 static bool try_connection(fd_object *object, const fd_address *own, const fd_socket *peer, const fd_address *remote,
                            int *peer_fd)
 {
-    int listener = bound_socket(object->socket, own);
+    int listener = bound_socket(object->socket, own, false);
 
     if (listener < 0) {
         return false;
     }
     const fd_address bound = cairn_address_of(listener, false);
     const fd_address target = cairn_address_convert(&bound, remote->any.sa_family, cairn_address_port(&bound));
-    bool ok = listen(listener, SOMAXCONN) == 0 && (*peer_fd = bound_socket(peer, remote)) >= 0 &&
+    bool ok = listen(listener, SOMAXCONN) == 0 && (*peer_fd = bound_socket(peer, remote, false)) >= 0 &&
               connect_to(*peer_fd, &target);
 
     /* Some other process may connect just now. */
@@ -136,6 +137,21 @@ static bool try_with_stand_in(fd_object *object, bool may_differ)
                           socket->remote.bytes == 0 || may_differ ? &any : &socket->remote, &socket->stand_in);
 }
 
+/* The program may have switched off the option that allowed this. */
+static bool shares_port(const cairn_descriptors *model, const fd_socket *socket)
+{
+    for (uint32_t i = 0; i < model->object_count && cairn_address_is_named(&socket->own); i++) {
+        const fd_socket *other = cairn_fd_socket(model, i);
+
+        if (other != NULL && other != socket && other->type == socket->type &&
+            (cairn_fd_is_udp(other) || other->state != FD_CONNECTED) &&
+            cairn_address_port(&other->own) == cairn_address_port(&socket->own)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool try_make(cairn_descriptors *model, fd_object *object, bool may_differ)
 {
     const fd_socket *socket = object->socket;
@@ -146,7 +162,7 @@ static bool try_make(cairn_descriptors *model, fd_object *object, bool may_diffe
         return peer == NULL ? try_with_stand_in(object, may_differ)
                             : try_connection(object, &socket->own, peer->socket, &peer->socket->own, &peer->fd);
     }
-    object->fd = bound_socket(socket, &socket->own);
+    object->fd = bound_socket(socket, &socket->own, shares_port(model, socket));
     bool ok = object->fd >= 0;
     if (ok && socket->state == FD_LISTENING) {
         ok = listen(object->fd, (int)socket->backlog) == 0 && cairn_socket_set(object->fd, SO_REUSEADDR, 0) &&

@@ -209,7 +209,9 @@ bool cairn_socket_set_options(const fd_socket *socket, int fd, bool early)
 
     for (const option *which = NULL; (which = take_option(&in, &found)) != NULL;) {
         const bool is_early = (which->use & EARLY) != 0;
-        const bool is_reuse = which->level == SOL_SOCKET && which->name == SO_REUSEADDR; /* set at both times */
+        /* A restore needs these for itself, and so sets them at both times. */
+        const bool is_reuse =
+            which->level == SOL_SOCKET && (which->name == SO_REUSEADDR || which->name == SO_REUSEPORT);
 
         if (is_buffer(which)) {
             found.number /= 2; /* the kernel doubles it */
