@@ -13,12 +13,13 @@ is_protected() {
     "$cairn" status --json "$dir" | grep -Eq '"warning": ?null'
 }
 
-# Rank 1 has an inotify descriptor from file 1 until file 2.
+# Rank 1 has an inotify watch from file 1 until file 2.
 echo '#include <stdlib.h>
 #include <sys/inotify.h>
 #include <unistd.h>
 static void await(const char *name) { while (access(name, F_OK)) usleep(50000); }
 int main(void) { await("1"); int fd = atoi(getenv("OMPI_COMM_WORLD_RANK")) ? inotify_init() : -1;
+    inotify_add_watch(fd, ".", IN_MOVE_SELF);
     await("2"); close(fd); await("3"); return 0; }' >"$room/watcher.c"
 gcc "$room/watcher.c" -o "$room/watcher" || give_up "the program"
 
