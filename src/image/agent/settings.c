@@ -12,11 +12,10 @@
 #include <sys/resource.h>
 
 /* The headers of Linux 4.18 lack most of these. */
-enum { SYSTEM_CALL_LANDLOCK_RESTRICT_SELF = 446 };
 enum { GET_SPECULATION = 52, SET_SPECULATION, SET_USER_DISPATCH = 59, SET_MDWE = 65, GET_MDWE, SET_MERGE, GET_MERGE };
 enum { GET_CPUID = 0x1011, SET_CPUID };
 enum { MEMBARRIER_REGISTERS = 4 | 16 | 64 | 256, MEMBARRIER_GET_REGISTRATIONS = 512 };
-enum { POLICY_DEADLINE = 6, LOCK_ON_FAULT = 4, PAGE_BYTES = 4096 };
+enum { POLICY_DEADLINE = 6, LOCK_ON_FAULT = 4, PAGE_BYTES = 4096, PROTECTION_KEYS = 16 };
 
 #define OOM_PATH   "/proc/thread-self/oom_score_adj"
 #define OOM_OFFSET 1000 /* makes the score positive */
@@ -217,6 +216,46 @@ static long get_capabilities(const setting *which)
     return result < 0 ? result : (long)sets[1].effective << 32 | sets[0].effective;
 }
 
+/* No call shows a Landlock domain, but a thread in one cannot inspect a process outside it. */
+static long get_access_to_keeper(const setting *which)
+{
+    uint64_t list[2];
+
+    (void)which;
+    return CAIRN_SYSTEM_CALL(SYS_get_robust_list, cairn_self.control->keeper, &list[0], &list[1]) != -EPERM;
+}
+
+/* The keys of pkey_alloc, as bits. The kernel checks a key before it finds the address unmapped. */
+static long get_keys(const setting *which)
+{
+    long keys = 0;
+
+    (void)which;
+    for (int key = 1; key < PROTECTION_KEYS; key++) {
+        if (CAIRN_SYSTEM_CALL(SYS_pkey_mprotect, UINT64_C(1) << 63, PAGE_BYTES, PROT_NONE, key) == -ENOMEM) {
+            keys |= 1L << key;
+        }
+    }
+    return keys;
+}
+
+/* The kernel gives out the lowest free key. Each thread's rights are in its signal frame. */
+static long set_keys(const setting *which, long value)
+{
+    long keys = 0;
+
+    (void)which;
+    for (long key; (value & ~keys) != 0; keys |= 1L << key) {
+        if ((key = CAIRN_SYSTEM_CALL(SYS_pkey_alloc, 0, 0)) < 0) {
+            return key;
+        }
+    }
+    for (keys &= ~value; keys != 0; keys &= keys - 1) {
+        (void)CAIRN_SYSTEM_CALL(SYS_pkey_free, __builtin_ctzl((unsigned long)keys));
+    }
+    return 0;
+}
+
 /* ---------------------------------------------------------------- the list */
 
 /* An undumpable process cannot write its files in /proc, and a policy resets the timer slack. */
@@ -228,6 +267,7 @@ static const setting process_settings[] = {
     {get_barriers, set_barriers, "cannot register for membarrier", 0, 0},
     {get_option, set_option, "cannot forbid writable code (PR_SET_MDWE)", GET_MDWE, SET_MDWE},
     {get_option, set_option, "cannot make it undumpable", PR_GET_DUMPABLE, PR_SET_DUMPABLE},
+    {get_keys, set_keys, "cannot allocate its protection keys (pkey_alloc)", 0, 0},
     {get_descriptor_table, NULL, "has a local descriptor table (modify_ldt)", 0, 0},
     {0},
 };
@@ -249,6 +289,7 @@ static const setting thread_settings[] = {
     {get_deadline_policy, NULL, "has a thread with the policy SCHED_DEADLINE", 0, 0},
     {get_credentials, NULL, "has changed its user or its groups", 0, 0},
     {get_capabilities, NULL, "has given up capabilities", 0, 0},
+    {get_access_to_keeper, NULL, "has restricted itself with Landlock", 0, 0},
     {0},
 };
 
@@ -278,8 +319,9 @@ static const char *save(int kind, cairn_settings *saved)
         const setting *which = &lists[kind][i];
         const long inherited = cairn_self.control->inherited[kind][i];
         const long value = which->get(which);
-        /* In a user namespace root gains capabilities by executing a program. */
-        const bool is_same = which->get == get_capabilities ? (inherited & ~value) == 0 : value == inherited;
+        /* Only a loss of rights counts: in a user namespace root gains some by executing a program. */
+        const bool is_right = which->get == get_capabilities || which->get == get_access_to_keeper;
+        const bool is_same = is_right ? (inherited & ~value) == 0 : value == inherited;
 
         saved->values[i] = is_same || inherited < 0 ? -1 : value;
         if (saved->values[i] >= 0 && which->set == NULL) {
@@ -345,11 +387,8 @@ static void note_call(long number, const long arguments[6])
             cairn_this_thread.rseq.area = 0;
         }
         break;
-    case SYS_add_key:
-        cairn_self.refusal = "has put a key into a keyring of the kernel";
-        break;
     default:
-        cairn_self.refusal = "has restricted itself with Landlock";
+        cairn_self.refusal = "has put a key into a keyring of the kernel";
     }
 }
 
@@ -380,7 +419,7 @@ bool cairn_settings_call(long number, const long arguments[6], long *result)
         return true;
     }
     if (number != SYS_prctl && number != SYS_seccomp && number != SYS_membarrier && number != SYS_add_key &&
-        number != CAIRN_SYSTEM_CALL_RSEQ && number != SYSTEM_CALL_LANDLOCK_RESTRICT_SELF) {
+        number != CAIRN_SYSTEM_CALL_RSEQ) {
         return false;
     }
     const int option = number == SYS_prctl ? (int)arguments[0] : 0;
