@@ -24,6 +24,7 @@ static void settings_come_back(void)
 
     bed_run_case("changed_settings");
     bed_run_case("death_signal");
+    bed_run_case("protection_keys");
 
     bed_start_with(&bed, SUBJECT("own_rseq"), "GLIBC_TUNABLES=glibc.pthread.rseq=0", false);
     bed_cycle(&bed);
@@ -40,6 +41,11 @@ static void the_next_launch_has_its_own_settings(void)
     CU_ASSERT(prctl(PR_SET_TIMERSLACK, 7777L) == 0);
     bed_restore(&bed);
     CU_ASSERT_EQUAL(bed_finish(&bed), 0);
+}
+
+static void children_without_fork(void)
+{
+    bed_run_case("children_without_fork");
 }
 
 static void bad_pointers(void)
@@ -71,4 +77,4 @@ static void refusals(void)
 
 UNIT_MAIN("tree kernel", {"threads of the library", threads_of_the_library}, {"settings come back", settings_come_back},
           {"the next launch has its own settings", the_next_launch_has_its_own_settings},
-          {"bad pointers", bad_pointers}, {"refusals", refusals})
+          {"children without fork", children_without_fork}, {"bad pointers", bad_pointers}, {"refusals", refusals})

@@ -264,7 +264,7 @@ static _Noreturn void enter(uint64_t vdso, uint64_t bytes)
 
 /* ---------------------------------------------------------------- the start of a process */
 
-static void after_fork(void)
+void cairn_cut_after_fork(void)
 {
     cairn_self.pid = (pid_t)CAIRN_SYSTEM_CALL(SYS_getpid);
     cairn_this_thread.real_id = 0;
@@ -279,7 +279,7 @@ __attribute__((constructor)) static void start(void)
     const int error_number = errno;
     void *stack = cairn_agent_attach() != NULL ? cairn_stack_new() : NULL;
 
-    if (stack != NULL && pthread_atfork(NULL, NULL, after_fork) == 0) {
+    if (stack != NULL && pthread_atfork(NULL, NULL, cairn_cut_after_fork) == 0) {
         cairn_stack_use(stack);
         cairn_settings_start();
         cairn_frames_start();
@@ -289,7 +289,7 @@ __attribute__((constructor)) static void start(void)
         }
         cairn_shown_process.first_vdso = vdso_start;
         cairn_shown_process.entry = (uint64_t)enter;
-        cairn_handlers_install();
+        cairn_handlers_start();
         cairn_cut_claim();
         (void)CAIRN_SYSTEM_CALL(SYS_rt_sigprocmask, SIG_UNBLOCK, &signal, NULL, 8);
     }

@@ -322,7 +322,8 @@ CAIRN_WRAPPER long syscall(long number, ...)
         result = CAIRN_SYSTEM_CALL(SYS_times, a[0]);
         return result == -EFAULT ? cairn_agent_result(result) : times((struct tms *)a[0]);
     default:
-        if (cairn_system_v_syscall(number, a, &result) || cairn_agent_syscall(number, a, &result)) {
+        if (cairn_system_v_syscall(number, a, &result) || cairn_forks_call(number, a, &result) ||
+            cairn_agent_syscall(number, a, &result)) {
             return result;
         }
     }

@@ -22,9 +22,14 @@ _Static_assert(sizeof(cairn_kernel_action) == 32, "the entry finds a handler by 
 static _Atomic bool is_changing;
 static _Atomic uint64_t interrupting; /* the signals that siginterrupt has named */
 
+static bool is_of_batch_system(int signal)
+{
+    return signal == SIGTERM || signal == SIGUSR1 || signal == SIGUSR2;
+}
+
 static bool is_shielded(int signal)
 {
-    return cairn_self.control->is_shielded && (signal == SIGTERM || signal == SIGUSR1 || signal == SIGUSR2);
+    return cairn_self.control->is_shielded && is_of_batch_system(signal);
 }
 
 bool cairn_shield_drops(const siginfo_t *info)
@@ -189,7 +194,6 @@ static cairn_kernel_action wrap(int signal, cairn_kernel_action action)
     return action;
 }
 
-/* After a restore the shield may have come or gone. */
 static void install(int signal)
 {
     cairn_kernel_action now = {0};
@@ -209,13 +213,29 @@ static bool is_for_program(int signal)
     return signal > 0 && signal <= SIGNALS && signal != CAIRN_CANCEL_SIGNAL && signal != CAIRN_CUT_SIGNAL;
 }
 
-void cairn_handlers_install(void)
+void cairn_handlers_start(void)
 {
     for (int signal = 1; signal <= SIGNALS; signal++) {
         if (is_for_program(signal)) {
             install(signal);
         }
     }
+}
+
+/* The shield may have come or gone. Other handlers that were set by raw system calls stay as they
+ * are: one may call its predecessor through the entry, which would then lead back to itself. */
+void cairn_handlers_restore(void)
+{
+    for (int signal = 1; signal <= SIGNALS; signal++) {
+        if (is_of_batch_system(signal)) {
+            install(signal);
+        }
+    }
+}
+
+void cairn_handlers_take_cancel(void)
+{
+    install(CAIRN_CANCEL_SIGNAL);
 }
 
 void cairn_handlers_after_fork(void)
@@ -252,6 +272,9 @@ static int change(int signal, struct sigaction *action, struct sigaction *old)
         old->sa_handler = (sighandler_t)before.handler;
         old->sa_flags = (int)(((unsigned)old->sa_flags & ~own_flags) | (before.flags & own_flags));
         old->sa_mask.__val[0] &= before.mask;
+    } else if (result == 0 && old->sa_handler == SIG_DFL &&
+               ((unsigned)old->sa_flags & before.flags & SA_RESETHAND) != 0 && (before.flags & SA_RESTART) == 0) {
+        old->sa_flags &= ~SA_RESTART; /* the kernel has reset the handler, and kept the flags */
     }
     if (owns_memory) {
         is_changing = false;

@@ -1,17 +1,37 @@
 /* The inside of the agent, which is preloaded into every process of a tree.
  *
- *     attach.c   finds the control block         ids/       process ids in calls, waits and paths
- *     cut.c      stops and restores threads      shell.c    system and popen
- *     state.c    what only the kernel knows      exec.c     keeps the signal from a new program
- *     settings.c nice values, prctl and such     preload.c  keeps LD_PRELOAD complete
- *     timers.c   POSIX timers                    lend.c     descriptors for the owner
- *     handlers.c the program's handlers; shield
+ *     attach.c     finds the control block          cut.c       stops and restores threads
+ *     state.c      what only the kernel knows       settings.c  nice values, prctl and such
+ *     timers.c     POSIX timers                     lend.c      descriptors for the owner
+ *     handlers.c   the program's handlers; shield   peers.c     the id of a socket's peer
+ *
+ * Time, and calls that a cut interrupts:
+ *
+ *     clocks.c     continues the clocks             deadlines.c absolute times; syscall(2)
+ *     waits.c      repeats sleeps and polls         continue.c  continues all other calls
+ *     remainder.c  what is left of such a call
+ *
+ * New processes and programs:
+ *
+ *     forks.c      _Fork and clone                  exec.c      keeps the signal from a new program
+ *     shell.c      system and popen                 preload.c   keeps LD_PRELOAD complete
+ *
+ * System V objects:
+ *
+ *     system_v.c   their calls                      system_v_state.c  histories and SEM_UNDO
  *
  * In threads/:
  *
- *     threads.c  new threads, and their ids      stacks.c   the agent's own stacks
- *     notify.c   threads that glibc starts       frames.c   vector registers in signal frames
- *     robust.c   robust mutexes
+ *     threads.c    new threads, and their ids       stacks.c    the agent's own stacks
+ *     notify.c     threads that glibc starts        frames.c    vector registers in signal frames
+ *     robust.c     robust mutexes
+ *
+ * In ids/:
+ *
+ *     ids.c        ids in calls                     children.c  fork, spawn and wait
+ *     clone.c      the ids of restored threads      paths.c     paths in /proc
+ *     proc.c       the contents of /proc            dlopen.c    $ORIGIN
+ *     owners.c     other users and groups           broker.c    asks the keeper outside
  *
  * It uses only the C library. Its handler runs at any instruction, so that part makes its system
  * calls itself and allocates by mmap. */
@@ -67,7 +87,7 @@ typedef struct cairn_agent_thread {
     volatile uint32_t deferred_slot; /* plus 1; 0: no stop is waiting for the thread */
     /* Set by a restore, and 0 in a thread that has not been through one. */
     int32_t real_id, library_id;
-    int32_t *id_word; /* where glibc has library_id */
+    int32_t *id_word; /* where glibc has library_id; NULL in a child of clone */
     cairn_rseq rseq;  /* what the program has registered through syscall(2) */
 } cairn_agent_thread;
 
@@ -127,6 +147,11 @@ cairn_control_id *cairn_agent_entry(int32_t previous);
 
 /* cut.c: makes the agent's handler that of the signal, and passes glibc's uses of it on. */
 void cairn_cut_claim(void);
+/* In a new process with a copy of its parent's memory. Async-signal-safe. */
+void cairn_cut_after_fork(void);
+
+/* forks.c: for syscall(2), like cairn_agent_syscall. */
+bool cairn_forks_call(long number, const long arguments[6], long *result);
 
 /* settings.c: NULL in place of a thread's settings means those of the process. Saving returns what
  * cannot be saved, or NULL. */
@@ -147,8 +172,8 @@ void cairn_frames_save(void);
 void cairn_frames_restore(void);
 void cairn_frame_restore(const ucontext_t *context);
 size_t cairn_frame_state_bytes(const ucontext_t *context);
-/* The last step of a handler that may have lived through a restore. It may return from the
- * handler. */
+/* The last step of a handler that may have lived through a restore, with all signals blocked. It
+ * may return from the handler. */
 void cairn_frame_fit(ucontext_t *context);
 
 /* threads.c: glibc takes the agent's signal when it starts its first thread. After
@@ -194,8 +219,11 @@ void cairn_timers_restore(void);
 /* lend.c: serves the request in the control block. */
 void cairn_lend(const cairn_control *control);
 
-/* handlers.c: takes over the handlers that the kernel has, at the start and after a restore. */
-void cairn_handlers_install(void);
+/* handlers.c: the first takes over the handlers that the kernel has. */
+void cairn_handlers_start(void);
+void cairn_handlers_restore(void);
+/* Takes over glibc's handler of CAIRN_CANCEL_SIGNAL too. */
+void cairn_handlers_take_cancel(void);
 void cairn_handlers_after_fork(void);
 bool cairn_shield_drops(const siginfo_t *info);
 
@@ -217,6 +245,10 @@ long cairn_stack_change(const stack_t *next, stack_t *old);
 
 /* children.c: a wait that has returned must learn its child's stable id before a stop. */
 void cairn_children_settle(void);
+/* No stop comes between these two, around the creation of a child. The second takes the result of
+ * the system call, and returns what the program is to see. */
+void cairn_before_child(void);
+pid_t cairn_after_vfork(long result);
 
 /* robust.c: makes the kernel release the robust mutexes of this restored thread when it exits. */
 void cairn_robust_restore(void);

@@ -174,7 +174,7 @@ void cairn_state_restore_process(void)
                                 "cannot set the action of a signal");
         }
     }
-    cairn_handlers_install();
+    cairn_handlers_restore();
     restore_pending(0);
     (void)CAIRN_SYSTEM_CALL(SYS_umask, creation_mask);
     (void)CAIRN_SYSTEM_CALL(SYS_prctl, PR_SET_CHILD_SUBREAPER, is_subreaper);
@@ -238,8 +238,8 @@ void cairn_state_save(cairn_thread_state *thread, bool is_first)
     (void)CAIRN_SYSTEM_CALL(SYS_prctl, PR_GET_PDEATHSIG, &thread->death_signal);
     (void)CAIRN_SYSTEM_CALL(SYS_get_robust_list, 0, &thread->robust_list, &thread->robust_list_bytes);
     (void)CAIRN_SYSTEM_CALL(SYS_prctl, PR_GET_TID_ADDRESS, &thread->id_word);
-    thread->shown.library_id = thread->id_word != NULL ? *thread->id_word : 0;
-    refuse(thread->id_word == NULL ? "has a thread that the C library has not created" : NULL);
+    thread->shown.library_id = thread->id_word != NULL ? *thread->id_word : thread->shown.id;
+    refuse(thread->id_word == NULL && !thread->is_main ? "has a thread that the C library has not created" : NULL);
     refuse(cairn_settings_save(&thread->settings));
     save_rseq(thread);
 }

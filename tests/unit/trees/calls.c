@@ -148,6 +148,7 @@ static long receive_until_cancelled(int fd, char *data)
 {
     pthread_cleanup_push(note_cleanup, data);
     (void)recv(fd, data + 1, 12, MSG_WAITALL);
+    pthread_testcancel(); /* from glibc 2.41 on, a call that has received something returns first */
     pthread_cleanup_pop(0);
     return 0;
 }
@@ -386,13 +387,43 @@ static long wait_for_lock(int fd, char *data)
     return flock(open(".", O_RDONLY), LOCK_EX) < 0 ? errno : 0;
 }
 
+typedef struct kernel_action {
+    void (*handler)(int signal);
+    uint64_t flags, restorer, mask;
+} kernel_action;
+
+static kernel_action first_action;
+static volatile sig_atomic_t chained;
+
+static void chain(int signal)
+{
+    CHECK(chained++ == 0);
+    first_action.handler(signal);
+    chained++;
+}
+
+/* As a library does that bypasses sigaction. */
+static void install_chain(int signal)
+{
+    CHECK(sigaction(signal, &(struct sigaction){.sa_handler = ignore}, NULL) == 0);
+    CHECK(syscall(SYS_rt_sigaction, signal, NULL, &first_action, 8) == 0);
+    kernel_action action = first_action;
+    action.handler = chain;
+    CHECK(syscall(SYS_rt_sigaction, signal, &action, NULL, 8) == 0);
+}
+
 static void own_signals(void)
 {
     struct sigaction old;
 
+    CHECK(sigaction(SIGINT, &(struct sigaction){.sa_handler = ignore, .sa_flags = (int)SA_RESETHAND}, NULL) == 0);
+    CHECK(raise(SIGINT) == 0 && sigaction(SIGINT, NULL, &old) == 0);
+    CHECK(old.sa_handler == SIG_DFL && (old.sa_flags & SA_RESTART) == 0);
+    install_chain(SIGWINCH);
     CHECK(sigaction(SIGHUP, &(struct sigaction){.sa_handler = ignore}, NULL) == 0);
     gate();
     CHECK(sigaction(SIGHUP, NULL, &old) == 0 && old.sa_handler == ignore && (old.sa_flags & SA_RESTART) == 0);
+    CHECK(raise(SIGWINCH) == 0 && chained == 2);
     check_interrupts(wait_for_data);
     check_interrupts(wait_for_event);
     check_interrupts(wait_for_semaphore);

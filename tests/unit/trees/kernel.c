@@ -89,7 +89,7 @@ static void thread_timers(void)
     timer_t before;
     timer_t after;
 
-    CHECK(timer_create(CLOCK_MONOTONIC, &event, &before) == 0);
+    CHECK(timer_create(CLOCK_MONOTONIC, &event, &before) == 0 && before != NULL);
     expire(before);
     gate();
     expire(before);
@@ -202,6 +202,55 @@ static void own_rseq(void)
     CHECK(first != 0 || (syscall(334, area, sizeof area, 0, 42) == -1 && errno == EBUSY));
 }
 
+/* Without protection keys in the processor, each call fails. */
+static void protection_keys(void)
+{
+    const int unused = pkey_alloc(0, 0);
+    const int key = pkey_alloc(0, PKEY_DISABLE_WRITE);
+
+    (void)pkey_free(unused);
+    gate();
+    CHECK(key < 0 || (pkey_get(key) == PKEY_DISABLE_WRITE && pkey_alloc(0, 0) == unused && pkey_free(key) == 0));
+}
+
+static int await_byte(void *ends)
+{
+    const pid_t pid = getpid();
+    char byte = 0;
+
+    return read(*(int *)ends, &byte, 1) != 1 || getpid() != pid;
+}
+
+static pid_t await_byte_in(long child, int *ends)
+{
+    if (child == 0) {
+        _exit(await_byte(ends));
+    }
+    return (pid_t)child;
+}
+
+static void children_without_fork(void)
+{
+    static _Alignas(16) char stack[64 << 10];
+    uint64_t of_clone3[8] = {[4] = SIGCHLD};
+    pid_t children[5] = {0};
+    int ends[2];
+
+    CHECK(pipe(ends) == 0);
+    children[0] = clone(await_byte, stack + sizeof stack, SIGCHLD, ends);
+    children[1] = await_byte_in(syscall(SYS_fork), ends);
+    children[2] = await_byte_in(syscall(SYS_clone, (long)SIGCHLD, 0L, 0L, 0L, 0L), ends);
+    children[3] = await_byte_in(syscall(435, of_clone3, sizeof of_clone3), ends); /* from Linux 5.3 on */
+#if __GLIBC_PREREQ(2, 34)
+    children[4] = await_byte_in(_Fork(), ends);
+#endif
+    gate();
+    CHECK(write(ends[1], "12345", 5) == 5);
+    for (int i = 0; i < 5; i++) {
+        CHECK((i >= 3 && children[i] <= 0) || reap(children[i]) == 0);
+    }
+}
+
 static void *outlive_main(void *main_thread)
 {
     int ready[2];
@@ -262,11 +311,17 @@ static void filter(void)
                prctl(PR_SET_SECCOMP, (long)SECCOMP_MODE_FILTER, &(struct sock_fprog){1, &allow}) == 0);
 }
 
+static long call_raw(long number, long first)
+{
+    __asm__ volatile("syscall" : "+a"(number) : "D"(first), "S"(0L) : "rcx", "r11", "memory");
+    return number;
+}
+
 static void landlock(void)
 {
     const long rules = syscall(444, &(uint64_t){1 << 11 /* making block devices */}, sizeof(uint64_t), 0);
 
-    refused_if(rules >= 0 && prctl(PR_SET_NO_NEW_PRIVS, 1L, 0L, 0L, 0L) == 0 && syscall(446, rules, 0) == 0 &&
+    refused_if(rules >= 0 && prctl(PR_SET_NO_NEW_PRIVS, 1L, 0L, 0L, 0L) == 0 && call_raw(446, rules) == 0 &&
                close((int)rules) == 0);
 }
 
@@ -286,11 +341,11 @@ int main(int argc, char **argv)
     static const struct {
         const char *name;
         void (*run)(void);
-    } cases[] = {CASE(asynchronous_read),  CASE(look_up),   CASE(queue_notification),
-                 CASE(thread_timers),      CASE(set_group), CASE(changed_settings),
-                 CASE(inherited_settings), CASE(own_rseq),  CASE(death_signal),
-                 CASE(bad_pointers),       CASE(filter),    CASE(landlock),
-                 CASE(descriptor_table)};
+    } cases[] = {CASE(asynchronous_read),  CASE(look_up),         CASE(queue_notification),
+                 CASE(thread_timers),      CASE(set_group),       CASE(changed_settings),
+                 CASE(inherited_settings), CASE(own_rseq),        CASE(death_signal),
+                 CASE(bad_pointers),       CASE(filter),          CASE(landlock),
+                 CASE(descriptor_table),   CASE(protection_keys), CASE(children_without_fork)};
 
     CHECK(sem_init(&called, 0, 0) == 0 && pthread_barrier_init(&barrier, NULL, 2) == 0);
     for (size_t i = 0; argc == 2 && i < sizeof cases / sizeof *cases; i++) {

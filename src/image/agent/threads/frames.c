@@ -90,9 +90,13 @@ void cairn_frames_start(void)
     host = read_layout();
 }
 
+/* A permission outlasts a stay on a processor without AMX. */
 void cairn_frames_save(void)
 {
-    (void)CAIRN_SYSTEM_CALL(SYS_arch_prctl, GET_PERMITTED, &permitted);
+    uint64_t now = 0;
+
+    (void)CAIRN_SYSTEM_CALL(SYS_arch_prctl, GET_PERMITTED, &now);
+    permitted |= now;
 }
 
 /* No thread has an alternate stack yet, so none can be too small for the permission. */
@@ -148,7 +152,6 @@ void cairn_frame_fit(ucontext_t *context)
     if (old->components == components && old->bytes == bytes) {
         return;
     }
-    (void)cairn_agent_set_mask(UINT64_MAX);
     char *space = (char *)(((uintptr_t)alloca(bytes + sizeof(uint32_t) + 63) + 63) & ~(uintptr_t)63);
     xsave_area *area = memcpy(memset(space, 0, bytes), old, old->bytes < bytes ? old->bytes : bytes);
     memcpy(space + bytes, &(uint32_t){LAST_MAGIC}, sizeof(uint32_t));

@@ -195,6 +195,10 @@ CAIRN_WRAPPER int timer_create(clockid_t clock, struct sigevent *event, timer_t 
         own.sigev_value.sival_ptr = (void *)++last_serial;
         own._sigev_un._tid = listener;
         result = create_timer(clock, &own, id);
+        if (result == 0 && *id == NULL) { /* glibc's id of such a timer is never NULL, and programs test that */
+            result = create_timer(clock, &own, id);
+            (void)CAIRN_SYSTEM_CALL(SYS_timer_delete, 0);
+        }
     } else {
         errno = EAGAIN;
     }

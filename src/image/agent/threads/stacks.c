@@ -203,7 +203,6 @@ static void take_stack_from(ucontext_t *context)
         return;
     }
     if (saved->ss_sp != program.ss_sp || saved->ss_size != program.ss_size || saved->ss_flags != program.ss_flags) {
-        (void)cairn_agent_set_mask(UINT64_MAX);
         disarm();
         (void)CAIRN_SYSTEM_CALL(SYS_sigaltstack, saved, NULL);
         arm();
@@ -211,8 +210,10 @@ static void take_stack_from(ucontext_t *context)
     *saved = own_stack();
 }
 
+/* No restore must come after the frame has been fitted. The return sets the mask again. */
 void cairn_stack_return(ucontext_t *context)
 {
+    (void)cairn_agent_set_mask(UINT64_MAX);
     take_stack_from(context);
     cairn_frame_fit(context);
 }

@@ -4,6 +4,7 @@
  * keep that id from the kernel, where it may be another process's, and from new threads. */
 #include "image/agent/parts.h"
 
+#include <gnu/libc-version.h>
 #include <grp.h>
 #include <linux/futex.h>
 #include <pthread.h>
@@ -181,26 +182,47 @@ bool cairn_threads_start_own(void *(*function)(void *), pthread_t *thread)
     return has_started;
 }
 
+/* The thread must not take a signal that is meant for the program. */
+static void run_in_thread(void *(*function)(void *))
+{
+    const int error_number = errno;
+    const uint64_t mask = cairn_agent_set_mask(~CAIRN_SIGNAL_BIT(CAIRN_CUT_SIGNAL));
+    pthread_t thread;
+
+    if (cairn_threads_start_own(function, &thread)) {
+        await_exit(thread, NULL, 0);
+    }
+    (void)cairn_agent_set_mask(mask);
+    errno = error_number;
+}
+
 static void *do_nothing(void *unused)
 {
     return unused;
 }
 
-/* The thread must not take a signal that is meant for the program. */
 void cairn_threads_prepare(void)
 {
-    if (has_threads || cairn_agent_attach() == NULL) {
-        return;
+    if (!has_threads && cairn_agent_attach() != NULL) {
+        run_in_thread(do_nothing);
     }
-    const int error_number = errno;
-    const uint64_t mask = cairn_agent_set_mask(~CAIRN_SIGNAL_BIT(CAIRN_CUT_SIGNAL));
-    pthread_t thread;
+}
 
-    if (cairn_threads_start_own(do_nothing, &thread)) {
-        await_exit(thread, NULL, 0);
+/* glibc installs its handler at the first cancellation. */
+static void *take_cancel_handler(void *unused)
+{
+    (void)CAIRN_NEXT(pthread_cancel)(pthread_self());
+    cairn_handlers_take_cancel();
+    return unused;
+}
+
+/* From glibc 2.41 on, a cancellation ends a call only at glibc's own instruction. A thread that
+ * waits in continue.c would wait on, so the entry of the handler has to end its call. */
+static void prepare_cancellation(void)
+{
+    if (cairn_agent_attach() != NULL && strverscmp(gnu_get_libc_version(), "2.41") >= 0) {
+        run_in_thread(take_cancel_handler);
     }
-    (void)cairn_agent_set_mask(mask);
-    errno = error_number;
 }
 
 /* The kernel looks up the owner of such a mutex by the id in it. */
@@ -234,7 +256,7 @@ static int32_t restored_id(pthread_t thread)
 {
     const cairn_agent_thread *variables = variables_of(thread);
 
-    return variables->real_id != 0 && *variables->id_word > 0 ? variables->real_id : 0;
+    return variables->real_id != 0 && variables->id_word != NULL && *variables->id_word > 0 ? variables->real_id : 0;
 }
 
 CAIRN_WRAPPER int pthread_kill(pthread_t thread, int signal)
@@ -257,10 +279,12 @@ CAIRN_WRAPPER int pthread_kill(pthread_t thread, int signal)
 CAIRN_WRAPPER int pthread_cancel(pthread_t thread)
 {
     const __typeof__(&pthread_cancel) next = CAIRN_NEXT(pthread_cancel);
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
 
     if (pthread_equal(thread, pthread_self()) && cairn_this_thread.real_id == 0) {
         return next(thread);
     }
+    (void)pthread_once(&once, prepare_cancellation);
     cairn_agent_defer();
     const int32_t id = restored_id(thread);
     int failure = next(thread);
