@@ -2,7 +2,8 @@
 # What 0.2.0 stored for --transparent is still read. The sample is the DIR of a one-rank run that
 # was killed once and then stopped. Its program has read a line of input, printed it and
 # "incomplete", and keeps overwriting a file. The copies of the program and its libraries are left
-# out, so a resumed run reads everything else, and is then refused.
+# out, so a resumed run reads everything else, and is then refused. A second sample has an image of
+# version 2, with sockets, a terminal, a System V queue, a mapped file and a temporary one.
 in_memory=yes
 # shellcheck source=tests/mpi/common.sh
 . "$(dirname "$0")/../mpi/common.sh"
@@ -11,23 +12,31 @@ cd "$room" || exit 1
 
 unpack() {
     rm -rf transparent
-    zstd -dqc "$top/tests/released/transparent.tar.zst" | tar -x --no-same-owner || give_up "it cannot be unpacked"
+    zstd -dqc "$top/tests/released/transparent${1-}.tar.zst" | tar -x --no-same-owner || give_up "it cannot be unpacked"
 }
 resume() {
     run "$cairn" run --transparent -n "${1:-1}" --dir transparent -- ./tiny
 }
 
-echo "- the parts, the journal and the lists of mapped files"
-unpack
-run "$cairn" list transparent
-expect_text "$out" ' yes' "cairn list"
-run "$cairn" verify transparent
-cat "$out" "$err" | grep -F "transparent/transparent" >faults
-expect_text faults 'the copy of a mapped file is missing' "cairn verify"
-! grep -v 'the copy of a mapped file is missing' faults || fail "cairn verify finds other faults"
-rm -r transparent/transparent/*/mapped
-run "$cairn" verify transparent
-expect_code 0 "cairn verify without the lists"
+for sample in '' -2; do
+    echo "- the parts, the journal and the lists of mapped files of transparent$sample"
+    unpack "$sample"
+    run "$cairn" list transparent
+    expect_text "$out" ' yes' "cairn list"
+    run "$cairn" verify transparent
+    cat "$out" "$err" | grep -F "transparent/transparent" >faults
+    expect_text faults 'the copy of a mapped file is missing' "cairn verify"
+    ! grep -v 'the copy of a mapped file is missing' faults || fail "cairn verify finds other faults"
+    rm -r transparent/transparent/*/mapped
+    run "$cairn" verify transparent
+    expect_code 0 "cairn verify without the lists"
+done
+
+echo "- an image of version 2"
+unpack -2
+resume
+expect_code 66 "resuming version 2"
+expect_text "$err" 'cannot be resumed \(rank 0 on .*(copy|processor)' "resuming version 2"
 
 echo "- run.json, the companion's states, the image, the input and the output"
 unpack
