@@ -31,6 +31,8 @@ static void processor_clocks(void)
 {
     tree_bed bed;
 
+    bed_run_case("times of children");
+
     bed_start(&bed, SUBJECT("processor clocks"));
     bed_cycle(&bed);
     bed_open_gate(&bed);

@@ -316,6 +316,16 @@ static void restore_usage(usage *used, long owner)
     used->owner = owner;
 }
 
+/* The loader may have waited for children that the program never had. */
+static void subtract_stand_ins(struct rusage *earlier)
+{
+    struct rusage now = {0};
+
+    (void)CAIRN_SYSTEM_CALL(SYS_getrusage, RUSAGE_CHILDREN, &now);
+    timersub(&earlier->ru_utime, &now.ru_utime, &earlier->ru_utime);
+    timersub(&earlier->ru_stime, &now.ru_stime, &earlier->ru_stime);
+}
+
 /* Other threads and processes can read the clock too. */
 static void publish_usage(const usage *used, int bits)
 {
@@ -361,6 +371,7 @@ void cairn_clocks_restore(void)
     }
     restore_usage(&process_usage, CAIRN_SYSTEM_CALL(SYS_getpid));
     restore_usage(&children_usage, process_usage.owner);
+    subtract_stand_ins(&children_usage.earlier);
     publish_usage(&process_usage, 0);
 }
 

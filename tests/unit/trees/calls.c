@@ -324,6 +324,28 @@ static void processor_clocks(void)
     CHECK(write(other.ends[1], bytes, 2) == 2 && (long)join_thread(other.thread) == 2 && reap(child) == 0);
 }
 
+/* The leader of the process's group has ended, so a restore needs a stand-in for it. */
+static void times_of_children(void)
+{
+    struct rusage before;
+    struct rusage after;
+    pid_t child = fork();
+
+    if (child != 0) {
+        CHECK(reap(child) == 0);
+        return;
+    }
+    child = fork();
+    if (child == 0) {
+        _exit(pause());
+    }
+    CHECK(setpgid(child, child) == 0 && setpgid(0, child) == 0 && kill(child, SIGKILL) == 0 && reap(child) != 0);
+    CHECK(getrusage(RUSAGE_CHILDREN, &before) == 0);
+    gate();
+    CHECK(getrusage(RUSAGE_CHILDREN, &after) == 0);
+    CHECK(after.ru_utime.tv_usec == before.ru_utime.tv_usec && after.ru_stime.tv_usec == before.ru_stime.tv_usec);
+}
+
 /* The timer has expired five times, and will not do so again during the test. */
 static void overruns(void)
 {
@@ -438,7 +460,8 @@ int main(int argc, char **argv)
         void (*run)(void);
     } cases[] = {{"transfers", transfers},         {"under cuts", under_cuts},
                  {"bad arguments", bad_arguments}, {"processor clocks", processor_clocks},
-                 {"overruns", overruns},           {"own signals", own_signals}};
+                 {"overruns", overruns},           {"times of children", times_of_children},
+                 {"own signals", own_signals}};
 
     for (size_t i = 0; i < LARGE; i++) {
         text[i] = (char)(i % 251);
