@@ -54,11 +54,15 @@ static void bad_pointers(void)
 }
 
 /* The program ends before its gate if it cannot do that here. */
-static void check_refusal(const char *name, const char *text)
+static void check_refusal(const char *name, const char *text, bool is_restored)
 {
     tree_bed bed;
 
     bed_start(&bed, SUBJECT(name));
+    if (is_restored) {
+        bed_cycle(&bed);
+        bed_open_gate(&bed);
+    }
     if (bed_await_gate(&bed)) {
         CU_ASSERT(bed_is(&bed, bed_save(&bed), CAIRN_E_STATE, text));
         CU_ASSERT_EQUAL(bed_finish(&bed), 0);
@@ -70,9 +74,10 @@ static void check_refusal(const char *name, const char *text)
 
 static void refusals(void)
 {
-    check_refusal("filter", "seccomp filter");
-    check_refusal("landlock", "Landlock");
-    check_refusal("descriptor_table", "modify_ldt");
+    check_refusal("filter", "seccomp filter", false);
+    check_refusal("landlock", "Landlock", false);
+    check_refusal("late_landlock", "Landlock", true);
+    check_refusal("descriptor_table", "modify_ldt", false);
 }
 
 UNIT_MAIN("tree kernel", {"threads of the library", threads_of_the_library}, {"settings come back", settings_come_back},

@@ -325,6 +325,12 @@ static void landlock(void)
                close((int)rules) == 0);
 }
 
+static void late_landlock(void)
+{
+    gate();
+    landlock();
+}
+
 static void descriptor_table(void)
 {
     const struct user_desc segment = {.limit = 1, .seg_32bit = 1};
@@ -341,11 +347,12 @@ int main(int argc, char **argv)
     static const struct {
         const char *name;
         void (*run)(void);
-    } cases[] = {CASE(asynchronous_read),  CASE(look_up),         CASE(queue_notification),
-                 CASE(thread_timers),      CASE(set_group),       CASE(changed_settings),
-                 CASE(inherited_settings), CASE(own_rseq),        CASE(death_signal),
-                 CASE(bad_pointers),       CASE(filter),          CASE(landlock),
-                 CASE(descriptor_table),   CASE(protection_keys), CASE(children_without_fork)};
+    } cases[] = {CASE(asynchronous_read),    CASE(look_up),          CASE(queue_notification),
+                 CASE(thread_timers),        CASE(set_group),        CASE(changed_settings),
+                 CASE(inherited_settings),   CASE(own_rseq),         CASE(death_signal),
+                 CASE(bad_pointers),         CASE(filter),           CASE(landlock),
+                 CASE(late_landlock),        CASE(descriptor_table), CASE(protection_keys),
+                 CASE(children_without_fork)};
 
     CHECK(sem_init(&called, 0, 0) == 0 && pthread_barrier_init(&barrier, NULL, 2) == 0);
     for (size_t i = 0; argc == 2 && i < sizeof cases / sizeof *cases; i++) {
