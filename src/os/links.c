@@ -1,12 +1,19 @@
 #include "os/links.h"
 
 #include "base/text.h"
+#include "os/file.h"
 #include "os/path.h"
+#include "os/proc.h"
+#include "os/thread.h"
 
 #include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
+#include <sys/un.h>
 
 #define DELETED " (deleted)"
 
@@ -63,4 +70,25 @@ bool cairn_link_find(const char *shown, uint64_t inode, char path[static CAIRN_P
     }
     (void)closedir(directory);
     return is_found;
+}
+
+/* A server does not notice a datagram socket that connects to it. The path may be too long for an
+ * address, so that names a descriptor. */
+bool cairn_link_is_stale_socket(const char *path)
+{
+    struct sockaddr_un address = {.sun_family = AF_UNIX};
+    char link[CAIRN_PATH_BYTES];
+    struct stat about;
+    int file = open(path, O_PATH | O_NOFOLLOW | O_CLOEXEC);
+    int probe = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+
+    (void)snprintf(address.sun_path, sizeof address.sun_path, "%.100s",
+                   cairn_proc_path(link, cairn_thread_id(), "fd/%d", file));
+    const bool is_stale = fstat(file, &about) == 0 && S_ISSOCK(about.st_mode) &&
+                          connect(probe, (const struct sockaddr *)&address, sizeof address) != 0 &&
+                          errno == ECONNREFUSED;
+
+    cairn_close(&file);
+    cairn_close(&probe);
+    return is_stale;
 }

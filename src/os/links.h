@@ -16,5 +16,7 @@ bool cairn_link_is_memory(const char *shown);
 /* Finds a name of the regular file with this inode: the one that is shown, or after that was
  * removed a hard link in the same directory, as sem_open(3) leaves one. */
 bool cairn_link_find(const char *shown, uint64_t inode, char path[static CAIRN_PATH_BYTES]);
+/* Whether this is the file of a Unix socket that no process of this host has open any more. */
+bool cairn_link_is_stale_socket(const char *path);
 
 #endif

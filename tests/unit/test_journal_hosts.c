@@ -164,25 +164,63 @@ static void run_rank(void)
     free(picture);
 }
 
-static void own_disks(void)
+/* Rank 0 is on the host "first". */
+static void run_pair(const char *other_host, void (*job)(void))
 {
     pid_t ranks[2];
 
-    bed_begin(0, "mkdir own; echo >shared");
     MUST(socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) == 0);
     for (uint32_t rank = 0; rank < 2; rank++) {
         bed.options.rank = rank;
-        ranks[rank] = start(rank == 0 ? "first" : "second", run_rank);
+        ranks[rank] = start(rank == 0 ? "first" : other_host, job);
     }
     cairn_close(&pair[0]);
     cairn_close(&pair[1]);
     CU_ASSERT_TRUE((cairn_child_wait(ranks[0]) | cairn_child_wait(ranks[1])) == 0);
+}
+
+static void own_disks(void)
+{
+    bed_begin(0, "mkdir own; echo >shared");
+    run_pair("second", run_rank);
     if (bed_system("ls $JOURNAL | grep -q segment") == 0) {
         USER("echo 'another host has this name too' >own/scratch");
         bed.options.rank = 0;
         bed_open();
         CU_ASSERT_TRUE(bed_refuses(START, CAIRN_E_MISMATCH, "own/scratch is on the own disk of host second"));
     }
+    bed_end();
+}
+
+/* Rank 1 moves to a host where the name of rank 0's temporary directory leads elsewhere. */
+static void run_moving_rank(void)
+{
+    const uint32_t rank = bed.options.rank;
+
+    cairn_close(&pair[1 - rank]);
+    MUST(mount("none", "tmp", "tmpfs", 0, "") == 0);
+    bed.options.ranks = 2;
+    bed.options.maximum = maximum_of_two;
+    bed.options.saves_temporary = true;
+    bed.options.temporary_bytes = 1 << 20;
+    bed_open();
+    bed_resume(START);
+    SHELL(rank == 0 ? "mkdir tmp/session; echo >tmp/session/file; echo >tmp/session.log" : "");
+    const cairn_journal_position position = bed_snapshot();
+
+    bed_kill();
+    bed_close();
+    MUST(rank == 0 || sethostname("second", strlen("second")) == 0);
+    USER(rank == 1 ? "ln -s ../foreign tmp/session" : "");
+    bed_open();
+    CU_ASSERT_EQUAL(bed_undo(position), CAIRN_OK);
+    USER("test -e tmp/session.log; test ! -e foreign/file");
+}
+
+static void foreign_link(void)
+{
+    bed_begin(0, "mkdir tmp foreign");
+    run_pair("first", run_moving_rank);
     bed_end();
 }
 
@@ -262,4 +300,4 @@ static void lost_host(void)
 }
 
 UNIT_MAIN("journal_hosts", {"a lost host", lost_host}, {"a full disk", full_disk}, {"the hosts' own disks", own_disks},
-          {"the fence", fence})
+          {"a foreign link", foreign_link}, {"the fence", fence})

@@ -7,6 +7,7 @@
 #include <sched.h>
 #include <sys/mman.h>
 #include <sys/ptrace.h>
+#include <sys/un.h>
 #include <sys/user.h>
 
 #define SETUP              "mkdir d; for f in log state old d/f; do seq -f \"$f %g\" 300 >$f; done"
@@ -550,6 +551,63 @@ static void damaged_links(void)
     bed_end();
 }
 
+static int bind_to(struct sockaddr_un address)
+{
+    const int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+
+    MUST(bind(fd, (const struct sockaddr *)&address, sizeof address) == 0);
+    return fd;
+}
+
+static void bind_two(void)
+{
+    (void)bind_to((struct sockaddr_un){AF_UNIX, "stale"});
+    (void)bind_to((struct sockaddr_un){AF_UNIX, "taken"});
+}
+
+static void a_foreign_socket(void)
+{
+    bed_begin(0, ":");
+    bed_resume(START);
+    CALL(bind_two);
+    bed_kill();
+    USER("rm taken");
+    int server = bind_to((struct sockaddr_un){AF_UNIX, "taken"});
+
+    CU_ASSERT_EQUAL(bed_undo(START), CAIRN_OK);
+    USER("test ! -e stale; test -S taken");
+    cairn_close(&server);
+    bed_end();
+}
+
+static void begin_temporary(void)
+{
+    bed_begin(0, "mkdir tmp");
+    bed_close();
+    bed.options.saves_temporary = true;
+    bed.options.temporary_bytes = 1 << 20;
+    bed_open();
+    bed_resume(START);
+}
+
+/* The image must then find the change, as it does in any other input. */
+static void an_edited_temporary_file(void)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    begin_temporary();
+    SHELL("echo one >tmp/input");
+    const cairn_journal_position position = bed_snapshot();
+
+    MUST(realpath("tmp/input", path) != NULL);
+    SHELL("echo two >>tmp/input; rm tmp/input");
+    CU_ASSERT_TRUE(bed_undo(position) == CAIRN_OK && cairn_journal_restores(bed.journal, path));
+    USER("echo mine >>tmp/input");
+    CU_ASSERT_TRUE(bed_undo(position) == CAIRN_OK && !cairn_journal_restores(bed.journal, path));
+    USER("grep -q mine tmp/input");
+    bed_end();
+}
+
 UNIT_MAIN("journal_undo", {"changes after a kill", changes_after_a_kill}, {"kills in a write", kills_in_a_write},
           {"changes while it runs", changes_while_it_runs}, {"changes after a stop", changes_after_a_stop},
           {"harmless changes", harmless_changes}, {"force", force}, {"kills during the undo", kills_during_the_undo},
@@ -557,4 +615,5 @@ UNIT_MAIN("journal_undo", {"changes after a kill", changes_after_a_kill}, {"kill
           {"what cannot be undone", what_cannot_be_undone}, {"fallbacks", fallbacks},
           {"moved and copied", moved_and_copied}, {"damage", damage}, {"missing files", missing_files},
           {"damaged links", damaged_links}, {"force with copies", force_with_copies},
-          {"kills during a forced undo", kills_during_a_forced_undo})
+          {"kills during a forced undo", kills_during_a_forced_undo}, {"a foreign socket", a_foreign_socket},
+          {"an edited temporary file", an_edited_temporary_file})

@@ -293,6 +293,16 @@ static bool clean(jn_plan *plan, uint32_t first)
     return ok;
 }
 
+/* The job's processes are gone, so a socket that is still open is that of another program. */
+static bool has_stale_socket(jn_plan *plan, uint32_t at)
+{
+    char *path = plan->slots[at].has_socket && plan->files->is_stale_socket != NULL ? jn_slot_path(plan, at) : NULL;
+    const bool is_stale = path != NULL && plan->files->is_stale_socket(path);
+
+    free(path);
+    return is_stale;
+}
+
 static bool restore_names(jn_plan *plan)
 {
     const uint32_t slots = plan->slot_count;
@@ -309,7 +319,7 @@ static bool restore_names(jn_plan *plan)
         if (is_wrong(&plan->slots[at]) && occupant != 0) {
             ok = asides[at] != 0 ? move(plan, occupant, at, asides[at]) : empty(plan, at);
             plan->nodes[occupant].place = plan->nodes[occupant].place == at ? 0 : plan->nodes[occupant].place;
-        } else if (plan->slots[at].is_changed && plan->slots[at].has_socket) {
+        } else if (plan->slots[at].is_changed && has_stale_socket(plan, at)) {
             ok = empty(plan, at);
         }
     }

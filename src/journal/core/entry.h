@@ -143,6 +143,8 @@ typedef struct jn_files {
     int (*find_data)(void *context, const char *path, uint64_t offset, jn_range *data);
     /* The rest is for the undo. `list` stops when `each` returns false. */
     int (*list)(void *context, const char *path, bool (*each)(void *argument, const char *name), void *argument);
+    /* Whether no process has this socket open any more. NULL: no socket is removed. */
+    bool (*is_stale_socket)(const char *path);
     int (*write)(void *context, const char *path, uint64_t offset, const void *data, size_t bytes);
     /* Makes a hole, or else writes zeros. */
     int (*clear)(void *context, const char *path, jn_range range);

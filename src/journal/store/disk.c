@@ -7,6 +7,7 @@
 #include "os/dir.h"
 #include "os/file.h"
 #include "os/host.h"
+#include "os/links.h"
 #include "os/path.h"
 
 #include <errno.h>
@@ -461,6 +462,7 @@ void jn_disk_init(jn_disk *disk, uint64_t shared_device)
                              .find_data = find_data,
                              .clear = clear,
                              .list = list,
+                             .is_stale_socket = cairn_link_is_stale_socket,
                              .write = write_file,
                              .resize = resize,
                              .set_mode = set_mode,

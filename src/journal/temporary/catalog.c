@@ -283,7 +283,9 @@ static bool choose(reading *r)
         const jn_copied *item = &catalog->items[i];
 
         if ((item->entry.flags & JN_MAPPED) != 0) {
-            ok = mark(journal, item->path, strlen(item->path), JN_IS_HERE);
+            ok = mark(journal, item->path, strlen(item->path), JN_IS_HERE | JN_IS_GUARDED);
+        } else if ((item->entry.flags & JN_WRITE) != 0) {
+            ok = mark(journal, item->path, strlen(item->path), JN_IS_GUARDED);
         } else if (item->entry.mode == 0) {
             ok = jn_table_set(&r->gone, journal->disk.files.digest(item->path, strlen(item->path)), item->origin,
                               (uint32_t)i + 1);
@@ -350,10 +352,4 @@ void jn_catalog_free(jn_catalog *catalog)
     free(catalog->items);
     free(catalog->paths.cells);
     *catalog = (jn_catalog){0};
-}
-
-bool cairn_journal_restores(cairn_journal *journal, const char *path)
-{
-    (void)jn_catalog_read(journal, NULL); /* the undo has reported a failure */
-    return (jn_catalog_find(journal, path) & JN_IS_HERE) != 0;
 }

@@ -99,6 +99,22 @@ static cairn_status object(const supply *s, const char *what, const char *conseq
     return CAIRN_OK;
 }
 
+/* Nothing may be created in another user's directory, or behind a symbolic link that has the name
+ * of the job's. So this drops what the directory holds, as far as no rank here has used it. */
+static bool is_needed_inside(const supply *s, jn_copied *directory)
+{
+    bool is_needed = false;
+
+    for (jn_copied *item = directory + 1;
+         item < s->catalog->items + s->catalog->count && cairn_starts_with(item->path, directory->path); item++) {
+        if (cairn_path_is_within(item->path, directory->path)) {
+            item->is_chosen &= item->is_needed;
+            is_needed |= is_supplied(s, item);
+        }
+    }
+    return is_needed;
+}
+
 static cairn_status check(supply *s, jn_copied *item)
 {
     const finding found = examine(s, item);
@@ -112,6 +128,9 @@ static cairn_status check(supply *s, jn_copied *item)
                        "where it is, or copy it with `cp -p`",
                        item->path, found == MISSING ? "is missing" : "is another file", cairn_host_name(host));
         return found == RIGHT ? CAIRN_OK : object(s, text, "the program continues without it");
+    }
+    if (found == FOREIGN && !item->is_needed) {
+        item->is_needed = is_needed_inside(s, item);
     }
     item->is_chosen = item->is_needed || found != FOREIGN;
     (void)snprintf(text, sizeof text, "%.200s on %.40s is not the job's, which needs that name. Move it away",
@@ -128,7 +147,8 @@ static void sweep(supply *s, const char *directory)
     uint64_t key;
 
     CAIRN_DIR_EACH(entry, directory) {
-        if (jn_catalog_find(s->journal, cairn_path_join(path, directory, entry.name)) == 0 &&
+        if ((jn_catalog_find(s->journal, cairn_path_join(path, directory, entry.name)) & ~(uint32_t)JN_IS_GUARDED) ==
+                0 &&
             jn_identify(s->journal, path, &about, &key) == 0 && is_owned(s, key)) {
             if (S_ISDIR(about.stx_mode)) {
                 sweep(s, path);
@@ -317,4 +337,25 @@ cairn_status jn_temporary_supply(cairn_journal *journal, bool force, cairn_error
     free(s.filled.cells);
     free(s.twins.cells);
     return status;
+}
+
+/* The undo leaves a closed file alone that something else has edited in place. */
+bool cairn_journal_restores(cairn_journal *journal, const char *path)
+{
+    const jn_catalog *catalog = &journal->temporary.catalog;
+    struct statx about;
+    uint64_t key;
+
+    (void)jn_catalog_read(journal, NULL); /* the undo has reported a failure */
+    const uint32_t flags = jn_catalog_find(journal, path);
+
+    if ((flags & JN_IS_HERE) == 0 || jn_identify(journal, path, &about, &key) != 0) {
+        return false;
+    }
+    bool is_right = (flags & JN_IS_GUARDED) != 0;
+
+    for (size_t i = 0; !is_right && i < catalog->count; i++) {
+        is_right = strcmp(catalog->items[i].path, path) == 0 && is_alike(&catalog->items[i], &about);
+    }
+    return is_right;
 }

@@ -48,7 +48,12 @@ typedef struct jn_catalog {
     const char *parted;   /* a file that ranks no longer share, or NULL */
 } jn_catalog;
 
-enum { JN_LISTED = 1, JN_COMES_BACK = 2, JN_IS_HERE = 4 };
+enum {
+    JN_LISTED = 1,     /* the snapshot has this path, or one below it */
+    JN_COMES_BACK = 2, /* and can supply it */
+    JN_IS_HERE = 4,    /* this host gets it, or it is no temporary file but a mapped one */
+    JN_IS_GUARDED = 8  /* it was open or mapped for writing, so the undo has looked for foreign changes */
+};
 
 typedef struct jn_temporary {
     char work[CAIRN_PATH_BYTES], variable[CAIRN_PATH_BYTES]; /* the working directory and TMPDIR, or "" */

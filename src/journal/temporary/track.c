@@ -113,15 +113,30 @@ void jn_track_compact(jn_temporary *temporary, bool drops_all)
     temporary->by_path = (jn_table){0};
 }
 
+/* A handle has the generation of the inode. Returns 0 if the file system gives none. */
+static uint64_t digest_of_handle(const cairn_journal *journal, const char *path)
+{
+    union {
+        struct file_handle head;
+        char space[sizeof(struct file_handle) + MAX_HANDLE_SZ];
+    } handle = {.head = {.handle_bytes = MAX_HANDLE_SZ}};
+    int mount;
+
+    return name_to_handle_at(AT_FDCWD, path, &handle.head, &mount, 0) == 0
+               ? journal->disk.files.digest(handle.space, sizeof handle.head + handle.head.handle_bytes)
+               : 0;
+}
+
 int jn_identify(const cairn_journal *journal, const char *path, struct statx *about, uint64_t *key)
 {
     if (statx(AT_FDCWD, path, AT_SYMLINK_NOFOLLOW, STATX_BASIC_STATS | STATX_BTIME, about) != 0) {
         return errno;
     }
-    /* A file system without times of birth is mostly a tmpfs, which reuses no inode until a reboot. */
+    /* Older forms of XFS and ext4 reuse inodes, and have no times of birth. */
     const bool has_birth = (about->stx_mask & STATX_BTIME) != 0;
     const uint64_t words[] = {about->stx_ino, has_birth ? (uint64_t)about->stx_btime.tv_sec : cairn_place_host(),
-                              has_birth ? about->stx_btime.tv_nsec : about->stx_dev_minor};
+                              has_birth ? about->stx_btime.tv_nsec
+                                        : digest_of_handle(journal, path) ^ about->stx_dev_minor};
 
     *key = journal->disk.files.digest(words, sizeof words);
     return 0;

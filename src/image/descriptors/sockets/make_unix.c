@@ -3,6 +3,7 @@
 #include "base/fail.h"
 #include "image/descriptors/sockets/parts.h"
 #include "os/file.h"
+#include "os/links.h"
 #include "os/proc.h"
 #include "os/time.h"
 
@@ -40,21 +41,6 @@ static fd_address reach(int fd, int file)
 fd_address cairn_socket_reach(const fd_object *object)
 {
     return reach(object->fd, object->socket->file);
-}
-
-/* A server does not notice a datagram socket that connects to it. */
-static bool is_stale(const char *path)
-{
-    struct stat about;
-    int file = open(path, O_PATH | O_NOFOLLOW | O_CLOEXEC);
-    int probe = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-    const fd_address address = address_of_file(file);
-    const bool stale = fstat(file, &about) == 0 && S_ISSOCK(about.st_mode) &&
-                       connect(probe, &address.any, address.bytes) != 0 && errno == ECONNREFUSED;
-
-    cairn_close(&file);
-    cairn_close(&probe);
-    return stale;
 }
 
 typedef struct binding {
@@ -133,7 +119,7 @@ static cairn_status give_name(const cairn_descriptors *model, const fd_object *o
     while (!try_bind((binding){fd, name, object->path})) {
         const int why = errno;
 
-        if (why == EADDRINUSE && may_replace && is_stale(path) && unlink(path) == 0) {
+        if (why == EADDRINUSE && may_replace && cairn_link_is_stale_socket(path) && unlink(path) == 0) {
             continue;
         }
         if (!is_needed) {
