@@ -45,6 +45,7 @@ typedef struct bed {
     size_t bytes;
     bool holds_locks;
     cairn_error error;
+    char warnings[CAIRN_DESCRIPTORS_WARNINGS][sizeof(cairn_error)]; /* of the last restore */
 } bed;
 
 static char bed_directory[] = "/tmp/cairn-descriptors-XXXXXX";
@@ -300,6 +301,9 @@ static inline cairn_status bed_restore(bed *b)
     status = status == CAIRN_OK ? cairn_descriptors_open(restored, bed_externals(b, externals), &b->error) : status;
     for (size_t i = 0; i < count && status == CAIRN_OK; i++) {
         status = cairn_descriptors_send(restored, i, pids, sockets[i], &b->error);
+    }
+    for (size_t i = 0; i < CAIRN_DESCRIPTORS_WARNINGS && status == CAIRN_OK; i++) {
+        (void)snprintf(b->warnings[i], sizeof b->warnings[i], "%s", cairn_descriptors_warning(restored, i));
     }
     cairn_descriptors_free(restored);
     for (size_t i = 0; i < count; i++) {

@@ -429,6 +429,44 @@ static void terminals(void)
     bed_round_trip(open_terminals, check_terminals);
 }
 
+static void open_name_and_list(void)
+{
+    char entries[64]; /* for two of the five */
+
+    open_terminal(10);
+    MUST(mkdir("list", 0700) == 0);
+    make_file("list/a", "");
+    make_file("list/b", "");
+    make_file("list/c", "");
+    put(open("list", O_RDONLY | O_DIRECTORY), 12);
+    MUST(syscall(SYS_getdents64, 12, entries, sizeof entries) > 0);
+}
+
+static void warnings(void)
+{
+    bed b = {.prepare = open_name_and_list};
+    cairn_descriptors *first = NULL;
+    cairn_tree_external externals[4];
+    const cairn_status status = bed_save(&b, false);
+
+    if (status == CAIRN_E_AGAIN) {
+        bed_expect(&b, status, status, "has read a part of the directory"); /* on a tmpfs */
+        return;
+    }
+    /* This copy takes the terminal's number, unless some other process has been faster. */
+    MUST(cairn_descriptors_read(&first, b.section, b.bytes, 1, NULL) == CAIRN_OK);
+    MUST(cairn_descriptors_open(first, bed_externals(&b, externals), NULL) == CAIRN_OK);
+    const bool has_number = cairn_descriptors_warning(first, CAIRN_DESCRIPTORS_TERMINAL_NAME)[0] == '\0';
+
+    CU_ASSERT_STRING_EQUAL(cairn_descriptors_warning(first, CAIRN_DESCRIPTORS_DIRECTORY_POSITION), "");
+    MUST(cairn_remove_tree("list", NULL) == CAIRN_OK && mkdir("list", 0700) == 0);
+    bed_expect(&b, bed_restore(&b), CAIRN_OK, NULL);
+    CU_ASSERT(!has_number || strstr(b.warnings[CAIRN_DESCRIPTORS_TERMINAL_NAME], "the old name may lead") != NULL);
+    CU_ASSERT(strstr(b.warnings[CAIRN_DESCRIPTORS_DIRECTORY_POSITION], "list, which has other entries now") != NULL);
+    cairn_descriptors_free(first);
+    free(b.section);
+}
+
 /* Kernels before 6.5 do not show the flag. */
 static void semaphore_probe(void)
 {
@@ -607,6 +645,6 @@ static void on_an_old_kernel(void)
 UNIT_MAIN("descriptors", {"begin", bed_enter}, {"named files", named_files}, {"shared by fork", shared_by_fork},
           {"externals", externals}, {"pipes", pipes}, {"sockets", sockets}, {"full sockets", full_sockets},
           {"the system log", system_log}, {"events", events}, {"spent watches", spent_watches},
-          {"terminals", terminals}, {"semaphore probe", semaphore_probe}, {"unnamed files", unnamed_files},
-          {"locks", locks}, {"many descriptors", many_descriptors}, {"damaged sections", damaged_sections},
-          {"on an old kernel", on_an_old_kernel})
+          {"terminals", terminals}, {"warnings", warnings}, {"semaphore probe", semaphore_probe},
+          {"unnamed files", unnamed_files}, {"locks", locks}, {"many descriptors", many_descriptors},
+          {"damaged sections", damaged_sections}, {"on an old kernel", on_an_old_kernel})

@@ -64,8 +64,9 @@ cairn_status cairn_fd_describe_directory(const fd_entry *entry, fd_object *objec
                        : CAIRN_OK;
 }
 
-cairn_status cairn_fd_find_position(const fd_object *object, fd_description *description, cairn_error *error)
+cairn_status cairn_fd_find_position(cairn_descriptors *model, fd_description *description, cairn_error *error)
 {
+    const fd_object *object = &model->objects[description->object];
     const cairn_digest sums = object->named.digest;
     const uint64_t read = sums.low - sums.high;
     const int fd = description->fd;
@@ -82,9 +83,15 @@ cairn_status cairn_fd_find_position(const fd_object *object, fd_description *des
         description->position = end;
         return CAIRN_OK;
     }
-    /* If something else has added or removed names, the program would have met that anyway. */
-    if (sum != sums.low ||
-        (lseek(fd, 0, SEEK_SET) == 0 && add_names(fd, &read, &sum, &description->position) && sum == read)) {
+    /* Something else has added or removed names. The old position holds on most file systems. */
+    if (sum != sums.low) {
+        (void)cairn_fail(&model->warnings[CAIRN_DESCRIPTORS_DIRECTORY_POSITION], CAIRN_E_MISMATCH,
+                         "the program has read a part of the directory %s, which has other entries now; it may miss "
+                         "some, or see some twice",
+                         object->path);
+        return CAIRN_OK;
+    }
+    if (lseek(fd, 0, SEEK_SET) == 0 && add_names(fd, &read, &sum, &description->position) && sum == read) {
         return CAIRN_OK;
     }
     return cairn_fail(error, CAIRN_E_MISMATCH,

@@ -8,7 +8,7 @@
 
 /* `written`: some description of the tree writes to this inode. */
 cairn_status cairn_fd_describe_named(fd_scan *scan, const fd_entry *entry, bool written, cairn_error *error);
-cairn_status cairn_fd_open_named(const cairn_descriptors *model, fd_description *description, cairn_error *error);
+cairn_status cairn_fd_open_named(cairn_descriptors *model, fd_description *description, cairn_error *error);
 cairn_status cairn_fd_open_proc(const fd_object *object, pid_t pid, fd_description *description, cairn_error *error);
 
 /* Whether the entry's path no longer leads to it. */

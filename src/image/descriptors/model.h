@@ -4,8 +4,8 @@
  *     scan.c      reads /proc, and finds the descriptors that share a description
  *     describe.c  makes the model of them        section.c  writes and reads it
  *     restore.c   opens it, and sends it         receive.c  runs in the restored process
- *     named.c, unnamed.c, pipes.c, sockets/, terminals.c, events.c, watches.c, pidfds.c, locks.c:
- *     describe and open one kind each */
+ *     named.c, directories.c, unnamed.c, pipes.c, sockets/, terminals.c, events.c, watches.c,
+ *     pidfds.c, locks.c: describe and open one kind each */
 #ifndef CAIRN_IMAGE_DESCRIPTORS_MODEL_H
 #define CAIRN_IMAGE_DESCRIPTORS_MODEL_H
 
@@ -145,6 +145,7 @@ struct cairn_descriptors {
     char host[CAIRN_HOST_NAME_BYTES], boot[FD_BOOT_BYTES];
     cairn_pack head;        /* the section, but for the bytes of unnamed files */
     uint64_t earlier_limit; /* see image/host/limit.h */
+    cairn_error warnings[CAIRN_DESCRIPTORS_WARNINGS];
 };
 
 /* Appends an object, or returns NULL. The result is valid until the next call. */

@@ -213,7 +213,7 @@ static cairn_status check(const cairn_descriptors *model, const fd_object *objec
     return CAIRN_OK;
 }
 
-cairn_status cairn_fd_open_named(const cairn_descriptors *model, fd_description *description, cairn_error *error)
+cairn_status cairn_fd_open_named(cairn_descriptors *model, fd_description *description, cairn_error *error)
 {
     const fd_object *object = &model->objects[description->object];
     const int flags = (int)description->flags | (S_ISLNK(object->named.mode) ? O_NOFOLLOW : 0);
@@ -231,7 +231,7 @@ cairn_status cairn_fd_open_named(const cairn_descriptors *model, fd_description 
         const cairn_status status = check(model, object, description->fd, error);
 
         if (status == CAIRN_OK && S_ISDIR(object->named.mode)) {
-            return cairn_fd_find_position(object, description, error);
+            return cairn_fd_find_position(model, description, error);
         }
         return status == CAIRN_E_MISMATCH && cairn_files_is_restored(object->path) ? CAIRN_OK : status;
     }

@@ -134,6 +134,11 @@ cairn_status cairn_descriptors_open(cairn_descriptors *descriptors, cairn_tree_e
     return status == CAIRN_OK ? cairn_fd_fill_sockets(descriptors, error) : status;
 }
 
+const char *cairn_descriptors_warning(const cairn_descriptors *descriptors, size_t kind)
+{
+    return descriptors->warnings[kind].text;
+}
+
 /* Sends a request, with `fd` unless that is negative. Returns 0 or an errno. */
 static int ask(int socket, const fd_request *request, int fd)
 {

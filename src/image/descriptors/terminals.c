@@ -347,11 +347,18 @@ static int open_master(uint64_t wanted)
     return fd;
 }
 
-static bool make_master(fd_object *object)
+static bool make_master(cairn_descriptors *model, fd_object *object)
 {
+    unsigned number = 0;
     terminal t;
 
     object->fd = open_master(object->master.number);
+    if (object->fd >= 0 && ioctl(object->fd, TIOCGPTN, &number) == 0 && number != object->master.number) {
+        (void)cairn_fail(&model->warnings[CAIRN_DESCRIPTORS_TERMINAL_NAME], CAIRN_E_MISMATCH,
+                         "the program's terminal /dev/pts/%u is /dev/pts/%u now; its descriptors work, but the old "
+                         "name may lead to another terminal",
+                         (unsigned)object->master.number, number);
+    }
     object->other_fd = object->fd < 0 ? -1 : open_slave(object->fd);
     return object->other_fd >= 0 && decode(object, &t) && fchmod(object->other_fd, (mode_t)object->master.mode) == 0 &&
            ioctl(object->other_fd, TIOCSWINSZ, &t.size) == 0 && fill(object->fd, object->other_fd, &t);
@@ -368,7 +375,7 @@ cairn_status cairn_fd_open_terminal(cairn_descriptors *model, fd_description *de
 
         description->fd = master < 0 ? -1 : ioctl(master, TIOCGPTPEER, flags);
         cairn_close(&master);
-    } else if (model->objects[index].fd >= 0 || make_master(&model->objects[index])) {
+    } else if (model->objects[index].fd >= 0 || make_master(model, &model->objects[index])) {
         const int master = model->objects[index].fd;
 
         description->fd =

@@ -133,6 +133,13 @@ cairn_status cairn_restore_open_sources(cairn_image_restore *restore, cairn_erro
         }
     }
     const cairn_status status = cairn_descriptors_open(restore->descriptors, restore->options->externals, error);
+    for (size_t kind = 0; status == CAIRN_OK && kind < CAIRN_DESCRIPTORS_WARNINGS; kind++) {
+        const char *text = cairn_descriptors_warning(restore->descriptors, kind);
+
+        if (text[0] != '\0') {
+            cairn_restore_warn(restore, "%s", text);
+        }
+    }
     for (size_t i = 0; status == CAIRN_OK && i < image->mapping_count; i++) {
         const cairn_image_mapping *mapping = &image->mappings[i];
 
