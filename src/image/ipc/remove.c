@@ -6,11 +6,13 @@
 #include "base/text.h"
 #include "image/ipc/parts.h"
 #include "os/file.h"
+#include "os/proc.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -57,6 +59,18 @@ static void follow_record(const char *at, uint64_t key)
     }
 }
 
+/* Each new IPC namespace counts its ids from 0, and may get the number of one that has ended. So the
+ * start of a container's first process counts too. */
+static uint64_t key_of_namespace(void)
+{
+    char path[CAIRN_PATH_BYTES];
+    cairn_proc_stat first;
+    struct stat about;
+    const uint64_t number = stat(cairn_proc_path(path, getpid(), "ns/ipc"), &about) == 0 ? about.st_ino : 0;
+
+    return (number << 32) ^ (cairn_proc_read_stat(1, 1, &first) == CAIRN_OK ? first.started : 0);
+}
+
 void cairn_ipc_begin(cairn_control *control, const char *record, uint64_t key)
 {
     char *text = NULL;
@@ -65,10 +79,10 @@ void cairn_ipc_begin(cairn_control *control, const char *record, uint64_t key)
         return;
     }
     (void)snprintf(control->ipc.record, sizeof control->ipc.record, "%s", record);
-    control->ipc.record_key = key;
+    control->ipc.record_key = key ^ key_of_namespace();
     is_owner = true;
     if (cairn_file_read(record, SIZE_MAX / 2, &text, NULL, NULL) == CAIRN_OK) {
-        follow_record(text, key);
+        follow_record(text, control->ipc.record_key);
         (void)unlink(record);
     }
     free(text);

@@ -189,7 +189,7 @@ static unsigned char *find_used_pages(const found_object *found, void *memory, u
 
 static cairn_status pack_segment(const found_object *found, cairn_pack *pack)
 {
-    const uint64_t pages = cairn_ipc_mapped_bytes(found->row.size) / CAIRN_PAGE_BYTES;
+    const uint64_t pages = found->capture->only_looks ? 0 : cairn_ipc_mapped_bytes(found->row.size) / CAIRN_PAGE_BYTES;
     unsigned char *memory = shmat(found->row.id, NULL, SHM_RDONLY);
 
     if ((intptr_t)memory == -1) {
