@@ -3,8 +3,10 @@
 #include "image/descriptors/descriptors.h"
 #include "image/format.h"
 #include "image/host/cpu.h"
+#include "image/ipc/ipc.h"
 #include "image/loader/orders.h"
 #include "image/origin.h"
+#include "image/restore/parts.h"
 
 #include <stdlib.h>
 
@@ -18,12 +20,13 @@ static void require(bool condition)
 }
 
 /* Walks the image as a restore does, and returns the number of processes that run. */
-static size_t walk(const cairn_image *image, const uint8_t *end)
+static size_t walk(const cairn_image *image)
 {
     const cairn_image_mapping *mapping = image->mappings;
     const cairn_image_thread *thread = image->threads;
     const cairn_image_run *run = image->runs;
     const uint8_t *pages = image->sections[CAIRN_SECTION_PAGES];
+    const uint8_t *end = pages + image->bytes[CAIRN_SECTION_PAGES];
     size_t running = 0;
 
     for (size_t i = 0; i < image->process_count; i++) {
@@ -61,9 +64,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         require(status == CAIRN_E_CORRUPT || status == CAIRN_E_VERSION);
         return 0;
     }
+    for (size_t i = 0; i < CAIRN_SECTIONS; i++) {
+        require(image.bytes[i] == 0 || image.bytes[i] <= (size_t)(data + size - image.sections[i]));
+    }
     (void)cairn_descriptors_read(&descriptors, image.sections[CAIRN_SECTION_DESCRIPTORS],
-                                 image.bytes[CAIRN_SECTION_DESCRIPTORS], walk(&image, data + size), NULL);
+                                 image.bytes[CAIRN_SECTION_DESCRIPTORS], walk(&image), NULL);
     (void)cairn_cpu_check(image.sections[CAIRN_SECTION_CPU], image.bytes[CAIRN_SECTION_CPU], false, NULL);
+    (void)cairn_ipc_read(&(cairn_image_restore){.image = image}, NULL);
     cairn_origin origin;
     (void)cairn_origin_read(&origin, &image, NULL);
     free(origin.processes);
