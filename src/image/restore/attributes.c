@@ -8,6 +8,7 @@
 #include <sched.h>
 #include <stdio.h>
 #include <sys/resource.h>
+#include <unistd.h>
 
 /* ---------------------------------------------------------------- limits */
 
@@ -120,6 +121,37 @@ void cairn_affinity_translate(const cairn_image_affinity *own, const cairn_image
     }
 }
 
+static bool read_affinity(pid_t id, cairn_image_affinity *set)
+{
+    *set = (cairn_image_affinity){0};
+    return sched_getaffinity(id, sizeof *set, (cpu_set_t *)(void *)set) == 0;
+}
+
+static void set_affinity(pid_t id, const cairn_image_affinity *set)
+{
+    (void)sched_setaffinity(id, sizeof *set, (const cpu_set_t *)(const void *)set);
+}
+
+static int count_of(const cairn_image_affinity *set)
+{
+    return CPU_COUNT_S(sizeof *set, (const cpu_set_t *)(const void *)set);
+}
+
+/* The release that wrote images of version 1 left a few ranks unbound, and their programs have started
+ * threads for all processors. Such a tree gets those of the launcher again, the owner's parent. */
+static bool unbind(const cairn_image_restore *restore, cairn_image_affinity *allowed)
+{
+    cairn_image_affinity wider;
+
+    if (!restore->tree->has_old_agents || count_of(&restore->image.affinities[0]) <= count_of(allowed) ||
+        !read_affinity(getppid(), &wider) || count_of(&wider) <= count_of(allowed)) {
+        return false;
+    }
+    *allowed = wider;
+    set_affinity(restore->tree->keeper, allowed);
+    return true;
+}
+
 static void bind_threads(const cairn_image_restore *restore, size_t index, const cairn_image_affinity *allowed)
 {
     const cairn_image *image = &restore->image;
@@ -130,24 +162,25 @@ static void bind_threads(const cairn_image_restore *restore, size_t index, const
     for (pid_t id; (id = cairn_proc_next(&threads)) > 0;) {
         const pid_t inner = cairn_tree_inner(restore->tree, id);
 
+        own = *allowed;
         for (size_t i = first; i < first + image->processes[index].thread_count; i++) {
             if (restore->tree->control->ids[i].real == inner && image->threads[i].affinity != 0) {
                 cairn_affinity_translate(&image->affinities[image->threads[i].affinity], &image->affinities[0], allowed,
                                          &own);
-                (void)sched_setaffinity(id, sizeof own, (cpu_set_t *)(void *)&own);
             }
         }
+        set_affinity(id, &own);
     }
     cairn_dir_close(&threads);
 }
 
 void cairn_restore_attributes(const cairn_image_restore *restore)
 {
-    cairn_image_affinity allowed = {0};
+    cairn_image_affinity allowed;
 
     set_limits(restore);
-    if (restore->image.affinity_count > 1 &&
-        sched_getaffinity(restore->tree->keeper, sizeof allowed, (cpu_set_t *)(void *)&allowed) == 0) {
+    if (read_affinity(restore->tree->keeper, &allowed) &&
+        (unbind(restore, &allowed) || restore->image.affinity_count > 1)) {
         for (size_t i = 0; i < restore->image.process_count; i++) {
             bind_threads(restore, i, &allowed);
         }
