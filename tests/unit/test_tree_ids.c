@@ -5,6 +5,7 @@
 #include "support/tree_bed.h"
 
 #include <errno.h>
+#include <poll.h>
 #include <sys/resource.h>
 #include <sys/syscall.h>
 
@@ -110,6 +111,17 @@ static void own_deaths(void)
     CU_ASSERT_EQUAL(bed_finish(&bed), 0);
 }
 
+static void a_killed_daemon(void)
+{
+    cairn_tree_death death = {0};
+    tree_bed bed;
+
+    bed_start(&bed, SUBJECT("daemon"));
+    struct pollfd notice = {.fd = cairn_tree_descriptor(bed.tree), .events = POLLIN};
+    CU_ASSERT(poll(&notice, 1, 60000) == 1 && cairn_tree_take_death(bed.tree, &death) && death.signal == SIGKILL);
+    bed_free(&bed);
+}
+
 /* The subject ends at once if this host does not allow it to do that. */
 static void check_refusal(const char *name, const char *text)
 {
@@ -194,6 +206,6 @@ static void a_missing_feature(void)
 
 UNIT_MAIN("tree ids", {"through the C library", through_the_library}, {"by system calls", by_system_calls},
           {"a host without namespaces", a_host_without_namespaces}, {"other users and groups", owners},
-          {"sessions and groups", sessions}, {"deaths that the program arranges", own_deaths}, {"refusals", refusals},
-          {"lower limits", lower_limits}, {"a stay on a newer node", a_stay_on_a_newer_node},
-          {"a missing feature", a_missing_feature})
+          {"sessions and groups", sessions}, {"deaths that the program arranges", own_deaths},
+          {"a killed daemon", a_killed_daemon}, {"refusals", refusals}, {"lower limits", lower_limits},
+          {"a stay on a newer node", a_stay_on_a_newer_node}, {"a missing feature", a_missing_feature})

@@ -316,19 +316,25 @@ static void case_traced(void)
     }
 }
 
+/* The C library forks by itself here. */
+static void case_daemon(void)
+{
+    const pid_t pid = fork();
+
+    if (pid == 0 && daemon(1, 1) == 0) {
+        (void)raw(SYS_kill, getpid(), SIGKILL, 0); /* no agent sees it, so it is as from outside */
+    }
+    gate();
+}
+
 int main(int argc, char **argv)
 {
     static const struct {
         const char *name;
         void (*run)(void);
-    } cases[] = {{"library", case_library},
-                 {"owners", case_owners},
-                 {"raw", case_raw},
-                 {"sessions", case_sessions},
-                 {"own_deaths", case_own_deaths},
-                 {"container", case_container},
-                 {"traced", case_traced},
-                 {"gate", gate}};
+    } cases[] = {{"library", case_library},     {"owners", case_owners},         {"raw", case_raw},
+                 {"sessions", case_sessions},   {"own_deaths", case_own_deaths}, {"daemon", case_daemon},
+                 {"container", case_container}, {"traced", case_traced},         {"gate", gate}};
 
     for (size_t i = 0; argc == 2 && i < sizeof cases / sizeof *cases; i++) {
         if (strcmp(argv[1], cases[i].name) == 0) {

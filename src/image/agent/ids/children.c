@@ -45,6 +45,19 @@ CAIRN_WRAPPER pid_t fork(void)
     return after_child(CAIRN_NEXT(fork)());
 }
 
+/* forkpty and daemon call the C library's fork directly. */
+static void note_watched(void)
+{
+    if (cairn_self.control != NULL) {
+        cairn_self.control->sent[cairn_agent_pid()] |= CAIRN_SENT_IS_WATCHED;
+    }
+}
+
+__attribute__((constructor)) static void watch_forks(void)
+{
+    (void)pthread_atfork(NULL, NULL, note_watched);
+}
+
 pid_t cairn_after_vfork(long result)
 {
     return after_child((pid_t)cairn_agent_result(result));
