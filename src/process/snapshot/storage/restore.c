@@ -217,9 +217,9 @@ static cairn_status put_back_messages(cairn_process *p, cairn_part *part)
     return CAIRN_OK;
 }
 
-static void note_restored_step(cairn_process *p, const cairn_part_head *head)
+static void note_restored_step(cairn_process *p, uint64_t step)
 {
-    p->checkpoint->restored_step = head->step == CAIRN_NO_STEP ? 0 : head->step;
+    p->checkpoint->restored_step = step == CAIRN_NO_STEP ? 0 : step;
 }
 
 cairn_status cairn_snapshot_apply(cairn_process *p, opened *o, cairn_restored *out)
@@ -237,7 +237,7 @@ cairn_status cairn_snapshot_apply(cairn_process *p, opened *o, cairn_restored *o
     if (status != CAIRN_OK) {
         return status;
     }
-    note_restored_step(p, h);
+    note_restored_step(p, same ? h->step : summary->step); /* another rank's own step may be later */
     out->restored = true;
     out->number = summary->number;
     out->old_count = summary->count;
@@ -363,7 +363,7 @@ cairn_status cairn_restore_cut(cairn_process *p, const cut *c, cairn_restored *o
     if (status != CAIRN_OK) {
         return status;
     }
-    note_restored_step(p, h);
+    note_restored_step(p, h->step);
     cairn_set_clock(p, h->lamport, h->vector);
     cairn_channels_set_counts(p, h->channels, h->channel_count);
     for (size_t i = 0; i < c->node_count; i++) {
