@@ -130,8 +130,10 @@ static bool prepare(cairn_control_namespace *request, uid_t user, gid_t group)
  * be sent shows that the outer keeper was alive when the parent-death signal was set. */
 static void be_first_process(cairn_control_namespace *request, uid_t user, gid_t group, int ready)
 {
-    const pid_t parent = prepare(request, user, group) ? cairn_fork(0) : -1;
+    const bool is_prepared = prepare(request, user, group);
+    const pid_t parent = is_prepared ? cairn_fork(0) : -1;
 
+    (void)succeeds(request, !is_prepared || parent >= 0, "create a process");
     if (parent == 0) {
         if (!succeeds(request, !request->has_user_namespace || lend_capability(), "keep a capability") ||
             !succeeds(request, set_next_id(request->loader_id), "choose an id") ||
