@@ -65,6 +65,7 @@ typedef struct saved_program {
 } saved_program;
 
 #define WARNING_BYTES 700
+#define WARNINGS_KEPT 8
 
 /* What rank 0 knows of all ranks' obstacles. It is used under the runtime's gate. */
 typedef struct obstacle_log {
@@ -72,8 +73,9 @@ typedef struct obstacle_log {
     double since;
     bool is_reported, is_reported_as_lasting; /* since then */
     bool was_ever_reported;
-    char warning[WARNING_BYTES]; /* the last that was printed, */
-    uint64_t warned_at;          /* and the newest snapshot then */
+    uint64_t printed[4 * WARNINGS_KEPT]; /* a ring of the digests of warnings, */
+    size_t printed_count;
+    uint64_t warned_at; /* since this snapshot is the newest */
 } obstacle_log;
 
 /* A program that stays stopped after its cut. */
@@ -115,7 +117,8 @@ typedef struct companion {
     cairn_error obstacle; /* why that has failed; CAIRN_OK: that is not worth a report */
     obstacle_log obstacles;
     pthread_mutex_t warning_mutex;
-    char warning[WARNING_BYTES]; /* of the journal, for rank 0 to print; "": none */
+    char warnings[WARNINGS_KEPT][WARNING_BYTES]; /* for rank 0 to print, the oldest first */
+    size_t warning_count;
     pthread_mutex_t files_mutex; /* the writer's thread takes `files` */
     cairn_tree_files *files;     /* mapped by the newest image, and not yet copied */
 
@@ -159,7 +162,7 @@ cairn_status program_end(companion *c, cairn_error *error);
 /* In any thread: keeps a warning that all ranks may have, for obstacles_take_warning. */
 void obstacles_warn(companion *c, const char *text);
 bool obstacles_take_warning(companion *c, char text[WARNING_BYTES]);
-/* Prints the kept warning here, since it may not reach rank 0 any more. */
+/* Prints the kept warnings here, since they may not reach rank 0 any more. */
 void obstacles_flush_warning(companion *c);
 /* The rest is for rank 0. */
 void obstacles_add_warning(companion *c, const char *text);

@@ -1,6 +1,6 @@
 /* Ranks that wait for each other add up their pauses, so looks are rare: they come at doubling ages
- * of the program, and when its executables or special descriptors have changed, which shows without
- * a pause. */
+ * of the program, and when its executables or special descriptors have changed or a process is
+ * suspended, which shows without a pause. */
 #include "companion/look.h"
 
 #include "base/checksum.h"
@@ -81,6 +81,8 @@ static void look_now(look *l, companion *c)
 bool look_review(look *l, companion *c)
 {
     const bool had_obstacle = l->obstacle.status != CAIRN_OK;
+    const bool is_suspended = c->program.frozen_samples > 0;
+    const bool is_replaced = is_suspended && c->process->recover; /* soon, by program_sample */
     const double now = cairn_monotonic();
     cairn_snapshot_stats stats;
 
@@ -96,10 +98,10 @@ bool look_review(look *l, companion *c)
         l->latest = may_be_newer ? now : l->latest;
     } else if (c->program.state != PROGRAM_RUNS || c->program.tree == NULL) {
         l->obstacle.status = CAIRN_OK;
-    } else if (now >= l->earliest && !c->is_stopped_for_it && !c->is_ending && c->program.frozen_samples == 0) {
+    } else if (now >= l->earliest && !c->is_stopped_for_it && !c->is_ending && !is_replaced) {
         const uint64_t before = l->fingerprint;
 
-        l->fingerprint = fingerprint_of(c->program.tree);
+        l->fingerprint = fingerprint_of(c->program.tree) + is_suspended;
         l->earliest = now + fmax(GAP_SECONDS, GAP_FACTOR * (cairn_monotonic() - now));
         if (l->fingerprint != before || now >= l->latest) {
             look_now(l, c);

@@ -4,6 +4,9 @@
  * `cairn status` shows each obstacle for as long as it lasts. */
 #include "companion/look.h"
 
+#include "base/array.h"
+#include "base/checksum.h"
+
 #include <inttypes.h>
 #include <string.h>
 
@@ -120,30 +123,48 @@ void obstacles_withdraw(companion *c)
 
 /* ---------------------------------------------------------------- warnings */
 
+/* Call it under the mutex, if there is a warning. */
+static void remove_oldest(companion *c, char text[WARNING_BYTES])
+{
+    memcpy(text, c->warnings[0], WARNING_BYTES);
+    memmove(c->warnings[0], c->warnings[1], --c->warning_count * WARNING_BYTES);
+}
+
 void obstacles_warn(companion *c, const char *text)
 {
+    char oldest[WARNING_BYTES];
+    bool is_kept = false;
+
     (void)pthread_mutex_lock(&c->warning_mutex);
-    if (c->warning[0] != '\0' && strncmp(c->warning, text, sizeof c->warning - 1) != 0) {
-        fprintf(stderr, "cairn: %s\n", c->warning);
+    for (size_t i = 0; i < c->warning_count; i++) {
+        is_kept = is_kept || strncmp(c->warnings[i], text, WARNING_BYTES - 1) == 0;
     }
-    (void)snprintf(c->warning, sizeof c->warning, "%s", text);
+    if (!is_kept && c->warning_count == WARNINGS_KEPT) {
+        remove_oldest(c, oldest);
+        fprintf(stderr, "cairn: %s\n", oldest);
+    }
+    if (!is_kept) {
+        (void)snprintf(c->warnings[c->warning_count++], WARNING_BYTES, "%s", text);
+    }
     (void)pthread_mutex_unlock(&c->warning_mutex);
 }
 
 bool obstacles_take_warning(companion *c, char text[WARNING_BYTES])
 {
     (void)pthread_mutex_lock(&c->warning_mutex);
-    memcpy(text, c->warning, WARNING_BYTES);
-    c->warning[0] = '\0';
+    const bool exists = c->warning_count > 0;
+    if (exists) {
+        remove_oldest(c, text);
+    }
     (void)pthread_mutex_unlock(&c->warning_mutex);
-    return text[0] != '\0';
+    return exists;
 }
 
 void obstacles_flush_warning(companion *c)
 {
     char text[WARNING_BYTES];
 
-    if (obstacles_take_warning(c, text)) {
+    while (obstacles_take_warning(c, text)) {
         fprintf(stderr, "cairn: %s\n", text);
     }
 }
@@ -152,10 +173,15 @@ void obstacles_add_warning(companion *c, const char *text)
 {
     obstacle_log *const log = &c->obstacles;
     const uint64_t newest = newest_snapshot(c);
+    const uint64_t digest = cairn_digest_of(text, strlen(text)).low;
 
-    if (newest != log->warned_at || strcmp(text, log->warning) != 0) {
-        fprintf(stderr, "cairn: %s\n", text);
-        (void)snprintf(log->warning, sizeof log->warning, "%s", text);
-        log->warned_at = newest;
+    log->printed_count = newest == log->warned_at ? log->printed_count : 0;
+    log->warned_at = newest;
+    for (size_t i = 0; i < log->printed_count && i < CAIRN_COUNT_OF(log->printed); i++) {
+        if (log->printed[i] == digest) {
+            return;
+        }
     }
+    log->printed[log->printed_count++ % CAIRN_COUNT_OF(log->printed)] = digest;
+    fprintf(stderr, "cairn: %s\n", text);
 }

@@ -77,8 +77,12 @@ static cairn_status tell(const loop *l, uint32_t to, enum note_tag tag, uint64_t
 static cairn_status tell_warning(companion *c)
 {
     note n = new_note(c, 0);
+    cairn_status status = CAIRN_OK;
 
-    return obstacles_take_warning(c, n.warning) ? cairn_send(c->process, 0, NOTE_WARNING, &n, sizeof n) : CAIRN_OK;
+    while (status == CAIRN_OK && c->program.state != PROGRAM_KILLED && obstacles_take_warning(c, n.warning)) {
+        status = cairn_send(c->process, 0, NOTE_WARNING, &n, sizeof n);
+    }
+    return status;
 }
 
 static cairn_status tell_obstacle(const loop *l)
@@ -144,10 +148,9 @@ static cairn_status take_note(loop *l, const cairn_message *message, const void 
         ending_join(c, (int)n.number);
         break;
     case NOTE_OBSTACLE:
-        if (n.number != 0) {
-            l->obstructed++;
+        if (n.number != 0 && l->obstructed++ == 0) { /* the first rank speaks for all */
             obstacles_add_found(c, message->from, n.warning);
-        } else if (--l->obstructed == 0) {
+        } else if (n.number == 0 && --l->obstructed == 0) {
             obstacles_withdraw(c);
         }
         break;
@@ -261,7 +264,7 @@ static cairn_status tick(loop *l)
     note_commit(c);
     obstacles_review(c);
     stacks_serve(c);
-    cairn_status status = c->program.state == PROGRAM_KILLED ? CAIRN_OK : tell_warning(c);
+    cairn_status status = tell_warning(c);
     if (status == CAIRN_OK && c->program.state != PROGRAM_KILLED && look_review(&l->look, c)) {
         status = tell_obstacle(l);
     }
@@ -313,8 +316,10 @@ static cairn_status act(loop *l)
     if (!c->is_ending && cairn_journal_check(c->journal, &error) != CAIRN_OK) {
         fail_on_journal(c, &error);
     }
-    cairn_status status = c->is_ending ? CAIRN_OK : act_on_program(l);
+    /* A restore's warnings do not wait for a tick: in a short run, each rank would print its own. */
+    cairn_status status = l->ticks == 0 && !c->is_ending ? tell_warning(c) : CAIRN_OK;
 
+    status = status == CAIRN_OK && !c->is_ending ? act_on_program(l) : status;
     if (status == CAIRN_OK && c->is_ending && l->leave_at <= 0) {
         l->leave_at = cairn_monotonic() + LAST_WORDS_SECONDS;
         status = c->rank == 0 ? tell_others(l, NOTE_ENDING, (uint64_t)c->exit_status)

@@ -37,6 +37,12 @@ touch "$work/3" && finish
 expect_code 0 "an obstacle"
 [ "$(grep -c 'cannot be saved:' "$err")" -eq 1 ] || fail "the obstacle is not reported once"
 
+echo "- a suspended child"
+fresh
+begin_transparent -n 1 --interval 1h -- sh -c 'sleep 1000 & kill -STOP $!; wait'
+await "the warning" warns 'rank 0 cannot be saved: .* is suspended'
+kill_job
+
 echo "- a static program is told its cure before the launch"
 echo 'char go[] __attribute__((section(".go.buildinfo"))) = "x";' >>"$room/watcher.c"
 gcc -static "$room/watcher.c" -o "$room/static" || { left_out "a static program: none can be linked" && report; }

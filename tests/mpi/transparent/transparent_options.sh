@@ -107,6 +107,24 @@ expect_code 75 "the program's own status"
 expect_deaths 1 "--kill, and then the program's own status"
 expect_no_text "$err" 'from-finished' "a new run"
 
+echo "- on a lesser host it resumes on request, and each warning comes once"
+fresh
+mv "$room/a tree" "$room/better"
+LC_ALL=C sed -i 's/sse4_2/sse9_9/' "$room/better/libexec/cairn/cairn-companion" # a feature that no host has
+cairn=$room/better/bin/cairn begin_transparent -n 2 --interval off -- "$program" gate=1
+await_text "$err" '^at 1$'
+kill -TERM "$pid" && finish
+touch "$work/1"
+run_transparent -n 2 -- "$program" gate=1
+expect_code 66 "a missing feature"
+expect_text "$err" 'lacks features .* sse9_9; .* --ignore-cpu-features' "a missing feature"
+run "${as_user[@]}" prlimit --nofile=500 "$cairn" run --transparent --dir "$dir" -n 2 --ignore-cpu-features -- \
+    "$program" gate=1
+expect_code 0 "a lesser host"
+for warning in 'started with: sse9_9' '(ulimit -n) is 500 here'; do
+    [ "$(grep -cF "$warning" "$err")" -eq 1 ] || fail "a lesser host: '$warning' is not said once"
+done
+
 echo "- the batch script passes standard input on, and does not take the program's status for a stop"
 fresh
 mkdir -p "$room/batch/bin" && cp -R "$top/slurm" "$room/batch/" && ln -s "$cairn" "$room/batch/bin/cairn"
