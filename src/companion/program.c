@@ -2,6 +2,7 @@
 #include "companion/companion.h"
 
 #include "base/array.h"
+#include "base/checksum.h"
 #include "os/proc.h"
 #include "os/rank/descendants.h"
 #include "os/rank/request_signals.h"
@@ -64,10 +65,14 @@ static void warn(void *context, const char *text)
 }
 
 /* Multiples of the golden ratio keep neighbouring ranks far apart. The snapshot's number keeps a rank
- * from the ids that it had after its last restore. */
+ * from the ids that it had after its last restore, and the run's id from those of other runs on its
+ * host, such as the tasks of a job array. */
 static double id_position(const companion *c)
 {
-    return fmod((0.6180339887 * c->rank) + (0.4142135624 * (double)c->snapshot), 1);
+    const char *const run = c->process->run;
+    const double of_run = (uint32_t)cairn_digest_of(run, strlen(run)).low / (double)UINT32_MAX;
+
+    return fmod((0.6180339887 * c->rank) + (0.4142135624 * (double)c->snapshot) + of_run, 1);
 }
 
 static cairn_tree_options options_of(companion *c)
