@@ -294,6 +294,11 @@ static program_state judge(companion *c)
     const bool lingers = exit_status == 0 && program_has_writers(c);
     const cairn_relay_report report = cairn_relay_get_report(c->relay);
 
+    if (cairn_tree_refusal(own->tree) != NULL) { /* at once: a script may ignore the exit status */
+        own->failure = (cairn_ending){.status = CAIRN_EXIT_USAGE};
+        (void)snprintf(own->failure.text, sizeof own->failure.text, "%s", cairn_tree_refusal(own->tree));
+        return PROGRAM_FAILED;
+    }
     if (cairn_tree_has_library_failed(own->tree) && (own->has_exited || report.phase == CAIRN_RELAY_ABORTED)) {
         own->failure = (cairn_ending){.status = CAIRN_EXIT_FAILURE};
         (void)snprintf(own->failure.text, sizeof own->failure.text,

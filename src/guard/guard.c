@@ -3,6 +3,8 @@
  * Fortran's bindings and libcairnmpi call the PMPI names. */
 #include "os/rank/other_mpi.h"
 
+#include <fcntl.h>
+#include <limits.h>
 #include <stdlib.h>
 
 #pragma GCC visibility push(default)
@@ -18,13 +20,26 @@ static bool has_own_launcher(void)
     return getenv("PMI_FD") != NULL || getenv("PMI_PORT") != NULL;
 }
 
+/* Writes RUNDIR_OTHER_MPI (rundir/paths.def), which `cairn run` has created. */
+static void report(const char *text)
+{
+    const char *const dir = getenv("CAIRN_DIR");
+    char path[PATH_MAX];
+
+    (void)snprintf(path, sizeof path, "%s/status/other-mpi", dir != NULL ? dir : ".");
+    const int fd = open(path, O_WRONLY | O_CLOEXEC);
+    if (fd < 0 || dprintf(fd, "%s\n", text) < 0 || close(fd) != 0) {
+        (void)dprintf(STDERR_FILENO, "cairn: %s\n", text);
+    }
+}
+
 /* Returns the function that the program would have called without this library. */
 static void *admit(const char *name)
 {
     void *function = dlsym(RTLD_NEXT, name);
 
     if (!has_own_launcher()) {
-        cairn_other_mpi_refuse();
+        cairn_other_mpi_refuse(report);
     }
     /* RTLD_NEXT does not see the libraries of a Python module. */
     for (const struct link_map *object = cairn_loaded_objects(); function == NULL && object != NULL;
@@ -81,6 +96,6 @@ int PMPI_Init_thread(int *argc, char ***argv, int required, int *provided)
 __attribute__((destructor)) static void review(void)
 {
     if (!has_own_launcher()) {
-        cairn_other_mpi_review();
+        cairn_other_mpi_review(report);
     }
 }

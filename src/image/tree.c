@@ -318,6 +318,11 @@ bool cairn_tree_has_library_failed(const cairn_tree *tree)
     return tree->control->has_library_failed;
 }
 
+const char *cairn_tree_refusal(const cairn_tree *tree)
+{
+    return tree->control->refusal.is_complete ? tree->control->refusal.text : NULL;
+}
+
 pid_t cairn_tree_pid(const cairn_tree *tree)
 {
     return tree->program;

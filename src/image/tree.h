@@ -105,6 +105,8 @@ int cairn_tree_descriptor(const cairn_tree *tree);
 bool cairn_tree_has_ended(cairn_tree *tree, int *wait_status);
 /* Whether a library of Cairn's in the program has called cairn_agent_note_failure. */
 bool cairn_tree_has_library_failed(const cairn_tree *tree);
+/* The text that one has given to cairn_agent_note_refusal, or NULL. */
+const char *cairn_tree_refusal(const cairn_tree *tree);
 /* The program's present process id. */
 pid_t cairn_tree_pid(const cairn_tree *tree);
 /* The program's ancestor, which ends only when the tree is empty, unless it is killed. */

@@ -27,6 +27,8 @@ int cairn_agent_open_memfd(pid_t pid, int fd);
 int cairn_agent_open_external(uint64_t id);
 /* Tells the owner that this process is about to end for a failure of Cairn's, not the program's. */
 void cairn_agent_note_failure(void);
+/* Tells the owner why the program must not run under Cairn. The first text counts. */
+void cairn_agent_note_refusal(const char *text);
 /* This process. */
 pid_t cairn_agent_pid(void);
 

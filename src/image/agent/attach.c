@@ -201,6 +201,16 @@ void cairn_agent_note_failure(void)
     }
 }
 
+void cairn_agent_note_refusal(const char *text)
+{
+    cairn_control *control = cairn_agent_attach();
+
+    if (control != NULL && !atomic_exchange(&control->refusal.is_begun, true)) {
+        (void)strncpy(control->refusal.text, text, sizeof control->refusal.text - 1);
+        control->refusal.is_complete = true;
+    }
+}
+
 pid_t cairn_agent_pid(void)
 {
     return (pid_t)CAIRN_SYSTEM_CALL(SYS_getpid);

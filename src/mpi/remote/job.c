@@ -2,6 +2,7 @@
  * program rolls back by itself, so the front's callbacks for snapshots are not used. */
 #include "mpi/remote/remote.h"
 
+#include "image/agent/agent.h"
 #include "os/rank/other_mpi.h"
 
 #define SERVE_MAX 256 /* messages at once: the program may be waiting to make a call */
@@ -13,7 +14,7 @@ void back_init(int *argc, char ***argv, bool threads, const void *caller, const 
 {
     (void)caller;
     front = events;
-    cairn_other_mpi_refuse();
+    cairn_other_mpi_refuse(cairn_agent_note_refusal);
     remote_attach();
     run = remote_port.header->run;
     routes_open();
@@ -26,7 +27,7 @@ void back_init(int *argc, char ***argv, bool threads, const void *caller, const 
 
 __attribute__((destructor)) static void review_libraries(void)
 {
-    cairn_other_mpi_review();
+    cairn_other_mpi_review(cairn_agent_note_refusal);
 }
 
 /* A dissemination barrier. A rank serves the others until all have entered it, and by then they

@@ -16,8 +16,7 @@
 #include <unistd.h>
 
 #define CAIRN_OPEN_MPI_SYMBOL "ompi_mpi_comm_world"
-/* Begins a rank's report on standard error, for which `cairn run` ends the run. */
-#define CAIRN_OTHER_MPI_MARK "cairn: another MPI: "
+#define CAIRN_OTHER_MPI_BYTES 500 /* of a message */
 /* Follows the name of the library in a message. */
 #define CAIRN_OTHER_MPI_CURE "which is not the Open MPI that Cairn was built with: build the program with that one"
 
@@ -66,26 +65,33 @@ static inline const struct link_map *cairn_other_mpi_find(void)
     return object;
 }
 
-static inline void cairn_other_mpi_report(const struct link_map *library)
+/* Passes a message to `cairn run`, which ends the run. It must use neither standard error nor the exit
+ * status, since a script may discard both. */
+typedef void cairn_other_mpi_reporter(const char *text);
+
+static inline void cairn_other_mpi_report(const struct link_map *library, cairn_other_mpi_reporter *report)
 {
-    (void)dprintf(STDERR_FILENO, CAIRN_OTHER_MPI_MARK "%s has loaded %s, " CAIRN_OTHER_MPI_CURE "\n",
-                  program_invocation_short_name, library->l_name);
+    char text[CAIRN_OTHER_MPI_BYTES];
+
+    (void)snprintf(text, sizeof text, "%.60s has loaded %.300s, " CAIRN_OTHER_MPI_CURE, program_invocation_short_name,
+                   library->l_name);
+    report(text);
 }
 
 /* For MPI_Init: ends the process if it has loaded another MPI. */
-static inline void cairn_other_mpi_refuse(void)
+static inline void cairn_other_mpi_refuse(cairn_other_mpi_reporter *report)
 {
     const struct link_map *const library = cairn_other_mpi_find();
 
     if (library != NULL) {
-        cairn_other_mpi_report(library);
+        cairn_other_mpi_report(library, report);
         _exit(CAIRN_EXIT_USAGE);
     }
 }
 
 /* For the exit of the process. A program that looks MPI_Init up in the library itself, as Julia
  * does, passes by all preloaded functions. Its run must not count as a success. */
-static inline void cairn_other_mpi_review(void)
+static inline void cairn_other_mpi_review(cairn_other_mpi_reporter *report)
 {
     const struct link_map *const library = cairn_other_mpi_find();
     int (*initialized)(int *) = NULL;
@@ -93,7 +99,7 @@ static inline void cairn_other_mpi_review(void)
 
     *(void **)&initialized = library != NULL ? cairn_loaded_symbol(library, "MPI_Initialized") : NULL;
     if (initialized != NULL && initialized(&is_initialized) == 0 && is_initialized) {
-        cairn_other_mpi_report(library);
+        cairn_other_mpi_report(library, report);
     }
 }
 

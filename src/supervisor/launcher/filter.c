@@ -9,7 +9,6 @@
 #include "base/array.h"
 #include "base/parse.h"
 #include "base/text.h"
-#include "os/rank/other_mpi.h"
 
 #include <ctype.h>
 
@@ -120,7 +119,6 @@ static bool is_launcher_line(const char *line)
 static bool is_hidden(const char *line)
 {
     return is_library_line(line) || is_launcher_line(line) || starts_with_any(line, slurm_prefixes) ||
-           cairn_starts_with(line, CAIRN_OTHER_MPI_MARK) ||
            (strstr(line, loader_prefixes[0]) != NULL &&
             (strstr(line, "/libcairnmpi.so") != NULL || strstr(line, CAIRN_GUARD_NAME) != NULL));
 }
@@ -251,7 +249,7 @@ static size_t consume_hidden(cairn_filter *filter, const char *line, size_t leng
         (void)show(filter, line, (size_t)(interruption - line));
         return length + 1;
     }
-    if (strstr(line, CAIRN_OTHER_MPI_MARK) != NULL || strstr(line, CAIRN_LOOKUP_ERROR) != NULL) {
+    if (strstr(line, CAIRN_LOOKUP_ERROR) != NULL) {
         cairn_report_parse_line(filter->report, line); /* also after an incomplete line of the job */
     }
     if (continues_line) {

@@ -8,6 +8,7 @@
 #include "rundir/ending.h"
 #include "rundir/findings.h"
 #include "rundir/paths.h"
+#include "supervisor/launcher/preload.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -152,6 +153,9 @@ cairn_status cairn_launch_start(cairn_launch *launch, const cairn_launch_plan *p
     }
     if (plan->options->transparent) {
         cairn_obstacle_write(plan->options->dir, plan->number, "");
+    }
+    if (plan->program->has_guard) {
+        cairn_guard_prepare(plan->options->dir);
     }
     cairn_findings_clear(plan->options->dir);
     if (plan->traits->is_local) {

@@ -8,6 +8,7 @@
 #include "supervisor/launcher/inspect.h"
 #include "supervisor/launcher/report.h"
 
+#include <fcntl.h>
 #include <unistd.h>
 
 #define LIBRARY_NAME "libcairnmpi.so." CAIRN_LIBRARY_VERSION
@@ -130,18 +131,36 @@ static bool find_guard(const cairn_program *program, const cairn_run_options *op
            access(cairn_path_join(path, cairn_path_parent(tools, path), CAIRN_GUARD_NAME), R_OK) == 0;
 }
 
+void cairn_guard_prepare(const char *dir)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    (void)cairn_rundir_path(path, dir, RUNDIR_OTHER_MPI, NULL);
+    int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
+    cairn_close(&fd);
+}
+
+void cairn_guard_read(const char *dir, char *text, size_t capacity)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    (void)cairn_rundir_path(path, dir, RUNDIR_OTHER_MPI, NULL);
+    text[cairn_file_read_start(path, text, capacity) > 0 ? strcspn(text, "\n") : 0] = '\0';
+}
+
 /* Returns false without memory. */
 static bool list_libraries(cairn_program *program, const cairn_run_options *options)
 {
     char guard[CAIRN_PATH_BYTES];
-    const bool has_guard = find_guard(program, options, guard);
+
+    program->has_guard = find_guard(program, options, guard);
     const char *const libraries[] = {program->is_preloaded ? program->library : NULL, getenv("LD_PRELOAD"),
-                                     has_guard ? guard : NULL};
+                                     program->has_guard ? guard : NULL};
     cairn_pack list = {0};
 
     free(program->preload_list);
     program->preload_list = NULL;
-    if (!program->is_preloaded && !has_guard) {
+    if (!program->is_preloaded && !program->has_guard) {
         return true;
     }
     for (size_t i = 0; i < CAIRN_COUNT_OF(libraries); i++) {

@@ -23,6 +23,7 @@ typedef struct cairn_program {
     cairn_program_kind kind;
     bool may_be_serial;             /* nothing shows that it uses MPI */
     bool is_preloaded;              /* with libcairnmpi */
+    bool has_guard;                 /* src/guard is preloaded */
     bool may_drop_preload;          /* if it calls a function that libcairnmpi lacks */
     char library[CAIRN_PATH_BYTES]; /* the path of libcairnmpi */
     char *preload_list;             /* LD_PRELOAD of the ranks, or NULL for the user's; owned */

@@ -373,14 +373,11 @@ static void parse_loader(cairn_report *report, const char *line)
  * "./program: symbol lookup error: /opt/lib/libmpi_mpifh.so.40: undefined symbol: PMPIX_Comm_revoke". */
 static void parse_other_mpi(cairn_report *report, const char *line)
 {
-    const char *const marked = after(line, CAIRN_OTHER_MPI_MARK);
     const char *const library = after(line, CAIRN_LOOKUP_ERROR);
     const char *const name = library != NULL ? strstr(library, "/libmpi_") : NULL;
     const int length = library != NULL ? (int)strcspn(library, ":") : 0;
 
-    if (marked != NULL) {
-        (void)snprintf(report->other_mpi, sizeof report->other_mpi, "%s", marked);
-    } else if (report->replaces_libmpi && name != NULL && name < library + length) {
+    if (report->replaces_libmpi && name != NULL && name < library + length) {
         (void)snprintf(report->other_mpi, sizeof report->other_mpi,
                        "the program has loaded %.*s, " CAIRN_OTHER_MPI_CURE, length, library);
     }

@@ -5,6 +5,7 @@
 #include "os/time.h"
 #include "rundir/ending.h"
 #include "supervisor/launcher/filter.h"
+#include "supervisor/launcher/preload.h"
 #include "supervisor/monitor/deadlock.h"
 #include "supervisor/monitor/failures.h"
 #include "supervisor/monitor/history.h"
@@ -26,6 +27,7 @@
 #define DRAIN_SECONDS  0.5  /* for the last output, after the launcher has ended */
 #define REPORT_SECONDS 10.0 /* the same while the end of a wrapper has not been reported */
 #define SCRIPT_SECONDS 10.0 /* until a script whose ranks do not join counts as computing */
+#define GUARD_SECONDS  1.0  /* between two reads of its refusal */
 #define CHUNK_BYTES    65536
 
 struct cairn_monitor {
@@ -47,6 +49,7 @@ struct cairn_monitor {
     bool has_ended;        /* the launcher has */
     double aborted_at;     /* when the launcher was asked to end; 0: it was not */
     cairn_verdict verdict; /* for which it was */
+    double guard_read_at;
     bool output_has_failed, has_warned_of_watch;
     pid_t transaction_resolver; /* 0: none is running */
 };
@@ -252,9 +255,18 @@ static cairn_verdict confirmed(cairn_monitor *m, cairn_verdict (*check)(cairn_mo
 }
 
 /* A script may ignore the refusal, and exit with 0. */
-static cairn_verdict check_other_mpi(const cairn_monitor *m)
+static cairn_verdict check_other_mpi(cairn_monitor *m, bool is_final)
 {
-    cairn_verdict verdict = cairn_verdict_failed(CAIRN_EXIT_USAGE, "%s", m->evidence.report.other_mpi);
+    const cairn_launch_plan *const plan = m->evidence.plan;
+    cairn_report *const report = &m->evidence.report;
+    const double now = cairn_monotonic();
+
+    if (plan->program->has_guard && report->other_mpi[0] == '\0' &&
+        (is_final || now - m->guard_read_at >= GUARD_SECONDS)) {
+        m->guard_read_at = now;
+        cairn_guard_read(plan->options->dir, report->other_mpi, sizeof report->other_mpi);
+    }
+    cairn_verdict verdict = cairn_verdict_failed(CAIRN_EXIT_USAGE, "%s", report->other_mpi);
 
     verdict.outcome = verdict.text[0] != '\0' ? CAIRN_OUTCOME_ENDED : CAIRN_OUTCOME_NONE;
     return verdict;
@@ -263,7 +275,7 @@ static cairn_verdict check_other_mpi(const cairn_monitor *m)
 static cairn_verdict run_watchdogs(cairn_monitor *m, double now)
 {
     cairn_evidence *const evidence = &m->evidence;
-    cairn_verdict verdict = check_other_mpi(m);
+    cairn_verdict verdict = check_other_mpi(m, false);
 
     verdict = verdict.outcome != CAIRN_OUTCOME_NONE ? verdict : cairn_crashes_check(&m->crashes, evidence);
     verdict = verdict.outcome != CAIRN_OUTCOME_NONE ? verdict : confirmed(m, check_failures, now);
@@ -461,10 +473,11 @@ static void drain(cairn_monitor *m)
 static cairn_verdict final_verdict(cairn_monitor *monitor)
 {
     const cairn_launch_plan *const plan = monitor->evidence.plan;
+    const cairn_verdict refusal = check_other_mpi(monitor, true);
     cairn_ending ending;
 
-    if (monitor->evidence.report.other_mpi[0] != '\0') {
-        return check_other_mpi(monitor);
+    if (refusal.outcome != CAIRN_OUTCOME_NONE) {
+        return refusal;
     }
     if (plan->output != NULL && cairn_ending_read(plan->options->dir, plan->number, &ending)) {
         cairn_verdict verdict = cairn_verdict_failed(ending.status, "%s", ending.text);

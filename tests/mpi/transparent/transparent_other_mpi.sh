@@ -32,7 +32,8 @@ refuses() {
 for mode in --restarts=1 --transparent; do
     echo "- $mode"
     refuses 'sum is linked with libmpi.so.12' $mode -- "$room/sum"
-    refuses 'sum has loaded .*/libmpi.so.12' $mode -- sh -c "$room/sum; true"
+    refuses 'sum has loaded .*/libmpi.so.12' $mode -- sh -c "$room/sum 2>/dev/null; true"
+    refuses 'sum has loaded .*/libmpi.so.12' $mode -- sh -c "$room/sum; sleep 1000"
     refuses 'host has loaded .*/libmpi.so.12' $mode -- "$room/host" "$room/module.so" main
     refuses 'host has loaded .*/libmpi.so.12' $mode -- "$room/host" "$room/libmpi.so.12" MPI_Init
 done
