@@ -146,10 +146,6 @@ typedef struct cairn_control {
     uint32_t external_count;
     cairn_control_births births;
     _Atomic int32_t has_library_failed; /* cairn_agent_note_failure */
-    struct {
-        _Atomic int32_t is_begun, is_complete;
-        char text[500];
-    } refusal; /* cairn_agent_note_refusal */
     /* What this launch has passed on to the program, such as its nice value (agent/settings.c). */
     _Atomic uint32_t has_inherited[2]; /* for a process, for a thread */
     _Atomic int64_t inherited[2][24];
@@ -160,6 +156,10 @@ typedef struct cairn_control {
         int32_t clock;
         int64_t ns;
     } used[2 * CAIRN_CONTROL_THREADS];
+    struct {
+        _Atomic int32_t is_begun, is_complete;
+        char text[500];
+    } refusal; /* cairn_agent_note_refusal */
 } cairn_control;
 
 /* The part of it that every agent has mapped. */

@@ -13,9 +13,6 @@
 
 static _Thread_local uint32_t group_signals_before;
 
-void cairn_before_child(void);
-pid_t cairn_after_vfork(long result);
-
 void cairn_before_child(void)
 {
     const cairn_control *control = cairn_agent_attach();
