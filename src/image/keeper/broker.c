@@ -84,7 +84,9 @@ static void reply(int broker, const struct msghdr *received, cairn_broker_messag
     }
 }
 
-/* Any user can reach an abstract socket. Only this one is served, who needs no help outside. */
+/* Any user can reach an abstract socket. Only this one is served, who needs no help outside.
+ * Others get no reply, since unread ones would fill the socket's buffer. Only root's program can
+ * become another user, and must then be told. */
 void cairn_broker_serve(int broker)
 {
     _Alignas(struct cmsghdr) char space[CMSG_SPACE(sizeof(struct ucred)) + CMSG_LEN(sizeof(int))] = {0};
@@ -108,7 +110,7 @@ void cairn_broker_serve(int broker)
             memcpy(&file, CMSG_DATA(header), sizeof file);
         }
     }
-    if (got == (ssize_t)sizeof body) {
+    if (got == (ssize_t)sizeof body && (sender.uid == getuid() || getuid() == 0)) {
         body.code = sender.uid == getuid() ? body.code : -1;
         int fd = execute(&body, file);
 
