@@ -294,8 +294,8 @@ static void case_own_deaths(void)
     }
     CHECK(wait(&status) > 0 && status == SIGKILL);
     const long unseen = raw(SYS_fork, 0, 0, 0); /* as in Go */
-    while (unseen == 0) {
-        (void)raw(SYS_pause, 0, 0, 0);
+    if (unseen == 0) {
+        _exit((int)raw(SYS_pause, 0, 0, 0));
     }
     CHECK(unseen > 0 && raw(SYS_kill, unseen, SIGKILL, 0) == 0 && reap((pid_t)unseen) == SIGKILL);
     gate();
