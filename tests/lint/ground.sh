@@ -43,6 +43,8 @@ clocks src/image/agent/clocks.c wraps the C library's clocks
 clocks src/image/agent/deadlines.c wraps the C library's clocks
 clocks src/image/agent/waits.c wraps the C library's sleeps
 variables src/cli/kv/kv.c names them in its man page
+variables src/guard/guard.c links nothing of Cairn
+paths src/guard/guard.c links nothing of Cairn
 EXCEPTIONS
 
 # The code, without comments, as FILE:LINE:TEXT.
