@@ -37,6 +37,7 @@ begin_release() {
 
 # Nothing of the release is left afterwards.
 upgrade() {
+    cores=$(grep Cpus_allowed_list "/proc/$(program_of 0)/status")
     "${as_user[@]}" "$cairn" stop "$dir" >/dev/null || fail "$what: it does not stop"
     finish
     expect_code 85 "$what"
@@ -70,6 +71,8 @@ afresh "an old MPI program"
 begin_release
 reach 2
 upgrade
+reach 3
+grep -qxF "$cores" "/proc/$(program_of 0)/status" || fail "$what: it has lost cores"
 kill_and_complete
 
 afresh "an old script starts a new MPI program"
