@@ -9,7 +9,7 @@ const cairn_usage_status cairn_usage_statuses[] = {
     {CAIRN_EXIT_OK, "success"},
     {CAIRN_EXIT_FAILURE, "general failure; nothing was found; the snapshot does not match the job"},
     {CAIRN_EXIT_USAGE, "`cairn` usage error"},
-    {CAIRN_EXIT_JOB_USAGE, "usage error or bad input in a job"},
+    {CAIRN_EXIT_JOB_USAGE, "usage error or bad input in a job; a safe point below the restored step"},
     {CAIRN_EXIT_DAMAGED, "`cairn verify` or `cairn data check` found damage; `cairn kv check` found a violation"},
     {CAIRN_EXIT_NO_SNAPSHOT, "no usable snapshot; most consensus logs or replicas are lost; a file has a newer format"},
     {CAIRN_EXIT_GAVE_UP, "still failing after all restarts; `cairn kv`: no job is running in DIR"},

@@ -267,7 +267,7 @@ done
 # Options of others, which the pages name too.
 tr ' ' '\n' >"$room/others" <<'TEXT'
 --block-signal --build --cflags --config --cpus-per-task --data --data-binary --data-urlencode --exclusive --export --gpus-per-node --inject-checksums --install --libs --map-by --mca --mpi --no-kill --nodes --ntasks-per-node --open-mode
---constraint --input --ntasks --resume --variable --viscosity --wrap
+--bind-to --constraint --input --ntasks --resume --variable --viscosity --wrap
 --output --oversubscribe --parallel --requeue --runtime-options --signal --time --unix-socket --with-ft
 TEXT
 options_in "$room/help" >"$room/offered"
@@ -314,7 +314,7 @@ while IFS= read -r name; do
 done < <(grep '^ *public ::' src/fortran/cairn.F90 | grep -oE 'cairn_\w+')
 
 # Each heading of troubleshooting.md is part of a string in the source; "..." matches any text.
-find src -name '*.c' -exec sed -zE 's/"\s+(PRI\w+\s+)?"//g' {} + >"$room/source"
+find src -name '*.[ch]' -exec sed -zE 's/"\s+(PRI\w+\s+)?"//g' {} + >"$room/source"
 mapfile -t messages < <(sed -nE 's/^### .(.*).$/\1/p' docs/troubleshooting.md)
 [ "${#messages[@]}" -ge 20 ] || fail "docs/troubleshooting.md has only ${#messages[@]} messages"
 for message in "${messages[@]}"; do
