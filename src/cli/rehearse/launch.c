@@ -100,6 +100,7 @@ static cairn_status create_log(const trial *t, const char *extension, int *fd, c
 static cairn_status execute(const rehearsal *r, trial *t, const cairn_strings *words, cairn_error *error)
 {
     char plan[sizeof t->plan + 32];
+    char renumber[64];
     int output = -1;
     int errors = -1;
     pid_t pid = 0;
@@ -107,10 +108,12 @@ static cairn_status execute(const rehearsal *r, trial *t, const cairn_strings *w
 
     status = status == CAIRN_OK ? create_log(t, "err", &errors, error) : status;
     (void)snprintf(plan, sizeof plan, "%s=%s", cairn_config_name(CONFIG_PLAN), t->plan);
+    /* A restart that begins at an earlier step gets a verdict of the rehearsal's own. */
+    (void)snprintf(renumber, sizeof renumber, "%s=1", cairn_config_name(CONFIG_RENUMBER_STEPS));
     const cairn_child child = {.program = "/proc/self/exe",
                                .argv = (const char *const *)words->items,
                                .env =
-                                   CAIRN_ARGV(plan, cairn_config_name(CONFIG_FINAL_SNAPSHOT),
+                                   CAIRN_ARGV(plan, renumber, cairn_config_name(CONFIG_FINAL_SNAPSHOT),
                                               cairn_config_name(CONFIG_FINAL_FROM), cairn_config_name(CONFIG_COPIES)),
                                .fds = {{STDOUT_FILENO, output}, {STDERR_FILENO, errors}},
                                .death_signal = SIGTERM};
