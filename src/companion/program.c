@@ -115,6 +115,7 @@ cairn_status program_launch(companion *c, cairn_error *error)
     program *const own = &c->program;
     cairn_tree_options options = options_of(c);
     char system_v[CAIRN_PATH_BYTES];
+    char journal[CAIRN_PATH_BYTES];
 
     c->committed_age_ms = c->saved.age_ms;
     own->state = c->saved.state;
@@ -137,6 +138,8 @@ cairn_status program_launch(companion *c, cairn_error *error)
     }
     (void)cairn_rundir_child(system_v, cairn_path_parent(system_v, c->mapped), RUNDIR_SYSTEM_V, c->rank, NULL);
     options.system_v = system_v;
+    (void)cairn_rundir_of_run(journal, c->process->dir, c->process->run, RUNDIR_JOURNAL, NULL);
+    options.journal = journal;
     status = c->snapshot == 0 ? start(c, &options, error)
                               : cairn_tree_restore(&own->tree, &options, c->image, c->image_bytes, error);
     free_externals(options.externals);

@@ -145,6 +145,11 @@ typedef struct cairn_control {
     } externals[CAIRN_CONTROL_EXTERNALS];
     uint32_t external_count;
     cairn_control_births births;
+    struct {
+        char directory[4096]; /* "": there are none */
+        uint64_t device;
+        int64_t since;                  /* by that file system's clock, in seconds: no link is older */
+    } kept_links;                       /* cairn_tree_options.journal */
     _Atomic int32_t has_library_failed; /* cairn_agent_note_failure */
     /* What this launch has passed on to the program, such as its nice value (agent/settings.c). */
     _Atomic uint32_t has_inherited[2]; /* for a process, for a thread */

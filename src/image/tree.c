@@ -18,6 +18,7 @@
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -29,6 +30,19 @@ bool cairn_tree_is_supported(void)
     unsigned bytes = 0;
 
     return prctl(PR_SET_MM, PR_SET_MM_MAP_SIZE, &bytes, 0, 0) == 0;
+}
+
+static void publish_journal(cairn_control *control, const char *directory)
+{
+    char path[CAIRN_PATH_BYTES];
+    struct stat origin;
+
+    if (directory != NULL && stat(cairn_path_join(path, directory, "origin"), &origin) == 0 &&
+        cairn_path_absolute(path, directory, NULL) == CAIRN_OK) {
+        (void)snprintf(control->kept_links.directory, sizeof control->kept_links.directory, "%s", path);
+        control->kept_links.device = origin.st_dev;
+        control->kept_links.since = origin.st_mtim.tv_sec;
+    }
 }
 
 cairn_status cairn_tree_create(cairn_tree **out, const cairn_tree_options *options, cairn_error *error)
@@ -70,6 +84,7 @@ cairn_status cairn_tree_create(cairn_tree **out, const cairn_tree_options *optio
         tree->control->externals[i].id = options->externals.items[i].id;
         tree->control->externals[tree->control->external_count++].fd = options->externals.items[i].fd;
     }
+    publish_journal(tree->control, options->journal);
     cairn_ipc_begin(tree->control, options->system_v, cairn_place());
     *out = tree;
     return CAIRN_OK;

@@ -26,6 +26,11 @@ long cairn_broker_ask(struct cairn_broker_message *body, int fd);
 /* owners.c: corrects the ids that fstatat has just returned for these arguments. */
 void cairn_owners_correct(int directory, const char *path, int flags, uint32_t *user, uint32_t *group);
 
+/* links.c: the number of a regular file's links without those of the journal. `changed` is its ctime. */
+uint64_t cairn_links_correct(uint64_t links, uint64_t device, uint64_t inode, int64_t changed);
+/* paths.c: for syscall(2), by which libuv makes this call. */
+int cairn_paths_statx(const long arguments[6]);
+
 /* ids.c: these keep the sign, which stands for a process group. Call them while no stop is
  * possible. */
 int32_t cairn_ids_real(int32_t stable);

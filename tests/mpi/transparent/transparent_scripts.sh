@@ -16,6 +16,12 @@ reach 4 && kill_program 0 cat && await_recoveries 2
 expect_completion
 expect_count "$err" 'recovered in place' 2
 
+afresh "the journal's link to a removed file is not counted"
+seq 9 >"$work/first" && give "$work/first"
+run_transparent -n 1 --interval off -- sh -c 'ln first second && rm first && stat -c %h second && gzip second'
+expect_code 0 "$what"
+expect_count "$out" '^1$' 1
+
 afresh "a crash behind a script that hides it"
 open_gates
 run_transparent -n 2 --interval off -- bash -c '"$@"; exit 0' bash "${steps[@]}" 1@1:raise=6

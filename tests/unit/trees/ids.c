@@ -156,6 +156,7 @@ static void case_owners(void)
     CHECK(stat("/", &status) == 0 && status.st_uid == root);
     CHECK(chown("shared", (uid_t)-1, project) == 0 && fstat(fd, &status) == 0 && status.st_gid == project);
     CHECK(statx(AT_FDCWD, "shared", 0, STATX_GID, &extended) == 0 && extended.stx_gid == project);
+    CHECK(syscall(SYS_statx, AT_FDCWD, "/", 0, STATX_UID, &extended) == 0 && extended.stx_uid == root); /* as libuv */
     CHECK(fchown(fd, root, project) == -1 && errno == EPERM && unlink("shared") == 0);
 }
 

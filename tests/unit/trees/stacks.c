@@ -264,8 +264,10 @@ int main(int argc, char **argv)
     static const struct {
         const char *name;
         void (*run)(void);
-    } cases[] = {
-        {"untouched", case_untouched}, {"shield", case_dropped}, {"handlers", case_handlers}, {"no leak", case_no_leak}};
+    } cases[] = {{"untouched", case_untouched},
+                 {"shield", case_dropped},
+                 {"handlers", case_handlers},
+                 {"no leak", case_no_leak}};
 
     for (size_t i = 0; argc == 2 && i < sizeof cases / sizeof *cases; i++) {
         if (strcmp(argv[1], cases[i].name) == 0) {

@@ -189,6 +189,10 @@ bool cairn_agent_syscall(long number, const long arguments[6], long *result)
         *result = cairn_exec(number, arguments);
         return true;
     }
+    if (number == SYS_statx) {
+        *result = cairn_paths_statx(arguments);
+        return true;
+    }
     if (number == SYSTEM_CALL_PIDFD_SEND_SIGNAL) {
         note_signal_by_descriptor((int)arguments[0], (int)arguments[1]);
     }

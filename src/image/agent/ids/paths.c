@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/sysmacros.h>
 #include <unistd.h>
 
 #define PROC "/proc/"
@@ -205,19 +206,46 @@ static int status_of(int directory, const char *path, struct stat *status, int f
     if (result == 0) {
         cairn_owners_correct(directory, path, flags, &status->st_uid, &status->st_gid);
     }
+    if (result == 0 && S_ISREG(status->st_mode)) {
+        status->st_nlink =
+            cairn_links_correct(status->st_nlink, status->st_dev, status->st_ino, status->st_ctim.tv_sec);
+    }
     return (int)cairn_agent_result(result);
 }
 
-WRAPPER(int, statx, int directory, const char *path, int flags, unsigned mask, struct statx *status)
+static int extended_status_of(__typeof__(&statx) call, int directory, const char *path, int flags, unsigned mask,
+                              struct statx *status)
 {
     char buffer[CAIRN_PROC_PATH_BYTES];
 
     path = translate(path, (flags & AT_SYMLINK_NOFOLLOW) == 0, buffer);
-    const int result = CAIRN_NEXT(statx)(directory, path, flags, mask, status);
+    mask |= (mask & STATX_NLINK) != 0 ? STATX_TYPE | STATX_INO | STATX_CTIME : 0;
+    const int result = call(directory, path, flags, mask, status);
     if (result == 0) {
         cairn_owners_correct(directory, path, flags, &status->stx_uid, &status->stx_gid);
     }
+    if (result == 0 && S_ISREG(status->stx_mode)) {
+        status->stx_nlink =
+            (uint32_t)cairn_links_correct(status->stx_nlink, makedev(status->stx_dev_major, status->stx_dev_minor),
+                                          status->stx_ino, status->stx_ctime.tv_sec);
+    }
     return result;
+}
+
+WRAPPER(int, statx, int directory, const char *path, int flags, unsigned mask, struct statx *status)
+{
+    return extended_status_of(CAIRN_NEXT(statx), directory, path, flags, mask, status);
+}
+
+static int call_statx(int directory, const char *path, int flags, unsigned mask, struct statx *status)
+{
+    return (int)cairn_agent_result(CAIRN_SYSTEM_CALL(SYS_statx, directory, path, flags, mask, status));
+}
+
+int cairn_paths_statx(const long arguments[6])
+{
+    return extended_status_of(call_statx, (int)arguments[0], (const char *)arguments[1], (int)arguments[2],
+                              (unsigned)arguments[3], (struct statx *)arguments[4]);
 }
 
 /* Which of the names a program calls depends on the glibc with which it was built. On x86-64 all
