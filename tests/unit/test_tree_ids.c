@@ -94,6 +94,11 @@ static void owners(void)
     bed_run_case("owners");
 }
 
+static void a_locked_file(void)
+{
+    bed_run_case("file");
+}
+
 static void sessions(void)
 {
     bed_run_case("sessions");
@@ -206,6 +211,7 @@ static void a_missing_feature(void)
 
 UNIT_MAIN("tree ids", {"through the C library", through_the_library}, {"by system calls", by_system_calls},
           {"a host without namespaces", a_host_without_namespaces}, {"other users and groups", owners},
-          {"sessions and groups", sessions}, {"deaths that the program arranges", own_deaths},
-          {"a killed daemon", a_killed_daemon}, {"refusals", refusals}, {"lower limits", lower_limits},
-          {"a stay on a newer node", a_stay_on_a_newer_node}, {"a missing feature", a_missing_feature})
+          {"a deleted file with a lock", a_locked_file}, {"sessions and groups", sessions},
+          {"deaths that the program arranges", own_deaths}, {"a killed daemon", a_killed_daemon},
+          {"refusals", refusals}, {"lower limits", lower_limits}, {"a stay on a newer node", a_stay_on_a_newer_node},
+          {"a missing feature", a_missing_feature})

@@ -72,6 +72,7 @@ typedef struct fd_object {
         } proc;
         struct {
             uint64_t mode, size, seals, device, inode;
+            uint64_t modified_seconds, modified_ns; /* 0 in version 1 */
         } unnamed;
         struct {
             uint64_t capacity;

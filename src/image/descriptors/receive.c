@@ -5,6 +5,7 @@
 
 #include <errno.h>
 #include <stddef.h>
+#include <sys/file.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 
@@ -60,6 +61,10 @@ static long serve(int *socket, int fd, const fd_request *request)
     }
     if (request->operation == FD_SPENT_WATCH) {
         return add_spent_watch(request);
+    }
+    if (request->operation == FD_FLOCK) {
+        (void)call(SYS_flock, request->number, LOCK_UN, 0, 0);
+        return call(SYS_flock, request->number, (request->range.l_type == F_WRLCK ? LOCK_EX : LOCK_SH) | LOCK_NB, 0, 0);
     }
     if (request->operation == FD_LISTEN) {
         return call(SYS_listen, request->number, request->argument, 0, 0);

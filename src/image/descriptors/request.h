@@ -12,6 +12,7 @@ typedef enum fd_operation {
     FD_WATCH,       /* `number` is the epoll set */
     FD_SPENT_WATCH, /* the same, and its event is taken */
     FD_LOCK,
+    FD_FLOCK, /* again, so that the kernel names this process as its owner; `range` has the type */
     FD_LISTEN,
     FD_FOREGROUND, /* of the terminal that comes with the request */
     FD_DONE

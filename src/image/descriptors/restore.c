@@ -216,7 +216,7 @@ static cairn_status send_watch(const fd_watch *watch, int socket, cairn_error *e
 static cairn_status send_lock(const cairn_descriptors *model, const fd_lock *lock, int socket, cairn_error *error)
 {
     const fd_slot *slot = &model->slots[lock->slot];
-    const fd_request request = {.operation = FD_LOCK,
+    const fd_request request = {.operation = lock->kind == FD_LOCK_FLOCK ? FD_FLOCK : FD_LOCK,
                                 .number = (int)slot->number,
                                 .range = {.l_type = lock->exclusive ? F_WRLCK : F_RDLCK,
                                           .l_start = (off_t)lock->start,
@@ -273,7 +273,7 @@ cairn_status cairn_descriptors_send(cairn_descriptors *descriptors, size_t proce
     for (uint32_t i = 0; i < descriptors->lock_count && status == CAIRN_OK; i++) {
         const fd_lock *lock = &descriptors->locks[i];
 
-        if (lock->kind == FD_LOCK_PROCESS && descriptors->slots[lock->slot].process == process) {
+        if (lock->kind != FD_LOCK_DESCRIPTION && descriptors->slots[lock->slot].process == process) {
             status = send_lock(descriptors, lock, socket, error);
         }
     }

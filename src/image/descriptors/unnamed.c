@@ -95,7 +95,7 @@ cairn_status cairn_fd_describe_unnamed(fd_scan *scan, const fd_entry *entry, cai
     if (object == NULL) {
         return cairn_fd_no_memory(error);
     }
-    object->unnamed.mode = entry->mode & ACCESSPERMS;
+    object->unnamed.mode = entry->mode & ALLPERMS;
     if (is_cache) {
         return CAIRN_OK; /* its library finds it deleted, and opens the present one */
     }
@@ -103,9 +103,13 @@ cairn_status cairn_fd_describe_unnamed(fd_scan *scan, const fd_entry *entry, cai
     object->unnamed.device = entry->device;
     object->unnamed.inode = entry->inode;
     object->fd = cairn_fd_open_entry(entry, O_RDONLY);
-    if (object->fd < 0 || (strcmp(object->path, MEMFD CAIRN_TREE_DISPOSABLE) != 0 && !find_extents(object))) {
+    struct stat about;
+    if (object->fd < 0 || fstat(object->fd, &about) != 0 ||
+        (strcmp(object->path, MEMFD CAIRN_TREE_DISPOSABLE) != 0 && !find_extents(object))) {
         return cairn_fd_fail(entry, "read it", error);
     }
+    object->unnamed.modified_seconds = (uint64_t)about.st_mtim.tv_sec;
+    object->unnamed.modified_ns = (uint64_t)about.st_mtim.tv_nsec;
     const int seals = cairn_starts_with(object->path, MEMFD) ? fcntl(object->fd, F_GET_SEALS) : 0;
     object->unnamed.seals = seals > 0 ? (uint64_t)seals : 0;
     return CAIRN_OK;
@@ -269,8 +273,14 @@ cairn_status cairn_fd_make_unnamed(fd_object *object, cairn_error *error)
         status = cairn_write_at(object->fd, from, length, offset, object->path, error);
         from += length;
     }
+    if (status == CAIRN_OK && object->unnamed.modified_seconds != 0) {
+        const struct timespec times[] = {{.tv_nsec = UTIME_OMIT},
+                                         {(time_t)object->unnamed.modified_seconds, (long)object->unnamed.modified_ns}};
+
+        (void)futimens(object->fd, times);
+    }
     if (status == CAIRN_OK &&
-        (fchmod(object->fd, (mode_t)(object->unnamed.mode & ACCESSPERMS)) != 0 ||
+        (fchmod(object->fd, (mode_t)(object->unnamed.mode & ALLPERMS)) != 0 ||
          (object->unnamed.seals != 0 && fcntl(object->fd, F_ADD_SEALS, (int)object->unnamed.seals) != 0))) {
         status = cairn_fail_errno(error, errno, object->path, "set its mode and seals");
     }

@@ -6,6 +6,7 @@
 #include <limits.h>
 #include <linux/capability.h>
 #include <sched.h>
+#include <sys/file.h>
 #include <sys/prctl.h>
 #include <sys/ptrace.h>
 #include <sys/stat.h>
@@ -19,6 +20,12 @@ int __open_2(const char *path, int flags);
 // NOLINTEND(readability-identifier-naming)
 
 static int release[2];
+
+static long raw(long number, long a, long b, long c)
+{
+    __asm__ volatile("syscall" : "+a"(number) : "D"(a), "S"(b), "d"(c) : "rcx", "r11", "memory");
+    return number;
+}
 
 static void wait_for_release(void)
 {
@@ -160,13 +167,25 @@ static void case_owners(void)
     CHECK(fchown(fd, root, project) == -1 && errno == EPERM && unlink("shared") == 0);
 }
 
-/* ---------------------------------------------------------------- without it */
-
-static long raw(long number, long a, long b, long c)
+/* What the kernel says about a deleted file with a lock. */
+static void case_attributes_of_a_file(void)
 {
-    __asm__ volatile("syscall" : "+a"(number) : "D"(a), "S"(b), "d"(c) : "rcx", "r11", "memory");
-    return number;
+    const int fd = open("locked", O_RDWR | O_CREAT, 0600);
+    char text[1000] = "";
+    char owner[32];
+    struct stat status;
+
+    CHECK(fd >= 0 && flock(fd, LOCK_EX) == 0 && futimens(fd, (struct timespec[]){{5, 0}, {6, 7}}) == 0);
+    CHECK(fchmod(fd, 01640) == 0 && unlink("locked") == 0);
+    gate();
+    CHECK(fstat(fd, &status) == 0 && (status.st_mode & ALLPERMS) == 01640 && status.st_mtim.tv_sec == 6);
+    (void)snprintf(owner, sizeof owner, "/proc/self/fdinfo/%d", fd);
+    CHECK(read(open(owner, O_RDONLY), text, sizeof text - 1) > 0);
+    (void)snprintf(owner, sizeof owner, "WRITE %ld ", raw(SYS_getpid, 0, 0, 0));
+    CHECK(strstr(text, owner) != NULL);
 }
+
+/* ---------------------------------------------------------------- without it */
 
 static bool has_capabilities(void)
 {
@@ -333,9 +352,16 @@ int main(int argc, char **argv)
     static const struct {
         const char *name;
         void (*run)(void);
-    } cases[] = {{"library", case_library},     {"owners", case_owners},         {"raw", case_raw},
-                 {"sessions", case_sessions},   {"own_deaths", case_own_deaths}, {"daemon", case_daemon},
-                 {"container", case_container}, {"traced", case_traced},         {"gate", gate}};
+    } cases[] = {{"library", case_library},
+                 {"owners", case_owners},
+                 {"file", case_attributes_of_a_file},
+                 {"raw", case_raw},
+                 {"sessions", case_sessions},
+                 {"own_deaths", case_own_deaths},
+                 {"daemon", case_daemon},
+                 {"container", case_container},
+                 {"traced", case_traced},
+                 {"gate", gate}};
 
     for (size_t i = 0; argc == 2 && i < sizeof cases / sizeof *cases; i++) {
         if (strcmp(argv[1], cases[i].name) == 0) {
