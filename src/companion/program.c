@@ -258,8 +258,8 @@ static bool has_lost_process(program *own, const cairn_relay_report *report, int
 
     while (cairn_tree_take_death(own->tree, &death)) {
         own->child_signal = death.signal;
-        if (!crash_is_signal(death.signal)) {
-            *signal = death.signal;
+        if (death.is_by_cut || !crash_is_signal(death.signal)) {
+            *signal = death.is_by_cut ? SIGKILL : death.signal; /* it is no crash of the program's */
             return true;
         }
     }

@@ -303,7 +303,7 @@ static inline uint32_t cairn_control_sent_to(const cairn_control *control, int32
  * whether it is news, of which the keeper must be told by SIGCHLD. */
 static inline bool cairn_control_note_death(cairn_control *control, int32_t pid, int signal)
 {
-    const bool is_failure = cairn_signal_is_crash(signal) ||
+    const bool is_failure = cairn_signal_is_crash(signal) || signal == CAIRN_CUT_SIGNAL ||
                             (cairn_signal_is_kill(signal) && (control->sent[pid] & CAIRN_SENT_IS_WATCHED) != 0);
 
     if (!is_failure || (cairn_control_sent_to(control, pid) & cairn_sent_bit(signal)) != 0 ||

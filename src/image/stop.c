@@ -3,7 +3,11 @@
  *
  * A thread that cannot be stopped at once may need one that has stopped already, for a lock or as
  * the child of its vfork. So after a while without progress all continue, and the next round has
- * twice the time. */
+ * twice the time.
+ *
+ * The signal kills a process that meets it in an execve without the C library, as in Go. So a
+ * process gets it only when its parent has stopped. A child of vfork has then executed its program,
+ * and the parent of any other cannot see a death before the owner, which rolls the rank back. */
 #include "base/array.h"
 #include "base/parse.h"
 #include "image/blocked_call.h"
@@ -156,6 +160,11 @@ static uint32_t find_slot(stop_round *round, pid_t pid, pid_t id)
     return (uint32_t)tree->thread_count++;
 }
 
+static bool has_running_parent(const cairn_tree *tree, const cairn_tree_process *process)
+{
+    return process->parent != CAIRN_TREE_NONE && tree->processes[process->parent].is_running;
+}
+
 static void visit_thread(stop_round *round, uint32_t index, pid_t id)
 {
     cairn_tree *tree = round->tree;
@@ -170,14 +179,17 @@ static void visit_thread(stop_round *round, uint32_t index, pid_t id)
     process->live = process->live != 0 ? process->live : id;
     if (!is_stopped(tree, slot)) {
         const uint64_t value = tree->control->slots[slot];
+        const bool is_due = !has_running_parent(tree, process);
 
-        note_late(round, process->pid);
+        process->is_running = true;
+        if (is_due) {
+            note_late(round, process->pid);
+        }
         if (value == 0 || (value & CAIRN_SLOT_DECLINED) != 0) {
             process->has_agent = process->has_agent || cairn_proc_has_mapped(id, "/memfd:" CAIRN_CONTROL_NAME);
-            if (process->has_agent) {
+            process->lacks_agent = !process->has_agent;
+            if (process->has_agent && is_due) {
                 signal_thread(round, process, slot);
-            } else {
-                process->lacks_agent = true;
             }
         }
     }

@@ -324,7 +324,8 @@ bool cairn_tree_take_death(cairn_tree *tree, cairn_tree_death *death)
     }
     tree->deaths_taken++;
     *death = (cairn_tree_death){.pid = cairn_id_stable(tree->control, (pid_t)(event % CAIRN_ID_LIMIT)),
-                                .signal = (int)(event / CAIRN_ID_LIMIT)};
+                                .signal = (int)(event / CAIRN_ID_LIMIT),
+                                .is_by_cut = event / CAIRN_ID_LIMIT == CAIRN_CUT_SIGNAL};
     return true;
 }
 

@@ -121,6 +121,7 @@ pid_t cairn_tree_find(const cairn_tree *tree, pid_t known);
 typedef struct cairn_tree_death {
     pid_t pid; /* as getpid returned it there */
     int signal;
+    bool is_by_cut; /* the signal of a stop has met it in a raw execve */
 } cairn_tree_death;
 
 /* Returns the next descendant of the program that has crashed, or was killed by a signal that the

@@ -14,6 +14,7 @@ typedef struct cairn_tree_process {
     pid_t live;                  /* a thread that has not exited, through which /proc shows the process */
     uint32_t parent;             /* an earlier index, or CAIRN_TREE_NONE for the keeper */
     bool has_agent, lacks_agent; /* neither: it was not looked for */
+    bool is_running;             /* in this pass, one of its threads has not stopped */
     bool is_zombie;
     int wait_status;
     int memory; /* its /proc/PID/mem once that is needed, or -1 */

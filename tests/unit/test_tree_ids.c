@@ -127,6 +127,18 @@ static void a_killed_daemon(void)
     bed_free(&bed);
 }
 
+static void a_death_by_the_cut(void)
+{
+    cairn_tree_death death = {0};
+    tree_bed bed;
+
+    bed_start(&bed, SUBJECT("cut_in_exec"));
+    CU_ASSERT_FATAL(bed_await_gate(&bed));
+    CU_ASSERT(bed_is(&bed, bed_save(&bed), CAIRN_E_AGAIN, "has been killed"));
+    CU_ASSERT(cairn_tree_take_death(bed.tree, &death) && death.is_by_cut);
+    bed_free(&bed);
+}
+
 /* The subject ends at once if this host does not allow it to do that. */
 static void check_refusal(const char *name, const char *text)
 {
@@ -213,5 +225,5 @@ UNIT_MAIN("tree ids", {"through the C library", through_the_library}, {"by syste
           {"a host without namespaces", a_host_without_namespaces}, {"other users and groups", owners},
           {"a deleted file with a lock", a_locked_file}, {"sessions and groups", sessions},
           {"deaths that the program arranges", own_deaths}, {"a killed daemon", a_killed_daemon},
-          {"refusals", refusals}, {"lower limits", lower_limits}, {"a stay on a newer node", a_stay_on_a_newer_node},
-          {"a missing feature", a_missing_feature})
+          {"a death by the cut", a_death_by_the_cut}, {"refusals", refusals}, {"lower limits", lower_limits},
+          {"a stay on a newer node", a_stay_on_a_newer_node}, {"a missing feature", a_missing_feature})

@@ -1,5 +1,7 @@
 /* The subject of test_tree_ids.c: programs that look at their own identity after a restore. */
 #include "../subject/subject.h"
+#include "image/control.h"
+#include "image/system_call.h"
 
 #include <dirent.h>
 #include <dlfcn.h>
@@ -23,8 +25,7 @@ static int release[2];
 
 static long raw(long number, long a, long b, long c)
 {
-    __asm__ volatile("syscall" : "+a"(number) : "D"(a), "S"(b), "d"(c) : "rcx", "r11", "memory");
-    return number;
+    return CAIRN_SYSTEM_CALL(number, a, b, c);
 }
 
 static void wait_for_release(void)
@@ -321,6 +322,20 @@ static void case_own_deaths(void)
     gate();
 }
 
+/* The child is in the state of one that has met a stop's signal in a raw execve. */
+static void case_cut_in_exec(void)
+{
+    const long pid = raw(SYS_fork, 0, 0, 0);
+    siginfo_t info;
+
+    if (pid == 0) {
+        CHECK(CAIRN_SYSTEM_CALL(SYS_rt_sigaction, CAIRN_CUT_SIGNAL, &(cairn_kernel_action){0}, NULL, 8) == 0);
+        (void)raw(SYS_kill, raw(SYS_getpid, 0, 0, 0), CAIRN_CUT_SIGNAL, 0);
+    }
+    CHECK(CAIRN_SYSTEM_CALL(SYS_waitid, P_PID, pid, &info, WEXITED | WNOWAIT) == 0);
+    gate();
+}
+
 static void case_container(void)
 {
     if (unshare(CLONE_NEWUSER | CLONE_NEWNS) == 0) {
@@ -352,16 +367,10 @@ int main(int argc, char **argv)
     static const struct {
         const char *name;
         void (*run)(void);
-    } cases[] = {{"library", case_library},
-                 {"owners", case_owners},
-                 {"file", case_attributes_of_a_file},
-                 {"raw", case_raw},
-                 {"sessions", case_sessions},
-                 {"own_deaths", case_own_deaths},
-                 {"daemon", case_daemon},
-                 {"container", case_container},
-                 {"traced", case_traced},
-                 {"gate", gate}};
+    } cases[] = {{"library", case_library},         {"owners", case_owners}, {"file", case_attributes_of_a_file},
+                 {"cut_in_exec", case_cut_in_exec}, {"raw", case_raw},       {"sessions", case_sessions},
+                 {"own_deaths", case_own_deaths},   {"daemon", case_daemon}, {"container", case_container},
+                 {"traced", case_traced},           {"gate", gate}};
 
     for (size_t i = 0; argc == 2 && i < sizeof cases / sizeof *cases; i++) {
         if (strcmp(argv[1], cases[i].name) == 0) {
