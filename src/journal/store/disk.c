@@ -334,14 +334,27 @@ static int make(void *context, const char *path, uint32_t mode, const char *targ
                                    : mknodat(at.directory, at.rest, mode, 0));
 }
 
-static int link_file(void *context, const char *from, const char *to)
+static int link_once(const char *from, const char *to)
 {
-    jn_disk_forget(context);
     SPOT(source, from);
     SPOT(goal, to);
 
     return result_of(
         linkat(source.directory, source.rest, goal.directory, goal.rest, is_descriptor(from) ? AT_SYMLINK_FOLLOW : 0));
+}
+
+/* A link cannot cross mounts, and a restored program opens its files in a mount namespace of its own. */
+static int link_file(void *context, const char *from, const char *to)
+{
+    char inside[CAIRN_PATH_BYTES];
+
+    jn_disk_forget(context);
+    const int failure = link_once(from, to);
+    if (failure != EXDEV || !is_descriptor(from) ||
+        cairn_path_format(inside, NULL, "%.*s/root%s", (int)(strstr(from, "/fd/") - from), from, to) != CAIRN_OK) {
+        return failure;
+    }
+    return link_once(from, inside);
 }
 
 /* Never replaces anything, on file systems that can promise it. */

@@ -22,6 +22,19 @@ run_transparent -n 1 --interval off -- sh -c 'ln first second && rm first && sta
 expect_code 0 "$what"
 expect_count "$out" '^1$' 1
 
+# The file is opened in the mount namespace of a restore, and only the journal's link keeps it.
+afresh "a restored program writes to a file that it has removed"
+seq 9 >"$work/scratch" && give "$work/scratch"
+begin_transparent -n 1 --interval off -- bash -c 'gate() { echo "phase $2:"; until [ -e "$1/$2" ]; do sleep 0.02; done; }
+    gate "$1" 1; exec 3>>scratch; rm scratch; gate "$1" 2; echo more >&3; gate "$1" 3; wc -l </dev/fd/3' bash "$gates"
+reach 1 && take_snapshot && kill_program 0 && await_recoveries 1
+reach 2 && take_snapshot
+reach 3 && kill_program 0 && await_recoveries 2
+open_gates && finish
+expect_code 0 "$what"
+expect_count "$out" '^10$' 1
+expect_count "$err" 'cannot be recorded' 0
+
 afresh "a crash behind a script that hides it"
 open_gates
 run_transparent -n 2 --interval off -- bash -c '"$@"; exit 0' bash "${steps[@]}" 1@1:raise=6
