@@ -117,8 +117,8 @@ static bool find_plan(const scan *s, const scan_blob *blob, cairn_plan *then)
     return found;
 }
 
-/* Earlier releases read blank rows, and kept the spaces around names. Returns whether the snapshot's plan
- * differs from the present one in nothing else. */
+/* Earlier releases read blank rows, and kept the spaces around names. Returns whether the
+ * snapshot's plan differs from the present one in nothing else. */
 static bool fits_by_earlier_rules(const scan *s, const scan_blob *blob, const cairn_plan *then)
 {
     cairn_plan earlier = s->plan;

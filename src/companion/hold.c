@@ -1,7 +1,7 @@
 /* When a program resumes after its cut. Most do at once. But shared windows, file locks and mapped
  * files carry information between ranks, and no marker travels with it. A program that has one of
- * them stays stopped until all ranks have recorded, and the windows (windows.h) and the mapped files
- * are copied. */
+ * them stays stopped until all ranks have recorded, and the windows (windows.h) and the mapped
+ * files are copied. */
 #include "companion/companion.h"
 
 #include "os/time.h"

@@ -21,7 +21,8 @@ typedef struct look {
 /* Call it a few times a second. Returns whether l->obstacle has come or gone. */
 bool look_review(look *l, companion *c);
 
-/* On rank 0 (obstacles.c): a rank's look has found an obstacle; no rank's look finds one any more. */
+/* On rank 0 (obstacles.c): a rank's look has found an obstacle; no rank's look finds one any
+ * more. */
 void obstacles_add_found(companion *c, uint32_t rank, const char *cause);
 void obstacles_withdraw(companion *c);
 

@@ -64,9 +64,9 @@ static void warn(void *context, const char *text)
     obstacles_warn(context, text);
 }
 
-/* Multiples of the golden ratio keep neighbouring ranks far apart. The snapshot's number keeps a rank
- * from the ids that it had after its last restore, and the run's id from those of other runs on its
- * host, such as the tasks of a job array. */
+/* Multiples of the golden ratio keep neighbouring ranks far apart. The snapshot's number keeps a
+ * rank from the ids that it had after its last restore, and the run's id from those of other runs
+ * on its host, such as the tasks of a job array. */
 static double id_position(const companion *c)
 {
     const char *const run = c->process->run;

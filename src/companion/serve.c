@@ -316,7 +316,8 @@ static cairn_status act(loop *l)
     if (!c->is_ending && cairn_journal_check(c->journal, &error) != CAIRN_OK) {
         fail_on_journal(c, &error);
     }
-    /* A restore's warnings do not wait for a tick: in a short run, each rank would print its own. */
+    /* A restore's warnings do not wait for a tick: in a short run, each rank would print its
+     * own. */
     cairn_status status = l->ticks == 0 && !c->is_ending ? tell_warning(c) : CAIRN_OK;
 
     status = status == CAIRN_OK && !c->is_ending ? act_on_program(l) : status;

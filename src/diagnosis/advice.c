@@ -1,4 +1,5 @@
-/* The probable mistake behind a deadlock. The rules are tried in turn, the most specific one first. */
+/* The probable mistake behind a deadlock. The rules are tried in turn, the most specific one
+ * first. */
 #include "base/text.h"
 #include "diagnosis/parts.h"
 
@@ -15,7 +16,8 @@ typedef struct adviser {
 
 /* ---------------------------------------------------------------- what ranks wait for */
 
-/* The terms of a rank's calls that are never satisfied, one after the other; NULL after the last. */
+/* The terms of a rank's calls that are never satisfied, one after the other; NULL after the
+ * last. */
 static const cairn_blocked_term *next_term(const cairn_diagnosis *d, uint32_t rank, const cairn_blocked_term *after)
 {
     const cairn_blocked *const blocked = &d->blocked[rank];
@@ -103,8 +105,8 @@ typedef struct suspect {
     near_miss miss;
 } suspect;
 
-/* A rank outside the cycle may well have a correct message that resembles the awaited one. That is the
- * better explanation if the ranks of the cycle only wait for each other's messages. */
+/* A rank outside the cycle may well have a correct message that resembles the awaited one. That is
+ * the better explanation if the ranks of the cycle only wait for each other's messages. */
 static bool is_bystanders(const cairn_diagnosis *d, near_miss miss)
 {
     return (miss.kind == MISS_SOURCE || miss.kind == MISS_DESTINATION) && d->cycle_length > 1 &&

@@ -1,7 +1,8 @@
 /* The control block: memory that the owner, the keeper and all agents of one tree share.
  *
- * An image contains its agent, and images of all releases are restored. So the layouts and protocols
- * in this file may be extended, but not changed: one tree may have agents of several releases. */
+ * An image contains its agent, and images of all releases are restored. So the layouts and
+ * protocols in this file may be extended, but not changed: one tree may have agents of several
+ * releases. */
 #ifndef CAIRN_IMAGE_CONTROL_H
 #define CAIRN_IMAGE_CONTROL_H
 
@@ -280,8 +281,8 @@ static inline uint32_t cairn_sent_bit(int signal)
     return signal <= SIGTERM ? 1U << signal : 1U;
 }
 
-/* In `sent`, in place of a signal that never counts: the C library has created the process. A parent
- * that does without it, as Go does, also kills its children where no agent sees that. */
+/* In `sent`, in place of a signal that never counts: the C library has created the process. A
+ * parent that does without it, as Go does, also kills its children where no agent sees that. */
 #define CAIRN_SENT_IS_WATCHED (1U << SIGPIPE)
 
 /* The signals that the tree has sent to a process, or to any group while the process existed. */

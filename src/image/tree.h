@@ -38,8 +38,8 @@ typedef struct cairn_tree_options {
     /* A file that lists the tree's System V objects, so that the tree which replaces it can remove
      * those that it has left. May be NULL. */
     const char *system_v;
-    /* The directory of a journal (journal/store/segment.h). The program does not count the hard links
-     * by which that keeps removed files. May be NULL. */
+    /* The directory of a journal (journal/store/segment.h). The program does not count the hard
+     * links by which that keeps removed files. May be NULL. */
     const char *journal;
     cairn_tree_externals externals;
     /* Runs in the tree's first process before it executes anything, and must be async-signal-safe.

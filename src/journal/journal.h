@@ -66,8 +66,9 @@ void cairn_journal_close(cairn_journal *journal);
  * the temporary ones cannot be supplied with the ranks on these hosts. */
 cairn_status cairn_journal_undo(cairn_journal *journal, cairn_journal_position position, cairn_error *error);
 
-/* After cairn_journal_undo: whether the journal vouches that this host has the file as it was at the
- * position. That holds for temporary files, and for those that some rank has mapped for writing. */
+/* After cairn_journal_undo: whether the journal vouches that this host has the file as it was at
+ * the position. That holds for temporary files, and for those that some rank has mapped for
+ * writing. */
 bool cairn_journal_restores(cairn_journal *journal, const char *path);
 
 /* After cairn_journal_undo: prepares to record a new process and its descendants. That process must

@@ -92,7 +92,8 @@ char *cairn_proc_read(int64_t pid, const char *file, size_t *bytes)
     return content;
 }
 
-/* The line has an id for each namespace, the innermost last. A kernel without namespaces lacks it. */
+/* The line has an id for each namespace, the innermost last. A kernel without namespaces lacks
+ * it. */
 static pid_t read_inner(int64_t id, const char *label, pid_t outer)
 {
     char *status = cairn_proc_read(id, "status", NULL);

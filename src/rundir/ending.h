@@ -29,7 +29,8 @@ cairn_status cairn_ending_write(const char *dir, uint32_t launch, const cairn_en
 /* Returns false if this launch has none. */
 bool cairn_ending_read(const char *dir, uint32_t launch, cairn_ending *ending);
 
-/* The text "" means that there is no obstacle. A failure costs only the warning of `cairn status`. */
+/* The text "" means that there is no obstacle. A failure costs only the warning of `cairn
+ * status`. */
 void cairn_obstacle_write(const char *dir, uint32_t launch, const char *text);
 void cairn_obstacle_read(const char *dir, uint32_t launch, char *text, size_t capacity);
 

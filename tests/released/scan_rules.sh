@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# A scan that 2dc302b8 has stopped counted blank rows, and kept the space after a name. It resumes, also
-# a second time, to the counts that it would have had.
+# A scan that 2dc302b8 has stopped counted blank rows, and kept the space after a name. It resumes,
+# also a second time, to the counts that it would have had.
 in_memory=yes
 . "$(dirname "$0")/../mpi/common.sh"
 

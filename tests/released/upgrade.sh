@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Transparent runs that release 2dc302b8 has stopped finish under this build. An image depends on its
-# machine, so the release is built from the history, once, and kept in ~/.cache/cairn.
+# Transparent runs that release 2dc302b8 has stopped finish under this build. An image depends on
+# its machine, so the release is built from the history, once, and kept in ~/.cache/cairn.
 # wide
 # timeout: 1200
 in_memory=yes

@@ -1,4 +1,5 @@
-/* Mappings of deleted files, and the positions of directories, survive a restore (trees/files.c). */
+/* Mappings of deleted files, and the positions of directories, survive a restore
+ * (trees/files.c). */
 #include "support/tree_bed.h"
 
 #include <linux/magic.h>

@@ -87,8 +87,8 @@ static inline bool cairn_csv_is_blank_byte(char c, char delimiter)
     return c == delimiter || c == ' ' || c == '\t' || c == '\r';
 }
 
-/* The row at `row` has only delimiters and spaces, as spreadsheets leave their unused rows. It ends at
- * a line feed, or at `end`. */
+/* The row at `row` has only delimiters and spaces, as spreadsheets leave their unused rows. It ends
+ * at a line feed, or at `end`. */
 static inline bool cairn_csv_is_blank(const char *row, const char *end, char delimiter)
 {
     while (row != end && cairn_csv_is_blank_byte(*row, delimiter)) {

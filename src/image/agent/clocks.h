@@ -13,8 +13,8 @@ void cairn_clocks_save(void);
 void cairn_clocks_restore(void);
 /* In each restored thread, before any thread of the tree continues. */
 void cairn_clocks_restore_thread(void);
-/* timers.c, after cairn_timers_save: this pending signal has been taken from the kernel. Returns true
- * if its timer raises it again, now and after a restore, so that it must not be queued. */
+/* timers.c, after cairn_timers_save: this pending signal has been taken from the kernel. Returns
+ * true if its timer raises it again, now and after a restore, so that it must not be queued. */
 bool cairn_timers_take(const siginfo_t *info);
 
 /* In every thread, when the handler of the cut begins to wait. */

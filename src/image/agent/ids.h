@@ -26,7 +26,8 @@ long cairn_broker_ask(struct cairn_broker_message *body, int fd);
 /* owners.c: corrects the ids that fstatat has just returned for these arguments. */
 void cairn_owners_correct(int directory, const char *path, int flags, uint32_t *user, uint32_t *group);
 
-/* links.c: the number of a regular file's links without those of the journal. `changed` is its ctime. */
+/* links.c: the number of a regular file's links without those of the journal. `changed` is its
+ * ctime. */
 uint64_t cairn_links_correct(uint64_t links, uint64_t device, uint64_t inode, int64_t changed);
 /* paths.c: for syscall(2), by which libuv makes this call. */
 int cairn_paths_statx(const long arguments[6]);
@@ -37,12 +38,12 @@ int32_t cairn_ids_real(int32_t stable);
 int32_t cairn_ids_stable(int32_t real);
 int32_t cairn_ids_session(int32_t real);
 
-/* The process is about to send itself this signal, or has asked the kernel to. A death by it is then
- * the program's own business. */
+/* The process is about to send itself this signal, or has asked the kernel to. A death by it is
+ * then the program's own business. */
 void cairn_ids_note_own_signal(int signal);
 
-/* clone.c: a restore creates the thread that had the id `previous` between these two. If its new id is not
- * usable, it must exit, and is created again. */
+/* clone.c: a restore creates the thread that had the id `previous` between these two. If its new id
+ * is not usable, it must exit, and is created again. */
 void cairn_ids_before_clone(int32_t previous);
 void cairn_ids_after_clone(void);
 bool cairn_ids_is_usable(int32_t real);

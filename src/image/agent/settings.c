@@ -319,7 +319,8 @@ static const char *save(int kind, cairn_settings *saved)
         const setting *which = &lists[kind][i];
         const long inherited = cairn_self.control->inherited[kind][i];
         const long value = which->get(which);
-        /* Only a loss of rights counts: in a user namespace root gains some by executing a program. */
+        /* Only a loss of rights counts: in a user namespace root gains some by executing a
+         * program. */
         const bool is_right = which->get == get_capabilities || which->get == get_access_to_keeper;
         const bool is_same = is_right ? (inherited & ~value) == 0 : value == inherited;
 

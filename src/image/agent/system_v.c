@@ -68,7 +68,8 @@ static long use(cairn_ipc_kind kind, const long *a)
     return id;
 }
 
-/* ---------------------------------------------------------------- what the owner has overwritten */
+/* ---------------------------------------------------------------- what the owner has
+ * overwritten */
 
 /* In a PID namespace the kernel shows the owner as 0. */
 static bool is_owner_or_none(int32_t pid)
@@ -307,9 +308,11 @@ static long wait_in(long number, cairn_ipc_kind kind, const long *given, bool ma
 
         errno = watch.error_number;
         has_waited |= is_cut;
-        /* The last case: the restore came in a handler of the program, which had interrupted the stub. */
+        /* The last case: the restore came in a handler of the program, which had interrupted the
+         * stub. */
         if (!is_cut && result != -ERESTART && (result != -EINVAL || restores == cairn_self.restores)) {
-            /* The object was removed between two repetitions, while the program thought it waited. */
+            /* The object was removed between two repetitions, while the program thought it
+             * waited. */
             return has_waited && result == -EINVAL ? -EIDRM : result;
         }
     }

@@ -1,5 +1,5 @@
-/* What only a process of the tree can learn of its System V objects at a stop: their histories, with
- * the pids that the program knows, and its own SEM_UNDO adjustments.
+/* What only a process of the tree can learn of its System V objects at a stop: their histories,
+ * with the pids that the program knows, and its own SEM_UNDO adjustments.
  *
  * No call returns an adjustment, and one that the agent counted would have to follow exec and the
  * SETVAL of other processes. So it is measured. The kernel fails with ERANGE where an adjustment

@@ -1,6 +1,6 @@
 /* A capture. capture.c writes the image, processes.c describes the processes, mappings.c decides
- * what becomes of each mapping, pages.c finds the pages to save, and access.c reads from the stopped
- * processes. */
+ * what becomes of each mapping, pages.c finds the pages to save, and access.c reads from the
+ * stopped processes. */
 #ifndef CAIRN_IMAGE_CAPTURE_PARTS_H
 #define CAIRN_IMAGE_CAPTURE_PARTS_H
 

@@ -224,7 +224,8 @@ cairn_status cairn_descriptors_describe(cairn_descriptors **out, const cairn_des
     scan.model->earlier_limit = cairn_open_limit_raise();
     cairn_status status = cairn_fd_scan(&scan, error);
     status = status == CAIRN_OK ? describe_all(&scan, error) : status;
-    /* An end that seems to be outside may be on its way to a listener, as for Python's fork server. */
+    /* An end that seems to be outside may be on its way to a listener, as for Python's fork
+     * server. */
     if (status == CAIRN_E_STATE && cairn_fd_may_hide_transits(&scan)) {
         status = CAIRN_E_AGAIN;
         if (error != NULL) {

@@ -1,6 +1,6 @@
 /* The position of a directory that is being read. It is a number of the file system's choice, and
- * may lead to other entries after a rollback has made some of them anew. So the image has digests of
- * the names, and a restore looks for the position before those that were left. */
+ * may lead to other entries after a rollback has made some of them anew. So the image has digests
+ * of the names, and a restore looks for the position before those that were left. */
 #include "base/fail.h"
 #include "image/descriptors/files.h"
 #include "image/descriptors/kinds.h"
@@ -13,8 +13,8 @@
 #include <sys/vfs.h>
 #include <unistd.h>
 
-/* Reads on until the digests of the names add up to `wanted`, which may be NULL, or to the end. Sets
- * their sum and the position after them. */
+/* Reads on until the digests of the names add up to `wanted`, which may be NULL, or to the end.
+ * Sets their sum and the position after them. */
 static bool add_names(int fd, const uint64_t *wanted, uint64_t *sum, uint64_t *position)
 {
     _Alignas(struct dirent64) char buffer[32768];

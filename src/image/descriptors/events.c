@@ -1,4 +1,5 @@
-/* Eventfds, timerfds, signalfds, epoll sets and inotify instances, from their lines in /proc/PID/fdinfo. */
+/* Eventfds, timerfds, signalfds, epoll sets and inotify instances, from their lines in
+ * /proc/PID/fdinfo. */
 #include "base/array.h"
 #include "base/fail.h"
 #include "base/parse.h"

@@ -40,7 +40,8 @@ cairn_status cairn_fd_describe_pidfd(fd_scan *scan, const fd_entry *entry, cairn
 cairn_status cairn_fd_open_pidfd(const cairn_descriptors *model, fd_description *description, const pid_t *pids,
                                  cairn_error *error);
 
-/* All that has no file system: eventfd, timerfd, signalfd, epoll and inotify, and what is refused. */
+/* All that has no file system: eventfd, timerfd, signalfd, epoll and inotify, and what is
+ * refused. */
 cairn_status cairn_fd_describe_event(fd_scan *scan, const fd_entry *entry, cairn_error *error);
 /* `count` is the number of entries of the set's description. */
 cairn_status cairn_fd_describe_watches(fd_scan *scan, const fd_entry *entries, size_t count, cairn_error *error);

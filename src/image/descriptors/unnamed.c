@@ -84,7 +84,8 @@ cairn_status cairn_fd_describe_unnamed(fd_scan *scan, const fd_entry *entry, cai
                                "the temporary file %s that was linked to an unknown name (open it again by that name)",
                                entry->link);
     }
-    /* The journal refuses a link in another directory, since only it knows which links are its own. */
+    /* The journal refuses a link in another directory, since only it knows which links are its
+     * own. */
     if (entry->links > 0 && !is_cache && cairn_link_find(entry->link, entry->inode, other)) {
         fd_entry named = *entry;
 
@@ -287,8 +288,8 @@ cairn_status cairn_fd_make_unnamed(fd_object *object, cairn_error *error)
     return status == CAIRN_OK ? status : cairn_wrap(error, status, "cannot restore a deleted file of the program");
 }
 
-/* A memfd can be executed while its first description is open, but not while one that was opened for
- * writing is. */
+/* A memfd can be executed while its first description is open, but not while one that was opened
+ * for writing is. */
 int cairn_fd_open_unnamed(const cairn_descriptors *model, const fd_description *description)
 {
     const fd_object *object = &model->objects[description->object];

@@ -16,10 +16,10 @@ struct cairn_image_capture;
 struct cairn_image_restore;
 
 /* Before a tree starts or is restored. A program that exits leaves its objects, and so does a tree
- * that is killed together with its keeper and its owner. A rollback must remove those, or their keys
- * would be taken. So the file `record` lists a tree's objects, and this removes what an earlier tree
- * has listed there under the same `key`, which must differ between runs and between hosts.
- * It warns on standard error of each foreign object that the earlier tree has used. */
+ * that is killed together with its keeper and its owner. A rollback must remove those, or their
+ * keys would be taken. So the file `record` lists a tree's objects, and this removes what an
+ * earlier tree has listed there under the same `key`, which must differ between runs and between
+ * hosts. It warns on standard error of each foreign object that the earlier tree has used. */
 void cairn_ipc_begin(cairn_control *control, const char *record, uint64_t key);
 
 /* Fills the section SYSTEM_V, before any mapping is added. */

@@ -59,8 +59,8 @@ static void follow_record(const char *at, uint64_t key)
     }
 }
 
-/* Each new IPC namespace counts its ids from 0, and may get the number of one that has ended. So the
- * start of a container's first process counts too. */
+/* Each new IPC namespace counts its ids from 0, and may get the number of one that has ended. So
+ * the start of a container's first process counts too. */
 static uint64_t key_of_namespace(void)
 {
     char path[CAIRN_PATH_BYTES];

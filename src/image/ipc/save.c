@@ -1,5 +1,6 @@
 /* Saves the objects that a stopped tree has created and that nothing else uses, and refuses all
- * others that it has used. It only reads them, so a failure at any point leaves them as they were. */
+ * others that it has used. It only reads them, so a failure at any point leaves them as they
+ * were. */
 #include "base/text.h"
 #include "image/capture/parts.h"
 #include "image/ipc/parts.h"
@@ -86,7 +87,8 @@ static cairn_status check_unknown(const found_object *found)
     return CAIRN_OK;
 }
 
-/* A queue or a set remembers only its last users. So one that has had another is refused for good. */
+/* A queue or a set remembers only its last users. So one that has had another is refused for
+ * good. */
 static cairn_status check_last_user(const found_object *found, pid_t pid, bool is_inside)
 {
     if (is_inside || pid <= 0 || pid == getpid()) {

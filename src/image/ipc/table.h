@@ -124,8 +124,8 @@ static inline const cairn_ipc_id *cairn_ipc_find(const cairn_ipc_table *table, c
 }
 
 /* Translates a real id into a stable one, or the reverse. The pairs are completed to a permutation
- * of all ids, so a new object whose real id is the stable id of a restored one gets a stable id that
- * is free. All others keep the kernel's. */
+ * of all ids, so a new object whose real id is the stable id of a restored one gets a stable id
+ * that is free. All others keep the kernel's. */
 static inline int32_t cairn_ipc_translate(const cairn_ipc_table *table, cairn_ipc_kind kind, int32_t id, bool is_real)
 {
     const cairn_ipc_id *pair = cairn_ipc_find(table, kind, id, is_real);

@@ -1,6 +1,6 @@
-/* The namespaces in which a restored tree has its old ids: one of PIDs, one of mounts for its /proc,
- * and one of time, so that clocks continue for programs that read them without the C library. An
- * ordinary user needs a user namespace around these.
+/* The namespaces in which a restored tree has its old ids: one of PIDs, one of mounts for its
+ * /proc, and one of time, so that clocks continue for programs that read them without the C
+ * library. An ordinary user needs a user namespace around these.
  *
  *     cairn-keeper          outside; follows the owner, and serves as the broker
  *       cairn-keeper        has id 1; the kernel kills the whole tree when it ends

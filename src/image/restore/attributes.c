@@ -137,8 +137,9 @@ static int count_of(const cairn_image_affinity *set)
     return CPU_COUNT_S(sizeof *set, (const cpu_set_t *)(const void *)set);
 }
 
-/* The release that wrote images of version 1 left a few ranks unbound, and their programs have started
- * threads for all processors. Such a tree gets those of the launcher again, the owner's parent. */
+/* The release that wrote images of version 1 left a few ranks unbound, and their programs have
+ * started threads for all processors. Such a tree gets those of the launcher again, the owner's
+ * parent. */
 static bool unbind(const cairn_image_restore *restore, cairn_image_affinity *allowed)
 {
     cairn_image_affinity wider;

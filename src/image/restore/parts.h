@@ -1,6 +1,6 @@
-/* A restore. restore.c has its steps, shape.c creates the processes, identity.c gives them what /proc
- * has shown of them, memory.c rebuilds the memory of one, attributes.c sets limits and affinities,
- * and batch.c talks to the loaders. */
+/* A restore. restore.c has its steps, shape.c creates the processes, identity.c gives them what
+ * /proc has shown of them, memory.c rebuilds the memory of one, attributes.c sets limits and
+ * affinities, and batch.c talks to the loaders. */
 #ifndef CAIRN_IMAGE_RESTORE_PARTS_H
 #define CAIRN_IMAGE_RESTORE_PARTS_H
 

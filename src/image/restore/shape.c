@@ -1,5 +1,5 @@
-/* Forks loaders into the shape of the saved tree. In a PID namespace each gets its process's old id.
- * Otherwise it gets one that no old id can be mistaken for, and the agents translate. */
+/* Forks loaders into the shape of the saved tree. In a PID namespace each gets its process's old
+ * id. Otherwise it gets one that no old id can be mistaken for, and the agents translate. */
 #include "base/fail.h"
 #include "image/restore/parts.h"
 #include "image/system_call.h"

@@ -138,8 +138,8 @@ typedef struct jn_files {
     int (*classify)(void *context, const char *path, uint32_t *flags);
     /* Of a regular file, or the target of a symbolic link. Fewer bytes are read only at the end. */
     int (*read)(void *context, const char *path, uint64_t offset, void *data, size_t bytes, size_t *got);
-    /* The first range from `offset` on that is no hole. If there is none, it is empty and at the end
-     * of the file. */
+    /* The first range from `offset` on that is no hole. If there is none, it is empty and at the
+     * end of the file. */
     int (*find_data)(void *context, const char *path, uint64_t offset, jn_range *data);
     /* The rest is for the undo. `list` stops when `each` returns false. */
     int (*list)(void *context, const char *path, bool (*each)(void *argument, const char *name), void *argument);

@@ -123,7 +123,8 @@ typedef struct jn_plan {
     void *context;
     int (*read_payload)(void *context, const jn_item *item, void *data);
     jn_reach (*reach)(void *context, const jn_entry *root);
-    /* Whether a copy will stand for what the snapshot has at this path, if it is gone. May be NULL. */
+    /* Whether a copy will stand for what the snapshot has at this path, if it is gone. May be
+     * NULL. */
     bool (*has_copy)(void *context, const char *path);
 
     jn_fault fault;      /* why a call has failed */

@@ -41,7 +41,8 @@ static int install(uint32_t action, unsigned flags, bool stops_queries)
         IS(SYS_mmap, 0, 5), LOAD(args[3]), HAS(MAP_ANONYMOUS, 2, 0), HAS(MAP_SHARED, 0, 1), STOP, ALLOW,
         IS(SYS_ioctl, 0, 5), LOAD(args[1]), IS(JN_FICLONE, 1, 0), IS(JN_FICLONERANGE, 0, 1), STOP, ALLOW,
         IS(SYS_rt_sigaction, 0, 4), LOAD(args[1]), IS(0, !stops_queries, 0), STOP, ALLOW,
-        /* A ring changes files without system calls. Libraries do without, as on an older kernel. */
+        /* A ring changes files without system calls. Libraries do without, as on an older
+         * kernel. */
         IS(JN_SYS_IO_URING_SETUP, 0, 1), ABSENT,
         ALWAYS(SYS_splice), JN_FILE_CALLS(RULE)
         ALLOW,

@@ -99,7 +99,8 @@ int jn_resolve_link(const jn_files *files, const char *link, jn_place *place)
         }
         free(place->path);
         place->path = NULL;
-        /* The /proc of a PID namespace has other files under the same names, and none rolls back. */
+        /* The /proc of a PID namespace has other files under the same names, and none rolls
+         * back. */
         place->state.links = is_in_proc(link) ? 0 : place->state.links;
     }
     return failure;

@@ -343,7 +343,8 @@ static int link_once(const char *from, const char *to)
         linkat(source.directory, source.rest, goal.directory, goal.rest, is_descriptor(from) ? AT_SYMLINK_FOLLOW : 0));
 }
 
-/* A link cannot cross mounts, and a restored program opens its files in a mount namespace of its own. */
+/* A link cannot cross mounts, and a restored program opens its files in a mount namespace of its
+ * own. */
 static int link_file(void *context, const char *from, const char *to)
 {
     char inside[CAIRN_PATH_BYTES];

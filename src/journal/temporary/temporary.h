@@ -7,8 +7,8 @@
  *   catalog.c  reads what all ranks have written, and decides what this host gets
  *   supply.c   creates it
  *
- * A rank copies a file at its own cut, while other ranks may still change it. But these copy it too,
- * and none continues before all have. So the last copy is the snapshot's. */
+ * A rank copies a file at its own cut, while other ranks may still change it. But these copy it
+ * too, and none continues before all have. So the last copy is the snapshot's. */
 #ifndef CAIRN_JOURNAL_TEMPORARY_TEMPORARY_H
 #define CAIRN_JOURNAL_TEMPORARY_TEMPORARY_H
 

@@ -136,8 +136,8 @@ int cairn_port_open_file(pid_t pid, int fd);
 /* Maps a part of a port, at `address` unless that is NULL. Returns NULL with errno set. */
 void *port_map(void *address, int fd, size_t offset, size_t bytes);
 /* Maps the front of a neighbour's port and, unless `lane` is NULL, the lane that leads to it from
- * `from`. `open_file` is cairn_port_open_file or does the same. NULL: it cannot be reached, or is not
- * the port that the card names. */
+ * `from`. `open_file` is cairn_port_open_file or does the same. NULL: it cannot be reached, or is
+ * not the port that the card names. */
 port_header *port_map_neighbour(int (*open_file)(pid_t, int), const port_card *card, const port_layout *layout,
                                 uint32_t from, char **lane);
 

@@ -65,8 +65,8 @@ static inline const struct link_map *cairn_other_mpi_find(void)
     return object;
 }
 
-/* Passes a message to `cairn run`, which ends the run. It must use neither standard error nor the exit
- * status, since a script may discard both. */
+/* Passes a message to `cairn run`, which ends the run. It must use neither standard error nor the
+ * exit status, since a script may discard both. */
 typedef void cairn_other_mpi_reporter(const char *text);
 
 static inline void cairn_other_mpi_report(const struct link_map *library, cairn_other_mpi_reporter *report)

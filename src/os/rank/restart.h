@@ -24,8 +24,9 @@
 
 enum { CAIRN_SYS_OPENAT2 = 437, CAIRN_SYS_FUTEX_WAITV = 449, CAIRN_SYS_FUTEX_WAIT = 455 };
 
-/* The instruction leaves the address behind it in RCX, and the flags in R11. `ahead` is 0 for a call
- * that has returned, and CAIRN_SYSCALL_BYTES for one that the kernel has set back for a restart. */
+/* The instruction leaves the address behind it in RCX, and the flags in R11. `ahead` is 0 for a
+ * call that has returned, and CAIRN_SYSCALL_BYTES for one that the kernel has set back for a
+ * restart. */
 static inline bool cairn_is_at_call(const greg_t *registers, int ahead)
 {
     const greg_t resume_flag = 0x10000;

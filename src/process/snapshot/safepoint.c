@@ -119,8 +119,9 @@ static cairn_status pass(cairn_process *p, uint64_t step, bool is_planned)
     return status;
 }
 
-/* The program would repeat steps on state that has had them. This ends the job instead of returning a
- * status, since a program that ignored it would print a wrong result. Nothing was recorded yet. */
+/* The program would repeat steps on state that has had them. This ends the job instead of returning
+ * a status, since a program that ignored it would print a wrong result. Nothing was recorded
+ * yet. */
 static __attribute__((cold, noinline)) void check_earlier_step(cairn_process *p, uint64_t step)
 {
     double is_allowed = 0.0;

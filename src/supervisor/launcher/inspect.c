@@ -196,7 +196,8 @@ cairn_status cairn_inspection_check_mpi(const cairn_inspection *found, const cha
     if (preloaded == NULL || !found->uses_mpi) {
         return CAIRN_OK;
     }
-    /* A program that needs libmpi only through its Fortran bindings gets that of Cairn's library. */
+    /* A program that needs libmpi only through its Fortran bindings gets that of Cairn's
+     * library. */
     (void)snprintf(variable, sizeof variable, "LD_PRELOAD=%s", preloaded);
     const cairn_inspection with = inspect(name, CAIRN_ARGV(variable), &(cairn_elf){0});
     return !with.uses_mpi || is_same_series(found->mpi_path, with.mpi_path)

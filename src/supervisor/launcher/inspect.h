@@ -25,8 +25,8 @@ typedef struct cairn_inspection {
 /* Inspects the program that a shell would start for `name`. `cairnmpi` is the open library, or all
  * zeros if it is not going to be preloaded. Nothing is known about a script. */
 cairn_inspection cairn_inspect(const char *name, const cairn_elf *cairnmpi);
-/* CAIRN_E_INVALID: the program `name` has another MPI. `preloaded` is the path of the library of Cairn
- * that it is going to get, or NULL: that must not replace its Open MPI by another release. */
+/* CAIRN_E_INVALID: the program `name` has another MPI. `preloaded` is the path of the library of
+ * Cairn that it is going to get, or NULL: that must not replace its Open MPI by another release. */
 cairn_status cairn_inspection_check_mpi(const cairn_inspection *found, const char *name, const char *preloaded,
                                         cairn_error *error);
 /* Writes what libcairnmpi lacks for a program that misses functions or uses a GPU. */

@@ -56,8 +56,9 @@ static bool is_same_file(const char *path, const char *other)
     return realpath(path, real[0]) != NULL && realpath(other, real[1]) != NULL && strcmp(real[0], real[1]) == 0;
 }
 
-/* Finds the mpirun of the libmpi that the companion loads, which is in PREFIX/lib or a directory below
- * that. Returns its version as read_version does, or NULL if it is the file `in_path`. On Debian, mpirun itself may be MPICH's. */
+/* Finds the mpirun of the libmpi that the companion loads, which is in PREFIX/lib or a directory
+ * below that. Returns its version as read_version does, or NULL if it is the file `in_path`. On
+ * Debian, mpirun itself may be MPICH's. */
 static char *find_companions_mpirun(const cairn_program *program, const char *in_path, char path[CAIRN_PATH_BYTES])
 {
     static const char *const places[] = {"../bin/mpirun", "../../bin/mpirun", "../../bin/mpirun.openmpi"};
@@ -82,8 +83,8 @@ static char *find_companions_mpirun(const cairn_program *program, const char *in
     return NULL;
 }
 
-/* The companions need the mpirun of their own Open MPI. The one in PATH is kept if it has that version,
- * since it may be the site's wrapper. */
+/* The companions need the mpirun of their own Open MPI. The one in PATH is kept if it has that
+ * version, since it may be the site's wrapper. */
 static cairn_status find_mpirun(const cairn_program *program, cairn_launcher_traits *traits, cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
@@ -185,8 +186,8 @@ static bool pins_threads(void)
                         : getenv("OMP_PLACES") != NULL || getenv("KMP_AFFINITY") != NULL;
 }
 
-/* Whether the user has asked Slurm for several cores for each rank, of which mpirun would give one, and
- * the ranks can share those of a host. */
+/* Whether the user has asked Slurm for several cores for each rank, of which mpirun would give one,
+ * and the ranks can share those of a host. */
 static bool has_cores_from_slurm(const cairn_launch_plan *plan)
 {
     const cairn_run_options *const options = plan->options;
@@ -195,8 +196,8 @@ static bool has_cores_from_slurm(const cairn_launch_plan *plan)
            (!pins_threads() || options->ranks <= plan->placement.hosts.count);
 }
 
-/* mpirun binds each of up to two ranks to a core, each of more to a socket or NUMA node, and none if
- * they exceed the slots. That is left to it, except in the cases below. */
+/* mpirun binds each of up to two ranks to a core, each of more to a socket or NUMA node, and none
+ * if they exceed the slots. That is left to it, except in the cases below. */
 static void add_binding(const builder *b)
 {
     static const char *const keywords[] = {"bind-to",  "cpus-per-", "cpu-set", "cpu-list",
@@ -219,8 +220,8 @@ static void add_binding(const builder *b)
         policy = "none";
     } else if (ranks <= 2 && launched > 2 && ranks <= plan->placement.slots &&
                (launched <= plan->placement.slots || pins_threads())) {
-        /* mpirun would count the spares. A spare without a core of its own is bound only if need be,
-         * since it may share that core with a rank for the rest of the launch. */
+        /* mpirun would count the spares. A spare without a core of its own is bound only if need
+         * be, since it may share that core with a rank for the rest of the launch. */
         policy = b->openmpi->bind_to_core;
     }
     if (policy != NULL) {

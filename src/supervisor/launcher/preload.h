@@ -17,7 +17,8 @@ cairn_status cairn_preload_choose(cairn_program *program, const cairn_run_option
 bool cairn_preload_drop(cairn_program *program, const cairn_run_options *options, const char *load_error,
                         cairn_console *console);
 
-/* Before a launch: creates the file for the guard's refusal. On NFS a new name would be seen late. */
+/* Before a launch: creates the file for the guard's refusal. On NFS a new name would be seen
+ * late. */
 void cairn_guard_prepare(const char *dir);
 /* Reads the refusal, or "". */
 void cairn_guard_read(const char *dir, char *text, size_t capacity);

@@ -32,13 +32,15 @@ typedef struct cairn_program {
     const char *static_cure;          /* --transparent cannot save it, since it is static; or NULL */
 } cairn_program;
 
-/* Sets `name`, `path` and `is_bundled`. If the program cannot be started, prints why and returns false. */
+/* Sets `name`, `path` and `is_bundled`. If the program cannot be started, prints why and returns
+ * false. */
 bool cairn_program_find(cairn_program *program, const cairn_run_options *options, cairn_console *console);
 
 /* Looks through `env NAME=VALUE... PROGRAM`. Returns "" if env has options or sets LD_*. */
 const char *cairn_program_behind_env(const cairn_program *program, const char *const *job);
 
-/* Whether the executable is an interpreter with MPI bindings, such as Python, or a script of one. */
+/* Whether the executable is an interpreter with MPI bindings, such as Python, or a script of
+ * one. */
 bool cairn_is_interpreted(const char *executable);
 
 /* Whether the launcher's ranks are jobs of libcairn, and not of MPI. */

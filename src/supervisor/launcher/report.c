@@ -370,7 +370,8 @@ static void parse_loader(cairn_report *report, const char *line)
 }
 
 /* Bindings of another release of Open MPI fail before Cairn's code runs, with
- * "./program: symbol lookup error: /opt/lib/libmpi_mpifh.so.40: undefined symbol: PMPIX_Comm_revoke". */
+ * "./program: symbol lookup error: /opt/lib/libmpi_mpifh.so.40: undefined symbol:
+ * PMPIX_Comm_revoke". */
 static void parse_other_mpi(cairn_report *report, const char *line)
 {
     const char *const library = after(line, CAIRN_LOOKUP_ERROR);

@@ -7,7 +7,8 @@
 #include <sys/wait.h>
 
 #define SIGNAL_STATUS 128 /* as in a shell, plus the signal's number */
-/* A transparent program's own failure comes as an ending (rundir/ending.h), and is not judged here. */
+/* A transparent program's own failure comes as an ending (rundir/ending.h), and is not judged
+ * here. */
 #define COMPANION  "Cairn's own process (cairn-companion)"
 #define SIGNAL_MAX 64
 #define NAMED_MAX  4 /* ranks that have vanished */

@@ -1,8 +1,8 @@
 /* Adds 1 in each of 100 steps, for step_counter.sh. With STARTS_AGAIN in the environment the loop
  * begins at step 1 also after a restore. Of the safe point's statuses only a stop is heeded.
  *
- * Half way it waits for a snapshot. Then rank 1 is killed with the argument "kill", and the job stops
- * with "stop". The second half is a loop of its own. */
+ * Half way it waits for a snapshot. Then rank 1 is killed with the argument "kill", and the job
+ * stops with "stop". The second half is a loop of its own. */
 #include <cairn/cairn.h>
 #include <cairn/mpi.h>
 #include <inttypes.h>

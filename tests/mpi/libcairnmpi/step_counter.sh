@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# A loop that starts again on restored state ends the run with status 3, after every kind of restore.
+# A loop that starts again on restored state ends the run with status 3, after every kind of
+# restore.
 in_memory=yes
 . "$(dirname "$0")/../common.sh"
 

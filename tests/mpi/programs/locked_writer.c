@@ -1,5 +1,6 @@
-/* For --undo-files: holds a lock on the file that it writes, and handles signals without SA_RESTART.
- * Its setup makes the file anew, so that a rollback puts another one under the descriptor. */
+/* For --undo-files: holds a lock on the file that it writes, and handles signals without
+ * SA_RESTART. Its setup makes the file anew, so that a rollback puts another one under the
+ * descriptor. */
 #include "support/signalled.h"
 
 #include <cairn/cairn.h>

@@ -2,9 +2,9 @@
  *
  *   plain_system_v GATES KEY [FOREIGN_KEY]
  *
- * Each rank puts a message into a queue with the key KEY plus its rank. When GATES/1 exists it takes
- * the message, creates a semaphore with that key, and opens the queue FOREIGN_KEY. Rank 0 then ends,
- * and the others when GATES/2 exists. */
+ * Each rank puts a message into a queue with the key KEY plus its rank. When GATES/1 exists it
+ * takes the message, creates a semaphore with that key, and opens the queue FOREIGN_KEY. Rank 0
+ * then ends, and the others when GATES/2 exists. */
 #include <mpi.h>
 #include <stdbool.h>
 #include <stdio.h>

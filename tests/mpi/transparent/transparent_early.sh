@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# An obstacle is reported long before the first snapshot is due, and `cairn status` warns for as long
-# as nothing is saved.
+# An obstacle is reported long before the first snapshot is due, and `cairn status` warns for as
+# long as nothing is saved.
 in_memory=yes
 # shellcheck source=tests/mpi/transparent/common.sh
 . "$(dirname "$0")/common.sh"

@@ -1,7 +1,7 @@
 #!/bin/bash
 # Files that are mapped shared and writable roll back, in place and after the job was killed and
-# /dev/shm was cleaned. A writer outside the job, an edit after a stop, and a hard link that a restore
-# would not find are refused.
+# /dev/shm was cleaned. A writer outside the job, an edit after a stop, and a hard link that a
+# restore would not find are refused.
 # shellcheck disable=SC2016 # the scripts are for inner shells
 # shellcheck source=tests/mpi/transparent/steps.bash
 . "$(dirname "$0")/steps.bash"

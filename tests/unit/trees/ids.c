@@ -251,8 +251,8 @@ static void await_bytes(int fd, int count, char expected)
     }
 }
 
-/* A daemon, whose session has no leader; the same for a group; and a child that was forked before its
- * parent began a session. */
+/* A daemon, whose session has no leader; the same for a group; and a child that was forked before
+ * its parent began a session. */
 static void case_sessions(void)
 {
     int done[2];

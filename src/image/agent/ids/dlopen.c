@@ -1,5 +1,5 @@
-/* The dynamic linker finds the executable's $ORIGIN by /proc/self/exe when it first needs it, and so
- * would find the loader's directory where a restore has lost that link. */
+/* The dynamic linker finds the executable's $ORIGIN by /proc/self/exe when it first needs it, and
+ * so would find the loader's directory where a restore has lost that link. */
 #include "image/agent/parts.h"
 
 #include <link.h>

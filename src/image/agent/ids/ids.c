@@ -1,6 +1,6 @@
 /* Gives the program the same process ids and thread ids after a restore, and the kernel its own.
- * The control block has the table; it is empty in a tree that has not been restored, or that has its
- * old ids in a PID namespace. */
+ * The control block has the table; it is empty in a tree that has not been restored, or that has
+ * its old ids in a PID namespace. */
 #include "image/agent/parts.h"
 
 #include <sched.h>

@@ -1,5 +1,5 @@
-/* The journal keeps a removed file by a hard link, which its other names would show. gzip and xz leave
- * a file with a further link alone. */
+/* The journal keeps a removed file by a hard link, which its other names would show. gzip and xz
+ * leave a file with a further link alone. */
 #include "image/agent/parts.h"
 
 #include <dirent.h>

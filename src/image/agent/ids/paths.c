@@ -103,8 +103,8 @@ static bool needs_mode(int flags)
     return (flags & O_CREAT) != 0 || (flags & O_TMPFILE) == O_TMPFILE;
 }
 
-/* The wrappers have names of their own in C, because each glibc declares only some of the functions,
- * and promises the compiler that a path is not NULL. */
+/* The wrappers have names of their own in C, because each glibc declares only some of the
+ * functions, and promises the compiler that a path is not NULL. */
 #define WRAPPER(type, name, ...)                                                                                       \
     CAIRN_WRAPPER type cairn_wrap_##name(__VA_ARGS__) __asm__(#name);                                                  \
     type cairn_wrap_##name(__VA_ARGS__)
@@ -272,7 +272,8 @@ WRAP_STAT(fstatat64, __fxstatat64, directory, path, flags, int directory, const 
 
 /* ---------------------------------------------------------------- all others */
 
-/* All of these have at most five arguments, which are integers or pointers, as their results are. */
+/* All of these have at most five arguments, which are integers or pointers, as their results
+ * are. */
 typedef long any_function(long a, long b, long c, long d, long e);
 
 #define WRAP_VERSION(name, version, path, follows)                                                                     \
