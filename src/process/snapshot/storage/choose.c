@@ -171,13 +171,14 @@ static cairn_status try_snapshot(cairn_process *p, uint64_t number, const char *
     cairn_status agreed = local != NULL ? CAIRN_OK : cairn_snapshot_open_together(p, number, false, &o, &status);
     uint64_t worst = (uint64_t)status;
 
+    /* Once the ranks have agreed, another one may end the job before this one names the cause. */
+    if (status != CAIRN_OK) {
+        fprintf(stderr, "cairn: snapshot %llu not used: %s\n", (unsigned long long)number, p->error.text);
+    }
     if (agreed == CAIRN_OK) {
         agreed = cairn_link_max(p->link, &worst, p->deadline, "opening a snapshot", &p->error);
     }
     *final = agreed != CAIRN_OK;
-    if (status != CAIRN_OK) {
-        fprintf(stderr, "cairn: snapshot %llu not used: %s\n", (unsigned long long)number, p->error.text);
-    }
     if (agreed == CAIRN_OK && worst == (uint64_t)CAIRN_OK) {
         p->checkpoint->storage->chosen = o;
         return CAIRN_OK;
