@@ -269,7 +269,8 @@ static void find_warning(cairn_run_status *s)
     } else if (s->state == RUN_FINISHED || s->state == RUN_STOPPED || progress == NULL || start == NULL ||
                progress < start) {
         return;
-    } else if (progress->warning != NULL) {
+    } else if (progress->warning != NULL &&
+               (s->snapshot.number == 0 || strcmp(progress->warning, CAIRN_WARNING_NO_SNAPSHOT) != 0)) {
         (void)snprintf(s->warning, sizeof s->warning, "the run %s not protected: %s",
                        s->state == RUN_RUNNING ? "is" : "was", progress->warning);
     } else if (s->phase == RUN_PHASE_COMPUTING) {

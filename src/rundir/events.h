@@ -18,6 +18,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
+/* The supervisor learns of a commit after DIR shows it, so a reader drops this warning then. */
+#define CAIRN_WARNING_NO_SNAPSHOT "there is no snapshot, and with --interval off one is taken only on request"
+
 #define CAIRN_EVENTS_FORMAT 1
 
 /* The comments name the fields that a kind uses, besides `time` and `message`. */

@@ -146,7 +146,7 @@ static const char *find_idleness(const cairn_evidence *evidence, double now)
                    : NULL;
     }
     if (ranks->newest_snapshot == 0 && is_interval_off(options)) {
-        return "there is no snapshot, and with --interval off one is taken only on request";
+        return CAIRN_WARNING_NO_SNAPSHOT;
     }
     return !options->transparent && history->commits.count == 0 && ranks->summary.fewest_steps == 0 &&
                    history->period > 0 && history->now - history->first.at > history->period + SETUP_SECONDS
