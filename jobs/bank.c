@@ -13,8 +13,8 @@
  *    nothing is on its way to this process any more, and it stops. */
 #include "options.h"
 
-#include "base/text.h"
-#include "snapshot/store/store.h"
+#include "foundation/base/text.h"
+#include "protocols/snapshot/store/store.h"
 
 #include <inttypes.h>
 

@@ -1,11 +1,11 @@
 /* coord: processes that do nothing but hold the coordination service, for programs beside the job (cairn kv). */
-#include "base/duration.h"
-#include "base/parse.h"
-#include "base/text.h"
+#include "foundation/base/duration.h"
+#include "foundation/base/parse.h"
+#include "foundation/base/text.h"
+#include "foundation/os/time.h"
+#include "foundation/rundir/config.h"
 #include "options.h"
-#include "os/time.h"
-#include "process/snapshot/requests/signals.h"
-#include "rundir/config.h"
+#include "rank/snapshot/requests/signals.h"
 
 #include <math.h>
 #include <signal.h>

@@ -11,9 +11,9 @@
  * they are fetched anew in every step. */
 #include "options.h"
 
-#include "base/parse.h"
-#include "base/text.h"
-#include "os/time.h"
+#include "foundation/base/parse.h"
+#include "foundation/base/text.h"
+#include "foundation/os/time.h"
 
 #include <float.h>
 #include <math.h>

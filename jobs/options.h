@@ -11,10 +11,10 @@
 #ifndef CAIRN_JOBS_OPTIONS_H
 #define CAIRN_JOBS_OPTIONS_H
 
-#include "base/parse.h"
-#include "os/time.h"
-#include "rundir/config.h"
-#include "usage/usage.h"
+#include "foundation/base/parse.h"
+#include "foundation/os/time.h"
+#include "foundation/rundir/config.h"
+#include "foundation/usage/usage.h"
 
 #include <cairn/cairn.h>
 #include <ctype.h>

@@ -2,8 +2,8 @@
  * service. */
 #include "options.h"
 
-#include "base/text.h"
-#include "os/time.h"
+#include "foundation/base/text.h"
+#include "foundation/os/time.h"
 
 #define SESSION_SECONDS 5.0
 #define POLITE_SECONDS  0.05

@@ -7,8 +7,8 @@
  * plausible, not measured. */
 #include "options.h"
 
-#include "os/file.h"
-#include "os/path.h"
+#include "foundation/os/file.h"
+#include "foundation/os/path.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -2,11 +2,11 @@
  *
  *   main.c       options, the additions, and what is printed
  *   guard.c      what keeps them from adding at the same time; one row a kind
- *   messages.c   the guards that need messages only (src/exclusion) */
+ *   messages.c   the guards that need messages only (src/extras/tables/exclusion) */
 #ifndef CAIRN_JOBS_COUNTER_H
 #define CAIRN_JOBS_COUNTER_H
 
-#include "exclusion/exclusion.h"
+#include "extras/tables/exclusion/exclusion.h"
 
 #include <cairn/cairn.h>
 

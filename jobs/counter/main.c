@@ -1,7 +1,7 @@
 /* counter: the lost update, and what prevents it. */
 #include "../options.h"
-#include "base/parse.h"
 #include "counter.h"
+#include "foundation/base/parse.h"
 
 #include <inttypes.h>
 

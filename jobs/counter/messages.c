@@ -1,10 +1,10 @@
-/* Drives a core of src/exclusion over the job's channels. The tag of a message is its word, and the
- * payload its timestamp.
+/* Drives a core of src/extras/tables/exclusion over the job's channels. The tag of a message is its
+ * word, and the payload its timestamp.
  *
  * A process answers while it waits to enter. In between it does not, and the others wait for that.
  * After its last addition it tells all others so, and answers until all have told it. */
-#include "base/invariant.h"
 #include "counter.h"
+#include "foundation/base/invariant.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,7 +1,7 @@
 /* What process 0 does: it hands out tasks and takes answers, and works when nobody asks. */
 #include "farm.h"
 
-#include "base/array.h"
+#include "foundation/base/array.h"
 
 #include <stdlib.h>
 #include <string.h>

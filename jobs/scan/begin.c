@@ -8,8 +8,8 @@
  * opened, as if nobody had died. When nobody has a plan, process 0 makes it from its arguments. */
 #include "scan.h"
 
-#include "os/path.h"
-#include "os/time.h"
+#include "foundation/os/path.h"
+#include "foundation/os/time.h"
 
 #include <errno.h>
 #include <sys/stat.h>

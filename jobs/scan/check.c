@@ -1,7 +1,7 @@
 /* Whether scan may resume from the state in a snapshot: see scan_check_blobs. */
 #include "past.h"
 
-#include "base/checksum.h"
+#include "foundation/base/checksum.h"
 
 /* Of all ranks the largest counts. */
 typedef enum verdict { FITS, READ_OTHERWISE, OTHER_INPUT, NEWER } verdict;

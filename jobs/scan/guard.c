@@ -1,7 +1,7 @@
 /* What no snapshot may say: a row that is read twice, or not at all, makes a wrong answer. */
 #include "scan.h"
 
-#include "base/invariant.h"
+#include "foundation/base/invariant.h"
 
 void scan_guard(const scan *s)
 {

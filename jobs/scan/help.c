@@ -1,7 +1,7 @@
 /* What scan takes. */
 #include "scan.h"
 
-#include "dataset/table/text_rows.h"
+#include "extras/scan/table/text_rows.h"
 
 static const cairn_usage_row option_rows[] = {
     USAGE_STRING("select", 0, scan_options, query.select, "COLS", USAGE_TEXT,

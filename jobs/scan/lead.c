@@ -1,8 +1,9 @@
-/* Process 0: who reads what (dataset/schedule/division.h), and how the answer is put together. */
+/* Process 0: who reads what (extras/scan/schedule/division.h), and how the answer is put
+ * together. */
 #include "protocol.h"
 
-#include "base/array.h"
-#include "os/time.h"
+#include "foundation/base/array.h"
+#include "foundation/os/time.h"
 
 static cairn_status send_all(scan *s, uint32_t tag, uint32_t a, uint32_t b)
 {

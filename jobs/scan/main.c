@@ -13,9 +13,9 @@
  * that, the answer is printed once more. */
 #include "scan.h"
 
-#include "os/time.h"
-#include "process/membership/result.h"
-#include "rundir/config.h"
+#include "foundation/os/time.h"
+#include "foundation/rundir/config.h"
+#include "rank/membership/result.h"
 
 /* true: help was asked for. */
 static bool parse(scan_options *o, job_fault *fault, int argc, char **argv)

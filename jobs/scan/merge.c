@@ -1,5 +1,5 @@
 /* scan: groups that went to disk are merged and sorted by all processes, each a range of their
- * hashes (dataset/answer/answer.h).
+ * hashes (extras/scan/answer/answer.h).
  *
  * Process 0 has all groups in runs then, and only hands out their names. A reader that merges
  * changes nothing of its state, and nobody's state names what it writes: so when all go back to a

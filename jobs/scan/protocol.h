@@ -1,5 +1,5 @@
 /* The protocol of scan. Process 0 leads (lead.c): it divides the blocks of the plan
- * (dataset/schedule/division.h) and puts the answer together; every process, 0 as well, reads
+ * (extras/scan/schedule/division.h) and puts the answer together; every process, 0 as well, reads
  * (work.c).
  *
  *   ASK     reader -> 0   so many more blocks, please: once in a generation
@@ -8,7 +8,7 @@
  *   DONE    reader -> 0   the block is read; counts as an ask
  *   HEDGED  reader -> 0   the same of a block that another one holds and is late with: with its
  *           aggregates
- *   WRONG   reader -> 0   the guess of a row border in this file was wrong (dataset/plan/plan.h)
+ *   WRONG   reader -> 0   the guess of a row border in this file was wrong (plan/plan.h)
  *   RESET   0 -> all      a new generation: forget everything that was read, ask anew
  *   COLLECT 0 -> all      all blocks are done: send what you have
  *   PART    reader -> 0   the partial aggregates
@@ -26,12 +26,12 @@
  * own states alone (resume.c), and a grant that nobody began is simply open again.
  *
  * Reading a block twice. At the end an idle process reads what another one holds
- * (dataset/schedule/division.h). It never adds that to what it has: process 0 keeps it apart until
- * the end. A block's rows are apart from the others at its owner, too, until all of it is read; so
- * an owner that has not come to that leaves them out of its PART. Its DONE, if there is one, comes
- * before its PART, and then what the second has read is thrown away. With many groups the owner's
- * rows are not apart (SCAN_APART_GROUPS): then it reads to the end of the block before it sends its
- * PART.
+ * (extras/scan/schedule/division.h). It never adds that to what it has: process 0 keeps it apart
+ * until the end. A block's rows are apart from the others at its owner, too, until all of it is
+ * read; so an owner that has not come to that leaves them out of its PART. Its DONE, if there is
+ * one, comes before its PART, and then what the second has read is thrown away. With many groups
+ * the owner's rows are not apart (SCAN_APART_GROUPS): then it reads to the end of the block before
+ * it sends its PART.
  *
  * The end. COLLECT, PART, MERGE, MERGED and STOP carry the epoch, and are dropped when they are of
  * an earlier one: it is in the state, and rises by one with every restart and recovery, which the

@@ -1,7 +1,7 @@
 /* What this process has read. */
 #include "scan.h"
 
-#include "base/array.h"
+#include "foundation/base/array.h"
 
 cairn_status scan_note_read(scan *s, scan_read read)
 {

@@ -2,11 +2,11 @@
  * far the read is. */
 #include "scan.h"
 
-#include "base/text.h"
-#include "dataset/number/number.h"
-#include "os/path.h"
-#include "os/time.h"
-#include "rundir/config.h"
+#include "extras/scan/number/number.h"
+#include "foundation/base/text.h"
+#include "foundation/os/path.h"
+#include "foundation/os/time.h"
+#include "foundation/rundir/config.h"
 
 #include <errno.h>
 #include <sys/stat.h>

@@ -26,12 +26,12 @@
 
 #include "../options.h"
 
-#include "dataset/answer/answer.h"
-#include "dataset/read/ahead.h"
-#include "dataset/read/reader.h"
-#include "dataset/schedule/division.h"
-#include "dataset/schedule/ledger.h"
-#include "os/path.h"
+#include "extras/scan/answer/answer.h"
+#include "extras/scan/read/ahead.h"
+#include "extras/scan/read/reader.h"
+#include "extras/scan/schedule/division.h"
+#include "extras/scan/schedule/ledger.h"
+#include "foundation/os/path.h"
 
 #include <cairn/coord.h>
 

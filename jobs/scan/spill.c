@@ -1,10 +1,10 @@
 /* scan: groups that do not fit in --memory.
  *
- * A process whose table has become too large writes it out as a run (dataset/aggregate/run.h) and
- * begins anew. Its runs are as much a part of its state as the table is. With a DIR they are files
- * there: made once, never changed, durable before a snapshot names them, and read by whoever has
- * the state then; all are removed when the job is over. Without one nothing survives anyway, and
- * they are temporary files, which go as soon as nobody needs them.
+ * A process whose table has become too large writes it out as a run (extras/scan/aggregate/run.h)
+ * and begins anew. Its runs are as much a part of its state as the table is. With a DIR they are
+ * files there: made once, never changed, durable before a snapshot names them, and read by whoever
+ * has the state then; all are removed when the job is over. Without one nothing survives anyway,
+ * and they are temporary files, which go as soon as nobody needs them.
  *
  * A PART or HEDGED message names runs, it does not carry them: process 0 reads the files. What is
  * in the message itself is small, since a process with a table that is not writes it out first.
@@ -15,12 +15,12 @@
  * take half of it, all together. */
 #include "scan.h"
 
-#include "base/parse.h"
-#include "os/dir.h"
-#include "os/durable.h"
-#include "os/memory/available.h"
-#include "rundir/config.h"
-#include "rundir/paths.h"
+#include "foundation/base/parse.h"
+#include "foundation/os/dir.h"
+#include "foundation/os/durable.h"
+#include "foundation/os/memory/available.h"
+#include "foundation/rundir/config.h"
+#include "foundation/rundir/paths.h"
 
 #include <unistd.h>
 

@@ -10,8 +10,8 @@
  * Format 9 of version 0.1 is laid out alike, but its fingerprint is without the rules of the plan. */
 #include "past.h"
 
-#include "base/array.h"
-#include "base/checksum.h"
+#include "foundation/base/array.h"
+#include "foundation/base/checksum.h"
 
 enum { MAGIC = 0x41435343 }; /* "CSCA" */
 

@@ -1,10 +1,10 @@
 /* scan in survive mode: any process may die, process 0 included, and the others finish the read.
  *
  * There is no division by process 0. The blocks are put together into partitions
- * (dataset/schedule/ledger.h), and a process takes one in the coordination service: it puts the key
- * "scan/LAUNCH/GENERATION/N" with its number if that key has not changed since it looked, and if no
- * new generation has begun. Who is lost has taken nothing: its aggregates died with it, so all of
- * its partitions are open again, and are read again by others.
+ * (extras/scan/schedule/ledger.h), and a process takes one in the coordination service: it puts the
+ * key "scan/LAUNCH/GENERATION/N" with its number if that key has not changed since it looked, and
+ * if no new generation has begun. Who is lost has taken nothing: its aggregates died with it, so
+ * all of its partitions are open again, and are read again by others.
  *
  *   PART     reader -> collector  the aggregates, and which blocks are in them; a later one takes
  *            its place

@@ -1,7 +1,7 @@
 /* scan in survive mode: what is kept in the coordination service. See survive.c. */
 #include "survive.h"
 
-#include "base/parse.h"
+#include "foundation/base/parse.h"
 
 static void key_of(const scan *s, uint32_t partition, char key[SURVIVE_KEY_BYTES])
 {

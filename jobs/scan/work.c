@@ -2,7 +2,7 @@
  * what it has at the end. */
 #include "protocol.h"
 
-#include "os/time.h"
+#include "foundation/os/time.h"
 
 static cairn_status take_grant(scan *s, cairn_unpack *unpack)
 {

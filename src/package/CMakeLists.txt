@@ -22,7 +22,7 @@ foreach(job ${jobs})
   list(APPEND job_files $<TARGET_FILE:${job}>)
 endforeach()
 set(manual ${PROJECT_BINARY_DIR}/share)
-set(completion ${PROJECT_SOURCE_DIR}/src/usage/completion.bash)
+set(completion ${PROJECT_SOURCE_DIR}/src/foundation/usage/completion.bash)
 add_custom_command(OUTPUT ${manual}/man/man1/cairn.1 VERBATIM
   COMMAND ${CMAKE_COMMAND} -DCOMMAND=$<TARGET_FILE:cairn_command> "-DJOBS=$<JOIN:${job_files},$<SEMICOLON>>" -DENGINE=${completion}
           -DTO=${manual} -P ${CMAKE_CURRENT_SOURCE_DIR}/Manual.cmake

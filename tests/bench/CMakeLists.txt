@@ -30,10 +30,10 @@ endforeach()
 
 # What tracing costs when it is off: the same programs with a runtime that knows of traces, and with
 # one that does not. Its files come before the library, which has the same functions.
-file(GLOB_RECURSE runtime_files CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/src/process/runtime/*.c)
+file(GLOB_RECURSE runtime_files CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/src/rank/runtime/*.c)
 set(hooked)
 foreach(file ${runtime_files})
-  file(STRINGS ${file} hooks REGEX "include \"process/runtime/tracing.h\"")
+  file(STRINGS ${file} hooks REGEX "include \"rank/runtime/tracing.h\"")
   if(hooks AND NOT file MATCHES "/tracing.c$")
     list(APPEND hooked ${file})
   endif()

@@ -6,7 +6,7 @@
  *                                   between two acknowledged puts of another rank */
 #include "bench.h"
 
-#include "process/coord/consensus.h"
+#include "rank/coord/consensus.h"
 
 #include <cairn/coord.h>
 #include <fcntl.h>

@@ -3,7 +3,7 @@
  * clock is right. */
 #include "bench.h"
 
-#include "trace/trace.h"
+#include "protocols/trace/trace.h"
 
 #define WAITING 64 /* messages in a channel, at most */
 

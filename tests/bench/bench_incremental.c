@@ -4,9 +4,9 @@
  *   cairn run -n 1 --interval off [--incremental] -- bench_incremental MIB ROUNDS all|some */
 #include "bench.h"
 
-#include "base/parse.h"
-#include "os/file.h"
-#include "os/time.h"
+#include "foundation/base/parse.h"
+#include "foundation/os/file.h"
+#include "foundation/os/time.h"
 
 #define MIB ((size_t)1 << 20)
 

@@ -9,7 +9,7 @@
  *       Under CAIRN_SURVIVE=1 rank 0, the table's primary and the store's leader, kills itself. The
  *       samples "table" and "store" are the longest times between two acknowledged puts. */
 #include "bench.h"
-#include "replication/common/map.h"
+#include "extras/tables/replication/common/map.h"
 
 #include <cairn/coord.h>
 #include <cairn/table.h>

@@ -4,10 +4,10 @@
 
 #include "http_servers.h"
 
-#include "client/connection.h"
-#include "client/local.h"
-#include "coord/socket.h"
-#include "os/time.h"
+#include "extras/tables/client/connection.h"
+#include "extras/tables/client/local.h"
+#include "foundation/os/time.h"
+#include "protocols/coord/socket.h"
 
 #include <errno.h>
 #include <fcntl.h>

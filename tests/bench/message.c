@@ -3,7 +3,7 @@
  * of send_some and receive_some. What is received is there already, so nothing waits in them. */
 #include "bench.h"
 
-#include "process/runtime/runtime.h"
+#include "rank/runtime/runtime.h"
 
 #include <mpi.h>
 

@@ -2,7 +2,7 @@
 #ifndef CAIRN_TESTS_BENCH_TURNS_H
 #define CAIRN_TESTS_BENCH_TURNS_H
 
-#include "process/runtime/runtime.h"
+#include "rank/runtime/runtime.h"
 
 /* The runtime owns this field, and nothing of it runs between two calls but the driver thread. */
 static inline void bench_set_trace(cairn_process *p, struct cairn_trace *trace)

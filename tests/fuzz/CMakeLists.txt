@@ -1,7 +1,7 @@
 # fuzz_NAME.c defines LLVMFuzzerTestOneInput. With clang and sanitizers (preset fuzz) it becomes a libFuzzer program; otherwise it is
 # linked with replay.c, which runs the corpus and a fixed number of mutations of it. ctest fuzz.NAME takes a few seconds either way.
 file(GLOB fuzzers CONFIGURE_DEPENDS fuzz_*.c)
-if(NOT TARGET cairn_serve)
+if(NOT TARGET cairn_extras_serve)
   list(FILTER fuzzers EXCLUDE REGEX fuzz_serve)
 endif()
 if(NOT CAIRN_TRANSPARENT)

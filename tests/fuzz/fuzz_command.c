@@ -1,8 +1,8 @@
 /* Bytes that come from elsewhere: requests, answers and whole states. The first byte says which. Whatever decodes must
  * encode to the same bytes again; a request is also applied to a small state, which must be as good as new after it
  * went through bytes. A state gets its checksum here, so that reading goes on behind it. */
-#include "base/checksum.h"
-#include "coord/state/state.h"
+#include "foundation/base/checksum.h"
+#include "protocols/coord/state/state.h"
 
 #include <stdio.h>
 

@@ -3,7 +3,7 @@
  * rest is the text behind a header a,b,c. */
 #include "support/csv_check.h"
 
-#include "dataset/schedule/division.h"
+#include "extras/scan/schedule/division.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes);
 

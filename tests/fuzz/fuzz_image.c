@@ -1,12 +1,12 @@
 /* The reader of process images. What it accepts must be safe for a restore, which does not check
  * again. */
-#include "image/descriptors/descriptors.h"
-#include "image/format.h"
-#include "image/host/cpu.h"
-#include "image/ipc/ipc.h"
-#include "image/loader/orders.h"
-#include "image/origin.h"
-#include "image/restore/parts.h"
+#include "transparent/image/descriptors/descriptors.h"
+#include "transparent/image/format.h"
+#include "transparent/image/host/cpu.h"
+#include "transparent/image/ipc/ipc.h"
+#include "transparent/image/loader/orders.h"
+#include "transparent/image/origin.h"
+#include "transparent/image/restore/parts.h"
 
 #include <stdlib.h>
 

@@ -3,8 +3,8 @@
  * flips the bits of a real segment.
  *
  * The input is a byte that decides the file system's answers, and entries of ten bytes each. */
-#include "base/checksum.h"
-#include "journal/core/plan.h"
+#include "foundation/base/checksum.h"
+#include "transparent/journal/core/plan.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -3,7 +3,7 @@
  * An input is a list of edits of three bytes: a position in the index or the manifest of a good
  * incremental file, and the value to put there. The digests and the seal are then made anew. What
  * the reader accepts is read, and now and then becomes the base of another file. */
-#include "snapshot/part/index.h"
+#include "protocols/snapshot/part/index.h"
 #include "support/part_files.h"
 
 #define EDIT_BYTES     3

@@ -4,8 +4,8 @@
  * bytes, and bytes that are put there, in a small log of known content. Checksums stop nearly all changes; so, if `how`
  * says so, every group's checks, and the chain, are made right again after them, and what is behind is reached; the
  * mark's, too, or there is none. */
-#include "base/pack.h"
-#include "paxos/log/parts.h"
+#include "foundation/base/pack.h"
+#include "protocols/paxos/log/parts.h"
 #include "support/fake_disk.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -4,10 +4,10 @@
  * documents.
  *
  * The job's store and the workers are replaced. There is no socket, no directory and no program. */
-#include "serve/http/admit.h"
-#include "serve/http/workers.h"
-#include "serve/kv/links.h"
-#include "serve/routes.h"
+#include "extras/serve/http/admit.h"
+#include "extras/serve/http/workers.h"
+#include "extras/serve/kv/links.h"
+#include "extras/serve/routes.h"
 
 #include <stdio.h>
 

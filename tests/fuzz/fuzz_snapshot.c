@@ -5,7 +5,7 @@
  * the making of an HDF5 file that is nearly a part: the right names, with attributes and datasets of wrong types,
  * shapes and layouts. HDF5's own checksums stop most changed files; what a recipe makes gets past them as well.
  * A recipe that begins with "chunks" instead makes a part with captured state. */
-#include "sealed/sealed.h"
+#include "foundation/sealed/sealed.h"
 #include "support/snapshots.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -1,7 +1,7 @@
 /* Whatever bytes a file begins with: how it is written is found without harm, and what it is
  * recoded to does not depend on how it was cut. The first byte chooses a form, the second the size
  * of the pieces; the rest is the text. */
-#include "dataset/table/dialect/dialect.h"
+#include "extras/scan/table/dialect/dialect.h"
 
 #include <stdio.h>
 #include <stdlib.h>

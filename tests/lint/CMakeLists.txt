@@ -14,7 +14,8 @@ set_tests_properties(lint.report PROPERTIES LABELS lint)
 
 get_property(pure GLOBAL PROPERTY CAIRN_PURE_OBJECTS)
 cairn_lint(core_symbols ${CAIRN_NM} ${pure})
-cairn_lint(client_silent ${CAIRN_NM} $<TARGET_OBJECTS:cairn_client>)
+cairn_lint(client_silent ${CAIRN_NM} $<TARGET_OBJECTS:cairn_command_client>
+           $<TARGET_OBJECTS:cairn_extras_tables_client>)
 cairn_lint(ground ${PROJECT_SOURCE_DIR})
 
 set(modules ${CAIRN_NM} ${PROJECT_BINARY_DIR}/modules.txt ${PROJECT_SOURCE_DIR}/src)
@@ -24,7 +25,8 @@ if(CAIRN_MPI)
   cairn_lint(layers_upwards ${CMAKE_C_COMPILER} ${modules})
   cairn_lint(files ${CAIRN_NM} ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR})
   cairn_lint(loops ${CAIRN_NM} ${PROJECT_BINARY_DIR}
-             base os rundir usage sealed dataset coord client supervisor process serve cli scan)
+             foundation protocols/coord rank command extras/scan extras/tables/client extras/tables/rank
+             extras/tables/cli extras/viewers/cli extras/serve transparent/undo_files scan)
   set(includes ${PROJECT_SOURCE_DIR}/include ${PROJECT_SOURCE_DIR}/src ${MPI_C_INCLUDE_DIRS})
   list(TRANSFORM includes PREPEND -I)
   cairn_lint(owners ${PROJECT_SOURCE_DIR}/src ${CMAKE_C_COMPILER} ${includes})

@@ -14,7 +14,7 @@ for core in cl_step mp_step cairn_accrual_heard cairn_division_step cairn_ledger
 done
 for object in "$@"; do
     case $object in
-    */schedule/* | */trace/* | */replication/* | */journal/core/* | */suspicion/*)
+    */schedule/* | */viewers/* | */replication/* | */journal/core/* | */suspicion/*)
         allowed='(mem|str)[a-z]+|malloc|calloc|realloc|free|qsort' ;;
     *) allowed='(mem|str)[a-z]+' ;;
     esac

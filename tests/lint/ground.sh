@@ -1,6 +1,6 @@
 #!/bin/sh
-# Each basic mechanism has one home: src/base, src/os or src/rundir. This finds code elsewhere in
-# src/ and jobs/ that does the same by hand, and directories of src/ with more than 30 files.
+# Each basic mechanism has one home in src/foundation: base, os or rundir. This finds code elsewhere
+# in src/ and jobs/ that does the same by hand, and directories of src/ with more than 30 files.
 # usage: ground.sh SOURCE_DIR
 set -eu
 work=$(mktemp -d)
@@ -10,7 +10,7 @@ cd "$1"
 call() {
     echo "(^|[^[:alnum:]_>.])($1)[(]"
 }
-names=$(sed -nE 's/^(ENTRY|TRANSIENT)\([A-Z_]+, "([a-z.-]+).*/\2/p' src/rundir/paths.def | sort -u | paste -s -d '|')
+names=$(sed -nE 's/^(ENTRY|TRANSIENT)\([A-Z_]+, "([a-z.-]+).*/\2/p' src/foundation/rundir/paths.def | sort -u | paste -s -d '|')
 
 # Columns: the rule, its home, what to use instead, a sample that breaks it, and the pattern.
 cat >"$work/rules" <<RULES
@@ -28,23 +28,23 @@ RULES
 
 # Columns: the rule, a file that may break it, and why.
 cat >"$work/exceptions" <<'EXCEPTIONS'
-proc src/mpi/port/port.c opens another process's memfd
-proc src/image/agent/ids/proc.c recognises the program's directories of /proc
-proc src/image/keeper/namespace.c mounts /proc in a new namespace
-proc src/cli/lab/hosts.c mounts /proc in a new namespace
-proc src/journal/store/disk.h the journal opens the descriptors and directories of the calling threads
-proc src/journal/tracer/main.c examines the descriptor of an interrupted write
-proc src/image/descriptors/named.c recognises the files of /proc that a program has open
-children src/image/agent/ids/children.c wraps the C library's fork and posix_spawn
-children src/image/agent/exec.c wraps the C library's exec functions
-children src/image/agent/shell.c replaces the C library's system and popen
-locks src/process/files/locks.c takes the program's own locks again
-clocks src/image/agent/clocks.c wraps the C library's clocks
-clocks src/image/agent/deadlines.c wraps the C library's clocks
-clocks src/image/agent/waits.c wraps the C library's sleeps
-variables src/cli/kv/kv.c names them in its man page
-variables src/guard/guard.c links nothing of Cairn
-paths src/guard/guard.c links nothing of Cairn
+proc src/transparent/port/port.c opens another process's memfd
+proc src/transparent/image/agent/ids/proc.c recognises the program's directories of /proc
+proc src/transparent/image/keeper/namespace.c mounts /proc in a new namespace
+proc src/extras/tables/cli/lab/hosts.c mounts /proc in a new namespace
+proc src/transparent/journal/store/disk.h the journal opens the descriptors and directories of the calling threads
+proc src/transparent/journal/tracer/main.c examines the descriptor of an interrupted write
+proc src/transparent/image/descriptors/named.c recognises the files of /proc that a program has open
+children src/transparent/image/agent/ids/children.c wraps the C library's fork and posix_spawn
+children src/transparent/image/agent/exec.c wraps the C library's exec functions
+children src/transparent/image/agent/shell.c replaces the C library's system and popen
+locks src/transparent/undo_files/locks.c takes the program's own locks again
+clocks src/transparent/image/agent/clocks.c wraps the C library's clocks
+clocks src/transparent/image/agent/deadlines.c wraps the C library's clocks
+clocks src/transparent/image/agent/waits.c wraps the C library's sleeps
+variables src/extras/tables/cli/kv/kv.c names them in its man page
+variables src/transparent/guard/guard.c links nothing of Cairn
+paths src/transparent/guard/guard.c links nothing of Cairn
 EXCEPTIONS
 
 # The code, without comments, as FILE:LINE:TEXT.
@@ -61,7 +61,7 @@ fail() {
 }
 while IFS=';' read -r rule home instead sample pattern; do
     echo "$sample" | grep -qE "$pattern" || fail "the rule '$rule' does not find its sample"
-    grep -E "$pattern" "$work/code" | grep -v "^src/$home/" | cut -d: -f1,2 >"$work/found" || true
+    grep -E "$pattern" "$work/code" | grep -v "^src/foundation/$home/" | cut -d: -f1,2 >"$work/found" || true
     sed -n "s/^$rule  *\([^ ]*\) .*/\1:/p" "$work/exceptions" >"$work/allowed"
     grep -vFf "$work/allowed" "$work/found" >"$work/broken" || true
     while read -r place; do

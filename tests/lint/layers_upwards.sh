@@ -8,7 +8,7 @@ trap 'rm -rf "$work"' EXIT
 cp "$3" "$work/list"
 mkdir "$work/src"
 
-lower="process_runtime process_coord process_replication process_membership process_snapshot process_recovery"
+lower="rank_runtime rank_coord extras_tables_rank rank_membership rank_snapshot rank_recovery"
 echo 'int cairn_init(void); int upwards(void); int upwards(void) { return cairn_init(); }' >"$work/upwards.c"
 "$1" -c -o "$work/upwards.o" "$work/upwards.c"
 for name in $lower; do
@@ -18,20 +18,20 @@ done
 
 # A directory, a header that is above it, the module that this is of.
 cat >"$work/includes" <<'TEXT'
-clock snapshot/store/store.h snapshot
-clock recovery/recovery.h recovery
-sealed snapshot/store/store.h snapshot
-dataset/table dataset/read/reader.h dataset_read
-usage cli/cli.h command
-process/runtime mpi/front/front.h mpi_front
-process/runtime mpi/back.h mpi
+protocols/clock protocols/snapshot/store/store.h protocols_snapshot
+protocols/clock protocols/recovery/recovery.h protocols_recovery
+foundation/sealed protocols/snapshot/store/store.h protocols_snapshot
+extras/scan/table extras/scan/read/reader.h extras_scan_read
+foundation/usage command/cli/cli.h command
+rank/runtime mpi/front/front.h mpi_front
+rank/runtime mpi/back.h mpi
 mpi/back mpi/front/front.h mpi_front
-process/runtime process/hooks.h process
-process/coord process/hooks.h process
-process/replication process/hooks.h process
-process/membership process/hooks.h process
-process/snapshot process/hooks.h process
-process/recovery process/hooks.h process
+rank/runtime rank/hooks.h rank
+rank/coord rank/hooks.h rank
+extras/tables/rank rank/hooks.h rank
+rank/membership rank/hooks.h rank
+rank/snapshot rank/hooks.h rank
+rank/recovery rank/hooks.h rank
 TEXT
 number=0
 while read -r directory header _; do
@@ -50,7 +50,7 @@ expect_output() {
         exit 1; }
 }
 for name in $lower; do
-    expect_output "($name) calls cairn_init of process, which"
+    expect_output "($name) calls cairn_init of rank, which"
 done
 number=0
 while read -r directory header above; do

@@ -1,5 +1,5 @@
 #!/bin/sh
-# What src/process/runtime owns of a cairn_process (runtime.h) no other file writes to: for them it
+# What src/rank/runtime owns of a cairn_process (runtime.h) no other file writes to: for them it
 # is const here.
 # usage: owners.sh SRC CC ARGUMENT...
 set -eu
@@ -10,7 +10,7 @@ trap 'rm -rf "$room"' EXIT
 check() { "$@" -std=gnu11 -fsyntax-only -D_GNU_SOURCE -DNDEBUG -DCAIRN_OWNED=const -Werror; }
 
 cat >"$room/writes.c" <<'END'
-#include "process/runtime/runtime.h"
+#include "rank/runtime/runtime.h"
 void writes(cairn_process *p);
 void writes(cairn_process *p)
 {
@@ -24,7 +24,8 @@ if check "$@" "$room/writes.c" 2>"$room/said" || [ "$(grep -c 'error: assignment
     echo "owners: a write from outside was not found" >&2
     exit 1
 fi
-files=$(grep -rlE --include='*.c' '^#include "(process/|mpi/back)' "$source" | grep -v /process/runtime/)
+files=$(grep -rlE --include='*.c' '^#include "(rank/[^c]|rank/coord|mpi/back|[a-z/]*/(rank|undo_files)/[a-z_]*[.]h)' "$source" |
+    grep -vE '/rank/runtime/|/foundation/|/command/')
 # shellcheck disable=SC2086 # a list
 check "$@" $files
 echo "$(echo "$files" | wc -l) files, none of which writes to what runtime/ owns"

@@ -57,7 +57,7 @@ foreach(file ${programs})
 endforeach()
 
 # The front of libcairnmpi over another back, for front.sh. It must link without the rest of Cairn.
-add_library(ground_floor STATIC $<TARGET_OBJECTS:cairn_base> $<TARGET_OBJECTS:cairn_os>)
+add_library(ground_floor STATIC $<TARGET_OBJECTS:cairn_foundation_base> $<TARGET_OBJECTS:cairn_foundation_os>)
 set_target_properties(ground_floor PROPERTIES LINKER_LANGUAGE C)
 add_library(loopback_mpi MODULE libcairnmpi/loopback.c $<TARGET_OBJECTS:cairn_mpi_front> $<TARGET_OBJECTS:cairn_mpi_match>
             $<TARGET_OBJECTS:cairn_mpi>)
@@ -68,7 +68,7 @@ endif()
 set_target_properties(loopback_mpi PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests)
 
 # The job bank with a bug in the snapshot core, for guard.sh.
-set(core ${PROJECT_SOURCE_DIR}/src/snapshot/chandy_lamport.c)
+set(core ${PROJECT_SOURCE_DIR}/src/protocols/snapshot/chandy_lamport.c)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${core})
 file(READ ${core} text)
 string(REPLACE "return core->phase == RECORDED && channel->" "return false && channel->" mutant "${text}")
@@ -82,8 +82,8 @@ set_target_properties(mutant_bank PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_
 
 # The companion of a release with another layout, for transparent_interrupted.sh.
 if(CAIRN_TRANSPARENT)
-  add_executable(mutant_companion ${PROJECT_SOURCE_DIR}/src/companion/capture.c $<TARGET_OBJECTS:cairn_companion_relay>
-                 "$<FILTER:$<TARGET_OBJECTS:cairn_companion>,EXCLUDE,/capture[.]c[.]o$>")
+  add_executable(mutant_companion ${PROJECT_SOURCE_DIR}/src/transparent/companion/capture.c $<TARGET_OBJECTS:cairn_transparent_companion_relay>
+                 "$<FILTER:$<TARGET_OBJECTS:cairn_transparent_companion>,EXCLUDE,/capture[.]c[.]o$>")
   target_compile_definitions(mutant_companion PRIVATE LAYOUT_VERSION=0)
   target_include_directories(mutant_companion PRIVATE ${PROJECT_SOURCE_DIR}/src)
   target_link_libraries(mutant_companion PRIVATE cairn_inside cairn_flags MPI::MPI_C m)

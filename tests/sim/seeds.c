@@ -15,7 +15,7 @@
  * or the simulator faster leaves it as it is. */
 #include "seeds.h"
 
-#include "base/invariant.h"
+#include "foundation/base/invariant.h"
 
 #include <inttypes.h>
 #include <stdarg.h>

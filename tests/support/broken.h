@@ -2,7 +2,7 @@
 #ifndef CAIRN_TESTS_SUPPORT_BROKEN_H
 #define CAIRN_TESTS_SUPPORT_BROKEN_H
 
-#include "base/invariant.h"
+#include "foundation/base/invariant.h"
 
 #include <stdbool.h>
 #include <stdio.h>

@@ -3,8 +3,8 @@
 #ifndef CAIRN_TESTS_SUPPORT_COORD_STAND_IN_H
 #define CAIRN_TESTS_SUPPORT_COORD_STAND_IN_H
 
-#include "coord/socket_server.h"
-#include "coord/state/state.h"
+#include "protocols/coord/socket_server.h"
+#include "protocols/coord/state/state.h"
 
 #include <poll.h>
 #include <pthread.h>

@@ -5,8 +5,8 @@
 #ifndef CAIRN_TESTS_SUPPORT_CSV_CHECK_H
 #define CAIRN_TESTS_SUPPORT_CSV_CHECK_H
 
-#include "dataset/answer/answer.h"
-#include "dataset/read/reader.h"
+#include "extras/scan/answer/answer.h"
+#include "extras/scan/read/reader.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -9,7 +9,7 @@
 #ifndef CAIRN_TESTS_SUPPORT_FAKE_DISK_H
 #define CAIRN_TESTS_SUPPORT_FAKE_DISK_H
 
-#include "paxos/log/disk.h"
+#include "protocols/paxos/log/disk.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,10 +1,11 @@
 /* A group of acceptors that runs in one process, on real disks in a folder, with made-up time and network: what the
- * tests of src/coord/replica/group.h move from one group to another. Included once in a program. */
+ * tests of src/protocols/coord/replica/group.h move from one group to another. Included once in a
+ * program. */
 #ifndef CAIRN_TESTS_SUPPORT_GROUP_BED_H
 #define CAIRN_TESTS_SUPPORT_GROUP_BED_H
 
-#include "coord/replica/group.h"
-#include "coord/replica/replica.h"
+#include "protocols/coord/replica/group.h"
+#include "protocols/coord/replica/replica.h"
 #include "support/snapshots.h"
 #include "support/unit.h"
 

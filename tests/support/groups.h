@@ -2,7 +2,7 @@
 #ifndef CAIRN_TESTS_SUPPORT_GROUPS_H
 #define CAIRN_TESTS_SUPPORT_GROUPS_H
 
-#include "dataset/aggregate/groups.h"
+#include "extras/scan/aggregate/groups.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -4,13 +4,13 @@
 #ifndef CAIRN_TESTS_SUPPORT_JOURNAL_BED_H
 #define CAIRN_TESTS_SUPPORT_JOURNAL_BED_H
 
-#include "base/checksum.h"
-#include "base/text.h"
-#include "journal/journal.h"
-#include "os/child.h"
-#include "os/dir.h"
-#include "os/file.h"
+#include "foundation/base/checksum.h"
+#include "foundation/base/text.h"
+#include "foundation/os/child.h"
+#include "foundation/os/dir.h"
+#include "foundation/os/file.h"
 #include "support/unit.h"
+#include "transparent/journal/journal.h"
 
 #include <errno.h>
 #include <fcntl.h>

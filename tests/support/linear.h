@@ -1,9 +1,10 @@
-/* Histories of operations on keys with texts as values, for tests: src/history/linear.h says whether they are
- * linearizable. Ends the program when memory is short. */
+/* Histories of operations on keys with texts as values, for tests:
+ * src/extras/tables/history/linear.h says whether they are linearizable. Ends the program when
+ * memory is short. */
 #ifndef CAIRN_TESTS_SUPPORT_LINEAR_H
 #define CAIRN_TESTS_SUPPORT_LINEAR_H
 
-#include "history/linear.h"
+#include "extras/tables/history/linear.h"
 
 typedef struct linear_op {
     uint32_t process; /* for the text only */

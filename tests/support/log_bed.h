@@ -3,7 +3,7 @@
 #ifndef CAIRN_TESTS_SUPPORT_LOG_BED_H
 #define CAIRN_TESTS_SUPPORT_LOG_BED_H
 
-#include "paxos/log/parts.h"
+#include "protocols/paxos/log/parts.h"
 #include "support/fake_disk.h"
 #include "support/unit.h"
 

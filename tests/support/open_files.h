@@ -3,11 +3,11 @@
 #ifndef CAIRN_TESTS_SUPPORT_OPEN_FILES_H
 #define CAIRN_TESTS_SUPPORT_OPEN_FILES_H
 
-#include "image/descriptors/descriptors.h"
-#include "image/descriptors/receive.h"
-#include "os/dir.h"
-#include "os/file.h"
+#include "foundation/os/dir.h"
+#include "foundation/os/file.h"
 #include "support/unit.h"
+#include "transparent/image/descriptors/descriptors.h"
+#include "transparent/image/descriptors/receive.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -2,10 +2,10 @@
 #ifndef CAIRN_TESTS_SUPPORT_PART_FILES_H
 #define CAIRN_TESTS_SUPPORT_PART_FILES_H
 
-#include "os/dir.h"
-#include "os/path.h"
-#include "sealed/sealed.h"
-#include "snapshot/part/part_file.h"
+#include "foundation/os/dir.h"
+#include "foundation/os/path.h"
+#include "foundation/sealed/sealed.h"
+#include "protocols/snapshot/part/part_file.h"
 #include "support/channel_counts.h"
 #include "support/snapshots.h"
 

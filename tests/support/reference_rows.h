@@ -3,7 +3,7 @@
 #ifndef CAIRN_TESTS_SUPPORT_REFERENCE_ROWS_H
 #define CAIRN_TESTS_SUPPORT_REFERENCE_ROWS_H
 
-#include "dataset/aggregate/groups.h"
+#include "extras/scan/aggregate/groups.h"
 
 /* Of the header, at most. */
 enum { REFERENCE_COLUMNS = 16 };

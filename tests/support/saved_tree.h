@@ -4,12 +4,12 @@
 #ifndef CAIRN_TESTS_SUPPORT_SAVED_TREE_H
 #define CAIRN_TESTS_SUPPORT_SAVED_TREE_H
 
-#include "base/pack.h"
-#include "image/host/copies.h"
-#include "image/tree.h"
-#include "os/child.h"
-#include "os/proc.h"
+#include "foundation/base/pack.h"
+#include "foundation/os/child.h"
+#include "foundation/os/proc.h"
 #include "support/open_files.h"
+#include "transparent/image/host/copies.h"
+#include "transparent/image/tree.h"
 
 #include <poll.h>
 

@@ -2,9 +2,9 @@
 #ifndef CAIRN_TESTS_SUPPORT_SNAPSHOTS_H
 #define CAIRN_TESTS_SUPPORT_SNAPSHOTS_H
 
-#include "os/durable.h"
-#include "snapshot/store/report.h"
-#include "snapshot/store/store.h"
+#include "foundation/os/durable.h"
+#include "protocols/snapshot/store/report.h"
+#include "protocols/snapshot/store/store.h"
 
 #include <fcntl.h>
 #include <ftw.h>

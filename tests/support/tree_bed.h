@@ -3,14 +3,14 @@
 #ifndef CAIRN_TESTS_SUPPORT_TREE_BED_H
 #define CAIRN_TESTS_SUPPORT_TREE_BED_H
 
-#include "base/text.h"
-#include "image/format.h"
-#include "image/tree.h"
-#include "os/child.h"
-#include "os/dir.h"
-#include "os/file.h"
-#include "os/path.h"
+#include "foundation/base/text.h"
+#include "foundation/os/child.h"
+#include "foundation/os/dir.h"
+#include "foundation/os/file.h"
+#include "foundation/os/path.h"
 #include "support/unit.h"
+#include "transparent/image/format.h"
+#include "transparent/image/tree.h"
 
 #include <fcntl.h>
 #include <grp.h>

@@ -3,7 +3,7 @@ if(NOT CAIRN_MICROHTTPD_FOUND)
   list(FILTER tests EXCLUDE REGEX "test_serve[.]c$")
 endif()
 if(NOT CAIRN_TRANSPARENT)
-  list(FILTER tests EXCLUDE REGEX "test_(journal_|descriptors|host_|image_|tree_)[a-z_]*[.]c$")
+  list(FILTER tests EXCLUDE REGEX "test_(journal_|descriptors|host_|image_|stamped|tree_)[a-z_]*[.]c$")
 endif()
 if(NOT CAIRN_MPI)
   list(FILTER tests EXCLUDE REGEX "test_collectives[.]c$")
@@ -33,7 +33,7 @@ if(TARGET unit_serve)
 endif()
 target_compile_definitions(unit_symbols PRIVATE CAIRN_HAVE_LINES=$<BOOL:${CAIRN_DW_FOUND}>)
 # These are in no library.
-target_sources(unit_fragment PRIVATE ${PROJECT_SOURCE_DIR}/src/channel/fragment.c)
+target_sources(unit_fragment PRIVATE ${PROJECT_SOURCE_DIR}/src/rank/channel/fragment.c)
 if(TARGET unit_collectives) # it needs MPI's handles, but calls none of its functions
   set(algorithms allgather allreduce alltoall broadcast gather inter pieces placement reduce)
   list(JOIN algorithms | algorithms)
@@ -41,8 +41,8 @@ if(TARGET unit_collectives) # it needs MPI's handles, but calls none of its func
                  "$<FILTER:$<TARGET_OBJECTS:cairn_mpi_front>,INCLUDE,/(coll/(${algorithms})|comm/roster)[.]c[.]o$>")
   target_link_libraries(unit_collectives PRIVATE MPI::MPI_C)
 endif()
-target_sources(unit_scale_fit PRIVATE ${PROJECT_SOURCE_DIR}/src/cli/scale/fit.c
-               ${PROJECT_SOURCE_DIR}/src/cli/scale/evaluate.c)
+target_sources(unit_scale_fit PRIVATE ${PROJECT_SOURCE_DIR}/src/extras/viewers/cli/scale/fit.c
+               ${PROJECT_SOURCE_DIR}/src/extras/viewers/cli/scale/evaluate.c)
 target_sources(unit_scan_guard PRIVATE ${PROJECT_SOURCE_DIR}/jobs/scan/guard.c)
 target_include_directories(unit_scan_guard PRIVATE ${PROJECT_SOURCE_DIR}/jobs)
 foreach(file ${tests})

@@ -1,6 +1,6 @@
 /* A statically linked program that waits at one gate (subject/subject.h). Not every host has
  * libc.a. */
-#include "image/system_call.h"
+#include "transparent/image/system_call.h"
 
 _Noreturn void begin(void);
 

@@ -2,7 +2,7 @@
  * proves nothing.
  * Method: the tail of the normal distribution in floating point (erfc) beside the core's integers; a peer whose
  * heartbeats come when the test says so. */
-#include "detector/accrual.h"
+#include "protocols/detector/accrual.h"
 #include "support/unit.h"
 
 #include <math.h>

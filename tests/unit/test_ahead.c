@@ -1,7 +1,7 @@
 /* Goal: what is read ahead is what is in the file, as far as it is there; what nobody wants any more does no harm.
  * Method: random ranges of a file, wanted, forgotten and taken in random pieces, checked byte by byte; a file that is shorter
  * than what is wanted of it, and one that cannot be read. */
-#include "dataset/read/ahead.h"
+#include "extras/scan/read/ahead.h"
 #include "support/unit.h"
 
 #include <fcntl.h>

@@ -2,10 +2,10 @@
  * were in memory or on disk.
  * Method: many short keys and a few long ones, of lengths around those at which texts are written, in a table and in runs; the file
  * is read as a scan does and compared with the answer in CSV. The bytes of a LONG column in all kinds of pieces against all at once. */
-#include "base/checksum.h"
-#include "dataset/answer/answer.h"
-#include "dataset/table/hdf5/text.h"
-#include "dataset/table/shard.h"
+#include "extras/scan/answer/answer.h"
+#include "extras/scan/table/hdf5/text.h"
+#include "extras/scan/table/shard.h"
+#include "foundation/base/checksum.h"
 #include "support/unit.h"
 
 #include <fcntl.h>

@@ -1,7 +1,7 @@
 /* Which sleeping threads can only be woken by another thread of the program. */
-#include "os/proc.h"
-#include "os/rank/asleep.h"
-#include "os/time.h"
+#include "foundation/os/proc.h"
+#include "foundation/os/rank/asleep.h"
+#include "foundation/os/time.h"
 #include "support/unit.h"
 
 #include <pthread.h>

@@ -1,9 +1,9 @@
-/* The arrays, parsers, text helpers and base64 of src/base. */
-#include "base/array.h"
-#include "base/base64.h"
-#include "base/duration.h"
-#include "base/parse.h"
-#include "base/text.h"
+/* The arrays, parsers, text helpers and base64 of src/foundation/base. */
+#include "foundation/base/array.h"
+#include "foundation/base/base64.h"
+#include "foundation/base/duration.h"
+#include "foundation/base/parse.h"
+#include "foundation/base/text.h"
 #include "support/unit.h"
 
 #include <errno.h>

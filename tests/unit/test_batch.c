@@ -3,8 +3,8 @@
  * Method: random text goes through the reader in large pieces, row by row, and through a slow and
  * obvious one. Every group of a table is compared with the other's as the bytes that it packs
  * to. */
-#include "dataset/read/reader.h"
-#include "dataset/table/vectors.h"
+#include "extras/scan/read/reader.h"
+#include "extras/scan/table/vectors.h"
 #include "support/groups.h"
 #include "support/reference_rows.h"
 #include "support/unit.h"

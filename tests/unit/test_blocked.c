@@ -1,6 +1,6 @@
 /* The record of a wait on disk, and the search for deadlocks in a large job. */
-#include "detector/deadlock.h"
-#include "os/file.h"
+#include "foundation/os/file.h"
+#include "protocols/detector/deadlock.h"
 #include "support/unit.h"
 
 #include <stdlib.h>

@@ -6,7 +6,7 @@
  *
  * With up to 5 processes all are children of 0. With 21, its children are 1, 6, 11 and 16, and
  * those of 1 are 2 to 5. */
-#include "snapshot/chandy_lamport.h"
+#include "protocols/snapshot/chandy_lamport.h"
 
 #include "support/unit.h"
 

@@ -1,4 +1,4 @@
-#include "base/checksum.h"
+#include "foundation/base/checksum.h"
 #include "support/snapshots.h"
 #include "support/unit.h"
 

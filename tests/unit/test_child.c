@@ -1,8 +1,8 @@
 /* os/child.h and os/proc.h, with real processes. */
-#include "os/child.h"
-#include "os/file.h"
-#include "os/path.h"
-#include "os/proc.h"
+#include "foundation/os/child.h"
+#include "foundation/os/file.h"
+#include "foundation/os/path.h"
+#include "foundation/os/proc.h"
 #include "support/unit.h"
 
 #include <errno.h>

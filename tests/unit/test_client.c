@@ -1,9 +1,9 @@
-/* src/client as a library, without the command: against a stand-in for the service of a job, and
- * against a table whose responses the test writes. */
-#include "client/connection.h"
-#include "client/core/table.h"
-#include "client/txn/transaction.h"
-#include "os/time.h"
+/* src/command/client as a library, without the command: against a stand-in for the service of a
+ * job, and against a table whose responses the test writes. */
+#include "extras/tables/client/connection.h"
+#include "extras/tables/client/core/table.h"
+#include "extras/tables/client/txn/transaction.h"
+#include "foundation/os/time.h"
 #include "support/coord_stand_in.h"
 #include "support/snapshots.h"
 #include "support/unit.h"

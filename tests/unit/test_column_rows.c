@@ -3,8 +3,8 @@
  * Method: random tables are written as a shard and as CSV. Random questions are asked of the shard, with
  * and without a mapping, and of the CSV, by the reader and by a slow and obvious one. The tables of
  * groups are compared group by group. */
-#include "dataset/read/reader_parts.h"
-#include "dataset/table/shard.h"
+#include "extras/scan/read/reader_parts.h"
+#include "extras/scan/table/shard.h"
 #include "support/groups.h"
 #include "support/reference_rows.h"
 #include "support/unit.h"

@@ -1,9 +1,9 @@
 /* Goal: columns of shards are read as they were written, or not at all: a shard that is cut off or damaged while it is read is an error
  * that names it, or is read from the next replica.
  * Method: a shard of several blocks; the first one is read, then the file is changed under the reader. */
-#include "dataset/answer/answer.h"
-#include "dataset/read/reader.h"
-#include "dataset/table/shard.h"
+#include "extras/scan/answer/answer.h"
+#include "extras/scan/read/reader.h"
+#include "extras/scan/table/shard.h"
 #include "support/unit.h"
 
 #include <fcntl.h>

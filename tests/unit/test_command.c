@@ -2,7 +2,7 @@
  * cut or changed, do harm.
  * Method: each field and limit once; then random requests and answers, cut at every place and changed at random
  * places. Whatever decodes must encode to the same bytes again. */
-#include "coord/command.h"
+#include "protocols/coord/command.h"
 #include "support/unit.h"
 
 #include <math.h>

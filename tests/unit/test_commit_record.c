@@ -1,5 +1,5 @@
 /* What a participant writes into its table, and what it makes of records that are damaged. */
-#include "replication/txn/participant.h"
+#include "extras/tables/replication/txn/participant.h"
 #include "support/unit.h"
 
 #include <string.h>

@@ -1,7 +1,7 @@
 /* Goal: a compressed file gives its text, in pieces of any size, however many members or frames it has; a damaged one is
  * an error that names it, wherever it was cut or whichever byte was changed, and never other text without an error.
  * Method: files made here by the same libraries, read from memory (memfd). */
-#include "dataset/table/compressed.h"
+#include "extras/scan/table/compressed.h"
 #include "support/unit.h"
 
 #include <stdlib.h>

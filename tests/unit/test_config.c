@@ -1,6 +1,6 @@
 /* The table of environment variables and its getters. */
-#include "base/array.h"
-#include "rundir/config.h"
+#include "foundation/base/array.h"
+#include "foundation/rundir/config.h"
 #include "support/unit.h"
 
 static void names_are_distinct(void)

@@ -2,8 +2,8 @@
  * that is told; a write that fails leaves the older ones as they were.
  * Method: images of a real state in a folder of their own; every 64th byte of the newest changed, and cuts at many
  * lengths. The full disk is a limit on the size of files, in a child process. */
-#include "coord/replica/image.h"
-#include "sealed/seal.h"
+#include "foundation/sealed/seal.h"
+#include "protocols/coord/replica/image.h"
 #include "support/snapshots.h"
 #include "support/unit.h"
 

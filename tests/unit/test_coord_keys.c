@@ -1,6 +1,6 @@
 /* An image lists each key at its place, with its value, also where they are written in several
  * pieces. */
-#include "coord/replica/image.h"
+#include "protocols/coord/replica/image.h"
 #include "support/snapshots.h"
 #include "support/unit.h"
 

@@ -1,6 +1,6 @@
 /* The core of copies in memory, rule by rule: one process is given events by hand, and what it sends is compared. What the
  * rules are good for together is the simulator's (tests/sim/partner/main.c). */
-#include "recovery/partner/copies.h"
+#include "protocols/recovery/partner/copies.h"
 
 #include "support/unit.h"
 

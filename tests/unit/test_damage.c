@@ -1,7 +1,7 @@
 /* Damaged, foreign, swapped and missing files; no permission; a full disk: all are told apart, named, and leave nothing
  * behind. */
-#include "sealed/seal.h"
-#include "sealed/sealed.h"
+#include "foundation/sealed/seal.h"
+#include "foundation/sealed/sealed.h"
 #include "support/snapshots.h"
 #include "support/unit.h"
 

@@ -1,10 +1,10 @@
 /* image/descriptors: what is saved and restored, with real processes. */
 #include "support/open_files.h"
 
-#include "base/array.h"
-#include "image/descriptors/kinds.h"
-#include "os/path.h"
-#include "os/proc.h"
+#include "foundation/base/array.h"
+#include "foundation/os/path.h"
+#include "foundation/os/proc.h"
+#include "transparent/image/descriptors/kinds.h"
 
 #include <dirent.h>
 #include <poll.h>

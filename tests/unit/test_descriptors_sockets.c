@@ -1,7 +1,7 @@
 /* image/descriptors/sockets: sockets with names, addresses and descriptors in transit. */
 #include "support/open_files.h"
 
-#include "base/pack.h"
+#include "foundation/base/pack.h"
 
 #include <arpa/inet.h>
 #include <netinet/tcp.h>

@@ -1,7 +1,7 @@
 /* The report of a deadlock: its sentences, near misses, and folding. */
-#include "base/array.h"
-#include "base/text.h"
-#include "diagnosis/diagnosis.h"
+#include "command/diagnosis/diagnosis.h"
+#include "foundation/base/array.h"
+#include "foundation/base/text.h"
 #include "support/unit.h"
 
 #include <stdio.h>

@@ -2,7 +2,7 @@
  * second time: exactly one of the two counts in the end; nobody starves; bytes and resumes keep all of it.
  * Method: random processes of different speeds; all invariants after every event; the division goes through bytes now
  * and then. */
-#include "dataset/schedule/division.h"
+#include "extras/scan/schedule/division.h"
 #include "support/unit.h"
 
 #include <string.h>

@@ -1,7 +1,7 @@
 /* Goal: --where means what expr.h says, and what it cannot take is told with its place. Method: a
  * table of conditions and what they are of one row; laws of three-valued logic and of arithmetic on
  * random rows; rubbish. */
-#include "dataset/query/expr.h"
+#include "extras/scan/query/expr.h"
 #include "support/unit.h"
 
 static char *names[] = {"origin", "delay", "n", "m", "odd name", "and", "empty"};

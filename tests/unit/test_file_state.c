@@ -1,6 +1,6 @@
+#include "foundation/rundir/paths.h"
+#include "protocols/snapshot/part/file_state.h"
 #include "released/file_state.h"
-#include "rundir/paths.h"
-#include "snapshot/part/file_state.h"
 #include "support/unit.h"
 
 #define SAMPLE_BYTES (sizeof released_file_state - 1)

@@ -1,7 +1,7 @@
 /* What is neither text nor anything that Cairn reads is refused by its name, compressed or not; and
  * text that begins alike is text. Frames of Zstandard that pzstd and zstd --long write. */
-#include "dataset/table/compressed.h"
-#include "dataset/table/foreign.h"
+#include "extras/scan/table/compressed.h"
+#include "extras/scan/table/foreign.h"
 #include "support/unit.h"
 
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 /* Goal: reassembly returns a message intact or not at all, whichever fragments are dropped.
  * Method: every subset of the fragments of one message, followed by a complete second message. */
-#include "channel/fragment.h"
+#include "rank/channel/fragment.h"
 
 #include "support/unit.h"
 

@@ -1,7 +1,7 @@
 /* Goal: partial aggregates merge to the same answer in any division, survive bytes, and damaged bytes are refused.
  * Method: random rows into one table and, divided at random, into several that are packed, unpacked and merged in
  * random order. */
-#include "dataset/answer/answer.h"
+#include "extras/scan/answer/answer.h"
 #include "support/unit.h"
 
 static uint64_t rng_state = 0x9e3779b97f4a7c15u;

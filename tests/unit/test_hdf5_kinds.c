@@ -1,6 +1,6 @@
 /* Files as h5py, PyTables, pandas, netCDF-4 and MATLAB write them: what is a table in them, how
  * their types read, and what is said of columns that cannot be read. */
-#include "dataset/table/hdf5/text.h"
+#include "extras/scan/table/hdf5/text.h"
 #include "support/snapshots.h"
 #include "support/unit.h"
 

@@ -1,8 +1,8 @@
 /* An HDF5 that is for one thread at a time: a snapshot is written and read, a data set is read, and
  * the job asks HDF5 itself, all at once. This program stands before HDF5: it says that HDF5 is not
  * for threads, and counts the calls that meet another one. */
-#include "dataset/table/hdf5/text.h"
-#include "sealed/sealed.h"
+#include "extras/scan/table/hdf5/text.h"
+#include "foundation/sealed/sealed.h"
 #include "support/snapshots.h"
 #include "support/unit.h"
 

@@ -1,6 +1,6 @@
 /* HDF5 files as text: types, shapes, layouts, strings that need quotes; any range of rows and any size of pieces; what is
  * refused. */
-#include "dataset/table/hdf5/text.h"
+#include "extras/scan/table/hdf5/text.h"
 #include "support/snapshots.h"
 #include "support/unit.h"
 

@@ -1,6 +1,6 @@
-#include "os/host.h"
-#include "rundir/heartbeat.h"
-#include "rundir/paths.h"
+#include "foundation/os/host.h"
+#include "foundation/rundir/heartbeat.h"
+#include "foundation/rundir/paths.h"
 #include "support/snapshots.h"
 #include "support/unit.h"
 

@@ -2,7 +2,7 @@
  * named.
  * Method: histories by hand, one or more that keep and break each model; the lines of a file; and
  * small random histories, which are also judged by trying all orders, or all pairs. */
-#include "history/history.h"
+#include "extras/tables/history/history.h"
 #include "support/unit.h"
 
 #include <stdlib.h>

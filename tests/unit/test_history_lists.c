@@ -2,7 +2,7 @@
  * a history converges.
  * Method: histories by hand, as lines; small random ones, also judged by trying all orders; and a
  * long one. */
-#include "history/history.h"
+#include "extras/tables/history/history.h"
 #include "support/unit.h"
 
 #include <stdlib.h>

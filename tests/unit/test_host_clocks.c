@@ -1,7 +1,7 @@
 /* The agent's clocks and waits, in a real tree. A time namespace imitates a host with another
  * uptime. A wait that is too long by that difference, or that each cut begins anew, never ends. */
-#include "base/array.h"
-#include "os/time.h"
+#include "foundation/base/array.h"
+#include "foundation/os/time.h"
 #include "support/saved_tree.h"
 #include "support/waits.h"
 

@@ -1,7 +1,7 @@
 /* image/host/files.h: copies of mapped files. */
-#include "image/host/copies.h"
-#include "image/host/files.h"
 #include "support/open_files.h"
+#include "transparent/image/host/copies.h"
+#include "transparent/image/host/files.h"
 
 #include <sched.h>
 #include <sys/inotify.h>

@@ -1,6 +1,6 @@
 /* A real tree resumes after its executable and its library have changed, and with its open
  * files. */
-#include "base/array.h"
+#include "foundation/base/array.h"
 #include "support/saved_tree.h"
 
 #include <dlfcn.h>

@@ -1,6 +1,6 @@
 /* A part's way to disk and back: all types, kinds and ranks, messages, slabs read by any other division. Damage:
  * test_damage.c. */
-#include "sealed/sealed.h"
+#include "foundation/sealed/sealed.h"
 #include "support/channel_counts.h"
 #include "support/snapshots.h"
 #include "support/unit.h"

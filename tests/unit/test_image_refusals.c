@@ -1,10 +1,10 @@
 /* What cannot be saved or restored is named, and the program is unharmed. Also the keeper, and
  * deaths. */
-#include "base/array.h"
-#include "base/parse.h"
-#include "image/format.h"
-#include "os/proc.h"
+#include "foundation/base/array.h"
+#include "foundation/base/parse.h"
+#include "foundation/os/proc.h"
 #include "support/tree_bed.h"
+#include "transparent/image/format.h"
 
 static void check_refusal(const char *const *argv, const char *text)
 {

@@ -1,8 +1,8 @@
 /* Process trees are saved and restored, several times in a row. The programs check themselves. */
-#include "image/capture/parts.h"
-#include "image/restore/parts.h"
-#include "os/proc.h"
+#include "foundation/os/proc.h"
 #include "support/tree_bed.h"
+#include "transparent/image/capture/parts.h"
+#include "transparent/image/restore/parts.h"
 
 #include <errno.h>
 #include <sched.h>

@@ -3,10 +3,10 @@
  * threads.
  * Method: a file of several pieces, made of known fields by chance and read back by one thread; texts with what they must become; a
  * table of long texts, read by HDF5 alone and as a scan does, whole and with a byte of it changed. */
-#include "dataset/import/import.h"
-#include "dataset/import/import_value.h"
-#include "dataset/import/import_vectors.h"
-#include "dataset/import/rows.h"
+#include "extras/scan/import/import.h"
+#include "extras/scan/import/import_value.h"
+#include "extras/scan/import/import_vectors.h"
+#include "extras/scan/import/rows.h"
 #include "support/unit.h"
 
 #include <fcntl.h>

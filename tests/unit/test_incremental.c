@@ -1,7 +1,7 @@
 /* Goal: an incremental part writes what has changed, stands alone in its directory, keeps within its
  * bounds, and falls back to writing everything. Method: chains of snapshots, of which all but the
  * newest are removed, are read back by Cairn and by plain HDF5. */
-#include "snapshot/part/index.h"
+#include "protocols/snapshot/part/index.h"
 #include "support/part_files.h"
 #include "support/unit.h"
 

@@ -1,6 +1,6 @@
 /* Goal: the snapshot interval is the one of the papers, is close to the true optimum, and keeps its bounds.
  * Method: values worked out by hand from the formulas, and a golden-section search over Daly's expected run time. */
-#include "snapshot/interval.h"
+#include "protocols/snapshot/interval.h"
 #include "support/unit.h"
 
 #include <math.h>

@@ -1,7 +1,7 @@
 /* Goal: a process ends as soon as a protocol core has broken one of its invariants,
  * and says which one. Method: a field of the snapshot core is given a wrong value. */
-#include "base/invariant.h"
-#include "snapshot/chandy_lamport_parts.h"
+#include "foundation/base/invariant.h"
+#include "protocols/snapshot/chandy_lamport_parts.h"
 #include "support/broken.h"
 #include "support/unit.h"
 

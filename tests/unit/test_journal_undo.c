@@ -1,7 +1,7 @@
 /* The undo on real processes: after SIGKILL, beside a user who changes files, interrupted at every
  * step, and with a damaged journal. */
 
-#include "os/path.h"
+#include "foundation/os/path.h"
 #include "support/journal_bed.h"
 
 #include <sched.h>

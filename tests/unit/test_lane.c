@@ -1,6 +1,6 @@
 /* Goal: what one process writes into a lane the other reads, whole and in order, however full it is.
  * Method: both ends in one process, by turns and by two threads; frames of all lengths. */
-#include "channel/lane.h"
+#include "rank/channel/lane.h"
 
 #include "support/unit.h"
 

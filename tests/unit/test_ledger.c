@@ -1,7 +1,7 @@
 /* Goal: every block ends up in the aggregates of exactly one living process, whoever dies when and however late the
  * others hear of it; what parts cover is counted right.
  * Method: random processes on a store that compares revisions, each with a ledger that hears of the store late. */
-#include "dataset/schedule/ledger.h"
+#include "extras/scan/schedule/ledger.h"
 #include "support/unit.h"
 
 #include <stdlib.h>

@@ -1,7 +1,7 @@
 /* os/lock.h on a file system whose flock does not exclude other hosts: both are made up here, in
  * place of the C library's functions. */
-#include "os/lock_reach.h"
-#include "rundir/state.h"
+#include "foundation/os/lock_reach.h"
+#include "foundation/rundir/state.h"
 #include "support/snapshots.h"
 #include "support/unit.h"
 

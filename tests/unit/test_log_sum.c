@@ -1,7 +1,7 @@
 /* Goal: a geometric mean is the true one, rounded once, in any order and division; damaged bytes
  * are refused.
  * Method: means that are known: of one number, and of two squares. */
-#include "dataset/function/log_sum.h"
+#include "extras/scan/function/log_sum.h"
 #include "support/unit.h"
 
 #include <math.h>

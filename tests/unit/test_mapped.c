@@ -1,7 +1,7 @@
 /* Goal: a file that is cut off while it is mapped ends no process; it is told, also when only a part of a page is gone, and signals
  * that are not about mapped files go where they went before.
  * Method: files of a few pages; processes of their own for what ends them. */
-#include "os/memory/mapped.h"
+#include "foundation/os/memory/mapped.h"
 #include "support/unit.h"
 
 #include <setjmp.h>

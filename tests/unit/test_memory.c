@@ -1,8 +1,8 @@
 /* Goal: a process knows what it may take, on a bare host and under the limits of either version of control groups.
  * Method: small trees that stand for /proc and /sys. */
-#include "os/durable.h"
-#include "os/memory/available.h"
-#include "os/path.h"
+#include "foundation/os/durable.h"
+#include "foundation/os/memory/available.h"
+#include "foundation/os/path.h"
 #include "support/unit.h"
 
 #include <ftw.h>

@@ -1,7 +1,7 @@
 /* Goal: a command of the user merges values, whatever bytes they have; each way to fail is told, and
  * nothing hangs on it.
  * Method: real commands of a shell, good and bad ones. */
-#include "replication/merger/merge_command.h"
+#include "extras/tables/replication/merger/merge_command.h"
 #include "support/unit.h"
 
 #include <signal.h>

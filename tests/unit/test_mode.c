@@ -2,8 +2,8 @@
  * are refused.
  * Method: random values, counted by sorting them, against parts that are packed, unpacked and
  * merged. */
-#include "dataset/function/mode.h"
-#include "dataset/function/text_range.h"
+#include "extras/scan/function/mode.h"
+#include "extras/scan/function/text_range.h"
 #include "support/unit.h"
 
 static uint64_t rng_state = 0x853c49e6748fea9bu;

@@ -1,7 +1,7 @@
 /* Goal: numbers that are folded as they lie in memory give what their text gives, to the last bit, whatever they are and in whatever
  * mixture; what a number prints as, in the quick way, is what it prints as in the general one.
  * Method: each array goes both ways, and the two tables are compared as the bytes that they pack to. */
-#include "dataset/read/native.h"
+#include "extras/scan/read/native.h"
 #include "support/unit.h"
 
 #include <math.h>

@@ -1,5 +1,5 @@
 /* Slurm's lists of hosts and of tasks. */
-#include "supervisor/launcher/nodelist.h"
+#include "command/supervisor/launcher/nodelist.h"
 #include "support/unit.h"
 
 #include <string.h>

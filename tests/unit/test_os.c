@@ -1,13 +1,14 @@
-/* The small mechanisms of src/os: paths, files, directories, clocks, threads and the host. */
-#include "os/cpu/cores.h"
-#include "os/dir.h"
-#include "os/durable.h"
-#include "os/file.h"
-#include "os/host.h"
-#include "os/path.h"
-#include "os/shell.h"
-#include "os/thread.h"
-#include "os/time.h"
+/* The small mechanisms of src/foundation/os: paths, files, directories, clocks, threads and the
+ * host. */
+#include "foundation/os/cpu/cores.h"
+#include "foundation/os/dir.h"
+#include "foundation/os/durable.h"
+#include "foundation/os/file.h"
+#include "foundation/os/host.h"
+#include "foundation/os/path.h"
+#include "foundation/os/shell.h"
+#include "foundation/os/thread.h"
+#include "foundation/os/time.h"
 #include "support/unit.h"
 
 #include <errno.h>

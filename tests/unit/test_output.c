@@ -1,11 +1,11 @@
 /* The line accounting of --transparent: the supervisor's reader, against ranks that this test
  * plays. */
-#include "base/text.h"
-#include "os/dir.h"
-#include "os/file.h"
-#include "rundir/output.h"
-#include "rundir/paths.h"
-#include "supervisor/output.h"
+#include "command/supervisor/output.h"
+#include "foundation/base/text.h"
+#include "foundation/os/dir.h"
+#include "foundation/os/file.h"
+#include "foundation/rundir/output.h"
+#include "foundation/rundir/paths.h"
 #include "support/snapshots.h"
 #include "support/unit.h"
 

@@ -1,6 +1,6 @@
-#include "os/file.h"
-#include "rundir/paths.h"
-#include "supervisor/output_copy.h"
+#include "command/supervisor/output_copy.h"
+#include "foundation/os/file.h"
+#include "foundation/rundir/paths.h"
 #include "support/snapshots.h"
 #include "support/unit.h"
 

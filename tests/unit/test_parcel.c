@@ -1,6 +1,6 @@
 /* A part as bytes: what is put in comes out, from whatever pieces it is read; and whatever is cut off or changed in the
  * manifest is refused, never read past. */
-#include "snapshot/part/parcel.h"
+#include "protocols/snapshot/part/parcel.h"
 
 #include "support/channel_counts.h"
 #include "support/unit.h"

@@ -1,6 +1,6 @@
 /* Goal: the real disk keeps its contract, and the log works on it with a writer thread beside the caller.
  * Method: a folder in the folder for temporary files; a second opening of it; names that lead elsewhere. */
-#include "paxos/log/log.h"
+#include "protocols/paxos/log/log.h"
 #include "support/unit.h"
 
 #include <pthread.h>

@@ -1,6 +1,6 @@
 /* Goal: an acceptor never writes that it takes a promise or a vote back, and its log stays as it
  * was. Method: a log in a folder; a child opens it, appends a record that goes back, and writes. */
-#include "paxos/log/log.h"
+#include "protocols/paxos/log/log.h"
 #include "support/broken.h"
 #include "support/unit.h"
 

@@ -2,8 +2,8 @@
  * that it did not propose.
  * Method: the real cores on a table: the test says who hears whom, whose clock runs and who restarts from what its log
  * has kept. Disks are quick: what is written is durable at once. tests/sim does it in random orders. */
-#include "paxos/log/log.h"
-#include "paxos/multi.h"
+#include "protocols/paxos/log/log.h"
+#include "protocols/paxos/multi.h"
 #include "support/fake_disk.h"
 #include "support/unit.h"
 

@@ -2,7 +2,7 @@
  * second one is refused.
  * Method: three processes, each acceptor, proposer and learner, on a table: the test says which packet arrives when,
  * who dies and what his disk has kept. tests/sim/explore/explore_single.c does it in every order there is. */
-#include "paxos/single.h"
+#include "protocols/paxos/single.h"
 #include "support/unit.h"
 
 #include <string.h>

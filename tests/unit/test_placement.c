@@ -1,7 +1,7 @@
 /* Who keeps whose copy: the rules of recovery/partner/placement.h, for every way to put up to 7
  * processes on up to 7 hosts, and for
  * random ones of hundreds. */
-#include "recovery/partner/placement.h"
+#include "protocols/recovery/partner/placement.h"
 
 #include "support/unit.h"
 

@@ -1,6 +1,6 @@
 /* Goal: when a scan cannot go on, since its files are others than the snapshot's, the right file is
  * named, and what happened to it. Method: the plans of a folder before and after. */
-#include "dataset/plan/plan.h"
+#include "extras/scan/plan/plan.h"
 #include "support/unit.h"
 
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 /* Goal: memory that is brought in by another thread keeps what is in it, and can be filled meanwhile; small and odd pieces do no harm.
  */
-#include "os/memory/populate.h"
+#include "foundation/os/memory/populate.h"
 #include "support/unit.h"
 
 #include <errno.h>

@@ -1,6 +1,6 @@
 /* The recovery core, rule by rule, in the corners that a random history meets rarely; and its counts
  * for 65,536 processes. tests/sim/recovery checks what the rules achieve together. */
-#include "recovery/recovery.h"
+#include "protocols/recovery/recovery.h"
 
 #include "support/unit.h"
 

@@ -2,9 +2,9 @@
  * after it, however long a record is; a table that was dropped does not; and a disk that is damaged, or
  * is another one, does not speak for the one that was there.
  * Method: logs in a folder, closed as a killed process leaves them and opened again. */
-#include "base/json.h"
-#include "replication/redo/lost.h"
-#include "replication/redo/redo.h"
+#include "extras/tables/replication/redo/lost.h"
+#include "extras/tables/replication/redo/redo.h"
+#include "foundation/base/json.h"
 #include "support/unit.h"
 
 #include <cairn/coord.h>

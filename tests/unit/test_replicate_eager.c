@@ -3,7 +3,7 @@
  *
  * Goal: what each mode promises in the plain cases, and what a write costs. What comes of losses,
  * cuts and crashes is the simulator's (tests/sim/tables/main.c). */
-#include "replication/common/table.h"
+#include "extras/tables/replication/common/table.h"
 
 #include "support/unit.h"
 

@@ -2,8 +2,8 @@
  * token of it is refused at once; a replica comes back from its image and its log; one that lacks too
  * much gets a copy. Everything else is the simulator's.
  * Method: three replicas whose messages, logs and clock are arrays here. */
-#include "replication/common/map.h"
-#include "replication/common/table.h"
+#include "extras/tables/replication/common/map.h"
+#include "extras/tables/replication/common/table.h"
 #include "support/unit.h"
 
 #include <stdio.h>

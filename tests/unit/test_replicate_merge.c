@@ -2,7 +2,7 @@
  * they would have if each had taken every write; for every merge rule.
  * Method: random writes at four replicas, each of which reaches the others sooner or later, in the order
  * of its replica. Cells are compared as the bytes that they pack to. */
-#include "replication/common/merge.h"
+#include "extras/tables/replication/common/merge.h"
 #include "support/unit.h"
 
 #include <stdlib.h>

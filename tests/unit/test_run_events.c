@@ -1,12 +1,12 @@
 /* The record of a run's events, and what `cairn status` makes of it. */
-#include "base/duration.h"
-#include "client/run_status.h"
-#include "os/dir.h"
-#include "os/durable.h"
-#include "os/file.h"
-#include "os/time.h"
-#include "rundir/event_log.h"
-#include "rundir/paths.h"
+#include "command/client/run_status.h"
+#include "foundation/base/duration.h"
+#include "foundation/os/dir.h"
+#include "foundation/os/durable.h"
+#include "foundation/os/file.h"
+#include "foundation/os/time.h"
+#include "foundation/rundir/event_log.h"
+#include "foundation/rundir/paths.h"
 #include "support/unit.h"
 
 #include <math.h>

@@ -1,6 +1,6 @@
 /* What the supervisor waits for while failures are tolerated, judging by the ranks' heartbeats. */
-#include "os/host.h"
-#include "supervisor/monitor/failures.h"
+#include "command/supervisor/monitor/failures.h"
+#include "foundation/os/host.h"
 #include "support/unit.h"
 
 enum { COUNT = 3, NO_SUCH_PID = 1 << 30 };

@@ -1,5 +1,5 @@
 /* Which host of a hostfile a daemon of mpirun runs on. No name here needs a name server. */
-#include "supervisor/launcher/hosts.h"
+#include "command/supervisor/launcher/hosts.h"
 #include "support/unit.h"
 
 #include <arpa/inet.h>

@@ -1,7 +1,7 @@
 /* The supervisor's verdict on a launch of three ranks that has ended, for given evidence. */
-#include "os/host.h"
-#include "supervisor/monitor/failures.h"
-#include "supervisor/monitor/judge.h"
+#include "command/supervisor/monitor/failures.h"
+#include "command/supervisor/monitor/judge.h"
+#include "foundation/os/host.h"
 #include "support/unit.h"
 
 #include <string.h>

@@ -1,6 +1,6 @@
 /* The supervisor's progress display, on a simulated clock. */
-#include "os/time.h"
-#include "supervisor/monitor/progress.h"
+#include "command/supervisor/monitor/progress.h"
+#include "foundation/os/time.h"
 #include "support/unit.h"
 
 #include <string.h>

@@ -1,7 +1,7 @@
 /* What the supervisor reads of a launch on many hosts, and concludes, on a simulated clock. */
-#include "os/time.h"
-#include "rundir/paths.h"
-#include "supervisor/monitor/ranks.h"
+#include "command/supervisor/monitor/ranks.h"
+#include "foundation/os/time.h"
+#include "foundation/rundir/paths.h"
 #include "support/snapshots.h"
 #include "support/unit.h"
 

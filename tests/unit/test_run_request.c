@@ -1,4 +1,4 @@
-#include "rundir/requests/run_request.h"
+#include "foundation/rundir/requests/run_request.h"
 #include "support/snapshots.h"
 #include "support/unit.h"
 

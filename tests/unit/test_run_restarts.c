@@ -1,6 +1,6 @@
 /* The policy for restarts, on made-up failures. Sample snapshot N is of step 10 N. */
-#include "snapshot/store/aside.h"
-#include "supervisor/restart/policy.h"
+#include "command/supervisor/restart/policy.h"
+#include "protocols/snapshot/store/aside.h"
 #include "support/snapshots.h"
 #include "support/unit.h"
 

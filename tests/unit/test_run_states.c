@@ -1,6 +1,6 @@
 /* The ranks' states in a deadlock: which ones the supervisor waits for, and how it reports missing
  * ones. */
-#include "supervisor/monitor/deadlock.h"
+#include "command/supervisor/monitor/deadlock.h"
 #include "support/snapshots.h"
 #include "support/unit.h"
 

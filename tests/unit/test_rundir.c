@@ -1,11 +1,11 @@
 /* The paths of DIR, its holder, requests to stop, and reading the heartbeats of a launch. */
-#include "base/array.h"
-#include "os/dir.h"
-#include "os/durable.h"
-#include "rundir/heartbeat.h"
-#include "rundir/paths.h"
-#include "rundir/requests/stop_request.h"
-#include "rundir/state.h"
+#include "foundation/base/array.h"
+#include "foundation/os/dir.h"
+#include "foundation/os/durable.h"
+#include "foundation/rundir/heartbeat.h"
+#include "foundation/rundir/paths.h"
+#include "foundation/rundir/requests/stop_request.h"
+#include "foundation/rundir/state.h"
 #include "support/snapshots.h"
 #include "support/unit.h"
 
@@ -47,7 +47,7 @@ static void every_name_fits_and_matches(void)
     static const char *const patterns[] = {
 #define ENTRY(id, pattern)     [id] = (pattern),
 #define TRANSIENT(id, pattern) [id] = (pattern),
-#include "rundir/paths.def"
+#include "foundation/rundir/paths.def"
     };
 
     for (cairn_rundir_entry entry = 0; entry < CAIRN_COUNT_OF(patterns); entry++) {

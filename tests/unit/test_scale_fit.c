@@ -2,7 +2,7 @@
  * Method: worked examples: Gustafson's of 1024 processors, two series of speed-ups whose Karp-Flatt
  * values are known, Anscombe's first set for the errors of a line; and samples with noise, of
  * which 95 % of the intervals must hold the true share. */
-#include "cli/scale/scale.h"
+#include "extras/viewers/cli/scale/scale.h"
 #include "support/unit.h"
 
 #include <math.h>

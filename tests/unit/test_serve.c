@@ -1,11 +1,11 @@
-/* The parts of src/serve that need no socket: routing, Accept, ranges, the life of a request, and the
- * pool of links. mpi.serve tests the server as a whole. */
-#include "os/path.h"
-#include "serve/http/conditional.h"
-#include "serve/http/content.h"
-#include "serve/http/response.h"
-#include "serve/http/route.h"
-#include "serve/kv/links.h"
+/* The parts of src/extras/serve that need no socket: routing, Accept, ranges, the life of a
+ * request, and the pool of links. mpi.serve tests the server as a whole. */
+#include "extras/serve/http/conditional.h"
+#include "extras/serve/http/content.h"
+#include "extras/serve/http/response.h"
+#include "extras/serve/http/route.h"
+#include "extras/serve/kv/links.h"
+#include "foundation/os/path.h"
 #include "support/unit.h"
 
 #include <math.h>

@@ -1,11 +1,11 @@
 /* Goal: the sketches are as near as their headers say, the same in any division, and refuse damaged bytes; variances
  * are exact.
  * Method: random values against a sorted array, a counted set and integer arithmetic. */
-#include "base/checksum.h"
-#include "dataset/function/distinct.h"
-#include "dataset/function/quantile.h"
-#include "dataset/function/text_range.h"
-#include "dataset/number/squares.h"
+#include "extras/scan/function/distinct.h"
+#include "extras/scan/function/quantile.h"
+#include "extras/scan/function/text_range.h"
+#include "extras/scan/number/squares.h"
+#include "foundation/base/checksum.h"
 #include "support/unit.h"
 
 #include <math.h>

@@ -1,10 +1,10 @@
 /* The two ends of the coordination service's sockets: frames that are none, clients that do not read, ask too much or
  * vanish, names that are too long. */
-#include "client/connection.h"
-#include "coord/socket.h"
-#include "coord/socket_server.h"
-#include "os/time.h"
-#include "rundir/paths.h"
+#include "extras/tables/client/connection.h"
+#include "foundation/os/time.h"
+#include "foundation/rundir/paths.h"
+#include "protocols/coord/socket.h"
+#include "protocols/coord/socket_server.h"
 #include "support/snapshots.h"
 #include "support/unit.h"
 

@@ -1,6 +1,6 @@
 /* Goal: the spanning tree reaches every present node once, in few steps, whichever are absent.
  * Method: walk down from the root, and compare with what each node takes for its parent. */
-#include "spanning/spanning.h"
+#include "protocols/spanning/spanning.h"
 
 #include "support/unit.h"
 

@@ -2,7 +2,7 @@
  * happened to a run is noticed, with its name. The same when many have made it together.
  * Method: random tables, once whole and once cut into runs of random size, some so small that the rows of the answer do not
  * fit either and runs are merged in several passes. Each byte of a run is changed, each length cut, runs are exchanged. */
-#include "dataset/answer/answer.h"
+#include "extras/scan/answer/answer.h"
 #include "support/unit.h"
 
 #include <dirent.h>

@@ -1,9 +1,9 @@
 /* Goal: whatever a stored lane or a stray store contains, nothing outside the lane is touched, and
  * what is accepted can be read to its end. tests/sim/lanes has the protocol. Method: valid lanes,
  * with random changes to their description or their bytes. */
-#include "mpi/port/stamped.h"
 #include "sim/chance.h"
 #include "support/unit.h"
+#include "transparent/port/stamped.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,8 +1,8 @@
 /* Goal: every rule of the coordination service that state.h and coord.h tell: revisions, transactions, leases, sessions
  * and their exactly-once requests, locks, barriers, watches, and the state as bytes.
  * Method: each rule by a few commands. test_state_model.c has the random runs against a plain model. */
-#include "base/checksum.h"
-#include "coord/state/state.h"
+#include "foundation/base/checksum.h"
+#include "protocols/coord/state/state.h"
 #include "support/unit.h"
 
 static cairn_state_machine *s;

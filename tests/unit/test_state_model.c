@@ -2,7 +2,7 @@
  * once, however often and in whatever order requests come; what was applied alike is alike to the last byte.
  * Method: thousands of random commands, a third of them repeated later, against a model of arrays that never forgets.
  * One state goes through bytes now and then, another never: both are saved alike at the end. */
-#include "coord/state/state.h"
+#include "protocols/coord/state/state.h"
 #include "support/unit.h"
 
 static uint64_t rng_state = 0x2545f4914f6cdd1du;

@@ -1,7 +1,7 @@
 /* Goal: the rules of semaphores and monitors that state.h and coord.h tell, also after the state went through bytes.
  * Method: each rule by a few commands; then thousands of random ones, after which nobody waits for what is free, and
  * nobody has what he may not have. */
-#include "coord/state/state.h"
+#include "protocols/coord/state/state.h"
 #include "support/unit.h"
 
 #define SEMAPHORE "cairn/semaphore/s"

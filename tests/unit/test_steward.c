@@ -1,9 +1,9 @@
-/* Who has a table next (src/replication/steward.h): each rule of each mode, from a view and signs as one
- * line of text.
+/* Who has a table next (src/extras/tables/replication/steward.h): each rule of each mode, from a
+ * view and signs as one line of text.
  *
  * A view is written "EPOCH PRIMARY MEMBER ...", where a member is its id, ' for each disk that it lost,
  * and + while it is joining. A sign is a member, and in a lazy table @EPOCH:POSITION. */
-#include "replication/steward.h"
+#include "extras/tables/replication/steward.h"
 
 #include "support/unit.h"
 

@@ -1,7 +1,7 @@
 /* Goal: a snapshot that is no consistent cut has a checksum other than 0, which ends a commit
  * (mpi.guard), and gets no rebuilt commit record.
  * Method: the parts of a good snapshot, of which one is written again with a wrong count. */
-#include "snapshot/store/cut.h"
+#include "protocols/snapshot/store/cut.h"
 #include "support/snapshots.h"
 #include "support/unit.h"
 

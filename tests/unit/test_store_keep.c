@@ -1,6 +1,6 @@
 /* Snapshots that are kept or set aside. */
-#include "snapshot/store/aside.h"
-#include "snapshot/store/files.h"
+#include "protocols/snapshot/store/aside.h"
+#include "protocols/snapshot/store/files.h"
 #include "support/snapshots.h"
 #include "support/unit.h"
 

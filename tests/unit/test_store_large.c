@@ -1,7 +1,7 @@
 /* Goal: the commit record of 65,536 ranks on 1,024 hosts is made from their reports alone, has one
  * mapping for each host, and gives back every location and slab.
  * Method: reports of made-up parts, and empty files in place of the host files. */
-#include "os/path.h"
+#include "foundation/os/path.h"
 #include "support/snapshots.h"
 #include "support/unit.h"
 

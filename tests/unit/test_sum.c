@@ -1,7 +1,7 @@
 /* Goal: sums and means are exact, rounded once, and the same whatever the order and division.
  * Method: random numbers of all sizes, summed in a slow big-number sum of 2^-1074 * 10^-9 units made here from scratch
  * (long division for the rounding), against permutations, divisions and packed partial sums. */
-#include "dataset/number/sum.h"
+#include "extras/scan/number/sum.h"
 #include "support/unit.h"
 
 #include <float.h>

@@ -1,7 +1,7 @@
 /* Call sites, from a stack to files and lines. */
-#include "os/rank/site.h"
+#include "command/symbols/symbols.h"
+#include "foundation/os/rank/site.h"
 #include "support/unit.h"
-#include "symbols/symbols.h"
 
 #include <stdio.h>
 

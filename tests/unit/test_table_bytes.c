@@ -1,7 +1,7 @@
 /* Goal: questions about tables, their answers and the records of tables come back as they were; bytes
  * that are cut or changed do no harm.
  * Method: one of each with every field; all of its beginnings; random changes, 20,000 of each. */
-#include "replication/common/bytes.h"
+#include "extras/tables/replication/common/bytes.h"
 #include "support/unit.h"
 
 #include <stdlib.h>

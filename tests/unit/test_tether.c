@@ -2,7 +2,7 @@
  * exist.
  * Method: real children that are killed, stopped, or end by themselves; this process waits for what its epoll and pipes
  * tell. A stand-in for a stranger: a listening socket that says something else, nothing, or breaks the connection. */
-#include "detector/tether.h"
+#include "protocols/detector/tether.h"
 #include "support/unit.h"
 
 #include <arpa/inet.h>

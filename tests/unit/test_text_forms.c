@@ -1,9 +1,9 @@
 /* Goal: the text of a file is what people see in the program that wrote it, whatever that program
  * makes of delimiters, quotes, lines and letters. Method: small texts as spreadsheets, databases
  * and people write them, with the right reading; recoded in one piece and cut at every byte. */
-#include "dataset/table/amount.h"
-#include "dataset/table/date.h"
-#include "dataset/table/dialect/dialect.h"
+#include "extras/scan/table/amount.h"
+#include "extras/scan/table/date.h"
+#include "extras/scan/table/dialect/dialect.h"
 #include "support/unit.h"
 
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 /* Goal: every spelling of an instant is the same time, and nothing else is one. Method: texts and
  * counts with the seconds that `date -u +%s` gives, and every day of 800 years against gmtime. */
-#include "dataset/table/timestamp.h"
+#include "extras/scan/table/timestamp.h"
 #include "support/unit.h"
 
 #include <time.h>

@@ -1,6 +1,6 @@
 /* The slices of a trace for Chrome and Perfetto. tests/mpi/trace/exports.mjs checks those of a real job. */
+#include "extras/viewers/export/chrome.h"
 #include "support/unit.h"
-#include "trace/export/chrome.h"
 
 #include <stdlib.h>
 #include <string.h>

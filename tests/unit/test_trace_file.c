@@ -1,10 +1,10 @@
 /* Traces on disk: what was put is read back, the oldest events go when the file is full, and a
  * process that is killed leaves a whole file. */
-#include "sealed/sealed.h"
+#include "extras/viewers/read/read.h"
+#include "foundation/sealed/sealed.h"
+#include "protocols/trace/packed.h"
+#include "protocols/trace/trace.h"
 #include "support/unit.h"
-#include "trace/packed.h"
-#include "trace/read/read.h"
-#include "trace/trace.h"
 
 #include <fcntl.h>
 #include <signal.h>

@@ -1,7 +1,7 @@
 /* Goal: what limits a run follows from the waits in its trace.
  * Method: runs of three processes, drawn and reckoned by hand; a digit is 1 ms, `.` a wait. */
+#include "extras/viewers/analysis/limits.h"
 #include "support/unit.h"
-#include "trace/analysis/limits.h"
 
 #include <math.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 /* Packed events: any come back as they were, with and without vectors, and nothing else is taken for
  * some. */
+#include "protocols/trace/packed.h"
 #include "support/unit.h"
-#include "trace/packed.h"
 
 #include <stdlib.h>
 #include <string.h>

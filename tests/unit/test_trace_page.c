@@ -1,7 +1,7 @@
 /* The page of a trace: whatever a label holds stays a text, and wrong orders are no fault of the
  * page. What the browser makes of it is tested by tests/mpi/trace/page.mjs. */
+#include "extras/viewers/export/page.h"
 #include "support/unit.h"
-#include "trace/export/page.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -3,10 +3,10 @@
  * A golden history of three processes has the clocks that Lamport's and Mattern's rules give,
  * worked out by hand. Each rule is then broken in it once. Random histories are compared with a
  * closure over all pairs of events. */
+#include "extras/viewers/analysis/check.h"
+#include "extras/viewers/analysis/gaps.h"
+#include "extras/viewers/analysis/path.h"
 #include "support/unit.h"
-#include "trace/analysis/check.h"
-#include "trace/analysis/gaps.h"
-#include "trace/analysis/path.h"
 
 #include <stdlib.h>
 #include <string.h>

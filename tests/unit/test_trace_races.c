@@ -5,10 +5,10 @@
  * of events. The core sees the traces only, and has to say the same; so have `why` and the
  * clocks. Then the lecture's lost
  * update, by hand. */
+#include "extras/viewers/analysis/clocks.h"
+#include "extras/viewers/analysis/path.h"
+#include "extras/viewers/analysis/races.h"
 #include "support/unit.h"
-#include "trace/analysis/clocks.h"
-#include "trace/analysis/path.h"
-#include "trace/analysis/races.h"
 
 #include <stdlib.h>
 

@@ -1,8 +1,8 @@
 /* What a restored program sees of its ids and of its host, with a PID namespace and without. */
-#include "base/parse.h"
-#include "image/origin.h"
-#include "image/tree_parts.h"
+#include "foundation/base/parse.h"
 #include "support/tree_bed.h"
+#include "transparent/image/origin.h"
+#include "transparent/image/tree_parts.h"
 
 #include <errno.h>
 #include <poll.h>

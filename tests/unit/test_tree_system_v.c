@@ -1,8 +1,8 @@
 /* System V objects roll back with their tree, or are refused by name. */
-#include "base/array.h"
-#include "image/ipc/parts.h"
-#include "image/tree_parts.h"
+#include "foundation/base/array.h"
 #include "support/tree_bed.h"
+#include "transparent/image/ipc/parts.h"
+#include "transparent/image/tree_parts.h"
 
 /* No other test that runs now has it. */
 static key_t own_key(void)

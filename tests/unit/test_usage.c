@@ -1,7 +1,7 @@
 /* What is made of a table of options: getopt's arrays, --help, a man page, and a table for a
  * shell. */
+#include "foundation/usage/usage.h"
 #include "support/unit.h"
-#include "usage/usage.h"
 
 #include <cairn/status.h>
 #include <stdint.h>

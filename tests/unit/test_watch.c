@@ -1,7 +1,7 @@
 /* Goal: the watch says of every process that has ended that it has, at once, and of no other.
  * Method: real children, stopped, killed, left as zombies; waitid and poll say when something has happened, so nothing
  * here sleeps. A kernel without pidfd: a child that forbids itself the call. */
-#include "detector/watch.h"
+#include "protocols/detector/watch.h"
 #include "support/unit.h"
 
 #include <errno.h>

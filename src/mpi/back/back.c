@@ -1,16 +1,16 @@
 /* The back of libcairnmpi over Cairn's channels, in the same process. */
 #include "mpi/back/parts.h"
 
-#include "base/parse.h"
-#include "channel/link.h"
-#include "os/rank/asleep.h"
-#include "process/membership/membership.h"
-#include "process/runtime/gate.h"
-#include "process/runtime/messages/flow.h"
-#include "process/runtime/messages/transmit.h"
-#include "process/runtime/standstill.h"
-#include "process/runtime/tracing.h"
-#include "process/snapshot/checkpoint.h"
+#include "foundation/base/parse.h"
+#include "foundation/os/rank/asleep.h"
+#include "rank/channel/link.h"
+#include "rank/membership/membership.h"
+#include "rank/runtime/gate.h"
+#include "rank/runtime/messages/flow.h"
+#include "rank/runtime/messages/transmit.h"
+#include "rank/runtime/standstill.h"
+#include "rank/runtime/tracing.h"
+#include "rank/snapshot/checkpoint.h"
 
 #include <cairn/cairn.h>
 #include <cairn/mpi.h>

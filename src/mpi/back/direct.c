@@ -5,7 +5,7 @@
  * no other rank has recorded for one that will be committed without this access. */
 #include "mpi/back/parts.h"
 
-#include "rundir/config.h"
+#include "foundation/rundir/config.h"
 
 #include <cairn/mpi.h>
 

@@ -1,8 +1,8 @@
 /* Passes the mistakes that the front finds to `cairn run`. */
 #include "mpi/back.h"
 
-#include "rundir/config.h"
-#include "rundir/findings.h"
+#include "foundation/rundir/config.h"
+#include "foundation/rundir/findings.h"
 
 back_watch back_watched(void)
 {

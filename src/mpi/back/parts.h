@@ -3,7 +3,7 @@
 #define CAIRN_MPI_BACK_PARTS_H
 
 #include "mpi/back.h"
-#include "process/runtime/runtime.h"
+#include "rank/runtime/runtime.h"
 
 /* ---------------------------------------------------------------- libraries.c */
 

@@ -4,9 +4,9 @@
  * the front's MPI_Init_thread, which joins the job too, and the two would wait for each other. */
 #include "mpi/back/parts.h"
 
-#include "channel/launched.h"
-#include "rundir/config.h"
-#include "rundir/paths.h"
+#include "foundation/rundir/config.h"
+#include "foundation/rundir/paths.h"
+#include "rank/channel/launched.h"
 
 #include <link.h>
 #include <stdio.h>

@@ -11,11 +11,11 @@
  *            a `sent` for each rank that was sent to, by rising rank; then one for BACK_ANY */
 #include "mpi/back/parts.h"
 
-#include "base/checksum.h"
-#include "base/parse.h"
-#include "process/snapshot/checkpoint.h"
-#include "rundir/config.h"
-#include "rundir/paths.h"
+#include "foundation/base/checksum.h"
+#include "foundation/base/parse.h"
+#include "foundation/rundir/config.h"
+#include "foundation/rundir/paths.h"
+#include "rank/snapshot/checkpoint.h"
 
 #include <cairn/status.h>
 #include <errno.h>

@@ -1,7 +1,7 @@
 #include "mpi/front/finding.h"
 
-#include "base/text.h"
-#include "os/rank/site.h"
+#include "foundation/base/text.h"
+#include "foundation/os/rank/site.h"
 
 #include <stdio.h>
 

@@ -2,7 +2,7 @@
 #ifndef CAIRN_MPI_MEMORY_H
 #define CAIRN_MPI_MEMORY_H
 
-#include "base/array.h"
+#include "foundation/base/array.h"
 #include "mpi/back.h"
 
 static inline void memory_require(bool is_allocated)

@@ -1,7 +1,7 @@
 #include "mpi/front/threads.h"
 
+#include "foundation/os/time.h"
 #include "mpi/back.h"
-#include "os/time.h"
 
 #include <pthread.h>
 #include <sched.h>

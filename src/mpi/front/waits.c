@@ -1,9 +1,9 @@
 #include "mpi/front/waits.h"
 
+#include "foundation/os/thread.h"
 #include "mpi/front/finding.h"
 #include "mpi/front/p2p/message_parts.h"
 #include "mpi/front/rma/window.h"
-#include "os/thread.h"
 
 #include <stdio.h>
 #include <unistd.h>

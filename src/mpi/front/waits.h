@@ -5,8 +5,8 @@
 #ifndef CAIRN_MPI_WAITS_H
 #define CAIRN_MPI_WAITS_H
 
+#include "foundation/rundir/blocked.h"
 #include "mpi/front/front.h"
-#include "rundir/blocked.h"
 
 typedef enum wait_kind {
     WAIT_PEER, /* without a request */

@@ -1,5 +1,5 @@
 /* A bug for txn_bank.sh, linked into the cairn command: its transactions take no locks. */
-#include "replication/txn/participant.h"
+#include "extras/tables/replication/txn/participant.h"
 
 #include <string.h>
 

@@ -14,7 +14,8 @@ symbols() {
 echo "- no module that only the command and the jobs use"
 symbols --defined-only "$libcairn" "$libcairnmpi" | grep '^cairn_' >held
 grep -qx cairn_init held || fail "the libraries were not read"
-for module in 'dataset_.*' exclusion 'trace_.*' history usage symbols os_cpu client supervisor; do
+for module in 'extras_(scan|viewers)_.*' 'extras_tables_(exclusion|history|client)' 'command_.*' \
+    foundation_usage foundation_os_cpu; do
     mapfile -t objects < <(awk -v module="^$module\$" '$1 ~ module { for (i = 2; i <= NF; i++) print $i }' \
         "$build/modules.txt")
     symbols -g --defined-only "${objects[@]}" | sed '/^cairn_/!s/^/cairn__/' >names

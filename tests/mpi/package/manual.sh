@@ -258,7 +258,7 @@ for job in jobs/*; do
     name=$(basename "$job" .c)
     [ ! -f "$jobs/$name" ] || grep -q "^| \`$name\` |" docs/jobs.md || fail "docs/jobs.md has no row for $name"
 done
-mapfile -t functions < <(sed -nE 's/.*\.name = "([a-z_]+)".*/\1/p' src/dataset/function/function.c)
+mapfile -t functions < <(sed -nE 's/.*\.name = "([a-z_]+)".*/\1/p' src/extras/scan/function/function.c)
 [ "${#functions[@]}" -ge 12 ] || fail "only ${#functions[@]} aggregate functions"
 for function in "${functions[@]}"; do
     grep -q "\`${function}[(\`]" docs/scan.md || fail "docs/scan.md does not name the aggregate $function"
@@ -295,7 +295,7 @@ while IFS= read -r path; do
 done < <(grep -ohE '`(src|tests|jobs|include|slurm)/[^` ]*`' "${pages[@]}" | tr -d '`' | sort -u)
 while IFS= read -r name; do
     grep -q "\`$name\`" docs/reference.md || fail "docs/reference.md does not name $name, which the environment may hold"
-done < <(grep -E '^(SETTING|INTERNAL)' src/rundir/config.def | grep -oE '"CAIRN_[A-Z_]+"' | tr -d '"')
+done < <(grep -E '^(SETTING|INTERNAL)' src/foundation/rundir/config.def | grep -oE '"CAIRN_[A-Z_]+"' | tr -d '"')
 while IFS= read -r status; do
     grep -q "^| $status |" docs/reference.md || fail "docs/reference.md does not name the exit status $status"
 done < <(sed -nE 's/^ *CAIRN_EXIT_[A-Z_]+ = ([0-9]+).*/\1/p' include/cairn/status.h)

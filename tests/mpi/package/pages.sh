@@ -56,8 +56,8 @@ for page in "$pages"/*.1; do
     [ "$(sed -n '/^.SH NAME/,/^.SH/p' "$page" | wc -l)" -eq 3 ] || fail "$(basename "$page"): its NAME is no single line"
 done
 # What getopt_long takes comes out of the same table, unless somebody writes another.
-grep -lE 'struct option [a-z_]+\[\]' "$top"/src/cli/*.c "$top"/jobs/*.c "$top"/jobs/*/*.c >"$room/others"
-[ ! -s "$room/others" ] || show=$room/others fail "options outside of the tables of src/usage"
+grep -lE 'struct option [a-z_]+\[\]' "$top"/src/command/cli/*.c "$top"/jobs/*.c "$top"/jobs/*/*.c >"$room/others"
+[ ! -s "$room/others" ] || show=$room/others fail "options outside of the tables of src/foundation/usage"
 
 echo "- exit statuses and environment are those of docs/reference.md"
 reference() {

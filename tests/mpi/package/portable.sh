@@ -28,7 +28,7 @@ done
 
 # The C half of the Fortran module needs a header of the Fortran compiler.
 find src jobs -name '*.c' ! -path 'src/fortran/*' | sort >"$room/all"
-transparent='src/(image|journal|companion|mpi/remote|process/files)/'
+transparent='src/transparent/'
 grep -Ev "^$transparent" "$room/all" >"$room/portable"
 
 # compiles WHAT LIST COMPILER ARGUMENTS
@@ -40,7 +40,7 @@ compiles() {
 echo "- a build with CAIRN_TRANSPARENT=OFF needs none of its parts, also for its tests"
 if cmake -S "$top" -B "$room/off" -G Ninja -DCAIRN_TRANSPARENT=OFF -DCMAKE_EXPORT_COMPILE_COMMANDS=ON >"$err" 2>&1; then
     sed -n 's/^ *"file": "\(.*\)",\?$/\1/p' "$room/off/compile_commands.json" | sort -u >"$room/built"
-    expect_text "$room/built" '/src/supervisor/supervisor[.]c$' "the build without --transparent"
+    expect_text "$room/built" '/src/command/supervisor/supervisor[.]c$' "the build without --transparent"
     grep -F "$top/" "$room/built" | sed "s|^$top/||" | grep -E '^(src|jobs|tests)/' >"$room/ours"
     grep -E "^$transparent" "$room/ours" >"$err"
     xargs -a "$room/ours" grep -L '^#if CAIRN_HAVE_TRANSPARENT' |

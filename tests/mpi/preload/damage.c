@@ -1,5 +1,5 @@
 /* Preloaded into the processes of a job: changes a byte of copies in memory
- * (process/recovery/partner/partner.c), on their way or where they
+ * (rank/recovery/partner/partner.c), on their way or where they
  * are kept.
  *
  *   DAMAGE_WAY    so many of the pieces that a rank sends are changed on their way, from the first on

@@ -4,7 +4,7 @@
  *
  * Rank 0 prints the bytes and seconds of each snapshot to standard error. With BLOCKS_DIE=k it kills
  * itself after the snapshot of step k. With BLOCKS_SLABS_ONLY it has no state from callbacks. */
-#include "os/time.h"
+#include "foundation/os/time.h"
 
 #include <cairn/cairn.h>
 #include <inttypes.h>

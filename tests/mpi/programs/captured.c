@@ -1,5 +1,5 @@
 /* A job with captured state of changing size, which checks the runtime's promises about the hooks
- * (process/snapshot/captured.h) and aborts if one is broken. For captured.sh.
+ * (rank/snapshot/captured.h) and aborts if one is broken. For captured.sh.
  *
  *   program_captured CONTROL MIB
  *
@@ -7,11 +7,11 @@
  * or `never` exists, asks for all memory while `huge` does, and fails to sync while `unsynced`
  * does. With `plain` it has no captured state, and with `together` rank 0 waits for rank 1 in
  * `begin`. It appends what happens to CONTROL/log. */
-#include "process/snapshot/captured.h"
-#include "base/parse.h"
-#include "os/memory/available.h"
-#include "os/path.h"
-#include "os/time.h"
+#include "rank/snapshot/captured.h"
+#include "foundation/base/parse.h"
+#include "foundation/os/memory/available.h"
+#include "foundation/os/path.h"
+#include "foundation/os/time.h"
 
 #include <cairn/cairn.h>
 #include <fcntl.h>

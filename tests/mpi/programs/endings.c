@@ -12,7 +12,7 @@
  *   forks       has a child that ends by exit(3): the sign of life stays that of a living process
  *   locale      the same as said without a crash, in the locale of the environment, which must have
  *               a decimal comma */
-#include "rundir/heartbeat.h"
+#include "foundation/rundir/heartbeat.h"
 #include "support/program.h"
 
 #include <locale.h>

@@ -6,9 +6,9 @@
  * With --old it writes heartbeats as a program does that is linked with the library of commit a81aea3.
  * An action is taken in the first launch only, unless --always. A request to stop ends all with 85.
  */
-#include "os/host.h"
-#include "rundir/heartbeat.h"
-#include "rundir/requests/run_request.h"
+#include "foundation/os/host.h"
+#include "foundation/rundir/heartbeat.h"
+#include "foundation/rundir/requests/run_request.h"
 
 #include <fcntl.h>
 #include <inttypes.h>

@@ -4,7 +4,7 @@
  *
  * What is found of an earlier call is compared first: process 0 begins at 0 if there is nothing, else at the number in
  * "fill/last", which every key must be below. */
-#include "process/coord/consensus.h"
+#include "rank/coord/consensus.h"
 
 #include <cairn/coord.h>
 #include <inttypes.h>

@@ -2,7 +2,7 @@
  * are spread over the tree.
  *
  *   frames COUNT */
-#include "process/runtime/runtime.h"
+#include "rank/runtime/runtime.h"
 #include "support/program.h"
 
 #define TAG     1000 /* of no control message */

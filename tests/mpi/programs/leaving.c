@@ -3,11 +3,11 @@
  *   leaving plain
  *   leaving killed PROCESS...   these are killed in cairn_finalize, before the others call it
  *   leaving late PROCESS        it does not call cairn_finalize, and process 2 times out there */
-#include "process/membership/membership.h"
+#include "rank/membership/membership.h"
 #include "support/program.h"
 
-#include "base/parse.h"
-#include "os/proc.h"
+#include "foundation/base/parse.h"
+#include "foundation/os/proc.h"
 
 #include <signal.h>
 #include <unistd.h>

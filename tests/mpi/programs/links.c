@@ -9,7 +9,7 @@
  * All but the last open the runtime alone, without the protocols above it. The functions of MPI that
  * are defined here stand between Cairn and Open MPI. */
 #include "mpi/match/match.h"
-#include "process/runtime/runtime_parts.h"
+#include "rank/runtime/runtime_parts.h"
 
 #include <mpi.h>
 #include <string.h>

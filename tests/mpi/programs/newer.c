@@ -1,7 +1,7 @@
 /* Makes sealed files look as if a later format version had written them. For history.sh.
  *
  *   program_newer FILE... */
-#include "sealed/seal.h"
+#include "foundation/sealed/seal.h"
 
 #include <fcntl.h>
 #include <stdio.h>

@@ -3,7 +3,7 @@
  * only so many answers behind the oldest one that is missing.
  *
  * Linked with --wrap=ask_on_request. */
-#include "coord/replica/core.h"
+#include "protocols/coord/replica/core.h"
 
 #include <cairn/coord.h>
 #include <stdio.h>

@@ -9,8 +9,8 @@
  *   kill     the rank is killed whenever this phase begins
  *   each     the rank is killed after every phase up to this one
  *   stop     the job ends with status 3 before this phase */
-#include "base/parse.h"
-#include "os/time.h"
+#include "foundation/base/parse.h"
+#include "foundation/os/time.h"
 
 #include <cairn/cairn.h>
 #include <inttypes.h>

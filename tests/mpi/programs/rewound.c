@@ -1,7 +1,7 @@
 /* Two ranks take a snapshot. Then rank 1 dies, while rank 0 is far ahead and passes safe points
  * without a pause, so that it learns of the recovery inside one. A snapshot that is requested right
  * after the rollback must not wait for that step. Rank 0 prints the step at which it is committed. */
-#include "os/time.h"
+#include "foundation/os/time.h"
 
 #include <cairn/cairn.h>
 #include <inttypes.h>

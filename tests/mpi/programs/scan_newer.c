@@ -1,6 +1,6 @@
 /* Stands in for a later release. As its scan it stops with a snapshot whose state has format 11.
  * With the arguments "seal FILE" it gives a shard the next format number. */
-#include "sealed/seal.h"
+#include "foundation/sealed/seal.h"
 
 #include <cairn/cairn.h>
 #include <fcntl.h>

@@ -6,7 +6,7 @@
  * Unless its mode ends it, the loop runs until it is stopped. */
 #include "../../support/program.h"
 
-#include "process/snapshot/checkpoint_parts.h"
+#include "rank/snapshot/checkpoint_parts.h"
 
 #include <inttypes.h>
 #include <pthread.h>

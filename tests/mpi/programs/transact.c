@@ -4,7 +4,7 @@
  *   transact TRANSFERS */
 #include "support/program.h"
 
-#include "base/parse.h"
+#include "foundation/base/parse.h"
 
 #define TOTAL 1000
 

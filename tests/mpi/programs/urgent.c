@@ -4,7 +4,7 @@
  *
  * Through MPI a hundred frames are under way at most, so the two take turns. Their waits keep the
  * core: who gives it away on a busy machine gets it back after a second, and there are ten turns. */
-#include "channel/link.h"
+#include "rank/channel/link.h"
 
 #include <mpi.h>
 #include <stdio.h>

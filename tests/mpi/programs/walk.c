@@ -18,7 +18,7 @@
  *   sparse-0                          only rank 0 counts in tens
  *   events                            event style: a token makes STEPS rounds
  *   deadline, ask                     in step 5, needs an hour more; or waits for a stop */
-#include "os/time.h"
+#include "foundation/os/time.h"
 
 #include <cairn/cairn.h>
 #include <inttypes.h>

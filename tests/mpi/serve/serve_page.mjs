@@ -64,7 +64,7 @@ async function unheardOf() {
 /** The whole page fits into the bytes that it may have. */
 async function small() {
     let bytes = 0;
-    for (const name of readdirSync(new URL('../../../src/serve/page', import.meta.url))) {
+    for (const name of readdirSync(new URL('../../../src/extras/serve/page', import.meta.url))) {
         if (!name.endsWith('.cmake')) {
             const part = await fetch(name === 'index.html' ? root : `${root}ui/${name}`);
             assert.equal(part.status, 200, name);

@@ -1,4 +1,5 @@
-/* Transactions over tables, with everybody killed at any point. src/replication/txn has the cores.
+/* Transactions over tables, with everybody killed at any point. src/extras/tables/replication/txn
+ * has the cores.
  *
  * 2 to 4 tables hold accounts and flags. Transactions move money, hand a duty over, or read it all,
  * several at once. Their leaders use two-phase commit, alone or with a stand-in who reads the log of a

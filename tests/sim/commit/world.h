@@ -1,5 +1,6 @@
-/* A small world for the cores of src/replication/txn: tables, transactions with who leads them, acceptors, and
- * messages between all of these. main.c drives it at random, counts.c step by step.
+/* A small world for the cores of src/extras/tables/replication/txn: tables, transactions with who
+ * leads them, acceptors, and messages between all of these. main.c drives it at random, counts.c
+ * step by step.
  *
  * Each table has two accounts and a flag. Transactions move money, hand a duty over, and look at
  * everything. A table does each request at once and as a whole, which replication/common/table.h promises. */
@@ -7,9 +8,9 @@
 #define CAIRN_TESTS_SIM_COMMIT_WORLD_H
 
 #include "../seeds.h"
-#include "paxos/single.h"
-#include "replication/txn/participant.h"
-#include "replication/txn/standin.h"
+#include "extras/tables/replication/txn/participant.h"
+#include "extras/tables/replication/txn/standin.h"
+#include "protocols/paxos/single.h"
 
 #define TABLES_MAX    4
 #define KEYS          3 /* two accounts, and a flag */

@@ -9,7 +9,7 @@
  *   missed   when nobody can go on, and not all are done, two more looks find all who wait */
 #include "../chance.h"
 #include "../seeds.h"
-#include "detector/deadlock.h"
+#include "protocols/detector/deadlock.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

@@ -27,7 +27,7 @@
 #include "../agenda.h"
 #include "../chance.h"
 #include "../seeds.h"
-#include "detector/accrual.h"
+#include "protocols/detector/accrual.h"
 
 #include <inttypes.h>
 #include <stdarg.h>

@@ -1,4 +1,4 @@
-/* Both algorithms of src/exclusion, in histories where messages take their time.
+/* Both algorithms of src/extras/tables/exclusion, in histories where messages take their time.
  *
  * 1 to 6 processes ask, enter and leave some times each. Messages of a channel come in order if the
  * algorithm needs that, and in any order if it does not. After every event:
@@ -13,7 +13,7 @@
  *   cost       so many messages were sent as the theory says */
 #include "../chance.h"
 #include "../seeds.h"
-#include "exclusion/exclusion.h"
+#include "extras/tables/exclusion/exclusion.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

@@ -3,7 +3,7 @@
 #ifndef CAIRN_TESTS_SIM_EXPLORE_LEARNER_H
 #define CAIRN_TESTS_SIM_EXPLORE_LEARNER_H
 
-#include "paxos/single.h"
+#include "protocols/paxos/single.h"
 
 enum { LEARNER_ACCEPTORS = 3, LEARNER_TOLD_MAX = 6, LEARNER_LEARNABLE_MAX = 8 };
 

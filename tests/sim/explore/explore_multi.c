@@ -5,7 +5,7 @@
  * one and the same value, so that states that cannot be told apart are one. */
 #include "explore_multi.h"
 
-#include "paxos/multi_core.h"
+#include "protocols/paxos/multi_core.h"
 
 #include <stdlib.h>
 

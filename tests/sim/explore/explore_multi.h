@@ -3,7 +3,7 @@
 #define CAIRN_TESTS_SIM_EXPLORE_MULTI_H
 
 #include "explore.h"
-#include "paxos/multi.h"
+#include "protocols/paxos/multi.h"
 
 #include <string.h>
 

@@ -23,7 +23,7 @@
  *   invariant   px_*_check */
 #include "explore.h"
 #include "explore_learner.h"
-#include "paxos/single.h"
+#include "protocols/paxos/single.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-/* The relay of heartbeats (src/heartbeat), on 1 to 100 ranks.
+/* The relay of heartbeats (src/protocols/heartbeat), on 1 to 100 ranks.
  *
  * A seed has three parts. At first all ranks run:
  *   quiet     only the root publishes, and the ranks have taken BEAT_TURNS turns a round
@@ -11,7 +11,7 @@
  *   cost      a silent parent is sent few reports, and only its children publish, less often */
 #include "../chance.h"
 #include "../seeds.h"
-#include "heartbeat/relay.h"
+#include "protocols/heartbeat/relay.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

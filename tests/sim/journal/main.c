@@ -1,4 +1,4 @@
-/* The recorder and the undo of src/journal/core, on a model of a file system.
+/* The recorder and the undo of src/transparent/journal/core, on a model of a file system.
  *
  * 1 to 4 ranks on as many hosts change shared files at random. They take snapshots, abandon
  * attempts and prune. A crash comes between any two steps, also of a recorder or an undo, and may
@@ -14,7 +14,7 @@
  * Two refusals are no false alarms: for a hard link that the journal cannot find if it keeps
  * copies, and for a reused inode whose entries skewed clocks have mixed up. Clocks are skewed by up
  * to 20 s. With lost hosts they are so only if no bytes are saved ahead. */
-#include "base/array.h"
+#include "foundation/base/array.h"
 #include "world.h"
 
 #include <inttypes.h>

@@ -1,5 +1,5 @@
 /* The files of the journal, as lists of records of which a lost host keeps only the synced ones. */
-#include "base/array.h"
+#include "foundation/base/array.h"
 #include "world.h"
 
 #include <errno.h>

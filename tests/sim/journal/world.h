@@ -4,7 +4,7 @@
 
 #include "../chance.h"
 #include "../seeds.h"
-#include "journal/core/plan.h"
+#include "transparent/journal/core/plan.h"
 
 #define NODES_MAX   96
 #define NAMES_MAX   160

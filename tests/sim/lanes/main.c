@@ -1,4 +1,4 @@
-/* Lanes with stamps (src/mpi/port/stamped.h), in histories with snapshots and rollbacks.
+/* Lanes with stamps (src/transparent/port/stamped.h), in histories with snapshots and rollbacks.
  *
  * A writer sends numbered pieces to a reader: through their lane or, when that is shut, through
  * `up`, a channel with markers, and `down`. Both programs take single steps of the core, so a cut
@@ -12,7 +12,7 @@
  *   liveness  in the end all pieces are taken, and the lane of two neighbours is open */
 #include "../chance.h"
 #include "../seeds.h"
-#include "mpi/port/stamped.h"
+#include "transparent/port/stamped.h"
 
 #include <inttypes.h>
 #include <string.h>

@@ -1,5 +1,5 @@
-/* Runs the production core of src/recovery/partner/copies.c through many histories. A seed is all that there is to one:
- * `sim_partner --seed N --trace` shows every event of it.
+/* Runs the production core of src/protocols/recovery/partner/copies.c through many histories. A
+ * seed is all that there is to one: `sim_partner --seed N --trace` shows every event of it.
  *
  * In a history 2 to 8 processes on 1 to 4 hosts, and spares, each hold a core. Attempts at snapshots are recorded by each
  * process at its own time, copied piece by piece, and committed (by a file, or only when all copies are held) or given up;
@@ -8,7 +8,7 @@
  * was in memory only and somebody cannot have its part, the next view goes back to the newest one that has files. Messages of one
  * rank to another come in order, all else may overtake; those of another view are dropped. Pieces are damaged on their
  * way and in a holder's memory, and a holder may have no room. Around each core stands what
- * src/process/recovery/partner/partner.c does.
+ * src/rank/recovery/partner/partner.c does.
  *
  * In half of the histories there are groups instead of partners. A parity cell is
  * the pieces that are in it; adding one that is in it takes it out.
@@ -26,8 +26,8 @@
 #include "../agenda.h"
 #include "../chance.h"
 
-#include "recovery/partner/copies.h"
-#include "recovery/partner/placement.h"
+#include "protocols/recovery/partner/copies.h"
+#include "protocols/recovery/partner/placement.h"
 
 #include <getopt.h>
 #include <inttypes.h>
@@ -700,7 +700,8 @@ static void step(uint32_t who, pc_event event, const letter *what)
     }
 }
 
-/* ---------------------------------------------------------------- recovery, as src/process/recovery does it */
+/* ---------------------------------------------------------------- recovery, as src/rank/recovery
+ * does it */
 
 static void gone(uint32_t who, part *p)
 {

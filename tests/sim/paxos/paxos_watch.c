@@ -1,7 +1,7 @@
 /* What an observer who sees everything finds wrong; see paxos_world.h. */
 #include "paxos_world.h"
 
-#include "paxos/multi_core.h"
+#include "protocols/paxos/multi_core.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

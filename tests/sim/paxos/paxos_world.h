@@ -27,7 +27,7 @@
 #include "../agenda.h"
 #include "../chance.h"
 
-#include "paxos/multi.h"
+#include "protocols/paxos/multi.h"
 
 #include <stddef.h>
 #include <stdio.h>

@@ -2,9 +2,9 @@
  * the world's network. A crash is that of the process, or of the machine: then what was not synced is lost or torn. */
 #include "replica_member.h"
 
-#include "coord/replica/core.h"
-#include "paxos/log/parts.h"
-#include "paxos/multi_core.h"
+#include "protocols/coord/replica/core.h"
+#include "protocols/paxos/log/parts.h"
+#include "protocols/paxos/multi_core.h"
 #include "support/fake_disk.h"
 
 #include <inttypes.h>

@@ -2,8 +2,8 @@
 #ifndef CAIRN_TESTS_SIM_REPLICA_MEMBER_H
 #define CAIRN_TESTS_SIM_REPLICA_MEMBER_H
 
-#include "coord/replica/replica.h"
 #include "paxos_world.h"
+#include "protocols/coord/replica/replica.h"
 
 #define RM_KEYS     6 /* registers "k0" ... */
 #define RM_SINGLE   4 /* from this one on they are written and read one at a time, for rm_check_linear */

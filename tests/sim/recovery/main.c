@@ -1,5 +1,6 @@
-/* Runs the production core of src/recovery through many histories. A seed is all that there is to one:
- * `sim_recovery --seed N --trace` shows every event of it (seeds.c says what options there are beside its own).
+/* Runs the production core of src/protocols/recovery through many histories. A seed is all that
+ * there is to one: `sim_recovery --seed N --trace` shows every event of it (seeds.c says what
+ * options there are beside its own).
  *
  * In a history 1 to 12 processes and 0 to 8 spares each hold a core. Consensus is one log, in which a view is chosen if it
  * follows the newest one there; every rank learns it in its order and with its own delay, several entries at once at
@@ -10,7 +11,7 @@
  * cut off. Meanwhile processes send each other messages, and snapshots are recorded and committed, or not, some of
  * them long after the view that they are of. In some worlds most are in memory only, with who recorded them and with one
  * partner of each, and a part can be lost with both. Around each core stands what
- * src/process/recovery does in production.
+ * src/rank/recovery does in production.
  *
  * After every event:
  *   agreed     all that installed view v have the same v, and it is the one that was chosen; numbers only grow

@@ -1,4 +1,5 @@
-/* One rank around the production core: what src/process/recovery and checkpoint do, as far as the core can tell. */
+/* One rank around the production core: what src/rank/recovery and checkpoint do, as far as the core
+ * can tell. */
 #include "world.h"
 
 #include <string.h>

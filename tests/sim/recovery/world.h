@@ -1,5 +1,6 @@
-/* The world of the recovery simulator: ranks with the production core of src/recovery in each, one replicated log, a
- * network, and what goes wrong. main.c says what is drawn and what must hold.
+/* The world of the recovery simulator: ranks with the production core of src/protocols/recovery in
+ * each, one replicated log, a network, and what goes wrong. main.c says what is drawn and what must
+ * hold.
  *
  * Time is in microseconds. A rank that is paused or cut off gets what is due for it later; what one rank sends to
  * another comes in the order of sending, all else may overtake. */
@@ -9,7 +10,7 @@
 #include "../agenda.h"
 #include "../chance.h"
 
-#include "recovery/recovery.h"
+#include "protocols/recovery/recovery.h"
 
 #include <stdio.h>
 
@@ -237,7 +238,7 @@ static inline const chosen *rw_view(const world *w, const rank *r)
 /* Fills in carrier and out. false: the moves name no process or no rank. */
 bool rw_expand(const world *w, chosen *view);
 
-/* shell.c: what src/process/recovery is in production */
+/* shell.c: what src/rank/recovery is in production */
 void rw_act(world *w, rank *r, rc_event event);
 void rw_send(world *w, uint32_t from, uint32_t to, letter what);
 void rw_arrive(world *w, rank *r, uint32_t from);

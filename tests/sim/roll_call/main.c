@@ -1,9 +1,10 @@
-/* Runs the production core of src/recovery/roll_call.c through many histories, one for each seed.
+/* Runs the production core of src/protocols/recovery/roll_call.c through many histories, one for
+ * each seed.
  *
  * 1 to 40 processes, or sometimes up to 200, answer at their own times, and some listeners listen.
  * Where failures are tolerated, processes die at any moment, also between two messages and together
  * with a range of neighbours. In some histories the last messages of the dead are lost. Around the
- * cores stands what src/process/membership does:
+ * cores stands what src/rank/membership does:
  *
  *  - One rank, or every rank, suspects the dead after a while, and sometimes a live process.
  *  - A suspect that is known to have answered is bypassed. Any other is declared lost, which every
@@ -22,8 +23,8 @@
 #include "../chance.h"
 #include "../seeds.h"
 
-#include "recovery/roll_call.h"
-#include "spanning/spanning.h"
+#include "protocols/recovery/roll_call.h"
+#include "protocols/spanning/spanning.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-/* The shell of Multi-Paxos (process/coord). The replicated state is just the newest commit and the
+/* The shell of Multi-Paxos (rank/coord). The replicated state is just the newest commit and the
  * newest view. A spare that replaces an acceptor continues from that one's log. */
 #include "world.h"
 
@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* As in process/coord/consensus_options.c and consensus_peers.c. */
+/* As in rank/coord/consensus_options.c and consensus_peers.c. */
 #define WINDOW             256
 #define LEARNER_WINDOW     32
 #define PIPELINE           32
@@ -98,7 +98,7 @@ static bool is_absent(const void *context, uint32_t member)
     return member != r->consensus.member && !is_reachable(r, consensus_speaker(r, member));
 }
 
-/* As in process/runtime/messages/frames.c. */
+/* As in rank/runtime/messages/frames.c. */
 // NOLINTNEXTLINE(misc-no-recursion): as deep as the tree
 static void spread(rank *r, uint32_t member, announcement a)
 {

@@ -1,4 +1,4 @@
-/* The shell of the failure detector (process/membership/detect.c), and the kernels that it asks.
+/* The shell of the failure detector (rank/membership/detect.c), and the kernels that it asks.
  * Probes take no time, and are not counted: only silent peers get any. */
 #include "world.h"
 
@@ -6,7 +6,7 @@
 #include <string.h>
 
 #define UNREACHABLE_TIME (270 * MS)   /* of connecting in vain to a kernel that did answer */
-#define RECOVERING_TIME  (2 * SECOND) /* of further silence, as in process/recovery/leader.c */
+#define RECOVERING_TIME  (2 * SECOND) /* of further silence, as in rank/recovery/leader.c */
 
 static bool is_absent(void *context, uint32_t peer)
 {

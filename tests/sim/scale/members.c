@@ -1,5 +1,5 @@
-/* The shells of the recovery core (process/recovery) and of the roll calls for joining and leaving
- * (process/membership/attendance.c). */
+/* The shells of the recovery core (rank/recovery) and of the roll calls for joining and leaving
+ * (rank/membership/attendance.c). */
 #include "world.h"
 
 #include <inttypes.h>

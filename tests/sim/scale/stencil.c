@@ -1,4 +1,4 @@
-/* The job, and the shell of the snapshot core (process/snapshot/core.c). In each step a process
+/* The job, and the shell of the snapshot core (rank/snapshot/core.c). In each step a process
  * sends its value to its neighbours, passes a safe point, receives theirs, and computes. So every
  * channel has a message in every cut. */
 #include "world.h"

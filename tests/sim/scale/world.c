@@ -1,4 +1,4 @@
-/* The ranks, and what each event makes them do (process/runtime/dispatch.c and drive.c). */
+/* The ranks, and what each event makes them do (rank/runtime/dispatch.c and drive.c). */
 #include "world.h"
 
 #include <stdlib.h>

@@ -16,11 +16,11 @@
 #include "../agenda.h"
 #include "../chance.h"
 #include "../seeds.h"
-#include "detector/suspicion/suspicion.h"
-#include "paxos/multi.h"
-#include "recovery/recovery.h"
-#include "recovery/roll_call.h"
-#include "snapshot/chandy_lamport.h"
+#include "protocols/detector/suspicion/suspicion.h"
+#include "protocols/paxos/multi.h"
+#include "protocols/recovery/recovery.h"
+#include "protocols/recovery/roll_call.h"
+#include "protocols/snapshot/chandy_lamport.h"
 
 #define MS     UINT64_C(1000)
 #define SECOND (1000 * MS)

@@ -7,8 +7,8 @@
  *   --lose       a process dies in the middle
  *   --blind      do not look at the core's own invariants */
 #include "../seeds.h"
+#include "protocols/snapshot/chandy_lamport.h"
 #include "simulator.h"
-#include "snapshot/chandy_lamport.h"
 
 #include <inttypes.h>
 #include <string.h>

@@ -6,7 +6,7 @@
 #include "../chance.h"
 #include "simulator.h"
 
-#include "snapshot/chandy_lamport.h"
+#include "protocols/snapshot/chandy_lamport.h"
 
 #include <stddef.h>
 

@@ -6,9 +6,9 @@
 #include "../agenda.h"
 #include "../chance.h"
 #include "../seeds.h"
-#include "detector/suspicion/suspicion.h"
-#include "paxos/multi.h"
-#include "spanning/peers.h"
+#include "protocols/detector/suspicion/suspicion.h"
+#include "protocols/paxos/multi.h"
+#include "protocols/spanning/peers.h"
 
 #define MS        UINT64_C(1000)
 #define HEARTBEAT (33 * MS)

@@ -20,7 +20,7 @@
  * the search for an order would find nothing in the eager ones either. */
 #include "world.h"
 
-#include "history/linear.h"
+#include "extras/tables/history/linear.h"
 
 #include <inttypes.h>
 #include <string.h>

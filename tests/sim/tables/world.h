@@ -18,8 +18,8 @@
 #include "../chance.h"
 #include "../seeds.h"
 
-#include "replication/common/table.h"
-#include "replication/steward.h"
+#include "extras/tables/replication/common/table.h"
+#include "extras/tables/replication/steward.h"
 
 #define TW_REPLICAS  5
 #define TW_CLIENTS   4

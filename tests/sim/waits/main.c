@@ -9,7 +9,7 @@
  *            sending to them */
 #include "../chance.h"
 #include "../seeds.h"
-#include "detector/deadlock.h"
+#include "protocols/detector/deadlock.h"
 
 #include <inttypes.h>
 #include <string.h>

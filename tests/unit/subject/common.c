@@ -1,5 +1,5 @@
-#include "image/agent/agent.h"
 #include "subject.h"
+#include "transparent/image/agent/agent.h"
 
 #include <dlfcn.h>
 

@@ -1,5 +1,5 @@
-#include "image/tree.h"
 #include "subject.h"
+#include "transparent/image/tree.h"
 
 #include <limits.h>
 #include <sys/prctl.h>

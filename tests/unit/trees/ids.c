@@ -1,7 +1,7 @@
 /* The subject of test_tree_ids.c: programs that look at their own identity after a restore. */
 #include "../subject/subject.h"
-#include "image/control.h"
-#include "image/system_call.h"
+#include "transparent/image/control.h"
+#include "transparent/image/system_call.h"
 
 #include <dirent.h>
 #include <dlfcn.h>

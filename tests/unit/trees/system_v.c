@@ -1,6 +1,6 @@
 /* Programs with System V objects, for test_tree_system_v.c. The arguments are a case and a key. */
 #include "../subject/subject.h"
-#include "image/system_call.h"
+#include "transparent/image/system_call.h"
 
 #include <sys/msg.h>
 #include <sys/sem.h>

@@ -8,11 +8,11 @@
  * not do the pairs exchange their signatures, to find out which of them differ. */
 #include "mpi/front/coll/check.h"
 
+#include "foundation/os/rank/site.h"
 #include "mpi/front/coll/schedule.h"
 #include "mpi/front/comm/topology.h"
 #include "mpi/front/finding.h"
 #include "mpi/front/signature.h"
-#include "os/rank/site.h"
 
 #include <inttypes.h>
 #include <stdio.h>

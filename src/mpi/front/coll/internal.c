@@ -1,8 +1,8 @@
 /* Whole collective calls that the front makes for itself. */
 #include "mpi/front/coll/collective.h"
 
+#include "foundation/os/host.h"
 #include "mpi/front/coll/schedule.h"
-#include "os/host.h"
 
 /* A replacement rank must send what its predecessor did, and keep the map that all others have. So
  * the number passes through the record of the setup phase, as a message to the rank itself. */

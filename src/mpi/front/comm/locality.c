@@ -2,11 +2,11 @@
  *
  * Ranks share a socket, a cache or a core if each of them may run only on CPUs of that one. A rank
  * that may run on several is alone. The kernel describes the CPUs in /sys. */
-#include "base/parse.h"
+#include "foundation/base/parse.h"
+#include "foundation/os/file.h"
+#include "foundation/os/host.h"
 #include "mpi/front/coll/collective.h"
 #include "mpi/front/comm/communicator.h"
-#include "os/file.h"
-#include "os/host.h"
 
 #include <sched.h>
 #include <stdio.h>

@@ -1,6 +1,6 @@
 #include "mpi/front/io/aggregator.h"
 
-#include "base/parse.h"
+#include "foundation/base/parse.h"
 #include "mpi/front/coll/placement.h"
 
 #define AGGREGATORS   64 /* at most, without a hint */

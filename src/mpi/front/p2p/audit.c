@@ -1,10 +1,10 @@
 #include "mpi/front/p2p/audit.h"
 
+#include "foundation/os/rank/site.h"
 #include "mpi/front/coll/collective.h"
 #include "mpi/front/coll/schedule.h"
 #include "mpi/front/p2p/message_parts.h"
 #include "mpi/front/types.h"
-#include "os/rank/site.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -15,8 +15,8 @@
 #include "mpi/front/types.h"
 #include "mpi/front/waits.h"
 
-#include "base/invariant.h"
-#include "os/time.h"
+#include "foundation/base/invariant.h"
+#include "foundation/os/time.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -5,11 +5,11 @@
  * It works only while no thread of the program is in a call of MPI or of Cairn. A safe point is
  * such a call, so a snapshot never sees half an order, and what arrives behind a marker is held
  * back from this thread like from any other. */
+#include "foundation/os/thread.h"
+#include "foundation/os/time.h"
 #include "mpi/front/coll/schedule.h"
 #include "mpi/front/rma/window.h"
 #include "mpi/front/types.h"
-#include "os/thread.h"
-#include "os/time.h"
 
 #include <pthread.h>
 #include <string.h>

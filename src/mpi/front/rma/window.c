@@ -1,10 +1,10 @@
 /* Creating and freeing windows, and their properties. */
 #include "mpi/front/rma/window.h"
 
+#include "foundation/os/host.h"
 #include "mpi/front/coll/collective.h"
 #include "mpi/front/coll/schedule.h"
 #include "mpi/front/comm/attribute.h"
-#include "os/host.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -16,9 +16,9 @@
 #ifndef CAIRN_MPI_WINDOW_H
 #define CAIRN_MPI_WINDOW_H
 
+#include "foundation/os/memory/shared.h"
 #include "mpi/front/comm/communicator.h"
 #include "mpi/front/layout.h"
-#include "os/memory/shared.h"
 
 typedef struct segment_head segment_head; /* direct.c */
 

@@ -1,0 +1,211 @@
+#include "command/cli/common.h"
+#include "command/cli/options.h"
+#include "foundation/base/parse.h"
+#include "foundation/rundir/config.h"
+#include "foundation/rundir/paths.h"
+#include "foundation/rundir/state.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+int cairn_cli_fail(const char *command, const cairn_error *error)
+{
+    fprintf(stderr, "cairn: %s: %s\n", command, error->text);
+    return cairn_exit_code(error->status);
+}
+
+void cairn_cli_step(char text[24], uint64_t step)
+{
+    (void)snprintf(text, 24, step == UINT64_MAX ? "-" : "%" PRIu64, step);
+}
+
+json_t *cairn_cli_json_step(uint64_t step)
+{
+    return step == UINT64_MAX ? json_null() : json_integer((json_int_t)step);
+}
+
+int cairn_cli_print_json(const char *command, json_t *value)
+{
+    cairn_error error;
+    int failed =
+        value == NULL || json_dumpf(value, stdout, JSON_INDENT(2)) != 0 || putchar('\n') == EOF || fflush(stdout) != 0;
+
+    json_decref(value);
+    if (failed) {
+        (void)cairn_fail(&error, CAIRN_E_IO, "cannot write the JSON: %s", strerror(errno));
+        return cairn_cli_fail(command, &error);
+    }
+    return CAIRN_EXIT_OK;
+}
+
+bool cairn_cli_number(const char *text, uint64_t max, uint64_t *number)
+{
+    return cairn_take_u64(&text, number) && *text == '\0' && *number >= 1 && *number <= max;
+}
+
+/* A DIR, also if it is called "snapshots" or has a number for a name. */
+static bool is_dir(const char *real)
+{
+    return cairn_rundir_has(real, RUNDIR_RECORD) || cairn_rundir_has(real, RUNDIR_SNAPSHOTS);
+}
+
+static bool is_default_dir(const char *name)
+{
+    return cairn_starts_with(name, "cairn-") && (is_dir(name) || cairn_rundir_is_held(name, false, NULL));
+}
+
+cairn_names cairn_cli_default_dirs(void)
+{
+    const char *const variable = cairn_config_text(CONFIG_DIR);
+    cairn_names dirs = {0};
+
+    if (variable == NULL || variable[0] == '\0') {
+        (void)cairn_dir_list(".", is_default_dir, &dirs, NULL);
+    } else if ((dirs.names = (char **)calloc(1, sizeof *dirs.names)) != NULL) {
+        dirs.names[0] = strdup(variable);
+        dirs.count = dirs.names[0] != NULL;
+    }
+    return dirs;
+}
+
+bool cairn_cli_default_dir(const char *command, char dir[CAIRN_PATH_BYTES])
+{
+    cairn_names dirs = cairn_cli_default_dirs();
+    const size_t count = dirs.count;
+    cairn_pack names = {0};
+
+    for (size_t i = 0; i < count; i++) {
+        cairn_pack_printf(&names, "%s%s", i > 0 ? ", " : "", dirs.names[i]);
+    }
+    if (count == 1) {
+        (void)cairn_path_format(dir, NULL, "%s", dirs.names[0]);
+    } else if (count == 0) {
+        (void)cairn_cli_usage_error(command,
+                                    "no DIR was given, CAIRN_DIR is not set, and there is no run in ./cairn-*");
+    } else {
+        (void)cairn_cli_usage_error(command, "no DIR was given, and there are several runs here: %s",
+                                    cairn_pack_string(&names) != NULL ? (const char *)names.data : "...");
+    }
+    free(names.data);
+    cairn_names_free(&dirs);
+    return count == 1;
+}
+
+static bool is_snapshots_folder(const char *real)
+{
+    return cairn_rundir_match(cairn_path_base(real), RUNDIR_SNAPSHOTS, NULL) && !is_dir(real);
+}
+
+static bool locate(const char *argument, char dir[CAIRN_PATH_BYTES], uint64_t *number)
+{
+    char *real = realpath(argument, NULL);
+    struct stat found;
+    char *slash;
+    bool good = real != NULL && stat(real, &found) == 0 && strlen(real) < CAIRN_PATH_BYTES;
+
+    *number = 0;
+    if (good && !S_ISDIR(found.st_mode)) { /* a file of a snapshot */
+        *strrchr(real, '/') = '\0';
+    }
+    if (good) {
+        (void)snprintf(dir, CAIRN_PATH_BYTES, "%s", argument);
+        slash = strrchr(real, '/');
+        if (slash != NULL && !is_dir(real) && cairn_cli_number(slash + 1, UINT64_MAX, number)) {
+            *slash = '\0';
+            slash = strrchr(real, '/');
+            if (slash != NULL && cairn_rundir_match(slash + 1, RUNDIR_SNAPSHOTS, NULL)) {
+                *slash = '\0';
+                (void)snprintf(dir, CAIRN_PATH_BYTES, "%s", real[0] != '\0' ? real : "/");
+            } else {
+                *number = 0;
+            }
+        }
+    }
+    if (good && *number == 0 && !S_ISDIR(found.st_mode)) {
+        good = false;
+    }
+    if (good && *number == 0 && is_snapshots_folder(real)) {
+        *strrchr(real, '/') = '\0';
+        (void)snprintf(dir, CAIRN_PATH_BYTES, "%s", real[0] != '\0' ? real : "/");
+    }
+    free(real);
+    return good;
+}
+
+bool cairn_cli_locate(const char *command, const char *argument, char dir[CAIRN_PATH_BYTES], uint64_t *number)
+{
+    char record[CAIRN_PATH_BYTES];
+    char name[CAIRN_RUNDIR_NAME_BYTES];
+    uint64_t found = 0;
+    const bool is_located = locate(argument, dir, &found);
+
+    if (found == 0 && !is_dir(argument) &&
+        access(cairn_path_join(record, argument, cairn_rundir_name(name, RUNDIR_COMMIT, 0)), F_OK) == 0) {
+        fprintf(stderr, "cairn: %s: %s is a copy of a snapshot: move it into a directory named snapshots\n", command,
+                argument);
+        return false;
+    }
+    if (is_located && (number != NULL || found == 0)) {
+        if (number != NULL) {
+            *number = found;
+        }
+        return true;
+    }
+    fprintf(stderr, "cairn: %s: %s: %s\n", command, argument,
+            access(argument, F_OK) != 0 ? strerror(errno)
+            : number != NULL            ? "not a run directory or a snapshot"
+                                        : "not a run directory");
+    return false;
+}
+
+int cairn_cli_dir_operand(const char *command, const char *argument, char dir[CAIRN_PATH_BYTES])
+{
+    char default_dir[CAIRN_PATH_BYTES];
+
+    if (argument == NULL && !cairn_cli_default_dir(command, default_dir)) {
+        return CAIRN_EXIT_USAGE;
+    }
+    return cairn_cli_locate(command, argument != NULL ? argument : default_dir, dir, NULL) ? -1 : CAIRN_EXIT_FAILURE;
+}
+
+cairn_status cairn_cli_run_record(const char *dir, cairn_run_record **record, cairn_error *error)
+{
+    cairn_status status = cairn_run_record_read(dir, record, error);
+
+    return status == CAIRN_E_NOT_FOUND ? CAIRN_OK : status;
+}
+
+int cairn_cli_which(const cairn_usage *usage, int argc, char **argv, cli_snapshot *which)
+{
+    char default_dir[CAIRN_PATH_BYTES];
+    uint64_t number = 0;
+
+    *which = (cli_snapshot){.json = false};
+    int code = cairn_cli_parse(usage, argc, argv, which);
+
+    if (code >= 0) {
+        return code;
+    }
+    if (argc - optind > 2) {
+        return cairn_cli_usage_error(usage->name, "expected a DIR, a snapshot's directory, or a DIR and a number");
+    }
+    /* A number alone is a snapshot of the default DIR, unless a file has that name. */
+    const bool has_dir = argc - optind == 2 ||
+                         (argc - optind == 1 &&
+                          (access(argv[optind], F_OK) == 0 || !cairn_cli_number(argv[optind], UINT64_MAX, &number)));
+    if (!has_dir && !cairn_cli_default_dir(usage->name, default_dir)) {
+        return argc == optind ? CAIRN_EXIT_USAGE : CAIRN_EXIT_FAILURE;
+    }
+    if (!cairn_cli_locate(usage->name, has_dir ? argv[optind++] : default_dir, which->dir, &which->number)) {
+        return CAIRN_EXIT_FAILURE;
+    }
+    if (optind < argc && (which->number != 0 || !cairn_cli_number(argv[optind], UINT64_MAX, &which->number))) {
+        return cairn_cli_usage_error(usage->name, "%s: not a snapshot number", argv[optind]);
+    }
+    return -1;
+}

@@ -1,0 +1,109 @@
+/* `cairn rehearse` runs a program several times, each time by `cairn run` with a plan of snapshots
+ * (rank/snapshot/rehearsal.c), and compares the snapshots of equal steps.
+ *
+ *   launch.c    one run, and its snapshots
+ *   compare.c   the named state of two snapshots
+ *   report.c    the result, as text or JSON
+ *   rehearse.c  which runs there are, and what is compared
+ *   command.c   the options and the help */
+#ifndef CAIRN_CLI_REHEARSE_H
+#define CAIRN_CLI_REHEARSE_H
+
+#include "command/cli/common.h"
+#include "command/cli/run/settings.h"
+
+#define NO_STEP      UINT64_MAX /* of event style, and of an option that was not given */
+#define RESTARTS_MAX 2          /* from neighbouring steps, for buffers that alternate */
+
+/* The exit statuses. */
+typedef enum verdict { VERDICT_EXACT = 0, VERDICT_DIFFERS = 1, VERDICT_UNREPEATABLE = 4, VERDICT_UNKNOWN = 5 } verdict;
+
+typedef struct rehearse_settings {
+    run_settings run; /* first, since the options of `cairn run` are stored by their offsets */
+    uint64_t at, until;
+    double seconds;
+    uint32_t restart_ranks;
+    const char *ignore;
+    bool json, keep_files;
+    cairn_strings passed; /* to every `cairn run`: "NAME" or "NAME=VALUE" */
+} rehearse_settings;
+
+/* How one name compares in two snapshots. */
+typedef struct state_result {
+    char name[CAIRN_NAME_MAX + 1];
+    cairn_type type;
+    bool is_bytes;  /* saved by callbacks */
+    bool is_scalar; /* on every rank */
+    bool is_skipped;
+    uint64_t elements, differing;
+    uint32_t ranks; /* on which it differs; 0: it is equal */
+    /* The first difference: of an element, or else of the layout. */
+    uint32_t rank;
+    char element[200], expected[240], found[240];
+    double largest; /* of floating-point values */
+    uint64_t from_step, step;
+} state_result;
+
+typedef struct state_results {
+    state_result *items;
+    size_t count, capacity;
+} state_results;
+
+typedef struct rehearsal {
+    const rehearse_settings *settings;
+    char dir[CAIRN_PATH_BYTES]; /* of all its runs */
+    off_t input_offset;
+
+    verdict verdict;
+    cairn_error reason; /* why nothing can be said, or how the restart has failed; or "" */
+    uint32_t ranks;
+    uint64_t until;
+    uint64_t restarts[RESTARTS_MAX]; /* their steps */
+    uint32_t restart_count;
+    state_results changes; /* from the restarts' steps to the last one, in an undisturbed run */
+    state_results differences;
+} rehearsal;
+
+/* --- launch.c --- */
+typedef struct trial {
+    const char *name; /* of its directory */
+    char plan[200];
+    bool takes_final;
+    const char *from; /* a snapshot, or NULL */
+
+    char dir[CAIRN_PATH_BYTES];
+    int exit_status;
+    char errors[2048];    /* the last lines of its standard error */
+    cairn_entry *entries; /* all in its directory */
+    size_t entry_count;
+    const cairn_commit **snapshots; /* those that it has taken itself, oldest first */
+    size_t count;
+} trial;
+
+/* From now on a signal ends the current run, and CAIRN_E_STOPPED is returned. */
+void rehearse_catch_signals(void);
+int rehearse_caught_signal(void); /* 0: none */
+/* Succeeds whatever the run's exit status is. Free the trial in either case. */
+cairn_status trial_run(const rehearsal *r, trial *t, cairn_error *error);
+void trial_free(const rehearsal *r, trial *t);
+
+/* --- compare.c --- */
+typedef struct snapshot_at {
+    const char *dir;
+    const cairn_commit *commit;
+} snapshot_at;
+
+/* `results` gets an item for each name but Cairn's own. `ignore`: names, separated by commas, or
+ * NULL. */
+cairn_status rehearse_compare(snapshot_at expected, snapshot_at found, const char *ignore, state_results *results,
+                              cairn_error *error);
+state_result *rehearse_find(const state_results *results, const char *name);
+
+/* --- report.c --- */
+/* Returns the exit status. */
+int rehearse_report(const rehearsal *r);
+
+/* --- rehearse.c --- */
+int rehearse(const rehearse_settings *settings);
+
+#endif

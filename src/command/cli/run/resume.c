@@ -1,0 +1,437 @@
+/* `cairn resume`: puts the options that DIR remembers before those of the command line, restores the
+ * working directory, variables and standard input, and then continues as `cairn run`. */
+#include "command/cli/cli.h"
+#include "command/cli/common.h"
+#include "command/cli/run/context.h"
+#include "command/cli/run/remember.h"
+#include "command/supervisor/launcher/program.h"
+#include "command/supervisor/monitor/control.h"
+#include "command/supervisor/record.h"
+#include "foundation/base/array.h"
+#include "foundation/base/parse.h"
+#include "foundation/os/child.h"
+#include "foundation/os/file.h"
+#include "foundation/os/shell.h"
+#include "foundation/rundir/paths.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <unistd.h>
+
+typedef struct resumption {
+    run_settings settings;
+    const char *const *job; /* given after "--"; NULL: the run's own */
+    char dir[CAIRN_PATH_BYTES], quoted_dir[CAIRN_PATH_BYTES];
+    char workdir[CAIRN_PATH_BYTES], hostfile[CAIRN_PATH_BYTES];
+    cairn_run_record *record;
+    cairn_invocation stored;
+    bool is_complete;       /* DIR has more than the arguments in run.json */
+    cairn_strings restored; /* variables, for the announcement */
+    cairn_allocation allocation;
+} resumption;
+
+static CAIRN_PRINTF(2, 3) int report(int exit_status, const char *format, ...)
+{
+    va_list arguments;
+
+    (void)fputs("cairn: resume: ", stderr);
+    va_start(arguments, format);
+    (void)vfprintf(stderr, format, arguments);
+    va_end(arguments);
+    (void)fputc('\n', stderr);
+    return exit_status;
+}
+
+static bool is_given(const resumption *r, const char *option)
+{
+    return cairn_strings_find(&r->settings.given, option) != NULL;
+}
+
+static const char *value_of(const char *item)
+{
+    const char *const equals = item != NULL ? strchr(item, '=') : NULL;
+
+    return equals != NULL ? equals + 1 : NULL;
+}
+
+/* ---------------------------------------------------------------- what DIR knows */
+
+static int read_command_line(resumption *r, int argc, char **argv)
+{
+    const char *operand = NULL;
+    char default_dir[CAIRN_PATH_BYTES];
+    char dir[CAIRN_PATH_BYTES];
+    const int status = run_read_options(&r->settings, argc, argv, &operand);
+
+    if (status != RUN_CONTINUE) {
+        return status;
+    }
+    if (optind < argc && strcmp(argv[optind - 1], "--") != 0) {
+        return cairn_cli_usage_error("resume", "%s: give one DIR, and a job only after --", argv[optind]);
+    }
+    if (operand != NULL && r->settings.run.dir != NULL) {
+        return cairn_cli_usage_error("resume", "give DIR or --dir, not both");
+    }
+    r->job = optind < argc ? (const char *const *)argv + optind : NULL;
+    operand = operand != NULL ? operand : r->settings.run.dir;
+    if (operand == NULL && !cairn_cli_default_dir("resume", default_dir)) {
+        return CAIRN_EXIT_USAGE;
+    }
+    if (!cairn_cli_locate("resume", operand != NULL ? operand : default_dir, dir, NULL) ||
+        realpath(dir, r->dir) == NULL) {
+        return CAIRN_EXIT_FAILURE;
+    }
+    (void)cairn_shell_quote(r->quoted_dir, sizeof r->quoted_dir, dir);
+    return RUN_CONTINUE;
+}
+
+static bool is_recorded_job(const resumption *r, const char *const *job)
+{
+    return cairn_identity_same_arguments(&(cairn_identity){.job = job}, r->record);
+}
+
+/* An earlier release and plain mpirun leave only run.json. */
+static cairn_status use_record(resumption *r, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    cairn_invocation_free(&r->stored);
+    for (uint32_t i = 0; i < r->record->argument_count; i++) {
+        cairn_strings_add(&r->stored.job, "%s", r->record->arguments[i]);
+    }
+    if (r->record->transparent > 0) {
+        cairn_strings_add(&r->stored.options, "transparent");
+    }
+    (void)cairn_rundir_path(path, r->dir, RUNDIR_RECORD, NULL);
+    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOFOLLOW);
+    const cairn_status status = cairn_invocation_check_author(fd, path, error);
+    cairn_close(&fd);
+    return status == CAIRN_OK && (r->stored.job.count == 0 || r->stored.job.has_failed)
+               ? cairn_fail(error, CAIRN_E_CORRUPT, "%s names no program", path)
+               : status;
+}
+
+static int load(resumption *r)
+{
+    cairn_pack job = {0};
+    cairn_error error;
+    cairn_status status = cairn_run_record_read(r->dir, &r->record, &error);
+
+    if (status != CAIRN_OK) {
+        return status == CAIRN_E_NOT_FOUND ? report(CAIRN_EXIT_FAILURE, "%s holds no run", r->quoted_dir)
+                                           : cairn_cli_fail("resume", &error);
+    }
+    status = cairn_invocation_read(r->dir, &r->stored, &error);
+    r->is_complete = status == CAIRN_OK && is_recorded_job(r, (const char *const *)r->stored.job.items);
+    if (!r->is_complete && (status == CAIRN_OK || status == CAIRN_E_NOT_FOUND)) {
+        status = use_record(r, &error);
+    }
+    if (status == CAIRN_OK) {
+        return RUN_CONTINUE;
+    }
+    cairn_shell_join(&job, (const char *const *)r->record->arguments);
+    (void)report(0, "%s, so its command is not executed. To resume the run yourself: %s run --dir %s [OPTIONS] -- %s",
+                 error.text, cairn_program_name(), r->quoted_dir, cairn_shell_text(&job));
+    free(job.data);
+    return status == CAIRN_E_ACCESS ? CAIRN_EXIT_USAGE : cairn_exit_code(status);
+}
+
+/* Slurm starts a requeued job with the same command, which must not give up its work again. */
+static int skip_repeated_options(resumption *r)
+{
+    const char *const job = getenv("SLURM_JOB_ID");
+
+    if (cairn_slurm_was_requeued() && job != NULL && r->stored.slurm_job != NULL &&
+        strcmp(job, r->stored.slurm_job) == 0) {
+        for (const char *const *name = CAIRN_ARGV("start-over", "from", "from-finished", "kill"); *name != NULL;
+             name++) {
+            cairn_strings_remove(&r->settings.given, *name);
+        }
+    }
+    return RUN_CONTINUE;
+}
+
+static bool begins_elsewhere(const resumption *r)
+{
+    return is_given(r, "start-over") || is_given(r, "from") || is_given(r, "from-finished");
+}
+
+static int check_state(resumption *r)
+{
+    const char *const from = value_of(cairn_strings_find(&r->settings.given, "from"));
+    const char *const cairn = cairn_program_name();
+
+    if (from != NULL && from[strspn(from, "0123456789")] != '\0') {
+        return report(CAIRN_EXIT_USAGE,
+                      "--from %s: not a snapshot number. To begin a new run from it: %s run --dir NEW "
+                      "--from %s -- PROGRAM ARGS",
+                      from, cairn, from);
+    }
+    if (begins_elsewhere(r)) {
+        return RUN_CONTINUE;
+    }
+    if (r->job != NULL && !is_recorded_job(r, r->job)) {
+        return report(CAIRN_EXIT_USAGE,
+                      "other arguments make a new run: add --from-finished or --start-over, or use "
+                      "`%s run --dir NEW --from %s`",
+                      cairn, r->quoted_dir);
+    }
+    if (r->record->finished) {
+        return report(CAIRN_EXIT_OK,
+                      "the run in %s is finished: not started again. --from N goes back to a snapshot, --start-over "
+                      "runs it again%s",
+                      r->quoted_dir,
+                      r->record->transparent > 0 ? "" : ", and --from-finished -- PROGRAM ARGS extends it");
+    }
+    if (!r->is_complete && r->record->local != NULL && !is_given(r, "local")) {
+        return report(CAIRN_EXIT_USAGE,
+                      "the run has local snapshots, but DIR does not know its options: add --local %s "
+                      "and --interval local=TIME",
+                      r->record->local);
+    }
+    return RUN_CONTINUE;
+}
+
+/* ---------------------------------------------------------------- the options */
+
+static int apply_without(resumption *r)
+{
+    for (size_t i = 0; i < r->settings.given.count; i++) {
+        const char *name = r->settings.given.items[i];
+
+        if (!cairn_take_text(&name, "without=")) {
+            continue;
+        }
+        const cairn_usage_row *const row = run_find_option(name + strspn(name, "-"));
+        if (row == NULL && !run_is_remembered_variable(name)) {
+            return cairn_cli_usage_error("resume", "--without %s: not an option, nor a variable that is remembered",
+                                         name);
+        }
+        cairn_strings_remove(row != NULL ? &r->stored.options : &r->stored.environment, row != NULL ? row->name : name);
+    }
+    return RUN_CONTINUE;
+}
+
+static bool has_number(const char *item, uint64_t number)
+{
+    return number > 0 && cairn_leading_u64(value_of(item), 0) == number;
+}
+
+static void drop_thread_counts(cairn_invocation *stored)
+{
+    char name[64];
+
+    if (cairn_leading_u64(getenv("SLURM_CPUS_PER_TASK"), 0) == stored->slurm_cpus_per_task) {
+        return;
+    }
+    for (size_t i = stored->environment.count; i-- > 0;) {
+        const char *const variable = stored->environment.items[i];
+
+        if (strstr(variable, "_NUM_THREADS=") != NULL && has_number(variable, stored->slurm_cpus_per_task)) {
+            (void)snprintf(name, sizeof name, "%s", variable);
+            cairn_strings_remove(&stored->environment, name);
+            i = i < stored->environment.count ? i : stored->environment.count;
+        }
+    }
+}
+
+static uint32_t ranks_of_newest_snapshot(const resumption *r)
+{
+    const uint64_t number = cairn_restart_point_of(r->dir, r->record->run).snapshot;
+    cairn_commit *commit = NULL;
+    const uint32_t ranks =
+        number > 0 && cairn_store_read(r->dir, number, &commit, NULL) == CAIRN_OK ? commit->count : 0;
+
+    cairn_store_free(commit);
+    return ranks;
+}
+
+/* This is probably a login node. */
+static int refuse_outside_allocation(const resumption *r)
+{
+    const uint64_t tasks = r->is_complete ? r->stored.slurm_tasks : ranks_of_newest_snapshot(r);
+    char path[CAIRN_PATH_BYTES];
+    char script[CAIRN_PATH_BYTES];
+
+    (void)cairn_shell_quote(script, sizeof script, cairn_find_resume_script(path));
+    return report(CAIRN_EXIT_USAGE,
+                  "the run was in a Slurm allocation, and this is none. Give -n to run it here, or submit it with "
+                  "your other options of sbatch: sbatch --ntasks=%" PRIu64 " %s %s",
+                  tasks > 0 ? tasks : 1, script, r->quoted_dir);
+}
+
+/* Hosts, and numbers that were those of an allocation, mean nothing outside of it. */
+static int leave_allocation(resumption *r)
+{
+    cairn_invocation *const stored = &r->stored;
+    const char *const nodes = r->allocation.nodes.count > 0 ? getenv("SLURM_JOB_NODELIST") : NULL;
+    const bool was_allocated = r->is_complete ? stored->slurm_nodes != NULL : cairn_rundir_has(r->dir, RUNDIR_HOSTS);
+
+    drop_thread_counts(stored);
+    if (nodes == NULL ? !was_allocated
+                      : stored->slurm_nodes != NULL && strcmp(nodes, stored->slurm_nodes) == 0 &&
+                            r->allocation.ranks == stored->slurm_tasks) {
+        return RUN_CONTINUE;
+    }
+    if (nodes == NULL && !is_given(r, "processes") && !is_given(r, "hostfile")) {
+        return refuse_outside_allocation(r);
+    }
+    const char *const arguments = value_of(cairn_strings_find(&stored->options, "mpirun-args"));
+    if (arguments != NULL && !is_given(r, "mpirun-args") &&
+        (strstr(arguments, "host") != NULL || strstr(arguments, "-H") != NULL || strstr(arguments, "file") != NULL)) {
+        return report(CAIRN_EXIT_USAGE,
+                      "--mpirun-args '%s' may name hosts of the earlier start: give it anew, or --without mpirun-args",
+                      arguments);
+    }
+    cairn_strings_remove(&stored->options, "hostfile");
+    if (has_number(cairn_strings_find(&stored->options, "processes"), stored->slurm_tasks)) {
+        cairn_strings_remove(&stored->options, "processes");
+    }
+    if (nodes == NULL) {
+        cairn_strings_remove(&stored->options, "launcher");
+        cairn_strings_remove(&stored->options, "srun-args");
+    }
+    return RUN_CONTINUE;
+}
+
+/* Returns 0 for the default of `cairn run`, which outside Slurm would depend on this host's cores. */
+static uint32_t default_ranks(const resumption *r)
+{
+    if (r->record->transparent > 0 && !is_given(r, "start-over")) {
+        return r->record->transparent;
+    }
+    if (r->allocation.nodes.count > 0) {
+        return 0;
+    }
+    return r->is_complete ? (uint32_t)r->stored.ranks : ranks_of_newest_snapshot(r);
+}
+
+static int merge_options(resumption *r)
+{
+    cairn_strings *const stored = &r->stored.options;
+    cairn_strings given = r->settings.given;
+    int status = RUN_CONTINUE;
+
+    for (size_t i = 0; i < given.count; i++) {
+        cairn_strings_remove(stored, given.items[i]);
+    }
+    for (size_t i = 0; i < given.count; i++) {
+        if (run_find_option(given.items[i]) != NULL) {
+            cairn_strings_add(stored, "%s", given.items[i]);
+        }
+    }
+    cairn_strings_free(&given);
+    r->settings = run_default_settings(&cairn_resume_usage);
+    for (size_t i = 0; status == RUN_CONTINUE && i < stored->count; i++) {
+        const cairn_usage_row *const row = run_find_option(stored->items[i]);
+        const char *const value = value_of(stored->items[i]);
+
+        status = row != NULL && (value != NULL) == (row->value != NULL)
+                     ? run_take_option(&r->settings, row, value)
+                     : report(CAIRN_EXIT_USAGE, "the run has --%s, which this Cairn does not know", stored->items[i]);
+    }
+    cairn_run_options *const options = &r->settings.run;
+    options->dir = r->dir;
+    options->job = r->job != NULL ? r->job : (const char *const *)r->stored.job.items;
+    options->ranks = options->ranks > 0 ? options->ranks : default_ranks(r);
+    options->keeps_finished = !begins_elsewhere(r);
+    if (options->hostfile != NULL && cairn_path_absolute(r->hostfile, options->hostfile, NULL) == CAIRN_OK) {
+        options->hostfile = r->hostfile;
+    }
+    return stored->has_failed ? report(CAIRN_EXIT_FAILURE, "no memory") : status;
+}
+
+static void announce(const resumption *r)
+{
+    const cairn_strings *const options = &r->settings.given;
+    cairn_pack line = {0};
+
+    for (size_t i = 0; i < r->restored.count; i++) {
+        cairn_pack_printf(&line, "%.*s=", (int)strcspn(r->restored.items[i], "="), r->restored.items[i]);
+        cairn_shell_join(&line, CAIRN_ARGV(value_of(r->restored.items[i])));
+        cairn_pack_printf(&line, " ");
+    }
+    cairn_pack_printf(&line, "cairn run");
+    for (size_t i = 0; i < options->count; i++) {
+        const char *const value = value_of(options->items[i]);
+
+        cairn_pack_printf(&line, " --%.*s%s", (int)strcspn(options->items[i], "="), options->items[i],
+                          value != NULL ? " " : "");
+        cairn_shell_join(&line, CAIRN_ARGV(value));
+    }
+    cairn_pack_printf(&line, " -- ");
+    cairn_shell_join(&line, r->settings.run.job);
+    (void)report(0, "in %s: %s", r->workdir, cairn_shell_text(&line));
+    free(line.data);
+}
+
+static int restore_context(resumption *r)
+{
+    cairn_run_options *const options = &r->settings.run;
+    cairn_error error;
+
+    if (!r->is_complete) {
+        (void)report(0, "%s has only the run's arguments: its options are those given here, and are remembered",
+                     r->quoted_dir);
+    }
+    if (chdir(r->workdir) != 0 || setenv("PWD", r->workdir, 1) != 0) {
+        return report(CAIRN_EXIT_USAGE, "the run's working directory %s: %s: give another with --workdir", r->workdir,
+                      strerror(errno));
+    }
+    resume_variables(&r->stored, &r->restored);
+    options->program = r->job == NULL ? resume_program(&r->stored) : NULL;
+    if (resume_input(r->dir, &r->stored, r->record, options, &error) != CAIRN_OK) {
+        return report(CAIRN_EXIT_USAGE, "%s", error.text);
+    }
+    if (!options->quiet) {
+        announce(r);
+    }
+    return RUN_CONTINUE;
+}
+
+static int choose_workdir(resumption *r)
+{
+    const char *const given = r->settings.workdir;
+    cairn_error error;
+
+    if (given != NULL || !r->is_complete) {
+        return realpath(given != NULL ? given : ".", r->workdir) != NULL
+                   ? RUN_CONTINUE
+                   : report(CAIRN_EXIT_USAGE, "--workdir %s: %s", given != NULL ? given : ".", strerror(errno));
+    }
+    return resume_workdir(r->dir, &r->stored, r->workdir, &error) == CAIRN_OK
+               ? RUN_CONTINUE
+               : report(CAIRN_EXIT_USAGE, "%s", error.text);
+}
+
+static int read_allocation(resumption *r)
+{
+    cairn_error error;
+
+    return cairn_allocation_read(&r->allocation, &error) == CAIRN_OK ? RUN_CONTINUE
+                                                                     : report(CAIRN_EXIT_USAGE, "%s", error.text);
+}
+
+int cairn_cli_resume(int argc, char **argv)
+{
+    static int (*const steps[])(resumption *) = {load,           skip_repeated_options, check_state,
+                                                 apply_without,  read_allocation,       leave_allocation,
+                                                 choose_workdir, merge_options,         restore_context};
+    resumption r = {.settings = run_default_settings(&cairn_resume_usage)};
+
+    cairn_control_prepare(); /* checking a large input takes a while */
+    int status = read_command_line(&r, argc, argv);
+    for (size_t i = 0; status == RUN_CONTINUE && i < CAIRN_COUNT_OF(steps); i++) {
+        status = steps[i](&r);
+    }
+    if (status == RUN_CONTINUE) {
+        status = run_start(&r.settings);
+    }
+    cairn_strings_free(&r.settings.given);
+    cairn_strings_free(&r.restored);
+    cairn_allocation_free(&r.allocation);
+    cairn_invocation_free(&r.stored);
+    cairn_run_record_free(r.record);
+    return status;
+}

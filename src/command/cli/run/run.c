@@ -1,0 +1,379 @@
+/* `cairn run`: checks and completes the settings, and calls the supervisor. */
+#include "command/cli/cli.h"
+#include "command/cli/common.h"
+#include "command/cli/run/remember.h"
+#include "command/supervisor/launcher/launcher.h"
+#include "command/supervisor/restart/origin.h"
+#include "command/supervisor/supervisor.h"
+#include "foundation/base/array.h"
+#include "foundation/base/parse.h"
+#include "foundation/base/text.h"
+#include "foundation/os/cpu/cores.h"
+#include "foundation/os/shell.h"
+#include "foundation/rundir/config.h"
+#include "protocols/snapshot/interval.h"
+
+#include <errno.h>
+
+#define CONTINUE       RUN_CONTINUE
+#define DIR_HEADROOM   128 /* for the names of the files in DIR */
+#define LOCAL_PATH_MAX 3000
+#define REFUSE(...)    cairn_cli_usage_error(line->settings.usage->name, __VA_ARGS__)
+#define FINAL_FROM_MAX UINT64_C(1000000000000000)
+
+/* The settings, and the storage to which they point. */
+typedef struct command_line {
+    run_settings settings;
+    char dir[CAIRN_PATH_BYTES];
+    char resume_command[3 * CAIRN_PATH_BYTES];
+    cairn_invocation invocation;
+    char **resume_arguments;
+    cairn_origin origin;
+    bool implies_undo_files;
+} command_line;
+
+static bool is_one_of(const char *word, const char *const *words)
+{
+    while (*words != NULL && strcmp(word, *words) != 0) {
+        words++;
+    }
+    return *words != NULL;
+}
+
+static int resolve_job(command_line *line)
+{
+    const run_settings *const settings = &line->settings;
+    cairn_run_options *const options = &line->settings.run;
+
+    if (options->job[0] == NULL) {
+        return REFUSE("the job is missing: %s run [OPTIONS] -- JOB [ARGS]", cairn_program_name());
+    }
+    if (settings->resume_with != NULL && (line->resume_arguments = cairn_shell_split(settings->resume_with)) == NULL) {
+        return REFUSE("--resume-with %s: a quote is not closed", settings->resume_with);
+    }
+    options->resume_arguments = (const char *const *)line->resume_arguments;
+    if (is_one_of(":", options->job) || (line->resume_arguments != NULL && is_one_of(":", options->resume_arguments))) {
+        return REFUSE("the job has an argument ':', which mpirun takes for the start of another program");
+    }
+    if (settings->mpi != NULL) {
+        options->preload = strcmp(settings->mpi, "auto") == 0  ? CAIRN_PRELOAD_AUTO
+                           : strcmp(settings->mpi, "yes") == 0 ? CAIRN_PRELOAD_YES
+                                                               : CAIRN_PRELOAD_NO;
+    }
+    return CONTINUE;
+}
+
+static int resolve_dir(command_line *line)
+{
+    cairn_run_options *const options = &line->settings.run;
+    char named_after_job[CAIRN_PATH_BYTES];
+    const char *const given = options->dir != NULL ? options->dir : named_after_job;
+    cairn_error error;
+
+    (void)cairn_path_format(named_after_job, NULL, "cairn-%s", cairn_path_base(options->job[0]));
+    if (given[0] == '\0') {
+        return REFUSE("--dir '': the name is empty");
+    }
+    if (cairn_path_absolute(line->dir, given, &error) != CAIRN_OK) {
+        return REFUSE("--dir: %s", error.text);
+    }
+    options->dir = line->dir;
+    return strlen(line->dir) + DIR_HEADROOM > sizeof line->dir ? REFUSE("--dir %s: the path is too long", given)
+                                                               : CONTINUE;
+}
+
+static int resolve_from(command_line *line)
+{
+    cairn_run_options *const options = &line->settings.run;
+    const char *const from = options->from;
+
+    if (from == NULL) {
+        return CONTINUE;
+    }
+    if (options->from_finished) {
+        return REFUSE("--from and --from-finished name different snapshots: choose one");
+    }
+    if (from[strspn(from, "0123456789")] != '\0') {
+        return CONTINUE;
+    }
+    options->from = NULL;
+    if (!cairn_cli_number(from, INT64_MAX, &options->back_to)) {
+        return REFUSE("--from '%s': must be a snapshot's number or directory, or a run directory", from);
+    }
+    return options->start_over ? REFUSE("--from %s goes back in the run that --start-over discards: choose one", from)
+                               : CONTINUE;
+}
+
+/* A rehearsal restarts over its own files, and does not roll them back. */
+static int follow_origin(command_line *line)
+{
+    cairn_run_options *const options = &line->settings.run;
+
+    line->origin = cairn_origin_of(options);
+    line->implies_undo_files =
+        line->origin.undo_files && !options->undo_files && !options->transparent && !cairn_config_is_set(CONFIG_PLAN);
+    if (line->implies_undo_files) {
+        options->undo_files = true;
+        fprintf(stderr, "cairn: %s: the snapshot was taken with --undo-files, so this run has that option too\n",
+                line->settings.usage->name);
+    }
+    return CONTINUE;
+}
+
+/* In an allocation the user has chosen the number, as that of its tasks. */
+static int choose_ranks(command_line *line)
+{
+    cairn_run_options *const options = &line->settings.run;
+    const cairn_origin *const origin = &line->origin;
+
+    if (options->allocation.nodes.count > 0) {
+        options->ranks = options->allocation.ranks;
+        return CONTINUE;
+    }
+    options->ranks = origin->ranks > 0 ? origin->ranks : options->cores;
+    options->has_rank_per_core = origin->ranks == 0;
+    return origin->was_allocated && options->hostfile == NULL && options->ranks > options->cores
+               ? REFUSE("the snapshot has %u ranks from a Slurm allocation, and this is none: give -n", options->ranks)
+               : CONTINUE;
+}
+
+static int resolve_launcher(command_line *line)
+{
+    const run_settings *const settings = &line->settings;
+    cairn_run_options *const options = &line->settings.run;
+    const struct {
+        const cairn_launcher *launcher;
+        const char *arguments;
+    } choices[] = {{&cairn_mpirun, settings->mpirun_args}, {&cairn_srun, settings->srun_args}};
+    cairn_error error;
+
+    for (size_t i = 0; i < CAIRN_COUNT_OF(choices); i++) {
+        const char *const name = choices[i].launcher->name;
+
+        if (strcmp(name, settings->launcher) == 0) {
+            options->launcher = choices[i].launcher;
+            options->launcher_arguments = choices[i].arguments;
+        } else if (choices[i].arguments != NULL) {
+            return REFUSE("--%s-args is for --launcher %s", name, name);
+        }
+    }
+    options->in_place = options->spares != NO_SPARES;
+    options->spares = options->in_place ? options->spares : 0;
+    if (options->survive && options->in_place) {
+        return REFUSE("--survive and --spares are different recovery modes: choose one");
+    }
+    if (options->hostfile != NULL && cairn_hostfile_check(options->hostfile, &error) != CAIRN_OK) {
+        return REFUSE("--hostfile %s", error.text);
+    }
+    if ((options->hostfile == NULL && cairn_allocation_read(&options->allocation, &error) != CAIRN_OK) ||
+        (options->launcher->check != NULL && options->launcher->check(options, &error) != CAIRN_OK)) {
+        return REFUSE("%s", error.text);
+    }
+    options->cores = cairn_cpu_cores();
+    return options->ranks == 0 ? choose_ranks(line) : CONTINUE;
+}
+
+static int check_snapshots(command_line *line)
+{
+    const cairn_run_options *const options = &line->settings.run;
+    const bool has_copies = options->copies != NULL && strcmp(options->copies, "none") != 0;
+    cairn_intervals intervals = {.local = -1, .memory = -1};
+    uint32_t group_size;
+
+    if (options->interval != NULL && !cairn_intervals_parse(options->interval, &intervals)) {
+        return REFUSE("--interval %s: must be a time such as 90 or 10m, auto, off, or a list of shared=TIME, "
+                      "local=TIME, memory=TIME and (with local) flush=TIME",
+                      options->interval);
+    }
+    if (options->local != NULL && (options->local[0] != '/' || strlen(options->local) >= LOCAL_PATH_MAX)) {
+        return REFUSE("--local %s: must be an absolute path", options->local);
+    }
+    if ((intervals.local >= 0) != (options->local != NULL)) {
+        return REFUSE("--local PATH and --interval local=SECONDS need each other");
+    }
+    if (has_copies && !cairn_copies_kind(options->copies, &group_size)) {
+        return REFUSE("--copies %s: must be partner, xor, xor=G (2 to 16) or none", options->copies);
+    }
+    if (has_copies && (!options->in_place || options->ranks < 2)) {
+        return REFUSE("--copies %s needs --spares and at least two ranks", options->copies);
+    }
+    if (options->final_snapshot && options->no_copy) {
+        return REFUSE("--no-copy does not work with --final-snapshot, which keeps a copy of the last safe point");
+    }
+    if (has_copies && options->no_copy) {
+        return REFUSE("--no-copy does not work with --copies %s, which keeps copies in memory", options->copies);
+    }
+    if (intervals.memory >= 0 && !has_copies) {
+        return REFUSE("--interval %s: snapshots in memory need --copies partner or xor", options->interval);
+    }
+    return CONTINUE;
+}
+
+/* Returns an option of the launcher that acts on the ranks' standard streams, or NULL. */
+static const char *find_stream_option(char *const *arguments)
+{
+    static const char *const names[] = {
+        "output", "output-filename", "tag-output", "timestamp-output", "xml", "xterm", "stdin", "label", "input", NULL};
+    char name[32];
+
+    for (; arguments != NULL && *arguments != NULL; arguments++) {
+        const char *const word = *arguments + strspn(*arguments, "-");
+
+        (void)snprintf(name, sizeof name, "%.*s", (int)strcspn(word, "="), word);
+        if (word != *arguments && (is_one_of(name, names) || is_one_of(*arguments, CAIRN_ARGV("-l", "-o", "-i")))) {
+            return *arguments;
+        }
+    }
+    return NULL;
+}
+
+static int check_streams(const command_line *line, const char *mode)
+{
+    const cairn_run_options *const options = &line->settings.run;
+    char **const arguments =
+        cairn_shell_split_leniently(options->launcher_arguments != NULL ? options->launcher_arguments : "");
+    const char *const option = find_stream_option(arguments);
+    const int status = option == NULL
+                           ? CONTINUE
+                           : REFUSE("%s's %s does not work with %s: %s through DIR, which "
+                                    "has a file for each rank's output",
+                                    options->launcher->name, option, mode,
+                                    options->transparent ? "standard input and output go" : "standard output goes");
+    free(arguments);
+    return status;
+}
+
+static int check_undo_files(command_line *line)
+{
+    cairn_run_options *const options = &line->settings.run;
+
+    options->undo_files = options->undo_files && !options->transparent; /* that includes it */
+    if (!options->undo_files) {
+        return CONTINUE;
+    }
+    if (options->survive) {
+        return REFUSE("--survive does not work with --undo-files: nothing rolls back when a rank is lost");
+    }
+    if (options->in_place) {
+        return REFUSE("--spares does not work with --undo-files: the surviving ranks cannot take back the files that "
+                      "they have opened and closed since the snapshot. Without --spares the job is relaunched");
+    }
+    return check_streams(line, "--undo-files");
+}
+
+static int check_transparent(command_line *line)
+{
+    const cairn_run_options *const options = &line->settings.run;
+    bool kills_by_progress = false;
+
+    if (!options->transparent) {
+        return options->ignore_cpu_features ? REFUSE("--ignore-cpu-features is for --transparent") : CONTINUE;
+    }
+    for (uint32_t i = 0; i < options->kill_count; i++) {
+        kills_by_progress = kills_by_progress || options->kills[i].is_percent;
+    }
+    const struct {
+        bool is_given;
+        const char *option, *reason;
+    } conflicts[] = {
+        {options->survive, "--survive", "an MPI program cannot continue without a rank; use --spares"},
+        {options->watch != NULL, "--watch", "Cairn does not see what the program waits for"},
+        {options->wait_timeout > 0, "--wait-timeout", "Cairn does not see what the program waits for"},
+        {options->hang_timeout > 0, "--hang-timeout", "Cairn cannot tell a hang from a long computation"},
+        {options->no_copy, "--no-copy", "a process image is always copied first"},
+        {options->final_snapshot, "--final-snapshot", "a saved process cannot be given more steps"},
+        {options->costs, "--costs", "messages within a host are not counted"},
+        {kills_by_progress, "--kill RANK@PERCENT%", "the program reports no progress; use RANK@SECONDS"},
+        {line->settings.mpi != NULL, "--mpi", "the program's MPI calls always go through Cairn"},
+        {options->resume_arguments != NULL, "--resume-with", "a restored program keeps its arguments"},
+        {options->from != NULL, "--from PATH", "a new run cannot begin with the processes of another"},
+        {options->from_finished, "--from-finished", "a new run cannot begin with the processes of another"},
+    };
+    for (size_t i = 0; i < CAIRN_COUNT_OF(conflicts); i++) {
+        if (conflicts[i].is_given) {
+            return REFUSE("%s does not work with --transparent: %s", conflicts[i].option, conflicts[i].reason);
+        }
+    }
+    return check_streams(line, "--transparent");
+}
+
+static int check_others(command_line *line)
+{
+    const cairn_run_options *const options = &line->settings.run;
+
+    if (options->final_from != NULL && !cairn_parse_u64(options->final_from, 0, FINAL_FROM_MAX, &(uint64_t){0})) {
+        return REFUSE("--final-from %s: must be a step, from 0 to 10^15", options->final_from);
+    }
+    if (options->final_from != NULL && !options->final_snapshot && !cairn_config_flag(CONFIG_FINAL_SNAPSHOT)) {
+        return REFUSE("--final-from is for --final-snapshot");
+    }
+    if (options->watch != NULL && !cairn_watch_parse(options->watch).deadlock) {
+        return REFUSE("--watch %s: must be " CAIRN_WATCH_EXPECTED, options->watch);
+    }
+    if (options->json && !options->costs) {
+        return REFUSE("--json is for --costs");
+    }
+    if (options->trace_size > 0 && !options->trace && !cairn_config_is_set(CONFIG_TRACE)) {
+        return REFUSE("--trace-size is for --trace");
+    }
+    for (uint32_t i = 0; i < options->kill_count; i++) {
+        if (options->kills[i].rank >= options->ranks) {
+            return REFUSE("--kill: there is no rank %u; the ranks are 0 to %u", options->kills[i].rank,
+                          options->ranks - 1);
+        }
+    }
+    return CONTINUE;
+}
+
+static int describe(command_line *line)
+{
+    cairn_run_options *const options = &line->settings.run;
+    char dir[CAIRN_PATH_BYTES];
+    cairn_error error;
+
+    (void)cairn_shell_quote(dir, sizeof dir, options->dir);
+    (void)snprintf(line->resume_command, sizeof line->resume_command, "%s resume %s", cairn_program_name(), dir);
+    options->resume_command = line->resume_command;
+    options->invocation = &line->invocation;
+    if (!run_describe(&line->settings, &line->invocation)) {
+        (void)cairn_fail_errno(&error, errno, "the working directory", "get its path");
+        return cairn_cli_fail(line->settings.usage->name, &error);
+    }
+    if (line->implies_undo_files) {
+        cairn_strings_add(&line->invocation.options, "undo-files");
+    }
+    return CONTINUE;
+}
+
+int run_start(const run_settings *settings)
+{
+    static int (*const steps[])(command_line *) = {
+        resolve_job,     resolve_dir,       resolve_from,     follow_origin, resolve_launcher,
+        check_snapshots, check_transparent, check_undo_files, check_others,  describe};
+    command_line line = {.settings = *settings};
+    int status = CONTINUE;
+
+    for (size_t i = 0; status == CONTINUE && i < CAIRN_COUNT_OF(steps); i++) {
+        status = steps[i](&line);
+    }
+    if (status == CONTINUE) {
+        status = cairn_supervise(&line.settings.run);
+    }
+    cairn_allocation_free(&line.settings.run.allocation);
+    cairn_invocation_free(&line.invocation);
+    free(line.resume_arguments);
+    return status;
+}
+
+int cairn_cli_run(int argc, char **argv)
+{
+    run_settings settings = run_default_settings(&cairn_run_usage);
+    int status = run_read_options(&settings, argc, argv, NULL);
+
+    if (status == CONTINUE) {
+        settings.run.job = (const char *const *)argv + optind;
+        status = run_start(&settings);
+    }
+    cairn_strings_free(&settings.given);
+    return status;
+}

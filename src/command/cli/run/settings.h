@@ -1,0 +1,34 @@
+/* The command line of `cairn run` and `cairn resume`, as the table in usage.c stores it. */
+#ifndef CAIRN_CLI_RUN_SETTINGS_H
+#define CAIRN_CLI_RUN_SETTINGS_H
+
+#include "command/supervisor/options.h"
+#include "foundation/usage/usage.h"
+
+#define RUN_CONTINUE (-1)       /* instead of an exit status */
+#define NO_SPARES    UINT32_MAX /* differs from --spares 0 */
+
+enum { OPTION_KILL = 256, OPTION_WITHOUT }; /* the table does not store these, since they may be repeated */
+
+typedef struct run_settings {
+    cairn_run_options run;
+    /* Options that run.c converts for the supervisor. */
+    const char *mpi, *resume_with;
+    const char *launcher, *mpirun_args, *srun_args;
+    const char *workdir;
+
+    const cairn_usage *usage; /* of the command */
+    cairn_strings given;      /* all options in their order, as "NAME" or "NAME=VALUE"; the caller frees it */
+} run_settings;
+
+run_settings run_default_settings(const cairn_usage *usage);
+
+/* These return RUN_CONTINUE, or an exit status. */
+/* Reads options up to argv[optind]. With `operand`, one operand may stand among them. */
+int run_read_options(run_settings *settings, int argc, char **argv, const char **operand);
+int run_take_option(run_settings *settings, const cairn_usage_row *row, const char *value);
+
+/* Checks the settings, and runs their job. Returns the exit status. */
+int run_start(const run_settings *settings);
+
+#endif

@@ -1,0 +1,246 @@
+/* The options and the help of `cairn run` and `cairn resume`. */
+#include "command/cli/cli.h"
+#include "command/cli/run/settings.h"
+#include "protocols/trace/trace.h"
+
+/* Rows that store into a field of cairn_run_options. */
+#define FLAG(name, field, help)               USAGE_BOOL(name, 0, run_settings, run.field, help)
+#define STRING(name, field, value, is, help)  USAGE_STRING(name, 0, run_settings, run.field, value, is, help)
+#define WORD(name, field, value, words, help) USAGE_WORD(name, 0, run_settings, run.field, value, words, help)
+#define INTEGER(name, field, value, min, max, help)                                                                    \
+    USAGE_UNSIGNED(name, 0, run_settings, run.field, value, min, max, help)
+#define TIME(name, field, min, max, help) USAGE_TIME(name, 0, run_settings, run.field, min, max, help)
+/* A string of which the shell offers some values, and that run.c checks. */
+#define PATTERN(name, field, value_, words_, help_)                                                                    \
+    USAGE_TYPED(STRING, name, 0, run_settings, run.field, .value = (value_), .words = (words_), .is_open = true,       \
+                .help = (help_))
+
+#define RESUME_ROWS 3 /* the first ones, which `cairn run` does not have */
+
+static const cairn_usage_row rows[] = {
+    USAGE_STRING("workdir", 0, run_settings, workdir, "PATH", USAGE_DIRECTORY,
+                 "run the job in this working directory from now on"),
+    USAGE_OPTION("without", 0, OPTION_WITHOUT, "NAME", USAGE_TEXT,
+                 "forget a remembered option or variable, as in --without trace; may be repeated"),
+    USAGE_HEADING("Options of cairn run"),
+
+    USAGE_UNSIGNED(
+        "processes", 'n', run_settings, run.ranks, "N", 1, 1e6,
+        "number of ranks, also -np N (default: the tasks of the Slurm allocation, or else the ranks of the "
+        "snapshot of --from, or the physical cores); it may change when a run is resumed, except with --transparent"),
+    INTEGER("np", ranks, "N", 1, 1e6, NULL),
+    FLAG("transparent", transparent,
+         "checkpoint an unmodified program: save its whole processes, and roll its files and standard output back "
+         "with them (x86-64 Linux)"),
+    FLAG("undo-files", undo_files,
+         "roll the files and standard output of a program that names its state back with its snapshots, so that they "
+         "end as in an undisturbed run (x86-64 Linux)"),
+    STRING("dir", dir, "DIR", USAGE_DIRECTORY,
+           "directory for the run's snapshots, log and state (default: ./cairn-JOBNAME)"),
+    FLAG("start-over", start_over, "start a new run even if DIR holds an unfinished one"),
+    FLAG("other-input", other_input, "resume an unfinished run even if its standard input has changed"),
+    FLAG("ignore-cpu-features", ignore_cpu_features,
+         "with --transparent: resume although this processor lacks a feature that the program started with, such as "
+         "TSX after a microcode update. The program crashes if it uses that feature"),
+    STRING("from", from, "PATH", USAGE_DIRECTORY,
+           "start a new run from a snapshot of another one, SOURCE/snapshots/N, or from the newest in SOURCE, which "
+           "is only read. The job may have other arguments. The same command later resumes the new run"),
+    STRING("from", from, "N", USAGE_TEXT,
+           "go back to snapshot N of the run in DIR, even if that has finished, and set the newer ones aside"),
+    FLAG("from-finished", from_finished, "start a new run from the last snapshot of the finished run in DIR"),
+    FLAG("quiet", quiet, "print no progress and no summary"),
+    USAGE_HELP('h'),
+
+    USAGE_HEADING("Snapshots"),
+    PATTERN("interval", interval, "TIME", "auto off",
+            "time between snapshots, as in 90, 10m or 1h30m (default 30 s); 0: back to back; auto: computed from their "
+            "measured cost and "
+            "--mtbf; off: no snapshots"),
+    STRING("interval", interval, "LEVELS", USAGE_TEXT,
+           "an interval for each storage level, as in shared=10m,local=1m,memory=10s. shared is DIR, local is --local "
+           "on each host, and memory needs --copies. flush=TIME copies the newest local snapshot to DIR in the "
+           "background; shared is then off unless it is given"),
+    STRING("local", local, "PATH", USAGE_DIRECTORY,
+           "absolute path of a directory on each host, such as /dev/shm or a local disk, for --interval local=TIME"),
+    TIME("mtbf", mtbf, 1e-3, 1e12, "mean time between failures of the whole job, for --interval auto"),
+    INTEGER("keep", keep, "K", 1, 1e6, "number of snapshots to keep (default 2)"),
+    WORD("files", files, "MODE", "auto rank host",
+         "store a snapshot in one file for each rank, or for each host; auto (default): host above 64 ranks"),
+    FLAG("no-copy", no_copy,
+         "for jobs that fill their memory: write the protected arrays from where they are, while all ranks wait"),
+    FLAG("incremental", incremental,
+         "write only the blocks that have changed since the last snapshot; the others are in hard links to its files"),
+    FLAG("final-snapshot", final_snapshot,
+         "take a snapshot of the job's last safe point, so that the finished run can be extended with --from. The "
+         "state is copied at each safe point near the end, as cairn_progress shows it, or else at every one"),
+    STRING("final-from", final_from, "STEP", USAGE_TEXT,
+           "with --final-snapshot: copy the state from this step on, whatever cairn_progress shows"),
+    WORD("clock", clock, "KIND", "lamport vector", "logical clock: lamport (default) or vector"),
+
+    USAGE_HEADING("Failures"),
+    INTEGER("restarts", restarts, "K", 0, 1e6, "give up after K restarts in a row without progress (default 10)"),
+    INTEGER("spares", spares, "S", 0, 1e4,
+            "recover in place: replace a failed rank and roll back to the newest snapshot without a relaunch, if the "
+            "job supports it. S spare ranks wait for that; when none is left, a replacement is spawned"),
+    PATTERN("copies", copies, "partner", "partner xor none",
+            "with --spares: keep a copy of each rank's state in the memory of another rank, on another host if "
+            "possible, so that a replacement reads no file (default none)"),
+    STRING("copies", copies, "xor[=G]", USAGE_TEXT,
+           "keep parity in groups of about G ranks (default 4) instead: 1 / (G - 1) of the memory, and one failure "
+           "in each group"),
+    FLAG("survive", survive, "continue without a failed rank instead of restarting, if the job supports it (scan)"),
+    TIME("hang-timeout", hang_timeout, 0, 1e9,
+         "restart when no rank has sent, received, passed a safe point or reported progress for this long "
+         "(default 600; 0: never)"),
+    TIME("wait-timeout", wait_timeout, 1e-3, 1e9, "how long a call of the job waits for a message (default 600)"),
+    USAGE_OPTION("kill", 0, OPTION_KILL, "R@TIME", USAGE_TEXT,
+                 "for testing: send SIGKILL to rank R this long after the start, or"),
+    USAGE_OPTION("kill", 0, OPTION_KILL, "R@PERCENT%", USAGE_TEXT,
+                 "when the job reaches this progress. Each order is carried out once; repeat the option or separate "
+                 "orders by commas"),
+
+    USAGE_HEADING("Inspecting a run"),
+    FLAG("trace", trace, "record every message and snapshot in DIR/trace, for `cairn trace`"),
+    INTEGER("trace-size", trace_size, "MIB", 1, TRACE_MIB_MAX,
+            "size of each rank's trace (default " USAGE_NUMBER(TRACE_MIB_DEFAULT) "); the oldest events are dropped"),
+    USAGE_TYPED(STRING, "watch", 0, run_settings, run.watch, .value = "WHAT", .is_open = true,
+                .words = "deadlock deadlock,keys mpi mpi,keys",
+                .help = "`deadlock`: detect a deadlock, explain it, and end the job with exit status 86. `mpi`: also "
+                        "check how the program uses MPI; a mistake gives exit status 87. With `,keys`, waits for keys "
+                        "and conditions count too: use it if no outside client changes them"),
+    FLAG("costs", costs,
+         "at the end, print the response time, the throughput, and the number and size of messages, and write them "
+         "to DIR/costs.json"),
+    FLAG("json", json, "print --costs as one line of JSON on standard error"),
+
+    USAGE_HEADING("Unmodified programs"),
+    USAGE_WORD("mpi", 0, run_settings, mpi, "yes|no|auto", "yes no auto",
+               "preload libcairnmpi, so that the program's MPI calls go through Cairn; auto: if the library has every "
+               "function that the program needs (default: auto with --trace, --watch, --costs, --clock, --spares, "
+               "--kill or a timeout, otherwise no)"),
+    USAGE_STRING("resume-with", 0, run_settings, resume_with, "ARGS", USAGE_TEXT,
+                 "arguments that replace the program's own in a relaunch, for example to read its own restart file; "
+                 "quoted as in a shell: --resume-with '-in \"my restart.in\"'"),
+
+    USAGE_HEADING("Launching"),
+    STRING("hostfile", hostfile, "FILE", USAGE_FILE, "hosts to run on, in mpirun's format"),
+    USAGE_WORD("launcher", 0, run_settings, launcher, "NAME", "mpirun srun",
+               "mpirun (default), or srun in a Slurm allocation with the PMIx plugin"),
+    USAGE_STRING("mpirun-args", 0, run_settings, mpirun_args, "ARGS", USAGE_TEXT,
+                 "additional arguments for mpirun, quoted as in a shell: --mpirun-args '--map-by node'"),
+    USAGE_STRING("srun-args", 0, run_settings, srun_args, "ARGS", USAGE_TEXT, "the same for --launcher srun"),
+    USAGE_PARAGRAPH(
+        "In a Slurm allocation the hosts and the number of ranks are the allocation's, unless --hostfile is "
+        "given."),
+
+    USAGE_HEADING("Stopping, and batch scripts"),
+    TIME("grace", grace, 0, 1e9, "time for a last snapshot after a request to stop (default 30)"),
+    FLAG("obey-stop", obey_stop,
+         "do not start if DIR holds an earlier request from `cairn stop`. This is the default in a requeued Slurm "
+         "job; any other start clears the request"),
+    TIME("take-over", take_over, 0, 1e9,
+         "if another `cairn run` is using DIR, perhaps on a host that was cut off, ask it to stop after a last "
+         "snapshot, and wait this long. Another Slurm job is only waited for"),
+    USAGE_DOUBLE("unless-done", 0, run_settings, run.unless_done, "WHEN", 0, 1e12,
+                 "exit with status 0 instead of starting a new run if the run in DIR finished at WHEN (seconds since "
+                 "1970) or later"),
+    USAGE_END,
+};
+
+static const cairn_usage_status statuses[] = {
+    {CAIRN_EXIT_OK, "the job is done"},
+    {CAIRN_EXIT_USAGE, "wrong usage"},
+    {CAIRN_EXIT_NO_SNAPSHOT, "snapshots exist but none can be used"},
+    {CAIRN_EXIT_GAVE_UP, "still failing after all restarts"},
+    {CAIRN_EXIT_CANNOT_WRITE, "DIR cannot be written"},
+    {CAIRN_EXIT_IO, "standard output cannot be written"},
+    {CAIRN_EXIT_STOPPED, "stopped on request; `cairn resume` resumes the run"},
+    {CAIRN_EXIT_DEADLOCK, "--watch has found a deadlock"},
+    {CAIRN_EXIT_MPI_MISTAKE, "the program has a mistake in its use of MPI"},
+    {-1, "the job's own exit status, which never causes a restart"},
+    {0, NULL},
+};
+
+static const cairn_usage_entry environment[] = {
+    {"PATH", "is searched for the launcher and the job"},
+    {"TMPDIR", "holds mpirun's own files during a launch"},
+    {"SLURM_JOB_ID", "marks a Slurm allocation, whose hosts and tasks are read from Slurm's other variables"},
+    {"CAIRN_*", "configure the ranks, and are listed on the page of `cairn`; an option overrides its variable"},
+    {NULL, NULL},
+};
+
+static const cairn_usage_entry files[] = {
+    {"DIR/run.json", "the run: job, arguments, checksums of input and program, and whether it is done"},
+    {"DIR/invocation.json", "the options, working directory and variables, for `cairn resume`"},
+    {"DIR/snapshots/NUMBER/", "a snapshot: an HDF5 file for each rank, and the commit record"},
+    {"DIR/log/mpirun.log", "everything that the ranks and the launcher printed on standard error"},
+    {"DIR/transparent/RUN/", "with --transparent: each rank's exact output, the file journal, and copies of the "
+                             "program, its libraries and its input; with --undo-files the first two"},
+    {"DIR/trace/", "with --trace: the events of each rank"},
+    {"DIR/costs.json", "with --costs: the run's time, throughput and messages"},
+    {"DIR/stop", "a request from `cairn stop`"},
+    {NULL, NULL},
+};
+
+static const cairn_usage_entry examples[] = {
+    {"cairn run -n 4 --interval 10 -- ./my-job --steps 1000",
+     "Run on four ranks with a snapshot every 10 s. The same command resumes an unfinished run:"},
+    {"cairn run --transparent -n 4 --spares 1 -- lmp -in melt.in",
+     "Checkpoint an unmodified program, and replace a failed rank in place:"},
+    {"cairn run -n 4 --kill 2@50% -- heat", "Kill rank 2 halfway, to see that the answer stays the same:"},
+    {"cairn run -n 4 --spares 1 --copies partner -- heat", "Replace a failed rank without a relaunch:"},
+    {NULL, NULL},
+};
+
+const cairn_usage cairn_run_usage = {
+    .name = "run",
+    .summary = "run an MPI job with checkpoints, and restart it after a failure",
+    .synopsis = "cairn run [OPTIONS] -- JOB [ARGS]",
+    .about = "Launch a job, watch it, and restart it from its newest snapshot (a checkpoint of all ranks) when a rank "
+             "is killed, crashes or hangs, or a host is lost. If DIR holds an unfinished run with the same arguments "
+             "and input, resume it. JOB is a program, found in PATH or in the working directory, or else one of "
+             "Cairn's own jobs: heat, "
+             "scan, bank, farm, coord, stations, philosophers, counter.",
+    .rows = rows + RESUME_ROWS,
+    .notes = "A TIME is in seconds, or has the units d, h, m and s.\n"
+             "The job's standard output passes through unchanged. Rank 0 reads standard input from its beginning in "
+             "every launch, if that is a file or a pipe whose writer has ended (not with srun). The launcher's own "
+             "messages go to DIR/log/mpirun.log. With --transparent, standard output has each line once, and standard "
+             "input keeps its position.\n"
+             "SIGUSR1 takes a snapshot now. SIGINT, SIGTERM, SIGUSR2 and `cairn stop DIR` take a last snapshot and "
+             "stop the run; a second SIGINT or SIGTERM kills the job. These requests reach the ranks through DIR, so a "
+             "program keeps its own signal handlers.",
+    .statuses = statuses,
+    .operands = USAGE_JOB,
+    .environment = environment,
+    .files = files,
+    .examples = examples,
+    .see = "cairn-resume cairn-stop cairn-list cairn-trace cairn-heat cairn-scan cairn-bank cairn-coord cairn-stations "
+           "cairn-philosophers cairn-counter cairn-farm cairn-scale mpirun",
+};
+
+static const cairn_usage_entry resume_examples[] = {
+    {"cairn resume", "Resume the run in the only ./cairn-* directory:"},
+    {"cairn resume cairn-heat -n 8 --interval 10m", "Resume it with other options, which are remembered:"},
+    {"cairn resume cairn-heat --from-finished -- heat --steps 2000", "Extend a finished run:"},
+    {NULL, NULL},
+};
+
+const cairn_usage cairn_resume_usage = {
+    .name = "resume",
+    .summary = "resume a run with the command and options that DIR remembers",
+    .synopsis = "cairn resume [DIR] [OPTIONS] [-- JOB [ARGS]]",
+    .about = "Repeat the `cairn run` that last used DIR: its job, options, working directory, standard input, and "
+             "variables such as PATH, OMP_NUM_THREADS and CAIRN_*. Options given here override the remembered ones, "
+             "and are remembered in turn. Those that concern one start, such as --start-over, --kill and --quiet, are "
+             "not remembered. In another Slurm allocation the hosts and the number of ranks are the new ones.\n"
+             "A finished run is not started again, and the exit status is 0. A command that another user could have "
+             "written is not executed.",
+    .rows = rows,
+    .statuses = statuses,
+    .operands = USAGE_DIRECTORY,
+    .environment = environment,
+    .files = files,
+    .examples = resume_examples,
+    .see = "cairn-run cairn-stop",
+};

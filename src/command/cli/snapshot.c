@@ -1,0 +1,188 @@
+/* `cairn snapshot`: asks the run in DIR for a snapshot, and waits for its commit. */
+#include "command/cli/cli.h"
+#include "command/cli/common.h"
+#include "command/cli/options.h"
+#include "foundation/base/duration.h"
+#include "foundation/os/time.h"
+#include "foundation/rundir/paths.h"
+#include "foundation/rundir/requests/snapshot_request.h"
+#include "foundation/rundir/state.h"
+
+#include <float.h>
+#include <inttypes.h>
+#include <signal.h>
+#include <string.h>
+#include <unistd.h>
+
+#define TIMEOUT_SECONDS 3600
+#define POLL_SECONDS    0.1
+#define START_SECONDS   5.0 /* for a supervisor that has just locked DIR to prepare for requests */
+#define QUIET_SECONDS   3.0 /* until it is printed what the request waits for */
+#define EXIT_NO_RUN     CAIRN_EXIT_GAVE_UP
+
+typedef struct snapshot_settings {
+    double timeout;
+} snapshot_settings;
+
+static const cairn_usage_row rows[] = {
+    USAGE_TIME("timeout", 't', snapshot_settings, timeout, 0, DBL_MAX,
+               "wait this long for the commit (default 1h); 0: only make the request"),
+    USAGE_HELP('h'),
+    USAGE_END,
+};
+
+static const cairn_usage_status statuses[] = {
+    {CAIRN_EXIT_OK, "the snapshot is committed; with --timeout 0, the request was made"},
+    {CAIRN_EXIT_FAILURE, "DIR is not the directory of a run, or the job cannot take a snapshot"},
+    {CAIRN_EXIT_USAGE, "wrong usage"},
+    {EXIT_NO_RUN, "no job is running in DIR, or it has ended meanwhile"},
+    {CAIRN_EXIT_CANNOT_WRITE, "the request or the snapshot cannot be written"},
+    {CAIRN_EXIT_AGAIN, "the job was relaunched meanwhile, or the timeout has passed"},
+    {0, NULL},
+};
+
+static const cairn_usage_entry examples[] = {
+    {"cairn snapshot cairn-heat", "Take a snapshot of the run in ./cairn-heat, and print its number:"},
+    {NULL, NULL},
+};
+
+const cairn_usage cairn_snapshot_usage = {
+    .name = "snapshot",
+    .summary = "take a snapshot of a running job now",
+    .synopsis = "cairn snapshot [OPTIONS] [DIR]",
+    .about = "Ask the `cairn run` that uses DIR for a snapshot, wait until one that began after the request is "
+             "committed in DIR, and print its number. The job continues. It works from any host that shares DIR, and "
+             "also with --interval off.",
+    .rows = rows,
+    .statuses = statuses,
+    .operands = USAGE_DIRECTORY,
+    .examples = examples,
+    .see = "cairn-run cairn-list cairn-stop",
+};
+
+static volatile sig_atomic_t caught; /* the reply's file is removed before the signal takes effect */
+
+static void catch_signal(int number)
+{
+    caught = number;
+}
+
+static int fail(const char *dir, int exit_status, const char *text)
+{
+    (void)fprintf(stderr, "cairn: snapshot: %s: %s\n", dir, text);
+    return exit_status;
+}
+
+/* Returns -1 to continue, or the exit status. */
+static int make_request(const char *dir, char *reply_path)
+{
+    const double started = cairn_monotonic();
+    cairn_error error;
+
+    while (cairn_rundir_is_held(dir, true, NULL)) {
+        const cairn_status status = cairn_snapshot_request_make(dir, reply_path, &error);
+
+        if (status != CAIRN_E_NOT_FOUND) {
+            return status == CAIRN_OK ? -1 : cairn_cli_fail("snapshot", &error);
+        }
+        if (cairn_monotonic() - started > START_SECONDS) {
+            return fail(dir, CAIRN_EXIT_FAILURE,
+                        "the job runs under plain mpirun or an earlier Cairn: send that process SIGUSR1 instead");
+        }
+        cairn_sleep(POLL_SECONDS);
+    }
+    return fail(dir, EXIT_NO_RUN, "no job is running");
+}
+
+static cairn_snapshot_reply await_reply(const char *dir, const char *path, double timeout)
+{
+    const double started = cairn_monotonic();
+    cairn_snapshot_reply reply = {0};
+    char printed[sizeof reply.text] = "";
+
+    while (reply.result == CAIRN_REPLY_PENDING && caught == 0 && cairn_monotonic() - started < timeout) {
+        if (cairn_monotonic() - started > QUIET_SECONDS && strcmp(reply.text, printed) != 0) {
+            (void)fprintf(stderr, "cairn: snapshot: %s: waiting for up to %s: %s\n", dir,
+                          cairn_format_duration((char[CAIRN_DURATION_BYTES]){0}, timeout), reply.text);
+            memcpy(printed, reply.text, sizeof printed);
+        }
+        cairn_sleep(POLL_SECONDS);
+        const bool is_running = cairn_rundir_is_held(dir, false, NULL); /* a reply may come just before the end */
+        (void)cairn_snapshot_reply_read(path, &reply);
+        if (!is_running && reply.result == CAIRN_REPLY_PENDING) {
+            reply.result = CAIRN_REPLY_ENDED;
+        }
+    }
+    return reply;
+}
+
+static int report(const char *dir, const cairn_snapshot_reply *reply, double timeout)
+{
+    char text[sizeof reply->text + CAIRN_PATH_BYTES + 100];
+    char log[CAIRN_PATH_BYTES];
+
+    (void)cairn_rundir_path(log, dir, RUNDIR_LAUNCHER_LOG, NULL);
+    switch (reply->result) {
+    case CAIRN_REPLY_COMMITTED:
+        (void)printf("%" PRIu64 "\n", reply->snapshot);
+        return CAIRN_EXIT_OK;
+    case CAIRN_REPLY_REFUSED:
+        return fail(dir, CAIRN_EXIT_FAILURE, reply->text);
+    case CAIRN_REPLY_FAILED:
+        (void)snprintf(text, sizeof text, "%s; the cause is in %s", reply->text, log);
+        return fail(dir, CAIRN_EXIT_CANNOT_WRITE, text);
+    case CAIRN_REPLY_RELAUNCHED:
+        (void)snprintf(text, sizeof text, "the job failed before the snapshot was committed: %s", reply->text);
+        return fail(dir, CAIRN_EXIT_AGAIN, text);
+    case CAIRN_REPLY_ENDED:
+        return fail(dir, EXIT_NO_RUN, "the run ended before the snapshot was committed");
+    case CAIRN_REPLY_PENDING:
+        break;
+    }
+    (void)snprintf(text, sizeof text, "no snapshot after %g s: %s; the request remains", timeout, reply->text);
+    return fail(dir, CAIRN_EXIT_AGAIN, text);
+}
+
+static int take_snapshot(const char *dir, double timeout)
+{
+    char path[CAIRN_PATH_BYTES];
+    const int status = make_request(dir, timeout > 0 ? path : NULL);
+
+    if (status >= 0 || timeout <= 0) {
+        return status >= 0 ? status : CAIRN_EXIT_OK;
+    }
+    for (const int *number = (const int[]){SIGINT, SIGTERM, SIGHUP, 0}; *number != 0; number++) {
+        if (signal(*number, catch_signal) == SIG_IGN) {
+            (void)signal(*number, SIG_IGN);
+        }
+    }
+    const cairn_snapshot_reply reply = await_reply(dir, path, timeout);
+    (void)unlink(path);
+    if (caught != 0) {
+        (void)signal(caught, SIG_DFL);
+        (void)raise(caught);
+    }
+    return report(dir, &reply, timeout);
+}
+
+int cairn_cli_snapshot(int argc, char **argv)
+{
+    snapshot_settings settings = {.timeout = TIMEOUT_SECONDS};
+    char default_dir[CAIRN_PATH_BYTES];
+    const int status = cairn_cli_parse(&cairn_snapshot_usage, argc, argv, &settings);
+
+    if (status >= 0) {
+        return status;
+    }
+    if (argc - optind > 1) {
+        return cairn_cli_usage_error("snapshot", "give one DIR");
+    }
+    if (argc == optind && !cairn_cli_default_dir("snapshot", default_dir)) {
+        return CAIRN_EXIT_USAGE;
+    }
+    const char *const dir = argc == optind ? default_dir : argv[optind];
+    if (!cairn_rundir_has(dir, RUNDIR_RECORD) && !cairn_rundir_has(dir, RUNDIR_LOCK)) {
+        return fail(dir, CAIRN_EXIT_FAILURE, "not the directory of a run");
+    }
+    return take_snapshot(dir, settings.timeout);
+}

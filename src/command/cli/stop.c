@@ -1,0 +1,201 @@
+/* `cairn stop`: asks the run in DIR to take a last snapshot and end, and waits for that. */
+#include "command/cli/cli.h"
+#include "command/cli/common.h"
+#include "command/cli/options.h"
+#include "command/cli/remote.h"
+#include "command/client/run_status.h"
+#include "foundation/os/shell.h"
+#include "foundation/os/time.h"
+#include "foundation/rundir/paths.h"
+#include "foundation/rundir/requests/stop_request.h"
+#include "foundation/rundir/state.h"
+
+#include <errno.h>
+#include <float.h>
+#include <inttypes.h>
+#include <string.h>
+
+#define TIMEOUT_SECONDS 120
+#define POLL_SECONDS    0.1
+
+typedef struct stop_settings {
+    double timeout;
+    bool withdraw;
+    const char *url;
+} stop_settings;
+
+static const cairn_usage_row rows[] = {
+    USAGE_TIME("timeout", 't', stop_settings, timeout, 0, DBL_MAX,
+               "wait this long for the run to end (default " USAGE_NUMBER(TIMEOUT_SECONDS) "); 0: do not wait"),
+    USAGE_BOOL("withdraw", 'w', stop_settings, withdraw, "remove a request that no run has acted on yet"),
+    USAGE_STRING("url", 0, stop_settings, url, "URL", USAGE_TEXT,
+                 "instead of DIR: stop the job of the `cairn serve` at URL, with the bearer token in `CAIRN_TOKEN`"),
+    USAGE_HELP('h'),
+    USAGE_END,
+};
+
+static const cairn_usage_status statuses[] = {
+    {CAIRN_EXIT_OK, "the run has ended or was not running; with --timeout 0, the request was made"},
+    {CAIRN_EXIT_FAILURE, "DIR is not the directory of a run"},
+    {CAIRN_EXIT_USAGE, "wrong usage"},
+    {CAIRN_EXIT_CANNOT_WRITE, "DIR cannot be written"},
+    {CAIRN_EXIT_AGAIN, "still running after the timeout; the request remains"},
+    {0, NULL},
+};
+
+static const cairn_usage_entry files[] = {
+    {"DIR/stop", "the request"},
+    {NULL, NULL},
+};
+
+static const cairn_usage_entry examples[] = {
+    {"cairn stop cairn-heat", "Stop the run in ./cairn-heat after a last snapshot:"},
+    {"cairn stop --withdraw cairn-heat", "Let a queued Slurm job for that directory run after all:"},
+    {NULL, NULL},
+};
+
+const cairn_usage cairn_stop_usage = {
+    .name = "stop",
+    .summary = "stop a run after a last snapshot",
+    .synopsis = "cairn stop [OPTIONS] [DIR]",
+    .about =
+        "Ask the `cairn run` that uses DIR to take a last snapshot and exit with status 85, and wait until it has. "
+        "Cairn's batch scripts then do not requeue the job. The request is the file DIR/stop, so it works from any "
+        "host that shares DIR.\n"
+        "If nothing is running in DIR, the request remains, and a queued or requeued job exits as soon as it "
+        "starts. Running `cairn run` or sbatch yourself clears the request; an automatic requeue does not.",
+    .rows = rows,
+    .statuses = statuses,
+    .operands = USAGE_DIRECTORY,
+    .examples = examples,
+    .files = files,
+    .see = "cairn-run",
+};
+
+static bool is_requested(const char *dir)
+{
+    char by[128];
+
+    return cairn_stop_read(dir, by, sizeof by) == CAIRN_STOP_FOR_GOOD;
+}
+
+static int report_end(const char *dir, double seconds)
+{
+    cairn_run_status status;
+    cairn_error error;
+
+    if (cairn_run_status_read(dir, RUN_STATUS_WAITS | RUN_STATUS_CHECKS_PARTS, &status, &error) != CAIRN_OK) {
+        return cairn_cli_fail("stop", &error);
+    }
+    if (status.warning[0] != '\0') {
+        fprintf(stderr, "cairn: stop: %s: WARNING: %s\n", dir, status.warning);
+    }
+    if (status.state == RUN_FAILED && status.reason != NULL) {
+        fprintf(stderr, "cairn: stop: %s: WARNING: the run has failed instead of stopping: %s\n", dir, status.reason);
+    }
+    if (status.state == RUN_FINISHED) {
+        (void)cairn_stop_clear(dir);
+        printf("%s: done after %.1f s, before it could be stopped\n", dir, seconds);
+    } else if (status.shared_snapshot.number > 0) {
+        printf("%s: stopped after %.1f s; the newest committed snapshot is %" PRIu64 "\n", dir, seconds,
+               status.shared_snapshot.number);
+    } else {
+        printf("%s: stopped after %.1f s; no snapshot was committed\n", dir, seconds);
+    }
+    cairn_run_status_free(&status);
+    return CAIRN_EXIT_OK;
+}
+
+static int await_end(const char *dir, double timeout)
+{
+    const double started = cairn_monotonic();
+    cairn_rundir_holder holder;
+    cairn_error error;
+
+    while (cairn_rundir_is_held(dir, true, &holder)) {
+        if (cairn_monotonic() - started > timeout) {
+            fprintf(stderr, "cairn: stop: %s: still running after %g s (%s); the request remains\n", dir, timeout,
+                    holder.text);
+            return CAIRN_EXIT_AGAIN;
+        }
+        /* A run that was just starting may have cleared the request as an earlier one. */
+        if (!is_requested(dir) && cairn_stop_write(dir, CAIRN_STOP_FOR_GOOD, &error) != CAIRN_OK) {
+            return cairn_cli_fail("stop", &error);
+        }
+        cairn_sleep(POLL_SECONDS);
+    }
+    return report_end(dir, cairn_monotonic() - started);
+}
+
+static void report_idle(const char *dir)
+{
+    cairn_run_record *record = NULL;
+    char quoted[CAIRN_PATH_BYTES];
+
+    if (cairn_run_record_read(dir, &record, NULL) == CAIRN_OK && record->finished) {
+        (void)cairn_stop_clear(dir);
+        printf("%s: nothing to stop: the run is done\n", dir);
+    } else {
+        (void)cairn_shell_quote(quoted, sizeof quoted, dir);
+        printf("%s: not running; a queued job will exit when it starts. To undo that: %s stop --withdraw %s\n", dir,
+               cairn_program_name(), quoted);
+    }
+    cairn_run_record_free(record);
+}
+
+static int stop(const char *dir, double timeout)
+{
+    cairn_rundir_holder holder;
+    cairn_error error;
+
+    if (cairn_stop_write(dir, CAIRN_STOP_FOR_GOOD, &error) != CAIRN_OK) {
+        return cairn_cli_fail("stop", &error);
+    }
+    if (!cairn_rundir_is_held(dir, true, &holder)) {
+        report_idle(dir);
+    } else if (timeout <= 0) {
+        printf("%s: stop requested (%s)\n", dir, holder.text);
+    } else {
+        return await_end(dir, timeout);
+    }
+    return CAIRN_EXIT_OK;
+}
+
+static int withdraw(const char *dir)
+{
+    if (!is_requested(dir)) {
+        printf("%s: there was no request to stop\n", dir);
+    } else if (cairn_stop_clear(dir)) {
+        printf("%s: the request to stop is withdrawn\n", dir);
+    } else {
+        fprintf(stderr, "cairn: stop: %s: the request cannot be removed: %s\n", dir, strerror(errno));
+        return CAIRN_EXIT_CANNOT_WRITE;
+    }
+    return CAIRN_EXIT_OK;
+}
+
+int cairn_cli_stop(int argc, char **argv)
+{
+    stop_settings settings = {.timeout = TIMEOUT_SECONDS};
+    const int status = cairn_cli_parse(&cairn_stop_usage, argc, argv, &settings);
+
+    if (status >= 0) {
+        return status;
+    }
+    if (settings.url != NULL && argc == optind && !settings.withdraw) {
+        return cairn_cli_stop_remote(settings.url, settings.timeout);
+    }
+    if (settings.url != NULL || argc - optind > 1) {
+        return cairn_cli_usage_error("stop", "give one DIR, or --url URL without --withdraw");
+    }
+    char default_dir[CAIRN_PATH_BYTES];
+    if (argc == optind && !cairn_cli_default_dir("stop", default_dir)) {
+        return CAIRN_EXIT_USAGE;
+    }
+    const char *const dir = argc == optind ? default_dir : argv[optind];
+    if (!cairn_rundir_has(dir, RUNDIR_RECORD) && !cairn_rundir_has(dir, RUNDIR_LOCK)) {
+        fprintf(stderr, "cairn: stop: %s: not the directory of a run\n", dir);
+        return CAIRN_EXIT_FAILURE;
+    }
+    return settings.withdraw ? withdraw(dir) : stop(dir, settings.timeout);
+}

@@ -1,0 +1,129 @@
+#include "command/supervisor/companion.h"
+
+#include "command/supervisor/launcher/inspect.h"
+#include "foundation/base/array.h"
+
+#include <unistd.h>
+
+#define COMPANION   "cairn-companion"
+#define MPI_LIBRARY "libcairn-remote.so"
+
+cairn_status cairn_companion_find(char path[CAIRN_PATH_BYTES], cairn_error *error)
+{
+    static const char *const directories[] = {CAIRN_LIBEXEC "/transparent", "../libexec/cairn"}; /* installed, built */
+    char tools[CAIRN_PATH_BYTES];
+
+    if (!CAIRN_HAVE_TRANSPARENT) {
+#if defined(__x86_64__) && defined(__LP64__)
+        return cairn_fail(error, CAIRN_E_INVALID, "--transparent: this Cairn was built with CAIRN_TRANSPARENT=OFF");
+#else
+        return cairn_fail(error, CAIRN_E_INVALID, "--transparent: process images exist for x86-64 Linux only");
+#endif
+    }
+    for (size_t i = 0; i < CAIRN_COUNT_OF(directories); i++) {
+        if (!cairn_resolve_installed(directories[i], tools) ||
+            access(cairn_path_join(path, tools, COMPANION), X_OK) != 0) {
+            continue;
+        }
+        return strpbrk(tools, " :") == NULL
+                   ? CAIRN_OK
+                   : cairn_fail(error, CAIRN_E_INVALID,
+                                "--transparent: LD_PRELOAD cannot name the libraries in %s: move Cairn to a path "
+                                "without a space or a colon",
+                                tools);
+    }
+    return cairn_fail(error, CAIRN_E_INVALID, "--transparent: this installation of Cairn has no " COMPANION);
+}
+
+cairn_status cairn_undo_files_check(cairn_program *program, cairn_error *error)
+{
+    if (!CAIRN_HAVE_TRANSPARENT) {
+        return cairn_fail(error, CAIRN_E_INVALID,
+                          "--undo-files needs the file journal, which exists for x86-64 Linux, in a Cairn that was "
+                          "built with CAIRN_TRANSPARENT=ON");
+    }
+    if (program->kind == CAIRN_PROGRAM_UNMODIFIED) {
+        return cairn_fail(error, CAIRN_E_INVALID,
+                          "--undo-files: %s names no state, so it has no snapshots; --transparent saves it, and rolls "
+                          "its files back too",
+                          program->name);
+    }
+    (void)cairn_companion_find(program->companion, NULL); /* only a host without a seccomp listener needs a tool */
+    return CAIRN_OK;
+}
+
+const char *cairn_companion_hint(void)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    return cairn_companion_find(path, NULL) == CAIRN_OK ? "; add --transparent to checkpoint it" : "";
+}
+
+static cairn_inspection inspect(const char *executable, const char *library_path)
+{
+    cairn_elf library = {0};
+
+    (void)cairn_elf_open(&library, library_path);
+    const cairn_inspection found = cairn_inspect(executable, &library);
+    cairn_elf_close(&library);
+    return found;
+}
+
+cairn_status cairn_companion_choose(cairn_program *program, const cairn_run_options *options, cairn_console *console,
+                                    cairn_error *error)
+{
+    const char *const executable = cairn_program_behind_env(program, options->job);
+    const char *const name = executable[0] != '\0' ? cairn_path_base(executable) : program->name;
+    char tools[CAIRN_PATH_BYTES];
+    char library[CAIRN_PATH_BYTES];
+    char gap[300];
+
+    (void)cairn_path_join(library, cairn_path_parent(tools, program->companion), MPI_LIBRARY);
+    const cairn_inspection found = inspect(executable, library);
+    program->may_be_serial = !found.uses_mpi;
+    if (found.uses_cairn) {
+        return cairn_fail(error, CAIRN_E_INVALID,
+                          "--transparent: %s is linked with Cairn, and saves its own state: run it without this option",
+                          name);
+    }
+    if (cairn_inspection_check_mpi(&found, executable, library, error) != CAIRN_OK) {
+        return CAIRN_E_INVALID;
+    }
+    const char *const cure =
+        found.is_go ? "build it with CGO_ENABLED=1 and -ldflags=-linkmode=external" : "link it without -static";
+    if (found.is_static && options->in_place) {
+        return cairn_fail(error, CAIRN_E_INVALID,
+                          "--spares: %s is linked statically, so it cannot be saved, and would use the spares as "
+                          "ranks: %s",
+                          name, cure);
+    }
+    if (found.is_static) {
+        program->kind = CAIRN_PROGRAM_UNMODIFIED;
+        program->static_cure = cure;
+        cairn_console_print(console,
+                            "%s is linked statically, so --transparent cannot save it: it runs without snapshots, and "
+                            "%s after a failure. To have it saved, %s",
+                            name, options->restarts > 0 ? "starts from the beginning" : "is not restarted", cure);
+        return CAIRN_OK;
+    }
+    if (found.missing > 0 || found.uses_gpu) {
+        cairn_inspection_describe_gap(&found, gap, sizeof gap);
+        cairn_console_print(console, "%s; %s", gap,
+                            found.missing > 0 ? "such a call ends the job" : "do not pass device memory to MPI");
+    }
+    program->kind = CAIRN_PROGRAM_TRANSPARENT;
+    return CAIRN_OK;
+}
+
+void cairn_companion_recall(cairn_program *program, const cairn_run_options *options)
+{
+    char here[CAIRN_PATH_BYTES];
+    const char *name = cairn_program_behind_env(program, options->job);
+
+    if (options->program != NULL) {
+        name = options->program;
+    } else if (!cairn_find_in_path(name, here)) {
+        name = cairn_path_join(here, ".", name);
+    }
+    program->may_be_serial = !cairn_inspect(name, &(cairn_elf){0}).uses_mpi;
+}

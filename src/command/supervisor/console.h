@@ -1,0 +1,47 @@
+/* The supervisor's standard output, standard error and log. The job's output, the supervisor's own
+ * messages and the progress bar pass through here, so that none cuts into another's line. */
+#ifndef CAIRN_SUPERVISOR_CONSOLE_H
+#define CAIRN_SUPERVISOR_CONSOLE_H
+
+#include "command/supervisor/output_copy.h"
+#include "foundation/rundir/event_log.h"
+
+#include <cairn/status.h>
+#include <stdbool.h>
+#include <stdio.h>
+
+typedef struct cairn_console {
+    int out, err;    /* descriptors */
+    FILE *log;       /* DIR/log/mpirun.log; NULL until it is open */
+    bool timestamps; /* in a batch job, Cairn's lines on standard error begin with the time */
+    bool shows_bar;
+    bool out_mid_line, err_mid_line; /* the job's last line on this stream is incomplete */
+    cairn_output_copy copy;          /* of both streams, without the bar */
+    cairn_event_log record;          /* of the run's events */
+    char last_message[700];          /* its beginning; it says why a supervisor ends unexpectedly */
+} cairn_console;
+
+cairn_status cairn_console_open_log(cairn_console *console, const char *dir, cairn_error *error);
+void cairn_console_close_log(cairn_console *console);
+/* Appends to the log only. */
+void cairn_console_log(cairn_console *console, const char *data, size_t bytes);
+
+/* Prints the line "cairn: run: ..." on standard error and appends it to the log. */
+void cairn_console_print(cairn_console *console, const char *format, ...) CAIRN_PRINTF(2, 3);
+/* Records an event of the run with this line as its message, and prints the line likewise. An event
+ * without a message goes straight to `record`. */
+void cairn_console_event(cairn_console *console, const cairn_run_event *event, const char *format, ...)
+    CAIRN_PRINTF(3, 4);
+/* Prints a line without the log. */
+void cairn_console_print_unlogged(cairn_console *console, const char *text);
+
+/* Writes to standard output. Returns false with errno set. */
+bool cairn_console_write_out(cairn_console *console, const char *data, size_t bytes);
+/* Writes to standard error. A failure is ignored, since it cannot be reported anywhere. */
+void cairn_console_write_err(cairn_console *console, const char *data, size_t bytes);
+
+/* Shows `text` in place of the previous bar. All other output erases the bar first. */
+void cairn_console_show_bar(cairn_console *console, const char *text);
+void cairn_console_erase_bar(cairn_console *console);
+
+#endif

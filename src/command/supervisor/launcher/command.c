@@ -1,0 +1,66 @@
+#include "command/supervisor/launcher/command.h"
+
+#include "foundation/base/text.h"
+
+#include <stdlib.h>
+
+void cairn_command_add_format(cairn_command *command, const char *format, ...)
+{
+    cairn_pack text = {0};
+    va_list arguments;
+
+    va_start(arguments, format);
+    cairn_pack_vprintf(&text, format, arguments);
+    va_end(arguments);
+    cairn_strings_take(&command->arguments, &text);
+}
+
+void cairn_command_add(cairn_command *command, const char *const *arguments)
+{
+    for (; *arguments != NULL; arguments++) {
+        cairn_command_add_format(command, "%s", *arguments);
+    }
+}
+
+void cairn_command_setenv(cairn_command *command, const char *name, const char *format, ...)
+{
+    cairn_pack text = {0};
+    va_list arguments;
+
+    cairn_pack_printf(&text, "%s=", name);
+    va_start(arguments, format);
+    cairn_pack_vprintf(&text, format, arguments);
+    va_end(arguments);
+    cairn_strings_remove(&command->environment, name);
+    cairn_strings_take(&command->environment, &text);
+}
+
+void cairn_command_unsetenv(cairn_command *command, const char *name)
+{
+    cairn_pack text = {0};
+
+    cairn_pack_printf(&text, "%s", name);
+    cairn_strings_remove(&command->environment, name);
+    cairn_strings_take(&command->environment, &text);
+}
+
+bool cairn_command_has_env(const cairn_command *command, const char *name)
+{
+    const char *const change = cairn_strings_find(&command->environment, name);
+
+    return change != NULL ? change[strlen(name)] == '=' : getenv(name) != NULL;
+}
+
+void cairn_command_default_env(cairn_command *command, const char *name, const char *value)
+{
+    if (!cairn_command_has_env(command, name)) {
+        cairn_command_setenv(command, name, "%s", value);
+    }
+}
+
+void cairn_command_free(cairn_command *command)
+{
+    cairn_strings_free(&command->arguments);
+    cairn_strings_free(&command->environment);
+    *command = (cairn_command){0};
+}

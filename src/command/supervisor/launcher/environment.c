@@ -1,0 +1,165 @@
+/* The environment through which the supervisor configures the ranks. */
+#include "command/supervisor/launcher/launcher.h"
+
+#include "foundation/base/duration.h"
+#include "foundation/base/text.h"
+#include "foundation/rundir/config.h"
+#include "foundation/rundir/paths.h"
+
+#include <math.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+/* At most half a minute of work is lost, and a snapshot that takes 0.3 s costs 1 %. */
+#define DEFAULT_INTERVAL "30"
+
+/* An option that was not given (NULL, or 0) leaves the user's variable in effect. */
+static void pass_text(cairn_command *command, cairn_config variable, const char *value)
+{
+    if (value != NULL) {
+        cairn_command_setenv(command, cairn_config_name(variable), "%s", value);
+    }
+}
+
+static void pass_number(cairn_command *command, cairn_config variable, double value)
+{
+    if (value > 0) {
+        cairn_command_setenv(command, cairn_config_name(variable), "%.15g", value);
+    }
+}
+
+/* Programs that are linked with an earlier libcairn know no units. */
+static void pass_as_seconds(cairn_command *command, cairn_config variable, const char *value)
+{
+    cairn_pack plain = {0};
+
+    if (value != NULL) {
+        cairn_durations_to_seconds(&plain, value);
+        pass_text(command, variable, cairn_pack_string(&plain) != NULL ? (const char *)plain.data : value);
+        free(plain.data);
+    }
+}
+
+static void pass_options(const cairn_run_options *options, cairn_command *command)
+{
+    for (cairn_config variable = 0; variable < CONFIG_COUNT; variable++) {
+        if (cairn_config_has_times(variable)) {
+            pass_as_seconds(command, variable, cairn_config_text(variable));
+        }
+    }
+    pass_text(command, CONFIG_DIR, options->dir);
+    pass_as_seconds(command, CONFIG_INTERVAL, options->interval);
+    pass_text(command, CONFIG_LOCAL, options->local);
+    pass_text(command, CONFIG_FILES, options->files);
+    pass_text(command, CONFIG_CLOCK, options->clock);
+    pass_text(command, CONFIG_COPIES, options->copies);
+    pass_text(command, CONFIG_WATCH, options->watch);
+    pass_text(command, CONFIG_FINAL_FROM, options->final_from);
+    pass_number(command, CONFIG_FINAL_SNAPSHOT, options->final_snapshot);
+    pass_number(command, CONFIG_MTBF, options->mtbf);
+    pass_number(command, CONFIG_KEEP, options->keep);
+    pass_number(command, CONFIG_NO_COPY, options->no_copy);
+    pass_number(command, CONFIG_INCREMENTAL, options->incremental);
+    pass_number(command, CONFIG_WAIT_TIMEOUT, options->wait_timeout);
+    pass_number(command, CONFIG_TRACE, options->trace);
+    pass_number(command, CONFIG_TRACE_SIZE, options->trace_size);
+    pass_number(command, CONFIG_QUIET, options->quiet);
+    cairn_command_default_env(command, cairn_config_name(CONFIG_INTERVAL), DEFAULT_INTERVAL);
+}
+
+/* For variables that must agree with the launch: "" removes a value that the user has set. */
+static void override(cairn_command *command, cairn_config variable, const char *value)
+{
+    if (value[0] != '\0') {
+        pass_text(command, variable, value);
+    } else {
+        cairn_command_unsetenv(command, cairn_config_name(variable));
+    }
+}
+
+/* Passes on the orders of --kill that have not been carried out, timed from this launch. */
+static void set_kills(const cairn_launch_plan *plan, cairn_command *command)
+{
+    char orders[CAIRN_KILLS_MAX * 48] = "";
+    char path[CAIRN_PATH_BYTES];
+
+    for (uint32_t i = 0; i < plan->options->kill_count; i++) {
+        const cairn_kill_order *const order = &plan->options->kills[i];
+
+        if (cairn_rundir_numbered(path, plan->options->dir, RUNDIR_KILLED, i, NULL) == CAIRN_OK &&
+            access(path, F_OK) != 0) {
+            (void)cairn_text_append(orders, sizeof orders, "%s%u:%u@%.3f%s", orders[0] != '\0' ? "," : "", i,
+                                    order->rank, order->is_percent ? order->at : fmax(order->at - plan->elapsed, 0),
+                                    order->is_percent ? "%" : "");
+        }
+    }
+    override(command, CONFIG_KILL, orders);
+}
+
+static void describe_launch(const cairn_launch_plan *plan, cairn_command *command)
+{
+    char spares[16] = "";
+    char tools[CAIRN_PATH_BYTES];
+
+    if (plan->options->in_place) {
+        (void)snprintf(spares, sizeof spares, "%u", cairn_plan_ranks(plan) - plan->options->ranks);
+    }
+    cairn_command_setenv(command, cairn_config_name(CONFIG_LAUNCH), "%u", plan->number);
+    pass_text(command, CONFIG_RUN, plan->run_id);
+    pass_number(command, CONFIG_RANKS, cairn_plan_ranks(plan));
+    cairn_command_setenv(command, cairn_config_name(CONFIG_HANG_TIMEOUT), "%g", plan->options->hang_timeout);
+    override(command, CONFIG_REASON, plan->number > 0 ? plan->reason : "");
+    override(command, CONFIG_SURVIVE, plan->options->survive ? "1" : "");
+    override(command, CONFIG_IGNORE_CPU_FEATURES, plan->options->ignore_cpu_features ? "1" : "");
+    override(command, CONFIG_SPARES, spares);
+    override(command, CONFIG_ANCHOR, plan->traits->has_anchor ? "1" : "");
+    override(command, CONFIG_INPUT, plan->input->reference);
+    override(command, CONFIG_UNDO_FILES,
+             plan->options->undo_files ? cairn_path_parent(tools, plan->program->companion) : "");
+    set_kills(plan, command);
+}
+
+static void set_for_slurm(const cairn_launch_plan *plan, cairn_command *command)
+{
+    /* Do not wait for the previous step, which Slurm keeps until a lost host responds. */
+    cairn_command_default_env(command, "SLURM_OVERLAP", "1");
+    /* Every srun would inherit sbatch --export=NONE, and not find mpirun's daemons. */
+    cairn_command_setenv(command, "SLURM_EXPORT_ENV", "ALL");
+    /* Slurm sends SIGTERM to the ranks too. They use the grace period for a last snapshot. */
+    if (!plan->program->is_preloaded) {
+        cairn_command_setenv(command, cairn_config_name(CONFIG_TERM), "%g", plan->options->grace);
+    }
+}
+
+static void admit_preloading(cairn_command *command)
+{
+    static const char any_order[] = "verify_asan_link_order=0";
+    const char *const sanitizer = getenv("ASAN_OPTIONS");
+
+    /* A shared AddressSanitizer refuses to start after a preloaded library, which might hide
+     * functions that it intercepts. libcairnmpi defines none of them. The library has this default
+     * as well (mpi/back/preloaded.c), but a program may have defaults of its own. */
+    if (sanitizer == NULL) {
+        cairn_command_setenv(command, "ASAN_OPTIONS", "%s", any_order);
+    } else if (strstr(sanitizer, any_order) == NULL) {
+        cairn_command_setenv(command, "ASAN_OPTIONS", "%s:%s", any_order, sanitizer);
+    }
+}
+
+void cairn_launch_environment(const cairn_launch_plan *plan, cairn_command *command)
+{
+    pass_options(plan->options, command);
+    describe_launch(plan, command);
+    /* UCX would print its warnings among the job's results. From standard error they reach the log. */
+    cairn_command_default_env(command, "UCX_LOG_FILE", "stderr");
+    if (plan->options->allocation.nodes.count > 0) {
+        set_for_slurm(plan, command);
+    }
+    if (plan->program->is_preloaded || plan->options->transparent) {
+        /* An unmodified program may compute for hours while other ranks wait for its message. */
+        cairn_command_default_env(command, cairn_config_name(CONFIG_WAIT_TIMEOUT), "1e9");
+    }
+    if (plan->program->preload_list != NULL || plan->options->transparent) {
+        admit_preloading(command);
+    }
+}

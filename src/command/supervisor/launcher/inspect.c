@@ -1,0 +1,219 @@
+#include "command/supervisor/launcher/inspect.h"
+
+#include "command/supervisor/launcher/program.h"
+#include "foundation/base/fail.h"
+#include "foundation/base/text.h"
+#include "foundation/os/child.h"
+#include "foundation/os/rank/other_mpi.h"
+#include "foundation/rundir/config.h"
+
+#include <strings.h>
+
+static bool starts_with_any(const char *text, const char *const *prefixes)
+{
+    while (*prefixes != NULL && !cairn_starts_with(text, *prefixes)) {
+        prefixes++;
+    }
+    return *prefixes != NULL;
+}
+
+const char *cairn_needed_mpi(const cairn_elf *file)
+{
+    const char *library;
+
+    for (size_t at = 0; (library = cairn_elf_needed(file, &at)) != NULL;) {
+        if (cairn_starts_with(library, "libmpi.")) {
+            break;
+        }
+    }
+    return library;
+}
+
+/* Whether a symbol stands for an MPI function: MPI_Send or PMPI_Send in C, and mpi_send_ or
+ * mpi_send_f08_ in Fortran. */
+static bool names_function(const char *symbol, const char *function)
+{
+    const size_t length = strlen(function);
+
+    symbol += cairn_starts_with(symbol, "PMPI_") || cairn_starts_with(symbol, "pmpi_");
+    return strcmp(symbol, function) == 0 ||
+           (cairn_starts_with(symbol, "mpi_") && strncasecmp(symbol, function, length) == 0 &&
+            (strcmp(symbol + length, "_") == 0 || cairn_starts_with(symbol + length, "_f08")));
+}
+
+/* libcairnmpi defines the functions that it lacks as stubs that end the job, in a section of their
+ * own (mpi/front/missing.c). Those that it does not define at all are left to MPI. */
+static bool is_missing(const cairn_elf *cairnmpi, const char *symbol)
+{
+    cairn_elf_symbol defined;
+
+    for (size_t at = 0; cairn_elf_next(cairnmpi, &at, &defined);) {
+        if (defined.section != NULL && cairn_starts_with(defined.name, "MPI_") &&
+            names_function(symbol, defined.name)) {
+            return strcmp(defined.section, "cairn_missing") == 0;
+        }
+    }
+    return false;
+}
+
+/* Open MPI's mpi.h gives C++ code the classes of the namespace MPI, with inline virtual methods.
+ * The compiler emits all of those, used or not, and some call functions that libcairnmpi lacks. */
+static bool is_from_cxx_bindings(const cairn_elf *file, const char *symbol)
+{
+    cairn_elf_symbol other;
+
+    if (!starts_with_any(symbol, CAIRN_ARGV("MPI_Comm_accept", "MPI_Comm_connect", "MPI_Comm_spawn"))) {
+        return false;
+    }
+    for (size_t at = 0; cairn_elf_next(file, &at, &other);) {
+        if (starts_with_any(other.name, CAIRN_ARGV("_ZN3MPI", "_ZNK3MPI"))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void inspect_symbols(const cairn_elf *file, const cairn_elf *cairnmpi, cairn_inspection *found)
+{
+    cairn_elf_symbol symbol;
+    bool calls_mpi = false;
+
+    for (size_t at = 0; cairn_elf_next(file, &at, &symbol);) {
+        if (symbol.section != NULL || strcasestr(symbol.name, "mpi_") == NULL) {
+            continue;
+        }
+        calls_mpi = true;
+        if (is_from_cxx_bindings(file, symbol.name)) {
+            found->may_spawn = true;
+        } else if (is_missing(cairnmpi, symbol.name) && found->missing++ < CAIRN_MISSING_NAMED) {
+            (void)cairn_text_append(found->missing_names, sizeof found->missing_names, "%s%s",
+                                    found->missing > 1 ? ", " : "", symbol.name);
+        }
+    }
+    /* The static libraries of Cairn and of CUDA leave no dynamic symbols, only these strings. */
+    found->uses_cairn = found->uses_cairn || (calls_mpi && cairn_elf_holds(file, CAIRN_CONFIG_MARKER));
+    found->uses_gpu = found->uses_gpu || (calls_mpi && cairn_elf_holds(file, "libcuda.so.1"));
+}
+
+static void inspect_mpi(const char *path, const cairn_elf *cairnmpi, cairn_inspection *found)
+{
+    const char *const name = cairn_path_base(path);
+    const char *const own = cairn_needed_mpi(cairnmpi);
+    cairn_elf library;
+
+    if (!cairn_is_mpi_name(name) || !cairn_elf_open(&library, path)) {
+        return;
+    }
+    if (cairn_elf_holds(&library, CAIRN_OPEN_MPI_SYMBOL) && (own == NULL || cairn_starts_with(name, own))) {
+        found->uses_mpi = realpath(path, found->mpi_path) != NULL;
+    } else {
+        (void)snprintf(found->other_mpi, sizeof found->other_mpi, "%s", name);
+    }
+    cairn_elf_close(&library);
+}
+
+static void inspect_library(const char *path, const cairn_elf *cairnmpi, cairn_inspection *found)
+{
+    const char *const name = cairn_path_base(path);
+    cairn_elf library;
+
+    inspect_mpi(path, cairnmpi, found);
+    found->uses_cairn = found->uses_cairn || cairn_starts_with(name, "libcairn");
+    found->uses_cairnmpi = found->uses_cairnmpi || cairn_starts_with(name, "libcairnmpi.");
+    found->uses_gpu =
+        found->uses_gpu || starts_with_any(name, CAIRN_ARGV("libcudart.", "libcuda.", "libamdhip64.", "libze_loader."));
+    /* Open MPI's own libraries refer to all of MPI. */
+    if (!starts_with_any(name, CAIRN_ARGV("libmpi", "libopen-", "libmca_")) && cairn_elf_open(&library, path)) {
+        inspect_symbols(&library, cairnmpi, found);
+        cairn_elf_close(&library);
+    }
+}
+
+/* The program's loader lists the libraries that it would load, those of LD_PRELOAD included, in
+ * lines such as "\tlibm.so.6 => /lib/libm.so.6 (0x00007f5d)". Returns false if it fails. */
+static bool inspect_libraries(const char *loader, const char *program, const char *const *environment,
+                              const cairn_elf *cairnmpi, cairn_inspection *found)
+{
+    const cairn_child list = {.argv = CAIRN_ARGV(loader, "--list", program), .env = environment};
+    char *output = NULL;
+    const bool is_listed = cairn_child_run(&list, false, 0, &output, NULL) == 0;
+
+    for (char *rest = output, *line; is_listed && (line = strsep(&rest, "\n")) != NULL;) {
+        const char *const path = strchr(line, '/');
+        char *const address = strrchr(line, '(');
+
+        if (path != NULL && address != NULL && address > path + 1) {
+            address[-1] = '\0';
+            inspect_library(path, cairnmpi, found);
+        }
+    }
+    free(output);
+    return is_listed;
+}
+
+static cairn_inspection inspect(const char *name, const char *const *environment, const cairn_elf *cairnmpi)
+{
+    char path[CAIRN_PATH_BYTES];
+    cairn_inspection found = {0};
+    cairn_elf program;
+
+    if (cairn_find_in_path(name, path) && cairn_elf_open(&program, path)) {
+        const char *const loader = cairn_elf_loader(&program);
+
+        found.is_static = loader == NULL;
+        found.is_go = found.is_static && cairn_elf_holds(&program, ".go.buildinfo");
+        if (loader != NULL && inspect_libraries(loader, path, environment, cairnmpi, &found)) {
+            inspect_symbols(&program, cairnmpi, &found);
+        }
+        cairn_elf_close(&program);
+    }
+    return found;
+}
+
+cairn_inspection cairn_inspect(const char *name, const cairn_elf *cairnmpi)
+{
+    return inspect(name, NULL, cairnmpi);
+}
+
+/* Open MPI 3, 4 and 5 have one soname. The number after it differs, as in libmpi.so.40.30.4. */
+static bool is_same_series(const char *path, const char *other)
+{
+    const char *const name = cairn_path_base(path);
+    const char *const last = strrchr(name, '.');
+
+    return last == NULL || strncmp(name, cairn_path_base(other), (size_t)(last - name) + 1) == 0;
+}
+
+cairn_status cairn_inspection_check_mpi(const cairn_inspection *found, const char *name, const char *preloaded,
+                                        cairn_error *error)
+{
+    char variable[CAIRN_PATH_BYTES + 16];
+
+    if (found->other_mpi[0] != '\0' && !found->uses_mpi) {
+        return cairn_fail(error, CAIRN_E_INVALID, "%s is linked with %s, " CAIRN_OTHER_MPI_CURE, cairn_path_base(name),
+                          found->other_mpi);
+    }
+    if (preloaded == NULL || !found->uses_mpi) {
+        return CAIRN_OK;
+    }
+    /* A program that needs libmpi only through its Fortran bindings gets that of Cairn's
+     * library. */
+    (void)snprintf(variable, sizeof variable, "LD_PRELOAD=%s", preloaded);
+    const cairn_inspection with = inspect(name, CAIRN_ARGV(variable), &(cairn_elf){0});
+    return !with.uses_mpi || is_same_series(found->mpi_path, with.mpi_path)
+               ? CAIRN_OK
+               : cairn_fail(error, CAIRN_E_INVALID, "%s is linked with %s, " CAIRN_OTHER_MPI_CURE " (%s)",
+                            cairn_path_base(name), found->mpi_path, with.mpi_path);
+}
+
+void cairn_inspection_describe_gap(const cairn_inspection *found, char *text, size_t capacity)
+{
+    if (found->missing == 0) {
+        (void)snprintf(text, capacity, "libcairnmpi cannot read a GPU's memory");
+        return;
+    }
+    (void)snprintf(text, capacity, "libcairnmpi does not have %s", found->missing_names);
+    if (found->missing > CAIRN_MISSING_NAMED) {
+        (void)cairn_text_append(text, capacity, " and %u more", found->missing - CAIRN_MISSING_NAMED);
+    }
+}

@@ -1,0 +1,185 @@
+#include "command/supervisor/launcher/launch.h"
+
+#include "command/supervisor/launcher/preload.h"
+#include "foundation/base/text.h"
+#include "foundation/os/durable.h"
+#include "foundation/os/file.h"
+#include "foundation/os/shell.h"
+#include "foundation/os/time.h"
+#include "foundation/rundir/ending.h"
+#include "foundation/rundir/findings.h"
+#include "foundation/rundir/paths.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <unistd.h>
+
+static bool build_command(const cairn_launch_plan *plan, const cairn_scratch *scratch, cairn_command *command)
+{
+    const cairn_run_options *const options = plan->options;
+    char **const user_arguments =
+        cairn_shell_split_leniently(options->launcher_arguments != NULL ? options->launcher_arguments : "");
+
+    if (user_arguments == NULL) {
+        return false;
+    }
+    cairn_launch_environment(plan, command);
+    cairn_command_add(command, CAIRN_ARGV(options->launcher->name));
+    options->launcher->build(plan, scratch, command);
+    cairn_command_add(command, (const char *const *)user_arguments);
+    if (options->transparent) {
+        cairn_command_add(command, CAIRN_ARGV(plan->program->companion));
+    }
+    cairn_command_add(command, CAIRN_ARGV(plan->program->path));
+    cairn_command_add(command, plan->arguments);
+    free(user_arguments);
+    return !command->arguments.has_failed && !command->environment.has_failed;
+}
+
+/* Records the command with which ranks spawn a replacement (rank/recovery/origin.c). A failure
+ * is not reported here: with a full disk the launch fails anyway. */
+static void write_spawn_command(const cairn_launch_plan *plan)
+{
+    char path[CAIRN_PATH_BYTES];
+    cairn_pack words = {0};
+
+    if (plan->options->transparent) {
+        cairn_pack_bytes(&words, plan->program->companion, strlen(plan->program->companion) + 1);
+    }
+    cairn_pack_bytes(&words, plan->program->path, strlen(plan->program->path) + 1);
+    for (const char *const *argument = plan->arguments; *argument != NULL; argument++) {
+        cairn_pack_bytes(&words, *argument, strlen(*argument) + 1);
+    }
+    if (cairn_pack_ok(&words) && cairn_rundir_path(path, plan->options->dir, RUNDIR_COMMAND, NULL) == CAIRN_OK) {
+        (void)cairn_replace_file(path, words.data, words.bytes, NULL);
+    }
+    free(words.data);
+}
+
+static void log_command(const cairn_launch_plan *plan, const cairn_command *command, cairn_console *console)
+{
+    const time_t now = time(NULL);
+    char when[32] = "";
+    cairn_pack line = {0};
+    struct tm local;
+
+    if (localtime_r(&now, &local) != NULL) {
+        (void)strftime(when, sizeof when, "%Y-%m-%d %H:%M:%S", &local);
+    }
+    cairn_pack_printf(&line, "== launch %u, %s:", plan->number, when);
+    for (size_t i = 0; i < command->arguments.count; i++) {
+        cairn_pack_printf(&line, " %s",
+                          i == 0 && plan->traits->path[0] != '\0' ? plan->traits->path : command->arguments.items[i]);
+    }
+    cairn_pack_printf(&line, "\n");
+    if (cairn_pack_ok(&line)) {
+        cairn_console_log(console, (const char *)line.data, line.bytes);
+    }
+    free(line.data);
+}
+
+/* Opens a pipe whose reading end, *ours, does not block. */
+static bool open_pipe(int *ours, int *theirs)
+{
+    int ends[2];
+
+    if (pipe2(ends, O_CLOEXEC) != 0) {
+        return false;
+    }
+    *ours = ends[0];
+    *theirs = ends[1];
+    return fcntl(*ours, F_SETFL, O_NONBLOCK) == 0;
+}
+
+/* The launcher inherits the lock, though its ranks do not. */
+static cairn_child_fd inherit_lock(int lock)
+{
+    return lock >= 0 ? (cairn_child_fd){lock, lock} : (cairn_child_fd){0};
+}
+
+static cairn_status start_launcher(cairn_launch *launch, const cairn_launch_plan *plan, const cairn_command *command,
+                                   cairn_error *error)
+{
+    int input = plan->options->transparent ? -1 : cairn_job_input_open(plan->input);
+    int out = -1;
+    int err = -1;
+    cairn_status status;
+    sigset_t blocked;
+
+    (void)sigemptyset(&blocked);
+    if (plan->traits->blocks_sigterm) {
+        (void)sigaddset(&blocked, SIGTERM); /* mpirun unblocks it for the ranks */
+    }
+    if (open_pipe(&launch->out, &out) && open_pipe(&launch->err, &err)) {
+        const cairn_child launcher = {
+            .argv = (const char *const *)command->arguments.items,
+            /* With a path in argv[0], mpirun would put its directory first in the ranks' PATH. */
+            .program = plan->traits->path[0] != '\0' ? plan->traits->path : NULL,
+            .env = (const char *const *)command->environment.items,
+            .fds = {{STDIN_FILENO, input >= 0 ? input : CAIRN_CHILD_NULL},
+                    {STDOUT_FILENO, out},
+                    {STDERR_FILENO, err},
+                    inherit_lock(plan->lock),
+                    inherit_lock(launch->scratch.session.lock),
+                    inherit_lock(launch->scratch.shared_memory.lock)},
+            .new_group = true,
+            .blocked = &blocked,
+            .death_signal = launch->end_signal, /* a job must not run on without its supervisor */
+        };
+
+        launch->started = cairn_monotonic();
+        status = cairn_child_start(&launcher, &launch->pid, error);
+    } else {
+        status = cairn_fail(error, CAIRN_E_IO, "cannot create a pipe for the launcher: %s", strerror(errno));
+    }
+    cairn_close(&input);
+    cairn_close(&out);
+    cairn_close(&err);
+    return status;
+}
+
+cairn_status cairn_launch_start(cairn_launch *launch, const cairn_launch_plan *plan, cairn_console *console,
+                                cairn_error *error)
+{
+    cairn_command command = {0};
+    cairn_status status;
+
+    *launch = (cairn_launch){.end_signal = plan->traits->blocks_sigterm ? SIGINT : SIGTERM,
+                             .out = -1,
+                             .err = -1,
+                             .scratch = CAIRN_SCRATCH_NONE};
+    if (plan->output != NULL && (status = cairn_ending_clear(plan->options->dir, error)) != CAIRN_OK) {
+        return status;
+    }
+    if (plan->options->transparent) {
+        cairn_obstacle_write(plan->options->dir, plan->number, "");
+    }
+    if (plan->program->has_guard) {
+        cairn_guard_prepare(plan->options->dir);
+    }
+    cairn_findings_clear(plan->options->dir);
+    if (plan->traits->is_local) {
+        cairn_scratch_create(&launch->scratch, plan->run_id);
+    }
+    if (plan->options->in_place) {
+        write_spawn_command(plan);
+    }
+    if (build_command(plan, &launch->scratch, &command)) {
+        log_command(plan, &command, console);
+        status = start_launcher(launch, plan, &command, error);
+    } else {
+        status = cairn_fail(error, CAIRN_E_NOMEM, "the launcher's command line");
+    }
+    cairn_command_free(&command);
+    if (status != CAIRN_OK) {
+        cairn_launch_close(launch);
+    }
+    return status;
+}
+
+void cairn_launch_close(cairn_launch *launch)
+{
+    cairn_close(&launch->out);
+    cairn_close(&launch->err);
+    cairn_scratch_remove(&launch->scratch);
+}

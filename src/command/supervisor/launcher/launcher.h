@@ -1,0 +1,71 @@
+/* A launcher is the program that starts the ranks: mpirun or srun. Each is one table of operations,
+ * and nothing outside that table's file depends on which of them is in use. */
+#ifndef CAIRN_SUPERVISOR_LAUNCHER_LAUNCHER_H
+#define CAIRN_SUPERVISOR_LAUNCHER_LAUNCHER_H
+
+#include "command/supervisor/launcher/command.h"
+#include "command/supervisor/launcher/input.h"
+#include "command/supervisor/launcher/program.h"
+#include "command/supervisor/launcher/scratch.h"
+
+/* What `probe` finds out about the installed launcher, once for each run. */
+typedef struct cairn_launcher_traits {
+    const struct cairn_openmpi *openmpi; /* for mpirun.c */
+    char path[CAIRN_PATH_BYTES];         /* of the launcher; "": the one in PATH */
+    bool is_local;                       /* all ranks are known to run on this host */
+    /* One more rank is launched, which only waits: mpirun ends a job when the last rank that it
+     * launched has ended, even if ranks that were spawned later still run. */
+    bool has_anchor;
+    bool blocks_sigterm;    /* it outlives the SIGTERM that Slurm sends to all; SIGINT ends it */
+    bool reports_rank_ends; /* it prints how each rank ends while failures are tolerated */
+    bool follows_hostfile;  /* it has no other list of hosts, so it numbers its daemons in that order */
+} cairn_launcher_traits;
+
+/* All that is needed to start one launch. */
+typedef struct cairn_launch_plan {
+    const cairn_run_options *options;
+    const cairn_launcher_traits *traits;
+    const cairn_program *program;
+    const char *const *arguments; /* of the program; ends with NULL */
+    const cairn_job_input *input;
+    struct cairn_output *output; /* with --transparent; otherwise NULL */
+    cairn_placement placement;
+    const char *run_id;
+    uint32_t number;    /* 0 for the first launch of a run */
+    const char *reason; /* why this is a relaunch, or "" */
+    double elapsed;     /* seconds since the supervisor started */
+    int lock;           /* the descriptor that holds DIR/lock */
+} cairn_launch_plan;
+
+typedef struct cairn_launcher {
+    const char *name; /* of the executable, and for --launcher */
+    /* Its standard input goes to rank 0 alone. Otherwise it gets none. */
+    bool forwards_input;
+    /* The tasks in Slurm's messages are the ranks, and not the launcher's daemons. */
+    bool tasks_are_ranks;
+    /* It passes SIGTERM on to the ranks and gives them time to exit. */
+    bool terminates_gently;
+    /* This many launches of a run may crash in MPI_Init through no fault of the program. */
+    unsigned spurious_crashes;
+
+    /* Refuses options that this launcher cannot honour, with CAIRN_E_INVALID. May be NULL. */
+    cairn_status (*check)(const cairn_run_options *options, cairn_error *error);
+    /* Examines the installed launcher, and fails if it is unusable. */
+    cairn_status (*probe)(const cairn_run_options *options, const cairn_program *program, cairn_launcher_traits *traits,
+                          cairn_error *error);
+    /* Adds the launcher's own options and variables. The ranks' variables are set already. */
+    void (*build)(const cairn_launch_plan *plan, const cairn_scratch *scratch, cairn_command *command);
+} cairn_launcher;
+
+extern const cairn_launcher cairn_mpirun, cairn_srun;
+
+/* Sets the variables that do not depend on the launcher (environment.c). */
+void cairn_launch_environment(const cairn_launch_plan *plan, cairn_command *command);
+
+/* The number of ranks that the launcher starts: the job's, the spares and the anchor. */
+static inline uint32_t cairn_plan_ranks(const cairn_launch_plan *plan)
+{
+    return plan->options->ranks + plan->options->spares + plan->traits->has_anchor;
+}
+
+#endif

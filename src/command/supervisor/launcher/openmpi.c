@@ -1,0 +1,63 @@
+#include "command/supervisor/launcher/openmpi.h"
+
+#include "foundation/base/parse.h"
+
+#include <string.h>
+
+static const cairn_openmpi version_4 = {
+    .launcher_option = "--mca",
+    .launcher_prefix = "OMPI_MCA_",
+    .oversubscribe = {"--oversubscribe"},
+    .recovery = {"--mca", "orte_enable_recovery", "1"},
+    .recovery_keyword = "orte_enable_recovery",
+    .end_reports = "state_base_verbose",
+    .end_reports_level = "1",
+    .shared_memory_directory = "btl_vader_backing_directory",
+    .session_directory = "orte_tmpdir_base",
+    .default_hostfile = "orte_default_hostfile",
+    .binding_policy = "hwloc_base_binding_policy",
+    .kill_timeout = "odls_base_sigkill_timeout",
+    .launch_agent = "orte_launch_agent",
+    .bind_to_core = "core:overload-allowed,if-supported",
+    .local_btl = "self,vader,tcp",
+    .local_plm = "isolated",
+    .agent_without_epoll = "env EVENT_NOEPOLL=1 orted",
+    .agent_without_sigterm = "env --block-signal=TERM EVENT_NOEPOLL=1 orted",
+};
+
+static const cairn_openmpi version_5 = {
+    .launcher_option = "--prtemca",
+    .launcher_prefix = "PRTE_MCA_",
+    /* Without "slot" the first host gets all ranks. */
+    .oversubscribe = {"--map-by", "slot:OVERSUBSCRIBE"},
+    /* Otherwise 5.0.7 holds back an incomplete line, and may print it on the other stream. */
+    .raw_output = {"--output", ":RAW"},
+    /* With --enable-recovery alone, a nonzero exit status of one of two ranks ends both. */
+    .recovery = {"--runtime-options", "recoverable,error-nonzero-status=0"},
+    .recovery_keyword = "runtime-options",
+    /* Only the daemon of a rank's own host reports how the rank ends. */
+    .attach_daemons = "--leave-session-attached",
+    .ulfm = "mpi_ft_enable",
+    .end_reports = "odls_base_verbose",
+    .end_reports_level = "5",
+    .shared_memory_directory = "btl_sm_backing_directory",
+    .session_directory = "prte_tmpdir_base",
+    .default_hostfile = "prte_default_hostfile",
+    .binding_policy = "hwloc_default_binding_policy",
+    .launch_agent = "prte_launch_agent",
+    .bind_to_core = "core:overload-allowed:if-supported",
+    .local_btl = "self,sm",
+    .agent_without_sigterm = "env --block-signal=TERM prted",
+};
+
+/* "mpirun (Open MPI) 4.1.4". An unknown version is treated like the nearest known one. */
+const cairn_openmpi *cairn_openmpi_of_version(const char *text)
+{
+    const char *at = strstr(text, "(Open MPI) ");
+    uint32_t major;
+
+    if (at == NULL || !cairn_take_text(&at, "(Open MPI) ") || !cairn_take_u32(&at, &major) || *at != '.') {
+        return NULL;
+    }
+    return major >= 5 ? &version_5 : &version_4;
+}

@@ -1,0 +1,85 @@
+#include "command/supervisor/launcher/scratch.h"
+
+#include "foundation/base/parse.h"
+#include "foundation/os/dir.h"
+#include "foundation/os/file.h"
+#include "foundation/os/path.h"
+
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define PREFIX    "cairn-mpi-"
+#define ID_DIGITS 16
+#define ATTEMPTS  10
+
+/* Locks a directory of this user. Returns its descriptor, or -1 if it is in use or gone. */
+static int lock_directory(const char *path, int operation)
+{
+    int fd = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    struct stat locked;
+    struct stat named;
+
+    if (fd >= 0 && (!cairn_flock(fd, operation) || fstat(fd, &locked) != 0 || lstat(path, &named) != 0 ||
+                    named.st_ino != locked.st_ino || named.st_dev != locked.st_dev || locked.st_uid != geteuid())) {
+        cairn_close(&fd);
+    }
+    return fd;
+}
+
+static void remove_locked(const char *path, int *lock)
+{
+    if (*lock >= 0) {
+        (void)cairn_remove_tree(path, NULL);
+        cairn_close(lock);
+    }
+}
+
+/* Removes the directories of killed supervisors, whichever runs they belonged to. */
+static void remove_abandoned(const char *base)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    CAIRN_DIR_EACH(entry, base) {
+        const char *id = entry.name;
+
+        if (cairn_take_text(&id, PREFIX) && strlen(id) == ID_DIGITS && strspn(id, "0123456789abcdef") == ID_DIGITS) {
+            int lock = lock_directory(cairn_path_join(path, base, entry.name), LOCK_EX | LOCK_NB);
+
+            remove_locked(path, &lock);
+        }
+    }
+}
+
+static void create(cairn_scratch_directory *directory, const char *base, const char *run_id)
+{
+    const int length = snprintf(directory->path, sizeof directory->path, "%s/" PREFIX "%s", base, run_id);
+
+    directory->lock = -1;
+    remove_abandoned(base);
+    /* Until the new directory is locked, another supervisor may remove it as abandoned. */
+    for (int i = 0; i < ATTEMPTS && length < (int)sizeof directory->path && directory->lock < 0; i++) {
+        if (mkdir(directory->path, 0700) != 0) {
+            return;
+        }
+        directory->lock = lock_directory(directory->path, LOCK_EX);
+    }
+}
+
+void cairn_scratch_create(cairn_scratch *scratch, const char *run_id)
+{
+    const char *const tmpdir = getenv("TMPDIR");
+
+    create(&scratch->session, tmpdir != NULL && tmpdir[0] == '/' ? tmpdir : "/tmp", run_id);
+    create(&scratch->shared_memory, "/dev/shm", run_id);
+}
+
+void cairn_scratch_remove(cairn_scratch *scratch)
+{
+    remove_locked(scratch->session.path, &scratch->session.lock);
+    remove_locked(scratch->shared_memory.path, &scratch->shared_memory.lock);
+}

@@ -1,0 +1,175 @@
+#include "command/supervisor/lock.h"
+
+#include "foundation/base/text.h"
+#include "foundation/os/file.h"
+#include "foundation/os/time.h"
+#include "foundation/rundir/paths.h"
+#include "foundation/rundir/requests/stop_request.h"
+#include "foundation/rundir/state.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <math.h>
+#include <signal.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+#define PROBE_SECONDS  0.3 /* for a process that only tests the lock */
+#define ORPHAN_SECONDS 5.0 /* for the launcher of a killed supervisor to end */
+#define POLL_SECONDS   0.05
+#define JOB_BYTES      200
+
+typedef struct holder {
+    cairn_rundir_holder process;
+    char job[JOB_BYTES];                              /* "slurm job 7 of cairns", or "" */
+    char text[CAIRN_LOCK_TEXT_BYTES + JOB_BYTES + 2]; /* both, for messages */
+} holder;
+
+static holder read_holder(int file)
+{
+    char contents[CAIRN_LOCK_TEXT_BYTES + JOB_BYTES + 2];
+    const ssize_t bytes = pread(file, contents, sizeof contents - 1, 0);
+
+    contents[bytes > 0 ? bytes : 0] = '\0';
+    holder found = {.process = cairn_rundir_holder_of(contents)};
+    const char *const newline = strchr(contents, '\n');
+    if (newline != NULL) {
+        (void)snprintf(found.job, sizeof found.job, "%.*s", (int)strcspn(newline + 1, "\n"), newline + 1);
+    }
+    (void)cairn_text_append(found.text, sizeof found.text, "%s%s%s", found.process.text,
+                            found.job[0] != '\0' ? ", " : "", found.job);
+    return found;
+}
+
+/* Writes "" outside a Slurm job. */
+static const char *describe_own_job(char job[JOB_BYTES])
+{
+    const char *const id = getenv("SLURM_JOB_ID");
+    const char *const cluster = getenv("SLURM_CLUSTER_NAME");
+
+    job[0] = '\0';
+    if (id != NULL) {
+        (void)snprintf(job, JOB_BYTES, "slurm job %.60s%s%.100s", id, cluster != NULL ? " of " : "",
+                       cluster != NULL ? cluster : "");
+    }
+    return job;
+}
+
+/* Returns false with errno set. */
+static bool write_holder(int file)
+{
+    char host[CAIRN_HOST_NAME_BYTES];
+    char job[JOB_BYTES];
+
+    (void)describe_own_job(job);
+    return ftruncate(file, 0) == 0 && dprintf(file, "process %ld on %s\n%s%s", (long)getpid(), cairn_host_name(host),
+                                              job, job[0] != '\0' ? "\n" : "") > 0;
+}
+
+/* A run is not stopped for the sake of a command that could not resume it. */
+static cairn_status check_resumable(const cairn_run_options *options, const cairn_identity *identity,
+                                    cairn_console *console, cairn_error *error)
+{
+    cairn_run_record *record = NULL;
+    cairn_status status = CAIRN_OK;
+
+    if (!options->start_over && cairn_run_record_read(options->dir, &record, NULL) == CAIRN_OK && !record->finished) {
+        status = cairn_identity_check_mode(record, options, error);
+        if (!cairn_identity_same_arguments(identity, record)) {
+            cairn_identity_print_other(record, options->dir, "is in use by a run", console);
+            status = cairn_fail(error, CAIRN_E_STATE, "use another --dir");
+        } else if (cairn_identity_refuses_input(identity, record, options)) {
+            status = cairn_fail(error, CAIRN_E_STATE,
+                                "%s is in use by a run with different standard input: use another --dir", options->dir);
+        }
+    }
+    cairn_run_record_free(record);
+    return status;
+}
+
+static void ask_to_yield(const holder *other, const cairn_run_options *options, cairn_console *console)
+{
+    char job[JOB_BYTES];
+    char by[128];
+    cairn_error error;
+
+    if (other->job[0] != '\0' && describe_own_job(job)[0] != '\0' && strcmp(other->job, job) != 0) {
+        cairn_console_print(console, "%s is in use by %s (%s): waiting up to %.0f s for it to end", options->dir,
+                            other->job, other->process.text, options->take_over);
+        return;
+    }
+    cairn_console_print(console,
+                        "%s is in use by another `cairn run` (%s): asking it to stop, and waiting up to %.0f s",
+                        options->dir, other->process.text, options->take_over);
+    /* A request of `cairn stop` must stay in place. */
+    if (cairn_stop_read(options->dir, by, sizeof by) == CAIRN_STOP_NONE &&
+        cairn_stop_write(options->dir, CAIRN_STOP_YIELD, &error) != CAIRN_OK) {
+        cairn_console_print(console, "%s", error.text);
+    }
+}
+
+/* CAIRN_E_BUSY: it is held. CAIRN_E_AGAIN: it was held on another host, and may still be. */
+static cairn_status try_lock(cairn_dir_lock *lock, const char *path, cairn_error *error)
+{
+    if (cairn_flock(lock->file, LOCK_EX | LOCK_NB)) {
+        return cairn_lock_join(&lock->lease, lock->file, path, CAIRN_LOCK_DIR_TIMEOUT, error);
+    }
+    return errno == EWOULDBLOCK ? CAIRN_E_BUSY
+                                : cairn_fail(error, CAIRN_E_IO, "%s: cannot lock: %s", path, strerror(errno));
+}
+
+static cairn_status await_lock(cairn_dir_lock *lock, const char *path, const cairn_run_options *options,
+                               const cairn_identity *identity, cairn_console *console, cairn_error *error)
+{
+    const double started = cairn_monotonic();
+    bool has_asked = false;
+    bool has_explained = false;
+    cairn_status status;
+
+    while ((status = try_lock(lock, path, error)) == CAIRN_E_BUSY || status == CAIRN_E_AGAIN) {
+        const holder other = read_holder(lock->file);
+        const bool is_orphaned = other.process.is_local && kill(other.process.pid, 0) != 0 && errno == ESRCH;
+        const double waited = cairn_monotonic() - started;
+
+        if (status == CAIRN_E_AGAIN && !has_explained) {
+            has_explained = true;
+            cairn_console_print(console, "%s was in use by %s: checking for up to %.0f s whether it still is",
+                                options->dir, other.process.text, CAIRN_LOCK_DIR_TIMEOUT);
+        }
+        if (options->take_over > 0 && waited > PROBE_SECONDS && !has_asked) {
+            if (check_resumable(options, identity, console, error) != CAIRN_OK) {
+                return CAIRN_E_STATE;
+            }
+            has_asked = true;
+            ask_to_yield(&other, options, console);
+        }
+        if (status == CAIRN_E_BUSY && waited > fmax(is_orphaned ? ORPHAN_SECONDS : PROBE_SECONDS, options->take_over)) {
+            return cairn_fail(error, CAIRN_E_STATE, "%s is in use by another `cairn run` (%s)", options->dir,
+                              other.text);
+        }
+        cairn_sleep(POLL_SECONDS);
+    }
+    return status;
+}
+
+cairn_status cairn_dir_lock_take(cairn_dir_lock *lock, const cairn_run_options *options, const cairn_identity *identity,
+                                 cairn_console *console, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+    cairn_status status = cairn_rundir_path(path, options->dir, RUNDIR_LOCK, error);
+
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    lock->file = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0666);
+    if (lock->file < 0) {
+        return cairn_fail(error, CAIRN_E_ACCESS, "%s: %s", path, strerror(errno));
+    }
+    status = await_lock(lock, path, options, identity, console, error);
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    const holder previous = read_holder(lock->file);
+    (void)snprintf(lock->previous_holder, sizeof lock->previous_holder, "%s", previous.text);
+    return write_holder(lock->file) ? CAIRN_OK : cairn_fail(error, CAIRN_E_FULL, "%s: %s", path, strerror(errno));
+}

@@ -1,0 +1,25 @@
+/* DIR/lock, which admits one supervisor at a time. The holder describes itself in the file:
+ *
+ *   process PID on HOST
+ *   slurm job ID of CLUSTER        (only in a Slurm job)
+ *
+ * With --take-over the holder is asked to yield. It may be an earlier start of the same Slurm job,
+ * on a host that was cut off. Another Slurm job is only waited for, in case it is about to end: if
+ * it yielded it would requeue itself, and then ask this one to yield. */
+#ifndef CAIRN_SUPERVISOR_LOCK_H
+#define CAIRN_SUPERVISOR_LOCK_H
+
+#include "command/supervisor/identity.h"
+#include "foundation/os/lock.h"
+
+typedef struct cairn_dir_lock {
+    int file; /* stays open until the supervisor exits; the launcher inherits it */
+    cairn_lock *lease;
+    char previous_holder[400]; /* "": unknown */
+} cairn_dir_lock;
+
+/* CAIRN_E_STATE: another supervisor holds it. */
+cairn_status cairn_dir_lock_take(cairn_dir_lock *lock, const cairn_run_options *options, const cairn_identity *identity,
+                                 cairn_console *console, cairn_error *error);
+
+#endif

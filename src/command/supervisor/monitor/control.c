@@ -1,0 +1,170 @@
+#include "command/supervisor/monitor/control.h"
+
+#include "foundation/os/time.h"
+#include "foundation/rundir/paths.h"
+#include "foundation/rundir/requests/stacks_request.h"
+#include "foundation/rundir/requests/stop_request.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <signal.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/signalfd.h>
+#include <unistd.h>
+
+#define REQUESTER_BYTES 128
+#define REPEAT_SECONDS  0.05 /* one press of Ctrl-C may arrive as two signals */
+
+void cairn_control_prepare(void)
+{
+    sigset_t held;
+
+    (void)sigemptyset(&held);
+    (void)sigaddset(&held, SIGUSR2);
+    (void)sigprocmask(SIG_BLOCK, &held, NULL);
+    /* If the parent has left it ignored, no child's end can be observed. */
+    (void)signal(SIGCHLD, SIG_DFL);
+}
+
+/* A request to yield was made for this very supervisor. A request of `cairn stop` applies to a job
+ * that was queued or requeued at the time: one that Slurm has restarted, or one whose batch script
+ * says so with --obey-stop. Any other start is deliberate. */
+bool cairn_control_forbids_start(const cairn_run_options *options, cairn_console *console)
+{
+    char by[REQUESTER_BYTES];
+    const cairn_stop_kind kind = cairn_stop_read(options->dir, by, sizeof by);
+
+    if (kind == CAIRN_STOP_NONE) {
+        return false;
+    }
+    if (kind == CAIRN_STOP_FOR_GOOD && (options->obey_stop || cairn_slurm_was_requeued())) {
+        cairn_console_print(console, "%s has a stop request from `cairn stop` (%s): not started", options->dir, by);
+        return true;
+    }
+    if (!cairn_stop_clear(options->dir)) {
+        cairn_console_print(console, "the stop request in %s cannot be removed: not started", options->dir);
+        return true;
+    }
+    if (kind == CAIRN_STOP_FOR_GOOD) {
+        cairn_console_print(console, "cleared an earlier stop request from `cairn stop` (%s)", by);
+    }
+    return false;
+}
+
+cairn_status cairn_control_open(cairn_control *control, cairn_error *error)
+{
+    struct sigaction hangup;
+    sigset_t handled;
+
+    (void)sigemptyset(&handled);
+    (void)sigaddset(&handled, SIGCHLD);
+    (void)sigaddset(&handled, SIGINT);
+    (void)sigaddset(&handled, SIGTERM);
+    (void)sigaddset(&handled, SIGUSR1);
+    (void)sigaddset(&handled, SIGUSR2);
+    if (sigaction(SIGHUP, NULL, &hangup) != 0 || hangup.sa_handler != SIG_IGN) { /* unless under nohup */
+        (void)sigaddset(&handled, SIGHUP);
+    }
+    (void)signal(SIGPIPE, SIG_IGN);
+    /* Ranks that lose their launcher become children of the supervisor, which reaps them. */
+    (void)prctl(PR_SET_CHILD_SUBREAPER, 1);
+    control->signals =
+        sigprocmask(SIG_BLOCK, &handled, NULL) == 0 ? signalfd(-1, &handled, SFD_CLOEXEC | SFD_NONBLOCK) : -1;
+    return control->signals >= 0 ? CAIRN_OK : cairn_fail(error, CAIRN_E_IO, "signalfd: %s", strerror(errno));
+}
+
+void cairn_control_close(const char *dir, cairn_lock *lease)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    if (lease != NULL && !cairn_lock_is_lost(lease)) {
+        (void)cairn_stacks_request_take(dir);
+        (void)cairn_rundir_path(path, dir, RUNDIR_SNAPSHOT_REQUESTS, NULL);
+        (void)rmdir(path);
+    }
+}
+
+bool cairn_control_read_signals(cairn_control *control, double now)
+{
+    cairn_shutdown *const shutdown = &control->shutdown;
+    struct signalfd_siginfo info;
+    bool is_new = false;
+
+    while (read(control->signals, &info, sizeof info) == (ssize_t)sizeof info) {
+        if (info.ssi_signo == SIGUSR1) {
+            control->snapshot_requested = true;
+        } else if (info.ssi_signo != SIGCHLD) {
+            shutdown->by_signal = true;
+            if (shutdown->phase == CAIRN_SHUTDOWN_NONE) {
+                shutdown->phase = CAIRN_SHUTDOWN_REQUESTED;
+                shutdown->requested_at = now;
+                is_new = true;
+            } else if (info.ssi_signo != SIGUSR2 && now - shutdown->requested_at > REPEAT_SECONDS) {
+                shutdown->phase = CAIRN_SHUTDOWN_FORCED;
+            }
+        }
+    }
+    return is_new;
+}
+
+bool cairn_control_poll(cairn_control *control, double now)
+{
+    cairn_shutdown *const shutdown = &control->shutdown;
+    char by[REQUESTER_BYTES];
+
+    if (shutdown->phase != CAIRN_SHUTDOWN_FORCED && cairn_lock_is_lost(control->lease)) {
+        cairn_console_print(control->console,
+                            "another `cairn run` has taken over %s while this host was unresponsive: killing the job",
+                            control->options->dir);
+        shutdown->phase = CAIRN_SHUTDOWN_FORCED;
+    }
+    if (shutdown->phase != CAIRN_SHUTDOWN_NONE) {
+        return false;
+    }
+    const cairn_stop_kind kind = cairn_stop_read(control->options->dir, by, sizeof by);
+    if (kind == CAIRN_STOP_NONE) {
+        return false;
+    }
+    shutdown->phase = CAIRN_SHUTDOWN_REQUESTED;
+    shutdown->requested_at = now;
+    shutdown->by_command = kind == CAIRN_STOP_FOR_GOOD;
+    (void)snprintf(shutdown->requester, sizeof shutdown->requester, "%s (%s); ",
+                   shutdown->by_command ? "stop requested by `cairn stop`" : "another `cairn run` is taking over", by);
+    return true;
+}
+
+const char *cairn_shutdown_cause(const cairn_shutdown *shutdown)
+{
+    if (shutdown->requester[0] != '\0') {
+        return shutdown->by_command ? "requested by `cairn stop`" : "another `cairn run` has taken over";
+    }
+    return shutdown->by_signal ? "requested by a signal" : "requested by the job";
+}
+
+void cairn_control_announce(const cairn_control *control, const char *plan)
+{
+    const char *const requester = control->shutdown.requester;
+    const cairn_run_event stop = {.kind = RUN_EVENT_STOP, .text = cairn_shutdown_cause(&control->shutdown)};
+
+    cairn_console_event(control->console, &stop, "%s%s (grace period %g s%s)", requester, plan, control->options->grace,
+                        requester[0] == '\0' ? "; a second signal kills the job" : "");
+}
+
+void cairn_control_pause(cairn_control *control, double seconds)
+{
+    const double end = cairn_monotonic() + seconds;
+
+    while (control->shutdown.phase == CAIRN_SHUTDOWN_NONE && cairn_monotonic() < end) {
+        struct pollfd signals = {.fd = control->signals, .events = POLLIN};
+
+        (void)poll(&signals, 1, (int)(CAIRN_TICK_SECONDS * 1000));
+        const double now = cairn_monotonic();
+        if (cairn_control_read_signals(control, now) || cairn_control_poll(control, now)) {
+            const cairn_run_event stop = {.kind = RUN_EVENT_STOP, .text = cairn_shutdown_cause(&control->shutdown)};
+
+            cairn_console_event(control->console, &stop, "%sstopping instead of restarting",
+                                control->shutdown.requester);
+        }
+    }
+}

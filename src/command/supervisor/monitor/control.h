@@ -1,0 +1,61 @@
+/* Requests that reach the supervisor from outside, during launches and between them: signals, and
+ * the file DIR/stop (rundir/requests/stop_request.h). */
+#ifndef CAIRN_SUPERVISOR_MONITOR_CONTROL_H
+#define CAIRN_SUPERVISOR_MONITOR_CONTROL_H
+
+#include "command/supervisor/options.h"
+#include "foundation/os/lock.h"
+
+/* Files in DIR are polled at this interval. */
+#define CAIRN_TICK_SECONDS 0.2
+
+typedef enum cairn_shutdown_phase {
+    CAIRN_SHUTDOWN_NONE,
+    CAIRN_SHUTDOWN_REQUESTED, /* the ranks are told as soon as all of them can listen */
+    CAIRN_SHUTDOWN_SENT,
+    CAIRN_SHUTDOWN_FORCED /* the launch is killed */
+} cairn_shutdown_phase;
+
+/* The progress of a request to stop the run. */
+typedef struct cairn_shutdown {
+    cairn_shutdown_phase phase;
+    double requested_at;
+    char requester[200];  /* for messages; "" for a signal */
+    bool by_signal;       /* which the ranks may have received too */
+    bool by_command;      /* `cairn stop`: a batch script does not requeue the job */
+    bool nothing_to_save; /* the ranks were ended by SIGTERM, without a snapshot */
+} cairn_shutdown;
+
+/* Why the run stops, for its record: "requested by `cairn stop`". */
+const char *cairn_shutdown_cause(const cairn_shutdown *shutdown);
+
+typedef struct cairn_control {
+    const cairn_run_options *options;
+    cairn_console *console;
+    cairn_lock *lease; /* on DIR */
+    int signals;       /* readable when a signal is pending, SIGCHLD included */
+    bool snapshot_requested;
+    cairn_shutdown shutdown;
+} cairn_control;
+
+/* Call first of all. A batch script may send SIGUSR2 before there is a run to stop. */
+void cairn_control_prepare(void);
+/* With the lock on DIR, before the first launch: returns whether an existing DIR/stop forbids this
+ * start. Otherwise removes that file. */
+bool cairn_control_forbids_start(const cairn_run_options *options, cairn_console *console);
+/* Takes over the signals. Set the first three fields before. */
+cairn_status cairn_control_open(cairn_control *control, cairn_error *error);
+/* Removes the directory for `cairn snapshot`, unless the lock is lost or was never taken. */
+void cairn_control_close(const char *dir, cairn_lock *lease);
+
+/* These two return true if a shutdown has just been requested. The caller then announces it. */
+bool cairn_control_read_signals(cairn_control *control, double now);
+/* Checks DIR/stop, and forces a shutdown if the lease is lost. */
+bool cairn_control_poll(cairn_control *control, double now);
+/* `plan` says how the job will stop, as in "stopping after a last snapshot". */
+void cairn_control_announce(const cairn_control *control, const char *plan);
+
+/* Waits between two launches. Returns early if a shutdown is requested. */
+void cairn_control_pause(cairn_control *control, double seconds);
+
+#endif

@@ -1,0 +1,520 @@
+#include "command/supervisor/monitor/monitor.h"
+
+#include "command/supervisor/launcher/filter.h"
+#include "command/supervisor/launcher/preload.h"
+#include "command/supervisor/monitor/deadlock.h"
+#include "command/supervisor/monitor/failures.h"
+#include "command/supervisor/monitor/history.h"
+#include "command/supervisor/monitor/judge.h"
+#include "command/supervisor/monitor/processes.h"
+#include "command/supervisor/monitor/stall.h"
+#include "command/supervisor/monitor/startup.h"
+#include "command/supervisor/output.h"
+#include "command/supervisor/restart/crashes.h"
+#include "extras/tables/client/txn/log.h"
+#include "foundation/os/file.h"
+#include "foundation/os/time.h"
+#include "foundation/rundir/ending.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#define KILL_SECONDS   2.0  /* from asking the launcher to end until SIGKILL */
+#define DRAIN_SECONDS  0.5  /* for the last output, after the launcher has ended */
+#define REPORT_SECONDS 10.0 /* the same while the end of a wrapper has not been reported */
+#define SCRIPT_SECONDS 10.0 /* until a script whose ranks do not join counts as computing */
+#define GUARD_SECONDS  1.0  /* between two reads of its refusal */
+#define CHUNK_BYTES    65536
+
+struct cairn_monitor {
+    cairn_control *control;
+    cairn_console *console;
+    cairn_progress_display *progress;
+    cairn_launch *launch;
+
+    cairn_evidence evidence;
+    cairn_filter filter;
+    cairn_requests requests;
+    cairn_startup_watch startup;
+    cairn_failure_watch failures;
+    cairn_crash_watch crashes;
+    cairn_stall_watch stall;
+    cairn_history_watch history;
+    cairn_deadlock_watch *deadlock; /* NULL without --watch */
+
+    bool has_ended;        /* the launcher has */
+    double aborted_at;     /* when the launcher was asked to end; 0: it was not */
+    cairn_verdict verdict; /* for which it was */
+    double guard_read_at;
+    bool output_has_failed, has_warned_of_watch;
+    pid_t transaction_resolver; /* 0: none is running */
+};
+
+cairn_monitor *cairn_monitor_new(const cairn_launch_plan *plan, uint64_t newest_snapshot, cairn_control *control,
+                                 cairn_progress_display *progress)
+{
+    const cairn_run_options *const options = plan->options;
+    cairn_monitor *const m = calloc(1, sizeof *m);
+
+    if (m == NULL) {
+        return NULL;
+    }
+    m->control = control;
+    m->console = control->console;
+    m->progress = progress;
+    m->progress->is_unmodified = plan->program->kind == CAIRN_PROGRAM_UNMODIFIED;
+    m->history = (cairn_history_watch){.log = &m->console->record, .snapshot = newest_snapshot};
+    m->evidence.plan = plan;
+    m->evidence.shutdown = &control->shutdown;
+    m->filter.console = m->console;
+    m->filter.report = &m->evidence.report;
+    m->requests = (cairn_requests){.dir = options->dir, .console = m->console, .sent.launch = plan->number};
+    if (!cairn_ranks_init(&m->evidence.ranks, plan->number, options->ranks, newest_snapshot, options->hang_timeout) ||
+        !cairn_report_init(&m->evidence.report, cairn_plan_ranks(plan), options->launcher->tasks_are_ranks) ||
+        (options->watch != NULL && (m->deadlock = cairn_deadlock_watch_new(&m->evidence, &m->requests)) == NULL)) {
+        cairn_monitor_free(m);
+        return NULL;
+    }
+    m->evidence.report.replaces_libmpi = options->transparent || plan->program->is_preloaded;
+    beat_file_prepare(options->dir);
+    (void)cairn_requests_send(&m->requests, CAIRN_REQUEST_NOTHING);
+    return m;
+}
+
+void cairn_monitor_free(cairn_monitor *monitor)
+{
+    if (monitor != NULL) {
+        cairn_deadlock_watch_free(monitor->deadlock);
+        cairn_startup_free(&monitor->startup);
+        cairn_report_free(&monitor->evidence.report);
+        cairn_ranks_free(&monitor->evidence.ranks);
+        free(monitor);
+    }
+}
+
+const cairn_evidence *cairn_monitor_evidence(const cairn_monitor *monitor)
+{
+    return &monitor->evidence;
+}
+
+const cairn_deadlock *cairn_monitor_deadlock(const cairn_monitor *monitor)
+{
+    return cairn_deadlock_found(monitor->deadlock);
+}
+
+/* ---------------------------------------------------------------- ending the launch */
+
+/* The launcher is asked first, because it reaches the other hosts. */
+static void abort_launch(cairn_monitor *m, double now)
+{
+    if (m->aborted_at <= 0 && !m->has_ended) {
+        m->aborted_at = now;
+        cairn_report_confirm_daemons(&m->evidence.report);
+        (void)kill(m->launch->pid, m->launch->end_signal);
+        (void)kill(m->launch->pid, SIGCONT);
+    }
+}
+
+static void kill_launch(const cairn_monitor *m)
+{
+    (void)kill(-m->launch->pid, SIGKILL);
+    (void)kill(m->launch->pid, SIGKILL);
+    cairn_processes_kill(m->evidence.plan->run_id);
+}
+
+/* ---------------------------------------------------------------- requests from outside */
+
+static void announce_shutdown(cairn_monitor *m)
+{
+    cairn_ranks *const ranks = &m->evidence.ranks;
+    const char *plan = "stopping after a last snapshot";
+
+    /* Ranks may have joined since the last tick. */
+    cairn_ranks_update(ranks, m->requests.dir, CAIRN_RANKS_SUMMARY, cairn_monotonic());
+    if (m->evidence.plan->program->kind == CAIRN_PROGRAM_UNMODIFIED) {
+        plan = "stopping without a snapshot, since the program protects no state";
+    } else if (ranks->joined == 0) {
+        plan = "stopping without a snapshot, since no rank has joined the job";
+    } else if (cairn_ranks_lack_consensus(ranks)) {
+        plan = "stopping without a last snapshot, since the ranks' disks are full or have failed";
+    }
+    cairn_control_announce(m->control, plan);
+}
+
+/* An unmodified program has no snapshots, so it gets SIGUSR1 as it would without Cairn. */
+static void forward_sigusr1(const cairn_monitor *m)
+{
+    const cairn_launch_plan *const plan = m->evidence.plan;
+
+    if (cairn_processes_ranks_catch(plan->run_id, SIGUSR1)) {
+        (void)kill(m->launch->pid, SIGUSR1);
+    } else {
+        cairn_console_print(m->console,
+                            "SIGUSR1: %s has no snapshots; to signal its ranks, send the signal to %s (pid %d)",
+                            plan->program->name, plan->options->launcher->name, (int)m->launch->pid);
+    }
+}
+
+/* Stops ranks that have nothing to save like any program: with SIGTERM and time to clean up. mpirun
+ * would give them none, and would kill the others as soon as one has ended. So it is suspended
+ * until no rank is left on this host, and then ends those on other hosts. */
+static void terminate_ranks(cairn_monitor *m)
+{
+    const cairn_launch_plan *const plan = m->evidence.plan;
+    cairn_shutdown *const shutdown = &m->control->shutdown;
+
+    shutdown->nothing_to_save = true;
+    if (plan->options->launcher->terminates_gently) {
+        shutdown->phase = CAIRN_SHUTDOWN_FORCED;
+        return;
+    }
+    shutdown->phase = CAIRN_SHUTDOWN_SENT;
+    (void)kill(m->launch->pid, SIGSTOP);
+    (void)cairn_processes_signal_ranks(plan->run_id, SIGTERM);
+    (void)cairn_processes_signal_ranks(plan->run_id, SIGCONT);
+}
+
+static bool has_requests(const cairn_monitor *m)
+{
+    return m->control->snapshot_requested || (m->requests.waiting_count > 0 && m->requests.awaited == 0) ||
+           m->control->shutdown.phase == CAIRN_SHUTDOWN_REQUESTED;
+}
+
+static void forward_requests(cairn_monitor *m)
+{
+    const cairn_program *const program = m->evidence.plan->program;
+    const cairn_ranks *const ranks = &m->evidence.ranks;
+    cairn_control *const control = m->control;
+
+    if (control->snapshot_requested && program->kind == CAIRN_PROGRAM_UNMODIFIED) {
+        control->snapshot_requested = false;
+        forward_sigusr1(m);
+    }
+    if (control->shutdown.phase == CAIRN_SHUTDOWN_REQUESTED && (ranks->joined == 0 || program->is_preloaded)) {
+        terminate_ranks(m);
+        return;
+    }
+    if (!has_requests(m) || !cairn_ranks_are_listening(ranks)) {
+        return;
+    }
+    if (control->snapshot_requested) {
+        control->snapshot_requested = false;
+        (void)cairn_requests_send(&m->requests, CAIRN_REQUEST_SNAPSHOT);
+    }
+    if (control->shutdown.phase == CAIRN_SHUTDOWN_REQUESTED) {
+        control->shutdown.phase = CAIRN_SHUTDOWN_SENT;
+        (void)cairn_requests_send(&m->requests, CAIRN_REQUEST_STOP);
+    }
+}
+
+/* Forces a shutdown once there is nothing more to wait for. */
+static void advance_shutdown(cairn_monitor *m, double now)
+{
+    const cairn_launch_plan *const plan = m->evidence.plan;
+    cairn_shutdown *const shutdown = &m->control->shutdown;
+
+    if (shutdown->phase == CAIRN_SHUTDOWN_SENT && shutdown->nothing_to_save) {
+        if (cairn_processes_signal_ranks(plan->run_id, 0) == 0) {
+            shutdown->phase = CAIRN_SHUTDOWN_FORCED;
+        } else if (m->evidence.ranks.joined == 0) {
+            cairn_processes_end_late_ranks(plan->run_id);
+        }
+    }
+    if (shutdown->phase != CAIRN_SHUTDOWN_NONE && now - shutdown->requested_at > plan->options->grace) {
+        shutdown->phase = CAIRN_SHUTDOWN_FORCED;
+    }
+}
+
+/* ---------------------------------------------------------------- a tick */
+
+static cairn_verdict check_failures(cairn_monitor *m, double now)
+{
+    const cairn_verdict verdict = cairn_startup_check(&m->startup, &m->evidence, now);
+
+    return verdict.outcome != CAIRN_OUTCOME_NONE ? verdict
+                                                 : cairn_failures_check(&m->failures, &m->evidence, m->console, now);
+}
+
+static cairn_verdict check_hang(cairn_monitor *m, double now)
+{
+    return cairn_stall_check_hang(&m->stall, &m->evidence, m->console, now);
+}
+
+/* A verdict must hold with the current heartbeats of all hosts, which a tick does not read. */
+static cairn_verdict confirmed(cairn_monitor *m, cairn_verdict (*check)(cairn_monitor *, double), double now)
+{
+    if (check(m, now).outcome == CAIRN_OUTCOME_NONE) {
+        return CAIRN_VERDICT(NONE);
+    }
+    cairn_ranks_read_all(&m->evidence.ranks, m->requests.dir, now);
+    return check(m, now);
+}
+
+/* A script may ignore the refusal, and exit with 0. */
+static cairn_verdict check_other_mpi(cairn_monitor *m, bool is_final)
+{
+    const cairn_launch_plan *const plan = m->evidence.plan;
+    cairn_report *const report = &m->evidence.report;
+    const double now = cairn_monotonic();
+
+    if (plan->program->has_guard && report->other_mpi[0] == '\0' &&
+        (is_final || now - m->guard_read_at >= GUARD_SECONDS)) {
+        m->guard_read_at = now;
+        cairn_guard_read(plan->options->dir, report->other_mpi, sizeof report->other_mpi);
+    }
+    cairn_verdict verdict = cairn_verdict_failed(CAIRN_EXIT_USAGE, "%s", report->other_mpi);
+
+    verdict.outcome = verdict.text[0] != '\0' ? CAIRN_OUTCOME_ENDED : CAIRN_OUTCOME_NONE;
+    return verdict;
+}
+
+static cairn_verdict run_watchdogs(cairn_monitor *m, double now)
+{
+    cairn_evidence *const evidence = &m->evidence;
+    cairn_verdict verdict = check_other_mpi(m, false);
+
+    verdict = verdict.outcome != CAIRN_OUTCOME_NONE ? verdict : cairn_crashes_check(&m->crashes, evidence);
+    verdict = verdict.outcome != CAIRN_OUTCOME_NONE ? verdict : confirmed(m, check_failures, now);
+    if (verdict.outcome == CAIRN_OUTCOME_NONE && m->deadlock != NULL) {
+        /* Ranks that wait for a dead one are about to hear of its failure. */
+        if (m->failures.since <= 0 && evidence->shutdown->phase == CAIRN_SHUTDOWN_NONE) {
+            verdict = cairn_deadlock_check(m->deadlock, now);
+            if (cairn_deadlock_is_saving(m->deadlock)) {
+                evidence->ranks.active_at = now; /* this is not a hang */
+            }
+        }
+        cairn_stall_check_livelock(&m->stall, &evidence->ranks, m->console, now);
+    }
+    return verdict.outcome != CAIRN_OUTCOME_NONE ? verdict : confirmed(m, check_hang, now);
+}
+
+/* Ends the transactions of coordinators that have died. A table may be slow to respond and this
+ * loop must not block, so a child does the work. The next tick retries a failed start. */
+static void resolve_transactions(cairn_monitor *m)
+{
+    const cairn_child resolver = {
+        .program = "/proc/self/exe",
+        .argv = CAIRN_ARGV("cairn", "kv", "transactions", "--dir", m->requests.dir, "--timeout", "10"),
+        .fds = {{0, CAIRN_CHILD_NULL}, {1, CAIRN_CHILD_NULL}, {2, CAIRN_CHILD_NULL}}};
+
+    if (m->transaction_resolver == 0 && cairn_txn_has_orphans(m->requests.dir)) {
+        (void)cairn_child_start(&resolver, &m->transaction_resolver, NULL);
+    }
+}
+
+/* Unless failures are tolerated, the launcher ends the job when a rank on another host fails. */
+static cairn_ranks_interest interest_in_ranks(const cairn_monitor *m)
+{
+    const bool tolerates_failures = cairn_run_tolerates_failures(m->evidence.plan->options);
+
+    if (tolerates_failures && m->failures.since > 0) { /* a replacement may begin on any host */
+        return CAIRN_RANKS_ALL;
+    }
+    return tolerates_failures || has_requests(m) ? CAIRN_RANKS_IF_AMISS : CAIRN_RANKS_SUMMARY;
+}
+
+static void warn_if_unwatched(cairn_monitor *m, bool is_due)
+{
+    const cairn_launch_plan *const plan = m->evidence.plan;
+
+    if (is_due && !m->has_warned_of_watch && m->deadlock != NULL && plan->program->kind == CAIRN_PROGRAM_UNKNOWN &&
+        m->evidence.ranks.joined == 0) {
+        m->has_warned_of_watch = true;
+        cairn_console_print(m->console,
+                            "warning: --watch has seen no rank: if %s starts an MPI program that does not link Cairn, "
+                            "add --mpi=yes",
+                            plan->program->name);
+    }
+}
+
+static void tick(cairn_monitor *m, double now)
+{
+    cairn_ranks_update(&m->evidence.ranks, m->requests.dir, interest_in_ranks(m), now);
+    cairn_history_update(&m->history, &m->evidence, false);
+    if (cairn_control_poll(m->control, now)) {
+        announce_shutdown(m);
+    }
+    forward_requests(m);
+    cairn_requests_serve(&m->requests, &m->evidence);
+    if (m->aborted_at <= 0) {
+        m->verdict = run_watchdogs(m, now);
+        if (m->verdict.outcome != CAIRN_OUTCOME_NONE) {
+            abort_launch(m, now);
+        } else {
+            resolve_transactions(m);
+        }
+    } else if (now - m->aborted_at > KILL_SECONDS) {
+        kill_launch(m);
+    }
+    advance_shutdown(m, now);
+    cairn_filter_poll(&m->filter, now);
+    if (m->evidence.plan->program->kind == CAIRN_PROGRAM_UNKNOWN) { /* a script need not run a job of Cairn's */
+        m->progress->is_unmodified = m->evidence.ranks.joined == 0 && now - m->launch->started > SCRIPT_SECONDS;
+        warn_if_unwatched(m, m->progress->is_unmodified);
+    }
+    cairn_progress_assess(m->progress, &m->evidence, false);
+    cairn_progress_display_update(m->progress, &m->evidence.ranks, now);
+}
+
+/* ---------------------------------------------------------------- the loop */
+
+/* Returns the number of bytes, which is 0 if there are none now. Closes the pipe at its end. */
+static size_t read_pipe(int *pipe, char data[CHUNK_BYTES])
+{
+    const ssize_t bytes = *pipe < 0 ? -1 : read(*pipe, data, CHUNK_BYTES);
+
+    if (bytes == 0) {
+        cairn_close(pipe);
+    }
+    return bytes > 0 ? (size_t)bytes : 0;
+}
+
+/* A full disk, or `cairn run ... | head`: this launch is in vain, and so is another. */
+static void fail_output(cairn_monitor *m, const cairn_error *error, double now)
+{
+    m->output_has_failed = true;
+    m->verdict = cairn_verdict_failed(CAIRN_EXIT_IO, "%s", error->text);
+    abort_launch(m, now);
+}
+
+static void pass_output(cairn_monitor *m, double now)
+{
+    cairn_output *const output = m->evidence.plan->output;
+    char data[CHUNK_BYTES];
+    cairn_error error;
+    size_t bytes;
+
+    while ((bytes = read_pipe(&m->launch->err, data)) > 0) {
+        cairn_filter_feed(&m->filter, data, bytes, now);
+    }
+    while ((bytes = read_pipe(&m->launch->out, data)) > 0) {
+        bytes = cairn_filter_output(&m->filter, data, bytes);
+        if (output != NULL) {
+            cairn_output_take_notices(output, data, bytes);
+        } else if (bytes > 0 && !m->output_has_failed && !cairn_console_write_out(m->console, data, bytes)) {
+            (void)cairn_fail(&error, CAIRN_E_IO, "standard output: %s", strerror(errno));
+            fail_output(m, &error, now);
+        }
+    }
+}
+
+/* Reaps orphaned ranks and helpers too. */
+static void reap_children(cairn_monitor *m)
+{
+    int status;
+
+    for (pid_t pid; (pid = waitpid(-1, &status, WNOHANG)) > 0;) {
+        if (pid == m->launch->pid) {
+            m->has_ended = true;
+            m->evidence.wait_status = status;
+        } else if (pid == m->transaction_resolver) {
+            m->transaction_resolver = 0;
+        }
+    }
+}
+
+/* Waits for output or a signal, at most until the deadline, and handles it. */
+static void handle_events(cairn_monitor *m, double deadline)
+{
+    cairn_output *const output = m->evidence.plan->output;
+    const bool has_output =
+        output != NULL && !m->output_has_failed && cairn_output_is_pending(output, cairn_monotonic());
+    struct pollfd fds[] = {{.fd = m->control->signals, .events = POLLIN},
+                           {.fd = m->launch->err, .events = POLLIN},
+                           {.fd = m->launch->out, .events = POLLIN},
+                           {.fd = has_output ? m->console->out : -1, .events = POLLOUT}};
+    cairn_error error;
+
+    (void)poll(fds, sizeof fds / sizeof fds[0], cairn_ms_until(deadline));
+    const double now = cairn_monotonic();
+    if (fds[1].revents != 0 || fds[2].revents != 0) {
+        pass_output(m, now);
+    }
+    if (fds[3].revents != 0 && cairn_output_show(output, now, &error) != CAIRN_OK) {
+        fail_output(m, &error, now);
+    }
+    if (fds[0].revents != 0) {
+        if (cairn_control_read_signals(m->control, now)) {
+            announce_shutdown(m);
+        }
+        reap_children(m);
+    }
+}
+
+/* Reads the output that is left. A rank that has outlived the launcher may keep the pipes open, so
+ * there is a timeout. The daemons of other hosts report the ends of their ranks through connections
+ * of their own, which may lag behind the launcher. */
+static void drain(cairn_monitor *m)
+{
+    if (cairn_run_tolerates_failures(m->evidence.plan->options)) { /* for the wrappers */
+        cairn_ranks_read_all(&m->evidence.ranks, m->requests.dir, cairn_monotonic());
+    }
+    const double ended = cairn_monotonic();
+
+    while (m->launch->err >= 0 || m->launch->out >= 0) {
+        handle_events(m, cairn_monotonic() + CAIRN_TICK_SECONDS / 4);
+        const bool awaits_report = m->aborted_at <= 0 && cairn_evidence_pending_wrapper(&m->evidence) >= 0;
+        if (cairn_monotonic() - ended >= (awaits_report ? REPORT_SECONDS : DRAIN_SECONDS)) {
+            break;
+        }
+    }
+    cairn_filter_finish(&m->filter);
+    cairn_ranks_read_all(&m->evidence.ranks, m->requests.dir, cairn_monotonic());
+    cairn_history_update(&m->history, &m->evidence, true);
+    cairn_progress_assess(m->progress, &m->evidence, true);
+    cairn_progress_record(m->progress, &m->evidence.ranks, cairn_monotonic());
+    cairn_console_erase_bar(m->console);
+}
+
+static cairn_verdict final_verdict(cairn_monitor *monitor)
+{
+    const cairn_launch_plan *const plan = monitor->evidence.plan;
+    const cairn_verdict refusal = check_other_mpi(monitor, true);
+    cairn_ending ending;
+
+    if (refusal.outcome != CAIRN_OUTCOME_NONE) {
+        return refusal;
+    }
+    if (plan->output != NULL && cairn_ending_read(plan->options->dir, plan->number, &ending)) {
+        cairn_verdict verdict = cairn_verdict_failed(ending.status, "%s", ending.text);
+
+        verdict.outcome = CAIRN_OUTCOME_ENDED;
+        verdict.is_own = ending.is_own;
+        return ending.status == 0 ? CAIRN_VERDICT(DONE) : verdict;
+    }
+    const cairn_outcome outcome = monitor->verdict.outcome;
+    return outcome == CAIRN_OUTCOME_NONE || outcome == CAIRN_OUTCOME_LINGERING ? cairn_judge(&monitor->evidence)
+                                                                               : monitor->verdict;
+}
+
+cairn_verdict cairn_monitor_watch(cairn_monitor *monitor, cairn_launch *launch)
+{
+    double next_tick = launch->started + CAIRN_TICK_SECONDS;
+
+    monitor->launch = launch;
+    monitor->evidence.launcher = launch->pid;
+    monitor->evidence.started = launch->started;
+    while (!monitor->has_ended) {
+        handle_events(monitor, next_tick);
+        const double now = cairn_monotonic();
+        if (now >= next_tick && !monitor->has_ended) {
+            tick(monitor, now);
+            cairn_output_copy_save(&monitor->console->copy, now);
+            next_tick = now + CAIRN_TICK_SECONDS;
+        }
+        if (monitor->control->shutdown.phase == CAIRN_SHUTDOWN_FORCED) {
+            abort_launch(monitor, now);
+        }
+    }
+    monitor->evidence.ended = (double)cairn_wall_ms() / 1000;
+    drain(monitor);
+
+    const cairn_verdict verdict = final_verdict(monitor);
+    warn_if_unwatched(monitor, verdict.outcome == CAIRN_OUTCOME_DONE);
+    cairn_requests_close(&monitor->requests, &monitor->evidence, &verdict);
+    return verdict;
+}

@@ -1,0 +1,177 @@
+#include "command/supervisor/monitor/processes.h"
+
+#include "foundation/base/array.h"
+#include "foundation/base/parse.h"
+#include "foundation/os/pid_handle.h"
+#include "foundation/os/proc.h"
+#include "foundation/os/time.h"
+#include "foundation/rundir/config.h"
+#include "foundation/rundir/requests/run_request.h"
+
+#include <signal.h>
+#include <unistd.h>
+
+#define RANK_VARIABLE "OMPI_COMM_WORLD_RANK"
+#define KILL_SECONDS  10.0 /* a process in the middle of a disk write is slow to end */
+#define KILL_ROUNDS   5
+#define POLL_SECONDS  0.002
+
+/* One pass over the processes. Only one handle is open at a time, however many ranks there are. */
+typedef struct search {
+    cairn_dir all;
+    const char *run_id;
+    bool ranks_only;
+    cairn_pid_handle found;
+} search;
+
+static search search_for(const char *run_id, bool ranks_only)
+{
+    return (search){.all = cairn_proc_all(), .run_id = run_id, .ranks_only = ranks_only, .found = {.fd = -1}};
+}
+
+static bool matches(const search *s, pid_t pid)
+{
+    return cairn_proc_has_env(pid, cairn_config_name(CONFIG_RUN), s->run_id) &&
+           (!s->ranks_only || cairn_proc_has_env(pid, RANK_VARIABLE, NULL));
+}
+
+/* Sets s->found. Must be called until it returns false, which frees the search. A process is
+ * checked again after its handle has been opened, so a reused pid is never signalled. */
+static bool find_next(search *s)
+{
+    for (pid_t pid; cairn_pid_close(&s->found), (pid = cairn_proc_next(&s->all)) > 0;) {
+        if (pid > 1 && pid != getpid() && matches(s, pid) && cairn_pid_open(&s->found, pid) && matches(s, pid)) {
+            return true;
+        }
+    }
+    cairn_dir_close(&s->all);
+    return false;
+}
+
+static unsigned signal_all(search s, int signal)
+{
+    unsigned count = 0;
+
+    for (; find_next(&s); count++) {
+        (void)cairn_pid_signal(&s.found, signal);
+    }
+    return count;
+}
+
+/* Cairn's libraries leave a mark as soon as they are loaded (cairn_run_request_announce). */
+static bool has_loaded_cairn(pid_t pid)
+{
+    return cairn_proc_has_mapped(pid, "/memfd:" CAIRN_RUN_MARK);
+}
+
+bool cairn_processes_exist(const char *run_id)
+{
+    return signal_all(search_for(run_id, false), 0) > 0;
+}
+
+/* Remembers whom it has killed, because a process that is ending has no environment to be found by.
+ * Returns whether there was any. */
+static bool kill_and_wait(const char *run_id, double deadline)
+{
+    cairn_pid_handle *killed = NULL;
+    size_t count = 0;
+    size_t capacity = 0;
+
+    for (search s = search_for(run_id, false); find_next(&s);) {
+        (void)cairn_pid_signal(&s.found, SIGKILL);
+        if (CAIRN_RESERVE(killed, capacity, count + 1)) {
+            killed[count] = s.found;
+            killed[count++].fd = -1;
+        }
+    }
+    for (size_t i = 0; i < count; i++) {
+        while (!cairn_pid_has_ended(&killed[i]) && cairn_monotonic() < deadline) {
+            cairn_sleep(POLL_SECONDS);
+        }
+    }
+    free(killed);
+    return count > 0;
+}
+
+void cairn_processes_kill(const char *run_id)
+{
+    const double deadline = cairn_monotonic() + KILL_SECONDS;
+
+    /* A process may fork during a round. */
+    for (int round = 0; round < KILL_ROUNDS && cairn_monotonic() < deadline; round++) {
+        if (!kill_and_wait(run_id, deadline)) {
+            break;
+        }
+    }
+}
+
+unsigned cairn_processes_signal_ranks(const char *run_id, int signal)
+{
+    return signal_all(search_for(run_id, true), signal);
+}
+
+bool cairn_processes_ranks_catch(const char *run_id, int signal)
+{
+    bool any = false;
+    bool all = true;
+
+    for (search s = search_for(run_id, true); find_next(&s); any = true) {
+        all = all && cairn_proc_catches(s.found.pid, signal);
+    }
+    return any && all;
+}
+
+void cairn_processes_end_late_ranks(const char *run_id)
+{
+    for (search s = search_for(run_id, true); find_next(&s);) {
+        /* Cairn would catch SIGTERM and wait for the launcher, with nothing to save. */
+        if (has_loaded_cairn(s.found.pid)) {
+            (void)cairn_pid_signal(&s.found, SIGKILL);
+        } else if (!cairn_proc_catches(s.found.pid, SIGTERM)) {
+            (void)cairn_pid_signal(&s.found, SIGTERM);
+        }
+    }
+}
+
+/* Loading may take long on a busy file system, and Cairn's mark is missing meanwhile. So a process
+ * counts only once it has threads, which MPI_Init starts. */
+static bool has_started_mpi(pid_t pid)
+{
+    cairn_proc_stat stat;
+
+    return cairn_proc_has_mapped(pid, "/libmpi.so") && cairn_proc_read_stat(pid, pid, &stat) == CAIRN_OK &&
+           stat.threads > 1;
+}
+
+cairn_survey cairn_processes_survey(const char *run_id, pid_t launcher)
+{
+    cairn_survey survey = {0};
+
+    for (search s = search_for(run_id, false); find_next(&s);) {
+        if (s.found.pid != launcher) {
+            const bool has_mpi = has_started_mpi(s.found.pid);
+            const bool has_cairn = has_loaded_cairn(s.found.pid);
+
+            survey.any = true;
+            survey.any_with_cairn = survey.any_with_cairn || has_cairn;
+            survey.any_with_mpi_alone = survey.any_with_mpi_alone || (has_mpi && !has_cairn);
+        }
+    }
+    return survey;
+}
+
+bool cairn_processes_find_ranks(const char *run_id, pid_t launcher, pid_t *pids, uint32_t count)
+{
+    bool any_with_cairn = false;
+    char text[16];
+    uint32_t rank;
+
+    for (search s = search_for(run_id, false); find_next(&s);) {
+        if (s.found.pid != launcher && cairn_proc_getenv(s.found.pid, RANK_VARIABLE, text, sizeof text) &&
+            cairn_parse_u32(text, 0, count - 1, &rank)) {
+            pids[rank] = s.found.pid;
+            any_with_cairn = any_with_cairn || has_loaded_cairn(s.found.pid);
+        }
+    }
+    return any_with_cairn;
+}

@@ -1,0 +1,163 @@
+#include "command/supervisor/monitor/requests.h"
+
+#include "foundation/base/array.h"
+#include "foundation/os/dir.h"
+#include "foundation/rundir/paths.h"
+#include "foundation/rundir/requests/snapshot_request.h"
+#include "foundation/rundir/requests/stacks_request.h"
+
+#include <stdlib.h>
+#include <unistd.h>
+
+#define LISTING_TICKS 2 /* between two listings of the requests */
+
+/* Other hosts see a new name late, so the coordinator's reply exists before the ranks do. */
+static cairn_status clear_reply(const cairn_requests *requests, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    (void)cairn_rundir_path(path, requests->dir, RUNDIR_REPLY, NULL);
+    return cairn_snapshot_reply_write(path, &(cairn_snapshot_reply){.launch = requests->sent.launch}, true, error);
+}
+
+bool cairn_requests_send(cairn_requests *requests, cairn_request_kind kind)
+{
+    cairn_run_request *const sent = &requests->sent;
+    cairn_error error;
+
+    sent->snapshots += kind == CAIRN_REQUEST_SNAPSHOT;
+    sent->stacks += kind == CAIRN_REQUEST_STACKS;
+    sent->stop = sent->stop || kind == CAIRN_REQUEST_STOP;
+    sent->states = sent->states || kind == CAIRN_REQUEST_STATES;
+    if (cairn_run_request_write(requests->dir, sent, &error) != CAIRN_OK ||
+        (kind == CAIRN_REQUEST_NOTHING && clear_reply(requests, &error) != CAIRN_OK)) {
+        cairn_console_print(requests->console, "cannot send requests to the ranks: %s", error.text);
+        return false;
+    }
+    return true;
+}
+
+/* ---------------------------------------------------------------- `cairn snapshot` */
+
+static void pass_reply(cairn_requests *requests, const cairn_snapshot_reply *reply)
+{
+    char path[CAIRN_PATH_BYTES];
+    cairn_error error;
+
+    for (size_t i = 0; i < requests->waiting_count; i++) {
+        (void)cairn_rundir_numbered(path, requests->dir, RUNDIR_SNAPSHOT_REPLY, requests->waiting[i], NULL);
+        const cairn_status status = cairn_snapshot_reply_write(path, reply, false, &error);
+        if (status != CAIRN_OK && status != CAIRN_E_NOT_FOUND) { /* the requester need not wait */
+            cairn_console_print(requests->console, "cannot reply to `cairn snapshot`: %s", error.text);
+        }
+    }
+    if (reply->result != CAIRN_REPLY_PENDING) {
+        free(requests->waiting);
+        requests->waiting = NULL;
+        requests->waiting_count = 0;
+        requests->awaited = 0;
+    }
+}
+
+static void reply_with(cairn_requests *requests, cairn_reply_result result, const char *text)
+{
+    cairn_snapshot_reply reply = {.result = result};
+
+    (void)snprintf(reply.text, sizeof reply.text, "%.*s", (int)sizeof reply.text - 1, text);
+    pass_reply(requests, &reply);
+}
+
+/* One listing serves both kinds. Requests for snapshots stay while earlier ones are served. */
+static void take_requests(cairn_requests *requests, const cairn_evidence *evidence)
+{
+    const bool may_never_join = evidence->plan->program->kind == CAIRN_PROGRAM_UNKNOWN && evidence->ranks.joined == 0;
+    const bool is_serving = requests->waiting_count > 0;
+    char path[CAIRN_PATH_BYTES];
+    size_t capacity = 0;
+    uint64_t id;
+
+    (void)cairn_rundir_path(path, requests->dir, RUNDIR_SNAPSHOT_REQUESTS, NULL);
+    CAIRN_DIR_EACH(entry, path) { /* a request that cannot be removed would be served again and again */
+        if (cairn_rundir_match(entry.name, RUNDIR_STACKS_REQUEST, NULL) && cairn_stacks_request_take(requests->dir)) {
+            (void)cairn_requests_send(requests, CAIRN_REQUEST_STACKS);
+        } else if (!is_serving && cairn_rundir_match(entry.name, RUNDIR_SNAPSHOT_REQUEST, &id) &&
+                   CAIRN_RESERVE(requests->waiting, capacity, requests->waiting_count + 1) &&
+                   unlinkat(entry.fd, entry.name, 0) == 0) {
+            requests->waiting[requests->waiting_count++] = id;
+        }
+    }
+    if (is_serving) {
+        return;
+    }
+    reply_with(requests, CAIRN_REPLY_PENDING,
+               may_never_join
+                   ? "no rank has joined the job, and none will unless the script starts a program that uses Cairn"
+                   : "not all ranks have joined the job");
+}
+
+static void check_reply(cairn_requests *requests)
+{
+    char path[CAIRN_PATH_BYTES];
+    cairn_snapshot_reply reply;
+
+    (void)cairn_rundir_path(path, requests->dir, RUNDIR_REPLY, NULL);
+    if (requests->awaited > 0 && cairn_snapshot_reply_read(path, &reply) && reply.launch == requests->sent.launch &&
+        reply.requests >= requests->awaited) {
+        pass_reply(requests, &reply);
+    }
+}
+
+/* Returns why the job cannot take a snapshot, or NULL. */
+static const char *obstacle(const cairn_evidence *evidence)
+{
+    if (evidence->plan->program->kind == CAIRN_PROGRAM_UNMODIFIED) {
+        return "the program protects no state, and was started without --transparent";
+    }
+    if (evidence->plan->options->survive && evidence->ranks.summary.lost > 0) {
+        return "the job has lost a rank, and takes no more snapshots";
+    }
+    return NULL;
+}
+
+static void forward(cairn_requests *requests)
+{
+    char old_heartbeat[CAIRN_PATH_BYTES];
+
+    (void)cairn_rundir_numbered(old_heartbeat, requests->dir, RUNDIR_OLD_HEARTBEAT, 0, NULL);
+    if (!cairn_requests_send(requests, CAIRN_REQUEST_SNAPSHOT)) {
+        reply_with(requests, CAIRN_REPLY_FAILED, "the request cannot be sent to the ranks");
+    } else if (access(old_heartbeat, F_OK) == 0) {
+        reply_with(requests, CAIRN_REPLY_REFUSED,
+                   "the snapshot is requested, but the program's libcairn is too old to confirm it: see `cairn list`");
+    } else {
+        requests->awaited = requests->sent.snapshots;
+        reply_with(requests, CAIRN_REPLY_PENDING, "the ranks have not reached a safe point, or are still writing");
+    }
+}
+
+void cairn_requests_serve(cairn_requests *requests, const cairn_evidence *evidence)
+{
+    check_reply(requests);
+    if (requests->ticks++ % LISTING_TICKS == 0) {
+        take_requests(requests, evidence);
+    }
+    if (requests->waiting_count == 0) {
+        return;
+    }
+    if (obstacle(evidence) != NULL) {
+        reply_with(requests, CAIRN_REPLY_REFUSED, obstacle(evidence));
+    } else if (cairn_ranks_lack_consensus(&evidence->ranks)) {
+        reply_with(requests, CAIRN_REPLY_FAILED, "the ranks' disks are full or have failed");
+    } else if (requests->awaited == 0 && cairn_ranks_are_listening(&evidence->ranks)) {
+        forward(requests);
+    }
+}
+
+void cairn_requests_close(cairn_requests *requests, const cairn_evidence *evidence, const cairn_verdict *verdict)
+{
+    const bool has_failed =
+        verdict->outcome == CAIRN_OUTCOME_RESTART && evidence->shutdown->phase == CAIRN_SHUTDOWN_NONE;
+
+    check_reply(requests);
+    reply_with(requests, has_failed ? CAIRN_REPLY_RELAUNCHED : CAIRN_REPLY_ENDED, verdict->text);
+}

@@ -1,0 +1,88 @@
+/* What the user asks of a run. cli/run fills this in from the command line.
+ *
+ * To add an option, add a field here and a row to the table in cli/run/usage.c. If the ranks need
+ * its value, also add a line to launcher/environment.c. */
+#ifndef CAIRN_SUPERVISOR_OPTIONS_H
+#define CAIRN_SUPERVISOR_OPTIONS_H
+
+#include "command/supervisor/launcher/slurm.h"
+#include "foundation/rundir/invocation.h"
+
+#define CAIRN_KILLS_MAX 64
+
+/* One order of --kill. */
+typedef struct cairn_kill_order {
+    uint32_t rank;
+    double at; /* seconds since the supervisor started, or percent of the job's work */
+    bool is_percent;
+} cairn_kill_order;
+
+/* --mpi */
+typedef enum cairn_preload_mode {
+    CAIRN_PRELOAD_IF_NEEDED, /* not given: as AUTO if another option needs libcairnmpi, else as NO */
+    CAIRN_PRELOAD_AUTO,
+    CAIRN_PRELOAD_YES,
+    CAIRN_PRELOAD_NO
+} cairn_preload_mode;
+
+/* A string is NULL if its option was not given. */
+typedef struct cairn_run_options {
+    /* The job. */
+    const char *const *job;              /* the program and its arguments; ends with NULL */
+    const char *const *resume_arguments; /* replace the arguments in a relaunch; NULL: they stay */
+    const char *resume_command;          /* the command line that resumes this run, for messages */
+    const char *program;                 /* its path, instead of a search for job[0] */
+    cairn_invocation *invocation;        /* is completed, and stored in DIR */
+    const char *dir;                     /* absolute, since ranks on other hosts start elsewhere */
+    uint32_t ranks;                      /* without spares */
+    bool has_rank_per_core;              /* nothing has chosen their number */
+    cairn_preload_mode preload;
+    bool transparent; /* whole processes are saved */
+    bool undo_files;  /* files and standard output roll back without that */
+
+    /* What to do about an earlier run in DIR. */
+    bool start_over, other_input, from_finished, obey_stop;
+    bool ignore_cpu_features;
+    bool keeps_finished; /* a finished run is never started again */
+    const char *from;    /* --from PATH: a snapshot or a DIR, with which a new run begins */
+    uint64_t back_to;    /* --from N: the run in DIR goes back to this snapshot; 0: it does not */
+    double take_over;    /* seconds to wait for another supervisor to leave DIR; 0: do not wait */
+    double unless_done;  /* do nothing if the run finished at this Unix time or later; < 0: unset */
+
+    /* Passed on to the ranks. A number is 0 if its option was not given. */
+    const char *interval, *local, *files, *clock, *copies, *watch;
+    double mtbf, wait_timeout;
+    uint32_t keep, trace_size;
+    bool incremental, no_copy, trace;
+    const char *final_from;
+    bool final_snapshot;
+    cairn_kill_order kills[CAIRN_KILLS_MAX];
+    uint32_t kill_count;
+
+    /* Failures. */
+    bool survive;  /* the other ranks continue without a failed one */
+    bool in_place; /* a failed rank is replaced without a relaunch */
+    uint32_t spares;
+    uint32_t restarts;
+    double hang_timeout; /* 0: none; < 0: the default for this program */
+    double grace;        /* seconds for the last snapshot after a request to stop */
+
+    /* Launching. */
+    const struct cairn_launcher *launcher;
+    const char *launcher_arguments; /* quoted as in a shell */
+    const char *hostfile;
+    cairn_allocation allocation; /* empty outside Slurm, and with a hostfile */
+    uint32_t cores;              /* of this host */
+
+    /* Output. */
+    bool quiet, costs, json;
+} cairn_run_options;
+
+/* Whether a launch continues after one of its ranks has failed. The launcher's exit status then
+ * means nothing, and the launcher may never exit by itself. */
+static inline bool cairn_run_tolerates_failures(const cairn_run_options *options)
+{
+    return options->survive || options->in_place;
+}
+
+#endif

@@ -1,0 +1,330 @@
+#include "command/supervisor/record.h"
+
+#include "command/supervisor/monitor/processes.h"
+#include "command/supervisor/restart/back.h"
+#include "command/supervisor/restart/branch.h"
+#include "command/supervisor/restart/earlier.h"
+#include "command/supervisor/restart/origin.h"
+#include "foundation/os/time.h"
+#include "foundation/rundir/paths.h"
+#include "foundation/rundir/requests/stop_request.h"
+#include "protocols/snapshot/store/aside.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+cairn_restart_point cairn_restart_point_of(const char *dir, const char *run_id)
+{
+    cairn_restart_point point = {0};
+    cairn_entry *entries = NULL;
+    size_t count = 0;
+
+    if (cairn_store_list(dir, run_id, CAIRN_DEPTH_SEALS, &entries, &count, NULL) != CAIRN_OK) {
+        return point;
+    }
+    for (size_t i = 0; i < count && point.snapshot == 0; i++) {
+        const cairn_entry *const entry = &entries[i];
+
+        point.snapshot = entry->use == CAIRN_USE_YES ? entry->number : 0;
+        point.may_exist = point.may_exist || entry->use == CAIRN_USE_YES || entry->use == CAIRN_USE_DAMAGED ||
+                          entry->use == CAIRN_USE_UNREADABLE || entry->use == CAIRN_USE_NEWER || entry->undecided;
+    }
+    cairn_store_list_free(entries, count);
+    return point;
+}
+
+const char *cairn_run_describe_start(const cairn_run *run, cairn_restart_point point)
+{
+    if (point.may_exist) {
+        return "";
+    }
+    return cairn_run_uses_resume_arguments(run) ? "; with the arguments of --resume-with"
+                                                : "; no snapshot was committed yet: starting from the beginning";
+}
+
+/* ---------------------------------------------------------------- a new run */
+
+/* Returns NULL if there is no memory. */
+static cairn_run_record *new_record(const char *const *job)
+{
+    cairn_run_record *const record = calloc(1, sizeof *record);
+    uint32_t count = 0;
+
+    while (job[count] != NULL) {
+        count++;
+    }
+    bool is_complete = record != NULL && (record->arguments = calloc(count + 1, sizeof *record->arguments)) != NULL;
+    while (is_complete && record->argument_count < count) {
+        char *const argument = strdup(job[record->argument_count]);
+
+        record->arguments[record->argument_count++] = argument;
+        is_complete = argument != NULL;
+    }
+    if (!is_complete) {
+        cairn_run_record_free(record);
+        return NULL;
+    }
+    return record;
+}
+
+static cairn_status replace_record(cairn_run *run, const cairn_identity *identity, cairn_error *error)
+{
+    /* No run can begin with the snapshot of a transparent one. */
+    const uint64_t kept = run->record == NULL || run->record->transparent > 0
+                              ? 0
+                              : cairn_run_record_previous(run->options->dir, run->record);
+    uint64_t id;
+
+    cairn_run_record_free(run->record);
+    run->record = new_record(identity->job);
+    if (run->record == NULL) {
+        return cairn_fail(error, CAIRN_E_NOMEM, "the run's record");
+    }
+    const cairn_status status = cairn_random(&id, sizeof id, error);
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    (void)snprintf(run->record->run, sizeof run->record->run, "%016llx", (unsigned long long)id);
+    run->record->previous = kept;
+    run->record->transparent = run->options->transparent ? run->options->ranks : 0;
+    return cairn_identity_enter(identity, run->record, false, run->options, run->console, error);
+}
+
+static cairn_status begin(cairn_run *run, const cairn_identity *identity, cairn_error *error)
+{
+    const cairn_run_options *const options = run->options;
+    const bool follows_finished = run->record != NULL && run->record->finished && !options->start_over;
+    uint64_t own = 0;
+    cairn_status status = cairn_origin_check(run, &own, error);
+
+    if (status == CAIRN_OK && own != 0 && run->record != NULL) {
+        run->earlier = cairn_earlier_note(run, own);
+    }
+    status = status == CAIRN_OK ? replace_record(run, identity, error) : status;
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    if (options->from != NULL) {
+        return cairn_branch_begin(run, error);
+    }
+    const unsigned long long kept = run->record->previous; /* the last snapshot of the last finished run */
+    if (options->from_finished) {
+        if (kept == 0) {
+            return cairn_fail(error, CAIRN_E_CORRUPT, "--from-finished: %s holds no snapshot of a finished run",
+                              options->dir);
+        }
+        cairn_console_print(run->console, "a new run starts in %s, from snapshot %llu of the finished one",
+                            options->dir, kept);
+        run->newest_snapshot = kept;
+        return cairn_store_adopt_here(options->dir, run->record->run, kept, error);
+    }
+    if (follows_finished && kept > 0 && !options->transparent) {
+        cairn_console_print(
+            run->console,
+            "the run in %s was finished; a new run starts from the beginning. Snapshot %llu is kept; to "
+            "start from it instead, add --start-over --from-finished",
+            options->dir, kept);
+    } else if (follows_finished && !options->quiet) {
+        cairn_console_print(run->console, "the run in %s was finished; a new run starts from the beginning",
+                            options->dir);
+    }
+    return CAIRN_OK;
+}
+
+/* ---------------------------------------------------------------- an existing run */
+
+/* Besides snapshots in DIR there may be some on the hosts, or the program's own restart files. */
+static cairn_status enter_identity(cairn_run *run, const cairn_identity *identity, bool has_snapshot,
+                                   cairn_error *error)
+{
+    const bool has_state = has_snapshot || run->record->local != NULL || cairn_run_uses_resume_arguments(run);
+
+    return cairn_identity_enter(identity, run->record, has_state, run->options, run->console, error);
+}
+
+static cairn_status resume(cairn_run *run, const cairn_identity *identity, cairn_error *error)
+{
+    const char *const dir = run->options->dir;
+    const cairn_restart_point point = cairn_restart_point_of(dir, run->record->run);
+
+    if (!cairn_identity_same_arguments(identity, run->record)) {
+        if (point.may_exist) {
+            cairn_identity_print_other(run->record, dir, "holds an unfinished run", run->console);
+            return cairn_fail(error, CAIRN_E_STATE,
+                              "use another --dir, discard that run with --start-over, or resume it with: %s",
+                              run->options->resume_command);
+        }
+        cairn_console_print(
+            run->console, "%s holds an unfinished run with different arguments and no snapshot; a new run starts", dir);
+        return begin(run, identity, error);
+    }
+    if (cairn_identity_check_mode(run->record, run->options, error) != CAIRN_OK) {
+        if (point.may_exist || run->record->local != NULL) {
+            return CAIRN_E_STATE;
+        }
+        cairn_console_print(run->console,
+                            "%s holds an unfinished run with different options and no snapshot; a new run starts", dir);
+        return begin(run, identity, error);
+    }
+    /* From the beginning, a branch would compute something else. */
+    if (run->record->from != NULL && !point.may_exist && run->record->local == NULL) {
+        return run->options->from != NULL ? begin(run, identity, error)
+                                          : cairn_fail(error, CAIRN_E_CORRUPT,
+                                                       "the run in %.200s began with a snapshot of %.200s, and has "
+                                                       "none left: begin it again with --from, or from "
+                                                       "the beginning with --start-over",
+                                                       dir, run->record->from);
+    }
+    run->newest_snapshot = point.snapshot;
+    run->has_started = run->record->launches > 0;
+    const cairn_status status = enter_identity(run, identity, point.may_exist, error);
+    if (status == CAIRN_OK) {
+        cairn_console_print(run->console, "resuming the unfinished run in %s%s", dir,
+                            cairn_run_describe_start(run, point));
+    }
+    return status;
+}
+
+/* A batch job repeats its command with --from PATH, which must then resume the run that it began. */
+static cairn_status resume_branch(cairn_run *run, const cairn_identity *identity, cairn_error *error)
+{
+    const cairn_run_record *const record = run->record;
+
+    if (cairn_branch_is_origin(run) && cairn_identity_same_arguments(identity, record)) {
+        return resume(run, identity, error);
+    }
+    const cairn_restart_point point = cairn_restart_point_of(run->options->dir, record->run);
+    const bool has_only_origin = record->from != NULL && point.snapshot == record->from_snapshot;
+
+    if (record->local == NULL && (!point.may_exist || has_only_origin)) {
+        return begin(run, identity, error);
+    }
+    return cairn_fail(error, CAIRN_E_STATE,
+                      "--from: %s holds an unfinished run %s: use another --dir, or discard that run with --start-over",
+                      run->options->dir,
+                      cairn_branch_is_origin(run) ? "with different arguments"
+                                                  : "that did not begin with this snapshot");
+}
+
+static cairn_status go_back(cairn_run *run, const cairn_identity *identity, cairn_error *error)
+{
+    const cairn_run_options *const options = run->options;
+    char path[CAIRN_PATH_BYTES];
+
+    if (!cairn_identity_same_arguments(identity, run->record)) {
+        return cairn_fail(error, CAIRN_E_STATE,
+                          "--from %llu goes back in a run with different arguments; to begin a new run with these: "
+                          "--from %.300s",
+                          (unsigned long long)options->back_to,
+                          cairn_store_snapshot_path(path, options->dir, options->back_to));
+    }
+    cairn_status status = cairn_identity_check_mode(run->record, options, error);
+    run->has_started = run->record->launches > 0;
+    status = status == CAIRN_OK ? enter_identity(run, identity, true, error) : status;
+    return status == CAIRN_OK ? cairn_back_on_request(run, error) : status;
+}
+
+/* Whether this very run has been finished since the time of --unless-done. Prints it if so. */
+static bool is_done_already(const cairn_run *run, const cairn_identity *identity, const char *previous_holder)
+{
+    const cairn_run_options *const options = run->options;
+    char path[CAIRN_PATH_BYTES];
+    char when[CAIRN_TIMESTAMP_BYTES];
+    struct stat file;
+    const bool is_same_run = cairn_identity_same_arguments(identity, run->record) &&
+                             cairn_identity_input_difference(identity, run->record) == NULL &&
+                             (options->from == NULL || cairn_branch_is_origin(run));
+
+    if (!run->record->finished || options->start_over ||
+        (!options->keeps_finished && (options->unless_done < 0 || !is_same_run)) ||
+        cairn_rundir_path(path, options->dir, RUNDIR_RECORD, NULL) != CAIRN_OK || stat(path, &file) != 0 ||
+        (!options->keeps_finished && (double)file.st_mtime < options->unless_done)) {
+        return false;
+    }
+    cairn_console_print(run->console,
+                        "the run in %s was finished at %s by %s, whose output has the answer: not started again",
+                        options->dir, cairn_timestamp(when, file.st_mtime),
+                        previous_holder[0] != '\0' ? previous_holder : "another `cairn run`");
+    return true;
+}
+
+cairn_status cairn_run_resume_or_begin(cairn_run *run, const cairn_identity *identity, const char *previous_holder,
+                                       cairn_error *error)
+{
+    const cairn_run_options *const options = run->options;
+    char path[CAIRN_PATH_BYTES];
+    cairn_error cause;
+    const cairn_status status = cairn_run_record_read(options->dir, &run->record, &cause);
+
+    if (status == CAIRN_E_NOT_FOUND && !options->start_over && cairn_store_has_committed(options->dir)) {
+        (void)cairn_rundir_path(path, options->dir, RUNDIR_RECORD, NULL);
+        return cairn_fail(error, CAIRN_E_CORRUPT,
+                          "%s is missing, but there are committed snapshots: restore it, or start a new run with "
+                          "--start-over",
+                          path);
+    }
+    if (status == CAIRN_E_NOT_FOUND && options->back_to > 0) {
+        return cairn_fail(error, CAIRN_E_STATE, "--from %llu: %s holds no run to go back in",
+                          (unsigned long long)options->back_to, options->dir);
+    }
+    if (status == CAIRN_E_NOT_FOUND || (status == CAIRN_E_CORRUPT && options->start_over)) {
+        return begin(run, identity, error);
+    }
+    if (status != CAIRN_OK) {
+        return cairn_fail(error, status, "%.400s%s", cause.text,
+                          status == CAIRN_E_CORRUPT ? ": restore an intact copy, or start a new run with --start-over"
+                                                    : "");
+    }
+    cairn_processes_kill(run->record->run); /* left by a supervisor that was killed */
+    if (is_done_already(run, identity, previous_holder)) {
+        return CAIRN_OK;
+    }
+    const cairn_status settled = cairn_store_settle(options->dir, &run->record->back, error);
+    if (settled != CAIRN_OK) {
+        return settled;
+    }
+    if (cairn_back_is_requested(run)) {
+        return go_back(run, identity, error);
+    }
+    if (run->record->finished || options->start_over) {
+        return begin(run, identity, error);
+    }
+    return options->from != NULL ? resume_branch(run, identity, error) : resume(run, identity, error);
+}
+
+cairn_status cairn_run_recheck(cairn_run *run, const cairn_identity *identity, cairn_error *error)
+{
+    /* The snapshots are listed only if it matters, because that would delay every relaunch. */
+    const bool has_snapshot =
+        run->newest_snapshot > 0 || (cairn_identity_input_difference(identity, run->record) != NULL &&
+                                     cairn_restart_point_of(run->options->dir, run->record->run).may_exist);
+
+    return enter_identity(run, identity, has_snapshot, error);
+}
+
+cairn_status cairn_run_count_launch(cairn_run *run, cairn_error *error)
+{
+    run->record->launches++;
+    free(run->record->local);
+    run->record->local = run->options->local == NULL ? NULL : strdup(run->options->local);
+    return cairn_run_record_write(run->options->dir, run->record, error);
+}
+
+bool cairn_run_finish(cairn_run *run)
+{
+    const char *const dir = run->options->dir;
+    char path[CAIRN_PATH_BYTES];
+    cairn_error error;
+
+    const bool is_recorded = cairn_run_record_finish(dir, run->record, &error) == CAIRN_OK;
+    if (!is_recorded) {
+        cairn_console_print(run->console, "the job is done, but that could not be recorded: %s", error.text);
+    }
+    cairn_rundir_clear_status(dir);
+    (void)cairn_rundir_path(path, dir, RUNDIR_STATUS, NULL);
+    (void)rmdir(path);
+    (void)cairn_stop_clear(dir);
+    return is_recorded;
+}

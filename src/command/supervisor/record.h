@@ -1,0 +1,57 @@
+/* The run that the supervisor continues or begins in DIR, and its record, DIR/run.json. A run lasts
+ * until the job is done, through any number of launches and of supervisors. Hold DIR's lock. */
+#ifndef CAIRN_SUPERVISOR_RECORD_H
+#define CAIRN_SUPERVISOR_RECORD_H
+
+#include "command/supervisor/identity.h"
+
+/* The run as it was before --from N. */
+typedef struct cairn_run_before {
+    cairn_run_back back;
+    bool finished;
+    uint64_t *snapshots; /* newest first; owned */
+    size_t count;
+} cairn_run_before;
+
+/* Set the first two fields, and leave the others zero. */
+typedef struct cairn_run {
+    const cairn_run_options *options;
+    cairn_console *console;
+    cairn_run_record *record;
+    uint64_t newest_snapshot; /* committed, as far as is known without listing them; 0: none */
+    bool has_started;         /* an earlier launch got as far as the program */
+    bool has_gone_back;       /* by --from N */
+    cairn_run_before before;
+    struct cairn_earlier_run *earlier; /* owned; restart/earlier.h */
+} cairn_run;
+
+/* Resumes the unfinished run in DIR, or begins a new one. CAIRN_E_STATE: it belongs to another
+ * command. With --unless-done, `previous_holder` of the lock may have finished this very run: then
+ * the record says so, and there is nothing to do. */
+cairn_status cairn_run_resume_or_begin(cairn_run *run, const cairn_identity *identity, const char *previous_holder,
+                                       cairn_error *error);
+/* Before a relaunch, checks that the input has not been overwritten meanwhile. */
+cairn_status cairn_run_recheck(cairn_run *run, const cairn_identity *identity, cairn_error *error);
+/* Counts a launch before it starts. One that was not counted could be mistaken for a later one. */
+cairn_status cairn_run_count_launch(cairn_run *run, cairn_error *error);
+/* Records that the job is done, and removes what only a resumed run would need. Returns false
+ * if that cannot be recorded, which is printed. */
+bool cairn_run_finish(cairn_run *run);
+
+/* Whether the next launch gets the arguments of --resume-with. */
+static inline bool cairn_run_uses_resume_arguments(const cairn_run *run)
+{
+    return run->has_started && run->options->resume_arguments != NULL;
+}
+
+typedef struct cairn_restart_point {
+    uint64_t snapshot; /* the newest usable one; 0: none */
+    bool may_exist;    /* also if all are unusable, or if only the ranks can decide which are committed */
+} cairn_restart_point;
+
+/* Lists the snapshots of a run, which takes some time. */
+cairn_restart_point cairn_restart_point_of(const char *dir, const char *run_id);
+/* For the end of a message: what the next launch begins with, or "" if that is a snapshot. */
+const char *cairn_run_describe_start(const cairn_run *run, cairn_restart_point point);
+
+#endif

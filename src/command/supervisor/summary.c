@@ -1,0 +1,317 @@
+#include "command/supervisor/summary.h"
+
+#include "command/client/run_account.h"
+#include "command/supervisor/monitor/history.h"
+#include "foundation/base/duration.h"
+#include "foundation/base/parse.h"
+#include "foundation/base/text.h"
+#include "foundation/os/time.h"
+#include "foundation/rundir/paths.h"
+#include "protocols/snapshot/store/store.h"
+
+#include <unistd.h>
+
+#define LISTED 10 /* of the failed launches, this many first and this many last ones */
+
+void cairn_summary_start(cairn_console *console)
+{
+    char host[CAIRN_HOST_NAME_BYTES];
+    char text[CAIRN_LOCK_TEXT_BYTES];
+    const cairn_run_event start = {
+        .kind = RUN_EVENT_START, .job = cairn_leading_u64(getenv("SLURM_JOB_ID"), 0), .text = text};
+
+    (void)snprintf(text, sizeof text, "process %ld on %s", (long)getpid(), cairn_host_name(host));
+    cairn_event_log_add(&console->record, &start);
+}
+
+void cairn_summary_launch(const cairn_run *run, const cairn_launch_plan *plan, uint64_t snapshot, const char *note)
+{
+    char here[1][CAIRN_HOST_NAME_BYTES];
+    char names[CAIRN_HOST_NAMES_BYTES];
+    cairn_nodelist hosts = plan->placement.hosts;
+    cairn_run_event event = {.kind = RUN_EVENT_LAUNCH,
+                             .launch = plan->number,
+                             .ranks = run->options->ranks,
+                             .spares = run->options->spares,
+                             .snapshot = snapshot};
+
+    (void)cairn_host_name(here[0]);
+    if (hosts.count == 0) {
+        hosts = (cairn_nodelist){.names = here, .count = plan->traits->is_local};
+    }
+    hosts.count = hosts.count < cairn_plan_ranks(plan) ? hosts.count : cairn_plan_ranks(plan);
+    cairn_history_name_hosts(&event, &hosts, names);
+    if (note != NULL) {
+        cairn_console_event(run->console, &event, "%s", note);
+    } else {
+        cairn_event_log_add(&run->console->record, &event);
+    }
+}
+
+cairn_run_event cairn_summary_failure(const cairn_evidence *evidence, const char *cause, cairn_run_recovery recovery)
+{
+    return (cairn_run_event){.kind = RUN_EVENT_FAILURE,
+                             .time = evidence->ended,
+                             .launch = evidence->plan->number,
+                             .recovery = recovery,
+                             .snapshot = evidence->ranks.newest_snapshot,
+                             .text = cause};
+}
+
+static cairn_run_event end_event(const cairn_run *run, cairn_run_state state, int exit_status, uint64_t snapshot,
+                                 const char *reason)
+{
+    return (cairn_run_event){.kind = RUN_EVENT_END,
+                             .state = state,
+                             .exit_status = (uint64_t)exit_status,
+                             .snapshot = snapshot,
+                             .count = run->record->launches,
+                             .text = reason};
+}
+
+/* The log of a batch job gets the totals of `cairn status`, over all jobs of the run. */
+static void print_account(const cairn_run *run, uint64_t snapshot)
+{
+    cairn_run_account account = {0};
+    char texts[3][CAIRN_DURATION_BYTES];
+
+    if (run->console->timestamps && !run->options->quiet &&
+        cairn_run_account_of(&run->console->record.events, (double)cairn_wall_ms() / 1000, snapshot, &account) &&
+        account.availability >= 0) {
+        cairn_console_print(run->console, "availability %.1f%% over %s: %s paused by snapshots, %s of work lost",
+                            account.availability * 100, cairn_format_duration(texts[0], account.total),
+                            cairn_format_duration(texts[1], account.paused),
+                            cairn_format_duration(texts[2], account.lost));
+    }
+    cairn_run_account_free(&account);
+}
+
+void cairn_summary_done(const cairn_run *run, const cairn_evidence *evidence, double seconds, uint32_t restarts)
+{
+    const cairn_run_event end = end_event(run, RUN_FINISHED, CAIRN_EXIT_OK, run->newest_snapshot, NULL);
+    char snapshot[64] = "";
+
+    if (run->options->kill_count > 0 && evidence->ranks.joined == 0) {
+        cairn_console_print(run->console, "--kill did nothing, since %s does not use Cairn", run->options->job[0]);
+    }
+    if (run->options->from != NULL && evidence->ranks.joined == 0) {
+        cairn_console_print(run->console, "--from did nothing, since %s does not use Cairn", run->options->job[0]);
+    }
+    if (run->newest_snapshot > 0) {
+        (void)snprintf(snapshot, sizeof snapshot, ", last committed snapshot %llu",
+                       (unsigned long long)run->newest_snapshot);
+    }
+    print_account(run, run->newest_snapshot);
+    if (run->options->quiet) {
+        cairn_event_log_add(&run->console->record, &end);
+    } else {
+        cairn_console_event(run->console, &end, "done in %.1f s, %u restart%s%s", seconds, restarts,
+                            cairn_plural(restarts), snapshot);
+    }
+}
+
+/* Appends what is lost by a stop without a last snapshot. `snapshot` is the newest in DIR. */
+static void append_cost(char *text, size_t capacity, const cairn_run *run, uint64_t snapshot)
+{
+    const cairn_run_events *const events = &run->console->record.events;
+    const cairn_run_event *const progress = cairn_run_events_last(events, RUN_EVENT_PROGRESS);
+    const cairn_run_event *const last = cairn_run_events_last(events, RUN_EVENT_SNAPSHOT);
+    const bool is_local = last != NULL && last->level == RUN_LEVEL_LOCAL && last->snapshot > snapshot;
+    const cairn_run_event *since = &events->of[events->count - 1];
+    uint64_t step = 0;
+
+    if (is_local) {
+        snapshot = last->snapshot;
+        step = last->steps - 1;
+    } else if (snapshot > 0 && !cairn_store_step(run->options->dir, snapshot, run->record->run, &step)) {
+        step = UINT64_MAX;
+    }
+    while (since > events->of &&
+           ((since->kind != RUN_EVENT_SNAPSHOT && since->kind != RUN_EVENT_COMPUTING) || since->snapshot > snapshot)) {
+        since--;
+    }
+    (void)cairn_text_append(text, capacity, snapshot > 0 ? "; the work since snapshot %llu" : "; all work",
+                            (unsigned long long)snapshot);
+    (void)cairn_text_append(
+        text, capacity, " is lost: %s",
+        cairn_format_duration((char[CAIRN_DURATION_BYTES]){0},
+                              (progress != NULL && progress > since ? progress : &events->of[events->count - 1])->time -
+                                  since->time));
+    if (progress != NULL && progress->steps > 0 && progress->steps - 1 > step) {
+        (void)cairn_text_append(text, capacity, ", steps %llu to %llu", (unsigned long long)step,
+                                (unsigned long long)(progress->steps - 1));
+    }
+}
+
+/* Leaves `text` empty unless a stop has lost work. `failure` has ended the launch, or is NULL. */
+static void describe_loss(char *text, size_t capacity, const cairn_run *run, uint64_t snapshot, const char *failure)
+{
+    const cairn_run_events *const events = &run->console->record.events;
+    const cairn_run_event *const progress = cairn_run_events_last(events, RUN_EVENT_PROGRESS);
+    bool is_requested = false;
+    bool has_computed = false;
+    bool is_saved = false;
+
+    for (size_t i = 0; i < events->count; i++) {
+        const cairn_run_event *const event = &events->of[i];
+        const bool is_same_launch = event->kind != RUN_EVENT_START && event->kind != RUN_EVENT_LAUNCH;
+
+        is_requested = (is_requested && is_same_launch) || event->kind == RUN_EVENT_STOP;
+        has_computed = (has_computed && is_same_launch) || event->kind == RUN_EVENT_COMPUTING;
+        is_saved =
+            is_requested && (is_saved || (event->kind == RUN_EVENT_SNAPSHOT && event->level == RUN_LEVEL_SHARED));
+    }
+    const cairn_run_event *const launch = cairn_run_events_last(events, RUN_EVENT_LAUNCH);
+    const char *const cause = progress != NULL && launch != NULL && progress > launch ? progress->warning : NULL;
+
+    /* A job that stops itself leaves no event, so only a known cause counts then. */
+    if (!has_computed || (failure == NULL && (is_saved || (!is_requested && cause == NULL)))) {
+        return;
+    }
+    (void)cairn_text_append(text, capacity, "%s: %.300s",
+                            is_saved ? "the last snapshot may be missing" : "no last snapshot was taken",
+                            cause != NULL     ? cause
+                            : failure != NULL ? failure
+                                              : "see log/mpirun.log in DIR");
+    append_cost(text, capacity, run, snapshot);
+}
+
+void cairn_summary_stopped(const cairn_run *run, const cairn_shutdown *shutdown, const char *failure)
+{
+    const cairn_run_options *const options = run->options;
+    const uint64_t snapshot = cairn_restart_point_of(options->dir, run->record->run).snapshot;
+    const char *const requeue =
+        shutdown->by_command && options->allocation.nodes.count > 0 ? "; Slurm will not requeue the job" : "";
+    char loss[512] = "";
+    cairn_run_event end = end_event(run, RUN_STOPPED, CAIRN_EXIT_STOPPED, snapshot, cairn_shutdown_cause(shutdown));
+    cairn_run_event unsaved = {.kind = RUN_EVENT_FAILURE, .launch = run->record->launches - 1, .snapshot = snapshot};
+
+    /* If there was nothing to save, that has been said when the stop was requested. */
+    if (!shutdown->nothing_to_save && shutdown->phase == CAIRN_SHUTDOWN_FORCED) {
+        unsaved.text = "killed before it had finished stopping";
+        cairn_console_event(run->console, &unsaved, "%s", unsaved.text);
+    } else if (!shutdown->nothing_to_save && failure != NULL) {
+        unsaved.text = failure;
+        cairn_console_event(run->console, &unsaved, "%s while the job was stopping", unsaved.text);
+    }
+    describe_loss(loss, sizeof loss, run, snapshot, unsaved.text);
+    if (loss[0] != '\0') {
+        end.warning = loss;
+        cairn_console_print(run->console, "WARNING: %s", loss);
+    }
+    print_account(run, snapshot);
+    if (snapshot > 0) {
+        cairn_console_event(run->console, &end, "stopped at snapshot %llu%s. To resume: %s",
+                            (unsigned long long)snapshot, requeue, options->resume_command);
+    } else {
+        cairn_console_event(run->console, &end, "stopped without a snapshot%s. To %s: %s", requeue,
+                            cairn_run_uses_resume_arguments(run) ? "resume with the arguments of --resume-with"
+                                                                 : "start from the beginning",
+                            options->resume_command);
+    }
+}
+
+/* The launcher may have refused an option, which a plain `cairn resume` would repeat. */
+static void suggest_without(const cairn_run *run)
+{
+    const cairn_run_options *const options = run->options;
+
+    if (options->launcher_arguments != NULL) {
+        cairn_console_print(
+            run->console, "--%s-args '%s' is remembered; if it is the cause, give it anew, or: %s --without %s-args",
+            options->launcher->name, options->launcher_arguments, options->resume_command, options->launcher->name);
+    }
+    if (options->hostfile != NULL) {
+        cairn_console_print(run->console,
+                            "--hostfile %s is remembered; if it is the cause, give it anew, or: %s --without hostfile",
+                            options->hostfile, options->resume_command);
+    }
+}
+
+void cairn_summary_failed(const cairn_run *run, const cairn_evidence *evidence, const char *failure)
+{
+    const cairn_report *const report = &evidence->report;
+    const bool has_joined = evidence->ranks.joined > 0;
+    const cairn_run_event event = cairn_summary_failure(evidence, failure, RUN_RECOVERY_NONE);
+    char log[CAIRN_PATH_BYTES];
+
+    cairn_console_write_err(run->console, report->mpi_error, strlen(report->mpi_error));
+    /* The launcher's last message is shown only where it adds to the supervisor's. */
+    if (has_joined ? report->unfinalized_rank >= 0 && !cairn_program_is_native(evidence->plan->program)
+                   : report->exit_status < 0) {
+        cairn_console_write_err(run->console, report->last_message, strlen(report->last_message));
+    }
+    if (has_joined) {
+        cairn_console_event(run->console, &event, "%s%s not restarted", failure,
+                            run->options->transparent ? ";" : ": the job's own failure,");
+    } else {
+        (void)cairn_rundir_path(log, run->options->dir, RUNDIR_LAUNCHER_LOG, NULL);
+        cairn_console_event(run->console, &event, "%s; not restarted (the full output is in %s)", failure, log);
+        suggest_without(run);
+    }
+}
+
+/* The newest snapshot after a failure is the one with which the next launch has begun. */
+static void print_failed_launch(const cairn_run *run, size_t index, uint64_t newest)
+{
+    const cairn_run_events *const events = &run->console->record.events;
+    const cairn_run_event *const failure = &events->of[index];
+    char snapshot[48] = "no snapshot yet";
+
+    while (index < events->count && events->of[index].kind != RUN_EVENT_LAUNCH) {
+        index++;
+    }
+    newest = index < events->count ? events->of[index].snapshot : newest;
+    if (newest > 0) {
+        (void)snprintf(snapshot, sizeof snapshot, "newest snapshot: %llu", (unsigned long long)newest);
+    }
+    cairn_console_print(run->console, "  launch %llu: %s; %s", (unsigned long long)failure->launch,
+                        failure->text != NULL ? failure->text : "", snapshot);
+}
+
+static bool has_ended_launch(const cairn_run_event *event)
+{
+    return event->kind == RUN_EVENT_FAILURE &&
+           (event->recovery == RUN_RECOVERY_RELAUNCH || event->recovery == RUN_RECOVERY_NONE);
+}
+
+void cairn_summary_gave_up(const cairn_run *run, uint32_t count)
+{
+    const cairn_run_events *const events = &run->console->record.events;
+    const uint64_t snapshot = cairn_restart_point_of(run->options->dir, run->record->run).snapshot;
+    char log[CAIRN_PATH_BYTES];
+    char reason[64];
+    size_t index = events->count;
+    uint32_t found = 0;
+
+    print_account(run, snapshot);
+    (void)snprintf(reason, sizeof reason, "still failing after %u restart%s", count - 1, cairn_plural(count - 1));
+    cairn_console_print(run->console, "%s; giving up:", reason);
+    while (index > 0 && found < count) {
+        found += has_ended_launch(&events->of[--index]);
+    }
+    for (uint32_t i = 0; index < events->count; index++) {
+        if (has_ended_launch(&events->of[index]) && (i++ < LISTED || i + LISTED > found)) {
+            print_failed_launch(run, index, snapshot);
+        }
+    }
+    const cairn_run_event end = end_event(run, RUN_FAILED, CAIRN_EXIT_GAVE_UP, snapshot, reason);
+    (void)cairn_rundir_path(log, run->options->dir, RUNDIR_LAUNCHER_LOG, NULL);
+    cairn_console_event(run->console, &end, "the full output is in %s. To resume: %s", log,
+                        run->options->resume_command);
+}
+
+void cairn_summary_exit(const cairn_run *run, int exit_status)
+{
+    cairn_event_log *const log = &run->console->record;
+    const cairn_run_event *const last = log->events.count > 0 ? &log->events.of[log->events.count - 1] : NULL;
+
+    if (last != NULL && last->kind != RUN_EVENT_END && run->record != NULL) {
+        const bool has_failed = last->kind == RUN_EVENT_FAILURE && last->recovery == RUN_RECOVERY_NONE;
+        const cairn_run_event end = end_event(run, RUN_FAILED, exit_status, run->newest_snapshot,
+                                              has_failed ? last->text : run->console->last_message);
+
+        cairn_event_log_add(log, &end);
+    }
+    cairn_event_log_close(log);
+}

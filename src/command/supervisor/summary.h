@@ -1,0 +1,25 @@
+/* The events with which a supervisor begins and ends, and its last lines, which say how the run has
+ * ended and how to resume it. */
+#ifndef CAIRN_SUPERVISOR_SUMMARY_H
+#define CAIRN_SUPERVISOR_SUMMARY_H
+
+#include "command/supervisor/monitor/evidence.h"
+#include "command/supervisor/record.h"
+
+/* Call it once DIR is locked. */
+void cairn_summary_start(cairn_console *console);
+/* Records a launch that has just started. `note` is printed, unless it is NULL. */
+void cairn_summary_launch(const cairn_run *run, const cairn_launch_plan *plan, uint64_t snapshot, const char *note);
+/* The event for a failure that has ended the launch. */
+cairn_run_event cairn_summary_failure(const cairn_evidence *evidence, const char *cause, cairn_run_recovery recovery);
+
+void cairn_summary_done(const cairn_run *run, const cairn_evidence *evidence, double seconds, uint32_t restarts);
+/* `failure` is what has happened instead of a last snapshot, or NULL. */
+void cairn_summary_stopped(const cairn_run *run, const cairn_shutdown *shutdown, const char *failure);
+void cairn_summary_failed(const cairn_run *run, const cairn_evidence *evidence, const char *failure);
+/* Lists the last `count` launches that have failed. */
+void cairn_summary_gave_up(const cairn_run *run, uint32_t count);
+/* Call it last: records the end, if none of the above has. */
+void cairn_summary_exit(const cairn_run *run, int exit_status);
+
+#endif

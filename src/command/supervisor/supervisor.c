@@ -1,0 +1,572 @@
+#include "command/supervisor/supervisor.h"
+
+#include "command/supervisor/companion.h"
+#include "command/supervisor/costs.h"
+#include "command/supervisor/launcher/preload.h"
+#include "command/supervisor/lock.h"
+#include "command/supervisor/logind.h"
+#include "command/supervisor/mistakes.h"
+#include "command/supervisor/monitor/monitor.h"
+#include "command/supervisor/monitor/processes.h"
+#include "command/supervisor/restart/back.h"
+#include "command/supervisor/restart/earlier.h"
+#include "command/supervisor/restart/policy.h"
+#include "command/supervisor/summary.h"
+#include "command/supervisor/transparent.h"
+#include "foundation/base/array.h"
+#include "foundation/os/durable.h"
+#include "foundation/os/time.h"
+#include "foundation/rundir/config.h"
+#include "foundation/rundir/paths.h"
+
+#include <errno.h>
+#include <math.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#define CONTINUE             (-1) /* instead of an exit status */
+#define HANG_TIMEOUT_DEFAULT 600.0
+#define BACKOFF_SECONDS_MAX  30.0
+
+typedef struct supervisor {
+    cairn_run_options options; /* with the defaults that depend on the program */
+    double started;
+    cairn_console console;
+    cairn_program program;
+    cairn_launcher_traits traits;
+    cairn_job_input input;
+    cairn_output *output; /* with --transparent or --undo-files */
+    cairn_hosts hosts;
+    char allocation_hostfile[CAIRN_PATH_BYTES];
+    cairn_dir_lock lock;
+    cairn_run run;
+    cairn_control control;
+    cairn_progress_display progress;
+    cairn_costs costs;
+
+    cairn_restarts restarts;
+    uint32_t failure_count;
+    cairn_verdict failure; /* the last one */
+    bool is_failure_unannounced;
+    bool is_refused; /* the ranks cannot use the snapshot, and have rolled no file back */
+    unsigned spurious_crashes;
+    double backoff; /* seconds waited before the current launch */
+} supervisor;
+
+static int fail(supervisor *s, const cairn_error *error, int exit_status)
+{
+    cairn_console_print(&s->console, "%s", error->text);
+    return exit_status;
+}
+
+/* ---------------------------------------------------------------- the setup */
+
+/* Examines the program, the launcher and the input. Nothing is written yet. */
+static int examine(supervisor *s)
+{
+    cairn_run_options *const options = &s->options;
+    cairn_error error;
+
+    if (options->transparent && cairn_companion_find(s->program.companion, &error) != CAIRN_OK) {
+        return fail(s, &error, CAIRN_EXIT_USAGE);
+    }
+    /* Images need nothing of the program's file, which may have been replaced or removed. */
+    const bool resumes_images = options->transparent && cairn_transparent_resumes(options);
+    if (resumes_images) {
+        s->program.name = options->job[0];
+        s->program.kind = CAIRN_PROGRAM_TRANSPARENT;
+        (void)cairn_path_format(s->program.path, NULL, "%s", options->job[0]);
+        cairn_companion_recall(&s->program, options);
+    } else if (!cairn_program_find(&s->program, options, &s->console)) {
+        return CAIRN_EXIT_USAGE;
+    }
+    if (!resumes_images &&
+        (options->transparent ? cairn_companion_choose(&s->program, options, &s->console, &error)
+                              : cairn_preload_choose(&s->program, options, &s->console, &error)) != CAIRN_OK) {
+        return fail(s, &error, CAIRN_EXIT_USAGE);
+    }
+    if (options->launcher->probe(options, &s->program, &s->traits, &error) != CAIRN_OK) {
+        return fail(s, &error, CAIRN_EXIT_FAILURE);
+    }
+    if (options->has_rank_per_core && options->ranks > 1 && s->program.may_be_serial && !resumes_images) {
+        cairn_console_print(&s->console,
+                            "warning: nothing shows that %s uses MPI, and without -n it is started %u times, once for "
+                            "each core. To run it once, give -n 1",
+                            s->program.name, options->ranks);
+    }
+    options->transparent = s->program.kind == CAIRN_PROGRAM_TRANSPARENT;
+    if (options->undo_files && cairn_undo_files_check(&s->program, &error) != CAIRN_OK) {
+        return fail(s, &error, CAIRN_EXIT_USAGE);
+    }
+    if (options->from != NULL && s->program.kind == CAIRN_PROGRAM_UNMODIFIED) {
+        cairn_console_print(&s->console, "--from: %s protects no state, so it cannot start from a snapshot",
+                            s->program.name);
+        return CAIRN_EXIT_USAGE;
+    }
+    /* An unmodified program may compute for hours without an MPI call. */
+    if (options->hang_timeout < 0) {
+        options->hang_timeout = s->program.is_preloaded || options->transparent ? 0 : HANG_TIMEOUT_DEFAULT;
+    }
+    /* Without Cairn it cannot survive a failure, and mpirun would leave the others waiting. */
+    if (s->program.kind == CAIRN_PROGRAM_UNMODIFIED && !s->program.is_preloaded) {
+        options->survive = false;
+    }
+    if ((options->launcher->forwards_input || options->transparent) &&
+        cairn_job_input_capture(&s->input, &s->program, &s->console, &error) != CAIRN_OK) {
+        return fail(s, &error, CAIRN_EXIT_USAGE);
+    }
+    return CONTINUE;
+}
+
+/* Every failure means that DIR cannot be written. */
+static cairn_status make_directory(const char *path, cairn_error *error)
+{
+    unsigned made;
+
+    if (cairn_make_directories_unsynced(path, &made, error) != CAIRN_OK) {
+        return CAIRN_E_ACCESS;
+    }
+    return access(path, R_OK | W_OK | X_OK) == 0
+               ? CAIRN_OK
+               : cairn_fail(error, CAIRN_E_ACCESS, "%s: cannot be written: %s", path, strerror(errno));
+}
+
+static cairn_status claim_directory(supervisor *s, const cairn_identity *identity, cairn_error *error)
+{
+    static const cairn_rundir_entry subdirectories[] = {RUNDIR_STATUS, RUNDIR_LOG, RUNDIR_SNAPSHOT_REQUESTS};
+    const char *const dir = s->options.dir;
+    char path[CAIRN_PATH_BYTES];
+    cairn_status status = make_directory(dir, error);
+
+    if (status == CAIRN_OK) {
+        status = cairn_dir_lock_take(&s->lock, &s->options, identity, &s->console, error);
+    }
+    for (size_t i = 0; status == CAIRN_OK && i < CAIRN_COUNT_OF(subdirectories); i++) {
+        status = cairn_rundir_path(path, dir, subdirectories[i], error);
+        status = status == CAIRN_OK ? make_directory(path, error) : status;
+    }
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    cairn_rundir_clear_status(dir);
+    return cairn_console_open_log(&s->console, dir, error);
+}
+
+/* From here on a Slurm allocation is treated like any hostfile. */
+static cairn_status list_hosts(supervisor *s, cairn_error *error)
+{
+    if (s->options.allocation.nodes.count == 0) {
+        s->hosts.hostfile = s->options.hostfile;
+        return CAIRN_OK;
+    }
+    s->hosts.hostfile = s->allocation_hostfile;
+    (void)cairn_rundir_path(s->allocation_hostfile, s->options.dir, RUNDIR_HOSTS, NULL);
+    return cairn_allocation_write_hostfile(&s->options.allocation, s->allocation_hostfile, error);
+}
+
+/* A run does not depend on this. run.json is written next, which syncs DIR. */
+static void remember_invocation(supervisor *s)
+{
+    const cairn_run_options *const options = &s->options;
+    cairn_invocation *const invocation = options->invocation;
+    cairn_error error;
+
+    invocation->dir = realpath(options->dir, NULL);
+    if (cairn_job_input_remember(&s->input, options->dir, !options->transparent, invocation, &error) != CAIRN_OK ||
+        cairn_invocation_write(options->dir, invocation, &error) != CAIRN_OK) {
+        cairn_console_print(&s->console, "warning: `cairn resume` will not know the options of this start: %s",
+                            error.text);
+    }
+}
+
+static int set_up(supervisor *s)
+{
+    const cairn_run_options *const options = &s->options;
+    const cairn_identity identity = cairn_identity_of(options->job, &s->program, &s->input);
+    cairn_error error;
+    cairn_status status = claim_directory(s, &identity, &error);
+
+    if (status == CAIRN_OK && cairn_control_forbids_start(options, &s->console)) {
+        return CAIRN_EXIT_STOPPED;
+    }
+    cairn_summary_start(&s->console);
+    status = status == CAIRN_OK ? list_hosts(s, &error) : status;
+    status =
+        status == CAIRN_OK ? cairn_run_resume_or_begin(&s->run, &identity, s->lock.previous_holder, &error) : status;
+    if (status == CAIRN_OK && s->run.record->finished) {
+        return CAIRN_EXIT_OK;
+    }
+    if (status == CAIRN_OK) {
+        status = options->transparent || options->undo_files
+                     ? cairn_transparent_prepare(&s->run, &identity, &s->input, &s->output, &error)
+                     : cairn_undo_files_check_absent(&s->run, &error);
+    }
+    s->control = (cairn_control){.options = options, .console = &s->console, .lease = s->lock.lease};
+    status = status == CAIRN_OK ? cairn_control_open(&s->control, &error) : status;
+    if (status != CAIRN_OK) {
+        const bool is_misuse = status == CAIRN_E_STATE || status == CAIRN_E_INVALID;
+
+        return fail(s, &error, is_misuse ? CAIRN_EXIT_USAGE : cairn_exit_code(status));
+    }
+    cairn_output_copy_begin(&s->console.copy, s->run.record->launches == 0);
+    remember_invocation(s);
+    if (cairn_event_log_open(&s->console.record, options->dir, s->run.record->run, s->lock.lease, &error) != CAIRN_OK) {
+        cairn_console_print(&s->console, "%s; nothing is recorded for `cairn status`", error.text);
+    }
+    s->restarts = cairn_restarts_begin(&s->run);
+    if (s->run.has_gone_back && s->output != NULL) {
+        cairn_output_allow_repeats(s->output);
+    }
+    if (options->local != NULL) {
+        cairn_logind_warn(options->local, &s->console);
+    }
+    if (options->in_place && !options->transparent) {
+        cairn_job_input_share(&s->input, &s->program, options->dir, &s->console);
+    }
+    return CONTINUE;
+}
+
+/* ---------------------------------------------------------------- after a launch */
+
+/* The newest loss is the reason for the restart; the job may have recovered from earlier ones. */
+static void blame_daemons(supervisor *s, const cairn_evidence *evidence, cairn_verdict *verdict)
+{
+    const cairn_report *const report = &evidence->report;
+
+    for (uint32_t i = 0; evidence->plan->traits->follows_hostfile && i < report->lost_daemon_count; i++) {
+        const char *const host = cairn_placement_daemon_host(&evidence->plan->placement, report->ended_daemons[i]);
+
+        if (host != NULL) {
+            cairn_hosts_mark_lost(&s->hosts, host);
+            *verdict = cairn_verdict_restart("host %s was lost", host);
+        }
+    }
+}
+
+/* Turns a failure into a restart if the cluster is to blame, and notes the lost hosts. */
+static void blame_cluster(supervisor *s, const cairn_evidence *evidence, cairn_verdict *verdict)
+{
+    const cairn_allocation *const allocation = &s->options.allocation;
+    const cairn_report *const report = &evidence->report;
+    const bool has_failed_to_start = verdict->outcome == CAIRN_OUTCOME_FAILED && evidence->ranks.joined == 0;
+
+    if (verdict->outcome != CAIRN_OUTCOME_RESTART && !has_failed_to_start) {
+        return;
+    }
+    /* Slurm knows better: mpirun may name a daemon that Slurm ended because of another. */
+    const bool has_lost_nodes = cairn_allocation_find_lost(allocation, &s->hosts, &s->console);
+    if (!has_lost_nodes && report->host_lost) {
+        cairn_hosts_mark_lost(&s->hosts, report->lost_host);
+    } else if (!has_lost_nodes && verdict->outcome == CAIRN_OUTCOME_RESTART) {
+        blame_daemons(s, evidence, verdict);
+    }
+    if (has_lost_nodes || (report->start_failed && allocation->nodes.count > 0)) { /* Slurm may be back soon */
+        verdict->outcome = CAIRN_OUTCOME_RESTART;
+    } else if (has_failed_to_start && report->signal == SIGSEGV &&
+               s->spurious_crashes < s->options.launcher->spurious_crashes) {
+        s->spurious_crashes++; /* a crash of the job's own will recur */
+        verdict->outcome = CAIRN_OUTCOME_RESTART;
+    }
+}
+
+/* Returns whether libcairnmpi has caused the failure, and the job can be launched without it. */
+static bool drop_preload(supervisor *s, const cairn_evidence *evidence)
+{
+    char text[400];
+    const bool has_load_error = cairn_evidence_load_error(evidence, text, sizeof text);
+
+    return cairn_preload_drop(&s->program, &s->options, has_load_error ? text : NULL, &s->console);
+}
+
+static int finish(supervisor *s, const cairn_evidence *evidence, const cairn_verdict *verdict)
+{
+    if (verdict->text[0] != '\0' && evidence->wait_status != 0) {
+        cairn_console_print(&s->console, "%s, but the job had ended by then", verdict->text);
+    }
+    if ((s->options.final_snapshot || cairn_config_flag(CONFIG_FINAL_SNAPSHOT)) &&
+        !cairn_rundir_has(s->options.dir, RUNDIR_FINAL)) {
+        cairn_console_print(&s->console, "WARNING: the job is done, but has NO FINAL SNAPSHOT; %s",
+                            s->run.newest_snapshot > 0 && !s->options.transparent
+                                ? "--from would repeat the steps after its newest one"
+                                : "it cannot be extended");
+    }
+    if (cairn_run_finish(&s->run) && s->options.transparent) {
+        cairn_transparent_finish(&s->run);
+    }
+    if (s->options.undo_files) { /* its journal stays, for `cairn resume --from` */
+        cairn_undo_files_check_used(&s->run);
+    }
+    const double seconds = cairn_monotonic() - s->started;
+    cairn_summary_done(&s->run, evidence, seconds, s->failure_count);
+    if (s->options.costs) {
+        cairn_costs_report(&s->costs, seconds, s->failure_count, &s->options, &s->console);
+    }
+    return CAIRN_EXIT_OK;
+}
+
+static int stop(supervisor *s, const char *failure)
+{
+    cairn_summary_stopped(&s->run, &s->control.shutdown, failure);
+    return CAIRN_EXIT_STOPPED;
+}
+
+/* Waits, longer each time, if no rank got as far as running the job. The file system takes a while
+ * to release the locks of a lost host, and Slurm to come back. */
+static void back_off(supervisor *s, const cairn_evidence *evidence)
+{
+    if (cairn_ranks_in_phases(&evidence->ranks, CAIRN_PHASE_RUNNING, CAIRN_PHASE_FINISHED) > 0 ||
+        (s->hosts.lost.count == 0 && !evidence->report.start_failed)) {
+        s->backoff = 0;
+        return;
+    }
+    s->backoff = fmin(fmax(2 * s->backoff, 1), BACKOFF_SECONDS_MAX);
+    cairn_console_print(&s->console, "no rank started running; waiting %.0f s before the next launch", s->backoff);
+    cairn_control_pause(&s->control, s->backoff);
+}
+
+/* A transparent run reads its own copy. */
+static cairn_status recheck_input(supervisor *s, cairn_error *error)
+{
+    if (s->options.transparent) {
+        return CAIRN_OK;
+    }
+    const cairn_identity identity = cairn_identity_of(s->options.job, &s->program, &s->input);
+    return cairn_run_recheck(&s->run, &identity, error);
+}
+
+static int prepare_restart(supervisor *s, const cairn_evidence *evidence, const cairn_verdict *verdict)
+{
+    const bool gives_up = !cairn_restarts_note(&s->restarts, &s->run, evidence, verdict);
+    const cairn_run_event failure =
+        cairn_summary_failure(evidence, verdict->text, gives_up ? RUN_RECOVERY_NONE : RUN_RECOVERY_RELAUNCH);
+    cairn_error error;
+
+    s->failure_count++;
+    s->failure = *verdict;
+    cairn_event_log_add(&s->console.record, &failure);
+    if (gives_up) {
+        if (s->output != NULL) {
+            (void)cairn_transparent_show_rest(s->output, &s->control, CAIRN_VERDICT(STOPPED));
+        }
+        cairn_summary_gave_up(&s->run, s->restarts.count);
+        return CAIRN_EXIT_GAVE_UP;
+    }
+    back_off(s, evidence);
+    if (s->control.shutdown.phase != CAIRN_SHUTDOWN_NONE) {
+        return stop(s, NULL);
+    }
+    if (recheck_input(s, &error) != CAIRN_OK) {
+        cairn_console_print(&s->console, "%s; not restarted, since the input file has changed", verdict->text);
+        return fail(s, &error, CAIRN_EXIT_USAGE);
+    }
+    s->is_failure_unannounced = true;
+    return CONTINUE;
+}
+
+/* Acts on the verdict on a launch whose processes are gone. */
+static int conclude(supervisor *s, const cairn_monitor *monitor, cairn_verdict verdict)
+{
+    const cairn_evidence *const evidence = cairn_monitor_evidence(monitor);
+    const cairn_deadlock *const deadlock = cairn_monitor_deadlock(monitor);
+    const cairn_shutdown *const shutdown = &s->control.shutdown;
+
+    if (s->output != NULL && verdict.outcome != CAIRN_OUTCOME_DONE &&
+        !cairn_rundir_has(s->options.dir, RUNDIR_RECORD)) {
+        cairn_console_print(&s->console,
+                            "%s was removed during the run, which cannot be resumed. If the program cleans its working "
+                            "directory, choose a --dir outside of it",
+                            s->options.dir);
+        return CAIRN_EXIT_CANNOT_WRITE;
+    }
+    blame_cluster(s, evidence, &verdict);
+    if (s->output != NULL) {
+        verdict.is_own = verdict.is_own || (s->options.undo_files && verdict.outcome == CAIRN_OUTCOME_FAILED);
+        verdict = cairn_transparent_show_rest(s->output, &s->control, verdict);
+    }
+    if (verdict.outcome == CAIRN_OUTCOME_ENDED) {
+        const cairn_run_event failure = cairn_summary_failure(evidence, verdict.text, RUN_RECOVERY_NONE);
+
+        cairn_console_event(&s->console, &failure, "%s", failure.text);
+        if (verdict.is_own) {
+            cairn_transparent_fail(&s->run, s->output);
+            cairn_restarts_suggest(&s->run, verdict.exit_status);
+        } else if (verdict.exit_status == CAIRN_EXIT_NO_SNAPSHOT) {
+            cairn_back_revoke(&s->run);
+            s->is_refused = true;
+        }
+        return verdict.exit_status;
+    }
+    if (verdict.outcome == CAIRN_OUTCOME_FAILED && shutdown->phase == CAIRN_SHUTDOWN_NONE &&
+        drop_preload(s, evidence)) {
+        return CONTINUE;
+    }
+    cairn_costs_add_launch(&s->costs, &evidence->ranks, evidence->plan->placement.slots);
+    if (verdict.outcome == CAIRN_OUTCOME_FAILED && shutdown->phase != CAIRN_SHUTDOWN_FORCED) {
+        cairn_summary_failed(&s->run, evidence, verdict.text);
+        if (verdict.is_own) {
+            cairn_transparent_fail(&s->run, s->output);
+        }
+        if (deadlock != NULL) {
+            cairn_deadlock_report(deadlock, evidence->plan, s->run.newest_snapshot, &s->console);
+        }
+        cairn_restarts_end(&s->restarts, &s->run);
+        if (verdict.exit_status == CAIRN_EXIT_NO_SNAPSHOT) {
+            cairn_back_revoke(&s->run);
+            s->is_refused = !s->options.undo_files;
+        }
+        return shutdown->nothing_to_save ? stop(s, NULL) : verdict.exit_status;
+    }
+    if (shutdown->nothing_to_save) { /* however the ranks have ended, they were told to */
+        return stop(s, NULL);
+    }
+    if (verdict.outcome == CAIRN_OUTCOME_DONE) {
+        return finish(s, evidence, &verdict);
+    }
+    if (verdict.outcome == CAIRN_OUTCOME_STOPPED) {
+        if (verdict.text[0] != '\0') {
+            cairn_console_print(&s->console, "%s", verdict.text);
+        }
+        return stop(s, NULL);
+    }
+    return shutdown->phase != CAIRN_SHUTDOWN_NONE ? stop(s, verdict.text) : prepare_restart(s, evidence, &verdict);
+}
+
+/* ---------------------------------------------------------------- a launch */
+
+static void plan_launch(supervisor *s, cairn_launch_plan *plan)
+{
+    const cairn_run_options *const options = &s->options;
+    const char *const first_reason = s->run.has_started ? "the run was not finished" : "";
+
+    *plan = (cairn_launch_plan){
+        .options = options,
+        .traits = &s->traits,
+        .program = &s->program,
+        .arguments = cairn_run_uses_resume_arguments(&s->run) ? options->resume_arguments : options->job + 1,
+        .input = &s->input,
+        .output = s->output,
+        .run_id = s->run.record->run,
+        .number = s->run.record->launches,
+        .reason = s->failure_count > 0 ? s->failure.text : first_reason,
+        .elapsed = cairn_monotonic() - s->started,
+        .lock = s->lock.file,
+    };
+    cairn_hosts_place(&s->hosts, options->dir, options->cores, &plan->placement);
+}
+
+static cairn_status count_launch(supervisor *s, cairn_error *error)
+{
+    const cairn_status status = cairn_run_count_launch(&s->run, error);
+
+    if (status == CAIRN_OK && s->failure_count == 0) {
+        cairn_transparent_remove_earlier(&s->run);
+    }
+    if (status == CAIRN_E_FULL && s->failure_count > 0) {
+        cairn_console_print(&s->console, "restarting, although that cannot be recorded: %s", error->text);
+        return CAIRN_OK;
+    }
+    return status;
+}
+
+/* Listing the snapshots takes time, so this waits until the next launch is under way. */
+static void announce_restart(supervisor *s, const cairn_launch_plan *plan)
+{
+    const cairn_restart_point point = cairn_restart_point_of(s->options.dir, s->run.record->run);
+    char note[sizeof s->failure.text + 200];
+
+    s->is_failure_unannounced = false;
+    (void)snprintf(note, sizeof note, "%s; restart %u of %u%s%s", s->failure.text, s->restarts.count,
+                   s->options.restarts, s->hosts.lost.count > 0 ? ", without the hosts that were lost" : "",
+                   cairn_run_describe_start(&s->run, point));
+    cairn_summary_launch(&s->run, plan, point.snapshot, note);
+}
+
+static int supervise_launch(supervisor *s, cairn_monitor *monitor, cairn_launch *launch)
+{
+    const cairn_evidence *const evidence = cairn_monitor_evidence(monitor);
+
+    if (s->is_failure_unannounced) {
+        announce_restart(s, evidence->plan);
+    } else {
+        cairn_summary_launch(&s->run, evidence->plan, s->run.newest_snapshot, NULL);
+    }
+    const cairn_verdict verdict = cairn_monitor_watch(monitor, launch);
+    if (verdict.outcome != CAIRN_OUTCOME_DONE || evidence->wait_status != 0) {
+        cairn_processes_kill(evidence->plan->run_id);
+        while (waitpid(-1, NULL, WNOHANG) > 0) {
+        }
+    }
+    cairn_launch_close(launch);
+    s->run.newest_snapshot = evidence->ranks.newest_snapshot;
+    s->run.has_started = s->run.has_started || !evidence->report.start_failed;
+    return conclude(s, monitor, cairn_mistakes_report(&s->options, verdict, &s->console));
+}
+
+static int launch_once(supervisor *s)
+{
+    cairn_monitor *monitor = NULL;
+    cairn_launch_plan plan;
+    cairn_launch launch;
+    cairn_error error;
+
+    plan_launch(s, &plan);
+    if (s->options.undo_files) { /* a relaunch repeats what the ranks print before they join */
+        cairn_output_pass_others(s->output, plan.number == 0);
+    }
+    cairn_status status = count_launch(s, &error);
+    if (status == CAIRN_OK) {
+        monitor = cairn_monitor_new(&plan, s->run.newest_snapshot, &s->control, &s->progress);
+        status = monitor != NULL ? cairn_launch_start(&launch, &plan, &s->console, &error)
+                                 : cairn_fail(&error, CAIRN_E_NOMEM, "a launch of %u ranks", s->options.ranks);
+    }
+    const int exit_status =
+        status == CAIRN_OK ? supervise_launch(s, monitor, &launch) : fail(s, &error, cairn_exit_code(status));
+    cairn_monitor_free(monitor);
+    cairn_nodelist_free(&plan.placement.hosts);
+    return exit_status;
+}
+
+int cairn_supervise(const cairn_run_options *options)
+{
+    const bool in_allocation = options->allocation.nodes.count > 0;
+    const bool is_terminal = isatty(STDERR_FILENO);
+    supervisor s = {
+        .options = *options,
+        .started = cairn_monotonic(),
+        .console = {.out = STDOUT_FILENO, .err = STDERR_FILENO, .timestamps = in_allocation && !is_terminal},
+        .input = {.file = -1},
+        .run = {.options = &s.options, .console = &s.console},
+    };
+
+    s.progress = (cairn_progress_display){.console = &s.console,
+                                          .is_terminal = is_terminal,
+                                          .is_quiet = options->quiet,
+                                          .publish = in_allocation ? cairn_slurm_set_comment : NULL,
+                                          .started = s.started};
+    cairn_control_prepare();
+
+    int exit_status = examine(&s);
+    if (exit_status == CONTINUE) {
+        exit_status = set_up(&s);
+    }
+    while (exit_status == CONTINUE) {
+        exit_status = launch_once(&s);
+    }
+
+    cairn_summary_exit(&s.run, exit_status);
+    cairn_output_close(s.output);
+    cairn_output_copy_end(&s.console.copy);
+    if (s.is_refused) {
+        cairn_earlier_put_back(&s.run);
+    }
+    cairn_job_input_release(&s.input);
+    cairn_control_close(options->dir, s.lock.lease);
+    cairn_lock_release(s.lock.lease);
+    cairn_console_close_log(&s.console);
+    cairn_run_record_free(s.run.record);
+    cairn_nodelist_free(&s.hosts.lost);
+    free(s.program.preload_list);
+    free(s.run.before.snapshots);
+    cairn_earlier_free(s.run.earlier);
+    return exit_status;
+}

@@ -1,0 +1,17 @@
+/* The supervisor runs a job to its end. It launches the job, watches it, and after a failure
+ * launches it again, so that the ranks resume from their newest snapshot.
+ *
+ *   supervisor.c   the setup and the launch loop, with the policy for restarts
+ *   launcher/      turns a launch plan into a running mpirun or srun, and reads what that prints
+ *   monitor/       watches one launch, and gives a verdict on it
+ *   the others     own the lock, the record, the console, the final messages and --transparent */
+#ifndef CAIRN_SUPERVISOR_SUPERVISOR_H
+#define CAIRN_SUPERVISOR_SUPERVISOR_H
+
+#include "command/supervisor/options.h"
+
+/* Returns the exit status of `cairn run`. It takes over the process's signals, children and
+ * standard streams, which must be open. Call it once, in a process without other threads. */
+int cairn_supervise(const cairn_run_options *options);
+
+#endif

@@ -1,0 +1,286 @@
+#include "command/supervisor/transparent.h"
+
+#include "command/supervisor/restart/files.h"
+#include "foundation/base/array.h"
+#include "foundation/base/fail.h"
+#include "foundation/os/dir.h"
+#include "foundation/os/durable.h"
+#include "foundation/os/time.h"
+#include "foundation/rundir/output.h"
+#include "foundation/rundir/paths.h"
+#include "protocols/snapshot/store/store.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+static const char *path_of(char path[CAIRN_PATH_BYTES], const cairn_run *run, cairn_rundir_entry entry)
+{
+    (void)cairn_rundir_of_run(path, run->options->dir, run->record->run, entry, NULL);
+    return path;
+}
+
+static void remove_tree(const cairn_run *run, const char *path)
+{
+    cairn_error error;
+
+    if (cairn_remove_tree(path, &error) != CAIRN_OK) {
+        cairn_console_print(run->console, "warning: %s", error.text);
+    }
+}
+
+bool cairn_transparent_resumes(const cairn_run_options *options)
+{
+    const cairn_identity identity = {.job = options->job};
+    cairn_run_record *record = NULL;
+    const bool resumes = !options->start_over && cairn_run_record_read(options->dir, &record, NULL) == CAIRN_OK &&
+                         !record->finished && record->transparent > 0 &&
+                         cairn_identity_same_arguments(&identity, record) &&
+                         cairn_restart_point_of(options->dir, record->run).may_exist;
+
+    cairn_run_record_free(record);
+    return resumes;
+}
+
+/* ---------------------------------------------------------------- the directory */
+
+/* The journal and the input hold the contents of files that may be private. */
+static cairn_status make_directories(const cairn_run *run, cairn_error *error)
+{
+    static const cairn_rundir_entry entries[] = {RUNDIR_JOURNAL, RUNDIR_OUTPUT, RUNDIR_MAPPED};
+    const size_t count = CAIRN_COUNT_OF(entries) - (run->options->transparent ? 0 : 1);
+    char path[CAIRN_PATH_BYTES];
+    char parent[CAIRN_PATH_BYTES];
+    cairn_status status = cairn_make_directories(cairn_path_parent(parent, path_of(path, run, RUNDIR_OUTPUT)), error);
+
+    /* Some file systems have no modes. */
+    if (status == CAIRN_OK && chmod(parent, 0700) != 0) {
+        cairn_console_print(run->console, "warning: %s cannot be made private: %s", parent, strerror(errno));
+    }
+    for (size_t i = 0; status == CAIRN_OK && i < count; i++) {
+        status = cairn_make_directories(path_of(path, run, entries[i]), error);
+    }
+    return status;
+}
+
+/* The record has the checksum of the input that the program reads. The copy must match it, and can
+ * be made again only from the same input. */
+static cairn_status keep_input(const cairn_run *run, const cairn_identity *identity, const cairn_job_input *input,
+                               cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    if (cairn_identity_is_input_kept(run->record, path_of(path, run, RUNDIR_KEPT_INPUT))) {
+        return CAIRN_OK;
+    }
+    if (cairn_identity_input_difference(identity, run->record) != NULL) {
+        return cairn_fail(error, CAIRN_E_CORRUPT,
+                          "%s, the copy of the run's standard input, is missing or damaged: resume the run with the "
+                          "input that it was started with",
+                          path);
+    }
+    const cairn_status status = cairn_job_input_keep(input, path, error);
+    return status != CAIRN_OK || cairn_identity_is_input_kept(run->record, path)
+               ? status
+               : cairn_fail(error, CAIRN_E_INVALID, "standard input has changed while it was copied to %s", path);
+}
+
+/* A run that extends an earlier one, in the same DIR and working directory, takes over its journal and
+ * its output. *inherits says whether it has. */
+static cairn_status inherit(const cairn_run *run, const char *working, bool *inherits, cairn_error *error)
+{
+    const char *const dir = run->options->dir;
+    char all[CAIRN_PATH_BYTES];
+    char path[CAIRN_PATH_BYTES];
+    char target[CAIRN_PATH_BYTES];
+    cairn_files_owner owner;
+    cairn_commit *commit = NULL;
+    cairn_status status = cairn_store_read(dir, run->newest_snapshot, &commit, error);
+
+    (void)cairn_rundir_path(all, dir, RUNDIR_TRANSPARENT, NULL);
+    *inherits =
+        status == CAIRN_OK && cairn_files_find_owner(dir, commit->run, &owner) && strcmp(owner.workdir, working) == 0;
+    if (*inherits) {
+        status = rename(cairn_path_join(path, all, owner.run), cairn_path_join(target, all, run->record->run)) == 0
+                     ? cairn_sync_directory(all, error)
+                     : cairn_fail_errno(error, errno, path, "rename");
+    }
+    cairn_store_free(commit);
+    return status;
+}
+
+static cairn_status prepare_undo_files(const cairn_run *run, bool *inherits, cairn_error *error)
+{
+    const bool is_branch = run->record->launches == 0 && run->newest_snapshot > 0;
+    char working[CAIRN_PATH_BYTES];
+    char path[CAIRN_PATH_BYTES];
+
+    if (getcwd(working, sizeof working) == NULL) {
+        return cairn_fail_errno(error, errno, "the working directory", "find its path");
+    }
+    cairn_status status = is_branch ? inherit(run, working, inherits, error) : CAIRN_OK;
+
+    status = status == CAIRN_OK ? make_directories(run, error) : status;
+    (void)cairn_output_served_path(path, run->options->dir, run->record->run, run->record->run);
+    return status == CAIRN_OK && access(path, F_OK) != 0 ? cairn_replace_file(path, working, strlen(working), error)
+                                                         : status;
+}
+
+cairn_status cairn_transparent_prepare(const cairn_run *run, const cairn_identity *identity,
+                                       const cairn_job_input *input, cairn_output **output, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+    bool inherits = false;
+    cairn_status status =
+        run->options->transparent ? make_directories(run, error) : prepare_undo_files(run, &inherits, error);
+
+    status = status == CAIRN_OK && run->options->transparent ? keep_input(run, identity, input, error) : status;
+    if (status == CAIRN_OK) {
+        status = cairn_output_open(output, path_of(path, run, RUNDIR_OUTPUT), run->options->ranks, run->console, error);
+    }
+    if (status == CAIRN_OK && inherits) {
+        cairn_output_allow_repeats(*output);
+    }
+    if (status == CAIRN_OK && !run->options->quiet && cairn_output_has_shown(*output)) {
+        cairn_console_print(run->console, "the run's earlier output is in %s", path);
+    }
+    return status;
+}
+
+cairn_status cairn_undo_files_check_absent(const cairn_run *run, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    if (access(path_of(path, run, RUNDIR_OUTPUT), F_OK) != 0) {
+        return CAIRN_OK;
+    }
+    if (run->record->local != NULL || cairn_restart_point_of(run->options->dir, run->record->run).may_exist) {
+        return cairn_fail(error, CAIRN_E_STATE,
+                          "%s holds a run that was started with --undo-files: resume it in the same way, use another "
+                          "--dir, or discard it with --start-over",
+                          run->options->dir);
+    }
+    char parent[CAIRN_PATH_BYTES];
+
+    remove_tree(run, cairn_path_parent(parent, path));
+    return CAIRN_OK;
+}
+
+void cairn_undo_files_check_used(const cairn_run *run)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    if (cairn_rundir_child(path, path_of(path, run, RUNDIR_OUTPUT), RUNDIR_RANK_OUTPUT, 0, NULL) == CAIRN_OK &&
+        access(path, F_OK) != 0) {
+        cairn_console_print(run->console,
+                            "warning: --undo-files had no effect: %s is not linked with a Cairn that has this option",
+                            run->options->job[0]);
+    }
+}
+
+/* Their snapshots cannot be resumed any more, and go when this run commits one. */
+void cairn_transparent_remove_earlier(const cairn_run *run)
+{
+    char all[CAIRN_PATH_BYTES];
+    char path[CAIRN_PATH_BYTES];
+
+    (void)cairn_rundir_path(all, run->options->dir, RUNDIR_TRANSPARENT, NULL);
+    CAIRN_DIR_EACH(entry, all) {
+        /* DIR may be a directory in which the user has other files. */
+        const bool is_run_id =
+            strlen(entry.name) == CAIRN_RUN_BYTES - 1 && strspn(entry.name, "0123456789abcdef") == CAIRN_RUN_BYTES - 1;
+
+        if (is_run_id && strcmp(entry.name, run->record->run) != 0) {
+            remove_tree(run, cairn_path_join(path, all, entry.name));
+        }
+    }
+}
+
+/* ---------------------------------------------------------------- the end of a launch */
+
+/* CAIRN_E_STOPPED: a signal has ended the wait. */
+static cairn_status show_all(cairn_output *output, cairn_control *control, cairn_output_phase phase, bool waits,
+                             cairn_error *error)
+{
+    const cairn_shutdown_phase before = control->shutdown.phase;
+    cairn_status status = cairn_output_enter(output, phase, error);
+
+    while (status == CAIRN_OK && cairn_output_is_pending(output, 0)) {
+        struct pollfd fds[] = {{.fd = control->console->out, .events = POLLOUT},
+                               {.fd = control->signals, .events = POLLIN}};
+
+        (void)poll(fds, CAIRN_COUNT_OF(fds), waits ? (int)(CAIRN_TICK_SECONDS * 1000) : 0);
+        (void)cairn_control_read_signals(control, cairn_monotonic());
+        if (fds[0].revents == 0 && (control->shutdown.phase != before || before == CAIRN_SHUTDOWN_FORCED)) {
+            return CAIRN_E_STOPPED;
+        }
+        status = cairn_output_show(output, 0, error);
+        if (!waits) {
+            break;
+        }
+    }
+    return status;
+}
+
+cairn_verdict cairn_transparent_show_rest(cairn_output *output, cairn_control *control, cairn_verdict verdict)
+{
+    const bool has_ended = verdict.outcome == CAIRN_OUTCOME_DONE || verdict.is_own;
+    cairn_error error;
+    /* Complete lines come first, so that none is appended to another rank's incomplete one. */
+    cairn_status status =
+        show_all(output, control, CAIRN_OUTPUT_PAUSED, verdict.outcome != CAIRN_OUTCOME_RESTART, &error);
+
+    if (status == CAIRN_OK && has_ended) {
+        status = show_all(output, control, CAIRN_OUTPUT_ENDED, true, &error);
+    }
+    if (status == CAIRN_OK && has_ended) {
+        cairn_output_check_end(output);
+    }
+    (void)cairn_output_enter(output, CAIRN_OUTPUT_RUNNING, NULL);
+    if (status == CAIRN_E_STOPPED) {
+        return (cairn_verdict){.outcome = CAIRN_OUTCOME_STOPPED,
+                               .text = "standard output is not being read; the resumed run shows the rest"};
+    }
+    const bool has_failed = verdict.outcome == CAIRN_OUTCOME_FAILED || verdict.outcome == CAIRN_OUTCOME_ENDED;
+    return status == CAIRN_OK || has_failed ? verdict : cairn_verdict_failed(CAIRN_EXIT_IO, "%s", error.text);
+}
+
+/* Its index goes first, since that would report the journal as lost. */
+static void remove_journal(const cairn_run *run)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    remove_tree(run, path_of(path, run, RUNDIR_JOURNAL_INDEX));
+    remove_tree(run, path_of(path, run, RUNDIR_JOURNAL));
+}
+
+/* The journal has hard links to files that the program has removed. */
+void cairn_transparent_finish(const cairn_run *run)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    if (cairn_store_has_kept(run->options->dir, run->record->run)) {
+        return; /* the run may yet go back to that snapshot */
+    }
+    remove_journal(run);
+    remove_tree(run, path_of(path, run, RUNDIR_KEPT_INPUT));
+}
+
+void cairn_transparent_fail(const cairn_run *run, cairn_output *output)
+{
+    const cairn_restart_point point = cairn_restart_point_of(run->options->dir, run->record->run);
+    char path[CAIRN_PATH_BYTES];
+
+    cairn_output_allow_repeats(output);
+    if (point.snapshot > 0 && !run->options->quiet) {
+        cairn_console_print(run->console, "to resume from snapshot %llu: %s (--start-over begins a new run)",
+                            (unsigned long long)point.snapshot, run->options->resume_command);
+    }
+    /* With nothing to resume, the next attempt finds the files as the program and the user have
+     * left them, as it would without Cairn. */
+    if (!point.may_exist && run->record->local == NULL) {
+        remove_journal(run);
+        remove_tree(run, path_of(path, run, RUNDIR_CRASH));
+    }
+}

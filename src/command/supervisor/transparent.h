@@ -1,0 +1,36 @@
+/* What the supervisor keeps for a run with --transparent or --undo-files: the run's directory under
+ * RUNDIR_TRANSPARENT, the output, and for the first a copy of standard input. */
+#ifndef CAIRN_SUPERVISOR_TRANSPARENT_H
+#define CAIRN_SUPERVISOR_TRANSPARENT_H
+
+#include "command/supervisor/monitor/control.h"
+#include "command/supervisor/monitor/verdict.h"
+#include "command/supervisor/output.h"
+#include "command/supervisor/record.h"
+
+/* Whether DIR has a snapshot that this command would resume. It needs no lock, and is only a
+ * hint. */
+bool cairn_transparent_resumes(const cairn_run_options *options);
+
+/* For a run with neither option. CAIRN_E_STATE: it was started with --undo-files, and its setup would
+ * now change the files for good. */
+cairn_status cairn_undo_files_check_absent(const cairn_run *run, cairn_error *error);
+/* After a run with --undo-files has succeeded: warns if no rank has acted on the option. */
+void cairn_undo_files_check_used(const cairn_run *run);
+
+/* Creates what is missing of the run's directory, and opens its output. */
+cairn_status cairn_transparent_prepare(const cairn_run *run, const cairn_identity *identity,
+                                       const cairn_job_input *input, cairn_output **output, cairn_error *error);
+/* Removes the directories of earlier runs. Call it for any run, once its record is written. */
+void cairn_transparent_remove_earlier(const cairn_run *run);
+
+/* Shows the rest of the output after a launch, and waits for a slow reader unless a relaunch
+ * follows. Returns the verdict, or another one if the output could not be shown. */
+cairn_verdict cairn_transparent_show_rest(cairn_output *output, cairn_control *control, cairn_verdict verdict);
+
+/* The job is done, and that is recorded. */
+void cairn_transparent_finish(const cairn_run *run);
+/* The program has failed by itself. */
+void cairn_transparent_fail(const cairn_run *run, cairn_output *output);
+
+#endif

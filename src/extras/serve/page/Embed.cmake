@@ -1,0 +1,25 @@
+# cmake -DFROM=src/extras/serve/page -DTO=page_files.c -P Embed.cmake
+#
+# Makes a table of the page's files, each with its name, media type and bytes.
+file(GLOB files ${FROM}/*.html ${FROM}/*.css ${FROM}/*.js)
+list(SORT files)
+set(type_html "text/html")
+set(type_css "text/css")
+set(type_js "text/javascript")
+
+set(texts "")
+set(rows "")
+set(number 0)
+foreach(file ${files})
+  cmake_path(GET file FILENAME name)
+  cmake_path(GET file EXTENSION LAST_ONLY extension)
+  string(SUBSTRING ${extension} 1 -1 extension)
+  file(SHA256 ${file} digest)
+  string(SUBSTRING ${digest} 0 16 digest)
+  file(READ ${file} bytes HEX)
+  string(REGEX REPLACE "([0-9a-f][0-9a-f])" "0x\\1," bytes "${bytes}")
+  string(APPEND texts "static const unsigned char text_${number}[] = {${bytes}};\n")
+  string(APPEND rows "    {\"${name}\", \"${type_${extension}}; charset=utf-8\", \"${digest}\", text_${number}, sizeof text_${number}},\n")
+  math(EXPR number "${number} + 1")
+endforeach()
+file(WRITE ${TO} "#include \"extras/serve/page.h\"\n\n${texts}\nconst serve_page_file serve_page_files[] = {\n${rows}    {0, 0, 0, 0, 0},\n};\n")

@@ -1,0 +1,68 @@
+#include "foundation/base/string_list.h"
+
+#include "foundation/base/array.h"
+#include "foundation/base/text.h"
+
+void cairn_strings_take(cairn_strings *list, cairn_pack *text)
+{
+    if (cairn_pack_string(text) == NULL || !CAIRN_RESERVE_ZEROED(list->items, list->capacity, list->count + 2)) {
+        list->has_failed = true;
+        free(text->data);
+        return;
+    }
+    list->items[list->count++] = (char *)text->data;
+}
+
+void cairn_strings_add(cairn_strings *list, const char *format, ...)
+{
+    cairn_pack text = {0};
+    va_list arguments;
+
+    va_start(arguments, format);
+    cairn_pack_vprintf(&text, format, arguments);
+    va_end(arguments);
+    cairn_strings_take(list, &text);
+}
+
+void cairn_strings_free(cairn_strings *list)
+{
+    for (size_t i = 0; i < list->count; i++) {
+        free(list->items[i]);
+    }
+    free((void *)list->items);
+    *list = (cairn_strings){0};
+}
+
+static bool has_name(const char *item, const char *name)
+{
+    const size_t length = strcspn(name, "=");
+
+    return strcspn(item, "=") == length && strncmp(item, name, length) == 0;
+}
+
+const char *cairn_strings_find(const cairn_strings *list, const char *name)
+{
+    for (size_t i = 0; i < list->count; i++) {
+        if (has_name(list->items[i], name)) {
+            return list->items[i];
+        }
+    }
+    return NULL;
+}
+
+void cairn_strings_remove(cairn_strings *list, const char *name)
+{
+    size_t kept = 0;
+
+    for (size_t i = 0; i < list->count; i++) {
+        char *const item = list->items[i];
+
+        list->items[i] = NULL;
+        if (has_name(item, name)) {
+            free(item);
+        } else {
+            list->items[kept++] = item;
+        }
+    }
+    list->count = kept;
+}

@@ -1,0 +1,158 @@
+#include "foundation/os/durable.h"
+
+#include "foundation/os/file.h"
+#include "foundation/os/path.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+cairn_status cairn_sync_directory(const char *path, cairn_error *error)
+{
+    cairn_status status = CAIRN_OK;
+    int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+    if (fd < 0) {
+        return cairn_fail_errno(error, errno, path, "open the directory to sync it");
+    }
+    /* EINVAL: a file system that cannot sync directories. */
+    if (fsync(fd) != 0 && errno != EINVAL) {
+        status = cairn_fail_errno(error, errno, path, "sync the directory");
+    }
+    (void)close(fd);
+    return status;
+}
+
+static cairn_status make_directory(const char *path, unsigned *made, cairn_error *error)
+{
+    struct stat found;
+    int why;
+
+    if (mkdir(path, 0777) == 0) {
+        (*made)++;
+        return CAIRN_OK;
+    }
+    why = errno;
+    if (stat(path, &found) == 0) {
+        return S_ISDIR(found.st_mode) ? CAIRN_OK : cairn_fail(error, CAIRN_E_IO, "%s: not a directory", path);
+    }
+    return cairn_fail_errno(error, why, path, "create the directory");
+}
+
+cairn_status cairn_make_directories_unsynced(const char *path, unsigned *made, cairn_error *error)
+{
+    char part[CAIRN_PATH_BYTES];
+    cairn_status status = CAIRN_OK;
+    size_t length = strlen(path);
+
+    *made = 0;
+    if (length == 0 || length >= sizeof part) {
+        return cairn_fail(error, CAIRN_E_INVALID, "%.100s: path empty or too long", path);
+    }
+    memcpy(part, path, length + 1);
+    while (length > 1 && part[length - 1] == '/') {
+        part[--length] = '\0';
+    }
+    for (size_t i = 1; i < length && status == CAIRN_OK; i++) {
+        if (part[i] == '/' && part[i - 1] != '/') {
+            part[i] = '\0';
+            status = make_directory(part, made, error);
+            part[i] = '/';
+        }
+    }
+    return status == CAIRN_OK ? make_directory(part, made, error) : status;
+}
+
+cairn_status cairn_sync_above(const char *path, unsigned made, cairn_error *error)
+{
+    char directory[CAIRN_PATH_BYTES];
+    cairn_status status = cairn_path_format(directory, error, "%s", path);
+
+    for (; made > 0 && status == CAIRN_OK; made--) {
+        for (size_t length = strlen(directory); length > 1 && directory[length - 1] == '/';) {
+            directory[--length] = '\0';
+        }
+        status = cairn_sync_directory(cairn_path_parent(directory, directory), error);
+    }
+    return status;
+}
+
+cairn_status cairn_make_directories(const char *path, cairn_error *error)
+{
+    unsigned made = 0;
+    cairn_status status = cairn_make_directories_unsynced(path, &made, error);
+
+    return status == CAIRN_OK ? cairn_sync_above(path, made, error) : status;
+}
+
+cairn_status cairn_write_at(int fd, const void *data, size_t bytes, uint64_t offset, const char *path,
+                            cairn_error *error)
+{
+    const char *at = data;
+
+    while (bytes > 0) {
+        const ssize_t written = TEMP_FAILURE_RETRY(pwrite(fd, at, bytes, (off_t)offset));
+
+        if (written <= 0) {
+            return cairn_fail_errno(error, written < 0 ? errno : ENOSPC, path, "write");
+        }
+        at += written;
+        bytes -= (size_t)written;
+        offset += (uint64_t)written;
+    }
+    return CAIRN_OK;
+}
+
+cairn_status cairn_read_at(int fd, void *data, size_t bytes, uint64_t offset, const char *path, cairn_error *error)
+{
+    const ssize_t got = cairn_pread_all(fd, data, bytes, offset);
+
+    if (got < 0) {
+        return cairn_fail_errno(error, errno, path, "read");
+    }
+    return (size_t)got == bytes ? CAIRN_OK
+                                : cairn_fail(error, CAIRN_E_CORRUPT, "%s: ends at byte %llu, too early", path,
+                                             (unsigned long long)offset + (size_t)got);
+}
+
+cairn_status cairn_publish_file(int fd, const char *temporary, const char *path, cairn_status status,
+                                cairn_error *error)
+{
+    if (status == CAIRN_OK && fsync(fd) != 0) {
+        status = cairn_fail_errno(error, errno, temporary, "sync");
+    }
+    if (close(fd) != 0 && status == CAIRN_OK) {
+        status = cairn_fail_errno(error, errno, temporary, "close");
+    }
+    if (status == CAIRN_OK && rename(temporary, path) != 0) {
+        status = cairn_fail_errno(error, errno, path, "rename into place");
+    }
+    if (status != CAIRN_OK) {
+        (void)unlink(temporary);
+    }
+    return status;
+}
+
+cairn_status cairn_replace_file(const char *path, const void *data, size_t bytes, cairn_error *error)
+{
+    char temporary[CAIRN_PATH_BYTES];
+    cairn_status status = CAIRN_E_BUG;
+    int fd = -1;
+
+    if (cairn_path_format(temporary, error, "%s.tmp", path) != CAIRN_OK) {
+        return CAIRN_E_INVALID;
+    }
+    fd = open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0666);
+    if (fd < 0) {
+        return cairn_fail_errno(error, errno, temporary, "create");
+    }
+    status = cairn_write_at(fd, data, bytes, 0, temporary, error);
+    status = cairn_publish_file(fd, temporary, path, status, error);
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    return cairn_sync_directory(cairn_path_parent(temporary, path), error);
+}

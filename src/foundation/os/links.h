@@ -1,0 +1,22 @@
+/* The names of a file that a process has open or mapped. `shown` is its path as /proc has it. */
+#ifndef CAIRN_OS_LINKS_H
+#define CAIRN_OS_LINKS_H
+
+#include "foundation/base/limits.h"
+
+#include <stdbool.h>
+#include <stdint.h>
+
+/* Whether NFS has given this name to an open file that was removed. */
+bool cairn_link_is_nfs_remnant(const char *shown);
+/* Whether the path says that this name of the file was removed. */
+bool cairn_link_is_removed(const char *shown);
+/* Whether it stands for shared memory that never had a name, such as a memfd. */
+bool cairn_link_is_memory(const char *shown);
+/* Finds a name of the regular file with this inode: the one that is shown, or after that was
+ * removed a hard link in the same directory, as sem_open(3) leaves one. */
+bool cairn_link_find(const char *shown, uint64_t inode, char path[static CAIRN_PATH_BYTES]);
+/* Whether this is the file of a Unix socket that no process of this host has open any more. */
+bool cairn_link_is_stale_socket(const char *path);
+
+#endif

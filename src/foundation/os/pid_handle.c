@@ -1,0 +1,63 @@
+#include "foundation/os/pid_handle.h"
+
+#include "foundation/os/file.h"
+#include "foundation/os/proc.h"
+
+#include <errno.h>
+#include <signal.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+/* Older headers lack these. The numbers are the same on x86-64, aarch64, POWER and RISC-V. */
+#ifndef SYS_pidfd_send_signal
+#define SYS_pidfd_send_signal 424
+#endif
+#ifndef SYS_pidfd_open
+#define SYS_pidfd_open 434
+#endif
+
+static bool read_stat(int pid, cairn_proc_stat *stat)
+{
+    return cairn_proc_read_stat(pid, pid, stat) == CAIRN_OK;
+}
+
+bool cairn_pid_open(cairn_pid_handle *handle, int64_t pid)
+{
+    cairn_proc_stat now;
+
+    if (pid <= 0 || pid > INT32_MAX) {
+        return false;
+    }
+    *handle = (cairn_pid_handle){.pid = (int)pid, .fd = (int)syscall(SYS_pidfd_open, (pid_t)pid, 0)};
+    if (!read_stat(handle->pid, &now)) {
+        cairn_pid_close(handle);
+        return false;
+    }
+    handle->started = now.started;
+    return true;
+}
+
+bool cairn_pid_signal(const cairn_pid_handle *handle, int number)
+{
+    cairn_proc_stat now;
+
+    if (handle->fd >= 0) {
+        const bool sent = syscall(SYS_pidfd_send_signal, handle->fd, number, NULL, 0) == 0;
+        if (sent || errno == ESRCH) {
+            return sent;
+        }
+    }
+    return read_stat(handle->pid, &now) && now.started == handle->started && kill(handle->pid, number) == 0;
+}
+
+bool cairn_pid_has_ended(const cairn_pid_handle *handle)
+{
+    cairn_proc_stat now;
+
+    return !read_stat(handle->pid, &now) || now.started != handle->started || now.ended;
+}
+
+void cairn_pid_close(cairn_pid_handle *handle)
+{
+    cairn_close(&handle->fd);
+}

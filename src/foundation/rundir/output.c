@@ -1,0 +1,158 @@
+#include "foundation/rundir/output.h"
+
+#include "foundation/base/checksum.h"
+#include "foundation/base/parse.h"
+#include "foundation/os/durable.h"
+#include "foundation/os/file.h"
+#include "foundation/os/host.h"
+#include "foundation/rundir/paths.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <unistd.h>
+
+#define EPOCH_DAMAGED           UINT64_MAX
+#define NOTICE_SECONDS          0.02
+#define NOTICE_SECONDS_PER_RANK 0.001
+#define NOTICE_SECONDS_MAX      2.0
+
+const char *cairn_output_served_path(char path[static CAIRN_PATH_BYTES], const char *dir, const char *owner,
+                                     const char *served)
+{
+    char parent[CAIRN_PATH_BYTES];
+    uint64_t id = 0;
+
+    (void)cairn_take_hex(&served, &id);
+    (void)cairn_rundir_of_run(path, dir, owner, RUNDIR_OUTPUT, NULL);
+    (void)cairn_rundir_child(path, cairn_path_parent(parent, path), RUNDIR_SERVED_RUN, id, NULL);
+    return path;
+}
+
+double cairn_output_notice_interval(uint32_t ranks)
+{
+    const double seconds = NOTICE_SECONDS + (NOTICE_SECONDS_PER_RANK * ranks);
+
+    return seconds < NOTICE_SECONDS_MAX ? seconds : NOTICE_SECONDS_MAX;
+}
+
+void cairn_output_advance(cairn_output_position *position, const char *data, size_t bytes)
+{
+    cairn_output_position at = *position;
+
+    for (size_t i = 0; i < bytes; i++) {
+        const unsigned char byte = (unsigned char)data[i];
+        const bool is_letter = (unsigned)((byte | 0x20) - 'a') <= 'z' - 'a';
+
+        at.letters = is_letter ? (at.letters * 33) + byte : at.letters;
+        at.lines += byte == '\n';
+        at.column = byte == '\n' ? 0 : at.column + 1;
+    }
+    at.bytes += bytes;
+    *position = at;
+}
+
+bool cairn_output_is_before(const cairn_output_position *position, const cairn_output_position *other)
+{
+    return position->lines != other->lines ? position->lines < other->lines : position->column < other->column;
+}
+
+size_t cairn_output_skip(cairn_output_position *position, cairn_output_position *shown, const char *data, size_t bytes)
+{
+    size_t skipped = 0;
+
+    while (skipped < bytes && cairn_output_is_before(position, shown)) {
+        const char *const newline = memchr(data + skipped, '\n', bytes - skipped);
+        size_t length = newline != NULL ? (size_t)(newline - data) - skipped : bytes - skipped;
+
+        if (position->lines < shown->lines) {
+            length += newline != NULL;
+        } else if (length >= shown->column - position->column) {
+            length = (size_t)(shown->column - position->column);
+        } else if (newline != NULL) {
+            shown->column = position->column + length;
+        }
+        cairn_output_advance(position, data + skipped, length);
+        skipped += length;
+    }
+    return skipped;
+}
+
+void cairn_output_follow(cairn_output_reader *reader, const cairn_output_rollback *rollback)
+{
+    if (rollback->epoch == reader->epoch) {
+        return;
+    }
+    const bool is_still_valid = rollback->previous_epoch == reader->epoch && reader->read.bytes <= rollback->to.bytes;
+
+    if (reader->repeats != 0 && cairn_output_is_before(&rollback->to, &reader->shown)) {
+        reader->shown = rollback->to;
+    }
+    if (!cairn_output_is_before(&reader->shown, &rollback->to)) {
+        reader->read = rollback->to;
+    } else if (!is_still_valid) {
+        reader->read = (cairn_output_position){0}; /* a rollback that was missed may have gone further back */
+    }
+    reader->epoch = rollback->epoch;
+    reader->repeats = 0;
+}
+
+/* ---------------------------------------------------------------- the record of a rollback */
+
+typedef struct stored_rollback {
+    cairn_output_rollback rollback;
+    uint64_t checksum;
+} stored_rollback;
+
+/* Readers create the file too, because a client of NFS remembers for a while that a name is
+ * missing. */
+static int open_rollback(char path[CAIRN_PATH_BYTES], const char *directory, uint32_t rank, int access)
+{
+    (void)cairn_rundir_child(path, directory, RUNDIR_ROLLBACK, rank, NULL);
+    return open(path, access | O_CREAT | O_CLOEXEC, 0600);
+}
+
+cairn_status cairn_output_read_rollback(const char *directory, uint32_t rank, cairn_output_rollback *rollback,
+                                        cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+    stored_rollback stored = {0};
+    int fd = open_rollback(path, directory, rank, O_RDONLY);
+    const ssize_t bytes = fd < 0 ? -1 : cairn_read_all(fd, &stored, sizeof stored);
+
+    cairn_close(&fd);
+    if (bytes < 0) {
+        return cairn_fail_errno(error, errno, path, "read");
+    }
+    const bool is_intact = bytes == 0 || stored.checksum == cairn_digest_of(&stored, sizeof stored.rollback).low;
+    *rollback =
+        is_intact ? stored.rollback : (cairn_output_rollback){.epoch = EPOCH_DAMAGED, .previous_epoch = EPOCH_DAMAGED};
+    return CAIRN_OK;
+}
+
+cairn_status cairn_output_write_rollback(const char *directory, uint32_t rank, cairn_output_position to,
+                                         uint64_t *epoch, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+    cairn_output_rollback previous = {0};
+    stored_rollback stored = {.rollback.to = to};
+    cairn_status status = cairn_output_read_rollback(directory, rank, &previous, error);
+
+    status = status == CAIRN_OK ? cairn_random(&stored.rollback.epoch, sizeof stored.rollback.epoch, error) : status;
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    stored.rollback.previous_epoch = previous.epoch;
+    stored.checksum = cairn_digest_of(&stored, sizeof stored.rollback).low;
+
+    const int fd = open_rollback(path, directory, rank, O_WRONLY);
+    if (fd < 0) {
+        return cairn_fail_errno(error, errno, path, "open");
+    }
+    status = cairn_write_at(fd, &stored, sizeof stored, 0, path, error);
+    if (close(fd) != 0 && status == CAIRN_OK) {
+        return cairn_fail_errno(error, errno, path, "write");
+    }
+    *epoch = stored.rollback.epoch;
+    return status;
+}

@@ -1,0 +1,72 @@
+/* Standard output under --transparent, between a rank's companion and the supervisor. With
+ * --undo-files the rank itself stands for the companion.
+ *
+ * The companion appends to RUNDIR_RANK_OUTPUT, and prints a notice on its own standard output, so
+ * that the supervisor polls no file. A rollback truncates the file, then replaces the record in
+ * RUNDIR_ROLLBACK, and only then appends again. So bytes that were read between two readings of the
+ * same epoch belong to that epoch.
+ *
+ * Repeated output is recognised by its line numbers, because its bytes may differ: programs print
+ * times. The records are little-endian, and the file `format` of the directory has their
+ * version. */
+#ifndef CAIRN_RUNDIR_OUTPUT_H
+#define CAIRN_RUNDIR_OUTPUT_H
+
+#include "foundation/base/format.h"
+#include "foundation/base/limits.h"
+
+#include <stdbool.h>
+#include <stddef.h>
+
+#define CAIRN_OUTPUT_FORMAT ((cairn_directory_format){"output", 1})
+#define CAIRN_OUTPUT_NOTICE "cairn-output " /* followed by the rank and a newline */
+
+/* The path of the RUNDIR_SERVED_RUN for the run `served`, in the directory of the run `owner`. It says
+ * that this journal and output continue those of `served`, and holds that run's working directory.
+ * Returns `path`. */
+const char *cairn_output_served_path(char path[static CAIRN_PATH_BYTES], const char *dir, const char *owner,
+                                     const char *served);
+
+/* Seconds between two notices of a rank. They grow with the job, to spare the file system. */
+double cairn_output_notice_interval(uint32_t ranks);
+
+/* All zeros is the beginning. */
+typedef struct cairn_output_position {
+    uint64_t bytes;
+    uint64_t lines;   /* that are complete */
+    uint64_t column;  /* bytes after them */
+    uint64_t letters; /* a hash of the letters alone, so that numbers and their padding may differ */
+} cairn_output_position;
+
+void cairn_output_advance(cairn_output_position *position, const char *data, size_t bytes);
+/* Compares lines and columns. */
+bool cairn_output_is_before(const cairn_output_position *position, const cairn_output_position *other);
+/* Advances over the bytes that repeat what has been shown, and returns their number. If a line that
+ * was shown in part is shorter now, its newline is not skipped, and shown->column is lowered. */
+size_t cairn_output_skip(cairn_output_position *position, cairn_output_position *shown, const char *data, size_t bytes);
+
+/* A rank's newest rollback. All zeros: there was none. */
+typedef struct cairn_output_rollback {
+    uint64_t epoch; /* random */
+    uint64_t previous_epoch;
+    cairn_output_position to;
+} cairn_output_rollback;
+
+/* A damaged record reads as a rollback to the beginning, which costs the reader time only. */
+cairn_status cairn_output_read_rollback(const char *directory, uint32_t rank, cairn_output_rollback *rollback,
+                                        cairn_error *error);
+/* Records a rollback to `to`, and returns its epoch. */
+cairn_status cairn_output_write_rollback(const char *directory, uint32_t rank, cairn_output_position to,
+                                         uint64_t *epoch, cairn_error *error);
+
+/* How far the supervisor has read a rank's file, and how much it has shown in any epoch. */
+typedef struct cairn_output_reader {
+    uint64_t epoch;
+    cairn_output_position read, shown;
+    uint64_t repeats; /* 1: after the next rollback, repeated lines are shown again */
+} cairn_output_reader;
+
+/* Moves the reader to a position that is valid in the rollback's epoch, and not after `shown`. */
+void cairn_output_follow(cairn_output_reader *reader, const cairn_output_rollback *rollback);
+
+#endif

@@ -1,0 +1,68 @@
+#include "foundation/rundir/requests/stop_request.h"
+
+#include "foundation/base/parse.h"
+#include "foundation/base/text.h"
+#include "foundation/os/durable.h"
+#include "foundation/os/file.h"
+#include "foundation/os/host.h"
+#include "foundation/os/time.h"
+#include "foundation/rundir/paths.h"
+#include "foundation/rundir/state.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define MAGIC      "cairn-stop 1 "
+#define LINE_BYTES 256
+
+cairn_status cairn_stop_write(const char *dir, cairn_stop_kind kind, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+    char line[LINE_BYTES];
+    char host[CAIRN_HOST_NAME_BYTES];
+    char now[CAIRN_TIMESTAMP_BYTES];
+    const int length = snprintf(line, sizeof line, MAGIC "%s by process %ld on %s at %s\n",
+                                kind == CAIRN_STOP_YIELD ? "yield" : "stop", (long)getpid(), cairn_host_name(host),
+                                cairn_timestamp(now, time(NULL)));
+
+    (void)cairn_rundir_path(path, dir, RUNDIR_STOP, NULL);
+    const cairn_status status = cairn_replace_file(path, line, (size_t)length, error);
+
+    /* An empty file is a request too, and may still fit on a full disk. */
+    if (status == CAIRN_E_FULL && kind == CAIRN_STOP_FOR_GOOD && mknod(path, S_IFREG | 0666, 0) == 0) {
+        return CAIRN_OK;
+    }
+    return status;
+}
+
+cairn_stop_kind cairn_stop_read(const char *dir, char *by, size_t bytes)
+{
+    char path[CAIRN_PATH_BYTES];
+    char line[LINE_BYTES];
+    const char *at = line;
+
+    (void)cairn_rundir_path(path, dir, RUNDIR_STOP, NULL);
+    const ssize_t length = cairn_file_read_start(path, line, sizeof line);
+    if ((length < 0 && errno != EISDIR) || (length > 0 && !cairn_take_text(&at, MAGIC))) {
+        return CAIRN_STOP_NONE;
+    }
+    const char *author = strstr(at, " by ");
+    const cairn_rundir_holder holder = cairn_rundir_holder_of(author == NULL ? "" : author + strlen(" by "));
+    if (holder.pid > 0) {
+        (void)snprintf(by, bytes, "process %ld on %s", (long)holder.pid, holder.host);
+    } else {
+        (void)snprintf(by, bytes, "somebody");
+    }
+    return cairn_starts_with(at, "yield") ? CAIRN_STOP_YIELD : CAIRN_STOP_FOR_GOOD;
+}
+
+bool cairn_stop_clear(const char *dir)
+{
+    char path[CAIRN_PATH_BYTES];
+    char by[LINE_BYTES];
+
+    (void)cairn_rundir_path(path, dir, RUNDIR_STOP, NULL);
+    return cairn_stop_read(dir, by, sizeof by) == CAIRN_STOP_NONE || unlink(path) == 0 || errno == ENOENT;
+}

@@ -1,0 +1,33 @@
+/* A compressed dataset of a sealed file: u8[bytes] in chunks of equal size, each one zstd frame.
+ * That is HDF5's registered filter 32015, so tools read it if they have that plugin. Cairn needs
+ * none: it compresses by itself, and finds the chunks by a table of its own, u64[chunks][2] with
+ * the offset in the file and the stored size of each.
+ *
+ * The dataset's attributes are xxh3, of the uncompressed bytes, and chunk_bytes. The last chunk is
+ * padded with zeros. */
+#ifndef CAIRN_SEALED_CHUNKED_H
+#define CAIRN_SEALED_CHUNKED_H
+
+#include "foundation/sealed/sealed.h"
+
+/* Writes the dataset `name` into `parent`, and its table under the same name into `tables`. It
+ * takes memory for three chunks, each of at most 256 KiB or 1/512 of the data. */
+cairn_status cairn_put_chunked(cairn_sealed_writer *writer, hid_t parent, hid_t tables, const char *name,
+                               const void *data, uint64_t bytes, cairn_error *error);
+
+typedef struct cairn_chunked {
+    char name[160]; /* for errors */
+    uint64_t bytes, stored_bytes;
+    uint64_t chunk_bytes, chunk_count;
+    uint64_t *table; /* the caller frees it, also after an error */
+    cairn_digest digest;
+} cairn_chunked;
+
+/* Checks that all chunks lie inside the file. */
+cairn_status cairn_chunked_open(const cairn_sealed_reader *reader, hid_t parent, hid_t tables, const char *name,
+                                cairn_chunked *out, cairn_error *error);
+/* Decompresses and checks all of it. With `data` NULL it only checks. HDF5 is not called. */
+cairn_status cairn_chunked_read(const cairn_sealed_reader *reader, const cairn_chunked *dataset, void *data,
+                                cairn_error *error);
+
+#endif

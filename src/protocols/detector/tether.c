@@ -1,0 +1,585 @@
+/* Lines to others and from them in one epoll; questions are sockets of their own, looked at when asked again. */
+#include "protocols/detector/tether.h"
+
+#include "foundation/os/host.h"
+#include "foundation/os/thread.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+#include <ifaddrs.h>
+#include <net/if.h>
+#include <netinet/in.h>
+#include <poll.h>
+#include <pthread.h>
+#include <signal.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/epoll.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#define ADDRESSES_MAX CAIRN_TETHER_ADDRESSES_MAX
+#define BACKLOG       128 /* connections that the kernel takes before the process does: questions, while it is stopped */
+#define TAKEN_FIRST   (UINT64_C(1) << 32)
+#define LISTENER      UINT64_MAX
+
+#define TIE_US    UINT64_C(1000000) /* for a line to be tied                     */
+#define AGAIN_US  UINT64_C(1000000) /* between two attempts at it                   */
+#define ANSWER_US UINT64_C(90000)   /* for a question to be answered, and              */
+#define LOOKS     6u                /* it was looked at so often                  */
+#define PAUSE_US  UINT64_C(50000)   /* between two questions, when they are answered   */
+#define IN_VAIN   3u                /* so many of them in a row: out of reach             */
+
+#define ACCEPT_PAUSE_US UINT64_C(100000) /* after accept(2) has failed for lack of descriptors */
+#define PORT_TRIES      32u              /* ports chosen by the kernel, until one is free for TCP too */
+#define STATE_BITS      UINT64_C(0xff)
+
+/* A probe, or the answer to it. */
+typedef struct datagram {
+    uint64_t to, from; /* tokens */
+    uint32_t peer;     /* the probed process, as the prober numbers it */
+    uint32_t state;    /* 0: this is a probe */
+} datagram;
+
+typedef enum line_state { LINE_NONE, LINE_WANTED, LINE_CONNECTING, LINE_NAMING, LINE_TIED } line_state;
+
+typedef struct peer {
+    struct in_addr addresses[ADDRESSES_MAX];
+    uint32_t address_count;
+    uint16_t port;
+    uint64_t token;
+
+    line_state state;
+    int line;
+    uint32_t line_to; /* which address */
+    uint64_t line_at; /* when its state is to change */
+    unsigned char said[sizeof(uint64_t)];
+    size_t said_bytes;
+
+    int question;
+    uint32_t question_to; /* the one that is good, once there was an answer */
+    uint64_t asked_at;
+    uint32_t looks, in_vain;
+    bool asking;
+    bool exists;   /* said in this silence */
+    bool answered; /* ever                 */
+
+    uint64_t probed_at;
+} peer;
+
+struct cairn_tether {
+    int epoll, listener, datagrams;
+    uint64_t accept_at; /* the listener is ignored until then; 0: it is not ignored */
+    uint8_t (*state)(void *context);
+    void *context;
+    pthread_t thread;
+    bool has_thread;
+    atomic_bool closing;
+    _Atomic uint64_t *answers; /* [peers] the answering peer's token, with its state in STATE_BITS */
+    uint64_t token;
+    cairn_tether_address address;
+    int taken[CAIRN_TETHER_TAKEN_MAX]; /* others hold these; < 0: free */
+    uint32_t peers;
+    uint32_t used; /* entries of `peer` that are initialised */
+    peer peer[];
+};
+
+/* ---------------------------------------------------------------- being held */
+
+/* Keeps errno. */
+static void close_fd(int *fd)
+{
+    const int error = errno;
+
+    if (*fd >= 0) {
+        (void)close(*fd);
+        *fd = -1;
+    }
+    errno = error;
+}
+
+/* The first address of the named interface. Without a name: all addresses of this host, loopback only
+ * if there is no other. Returns how many; with 0, errno says why. */
+static uint32_t find_addresses(const char *interface, struct in_addr found[ADDRESSES_MAX])
+{
+    const uint32_t most = interface != NULL ? 1 : ADDRESSES_MAX;
+    struct ifaddrs *list = NULL;
+    uint32_t count = 0;
+
+    if (getifaddrs(&list) != 0) {
+        return 0;
+    }
+    for (unsigned loop = 0; loop < 2 && count == 0; loop++) {
+        for (const struct ifaddrs *i = list; i != NULL && count < most; i = i->ifa_next) {
+            if (i->ifa_addr != NULL && i->ifa_addr->sa_family == AF_INET && (i->ifa_flags & IFF_UP) != 0 &&
+                ((i->ifa_flags & IFF_LOOPBACK) != 0) == (loop != 0) &&
+                (interface == NULL || strcmp(interface, i->ifa_name) == 0)) {
+                found[count++] = ((const struct sockaddr_in *)(const void *)i->ifa_addr)->sin_addr;
+            }
+        }
+    }
+    freeifaddrs(list);
+    errno = ENODEV;
+    return count;
+}
+
+static bool attend(const cairn_tether *t, int fd, uint32_t events, uint64_t what)
+{
+    struct epoll_event event = {.events = events, .data = {.u64 = what}};
+
+    return epoll_ctl(t->epoll, EPOLL_CTL_ADD, fd, &event) == 0;
+}
+
+/* Binds both sockets to one port, which is written to *at if it was 0. UDP comes first: it is
+ * exclusive, while the TCP port may be reused as soon as the last launch has ended. */
+static bool bind_both(cairn_tether *t, struct sockaddr_in *at)
+{
+    const int yes = 1;
+    socklen_t bytes = sizeof *at;
+
+    t->datagrams = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    t->listener = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    if (t->datagrams >= 0 && t->listener >= 0 && bind(t->datagrams, (struct sockaddr *)at, sizeof *at) == 0 &&
+        getsockname(t->datagrams, (struct sockaddr *)at, &bytes) == 0 &&
+        setsockopt(t->listener, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes) == 0 &&
+        bind(t->listener, (struct sockaddr *)at, sizeof *at) == 0 && listen(t->listener, BACKLOG) == 0) {
+        return true;
+    }
+    close_fd(&t->datagrams);
+    close_fd(&t->listener);
+    return false;
+}
+
+/* Returns the port; with 0, errno says why. The ranks of a host begin at different ports. */
+static uint16_t bind_free_port(cairn_tether *t, struct in_addr address, const cairn_tether_options *o)
+{
+    const uint32_t tries = o->first_port == 0 ? PORT_TRIES : o->last_port - o->first_port + 1u;
+
+    for (uint32_t i = 0; i < tries; i++) {
+        const uint32_t port = o->first_port == 0 ? 0 : o->first_port + ((uint32_t)getpid() + i) % tries;
+        struct sockaddr_in at = {.sin_family = AF_INET, .sin_port = htons((uint16_t)port), .sin_addr = address};
+
+        if (bind_both(t, &at)) {
+            return ntohs(at.sin_port);
+        }
+        if (errno != EADDRINUSE) {
+            break;
+        }
+    }
+    return 0;
+}
+
+static bool listen_here(cairn_tether *t, const cairn_tether_options *o)
+{
+    const struct in_addr any = {.s_addr = htonl(INADDR_ANY)};
+    struct in_addr addresses[ADDRESSES_MAX] = {{.s_addr = htonl(INADDR_LOOPBACK)}};
+    const uint32_t count = o->interface == NULL && o->loopback ? 1 : find_addresses(o->interface, addresses);
+
+    if (count == 0 || (t->epoll = epoll_create1(EPOLL_CLOEXEC)) < 0 ||
+        (t->token == 0 && cairn_random(&t->token, sizeof t->token, NULL) != CAIRN_OK)) {
+        return false;
+    }
+    const uint16_t port = bind_free_port(t, o->interface != NULL || o->loopback ? addresses[0] : any, o);
+
+    if (port == 0) {
+        return false;
+    }
+    t->address = (cairn_tether_address){.token = t->token, .port = port, .count = count};
+    for (uint32_t i = 0; i < count; i++) {
+        t->address.hosts[i] = addresses[i].s_addr;
+    }
+    return attend(t, t->listener, EPOLLIN, LISTENER);
+}
+
+/* The thread that answers probes, and notes the answers to this process's own. */
+static void *answer_probes(void *argument)
+{
+    cairn_tether *t = argument;
+
+    while (!atomic_load(&t->closing)) {
+        struct sockaddr_in from;
+        socklen_t bytes = sizeof from;
+        datagram in;
+        const ssize_t got = recvfrom(t->datagrams, &in, sizeof in, MSG_TRUNC, (struct sockaddr *)&from, &bytes);
+
+        if (got < 0 && (errno == EBADF || errno == ENOTSOCK)) {
+            break; /* the program has closed the descriptor */
+        }
+        if (got != sizeof in || in.to != t->token) {
+            continue;
+        }
+        if (in.state == 0) {
+            const datagram out = {in.from, t->token, in.peer, t->state != NULL ? t->state(t->context) : 1u};
+
+            (void)sendto(t->datagrams, &out, sizeof out, MSG_DONTWAIT, (struct sockaddr *)&from, bytes);
+        } else if (in.peer < t->peers) {
+            atomic_store(&t->answers[in.peer], (in.from & ~STATE_BITS) | (in.state & STATE_BITS));
+        }
+    }
+    return NULL;
+}
+
+static bool start_thread(cairn_tether *t)
+{
+    const int failed = cairn_thread_start(&t->thread, answer_probes, t);
+    errno = failed;
+    t->has_thread = failed == 0;
+    return t->has_thread;
+}
+
+cairn_status cairn_tether_open(cairn_tether **out, uint32_t peers, const cairn_tether_options *options)
+{
+    cairn_tether *t = calloc(1, sizeof *t + peers * sizeof t->peer[0]);
+
+    if (t == NULL || (t->answers = calloc(peers + 1, sizeof *t->answers)) == NULL) {
+        free(t);
+        return CAIRN_E_NOMEM;
+    }
+    t->epoll = t->listener = t->datagrams = -1;
+    t->peers = peers;
+    t->token = options->token;
+    t->state = options->state;
+    t->context = options->context;
+    for (uint32_t i = 0; i < CAIRN_TETHER_TAKEN_MAX; i++) {
+        t->taken[i] = -1;
+    }
+    if (!listen_here(t, options) || !start_thread(t)) {
+        cairn_tether_close(t);
+        return CAIRN_E_IO;
+    }
+    *out = t;
+    return CAIRN_OK;
+}
+
+void cairn_tether_close(cairn_tether *t)
+{
+    if (t == NULL) {
+        return;
+    }
+    if (t->has_thread) {
+        atomic_store(&t->closing, true);
+        (void)shutdown(t->datagrams, SHUT_RD); /* reports ENOTCONN, but ends the thread's recvfrom */
+        (void)pthread_join(t->thread, NULL);
+    }
+    for (uint32_t i = 0; i < t->used; i++) {
+        cairn_tether_forget(t, i);
+    }
+    for (uint32_t i = 0; i < CAIRN_TETHER_TAKEN_MAX; i++) {
+        close_fd(&t->taken[i]);
+    }
+    close_fd(&t->listener);
+    close_fd(&t->datagrams);
+    close_fd(&t->epoll);
+    free((void *)t->answers);
+    free(t);
+}
+
+const cairn_tether_address *cairn_tether_own_address(const cairn_tether *t)
+{
+    return &t->address;
+}
+
+/* A connection that cannot be accepted keeps the listener readable. It stays in the backlog, and the
+ * listener is ignored until `until`; 0 ends that. */
+static void pause_listener(cairn_tether *t, uint64_t until)
+{
+    struct epoll_event event = {.events = until == 0 ? EPOLLIN : 0, .data = {.u64 = LISTENER}};
+
+    t->accept_at = until;
+    (void)epoll_ctl(t->epoll, EPOLL_CTL_MOD, t->listener, &event);
+}
+
+/* Whoever is told the token holds a tether until this process ends or it lets go itself. Who finds no place is told
+ * nothing. */
+static void take(cairn_tether *t, uint64_t now)
+{
+    int fd = accept4(t->listener, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
+    uint32_t place = 0;
+
+    if (fd < 0) {
+        pause_listener(t, now + ACCEPT_PAUSE_US);
+        return;
+    }
+    while (place < CAIRN_TETHER_TAKEN_MAX && t->taken[place] >= 0) {
+        place++;
+    }
+    if (place < CAIRN_TETHER_TAKEN_MAX && attend(t, fd, EPOLLIN, TAKEN_FIRST + place)) {
+        t->taken[place] = fd;
+        if (send(fd, &t->token, sizeof t->token, MSG_NOSIGNAL) == sizeof t->token) {
+            return;
+        }
+        t->taken[place] = -1;
+    }
+    close_fd(&fd);
+}
+
+/* ---------------------------------------------------------------- holding */
+
+static void untie(peer *p, line_state next)
+{
+    close_fd(&p->line); /* nobody else has it: it leaves the epoll */
+    p->state = next;
+}
+
+cairn_status cairn_tether_meet(cairn_tether *t, uint32_t who, const cairn_tether_address *address)
+{
+    if (who >= t->peers || address->port == 0 || address->port > UINT16_MAX || address->count == 0 ||
+        address->count > ADDRESSES_MAX) {
+        return CAIRN_E_INVALID;
+    }
+    for (; t->used <= who; t->used++) {
+        t->peer[t->used].line = t->peer[t->used].question = -1;
+    }
+    cairn_tether_forget(t, who);
+    peer *p = &t->peer[who];
+
+    p->token = address->token;
+    p->port = (uint16_t)address->port;
+    for (; p->address_count < address->count; p->address_count++) {
+        p->addresses[p->address_count].s_addr = address->hosts[p->address_count];
+    }
+    atomic_store(&t->answers[who], 0);
+    return CAIRN_OK;
+}
+
+void cairn_tether_forget(cairn_tether *t, uint32_t who)
+{
+    if (who < t->used) {
+        peer *p = &t->peer[who];
+
+        untie(p, LINE_NONE);
+        close_fd(&p->question);
+        *p = (peer){.line = -1, .question = -1};
+    }
+}
+
+bool cairn_tether_met(const cairn_tether *t, uint32_t who)
+{
+    return who < t->used && t->peer[who].address_count > 0;
+}
+
+void cairn_tether_hold(cairn_tether *t, uint32_t who)
+{
+    if (cairn_tether_met(t, who) && t->peer[who].state == LINE_NONE) {
+        t->peer[who].state = LINE_WANTED;
+    }
+}
+
+bool cairn_tether_holds(const cairn_tether *t, uint32_t who)
+{
+    return who < t->used && t->peer[who].state == LINE_TIED;
+}
+
+/* A socket that is on its way to an address of the peer; -1: it is not, and errno says why. */
+static int begin_connect(const peer *p, uint32_t address)
+{
+    struct sockaddr_in to = {.sin_family = AF_INET, .sin_port = htons(p->port), .sin_addr = p->addresses[address]};
+    int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+
+    if (fd >= 0 && connect(fd, (struct sockaddr *)&to, sizeof to) != 0 && errno != EINPROGRESS) {
+        close_fd(&fd);
+    }
+    return fd;
+}
+
+/* Another address is next; after all of them, a pause. */
+static void try_next(peer *p, uint64_t now)
+{
+    p->line_to = (p->line_to + 1) % p->address_count;
+    untie(p, LINE_WANTED);
+    p->line_at = now + (p->line_to == 0 ? AGAIN_US : 0);
+}
+
+static void tie(cairn_tether *t, uint32_t who, uint64_t now)
+{
+    peer *p = &t->peer[who];
+
+    if (p->state == LINE_NONE || p->state == LINE_TIED || now < p->line_at) {
+        return;
+    }
+    if (p->state != LINE_WANTED) { /* not in time */
+        try_next(p, now);
+        return;
+    }
+    p->line = begin_connect(p, p->line_to);
+    p->said_bytes = 0;
+    if (p->line < 0 || !attend(t, p->line, EPOLLIN | EPOLLOUT | EPOLLET, who)) {
+        try_next(p, now);
+        return;
+    }
+    p->state = LINE_CONNECTING;
+    p->line_at = now + TIE_US;
+}
+
+/* true: its process has ended. */
+static bool read_line(peer *p, uint64_t now)
+{
+    while (p->state != LINE_NONE && p->state != LINE_WANTED) {
+        unsigned char more;
+        bool tied = p->state == LINE_TIED;
+        ssize_t got = tied ? recv(p->line, &more, 1, 0)
+                           : recv(p->line, p->said + p->said_bytes, sizeof p->said - p->said_bytes, 0);
+
+        if (got < 0 && (errno == EAGAIN || errno == EINTR)) {
+            return false;
+        }
+        if (got == 0 && tied) {
+            return true;
+        }
+        if (got <= 0 || tied) { /* broken, or somebody who talks on it */
+            try_next(p, now);
+            return false;
+        }
+        p->state = LINE_NAMING;
+        p->said_bytes += (size_t)got;
+        if (p->said_bytes < sizeof p->said) {
+            continue;
+        }
+        if (memcmp(p->said, &p->token, sizeof p->token) != 0) {
+            try_next(p, now); /* somebody else's port */
+            return false;
+        }
+        p->state = LINE_TIED;
+        p->answered = true;
+        p->question_to = p->line_to;
+    }
+    return false;
+}
+
+uint32_t cairn_tether_poll(cairn_tether *t, uint64_t now_us)
+{
+    struct epoll_event event;
+
+    if (t->accept_at != 0 && now_us >= t->accept_at) {
+        pause_listener(t, 0);
+    }
+    while (epoll_wait(t->epoll, &event, 1, 0) == 1) {
+        uint64_t what = event.data.u64;
+
+        if (what == LISTENER) {
+            take(t, now_us);
+        } else if (what >= TAKEN_FIRST) {
+            close_fd(&t->taken[what - TAKEN_FIRST]); /* let go, or not as it should be */
+        } else if (read_line(&t->peer[what], now_us)) {
+            cairn_tether_forget(t, (uint32_t)what);
+            return (uint32_t)what;
+        }
+    }
+    for (uint32_t i = 0; i < t->used; i++) {
+        tie(t, i, now_us);
+    }
+    return CAIRN_TETHER_NONE;
+}
+
+int cairn_tether_fd(const cairn_tether *t)
+{
+    return t->epoll;
+}
+
+/* ---------------------------------------------------------------- asking */
+
+static bool lacks_resources(int error)
+{
+    return error == EMFILE || error == ENFILE || error == ENOBUFS || error == ENOMEM;
+}
+
+/* 0: not yet; 1: its kernel has taken the connection; -1: it has not, or there is no way to it. */
+static int look_at_question(const peer *p)
+{
+    struct pollfd ready = {.fd = p->question, .events = POLLOUT};
+    int error = 0;
+    socklen_t bytes = sizeof error;
+
+    if (p->question < 0) {
+        return -1;
+    }
+    if (poll(&ready, 1, 0) <= 0) {
+        return 0;
+    }
+    return getsockopt(p->question, SOL_SOCKET, SO_ERROR, &error, &bytes) == 0 && error == 0 ? 1 : -1;
+}
+
+static void end_question(peer *p)
+{
+    close_fd(&p->question);
+    p->asking = false;
+}
+
+static void take_answer(peer *p, uint64_t now)
+{
+    int answer = look_at_question(p);
+
+    p->looks++;
+    if (answer > 0) {
+        p->answered = p->exists = true;
+        p->in_vain = 0;
+        end_question(p);
+    } else if (answer < 0 || (p->looks >= LOOKS && now >= p->asked_at + ANSWER_US)) {
+        p->in_vain++;
+        end_question(p);
+        if (!p->answered) {
+            p->question_to = (p->question_to + 1) % p->address_count;
+        }
+    }
+}
+
+cairn_tether_word cairn_tether_ask(cairn_tether *t, uint32_t who, uint64_t now_us)
+{
+    peer *p = &t->peer[who];
+
+    if (!cairn_tether_met(t, who)) {
+        return CAIRN_TETHER_UNKNOWN;
+    }
+    if (p->asking) {
+        take_answer(p, now_us);
+    }
+    if (!p->asking && (p->in_vain > 0 || now_us >= p->asked_at + PAUSE_US)) {
+        p->question = begin_connect(p, p->question_to);
+        p->asking = p->question >= 0 || !lacks_resources(errno); /* that says nothing of the peer */
+        p->asked_at = now_us;
+        p->looks = 0;
+    }
+    if (p->answered && p->in_vain >= IN_VAIN) {
+        return CAIRN_TETHER_UNREACHABLE;
+    }
+    return p->exists ? CAIRN_TETHER_EXISTS : CAIRN_TETHER_UNKNOWN;
+}
+
+void cairn_tether_relent(cairn_tether *t, uint32_t who)
+{
+    if (who < t->used) {
+        end_question(&t->peer[who]);
+        t->peer[who].in_vain = 0;
+        t->peer[who].exists = false;
+    }
+}
+
+/* ---------------------------------------------------------------- probing */
+
+static void send_probe(const cairn_tether *t, uint32_t who, uint32_t address)
+{
+    const peer *p = &t->peer[who];
+    const datagram probe = {.to = p->token, .from = t->token, .peer = who};
+    struct sockaddr_in to = {.sin_family = AF_INET, .sin_port = htons(p->port), .sin_addr = p->addresses[address]};
+
+    (void)sendto(t->datagrams, &probe, sizeof probe, MSG_DONTWAIT, (struct sockaddr *)&to, sizeof to);
+}
+
+uint8_t cairn_tether_probe(cairn_tether *t, uint32_t who, uint64_t now_us)
+{
+    if (!cairn_tether_met(t, who)) {
+        return 0;
+    }
+    peer *p = &t->peer[who];
+    const uint64_t answer = atomic_exchange(&t->answers[who], 0);
+
+    if (now_us >= p->probed_at + PAUSE_US) {
+        p->probed_at = now_us;
+        for (uint32_t i = 0; i < p->address_count; i++) {
+            send_probe(t, who, i);
+        }
+    }
+    return (answer & ~STATE_BITS) == (p->token & ~STATE_BITS) ? (uint8_t)answer : 0;
+}

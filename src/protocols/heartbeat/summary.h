@@ -1,0 +1,60 @@
+/* The heartbeats of any set of ranks, summed up in a value of fixed size. A pure core.
+ *
+ * Merging is associative and commutative, and all zeros is the summary of no rank. The struct has
+ * no padding: it is sent between ranks and written to DIR as it is (file.h). */
+#ifndef CAIRN_HEARTBEAT_SUMMARY_H
+#define CAIRN_HEARTBEAT_SUMMARY_H
+
+#include "foundation/rundir/heartbeat.h"
+
+#define BEAT_NAMED 3
+
+typedef struct beat_name {
+    uint32_t process;
+    uint32_t is_silent;
+    char host[72];
+} beat_name;
+
+/* Progress as the job reports it. A total of 0 counts as none made. */
+typedef struct beat_fraction {
+    uint64_t done, total;
+} beat_fraction;
+
+typedef struct beat_summary {
+    /* Numbers of ranks. */
+    uint32_t ranks;  /* whose heartbeats are included */
+    uint32_t silent; /* of those: they no longer report, and their last heartbeat is included */
+    uint32_t hidden; /* they used to report through a silent rank, and are not included */
+    uint32_t in_phase[CAIRN_PHASE_FINISHED + 1];
+    uint32_t blocked; /* in a wait that --watch deadlock records */
+    uint32_t behind;  /* at `fewest_steps` */
+
+    /* Maxima. */
+    uint32_t lost;
+    uint32_t lacks_consensus;
+    uint32_t unused;
+    uint64_t snapshot;
+    uint64_t most_steps; /* the step of a safe point plus 1; 0: there was none */
+    beat_fraction most;
+
+    /* Minima. */
+    uint64_t idle_ms; /* since a rank did something */
+    uint64_t fewest_steps;
+    beat_fraction least;
+
+    /* Sums. */
+    uint64_t activity, done, messages, bytes;
+
+    beat_name slowest[BEAT_NAMED]; /* the first of `behind`: silent ranks, then by number */
+    beat_name first_silent;
+} beat_summary;
+
+/* The summary of one rank. */
+beat_summary beat_summary_of(const cairn_heartbeat *heartbeat, uint64_t idle_ms, bool is_blocked);
+/* The two sets of ranks are disjoint. */
+void beat_summary_merge(beat_summary *into, const beat_summary *other);
+
+/* From 0 to 1. */
+double beat_fraction_value(beat_fraction fraction);
+
+#endif

@@ -1,0 +1,105 @@
+/* Daly's interval; see interval.h. Pure: no clock, no state. */
+#include "protocols/snapshot/interval.h"
+
+#include "foundation/base/duration.h"
+#include "foundation/base/parse.h"
+
+#include <math.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* What is negative or no number counts as nothing. */
+static double sane(double seconds)
+{
+    return seconds > 0.0 ? seconds : 0.0;
+}
+
+double cairn_interval_daly(double cost, double mtbf)
+{
+    cost = sane(cost);
+    mtbf = sane(mtbf);
+    if (cost == 0.0 || mtbf == 0.0) {
+        return 0.0;
+    }
+    if (cost >= 2.0 * mtbf) {
+        return mtbf;
+    }
+    if (isinf(mtbf)) {
+        return INFINITY;
+    }
+    double ratio = cost / (2.0 * mtbf);
+
+    return sqrt(2.0 * cost * mtbf) * (1.0 + sqrt(ratio) / 3.0 + ratio / 9.0) - cost;
+}
+
+double cairn_interval_floor(double cost, double share)
+{
+    cost = sane(cost);
+    share = sane(share);
+    if (cost == 0.0 || share >= 1.0) {
+        return 0.0;
+    }
+    if (share == 0.0) {
+        return INFINITY;
+    }
+    return cost * (1.0 - share) / share;
+}
+
+double cairn_interval_auto(double cost, double mtbf, const cairn_interval_limits *limits)
+{
+    double interval = cairn_interval_daly(cost, mtbf);
+    double floor_seconds = cairn_interval_floor(cost, limits->share);
+
+    if (interval > limits->longest) {
+        interval = limits->longest;
+    }
+    if (interval < limits->shortest) {
+        interval = limits->shortest;
+    }
+    return interval < floor_seconds ? floor_seconds : interval;
+}
+
+/* ---------------------------------------------------------------- as text */
+
+static bool take_seconds(const char **at, double *seconds)
+{
+    return cairn_take_duration(at, seconds) && *seconds >= 0.0 && *seconds <= 1e9;
+}
+
+static bool take_shared(const char **at, cairn_intervals *out)
+{
+    out->shared_auto = cairn_take_text(at, "auto");
+    out->shared = out->shared_auto ? 0.0 : -1.0;
+    return out->shared_auto || cairn_take_text(at, "off") || take_seconds(at, &out->shared);
+}
+
+bool cairn_intervals_parse(const char *text, cairn_intervals *out)
+{
+    bool shared = false;
+
+    *out = (cairn_intervals){.shared = 30.0, .local = -1.0, .memory = -1.0, .flush = -1.0};
+    if (strchr(text, '=') == NULL) {
+        return take_shared(&text, out) && *text == '\0';
+    }
+    do {
+        bool good = false;
+
+        if (cairn_take_text(&text, "shared=")) {
+            good = !shared && take_shared(&text, out);
+            shared = true;
+        } else if (cairn_take_text(&text, "local=")) {
+            good = out->local < 0.0 && take_seconds(&text, &out->local);
+        } else if (cairn_take_text(&text, "memory=")) {
+            good = out->memory < 0.0 && take_seconds(&text, &out->memory);
+        } else if (cairn_take_text(&text, "flush=")) {
+            good = out->flush < 0.0 && take_seconds(&text, &out->flush);
+        }
+        if (!good) {
+            return false;
+        }
+    } while (cairn_take_text(&text, ","));
+    if (out->flush >= 0.0 && !shared) {
+        out->shared = -1.0;
+    }
+    return *text == '\0' && (out->flush < 0.0 || out->local >= 0.0);
+}

@@ -1,0 +1,85 @@
+/* DIR/last-number: the highest snapshot number that was used in DIR. It lies outside DIR/snapshots
+ * and DIR/consensus, so that numbers keep growing when a user removes those.
+ *
+ *   cairn last-number 1\n       the format
+ *   00000000000000000007\n      always 20 digits
+ *
+ * It is overwritten in place, which needs no free space, and is not synced: after a power loss the
+ * directories of the snapshots and the consensus log still have the number. For the same reason a
+ * missing or damaged file is no error. */
+#include "foundation/base/format.h"
+#include "foundation/base/parse.h"
+#include "foundation/os/file.h"
+#include "foundation/rundir/paths.h"
+#include "protocols/snapshot/store/files.h"
+
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#define HEADER "cairn last-number "
+enum { FORMAT = 1, DIGITS = 20, TEXT_BYTES = 64 };
+
+static int open_mark(char path[CAIRN_PATH_BYTES], const char *dir, int flags)
+{
+    (void)cairn_rundir_path(path, dir, RUNDIR_LAST_NUMBER, NULL);
+    return open(path, flags | O_CLOEXEC | O_NONBLOCK, 0666);
+}
+
+static cairn_status read_mark(const char *dir, uint64_t *number, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+    char text[TEXT_BYTES] = "";
+    const char *at = text;
+    int fd = open_mark(path, dir, O_RDONLY);
+    uint64_t format = 0;
+
+    if (fd >= 0 && read(fd, text, sizeof text - 1) > 0 && cairn_take_text(&at, HEADER) &&
+        cairn_take_u64(&at, &format) && format == FORMAT && cairn_take_text(&at, "\n0") &&
+        strspn(at, "0123456789") == DIGITS - 1) {
+        (void)cairn_take_u64(&at, number);
+    }
+    cairn_close(&fd);
+    return cairn_format_check(path, format, FORMAT, error);
+}
+
+void cairn_store_note_number(const char *dir, uint64_t number)
+{
+    char path[CAIRN_PATH_BYTES];
+    char text[TEXT_BYTES];
+    const int length = snprintf(text, sizeof text, HEADER "%d\n%0*" PRIu64 "\n", FORMAT, DIGITS, number);
+    const int fd = open_mark(path, dir, O_WRONLY | O_CREAT);
+
+    if (fd >= 0) {
+        (void)cairn_write_at(fd, text, (size_t)length, 0, path, NULL);
+        (void)close(fd);
+    }
+}
+
+static cairn_status raise_to_newest(const char *dir, uint64_t *latest, cairn_error *error)
+{
+    uint64_t *numbers = NULL;
+    size_t count = 0;
+    const cairn_status status = cairn_store_numbers(dir, &numbers, &count, error);
+
+    *latest = count > 0 && numbers[0] > *latest ? numbers[0] : *latest;
+    free(numbers);
+    return status;
+}
+
+cairn_status cairn_store_latest(const char *dir, uint64_t *number, cairn_error *error)
+{
+    char aside[CAIRN_PATH_BYTES];
+    uint64_t latest = 0;
+    cairn_status status = read_mark(dir, &latest, error);
+
+    (void)cairn_rundir_path(aside, dir, RUNDIR_ASIDE, NULL);
+    status = status == CAIRN_OK ? raise_to_newest(dir, &latest, error) : status;
+    status = status == CAIRN_OK ? raise_to_newest(aside, &latest, error) : status;
+    if (status == CAIRN_OK) {
+        *number = latest;
+    }
+    return status;
+}

@@ -1,0 +1,107 @@
+/* What MPI has no call for, by the functions that Open MPI uses itself. They are looked up at run
+ * time. If one is missing, the link is slower but still correct. */
+#include "rank/channel/link_parts.h"
+
+#include <dlfcn.h>
+#include <signal.h>
+#include <stdlib.h>
+
+#define HEADER_BYTES 128 /* Open MPI's own count towards an eager limit */
+
+int cairn_link_threads = MPI_THREAD_SERIALIZED;
+
+atomic_bool cairn_link_blocks;
+
+/* Waits inside MPI, while the job itself calls it. cairn_link_open has switched off that they give
+ * the core away; with more processes than cores the job's would last for whole turns of the scheduler. */
+void cairn_link_yield(const cairn_link *link, bool yields)
+{
+    static bool (*set)(bool);
+    static bool looked_for;
+
+    if (!looked_for) {
+        *(void **)&set = dlsym(RTLD_DEFAULT, "opal_progress_set_yield_when_idle");
+        looked_for = true;
+    }
+    if (set != NULL && link->owns_mpi) {
+        (void)set(yields);
+    }
+}
+
+/* The address of a parameter's value. NULL: its component is not in use. MPI_T would not tell that,
+ * since it loads all components again, which also takes tenths of a second. */
+static const void *parameter(const char *name)
+{
+    int (*find)(const char *name, int *index);
+    int (*get)(int index, const void **value, void *source, const char **file);
+    const void *value = NULL;
+    int index = 0;
+
+    *(void **)&find = dlsym(RTLD_DEFAULT, "mca_base_var_find_by_name");
+    *(void **)&get = dlsym(RTLD_DEFAULT, "mca_base_var_get_value");
+    return find != NULL && get != NULL && find(name, &index) == 0 && get(index, &value, NULL, NULL) == 0 ? value : NULL;
+}
+
+/* Open MPI takes locks at any level above MPI_THREAD_SINGLE, which makes a short message a third
+ * slower. With MPI_THREAD_SERIALIZED they protect nothing, unless it has a progress thread. */
+void cairn_link_use_locks(const cairn_link *link, bool uses)
+{
+    bool *uses_threads = dlsym(RTLD_DEFAULT, "opal_uses_threads");
+    const int *progress_thread = parameter("btl_tcp_progress_thread");
+
+    if (uses_threads != NULL && link->owns_mpi && cairn_link_threads == MPI_THREAD_SERIALIZED &&
+        (progress_thread == NULL || *progress_thread == 0)) {
+        *uses_threads = uses;
+    }
+}
+
+static size_t eager_bytes(const char *name)
+{
+    const size_t *limit = parameter(name);
+
+    if (limit == NULL || *limit < FRAME_BYTES / 2) {
+        return 0;
+    }
+    return (*limit < FRAME_BYTES_MAX ? *limit : FRAME_BYTES_MAX) - HEADER_BYTES;
+}
+
+/* UCX and libfabric choose their protocols themselves, and a second message costs little there. */
+transport link_find_transport(void)
+{
+    transport found = {.scans_ranks = parameter("pml_ob1_priority") != NULL};
+
+    /* Over libfabric Open MPI tries again and again while the provider cannot connect. */
+    found.sends_stick = parameter("pml_cm_free_list_num") != NULL;
+    if (found.scans_ranks) {
+        const size_t shared = eager_bytes("btl_vader_eager_limit");
+
+        found.eager_elsewhere = eager_bytes("btl_openib_eager_limit");
+        found.eager_elsewhere = found.eager_elsewhere != 0 ? found.eager_elsewhere : eager_bytes("btl_tcp_eager_limit");
+        found.eager_here = shared != 0 ? shared : eager_bytes("btl_sm_eager_limit");
+        found.eager_here = found.eager_here != 0 ? found.eager_here : found.eager_elsewhere;
+    }
+    return found;
+}
+
+/* A program that was built with Open MPI 4 may run with 5. */
+void link_acknowledge_failures(const cairn_link *link)
+{
+    int (*acknowledge)(MPI_Comm comm, int at_most, int *acknowledged);
+    int acknowledged = 0;
+
+    *(void **)&acknowledge = dlsym(RTLD_DEFAULT, "PMPIX_Comm_ack_failed");
+    if (acknowledge != NULL) {
+        (void)acknowledge(link->comm, (int)link->launched, &acknowledged);
+    }
+}
+
+void cairn_link_abort(cairn_link *link, int code)
+{
+    /* Other threads still use MPI, so it may crash on its way out. Its own handler would then print the
+     * stack, and may wait for ever for a lock of malloc's that the crash has left. */
+    (void)signal(SIGSEGV, SIG_DFL);
+    (void)signal(SIGBUS, SIG_DFL);
+    (void)signal(SIGABRT, SIG_DFL);
+    MPI_Abort(link == NULL ? MPI_COMM_WORLD : link->comm, code);
+    _Exit(code);
+}

@@ -1,0 +1,410 @@
+/* This rank's heartbeat (rundir/heartbeat.h), and its part in summing up those of all ranks
+ * (heartbeat/relay.h). Only a rank that publishes polls DIR. The others learn of the supervisor's
+ * requests, and that the launch is superseded, from their parents. */
+#include "rank/membership/membership_parts.h"
+
+#include "foundation/os/durable.h"
+#include "foundation/os/host.h"
+#include "foundation/os/rank/request_signals.h"
+#include "foundation/os/time.h"
+#include "foundation/rundir/config.h"
+#include "foundation/rundir/paths.h"
+#include "protocols/heartbeat/file.h"
+#include "rank/coord/consensus.h"
+#include "rank/membership/history.h"
+#include "rank/membership/result.h"
+
+#include <errno.h>
+#include <math.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#define TICK_SECONDS (BEAT_TICK_MS / 1000.0)
+/* The job waits while a rank publishes. On a slow file system the root does so less often. */
+#define PUBLISH_SHARE    50.0
+#define TICK_SECONDS_MAX 1.0
+
+/* The payload of CONTROL_ROUND. */
+typedef struct reply {
+    cairn_run_request request;
+    uint32_t is_superseded;
+} reply;
+
+/* Exit handlers get no handle, and a program carries one process of a job. */
+static struct {
+    cairn_process *process; /* NULL: this rank has no heartbeat: it is a spare, or there is no DIR */
+    bool exits_midway;
+
+    cairn_heartbeat written;
+    int64_t slot;
+    uint64_t done; /* at the last update; cairn_progress changes the heartbeat in between */
+    double active_at, ticked_at, next_tick;
+
+    beat_relay relay;
+    uint32_t timeout_ticks; /* of the usual length */
+    uint32_t gone;          /* the lost ranks around which the relay is placed */
+    bool has_detached_file; /* RUNDIR_DETACHED */
+    cairn_run_request request;
+} state;
+
+static uint64_t milliseconds(double seconds)
+{
+    return (uint64_t)(fmax(seconds, 0) * 1000);
+}
+
+/* ---------------------------------------------------------------- this rank's heartbeat */
+
+/* It stays noted, since a program may remove its handlers before it leaves. */
+static void note_early(cairn_process *p, bool program_thread)
+{
+    cairn_heartbeat *beat = &p->membership->beat;
+
+    if (p->stopped && p->error.status == CAIRN_E_STOPPED) {
+        beat->early = CAIRN_EARLY_TOLD;
+    } else if (beat->early == CAIRN_EARLY_NO && cairn_program_hears_signals(program_thread)) {
+        beat->early = CAIRN_EARLY_ON_SIGNAL;
+    }
+}
+
+static void update(cairn_process *p, cairn_phase phase, int exit_status)
+{
+    membership *own = p->membership;
+    cairn_heartbeat *beat = &own->beat;
+
+    if (phase != beat->phase || p->activity != beat->activity || p->step != beat->step || beat->done != state.done) {
+        state.active_at = cairn_monotonic();
+    }
+    state.done = beat->done;
+    beat->phase = phase;
+    beat->activity = p->activity;
+    beat->step = p->step;
+    beat->messages = p->sent;
+    beat->bytes = p->sent_bytes;
+    if (phase == CAIRN_PHASE_FINISHING && beat->took == 0) {
+        beat->took = (uint64_t)fmax(1.0, 1e6 * (cairn_monotonic() - own->job_began));
+    }
+    beat->vote =
+        phase == CAIRN_PHASE_RUNNING || phase == CAIRN_PHASE_FINISHING ? cairn_consensus_vote(p) : CAIRN_VOTE_UNKNOWN;
+    beat->exit = exit_status;
+    note_early(p, phase == CAIRN_PHASE_FINISHED || exit_status >= 0);
+}
+
+/* The facts by which the supervisor judges a launch cannot wait for a turn. They seldom change. */
+static bool is_urgent(const cairn_heartbeat *now, const cairn_heartbeat *written)
+{
+    return now->pid != written->pid || now->phase != written->phase || now->vote != written->vote ||
+           now->result != written->result || now->early != written->early || now->exit != written->exit;
+}
+
+static bool has_changed(const cairn_heartbeat *now, const cairn_heartbeat *written)
+{
+    return now->activity != written->activity || now->step != written->step || now->done != written->done ||
+           now->total != written->total || now->attempt != written->attempt || now->lost != written->lost ||
+           now->held != written->held || now->messages != written->messages;
+}
+
+/* A failure is tried again on the next tick. Returns false, having written nothing, if the launch
+ * is superseded. */
+static bool write_if_due(cairn_process *p, bool is_turn)
+{
+    const cairn_heartbeat beat = p->membership->beat;
+
+    if (!is_urgent(&beat, &state.written) && !(is_turn && has_changed(&beat, &state.written))) {
+        return true;
+    }
+    if (cairn_is_superseded(p)) {
+        return false;
+    }
+    if (cairn_heartbeat_write(p->dir, &beat, &state.slot) == CAIRN_OK) {
+        state.written = beat;
+    }
+    return true;
+}
+
+/* ---------------------------------------------------------------- the tree */
+
+static bool is_lost(const void *context, uint32_t process)
+{
+    const cairn_process *p = context;
+
+    return p->membership->lost[process] == LOST_GONE;
+}
+
+/* Returns false if there is no memory. The relay then stays where it was. */
+static bool place_relay(const cairn_process *p)
+{
+    const spanning_tree tree = {.count = p->count, .fanout = SPANNING_FANOUT, .is_absent = is_lost, .context = p};
+    beat_source *const previous = state.relay.children;
+    beat_source *const children = calloc((size_t)beat_relay_children(&tree, p->self) + 1, sizeof *children);
+
+    if (children != NULL) {
+        beat_relay_place(&state.relay, &tree, children);
+        state.gone = p->gone;
+        free(previous);
+    }
+    return children != NULL;
+}
+
+static beat_report report_now(const cairn_process *p)
+{
+    const double now = cairn_monotonic();
+    const beat_summary own =
+        beat_summary_of(&p->membership->beat, milliseconds(now - state.active_at), p->stands_still);
+
+    return beat_relay_report(&state.relay, &own, milliseconds(now));
+}
+
+static bool publishes(void)
+{
+    return state.relay.parent == SPANNING_NONE || beat_relay_is_detached(&state.relay);
+}
+
+static void publish(const cairn_process *p)
+{
+    const beat_publication publication = {.launch = p->launch,
+                                          .count = p->count,
+                                          .round = state.relay.round,
+                                          .report = report_now(p),
+                                          .history = cairn_history_now()};
+    const bool is_root = state.relay.parent == SPANNING_NONE;
+
+    beat_file_write(p->dir, is_root ? BEAT_ROOT : p->self, &publication);
+    state.has_detached_file = state.has_detached_file || !is_root;
+}
+
+static void send_reply(cairn_process *p, uint32_t child, bool is_superseded)
+{
+    const reply payload = {.request = state.request, .is_superseded = is_superseded};
+
+    cairn_send_control_bytes(p, child, CONTROL_ROUND, state.relay.round, &payload, sizeof payload);
+}
+
+/* A child that misses the notice is detached after the timeout, and then finds out itself. */
+static void end_subtree(cairn_process *p)
+{
+    for (uint32_t i = 0; i < state.relay.child_count; i++) {
+        send_reply(p, state.relay.children[i].process, true);
+    }
+    cairn_end_if_superseded(p);
+}
+
+void cairn_beat_told(cairn_process *p, const cairn_frame *frame)
+{
+    const cairn_envelope *const e = frame->envelope;
+    beat_report report;
+    reply payload;
+
+    if (state.process == NULL) {
+        return;
+    }
+    if (e->tag == CONTROL_SUMMARY && e->bytes == sizeof report) {
+        memcpy(&report, frame->payload, sizeof report);
+        if (beat_relay_take_report(&state.relay, frame->from, &report, milliseconds(cairn_monotonic()))) {
+            send_reply(p, frame->from, false);
+        }
+    } else if (e->tag == CONTROL_ROUND && e->bytes == sizeof payload &&
+               beat_relay_take_reply(&state.relay, frame->from, e->sequence)) {
+        memcpy(&payload, frame->payload, sizeof payload);
+        state.request = payload.request;
+        if (payload.is_superseded != 0) {
+            end_subtree(p);
+        }
+    }
+}
+
+const cairn_run_request *cairn_beat_request(void)
+{
+    return &state.request;
+}
+
+/* ---------------------------------------------------------------- ticks */
+
+/* The timeout for its children stays about as long. */
+static void pace_root(double began)
+{
+    const double seconds = fmin(fmax(PUBLISH_SHARE * (cairn_monotonic() - began), TICK_SECONDS), TICK_SECONDS_MAX);
+
+    state.next_tick = began + seconds;
+    state.relay.timeout_ticks = (uint32_t)fmax(ceil(state.timeout_ticks * TICK_SECONDS / seconds), BEAT_PUBLISHINGS);
+}
+
+static void tick(cairn_process *p, double now)
+{
+    /* After a long pause of this rank's own, its parent may be gone with the whole launch. */
+    const bool was_paused = now - state.ticked_at > state.timeout_ticks * TICK_SECONDS;
+
+    state.ticked_at = now;
+    state.next_tick = now + TICK_SECONDS;
+    if (state.gone != p->gone) {
+        (void)place_relay(p);
+    }
+    update(p, p->finishing && !p->stopped ? CAIRN_PHASE_FINISHING : CAIRN_PHASE_RUNNING, p->membership->beat.exit);
+
+    const beat_actions actions = beat_relay_tick(&state.relay);
+    const bool withdraws = state.has_detached_file && !beat_relay_is_detached(&state.relay);
+    if (((actions.publish || withdraws || was_paused) && cairn_is_superseded(p)) || !write_if_due(p, actions.renew)) {
+        end_subtree(p);
+        return;
+    }
+    if (withdraws) {
+        beat_file_remove(p->dir, p->self);
+        state.has_detached_file = false;
+    }
+    if (actions.publish) {
+        publish(p);
+        (void)cairn_run_request_read(p->dir, p->launch, &state.request);
+    }
+    if (state.relay.parent == SPANNING_NONE) {
+        pace_root(now);
+    }
+    if (actions.send) {
+        const beat_report report = report_now(p);
+
+        cairn_send_control_bytes(p, state.relay.parent, CONTROL_SUMMARY, 0, &report, sizeof report);
+    }
+}
+
+void cairn_beat_drive(cairn_process *p, double now)
+{
+    if (now < state.next_tick || p->dir[0] == '\0') {
+        return;
+    }
+    if (state.process != NULL) {
+        tick(p, now);
+        return;
+    }
+    /* Spares are not in the tree. All of them together check once a tick. */
+    state.next_tick = now + (TICK_SECONDS * fmax(cairn_config_number(CONFIG_SPARES, 1), 1));
+    if (cairn_is_superseded(p)) {
+        cairn_end_if_superseded(p);
+    }
+}
+
+void cairn_beat_now(cairn_process *p, cairn_phase phase, int exit_status)
+{
+    const bool has_just_finished = phase == CAIRN_PHASE_FINISHED && p->membership->beat.phase != phase;
+    const bool exits_unfinished = phase != CAIRN_PHASE_FINISHED && exit_status >= 0 && p->membership->beat.exit < 0;
+
+    if (state.process == NULL) {
+        return;
+    }
+    update(p, phase, exit_status);
+    if (write_if_due(p, false) && (has_just_finished || exits_unfinished) && publishes()) {
+        publish(p);
+    }
+    if (has_just_finished) { /* nothing drives any more */
+        free(state.relay.children);
+        state.relay.children = NULL;
+        state.relay.child_count = 0;
+    }
+}
+
+/* ---------------------------------------------------------------- the beginning and the end */
+
+static void on_end(int status, void *unused)
+{
+    cairn_process *p = state.process;
+
+    (void)unused;
+    /* A child that the job has forked inherits this handler. Its end says nothing of the job. */
+    if (p != NULL && p->membership->beat.pid == getpid()) {
+        state.exits_midway =
+            p->membership->job_began > 0.0 && p->membership->beat.exit < 0 && status != CAIRN_EXIT_AGAIN;
+        cairn_beat_now(p, p->membership->beat.phase, status);
+        cairn_unlock_run(p);
+    }
+}
+
+cairn_process *cairn_exiting_midway(void)
+{
+    return state.exits_midway && state.process->membership->beat.phase != CAIRN_PHASE_FINISHED ? state.process : NULL;
+}
+
+/* What is registered last is called first. */
+void cairn_beat_at_exit(void)
+{
+    (void)on_exit(on_end, NULL);
+}
+
+static void identify(cairn_process *p)
+{
+    cairn_heartbeat *beat = &p->membership->beat;
+
+    beat->launch = p->launch;
+    beat->process = p->self;
+    beat->view = p->incarnation - p->launch;
+    beat->pid = getpid();
+    beat->place = cairn_place();
+    beat->result = -1;
+    /* mpirun makes what it starts the leader of a process group. */
+    beat->wrapper = getpgrp() == getpid() ? 0 : getpgrp();
+    beat->rank = (int32_t)p->ranks[p->self];
+    if (cairn_host_name(beat->host)[0] == '\0') {
+        (void)snprintf(beat->host, sizeof beat->host, "unknown");
+    }
+}
+
+cairn_status cairn_beat_start(cairn_process *p, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    if (p->dir[0] == '\0') {
+        return CAIRN_OK;
+    }
+    (void)cairn_rundir_path(path, p->dir, RUNDIR_STATUS, NULL);
+    if (cairn_make_directories(path, error) != CAIRN_OK) {
+        return error->status;
+    }
+    state.timeout_ticks = beat_timeout_ticks(cairn_config_number(CONFIG_HANG_TIMEOUT, 0));
+    state.relay = (beat_relay){.self = p->self, .count = p->count, .timeout_ticks = state.timeout_ticks};
+    if (!place_relay(p)) {
+        return cairn_fail(error, CAIRN_E_NOMEM, "the heartbeats of other ranks");
+    }
+    identify(p);
+    update(p, CAIRN_PHASE_STARTING, -1);
+    state.slot = CAIRN_NO_SLOT;
+    state.active_at = state.ticked_at = state.next_tick = cairn_monotonic();
+    state.has_detached_file = p->incarnation != p->launch; /* its predecessor may have left one */
+    if (!write_if_due(p, false)) {
+        cairn_end_if_superseded(p);
+    }
+    /* Later writes are tried again, but a rank that cannot write here at all must report that. */
+    if (state.written.pid == 0) {
+        const int cause = errno;
+
+        (void)cairn_rundir_numbered(path, p->dir, RUNDIR_HEARTBEATS, p->membership->beat.place, NULL);
+        return cairn_fail_errno(error, cause, path, "write");
+    }
+    if (publishes()) {
+        publish(p);
+    }
+    state.process = p;
+    cairn_beat_at_exit();
+    return CAIRN_OK;
+}
+
+void cairn_beat_job_begins(cairn_process *p)
+{
+    p->membership->job_began = cairn_monotonic();
+}
+
+double cairn_job_began(const cairn_process *p)
+{
+    return p->membership->job_began;
+}
+
+void cairn_beat_set_snapshot(cairn_process *p, uint64_t number)
+{
+    p->membership->beat.attempt = number;
+}
+
+void cairn_beat_set_held(cairn_process *p, uint64_t number)
+{
+    p->membership->beat.held = number;
+}
+
+void cairn_say_result(cairn_process *p, int exit_status)
+{
+    p->membership->beat.result = exit_status;
+}

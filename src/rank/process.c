@@ -1,0 +1,342 @@
+/* Joining and leaving the job. */
+#include "extras/tables/rank/tables.h"
+#include "rank/hooks.h"
+#include "rank/membership/result.h"
+#include "rank/recovery/partner/partner.h"
+#include "rank/recovery/recover.h"
+
+#include "foundation/base/invariant.h"
+#include "foundation/os/rank/request_signals.h"
+#include "foundation/rundir/config.h"
+#include "rank/runtime/standstill.h"
+#include "rank/runtime/tracing.h"
+
+#if CAIRN_HAVE_TRANSPARENT
+#include "transparent/undo_files/files.h"
+#endif
+
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+/* ---------------------------------------------------------------- joining */
+
+static cairn_status check_clock(cairn_error *error)
+{
+    const char *clock = cairn_config_text(CONFIG_CLOCK);
+
+    if (clock != NULL && strcmp(clock, "lamport") != 0 && strcmp(clock, "vector") != 0) {
+        return cairn_fail(error, CAIRN_E_INVALID, "%s: lamport or vector, not %s", cairn_config_name(CONFIG_CLOCK),
+                          clock);
+    }
+    return CAIRN_OK;
+}
+
+/* What each module has from the begin on. */
+static cairn_status open_modules(cairn_process *p, bool vectors, const int *argc, char ***argv)
+{
+    cairn_status status = cairn_process_open(p, vectors, argc, argv);
+
+    return status == CAIRN_OK ? cairn_checkpoint_new(p) : status;
+}
+
+/* The same for a rank that was started while the job ran: all is agreed on already. */
+static cairn_status join_later(cairn_process *p, bool vectors, const int *argc, char ***argv)
+{
+    cairn_status status = open_modules(p, vectors, argc, argv);
+
+    if (status == CAIRN_OK && !cairn_driver_start(p, &p->error)) {
+        status = p->error.status;
+    }
+    if (status == CAIRN_OK) {
+        status = cairn_writer_start(p, &p->writer);
+    }
+    if (status == CAIRN_OK) {
+        status = cairn_spawned_join(p);
+    }
+    if (status == CAIRN_OK) {
+        status = cairn_standstill_open(p);
+    }
+    return status == CAIRN_OK ? cairn_tracing_start(p) : status;
+}
+
+/* Who has failed leaves out the agreements that follow. So all must leave them out, or its last one
+ * would meet another one of the others. */
+static cairn_status agree_to_go_on(cairn_process *p, cairn_status own)
+{
+    uint64_t worst = (uint64_t)own;
+    const cairn_status status = cairn_link_max(p->link, &worst, p->deadline, "cairn_init", &p->error);
+
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    if (own != CAIRN_OK || worst == (uint64_t)CAIRN_OK) {
+        return own;
+    }
+    return cairn_fail(&p->error, (cairn_status)worst, "another process cannot join: %s",
+                      cairn_status_text((cairn_status)worst));
+}
+
+/* Everything after MPI is up; errors that all processes share end without MPI_Abort. */
+static cairn_status join(cairn_process *p, bool vectors, const int *argc, char ***argv)
+{
+    bool spare = p->self >= p->count;
+    uint64_t latest = 0;
+    cairn_status status = open_modules(p, vectors, argc, argv);
+
+    if (status == CAIRN_OK) {
+        status = cairn_detector_gather(p, p->peers - (p->recover ? cairn_spawn_places() : 0));
+    }
+    if (status == CAIRN_OK) {
+        cairn_births_watch(p);
+        status = cairn_open_run(p, &latest);
+    }
+    if (status == CAIRN_OK) {
+        status = cairn_standstill_open(p);
+    }
+    if (status == CAIRN_OK) {
+        status = cairn_tracing_start(p);
+    }
+    if (status == CAIRN_OK && !spare) {
+        status = cairn_carry_process(p, latest);
+    }
+    if (status == CAIRN_OK && !cairn_driver_start(p, &p->error)) {
+        status = p->error.status;
+    }
+    if (status == CAIRN_OK && p->dir[0] != '\0') {
+        status = cairn_writer_start(p, &p->writer);
+    }
+    /* After these two an agreement is open, and there can be no other. */
+    if (p->dir[0] != '\0' && status != CAIRN_E_PEER && status != CAIRN_E_TIMEOUT) {
+        status = agree_to_go_on(p, status);
+    }
+    if (status == CAIRN_OK) {
+        status = cairn_consensus_start(p, &p->error);
+    }
+    if (status == CAIRN_OK && p->recover) {
+        status = cairn_recovery_start(p, latest);
+    }
+    return status;
+}
+
+cairn_status cairn_init(cairn_process **out, int *argc, char ***argv)
+{
+    cairn_process *p = cairn_process_new(&cairn_hook_table);
+    /* Invalid values are refused below, when there are ranks to agree with. */
+    bool vectors = cairn_config_equals(CONFIG_CLOCK, "vector");
+    double spares = cairn_config_number(CONFIG_SPARES, 0);
+    bool in_place = cairn_config_is_set(CONFIG_SPARES);
+    cairn_link_options options = {.vectors = vectors,
+                                  .in_place = in_place,
+                                  .spares = (uint32_t)spares,
+                                  .later = in_place ? cairn_spawn_places() : 0};
+    size_t facts;
+    bool spawned;
+    uint64_t worst;
+    cairn_status status;
+
+    *out = NULL;
+    if (p == NULL) {
+        fprintf(stderr, "cairn: out of memory\n");
+        return CAIRN_E_NOMEM;
+    }
+    cairn_choose_checks();
+    if (cairn_config_is_set(CONFIG_RUN)) { /* a request that arrives while MPI starts must not end the rank */
+        cairn_signals_claim(false);
+    }
+    status = cairn_process_meet(p, argc, argv, &options);
+    if (status != CAIRN_OK) {
+        fprintf(stderr, "cairn: %s\n", p->error.text);
+        cairn_link_abort(NULL, cairn_exit_code(status));
+    }
+    spawned = cairn_link_facts(p->link, &facts) != NULL;
+    status = cairn_config_read(CONFIG_SPARES, &spares, &p->error);
+    status = status == CAIRN_OK ? check_clock(&p->error) : status;
+    status = status == CAIRN_OK ? cairn_process_read_environment(p) : status;
+    if (!spawned) { /* also after a failure, or the ranks' agreements would not match */
+        const cairn_status gathered = cairn_hosts_gather(p, p->peers - options.later);
+
+        status = status == CAIRN_OK ? gathered : status;
+    }
+    if (status == CAIRN_OK) {
+        status = cairn_membership_start(p);
+    }
+    if (status == CAIRN_OK) {
+        status = spawned ? join_later(p, vectors, argc, argv) : join(p, vectors, argc, argv);
+    }
+    worst = (uint64_t)status;
+    if (!spawned && cairn_link_max(p->link, &worst, p->deadline, "cairn_init", &p->error) != CAIRN_OK) {
+        fprintf(stderr, "cairn: process %u: %s\n", p->self, p->error.text);
+        cairn_link_abort(p->link, CAIRN_EXIT_AGAIN);
+    }
+    if (status != CAIRN_OK && p->error.text[0] == '\0') {
+        (void)cairn_fail(&p->error, status, "%s", cairn_status_text(status));
+    }
+    if (worst != (uint64_t)CAIRN_OK) {
+        if (status != CAIRN_OK && (p->self == 0 || status == CAIRN_E_NOMEM || status == CAIRN_E_PEER)) {
+            fprintf(stderr, "cairn: process %u: %s\n", p->self, p->error.text);
+        }
+        if (worst == (uint64_t)CAIRN_E_PEER) { /* MPI_Finalize would wait for who has ended */
+            cairn_link_abort(p->link, CAIRN_EXIT_AGAIN);
+        }
+        cairn_socket_end(p);
+        cairn_driver_end(p);
+        cairn_writer_end(&p->writer);
+        cairn_link_close(p->link);
+        cairn_registers_clean();
+        /* The handle is lost on purpose: the exit handlers may still look at it. */
+        return (cairn_status)worst;
+    }
+    cairn_consensus_serve(p);
+    cairn_births_done(p);
+    cairn_link_part(p->link);
+    if (p->self >= p->count && cairn_spare_wait(p) != CAIRN_OK) {
+        fprintf(stderr, "cairn: process %u cannot be replaced: %s\n", p->self, p->error.text);
+        cairn_end_all(p, CAIRN_EXIT_AGAIN);
+    }
+#if CAIRN_HAVE_TRANSPARENT
+    if (cairn_config_is_set(CONFIG_UNDO_FILES)) {
+        cairn_files_join(p);
+    }
+#endif
+    cairn_beat_job_begins(p);
+    cairn_tracing_joined(p);
+    *out = p;
+    cairn_exit_call(p);
+    return CAIRN_OK;
+}
+
+/* ---------------------------------------------------------------- leaving */
+
+/* The others get the last writes of lazy tables, since the next launch may be without this process.
+ * One that is cut off or hangs is not waited for long. */
+static cairn_status ship_tables(cairn_process *p)
+{
+    const uint64_t until = cairn_now_us() + UINT64_C(5000000);
+    waiting w = {0};
+    cairn_status status = CAIRN_OK;
+
+    cairn_tables_hurry(p);
+    while (status == CAIRN_OK && !cairn_tables_have_shipped(p) && cairn_now_us() < until) {
+        status = cairn_pause(p, &w);
+        status = status == CAIRN_E_STOPPED ? CAIRN_OK : status;
+    }
+    return status == CAIRN_E_TIMEOUT ? CAIRN_OK : status;
+}
+
+static cairn_status await_snapshots(cairn_process *p)
+{
+    waiting w = {0};
+    cairn_status status = CAIRN_OK;
+
+    while (status == CAIRN_OK && cairn_checkpoint_is_busy(p)) {
+        status = cairn_pause(p, &w);
+        status = status == CAIRN_E_STOPPED ? CAIRN_OK : status;
+    }
+    return status;
+}
+
+/* Wait until no attempt is under way and all processes are here. */
+static cairn_status quiesce(cairn_process *p)
+{
+    cairn_checkpoint_finish_files(p);
+    cairn_set_finishing(p);
+    cairn_tracing_leaves(p);
+    /* "Finishing" tells `cairn run` that this process's part of the answer is out: once all say so,
+     * a kill needs no restart, which would print the answer twice. After a stop there is no
+     * answer. */
+    (void)fflush(stdout);
+    cairn_beat_now(p, p->stopped ? CAIRN_PHASE_RUNNING : CAIRN_PHASE_FINISHING, -1);
+    cairn_checkpoint_finish(p);
+    cairn_status status = await_snapshots(p);
+
+    status = status == CAIRN_OK ? cairn_final_snapshot(p) : status;
+    status = status == CAIRN_OK ? await_snapshots(p) : status; /* the pruning after it */
+    status = status == CAIRN_OK ? ship_tables(p) : status;
+    return status == CAIRN_OK ? cairn_await_all_leaving(p) : status;
+}
+
+cairn_status cairn_finalize(cairn_process *p)
+{
+    cairn_status status;
+
+    if (p == NULL) {
+        return CAIRN_OK;
+    }
+    cairn_enter(p);
+    status = p->fatal != CAIRN_OK ? p->fatal : quiesce(p);
+    if (status != CAIRN_OK) {
+        cairn_exit_call(p);
+        return status;
+    }
+    cairn_miss_restore(p);
+    cairn_checkpoint_say_stats(p);
+    cairn_socket_end(p);
+    cairn_exit_call(p);
+    cairn_driver_end(p);
+    cairn_flush_end(p);
+    cairn_writer_end(&p->writer);
+    cairn_writer_drive(&p->writer); /* what it had done last */
+    cairn_tables_end(p);
+    cairn_consensus_end(p);
+    cairn_driver_close(p);
+    if (!p->stopped) {
+        cairn_close_run(p);
+    }
+    cairn_beat_now(p, CAIRN_PHASE_FINISHED, -1);
+    cairn_beat_at_exit();
+    cairn_standstill_close(p);
+    cairn_tracing_end(p);
+    cairn_checkpoint_free(p);
+    cairn_copies_free(p);
+    cairn_recovery_free(p);
+    cairn_membership_free(p);
+    if (p->layer != NULL) {
+        p->layer->left();
+    }
+    /* MPI_Finalize may wait for ever for one that dies now, or that others know to be lost. */
+    if (!p->survive) {
+        cairn_link_close(p->link);
+    }
+    /* The handle itself stays: the exit handler writes the last sign of life through it. */
+    cairn_process_free(p);
+    cairn_registers_clean();
+    return CAIRN_OK;
+}
+
+int cairn_leave(cairn_process *p, cairn_status status, const char *what)
+{
+    cairn_status end;
+
+    if (p == NULL) {
+        return cairn_exit_code(status);
+    }
+    cairn_say_result(p, cairn_exit_code(status));
+    if (status == CAIRN_OK || status == CAIRN_E_STOPPED) {
+        end = cairn_finalize(p);
+        if (end == CAIRN_OK) {
+            return cairn_exit_code(status);
+        }
+        status = end;
+        what = "leaving the job";
+    }
+    fprintf(stderr, "cairn: process %u: %s%s%s\n", p->self, what == NULL ? "" : what, what == NULL ? "" : ": ",
+            p->error.status == status && p->error.text[0] != '\0' ? p->error.text : cairn_status_text(status));
+    fflush(NULL);
+    cairn_enter(p);
+    cairn_end_all(p, cairn_exit_code(status));
+}
+
+/* ---------------------------------------------------------------- MPI by the job */
+
+void cairn_mpi_begin(cairn_process *p)
+{
+    cairn_enter(p);
+    cairn_job_calls_mpi(p, true);
+}
+
+void cairn_mpi_end(cairn_process *p)
+{
+    cairn_job_calls_mpi(p, false);
+    cairn_exit_call(p);
+}

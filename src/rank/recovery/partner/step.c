@@ -1,0 +1,55 @@
+/* Steps the core of copies in memory, and carries out what it says. */
+#include "foundation/base/array.h"
+#include "foundation/base/invariant.h"
+#include "rank/recovery/partner/parts.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+static bool grow_core(copies *c, const pc_event *event)
+{
+    const size_t bytes = pc_bytes(c->core, event);
+    char *memory = (char *)c->core;
+
+    if (!CAIRN_RESERVE(memory, c->core_bytes, bytes)) {
+        return false;
+    }
+    c->core = (pc *)(void *)memory;
+    return true;
+}
+
+bool copies_step(cairn_process *p, const pc_event *event)
+{
+    copies *c = p->copies;
+    pc_output out;
+
+    if (!grow_core(c, event)) {
+        cairn_set_fatal(p, CAIRN_E_NOMEM, "copies in memory");
+        return false;
+    }
+    pc_step(c->core, event, &out);
+    CAIRN_CHECK_CORE(pc_check, c->core);
+    if (out.changed) {
+        held_collect(c, event->kind == PC_VIEWED);
+    }
+    if (out.held) {
+        cairn_beat_set_held(p, out.number);
+        cairn_levels_held(p, out.number, true);
+    }
+    if (out.refused) {
+        fprintf(stderr, "cairn: process %u: process %u cannot keep the copy of its part of snapshot %llu in memory\n",
+                p->self, out.peer, (unsigned long long)out.number);
+        cairn_levels_held(p, out.number, false);
+    }
+    if (out.damaged) {
+        fprintf(stderr,
+                "cairn: process %u: the copy of its part of snapshot %llu in the memory of process %u is damaged\n",
+                p->self, (unsigned long long)out.number, out.peer);
+    }
+    if (out.fetched) {
+        c->has_fetched = true;
+        c->fetched_from = out.peer;
+    }
+    c->unavailable = c->unavailable || out.unavailable;
+    return out.stored;
+}

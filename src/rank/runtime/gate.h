@@ -1,0 +1,13 @@
+/* The gate (runtime.h) for threads other than the job's: the driver thread, and the progress thread
+ * of libcairnmpi. Such a thread borrows the gate while the job's thread is outside. It may then make
+ * the calls that the job's thread makes, and keeps the gate between them. */
+#ifndef CAIRN_PROCESS_GATE_H
+#define CAIRN_PROCESS_GATE_H
+
+#include "rank/runtime/runtime.h"
+
+/* Never waits. false: another thread has the gate. */
+bool cairn_gate_borrow(cairn_process *p);
+void cairn_gate_return(cairn_process *p);
+
+#endif

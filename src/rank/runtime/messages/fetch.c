@@ -1,0 +1,98 @@
+/* Flow control (flow.h): receiving a deferred message. */
+#include "rank/runtime/messages/transmit.h"
+
+#include <string.h>
+
+node *cairn_flow_detach(cairn_process *p, uint32_t from)
+{
+    channel *c = channel_of(p, from);
+    node *n = c->box[0].first != NULL && c->box[0].first->deferred ? box_pop(&runtime_of(p)->channels, c, 0) : NULL;
+
+    if (n != NULL) {
+        cairn_consumed(p, c, 0, false, n->lamport, n->vector);
+    }
+    return n;
+}
+
+/* The sender's runtime answers whatever its program does, and also after a stop. */
+static cairn_status wait_for_payload(cairn_process *p, node *n, void *data)
+{
+    waiting w = {0};
+    cairn_status status = p->fatal;
+
+    if (status == CAIRN_OK && n->transfer == cairn_transfer_pending()) {
+        cairn_flow_request(p, n->from, n->sequence, false);
+    }
+    while (n->transfer != NULL) {
+        if (status != CAIRN_OK && status != CAIRN_E_STOPPED) {
+            return status;
+        }
+        if (cairn_is_gone(p, n->from, 0)) {
+            return CAIRN_E_PEER;
+        }
+        if (is_left(n) && cairn_take_left(p, n, data) == CAIRN_OK) {
+            return CAIRN_OK;
+        }
+        status = n->direct && cairn_arrived(p, n) ? CAIRN_OK : cairn_pause(p, &w);
+    }
+    if (n->bytes > 0 && !n->direct) {
+        memcpy(data, n->payload, (size_t)n->bytes);
+    }
+    return CAIRN_OK;
+}
+
+cairn_status cairn_flow_fetch(cairn_process *p, node *n, void *data)
+{
+    const uint32_t from = n->from;
+
+    cairn_enter(p);
+    const cairn_status status = wait_for_payload(p, n, data);
+
+    if (status == CAIRN_OK) {
+        flow_release(p, channel_of(p, from), n->bytes);
+        p->activity++;
+    }
+    release(p, n);
+    if (status != CAIRN_OK) {
+        return status == CAIRN_E_PEER && p->gone > 0 ? cairn_say_gone(p, from, "receiving")
+                                                     : cairn_complain(p, status, from, "receiving");
+    }
+    cairn_exit_call(p);
+    return CAIRN_OK;
+}
+
+static bool is_detached(const runtime *own, const node *n)
+{
+    return n != NULL && n->deferred && n->sequence <= table_find(&own->channels, n->from)->consumed[0];
+}
+
+static bool is_settled(const cairn_process *p)
+{
+    const runtime *own = runtime_of(p);
+
+    for (uint32_t i = 0; i < own->channels.count; i++) {
+        if (is_detached(own, own->channels.used[i].awaited)) {
+            return false;
+        }
+    }
+    for (size_t i = 0; i < own->incoming_count; i++) {
+        if (is_detached(own, own->incoming[i])) {
+            return false;
+        }
+    }
+    return true;
+}
+
+void cairn_flow_settle(cairn_process *p)
+{
+    const runtime *own = runtime_of(p);
+    waiting w = {0};
+
+    for (const channel *c = own->channels.used; c < own->channels.used + own->channels.count; c++) {
+        if (is_detached(own, c->awaited)) {
+            cairn_flow_request(p, c->peer, c->consumed[0], true);
+        }
+    }
+    while (p->gone == 0 && !is_settled(p) && cairn_pause(p, &w) == CAIRN_OK) {
+    }
+}

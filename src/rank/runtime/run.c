@@ -1,0 +1,226 @@
+/* DIR and the run: its id, its record DIR/run.json, and who may be at work there. */
+#include "rank/runtime/runtime_parts.h"
+
+#include "foundation/os/durable.h"
+#include "foundation/os/host.h"
+#include "foundation/os/lock.h"
+#include "foundation/rundir/config.h"
+#include "foundation/rundir/paths.h"
+#include "protocols/snapshot/store/store.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+typedef struct run_facts {
+    uint64_t status;
+    uint64_t latest;
+    uint32_t incarnation;
+    char run[CAIRN_RUN_BYTES];
+    char text[400];
+} run_facts;
+
+static cairn_status new_run_id(char run[CAIRN_RUN_BYTES], cairn_error *error)
+{
+    uint64_t id;
+
+    if (cairn_random(&id, sizeof id, error) != CAIRN_OK) {
+        return error->status;
+    }
+    (void)snprintf(run, CAIRN_RUN_BYTES, "%016llx", (unsigned long long)id);
+    return CAIRN_OK;
+}
+
+/* One run a folder: the lock that `cairn run` holds for its jobs. It is held until this process
+ * ends. */
+static cairn_status lock_dir(cairn_process *p, cairn_error *error)
+{
+    runtime *own = runtime_of(p);
+    char path[CAIRN_PATH_BYTES];
+    cairn_status status;
+
+    (void)cairn_rundir_path(path, p->dir, RUNDIR_LOCK, NULL);
+    while ((status = cairn_lock_take(&own->dir_lock, path, CAIRN_LOCK_DIR_TIMEOUT, error)) == CAIRN_E_AGAIN) {
+        cairn_sleep(0.2); /* whether its holder lives is known after a while */
+    }
+    return status == CAIRN_E_BUSY ? cairn_fail(error, CAIRN_E_STATE, "%s: another run is using this directory", p->dir)
+                                  : status;
+}
+
+/* Plain mpirun with CAIRN_DIR: process 0 keeps the record that `cairn run` keeps otherwise. */
+static cairn_status keep_record(cairn_process *p, cairn_error *error)
+{
+    runtime *own = runtime_of(p);
+    cairn_run_record *old = NULL;
+    cairn_run_record record = {.launches = 1, .argument_count = p->argument_count, .arguments = p->arguments};
+    cairn_status status = lock_dir(p, error);
+
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    cairn_rundir_clear_status(p->dir);
+    status = cairn_run_record_read(p->dir, &old, error);
+    if (status != CAIRN_OK && status != CAIRN_E_NOT_FOUND) {
+        return status;
+    }
+    if (status == CAIRN_E_NOT_FOUND && cairn_store_has_committed(p->dir)) {
+        return cairn_fail(error, CAIRN_E_CORRUPT,
+                          "%s/run.json is missing, but there are committed snapshots: put it back, or move the "
+                          "directory `snapshots` away to start a new run",
+                          p->dir);
+    }
+    if (old != NULL && !old->finished) {
+        (void)snprintf(record.run, sizeof record.run, "%s", old->run);
+        record.launches = old->launches + 1;
+        record.previous = old->previous;
+        record.from = old->from;
+        record.from_snapshot = old->from_snapshot;
+        record.back = old->back;
+        memcpy(record.input, old->input, sizeof record.input);
+        memcpy(record.program, old->program, sizeof record.program);
+        p->incarnation = old->launches;
+        status = CAIRN_OK;
+    } else {
+        record.previous = old != NULL ? cairn_run_record_previous(p->dir, old) : 0;
+        status = new_run_id(record.run, error);
+    }
+    if (old != NULL && old->finished) {
+        fprintf(stderr, "cairn: the run in %s was finished; a new run starts from the beginning\n", p->dir);
+    }
+    if (status == CAIRN_OK) {
+        (void)snprintf(p->run, sizeof p->run, "%s", record.run);
+        own->own_record = true;
+        record.local = (char *)(uintptr_t)cairn_config_text(CONFIG_LOCAL);
+        status = cairn_run_record_write(p->dir, &record, error);
+    }
+    cairn_run_record_free(old);
+    return status;
+}
+
+static cairn_status find_run(cairn_process *p, uint64_t *latest)
+{
+    const char *run = cairn_config_text(CONFIG_RUN);
+    char path[CAIRN_PATH_BYTES];
+    cairn_status status;
+
+    (void)cairn_rundir_path(path, p->dir, RUNDIR_SNAPSHOTS, NULL);
+    status = cairn_make_directories(path, &p->error);
+    if (status == CAIRN_OK) {
+        status = cairn_store_latest(p->dir, latest, &p->error);
+    }
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    if (run != NULL) {
+        (void)snprintf(p->run, sizeof p->run, "%s", run);
+        return CAIRN_OK;
+    }
+    return keep_record(p, &p->error);
+}
+
+cairn_status cairn_open_run(cairn_process *p, uint64_t *latest)
+{
+    run_facts facts = {0};
+    cairn_status status;
+
+    *latest = 0;
+    p->launch = p->incarnation;
+    if (p->dir[0] == '\0') {
+        return CAIRN_OK;
+    }
+    if (p->self == COORDINATOR) {
+        facts.status = (uint64_t)find_run(p, &facts.latest);
+        facts.incarnation = p->incarnation;
+        memcpy(facts.run, p->run, sizeof facts.run);
+        (void)snprintf(facts.text, sizeof facts.text, "%.399s", p->error.text);
+    }
+    status = cairn_link_broadcast(p->link, &facts, sizeof facts, p->deadline, "joining the run", &p->error);
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    if (facts.status != (uint64_t)CAIRN_OK) {
+        return cairn_fail(&p->error, (cairn_status)facts.status, "%s", facts.text);
+    }
+    memcpy(p->run, facts.run, sizeof p->run);
+    p->incarnation = facts.incarnation;
+    p->launch = facts.incarnation;
+    *latest = facts.latest;
+    return CAIRN_OK;
+}
+
+void cairn_join_run(cairn_process *p, uint32_t launch, const char *run, size_t length)
+{
+    p->launch = launch;
+    (void)snprintf(p->run, sizeof p->run, "%.*s", (int)length, run);
+}
+
+void cairn_close_run(cairn_process *p)
+{
+    runtime *own = runtime_of(p);
+    cairn_run_record *record = NULL;
+    cairn_error error;
+
+    if (!own->own_record) {
+        return;
+    }
+    cairn_status status = cairn_run_record_read(p->dir, &record, &error);
+    if (status == CAIRN_OK) {
+        status = cairn_run_record_finish(p->dir, record, &error);
+    }
+    if (status != CAIRN_OK) {
+        fprintf(stderr, "cairn: %s\n", error.text);
+    }
+    cairn_run_record_free(record);
+}
+
+/* ---------------------------------------------------------------- superseded */
+
+/* On a host that was cut off, a launch may live on long after another one has begun in its DIR.
+ * DIR/run.json counts the launches. */
+static bool has_successor(const cairn_process *p)
+{
+    cairn_run_record *record = NULL;
+    const bool has = p->run[0] != '\0' && cairn_run_record_read(p->dir, &record, NULL) == CAIRN_OK &&
+                     (strcmp(record->run, p->run) != 0 || record->launches > p->launch + 1);
+
+    cairn_run_record_free(record);
+    return has;
+}
+
+void cairn_end_if_superseded(const cairn_process *p)
+{
+    if (has_successor(p)) {
+        fprintf(stderr, "cairn: process %u: launch %u of %s was superseded by a later one: this process exits\n",
+                p->self, p->launch, p->dir);
+        _exit(CAIRN_EXIT_AGAIN); /* its heartbeat is another rank's by now */
+    }
+}
+
+bool cairn_is_superseded(cairn_process *p)
+{
+    runtime *own = runtime_of(p);
+    char path[CAIRN_PATH_BYTES];
+    struct stat now;
+
+    (void)cairn_rundir_path(path, p->dir, RUNDIR_RECORD, NULL);
+    if (p->dir[0] == '\0' || p->run[0] == '\0' || stat(path, &now) != 0 ||
+        (now.st_ino == own->record_inode && now.st_mtim.tv_sec == own->record_changed.tv_sec &&
+         now.st_mtim.tv_nsec == own->record_changed.tv_nsec)) {
+        return false;
+    }
+    if (has_successor(p)) {
+        return true;
+    }
+    own->record_inode = now.st_ino;
+    own->record_changed = now.st_mtim;
+    return false;
+}
+
+void cairn_unlock_run(cairn_process *p)
+{
+    runtime *own = runtime_of(p);
+
+    cairn_lock_release(own->dir_lock);
+    own->dir_lock = NULL;
+}

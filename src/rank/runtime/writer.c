@@ -1,0 +1,131 @@
+/* The thread that makes things durable. */
+#include "rank/runtime/runtime.h"
+
+#include "foundation/os/thread.h"
+
+#include <stdlib.h>
+
+/* Results keep the order of the tasks. */
+static void add_result(cairn_writer *w, cairn_task *t)
+{
+    cairn_task **end = &w->results;
+
+    while (*end != NULL) {
+        end = &(*end)->next;
+    }
+    t->next = NULL;
+    *end = t;
+    atomic_store_explicit(&w->news, true, memory_order_release);
+}
+
+static void *writer_main(void *argument)
+{
+    cairn_writer *w = argument;
+
+    pthread_mutex_lock(&w->mutex);
+    while (w->queue != NULL || !w->stop) {
+        cairn_task *t = w->queue;
+        double begin;
+
+        if (t == NULL) {
+            pthread_cond_wait(&w->wake, &w->mutex);
+            continue;
+        }
+        w->queue = t->next;
+        if (w->queue == NULL) {
+            w->queue_end = &w->queue;
+        }
+        w->busy = true;
+        pthread_mutex_unlock(&w->mutex);
+        begin = cairn_clock_seconds(CLOCK_THREAD_CPUTIME_ID);
+        t->work(w->process, t);
+        t->cpu = cairn_clock_seconds(CLOCK_THREAD_CPUTIME_ID) - begin;
+        pthread_mutex_lock(&w->mutex);
+        w->busy = false;
+        add_result(w, t);
+        cairn_driver_wake(w->process);
+    }
+    pthread_mutex_unlock(&w->mutex);
+    return NULL;
+}
+
+cairn_status cairn_writer_start(cairn_process *p, cairn_writer *w)
+{
+    pthread_mutex_init(&w->mutex, NULL);
+    pthread_cond_init(&w->wake, NULL);
+    w->process = p;
+    w->queue_end = &w->queue;
+    w->started = cairn_thread_start(&w->thread, writer_main, w) == 0;
+    return w->started ? CAIRN_OK : CAIRN_E_NOMEM;
+}
+
+void cairn_writer_end(cairn_writer *w)
+{
+    if (!w->started) {
+        return;
+    }
+    pthread_mutex_lock(&w->mutex);
+    w->stop = true;
+    pthread_cond_signal(&w->wake);
+    pthread_mutex_unlock(&w->mutex);
+    pthread_join(w->thread, NULL);
+    w->started = false;
+}
+
+void cairn_writer_post(cairn_writer *w, cairn_task *t)
+{
+    t->next = NULL;
+    pthread_mutex_lock(&w->mutex);
+    *w->queue_end = t;
+    w->queue_end = &t->next;
+    pthread_cond_signal(&w->wake);
+    pthread_mutex_unlock(&w->mutex);
+}
+
+static cairn_task *take_results(cairn_writer *w)
+{
+    cairn_task *results;
+
+    if (!atomic_load_explicit(&w->news, memory_order_acquire)) {
+        return NULL;
+    }
+    pthread_mutex_lock(&w->mutex);
+    results = w->results;
+    w->results = NULL;
+    atomic_store_explicit(&w->news, false, memory_order_relaxed);
+    pthread_mutex_unlock(&w->mutex);
+    return results;
+}
+
+void cairn_writer_drive(cairn_writer *w)
+{
+    for (cairn_task *t = take_results(w); t != NULL;) {
+        cairn_task *next = t->next;
+
+        if (t->done != NULL) {
+            t->done(w->process, t);
+        }
+        free(t);
+        t = next;
+    }
+}
+
+void cairn_writer_forget(cairn_writer *w)
+{
+    for (cairn_task *t = take_results(w); t != NULL;) {
+        cairn_task *next = t->next;
+
+        free(t);
+        t = next;
+    }
+}
+
+bool cairn_writer_idle(cairn_writer *w)
+{
+    bool idle;
+
+    pthread_mutex_lock(&w->mutex);
+    idle = w->queue == NULL && !w->busy && w->results == NULL;
+    pthread_mutex_unlock(&w->mutex);
+    return idle;
+}

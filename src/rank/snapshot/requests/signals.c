@@ -1,0 +1,98 @@
+/* Requests from outside for a snapshot or a stop: from `cairn run` through a file
+ * (rundir/requests/run_request.h), and from anybody by a signal (os/rank/request_signals.h). */
+#include "rank/snapshot/requests/signals.h"
+#include "rank/snapshot/checkpoint_parts.h"
+
+#include "foundation/os/rank/request_signals.h"
+#include "foundation/rundir/config.h"
+#include "foundation/rundir/requests/run_request.h"
+#include "rank/snapshot/requests/requested.h"
+
+#include <signal.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+/* Like signal handlers, these belong to the operating system's process. */
+static _Atomic(atomic_bool *) diverted;
+
+__attribute__((constructor)) static void announce(void)
+{
+    if (cairn_config_is_set(CONFIG_RUN)) {
+        cairn_run_request_announce();
+    }
+}
+
+void cairn_divert_stop(atomic_bool *flag)
+{
+    atomic_store(&diverted, flag);
+}
+
+static void request_snapshot(cairn_process *p)
+{
+    checkpoint *own = p->checkpoint;
+
+    if (p->self != COORDINATOR) {
+        cairn_snapshot_requested(p);
+    } else if (own->can_snapshot && !p->finishing) {
+        own->level.wanted = CAIRN_LEVEL_SHARED;
+        cairn_snapshot_begin(p);
+    }
+}
+
+/* A stop stays in the file, so a rank that becomes the coordinator later finds it too. */
+static void obey_requests(cairn_process *p, double now)
+{
+    atomic_bool *flag = atomic_load(&diverted);
+    const cairn_run_request request = *cairn_beat_request();
+
+    if (p->self == COORDINATOR && cairn_requested_is_due(p, request.snapshots, now)) {
+        request_snapshot(p);
+    }
+    if (request.stop && flag != NULL) {
+        atomic_store(flag, true);
+    } else if (request.stop && p->self == cairn_coordinator(p)) {
+        cairn_stop_note_request(p);
+    }
+}
+
+/* SIGTERM ends the rank after CAIRN_TERM seconds, with a last snapshot or without. */
+static void obey_term(cairn_process *p, double now)
+{
+    checkpoint *own = p->checkpoint;
+
+    if (cairn_signal_take(SIGTERM)) {
+        own->term_at = own->term_at > 0.0 ? own->term_at : now;
+        cairn_stop_note_request(p);
+    }
+    if (own->term_at > 0.0 && now > own->term_at + own->term_grace && cairn_signal_is_ours(SIGTERM)) {
+        (void)signal(SIGTERM, SIG_DFL);
+        (void)kill(getpid(), SIGTERM); /* not raise: only the job's own threads take signals */
+    }
+}
+
+void cairn_signals_drive(cairn_process *p, double now)
+{
+    obey_requests(p, now);
+    if (cairn_signal_take(SIGUSR1)) {
+        request_snapshot(p);
+    }
+    if (cairn_signal_take(SIGUSR2)) {
+        cairn_stop_note_request(p);
+    }
+    obey_term(p, now);
+}
+
+cairn_status cairn_signals_start(cairn_process *p, cairn_error *error)
+{
+    if (cairn_config_read(CONFIG_TERM, &p->checkpoint->term_grace, error) != CAIRN_OK) {
+        return CAIRN_E_INVALID;
+    }
+    if (p->dir[0] == '\0') {
+        return CAIRN_OK;
+    }
+    cairn_signals_claim(cairn_config_is_set(CONFIG_TERM));
+    if (p->self == COORDINATOR) {
+        cairn_requested_start(p);
+    }
+    return CAIRN_OK;
+}

@@ -1,0 +1,218 @@
+/* When snapshots are due, and what follows when an attempt has ended. */
+#include "rank/snapshot/captured/parts.h"
+
+#include "foundation/base/text.h"
+#include "foundation/os/time.h"
+#include "foundation/rundir/config.h"
+#include "protocols/snapshot/interval.h"
+#include "rank/membership/history.h"
+#include "rank/snapshot/requests/requested.h"
+
+#include <inttypes.h>
+
+#define FAILED_PAUSE_SECONDS 1.0  /* doubled with every further failure, up to 64 s */
+#define RETRY_PAUSE_SECONDS  0.05 /* after a temporary refusal; doubled with each further one */
+#define RETRIES_MAX          8    /* then it counts as a lasting one, after 13 s */
+#define AUTO_FIRST_SECONDS   1.0  /* the first snapshot of a run measures what one costs */
+
+double cairn_snapshot_period(const cairn_process *p)
+{
+    checkpoint *own = p->checkpoint;
+    static const cairn_interval_limits limits = {.share = 0.1, .shortest = 0.5, .longest = 86400.0};
+
+    if (!own->interval_auto) {
+        return own->interval;
+    }
+    return own->cost <= 0.0 ? AUTO_FIRST_SECONDS : own->cost + cairn_interval_auto(own->cost, own->mtbf, &limits);
+}
+
+/* When the first snapshot would be due, from the begin of the job; < 0: never. */
+static double first_due(const cairn_process *p)
+{
+    checkpoint *own = p->checkpoint;
+    double first = own->interval_auto ? AUTO_FIRST_SECONDS : own->interval;
+
+    for (int i = CAIRN_LEVEL_LOCAL; i < CAIRN_LEVELS; i++) {
+        double seconds = own->level.interval[i];
+
+        first = own->level.on && seconds >= 0.0 && (first < 0.0 || seconds < first) ? seconds : first;
+    }
+    return first;
+}
+
+void cairn_miss_restore(cairn_process *p)
+{
+    checkpoint *own = p->checkpoint;
+    double first;
+
+    if (__builtin_expect(own->restored_once || own->restore_missed || p->self != COORDINATOR || p->dir[0] == '\0', 1)) {
+        return;
+    }
+    first = first_due(p);
+    if (first >= 0.0 && cairn_monotonic() - p->started >= first) {
+        own->restore_missed = true;
+        fprintf(stderr, "cairn: no snapshots are taken, and a restart would start from the beginning: this job has not "
+                        "called cairn_restore\n");
+    }
+}
+
+void cairn_expect_no_restore(cairn_process *p)
+{
+    p->checkpoint->restore_missed = true;
+}
+
+static refusal refusal_of(const cairn_process *p, uint64_t attempt)
+{
+    const struct captured *captured = p->checkpoint->captured;
+
+    return captured != NULL && captured->refused.attempt == attempt ? captured->refused : (refusal){0};
+}
+
+/* Each attempt stops the other ranks' programs, so the pause is at least as long as it took. */
+static void schedule_retry(cairn_process *p, uint64_t attempt, double now)
+{
+    checkpoint *own = p->checkpoint;
+    const double pause = RETRY_PAUSE_SECONDS * (double)(1U << own->retries++);
+    const double took = now - own->attempt_began;
+
+    own->not_before = now + (took > pause ? took : pause);
+    own->level.wanted = cairn_level_of(p, attempt);
+    own->retry_due = true;
+    own->stop_begun = false;
+}
+
+static void note_lasting_refusal(cairn_process *p, refusal refused)
+{
+    checkpoint *own = p->checkpoint;
+    char lost[64] = "nothing was saved";
+
+    if (!own->stop_begun || own->recorded_at < own->stop_requested_at) {
+        return;
+    }
+    if (own->stats.last != 0) {
+        (void)snprintf(lost, sizeof lost, "the work since snapshot %" PRIu64 " is lost", own->stats.last);
+    }
+    (void)snprintf(own->why_unsaved, sizeof own->why_unsaved, "the program of rank %" PRIu32 " cannot be saved; %s",
+                   refused.rank, lost);
+}
+
+void cairn_snapshot_ended(cairn_process *p, bool committed, bool failed, uint64_t attempt)
+{
+    checkpoint *own = p->checkpoint;
+    double now = cairn_monotonic();
+    bool shared = cairn_level_of(p, attempt) == CAIRN_LEVEL_SHARED;
+
+    if (p->self != COORDINATOR) {
+        return;
+    }
+    const refusal refused = refusal_of(p, attempt);
+
+    cairn_levels_note_number(p, cl_latest(own->core));
+    if (refused.kind == REFUSAL_TEMPORARY && own->retries < RETRIES_MAX) {
+        schedule_retry(p, attempt, now);
+        return;
+    }
+    own->retries = 0;
+    own->retry_due = false;
+    if (refused.kind != REFUSAL_NONE) {
+        note_lasting_refusal(p, refused);
+        cairn_requested_refused(p, attempt, refused.rank);
+    }
+    cairn_requested_ended(p, attempt, shared, committed, failed);
+    own->next_snapshot = shared ? own->attempt_began + cairn_snapshot_period(p) : own->next_snapshot;
+    cairn_levels_ended(p, attempt);
+    own->failures = failed ? own->failures + 1 : 0;
+    if (failed && !shared && own->interval >= 0.0 && refused.kind == REFUSAL_NONE) {
+        fprintf(stderr, "cairn: snapshot %llu was not %s: the next one will be written to DIR\n",
+                (unsigned long long)attempt,
+                cairn_level_of(p, attempt) == CAIRN_LEVEL_LOCAL ? "written on the hosts" : "kept in memory");
+        own->next_snapshot = now;
+    }
+    if (failed) {
+        double pause = FAILED_PAUSE_SECONDS * (double)(1u << (own->failures > 7 ? 6 : own->failures - 1));
+
+        own->not_before = now + pause;
+    }
+    if (!committed) {
+        own->stop_begun = false; /* a last snapshot is tried again */
+        return;
+    }
+    if (!shared) {
+        return;
+    }
+    if (own->stop_begun && own->recorded_at >= own->stop_requested_at) {
+        cairn_stop_all(p);
+    }
+    cairn_commit_prune(p);
+}
+
+void cairn_schedule_begin(cairn_process *p)
+{
+    checkpoint *own = p->checkpoint;
+
+    own->can_snapshot = p->consensus != NULL;
+    own->attempt_began = cairn_monotonic();
+    own->next_snapshot = own->attempt_began + (own->interval_auto ? AUTO_FIRST_SECONDS : own->interval);
+    cairn_levels_begin(p, own->attempt_began);
+    cairn_flush_begin(p, own->attempt_began);
+    if (p->incarnation == p->launch) { /* a recovery has more to tell (recovery/announce.c) */
+        cairn_history_began((beat_start){.snapshot = own->stats.last});
+    }
+}
+
+/* ---------------------------------------------------------------- for the job */
+
+void cairn_snapshot_get_stats(const cairn_process *p, cairn_snapshot_stats *out)
+{
+    cairn_process *mine = (cairn_process *)(uintptr_t)p;
+
+    cairn_enter(mine);
+    *out = p->checkpoint->stats;
+    cairn_exit_call(mine);
+}
+
+static void print_traffic(const cairn_process *p, const snapshot_traffic *t)
+{
+    fprintf(stderr,
+            "cairn: rank %" PRIu32 ": snapshot %" PRIu64 ": markers %" PRIu32 " sent, %" PRIu32
+            " received; other messages %" PRIu32 " sent, %" PRIu32 " received\n",
+            p->self, t->attempt, t->sent.markers, t->received.markers, t->sent.others, t->received.others);
+}
+
+void cairn_checkpoint_say_stats(const cairn_process *p)
+{
+    const checkpoint *own = p->checkpoint;
+    char cost[160] = "";
+
+    if (own->last_traffic.attempt != 0 && cairn_config_flag(CONFIG_STATS)) {
+        print_traffic(p, &own->last_traffic);
+    }
+    if (p->self != COORDINATOR || p->dir[0] == '\0' || cairn_config_is_set(CONFIG_QUIET) ||
+        (p->layer != NULL && own->stats.attempts == 0)) { /* an MPI program that names no state */
+        return;
+    }
+    if (own->interval_auto) {
+        (void)snprintf(cost, sizeof cost,
+                       "; the last one cost the job %.3g s, so with %g s between failures the interval is %.3g s",
+                       own->cost, own->mtbf, cairn_snapshot_period(p));
+    }
+    fprintf(stderr, "cairn: snapshots: %llu attempt%s, %llu committed, %llu abandoned%s\n",
+            (unsigned long long)own->stats.attempts, cairn_plural(own->stats.attempts),
+            (unsigned long long)own->stats.committed, (unsigned long long)own->stats.abandoned, cost);
+}
+
+/* ---------------------------------------------------------------- begin */
+
+cairn_status cairn_schedule_start(cairn_process *p, cairn_error *error)
+{
+    checkpoint *own = p->checkpoint;
+    double keep = CAIRN_KEEP_DEFAULT;
+
+    own->mtbf = 86400.0;
+    if (cairn_config_read(CONFIG_MTBF, &own->mtbf, error) != CAIRN_OK ||
+        cairn_config_read(CONFIG_KEEP, &keep, error) != CAIRN_OK) {
+        return CAIRN_E_INVALID;
+    }
+    own->keep = (uint32_t)keep;
+    return cairn_levels_start(p, error);
+}

@@ -1,0 +1,53 @@
+/* The options for storing parts, and where this rank's newest parts are. The next incremental part
+ * is based on those, and a recovery in place finds them without reading the commit record. */
+#include "rank/snapshot/storage/storage.h"
+
+#include "foundation/rundir/config.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+cairn_status cairn_storage_start(cairn_process *p, cairn_error *error)
+{
+    const char *files = cairn_config_text(CONFIG_FILES);
+    const bool is_auto = files == NULL || strcmp(files, "auto") == 0;
+    double incremental = 0.0;
+
+    if (!is_auto && strcmp(files, "rank") != 0 && strcmp(files, "host") != 0) {
+        return cairn_fail(error, CAIRN_E_INVALID, "%s: auto, rank or host, not %s", cairn_config_name(CONFIG_FILES),
+                          files);
+    }
+    if (cairn_config_read(CONFIG_INCREMENTAL, &incremental, error) != CAIRN_OK) {
+        return CAIRN_E_INVALID;
+    }
+    p->checkpoint->storage->has_host_files = is_auto ? p->count > CAIRN_SMALL_JOB_MAX : strcmp(files, "host") == 0;
+    p->checkpoint->storage->is_incremental = incremental > 0.0;
+    return CAIRN_OK;
+}
+
+void cairn_storage_committed(cairn_process *p, uint64_t number)
+{
+    storage *own = p->checkpoint->storage;
+
+    if (own->written.number == number) {
+        own->committed[own->written.level] = own->written;
+    }
+}
+
+void cairn_storage_restored(cairn_process *p, const opened *o)
+{
+    stored_part part = {.number = o->summary.number,
+                        .process = p->self,
+                        .level = o->is_local ? CAIRN_LEVEL_LOCAL : CAIRN_LEVEL_SHARED,
+                        .location = o->parts[0].location};
+
+    memcpy(part.run, o->summary.run, sizeof part.run);
+    p->checkpoint->storage->committed[part.level] = part;
+}
+
+const char *cairn_storage_directory(const cairn_process *p, cairn_level level, uint64_t number,
+                                    char path[CAIRN_PATH_BYTES])
+{
+    return level == CAIRN_LEVEL_LOCAL ? cairn_store_local_snapshot(path, p->checkpoint->local, p->run, number)
+                                      : cairn_store_snapshot_path(path, p->dir, number);
+}

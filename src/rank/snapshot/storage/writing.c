@@ -1,0 +1,151 @@
+/* What each way of writing this rank's part begins and ends with. */
+#include "rank/snapshot/captured/parts.h"
+#include "rank/snapshot/storage/storage.h"
+
+#include "protocols/snapshot/store/cut.h"
+#include "protocols/snapshot/store/report.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define SCRUB_SHARES 8 /* snapshots that read all inherited blocks back between them */
+
+static void path_of(const cairn_process *p, const stored_part *part, char path[CAIRN_PATH_BYTES])
+{
+    (void)cairn_store_located_path(path, cairn_storage_directory(p, part->level, part->number, path), part->process,
+                                   part->location.host);
+}
+
+/* A part is based only on a file of the same name. So no two files of a snapshot share an older one,
+ * and after a change of placement no file keeps those of many hosts from being freed. */
+static bool choose_base(const cairn_process *p, part_writing *w)
+{
+    const storage *own = p->checkpoint->storage;
+    const stored_part *base = &own->committed[w->part.level];
+
+    if (!own->is_incremental || base->number == 0 || base->process != p->self ||
+        base->location.host != w->part.location.host) {
+        return false;
+    }
+    path_of(p, base, w->base);
+    w->part.generation = base->generation + 1;
+    /* After the last snapshot before a stop, the state in memory can no longer repair a block. */
+    w->contents.scrub.count = p->checkpoint->stop_heard_at > 0.0 ? 1 : SCRUB_SHARES;
+    w->contents.scrub.index = w->part.generation % w->contents.scrub.count;
+    w->contents.scrub.damage = &w->damage;
+    return true;
+}
+
+void cairn_writing_begin(cairn_process *p, part_writing *w, cut *c, uint32_t host)
+{
+    const checkpoint *own = p->checkpoint;
+
+    *w = (part_writing){.cut = c,
+                        .part = {.number = c->head.number,
+                                 .process = p->self,
+                                 .level = cairn_level_of(p, c->head.number),
+                                 .location = {.host = host}},
+                        .kept_local = {own->level.local, own->flush.number},
+                        .contents = {.head = &c->head,
+                                     .states = c->states,
+                                     .state_count = c->state_count,
+                                     .message_count = c->node_count,
+                                     .incremental = own->storage->is_incremental}};
+    memcpy(w->part.run, p->run, sizeof w->part.run);
+    if (w->part.level != CAIRN_LEVEL_MEMORY) {
+        path_of(p, &w->part, w->path);
+        w->contents.base = choose_base(p, w) ? w->base : NULL;
+    }
+    c->writing = true;
+}
+
+/* The files that a part refers to must be durable first: a part that has its name may be restored. */
+static cairn_status sync_captured(const cairn_process *p, const cut *c, cairn_error *error)
+{
+    const struct captured *captured = p->checkpoint->captured;
+    const cairn_file_hooks *files = p->checkpoint->files;
+
+    if (captured == NULL && files == NULL) {
+        return CAIRN_OK;
+    }
+    if (atomic_load(&c->unwanted)) {
+        return CAIRN_E_STOPPED;
+    }
+    return captured != NULL ? captured->hooks->sync(captured->context, error) : files->sync(error);
+}
+
+cairn_status cairn_writing_prepare(cairn_process *p, part_writing *w, cairn_error *error)
+{
+    if (w->part.level == CAIRN_LEVEL_MEMORY) {
+        return sync_captured(p, w->cut, error);
+    }
+    cairn_end_if_superseded(p);
+    w->contents.messages = w->messages = cairn_cut_messages(w->cut);
+    if (w->messages == NULL) {
+        return cairn_fail(error, CAIRN_E_NOMEM, "%zu messages in flight", w->cut->node_count);
+    }
+    const cairn_status status = sync_captured(p, w->cut, error);
+
+    if (status == CAIRN_OK && w->part.level == CAIRN_LEVEL_LOCAL) {
+        cairn_local_sweep(p, w->part.number, w->kept_local[0], w->kept_local[1]);
+    }
+    return status;
+}
+
+bool cairn_writing_is_wanted(const cairn_process *p, const part_writing *w)
+{
+    return w->cut == p->checkpoint->cut && !w->cut->dead;
+}
+
+/* Damage is always reported, and other causes once. Snapshots that are flushed to DIR may have
+ * displaced the base there, which is no fault. */
+static void warn_of_rewrite(cairn_process *p, const part_writing *w)
+{
+    const cairn_error *warning = w->damage.status != CAIRN_OK ? &w->damage : &w->outcome.warning;
+    storage *own = p->checkpoint->storage;
+
+    if (warning->status != CAIRN_OK && (!own->has_warned || warning == &w->damage) &&
+        (warning->status != CAIRN_E_NOT_FOUND || p->checkpoint->flush.interval < 0.0)) {
+        own->has_warned = true;
+        fprintf(stderr, "cairn: process %" PRIu32 ": snapshot %" PRIu64 ": unchanged blocks were written again: %s\n",
+                p->self, w->part.number, warning->text);
+    }
+}
+
+static bool report_part(cairn_process *p, part_writing *w)
+{
+    const cut *c = w->cut;
+    cairn_pack bytes = {0};
+
+    w->part.location.seal = w->outcome.seal;
+    cairn_report_pack(&bytes, &(cairn_part_report){.location = w->part.location,
+                                                   .head = &c->head,
+                                                   .states = c->states,
+                                                   .state_count = c->state_count,
+                                                   .messages = c->node_count});
+    const bool is_packed = cairn_pack_ok(&bytes);
+
+    if (is_packed) {
+        p->checkpoint->storage->written = w->part;
+        p->checkpoint->stats.bytes = w->outcome.written_bytes;
+        warn_of_rewrite(p, w);
+        cairn_result_part(p, c, bytes.data, bytes.bytes, cairn_cut_checksum(c), w->writer_seconds);
+    }
+    free(bytes.data);
+    return is_packed;
+}
+
+void cairn_writing_end(cairn_process *p, part_writing *w, cairn_status status, const cairn_error *error)
+{
+    free(w->messages);
+    w->messages = NULL;
+    w->cut->writing = false;
+    if (!cairn_writing_is_wanted(p, w)) {
+        cairn_cut_recycle(p, w->cut);
+    } else if (status != CAIRN_OK || (w->part.level != CAIRN_LEVEL_MEMORY && !report_part(p, w))) {
+        fprintf(stderr, "cairn: process %" PRIu32 ": snapshot %" PRIu64 " not written: %s\n", p->self, w->part.number,
+                status != CAIRN_OK ? error->text : "out of memory");
+        cairn_result_put(p, status == CAIRN_E_FULL ? RESULT_NO_SPACE : RESULT_PART, w->part.number, false);
+    }
+}

@@ -1,0 +1,164 @@
+/* A start or a rollback. No program runs. Each rank checks its image, all roll the files back, each
+ * rank restores its program, and then all resume. The ranks agree after each step, so a refusal is
+ * reported once, and one that the check finds leaves the files untouched. */
+#include "transparent/companion/companion.h"
+
+#include "rank/snapshot/captured.h"
+
+#include <signal.h>
+
+#define STATUS_NOT_EXECUTABLE 126 /* as in a shell */
+#define STATUS_NOT_FOUND      127
+
+/* A rank's failure is a number, of which the ranks take the largest. 0: none. */
+#define FAILURE_IS_FINAL    (UINT64_C(1) << 63) /* a relaunch would meet it again */
+#define FAILURE_HAS_CAUSE   (UINT64_C(1) << 62) /* of a failure that all ranks share */
+#define FAILURE_RANK_SHIFT  8                   /* counted down from the number of ranks */
+#define FAILURE_STATUS_MASK 0xff
+
+typedef struct failure {
+    uint64_t number;
+    cairn_ending ending;
+} failure;
+
+static void set_number(const companion *c, failure *own, bool is_final)
+{
+    own->number = (is_final ? FAILURE_IS_FINAL : 0) | (uint64_t)(c->count - c->rank) << FAILURE_RANK_SHIFT |
+                  (uint64_t)own->ending.status;
+}
+
+static void fail_to_launch(companion *c, const cairn_error *cause, failure *own)
+{
+    if (cause->status == CAIRN_E_PEER) {
+        c->program.signal = SIGKILL;
+        ending_die(c);
+    }
+    if (c->snapshot > 0) {
+        own->ending = ending_of_refusal(c, cause);
+    } else {
+        own->ending.status = cause->status == CAIRN_E_NOT_FOUND ? STATUS_NOT_FOUND
+                             : cause->status == CAIRN_E_ACCESS  ? STATUS_NOT_EXECUTABLE
+                                                                : cairn_exit_code(cause->status);
+        (void)snprintf(own->ending.text, sizeof own->ending.text, "rank %u cannot start the program: %s", c->rank,
+                       cause->text);
+    }
+    /* A relaunch places the ranks anew, without the spare's host if it can. */
+    set_number(c, own, !c->is_replacement);
+    if (c->is_replacement) {
+        (void)snprintf(own->ending.text, sizeof own->ending.text, "the spare cannot restore rank %u: %s", c->rank,
+                       cause->text);
+    }
+}
+
+static cairn_status agree(const companion *c, const failure *own, uint64_t *worst)
+{
+    *worst = own->number;
+    return cairn_allreduce(c->process, worst, worst, 1, CAIRN_U64, CAIRN_MAX);
+}
+
+/* Each step sets *worst on all ranks, and returns the status of its communication. */
+static cairn_status check(companion *c, failure *own, uint64_t *worst)
+{
+    cairn_error error;
+    const cairn_status status = cairn_windows_begin(c->windows, c->image, &c->image_bytes, &error);
+
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    if (error.status != CAIRN_OK && c->incarnation != c->process->launch) {
+        /* The spare may be on another host, which a relaunch corrects. */
+        (void)snprintf(own->ending.text, sizeof own->ending.text, "cannot recover in place: %s", error.text);
+        set_number(c, own, false);
+    } else if (error.status != CAIRN_OK || program_check(c, &error) != CAIRN_OK) {
+        fail_to_launch(c, &error, own);
+    }
+    return agree(c, own, worst);
+}
+
+static cairn_status undo(companion *c, failure *own, uint64_t *worst)
+{
+    cairn_error error = {0};
+
+    c->collective = CAIRN_OK;
+    const cairn_status status = cairn_journal_undo(c->journal, c->saved.position, &error);
+    if (status == CAIRN_OK || c->collective != CAIRN_OK) {
+        return c->collective != CAIRN_OK ? c->collective : agree(c, own, worst);
+    }
+    error.status = status == CAIRN_E_BUSY ? CAIRN_E_MISMATCH : status;
+    own->ending = ending_of_refusal(c, &error);
+    if (c->snapshot == 0) {
+        (void)snprintf(own->ending.text, sizeof own->ending.text,
+                       "the program's files cannot be rolled back to the start of the run: %s", error.text);
+    }
+    /* The spare may be on another host, which a relaunch corrects. */
+    const bool is_misplaced = status == CAIRN_E_BUSY && c->incarnation != c->process->launch;
+
+    if (is_misplaced) {
+        (void)snprintf(own->ending.text, sizeof own->ending.text, "cannot recover in place: %s", error.text);
+    }
+    set_number(c, own, !is_misplaced);
+    own->number |= error.text[0] != '\0' ? FAILURE_HAS_CAUSE : 0;
+    return agree(c, own, worst);
+}
+
+static cairn_status launch(companion *c, failure *own, uint64_t *worst)
+{
+    const cairn_status status = cairn_relay_begin(c->relay);
+    cairn_error error;
+
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    cairn_relay_offer(c->relay, cairn_windows_external(c->windows).fd);
+    if (program_launch(c, &error) != CAIRN_OK) {
+        fail_to_launch(c, &error, own);
+    }
+    return agree(c, own, worst);
+}
+
+static cairn_status give_up(companion *c, const failure *own, uint64_t worst)
+{
+    if ((worst & FAILURE_IS_FINAL) != 0) {
+        if (own->number == worst) {
+            ending_declare(c, &own->ending);
+        }
+        ending_join(c, (int)(worst & FAILURE_STATUS_MASK));
+        return CAIRN_OK;
+    }
+    if (own->number == worst) {
+        fprintf(stderr, "cairn: %s\n", own->ending.text);
+        ending_abort(c);
+    }
+    const cairn_status status = cairn_barrier(c->process); /* until that rank ends the launch */
+    return status == CAIRN_OK ? CAIRN_E_PEER : status;
+}
+
+cairn_status begin_program(companion *c)
+{
+    failure own = {0};
+    uint64_t worst = 0;
+
+    cairn_enter(c->process);
+    c->incarnation = cairn_incarnation(c->process);
+    cairn_exit_call(c->process);
+
+    cairn_status status = check(c, &own, &worst);
+    if (status == CAIRN_OK && worst == 0) {
+        status = undo(c, &own, &worst);
+    }
+    if (status == CAIRN_OK && worst == 0) {
+        status = launch(c, &own, &worst);
+    }
+    if (status != CAIRN_OK || worst != 0) {
+        return status != CAIRN_OK ? status : give_up(c, &own, worst);
+    }
+    if (c->snapshot > 0 && c->program.tree != NULL) {
+        cairn_tree_resume(c->program.tree);
+    }
+    c->is_replacement = false;
+    c->has_run = true;
+    c->image = NULL;
+    c->image_bytes = 0;
+    cairn_captured_unload(c->process);
+    return CAIRN_OK;
+}

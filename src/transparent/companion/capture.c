@@ -1,0 +1,262 @@
+/* What a snapshot saves of the program, beside the states of the relay and the streams: the
+ * captured state "image" and the small states "program" and "journal". The first has the process
+ * image, unless the program has ended, and then the rank's slices of shared windows. */
+#include "transparent/companion/companion.h"
+
+#include "foundation/base/format.h"
+#include "foundation/base/pack.h"
+#include "rank/snapshot/captured.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+/* An image has the code of its release's preloaded libraries, which share memory with the
+ * companion. So only a snapshot with an equal number loads. It changes with any state of this
+ * directory; the relay and the image have numbers of their own for the memory. */
+#ifndef LAYOUT_VERSION /* a test builds another */
+#define LAYOUT_VERSION 1
+#endif
+
+/* ---------------------------------------------------------------- the state "program" */
+
+static cairn_status save_program(void *context, cairn_sink *sink)
+{
+    const companion *const c = context;
+    cairn_pack pack = {0};
+
+    cairn_pack_u32(&pack, LAYOUT_VERSION);
+    cairn_pack_text(&pack, c->process->run, strlen(c->process->run));
+    cairn_pack_u8(&pack, (uint8_t)c->saved.state);
+    cairn_pack_u64(&pack, c->saved.age_ms);
+    const cairn_status status = cairn_pack_ok(&pack) ? cairn_sink_write(sink, pack.data, pack.bytes) : CAIRN_E_NOMEM;
+    free(pack.data);
+    return status;
+}
+
+static cairn_status load_program(void *context, const void *data, size_t bytes, uint32_t old_rank, uint32_t old_count)
+{
+    companion *const c = context;
+    cairn_unpack unpack = {.data = data, .bytes = bytes};
+    const uint32_t version = cairn_unpack_u32(&unpack);
+    size_t run_bytes = 0;
+
+    (void)old_rank;
+    (void)old_count;
+    if (!unpack.bad && version != LAYOUT_VERSION) {
+        return cairn_fail(&c->refusal, CAIRN_E_VERSION,
+                          "it was taken by another release of Cairn, with layout %u instead of %u; resume with that "
+                          "release",
+                          version, LAYOUT_VERSION);
+    }
+    const uint8_t *const run = cairn_unpack_text(&unpack, &run_bytes);
+    const uint8_t state = cairn_unpack_u8(&unpack);
+    saved_program saved = {.state = (program_state)state, .age_ms = cairn_unpack_u64(&unpack)};
+
+    saved.position = c->saved.position; /* the state "journal" */
+    if (unpack.bad || cairn_unpack_left(&unpack) != 0 || state > PROGRAM_DONE_WITHOUT_MPI) {
+        return cairn_fail(&c->refusal, CAIRN_E_CORRUPT, "its state \"program\" is damaged");
+    }
+    if (run_bytes != strlen(c->process->run) || memcmp(run, c->process->run, run_bytes) != 0) {
+        return cairn_fail(&c->refusal, CAIRN_E_MISMATCH,
+                          "it is of another run, whose files cannot be rolled back any more");
+    }
+    c->saved = saved;
+    return CAIRN_OK;
+}
+
+/* ---------------------------------------------------------------- an attempt */
+
+/* A program that is at its end is no obstacle: the event loop deals with it next. */
+static cairn_status refuse(companion *c, const cairn_error *cause)
+{
+    if (cause->status == CAIRN_E_PEER) {
+        return CAIRN_E_AGAIN;
+    }
+    c->obstacle = *cause;
+    return cause->status;
+}
+
+static const cairn_error *obstacle(void *context)
+{
+    const companion *const c = context;
+
+    return c->obstacle.status != CAIRN_OK ? &c->obstacle : NULL;
+}
+
+static cairn_status stop_program(companion *c, cairn_error *error)
+{
+    if (program_observe(c) != PROGRAM_RUNS) {
+        return CAIRN_OK;
+    }
+    const cairn_status status = cairn_tree_stop(c->program.tree, error);
+    c->is_stopped_for_it = status == CAIRN_OK;
+    return status;
+}
+
+/* After the stop: a script must not be saved after the death of its program. */
+static cairn_status check_program(companion *c, cairn_error *error)
+{
+    switch (program_observe(c)) {
+    case PROGRAM_RUNS:
+        return c->program.missed_at <= 0 ? CAIRN_OK : cairn_fail(error, CAIRN_E_PEER, "the program has died");
+    case PROGRAM_DONE:
+    case PROGRAM_DONE_WITHOUT_MPI:
+        return c->program.tree == NULL ? CAIRN_OK : cairn_fail(error, CAIRN_E_PEER, "the program has just ended");
+    case PROGRAM_LINGERS:
+        return cairn_fail(error, CAIRN_E_AGAIN, "the program has ended, but a process that it started still runs");
+    default:
+        return cairn_fail(error, CAIRN_E_PEER, "the program has failed");
+    }
+}
+
+static cairn_status begin(void *context, uint64_t attempt)
+{
+    companion *const c = context;
+    saved_program now = {0};
+    cairn_error error;
+
+    hold_release(c); /* the last attempt is over */
+    c->obstacle.status = CAIRN_OK;
+    cairn_status status = c->is_ending ? cairn_fail(&error, CAIRN_E_PEER, "the run ends") : stop_program(c, &error);
+    cairn_relay_cut(c->relay, attempt);
+    if (status == CAIRN_OK) {
+        status = cairn_windows_cut(c->windows, attempt, &error);
+    }
+    if (status == CAIRN_OK) {
+        status = check_program(c, &error);
+    }
+    if (status == CAIRN_OK) {
+        status = cairn_journal_cut(c->journal, attempt, &now.position, &error);
+    }
+    if (status != CAIRN_OK) {
+        return refuse(c, &error);
+    }
+    now.state = c->program.state;
+    now.age_ms = (uint64_t)(1e3 * (cairn_monotonic() - c->program.born_at));
+    c->saved = now;
+    return CAIRN_OK;
+}
+
+typedef struct reservation {
+    cairn_capture *capture;
+    size_t slice_bytes;
+    char *slices;
+    bool has_failed;
+} reservation;
+
+static void *reserve(void *context, size_t bytes)
+{
+    reservation *const r = context;
+    char *const memory = cairn_capture_reserve(r->capture, bytes + r->slice_bytes);
+
+    r->has_failed = memory == NULL;
+    r->slices = memory == NULL ? NULL : memory + bytes;
+    return memory;
+}
+
+/* Returns those that were there before. */
+static cairn_tree_files *exchange_files(companion *c, cairn_tree_files *files)
+{
+    (void)pthread_mutex_lock(&c->files_mutex);
+    cairn_tree_files *const before = c->files;
+    c->files = files;
+    (void)pthread_mutex_unlock(&c->files_mutex);
+    return before;
+}
+
+static cairn_status capture(void *context, cairn_capture *into)
+{
+    companion *const c = context;
+    reservation r = {.capture = into, .slice_bytes = cairn_windows_slice_bytes(c->windows)};
+    cairn_error error;
+
+    if (c->program.tree == NULL) {
+        c->hold.slices = r.slice_bytes == 0 ? NULL : reserve(&r, 0);
+        return r.has_failed ? CAIRN_E_NOMEM : CAIRN_OK;
+    }
+    const cairn_status status = program_capture(c, reserve, &r, &error);
+    if (status != CAIRN_OK) {
+        return r.has_failed ? status : refuse(c, &error); /* the runtime reports a lack of memory */
+    }
+    c->hold.slices = r.slices;
+    cairn_tree_files_free(exchange_files(c, cairn_tree_take_files(c->program.tree)));
+    return CAIRN_OK;
+}
+
+static void end(void *context)
+{
+    hold_after_cut(context);
+}
+
+static void all_recorded(void *context)
+{
+    cairn_journal_release(((companion *)context)->journal);
+    hold_all_recorded(context);
+}
+
+/* The writer may be late, and meet the files of the next attempt. So they stay until they are
+ * kept. */
+static cairn_status keep_files(companion *c, cairn_error *error)
+{
+    cairn_tree_files *files = exchange_files(c, NULL);
+    const cairn_status status = files == NULL ? CAIRN_OK : cairn_tree_files_keep(files, error);
+
+    (void)pthread_mutex_lock(&c->files_mutex);
+    if (status != CAIRN_OK && c->files == NULL) {
+        c->files = files;
+        files = NULL;
+    }
+    (void)pthread_mutex_unlock(&c->files_mutex);
+    cairn_tree_files_free(files);
+    return status;
+}
+
+static cairn_status sync_files(void *context, cairn_error *error)
+{
+    companion *const c = context;
+    cairn_status status = cairn_journal_sync(c->journal, error);
+
+    if (status == CAIRN_OK) {
+        status = cairn_streams_sync(c->streams, error);
+    }
+    return status == CAIRN_OK ? keep_files(c, error) : status;
+}
+
+static void pruned(void *context, uint64_t oldest_snapshot)
+{
+    cairn_journal_prune(((companion *)context)->journal, oldest_snapshot);
+}
+
+static void load_image(void *context, const void *data, size_t bytes)
+{
+    companion *const c = context;
+
+    c->image = data;
+    c->image_bytes = bytes;
+}
+
+static size_t estimate(void *context)
+{
+    return ((companion *)context)->program.memory;
+}
+
+cairn_status capture_protect(companion *c)
+{
+    static const cairn_capturer capturer = {.begin = begin,
+                                            .capture = capture,
+                                            .end = end,
+                                            .all_recorded = all_recorded,
+                                            .sync = sync_files,
+                                            .pruned = pruned,
+                                            .load = load_image,
+                                            .estimate = estimate,
+                                            .cause = obstacle,
+                                            .refused = obstacles_add};
+    const uint64_t words = sizeof c->saved.position / sizeof(uint64_t);
+    cairn_status status = cairn_protect_callbacks(c->process, "program", save_program, load_program, c, 0, NULL);
+
+    if (status == CAIRN_OK) { /* `cairn verify` reads it too */
+        status = cairn_protect_array(c->process, "journal", CAIRN_U64, 1, &words, &c->saved.position, NULL);
+    }
+    return status == CAIRN_OK ? cairn_protect_captured(c->process, "image", &capturer, c) : status;
+}

@@ -1,0 +1,144 @@
+/* The ends of a rank other than success: its death, and the end of the whole run. */
+#include "transparent/companion/companion.h"
+
+#include "foundation/os/host.h"
+#include "rank/membership/membership.h"
+
+#include <inttypes.h>
+#include <signal.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <unistd.h>
+
+#define SIGNAL_STATUS  128
+#define ENDING_SECONDS 60.0 /* for all ranks to store their last output */
+
+void ending_join(companion *c, int status)
+{
+    /* If the ending cannot be written, the status must not ask for a restart, or claim a stop. */
+    if (!c->is_ending) {
+        c->exit_status = status == CAIRN_EXIT_AGAIN || status == CAIRN_EXIT_STOPPED ? CAIRN_EXIT_FAILURE : status;
+    }
+    c->is_ending = true;
+}
+
+void ending_declare(companion *c, const cairn_ending *ending)
+{
+    if (!c->is_ending) {
+        c->ending = *ending;
+    }
+    ending_join(c, ending->status);
+}
+
+void ending_write(const companion *c)
+{
+    if (c->ending.text[0] == '\0') {
+        return;
+    }
+    const cairn_status status = cairn_ending_write(c->process->dir, c->process->launch, &c->ending, NULL);
+
+    /* `cairn run` reports a DIR that is gone. With status 0 it reports only that the run is
+     * done. */
+    if ((status != CAIRN_OK && status != CAIRN_E_NOT_FOUND) || c->ending.status == 0) {
+        fprintf(stderr, "cairn: %s\n", c->ending.text);
+    }
+}
+
+/* A rank that was taken for dead may see its program fail, since the journal refuses its calls. It
+ * must not end the run, and it passes no barrier. Without spares there is no such rank, so nothing
+ * that happens to the others can undo the ending. */
+cairn_status ending_confirm(companion *c)
+{
+    cairn_process *const p = c->process;
+    const double deadline = p->deadline;
+    cairn_error error;
+
+    if (cairn_streams_sync(c->streams, &error) != CAIRN_OK && c->exit_status != cairn_exit_code(error.status)) {
+        fprintf(stderr, "cairn: the last output of rank %u may be lost: %s\n", c->rank, error.text);
+    }
+    if (!p->recover) {
+        ending_write(c);
+    }
+    (void)cairn_set_deadline(p, ENDING_SECONDS);
+    const cairn_status status = cairn_barrier(p);
+    if (status == CAIRN_OK && p->recover) {
+        ending_write(c);
+    } else if (status != CAIRN_OK) {
+        (void)cairn_set_deadline(p, deadline);
+    }
+    return status;
+}
+
+cairn_ending ending_of_refusal(const companion *c, const cairn_error *cause)
+{
+    const int status = cairn_exit_code(cause->status);
+    cairn_ending ending = {.status = status == CAIRN_EXIT_FAILURE || status == CAIRN_EXIT_AGAIN ? CAIRN_EXIT_NO_SNAPSHOT
+                                                                                                : status};
+    char host[CAIRN_HOST_NAME_BYTES];
+
+    (void)snprintf(ending.text, sizeof ending.text,
+                   "snapshot %" PRIu64
+                   " cannot be resumed (rank %u on %s): %s. It is kept; to discard it: --start-over",
+                   c->snapshot, c->rank, cairn_host_name(host), cause->text);
+    return ending;
+}
+
+/* By the program's signal, which mpirun and `cairn run` then report. */
+__attribute__((noreturn)) static void die_of(int signal)
+{
+    const struct sigaction standard = {.sa_handler = SIG_DFL};
+    sigset_t only;
+
+    (void)prctl(PR_SET_DUMPABLE, 0); /* the core file is the program's */
+    (void)sigemptyset(&only);
+    (void)sigaddset(&only, signal);
+    if (signal != SIGSTOP && sigaction(signal, &standard, NULL) == 0 &&
+        pthread_sigmask(SIG_UNBLOCK, &only, NULL) == 0) {
+        (void)raise(signal);
+    }
+    (void)raise(SIGKILL);
+    _exit(CAIRN_EXIT_AGAIN);
+}
+
+void ending_die(companion *c)
+{
+    const int signal = c->program.signal;
+    cairn_ending ending = {.status = SIGNAL_STATUS + signal, .is_own = true};
+
+    (void)program_end(c, NULL); /* its last words on standard error may tell why */
+    obstacles_flush_warning(c);
+    if (!crash_is_signal(signal) && c->process->recover && c->program.state == PROGRAM_KILLED &&
+        crash_count(c) >= CRASH_KILLS_MAX) {
+        ending = (cairn_ending){.status = CAIRN_EXIT_GAVE_UP};
+        (void)snprintf(ending.text, sizeof ending.text,
+                       "rank %u was killed (signal %d, %s); that is %d deaths without a new snapshot, so giving up%s. "
+                       "`cairn resume` resumes the run",
+                       c->rank, signal, strsignal(signal), CRASH_KILLS_MAX,
+                       signal == SIGKILL ? " (is there enough memory?)" : "");
+        ending_declare(c, &ending);
+        return;
+    }
+    if (crash_is_signal(signal) && crash_count(c) > 1) {
+        (void)snprintf(ending.text, sizeof ending.text,
+                       "rank %u crashed (signal %d, %s) at the same place as before the rollback: the program's own "
+                       "failure, not restarted",
+                       c->rank, signal, strsignal(signal));
+        ending_declare(c, &ending);
+        return;
+    }
+    /* Beside spares, `cairn run` does not learn the cause. */
+    if (signal == SIGSTOP) {
+        fprintf(stderr, "cairn: rank %u: the program is frozen, and counts as lost\n", c->rank);
+    } else if (c->process->recover) {
+        fprintf(stderr, "cairn: rank %u: the program %s (signal %d, %s)\n", c->rank,
+                crash_is_signal(signal) ? "crashed" : "was killed", signal, strsignal(signal));
+    }
+    die_of(signal);
+}
+
+void ending_abort(companion *c)
+{
+    (void)program_end(c, NULL);
+    cairn_enter(c->process);
+    cairn_end_all(c->process, c->is_ending ? c->exit_status : CAIRN_EXIT_AGAIN);
+}

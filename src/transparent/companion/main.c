@@ -1,0 +1,277 @@
+/* The companion from its start to its exit. */
+#include "transparent/companion/companion.h"
+
+#include "foundation/base/parse.h"
+#include "foundation/os/proc.h"
+#include "foundation/rundir/config.h"
+#include "foundation/rundir/paths.h"
+#include "rank/membership/stacks.h"
+#include "transparent/companion/cores.h"
+#include "transparent/image/host/files.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/timerfd.h>
+#include <unistd.h>
+
+#define TEMPORARY_MIB   64
+#define FOREVER_SECONDS 1e9 /* a program may compute, and files may be rolled back, for any time */
+
+/* MPI_Init adds to the environment. The strings stay. Returns NULL without memory. */
+static const char *const *copy_environment(void)
+{
+    size_t count = 0;
+
+    while (environ[count] != NULL) {
+        count++;
+    }
+    const char **copy = calloc(count + 1, sizeof *copy);
+    for (size_t i = 0; copy != NULL && i < count; i++) {
+        copy[i] = environ[i];
+    }
+    return copy;
+}
+
+static cairn_status find_directories(companion *c, char journal[CAIRN_PATH_BYTES], cairn_error *error)
+{
+    const cairn_process *const p = c->process;
+    char self[CAIRN_PATH_BYTES];
+
+    if (!cairn_proc_program(0, self)) {
+        return cairn_fail(error, CAIRN_E_IO, "the path of cairn-companion is unknown: is /proc mounted?");
+    }
+    (void)cairn_path_parent(c->tools, self);
+    const cairn_status status = cairn_rundir_of_run(c->mapped, p->dir, p->run, RUNDIR_MAPPED, error);
+    return status == CAIRN_OK ? cairn_rundir_of_run(journal, p->dir, p->run, RUNDIR_JOURNAL, error) : status;
+}
+
+static cairn_status maximum(void *context, uint64_t *values, size_t count, cairn_error *error)
+{
+    companion *const c = context;
+
+    c->collective = cairn_allreduce(c->process, values, values, count, CAIRN_U64, CAIRN_MAX);
+    return c->collective == CAIRN_OK ? CAIRN_OK : cairn_fail(error, c->collective, "%s", cairn_error_text(c->process));
+}
+
+static void warn(void *context, const char *text)
+{
+    obstacles_warn(context, text);
+}
+
+/* A program may have any environment, so its ancestors are examined too. A process that has ended
+ * meanwhile is no obstacle. */
+static bool is_of_job(void *context, pid_t process)
+{
+    char run[CAIRN_PATH_BYTES] = "";
+
+    (void)context;
+    (void)cairn_proc_getenv(getpid(), cairn_config_name(CONFIG_RUN), run, sizeof run);
+    while (process > 0 && !cairn_proc_has_env(process, cairn_config_name(CONFIG_RUN), run)) {
+        char *status = cairn_proc_read(process, "status", NULL);
+        const char *parent = status != NULL ? strstr(status, "\nPPid:") : NULL;
+
+        process = parent != NULL ? (pid_t)cairn_leading_u64(parent + strlen("\nPPid:"), 0) : -1;
+        free(status);
+    }
+    return process != 0;
+}
+
+static bool is_restored(void *context, const char *path)
+{
+    return cairn_journal_restores(((companion *)context)->journal, path);
+}
+
+static cairn_status open_parts(companion *c, cairn_error *error)
+{
+    char journal[CAIRN_PATH_BYTES];
+    cairn_status status = find_directories(c, journal, error);
+
+    if (status == CAIRN_OK && (status = capture_protect(c)) != CAIRN_OK) {
+        (void)cairn_fail(error, status, "%s", cairn_error_text(c->process));
+    }
+    if (status == CAIRN_OK) {
+        status = fence_await(c, error);
+    }
+    if (status == CAIRN_OK) {
+        status = cairn_relay_open(&c->relay, c->process, error);
+    }
+    if (status == CAIRN_OK) {
+        status = cairn_streams_open(&c->streams, c->process, error);
+    }
+    if (status == CAIRN_OK) {
+        status = cairn_windows_open(&c->windows, c->process, error);
+    }
+    if (status == CAIRN_OK && (c->hold.timer = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC)) < 0) {
+        status = cairn_fail(error, CAIRN_E_IO, "timerfd: %s", strerror(errno));
+    }
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    const cairn_journal_options options = {
+        .directory = journal,
+        .tools = c->tools,
+        .rank = c->rank,
+        .ranks = c->count,
+        .clock = cairn_relay_clock(c->relay),
+        .maximum = maximum,
+        .warn = warn,
+        .is_of_job = is_of_job,
+        .saves_temporary = true,
+        .temporary_bytes = (uint64_t)(cairn_config_number(CONFIG_TEMPORARY_SIZE, TEMPORARY_MIB) * (1 << 20)),
+        .context = c};
+    cairn_files_trust(is_restored, c);
+    return cairn_journal_open(&c->journal, &options, error);
+}
+
+/* Something has failed on this rank, and the others may not know. After a rollback in place, a
+ * relaunch may still help. */
+__attribute__((noreturn)) static void fail(companion *c, const cairn_error *cause)
+{
+    cairn_ending ending = {.status = cairn_exit_code(cause->status)};
+
+    (void)snprintf(ending.text, sizeof ending.text, "rank %u: %s", c->rank, cause->text);
+    if (ending.status == CAIRN_EXIT_AGAIN || c->is_replacement || (c->has_run && c->process->recover)) {
+        fprintf(stderr, "cairn: %s\n", ending.text);
+    } else {
+        ending_declare(c, &ending);
+        ending_write(c);
+    }
+    ending_abort(c);
+}
+
+static cairn_error error_of(const companion *c, cairn_status status)
+{
+    const cairn_error *const last = &c->process->error;
+    cairn_error error;
+
+    (void)cairn_fail(&error, status, "%s",
+                     last->status == status && last->text[0] != '\0' ? last->text : cairn_status_text(status));
+    return error;
+}
+
+/* Takes the result of cairn_restore or cairn_recover. */
+static cairn_status take_snapshot(companion *c, cairn_status status, const cairn_restored *restored)
+{
+    cairn_error error;
+
+    c->snapshot = status == CAIRN_OK && restored->restored ? restored->number : 0;
+    if (c->refusal.status != CAIRN_OK) {
+        (void)cairn_fail(&error, c->refusal.status == CAIRN_E_MISMATCH ? CAIRN_E_CORRUPT : c->refusal.status,
+                         "the snapshot cannot be resumed: %.400s. It is kept; to discard it: --start-over",
+                         c->refusal.text);
+        fail(c, &error);
+    }
+    if (status == CAIRN_E_MISMATCH) {
+        error = error_of(c, status);
+        error.status = CAIRN_E_CORRUPT; /* for its exit status */
+        fail(c, &error);
+    }
+    return status;
+}
+
+/* Returns when the program is gone, and is not to be restored in this launch. */
+static cairn_status run(companion *c)
+{
+    cairn_restored restored = {0};
+    cairn_status status = take_snapshot(c, cairn_restore(c->process, &restored), &restored);
+
+    while (status == CAIRN_OK) {
+        status = begin_program(c);
+        if (status == CAIRN_OK && !c->is_ending) {
+            status = serve_program(c);
+        }
+        (void)program_end(c, NULL); /* output that is lost here is printed again after a rollback */
+        cairn_journal_unwatch(c->journal);
+        obstacles_flush_warning(c);
+        if (status == CAIRN_OK && c->is_ending) {
+            status = ending_confirm(c);
+        }
+        if (status != CAIRN_OK) { /* what has ended the run will happen again after the rollback */
+            c->is_ending = false;
+            c->ending = (cairn_ending){0};
+        }
+        if (status != CAIRN_E_ROLLBACK) {
+            break;
+        }
+        status = take_snapshot(c, cairn_recover(c->process, &restored), &restored);
+    }
+    return status;
+}
+
+static int leave(companion *c, cairn_status status)
+{
+    cairn_error error = error_of(c, status);
+
+    if (status != CAIRN_OK && status != CAIRN_E_STOPPED) {
+        fail(c, &error);
+    }
+    /* A finished run loses its journal, so the program's files must be durable by then. */
+    if (status == CAIRN_OK && !c->is_ending && cairn_journal_sync(c->journal, &error) != CAIRN_OK) {
+        fail(c, &error);
+    }
+    if (!c->is_ending) {
+        return cairn_leave(c->process, status, NULL);
+    }
+    cairn_enter(c->process);
+    cairn_set_stopped(c->process); /* the run is unfinished, so snapshots on the hosts stay too */
+    cairn_exit_call(c->process);
+    if (cairn_finalize(c->process) != CAIRN_OK) {
+        ending_abort(c);
+    }
+    return c->exit_status;
+}
+
+/* It is never freed, since Cairn's threads may use it until the exit. Returns NULL without
+ * memory. */
+static companion *new_companion(char **command)
+{
+    companion *c = calloc(1, sizeof *c);
+
+    if (c == NULL || (c->environment = copy_environment()) == NULL) {
+        free(c);
+        return NULL;
+    }
+    (void)pthread_mutex_init(&c->warning_mutex, NULL);
+    (void)pthread_mutex_init(&c->files_mutex, NULL);
+    c->argv = (const char *const *)command;
+    c->timer_slack = (unsigned long)prctl(PR_GET_TIMERSLACK);
+    c->is_shielded = cairn_config_is_set(CONFIG_TERM);
+    return c;
+}
+
+int main(int argc, char **argv)
+{
+    static companion *c;
+    cairn_error error;
+
+    if (argc < 2 || !cairn_config_is_set(CONFIG_RUN) || !cairn_config_is_set(CONFIG_DIR)) {
+        fprintf(stderr, "cairn: cairn-companion is started by `cairn run --transparent -- PROGRAM ARGS...`\n");
+        return CAIRN_EXIT_JOB_USAGE;
+    }
+    argc--; /* snapshots and traces name the program */
+    argv++;
+    if ((c = new_companion(argv)) == NULL) {
+        fprintf(stderr, "cairn: out of memory\n");
+        return CAIRN_EXIT_FAILURE;
+    }
+    cairn_stacks_delegate();
+    const cairn_status status = cairn_init(&c->process, &argc, &argv);
+    if (status != CAIRN_OK) {
+        return cairn_exit_code(status);
+    }
+    cairn_enter(c->process);
+    c->rank = cairn_id(c->process);
+    c->count = cairn_count(c->process);
+    c->is_replacement = c->process->fatal == CAIRN_E_ROLLBACK;
+    cairn_exit_call(c->process);
+    if (!cairn_config_is_set(CONFIG_WAIT_TIMEOUT)) {
+        (void)cairn_set_deadline(c->process, FOREVER_SECONDS);
+    }
+    cores_take_over(c);
+    if (open_parts(c, &error) != CAIRN_OK) {
+        fail(c, &error);
+    }
+    return leave(c, run(c));
+}

@@ -1,0 +1,187 @@
+/* Rank 0 reports what keeps snapshots from being taken: once, however many ranks and attempts meet
+ * it. A lasting obstacle is reported at once. A temporary one is reported if it stays, and so is
+ * any that comes after an earlier report, since a program may open a socket in every step.
+ * `cairn status` shows each obstacle for as long as it lasts. */
+#include "transparent/companion/look.h"
+
+#include "foundation/base/array.h"
+#include "foundation/base/checksum.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#define TEMPORARY_SECONDS 10.0
+
+static uint64_t newest_snapshot(const companion *c)
+{
+    cairn_snapshot_stats stats;
+
+    cairn_snapshot_get_stats(c->process, &stats);
+    return stats.last;
+}
+
+static void publish(const companion *c, uint32_t rank, const char *cause)
+{
+    char text[WARNING_BYTES] = "";
+
+    if (cause != NULL) {
+        (void)snprintf(text, sizeof text, "rank %u cannot be saved: %s", rank, cause);
+    }
+    cairn_obstacle_write(c->process->dir, c->process->launch, text);
+}
+
+static void note_commit(companion *c, uint64_t newest)
+{
+    obstacle_log *const log = &c->obstacles;
+
+    if (log->since <= 0 || newest <= log->attempt) {
+        return;
+    }
+    publish(c, 0, NULL);
+    if (log->is_reported) {
+        fprintf(stderr, "cairn: snapshots are taken again: snapshot %" PRIu64 " is committed\n", newest);
+    }
+    log->attempt = 0;
+    log->since = 0;
+    log->is_reported = false;
+    log->is_reported_as_lasting = false;
+}
+
+void obstacles_review(companion *c)
+{
+    const uint64_t newest = newest_snapshot(c);
+
+    cairn_enter(c->process);
+    note_commit(c, newest);
+    cairn_exit_call(c->process);
+}
+
+static void report(const cairn_refusal *found)
+{
+    char then[64] = "starts from the beginning";
+
+    if (found->newest > 0) {
+        (void)snprintf(then, sizeof then, "resumes from snapshot %" PRIu64, found->newest);
+    }
+    fprintf(stderr,
+            "cairn: rank %u cannot be saved: %s. While that lasts, the program runs on without snapshots; after a "
+            "failure it %s\n",
+            found->rank, found->cause.text, then);
+}
+
+void obstacles_add(void *context, const cairn_refusal *found)
+{
+    companion *const c = context;
+    obstacle_log *const log = &c->obstacles;
+    const bool is_lasting = found->cause.status != CAIRN_E_AGAIN;
+    const double now = cairn_monotonic();
+
+    note_commit(c, found->newest);
+    if (found->attempt < found->newest) {
+        return;
+    }
+    log->since = log->since > 0 ? log->since : now;
+    log->attempt = found->attempt;
+    if (is_lasting || now - log->since > TEMPORARY_SECONDS) {
+        publish(c, found->rank, found->cause.text);
+    }
+    if (log->is_reported_as_lasting || (log->is_reported && !is_lasting)) {
+        return;
+    }
+    if ((is_lasting && (!log->was_ever_reported || found->is_last)) || now - log->since > TEMPORARY_SECONDS) {
+        report(found);
+        log->is_reported = true;
+        log->is_reported_as_lasting = is_lasting;
+        log->was_ever_reported = log->was_ever_reported || is_lasting;
+    }
+}
+
+void obstacles_add_found(companion *c, uint32_t rank, const char *cause)
+{
+    obstacle_log *const log = &c->obstacles;
+    cairn_refusal found = {.rank = rank, .newest = newest_snapshot(c)};
+
+    (void)cairn_fail(&found.cause, CAIRN_E_STATE, "%s", cause);
+    cairn_enter(c->process);
+    note_commit(c, found.newest);
+    log->since = log->since > 0 ? log->since : cairn_monotonic();
+    log->attempt = log->attempt > found.newest ? log->attempt : found.newest;
+    publish(c, rank, cause);
+    if (!log->is_reported_as_lasting) {
+        report(&found);
+        log->is_reported = log->is_reported_as_lasting = log->was_ever_reported = true;
+    }
+    cairn_exit_call(c->process);
+}
+
+void obstacles_withdraw(companion *c)
+{
+    cairn_enter(c->process);
+    publish(c, 0, NULL);
+    cairn_exit_call(c->process);
+}
+
+/* ---------------------------------------------------------------- warnings */
+
+/* Call it under the mutex, if there is a warning. */
+static void remove_oldest(companion *c, char text[WARNING_BYTES])
+{
+    memcpy(text, c->warnings[0], WARNING_BYTES);
+    memmove(c->warnings[0], c->warnings[1], --c->warning_count * WARNING_BYTES);
+}
+
+void obstacles_warn(companion *c, const char *text)
+{
+    char oldest[WARNING_BYTES];
+    bool is_kept = false;
+
+    (void)pthread_mutex_lock(&c->warning_mutex);
+    for (size_t i = 0; i < c->warning_count; i++) {
+        is_kept = is_kept || strncmp(c->warnings[i], text, WARNING_BYTES - 1) == 0;
+    }
+    if (!is_kept && c->warning_count == WARNINGS_KEPT) {
+        remove_oldest(c, oldest);
+        fprintf(stderr, "cairn: %s\n", oldest);
+    }
+    if (!is_kept) {
+        (void)snprintf(c->warnings[c->warning_count++], WARNING_BYTES, "%s", text);
+    }
+    (void)pthread_mutex_unlock(&c->warning_mutex);
+}
+
+bool obstacles_take_warning(companion *c, char text[WARNING_BYTES])
+{
+    (void)pthread_mutex_lock(&c->warning_mutex);
+    const bool exists = c->warning_count > 0;
+    if (exists) {
+        remove_oldest(c, text);
+    }
+    (void)pthread_mutex_unlock(&c->warning_mutex);
+    return exists;
+}
+
+void obstacles_flush_warning(companion *c)
+{
+    char text[WARNING_BYTES];
+
+    while (obstacles_take_warning(c, text)) {
+        fprintf(stderr, "cairn: %s\n", text);
+    }
+}
+
+void obstacles_add_warning(companion *c, const char *text)
+{
+    obstacle_log *const log = &c->obstacles;
+    const uint64_t newest = newest_snapshot(c);
+    const uint64_t digest = cairn_digest_of(text, strlen(text)).low;
+
+    log->printed_count = newest == log->warned_at ? log->printed_count : 0;
+    log->warned_at = newest;
+    for (size_t i = 0; i < log->printed_count && i < CAIRN_COUNT_OF(log->printed); i++) {
+        if (log->printed[i] == digest) {
+            return;
+        }
+    }
+    log->printed[log->printed_count++ % CAIRN_COUNT_OF(log->printed)] = digest;
+    fprintf(stderr, "cairn: %s\n", text);
+}

@@ -1,0 +1,341 @@
+/* The program's process tree: starting it, and what its end means. */
+#include "transparent/companion/companion.h"
+
+#include "foundation/base/array.h"
+#include "foundation/base/checksum.h"
+#include "foundation/os/proc.h"
+#include "foundation/os/rank/descendants.h"
+#include "foundation/os/rank/request_signals.h"
+#include "foundation/rundir/config.h"
+#include "foundation/rundir/paths.h"
+
+#include <errno.h>
+#include <math.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#define SIGNAL_STATUS  128 /* as in a shell, plus the signal's number */
+#define STATUS_MASK    0xff
+#define FROZEN_SECONDS 2.0
+#define MISSED_SECONDS 1.0 /* for the tree to tell how the MPI process has ended */
+
+/* ---------------------------------------------------------------- starting and saving */
+
+/* Returns false without memory. The caller frees the items. */
+static bool list_externals(const companion *c, cairn_tree_externals *all)
+{
+    const cairn_tree_external windows = cairn_windows_external(c->windows);
+    const cairn_tree_externals parts[] = {c->program.streams, cairn_relay_externals(c->relay), {&windows, 1}};
+    cairn_tree_external *items = NULL;
+    size_t count = 0;
+
+    for (size_t i = 0; i < CAIRN_COUNT_OF(parts); i++) {
+        if (!CAIRN_RESIZE(items, count + parts[i].count + 1)) {
+            free(items);
+            return false;
+        }
+        for (size_t k = 0; k < parts[i].count; k++) {
+            items[count++] = parts[i].items[k];
+        }
+    }
+    *all = (cairn_tree_externals){.items = items, .count = count};
+    return true;
+}
+
+static void free_externals(cairn_tree_externals all)
+{
+    free((void *)(uintptr_t)all.items);
+}
+
+static int before_exec(void *context)
+{
+    const companion *const c = context;
+
+    (void)prctl(PR_SET_TIMERSLACK, c->timer_slack); /* cairn_init has shortened it */
+    return cairn_journal_attach(c->journal);
+}
+
+static void warn(void *context, const char *text)
+{
+    obstacles_warn(context, text);
+}
+
+/* Multiples of the golden ratio keep neighbouring ranks far apart. The snapshot's number keeps a
+ * rank from the ids that it had after its last restore, and the run's id from those of other runs
+ * on its host, such as the tasks of a job array. */
+static double id_position(const companion *c)
+{
+    const char *const run = c->process->run;
+    const double of_run = (uint32_t)cairn_digest_of(run, strlen(run)).low / (double)UINT32_MAX;
+
+    return fmod((0.6180339887 * c->rank) + (0.4142135624 * (double)c->snapshot) + of_run, 1);
+}
+
+static cairn_tree_options options_of(companion *c)
+{
+    return (cairn_tree_options){.tools = c->tools,
+                                .files = c->mapped,
+                                .shielded = c->is_shielded,
+                                .before_exec = before_exec,
+                                .context = c,
+                                .translates_ids = cairn_config_number(CONFIG_PID_NAMESPACE, 1) == 0,
+                                .id_position = id_position(c),
+                                .ignores_cpu_features = cairn_config_flag(CONFIG_IGNORE_CPU_FEATURES),
+                                .warn = warn};
+}
+
+cairn_status program_check(companion *c, cairn_error *error)
+{
+    const cairn_tree_options options = options_of(c);
+
+    return c->snapshot == 0 || c->saved.state != PROGRAM_RUNS
+               ? CAIRN_OK
+               : cairn_tree_check(&options, c->image, c->image_bytes, error);
+}
+
+static cairn_status start(companion *c, const cairn_tree_options *options, cairn_error *error)
+{
+    char **environment = cairn_relay_environment(c->relay, c->environment, c->tools);
+
+    if (environment == NULL) {
+        return cairn_fail(error, CAIRN_E_NOMEM, "no memory for the program's environment");
+    }
+    const cairn_status status =
+        cairn_tree_start(&c->program.tree, options, c->argv, (const char *const *)environment, error);
+    free(environment);
+    return status;
+}
+
+cairn_status program_launch(companion *c, cairn_error *error)
+{
+    program *const own = &c->program;
+    cairn_tree_options options = options_of(c);
+    char system_v[CAIRN_PATH_BYTES];
+    char journal[CAIRN_PATH_BYTES];
+
+    c->committed_age_ms = c->saved.age_ms;
+    own->state = c->saved.state;
+    own->has_exited = own->state != PROGRAM_RUNS;
+    own->child_signal = 0;
+    own->missed_at = 0;
+    own->frozen_samples = 0;
+    own->born_at = cairn_monotonic() - 1e-3 * (double)c->saved.age_ms;
+    own->memory = c->image_bytes;
+
+    cairn_status status = cairn_streams_begin(c->streams, &own->streams, error);
+    if (status == CAIRN_OK) {
+        status = cairn_journal_watch(c->journal, error);
+    }
+    if (status != CAIRN_OK || own->state != PROGRAM_RUNS) {
+        return status;
+    }
+    if (!list_externals(c, &options.externals)) {
+        return cairn_fail(error, CAIRN_E_NOMEM, "no memory for the program's descriptors");
+    }
+    (void)cairn_rundir_child(system_v, cairn_path_parent(system_v, c->mapped), RUNDIR_SYSTEM_V, c->rank, NULL);
+    options.system_v = system_v;
+    (void)cairn_rundir_of_run(journal, c->process->dir, c->process->run, RUNDIR_JOURNAL, NULL);
+    options.journal = journal;
+    status = c->snapshot == 0 ? start(c, &options, error)
+                              : cairn_tree_restore(&own->tree, &options, c->image, c->image_bytes, error);
+    free_externals(options.externals);
+    if (status == CAIRN_OK) {
+        cairn_relay_watch(c->relay, own->tree);
+        fence_publish(c);
+    }
+    return status;
+}
+
+cairn_status program_capture(companion *c, cairn_tree_reserve reserve, void *context, cairn_error *error)
+{
+    cairn_tree_externals externals;
+
+    if (!list_externals(c, &externals)) {
+        return cairn_fail(error, CAIRN_E_NOMEM, "no memory for the program's descriptors");
+    }
+    const cairn_status status = cairn_tree_capture(c->program.tree, externals, reserve, context, error);
+    free_externals(externals);
+    return status;
+}
+
+cairn_status program_end(companion *c, cairn_error *error)
+{
+    const bool had_tree = c->program.tree != NULL;
+
+    if (had_tree) {
+        cairn_relay_watch(c->relay, NULL);
+    }
+    cairn_tree_free(c->program.tree);
+    c->program.tree = NULL;
+    c->program.memory = 0;
+    c->is_stopped_for_it = false;
+    return had_tree ? cairn_streams_drain(c->streams, error) : CAIRN_OK;
+}
+
+/* ---------------------------------------------------------------- its processes */
+
+static pid_t *list_processes(const companion *c, size_t *count)
+{
+    *count = 0;
+    return c->program.tree == NULL ? NULL : cairn_descendants(cairn_tree_keeper(c->program.tree), count);
+}
+
+bool program_has_writers(const companion *c)
+{
+    const cairn_tree_externals streams = c->program.streams;
+    size_t count = 0;
+    pid_t *pids = list_processes(c, &count);
+    bool found = false;
+
+    for (size_t i = 0; i < count && !found; i++) {
+        for (size_t k = 0; k < streams.count && !found; k++) {
+            found = streams.items[k].id != STDIN_FILENO && cairn_proc_shares_file(pids[i], streams.items[k].fd);
+        }
+    }
+    free(pids);
+    return found;
+}
+
+static program_state killed(program *own, int signal)
+{
+    own->signal = signal;
+    return PROGRAM_KILLED;
+}
+
+/* Samples are counted, not seconds: the time for which the whole job is suspended does not
+ * count. */
+void program_sample(companion *c)
+{
+    program *const own = &c->program;
+    size_t count = 0;
+    pid_t *pids = list_processes(c, &count);
+    size_t memory = 0;
+    bool is_frozen = false;
+
+    for (size_t i = 0; i < count; i++) {
+        cairn_proc_stat stat;
+
+        memory += cairn_proc_private_bytes(pids[i]);
+        is_frozen = is_frozen || (cairn_proc_read_stat(pids[i], pids[i], &stat) == CAIRN_OK && stat.state == 'T');
+    }
+    free(pids);
+    own->memory = memory;
+    own->frozen_samples = is_frozen ? own->frozen_samples + 1 : 0;
+    if (c->process->recover && own->state == PROGRAM_RUNS &&
+        own->frozen_samples > cairn_config_number(CONFIG_LOST_AFTER, 0) + FROZEN_SECONDS) {
+        own->state = killed(own, SIGSTOP);
+    }
+}
+
+/* ---------------------------------------------------------------- its end */
+
+static program_state failed(companion *c, int status, const char *what, const int *number)
+{
+    cairn_ending *const failure = &c->program.failure;
+    char value[16] = "";
+
+    if (number != NULL) {
+        (void)snprintf(value, sizeof value, " %d", *number);
+    }
+    /* The error code 256 is no success. */
+    failure->status = status != 0 && (status & STATUS_MASK) == 0 ? CAIRN_EXIT_FAILURE : status & STATUS_MASK;
+    failure->is_own = true;
+    (void)snprintf(failure->text, sizeof failure->text, "rank %u %s%s: the program's own %s, not restarted", c->rank,
+                   what, value, failure->status == 0 ? "decision" : "failure");
+    return PROGRAM_FAILED;
+}
+
+/* A script may continue after one of its commands has died, and end with any status. A command that
+ * was killed counts always. One that has crashed counts if the job needs it, or if the script
+ * passes the crash on; otherwise the script has dealt with it. */
+static bool has_lost_process(program *own, const cairn_relay_report *report, int exit_status, int *signal)
+{
+    cairn_tree_death death;
+
+    while (cairn_tree_take_death(own->tree, &death)) {
+        own->child_signal = death.signal;
+        if (death.is_by_cut || !crash_is_signal(death.signal)) {
+            *signal = death.is_by_cut ? SIGKILL : death.signal; /* it is no crash of the program's */
+            return true;
+        }
+    }
+    *signal = own->child_signal;
+    return *signal != 0 && (exit_status == SIGNAL_STATUS + *signal || report->phase == CAIRN_RELAY_DIED ||
+                            (own->has_exited && report->phase == CAIRN_RELAY_INITIALIZED));
+}
+
+/* The MPI process is gone, and neither called exit nor is known to have got a signal. */
+static bool has_missed_process(program *own, int exit_status, int *signal)
+{
+    const double now = cairn_monotonic();
+
+    own->missed_at = own->missed_at > 0 ? own->missed_at : now;
+    *signal = exit_status > SIGNAL_STATUS && exit_status - SIGNAL_STATUS < NSIG ? exit_status - SIGNAL_STATUS : SIGKILL;
+    return own->has_exited ? exit_status > SIGNAL_STATUS : now > own->missed_at + MISSED_SECONDS;
+}
+
+/* A program that the tree cannot shield may have obeyed the batch system, and left its work
+ * undone. */
+static bool may_have_obeyed(const companion *c)
+{
+    return c->is_shielded && (cairn_signal_has_arrived(SIGTERM) || cairn_signal_has_arrived(SIGUSR2));
+}
+
+static program_state judge(companion *c)
+{
+    program *const own = &c->program;
+    int wait_status = 0;
+    int signal = 0;
+
+    own->has_exited = cairn_tree_has_ended(own->tree, &wait_status);
+    const int exit_status = own->has_exited && WIFEXITED(wait_status) ? WEXITSTATUS(wait_status) : -1;
+    /* As under mpirun, a rank lasts as long as its output. The report is final only after that. */
+    const bool lingers = exit_status == 0 && program_has_writers(c);
+    const cairn_relay_report report = cairn_relay_get_report(c->relay);
+
+    if (cairn_tree_refusal(own->tree) != NULL) { /* at once: a script may ignore the exit status */
+        own->failure = (cairn_ending){.status = CAIRN_EXIT_USAGE};
+        (void)snprintf(own->failure.text, sizeof own->failure.text, "%s", cairn_tree_refusal(own->tree));
+        return PROGRAM_FAILED;
+    }
+    if (cairn_tree_has_library_failed(own->tree) && (own->has_exited || report.phase == CAIRN_RELAY_ABORTED)) {
+        own->failure = (cairn_ending){.status = CAIRN_EXIT_FAILURE};
+        (void)snprintf(own->failure.text, sizeof own->failure.text,
+                       "Cairn's MPI library has failed in rank %u, and says why above: not restarted", c->rank);
+        return PROGRAM_FAILED;
+    }
+    if (report.phase == CAIRN_RELAY_ABORTED) {
+        return failed(c, report.abort_status, "called MPI_Abort with error code", &report.abort_status);
+    }
+    if (has_lost_process(own, &report, exit_status, &signal) ||
+        (report.phase == CAIRN_RELAY_DIED && has_missed_process(own, exit_status, &signal))) {
+        return killed(own, signal);
+    }
+    if (!own->has_exited || lingers) {
+        return lingers ? PROGRAM_LINGERS : PROGRAM_RUNS;
+    }
+    if (exit_status < 0 || may_have_obeyed(c)) {
+        return killed(own, exit_status < 0 ? WTERMSIG(wait_status) : SIGTERM);
+    }
+    if (exit_status > 0) {
+        return failed(c, exit_status, "ended with exit status", &exit_status);
+    }
+    if (report.phase != CAIRN_RELAY_NO_MPI && report.phase != CAIRN_RELAY_FINALIZED) {
+        return failed(c, CAIRN_EXIT_FAILURE, "exited without calling MPI_Finalize", NULL);
+    }
+    return report.phase == CAIRN_RELAY_NO_MPI ? PROGRAM_DONE_WITHOUT_MPI : PROGRAM_DONE;
+}
+
+program_state program_observe(companion *c)
+{
+    program *const own = &c->program;
+
+    if (own->tree != NULL && (own->state == PROGRAM_RUNS || own->state == PROGRAM_LINGERS)) {
+        own->state = judge(c);
+    }
+    return own->state;
+}

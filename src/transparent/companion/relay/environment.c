@@ -1,0 +1,156 @@
+/* The program's environment is the companion's, without what belongs to the launch. The numbers of
+ * ranks that programs and wrapper scripts read are those of the job, which has no spares. */
+#include "transparent/companion/relay/parts.h"
+
+#include "foundation/base/array.h"
+#include "foundation/base/text.h"
+#include "foundation/rundir/config.h"
+
+#define PRELOAD "LD_PRELOAD="
+#define LIBRARY "libcairn-remote.so"
+/* A program that has lost the library would start Open MPI without a launcher, and each rank would
+ * do the whole job alone. With this its MPI_Init fails, and prints the value. No script sets that
+ * variable. */
+#define GUARD_NAME "OMPI_MCA_allocator="
+#define GUARD      GUARD_NAME "LD_PRELOAD_must_keep_" LIBRARY
+#define NO_DAEMON  "OMPI_MCA_ess_singleton_isolated=1" /* one would swallow that message */
+
+/* The lone Open MPI would connect to the launcher by these. */
+static const char *const hidden[] = {
+    "PMIX_",
+    "PMI_",
+    "PRTE_",
+    "ORTE_",
+    "OMPI_MCA_ess",
+    "OMPI_MCA_orte_",
+    "OMPI_MCA_pmix",
+    "OMPI_MCA_prte",
+    "OMPI_MCA_initial_wdir=",
+    "OMPI_MCA_num_procs=",
+    "OMPI_MCA_shmem_RUNTIME_QUERY_hint=",
+    "OMPI_APP_CTX_NUM_PROCS=",
+    "OMPI_ARGV=",
+    "OMPI_COMMAND=",
+    "OMPI_FILE_LOCATION=",
+    "OMPI_FIRST_RANKS=",
+    "OMPI_NUM_APP_CTX=",
+    "OMPI_PARENT_PORT=",
+};
+
+typedef enum number { RANK, SIZE, LOCAL_RANK, LOCAL_SIZE } number;
+
+/* Those of Open MPI are always set, the others are corrected. */
+static const struct {
+    const char *prefix;
+    number value;
+    bool is_always_set;
+} numbered[] = {
+    {"OMPI_COMM_WORLD_RANK=", RANK, true},
+    {"OMPI_COMM_WORLD_SIZE=", SIZE, true},
+    {"OMPI_COMM_WORLD_LOCAL_RANK=", LOCAL_RANK, true},
+    {"OMPI_COMM_WORLD_LOCAL_SIZE=", LOCAL_SIZE, true},
+    {"OMPI_COMM_WORLD_NODE_RANK=", LOCAL_RANK, true},
+    {"OMPI_UNIVERSE_SIZE=", SIZE, false},
+    {"OMPI_WORLD_SIZE=", SIZE, false},
+    {"OMPI_WORLD_LOCAL_SIZE=", LOCAL_SIZE, false},
+    {"SLURM_PROCID=", RANK, false},
+    {"SLURM_LOCALID=", LOCAL_RANK, false},
+    {"SLURM_NTASKS=", SIZE, false},
+    {"SLURM_NPROCS=", SIZE, false},
+    {"SLURM_STEP_NUM_TASKS=", SIZE, false},
+};
+
+static const char *find(const char *const *variables, const char *prefix)
+{
+    for (; *variables != NULL; variables++) {
+        if (cairn_starts_with(*variables, prefix)) {
+            return *variables + strlen(prefix);
+        }
+    }
+    return NULL;
+}
+
+/* `cairn run` finds its ranks by Cairn's variables, and a program with libcairn would join the
+ * run. */
+static bool is_of_cairn(const char *variable)
+{
+    for (int i = 0; i < CONFIG_COUNT; i++) {
+        const char *name = cairn_config_name((cairn_config)i);
+
+        if (i != CONFIG_TOKEN && cairn_starts_with(variable, name) && variable[strlen(name)] == '=') {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool is_kept(const char *variable)
+{
+    for (size_t i = 0; i < CAIRN_COUNT_OF(hidden); i++) {
+        if (cairn_starts_with(variable, hidden[i])) {
+            return false;
+        }
+    }
+    for (size_t i = 0; i < CAIRN_COUNT_OF(numbered); i++) {
+        if (cairn_starts_with(variable, numbered[i].prefix)) {
+            return false;
+        }
+    }
+    return !cairn_starts_with(variable, PRELOAD) && !cairn_starts_with(variable, GUARD_NAME) && !is_of_cairn(variable);
+}
+
+/* Returns the list and its strings, each of which ends with a NUL in `text`, as one block. */
+static char **to_list(const cairn_pack *text)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < text->bytes; i++) {
+        count += text->data[i] == '\0';
+    }
+    char **list = (char **)malloc(((count + 1) * sizeof *list) + text->bytes);
+
+    if (list == NULL) {
+        return NULL;
+    }
+    char *at = memcpy((void *)(list + count + 1), text->data, text->bytes);
+
+    for (size_t i = 0; i < count; i++) {
+        list[i] = at;
+        at += strlen(at) + 1;
+    }
+    list[count] = NULL;
+    return list;
+}
+
+char **cairn_relay_environment(const cairn_relay *relay, const char *const *original, const char *tools)
+{
+    const uint32_t values[] = {[RANK] = relay->rank,
+                               [SIZE] = relay->count,
+                               [LOCAL_RANK] = relay->local_rank,
+                               [LOCAL_SIZE] = relay->local_count};
+    const char *preloaded = find(original, PRELOAD);
+    cairn_pack text = {0};
+
+    for (const char *const *at = original; *at != NULL; at++) {
+        if (is_kept(*at)) {
+            cairn_pack_bytes(&text, *at, strlen(*at) + 1);
+        }
+    }
+    for (size_t i = 0; i < CAIRN_COUNT_OF(numbered); i++) {
+        if (numbered[i].is_always_set || find(original, numbered[i].prefix) != NULL) {
+            cairn_pack_printf(&text, "%s%u", numbered[i].prefix, values[numbered[i].value]);
+            cairn_pack_u8(&text, 0);
+        }
+    }
+    cairn_pack_bytes(&text, GUARD, sizeof GUARD);
+    cairn_pack_bytes(&text, NO_DAEMON, sizeof NO_DAEMON);
+    /* The user's libraries come first, so that a profiler of MPI calls stays in front. */
+    const bool has_own = preloaded != NULL && preloaded[0] != '\0';
+
+    cairn_pack_printf(&text, PRELOAD "%s%s%s/" LIBRARY, has_own ? preloaded : "", has_own ? ":" : "", tools);
+    cairn_pack_u8(&text, 0);
+    char **list = cairn_pack_ok(&text) ? to_list(&text) : NULL;
+
+    free(text.data);
+    return list;
+}

@@ -1,0 +1,116 @@
+/* Each companion sets its own stamp in the lanes from and to its neighbours. A lane opens when both
+ * have, so one whose companions cannot reach each other stays shut. */
+#include "transparent/companion/relay/parts.h"
+
+#include "foundation/base/array.h"
+#include "foundation/os/host.h"
+#include "foundation/rundir/config.h"
+#include "rank/runtime/idle.h"
+
+#include <sys/mman.h>
+#include <unistd.h>
+
+typedef struct address {
+    uint64_t host;
+    uint64_t place; /* the host and its namespace of pids; 0: the rank uses no lanes */
+    port_card card;
+} address;
+
+void relay_forget_neighbours(cairn_relay *relay)
+{
+    for (size_t i = 0; i < relay->neighbour_count; i++) {
+        (void)munmap(relay->neighbours[i].front, relay->own.layout.up);
+    }
+    relay->neighbour_count = 0;
+}
+
+void relay_stamp(cairn_relay *relay, uint64_t attempt)
+{
+    const port_layout *layout = &relay->own.layout;
+
+    relay->stamp = attempt;
+    for (size_t i = 0; i < relay->neighbour_count; i++) {
+        relay_neighbour *other = &relay->neighbours[i];
+
+        (void)stamped_stamp(port_control(other->front, layout, relay->rank), STAMPED_WRITER, attempt);
+        other->head = stamped_stamp(port_control(relay->own.header, layout, other->rank), STAMPED_READER, attempt);
+    }
+}
+
+/* Sets *all to the addresses of all ranks, which the caller frees. */
+static cairn_status exchange(cairn_relay *relay, const address *own, address **all)
+{
+    uint64_t *sizes = calloc(relay->count, sizeof *sizes);
+    void *table = relay->rank == 0 ? NULL : calloc(relay->count, sizeof *own);
+
+    if (sizes == NULL || (relay->rank != 0 && table == NULL)) {
+        free(sizes);
+        free(table);
+        return RELAY_FAIL(relay, CAIRN_E_NOMEM, "no memory for the addresses of %u ranks", relay->count);
+    }
+    cairn_status status = cairn_gather(relay->process, 0, own, sizeof *own, relay->rank == 0 ? &table : NULL, sizes);
+
+    if (status == CAIRN_OK) {
+        status = cairn_broadcast(relay->process, 0, table, relay->count * sizeof *own);
+    }
+    free(sizes);
+    *all = table;
+    return status;
+}
+
+static bool add_neighbour(cairn_relay *relay, uint32_t rank, const port_card *card)
+{
+    if (!CAIRN_RESERVE(relay->neighbours, relay->neighbour_capacity, relay->neighbour_count + 1)) {
+        return false;
+    }
+    port_header *front = port_map_neighbour(cairn_port_open_file, card, &relay->own.layout, relay->rank, NULL);
+
+    if (front != NULL) {
+        relay->neighbours[relay->neighbour_count++] = (relay_neighbour){.rank = rank, .front = front};
+        relay->own.cards[rank] = *card;
+    }
+    return true;
+}
+
+/* A restored lane may have records of a rank that is on another host now. */
+static void list_lanes(cairn_relay *relay)
+{
+    port_header *header = relay->own.header;
+
+    for (uint32_t i = 0; i < relay->count; i++) {
+        const stamped_lane lane = port_lane(&relay->own, i);
+
+        if (relay->own.cards[i].pid != 0 || stamped_tail(&lane) != stamped_head(&lane)) {
+            relay->own.polled[header->polled_count++] = i;
+        }
+    }
+}
+
+cairn_status relay_meet(cairn_relay *relay)
+{
+    port_header *header = relay->own.header;
+    const bool has_lanes = !header->is_traced && !cairn_config_equals(CONFIG_SHARED_MEMORY, "0");
+    const address own = {.host = cairn_place_host(),
+                         .place = has_lanes ? cairn_place() : 0,
+                         .card = {.key = header->key, .pid = getpid(), .fd = relay->externals[RELAY_PORT].fd}};
+    address *all = NULL;
+    cairn_status status = exchange(relay, &own, &all);
+
+    relay->local_rank = 0;
+    relay->local_count = 0;
+    for (uint32_t i = 0; all != NULL && i < relay->count && status == CAIRN_OK; i++) {
+        relay->local_rank += all[i].host == own.host && i < relay->rank;
+        relay->local_count += all[i].host == own.host;
+        if (i != relay->rank && has_lanes && all[i].place == own.place && !add_neighbour(relay, i, &all[i].card)) {
+            status = RELAY_FAIL(relay, CAIRN_E_NOMEM, "no memory for the ranks of this host");
+        }
+    }
+    free(all);
+    if (status == CAIRN_OK) {
+        list_lanes(relay);
+        header->is_oversubscribed = relay->local_count > sysconf(_SC_NPROCESSORS_ONLN);
+        relay->polls_link = cairn_idle_needs_polling(relay->process);
+        header->needs_polling = relay->neighbour_count + 1 < relay->count || relay->polls_link;
+    }
+    return status;
+}

@@ -1,0 +1,36 @@
+/* The standard streams of a companion's program. Standard output goes to a file in DIR that rolls
+ * back with the snapshots, and that `cairn run` shows (rundir/output.h). Standard input of rank 0
+ * is a pipe that is filled from the run's copy in DIR, and keeps its position. Standard error is
+ * passed on, and does not roll back.
+ *
+ * A thread moves the data, so that the relay never waits for a file system. The companion's own
+ * standard output carries notices for the supervisor, and nothing else may be printed there. */
+#ifndef CAIRN_COMPANION_STREAMS_H
+#define CAIRN_COMPANION_STREAMS_H
+
+#include "transparent/image/tree.h"
+
+#include <cairn/process.h>
+
+typedef struct cairn_streams cairn_streams;
+
+/* Protects the state "streams", which must be saved while the program is stopped. */
+cairn_status cairn_streams_open(cairn_streams **out, cairn_process *process, cairn_error *error);
+/* Accepts NULL. */
+void cairn_streams_close(cairn_streams *streams);
+
+/* Rolls back to the state that was loaded since the last call, or else to the start. Returns
+ * externals 0 to 2 for a new tree, which are valid until the next call. The earlier tree must be
+ * gone. */
+cairn_status cairn_streams_begin(cairn_streams *streams, cairn_tree_externals *externals, cairn_error *error);
+
+/* Becomes readable when a stream has failed; cairn_streams_drain then says why. It never
+ * changes. */
+int cairn_streams_descriptor(const cairn_streams *streams);
+/* Writes out all that the program has printed. Call it when the program has ended, and before the
+ * companion exits for any reason. It needs no tree. Thread-safe. */
+cairn_status cairn_streams_drain(cairn_streams *streams, cairn_error *error);
+/* Makes the output durable. Thread-safe. */
+cairn_status cairn_streams_sync(cairn_streams *streams, cairn_error *error);
+
+#endif

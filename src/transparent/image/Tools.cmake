@@ -1,0 +1,36 @@
+# The parts of src/transparent/image that run inside a process tree.
+add_executable(cairn_keeper transparent/image/keeper/main.c transparent/image/keeper/broker.c
+               transparent/image/keeper/namespace.c)
+target_link_libraries(cairn_keeper PRIVATE cairn_serial)
+target_link_options(cairn_keeper PRIVATE LINKER:--as-needed) # it starts without LD_LIBRARY_PATH
+cairn_tool(cairn_keeper cairn-keeper)
+
+# The agent is in programs that were built without sanitizers, and the loader has no library at all.
+function(cairn_without_sanitizers target)
+  target_compile_options(${target} PRIVATE
+      "$<FILTER:$<TARGET_PROPERTY:cairn_flags,INTERFACE_COMPILE_OPTIONS>,EXCLUDE,sanitize>"
+                         -fno-lto -U_FORTIFY_SOURCE)
+  target_compile_definitions(${target} PRIVATE $<TARGET_PROPERTY:cairn_flags,INTERFACE_COMPILE_DEFINITIONS>)
+  target_include_directories(${target} PRIVATE $<TARGET_PROPERTY:cairn_flags,INTERFACE_INCLUDE_DIRECTORIES>)
+  target_link_options(${target} PRIVATE LINKER:-z,noexecstack)
+  set_target_properties(${target} PROPERTIES C_VISIBILITY_PRESET hidden INTERPROCEDURAL_OPTIMIZATION OFF)
+endfunction()
+
+file(GLOB_RECURSE agent_files CONFIGURE_DEPENDS transparent/image/agent/*.c)
+add_library(cairn_agent SHARED ${agent_files})
+cairn_without_sanitizers(cairn_agent)
+# A signal handler can resolve no symbol and allocate no thread-local storage.
+target_compile_options(cairn_agent PRIVATE -ftls-model=initial-exec -fasynchronous-unwind-tables)
+target_link_options(cairn_agent PRIVATE LINKER:-z,now LINKER:-z,defs)
+target_link_libraries(cairn_agent PRIVATE -Wl,--no-as-needed Threads::Threads rt ${CMAKE_DL_LIBS})
+cairn_tool(cairn_agent cairn-agent)
+
+add_executable(cairn_loader transparent/image/loader/main.c transparent/image/descriptors/receive.c)
+cairn_without_sanitizers(cairn_loader)
+set_target_properties(cairn_loader PROPERTIES POSITION_INDEPENDENT_CODE OFF)
+target_compile_options(cairn_loader PRIVATE -ffreestanding -fno-pie -fno-stack-protector)
+include(CheckLinkerFlag)
+check_linker_flag(C "-no-pie;LINKER:-Ttext-segment=0x100000" CAIRN_HAVE_TEXT_SEGMENT)
+target_link_options(cairn_loader PRIVATE -static -nostdlib
+  "LINKER:$<IF:$<BOOL:${CAIRN_HAVE_TEXT_SEGMENT}>,-Ttext-segment,--image-base>=0x100000") # CAIRN_LOADER_START
+cairn_tool(cairn_loader cairn-loader)

@@ -1,0 +1,247 @@
+/* Finds the tree that this process belongs to. No variable names it, because a restored shell would
+ * pass on an old value: the keeper is an ancestor, and has the control block open. */
+#include "transparent/image/agent/parts.h"
+
+#include <fcntl.h>
+#include <string.h>
+#include <sys/mman.h>
+
+_Static_assert(CAIRN_KEEPER_CONTROL == 4, "map_control has the number in a path");
+
+cairn_agent_process cairn_self;
+_Thread_local cairn_agent_thread cairn_this_thread;
+
+/* An unwinder recognises a signal frame by exactly these instructions, if no frame description
+ * covers the byte before them. */
+__asm__(".pushsection .text\n"
+        ".globl cairn_agent_sigreturn\n"
+        ".hidden cairn_agent_sigreturn\n"
+        "    nop\n"
+        "cairn_agent_sigreturn:\n"
+        "    movq $15, %rax\n"
+        "    syscall\n"
+        ".popsection\n");
+
+/* The linker defines these for the section. */
+extern cairn_hidden_function first_hidden[] __asm__("__start_cairn_hidden") __attribute__((visibility("hidden")));
+extern cairn_hidden_function end_of_hidden[] __asm__("__stop_cairn_hidden") __attribute__((visibility("hidden")));
+
+void *cairn_agent_look_up(cairn_hidden_function *function)
+{
+    function->address = function->version != NULL ? dlvsym(RTLD_NEXT, function->name, function->version)
+                                                  : dlsym(RTLD_NEXT, function->name);
+    return function->address;
+}
+
+__attribute__((constructor)) static void look_up_all(void)
+{
+    const int error_number = errno;
+
+    for (cairn_hidden_function *function = first_hidden; (uintptr_t)function < (uintptr_t)end_of_hidden; function++) {
+        if (cairn_agent_look_up(function) == NULL) {
+            (void)dlerror(); /* an older C library lacks it, and no program calls it then */
+        }
+    }
+    errno = error_number;
+}
+
+long cairn_agent_read(const char *path, char *text, size_t capacity)
+{
+    const long fd = CAIRN_SYSTEM_CALL(SYS_open, path, O_RDONLY | O_CLOEXEC);
+    long bytes = 0;
+    long got = fd;
+
+    while (fd >= 0 && (got = CAIRN_SYSTEM_CALL(SYS_read, fd, text + bytes, capacity - 1 - (size_t)bytes)) > 0) {
+        bytes += got;
+    }
+    if (fd >= 0) {
+        (void)CAIRN_SYSTEM_CALL(SYS_close, fd);
+    }
+    text[bytes] = '\0';
+    return got < 0 ? got : bytes;
+}
+
+char *cairn_agent_digits(char *at, int32_t number)
+{
+    int32_t power = 1;
+
+    while (number / power >= 10) {
+        power *= 10;
+    }
+    for (; power > 0; power /= 10) {
+        *at++ = (char)('0' + (number / power % 10));
+    }
+    return at;
+}
+
+char *cairn_agent_proc_path(char *path, int32_t id, const char *rest)
+{
+    (void)stpcpy(cairn_agent_digits(stpcpy(path, "/proc/"), id), rest);
+    return path;
+}
+
+bool cairn_agent_reserve(cairn_agent_buffer *buffer, size_t bytes)
+{
+    if (bytes <= buffer->capacity) {
+        return true;
+    }
+    const size_t capacity = ((2 * bytes) + 4095) & ~(size_t)4095;
+    const long address =
+        buffer->data == NULL
+            ? CAIRN_SYSTEM_CALL(SYS_mmap, 0, capacity, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1)
+            : CAIRN_SYSTEM_CALL(SYS_mremap, buffer->data, buffer->capacity, capacity, MREMAP_MAYMOVE);
+    if (address > 0) {
+        *buffer = (cairn_agent_buffer){(void *)address, capacity};
+    }
+    return address > 0;
+}
+
+static cairn_control *map_control(int32_t keeper)
+{
+    char path[32];
+    const long fd = CAIRN_SYSTEM_CALL(SYS_open, cairn_agent_proc_path(path, keeper, "/fd/4"), O_RDWR | O_CLOEXEC);
+
+    if (fd < 0) {
+        return NULL;
+    }
+    const long address = CAIRN_SYSTEM_CALL(SYS_mmap, 0, sizeof(cairn_control), PROT_READ | PROT_WRITE, MAP_SHARED, fd);
+    (void)CAIRN_SYSTEM_CALL(SYS_close, fd);
+    cairn_control *control = address < 0 ? NULL : (cairn_control *)address;
+    if (control != NULL && control->version != CAIRN_CONTROL_VERSION) {
+        (void)CAIRN_SYSTEM_CALL(SYS_munmap, control, sizeof *control);
+        return NULL;
+    }
+    return control;
+}
+
+/* Returns 0 if there is none, and -1 if an ancestor has ended meanwhile. */
+static int32_t find_keeper(void)
+{
+    int32_t pid = (int32_t)CAIRN_SYSTEM_CALL(SYS_getppid);
+    char path[32];
+    char line[128]; /* "PID (NAME) S PARENT ..." */
+
+    while (pid > 1) {
+        const char *end = cairn_agent_read(cairn_agent_proc_path(path, pid, "/stat"), line, sizeof line) > 0
+                              ? strrchr(line, ')')
+                              : NULL;
+        if (end == NULL) {
+            return -1;
+        }
+        if (strstr(line, " (" CAIRN_KEEPER_NAME ") ") != NULL) {
+            return pid;
+        }
+        pid = (int32_t)cairn_agent_number(end + strlen(") S "), 10);
+    }
+    return 0;
+}
+
+uint64_t cairn_agent_number(const char *text, unsigned base)
+{
+    static const char digits[] = "0123456789abcdef";
+    uint64_t value = 0;
+
+    for (const char *digit; (digit = memchr(digits, *text, base)) != NULL; text++) {
+        value = (value * base) + (uint64_t)(digit - digits);
+    }
+    return value;
+}
+
+cairn_control *cairn_agent_attach(void)
+{
+    if (cairn_self.pid == 0) {
+        int32_t keeper = -1;
+
+        for (int tries = 0; keeper < 0 && tries < 8; tries++) {
+            keeper = find_keeper();
+        }
+        cairn_self.control = keeper > 0 ? map_control(keeper) : NULL;
+        cairn_self.pid = (pid_t)CAIRN_SYSTEM_CALL(SYS_getpid);
+    }
+    return cairn_self.control;
+}
+
+void cairn_agent_defer(void)
+{
+    cairn_this_thread.deferrals++;
+    atomic_signal_fence(memory_order_seq_cst);
+}
+
+void cairn_agent_allow(void)
+{
+    atomic_signal_fence(memory_order_seq_cst);
+    if (--cairn_this_thread.deferrals == 0 && cairn_this_thread.deferred_slot != 0) {
+        siginfo_t info = {.si_signo = CAIRN_CUT_SIGNAL, .si_code = SI_QUEUE};
+
+        info.si_value.sival_int = (int)cairn_this_thread.deferred_slot - 1;
+        cairn_this_thread.deferred_slot = 0;
+        (void)CAIRN_SYSTEM_CALL(SYS_rt_tgsigqueueinfo, CAIRN_SYSTEM_CALL(SYS_getpid), CAIRN_SYSTEM_CALL(SYS_gettid),
+                                CAIRN_CUT_SIGNAL, &info);
+    }
+}
+
+uint32_t cairn_agent_restores(void)
+{
+    return cairn_self.restores;
+}
+
+pid_t cairn_agent_owner(void)
+{
+    const cairn_control *control = cairn_agent_attach();
+
+    return control != NULL ? control->owner : 0;
+}
+
+void cairn_agent_note_failure(void)
+{
+    cairn_control *control = cairn_agent_attach();
+
+    if (control != NULL) {
+        control->has_library_failed = true;
+    }
+}
+
+void cairn_agent_note_refusal(const char *text)
+{
+    cairn_control *control = cairn_agent_attach();
+
+    if (control != NULL && !atomic_exchange(&control->refusal.is_begun, true)) {
+        (void)strncpy(control->refusal.text, text, sizeof control->refusal.text - 1);
+        control->refusal.is_complete = true;
+    }
+}
+
+pid_t cairn_agent_pid(void)
+{
+    return (pid_t)CAIRN_SYSTEM_CALL(SYS_getpid);
+}
+
+void *cairn_agent_clock_state(void)
+{
+    cairn_control *control = cairn_agent_attach();
+
+    return control != NULL ? control->clocks : NULL;
+}
+
+void cairn_agent_require(long result, const char *step)
+{
+    cairn_control *control = cairn_self.control;
+
+    if (result < 0) {
+        (void)strncpy(control->restore_step, step, sizeof control->restore_step - 1);
+        control->restore_error = (int32_t)-result;
+        (void)CAIRN_SYSTEM_CALL(SYS_exit_group, 1);
+    }
+}
+
+cairn_control_id *cairn_agent_entry(int32_t previous)
+{
+    cairn_control *control = cairn_self.control;
+    uint32_t i = 0;
+
+    while (i < control->id_count && control->ids[i].previous != previous) {
+        i++;
+    }
+    cairn_agent_require(i < control->id_count ? 0 : -ESRCH, "the image lacks a thread");
+    return &control->ids[i];
+}

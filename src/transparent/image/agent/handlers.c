@@ -1,0 +1,363 @@
+/* Stands between the kernel and the program's signal handlers. The kernel has the agent's entry for
+ * each of them, with the program's flags and mask, and the program sees its own action. The entry
+ * gives a handler the stack that it would have without the agent (stacks.c). Its action
+ * always has SA_RESTART (os/rank/restart.h).
+ *
+ * It is also the shield, which drops the signals that a batch system sends to every process of a
+ * job (cairn_tree_options.shielded). Otherwise they would kill the program before its last
+ * snapshot, or set a flag in it that the snapshot keeps. */
+#include "transparent/image/agent/clocks.h"
+#include "transparent/image/agent/continue.h"
+#include "transparent/image/agent/parts.h"
+
+#define SIGNALS      64
+#define SHIELD_FLAGS ((uint64_t)(SA_SIGINFO | SA_ONSTACK) | SA_RESETHAND) /* in which its actions differ */
+
+/* The kernel's ucontext has a shorter mask than glibc's, and the siginfo follows it. */
+#define INFO_OF(context) ((siginfo_t *)(void *)((char *)&(context)->uc_sigmask + sizeof(uint64_t)))
+
+cairn_kernel_action cairn_program_actions[SIGNALS + 1];
+_Static_assert(sizeof(cairn_kernel_action) == 32, "the entry finds a handler by a shift");
+
+static _Atomic bool is_changing;
+static _Atomic uint64_t interrupting; /* the signals that siginterrupt has named */
+
+static bool is_of_batch_system(int signal)
+{
+    return signal == SIGTERM || signal == SIGUSR1 || signal == SIGUSR2;
+}
+
+static bool is_shielded(int signal)
+{
+    return cairn_self.control->is_shielded && is_of_batch_system(signal);
+}
+
+bool cairn_shield_drops(const siginfo_t *info)
+{
+    const cairn_control *control = cairn_self.control;
+
+    return is_shielded(info->si_signo) && info->si_code == SI_USER && info->si_pid != control->owner &&
+           !cairn_ring_has(&control->senders, info->si_pid, info->si_signo);
+}
+
+/* ---------------------------------------------------------------- delivery */
+
+ucontext_t *cairn_handler_place(int signal, ucontext_t *context);
+void cairn_handler_run(int signal, ucontext_t *context, uint64_t mask);
+extern const char cairn_handler_entry[], cairn_handler_has_frame[], cairn_handler_has_blocked[];
+
+/* The entry blocks all signals, which tells it the mask that the kernel has chosen for the handler.
+ * It then continues on the frame that cairn_handler_place returns, or returns if that is NULL.
+ * Code that has read the action by a raw system call may call it as a function, without a frame. */
+__asm__(".pushsection .text\n"
+        ".globl cairn_handler_entry, cairn_handler_has_frame, cairn_handler_has_blocked\n"
+        ".hidden cairn_handler_entry, cairn_handler_has_frame, cairn_handler_has_blocked\n"
+        "cairn_handler_entry:\n"
+        "    .cfi_startproc\n"
+        "    mov %edi, %r8d\n"
+        "    lea 8(%rsp), %rax\n"
+        "    cmp %rax, %rdx\n"
+        "    jne 2f\n"
+        "cairn_handler_has_frame:\n"
+        "    mov $14, %eax\n" /* rt_sigprocmask */
+        "    mov $2, %edi\n"  /* SIG_SETMASK */
+        "    lea 3f(%rip), %rsi\n"
+        "    lea -8(%rsp), %rdx\n"
+        "    mov $8, %r10d\n"
+        "    syscall\n"
+        "cairn_handler_has_blocked:\n"
+        "    mov %r8d, %edi\n"
+        "    mov %r8d, %ebx\n"
+        "    mov -8(%rsp), %r12\n"
+        "    lea 8(%rsp), %rsi\n"
+        "    push %rax; .cfi_adjust_cfa_offset 8\n"
+        "    call cairn_handler_place\n"
+        "    pop %rcx; .cfi_adjust_cfa_offset -8\n"
+        "    test %rax, %rax\n"
+        "    jz 1f\n"
+        "    lea -8(%rax), %rsp\n"
+        "    mov %ebx, %edi\n"
+        "    mov %rax, %rsi\n"
+        "    mov %r12, %rdx\n"
+        "    jmp cairn_handler_run\n"
+        "1:  ret\n"
+        "2:  shl $5, %r8\n"
+        "    lea cairn_program_actions(%rip), %rax\n"
+        "    mov (%rax, %r8), %rax\n"
+        "    test %rax, %rax\n"
+        "    jz 1b\n"
+        "    jmp *%rax\n"
+        "    .cfi_endproc\n"
+        "3:  .quad -1\n"
+        ".popsection\n");
+
+static void die_of(int signal)
+{
+    (void)CAIRN_SYSTEM_CALL(SYS_rt_sigaction, signal, &(cairn_kernel_action){0}, NULL, 8);
+    (void)cairn_agent_set_mask(~CAIRN_SIGNAL_BIT(signal));
+    (void)CAIRN_SYSTEM_CALL(SYS_tgkill, CAIRN_SYSTEM_CALL(SYS_getpid), CAIRN_SYSTEM_CALL(SYS_gettid), signal);
+}
+
+/* A signal may interrupt the entry of another one, whose frame must not stay on the agent's stack
+ * while a handler runs. That frame is moved first, and its entry begins again. */
+static ucontext_t *deliver(int signal, ucontext_t *context) // NOLINT(misc-no-recursion): once for each frame
+{
+    greg_t *registers = context->uc_mcontext.gregs;
+    const uintptr_t at = (uintptr_t)registers[REG_RIP];
+    const greg_t outer = registers[REG_RSP] + (greg_t)sizeof(void *);
+
+    if (at >= (uintptr_t)cairn_handler_entry && at < (uintptr_t)cairn_handler_has_blocked &&
+        (at >= (uintptr_t)cairn_handler_has_frame || registers[REG_RDX] == outer)) {
+        registers[REG_RDI] = registers[at == (uintptr_t)cairn_handler_entry ? REG_RDI : REG_R8];
+        registers[REG_RDX] = (greg_t)deliver((int)registers[REG_RDI], (ucontext_t *)outer);
+        registers[REG_RSP] = registers[REG_RDX] - (greg_t)sizeof(void *);
+        registers[REG_RIP] = (greg_t)cairn_handler_entry;
+    }
+    context = cairn_stack_deliver(context, (cairn_program_actions[signal].flags & SA_ONSTACK) != 0);
+    if (context == NULL) {
+        die_of(SIGSEGV);
+    }
+    return context;
+}
+
+ucontext_t *cairn_handler_place(int signal, ucontext_t *context)
+{
+    if (is_shielded(signal) && cairn_shield_drops(INFO_OF(context))) {
+        const int error_number = errno;
+
+        cairn_clocks_leave(context, false);
+        cairn_stack_return(context);
+        errno = error_number;
+        return NULL;
+    }
+    if (cairn_program_actions[signal].handler == (uint64_t)SIG_DFL) {
+        die_of(signal);
+        return NULL;
+    }
+    return deliver(signal, context);
+}
+
+void cairn_handler_run(int signal, ucontext_t *context, uint64_t mask)
+{
+    cairn_kernel_action *action = &cairn_program_actions[signal];
+    const uint64_t handler = action->handler;
+
+    if (handler == (uint64_t)SIG_DFL) { /* another thread has just changed it */
+        die_of(signal);
+        return;
+    }
+    if (is_shielded(signal)) {
+        mask &= ~CAIRN_SIGNAL_BIT(CAIRN_CUT_SIGNAL);
+        action->handler = (action->flags & SA_RESETHAND) != 0 ? (uint64_t)SIG_DFL : handler;
+    }
+    const cairn_interrupted outer = cairn_continue_before_handler(context, (action->flags & SA_RESTART) != 0);
+    (void)CAIRN_SYSTEM_CALL(SYS_rt_sigprocmask, SIG_SETMASK, &mask, NULL, 8);
+    ((void (*)(int, siginfo_t *, void *))handler)(signal, INFO_OF(context), context);
+    cairn_continue_after_handler(&outer);
+    cairn_stack_return(context);
+}
+
+/* ---------------------------------------------------------------- actions */
+
+/* Go's runtime reads the alternate stack by a raw system call, adopts it, and expects its handlers
+ * there. It is known by its action for SIGURG. A program that is mistaken for it loses little: its
+ * handlers with SA_ONSTACK run on the agent's stack. */
+static bool is_of_go(int signal, const cairn_kernel_action *action)
+{
+    const uint64_t never_blocked = CAIRN_SIGNAL_BIT(SIGKILL) | CAIRN_SIGNAL_BIT(SIGSTOP) |
+                                   CAIRN_SIGNAL_BIT(CAIRN_CANCEL_SIGNAL) | CAIRN_SIGNAL_BIT(CAIRN_CUT_SIGNAL);
+
+    return signal == SIGURG && action->flags == (SA_SIGINFO | SA_ONSTACK | SA_RESTART | CAIRN_SA_RESTORER) &&
+           (action->mask | never_blocked) == UINT64_MAX;
+}
+
+/* Keeps an action of the program, and returns the kernel's for it. */
+static cairn_kernel_action wrap(int signal, cairn_kernel_action action)
+{
+    if (action.handler == (uint64_t)SIG_IGN || action.handler == (uint64_t)cairn_handler_entry ||
+        (action.handler == (uint64_t)SIG_DFL && !is_shielded(signal))) {
+        return action;
+    }
+    if (is_of_go(signal, &action)) {
+        cairn_stack_note_adoption();
+    }
+    cairn_program_actions[signal] = action;
+    if (is_shielded(signal)) {
+        action.flags = (action.flags & ~SHIELD_FLAGS) | SA_SIGINFO | SA_ONSTACK | CAIRN_SA_RESTORER;
+        /* An image must not hold a signal that is yet to be judged: its next launch may have no
+         * shield. */
+        action.mask |= CAIRN_SIGNAL_BIT(CAIRN_CUT_SIGNAL);
+        action.restorer = (uint64_t)cairn_agent_sigreturn;
+    }
+    action.flags |= SA_RESTART;
+    action.handler = (uint64_t)cairn_handler_entry;
+    return action;
+}
+
+static void install(int signal)
+{
+    cairn_kernel_action now = {0};
+
+    (void)CAIRN_SYSTEM_CALL(SYS_rt_sigaction, signal, NULL, &now, 8);
+    cairn_kernel_action action = now.handler == (uint64_t)cairn_handler_entry ? cairn_program_actions[signal] : now;
+
+    action.restorer = now.restorer;
+    action = wrap(signal, action);
+    if (action.handler != now.handler || action.flags != now.flags) {
+        (void)CAIRN_SYSTEM_CALL(SYS_rt_sigaction, signal, &action, NULL, 8);
+    }
+}
+
+static bool is_for_program(int signal)
+{
+    return signal > 0 && signal <= SIGNALS && signal != CAIRN_CANCEL_SIGNAL && signal != CAIRN_CUT_SIGNAL;
+}
+
+void cairn_handlers_start(void)
+{
+    for (int signal = 1; signal <= SIGNALS; signal++) {
+        if (is_for_program(signal)) {
+            install(signal);
+        }
+    }
+}
+
+/* The shield may have come or gone. Other handlers that were set by raw system calls stay as they
+ * are: one may call its predecessor through the entry, which would then lead back to itself. */
+void cairn_handlers_restore(void)
+{
+    for (int signal = 1; signal <= SIGNALS; signal++) {
+        if (is_of_batch_system(signal)) {
+            install(signal);
+        }
+    }
+}
+
+void cairn_handlers_take_cancel(void)
+{
+    install(CAIRN_CANCEL_SIGNAL);
+}
+
+void cairn_handlers_after_fork(void)
+{
+    is_changing = false;
+}
+
+/* The kernel never has the program's own action, which another thread could meet. A child of vfork
+ * must leave its parent's memory alone, and is about to execute a program. */
+static int change(int signal, struct sigaction *action, struct sigaction *old)
+{
+    const bool owns_memory = CAIRN_SYSTEM_CALL(SYS_getpid) == cairn_self.pid;
+
+    while (owns_memory && atomic_exchange(&is_changing, true)) {
+        (void)CAIRN_SYSTEM_CALL(SYS_poll, NULL, 0, 1);
+    }
+    const cairn_kernel_action before = cairn_program_actions[signal];
+
+    if (action != NULL && owns_memory) {
+        const cairn_kernel_action kernel =
+            wrap(signal, (cairn_kernel_action){.handler = (uint64_t)action->sa_handler,
+                                               .flags = (unsigned)action->sa_flags | CAIRN_SA_RESTORER,
+                                               .mask = action->sa_mask.__val[0]});
+
+        action->sa_handler = (sighandler_t)kernel.handler;
+        action->sa_flags = (int)kernel.flags;
+        action->sa_mask.__val[0] = kernel.mask;
+    }
+    const int result = CAIRN_NEXT(sigaction)(signal, action, old);
+
+    if (result == 0 && (uint64_t)old->sa_handler == (uint64_t)cairn_handler_entry) {
+        const uint64_t own_flags = SHIELD_FLAGS | SA_RESTART | CAIRN_SA_RESTORER;
+
+        old->sa_handler = (sighandler_t)before.handler;
+        old->sa_flags = (int)(((unsigned)old->sa_flags & ~own_flags) | (before.flags & own_flags));
+        old->sa_mask.__val[0] &= before.mask;
+    } else if (result == 0 && old->sa_handler == SIG_DFL &&
+               ((unsigned)old->sa_flags & before.flags & SA_RESETHAND) != 0 && (before.flags & SA_RESTART) == 0) {
+        old->sa_flags &= ~SA_RESTART; /* the kernel has reset the handler, and kept the flags */
+    }
+    if (owns_memory) {
+        is_changing = false;
+    }
+    return result;
+}
+
+/* A bad pointer faults in glibc too, and must do so while the program can handle that. */
+CAIRN_WRAPPER int sigaction(int signal, const struct sigaction *action, struct sigaction *old)
+{
+    if (cairn_agent_attach() == NULL || !is_for_program(signal)) {
+        return CAIRN_NEXT(sigaction)(signal, action, old);
+    }
+    struct sigaction given = action != NULL ? *action : (struct sigaction){0};
+    struct sigaction before = {0};
+    const uint64_t mask = cairn_agent_set_mask(UINT64_MAX);
+    const int result = change(signal, action != NULL ? &given : NULL, &before);
+
+    (void)cairn_agent_set_mask(mask);
+    if (result == 0 && old != NULL) {
+        *old = before;
+    }
+    return result;
+}
+
+/* The C library's other functions would call its own sigaction. */
+static sighandler_t set_handler(int signal, sighandler_t handler, bool is_system_v)
+{
+    struct sigaction action = {.sa_handler = handler, .sa_flags = (int)(SA_RESETHAND | SA_NODEFER)};
+    struct sigaction old;
+
+    if (handler == SIG_ERR || !is_for_program(signal)) {
+        errno = EINVAL;
+        return SIG_ERR;
+    }
+    if (!is_system_v) {
+        action.sa_flags = (interrupting & CAIRN_SIGNAL_BIT(signal)) != 0 ? 0 : SA_RESTART;
+        action.sa_mask.__val[0] = CAIRN_SIGNAL_BIT(signal);
+    }
+    return sigaction(signal, &action, &old) == 0 ? old.sa_handler : SIG_ERR;
+}
+
+CAIRN_WRAPPER int siginterrupt(int signal, int interrupts)
+{
+    struct sigaction action;
+
+    if (sigaction(signal, NULL, &action) != 0) {
+        return -1;
+    }
+    if (interrupts != 0) {
+        interrupting |= CAIRN_SIGNAL_BIT(signal);
+        action.sa_flags &= ~SA_RESTART;
+    } else {
+        interrupting &= ~CAIRN_SIGNAL_BIT(signal);
+        action.sa_flags |= SA_RESTART;
+    }
+    return sigaction(signal, &action, NULL);
+}
+
+#define WRAP(name, is_system_v)                                                                                        \
+    CAIRN_WRAPPER sighandler_t name(int number, sighandler_t handler)                                                  \
+    {                                                                                                                  \
+        return set_handler(number, handler, is_system_v);                                                              \
+    }
+
+sighandler_t bsd_signal(int number, sighandler_t handler);
+
+WRAP(signal, false)
+WRAP(bsd_signal, false)
+WRAP(ssignal, false)
+WRAP(sysv_signal, true)
+WRAP(__sysv_signal, true) /* `signal` in a program that was compiled as strict ISO C */
+
+CAIRN_WRAPPER sighandler_t sigset(int signal, sighandler_t handler)
+{
+    const struct sigaction action = {.sa_handler = handler};
+    struct sigaction old;
+    sigset_t set = {0};
+    sigset_t mask;
+
+    if (sigaddset(&set, signal) != 0 || sigaction(signal, handler == SIG_HOLD ? NULL : &action, &old) != 0 ||
+        sigprocmask(handler == SIG_HOLD ? SIG_BLOCK : SIG_UNBLOCK, &set, &mask) != 0) {
+        return SIG_ERR;
+    }
+    return sigismember(&mask, signal) ? SIG_HOLD : old.sa_handler;
+}

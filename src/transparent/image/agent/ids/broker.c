@@ -1,0 +1,84 @@
+/* Requests to the keeper outside the namespaces (keeper/broker.h), and the memfds of the owner. */
+#include "transparent/image/keeper/broker.h"
+#include "transparent/image/agent/parts.h"
+
+#include <fcntl.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+
+#define REPEAT(call)                                                                                                   \
+    __extension__({                                                                                                    \
+        long result_;                                                                                                  \
+        while ((result_ = (call)) == -EINTR) {                                                                         \
+        }                                                                                                              \
+        result_;                                                                                                       \
+    })
+
+static long exchange(long socket, cairn_broker_message *body, int fd)
+{
+    _Alignas(struct cmsghdr) char space[CMSG_SPACE(sizeof fd)] = {0};
+    struct cmsghdr *header = (struct cmsghdr *)(void *)space;
+    struct msghdr message = {.msg_iov = &(struct iovec){body, sizeof *body},
+                             .msg_iovlen = 1,
+                             .msg_control = space,
+                             .msg_controllen = fd >= 0 ? sizeof space : 0};
+    const bool gets_descriptor = body->code == CAIRN_BROKER_OPEN_MEMFD;
+
+    *header = (struct cmsghdr){.cmsg_len = CMSG_LEN(sizeof fd), .cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS};
+    memcpy(CMSG_DATA(header), &fd, sizeof fd);
+    long result = REPEAT(CAIRN_SYSTEM_CALL(SYS_sendmsg, socket, &message, MSG_NOSIGNAL));
+    message.msg_controllen = sizeof space;
+    result = result >= 0 ? REPEAT(CAIRN_SYSTEM_CALL(SYS_recvmsg, socket, &message, MSG_CMSG_CLOEXEC)) : result;
+    if (result < 0 || body->code != 0 || !gets_descriptor) {
+        return result < 0 ? result : -body->code;
+    }
+    memcpy(&fd, CMSG_DATA(header), sizeof fd);
+    return message.msg_controllen >= CMSG_LEN(sizeof fd) ? fd : -EMFILE;
+}
+
+long cairn_broker_ask(cairn_broker_message *body, int fd)
+{
+    const cairn_control_namespace *shared = &cairn_self.control->namespace;
+    const long socket = CAIRN_SYSTEM_CALL(SYS_socket, AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    struct sockaddr_un address = {.sun_family = AF_UNIX};
+
+    if (socket < 0) {
+        return socket;
+    }
+    memcpy(address.sun_path, shared->broker, sizeof shared->broker);
+    long result = REPEAT(CAIRN_SYSTEM_CALL(SYS_bind, socket, &address, sizeof address.sun_family)); /* to any address */
+    if (result >= 0) {
+        result = CAIRN_SYSTEM_CALL(SYS_connect, socket, &address, sizeof address.sun_family + shared->broker_bytes);
+    }
+    result = result >= 0 ? exchange(socket, body, fd) : result;
+    (void)CAIRN_SYSTEM_CALL(SYS_close, socket);
+    return result;
+}
+
+int cairn_agent_open_memfd(pid_t pid, int fd)
+{
+    const cairn_control *control = cairn_agent_attach();
+    char path[48];
+
+    if (control != NULL && control->namespace.is_active) {
+        return (int)cairn_agent_result(
+            cairn_broker_ask(&(cairn_broker_message){CAIRN_BROKER_OPEN_MEMFD, {pid, fd}}, -1));
+    }
+    (void)cairn_agent_proc_path(path, pid, "/fd/");
+    *cairn_agent_digits(path + strlen(path), fd) = '\0';
+    return (int)cairn_agent_result(
+        REPEAT(CAIRN_SYSTEM_CALL(SYS_open, path, O_RDWR | O_CLOEXEC | O_NOCTTY | O_NONBLOCK)));
+}
+
+int cairn_agent_open_external(uint64_t id)
+{
+    const cairn_control *control = cairn_agent_attach();
+
+    for (uint32_t i = 0; control != NULL && i < control->external_count; i++) {
+        if (control->externals[i].id == id) {
+            return cairn_agent_open_memfd(control->owner, control->externals[i].fd);
+        }
+    }
+    return (int)cairn_agent_result(-ENOENT);
+}

@@ -1,0 +1,227 @@
+/* Creating children and waiting for them, with ids that stay the same over restores. A wait also
+ * tells the owner of a child that was killed, which a wrapper script would turn into an exit
+ * status. */
+#include "transparent/image/agent/parts.h"
+
+#include <pthread.h>
+#include <spawn.h>
+#include <sys/resource.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+/* ---------------------------------------------------------------- creating */
+
+static _Thread_local uint32_t group_signals_before;
+
+void cairn_before_child(void)
+{
+    const cairn_control *control = cairn_agent_attach();
+
+    cairn_agent_defer();
+    group_signals_before = control != NULL ? control->sent_to_groups.count : 0;
+}
+
+/* Takes what fork returns, and returns what the program is to see. */
+static pid_t after_child(pid_t real)
+{
+    const pid_t stable = cairn_ids_stable(real);
+
+    if (real > 0 && cairn_self.control != NULL) {
+        _Atomic uint32_t *sent = &cairn_self.control->sent[real];
+
+        *sent &= UINT16_MAX; /* the child may have sent itself a signal already */
+        *sent |= group_signals_before << 16 | CAIRN_SENT_IS_WATCHED;
+    }
+    cairn_agent_allow();
+    return stable;
+}
+
+CAIRN_WRAPPER pid_t fork(void)
+{
+    cairn_before_child();
+    return after_child(CAIRN_NEXT(fork)());
+}
+
+/* forkpty and daemon call the C library's fork directly. */
+static void note_watched(void)
+{
+    if (cairn_self.control != NULL) {
+        cairn_self.control->sent[cairn_agent_pid()] |= CAIRN_SENT_IS_WATCHED;
+    }
+}
+
+__attribute__((constructor)) static void watch_forks(void)
+{
+    (void)pthread_atfork(NULL, NULL, note_watched);
+}
+
+pid_t cairn_after_vfork(long result)
+{
+    return after_child((pid_t)cairn_agent_result(result));
+}
+
+/* The child overwrites the stack, so the return address is kept in a register. */
+__asm__(".pushsection .text\n"
+        ".globl vfork\n"
+        ".type vfork, @function\n"
+        "vfork:\n"
+        "    endbr64\n"
+        "    push %rax\n"
+        "    call cairn_before_child\n"
+        "    pop %rax\n"
+        "    pop %rdx\n"
+        "    mov $58, %eax\n"
+        "    syscall\n"
+        "    push %rdx\n"
+        "    mov %rax, %rdi\n"
+        "    test %rax, %rax\n"
+        "    jnz cairn_after_vfork\n"
+        "    ret\n"
+        ".size vfork, . - vfork\n"
+        ".popsection\n");
+
+static int spawn(__typeof__(&posix_spawn) next, pid_t *pid, const char *path, const posix_spawn_file_actions_t *actions,
+                 const posix_spawnattr_t *attributes, char *const argv[], char *const environment[])
+{
+    char buffer[CAIRN_PROC_PATH_BYTES];
+    pid_t real = 0;
+
+    environment = CAIRN_WITH_LIBRARIES(environment);
+    cairn_before_child();
+    const int failure = next(&real, cairn_paths_translate(path, buffer), actions, attributes, argv, environment);
+    const pid_t stable = after_child(failure == 0 ? real : 0);
+    if (failure == 0 && pid != NULL) {
+        *pid = stable;
+    }
+    return failure;
+}
+
+CAIRN_WRAPPER int posix_spawn(pid_t *pid, const char *path, const posix_spawn_file_actions_t *actions,
+                              const posix_spawnattr_t *attributes, char *const argv[], char *const environment[])
+{
+    return spawn(CAIRN_NEXT(posix_spawn), pid, path, actions, attributes, argv, environment);
+}
+
+CAIRN_WRAPPER int posix_spawnp(pid_t *pid, const char *file, const posix_spawn_file_actions_t *actions,
+                               const posix_spawnattr_t *attributes, char *const argv[], char *const environment[])
+{
+    return spawn(CAIRN_NEXT(posix_spawnp), pid, file, actions, attributes, argv, environment);
+}
+
+/* ---------------------------------------------------------------- waiting */
+
+/* A stop may come right after the kernel has reaped a child, which then is in no image and in no
+ * later table of ids. So the kernel writes its result here, where the handler can translate it. */
+typedef struct wait_result {
+    siginfo_t info;
+    pid_t stable;
+} wait_result;
+
+static _Thread_local wait_result newest;
+
+void cairn_children_settle(void)
+{
+    cairn_control *control = cairn_agent_attach();
+    const siginfo_t *info = &newest.info;
+
+    if (info->si_pid == 0 || newest.stable != 0) {
+        return;
+    }
+    if (control != NULL && (info->si_code == CLD_KILLED || info->si_code == CLD_DUMPED) &&
+        cairn_control_note_death(control, info->si_pid, info->si_status)) {
+        (void)CAIRN_SYSTEM_CALL(SYS_kill, control->keeper, SIGCHLD);
+    }
+    newest.stable = cairn_ids_stable(info->si_pid);
+}
+
+/* Waits nest, because signal handlers wait too. */
+static wait_result exchange(const wait_result *next)
+{
+    cairn_agent_defer();
+    cairn_children_settle();
+    const wait_result old = newest;
+    newest = *next;
+    cairn_agent_allow();
+    return old;
+}
+
+/* A call that a restore has restarted has an old id, which no new child has. */
+static int wait_for(idtype_t type, pid_t id, siginfo_t *info, int options, struct rusage *usage)
+{
+    const wait_result outer = exchange(&(wait_result){0});
+    uint32_t restores;
+    long result;
+    int cancel_type;
+
+    (void)pthread_setcanceltype(PTHREAD_CANCEL_ASYNCHRONOUS, &cancel_type); /* it is a cancellation point */
+    do {
+        restores = cairn_self.restores;
+        const pid_t real = type == P_PID || type == P_PGID ? cairn_ids_real(id) : id;
+        result = CAIRN_SYSTEM_CALL(SYS_waitid, type, real, &newest.info, options, usage);
+    } while (result == -ECHILD && restores != cairn_self.restores);
+    (void)pthread_setcanceltype(cancel_type, NULL);
+    const wait_result own = exchange(&outer);
+    const int code = own.info.si_code;
+    if (cairn_self.control != NULL && restores == cairn_self.restores && (options & WNOWAIT) == 0 &&
+        (code == CLD_EXITED || code == CLD_KILLED || code == CLD_DUMPED)) {
+        cairn_self.control->sent[own.info.si_pid] = 0; /* for the next process with this id */
+    }
+    if (info != NULL && result == 0) {
+        *info = own.info;
+        info->si_pid = own.stable;
+    }
+    return (int)cairn_agent_result(result);
+}
+
+CAIRN_WRAPPER int waitid(idtype_t type, id_t id, siginfo_t *info, int options)
+{
+    return wait_for(type, (pid_t)id, info, options, NULL);
+}
+
+static int status_of(const siginfo_t *info)
+{
+    switch (info->si_code) {
+    case CLD_EXITED:
+        return W_EXITCODE(info->si_status, 0);
+    case CLD_KILLED:
+        return info->si_status;
+    case CLD_DUMPED:
+        return info->si_status | WCOREFLAG;
+    case CLD_CONTINUED:
+        return __W_CONTINUED;
+    default:
+        return W_STOPCODE(info->si_status);
+    }
+}
+
+CAIRN_WRAPPER pid_t wait4(pid_t pid, int *status, int options, struct rusage *usage)
+{
+    const idtype_t type = pid > 0 ? P_PID : pid == -1 ? P_ALL : P_PGID;
+    siginfo_t info = {0};
+
+    if ((options & (WEXITED | WNOWAIT)) != 0 || pid == INT32_MIN) {
+        return (pid_t)cairn_agent_result(pid == INT32_MIN ? -ESRCH : -EINVAL);
+    }
+    if (wait_for(type, pid == 0 ? getpgrp() : pid > 0 ? pid : -pid, &info, options | WEXITED, usage) != 0) {
+        return -1;
+    }
+    if (info.si_pid != 0 && status != NULL) {
+        *status = status_of(&info);
+    }
+    return info.si_pid;
+}
+
+CAIRN_WRAPPER pid_t wait3(int *status, int options, struct rusage *usage)
+{
+    return wait4(-1, status, options, usage);
+}
+
+CAIRN_WRAPPER pid_t waitpid(pid_t pid, int *status, int options)
+{
+    return wait4(pid, status, options, NULL);
+}
+
+CAIRN_WRAPPER pid_t wait(int *status)
+{
+    return wait4(-1, status, 0, NULL);
+}

@@ -1,0 +1,311 @@
+/* Paths in /proc that a restore would change: those with a process id or a thread id, and the link
+ * to the executable, which names the loader. A tree in a PID namespace needs neither as a rule. */
+#include "transparent/image/agent/parts.h"
+
+#include <fcntl.h>
+#include <limits.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
+#include <unistd.h>
+
+#define PROC "/proc/"
+
+static char *const executable = cairn_shown_process.executable;
+static bool is_link_lost;
+
+void cairn_paths_save(void)
+{
+    if (executable[0] == '\0') {
+        (void)CAIRN_SYSTEM_CALL(SYS_readlink, PROC "thread-self/exe", executable, PATH_MAX - 1);
+    }
+    cairn_shown_process.restores = cairn_self.restores;
+}
+
+void cairn_paths_restore(void)
+{
+    static char link[PATH_MAX]; /* all threads write the same */
+    const long bytes = CAIRN_SYSTEM_CALL(SYS_readlink, PROC "thread-self/exe", link, sizeof link);
+
+    is_link_lost = bytes != (long)strlen(executable) || memcmp(link, executable, (size_t)bytes) != 0;
+}
+
+const char *cairn_paths_lost_executable(void)
+{
+    return is_link_lost ? executable : NULL;
+}
+
+/* If `text` begins with a whole component that is an id, returns the kernel's and moves behind
+ * it. */
+static int32_t take_id(const char **text)
+{
+    const size_t digits = strspn(*text, "0123456789");
+    const uint64_t id = cairn_agent_number(*text, 10);
+
+    if (digits == 0 || digits > 10 || id > INT32_MAX || ((*text)[digits] != '/' && (*text)[digits] != '\0')) {
+        return 0;
+    }
+    *text += digits;
+    return cairn_ids_real((int32_t)id);
+}
+
+static const char *translate(const char *path, bool follows, char buffer[static CAIRN_PROC_PATH_BYTES])
+{
+    const cairn_control *control = cairn_self.control;
+
+    if (control == NULL || (control->id_count == 0 && !is_link_lost) || !cairn_is_readable(path, 1) ||
+        strncmp(path, PROC, strlen(PROC)) != 0 || strlen(path) > CAIRN_PROC_PATH_BYTES - 32) {
+        return path;
+    }
+    const int32_t own = cairn_agent_pid();
+    const char *rest = path + strlen(PROC);
+    const bool is_self = strncmp(rest, "self/", 5) == 0 || strncmp(rest, "thread-self/", 12) == 0;
+    const int32_t pid = is_self ? own : take_id(&rest);
+    rest += is_self ? strcspn(rest, "/") : 0;
+    if (follows && is_link_lost && pid == own && strcmp(rest, "/exe") == 0) {
+        return executable;
+    }
+    const char *behind = strncmp(rest, "/task/", 6) == 0 ? rest + 6 : "";
+    const int32_t thread = take_id(&behind);
+    if (pid == 0 || (is_self && thread == 0)) {
+        return path;
+    }
+    (void)cairn_agent_proc_path(buffer, pid, thread == 0 ? rest : "/task/");
+    if (thread != 0) {
+        (void)stpcpy(cairn_agent_digits(buffer + strlen(buffer), thread), behind);
+    }
+    return buffer;
+}
+
+const char *cairn_paths_translate(const char *path, char buffer[static CAIRN_PROC_PATH_BYTES])
+{
+    return translate(path, true, buffer);
+}
+
+/* ---------------------------------------------------------------- opening */
+
+static int open_at(int directory, const char *path, int flags, mode_t mode)
+{
+    char buffer[CAIRN_PROC_PATH_BYTES];
+    const int fd = CAIRN_NEXT(openat)(directory, translate(path, (flags & O_NOFOLLOW) == 0, buffer), flags, mode);
+
+    if (fd >= 0 && (flags & (O_ACCMODE | O_PATH)) == O_RDONLY) {
+        cairn_proc_correct(fd, path);
+    }
+    return fd;
+}
+
+static bool needs_mode(int flags)
+{
+    return (flags & O_CREAT) != 0 || (flags & O_TMPFILE) == O_TMPFILE;
+}
+
+/* The wrappers have names of their own in C, because each glibc declares only some of the
+ * functions, and promises the compiler that a path is not NULL. */
+#define WRAPPER(type, name, ...)                                                                                       \
+    CAIRN_WRAPPER type cairn_wrap_##name(__VA_ARGS__) __asm__(#name);                                                  \
+    type cairn_wrap_##name(__VA_ARGS__)
+
+#define WRAP_OPEN(name, directory, ...)                                                                                \
+    WRAPPER(int, name, __VA_ARGS__, int flags, ...)                                                                    \
+    {                                                                                                                  \
+        va_list rest;                                                                                                  \
+        va_start(rest, flags);                                                                                         \
+        const mode_t mode = needs_mode(flags) ? va_arg(rest, mode_t) : 0;                                              \
+        va_end(rest);                                                                                                  \
+        return open_at(directory, path, flags, mode);                                                                  \
+    }                                                                                                                  \
+    WRAPPER(int, __##name##_2, __VA_ARGS__, int flags)                                                                 \
+    {                                                                                                                  \
+        if (needs_mode(flags)) {                                                                                       \
+            __chk_fail();                                                                                              \
+        }                                                                                                              \
+        return open_at(directory, path, flags, 0);                                                                     \
+    }
+
+_Noreturn void __chk_fail(void); // NOLINT(readability-identifier-naming): glibc's
+
+WRAP_OPEN(open, AT_FDCWD, const char *path)
+WRAP_OPEN(open64, AT_FDCWD, const char *path)
+WRAP_OPEN(openat, directory, int directory, const char *path)
+WRAP_OPEN(openat64, directory, int directory, const char *path)
+
+#define WRAP_FOPEN(name)                                                                                               \
+    WRAPPER(FILE *, name, const char *path, const char *mode)                                                          \
+    {                                                                                                                  \
+        char buffer[CAIRN_PROC_PATH_BYTES];                                                                            \
+        FILE *stream = CAIRN_NEXT(name)(translate(path, true, buffer), mode);                                          \
+        if (stream != NULL && mode[0] == 'r') {                                                                        \
+            cairn_proc_correct(fileno(stream), path);                                                                  \
+        }                                                                                                              \
+        return stream;                                                                                                 \
+    }
+
+WRAP_FOPEN(fopen)
+WRAP_FOPEN(fopen64)
+
+/* ---------------------------------------------------------------- links */
+
+/* "/proc/self" is a link to an id. */
+static ssize_t read_link(int directory, const char *given, char *target, size_t capacity)
+{
+    char buffer[CAIRN_PROC_PATH_BYTES];
+    const char *path = translate(given, true, buffer);
+    const long bytes = CAIRN_SYSTEM_CALL(SYS_readlinkat, directory, path == executable ? PROC "thread-self/exe" : path,
+                                         target, capacity);
+
+    if (bytes > 0 && cairn_self.control != NULL && cairn_self.control->id_count != 0 &&
+        strcmp(path, PROC "self") == 0) {
+        *cairn_agent_digits(buffer, getpid()) = '\0';
+        path = buffer;
+    } else if (bytes < 0 || path != executable) {
+        return cairn_agent_result(bytes);
+    }
+    const size_t length = strnlen(path, capacity);
+    memcpy(target, path, length);
+    return (ssize_t)length;
+}
+
+WRAPPER(ssize_t, readlink, const char *path, char *target, size_t capacity)
+{
+    return read_link(AT_FDCWD, path, target, capacity);
+}
+
+WRAPPER(ssize_t, readlinkat, int directory, const char *path, char *target, size_t capacity)
+{
+    return read_link(directory, path, target, capacity);
+}
+
+WRAPPER(ssize_t, __readlinkat_chk, int directory, const char *path, char *target, size_t capacity, size_t bytes)
+{
+    if (capacity > bytes) {
+        __chk_fail();
+    }
+    return read_link(directory, path, target, capacity);
+}
+
+WRAPPER(ssize_t, __readlink_chk, const char *path, char *target, size_t capacity, size_t bytes)
+{
+    return cairn_wrap___readlinkat_chk(AT_FDCWD, path, target, capacity, bytes);
+}
+
+/* ---------------------------------------------------------------- attributes */
+
+static const char by_descriptor[] = "";
+
+static int status_of(int directory, const char *path, struct stat *status, int flags)
+{
+    char buffer[CAIRN_PROC_PATH_BYTES];
+
+    path = translate(path, (flags & AT_SYMLINK_NOFOLLOW) == 0, buffer);
+    const long result = path == by_descriptor ? CAIRN_SYSTEM_CALL(SYS_fstat, directory, status)
+                                              : CAIRN_SYSTEM_CALL(SYS_newfstatat, directory, path, status, flags);
+    if (result == 0) {
+        cairn_owners_correct(directory, path, flags, &status->st_uid, &status->st_gid);
+    }
+    if (result == 0 && S_ISREG(status->st_mode)) {
+        status->st_nlink =
+            cairn_links_correct(status->st_nlink, status->st_dev, status->st_ino, status->st_ctim.tv_sec);
+    }
+    return (int)cairn_agent_result(result);
+}
+
+static int extended_status_of(__typeof__(&statx) call, int directory, const char *path, int flags, unsigned mask,
+                              struct statx *status)
+{
+    char buffer[CAIRN_PROC_PATH_BYTES];
+
+    path = translate(path, (flags & AT_SYMLINK_NOFOLLOW) == 0, buffer);
+    mask |= (mask & STATX_NLINK) != 0 ? STATX_TYPE | STATX_INO | STATX_CTIME : 0;
+    const int result = call(directory, path, flags, mask, status);
+    if (result == 0) {
+        cairn_owners_correct(directory, path, flags, &status->stx_uid, &status->stx_gid);
+    }
+    if (result == 0 && S_ISREG(status->stx_mode)) {
+        status->stx_nlink =
+            (uint32_t)cairn_links_correct(status->stx_nlink, makedev(status->stx_dev_major, status->stx_dev_minor),
+                                          status->stx_ino, status->stx_ctime.tv_sec);
+    }
+    return result;
+}
+
+WRAPPER(int, statx, int directory, const char *path, int flags, unsigned mask, struct statx *status)
+{
+    return extended_status_of(CAIRN_NEXT(statx), directory, path, flags, mask, status);
+}
+
+static int call_statx(int directory, const char *path, int flags, unsigned mask, struct statx *status)
+{
+    return (int)cairn_agent_result(CAIRN_SYSTEM_CALL(SYS_statx, directory, path, flags, mask, status));
+}
+
+int cairn_paths_statx(const long arguments[6])
+{
+    return extended_status_of(call_statx, (int)arguments[0], (const char *)arguments[1], (int)arguments[2],
+                              (unsigned)arguments[3], (struct statx *)arguments[4]);
+}
+
+/* Which of the names a program calls depends on the glibc with which it was built. On x86-64 all
+ * versions have the same structure. */
+#define WRAP_STAT(name, old_name, directory, path, flags, ...)                                                         \
+    WRAPPER(int, name, __VA_ARGS__)                                                                                    \
+    {                                                                                                                  \
+        return status_of(directory, path, status, flags);                                                              \
+    }                                                                                                                  \
+    WRAPPER(int, old_name, int version, __VA_ARGS__)                                                                   \
+    {                                                                                                                  \
+        (void)version;                                                                                                 \
+        return status_of(directory, path, status, flags);                                                              \
+    }
+
+WRAP_STAT(stat, __xstat, AT_FDCWD, path, 0, const char *path, void *status)
+WRAP_STAT(stat64, __xstat64, AT_FDCWD, path, 0, const char *path, void *status)
+WRAP_STAT(lstat, __lxstat, AT_FDCWD, path, AT_SYMLINK_NOFOLLOW, const char *path, void *status)
+WRAP_STAT(lstat64, __lxstat64, AT_FDCWD, path, AT_SYMLINK_NOFOLLOW, const char *path, void *status)
+WRAP_STAT(fstat, __fxstat, fd, by_descriptor, 0, int fd, void *status)
+WRAP_STAT(fstat64, __fxstat64, fd, by_descriptor, 0, int fd, void *status)
+WRAP_STAT(fstatat, __fxstatat, directory, path, flags, int directory, const char *path, void *status, int flags)
+WRAP_STAT(fstatat64, __fxstatat64, directory, path, flags, int directory, const char *path, void *status, int flags)
+
+/* ---------------------------------------------------------------- all others */
+
+/* All of these have at most five arguments, which are integers or pointers, as their results
+ * are. */
+typedef long any_function(long a, long b, long c, long d, long e);
+
+#define WRAP_VERSION(name, version, path, follows)                                                                     \
+    WRAPPER(long, name, long a, long b, long c, long d, long e)                                                        \
+    {                                                                                                                  \
+        static cairn_hidden_function next                                                                              \
+            __attribute__((section("cairn_hidden"), aligned(8))) = {#name, version, NULL};                             \
+        char buffer[CAIRN_PROC_PATH_BYTES];                                                                            \
+        (path) = (long)translate((const char *)(path), follows, buffer);                                               \
+        return ((any_function *)(next.address != NULL ? next.address : cairn_agent_look_up(&next)))(a, b, c, d, e);    \
+    }
+#define WRAP(name, path, follows) WRAP_VERSION(name, NULL, path, follows)
+
+WRAP_VERSION(realpath, "GLIBC_2.3", a, true)
+WRAP(__realpath_chk, a, true)
+WRAP(canonicalize_file_name, a, true)
+WRAP(access, a, true)
+WRAP(eaccess, a, true)
+WRAP(euidaccess, a, true)
+WRAP(faccessat, b, (d & AT_SYMLINK_NOFOLLOW) == 0)
+WRAP(statfs, a, true)
+WRAP(statfs64, a, true)
+WRAP(statvfs, a, true)
+WRAP(statvfs64, a, true)
+WRAP(getxattr, a, true)
+WRAP(lgetxattr, a, false)
+WRAP(listxattr, a, true)
+WRAP(llistxattr, a, false)
+WRAP(linkat, b, (e & AT_SYMLINK_FOLLOW) != 0)
+WRAP(freopen, a, true)
+WRAP(freopen64, a, true)
+WRAP(opendir, a, true)
+WRAP(scandir, a, true)
+WRAP(scandir64, a, true)
+WRAP(chdir, a, true)

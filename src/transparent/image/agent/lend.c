@@ -1,0 +1,56 @@
+/* Sends the owner a descriptor of a stopped process, where the kernel does not let it take one. */
+#include "transparent/image/agent/parts.h"
+
+#include <fcntl.h>
+#include <stddef.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+
+/* From inside a namespace, the owner has no id. */
+static bool connect_to_owner(const cairn_control *control, long socket)
+{
+    struct sockaddr_un address = {.sun_family = AF_UNIX};
+    struct ucred peer = {0};
+    socklen_t peer_bytes = sizeof peer;
+
+    memcpy(address.sun_path, control->address, sizeof control->address);
+    return CAIRN_SYSTEM_CALL(SYS_connect, socket, &address,
+                             offsetof(struct sockaddr_un, sun_path) + control->address_bytes) == 0 &&
+           CAIRN_SYSTEM_CALL(SYS_getsockopt, socket, SOL_SOCKET, SO_PEERCRED, &peer, &peer_bytes) == 0 &&
+           (control->namespace.is_active ? peer.pid == 0 && peer.uid == (uid_t)CAIRN_SYSTEM_CALL(SYS_geteuid)
+                                         : peer.pid == control->owner);
+}
+
+static void send_descriptor(long socket, int fd)
+{
+    _Alignas(struct cmsghdr) char space[CMSG_SPACE(sizeof fd)] = {0};
+    const struct msghdr message = {
+        .msg_iov = &(struct iovec){"", 1}, .msg_iovlen = 1, .msg_control = space, .msg_controllen = sizeof space};
+    struct cmsghdr *header = (struct cmsghdr *)(void *)space;
+
+    *header = (struct cmsghdr){.cmsg_len = CMSG_LEN(sizeof fd), .cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS};
+    memcpy(CMSG_DATA(header), &fd, sizeof fd);
+    (void)CAIRN_SYSTEM_CALL(SYS_sendmsg, socket, &message, MSG_NOSIGNAL);
+}
+
+/* After a failure the owner finds no message. */
+void cairn_lend(const cairn_control *control)
+{
+    const long socket = CAIRN_SYSTEM_CALL(SYS_socket, AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+
+    if (socket < 0) {
+        return;
+    }
+    if (connect_to_owner(control, socket)) {
+        const bool is_memory = control->lent == CAIRN_LEND_MEMORY;
+        const long fd =
+            is_memory ? CAIRN_SYSTEM_CALL(SYS_open, "/proc/thread-self/mem", O_RDONLY | O_CLOEXEC) : control->lent;
+
+        send_descriptor(socket, (int)fd);
+        if (is_memory && fd >= 0) {
+            (void)CAIRN_SYSTEM_CALL(SYS_close, fd);
+        }
+    }
+    (void)CAIRN_SYSTEM_CALL(SYS_close, socket);
+}

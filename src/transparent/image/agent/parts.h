@@ -1,0 +1,266 @@
+/* The inside of the agent, which is preloaded into every process of a tree.
+ *
+ *     attach.c     finds the control block          cut.c       stops and restores threads
+ *     state.c      what only the kernel knows       settings.c  nice values, prctl and such
+ *     timers.c     POSIX timers                     lend.c      descriptors for the owner
+ *     handlers.c   the program's handlers; shield   peers.c     the id of a socket's peer
+ *
+ * Time, and calls that a cut interrupts:
+ *
+ *     clocks.c     continues the clocks             deadlines.c absolute times; syscall(2)
+ *     waits.c      repeats sleeps and polls         continue.c  continues all other calls
+ *     remainder.c  what is left of such a call
+ *
+ * New processes and programs:
+ *
+ *     forks.c      _Fork and clone                  exec.c      keeps the signal from a new program
+ *     shell.c      system and popen                 preload.c   keeps LD_PRELOAD complete
+ *
+ * System V objects:
+ *
+ *     system_v.c   their calls                      system_v_state.c  histories and SEM_UNDO
+ *
+ * In threads/:
+ *
+ *     threads.c    new threads, and their ids       stacks.c    the agent's own stacks
+ *     notify.c     threads that glibc starts        frames.c    vector registers in signal frames
+ *     robust.c     robust mutexes
+ *
+ * In ids/:
+ *
+ *     ids.c        ids in calls                     children.c  fork, spawn and wait
+ *     clone.c      the ids of restored threads      paths.c     paths in /proc
+ *     proc.c       the contents of /proc            dlopen.c    $ORIGIN
+ *     owners.c     other users and groups           broker.c    asks the keeper outside
+ *
+ * It uses only the C library. Its handler runs at any instruction, so that part makes its system
+ * calls itself and allocates by mmap. */
+#ifndef CAIRN_IMAGE_AGENT_PARTS_H
+#define CAIRN_IMAGE_AGENT_PARTS_H
+
+#include "transparent/image/agent/agent.h"
+#include "transparent/image/agent/hooks.h"
+#include "transparent/image/agent/ids.h"
+#include "transparent/image/system_call.h"
+
+#include <dlfcn.h>
+#include <errno.h>
+#include <stddef.h>
+
+#define CAIRN_WRAPPER __attribute__((visibility("default")))
+
+/* The function of this name that the agent's hides. All are looked up when the agent starts: dlsym
+ * is not async-signal-safe, changes what dlerror returns, and waits while another thread is in
+ * dlopen. Before glibc 2.36 it finds a function's oldest version, so name the version where that
+ * one differs. */
+#define CAIRN_NEXT(name) CAIRN_NEXT_VERSION(name, NULL)
+#define CAIRN_NEXT_VERSION(name, version)                                                                              \
+    __extension__({                                                                                                    \
+        static cairn_hidden_function next_                                                                             \
+            __attribute__((section("cairn_hidden"), aligned(8))) = {#name, version, NULL};                             \
+        (__typeof__(&(name)))(next_.address != NULL ? next_.address : cairn_agent_look_up(&next_));                    \
+    })
+
+typedef struct cairn_hidden_function {
+    const char *name, *version;
+    void *address;
+} cairn_hidden_function;
+
+void *cairn_agent_look_up(cairn_hidden_function *function);
+
+typedef struct cairn_agent_process {
+    cairn_control *control; /* NULL outside a tree */
+    pid_t pid;              /* differs from the kernel's in a child of vfork, which shares this memory */
+    _Atomic uint32_t restores;
+    const char *_Atomic refusal; /* what the program has used that cannot be saved */
+} cairn_agent_process;
+
+#define CAIRN_SYSTEM_CALL_RSEQ 334 /* older headers lack it */
+
+typedef struct cairn_rseq {
+    uint64_t area; /* 0: none */
+    uint32_t bytes, signature;
+} cairn_rseq;
+
+typedef struct cairn_agent_thread {
+    volatile uint32_t deferrals;
+    volatile uint32_t deferred_slot; /* plus 1; 0: no stop is waiting for the thread */
+    /* Set by a restore, and 0 in a thread that has not been through one. */
+    int32_t real_id, library_id;
+    int32_t *id_word; /* where glibc has library_id; NULL in a child of clone */
+    cairn_rseq rseq;  /* what the program has registered through syscall(2) */
+} cairn_agent_thread;
+
+extern cairn_agent_process cairn_self;
+extern _Thread_local cairn_agent_thread cairn_this_thread;
+
+/* Returns the control block, or NULL. Other libraries' constructors may call before the agent's. */
+cairn_control *cairn_agent_attach(void);
+
+/* The result of CAIRN_SYSTEM_CALL as the C library returns it. */
+static inline long cairn_agent_result(long result)
+{
+    if (result < 0 && result > -4096) {
+        errno = (int)-result;
+        return -1;
+    }
+    return result;
+}
+
+#define CAIRN_CANCEL_SIGNAL 32 /* glibc's, also for its timers */
+
+/* Sets the thread's signal mask, also for glibc's own signals, and returns the old one. */
+static inline uint64_t cairn_agent_set_mask(uint64_t mask)
+{
+    uint64_t old = 0;
+
+    (void)CAIRN_SYSTEM_CALL(SYS_rt_sigprocmask, SIG_SETMASK, &mask, &old, 8);
+    return old;
+}
+
+/* Where a handler returns to that is installed without the C library. */
+#define CAIRN_SA_RESTORER 0x04000000
+void cairn_agent_sigreturn(void);
+
+/* Reads the start of a file as a string. Returns its length, or a negative errno. */
+long cairn_agent_read(const char *path, char *text, size_t capacity);
+/* The digits with which the text begins, in a base up to 16. */
+uint64_t cairn_agent_number(const char *text, unsigned base);
+/* Writes a positive number without a terminator, and returns its end. */
+char *cairn_agent_digits(char *at, int32_t number);
+/* Writes "/proc/ID" and `rest` as a string. `path` needs 17 bytes more than the length of
+ * `rest`. */
+char *cairn_agent_proc_path(char *path, int32_t id, const char *rest);
+
+/* Memory that a signal handler can allocate. It is never released. */
+typedef struct cairn_agent_buffer {
+    void *data;
+    size_t capacity;
+} cairn_agent_buffer;
+
+bool cairn_agent_reserve(cairn_agent_buffer *buffer, size_t bytes);
+
+/* Tells the owner that a restore has failed, if `result` is a negative errno, and exits then. */
+void cairn_agent_require(long result, const char *step);
+/* The entry of the thread that had this id when the image was taken. */
+cairn_control_id *cairn_agent_entry(int32_t previous);
+
+/* cut.c: makes the agent's handler that of the signal, and passes glibc's uses of it on. */
+void cairn_cut_claim(void);
+/* In a new process with a copy of its parent's memory. Async-signal-safe. */
+void cairn_cut_after_fork(void);
+
+/* forks.c: for syscall(2), like cairn_agent_syscall. */
+bool cairn_forks_call(long number, const long arguments[6], long *result);
+
+/* settings.c: NULL in place of a thread's settings means those of the process. Saving returns what
+ * cannot be saved, or NULL. */
+#define CAIRN_SETTINGS 24
+typedef struct cairn_settings {
+    long values[CAIRN_SETTINGS]; /* negative: as the launch has passed it on */
+} cairn_settings;
+
+void cairn_settings_start(void);
+const char *cairn_settings_save(cairn_settings *of_thread);
+void cairn_settings_restore(const cairn_settings *of_thread);
+/* For syscall(2), like cairn_agent_syscall. */
+bool cairn_settings_call(long number, const long arguments[6], long *result);
+
+/* frames.c: the first three are for the process. */
+void cairn_frames_start(void);
+void cairn_frames_save(void);
+void cairn_frames_restore(void);
+void cairn_frame_restore(const ucontext_t *context);
+size_t cairn_frame_state_bytes(const ucontext_t *context);
+/* The last step of a handler that may have lived through a restore, with all signals blocked. It
+ * may return from the handler. */
+void cairn_frame_fit(ucontext_t *context);
+
+/* threads.c: glibc takes the agent's signal when it starts its first thread. After
+ * cairn_threads_prepare that has happened. */
+void cairn_threads_prepare(void);
+bool cairn_threads_start_own(void *(*function)(void *), pthread_t *thread);
+bool cairn_threads_has_main_exited(void);
+/* The agent's signal with this code asks a restored thread to change its credentials. */
+#define CAIRN_CODE_CREDENTIALS (-100)
+void cairn_threads_follow(void *change);
+
+/* notify.c */
+void cairn_notify_after_fork(void);
+
+/* state.c: what is saved of a thread, on the stack of its handler. */
+typedef struct cairn_thread_state {
+    cairn_stopped_thread shown;
+    struct cairn_thread_state *next;
+    void *stack; /* where it waits */
+    uint32_t round;
+    uint32_t slot;
+    bool is_main;
+    const ucontext_t *context;
+    int death_signal;
+    int32_t *id_word;
+    uint64_t gs_base, robust_list, robust_list_bytes;
+    char name[16];
+    cairn_rseq rseq;
+    cairn_settings settings;
+} cairn_thread_state;
+
+extern cairn_stopped_process cairn_shown_process;
+
+/* One thread at a time saves, and the first one saves the process too. */
+void cairn_state_save(cairn_thread_state *thread, bool is_first);
+void cairn_state_restore_process(void);
+void cairn_state_restore_thread(const cairn_thread_state *thread);
+
+/* timers.c: returns what cannot be saved, or NULL. They are restored when all threads exist. */
+const char *cairn_timers_save(void);
+void cairn_timers_restore(void);
+
+/* lend.c: serves the request in the control block. */
+void cairn_lend(const cairn_control *control);
+
+/* handlers.c: the first takes over the handlers that the kernel has. */
+void cairn_handlers_start(void);
+void cairn_handlers_restore(void);
+/* Takes over glibc's handler of CAIRN_CANCEL_SIGNAL too. */
+void cairn_handlers_take_cancel(void);
+void cairn_handlers_after_fork(void);
+bool cairn_shield_drops(const siginfo_t *info);
+
+/* stacks.c: a new stack is NULL if there is no memory. The thread that uses it frees it at its
+ * exit. Until then its last `bytes` may carry something to that thread. */
+void *cairn_stack_new(void);
+void cairn_stack_free(void *stack);
+void *cairn_stack_top(void *stack, size_t bytes);
+void cairn_stack_use(void *stack);
+/* The program has taken the agent's stacks for its own, so its handlers stay on them. */
+void cairn_stack_note_adoption(void);
+/* Before a handler of the program, with all signals blocked: returns the frame on which it is to
+ * run, or NULL if its alternate stack is too small. And last after the handler, from which it may
+ * return. */
+ucontext_t *cairn_stack_deliver(ucontext_t *context, bool wants_alternate);
+void cairn_stack_return(ucontext_t *context);
+/* sigaltstack, for syscall(2) too. */
+long cairn_stack_change(const stack_t *next, stack_t *old);
+
+/* children.c: a wait that has returned must learn its child's stable id before a stop. */
+void cairn_children_settle(void);
+/* No stop comes between these two, around the creation of a child. The second takes the result of
+ * the system call, and returns what the program is to see. */
+void cairn_before_child(void);
+pid_t cairn_after_vfork(long result);
+
+/* robust.c: makes the kernel release the robust mutexes of this restored thread when it exits. */
+void cairn_robust_restore(void);
+
+/* preload.c: the environment for a new program, with Cairn's libraries at the end of
+ * LD_PRELOAD. It is on the caller's stack, because a child of vfork can allocate nothing else. */
+#define CAIRN_WITH_LIBRARIES(environment)                                                                              \
+    cairn_preload_add(environment, __builtin_alloca(cairn_preload_bytes(environment) + 1))
+size_t cairn_preload_bytes(char *const *environment);
+char *const *cairn_preload_add(char *const *environment, void *space);
+
+/* exec.c: makes execve or execveat, and returns -1 with errno set. */
+int cairn_exec(long number, const long arguments[6]);
+
+#endif

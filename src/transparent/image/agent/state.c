@@ -1,0 +1,267 @@
+/* Copies into memory what only the kernel knows of a process and its threads, and gives it back to
+ * the kernel after a restore. All signals are blocked. */
+#include "transparent/image/agent/clocks.h"
+#include "transparent/image/agent/parts.h"
+#include "transparent/image/agent/system_v.h"
+
+#include <asm/prctl.h>
+#include <stddef.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/time.h>
+
+#define SIGNALS 64
+
+#define RSEQ_SIGNATURE 0x53053053 /* glibc's */
+#define RSEQ_BYTES     32
+
+/* glibc has these from 2.35 on. */
+extern const ptrdiff_t __rseq_offset __attribute__((weak)); // NOLINT(readability-identifier-naming): glibc's
+extern const unsigned __rseq_size __attribute__((weak));    // NOLINT(readability-identifier-naming): glibc's
+
+typedef struct pending_signal {
+    int32_t thread; /* 0: it is for the process */
+    siginfo_t info;
+} pending_signal;
+
+cairn_stopped_process cairn_shown_process;
+
+static cairn_kernel_action actions[SIGNALS + 1];
+static struct itimerval interval_timers[3];
+static long creation_mask;
+static int is_subreaper;
+static cairn_agent_buffer pending;
+static size_t pending_count;
+
+static void refuse(const char *what)
+{
+    if (what != NULL) {
+        (void)strncpy(cairn_shown_process.refusal, what, sizeof cairn_shown_process.refusal - 1);
+    }
+}
+
+/* ---------------------------------------------------------------- pending signals */
+
+/* Those of this thread and of the process. */
+static uint64_t pending_set(void)
+{
+    uint64_t set = 0;
+
+    (void)CAIRN_SYSTEM_CALL(SYS_rt_sigpending, &set, 8);
+    return set & ~(CAIRN_SIGNAL_BIT(CAIRN_CUT_SIGNAL) | CAIRN_SIGNAL_BIT(SIGKILL) | CAIRN_SIGNAL_BIT(SIGSTOP));
+}
+
+/* A thread may queue any siginfo if it names itself, also for its whole process. */
+static long queue(const siginfo_t *info, bool for_thread)
+{
+    const long id = CAIRN_SYSTEM_CALL(SYS_gettid);
+
+    return for_thread ? CAIRN_SYSTEM_CALL(SYS_rt_tgsigqueueinfo, cairn_self.pid, id, info->si_signo, info)
+                      : CAIRN_SYSTEM_CALL(SYS_rt_sigqueueinfo, id, info->si_signo, info);
+}
+
+/* Moves the next signal of this number from the kernel to the list, which has capacity for it. */
+static const siginfo_t *dequeue(int signal, int32_t thread)
+{
+    const uint64_t set = CAIRN_SIGNAL_BIT(signal);
+    pending_signal *next = (pending_signal *)pending.data + pending_count;
+
+    if (CAIRN_SYSTEM_CALL(SYS_rt_sigtimedwait, &set, &next->info, &(struct timespec){0}, 8) != signal) {
+        return NULL;
+    }
+    next->thread = thread;
+    pending_count++;
+    return &next->info;
+}
+
+static bool has_capacity(void)
+{
+    const bool has = cairn_agent_reserve(&pending, (pending_count + 1) * sizeof(pending_signal));
+
+    refuse(has ? NULL : "has no memory left for its pending signals");
+    return has;
+}
+
+/* The kernel shows a pending signal only by delivering it, so each is taken and queued again. The
+ * thread's own come first. A marker queued behind them shows where they end; a standard signal that
+ * is pending already absorbs the marker. */
+static void save_pending(int signal, int32_t thread, bool with_process)
+{
+    siginfo_t marker = {.si_signo = signal, .si_code = SI_QUEUE};
+    const size_t first = pending_count;
+
+    marker.si_value.sival_ptr = &pending;
+    if (!has_capacity() || queue(&marker, true) != 0) {
+        refuse("has too many pending signals");
+        return;
+    }
+    for (const siginfo_t *info; has_capacity() && (info = dequeue(signal, thread)) != NULL;) {
+        const bool is_marker = info->si_code == SI_QUEUE && info->si_value.sival_ptr == &pending;
+
+        pending_count -= is_marker;
+        if (is_marker || signal < __SIGRTMIN) {
+            break;
+        }
+    }
+    for (bool more = with_process; more;) {
+        more = has_capacity() && dequeue(signal, 0) != NULL && signal >= __SIGRTMIN;
+    }
+    pending_signal *list = pending.data;
+    const size_t end = pending_count;
+    pending_count = first;
+    for (size_t i = first; i < end; i++) {
+        if (!cairn_shield_drops(&list[i].info) && !cairn_timers_take(&list[i].info)) {
+            (void)queue(&list[i].info, list[i].thread != 0);
+            list[pending_count++] = list[i];
+        }
+    }
+}
+
+static void restore_pending(int32_t thread)
+{
+    const pending_signal *list = pending.data;
+
+    for (size_t i = 0; i < pending_count; i++) {
+        if (list[i].thread == thread) {
+            if (list[i].info.si_code == SI_USER) {
+                cairn_ring_add(&cairn_self.control->senders, list[i].info.si_pid, list[i].info.si_signo);
+            }
+            cairn_agent_require(queue(&list[i].info, thread != 0), "cannot queue a pending signal");
+        }
+    }
+}
+
+/* ---------------------------------------------------------------- the process */
+
+/* Returns the signals that were pending when the timers were read. A timer that expires later is
+ * saved as running, so its signal must not be saved too. */
+static uint64_t save_process(void)
+{
+    uint64_t set;
+
+    cairn_shown_process.refusal[0] = '\0';
+    refuse(cairn_self.refusal);
+    cairn_shown_process.brk = (uint64_t)CAIRN_SYSTEM_CALL(SYS_brk, 0);
+    for (int signal = 1; signal <= SIGNALS; signal++) {
+        (void)CAIRN_SYSTEM_CALL(SYS_rt_sigaction, signal, NULL, &actions[signal], 8);
+    }
+    creation_mask = CAIRN_SYSTEM_CALL(SYS_umask, 0);
+    (void)CAIRN_SYSTEM_CALL(SYS_umask, creation_mask);
+    (void)CAIRN_SYSTEM_CALL(SYS_prctl, PR_GET_CHILD_SUBREAPER, &is_subreaper);
+    refuse(cairn_settings_save(NULL));
+    cairn_frames_save();
+    cairn_paths_save();
+    cairn_clocks_save();
+    refuse(cairn_system_v_save());
+    pending_count = 0;
+    do {
+        set = pending_set();
+        for (int which = ITIMER_REAL; which <= ITIMER_PROF; which++) {
+            (void)CAIRN_SYSTEM_CALL(SYS_getitimer, which, &interval_timers[which]);
+        }
+        refuse(cairn_timers_save());
+    } while (pending_set() != set);
+    return set;
+}
+
+void cairn_state_restore_process(void)
+{
+    /* This discards the SIGCHLD of children that the loader has made and that have ended. */
+    (void)CAIRN_SYSTEM_CALL(SYS_rt_sigaction, SIGCHLD, &(cairn_kernel_action){0}, NULL, 8);
+    for (int signal = 1; signal <= SIGNALS; signal++) {
+        if (signal != SIGKILL && signal != SIGSTOP) {
+            cairn_agent_require(CAIRN_SYSTEM_CALL(SYS_rt_sigaction, signal, &actions[signal], NULL, 8),
+                                "cannot set the action of a signal");
+        }
+    }
+    cairn_handlers_restore();
+    restore_pending(0);
+    (void)CAIRN_SYSTEM_CALL(SYS_umask, creation_mask);
+    (void)CAIRN_SYSTEM_CALL(SYS_prctl, PR_SET_CHILD_SUBREAPER, is_subreaper);
+    cairn_settings_restore(NULL);
+    cairn_frames_restore();
+    for (int which = ITIMER_REAL; which <= ITIMER_PROF; which++) {
+        cairn_agent_require(CAIRN_SYSTEM_CALL(SYS_setitimer, which, &interval_timers[which]),
+                            "cannot set an interval timer");
+    }
+    cairn_clocks_restore();
+    cairn_system_v_restore();
+}
+
+/* ---------------------------------------------------------------- threads */
+
+/* glibc's area, with the number of the processor in its second word while it is registered. */
+static cairn_rseq library_rseq(uint64_t thread_pointer)
+{
+    if (&__rseq_size == NULL || __rseq_size == 0) {
+        return (cairn_rseq){0};
+    }
+    const uint64_t area = thread_pointer + (uint64_t)__rseq_offset;
+    return (cairn_rseq){((const int32_t *)area)[1] >= 0 ? area : 0, __rseq_size < RSEQ_BYTES ? RSEQ_BYTES : __rseq_size,
+                        RSEQ_SIGNATURE};
+}
+
+/* The kernel looks at an impossible address only if the thread has no area. */
+static void save_rseq(cairn_thread_state *thread)
+{
+    thread->rseq =
+        cairn_this_thread.rseq.area != 0 ? cairn_this_thread.rseq : library_rseq(thread->shown.thread_pointer);
+    if (thread->rseq.area == 0 && CAIRN_SYSTEM_CALL(CAIRN_SYSTEM_CALL_RSEQ, UINT64_C(1) << 63, RSEQ_BYTES) == -EINVAL) {
+        refuse("has registered restartable sequences (rseq) without the C library");
+    }
+}
+
+static void restore_rseq(const cairn_rseq *rseq)
+{
+    const long result =
+        rseq->area != 0 ? CAIRN_SYSTEM_CALL(CAIRN_SYSTEM_CALL_RSEQ, rseq->area, rseq->bytes, 0, rseq->signature) : 0;
+
+    if (result != 0) {
+        cairn_agent_require(cairn_this_thread.rseq.area != 0 ? result : 0, "cannot register restartable sequences");
+        ((int32_t *)rseq->area)[1] = -2; /* this makes glibc ask the kernel */
+    }
+}
+
+void cairn_state_save(cairn_thread_state *thread, bool is_first)
+{
+    const uint64_t set = is_first ? save_process() : pending_set();
+
+    for (int signal = 1; signal <= SIGNALS; signal++) {
+        if ((set & CAIRN_SIGNAL_BIT(signal)) != 0) {
+            save_pending(signal, thread->shown.id, is_first);
+        }
+    }
+    thread->shown.process = (uint64_t)&cairn_shown_process;
+    (void)CAIRN_SYSTEM_CALL(SYS_arch_prctl, ARCH_GET_FS, &thread->shown.thread_pointer);
+    (void)CAIRN_SYSTEM_CALL(SYS_arch_prctl, ARCH_GET_GS, &thread->gs_base);
+    (void)CAIRN_SYSTEM_CALL(SYS_prctl, PR_GET_NAME, thread->name);
+    (void)CAIRN_SYSTEM_CALL(SYS_prctl, PR_GET_PDEATHSIG, &thread->death_signal);
+    (void)CAIRN_SYSTEM_CALL(SYS_get_robust_list, 0, &thread->robust_list, &thread->robust_list_bytes);
+    (void)CAIRN_SYSTEM_CALL(SYS_prctl, PR_GET_TID_ADDRESS, &thread->id_word);
+    thread->shown.library_id = thread->id_word != NULL ? *thread->id_word : thread->shown.id;
+    refuse(thread->id_word == NULL && !thread->is_main ? "has a thread that the C library has not created" : NULL);
+    refuse(cairn_settings_save(&thread->settings));
+    save_rseq(thread);
+}
+
+/* glibc keeps the thread's old id, because the locks that it holds name their owner by it. */
+void cairn_state_restore_thread(const cairn_thread_state *thread)
+{
+    cairn_agent_require(CAIRN_SYSTEM_CALL(SYS_arch_prctl, ARCH_SET_FS, thread->shown.thread_pointer),
+                        "cannot set a thread pointer");
+    (void)CAIRN_SYSTEM_CALL(SYS_arch_prctl, ARCH_SET_GS, thread->gs_base);
+    cairn_this_thread.real_id = (int32_t)CAIRN_SYSTEM_CALL(SYS_set_tid_address, thread->id_word);
+    cairn_this_thread.library_id = thread->shown.library_id;
+    cairn_this_thread.id_word = thread->id_word;
+    if (thread->robust_list != 0) {
+        cairn_agent_require(CAIRN_SYSTEM_CALL(SYS_set_robust_list, thread->robust_list, thread->robust_list_bytes),
+                            "cannot register robust mutexes");
+        cairn_robust_restore();
+    }
+    restore_rseq(&thread->rseq);
+    cairn_frame_restore(thread->context);
+    cairn_settings_restore(&thread->settings);
+    (void)CAIRN_SYSTEM_CALL(SYS_prctl, PR_SET_NAME, thread->name);
+    restore_pending(thread->shown.id);
+    cairn_clocks_restore_thread();
+}

@@ -1,0 +1,138 @@
+/* Reads from a stopped process. Where the kernel lets no other process do so (Yama's ptrace_scope 2
+ * and 3, some containers), the agent opens its own memory and sends the descriptor. */
+#include "foundation/os/file.h"
+#include "foundation/os/proc.h"
+#include "foundation/os/time.h"
+#include "transparent/image/capture/parts.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#define LEND_SECONDS 10.0
+
+/* Binds to an address of the kernel's choice, and writes that into the control block. */
+static int listen_for_agent(cairn_control *control)
+{
+    struct sockaddr_un address = {.sun_family = AF_UNIX};
+    socklen_t bytes = sizeof address;
+    int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+
+    if (fd >= 0 && (bind(fd, (struct sockaddr *)&address, sizeof address.sun_family) != 0 ||
+                    listen(fd, SOMAXCONN) != 0 || getsockname(fd, (struct sockaddr *)&address, &bytes) != 0)) {
+        cairn_close(&fd);
+    }
+    memcpy(control->address, address.sun_path, sizeof control->address);
+    control->address_bytes = bytes - (uint32_t)sizeof address.sun_family;
+    return fd;
+}
+
+static int receive_from(int connection, pid_t pid)
+{
+    _Alignas(struct cmsghdr) char space[CMSG_SPACE(sizeof(int))] = {0};
+    struct msghdr message = {.msg_iov = &(struct iovec){&(char){0}, 1},
+                             .msg_iovlen = 1,
+                             .msg_control = space,
+                             .msg_controllen = sizeof space};
+    struct ucred peer = {0};
+    int fd = -1;
+
+    if (getsockopt(connection, SOL_SOCKET, SO_PEERCRED, &peer, &(socklen_t){sizeof peer}) == 0 && peer.pid == pid &&
+        recvmsg(connection, &message, MSG_DONTWAIT | MSG_CMSG_CLOEXEC) == 1 && CMSG_FIRSTHDR(&message) != NULL) {
+        memcpy(&fd, CMSG_DATA(CMSG_FIRSTHDR(&message)), sizeof fd);
+    }
+    return fd;
+}
+
+int cairn_tree_borrow(void *context, size_t process, int number)
+{
+    cairn_tree *tree = context;
+    cairn_control *control = tree->control;
+    const pid_t pid = tree->processes[process].pid;
+    const double deadline = cairn_monotonic() + LEND_SECONDS;
+    int listener = listen_for_agent(control);
+    int fd = -1;
+
+    if (listener < 0) {
+        return -1;
+    }
+    control->lent = number;
+    control->lender = cairn_tree_inner(tree, tree->processes[process].live);
+    cairn_tree_wake(tree);
+    for (uint32_t seen = control->to_owner;
+         control->lender != 0 && cairn_monotonic() < deadline && !cairn_proc_has_ended(pid); seen = control->to_owner) {
+        cairn_tree_await(tree, seen);
+    }
+    /* Until the agent has answered, it has descriptors of its own that must not get into the
+     * image. */
+    const bool has_answered = atomic_exchange(&control->lender, 0) == 0;
+    for (int connection; has_answered && fd < 0 && (connection = accept4(listener, NULL, NULL, SOCK_CLOEXEC)) >= 0;) {
+        fd = receive_from(connection, pid);
+        cairn_close(&connection);
+    }
+    cairn_close(&listener);
+    errno = fd < 0 ? EPERM : errno;
+    return fd;
+}
+
+/* This is slower than process_vm_readv, but also reads pages that the process itself cannot. */
+static bool read_by_file(cairn_tree *tree, size_t index, void *into, const struct iovec *range)
+{
+    cairn_tree_process *process = &tree->processes[index];
+    char path[CAIRN_PATH_BYTES];
+
+    if (process->memory < 0) {
+        process->memory = open(cairn_proc_path(path, process->live, "mem"), O_RDONLY | O_CLOEXEC);
+    }
+    if (process->memory < 0 && (errno == EACCES || errno == EPERM)) {
+        process->memory = cairn_tree_borrow(tree, index, CAIRN_LEND_MEMORY);
+    }
+    if (process->memory < 0) {
+        return false;
+    }
+    const ssize_t got = cairn_pread_all(process->memory, into, range->iov_len, (uint64_t)range->iov_base);
+    errno = got >= 0 ? ESRCH : errno;
+    return got == (ssize_t)range->iov_len;
+}
+
+bool cairn_tree_read_ranges(cairn_tree *tree, size_t process, void *into, struct iovec *ranges, size_t count)
+{
+    struct iovec *const end = ranges + count;
+    struct iovec local = {into, 0};
+
+    for (size_t i = 0; i < count; i++) {
+        local.iov_len += ranges[i].iov_len;
+    }
+    while (ranges < end) {
+        const ssize_t got =
+            process_vm_readv(tree->processes[process].live, &local, 1, ranges, (size_t)(end - ranges), 0);
+        size_t done = got > 0 ? (size_t)got : ranges->iov_len;
+
+        if (got <= 0 && !read_by_file(tree, process, local.iov_base, ranges)) {
+            return false;
+        }
+        local = (struct iovec){(char *)local.iov_base + done, local.iov_len - done};
+        for (; ranges < end && done >= ranges->iov_len; ranges++) {
+            done -= ranges->iov_len;
+        }
+        if (ranges < end) {
+            *ranges = (struct iovec){(char *)ranges->iov_base + done, ranges->iov_len - done};
+        }
+    }
+    return true;
+}
+
+bool cairn_tree_read(cairn_tree *tree, size_t process, void *into, uint64_t address, size_t bytes)
+{
+    return cairn_tree_read_ranges(tree, process, into, &(struct iovec){(void *)address, bytes}, 1);
+}
+
+cairn_status cairn_capture_fail_reading(const cairn_image_capture *capture, size_t index, const char *what)
+{
+    const bool is_denied = errno == EACCES || errno == EPERM;
+
+    return cairn_tree_fail(capture->error, is_denied ? CAIRN_E_STATE : CAIRN_E_AGAIN,
+                           capture->tree->processes[index].pid, "does not show its %s: %s", what, strerror(errno));
+}

@@ -1,0 +1,120 @@
+/* Finds the pages of a private mapping that the process has written to, through
+ * /proc/PID/pagemap. */
+#include "foundation/base/array.h"
+#include "foundation/os/file.h"
+#include "transparent/image/capture/parts.h"
+
+#include <errno.h>
+#include <sys/ioctl.h>
+
+/* The bits of an entry of pagemap. */
+#define ENTRY_PRESENT (UINT64_C(1) << 63)
+#define ENTRY_SWAPPED (UINT64_C(1) << 62)
+#define ENTRY_FILE    (UINT64_C(1) << 61)
+#define ENTRY_GUARD   (UINT64_C(1) << 58)
+
+/* PAGEMAP_SCAN, which older headers lack. Its time depends on the pages in use, not on the
+ * range. */
+typedef struct scan_request {
+    uint64_t size, flags, start, end, walk_end, regions, region_capacity, max_pages;
+    uint64_t inverted, required, any_of, returned;
+} scan_request;
+
+typedef struct scan_region {
+    uint64_t start, end, categories;
+} scan_region;
+
+#define SCAN _IOWR('f', 16, scan_request)
+enum { SCAN_FILE = 1 << 2, SCAN_PRESENT = 1 << 3, SCAN_SWAPPED = 1 << 4, SCAN_ZERO = 1 << 5, SCAN_GUARD = 1 << 8 };
+
+void cairn_capture_run(cairn_image_capture *capture, cairn_image_mapping *mapping, cairn_image_run run)
+{
+    cairn_pack *runs = &capture->sections[CAIRN_SECTION_RUNS];
+    cairn_image_run *last = mapping->run_count > 0 && cairn_pack_ok(runs)
+                                ? (cairn_image_run *)(void *)(runs->data + runs->bytes) - 1
+                                : NULL;
+
+    if (run.start == run.end) {
+        return;
+    }
+    capture->page_bytes += run.is_guard ? 0 : run.end - run.start;
+    if (last != NULL && last->end == run.start && last->is_guard == run.is_guard) {
+        last->end = run.end;
+    } else {
+        cairn_pack_bytes(runs, &run, sizeof run);
+        mapping->run_count++;
+    }
+}
+
+/* Returns the address up to which it has got. Pages that were only read are the kernel's page of
+ * zeros. */
+static uint64_t scan(cairn_image_capture *capture, cairn_page_map *map, cairn_image_mapping *mapping)
+{
+    const uint64_t unwanted = SCAN_FILE | (cairn_mapping_is_private_file(mapping->kind) ? 0 : SCAN_ZERO);
+    scan_region regions[256];
+    uint64_t at = mapping->start;
+
+    while (map->can_scan && at < mapping->end) {
+        scan_request request = {.size = sizeof request,
+                                .start = at,
+                                .end = mapping->end,
+                                .regions = (uint64_t)regions,
+                                .region_capacity = CAIRN_COUNT_OF(regions),
+                                .inverted = unwanted,
+                                .required = unwanted,
+                                .any_of = SCAN_PRESENT | SCAN_SWAPPED,
+                                .returned = map->can_scan_guards ? SCAN_GUARD : 0};
+        const int count = ioctl(map->fd, SCAN, &request);
+
+        if (count < 0) {
+            map->can_scan = map->can_scan_guards;
+            map->can_scan_guards = false;
+            continue;
+        }
+        for (int i = 0; i < count; i++) {
+            cairn_capture_run(
+                capture, mapping,
+                (cairn_image_run){regions[i].start, regions[i].end, (regions[i].categories & SCAN_GUARD) != 0});
+        }
+        at = count > 0 && regions[count - 1].end > request.walk_end ? regions[count - 1].end : request.walk_end;
+    }
+    return at;
+}
+
+static bool read_entries(cairn_image_capture *capture, int fd, cairn_image_mapping *mapping, uint64_t at)
+{
+    uint64_t entries[4096];
+
+    while (at < mapping->end) {
+        const uint64_t left = (mapping->end - at) / CAIRN_PAGE_BYTES;
+        const size_t count = left < CAIRN_COUNT_OF(entries) ? left : CAIRN_COUNT_OF(entries);
+        const ssize_t got =
+            cairn_pread_all(fd, entries, count * sizeof *entries, at / CAIRN_PAGE_BYTES * sizeof *entries);
+
+        if (got != (ssize_t)(count * sizeof *entries)) {
+            errno = got >= 0 ? ESRCH : errno;
+            return false;
+        }
+        for (size_t i = 0; i < count; i++, at += CAIRN_PAGE_BYTES) {
+            if ((entries[i] & (ENTRY_PRESENT | ENTRY_SWAPPED)) != 0 && (entries[i] & ENTRY_FILE) == 0) {
+                cairn_capture_run(capture, mapping,
+                                  (cairn_image_run){at, at + CAIRN_PAGE_BYTES, (entries[i] & ENTRY_GUARD) != 0});
+            }
+        }
+    }
+    return true;
+}
+
+bool cairn_capture_own_pages(cairn_image_capture *capture, cairn_page_map *map, const cairn_maps_entry *entry,
+                             cairn_image_mapping *mapping)
+{
+    /* smaps counts neither guard pages nor those of hugetlbfs. */
+    const bool may_have_guards = !cairn_mapping_is_private_file(mapping->kind) && map->can_scan_guards;
+    const bool may_have_pages = entry->has_own_pages || cairn_maps_has_flag(entry, "ht");
+
+    if (capture->only_looks || (!may_have_guards && !may_have_pages)) {
+        return true;
+    }
+    const uint64_t scanned = scan(capture, map, mapping);
+    return !may_have_pages || read_entries(capture, map->fd, mapping, scanned);
+}

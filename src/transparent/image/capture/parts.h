@@ -1,0 +1,71 @@
+/* A capture. capture.c writes the image, processes.c describes the processes, mappings.c decides
+ * what becomes of each mapping, pages.c finds the pages to save, and access.c reads from the
+ * stopped processes. */
+#ifndef CAIRN_IMAGE_CAPTURE_PARTS_H
+#define CAIRN_IMAGE_CAPTURE_PARTS_H
+
+#include "foundation/base/pack.h"
+#include "transparent/image/descriptors/descriptors.h"
+#include "transparent/image/format.h"
+#include "transparent/image/tree_parts.h"
+
+#include <sys/uio.h>
+
+typedef struct cairn_capture_external {
+    cairn_tree_inode inode;
+    uint64_t id;
+} cairn_capture_external;
+
+/* A range of shared memory whose contents the image has. */
+typedef struct cairn_capture_share {
+    cairn_tree_inode inode;
+    uint64_t object, offset, bytes;
+} cairn_capture_share;
+
+typedef struct cairn_image_capture {
+    cairn_tree *tree;
+    cairn_error *error;
+    bool only_looks;                     /* for obstacles: no page is listed, and no image is made */
+    cairn_pack sections[CAIRN_SECTIONS]; /* DESCRIPTORS and PAGES are written in place */
+    uint64_t page_bytes;
+    cairn_descriptors *descriptors;
+    cairn_tree_files *files;
+    cairn_tree_inode control;
+    cairn_capture_external *externals;
+    size_t external_count;
+    cairn_capture_share *shares;
+    size_t share_count, share_capacity;
+} cairn_image_capture;
+
+/* Adds a process with its threads and mappings. */
+cairn_status cairn_capture_process(cairn_image_capture *capture, size_t index);
+/* Returns the index of a thread's affinity. A thread of which it is unknown gets the keeper's. */
+uint32_t cairn_capture_affinity(cairn_image_capture *capture, pid_t id);
+
+/* Adds the mappings of a process and their runs, and sets its mapping_count and vdso. */
+cairn_status cairn_capture_mappings(cairn_image_capture *capture, size_t index, cairn_image_process *process);
+
+/* How the pages of one process are found. */
+typedef struct cairn_page_map {
+    int fd;
+    bool can_scan; /* PAGEMAP_SCAN of Linux 6.7, until it has failed */
+    bool can_scan_guards;
+} cairn_page_map;
+
+/* Adds a run to the mapping, which will be the next one in the image. */
+void cairn_capture_run(cairn_image_capture *capture, cairn_image_mapping *mapping, cairn_image_run run);
+/* Adds the runs of a private mapping that differ from its file, or from zeros. False, with errno
+ * set. */
+bool cairn_capture_own_pages(cairn_image_capture *capture, cairn_page_map *map, const cairn_maps_entry *entry,
+                             cairn_image_mapping *mapping);
+
+/* Copies ranges of a stopped process's memory, whatever their protection, one behind the other. It
+ * changes the array, which has at most IOV_MAX ranges. False, with errno set. */
+bool cairn_tree_read_ranges(cairn_tree *tree, size_t process, void *into, struct iovec *ranges, size_t count);
+bool cairn_tree_read(cairn_tree *tree, size_t process, void *into, uint64_t address, size_t bytes);
+/* The error for errno, after something of a process could not be read. */
+cairn_status cairn_capture_fail_reading(const cairn_image_capture *capture, size_t index, const char *what);
+/* For cairn_descriptors_tree.borrow, with the tree as its context. */
+int cairn_tree_borrow(void *context, size_t process, int number);
+
+#endif

@@ -1,0 +1,67 @@
+/* The open files of a stopped process tree: a section of its image. The owner describes them from
+ * outside, and at a restore opens them again and sends them to the new processes (receive.h). */
+#ifndef CAIRN_IMAGE_DESCRIPTORS_DESCRIPTORS_H
+#define CAIRN_IMAGE_DESCRIPTORS_DESCRIPTORS_H
+
+#include "transparent/image/tree.h"
+
+typedef struct cairn_descriptors cairn_descriptors;
+
+typedef struct cairn_descriptors_process {
+    pid_t pid;
+    const int *hidden; /* the agent's own descriptors, which are not saved */
+    size_t hidden_count;
+} cairn_descriptors_process;
+
+typedef struct cairn_descriptors_tree {
+    const cairn_descriptors_process *processes; /* a restore refers to them by their index */
+    size_t count;
+    cairn_tree_externals externals;
+    /* Returns a duplicate of a process's descriptor, or -1 with errno set. It is called only where
+     * pidfd_getfd(2) fails, for sockets, and for shared files if kcmp(2) fails too. May be NULL. */
+    int (*borrow)(void *context, size_t process, int number);
+    void *context;
+    size_t zombie_count; /* these follow the others in `processes`; a pidfd may refer to one */
+} cairn_descriptors_tree;
+
+/* CAIRN_E_STATE: a descriptor cannot be saved, and the error names it. CAIRN_E_AGAIN: the same for
+ * a state that usually passes. */
+cairn_status cairn_descriptors_describe(cairn_descriptors **out, const cairn_descriptors_tree *tree,
+                                        cairn_error *error);
+size_t cairn_descriptors_bytes(const cairn_descriptors *descriptors);
+/* Fills the section, which needs no alignment. The tree must still be stopped. */
+cairn_status cairn_descriptors_write(const cairn_descriptors *descriptors, void *section, cairn_error *error);
+/* Whether a process holds a lock on a named file. */
+bool cairn_descriptors_hold_locks(const cairn_descriptors *descriptors);
+/* Whether the section has the contents of this deleted file or memfd. If so, a shared mapping of it
+ * needs only *index. Device and inode are those of /proc/PID/maps. */
+bool cairn_descriptors_find_unnamed(const cairn_descriptors *descriptors, dev_t device, uint64_t inode,
+                                    uint32_t *index);
+
+/* Reads a section and checks its form, without opening anything. The section must outlive the
+ * result. CAIRN_E_CORRUPT: it is damaged, or is not one of `process_count` processes. */
+cairn_status cairn_descriptors_read(cairn_descriptors **out, const void *section, size_t bytes, size_t process_count,
+                                    cairn_error *error);
+/* Opens all of them in this process. CAIRN_E_MISMATCH: a file, which the error names, is missing or
+ * has changed, or something else has locked it. */
+cairn_status cairn_descriptors_open(cairn_descriptors *descriptors, cairn_tree_externals externals, cairn_error *error);
+/* After that: describes the last difference of this kind that the program may notice, or is "". */
+enum { CAIRN_DESCRIPTORS_TERMINAL_NAME, CAIRN_DESCRIPTORS_DIRECTORY_POSITION, CAIRN_DESCRIPTORS_WARNINGS };
+const char *cairn_descriptors_warning(const cairn_descriptors *descriptors, size_t kind);
+/* The recreated file of cairn_descriptors_find_unnamed, open to read and write, or -1. */
+int cairn_descriptors_unnamed(const cairn_descriptors *descriptors, uint32_t index);
+/* The controlling terminal of a session's leader, or -1. The leader must take it with TIOCSCTTY
+ * before it creates its children. */
+int cairn_descriptors_terminal(const cairn_descriptors *descriptors, size_t process);
+/* Says how many zombies follow the other processes in the `pids` of cairn_descriptors_send. */
+void cairn_descriptors_set_zombies(cairn_descriptors *descriptors, size_t count);
+/* Gives one process its descriptors through a blocking Unix socket, at whose other end it calls
+ * cairn_descriptors_receive. Returns when that call does. `pids` has the new ids of all
+ * processes. */
+cairn_status cairn_descriptors_send(cairn_descriptors *descriptors, size_t process, const pid_t *pids, int socket,
+                                    cairn_error *error);
+
+/* Closes this process's copies, which must happen before the tree resumes. Accepts NULL. */
+void cairn_descriptors_free(cairn_descriptors *descriptors);
+
+#endif

@@ -1,0 +1,14 @@
+/* What directories.c and unnamed.c do for one description. */
+#ifndef CAIRN_IMAGE_DESCRIPTORS_FILES_H
+#define CAIRN_IMAGE_DESCRIPTORS_FILES_H
+
+#include "transparent/image/descriptors/scan.h"
+
+/* directories.c. The second corrects the position of a description that has just been opened. */
+cairn_status cairn_fd_describe_directory(const fd_entry *entry, fd_object *object, cairn_error *error);
+cairn_status cairn_fd_find_position(cairn_descriptors *model, fd_description *description, cairn_error *error);
+
+/* After cairn_fd_make_unnamed. Returns -1 with errno set. */
+int cairn_fd_open_unnamed(const cairn_descriptors *model, const fd_description *description);
+
+#endif

@@ -1,0 +1,260 @@
+/* Files that are opened again by their path. The journal checks and rolls back those that the
+ * program has open for writing. Those that it only reads are checked here. */
+#include "foundation/base/array.h"
+#include "foundation/base/fail.h"
+#include "foundation/base/parse.h"
+#include "foundation/base/text.h"
+#include "foundation/os/file.h"
+#include "foundation/os/proc.h"
+#include "transparent/image/descriptors/files.h"
+#include "transparent/image/descriptors/kinds.h"
+#include "transparent/image/host/files.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <linux/magic.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
+#include <sys/vfs.h>
+#include <unistd.h>
+
+/* Small input files are compared by their contents, so a copy or a `touch` does no harm. They are
+ * read while the program is stopped, hence the limits. */
+#define DIGEST_FILE_BYTES ((uint64_t)1 << 20)
+#define DIGEST_ALL_BYTES  ((uint64_t)8 << 20)
+
+#define XFS_MAGIC 0x58465342 /* older headers lack it */
+
+static uint64_t modified_ns(const struct stat *about)
+{
+    return ((uint64_t)about->st_mtim.tv_sec * 1000000000) + (uint64_t)about->st_mtim.tv_nsec;
+}
+
+static bool is_on_local_disk(const char *path)
+{
+    struct statfs about;
+
+    return statfs(path, &about) == 0 &&
+           (about.f_type == EXT4_SUPER_MAGIC || about.f_type == XFS_MAGIC || about.f_type == BTRFS_SUPER_MAGIC ||
+            about.f_type == TMPFS_MAGIC || about.f_type == OVERLAYFS_SUPER_MAGIC);
+}
+
+/* /dev/null, zero, full, random and urandom. */
+static bool is_stateless(dev_t device)
+{
+    const unsigned number = minor(device);
+
+    return major(device) == 1 && (number == 3 || number == 5 || (number >= 7 && number <= 9));
+}
+
+static cairn_status refuse_device(const fd_entry *entry, cairn_error *error)
+{
+    static const char *const gpus[] = {"/dev/nvidia", "/dev/kfd", "/dev/dri/", "/dev/accel", "/dev/dxg"};
+
+    for (size_t i = 0; i < CAIRN_COUNT_OF(gpus); i++) {
+        if (cairn_starts_with(entry->link, gpus[i])) {
+            return cairn_fd_refuse(entry, error, "the GPU %s (%s)", entry->link, CAIRN_GPU_CURE);
+        }
+    }
+    return cairn_fd_refuse(entry, error, "the device %s", entry->link);
+}
+
+/* `rest` follows "/proc/PID". */
+static cairn_status describe_proc(fd_scan *scan, const fd_entry *entry, uint64_t pid, const char *rest,
+                                  cairn_error *error)
+{
+    uint64_t thread = pid;
+    const bool in_task = cairn_take_text(&rest, "/task/") && cairn_take_u64(&rest, &thread);
+
+    for (size_t i = 0; i < scan->tree->count && thread == pid && !cairn_fd_is_deleted(entry); i++) {
+        const pid_t own = scan->tree->processes[i].pid;
+
+        if ((uint64_t)own == pid || (uint64_t)cairn_proc_inner_id(own) == pid) {
+            fd_object *object = cairn_fd_add_object(scan->model, FD_PROC, rest, strlen(rest));
+
+            if (object == NULL) {
+                return cairn_fd_no_memory(error);
+            }
+            object->proc.process = i;
+            object->proc.in_task = in_task;
+            return CAIRN_OK;
+        }
+    }
+    return cairn_fd_refuse(entry, error, "%s, a file of a thread or of another program (close it after reading)",
+                           entry->link);
+}
+
+static cairn_status describe_input(fd_scan *scan, const fd_entry *entry, fd_object *object, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+    struct stat about;
+
+    if (stat(cairn_proc_path(path, entry->pid, "fd/%d", entry->number), &about) != 0) {
+        return cairn_fd_fail(entry, "read its attributes", error);
+    }
+    object->named.check = FD_CHECK_TIME;
+    object->named.size = (uint64_t)about.st_size;
+    object->named.modified_ns = modified_ns(&about);
+    if (object->named.size <= DIGEST_FILE_BYTES && scan->digested + object->named.size <= DIGEST_ALL_BYTES) {
+        int fd = open(path, O_RDONLY | O_CLOEXEC);
+
+        scan->digested += object->named.size;
+        if (fd >= 0 && cairn_digest_fd(fd, 0, &object->named.digest, &object->named.size, path, NULL) == CAIRN_OK) {
+            object->named.check = FD_CHECK_DIGEST;
+        }
+        cairn_close(&fd);
+    }
+    return CAIRN_OK;
+}
+
+cairn_status cairn_fd_describe_named(fd_scan *scan, const fd_entry *entry, bool written, cairn_error *error)
+{
+    const bool only_path = (entry->flags & O_PATH) != 0;
+    const char *rest = entry->link;
+    uint64_t pid = 0;
+    struct statx at_path;
+
+    if (!only_path && (S_ISBLK(entry->mode) || (S_ISCHR(entry->mode) && !is_stateless(entry->special)))) {
+        return refuse_device(entry, error);
+    }
+    if (cairn_take_text(&rest, "/proc/") && cairn_take_u64(&rest, &pid)) {
+        return describe_proc(scan, entry, pid, rest, error);
+    }
+    const bool of_kernel = cairn_path_is_within(entry->link, "/proc") || cairn_path_is_within(entry->link, "/sys");
+    if (statx(AT_FDCWD, entry->link, AT_SYMLINK_NOFOLLOW, STATX_INO, &at_path) != 0 ||
+        (at_path.stx_ino != entry->inode && !of_kernel)) {
+        return cairn_fd_refuse(entry, error, "a %s that is no longer at its path %s (close it before removing it)",
+                               S_ISDIR(entry->mode) ? "directory" : "file", entry->link);
+    }
+    fd_object *object = cairn_fd_add_object(scan->model, FD_NAMED, entry->link, strlen(entry->link));
+    if (object == NULL) {
+        return cairn_fd_no_memory(error);
+    }
+    object->named.mode = entry->mode;
+    if (S_ISDIR(entry->mode) && !only_path && !of_kernel) {
+        return cairn_fd_describe_directory(entry, object, error);
+    }
+    if (!S_ISREG(entry->mode) || only_path || of_kernel) {
+        return CAIRN_OK;
+    }
+    if (!written) {
+        return describe_input(scan, entry, object, error);
+    }
+    object->named.check = is_on_local_disk(entry->link) ? FD_CHECK_SCRATCH : FD_CHECK_NOTHING;
+    object->named.inode = entry->inode;
+    return CAIRN_OK;
+}
+
+static cairn_status check_input(const fd_object *object, const struct stat *about, int fd, cairn_error *error)
+{
+    static const char changed[] = "has changed since the snapshot, in which the program has it open for reading";
+    cairn_digest digest = {0};
+
+    if ((uint64_t)about->st_size != object->named.size) {
+        return cairn_fail(error, CAIRN_E_MISMATCH,
+                          "%s %s: its size was %" PRIu64 " and is %" PRIu64 "; put the old file back", object->path,
+                          changed, object->named.size, (uint64_t)about->st_size);
+    }
+    if (object->named.check == FD_CHECK_TIME) {
+        return modified_ns(about) == object->named.modified_ns
+                   ? CAIRN_OK
+                   : cairn_fail(error, CAIRN_E_MISMATCH,
+                                "%s %s: its modification time differs; put the old file back, with its time",
+                                object->path, changed);
+    }
+    int plain = cairn_fd_reopen(fd, O_RDONLY); /* `fd` may have O_DIRECT */
+    const cairn_status status = plain < 0 ? cairn_fail_errno(error, errno, object->path, "open")
+                                          : cairn_digest_fd(plain, 0, &digest, NULL, object->path, error);
+    cairn_close(&plain);
+    if (status == CAIRN_OK && !cairn_digest_equal(digest, object->named.digest)) {
+        return cairn_fail(error, CAIRN_E_MISMATCH, "%s %s: its contents differ; put the old file back", object->path,
+                          changed);
+    }
+    return status;
+}
+
+/* A host keeps its disks after a reboot, and its containers have other names. */
+static bool is_other_host(const cairn_descriptors *model)
+{
+    char host[CAIRN_HOST_NAME_BYTES];
+    char boot[FD_BOOT_BYTES];
+
+    cairn_host_boot_id(boot, sizeof boot);
+    return strcmp(cairn_host_name(host), model->host) != 0 && strcmp(boot, model->boot) != 0;
+}
+
+static cairn_status refuse_scratch(const cairn_descriptors *model, const fd_object *object, cairn_error *error)
+{
+    return cairn_fail(error, CAIRN_E_MISMATCH,
+                      "%s, which the program has open for writing, is on a local disk of the host %s; resume there, "
+                      "or keep such files on a shared file system",
+                      object->path, model->host);
+}
+
+static cairn_status check(const cairn_descriptors *model, const fd_object *object, int fd, cairn_error *error)
+{
+    struct stat about;
+
+    if (fstat(fd, &about) != 0) {
+        return cairn_fail_errno(error, errno, object->path, "read its attributes");
+    }
+    if ((about.st_mode & S_IFMT) != (object->named.mode & S_IFMT)) {
+        return cairn_fail(error, CAIRN_E_MISMATCH, "%s, which the program has open, is now another type of file",
+                          object->path);
+    }
+    if (object->named.check == FD_CHECK_TIME || object->named.check == FD_CHECK_DIGEST) {
+        return check_input(object, &about, fd, error);
+    }
+    /* The same inode means the same disk, under another host name. */
+    if (object->named.check == FD_CHECK_SCRATCH && about.st_ino != object->named.inode && is_other_host(model) &&
+        is_on_local_disk(object->path)) {
+        return refuse_scratch(model, object, error);
+    }
+    return CAIRN_OK;
+}
+
+cairn_status cairn_fd_open_named(cairn_descriptors *model, fd_description *description, cairn_error *error)
+{
+    const fd_object *object = &model->objects[description->object];
+    const int flags = (int)description->flags | (S_ISLNK(object->named.mode) ? O_NOFOLLOW : 0);
+    char parent[CAIRN_PATH_BYTES];
+
+    description->fd = cairn_fd_open_own(object->path, flags, object->named.mode);
+    if (description->fd < 0 && (errno == ENOENT || errno == ESTALE)) {
+        /* Another host may just have rolled it back. Opening the directory makes NFS look again. */
+        int directory = open(cairn_path_parent(parent, object->path), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+        cairn_close(&directory);
+        description->fd = cairn_fd_open_own(object->path, flags, object->named.mode);
+    }
+    if (description->fd >= 0) {
+        const cairn_status status = check(model, object, description->fd, error);
+
+        if (status == CAIRN_OK && S_ISDIR(object->named.mode)) {
+            return cairn_fd_find_position(model, description, error);
+        }
+        return status == CAIRN_E_MISMATCH && cairn_files_is_restored(object->path) ? CAIRN_OK : status;
+    }
+    const int why = errno;
+    if (why == EMFILE || why == ENFILE || why == ENOMEM || why == EIO) {
+        return cairn_fail_errno(error, why, object->path, "open it for the program");
+    }
+    if (object->named.check == FD_CHECK_SCRATCH && is_other_host(model)) {
+        return refuse_scratch(model, object, error);
+    }
+    return cairn_fail(error, CAIRN_E_MISMATCH, "%s, which the program had open on %s, cannot be opened again: %s",
+                      object->path, model->host, strerror(why));
+}
+
+cairn_status cairn_fd_open_proc(const fd_object *object, pid_t pid, fd_description *description, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    if (object->proc.in_task) {
+        cairn_proc_path(path, pid, "task/%d%s", (int)pid, object->path);
+    } else {
+        cairn_proc_path(path, pid, ".%s", object->path);
+    }
+    description->fd = cairn_fd_open(path, (int)description->flags);
+    return description->fd >= 0 ? CAIRN_OK : cairn_fail_errno(error, errno, path, "open it for the program");
+}

@@ -1,0 +1,368 @@
+#include "transparent/image/descriptors/scan.h"
+
+#include "foundation/base/array.h"
+#include "foundation/base/fail.h"
+#include "foundation/base/parse.h"
+#include "foundation/os/file.h"
+#include "foundation/os/pid_handle.h"
+#include "foundation/os/proc.h"
+#include "transparent/image/descriptors/sockets/sockets.h"
+
+#include <errno.h>
+#include <linux/kcmp.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <sys/sysmacros.h>
+#include <unistd.h>
+
+#ifndef SYS_pidfd_getfd
+#define SYS_pidfd_getfd 438
+#endif
+
+#define NAME_BYTES 80
+
+static const char *name_of(const fd_entry *entry, char name[static NAME_BYTES])
+{
+    char path[CAIRN_PATH_BYTES];
+    char program[32];
+
+    if (entry->process == FD_IN_TRANSIT) {
+        return "a descriptor that the program has sent through a socket";
+    }
+    (void)cairn_file_read_line(cairn_proc_path(path, entry->pid, "comm"), program, sizeof program);
+    (void)snprintf(name, NAME_BYTES, "descriptor %d of %s (process %d)", entry->number, program, (int)entry->pid);
+    return name;
+}
+
+cairn_status cairn_fd_refuse(const fd_entry *entry, cairn_error *error, const char *format, ...)
+{
+    char name[NAME_BYTES];
+    char what[380];
+    va_list arguments;
+
+    va_start(arguments, format);
+    (void)vsnprintf(what, sizeof what, format, arguments);
+    va_end(arguments);
+    return cairn_fail(error, CAIRN_E_STATE, "%s is %s, which cannot be saved", name_of(entry, name), what);
+}
+
+cairn_status cairn_fd_defer(const fd_entry *entry, cairn_error *error, const char *format, ...)
+{
+    char name[NAME_BYTES];
+    char what[380];
+    va_list arguments;
+
+    va_start(arguments, format);
+    (void)vsnprintf(what, sizeof what, format, arguments);
+    va_end(arguments);
+    return cairn_fail(error, CAIRN_E_AGAIN, "%s is %s", name_of(entry, name), what);
+}
+
+cairn_status cairn_fd_advise(cairn_error *error, cairn_status status, const char *cure)
+{
+    const size_t length = error != NULL ? strlen(error->text) : 0;
+
+    if (error != NULL) {
+        (void)snprintf(error->text + length, sizeof error->text - length, "; %s", cure);
+    }
+    return status;
+}
+
+cairn_status cairn_fd_check_no_owner(const fd_entry *entry, int fd, cairn_error *error)
+{
+    struct f_owner_ex owner = {0};
+
+    return fcntl(fd, F_GETOWN_EX, &owner) != 0 || owner.pid == 0
+               ? CAIRN_OK
+               : cairn_fd_refuse(entry, error, "%s with an owner for signals (F_SETOWN)", entry->link);
+}
+
+uint32_t cairn_fd_find_process(const fd_scan *scan, int64_t pid, bool with_zombies)
+{
+    for (uint32_t i = 0; i < scan->tree->count + (with_zombies ? scan->tree->zombie_count : 0); i++) {
+        if (scan->tree->processes[i].pid == pid) {
+            return i;
+        }
+    }
+    return FD_NONE;
+}
+
+cairn_status cairn_fd_fail(const fd_entry *entry, const char *action, cairn_error *error)
+{
+    const int why = errno;
+    char name[NAME_BYTES];
+
+    return cairn_fail(error, why == ENOMEM ? CAIRN_E_NOMEM : CAIRN_E_STATE, "%s, %.300s: cannot %s: %s",
+                      name_of(entry, name), entry->link != NULL ? entry->link : "a file", action, strerror(why));
+}
+
+const char *cairn_fd_field(const fd_entry *entry, const char *key)
+{
+    for (const char *line = entry->info; line != NULL; line = strchr(line, '\n')) {
+        line += *line == '\n';
+        if (cairn_take_text(&line, key) && cairn_take_text(&line, ":") && cairn_take_spaces(&line)) {
+            return line;
+        }
+    }
+    return NULL;
+}
+
+bool cairn_fd_take_octal(const char **at, uint32_t *value)
+{
+    const size_t digits = *at == NULL ? 0 : strspn(*at, "01234567");
+
+    *value = 0;
+    for (size_t i = 0; i < digits; i++) {
+        *value = (*value * 8) + (uint32_t)(*(*at)++ - '0');
+    }
+    return digits > 0;
+}
+
+int cairn_fd_borrow(const fd_scan *scan, const fd_entry *entry)
+{
+    cairn_pid_handle handle;
+    int fd = -1;
+
+    if (entry->process == FD_NONE || entry->process == FD_IN_TRANSIT) {
+        return fcntl(entry->number, F_DUPFD_CLOEXEC, 0);
+    }
+    if (cairn_pid_open(&handle, entry->pid)) {
+        errno = ENOSYS;
+        fd = handle.fd < 0 ? -1 : (int)syscall(SYS_pidfd_getfd, handle.fd, entry->number, 0);
+        cairn_pid_close(&handle);
+    }
+    if (fd < 0 && scan->tree->borrow != NULL) {
+        fd = scan->tree->borrow(scan->tree->context, entry->process, entry->number);
+    }
+    return fd;
+}
+
+int cairn_fd_open_entry(const fd_entry *entry, int flags)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    return cairn_fd_open_own(cairn_proc_path(path, entry->pid, "fd/%d", entry->number), flags, entry->mode);
+}
+
+/* Reads the entry's information, also again. Returns false with errno set. */
+static bool read_information(fd_entry *entry)
+{
+    char path[CAIRN_PATH_BYTES];
+    int64_t position = 0;
+
+    free(entry->info);
+    if (cairn_file_read(cairn_proc_path(path, entry->pid, "fdinfo/%d", entry->number), SIZE_MAX, &entry->info, NULL,
+                        NULL) != CAIRN_OK) {
+        return false;
+    }
+    const char *at = cairn_fd_field(entry, "pos");
+    const char *flags = cairn_fd_field(entry, "flags");
+    const bool understood = cairn_take_i64(&at, &position) && cairn_fd_take_octal(&flags, &entry->flags);
+
+    entry->position = (uint64_t)position;
+    errno = EPROTO;
+    return understood;
+}
+
+static cairn_status add_entry(fd_scan *scan, fd_entry identity, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+    char link[CAIRN_PATH_BYTES];
+    struct statx about;
+    fd_entry *entry = CAIRN_APPEND(scan->entries, scan->count, scan->capacity);
+
+    if (entry == NULL) {
+        return cairn_fd_no_memory(error);
+    }
+    *entry = identity;
+    const ssize_t length = readlink(cairn_proc_path(path, entry->pid, "fd/%d", entry->number), link, sizeof link);
+    if (length < 0 || (entry->link = strndup(link, (size_t)length)) == NULL || !read_information(entry)) {
+        return cairn_fd_fail(entry, "read its entries in /proc", error);
+    }
+    /* Without the times, for which a client of NFS would first write all its dirty pages. */
+    if (statx(AT_FDCWD, path, 0, STATX_TYPE | STATX_MODE | STATX_NLINK | STATX_INO | STATX_SIZE, &about) != 0) {
+        return cairn_fd_fail(entry, "read its attributes", error);
+    }
+    entry->mode = about.stx_mode;
+    entry->links = about.stx_nlink;
+    entry->inode = about.stx_ino;
+    entry->size = about.stx_size;
+    entry->device = makedev(about.stx_dev_major, about.stx_dev_minor);
+    entry->special = makedev(about.stx_rdev_major, about.stx_rdev_minor);
+    return CAIRN_OK;
+}
+
+cairn_status cairn_fd_add_transit(fd_scan *scan, int fd, uint64_t carrier, uint32_t place, cairn_error *error)
+{
+    if (!CAIRN_RESERVE(scan->entries, scan->capacity, scan->count + 1)) {
+        return cairn_fd_no_memory(error);
+    }
+    const int own = fcntl(fd, F_DUPFD_CLOEXEC, 0);
+
+    return add_entry(
+        scan, (fd_entry){.process = FD_IN_TRANSIT, .place = place, .id = carrier, .pid = getpid(), .number = own},
+        error);
+}
+
+static bool is_hidden(const cairn_descriptors_process *process, int number)
+{
+    for (size_t i = 0; i < process->hidden_count; i++) {
+        if (process->hidden[i] == number) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static cairn_status add_process(fd_scan *scan, uint32_t index, cairn_error *error)
+{
+    const cairn_descriptors_process *process = &scan->tree->processes[index];
+    char path[CAIRN_PATH_BYTES];
+    cairn_status status = CAIRN_OK;
+    cairn_dir dir = cairn_dir_open(cairn_proc_path(path, process->pid, "fd"));
+
+    while (status == CAIRN_OK && cairn_dir_next(&dir)) {
+        const int number = (int)cairn_leading_u64(dir.name, 0);
+
+        if (!is_hidden(process, number)) {
+            status = add_entry(scan, (fd_entry){.process = index, .pid = process->pid, .number = number}, error);
+        }
+    }
+    cairn_dir_close(&dir);
+    if (status == CAIRN_OK && dir.error != 0) {
+        return cairn_fail(error, dir.error == ENOENT ? CAIRN_E_PEER : CAIRN_E_STATE,
+                          "cannot list the open files of process %d: %s", (int)process->pid, strerror(dir.error));
+    }
+    return status;
+}
+
+#define ORDER(a, b) (((a) > (b)) - ((a) < (b)))
+
+static int by_inode(const void *left, const void *right)
+{
+    const fd_entry *a = left;
+    const fd_entry *b = right;
+
+    return a->device != b->device ? ORDER(a->device, b->device) : ORDER(a->inode, b->inode);
+}
+
+/* 0: the same description. 1 or 2: an order. -1: the kernel does not tell. */
+static long compare(const fd_entry *a, const fd_entry *b)
+{
+    return syscall(SYS_kcmp, a->pid, b->pid, KCMP_FILE, a->number, b->number);
+}
+
+static int by_description(const void *left, const void *right, void *failed)
+{
+    const long order = compare(left, right);
+
+    *(bool *)failed = *(bool *)failed || order < 0 || order > 2;
+    return order == 1 ? -1 : order == 2;
+}
+
+static bool group_by_kcmp(fd_entry *entries, size_t begin, size_t end)
+{
+    bool failed = false;
+
+    qsort_r(entries + begin, end - begin, sizeof *entries, by_description, &failed);
+    for (size_t i = begin; i < end && !failed; i++) {
+        const bool same = i > begin && by_description(&entries[i - 1], &entries[i], &failed) == 0;
+
+        entries[i].first = same ? entries[i - 1].first : i;
+    }
+    return !failed;
+}
+
+static bool may_be_same(const fd_entry *a, const fd_entry *b)
+{
+    return ((a->flags ^ b->flags) & ~(uint32_t)O_CLOEXEC) == 0 && (a->flags & O_PATH) == 0 &&
+           strcmp(a->link, b->link) == 0;
+}
+
+/* Moves the entries that share the description of entries[first] behind it, and sets *next to the
+ * entry after them. A flag that is changed through one descriptor shows in all that share it. */
+static cairn_status gather_by_flag(fd_scan *scan, size_t first, size_t end, size_t *next, cairn_error *error)
+{
+    fd_entry *entries = scan->entries;
+    const int flags = (int)entries[first].flags;
+    bool ok = true;
+    int fd = -1;
+
+    entries[first].first = first;
+    *next = first + 1;
+    for (size_t i = first + 1; i < end && ok; i++) {
+        if (!may_be_same(&entries[first], &entries[i])) {
+            continue;
+        }
+        if (fd < 0) {
+            fd = cairn_fd_borrow(scan, &entries[first]);
+            ok = fd >= 0 && fcntl(fd, F_SETFL, flags ^ O_NONBLOCK) == 0;
+        }
+        ok = ok && read_information(&entries[i]);
+        if (ok && !may_be_same(&entries[first], &entries[i])) {
+            fd_entry same = entries[i];
+
+            same.flags ^= O_NONBLOCK;
+            same.first = first;
+            entries[i] = entries[*next];
+            entries[(*next)++] = same;
+        }
+    }
+    ok = (fd < 0 || fcntl(fd, F_SETFL, flags) == 0) && ok;
+    cairn_close(&fd);
+    return ok ? CAIRN_OK : cairn_fd_fail(&entries[first], "find its duplicates without kcmp", error);
+}
+
+static cairn_status group(fd_scan *scan, cairn_error *error)
+{
+    cairn_status status = CAIRN_OK;
+
+    if (scan->count > 1) {
+        qsort(scan->entries, scan->count, sizeof *scan->entries, by_inode);
+    }
+    for (size_t begin = 0, end = 0; begin < scan->count && status == CAIRN_OK; begin = end) {
+        while (end < scan->count && by_inode(&scan->entries[begin], &scan->entries[end]) == 0) {
+            end++;
+        }
+        if (!group_by_kcmp(scan->entries, begin, end)) {
+            for (size_t first = begin; first < end && status == CAIRN_OK;) {
+                status = gather_by_flag(scan, first, end, &first, error);
+            }
+        }
+    }
+    return status;
+}
+
+cairn_status cairn_fd_scan(fd_scan *scan, cairn_error *error)
+{
+    const cairn_tree_externals externals = scan->tree->externals;
+    cairn_status status = CAIRN_OK;
+
+    for (size_t i = 0; i < externals.count && status == CAIRN_OK; i++) {
+        const cairn_tree_external *external = &externals.items[i];
+
+        if (external->fd >= 0) {
+            status = add_entry(
+                scan, (fd_entry){.process = FD_NONE, .id = external->id, .pid = getpid(), .number = external->fd},
+                error);
+        }
+    }
+    for (uint32_t i = 0; i < scan->tree->count && status == CAIRN_OK; i++) {
+        status = add_process(scan, i, error);
+    }
+    status = status == CAIRN_OK ? cairn_fd_scan_transits(scan, error) : status;
+    return status == CAIRN_OK ? group(scan, error) : status;
+}
+
+void cairn_fd_scan_free(fd_scan *scan)
+{
+    for (size_t i = 0; i < scan->count; i++) {
+        if (scan->entries[i].process == FD_IN_TRANSIT) {
+            cairn_close(&scan->entries[i].number);
+        }
+        free(scan->entries[i].link);
+        free(scan->entries[i].info);
+    }
+    free(scan->entries);
+}

@@ -1,0 +1,161 @@
+/* What sock_diag(7) tells about sockets. It needs no privilege. */
+#include "foundation/base/array.h"
+#include "foundation/os/file.h"
+#include "transparent/image/descriptors/sockets/parts.h"
+
+#include <linux/inet_diag.h>
+#include <linux/netlink.h>
+#include <linux/sock_diag.h>
+#include <linux/unix_diag.h>
+#include <netinet/tcp.h>
+
+#define REPLY_BYTES   32768
+#define SEND_SHUTDOWN 2
+
+/* Takes a netlink message or attribute, whose header of this size begins with its length. */
+static cairn_unpack take_record(cairn_unpack *in, void *header, size_t header_bytes, size_t length_bytes)
+{
+    cairn_unpack ahead = *in;
+    const size_t bytes = cairn_unpack_uint(&ahead, length_bytes);
+    const uint8_t *record = cairn_unpack_bytes(in, NLMSG_ALIGN(bytes));
+
+    if (record == NULL || bytes < header_bytes) {
+        in->bad = true;
+        return (cairn_unpack){.bad = true};
+    }
+    memcpy(header, record, header_bytes);
+    return (cairn_unpack){.data = record + header_bytes, .bytes = bytes - header_bytes};
+}
+
+/* Calls `take` for each reply. */
+static bool query(const void *body, size_t bytes, bool is_dump, bool (*take)(void *, cairn_unpack), void *context)
+{
+    struct nlmsghdr header = {.nlmsg_len = (uint32_t)(sizeof header + bytes),
+                              .nlmsg_type = SOCK_DIAG_BY_FAMILY,
+                              .nlmsg_flags = NLM_F_REQUEST | (is_dump ? NLM_F_DUMP : 0)};
+    struct iovec parts[] = {{&header, sizeof header}, {(void *)body, bytes}};
+    uint8_t reply[REPLY_BYTES];
+    int fd = socket(AF_NETLINK, SOCK_DGRAM | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
+    bool ok = fd >= 0 && sendmsg(fd, &(struct msghdr){.msg_iov = parts, .msg_iovlen = 2}, 0) > 0;
+
+    for (bool is_done = false; ok && !is_done;) {
+        const ssize_t got = recv(fd, reply, sizeof reply, MSG_DONTWAIT);
+        cairn_unpack in = {.data = reply, .bytes = got > 0 ? (size_t)got : 0};
+
+        for (ok = got > 0; ok && !is_done && cairn_unpack_left(&in) > 0;) {
+            cairn_unpack message = take_record(&in, &header, sizeof header, sizeof header.nlmsg_len);
+
+            is_done = !is_dump || header.nlmsg_type == NLMSG_DONE;
+            ok = !in.bad &&
+                 (header.nlmsg_type == NLMSG_DONE ? cairn_unpack_u32(&message) == 0
+                                                  : header.nlmsg_type == SOCK_DIAG_BY_FAMILY && take(context, message));
+        }
+    }
+    cairn_close(&fd);
+    return ok;
+}
+
+static bool take_unix(void *context, cairn_unpack in)
+{
+    fd_unix_facts *facts = context;
+
+    (void)cairn_unpack_bytes(&in, sizeof(struct unix_diag_msg));
+    while (cairn_unpack_left(&in) > 0) {
+        struct nlattr header = {0};
+        cairn_unpack value = take_record(&in, &header, sizeof header, sizeof header.nla_len);
+
+        if (header.nla_type == UNIX_DIAG_PEER) {
+            facts->peer = cairn_unpack_u32(&value);
+        } else if (header.nla_type == UNIX_DIAG_VFS) {
+            facts->file = cairn_unpack_u32(&value);
+        } else if (header.nla_type == UNIX_DIAG_RQLEN) {
+            (void)cairn_unpack_u32(&value);
+            facts->backlog = cairn_unpack_u32(&value);
+        } else if (header.nla_type == UNIX_DIAG_SHUTDOWN) {
+            facts->is_output_closed = (cairn_unpack_u8(&value) & SEND_SHUTDOWN) != 0;
+        }
+        while (header.nla_type == UNIX_DIAG_ICONS && cairn_unpack_left(&value) > 0) {
+            if (facts->waiting_count == CAIRN_COUNT_OF(facts->waiting)) {
+                return false;
+            }
+            facts->waiting[facts->waiting_count++] = cairn_unpack_u32(&value);
+        }
+    }
+    return !in.bad;
+}
+
+bool cairn_diag_unix(uint64_t inode, fd_unix_facts *facts)
+{
+    const struct unix_diag_req request = {.sdiag_family = AF_UNIX,
+                                          .udiag_states = UINT32_MAX,
+                                          .udiag_ino = (uint32_t)inode,
+                                          .udiag_show =
+                                              UDIAG_SHOW_PEER | UDIAG_SHOW_VFS | UDIAG_SHOW_ICONS | UDIAG_SHOW_RQLEN,
+                                          .udiag_cookie = {UINT32_MAX, UINT32_MAX}};
+
+    memset(facts, 0, offsetof(fd_unix_facts, waiting));
+    return query(&request, sizeof request, false, take_unix, facts);
+}
+
+typedef struct inet_list {
+    fd_inet_facts *items;
+    size_t count, capacity;
+    uint16_t port;
+} inet_list;
+
+static fd_address address_from(uint8_t family, const uint32_t host[4], uint16_t port)
+{
+    fd_address address = {.terminated = ""};
+
+    address.any.sa_family = family;
+    address.v4.sin_addr.s_addr = host[0];
+    memcpy(&address.v6.sin6_addr, host, sizeof address.v6.sin6_addr);
+    return cairn_address_convert(&address, family, ntohs(port));
+}
+
+static bool take_inet(void *context, cairn_unpack in)
+{
+    inet_list *list = context;
+    struct inet_diag_msg found;
+    const uint8_t *bytes = cairn_unpack_bytes(&in, sizeof found);
+
+    if (bytes == NULL || !CAIRN_RESERVE(list->items, list->capacity, list->count + 1)) {
+        return false;
+    }
+    memcpy(&found, bytes, sizeof found);
+    bool is_output_closed = false;
+    while (cairn_unpack_left(&in) > 0) {
+        struct nlattr header = {0};
+        cairn_unpack value = take_record(&in, &header, sizeof header, sizeof header.nla_len);
+
+        is_output_closed |= header.nla_type == INET_DIAG_SHUTDOWN && (cairn_unpack_u8(&value) & SEND_SHUTDOWN) != 0;
+    }
+    if (ntohs(found.id.idiag_sport) == list->port) {
+        list->items[list->count++] =
+            (fd_inet_facts){.own = address_from(found.idiag_family, found.id.idiag_src, found.id.idiag_sport),
+                            .remote = address_from(found.idiag_family, found.id.idiag_dst, found.id.idiag_dport),
+                            .inode = found.idiag_inode,
+                            .is_output_closed = is_output_closed,
+                            .is_in_time_wait = found.idiag_state == TCP_TIME_WAIT};
+    }
+    return true;
+}
+
+bool cairn_diag_inet(int protocol, uint16_t port, fd_inet_facts **list, size_t *count)
+{
+    struct inet_diag_req_v2 request = {.sdiag_family = AF_INET,
+                                       .sdiag_protocol = (uint8_t)protocol,
+                                       .idiag_states = UINT32_MAX,
+                                       .id = {.idiag_sport = htons(port)}};
+    inet_list found = {.port = port};
+
+    if (!query(&request, sizeof request, true, take_inet, &found)) {
+        free(found.items);
+        return false;
+    }
+    request.sdiag_family = AF_INET6;
+    (void)query(&request, sizeof request, true, take_inet, &found); /* a host may have no IPv6 */
+    *list = found.items;
+    *count = found.count;
+    return true;
+}

@@ -1,0 +1,181 @@
+/* What the files of this directory share.
+ *
+ *     describe.c  the order of a capture     make.c       the order of a restore
+ *     unix.c      finds Unix sockets' peers  make_unix.c  binds and connects them
+ *     inet.c      the same for TCP and UDP   make_inet.c  the same for TCP and UDP
+ *     queue.c     peeks at queued data       stored.c     the stored form
+ *     address.c, options.c; diag.c asks the kernel through sock_diag(7) */
+#ifndef CAIRN_IMAGE_DESCRIPTORS_SOCKETS_PARTS_H
+#define CAIRN_IMAGE_DESCRIPTORS_SOCKETS_PARTS_H
+
+#include "transparent/image/descriptors/sockets/sockets.h"
+
+#include <netinet/in.h>
+#include <sys/ioctl.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#define FD_ADDRESS_TEXT_BYTES 128
+#define FD_MAX_RIGHTS         253 /* descriptors in one message */
+/* A killed process keeps its addresses until the kernel has freed its memory. */
+#define FD_RELEASE_SECONDS 2.0
+
+typedef struct fd_address {
+    socklen_t bytes; /* 0: there is none. What follows these bytes is zero. */
+    union {
+        struct sockaddr any;
+        struct sockaddr_in v4;
+        struct sockaddr_in6 v6;
+        struct sockaddr_un local;
+        char terminated[sizeof(struct sockaddr_un) + 2];
+    };
+} fd_address;
+
+/* These numbers are stored. */
+typedef enum fd_socket_state {
+    FD_UNCONNECTED,
+    FD_LISTENING,
+    FD_WAITING,   /* to be accepted by the listener `peer` */
+    FD_CONNECTED, /* to `peer`, or if that is FD_NONE to a socket that is closed */
+    FD_SOCKET_STATES
+} fd_socket_state;
+
+enum {
+    FD_INPUT_CLOSED = 1,
+    FD_OUTPUT_CLOSED = 2,
+    FD_WAS_RESET = 4, /* the peer was closed with unread data, and ECONNRESET is pending */
+    FD_HAS_FILE = 8,  /* its name is a path that still leads to it */
+    FD_SOCKET_FLAGS = 15
+};
+
+/* The object's path is the directory against which a relative name is resolved. */
+struct fd_socket {
+    uint32_t domain, type, state, flags;
+    uint32_t peer;         /* an object, or FD_NONE */
+    uint32_t peer_process; /* the one that SO_PEERCRED names, or FD_NONE */
+    uint32_t backlog;      /* FD_WAITING: its place in the listener's queue */
+    uint32_t mode;         /* of its file */
+    fd_address own, remote;
+    cairn_pack options;  /* each: u32 level, u32 name, text value */
+    cairn_pack messages; /* each: u32 sender, u32 count, that many u32 slots, text data */
+
+    /* At a capture. */
+    const fd_entry *entry;
+    int events;     /* of poll(2) */
+    bool is_placed; /* its state and peer are known */
+    bool is_queue_dropped;
+    bool has_ended; /* a TCP connection that is closed in both directions, or reset */
+
+    /* At a restore, or -1. */
+    int stand_in; /* for a peer that is closed */
+    int file;     /* its file, with O_PATH */
+};
+
+typedef struct fd_message {
+    uint32_t sender; /* an object. FD_NONE: the peer, or a socket without a name */
+    uint32_t slot_count, slots[FD_MAX_RIGHTS];
+    const uint8_t *data;
+    size_t bytes;
+} fd_message;
+
+/* NULL if the object is of another kind. */
+static inline fd_socket *cairn_fd_socket(const cairn_descriptors *model, uint32_t index)
+{
+    return model->objects[index].socket;
+}
+
+static inline bool cairn_fd_is_tcp(const fd_socket *socket)
+{
+    return socket->domain != AF_UNIX && socket->type == SOCK_STREAM;
+}
+
+static inline bool cairn_fd_is_udp(const fd_socket *socket)
+{
+    return socket->domain != AF_UNIX && socket->type == SOCK_DGRAM;
+}
+
+/* Whether two connected sockets are each other's peers. Datagram sockets need not be. */
+static inline bool cairn_fd_is_mutual(const cairn_descriptors *model, uint32_t index)
+{
+    const fd_socket *socket = cairn_fd_socket(model, index);
+
+    return socket->state == FD_CONNECTED && socket->peer != FD_NONE && socket->peer != index &&
+           cairn_fd_socket(model, socket->peer)->state == FD_CONNECTED &&
+           cairn_fd_socket(model, socket->peer)->peer == index;
+}
+
+/* address.c. An IPv4 address equals its form in IPv6. */
+fd_address cairn_address_of(int fd, bool of_peer);
+/* Whether it has a Unix name, or a port. */
+bool cairn_address_is_named(const fd_address *address);
+bool cairn_address_is_path(const fd_address *address);
+bool cairn_address_equal(const fd_address *a, const fd_address *b);
+bool cairn_address_is_loopback(const fd_address *address);
+bool cairn_address_is_wildcard(const fd_address *address);
+/* Whether a socket that is bound to `bound` receives what is sent to `address`. */
+bool cairn_address_covers(const fd_address *bound, const fd_address *address);
+uint16_t cairn_address_port(const fd_address *address);
+/* The host of `address` in the form of `domain`, with this port. */
+fd_address cairn_address_convert(const fd_address *address, uint32_t domain, uint16_t port);
+const char *cairn_address_text(const fd_address *address, char text[static FD_ADDRESS_TEXT_BYTES]);
+
+/* options.c. The first two are for options of SOL_SOCKET, and the first returns -1 on failure. */
+int cairn_socket_get(int fd, int name);
+bool cairn_socket_set(int fd, int name, int number);
+bool cairn_socket_passes_credentials(int fd);
+void cairn_socket_pack_option(fd_socket *socket, int level, int name, const void *data, size_t bytes);
+bool cairn_socket_save_options(fd_socket *saved, int fd);
+bool cairn_socket_has_valid_options(const fd_socket *socket);
+/* Sets those that must precede bind(2), or the others. */
+bool cairn_socket_set_options(const fd_socket *socket, int fd, bool early);
+
+/* diag.c: false means that the kernel does not tell. */
+typedef struct fd_unix_facts {
+    uint32_t peer; /* an inode, or 0 if the peer is closed or not yet accepted */
+    uint32_t file; /* the low half of the inode of its file */
+    uint32_t backlog;
+    bool is_output_closed;
+    uint32_t waiting_count;
+    uint32_t waiting[4097]; /* the inodes of a listener's clients in their order; 0 if closed */
+} fd_unix_facts;
+bool cairn_diag_unix(uint64_t inode, fd_unix_facts *facts);
+
+typedef struct fd_inet_facts {
+    fd_address own, remote;
+    uint32_t inode; /* 0: no process has it open */
+    bool is_in_time_wait, is_output_closed;
+} fd_inet_facts;
+/* Lists this host's TCP or UDP sockets that have this port. The list must be freed. */
+bool cairn_diag_inet(int protocol, uint16_t port, fd_inet_facts **list, size_t *count);
+
+/* queue.c */
+int cairn_socket_events(int fd);
+/* The result of ioctl(2) with SIOCINQ or SIOCOUTQ, or -1. */
+int cairn_socket_queued(int fd, unsigned long request);
+cairn_status cairn_socket_save_queue(fd_scan *scan, uint32_t index, cairn_error *error);
+
+/* describe.c: names a socket that leads outside the tree. */
+cairn_status cairn_socket_refuse(const fd_socket *socket, cairn_error *error);
+/* unix.c and inet.c: these find the state and the peer of all their sockets. */
+cairn_status cairn_socket_place_unix(fd_scan *scan, cairn_error *error);
+cairn_status cairn_socket_place_inet(fd_scan *scan, cairn_error *error);
+
+/* stored.c */
+fd_socket *cairn_socket_new(void);
+void cairn_socket_pack(fd_object *object);
+void cairn_socket_pack_message(fd_socket *socket, const fd_message *message);
+/* False at the end, and if `in` has become bad. */
+bool cairn_socket_take_message(cairn_unpack *in, fd_message *message);
+
+/* make_unix.c and make_inet.c. The first two set object->fd, also that of a mutual peer. */
+cairn_status cairn_socket_make_unix(cairn_descriptors *model, uint32_t index, cairn_error *error);
+cairn_status cairn_socket_make_inet(cairn_descriptors *model, uint32_t index, cairn_error *error);
+/* Ends TIME_WAIT at the ports of a socket. True: they may become free by waiting. */
+bool cairn_socket_free_ports(const fd_socket *socket);
+/* An address that leads to a Unix socket from any directory, even if its file is removed. */
+fd_address cairn_socket_reach(const fd_object *object);
+/* make.c: fails with errno. */
+cairn_status cairn_socket_fail(const fd_socket *socket, cairn_error *error);
+
+#endif

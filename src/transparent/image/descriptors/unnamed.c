@@ -1,0 +1,302 @@
+/* Deleted files, those of O_TMPFILE, and memfds. The image has their contents, without the
+ * holes. */
+#include "foundation/base/fail.h"
+#include "foundation/base/text.h"
+#include "foundation/os/durable.h"
+#include "foundation/os/file.h"
+#include "foundation/os/links.h"
+#include "foundation/os/proc.h"
+#include "transparent/image/descriptors/files.h"
+#include "transparent/image/descriptors/kinds.h"
+#include "transparent/image/host/caches.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define DELETED " (deleted)"
+#define MEMFD   "/memfd:"
+
+static size_t length_without_suffix(const char *link)
+{
+    const size_t length = strlen(link);
+    const size_t suffix = strlen(DELETED);
+
+    return length > suffix && strcmp(link + length - suffix, DELETED) == 0 ? length - suffix : length;
+}
+
+bool cairn_fd_is_deleted(const fd_entry *entry)
+{
+    struct stat about;
+
+    /* A name may really end like that. */
+    return entry->link[length_without_suffix(entry->link)] != '\0' &&
+           (lstat(entry->link, &about) != 0 || about.st_ino != entry->inode);
+}
+
+bool cairn_fd_is_unnamed(const fd_entry *entry)
+{
+    return S_ISREG(entry->mode) && !cairn_starts_with(entry->link, "/proc/") &&
+           (cairn_fd_is_deleted(entry) || cairn_link_is_nfs_remnant(entry->link) || cairn_is_name_cache(entry->link));
+}
+
+static bool find_extents(fd_object *object)
+{
+    const off_t size = (off_t)object->unnamed.size;
+
+    for (off_t begin = 0, end = 0; end < size;) {
+        begin = lseek(object->fd, end, SEEK_DATA);
+        if (begin < 0 || begin >= size) {
+            return begin >= 0 || errno == ENXIO;
+        }
+        end = lseek(object->fd, begin, SEEK_HOLE);
+        if (end <= begin) {
+            return false;
+        }
+        end = end < size ? end : size;
+        cairn_pack_u64(&object->content, (uint64_t)begin);
+        cairn_pack_u64(&object->content, (uint64_t)(end - begin));
+    }
+    return true;
+}
+
+static bool is_written(const fd_scan *scan, const fd_entry *file)
+{
+    for (const fd_entry *entry = scan->entries; entry < scan->entries + scan->count; entry++) {
+        if (entry->inode == file->inode && entry->device == file->device && cairn_fd_writes(entry->flags)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+cairn_status cairn_fd_describe_unnamed(fd_scan *scan, const fd_entry *entry, cairn_error *error)
+{
+    const bool is_cache = cairn_is_name_cache(entry->link);
+    const char *path = is_cache ? MEMFD "name-cache" : entry->link;
+    char other[CAIRN_PATH_BYTES];
+
+    /* The kernel names a file of O_TMPFILE "#INODE", also after linkat(2) has given it a name. */
+    if (entry->links > 0 && (entry->flags & O_TMPFILE) == O_TMPFILE) {
+        return cairn_fd_refuse(entry, error,
+                               "the temporary file %s that was linked to an unknown name (open it again by that name)",
+                               entry->link);
+    }
+    /* The journal refuses a link in another directory, since only it knows which links are its
+     * own. */
+    if (entry->links > 0 && !is_cache && cairn_link_find(entry->link, entry->inode, other)) {
+        fd_entry named = *entry;
+
+        named.link = other;
+        return cairn_fd_describe_named(scan, &named, is_written(scan, entry), error);
+    }
+    fd_object *object = cairn_fd_add_object(scan->model, FD_UNNAMED, path, length_without_suffix(path));
+    if (object == NULL) {
+        return cairn_fd_no_memory(error);
+    }
+    object->unnamed.mode = entry->mode & ALLPERMS;
+    if (is_cache) {
+        return CAIRN_OK; /* its library finds it deleted, and opens the present one */
+    }
+    object->unnamed.size = entry->size;
+    object->unnamed.device = entry->device;
+    object->unnamed.inode = entry->inode;
+    object->fd = cairn_fd_open_entry(entry, O_RDONLY);
+    struct stat about;
+    if (object->fd < 0 || fstat(object->fd, &about) != 0 ||
+        (strcmp(object->path, MEMFD CAIRN_TREE_DISPOSABLE) != 0 && !find_extents(object))) {
+        return cairn_fd_fail(entry, "read it", error);
+    }
+    object->unnamed.modified_seconds = (uint64_t)about.st_mtim.tv_sec;
+    object->unnamed.modified_ns = (uint64_t)about.st_mtim.tv_nsec;
+    const int seals = cairn_starts_with(object->path, MEMFD) ? fcntl(object->fd, F_GET_SEALS) : 0;
+    object->unnamed.seals = seals > 0 ? (uint64_t)seals : 0;
+    return CAIRN_OK;
+}
+
+/* Only a file that had a name can have been opened by others. */
+static bool may_be_shared(const fd_scan *scan, const fd_entry *entry)
+{
+    uint32_t object = 0;
+
+    return entry->process != FD_NONE && S_ISREG(entry->mode) && cairn_fd_writes(entry->flags) &&
+           (entry->flags & O_TMPFILE) != O_TMPFILE && !cairn_starts_with(entry->link, MEMFD) &&
+           cairn_descriptors_find_unnamed(scan->model, entry->device, entry->inode, &object);
+}
+
+static bool is_outside(const fd_scan *scan, pid_t pid)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    for (size_t i = 0; i < scan->tree->count; i++) {
+        const pid_t own = scan->tree->processes[i].pid; /* may be that of a thread */
+
+        if (access(cairn_proc_path(path, own, "task/%d", (int)pid), F_OK) == 0) {
+            return false;
+        }
+    }
+    return pid != getpid();
+}
+
+/* Compares paths first, because stat(2) could wait for some other file system. */
+static const fd_entry *find_shared(const fd_scan *scan, pid_t pid)
+{
+    char path[CAIRN_PATH_BYTES];
+    char link[CAIRN_PATH_BYTES];
+    struct stat about;
+
+    CAIRN_DIR_EACH(fd, cairn_proc_path(path, pid, "fd")) {
+        const ssize_t length = readlinkat(fd.fd, fd.name, link, sizeof link - 1);
+
+        link[length > 0 ? length : 0] = '\0';
+        if (!cairn_link_is_removed(link)) {
+            continue;
+        }
+        for (const fd_entry *entry = scan->entries; entry < scan->entries + scan->count; entry++) {
+            if (strcmp(entry->link, link) == 0 && may_be_shared(scan, entry) && is_outside(scan, pid) &&
+                fstatat(fd.fd, fd.name, &about, 0) == 0 && about.st_ino == entry->inode) {
+                return entry;
+            }
+        }
+    }
+    return NULL;
+}
+
+cairn_status cairn_fd_check_unshared(const fd_scan *scan, cairn_error *error)
+{
+    /* The search is long, and a deleted file gets no new users, so it is not repeated. */
+    static _Thread_local uint64_t searched;
+    uint64_t files = 0;
+
+    for (const fd_entry *entry = scan->entries; entry < scan->entries + scan->count; entry++) {
+        if (may_be_shared(scan, entry)) {
+            files += cairn_digest_of(entry->link, strlen(entry->link)).low + entry->inode + (uint64_t)entry->pid;
+        }
+    }
+    if (files == 0 || files == searched) {
+        return CAIRN_OK;
+    }
+    CAIRN_PROC_EACH(pid) {
+        const fd_entry *shared = find_shared(scan, pid);
+
+        if (shared != NULL) {
+            return cairn_fd_refuse(shared, error,
+                                   "the file %s that it shares with process %d (remove it only after closing it)",
+                                   shared->link, (int)pid);
+        }
+    }
+    searched = files;
+    return CAIRN_OK;
+}
+
+static cairn_unpack extents_of(const fd_object *object)
+{
+    return (cairn_unpack){.data = object->content.data, .bytes = object->content.bytes};
+}
+
+uint64_t cairn_fd_unnamed_bytes(const fd_object *object)
+{
+    const uint64_t size = object->unnamed.size;
+    cairn_unpack extents = extents_of(object);
+    uint64_t sum = 0;
+
+    for (uint64_t end = 0; cairn_unpack_left(&extents) > 0;) {
+        const uint64_t offset = cairn_unpack_u64(&extents);
+        const uint64_t length = cairn_unpack_u64(&extents);
+
+        extents.bad = extents.bad || offset < end || offset > size || length > size - offset;
+        end = offset + length;
+        sum += length;
+    }
+    return extents.bad || size > INT64_MAX ? UINT64_MAX : sum;
+}
+
+cairn_status cairn_fd_save_unnamed(const fd_object *object, uint8_t *into, cairn_error *error)
+{
+    for (cairn_unpack extents = extents_of(object); cairn_unpack_left(&extents) > 0;) {
+        const uint64_t offset = cairn_unpack_u64(&extents);
+        const uint64_t length = cairn_unpack_u64(&extents);
+        cairn_error why;
+
+        if (cairn_read_at(object->fd, into, length, offset, object->path, &why) != CAIRN_OK) {
+            return cairn_fail(error, CAIRN_E_STATE, "a deleted file of the program cannot be saved: %s", why.text);
+        }
+        into += length;
+    }
+    return CAIRN_OK;
+}
+
+static int create_in(const char *directory)
+{
+    char path[CAIRN_PATH_BYTES];
+    int fd = open(directory, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
+
+    if (fd < 0 && (errno == EOPNOTSUPP || errno == EISDIR)) {
+        cairn_path_join(path, directory, ".cairn-XXXXXX");
+        fd = mkostemp(path, O_CLOEXEC);
+        if (fd >= 0 && unlink(path) != 0) {
+            cairn_close(&fd);
+        }
+    }
+    return fd;
+}
+
+/* Where the file was, so that a large one stays on its disk. Another host may lack that
+ * directory. */
+static int create(const fd_object *object)
+{
+    char directory[CAIRN_PATH_BYTES];
+    const char *temporary = getenv("TMPDIR");
+
+    if (cairn_starts_with(object->path, MEMFD)) {
+        return memfd_create(object->path + strlen(MEMFD), MFD_CLOEXEC | MFD_ALLOW_SEALING);
+    }
+    int fd = create_in(cairn_path_parent(directory, object->path));
+    fd = fd < 0 && temporary != NULL ? create_in(temporary) : fd;
+    return fd < 0 ? create_in(P_tmpdir) : fd;
+}
+
+cairn_status cairn_fd_make_unnamed(fd_object *object, cairn_error *error)
+{
+    const uint8_t *from = object->stored;
+    cairn_status status = CAIRN_OK;
+
+    object->fd = create(object);
+    if (object->fd < 0 || ftruncate(object->fd, (off_t)object->unnamed.size) != 0) {
+        status = cairn_fail_errno(error, errno, object->path, "create");
+    }
+    for (cairn_unpack extents = extents_of(object); cairn_unpack_left(&extents) > 0 && status == CAIRN_OK;) {
+        const uint64_t offset = cairn_unpack_u64(&extents);
+        const uint64_t length = cairn_unpack_u64(&extents);
+
+        status = cairn_write_at(object->fd, from, length, offset, object->path, error);
+        from += length;
+    }
+    if (status == CAIRN_OK && object->unnamed.modified_seconds != 0) {
+        const struct timespec times[] = {{.tv_nsec = UTIME_OMIT},
+                                         {(time_t)object->unnamed.modified_seconds, (long)object->unnamed.modified_ns}};
+
+        (void)futimens(object->fd, times);
+    }
+    if (status == CAIRN_OK &&
+        (fchmod(object->fd, (mode_t)(object->unnamed.mode & ALLPERMS)) != 0 ||
+         (object->unnamed.seals != 0 && fcntl(object->fd, F_ADD_SEALS, (int)object->unnamed.seals) != 0))) {
+        status = cairn_fail_errno(error, errno, object->path, "set its mode and seals");
+    }
+    return status == CAIRN_OK ? status : cairn_wrap(error, status, "cannot restore a deleted file of the program");
+}
+
+/* A memfd can be executed while its first description is open, but not while one that was opened
+ * for writing is. */
+int cairn_fd_open_unnamed(const cairn_descriptors *model, const fd_description *description)
+{
+    const fd_object *object = &model->objects[description->object];
+    bool is_first = cairn_starts_with(object->path, MEMFD) && (description->flags & (O_ACCMODE | O_PATH)) == O_RDWR;
+
+    for (const fd_description *other = model->descriptions; is_first && other < description; other++) {
+        is_first = other->object != description->object || (other->flags & (O_ACCMODE | O_PATH)) != O_RDWR;
+    }
+    return is_first ? fcntl(object->fd, F_DUPFD_CLOEXEC, 0) : cairn_fd_reopen(object->fd, (int)description->flags);
+}

@@ -1,0 +1,315 @@
+#include "transparent/image/format.h"
+
+#include "foundation/base/format.h"
+#include "transparent/image/loader/orders.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/wait.h>
+
+#define ALIGNMENT UINT64_C(64)
+
+/* Where the check is in each array. */
+typedef struct cursor {
+    const cairn_image *image;
+    size_t thread, mapping, run;
+    uint64_t page_bytes;
+} cursor;
+
+static size_t section_count(const cairn_image_header *header)
+{
+    return header->version == 1 ? CAIRN_SECTION_PAGES + 1 : CAIRN_SECTIONS;
+}
+
+uint64_t cairn_image_layout(const cairn_image_header *header, uint64_t offsets[CAIRN_SECTIONS])
+{
+    const size_t count = section_count(header);
+    uint64_t end = offsetof(cairn_image_header, bytes) + (count * sizeof *header->bytes);
+
+    for (size_t i = 0; i < count; i++) {
+        if (header->bytes[i] > UINT64_MAX / 2 / CAIRN_SECTIONS) {
+            return 0;
+        }
+        offsets[i] = (end + ALIGNMENT - 1) / ALIGNMENT * ALIGNMENT;
+        end = offsets[i] + header->bytes[i];
+    }
+    return end;
+}
+
+/* Whether start and end are those of one or more pages from `low` to `high`. */
+static bool is_range(uint64_t start, uint64_t end, uint64_t low, uint64_t high)
+{
+    return (start | end) % CAIRN_PAGE_BYTES == 0 && low <= start && start < end && end <= high;
+}
+
+static bool avoids_loader(uint64_t start, uint64_t end)
+{
+    return end <= CAIRN_LOADER_START || start >= CAIRN_LOADER_END;
+}
+
+static const char *check_runs(cursor *at, const cairn_image_mapping *mapping)
+{
+    const bool is_object = mapping->kind == CAIRN_MAPPING_OBJECT;
+    uint64_t low = mapping->start;
+
+    if (mapping->run_count > at->image->run_count - at->run ||
+        (mapping->run_count > 0 && mapping->kind > CAIRN_MAPPING_FILE && !is_object &&
+         !cairn_mapping_is_private_file(mapping->kind))) {
+        return "the number of a mapping's runs";
+    }
+    for (uint32_t i = 0; i < mapping->run_count; i++) {
+        const cairn_image_run *run = &at->image->runs[at->run++];
+
+        if (!is_range(run->start, run->end, low, mapping->end) || run->is_guard > 1 ||
+            (is_object && mapping->offset + (run->end - mapping->start) > at->image->objects[mapping->source])) {
+            return "a run of pages";
+        }
+        low = run->end;
+        at->page_bytes += run->is_guard ? 0 : run->end - run->start;
+        if (at->page_bytes > at->image->bytes[CAIRN_SECTION_PAGES]) {
+            return "the number of pages";
+        }
+    }
+    return NULL;
+}
+
+static bool has_source(const cairn_image *image, const cairn_image_mapping *mapping)
+{
+    switch (mapping->kind) {
+    case CAIRN_MAPPING_FILE:
+    case CAIRN_MAPPING_SHARED_FILE: /* mmap refuses to write to a file that FILES has as read-only */
+    case CAIRN_MAPPING_UNNAMED:
+    case CAIRN_MAPPING_PRIVATE_UNNAMED:
+        return mapping->source < UINT32_MAX;
+    case CAIRN_MAPPING_OBJECT:
+        return mapping->source < image->object_count;
+    case CAIRN_MAPPING_EXTERNAL:
+    case CAIRN_MAPPING_SYSTEM_V: /* cairn_ipc_read checks it */
+        return true;
+    default:
+        return mapping->kind < CAIRN_MAPPING_KINDS && mapping->source == 0 && mapping->offset == 0;
+    }
+}
+
+static bool contains(const cairn_image_mapping *mapping, uint64_t address, int protection)
+{
+    return mapping->start <= address && address < mapping->end && (mapping->protection & (uint32_t)protection) != 0;
+}
+
+/* A restore may write a jump at each of these places. */
+static bool has_vdso_functions(const cairn_image_process *process, const cairn_image_mapping *mapping)
+{
+    for (size_t i = 0; i < CAIRN_VDSO_FUNCTIONS; i++) {
+        if (process->vdso_functions[i] > mapping->end - process->first_vdso - CAIRN_VDSO_JUMP_BYTES) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static const char *check_mappings(cursor *at, const cairn_image_process *process)
+{
+    bool has_entry = false;
+    bool has_thread = false;
+    bool has_control = false;
+    bool has_vdso = process->first_vdso == 0;
+    uint64_t low = CAIRN_PAGE_BYTES;
+
+    if (process->first_vdso % CAIRN_PAGE_BYTES != 0 || process->vdso % CAIRN_PAGE_BYTES != 0 ||
+        (process->vdso != process->first_vdso && avoids_loader(process->vdso, process->vdso + 1))) {
+        return "the address of a vDSO";
+    }
+    for (uint32_t i = 0; i < process->mapping_count; i++) {
+        const cairn_image_mapping *mapping = &at->image->mappings[at->mapping++];
+
+        if (!is_range(mapping->start, mapping->end, low, CAIRN_USER_END) ||
+            !avoids_loader(mapping->start, mapping->end)) {
+            return "the address of a mapping";
+        }
+        if (mapping->protection > (PROT_READ | PROT_WRITE | PROT_EXEC) || mapping->advice >> CAIRN_ADVICE_COUNT != 0 ||
+            mapping->offset % CAIRN_PAGE_BYTES != 0 || mapping->offset > INT64_MAX || !has_source(at->image, mapping) ||
+            (mapping->kind == CAIRN_MAPPING_VDSO && mapping->start != process->first_vdso)) {
+            return "the kind of a mapping";
+        }
+        const char *wrong = check_runs(at, mapping);
+        if (wrong != NULL) {
+            return wrong;
+        }
+        low = mapping->end;
+        has_entry |= contains(mapping, process->entry, PROT_EXEC);
+        has_thread |= contains(mapping, process->thread_pointer, PROT_WRITE);
+        has_control |=
+            mapping->kind == CAIRN_MAPPING_CONTROL && mapping->end - mapping->start >= CAIRN_CONTROL_FIRST_BYTES;
+        has_vdso |= contains(mapping, process->first_vdso, PROT_EXEC) && has_vdso_functions(process, mapping);
+    }
+    return has_entry && has_thread && has_control && has_vdso ? NULL : "the agent's place in a process";
+}
+
+static const char *check_threads(cursor *at, const cairn_image_process *process)
+{
+    const cairn_image *image = at->image;
+
+    for (uint32_t i = 0; i < process->thread_count; i++) {
+        const cairn_image_thread *thread = &image->threads[at->thread++];
+
+        if (thread->stable <= 0 || thread->stable == image->tree->keeper || thread->previous <= 0 ||
+            thread->previous >= CAIRN_ID_LIMIT || thread->library < 0 || thread->affinity >= image->affinity_count) {
+            return "a thread";
+        }
+        for (const cairn_image_thread *other = image->threads; other < thread; other++) {
+            if (other->stable == thread->stable || other->previous == thread->previous) {
+                return "the id of a thread";
+            }
+        }
+    }
+    return NULL;
+}
+
+static bool is_ending(int status)
+{
+    return (status & ~0xff00) == 0 ||
+           ((status & ~0xff) == 0 && WTERMSIG(status) > 0 && WTERMSIG(status) < NSIG &&
+            !(WTERMSIG(status) >= SIGCHLD && WTERMSIG(status) <= SIGURG) && WTERMSIG(status) != SIGWINCH);
+}
+
+static const char *check_process(cursor *at, size_t index)
+{
+    const cairn_image *image = at->image;
+    const cairn_image_process *process = &image->processes[index];
+    const bool is_top = process->parent == CAIRN_IMAGE_NONE;
+
+    if ((!is_top &&
+         (process->parent >= index || (image->processes[process->parent].flags & CAIRN_PROCESS_ZOMBIE) != 0)) ||
+        (process->group != CAIRN_IMAGE_NONE && process->group >= image->process_count) ||
+        process->flags > CAIRN_PROCESS_FLAGS) {
+        return "the place of a process in the tree";
+    }
+    if (process->thread_count < ((process->flags & CAIRN_PROCESS_MAIN_EXITED) != 0 ? 2 : 1) ||
+        process->thread_count > image->thread_count - at->thread ||
+        process->mapping_count > image->mapping_count - at->mapping) {
+        return "the number of a process's threads or mappings";
+    }
+    const char *wrong = check_threads(at, process);
+    if (wrong != NULL) {
+        return wrong;
+    }
+    if ((process->flags & CAIRN_PROCESS_ZOMBIE) != 0) {
+        return !is_top && process->thread_count == 1 && process->mapping_count == 0 && is_ending(process->wait_status)
+                   ? NULL
+                   : "a process that has ended";
+    }
+    if (process->directory[0] != '/' || memchr(process->directory, '\0', sizeof process->directory) == NULL ||
+        process->auxv_bytes > sizeof process->auxv || process->own_limits >> CAIRN_IMAGE_LIMITS != 0) {
+        return "the attributes of a process";
+    }
+    return check_mappings(at, process);
+}
+
+/* Returns what is wrong, or NULL. */
+static const char *check(const cairn_image *image)
+{
+    cursor at = {.image = image};
+    const char *wrong = NULL;
+
+    /* The keeper has an entry in the table of ids too. */
+    if (image->process_count == 0 || image->thread_count >= CAIRN_CONTROL_THREADS || image->tree->keeper <= 0) {
+        return "the tree";
+    }
+    for (size_t i = 0; i < image->object_count; i++) {
+        wrong = image->objects[i] > INT64_MAX ? "the size of shared memory" : wrong;
+    }
+    for (size_t i = 0; wrong == NULL && i < image->process_count; i++) {
+        wrong = check_process(&at, i);
+    }
+    if (wrong == NULL && (at.thread != image->thread_count || at.mapping != image->mapping_count ||
+                          at.run != image->run_count || at.page_bytes != image->bytes[CAIRN_SECTION_PAGES])) {
+        return "the size of a section";
+    }
+    return wrong;
+}
+
+/* The image need not be aligned. */
+static void *copy_array(const cairn_image *image, cairn_image_section section, size_t item_bytes, size_t *count,
+                        cairn_status *status)
+{
+    const size_t bytes = image->bytes[section];
+    void *copy = malloc(bytes + 1);
+
+    *count = bytes / item_bytes;
+    if (copy == NULL) {
+        *status = CAIRN_E_NOMEM;
+        return NULL;
+    }
+    *status = bytes % item_bytes != 0 ? CAIRN_E_CORRUPT : *status;
+    return bytes > 0 ? memcpy(copy, image->sections[section], bytes) : copy;
+}
+
+static cairn_status damaged(cairn_error *error, const char *what)
+{
+    return cairn_fail(error, CAIRN_E_CORRUPT, "the process image is damaged: %s is wrong", what);
+}
+
+static cairn_status read_header(cairn_image *image, const unsigned char *data, size_t bytes, cairn_error *error)
+{
+    cairn_image_header header = {0};
+    uint64_t offsets[CAIRN_SECTIONS];
+
+    if (bytes >= sizeof header) {
+        memcpy(&header, data, sizeof header);
+    }
+    if (memcmp(header.magic, CAIRN_IMAGE_MAGIC, sizeof header.magic) != 0 || header.version == 0) {
+        return damaged(error, "its header");
+    }
+    if (header.version > CAIRN_IMAGE_VERSION) {
+        return cairn_format_check("the process image", header.version, CAIRN_IMAGE_VERSION, error);
+    }
+    if (header.zero != 0 || cairn_image_layout(&header, offsets) != bytes ||
+        header.bytes[CAIRN_SECTION_TREE] != sizeof(cairn_image_tree)) {
+        return damaged(error, "its size");
+    }
+    for (size_t i = 0; i < section_count(&header); i++) {
+        image->sections[i] = data + offsets[i];
+        image->bytes[i] = header.bytes[i];
+    }
+    return CAIRN_OK;
+}
+
+cairn_status cairn_image_parse(cairn_image *image, const void *data, size_t bytes, cairn_error *error)
+{
+    cairn_image read = {0};
+    cairn_status status = read_header(&read, data, bytes, error);
+    size_t one = 0;
+
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    read.tree = copy_array(&read, CAIRN_SECTION_TREE, sizeof *read.tree, &one, &status);
+    read.processes = copy_array(&read, CAIRN_SECTION_PROCESSES, sizeof *read.processes, &read.process_count, &status);
+    read.threads = copy_array(&read, CAIRN_SECTION_THREADS, sizeof *read.threads, &read.thread_count, &status);
+    read.mappings = copy_array(&read, CAIRN_SECTION_MAPPINGS, sizeof *read.mappings, &read.mapping_count, &status);
+    read.runs = copy_array(&read, CAIRN_SECTION_RUNS, sizeof *read.runs, &read.run_count, &status);
+    read.objects = copy_array(&read, CAIRN_SECTION_OBJECTS, sizeof *read.objects, &read.object_count, &status);
+    read.affinities =
+        copy_array(&read, CAIRN_SECTION_AFFINITIES, sizeof *read.affinities, &read.affinity_count, &status);
+    const char *wrong = status == CAIRN_OK ? check(&read) : "the size of a section";
+    if (wrong == NULL) {
+        *image = read;
+        return CAIRN_OK;
+    }
+    cairn_image_release(&read);
+    return status == CAIRN_E_NOMEM ? cairn_fail(error, status, "no memory to read a process image")
+                                   : damaged(error, wrong);
+}
+
+void cairn_image_release(cairn_image *image)
+{
+    free(image->tree);
+    free(image->processes);
+    free(image->threads);
+    free(image->mappings);
+    free(image->runs);
+    free(image->objects);
+    free(image->affinities);
+    *image = (cairn_image){0};
+}

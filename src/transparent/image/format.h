@@ -1,0 +1,147 @@
+/* The stored form of an image: a header, then its sections in order, each padded to 64 bytes. All
+ * numbers are little-endian, and the structures here are stored as they are.
+ *
+ * A process's threads and mappings, and a mapping's runs, follow those of the one before it. The
+ * section PAGES has the contents of all runs in their order. */
+#ifndef CAIRN_IMAGE_FORMAT_H
+#define CAIRN_IMAGE_FORMAT_H
+
+#include "foundation/base/checksum.h"
+#include "transparent/image/control.h"
+
+#define CAIRN_IMAGE_VERSION 2
+#define CAIRN_IMAGE_MAGIC   "CAIRNIMG"
+#define CAIRN_IMAGE_NONE    UINT32_MAX
+#define CAIRN_PAGE_BYTES    UINT64_C(4096)
+#define CAIRN_USER_END      UINT64_C(0x7ffffffff000)
+
+typedef enum cairn_image_section {
+    CAIRN_SECTION_TREE,
+    CAIRN_SECTION_PROCESSES,
+    CAIRN_SECTION_THREADS,
+    CAIRN_SECTION_MAPPINGS,
+    CAIRN_SECTION_RUNS,
+    CAIRN_SECTION_OBJECTS,     /* the size of each, as a uint64_t */
+    CAIRN_SECTION_AFFINITIES,  /* the first is that of the keeper */
+    CAIRN_SECTION_CPU,         /* host/cpu.h */
+    CAIRN_SECTION_FILES,       /* host/files.h */
+    CAIRN_SECTION_DESCRIPTORS, /* descriptors/descriptors.h */
+    CAIRN_SECTION_PAGES,
+    /* Version 1 ends here. Each of the others may be empty. */
+    CAIRN_SECTION_IDENTITIES, /* origin.h */
+    CAIRN_SECTION_SYSTEM_V,   /* ipc/ipc.h */
+    CAIRN_SECTIONS
+} cairn_image_section;
+
+typedef struct cairn_image_header {
+    char magic[8];
+    uint32_t version, zero;
+    uint64_t bytes[CAIRN_SECTIONS];
+} cairn_image_header;
+
+typedef struct cairn_image_tree {
+    cairn_digest vdso; /* of the kernel's vDSO and its layout */
+    int32_t keeper;    /* its stable id */
+    uint32_t zero;
+    unsigned char clocks[CAIRN_CONTROL_CLOCK_BYTES];
+} cairn_image_tree;
+
+enum {
+    CAIRN_PROCESS_ZOMBIE = 1,      /* it has one thread, with nothing but ids, and no mapping */
+    CAIRN_PROCESS_MAIN_EXITED = 2, /* its first thread has nothing but ids */
+    CAIRN_PROCESS_LEADS_SESSION = 4,
+    CAIRN_PROCESS_FLAGS = 7
+};
+
+#define CAIRN_IMAGE_LIMITS 16
+#define CAIRN_IMAGE_BOUNDS 11 /* the addresses of struct prctl_mm_map */
+
+typedef struct cairn_image_process {
+    uint32_t parent; /* an earlier process, or NONE for the keeper. The first one is the program. */
+    uint32_t group;  /* the leader of its process group, or NONE */
+    uint32_t flags;
+    int32_t wait_status;
+    uint32_t thread_count, mapping_count;
+    uint32_t own_limits; /* a bit for each resource whose limit is not the host's to choose */
+    uint32_t auxv_bytes;
+    uint64_t sent; /* cairn_control_sent_to: it may yet die of one of these signals */
+    uint64_t entry, thread_pointer;
+    uint64_t vdso;                                 /* the kernel's */
+    uint64_t first_vdso;                           /* glibc's, which is plain memory if the kernel has changed since */
+    uint64_t vdso_functions[CAIRN_VDSO_FUNCTIONS]; /* offsets in the first one */
+    uint64_t bounds[CAIRN_IMAGE_BOUNDS];
+    uint64_t limits[CAIRN_IMAGE_LIMITS][2];
+    uint64_t auxv[96];
+    char directory[4096];
+} cairn_image_process;
+
+typedef struct cairn_image_thread {
+    int32_t stable, previous, library; /* as in cairn_control_id */
+    uint32_t affinity;
+} cairn_image_thread;
+
+typedef struct cairn_image_affinity {
+    uint64_t words[8192 / 64]; /* the most processors that Linux supports */
+} cairn_image_affinity;
+
+typedef enum cairn_mapping_kind {
+    CAIRN_MAPPING_ANONYMOUS,
+    CAIRN_MAPPING_STACK,
+    CAIRN_MAPPING_VDSO,
+    CAIRN_MAPPING_FILE,        /* private; `source` is an index in FILES */
+    CAIRN_MAPPING_SHARED_FILE, /* the image has none of its pages */
+    CAIRN_MAPPING_OBJECT,      /* memory that the tree shares; an index in OBJECTS */
+    CAIRN_MAPPING_UNNAMED,     /* the same with an open descriptor; an index in DESCRIPTORS */
+    CAIRN_MAPPING_EXTERNAL,    /* its id */
+    CAIRN_MAPPING_CONTROL,
+    CAIRN_MAPPING_SYSTEM_V,        /* an attached segment; ipc/ipc.h has the meaning of `source` */
+    CAIRN_MAPPING_PRIVATE_UNNAMED, /* private, of a deleted file that is open; an index in DESCRIPTORS */
+    CAIRN_MAPPING_KINDS
+} cairn_mapping_kind;
+
+/* Whether the pages that the image lacks are those of a file. */
+static inline bool cairn_mapping_is_private_file(uint32_t kind)
+{
+    return kind == CAIRN_MAPPING_FILE || kind == CAIRN_MAPPING_PRIVATE_UNNAMED;
+}
+
+/* The bits of `advice`, lowest first: the name in /proc/PID/smaps, and the argument of madvise. The
+ * last stands for mlock. */
+#define CAIRN_ADVICE_LIST(X)                                                                                           \
+    X("sr", 2) X("rr", 1) X("dc", 10) X("mg", 12) X("hg", 14) X("nh", 15) X("dd", 16) X("wf", 18) X("lo", -1)
+#define CAIRN_ADVICE_COUNT 9
+
+typedef struct cairn_image_mapping {
+    uint64_t start, end, offset, source;
+    uint32_t kind, protection, advice, run_count;
+} cairn_image_mapping;
+
+/* Pages that differ from what a new mapping has. */
+typedef struct cairn_image_run {
+    uint64_t start, end;
+    uint64_t is_guard; /* they have no contents, and an access faults */
+} cairn_image_run;
+
+/* An image whose form has been checked. The arrays are copies, and the sections point into it. */
+typedef struct cairn_image {
+    cairn_image_tree *tree;
+    cairn_image_process *processes;
+    cairn_image_thread *threads;
+    cairn_image_mapping *mappings;
+    cairn_image_run *runs;
+    uint64_t *objects;
+    cairn_image_affinity *affinities;
+    size_t process_count, thread_count, mapping_count, run_count, object_count, affinity_count;
+    const unsigned char *sections[CAIRN_SECTIONS];
+    size_t bytes[CAIRN_SECTIONS];
+} cairn_image;
+
+/* Sets where each section begins, and returns the size of the image; 0 if that overflows. */
+uint64_t cairn_image_layout(const cairn_image_header *header, uint64_t offsets[CAIRN_SECTIONS]);
+
+/* Trusts nothing: every count, index and address of the sections up to AFFINITIES is checked. The
+ * other sections have their own readers. CAIRN_E_CORRUPT, CAIRN_E_VERSION. */
+cairn_status cairn_image_parse(cairn_image *image, const void *data, size_t bytes, cairn_error *error);
+void cairn_image_release(cairn_image *image);
+
+#endif

@@ -1,0 +1,296 @@
+/* The section: a text with the names of the features, each followed by a space; u64 XCR0; u32 the
+ * size of the XSAVE area; and a u32 offset for each bit of XCR0. */
+#include "transparent/image/host/cpu.h"
+
+#include "foundation/base/array.h"
+#include "foundation/base/text.h"
+
+#include <cpuid.h>
+#include <pthread.h>
+
+enum { EAX, EBX, ECX, EDX };
+
+#define OSXSAVE_BIT      27
+#define XSAVE_LEAF       0xd
+#define XSAVE_COMPONENTS 64
+
+/* The features that give a program instructions, by their names in /proc/cpuinfo.
+ * Those for the kernel, for mitigations, and mere hints such as erms and hle are left out. */
+static const struct {
+    unsigned leaf, subleaf, reg;
+    const char *names[32];
+} FEATURES[] = {
+    {1,
+     0,
+     EDX,
+     {[4] = "tsc",
+      [8] = "cx8",
+      [15] = "cmov",
+      [19] = "clflush",
+      [23] = "mmx",
+      [24] = "fxsr",
+      [25] = "sse",
+      [26] = "sse2"}},
+    {1,
+     0,
+     ECX,
+     {[0] = "pni",
+      [1] = "pclmulqdq",
+      [9] = "ssse3",
+      [12] = "fma",
+      [13] = "cx16",
+      [19] = "sse4_1",
+      [20] = "sse4_2",
+      [22] = "movbe",
+      [23] = "popcnt",
+      [25] = "aes",
+      [27] = "xsave",
+      [28] = "avx",
+      [29] = "f16c",
+      [30] = "rdrand"}},
+    {7,
+     0,
+     EBX,
+     {[3] = "bmi1",
+      [5] = "avx2",
+      [8] = "bmi2",
+      [11] = "rtm",
+      [16] = "avx512f",
+      [17] = "avx512dq",
+      [18] = "rdseed",
+      [19] = "adx",
+      [21] = "avx512ifma",
+      [23] = "clflushopt",
+      [24] = "clwb",
+      [26] = "avx512pf",
+      [27] = "avx512er",
+      [28] = "avx512cd",
+      [29] = "sha_ni",
+      [30] = "avx512bw",
+      [31] = "avx512vl"}},
+    {7,
+     0,
+     ECX,
+     {[1] = "avx512vbmi",
+      [4] = "ospke",
+      [5] = "waitpkg",
+      [6] = "avx512_vbmi2",
+      [8] = "gfni",
+      [9] = "vaes",
+      [10] = "vpclmulqdq",
+      [11] = "avx512_vnni",
+      [12] = "avx512_bitalg",
+      [14] = "avx512_vpopcntdq",
+      [22] = "rdpid",
+      [27] = "movdiri",
+      [28] = "movdir64b"}},
+    {7,
+     0,
+     EDX,
+     {[2] = "avx512_4vnniw",
+      [3] = "avx512_4fmaps",
+      [8] = "avx512_vp2intersect",
+      [14] = "serialize",
+      [22] = "amx_bf16",
+      [23] = "avx512_fp16",
+      [24] = "amx_tile",
+      [25] = "amx_int8"}},
+    {7,
+     1,
+     EAX,
+     {[0] = "sha512",
+      [1] = "sm3",
+      [2] = "sm4",
+      [3] = "rao_int",
+      [4] = "avx_vnni",
+      [5] = "avx512_bf16",
+      [7] = "cmpccxadd",
+      [21] = "amx_fp16",
+      [23] = "avx_ifma",
+      [31] = "movrs"}},
+    {7,
+     1,
+     EDX,
+     {[4] = "avx_vnni_int8",
+      [5] = "avx_ne_convert",
+      [8] = "amx_complex",
+      [10] = "avx_vnni_int16",
+      [19] = "avx10",
+      [21] = "apx"}},
+    {XSAVE_LEAF, 1, EAX, {[0] = "xsaveopt", [1] = "xsavec", [2] = "xgetbv1"}},
+    {0x80000001,
+     0,
+     ECX,
+     {[0] = "lahf_lm",
+      [5] = "abm",
+      [6] = "sse4a",
+      [7] = "misalignsse",
+      [8] = "3dnowprefetch",
+      [11] = "xop",
+      [16] = "fma4",
+      [21] = "tbm"}},
+    {0x80000001, 0, EDX, {[27] = "rdtscp"}},
+    {0x80000008, 0, EBX, {[0] = "clzero", [4] = "rdpru"}},
+};
+
+static const char *const COMPONENTS[XSAVE_COMPONENTS] = {
+    "x87", "SSE", "AVX", "MPX", "MPX", "AVX-512", "AVX-512", "AVX-512", [9] = "PKRU", [17] = "AMX", "AMX", "APX"};
+
+/* The dynamic linker saves all other registers that the processor has, in an area whose size it has
+ * computed at the program's start. So only these may be new: PKRU and AMX. */
+#define MAY_BE_NEW ((UINT64_C(1) << 9) | (UINT64_C(3) << 17))
+
+typedef struct xsave_layout {
+    uint64_t components;
+    uint32_t bytes;
+    uint32_t offsets[XSAVE_COMPONENTS];
+} xsave_layout;
+
+/* In a virtual machine each CPUID takes many microseconds, so it is asked once. */
+static pthread_once_t once = PTHREAD_ONCE_INIT;
+static uint32_t host_words[CAIRN_COUNT_OF(FEATURES)];
+static xsave_layout host_layout;
+
+static uint32_t cpuid(unsigned leaf, unsigned subleaf, unsigned reg)
+{
+    unsigned words[4] = {0};
+
+    return __get_cpuid_count(leaf, subleaf, &words[EAX], &words[EBX], &words[ECX], &words[EDX]) ? words[reg] : 0;
+}
+
+static void read_host(void)
+{
+    uint32_t low = 0;
+    uint32_t high = 0;
+
+    for (size_t i = 0; i < CAIRN_COUNT_OF(FEATURES); i++) {
+        host_words[i] = cpuid(FEATURES[i].leaf, FEATURES[i].subleaf, FEATURES[i].reg);
+    }
+    if ((cpuid(1, 0, ECX) >> OSXSAVE_BIT & 1) == 0) {
+        return;
+    }
+    __asm__("xgetbv" : "=a"(low), "=d"(high) : "c"(0));
+    host_layout.components = (uint64_t)high << 32 | low;
+    host_layout.bytes = cpuid(XSAVE_LEAF, 0, EBX);
+    for (unsigned i = 2; i < XSAVE_COMPONENTS; i++) {
+        host_layout.offsets[i] = (host_layout.components >> i & 1) != 0 ? cpuid(XSAVE_LEAF, i, EBX) : 0;
+    }
+}
+
+/* The name of the feature with this number, or NULL if the host lacks it or it does not matter. */
+static const char *host_feature(size_t number)
+{
+    return (host_words[number / 32] >> (number % 32) & 1) != 0 ? FEATURES[number / 32].names[number % 32] : NULL;
+}
+
+void cairn_cpu_pack(cairn_pack *pack)
+{
+    (void)pthread_once(&once, read_host);
+    cairn_pack_u32(pack, 0);
+    const size_t names = pack->bytes;
+    for (size_t i = 0; i < CAIRN_COUNT_OF(FEATURES) * 32; i++) {
+        if (host_feature(i) != NULL) {
+            cairn_pack_printf(pack, "%s ", host_feature(i));
+        }
+    }
+    cairn_pack_close_text(pack, names);
+    cairn_pack_u64(pack, host_layout.components);
+    cairn_pack_u32(pack, host_layout.bytes);
+    for (unsigned i = 0; i < XSAVE_COMPONENTS; i++) {
+        if ((host_layout.components >> i & 1) != 0) {
+            cairn_pack_u32(pack, host_layout.offsets[i]);
+        }
+    }
+}
+
+static bool host_has(const char *name, size_t length)
+{
+    for (size_t i = 0; i < CAIRN_COUNT_OF(FEATURES) * 32; i++) {
+        const char *own = host_feature(i);
+
+        if (own != NULL && strlen(own) == length && memcmp(own, name, length) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static cairn_status check_layout(const xsave_layout *saved, cairn_error *error)
+{
+    static const char other[] = "this host's processor differs from the one on which the program ran";
+    /* By masks, because gcc 12.2 inverts a comparison of two extracted bits. */
+    const uint64_t lacking = saved->components & ~host_layout.components;
+    const uint64_t added = host_layout.components & ~saved->components & ~MAY_BE_NEW;
+
+    for (unsigned i = 0; i < XSAVE_COMPONENTS; i++) {
+        const bool had = (saved->components >> i & 1) != 0;
+        const char *name = COMPONENTS[i] != NULL ? COMPONENTS[i] : "some";
+
+        if (((lacking | added) >> i & 1) != 0) {
+            return cairn_fail(error, CAIRN_E_MISMATCH, "%s: it %s %s registers (XSAVE component %u)", other,
+                              had ? "lacks the" : "has, in addition,", name, i);
+        }
+        if (had && saved->offsets[i] != host_layout.offsets[i]) {
+            return cairn_fail(error, CAIRN_E_MISMATCH, "%s: it saves the %s registers in another XSAVE layout", other,
+                              name);
+        }
+    }
+    /* The kernel would drop the vector registers of a signal frame that is larger than its own. */
+    if (saved->bytes > host_layout.bytes) {
+        return cairn_fail(error, CAIRN_E_MISMATCH, "%s: its XSAVE area has %u bytes, not %u", other, host_layout.bytes,
+                          saved->bytes);
+    }
+    return CAIRN_OK;
+}
+
+/* Returns false if the section is damaged. */
+static bool read_section(const void *section, size_t bytes, xsave_layout *saved,
+                         char lacking[static CAIRN_CPU_NAMES_BYTES])
+{
+    cairn_unpack in = {.data = section, .bytes = bytes};
+    size_t length = 0;
+    const char *names = (const char *)cairn_unpack_text(&in, &length);
+
+    (void)pthread_once(&once, read_host);
+    lacking[0] = '\0';
+    saved->components = cairn_unpack_u64(&in);
+    saved->bytes = cairn_unpack_u32(&in);
+    for (unsigned i = 0; i < XSAVE_COMPONENTS; i++) {
+        saved->offsets[i] = (saved->components >> i & 1) != 0 ? cairn_unpack_u32(&in) : 0;
+    }
+    for (size_t begin = 0, end = 0; end < length && !in.bad; end++) {
+        if (names[end] != ' ') {
+            in.bad = end + 1 == length || names[end] < '0' || names[end] > 'z';
+            continue;
+        }
+        if (!host_has(names + begin, end - begin)) {
+            (void)cairn_text_append(lacking, CAIRN_CPU_NAMES_BYTES, " %.*s", (int)(end - begin), names + begin);
+        }
+        begin = end + 1;
+    }
+    return !in.bad && cairn_unpack_left(&in) == 0;
+}
+
+bool cairn_cpu_lacks(const void *section, size_t bytes, char names[static CAIRN_CPU_NAMES_BYTES])
+{
+    xsave_layout saved;
+
+    return read_section(section, bytes, &saved, names) && names[0] != '\0';
+}
+
+cairn_status cairn_cpu_check(const void *section, size_t bytes, bool ignores_features, cairn_error *error)
+{
+    char lacking[CAIRN_CPU_NAMES_BYTES];
+    xsave_layout saved;
+
+    if (!read_section(section, bytes, &saved, lacking)) {
+        return cairn_fail(error, CAIRN_E_CORRUPT, "the image's description of the processor is damaged");
+    }
+    if (lacking[0] != '\0' && !ignores_features) {
+        return cairn_fail(error, CAIRN_E_MISMATCH,
+                          "this host's processor lacks features that the program may use:%s; if it uses none of them, "
+                          "resume with --ignore-cpu-features",
+                          lacking);
+    }
+    return check_layout(&saved, error);
+}

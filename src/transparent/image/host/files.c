@@ -1,0 +1,469 @@
+/* The section: a u32 count, and for each file its path as a text, the six u64 of its identity, and
+ * a u8: 1 if the job may be writing it, 2 if it is mapped for writing, and otherwise 0.
+ *
+ * Programs and libraries are always copied. Other files are not if they are large, or if the job
+ * may be writing them, so that the journal rolls them back. A restore needs their originals. */
+#include "transparent/image/host/files.h"
+
+#include "foundation/base/array.h"
+#include "foundation/base/fail.h"
+#include "foundation/os/durable.h"
+#include "foundation/os/file.h"
+#include "foundation/os/time.h"
+#include "transparent/image/descriptors/model.h"
+#include "transparent/image/host/caches.h"
+#include "transparent/image/host/copies.h"
+#include "transparent/image/host/identity.h"
+#include "transparent/image/host/limit.h"
+
+#include <elf.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <sys/mman.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#define LARGE_BYTES ((uint64_t)256 << 20) /* glibc's archive of all locales is smaller */
+/* Some file systems count whole seconds, so a write this soon after another one may not show. */
+#define TIME_RESOLUTION_NS UINT64_C(2000000000)
+
+enum { STORED_WRITTEN = 2 };
+
+typedef struct mapped_file {
+    char *path;
+    cairn_file_identity identity;
+    bool recent, is_written;
+    int fd; /* keeps the contents reachable if the file is replaced before it is copied, or -1 */
+} mapped_file;
+
+struct cairn_tree_files {
+    char *directory;
+    mapped_file *items;
+    uint32_t count, capacity;
+    cairn_digest id;
+};
+
+static const cairn_digest NOT_COPIED = {0, 0};
+
+static struct {
+    bool (*is_restored)(void *context, const char *path);
+    void *context;
+} owner;
+
+void cairn_files_trust(bool (*is_restored)(void *context, const char *path), void *context)
+{
+    owner.is_restored = is_restored;
+    owner.context = context;
+}
+
+bool cairn_files_is_restored(const char *path)
+{
+    return owner.is_restored != NULL && owner.is_restored(owner.context, path);
+}
+
+static cairn_status no_memory(cairn_error *error)
+{
+    return cairn_fail(error, CAIRN_E_NOMEM, "no memory for the list of mapped files");
+}
+
+cairn_status cairn_files_begin(cairn_tree_files **out, const char *directory, cairn_error *error)
+{
+    cairn_tree_files *files = calloc(1, sizeof *files);
+
+    if (files == NULL || (files->directory = strdup(directory)) == NULL) {
+        free(files);
+        return no_memory(error);
+    }
+    *out = files;
+    return CAIRN_OK;
+}
+
+void cairn_tree_files_free(cairn_tree_files *files)
+{
+    if (files == NULL) {
+        return;
+    }
+    for (uint32_t i = 0; i < files->count; i++) {
+        cairn_close(&files->items[i].fd);
+        free(files->items[i].path);
+    }
+    free(files->items);
+    free(files->directory);
+    free(files);
+}
+
+static mapped_file *append(cairn_tree_files *files, const char *path, size_t length)
+{
+    char *copy = strndup(path, length);
+    mapped_file *file = copy == NULL ? NULL : CAIRN_APPEND(files->items, files->count, files->capacity);
+
+    if (file == NULL) {
+        free(copy);
+        return NULL;
+    }
+    *file = (mapped_file){.path = copy, .fd = -1};
+    return file;
+}
+
+/* Opens the file at `path` if it is a regular one, and sets its identity. Otherwise returns -1. */
+static int open_regular(const char *path, cairn_file_identity *identity)
+{
+    struct stat about;
+    int fd = stat(path, &about) == 0 && S_ISREG(about.st_mode) ? open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK) : -1;
+
+    if (fd >= 0 && fstat(fd, &about) == 0) {
+        *identity = cairn_file_identity_of(&about);
+    } else {
+        cairn_close(&fd);
+    }
+    return fd;
+}
+
+/* Whether the file was written since just before the first capture of this process. */
+static bool is_recent(const cairn_file_identity *identity)
+{
+    static _Atomic uint64_t first_capture;
+    uint64_t none = 0;
+
+    (void)atomic_compare_exchange_strong(&first_capture, &none, cairn_wall_ns());
+    return identity->modified_ns + TIME_RESOLUTION_NS > first_capture;
+}
+
+static bool has_descriptors_to_spare(int newest)
+{
+    struct rlimit limit;
+
+    return getrlimit(RLIMIT_NOFILE, &limit) == 0 && (rlim_t)newest < limit.rlim_cur / 2;
+}
+
+cairn_status cairn_files_add(cairn_tree_files *files, const char *path, uint64_t inode, uint32_t *index,
+                             cairn_error *error)
+{
+    struct stat about;
+    cairn_digest digest;
+    int fd = -1;
+
+    for (*index = files->count; (*index)-- > 0;) {
+        if (files->items[*index].identity.inode == inode && strcmp(files->items[*index].path, path) == 0) {
+            return CAIRN_OK;
+        }
+    }
+    *index = CAIRN_FILES_NONE;
+    if (path[0] != '/' || cairn_is_name_cache(path) || stat(path, &about) != 0 || !S_ISREG(about.st_mode)) {
+        return CAIRN_OK;
+    }
+    cairn_file_identity identity = cairn_file_identity_of(&about);
+    /* The device in /proc/PID/maps is not that of stat(2) on overlayfs and btrfs. */
+    if ((!cairn_identity_recall(&identity, &digest) && (fd = open_regular(path, &identity)) < 0) ||
+        identity.inode != inode) {
+        cairn_close(&fd);
+        return CAIRN_OK;
+    }
+    mapped_file *file = append(files, path, strlen(path));
+    if (file == NULL || (fd >= 0 && !has_descriptors_to_spare(fd))) {
+        cairn_close(&fd);
+    }
+    if (file == NULL) {
+        return no_memory(error);
+    }
+    file->identity = identity;
+    file->recent = is_recent(&identity);
+    file->fd = fd;
+    *index = files->count - 1;
+    return CAIRN_OK;
+}
+
+void cairn_files_set_written(cairn_tree_files *files, uint32_t index)
+{
+    files->items[index].is_written = true;
+    cairn_close(&files->items[index].fd);
+}
+
+void cairn_files_pack(cairn_tree_files *files, cairn_pack *pack)
+{
+    const size_t begin = pack->bytes;
+
+    cairn_pack_u32(pack, files->count);
+    for (uint32_t i = 0; i < files->count; i++) {
+        const mapped_file *file = &files->items[i];
+
+        cairn_pack_text(pack, file->path, strlen(file->path));
+        cairn_pack_bytes(pack, &file->identity, sizeof file->identity);
+        cairn_pack_u8(pack, file->is_written ? STORED_WRITTEN : file->recent);
+    }
+    if (cairn_pack_ok(pack)) {
+        files->id = cairn_digest_of(pack->data + begin, pack->bytes - begin);
+    }
+}
+
+static bool is_elf(int fd)
+{
+    char magic[SELFMAG];
+
+    return cairn_pread_all(fd, magic, SELFMAG, 0) == SELFMAG && memcmp(magic, ELFMAG, SELFMAG) == 0;
+}
+
+static cairn_status fail_changed(const mapped_file *file, cairn_error *error)
+{
+    return cairn_fail(error, CAIRN_E_AGAIN, "%s, which the program has mapped, was changed before it could be copied",
+                      file->path);
+}
+
+/* Sets the file's digest, or NOT_COPIED. CAIRN_E_BUSY: another process is copying it. */
+static cairn_status keep_open(const char *directory, const mapped_file *file, bool wait, cairn_digest *digest,
+                              cairn_error *error)
+{
+    const bool is_code = is_elf(file->fd);
+
+    if (!is_code && (file->recent || file->identity.size > LARGE_BYTES)) {
+        *digest = NOT_COPIED;
+        return CAIRN_OK;
+    }
+    cairn_status status = cairn_identity_digest(file->fd, file->path, digest, error);
+    if (status == CAIRN_OK && !cairn_identity_is_unwritten(&file->identity, file->fd)) {
+        status = CAIRN_E_MISMATCH;
+    }
+    if (status == CAIRN_OK && !cairn_copy_exists(directory, *digest, file->identity.size)) {
+        status = cairn_copy_make(directory, file->fd, *digest, wait, error);
+    }
+    if (status == CAIRN_E_MISMATCH) {
+        *digest = NOT_COPIED;
+        return is_code ? fail_changed(file, error) : CAIRN_OK;
+    }
+    return status == CAIRN_OK || status == CAIRN_E_BUSY
+               ? status
+               : cairn_wrap(error, status, "cannot copy %s, which the program has mapped", file->path);
+}
+
+static cairn_status keep_one(const char *directory, mapped_file *file, bool wait, cairn_digest *digest,
+                             cairn_error *error)
+{
+    cairn_file_identity now = {0};
+
+    if (file->is_written) {
+        *digest = NOT_COPIED;
+        return CAIRN_OK;
+    }
+    if (cairn_identity_recall(&file->identity, digest) && !file->recent &&
+        cairn_copy_exists(directory, *digest, file->identity.size)) {
+        return CAIRN_OK;
+    }
+    if (file->fd >= 0) {
+        return keep_open(directory, file, wait, digest, error);
+    }
+    file->fd = open_regular(file->path, &now);
+    const cairn_status status = file->fd >= 0 && now.inode == file->identity.inode
+                                    ? keep_open(directory, file, wait, digest, error)
+                                    : fail_changed(file, error);
+    cairn_close(&file->fd);
+    return status;
+}
+
+/* The first round leaves out what others are copying, so the ranks share the work. */
+static cairn_status keep_all(cairn_tree_files *files, cairn_digest *digests, cairn_error *error)
+{
+    cairn_status status = CAIRN_OK;
+
+    for (int round = 0, busy = 1; round < 2 && busy > 0; round++) {
+        busy = 0;
+        for (uint32_t i = 0; i < files->count && status == CAIRN_OK; i++) {
+            status = keep_one(files->directory, &files->items[i], round > 0, &digests[i], error);
+            busy += status == CAIRN_E_BUSY;
+            status = status == CAIRN_E_BUSY ? CAIRN_OK : status;
+        }
+    }
+    status = status == CAIRN_OK ? cairn_sync_directory(files->directory, error) : status;
+    return status == CAIRN_OK ? cairn_copy_list_write(files->directory, files->id, digests, files->count, error)
+                              : status;
+}
+
+cairn_status cairn_tree_files_keep(cairn_tree_files *files, cairn_error *error)
+{
+    if (files == NULL) {
+        return CAIRN_OK;
+    }
+    cairn_digest *digests = calloc((size_t)files->count + 1, sizeof *digests);
+    if (digests == NULL) {
+        return no_memory(error);
+    }
+    cairn_status status = cairn_copy_list_read(files->directory, files->id, digests, files->count, error);
+    if (status == CAIRN_E_CORRUPT) {
+        status = cairn_make_directories(files->directory, error);
+        status = status == CAIRN_OK ? keep_all(files, digests, error) : status;
+    }
+    for (uint32_t i = 0; i < files->count && status == CAIRN_OK; i++) {
+        if (!cairn_digest_equal(digests[i], NOT_COPIED)) {
+            cairn_identity_remember(&files->items[i].identity, digests[i]);
+        }
+    }
+    free(digests);
+    /* Also after another rank has written the list, for that one may not have come this far. */
+    return status == CAIRN_OK ? cairn_sync_directory(files->directory, error) : status;
+}
+
+static cairn_status read_section(cairn_tree_files *files, const void *section, size_t bytes, cairn_error *error)
+{
+    cairn_unpack in = {.data = section, .bytes = bytes};
+
+    for (uint32_t left = cairn_unpack_u32(&in); left > 0 && !in.bad; left--) {
+        size_t length = 0;
+        const char *path = (const char *)cairn_unpack_text(&in, &length);
+        const uint8_t *identity = cairn_unpack_bytes(&in, sizeof(cairn_file_identity));
+        const uint8_t use = cairn_unpack_u8(&in);
+
+        in.bad = in.bad || use > STORED_WRITTEN || length == 0 || path[0] != '/' || memchr(path, '\0', length) != NULL;
+        if (!in.bad) {
+            mapped_file *file = append(files, path, length);
+
+            if (file == NULL) {
+                return no_memory(error);
+            }
+            memcpy(&file->identity, identity, sizeof file->identity);
+            file->is_written = use == STORED_WRITTEN;
+        }
+    }
+    if (in.bad || cairn_unpack_left(&in) > 0) {
+        return cairn_fail(error, CAIRN_E_CORRUPT, "the image's list of mapped files is damaged");
+    }
+    files->id = cairn_digest_of(section, bytes);
+    return CAIRN_OK;
+}
+
+/* Code cannot be mapped from a file system that is mounted noexec, but from a memfd. */
+static cairn_status make_executable(mapped_file *file, cairn_error *error)
+{
+    struct statvfs mount;
+    char name[200];
+
+    if (fstatvfs(file->fd, &mount) != 0 || (mount.f_flag & ST_NOEXEC) == 0 || !is_elf(file->fd)) {
+        return CAIRN_OK;
+    }
+    int copy = file->fd;
+    (void)snprintf(name, sizeof name, "%.199s", cairn_path_base(file->path));
+    file->fd = memfd_create(name, MFD_CLOEXEC);
+    const bool copied = file->fd >= 0 && cairn_copy_contents(copy, file->fd);
+    cairn_close(&copy);
+    return copied ? CAIRN_OK : cairn_fail_errno(error, errno, file->path, "copy it into memory");
+}
+
+/* file->fd is the file that has the path now, or -1. Afterwards it has the saved contents. */
+static cairn_status open_changed(const char *directory, mapped_file *file, cairn_digest digest, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+    struct stat about;
+    cairn_digest found = {0};
+
+    if (cairn_digest_equal(digest, NOT_COPIED)) {
+        return file->fd >= 0 &&
+                       (cairn_identity_is_unwritten(&file->identity, file->fd) || cairn_files_is_restored(file->path))
+                   ? CAIRN_OK
+                   : cairn_fail(
+                         error, CAIRN_E_MISMATCH,
+                         "%s, a data file that the program has mapped, %s; put it back, with its modification time",
+                         file->path, file->fd < 0 ? "is missing" : "has changed since the snapshot");
+    }
+    if (file->fd >= 0 && fstat(file->fd, &about) == 0 && (uint64_t)about.st_size == file->identity.size &&
+        cairn_identity_digest(file->fd, file->path, &found, NULL) == CAIRN_OK && cairn_digest_equal(found, digest)) {
+        return make_executable(file, error);
+    }
+    if (file->fd >= 0 && !is_elf(file->fd) && cairn_files_is_restored(file->path)) {
+        return CAIRN_OK;
+    }
+    cairn_close(&file->fd);
+    file->fd = open(cairn_copy_path(path, directory, digest), O_RDONLY | O_CLOEXEC);
+    if (file->fd < 0 && errno != ENOENT) {
+        return cairn_fail_errno(error, errno, path, "open");
+    }
+    const cairn_status status = file->fd < 0 ? CAIRN_OK : cairn_identity_digest(file->fd, path, &found, error);
+    if (status == CAIRN_OK && (file->fd < 0 || !cairn_digest_equal(found, digest))) {
+        return cairn_fail(error, CAIRN_E_CORRUPT, "%s has changed or is missing, and its copy %s is %s", file->path,
+                          path, file->fd < 0 ? "missing" : "damaged");
+    }
+    return status == CAIRN_OK ? make_executable(file, error) : status;
+}
+
+static cairn_status open_written(mapped_file *file, cairn_error *error)
+{
+    struct stat about;
+
+    errno = EINVAL;
+    if (stat(file->path, &about) == 0 && S_ISREG(about.st_mode)) {
+        file->fd = cairn_fd_open_own(file->path, O_RDWR, about.st_mode);
+    }
+    return file->fd >= 0 ? CAIRN_OK
+                         : cairn_fail(error, CAIRN_E_MISMATCH,
+                                      "%s, which the program has mapped for writing, cannot be opened again: %s",
+                                      file->path, strerror(errno));
+}
+
+/* On the same host, with the same files, nothing is read at all. */
+static cairn_status open_all(cairn_tree_files *files, cairn_digest *digests, bool with_data, cairn_error *error)
+{
+    cairn_status status = CAIRN_OK;
+    bool has_list = false;
+
+    for (uint32_t i = 0; i < files->count && status == CAIRN_OK; i++) {
+        mapped_file *file = &files->items[i];
+        cairn_file_identity now = {0};
+
+        if (file->is_written) {
+            status = with_data ? open_written(file, error) : CAIRN_OK;
+            continue;
+        }
+        file->fd = open_regular(file->path, &now);
+        if (file->fd >= 0 && cairn_identity_equal(&now, &file->identity)) {
+            continue;
+        }
+        if (!has_list) {
+            status = cairn_copy_list_read(files->directory, files->id, digests, files->count, error);
+            has_list = true;
+        }
+        if (status == CAIRN_OK && (with_data || !cairn_digest_equal(digests[i], NOT_COPIED))) {
+            status = open_changed(files->directory, file, digests[i], error);
+        }
+    }
+    return status;
+}
+
+cairn_status cairn_files_open(cairn_files_opened *out, const char *directory, const void *section, size_t bytes,
+                              bool with_data, cairn_error *error)
+{
+    cairn_tree_files *files = NULL;
+    cairn_status status = cairn_files_begin(&files, directory, error);
+
+    if (files == NULL) {
+        return status;
+    }
+    status = read_section(files, section, bytes, error);
+    cairn_digest *digests = calloc((size_t)files->count + 1, sizeof *digests);
+    int *fds = calloc((size_t)files->count + 1, sizeof *fds);
+    const uint64_t earlier_limit = cairn_open_limit_raise();
+
+    if (digests == NULL || fds == NULL) {
+        status = no_memory(error);
+    } else if (status == CAIRN_OK && (status = open_all(files, digests, with_data, error)) == CAIRN_OK) {
+        for (uint32_t i = 0; i < files->count; i++) {
+            fds[i] = files->items[i].fd;
+            files->items[i].fd = -1;
+        }
+        *out = (cairn_files_opened){fds, files->count, earlier_limit};
+        fds = NULL;
+    }
+    cairn_open_limit_lower(status == CAIRN_OK ? 0 : earlier_limit);
+    free(fds);
+    free(digests);
+    cairn_tree_files_free(files);
+    return status;
+}
+
+void cairn_files_close(cairn_files_opened *opened)
+{
+    for (uint32_t i = 0; i < opened->count; i++) {
+        cairn_close(&opened->fds[i]);
+    }
+    cairn_open_limit_lower(opened->earlier_limit);
+    free(opened->fds);
+    *opened = (cairn_files_opened){0};
+}

@@ -1,0 +1,122 @@
+#include "transparent/image/keeper/broker.h"
+
+#include "foundation/base/text.h"
+#include "foundation/os/file.h"
+#include "foundation/os/proc.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+int cairn_broker_open(cairn_control_namespace *shared)
+{
+    struct sockaddr_un address = {.sun_family = AF_UNIX};
+    socklen_t bytes = sizeof address;
+    int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+
+    if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_PASSCRED, &(int){1}, sizeof(int)) != 0 ||
+        bind(fd, (struct sockaddr *)&address, sizeof address.sun_family) != 0 ||
+        getsockname(fd, (struct sockaddr *)&address, &bytes) != 0) {
+        shared->error = errno;
+        (void)snprintf(shared->step, sizeof shared->step, "bind a socket");
+        cairn_close(&fd);
+    }
+    memcpy(shared->broker, address.sun_path, sizeof shared->broker);
+    shared->broker_bytes = bytes - (uint32_t)sizeof address.sun_family;
+    return fd;
+}
+
+static int open_memfd(pid_t pid, int fd)
+{
+    char path[CAIRN_PATH_BYTES];
+    char target[16] = "";
+
+    if (readlink(cairn_proc_path(path, pid, "fd/%d", fd), target, sizeof target - 1) < 0) {
+        return -1;
+    }
+    errno = EBADF;
+    return cairn_starts_with(target, "/memfd:") ? open(path, O_RDWR | O_CLOEXEC | O_NOCTTY | O_NONBLOCK) : -1;
+}
+
+/* Makes the request its reply. Returns the reply's descriptor, or -1. */
+static int execute(cairn_broker_message *message, int file)
+{
+    const int32_t operation = message->code;
+    struct stat status;
+    int fd = -1;
+    bool is_done = false;
+
+    errno = EINVAL;
+    if (operation == CAIRN_BROKER_OPEN_MEMFD) {
+        fd = open_memfd(message->values[0], message->values[1]);
+        is_done = fd >= 0;
+    } else if (operation == CAIRN_BROKER_SET_OWNER) {
+        is_done = fchownat(file, "", (uid_t)message->values[0], (gid_t)message->values[1], AT_EMPTY_PATH) == 0;
+    } else if (operation == CAIRN_BROKER_GET_OWNER && fstat(file, &status) == 0) {
+        *message = (cairn_broker_message){.values = {(int32_t)status.st_uid, (int32_t)status.st_gid}};
+        is_done = true;
+    }
+    message->code = is_done ? 0 : errno;
+    return fd;
+}
+
+static void reply(int broker, const struct msghdr *received, cairn_broker_message *body, int fd)
+{
+    _Alignas(struct cmsghdr) char space[CMSG_SPACE(sizeof fd)] = {0};
+    const struct msghdr message = {.msg_name = received->msg_name,
+                                   .msg_namelen = received->msg_namelen,
+                                   .msg_iov = &(struct iovec){body, sizeof *body},
+                                   .msg_iovlen = 1,
+                                   .msg_control = space,
+                                   .msg_controllen = fd >= 0 ? sizeof space : 0};
+    struct cmsghdr *header = (struct cmsghdr *)(void *)space;
+
+    *header = (struct cmsghdr){.cmsg_len = CMSG_LEN(sizeof fd), .cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS};
+    memcpy(CMSG_DATA(header), &fd, sizeof fd);
+    if (sendmsg(broker, &message, MSG_NOSIGNAL) < 0) {
+        body->code = errno;
+        (void)sendto(broker, body, sizeof *body, MSG_NOSIGNAL, message.msg_name, message.msg_namelen);
+    }
+}
+
+/* Any user can reach an abstract socket. Only this one is served, who needs no help outside.
+ * Others get no reply, since unread ones would fill the socket's buffer. Only root's program can
+ * become another user, and must then be told. */
+void cairn_broker_serve(int broker)
+{
+    _Alignas(struct cmsghdr) char space[CMSG_SPACE(sizeof(struct ucred)) + CMSG_LEN(sizeof(int))] = {0};
+    cairn_broker_message body;
+    struct sockaddr_un client;
+    struct msghdr message = {.msg_name = &client,
+                             .msg_namelen = sizeof client,
+                             .msg_iov = &(struct iovec){&body, sizeof body},
+                             .msg_iovlen = 1,
+                             .msg_control = space,
+                             .msg_controllen = sizeof space};
+    const ssize_t got = recvmsg(broker, &message, MSG_CMSG_CLOEXEC);
+    struct ucred sender = {.uid = (uid_t)-1};
+    int file = -1;
+
+    for (struct cmsghdr *header = got >= 0 ? CMSG_FIRSTHDR(&message) : NULL; header != NULL;
+         header = CMSG_NXTHDR(&message, header)) {
+        if (header->cmsg_type == SCM_CREDENTIALS) {
+            memcpy(&sender, CMSG_DATA(header), sizeof sender);
+        } else if (header->cmsg_type == SCM_RIGHTS) {
+            memcpy(&file, CMSG_DATA(header), sizeof file);
+        }
+    }
+    if (got == (ssize_t)sizeof body && (sender.uid == getuid() || getuid() == 0)) {
+        body.code = sender.uid == getuid() ? body.code : -1;
+        int fd = execute(&body, file);
+
+        cairn_close(&file); /* before the program continues: on NFS an open file cannot be removed */
+        reply(broker, &message, &body, fd);
+        cairn_close(&fd);
+    }
+    cairn_close(&file);
+}

@@ -1,0 +1,274 @@
+/* cairn-keeper: the parent of a tree's program, and of every process of the tree that loses its
+ * own. It sends its owner a byte when the program has started, when it has ended and when a process
+ * was killed. When the owner's end of the socket closes, it kills the tree.
+ *
+ * For a tree in namespaces, one keeper inside and one outside share this work (namespace.h). */
+#include "foundation/base/array.h"
+#include "foundation/base/parse.h"
+#include "foundation/os/child.h"
+#include "foundation/os/file.h"
+#include "foundation/os/proc.h"
+#include "transparent/image/control.h"
+#include "transparent/image/ipc/ipc.h"
+#include "transparent/image/keeper/broker.h"
+#include "transparent/image/keeper/namespace.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/prctl.h>
+#include <sys/signalfd.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+/* Between two looks at the owner. */
+#define RUNNING_MS   1000
+#define SUSPENDED_MS 50
+
+typedef struct keeper {
+    cairn_control *control;
+    int signals;
+    int broker;  /* or -1 */
+    pid_t first; /* as cairn_namespace_enter has returned it */
+} keeper;
+
+static bool is_inside(const keeper *self)
+{
+    return self->first == 0;
+}
+
+static bool is_outside(const keeper *self)
+{
+    return self->first > 0;
+}
+
+/* A byte that does not fit is not missed, because the socket is readable then. */
+static void notify_owner(void)
+{
+    (void)send(CAIRN_KEEPER_SOCKET, "", 1, MSG_DONTWAIT | MSG_NOSIGNAL);
+}
+
+/* Returns the arguments, NULL, the environment and NULL in one array, and sets *environment. */
+static char **split_command(char *text, size_t bytes, char ***environment)
+{
+    const size_t arguments = cairn_leading_u64(text, 0);
+    size_t count = 0;
+
+    for (size_t i = 0; i < bytes; i++) {
+        count += text[i] == '\0';
+    }
+    char **words = arguments > 0 && arguments < count ? calloc(count + 1, sizeof *words) : NULL;
+    if (words == NULL) {
+        return NULL;
+    }
+    for (size_t i = 0; i + 1 < count; i++) {
+        text += strlen(text) + 1;
+        words[i + (i >= arguments)] = text;
+    }
+    *environment = words + arguments + 1;
+    return words;
+}
+
+/* The program leads a process group, as under mpirun. Returns an errno, or 0. */
+static int start_program(cairn_control *control)
+{
+    char **const own_environment = environ;
+    char *text = NULL;
+    size_t bytes = 0;
+    pid_t pid = 0;
+
+    if (cairn_file_read_fd(CAIRN_KEEPER_COMMAND, "command", SIZE_MAX / 2, &text, &bytes, NULL) != CAIRN_OK) {
+        return EIO;
+    }
+    char **argv = split_command(text, bytes, &environ);
+    const cairn_child child = {
+        .argv = (const char *const *)argv, .close_others = true, .new_group = true, .death_signal = SIGKILL};
+    const int failure = argv == NULL ? ENOMEM : cairn_child_start(&child, &pid, NULL) == CAIRN_OK ? 0 : errno;
+    environ = own_environment;
+    free((void *)argv);
+    free(text);
+    /* At a restore the owner names the program, which is not this child. */
+    (void)atomic_compare_exchange_strong(&control->program, &(int32_t){0}, pid);
+    return failure;
+}
+
+/* The program stays a zombie, so that its process group's id is given to no other process. */
+static void reap(cairn_control *control)
+{
+    siginfo_t child = {0};
+
+    while (!control->has_ended && waitid(P_ALL, 0, &child, WEXITED | WNOHANG | WNOWAIT) == 0 && child.si_pid != 0) {
+        if (child.si_pid == control->program) {
+            control->wait_status = child.si_code == CLD_EXITED
+                                       ? W_EXITCODE(child.si_status, 0)
+                                       : child.si_status | (child.si_code == CLD_DUMPED ? WCOREFLAG : 0);
+            control->has_ended = true;
+            notify_owner();
+            return;
+        }
+        if (child.si_code != CLD_EXITED) {
+            (void)cairn_control_note_death(control, child.si_pid, child.si_status);
+        }
+        control->sent[child.si_pid] = 0;
+        (void)waitpid(child.si_pid, NULL, 0);
+    }
+}
+
+/* mpirun suspends a job by SIGSTOP to each rank's process group, which the program is not in.
+ * Returns whether the program is suspended now. */
+static bool follow_owner(const cairn_control *control, bool is_suspended)
+{
+    const pid_t program = control->namespace.is_active ? control->namespace.outer_program : control->program;
+    cairn_proc_stat owner;
+    const bool is_stopped =
+        cairn_proc_read_stat(control->owner, control->owner, &owner) == CAIRN_OK && owner.state == 'T';
+
+    if (is_stopped != is_suspended && program > 0) {
+        (void)kill(-program, is_stopped ? SIGSTOP : SIGCONT);
+    }
+    return is_stopped;
+}
+
+static bool has_ended(pid_t child)
+{
+    siginfo_t info = {0};
+
+    return waitid(P_PID, (id_t)child, &info, WEXITED | WNOHANG | WNOWAIT) != 0 || info.si_pid != 0;
+}
+
+/* Returns when the owner has closed the socket, or the namespace has ended. */
+static void serve(const keeper *self)
+{
+    cairn_control *control = self->control;
+    struct pollfd events[] = {{.fd = CAIRN_KEEPER_SOCKET, .events = POLLIN},
+                              {.fd = self->signals, .events = POLLIN},
+                              {.fd = self->broker, .events = POLLIN}};
+    struct signalfd_siginfo signal;
+    uint32_t deaths = 0;
+    bool is_suspended = false;
+
+    while ((poll(events, CAIRN_COUNT_OF(events), is_suspended ? SUSPENDED_MS : RUNNING_MS) >= 0 || errno == EINTR) &&
+           events[0].revents == 0) {
+        is_suspended = !is_inside(self) && follow_owner(control, is_suspended);
+        (void)!read(self->signals, &signal, sizeof signal);
+        if (is_outside(self)) {
+            if (has_ended(self->first)) {
+                return;
+            }
+            cairn_broker_serve(self->broker);
+            continue;
+        }
+        reap(control);
+        if (deaths != control->deaths.count) {
+            deaths = control->deaths.count;
+            notify_owner();
+        }
+    }
+}
+
+static void kill_children(void)
+{
+    CAIRN_PROC_EACH(pid) {
+        /* Only a child can be waited for, and it keeps its id until this process reaps it. */
+        if (waitid(P_PID, (id_t)pid, &(siginfo_t){0}, WEXITED | WNOHANG | WNOWAIT | __WALL) == 0) {
+            (void)kill(pid, SIGKILL);
+        }
+    }
+}
+
+/* The children of a killed process become the keeper's, and are killed in the next pass. */
+static void kill_tree(pid_t program, int signals)
+{
+    struct signalfd_siginfo signal;
+    pid_t reaped = 0;
+
+    if (program > 0) {
+        (void)kill(-program, SIGKILL);
+    }
+    while (reaped >= 0) {
+        reaped = waitpid(-1, NULL, WNOHANG | __WALL);
+        /* Most trees are one process group, so /proc is searched only if the end takes a while. */
+        if (reaped == 0 && poll(&(struct pollfd){.fd = signals, .events = POLLIN}, 1, 10) > 0) {
+            (void)!read(signals, &signal, sizeof signal);
+        } else if (reaped == 0) {
+            kill_children();
+        }
+    }
+}
+
+static void enter_namespace(keeper *self)
+{
+    cairn_control_namespace *shared = &self->control->namespace;
+
+    self->broker = cairn_broker_open(shared);
+    self->first = self->broker >= 0 ? cairn_namespace_enter(shared) : -1;
+    if (!is_outside(self)) {
+        cairn_close(&self->broker);
+    }
+}
+
+/* Returns whether there is a tree to serve. */
+static bool start(keeper *self)
+{
+    cairn_control *control = self->control;
+    sigset_t set;
+
+    (void)sigemptyset(&set);
+    (void)sigaddset(&set, SIGCHLD);
+    self->signals = signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
+    if (!is_outside(self)) {
+        const bool is_ready =
+            self->signals >= 0 && prctl(PR_SET_CHILD_SUBREAPER, 1) == 0 && prctl(PR_SET_NAME, CAIRN_KEEPER_NAME) == 0;
+
+        control->keeper = getpid();
+        control->real_session = getsid(0);
+        control->start_error = is_ready ? start_program(control) : errno;
+        cairn_namespace_drop_capabilities(&control->namespace);
+    }
+    for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++) {
+        (void)close(fd);
+    }
+    (void)close(CAIRN_KEEPER_COMMAND);
+    if (!is_outside(self)) {
+        notify_owner();
+    }
+    return control->start_error == 0;
+}
+
+int main(void)
+{
+    cairn_control *control = mmap(NULL, sizeof *control, PROT_READ | PROT_WRITE, MAP_SHARED, CAIRN_KEEPER_CONTROL, 0);
+    keeper self = {.control = control, .broker = -1, .first = -1};
+    sigset_t set;
+
+    if (control == MAP_FAILED || control->version != CAIRN_CONTROL_VERSION) {
+        (void)fputs(CAIRN_KEEPER_NAME ": only `cairn run --transparent` of the same release can start this\n", stderr);
+        return CAIRN_EXIT_USAGE;
+    }
+    (void)sigfillset(&set);
+    (void)sigprocmask(SIG_SETMASK, &set, NULL);
+    (void)signal(SIGCHLD, SIG_DFL);
+    if (control->namespace.parent_id != 0) {
+        enter_namespace(&self);
+    }
+    if (!start(&self)) {
+        return CAIRN_EXIT_FAILURE;
+    }
+    serve(&self);
+    if (is_inside(&self)) {
+        return CAIRN_EXIT_OK;
+    }
+    if (is_outside(&self)) {
+        (void)kill(self.first, SIGKILL);
+        (void)cairn_child_wait(self.first); /* it ends last of its namespace */
+    } else {
+        kill_tree(control->program, self.signals);
+    }
+    cairn_ipc_remove(control);
+    return CAIRN_EXIT_OK;
+}

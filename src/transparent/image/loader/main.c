@@ -1,0 +1,204 @@
+/* cairn-loader: an executable without any library, which the owner turns into a saved process
+ * (orders.h). */
+#include "transparent/image/descriptors/receive.h"
+#include "transparent/image/loader/orders.h"
+#include "transparent/image/next_id.h"
+
+#include <elf.h>
+#include <errno.h>
+#include <signal.h>
+#include <stdbool.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/prctl.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+_Noreturn void cairn_loader_main(const uint64_t *initial_stack);
+
+/* The kernel's stack is unmapped with all else. */
+__asm__(".pushsection .bss\n"
+        ".balign 64\n"
+        ".skip 65536\n"
+        "stack_end:\n"
+        ".popsection\n"
+        ".pushsection .text\n"
+        ".globl _start\n"
+        "_start:\n"
+        "    mov %rsp, %rdi\n"
+        "    lea stack_end(%rip), %rsp\n"
+        "    call cairn_loader_main\n"
+        ".popsection\n");
+
+static cairn_order orders[CAIRN_BATCH_ORDERS];
+static int fds[CAIRN_BATCH_FDS];
+static size_t fd_count;
+static int owner = CAIRN_LOADER_SOCKET;
+
+/* The compiler calls these two. */
+void *memcpy(void *to, const void *from, size_t bytes)
+{
+    void *at = to;
+
+    __asm__ volatile("rep movsb" : "+D"(at), "+S"(from), "+c"(bytes) : : "memory");
+    return to;
+}
+
+void *memset(void *to, int value, size_t bytes)
+{
+    void *at = to;
+
+    __asm__ volatile("rep stosb" : "+D"(at), "+c"(bytes) : "a"(value) : "memory");
+    return to;
+}
+
+static _Noreturn void fail(void)
+{
+    for (;;) {
+        (void)CAIRN_SYSTEM_CALL(SYS_exit_group, 1);
+    }
+}
+
+static void reply(long result, size_t index)
+{
+    const cairn_order_reply message = {result, (uint32_t)index, (int32_t)CAIRN_SYSTEM_CALL(SYS_getpid)};
+
+    if (CAIRN_SYSTEM_CALL(SYS_sendto, owner, &message, sizeof message, MSG_NOSIGNAL) != (long)sizeof message) {
+        fail();
+    }
+}
+
+/* Returns the number of orders. */
+static size_t receive(void)
+{
+    _Alignas(struct cmsghdr) char space[CMSG_SPACE(sizeof fds)] = {0};
+    struct msghdr message = {.msg_iov = &(struct iovec){orders, sizeof orders},
+                             .msg_iovlen = 1,
+                             .msg_control = space,
+                             .msg_controllen = sizeof space};
+    const struct cmsghdr *header = (const struct cmsghdr *)(const void *)space;
+    const long bytes = CAIRN_SYSTEM_CALL(SYS_recvmsg, owner, &message, 0);
+
+    if (bytes <= 0 || (message.msg_flags & (MSG_TRUNC | MSG_CTRUNC)) != 0) {
+        fail();
+    }
+    fd_count = message.msg_controllen > 0 ? (header->cmsg_len - CMSG_LEN(0)) / sizeof *fds : 0;
+    memcpy(fds, CMSG_DATA(header), fd_count * sizeof *fds);
+    return (size_t)bytes / sizeof *orders;
+}
+
+static long fill(uint64_t address, uint64_t bytes)
+{
+    while (bytes > 0) {
+        const long got = CAIRN_SYSTEM_CALL(SYS_read, CAIRN_LOADER_PIPE, address, bytes);
+
+        if (got <= 0) {
+            return got < 0 ? got : -EPIPE;
+        }
+        address += (uint64_t)got;
+        bytes -= (uint64_t)got;
+    }
+    return 0;
+}
+
+/* The child's reply to this order is its first. */
+static long fork_loader(uint64_t flags)
+{
+    const long pid = CAIRN_SYSTEM_CALL(SYS_clone, flags | SIGCHLD);
+
+    if (pid == 0 && CAIRN_SYSTEM_CALL(SYS_dup2, fds[0], owner) < 0) {
+        fail();
+    }
+    return pid;
+}
+
+static void set_executable(struct prctl_mm_map *bounds, uint64_t index)
+{
+    if (index < fd_count) {
+        bounds->exe_fd = (uint32_t)fds[index];
+        (void)CAIRN_SYSTEM_CALL(SYS_prctl, PR_SET_MM, PR_SET_MM_MAP, bounds, sizeof *bounds);
+    }
+}
+
+static void receive_descriptors(void)
+{
+    (void)CAIRN_SYSTEM_CALL(SYS_close, CAIRN_LOADER_PIPE);
+    (void)CAIRN_SYSTEM_CALL(SYS_close, STDERR_FILENO);
+    owner = cairn_descriptors_receive(owner);
+    if (owner < 0) {
+        fail();
+    }
+}
+
+static long execute(const cairn_order *order)
+{
+    const uint64_t *with = order->arguments;
+
+    switch (order->kind) {
+    case CAIRN_ORDER_CALL:
+    case CAIRN_ORDER_TRY: {
+        const long result = CAIRN_SYSTEM_CALL(order->number, with[0], with[1], with[2], with[3], with[4], with[5]);
+        return order->kind == CAIRN_ORDER_TRY ? 0 : result;
+    }
+    case CAIRN_ORDER_MAP:
+        return with[4] < fd_count
+                   ? CAIRN_SYSTEM_CALL(SYS_mmap, with[0], with[1], with[2], with[3], fds[with[4]], with[5])
+                   : -EBADF;
+    case CAIRN_ORDER_FILL:
+        return fill(with[0], with[1]);
+    case CAIRN_ORDER_FORK:
+        return fork_loader(with[0]);
+    case CAIRN_ORDER_NEXT_ID:
+        return cairn_set_next_id((int32_t)with[0]);
+    case CAIRN_ORDER_EXECUTABLE:
+        set_executable((struct prctl_mm_map *)with[0], with[1]);
+        return 0;
+    case CAIRN_ORDER_TERMINAL:
+        return with[0] < fd_count ? CAIRN_SYSTEM_CALL(SYS_ioctl, fds[with[0]], TIOCSCTTY, 0) : -EBADF;
+    case CAIRN_ORDER_DESCRIPTORS:
+        receive_descriptors();
+        return 0;
+    case CAIRN_ORDER_ENTER:
+        (void)CAIRN_SYSTEM_CALL(SYS_close, owner);
+        ((void (*)(uint64_t, uint64_t))with[0])(with[1], with[2]);
+        fail();
+    default:
+        return -EINVAL;
+    }
+}
+
+/* The stack has the number of arguments, then arguments, variables and pairs, each list ending with
+ * 0. */
+static uint64_t find_vdso(const uint64_t *at)
+{
+    at += at[0] + 2;
+    while (*at++ != 0) {
+    }
+    while (at[0] != AT_NULL && at[0] != AT_SYSINFO_EHDR) {
+        at += 2;
+    }
+    return at[0] == AT_NULL ? 0 : at[1];
+}
+
+_Noreturn void cairn_loader_main(const uint64_t *initial_stack)
+{
+    const uint64_t all = UINT64_MAX;
+
+    (void)CAIRN_SYSTEM_CALL(SYS_rt_sigprocmask, SIG_SETMASK, &all, NULL, sizeof all);
+    reply((long)find_vdso(initial_stack), 0);
+    for (;;) {
+        const size_t count = receive();
+        long result = 0;
+        size_t done = 0;
+
+        while (done < count && result >= 0) {
+            result = execute(&orders[done++]);
+        }
+        while (fd_count > 0) {
+            (void)CAIRN_SYSTEM_CALL(SYS_close, fds[--fd_count]);
+        }
+        if (orders[0].kind != CAIRN_ORDER_DESCRIPTORS) {
+            reply(result, done - 1);
+        }
+    }
+}

@@ -1,0 +1,160 @@
+/* Gives a restored tree what /proc has shown of it: ids, start times and executables. */
+#include "foundation/base/parse.h"
+#include "foundation/os/file.h"
+#include "foundation/os/path.h"
+#include "foundation/os/proc.h"
+#include "transparent/image/restore/parts.h"
+
+#include <fcntl.h>
+#include <stdio.h>
+#include <sys/mman.h>
+#include <sys/prctl.h>
+
+#define LOWEST_NEW_ID  300 /* the kernel begins here after it has wrapped around */
+#define DEFAULT_ID_MAX 32768
+
+static bool is_in_image(const cairn_image_restore *restore, int32_t id)
+{
+    bool is = id == restore->image.tree->keeper;
+
+    for (size_t i = 0; i < restore->image.thread_count; i++) {
+        is |= restore->image.threads[i].stable == id;
+    }
+    for (size_t i = 0; restore->origin.processes != NULL && i < restore->image.process_count; i++) {
+        is |= restore->origin.processes[i].group == id || restore->origin.processes[i].session == id;
+    }
+    return is;
+}
+
+int32_t cairn_restore_spare_id(cairn_image_restore *restore)
+{
+    restore->spare_id = restore->spare_id > 0 ? restore->spare_id : 1;
+    while (is_in_image(restore, ++restore->spare_id)) {
+    }
+    return restore->spare_id;
+}
+
+/* Returns 0 if the kernel cannot give out one of the ids, or glibc knows a thread by another. Both
+ * happen after restores with translation. */
+static int32_t highest_id(const cairn_image_restore *restore)
+{
+    int32_t highest = restore->image.tree->keeper;
+    bool is_possible = highest > 1;
+
+    for (size_t i = 0; i < restore->image.thread_count; i++) {
+        const cairn_image_thread *thread = &restore->image.threads[i];
+
+        highest = thread->stable > highest ? thread->stable : highest;
+        is_possible &= thread->stable > 1 && (thread->library == 0 || thread->library == thread->stable);
+    }
+    for (size_t i = 0; i < restore->image.process_count; i++) {
+        const cairn_origin_process *process = &restore->origin.processes[i];
+
+        highest = process->group > highest ? process->group : highest;
+        highest = process->session > highest ? process->session : highest;
+    }
+    return is_possible && highest < CAIRN_ID_LIMIT ? highest : 0;
+}
+
+void cairn_restore_request_namespace(cairn_image_restore *restore)
+{
+    cairn_control_namespace *request = &restore->tree->control->namespace;
+    char text[16] = "";
+
+    if (restore->origin.processes == NULL || restore->options->translates_ids || highest_id(restore) == 0) {
+        return;
+    }
+    (void)cairn_file_read_start("/proc/sys/kernel/pid_max", text, sizeof text);
+    const double range = (double)cairn_leading_u64(text, DEFAULT_ID_MAX) - LOWEST_NEW_ID;
+    request->parent_id = restore->image.tree->keeper;
+    request->loader_id = cairn_restore_spare_id(restore);
+    request->highest_id = highest_id(restore);
+    request->first_new_id = LOWEST_NEW_ID + (int32_t)(restore->options->id_position * range);
+    memcpy(request->clocks, restore->origin.tree.clocks, sizeof request->clocks);
+}
+
+/* The kernel changes the executable only if the old one is not mapped. It compares the mounts too,
+ * so the loader's file counts as another if it is mapped from the owner's mount namespace. */
+static void map_loader_again(cairn_image_restore *restore, pid_t pid, int loader)
+{
+    char *maps = cairn_proc_read(pid, "smaps", NULL);
+    cairn_maps_entry entry;
+
+    for (char *at = maps; at != NULL && cairn_maps_next(&at, &entry) && entry.start < CAIRN_LOADER_SCRATCH;) {
+        if (entry.inode.number != 0 && (entry.protection & PROT_WRITE) == 0) {
+            const uint64_t fd = cairn_batch_descriptor(&restore->batch, loader);
+
+            cairn_batch_add(&restore->batch, "cannot map " CAIRN_LOADER_NAME,
+                            (cairn_order){CAIRN_ORDER_MAP,
+                                          0,
+                                          {entry.start, entry.end - entry.start, entry.protection,
+                                           MAP_FIXED | MAP_PRIVATE, fd, entry.offset}});
+        }
+    }
+    free(maps);
+}
+
+/* If this fails, as for a file that has been removed, the agent answers for the link. */
+void cairn_restore_executable(cairn_image_restore *restore, size_t index)
+{
+    const cairn_image_process *process = &restore->image.processes[index];
+    cairn_batch *batch = &restore->batch;
+    struct prctl_mm_map bounds = {0};
+    char path[CAIRN_PATH_BYTES];
+
+    if (!restore->tree->control->namespace.is_active) {
+        return;
+    }
+    int loader = open(cairn_path_join(path, restore->options->tools, CAIRN_LOADER_NAME), O_RDONLY | O_CLOEXEC);
+    int executable = open(restore->origin.processes[index].executable, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    if (loader >= 0 && executable >= 0) {
+        map_loader_again(restore, restore->processes[index].pid, loader);
+        memcpy(&bounds, process->bounds, sizeof process->bounds);
+        cairn_batch_fill(batch, CAIRN_LOADER_SCRATCH, &bounds, sizeof bounds);
+        const uint64_t fd = cairn_batch_descriptor(batch, executable);
+        cairn_batch_add(batch, "", (cairn_order){CAIRN_ORDER_EXECUTABLE, 0, {CAIRN_LOADER_SCRATCH, fd}});
+        (void)cairn_batch_execute(batch);
+    }
+    cairn_close(&loader);
+    cairn_close(&executable);
+}
+
+static void warn_of_translation(const cairn_image_restore *restore)
+{
+    const cairn_control_namespace *request = &restore->tree->control->namespace;
+    char cause[128] = "an earlier resume has translated them";
+
+    if (request->parent_id != 0) {
+        (void)snprintf(cause, sizeof cause, "cannot %.*s: %s", (int)sizeof request->step, request->step,
+                       strerror(request->error));
+    }
+    cairn_restore_warn(restore,
+                       "the program's old process ids are emulated (%s). System calls that bypass the C library, as "
+                       "those of Go do, see new ids and this host's clocks",
+                       cause);
+}
+
+void cairn_restore_identities(cairn_image_restore *restore)
+{
+    cairn_control *control = restore->tree->control;
+    const int64_t now = cairn_tree_clock(CAIRN_TREE_BOOTTIME) + control->namespace.clock_shifts[CAIRN_TREE_BOOTTIME];
+
+    if (restore->origin.processes == NULL) {
+        for (size_t i = 0; i < restore->image.process_count; i++) {
+            control->sent[restore->processes[i].inner_id] |= CAIRN_SENT_IS_WATCHED; /* old agents do not say */
+        }
+        return;
+    }
+    for (size_t i = 0; i < restore->image.process_count; i++) {
+        control->births.items[i].stable = restore->image.threads[restore->processes[i].first_thread].stable;
+        control->births.items[i].ticks = restore->origin.processes[i].started;
+    }
+    control->births.count = (uint32_t)restore->image.process_count;
+    control->births.restored_at = (uint64_t)now / CAIRN_NS_PER_TICK;
+    control->session = restore->origin.tree.session;
+    if (control->namespace.is_active) {
+        control->id_count = 0;
+    } else if (!restore->options->translates_ids) {
+        warn_of_translation(restore);
+    }
+}

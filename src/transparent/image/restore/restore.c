@@ -1,0 +1,271 @@
+/* Makes a tree of an image. Everything is checked and opened before a process starts. Then one
+ * loader forks into the shape of the tree, each copy gets its memory and descriptors, and its agent
+ * does the rest. */
+#include "foundation/base/fail.h"
+#include "foundation/os/file.h"
+#include "foundation/os/proc.h"
+#include "foundation/os/time.h"
+#include "transparent/image/descriptors/namespace.h"
+#include "transparent/image/host/cpu.h"
+#include "transparent/image/ipc/ipc.h"
+#include "transparent/image/restore/parts.h"
+#include "transparent/image/system_call.h"
+
+#include <asm/prctl.h>
+#include <errno.h>
+#include <stdio.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#define AGENT_SECONDS 60.0
+
+static bool is_zombie(const cairn_image_process *process)
+{
+    return (process->flags & CAIRN_PROCESS_ZOMBIE) != 0;
+}
+
+void cairn_restore_warn(const cairn_image_restore *restore, const char *format, ...)
+{
+    char text[sizeof(cairn_error)];
+    va_list arguments;
+
+    va_start(arguments, format);
+    (void)vsnprintf(text, sizeof text, format, arguments);
+    va_end(arguments);
+    if (restore->options->warn != NULL) {
+        restore->options->warn(restore->options->context, text);
+    }
+}
+
+/* ---------------------------------------------------------------- before any process starts */
+
+static cairn_status check(cairn_image_restore *restore, const void *data, size_t bytes, bool with_data,
+                          cairn_error *error)
+{
+    const cairn_image *image = &restore->image;
+    cairn_status status = cairn_image_parse(&restore->image, data, bytes, error);
+
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    for (size_t i = 0; i < image->process_count; i++) {
+        restore->running_count += !is_zombie(&image->processes[i]);
+    }
+    status = cairn_descriptors_read(&restore->descriptors, image->sections[CAIRN_SECTION_DESCRIPTORS],
+                                    image->bytes[CAIRN_SECTION_DESCRIPTORS], restore->running_count, error);
+    if (status == CAIRN_OK) {
+        status = cairn_ipc_read(restore, error);
+    }
+    if (status == CAIRN_OK) {
+        status = cairn_origin_read(&restore->origin, image, error);
+    }
+    if (status == CAIRN_OK) {
+        status = cairn_cpu_check(image->sections[CAIRN_SECTION_CPU], image->bytes[CAIRN_SECTION_CPU],
+                                 restore->options->ignores_cpu_features, error);
+    }
+    if (status == CAIRN_OK && !cairn_tree_is_supported()) {
+        status = cairn_fail(error, CAIRN_E_MISMATCH, CAIRN_TREE_UNSUPPORTED);
+    }
+    if (status == CAIRN_OK) {
+        status = cairn_files_open(&restore->files, restore->options->files, image->sections[CAIRN_SECTION_FILES],
+                                  image->bytes[CAIRN_SECTION_FILES], with_data, error);
+    }
+    return status;
+}
+
+static cairn_status prepare(cairn_image_restore *restore, cairn_error *error)
+{
+    const cairn_image *image = &restore->image;
+    cairn_control *control = restore->tree->control;
+    size_t thread = 0;
+
+    restore->processes = calloc(image->process_count, sizeof *restore->processes);
+    restore->objects = calloc(image->object_count + 1, sizeof *restore->objects);
+    for (size_t i = 0; restore->processes != NULL && i < image->process_count; i++) {
+        restore->processes[i] = (cairn_restored_process){.socket = -1, .first_thread = thread};
+        thread += image->processes[i].thread_count;
+    }
+    for (size_t i = 0; restore->objects != NULL && i < image->object_count; i++) {
+        restore->objects[i] = -1;
+    }
+    if (restore->processes == NULL || restore->objects == NULL) {
+        return cairn_fail(error, CAIRN_E_NOMEM, "no memory to restore the program");
+    }
+    for (size_t i = 0; i < image->thread_count; i++) {
+        const cairn_image_thread *saved = &image->threads[i];
+
+        control->ids[i] =
+            (cairn_control_id){.stable = saved->stable, .previous = saved->previous, .library = saved->library};
+    }
+    control->ids[image->thread_count] = (cairn_control_id){.stable = image->tree->keeper};
+    control->id_count = (uint32_t)image->thread_count + 1;
+    control->program = -1;
+    memcpy(control->clocks, image->tree->clocks, sizeof control->clocks);
+    cairn_restore_request_namespace(restore);
+    restore->tree->has_old_agents = restore->origin.processes == NULL;
+    cairn_pack_bytes(&restore->tree->first_cpu, image->sections[CAIRN_SECTION_CPU], image->bytes[CAIRN_SECTION_CPU]);
+    if (!cairn_pack_ok(&restore->tree->first_cpu)) {
+        return cairn_fail(error, CAIRN_E_NOMEM, "no memory to restore the program");
+    }
+    restore->mapping = image->mappings;
+    restore->run = image->runs;
+    restore->pages = image->sections[CAIRN_SECTION_PAGES];
+    cairn_status status = cairn_kernel_vdso_read(&restore->vdso, error);
+    restore->has_same_vdso = cairn_digest_equal(restore->vdso.digest, image->tree->vdso);
+    status = status == CAIRN_OK ? cairn_ipc_create(restore, error) : status;
+    return status == CAIRN_OK ? cairn_restore_open_sources(restore, error) : status;
+}
+
+/* ---------------------------------------------------------------- each process */
+
+static void load_process(cairn_image_restore *restore, size_t index, size_t running_index, const pid_t *pids)
+{
+    const cairn_image_process *saved = &restore->image.processes[index];
+    cairn_restored_process *process = &restore->processes[index];
+    cairn_batch *batch = &restore->batch;
+
+    cairn_batch_select(batch, process->socket);
+    cairn_batch_fill(batch, CAIRN_LOADER_SCRATCH, saved->directory, sizeof saved->directory);
+    CAIRN_BATCH_CALL(batch, saved->directory, SYS_chdir, CAIRN_LOADER_SCRATCH);
+    const uint64_t vdso = cairn_restore_memory(restore, saved);
+    cairn_restore_executable(restore, index);
+    cairn_restore_limit(process->pid, RLIMIT_NOFILE, (const uint64_t[]){RLIM_INFINITY, RLIM_INFINITY});
+    cairn_batch_add(batch, "", (cairn_order){.kind = CAIRN_ORDER_DESCRIPTORS});
+    if (cairn_batch_post(batch)) {
+        batch->status =
+            cairn_descriptors_send(restore->descriptors, running_index, pids, process->socket, batch->error);
+    }
+    CAIRN_BATCH_CALL(batch, "cannot set a thread pointer", SYS_arch_prctl, ARCH_SET_FS, saved->thread_pointer);
+    cairn_batch_add(batch, "", (cairn_order){CAIRN_ORDER_ENTER, 0, {saved->entry, vdso, restore->vdso.code_bytes}});
+    (void)cairn_batch_post(batch);
+}
+
+static void load_processes(cairn_image_restore *restore)
+{
+    const cairn_image *image = &restore->image;
+    pid_t *pids = calloc(image->process_count, sizeof *pids);
+
+    if (pids == NULL) {
+        restore->batch.status = cairn_fail(restore->batch.error, CAIRN_E_NOMEM, "no memory to restore the program");
+        return;
+    }
+    for (size_t i = 0, running = 0, ended = restore->running_count; i < image->process_count; i++) {
+        pids[is_zombie(&image->processes[i]) ? ended++ : running++] = restore->processes[i].pid;
+    }
+    cairn_descriptors_set_zombies(restore->descriptors, image->process_count - restore->running_count);
+    if (restore->batch.status == CAIRN_OK && restore->tree->control->namespace.is_active) {
+        restore->batch.status =
+            cairn_descriptors_move(restore->descriptors, restore->tree->parent, pids, restore->batch.error);
+    }
+    for (size_t i = 0, running = 0; i < image->process_count && restore->batch.status == CAIRN_OK; i++) {
+        if (!is_zombie(&image->processes[i])) {
+            load_process(restore, i, running++, pids);
+        }
+    }
+    free(pids);
+}
+
+static cairn_status await_agents(const cairn_image_restore *restore, cairn_error *error)
+{
+    const cairn_image *image = &restore->image;
+    const cairn_control *control = restore->tree->control;
+    const double deadline = cairn_monotonic() + AGENT_SECONDS;
+    size_t expected = 0; /* one for each thread, and one for each process */
+
+    for (const cairn_image_process *saved = image->processes; saved < image->processes + image->process_count;
+         saved++) {
+        expected += is_zombie(saved) ? 0 : saved->thread_count + ((saved->flags & CAIRN_PROCESS_MAIN_EXITED) == 0);
+    }
+    for (uint32_t seen = control->to_owner; control->restored != expected; seen = control->to_owner) {
+        bool is_lost = cairn_monotonic() > deadline;
+
+        cairn_tree_await(restore->tree, seen);
+        for (size_t i = 0; seen == control->to_owner && i < image->process_count; i++) {
+            is_lost |= !is_zombie(&image->processes[i]) && cairn_proc_has_ended(restore->processes[i].pid);
+        }
+        if (control->restore_error != 0) {
+            return cairn_fail(error, CAIRN_E_MISMATCH, "the program cannot be restored on this host: %.*s: %s",
+                              (int)sizeof control->restore_step, control->restore_step,
+                              strerror(control->restore_error));
+        }
+        if (is_lost) {
+            return cairn_fail(error, CAIRN_E_PEER, "a process has ended while it was restored");
+        }
+    }
+    return CAIRN_OK;
+}
+
+static void warn_of_cpu(const cairn_image_restore *restore)
+{
+    const cairn_image *image = &restore->image;
+    const cairn_origin *origin = &restore->origin;
+    char lacking[CAIRN_CPU_NAMES_BYTES];
+
+    if (cairn_cpu_lacks(image->sections[CAIRN_SECTION_CPU], image->bytes[CAIRN_SECTION_CPU], lacking)) {
+        cairn_restore_warn(restore,
+                           "this processor lacks features that the program started with:%s. If it uses one, it gets "
+                           "SIGILL",
+                           lacking);
+    } else if (origin->processes != NULL && cairn_cpu_lacks(origin->cpu, origin->cpu_bytes, lacking)) {
+        cairn_restore_warn(restore,
+                           "this processor lacks features of the last one:%s. A library that the program first used "
+                           "there may get SIGILL",
+                           lacking);
+    }
+}
+
+static void release(cairn_image_restore *restore)
+{
+    for (size_t i = 0; restore->processes != NULL && i < restore->image.process_count; i++) {
+        cairn_close(&restore->processes[i].socket);
+    }
+    for (size_t i = 0; restore->objects != NULL && i < restore->image.object_count; i++) {
+        cairn_close(&restore->objects[i]);
+    }
+    free(restore->origin.processes);
+    free(restore->processes);
+    free(restore->objects);
+    cairn_files_close(&restore->files);
+    cairn_descriptors_free(restore->descriptors);
+    cairn_image_release(&restore->image);
+}
+
+cairn_status cairn_tree_check(const cairn_tree_options *options, const void *image, size_t bytes, cairn_error *error)
+{
+    cairn_image_restore restore = {.options = options};
+    const cairn_status status = check(&restore, image, bytes, false, error);
+
+    release(&restore);
+    return status;
+}
+
+cairn_status cairn_tree_restore(cairn_tree **out, const cairn_tree_options *options, const void *image, size_t bytes,
+                                cairn_error *error)
+{
+    cairn_image_restore restore = {
+        .options = options, .batch = {.pipe = {-1, -1}, .error = error}, .first_loader.socket = -1};
+    cairn_status status = check(&restore, image, bytes, true, error);
+
+    status = status == CAIRN_OK ? cairn_tree_create(&restore.tree, options, error) : status;
+    status = status == CAIRN_OK ? prepare(&restore, error) : status;
+    if (status == CAIRN_OK) {
+        cairn_restore_shape(&restore);
+        load_processes(&restore);
+        status = restore.batch.status == CAIRN_OK ? await_agents(&restore, error) : restore.batch.status;
+    }
+    status = status == CAIRN_OK ? cairn_ipc_finish(&restore, error) : status;
+    if (status == CAIRN_OK) {
+        cairn_restore_attributes(&restore);
+        cairn_restore_identities(&restore);
+        warn_of_cpu(&restore);
+        restore.tree->state = CAIRN_TREE_RESTORED;
+        *out = restore.tree;
+    } else {
+        cairn_tree_free(restore.tree);
+    }
+    cairn_close(&restore.first_loader.socket);
+    cairn_close(&restore.batch.pipe[0]);
+    cairn_close(&restore.batch.pipe[1]);
+    release(&restore);
+    return status;
+}

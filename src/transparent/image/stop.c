@@ -1,0 +1,477 @@
+/* Stops a tree. The owner lists its threads through /proc and signals each, until all wait in the
+ * agent's handler and the list no longer changes (control.h has the protocol).
+ *
+ * A thread that cannot be stopped at once may need one that has stopped already, for a lock or as
+ * the child of its vfork. So after a while without progress all continue, and the next round has
+ * twice the time.
+ *
+ * The signal kills a process that meets it in an execve without the C library, as in Go. So a
+ * process gets it only when its parent has stopped. A child of vfork has then executed its program,
+ * and the parent of any other cannot see a death before the owner, which rolls the rank back. */
+#include "foundation/base/array.h"
+#include "foundation/base/parse.h"
+#include "foundation/os/proc.h"
+#include "foundation/os/time.h"
+#include "transparent/image/blocked_call.h"
+#include "transparent/image/system_call.h"
+#include "transparent/image/tree_parts.h"
+
+#include <elf.h>
+#include <errno.h>
+#include <stdio.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#define FIRST_ROUND_SECONDS 0.05
+#define ROUNDS              6
+#define SAVE_SECONDS        10.0
+
+typedef struct stop_round {
+    cairn_tree *tree;
+    uint32_t number;
+    uint64_t seccomp;    /* seccomp_state of the keeper */
+    bool is_complete;    /* in this pass, so far */
+    pid_t late;          /* a process that has not stopped in this pass */
+    pid_t without_agent; /* one that has had no agent in all passes; -1 before the first ends */
+    cairn_status status;
+    cairn_error *error;
+} stop_round;
+
+static void note_late(stop_round *round, pid_t pid)
+{
+    round->is_complete = false;
+    round->late = pid;
+}
+
+static bool is_stopped(const cairn_tree *tree, size_t slot)
+{
+    const uint64_t value = tree->control->slots[slot];
+
+    return value != 0 && (value & CAIRN_SLOT_WANTED) == 0;
+}
+
+static bool has_cut_signal(const char *status, const char *label)
+{
+    const char *at = strstr(status, label);
+    uint64_t set = 0;
+
+    return at != NULL && cairn_take_text(&at, label) && cairn_take_hex(&at, &set) &&
+           (set & CAIRN_SIGNAL_BIT(CAIRN_CUT_SIGNAL)) != 0;
+}
+
+/* The sum of the seccomp mode and the number of filters, which Linux shows from 5.9 on. */
+static uint64_t seccomp_state(const char *status)
+{
+    uint64_t sum = 0;
+
+    for (const char *at = status;
+         at != NULL && (at = strstr(at, "\nSeccomp")) != NULL && (at = strchr(at, '\t')) != NULL;) {
+        sum += cairn_leading_u64(at, 0);
+    }
+    return sum;
+}
+
+static bool is_traced_within(const cairn_tree *tree, const char *status)
+{
+    const char *at = strstr(status, "\nTracerPid:");
+
+    return cairn_take_text(&at, "\nTracerPid:") && cairn_tree_has_member(tree, (pid_t)cairn_leading_u64(at, 0));
+}
+
+/* The signal is sent only to a process that handles it, and never piles up in a thread that blocks
+ * it. */
+static void signal_thread(stop_round *round, const cairn_tree_process *process, size_t slot)
+{
+    const pid_t id = round->tree->threads[slot].id;
+    _Atomic uint64_t *value = &round->tree->control->slots[slot];
+    char *status = cairn_proc_read(id, "status", NULL);
+    siginfo_t info = {.si_signo = CAIRN_CUT_SIGNAL, .si_code = SI_QUEUE};
+
+    info.si_value.sival_int = (int)slot;
+    if (status != NULL && seccomp_state(status) > round->seccomp) { /* it might kill the agent's handler */
+        round->status = cairn_tree_fail(round->error, CAIRN_E_STATE, process->pid, "has installed a seccomp filter");
+    } else if (status != NULL && is_traced_within(round->tree, status)) {
+        round->status = cairn_tree_fail(round->error, CAIRN_E_STATE, process->pid,
+                                        "is traced by another process of the program; run it without strace or gdb");
+    } else if (status != NULL && has_cut_signal(status, "\nSigCgt:\t") && !has_cut_signal(status, "\nSigPnd:\t")) {
+        const uint64_t wanted = cairn_slot_wanted(round->number, round->tree->threads[slot].inner_id);
+
+        *value = wanted;
+        cairn_blocked_call_describe(id, &info);
+        if (CAIRN_SYSTEM_CALL(SYS_rt_tgsigqueueinfo, process->pid, id, CAIRN_CUT_SIGNAL, &info) != 0) {
+            (void)atomic_compare_exchange_strong(value, &(uint64_t){wanted}, 0);
+        }
+    }
+    free(status);
+}
+
+static void no_memory(stop_round *round)
+{
+    round->status = cairn_fail(round->error, CAIRN_E_NOMEM, "no memory to list the program's processes");
+}
+
+static void add_children(stop_round *round, pid_t pid, pid_t thread, uint32_t parent)
+{
+    cairn_tree *tree = round->tree;
+    char file[48];
+    uint32_t child = 0;
+
+    (void)snprintf(file, sizeof file, "task/%d/children", (int)thread);
+    char *text = cairn_proc_read(pid, file, NULL);
+    const char *at = text;
+    if (text == NULL) {
+        note_late(round, pid);
+    }
+    while (text != NULL && cairn_take_spaces(&at) && cairn_take_u32(&at, &child)) {
+        if (tree->process_count > 0 && (pid_t)child == tree->processes[0].pid) {
+            continue;
+        }
+        cairn_tree_process *process = CAIRN_APPEND(tree->processes, tree->process_count, tree->process_capacity);
+        if (process == NULL) {
+            no_memory(round);
+            break;
+        }
+        *process = (cairn_tree_process){.pid = (pid_t)child, .parent = parent, .memory = -1};
+    }
+    free(text);
+}
+
+/* Returns the thread's slot, or CAIRN_TREE_NONE. */
+static uint32_t find_slot(stop_round *round, pid_t pid, pid_t id)
+{
+    cairn_tree *tree = round->tree;
+
+    for (uint32_t slot = 0; slot < tree->thread_count; slot++) {
+        if (tree->threads[slot].id == id) {
+            return slot;
+        }
+    }
+    if (tree->thread_count + tree->process_count >= CAIRN_CONTROL_THREADS) {
+        round->status = cairn_tree_fail(round->error, CAIRN_E_STATE, pid,
+                                        "has more threads than the %d that can be saved", CAIRN_CONTROL_THREADS);
+        return CAIRN_TREE_NONE;
+    }
+    if (!CAIRN_RESERVE(tree->threads, tree->thread_capacity, tree->thread_count + 1)) {
+        no_memory(round);
+        return CAIRN_TREE_NONE;
+    }
+    tree->control->slots[tree->thread_count] = 0;
+    tree->threads[tree->thread_count] = (cairn_tree_thread){.id = id, .inner_id = cairn_tree_inner(tree, id)};
+    return (uint32_t)tree->thread_count++;
+}
+
+static bool has_running_parent(const cairn_tree *tree, const cairn_tree_process *process)
+{
+    return process->parent != CAIRN_TREE_NONE && tree->processes[process->parent].is_running;
+}
+
+static void visit_thread(stop_round *round, uint32_t index, pid_t id)
+{
+    cairn_tree *tree = round->tree;
+    cairn_tree_process *process = &tree->processes[index];
+    const uint32_t slot = find_slot(round, process->pid, id);
+
+    if (slot == CAIRN_TREE_NONE) {
+        return;
+    }
+    tree->threads[slot].process = index;
+    tree->threads[slot].is_listed = true;
+    process->live = process->live != 0 ? process->live : id;
+    if (!is_stopped(tree, slot)) {
+        const uint64_t value = tree->control->slots[slot];
+        const bool is_due = !has_running_parent(tree, process);
+
+        process->is_running = true;
+        if (is_due) {
+            note_late(round, process->pid);
+        }
+        if (value == 0 || (value & CAIRN_SLOT_DECLINED) != 0) {
+            process->has_agent = process->has_agent || cairn_proc_has_mapped(id, "/memfd:" CAIRN_CONTROL_NAME);
+            process->lacks_agent = !process->has_agent;
+            if (process->has_agent && is_due) {
+                signal_thread(round, process, slot);
+            }
+        }
+    }
+    add_children(round, process->pid, id, index);
+}
+
+static void visit_zombie(stop_round *round, cairn_tree_process *process, int wait_status)
+{
+    cairn_tree *tree = round->tree;
+
+    process->is_zombie = true;
+    process->wait_status = wait_status;
+    if (process->parent == CAIRN_TREE_NONE) {
+        note_late(round, process->pid); /* the keeper is about to reap it */
+    } else if (WIFSIGNALED(wait_status) &&
+               cairn_control_note_death(tree->control, cairn_tree_inner(tree, process->pid), WTERMSIG(wait_status))) {
+        (void)kill(tree->parent, SIGCHLD);
+    }
+}
+
+static void visit_process(stop_round *round, uint32_t index)
+{
+    const pid_t pid = round->tree->processes[index].pid;
+    cairn_tree_stat stat;
+
+    if (!cairn_tree_read_stat(pid, &stat)) {
+        note_late(round, pid);
+        return;
+    }
+    if (stat.state == 'Z' && stat.fields[CAIRN_STAT_THREADS] <= 1) {
+        visit_zombie(round, &round->tree->processes[index], (int)stat.fields[CAIRN_STAT_WAIT_STATUS]);
+        return;
+    }
+    cairn_dir threads = cairn_proc_threads(pid);
+    uint64_t count = 0;
+    for (pid_t id; round->status == CAIRN_OK && (id = cairn_proc_next(&threads)) > 0; count++) {
+        if (id != pid || stat.state != 'Z') {
+            visit_thread(round, index, id);
+        }
+    }
+    cairn_dir_close(&threads);
+    if (count != stat.fields[CAIRN_STAT_THREADS]) {
+        note_late(round, pid);
+    }
+}
+
+/* A process counts as one without an agent only if it has none during a whole round, because every
+ * program begins so. */
+static void track_agents(stop_round *round)
+{
+    const cairn_tree *tree = round->tree;
+    pid_t found = 0;
+
+    for (size_t i = 0; i < tree->process_count; i++) {
+        if (tree->processes[i].lacks_agent &&
+            (round->without_agent < 0 || round->without_agent == tree->processes[i].pid)) {
+            found = tree->processes[i].pid;
+        }
+    }
+    round->without_agent = found;
+}
+
+static void make_pass(stop_round *round)
+{
+    cairn_tree *tree = round->tree;
+
+    round->is_complete = true;
+    for (size_t i = 0; i < tree->thread_count; i++) {
+        tree->threads[i].is_listed = false;
+    }
+    if (!CAIRN_RESERVE(tree->processes, tree->process_capacity, 1)) {
+        no_memory(round);
+        return;
+    }
+    tree->processes[0] = (cairn_tree_process){.pid = tree->program, .parent = CAIRN_TREE_NONE, .memory = -1};
+    tree->process_count = 1;
+    add_children(round, tree->parent, tree->parent, CAIRN_TREE_NONE);
+    for (uint32_t i = 0; i < tree->process_count && round->status == CAIRN_OK; i++) {
+        visit_process(round, i);
+    }
+    track_agents(round);
+}
+
+/* Returns when no signalled thread is on its way, or after a short time. */
+static void await_threads(cairn_tree *tree)
+{
+    const double deadline = cairn_monotonic() + 0.002;
+    size_t slot = 0;
+    bool has_waited = false;
+
+    while (slot < tree->thread_count && cairn_monotonic() < deadline) {
+        const uint32_t seen = tree->control->to_owner;
+        const uint64_t value = tree->control->slots[slot];
+
+        has_waited |= tree->threads[slot].is_listed && value != 0 && !tree->threads[slot].was_stopped;
+        if (tree->threads[slot].is_listed && (value & CAIRN_SLOT_FLAGS) == CAIRN_SLOT_WANTED) {
+            cairn_tree_await(tree, seen);
+        } else {
+            tree->threads[slot].was_stopped = is_stopped(tree, slot);
+            slot++;
+        }
+    }
+    if (!has_waited) {
+        cairn_sleep(0.001);
+    }
+}
+
+static cairn_status check_alive(cairn_tree *tree, cairn_error *error)
+{
+    int wait_status = 0;
+
+    if (cairn_tree_has_ended(tree, &wait_status)) {
+        return cairn_fail(error, CAIRN_E_PEER, "the program has ended");
+    }
+    if (tree->deaths_taken != tree->control->deaths.count) {
+        return cairn_fail(error, CAIRN_E_AGAIN, "a process of the program has been killed");
+    }
+    return CAIRN_OK;
+}
+
+static size_t count_stopped(const cairn_tree *tree)
+{
+    size_t count = 0;
+
+    for (size_t slot = 0; slot < tree->thread_count; slot++) {
+        count += is_stopped(tree, slot);
+    }
+    return count;
+}
+
+/* CAIRN_E_TIMEOUT: the round is over. Only the second complete pass in a row is sure to have seen
+ * every thread, because one may have been created behind the first. */
+static cairn_status gather(stop_round *round, double seconds)
+{
+    double deadline = 0;
+    size_t most_stopped = 0;
+
+    for (int complete = 0; complete < 2;) {
+        make_pass(round);
+        if (deadline <= 0 || count_stopped(round->tree) > most_stopped) {
+            most_stopped = count_stopped(round->tree);
+            deadline = cairn_monotonic() + seconds;
+        }
+        complete = round->is_complete ? complete + 1 : 0;
+        const cairn_status status = round->status != CAIRN_OK ? round->status : check_alive(round->tree, round->error);
+        if (status != CAIRN_OK) {
+            return status;
+        }
+        if (complete == 0 && cairn_monotonic() > deadline) {
+            return CAIRN_E_TIMEOUT;
+        }
+        if (complete == 0) {
+            await_threads(round->tree);
+        }
+    }
+    return CAIRN_OK;
+}
+
+static cairn_status save(cairn_tree *tree, cairn_error *error)
+{
+    const double deadline = cairn_monotonic() + SAVE_SECONDS;
+
+    tree->control->saving = tree->control->round;
+    cairn_tree_wake(tree);
+    for (size_t slot = 0; slot < tree->thread_count;) {
+        const uint32_t seen = tree->control->to_owner;
+        const cairn_tree_thread *thread = &tree->threads[slot];
+
+        if (!thread->is_listed || (tree->control->slots[slot] & CAIRN_SLOT_SAVED) != 0) {
+            slot++;
+            continue;
+        }
+        cairn_tree_await(tree, seen);
+        const pid_t pid = tree->processes[thread->process].pid;
+        if (seen == tree->control->to_owner && (cairn_proc_has_ended(pid) || cairn_monotonic() > deadline)) {
+            return cairn_tree_fail(error, CAIRN_E_AGAIN, pid, "has not finished saving its state");
+        }
+    }
+    return CAIRN_OK;
+}
+
+static uint64_t auxiliary_value(const char *auxv, size_t bytes, uint64_t type)
+{
+    uint64_t pair[2];
+
+    for (size_t at = 0; at + sizeof pair <= bytes; at += sizeof pair) {
+        memcpy(pair, auxv + at, sizeof pair);
+        if (pair[0] == type) {
+            return pair[1];
+        }
+    }
+    return 0;
+}
+
+/* CAIRN_E_TIMEOUT: the agent may still come. */
+static cairn_status explain_no_agent(pid_t pid, cairn_error *error)
+{
+    size_t bytes = 0;
+    char *auxv = cairn_proc_read(pid, "auxv", &bytes);
+    const bool is_readable = auxv != NULL;
+    const bool has_begun = is_readable && auxiliary_value(auxv, bytes, AT_ENTRY) != 0;
+    const bool is_static = has_begun && auxiliary_value(auxv, bytes, AT_BASE) == 0;
+    char *environment = cairn_proc_read(pid, "environ", &bytes);
+    const bool preloads =
+        environment != NULL && memmem(environment, bytes, CAIRN_AGENT_NAME, strlen(CAIRN_AGENT_NAME)) != NULL;
+    const char *reason = NULL;
+
+    free(auxv);
+    free(environment);
+    if (!is_readable) {
+        reason = "cannot be inspected: it is set-user-ID, or has made itself undumpable";
+    } else if (is_static) {
+        reason = "is statically linked; link it dynamically (Go: CGO_ENABLED=1 go build -ldflags=-linkmode=external)";
+    } else if (has_begun && !preloads) {
+        reason = "was started without " CAIRN_AGENT_NAME " in LD_PRELOAD";
+    }
+    if (reason == NULL || cairn_proc_has_mapped(pid, CAIRN_AGENT_NAME) || cairn_proc_has_ended(pid)) {
+        return CAIRN_E_TIMEOUT;
+    }
+    return cairn_tree_fail(error, CAIRN_E_STATE, pid, "%s", reason);
+}
+
+/* After a round has ended. CAIRN_E_TIMEOUT: another one may succeed. */
+static cairn_status find_obstacle(const stop_round *round)
+{
+    const cairn_status status = cairn_tree_check_namespaces(round->tree, round->late, round->late, round->error);
+    cairn_tree_stat stat;
+
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    if (cairn_tree_read_stat(round->late, &stat) && stat.state == 'T') {
+        return cairn_tree_fail(round->error, CAIRN_E_AGAIN, round->late, "is suspended");
+    }
+    return round->without_agent > 0 ? explain_no_agent(round->without_agent, round->error) : CAIRN_E_TIMEOUT;
+}
+
+static cairn_status explain_late(const stop_round *round)
+{
+    cairn_tree_stat stat;
+
+    if (round->without_agent > 0) {
+        return cairn_tree_fail(round->error, CAIRN_E_AGAIN, round->without_agent, "has not loaded " CAIRN_AGENT_NAME);
+    }
+    const bool is_traced = cairn_tree_read_stat(round->late, &stat) && stat.state == 't';
+    return cairn_tree_fail(round->error, CAIRN_E_AGAIN, round->late, "%s",
+                           is_traced ? "is suspended"
+                                     : "has a thread that does not stop: it blocks signal 33, waits in the kernel, or "
+                                       "was not made by fork or pthread_create");
+}
+
+cairn_status cairn_tree_stop(cairn_tree *tree, cairn_error *error)
+{
+    stop_round round = {0};
+    cairn_status status = CAIRN_E_TIMEOUT;
+
+    if (tree->state == CAIRN_TREE_STOPPED) {
+        return CAIRN_OK;
+    }
+    if (!cairn_tree_is_supported()) {
+        return cairn_fail(error, CAIRN_E_STATE, CAIRN_TREE_UNSUPPORTED);
+    }
+    char *given = cairn_proc_read(tree->parent, "status", NULL);
+    const uint64_t seccomp = given != NULL ? seccomp_state(given) : UINT64_MAX;
+    free(given);
+    for (int i = 0; i < ROUNDS && status == CAIRN_E_TIMEOUT; i++) {
+        const double seconds = FIRST_ROUND_SECONDS * (1 << i);
+
+        cairn_tree_resume(tree);
+        if (i > 0) {
+            cairn_sleep(seconds / 4); /* or the threads would stop again before they have released anything */
+        }
+        round = (stop_round){
+            .tree = tree, .number = tree->control->round, .seccomp = seccomp, .without_agent = -1, .error = error};
+        status = gather(&round, seconds);
+        status = status == CAIRN_E_TIMEOUT ? find_obstacle(&round) : status;
+    }
+    status = status == CAIRN_OK ? save(tree, error) : status == CAIRN_E_TIMEOUT ? explain_late(&round) : status;
+    if (status != CAIRN_OK) {
+        cairn_tree_resume(tree);
+        return status;
+    }
+    tree->state = CAIRN_TREE_STOPPED;
+    return CAIRN_OK;
+}

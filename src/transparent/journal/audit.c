@@ -1,0 +1,142 @@
+/* Checks the journal's files for `cairn verify`. It changes nothing, and the job may be running. */
+#include "foundation/base/fail.h"
+#include "foundation/os/path.h"
+#include "transparent/journal/state.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+
+/* A file that a hard link keeps may differ from its guard because the job has written to it. The
+ * entry of a write comes before the write, so the entries are read again after the files. */
+typedef struct audit {
+    jn_disk disk;
+    char *buffer;
+    const jn_source *source; /* that is being read */
+    jn_table suspects;       /* the nodes whose links differ */
+} audit;
+
+enum { SUSPECT = 1, CHANGED_BY_JOB };
+
+static bool is_link(const jn_entry *entry)
+{
+    return entry->kind == JN_FILE && (entry->flags & JN_LINKED) != 0;
+}
+
+static const char *path_of_link(char path[static CAIRN_PATH_BYTES], const audit *a, const jn_entry *entry)
+{
+    (void)cairn_path_format(path, NULL, "%s/%016" PRIx64, a->source->kept, entry->node.inode);
+    return path;
+}
+
+static bool is_intact(audit *a, const jn_entry *guard)
+{
+    const jn_files *files = &a->disk.files;
+    const uint64_t limit = jn_default_limits.sample;
+    char path[CAIRN_PATH_BYTES];
+    uint64_t digest = 0;
+    jn_state state;
+
+    if (files->look(files->context, path_of_link(path, a, guard), true, &state) != 0 || !S_ISREG(state.mode) ||
+        state.size != guard->size) {
+        return false;
+    }
+    const bool is_read =
+        (guard->flags & JN_DIGEST) != 0 && jn_digest_sample(files, path, state.size, limit, a->buffer, &digest);
+
+    return (!is_read || digest == guard->digest) && ((is_read && state.size <= limit) || state.mtime == guard->mtime);
+}
+
+static cairn_status suspect(void *context, const jn_entry *entry, const char *payload, uint64_t place,
+                            cairn_error *error)
+{
+    audit *a = context;
+
+    (void)payload, (void)place;
+    return !is_link(entry) || is_intact(a, entry) ||
+                   jn_table_set(&a->suspects, entry->node.volume, entry->node.inode, SUSPECT)
+               ? CAIRN_OK
+               : cairn_fail_errno(error, ENOMEM, a->source->kept, "read");
+}
+
+static cairn_status excuse(void *context, const jn_entry *entry, const char *payload, uint64_t place,
+                           cairn_error *error)
+{
+    audit *a = context;
+    const bool is_change = entry->kind == JN_CHANGE || (entry->kind == JN_FILE && (entry->flags & JN_GUARD) == 0);
+
+    (void)payload, (void)place;
+    return !is_change || jn_table_get(&a->suspects, entry->node.volume, entry->node.inode) != SUSPECT ||
+                   jn_table_set(&a->suspects, entry->node.volume, entry->node.inode, CHANGED_BY_JOB)
+               ? CAIRN_OK
+               : cairn_fail_errno(error, ENOMEM, a->source->kept, "read");
+}
+
+static cairn_status report(void *context, const jn_entry *entry, const char *payload, uint64_t place,
+                           cairn_error *error)
+{
+    const audit *a = context;
+    char path[CAIRN_PATH_BYTES];
+
+    (void)payload, (void)place;
+    return is_link(entry) && jn_table_get(&a->suspects, entry->node.volume, entry->node.inode) == SUSPECT
+               ? cairn_fail(error, CAIRN_E_CORRUPT, "%s, a file that the job has removed, is missing or has changed",
+                            path_of_link(path, a, entry))
+               : CAIRN_OK;
+}
+
+static cairn_status read_all(audit *a, const jn_sources *sources, jn_each each, cairn_error *error)
+{
+    cairn_status status = CAIRN_OK;
+
+    for (size_t i = 0; status == CAIRN_OK && i < sources->count; i++) {
+        a->source = &sources->items[i];
+        status = jn_read_source(sources, i, each, a, error);
+    }
+    return status;
+}
+
+static cairn_status pass(void *context, const jn_entry *entry, const char *payload, uint64_t place, cairn_error *error)
+{
+    (void)context, (void)entry, (void)payload, (void)place, (void)error;
+    return CAIRN_OK;
+}
+
+static cairn_status read_temporary(const char *directory, cairn_journal_position position, cairn_error *error)
+{
+    jn_listing index;
+    cairn_status status = jn_list_index(directory, &index, error);
+
+    for (size_t i = 0; status == CAIRN_OK && i < index.count; i++) {
+        const jn_name name = index.names[i];
+
+        if (jn_is(name, "temporary") && name.generation == position.generation && name.attempt == position.attempt) {
+            status = jn_temporary_read(directory, name, pass, NULL, error);
+        }
+    }
+    free(index.names);
+    return status;
+}
+
+cairn_status cairn_journal_verify(const char *directory, cairn_journal_position position, cairn_error *error)
+{
+    jn_sources sources = {.directory = directory, .position = position, .generation = UINT64_MAX};
+    audit a = {.buffer = malloc(jn_default_limits.sample)};
+    cairn_status status = a.buffer != NULL ? jn_find_sources(&sources, NULL, 0, error)
+                                           : cairn_fail_errno(error, ENOMEM, directory, "read");
+
+    jn_disk_init(&a.disk, 0);
+    status = status == CAIRN_OK ? read_all(&a, &sources, suspect, error) : status;
+    if (status == CAIRN_OK && a.suspects.count > 0) {
+        jn_free_sources(&sources);
+        status = jn_find_sources(&sources, NULL, 0, error);
+        status = status == CAIRN_OK ? read_all(&a, &sources, excuse, error) : status;
+        status = status == CAIRN_OK ? read_all(&a, &sources, report, error) : status;
+    }
+    status = status == CAIRN_OK ? read_temporary(directory, position, error) : status;
+    jn_disk_forget(&a.disk);
+    jn_free_sources(&sources);
+    free(a.suspects.cells);
+    free(a.buffer);
+    return status;
+}

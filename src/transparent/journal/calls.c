@@ -1,0 +1,375 @@
+/* Decodes the system calls of x86-64 that the filter stops. */
+#include "transparent/journal/intercept/actions.h"
+#include "transparent/journal/state.h"
+
+#include <fcntl.h>
+#include <linux/aio_abi.h>
+#include <linux/audit.h>
+#include <stdio.h>
+#include <sys/mman.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+
+#define WRITE_APPEND    0x10 /* RWF_APPEND */
+#define WRITE_NO_APPEND 0x20 /* RWF_NOAPPEND */
+#define RESOLVE_IN_ROOT 0x10
+
+#define PLACE(name) __attribute__((cleanup(jn_place_free))) jn_place name = {0}
+
+static bool fetch(jn_request *request, uint64_t address, void *data, size_t bytes)
+{
+    return jn_succeeds(request, jn_read_memory(request->call->thread, address, data, bytes));
+}
+
+static void lose_sight(const jn_request *request, const char *reason)
+{
+    if (request->journal->blindness.status == CAIRN_OK) {
+        (void)cairn_fail(&request->journal->blindness, CAIRN_E_STATE, "%s", reason);
+    }
+}
+
+/* A negative offset stands for the file position. */
+static jn_entry write_at(uint64_t offset)
+{
+    return offset > JN_END ? (jn_entry){.flags = JN_WRITE | JN_POSITION}
+                           : (jn_entry){.flags = JN_WRITE, .offset = offset};
+}
+
+static void write_data(jn_request *request, int fd, jn_data data, uint64_t offset, uint64_t flags)
+{
+    jn_entry change = write_at(offset);
+
+    change.flags |= (flags & WRITE_APPEND) != 0 ? JN_APPEND : 0;
+    data.ignores_append = (flags & WRITE_NO_APPEND) != 0;
+    jn_change_descriptor(request, fd, change, &data);
+}
+
+/* sendfile, splice and copy_file_range write as much as their source has. */
+static void copy_data(jn_request *request, int fd, uint64_t offset_address, uint64_t length)
+{
+    uint64_t offset = UINT64_MAX;
+
+    if (offset_address == 0 || fetch(request, offset_address, &offset, sizeof offset)) {
+        jn_entry change = write_at(offset);
+
+        change.length = length;
+        jn_change_descriptor(request, fd, change, NULL);
+    }
+}
+
+static void submit(jn_request *request, int64_t count, uint64_t list)
+{
+    struct iocb block;
+    uint64_t address;
+
+    for (int64_t i = 0; i < count && fetch(request, list + ((uint64_t)i * sizeof address), &address, sizeof address) &&
+                        fetch(request, address, &block, sizeof block);
+         i++) {
+        if (block.aio_lio_opcode == IOCB_CMD_PWRITE || block.aio_lio_opcode == IOCB_CMD_PWRITEV) {
+            const jn_data data = {block.aio_buf, block.aio_nbytes, block.aio_lio_opcode == IOCB_CMD_PWRITEV, false};
+
+            write_data(request, (int)block.aio_fildes, data, (uint64_t)block.aio_offset, (uint64_t)block.aio_rw_flags);
+        }
+    }
+}
+
+static jn_entry resize_to(uint64_t size)
+{
+    return (jn_entry){.flags = size > JN_END ? 0 : JN_RESIZE, .offset = size, .length = JN_END};
+}
+
+static jn_entry allocation(uint64_t mode, uint64_t offset, uint64_t length)
+{
+    const uint32_t grows = (mode & FALLOC_FL_KEEP_SIZE) == 0 ? JN_WRITE : 0;
+    const uint64_t kind = mode & ~(uint64_t)FALLOC_FL_KEEP_SIZE;
+
+    if (kind == 0) {
+        return (jn_entry){.flags = grows, .offset = offset + length};
+    }
+    if (kind == FALLOC_FL_PUNCH_HOLE || kind == FALLOC_FL_ZERO_RANGE) {
+        return (jn_entry){.flags = grows, .offset = offset, .length = length};
+    }
+    return (jn_entry){.flags = JN_ANY_SIZE, .offset = offset, .length = JN_END}; /* the rest may shift */
+}
+
+static void clone_blocks(jn_request *request, int fd, uint32_t command, uint64_t address)
+{
+    uint64_t range[4] = {0}; /* the source, its offset, the length or 0 for all, the destination's offset */
+
+    if (command == JN_FICLONE || fetch(request, address, range, sizeof range)) {
+        const jn_entry change = {.flags = JN_WRITE, .offset = range[3], .length = range[2] == 0 ? JN_END : range[2]};
+
+        jn_change_descriptor(request, fd, change, NULL);
+    }
+}
+
+static void open_file(jn_request *request, int directory, uint64_t address, uint64_t flags)
+{
+    const bool follows = (flags & O_NOFOLLOW) == 0 && (flags & (O_CREAT | O_EXCL)) != (O_CREAT | O_EXCL);
+    PLACE(place);
+
+    if ((flags & (O_WRONLY | O_RDWR | O_CREAT | O_TRUNC)) != 0 && (flags & (O_PATH | O_DIRECTORY)) == 0 &&
+        jn_find_place(request, directory, address, follows ? 0 : AT_SYMLINK_NOFOLLOW, &place)) {
+        jn_open_place(request, &place, flags);
+    }
+}
+
+static void open_file_how(jn_request *request, int directory, uint64_t address, uint64_t how_address)
+{
+    uint64_t how[3]; /* flags, mode, resolve */
+
+    if (!fetch(request, how_address, how, sizeof how)) {
+        return;
+    }
+    if ((how[2] & RESOLVE_IN_ROOT) != 0 && (how[0] & (O_CREAT | O_TRUNC)) != 0) {
+        lose_sight(request, "the program opens files with RESOLVE_IN_ROOT, which the journal does not follow");
+    } else {
+        open_file(request, directory, address, how[0]);
+    }
+}
+
+typedef enum action { CREATE, REMOVE, SET_MODE, SET_TIME } action;
+
+static void act(jn_request *request, action what, int directory, uint64_t address, uint64_t flags)
+{
+    PLACE(place);
+
+    if (!jn_find_place(request, directory, address, (int)flags, &place)) {
+        return;
+    }
+    if (what == CREATE) {
+        jn_create_place(request, &place, false);
+    } else if (what == REMOVE) {
+        jn_remove_place(request, &place);
+    } else if (what == SET_MODE) {
+        jn_chmod_place(request, &place);
+    } else {
+        jn_change_place(request, &place, (jn_entry){.flags = JN_UNTIMED});
+    }
+}
+
+/* The path in an address need not be terminated. */
+static void bind_socket(jn_request *request, uint64_t address, uint32_t bytes)
+{
+    struct {
+        struct sockaddr_un address;
+        char end;
+    } name = {0};
+    const char *path = name.address.sun_path;
+    PLACE(place);
+
+    if (bytes <= sizeof name.address && fetch(request, address, &name, bytes) && name.address.sun_family == AF_UNIX &&
+        path[0] != '\0' &&
+        jn_succeeds(request,
+                    jn_resolve(&request->journal->disk.files, request->call->thread, AT_FDCWD, path, false, &place))) {
+        jn_create_place(request, &place, false);
+    }
+}
+
+/* An access list includes the mode, and `cp -p` sets the mode in this way. */
+static void set_attribute(jn_request *request, uint64_t name_address, int directory, uint64_t address, uint64_t flags)
+{
+    static const char access_list[] = "system.posix_acl_access";
+    char name[sizeof access_list];
+
+    if (fetch(request, name_address, name, sizeof name) && memcmp(name, access_list, sizeof name) == 0) {
+        act(request, SET_MODE, directory, address, flags);
+    }
+}
+
+static void truncate_file(jn_request *request, uint64_t address, uint64_t size)
+{
+    PLACE(place);
+
+    if (jn_find_place(request, AT_FDCWD, address, 0, &place)) {
+        jn_change_place(request, &place, resize_to(size));
+    }
+}
+
+/* `a` has the two directories and paths, as renameat and linkat take them. */
+static void rename_or_link(jn_request *request, bool links, const uint64_t a[static 4], uint64_t flags)
+{
+    const int from_flags =
+        !links ? AT_SYMLINK_NOFOLLOW
+               : ((int)flags & AT_EMPTY_PATH) | ((flags & AT_SYMLINK_FOLLOW) != 0 ? 0 : AT_SYMLINK_NOFOLLOW);
+    PLACE(from);
+    PLACE(to);
+
+    if (!jn_find_place(request, (int)a[0], a[1], from_flags, &from) ||
+        !jn_find_place(request, (int)a[2], a[3], AT_SYMLINK_NOFOLLOW, &to)) {
+        return;
+    }
+    if (links) {
+        jn_link_place(request, &from, &to);
+    } else {
+        jn_rename_place(request, &from, &to, flags);
+    }
+}
+
+/* The agent and actions.c give handlers SA_RESTART. So this is for static programs, raw system
+ * calls, children of a rank with --undo-files, and images of earlier releases. */
+static void install_handler(jn_request *request, int signal, uint64_t address)
+{
+    cairn_journal *journal = request->journal;
+    const pid_t thread = request->call->thread;
+    jn_action handler;
+    char text[300];
+
+    if (jn_read_memory(thread, address, &handler, sizeof handler) != 0 || !jn_action_interrupts(signal, &handler)) {
+        return;
+    }
+    const int failure = jn_channel_shield(&journal->channel, thread);
+
+    if (failure != 0 && !journal->channel.has_warned && jn_channel_is_waiting(&journal->channel, request->call)) {
+        journal->channel.has_warned = true;
+        (void)snprintf(text, sizeof text,
+                       "process %d handles signal %d without SA_RESTART, and cannot be traced (%s). If that signal "
+                       "comes, a write to a file may fail with EINTR: install the handler with SA_RESTART",
+                       (int)jn_process_of(thread), signal, strerror(failure));
+        journal->options.warn(journal->options.context, text);
+    }
+}
+
+static bool decode_contents(jn_request *request, const uint64_t *a)
+{
+    const int number = request->call->number;
+    const int fd = (int)a[0];
+
+    switch (number) {
+    case SYS_write:
+    case SYS_writev:
+        write_data(request, fd, (jn_data){a[1], a[2], number == SYS_writev, false}, UINT64_MAX, 0);
+        break;
+    case SYS_pwrite64:
+    case SYS_pwritev:
+    case SYS_pwritev2:
+        write_data(request, fd, (jn_data){a[1], a[2], number != SYS_pwrite64, false}, a[3],
+                   number == SYS_pwritev2 ? a[5] : 0);
+        break;
+    case SYS_sendfile:
+        copy_data(request, fd, 0, a[3]);
+        break;
+    case SYS_splice:
+    case SYS_copy_file_range:
+        copy_data(request, (int)a[2], a[3], a[4]);
+        break;
+    case SYS_io_submit:
+        submit(request, (int64_t)a[1], a[2]);
+        break;
+    case SYS_truncate:
+        truncate_file(request, a[0], a[1]);
+        break;
+    case SYS_ftruncate:
+        jn_change_descriptor(request, fd, resize_to(a[1]), NULL);
+        break;
+    case SYS_fallocate:
+        jn_change_descriptor(request, fd, allocation((uint32_t)a[1], a[2], a[3]), NULL);
+        break;
+    case SYS_ioctl:
+        clone_blocks(request, fd, (uint32_t)a[1], a[2]);
+        break;
+    case SYS_mmap: /* mprotect may make it writable, and mremap longer */
+        jn_change_descriptor(request, (int)a[4], (jn_entry){.flags = JN_MAPPED, .offset = a[5], .length = JN_END},
+                             NULL);
+        break;
+    default:
+        return false;
+    }
+    return true;
+}
+
+static void decode_names(jn_request *request, const uint64_t *a)
+{
+    const int number = request->call->number;
+    const int fd = (int)a[0];
+    const uint64_t here[] = {(uint64_t)AT_FDCWD, a[0], (uint64_t)AT_FDCWD, a[1]};
+
+    switch (number) {
+    case SYS_open:
+    case SYS_creat:
+        open_file(request, AT_FDCWD, a[0], number == SYS_open ? (uint32_t)a[1] : O_WRONLY | O_CREAT | O_TRUNC);
+        break;
+    case SYS_openat:
+        open_file(request, fd, a[1], (uint32_t)a[2]);
+        break;
+    case JN_SYS_OPENAT2:
+        open_file_how(request, fd, a[1], a[2]);
+        break;
+    case SYS_mkdir:
+    case SYS_mknod:
+    case SYS_symlink:
+        act(request, CREATE, AT_FDCWD, a[number == SYS_symlink], AT_SYMLINK_NOFOLLOW);
+        break;
+    case SYS_mkdirat:
+    case SYS_mknodat:
+        act(request, CREATE, fd, a[1], AT_SYMLINK_NOFOLLOW);
+        break;
+    case SYS_symlinkat:
+        act(request, CREATE, (int)a[1], a[2], AT_SYMLINK_NOFOLLOW);
+        break;
+    case SYS_bind:
+        bind_socket(request, a[1], (uint32_t)a[2]);
+        break;
+    case SYS_unlink:
+    case SYS_rmdir:
+        act(request, REMOVE, AT_FDCWD, a[0], AT_SYMLINK_NOFOLLOW);
+        break;
+    case SYS_unlinkat:
+        act(request, REMOVE, fd, a[1], AT_SYMLINK_NOFOLLOW);
+        break;
+    case SYS_rename:
+    case SYS_link:
+        rename_or_link(request, number == SYS_link, here, 0);
+        break;
+    case SYS_renameat:
+    case SYS_renameat2:
+    case SYS_linkat:
+        rename_or_link(request, number == SYS_linkat, a, number == SYS_renameat ? 0 : a[4]);
+        break;
+    case SYS_chmod:
+        act(request, SET_MODE, AT_FDCWD, a[0], 0);
+        break;
+    case SYS_fchmod:
+        act(request, SET_MODE, fd, 0, AT_EMPTY_PATH);
+        break;
+    case SYS_fchmodat:
+    case JN_SYS_FCHMODAT2:
+        act(request, SET_MODE, fd, a[1], number == SYS_fchmodat ? 0 : a[3]);
+        break;
+    case SYS_setxattr:
+    case SYS_lsetxattr:
+        set_attribute(request, a[1], AT_FDCWD, a[0], number == SYS_setxattr ? 0 : AT_SYMLINK_NOFOLLOW);
+        break;
+    case SYS_fsetxattr:
+        set_attribute(request, a[1], fd, 0, AT_EMPTY_PATH);
+        break;
+    case JN_SYS_SETXATTRAT:
+        set_attribute(request, a[3], fd, a[1], a[2]);
+        break;
+    case SYS_utime:
+    case SYS_utimes:
+        act(request, SET_TIME, AT_FDCWD, a[0], 0);
+        break;
+    case SYS_futimesat:
+    case SYS_utimensat:
+        act(request, SET_TIME, fd, a[1], (number == SYS_utimensat ? a[3] : 0) | (a[1] == 0 ? AT_EMPTY_PATH : 0));
+        break;
+    default:
+        break;
+    }
+}
+
+void jn_decode(jn_request *request)
+{
+    const jn_call *call = request->call;
+
+    if (call->architecture != AUDIT_ARCH_X86_64 || (call->number & JN_X32_BIT) != 0) {
+        lose_sight(request, "the program makes 32-bit system calls, which the journal does not decode");
+    } else if (call->number == JN_SYS_IO_URING_ENTER) { /* on a ring that is older than the filter */
+        lose_sight(request, "the program uses io_uring, which changes files without system calls");
+    } else if (call->number == SYS_rt_sigaction) {
+        install_handler(request, (int)call->arguments[0], call->arguments[1]);
+    } else if (!decode_contents(request, call->arguments)) {
+        decode_names(request, call->arguments);
+    }
+}

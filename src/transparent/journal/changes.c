@@ -1,0 +1,360 @@
+/* Decides whether a call concerns a file that rolls back, and describes it to the recorder. */
+#include "foundation/base/text.h"
+#include "foundation/os/path.h"
+#include "transparent/journal/state.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <sys/uio.h>
+#include <unistd.h>
+
+#define WRITE_MAX 0x7ffff000 /* the kernel writes no more at once */
+
+static bool is_active(const jn_request *request)
+{
+    return request->failure == 0 && !request->must_wait;
+}
+
+bool jn_succeeds(jn_request *request, int failure)
+{
+    const bool fails_too = failure == ENOENT || failure == ENOTDIR || failure == EACCES || failure == ELOOP ||
+                           failure == EFAULT || failure == ESRCH;
+
+    request->failure = request->failure != 0 || fails_too ? request->failure : failure;
+    return failure == 0;
+}
+
+/* Precedes every use of the recorder. */
+static bool may_note(jn_request *request, const char *path)
+{
+    cairn_journal *journal = request->journal;
+    const pid_t thread = request->call->thread;
+
+    request->must_wait |= journal->is_holding;
+    if (!is_active(request)) {
+        return false;
+    }
+    if (path != NULL) {
+        const size_t length = strlen(path);
+
+        (void)snprintf(request->subject, sizeof request->subject, "%s", path + length - jn_min(length, 200));
+        jn_finish_calls(journal, false);
+    }
+    if (jn_table_get(&journal->threads, (uint64_t)thread, 0) == 0) {
+        jn_writer_add_process(journal->writer, jn_process_of(thread));
+        request->failure = jn_table_set(&journal->threads, (uint64_t)thread, 0, 1) ? 0 : ENOMEM;
+    }
+    request->is_noted = true;
+    return is_active(request);
+}
+
+static bool is_stream(const cairn_journal *journal, const jn_state *state)
+{
+    for (size_t i = 0; i < 2; i++) {
+        if (S_ISREG(journal->streams[i].mode) && journal->streams[i].device == state->device &&
+            journal->streams[i].inode == state->inode) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Returns the directory of a path, to be freed, or NULL. */
+static char *parent_of(const char *path)
+{
+    char *parent = jn_copy(path);
+
+    if (parent != NULL) {
+        parent[jn_max((size_t)(jn_base(parent) - parent) - 1, 1)] = '\0';
+    }
+    return parent;
+}
+
+bool jn_rolls_back(const cairn_journal *journal, const jn_place *place)
+{
+    const char *path = place->path;
+
+    if (S_ISSOCK(place->state.mode) || is_stream(journal, &place->state)) {
+        return false;
+    }
+    if (path == NULL) {
+        return S_ISREG(place->state.mode) && place->state.links > 0;
+    }
+    for (const char *at = path; at != NULL; at = strchr(at + 1, '/')) {
+        if (jn_is_session(at + 1, strcspn(at + 1, "/"))) {
+            return false;
+        }
+    }
+    /* NFS gives such a name to a removed file that is still open. */
+    if (path[1] == '\0' || cairn_path_is_within(path, journal->directory) ||
+        (journal->options.is_exempt != NULL && journal->options.is_exempt(journal->options.context, path)) ||
+        (cairn_starts_with(jn_base(path), ".nfs") && strlen(jn_base(path)) == 28 && place->state.links == 1)) {
+        return false;
+    }
+    char *parent = parent_of(path);
+    const bool is_virtual = parent != NULL && jn_is_virtual(parent);
+
+    free(parent);
+    return !is_virtual;
+}
+
+int jn_find_open_file(cairn_journal *journal, const char *link, jn_place *place)
+{
+    const jn_files *files = &journal->disk.files;
+    const int failure = jn_resolve_link(files, link, place);
+
+    for (size_t i = journal->long_paths.count; failure == ENAMETOOLONG && i-- > 0;) {
+        const char *path = journal->long_paths.items[i].path;
+        jn_state state;
+
+        if (files->look(files->context, path, false, &state) == 0 && state.mode != 0 &&
+            state.device == place->state.device && state.inode == place->state.inode) {
+            place->path = jn_copy(path);
+            break;
+        }
+    }
+    return failure == ENAMETOOLONG ? 0 : failure; /* if it has no path, a hard link can stand for it */
+}
+
+static int remember_if_long(cairn_journal *journal, const jn_place *place)
+{
+    bool is_new = place->path != NULL && strlen(place->path) >= CAIRN_PATH_BYTES - 1;
+
+    for (size_t i = 0; is_new && i < journal->long_paths.count; i++) {
+        is_new = strcmp(journal->long_paths.items[i].path, place->path) != 0;
+    }
+    return !is_new || jn_add_named(&journal->long_paths, place->path, &place->state, false) ? 0 : ENOMEM;
+}
+
+static void note_change(jn_request *request, jn_target *target, jn_entry change, bool is_counted)
+{
+    cairn_journal *journal = request->journal;
+    const jn_call *call = request->call;
+    jn_running running = {
+        .thread = call->number == SYS_io_submit ? 0 : call->thread, .number = call->number, .bytes = change.length};
+
+    if (!may_note(request, target->path)) {
+        return;
+    }
+    const jn_known *known = jn_knows(&journal->recorder, &target->state);
+
+    (void)jn_track(journal, target->path, JN_USAGE_CHANGES);
+    /* Other calls may just have been found to have returned. The time is needed only after a
+     * pause. */
+    if (known != NULL && (target->path != NULL || (known->last.flags & JN_SETTLED) != 0)) {
+        const bool with_time = !known->is_remote;
+        const uint64_t inode = target->state.inode;
+
+        request->failure = journal->disk.files.look(&journal->disk, target->access, with_time, &target->state);
+        request->failure = request->failure == 0 && target->state.inode != inode ? ESTALE : request->failure;
+    }
+    running.before = journal->counters;
+    running.is_counted = is_counted && (journal->waiting == call->thread ||
+                                        jn_read_counters(&journal->caller, call->thread, &running.before));
+    if (request->failure == 0) {
+        request->failure = jn_note_change(&journal->recorder, target, change, &running.file);
+    }
+    if (request->failure == 0 &&
+        (!jn_add_running(journal, running) ||
+         ((change.flags & JN_MAPPED) != 0 && !jn_table_set(&journal->writable, target->state.inode, 0, 1)))) {
+        request->failure = ENOMEM;
+    }
+}
+
+/* Sets the length of a write, and the digest of its start if that can be read. */
+static void read_data(jn_request *request, const jn_data *data, jn_entry *change)
+{
+    cairn_journal *journal = request->journal;
+    const pid_t thread = request->call->thread;
+    struct iovec parts[IOV_MAX];
+    const size_t count = !data->is_vector ? 1 : data->count <= IOV_MAX ? data->count : 0;
+    size_t used = 0;
+    bool is_read = true;
+
+    parts[0] = (struct iovec){(void *)data->address, data->count};
+    change->length = 0;
+    if (data->is_vector && !jn_succeeds(request, jn_read_memory(thread, data->address, parts, count * sizeof *parts))) {
+        return;
+    }
+    for (size_t i = 0; i < count; i++) {
+        const size_t bytes = jn_min(parts[i].iov_len, JN_PAYLOAD_BYTES - used);
+
+        is_read = is_read &&
+                  (bytes == 0 || jn_read_memory(thread, (uint64_t)parts[i].iov_base, journal->data + used, bytes) == 0);
+        used += bytes;
+        change->length = jn_min(change->length + jn_min(parts[i].iov_len, WRITE_MAX), WRITE_MAX);
+    }
+    if (is_read && request->call->number != SYS_io_submit) {
+        change->flags |= JN_DIGEST;
+        change->digest = journal->disk.files.digest(journal->data, used);
+    }
+}
+
+void jn_change_descriptor(jn_request *request, int fd, jn_entry change, const jn_data *data)
+{
+    cairn_journal *journal = request->journal;
+    char link[JN_LINK_BYTES];
+    jn_place place = {0};
+    jn_target target = {.access = jn_link_of(link, request->call->thread, fd)};
+    uint64_t position;
+    uint64_t flags;
+    int failure = fd < 0 ? ENOENT : jn_look_through(link, false, &target.state);
+    const jn_known *known = failure == 0 ? jn_knows(&journal->recorder, &target.state) : NULL;
+
+    if (known != NULL && known->unfinished > 0) { /* the size and the position must be read after this */
+        jn_finish_calls(journal, false);
+        failure = jn_look_through(link, false, &target.state);
+    }
+    if (!jn_succeeds(request, failure == EACCES ? EPERM : failure) || !S_ISREG(target.state.mode) ||
+        target.state.links == 0 ||
+        !jn_succeeds(request, jn_read_position(&journal->caller, request->call->thread, fd, &position, &flags)) ||
+        ((flags & O_ACCMODE) == O_RDONLY && (change.flags & JN_UNTIMED) == 0)) {
+        return;
+    }
+    if (jn_knows(&journal->recorder, &target.state) != NULL ||
+        (jn_succeeds(request, jn_find_open_file(journal, link, &place)) && jn_rolls_back(journal, &place))) {
+        target.path = place.path;
+        change.offset = (change.flags & JN_POSITION) != 0 ? position : change.offset;
+        if (data != NULL) {
+            change.flags |= (flags & O_APPEND) != 0 && !data->ignores_append ? JN_APPEND : 0;
+            read_data(request, data, &change);
+        }
+        if (data == NULL || change.length > 0) {
+            note_change(request, &target, change, (change.flags & JN_DIGEST) != 0);
+        }
+    }
+    jn_place_free(&place);
+}
+
+bool jn_find_place(jn_request *request, int directory, uint64_t address, int at_flags, jn_place *place)
+{
+    const pid_t thread = request->call->thread;
+    char text[CAIRN_PATH_BYTES] = "";
+
+    *place = (jn_place){0};
+    if (!is_active(request) || (address != 0 && !jn_succeeds(request, jn_read_string(thread, address, text))) ||
+        (text[0] == '\0' && (at_flags & AT_EMPTY_PATH) == 0)) {
+        return false;
+    }
+    (void)snprintf(request->subject, sizeof request->subject, "%.200s", text);
+    const int failure = jn_resolve(&request->journal->disk.files, thread, directory, text,
+                                   (at_flags & AT_SYMLINK_NOFOLLOW) == 0, place);
+
+    if (failure == ENAMETOOLONG && S_ISREG(place->state.mode) && text[0] == '\0') {
+        return jn_succeeds(request, jn_find_open_file(request->journal, jn_link_of(text, thread, directory), place)) &&
+               place->path != NULL;
+    }
+    return jn_succeeds(request, failure);
+}
+
+static bool is_named(const jn_request *request, const jn_place *place)
+{
+    return place->path != NULL && jn_rolls_back(request->journal, place);
+}
+
+/* Spares the entries and syncs of calls that fail, as when Python tries to cache a module in
+ * /usr. */
+static bool is_writable(const char *path)
+{
+    return path == NULL || access(path, W_OK) == 0 || (errno != EACCES && errno != EROFS);
+}
+
+void jn_change_place(jn_request *request, const jn_place *place, jn_entry change)
+{
+    jn_target target = {place->path, place->link[0] != '\0' ? place->link : place->path, place->state};
+
+    if (S_ISREG(place->state.mode) && jn_rolls_back(request->journal, place) &&
+        ((change.flags & JN_UNTIMED) != 0 || is_writable(place->path))) {
+        note_change(request, &target, change, false);
+    }
+}
+
+void jn_create_place(jn_request *request, const jn_place *place, bool truncates)
+{
+    if (place->state.mode != 0 || !is_named(request, place)) {
+        return;
+    }
+    char *parent = parent_of(place->path);
+    jn_running running = {.thread = request->call->thread,
+                          .number = request->call->number,
+                          .path = jn_copy(place->path),
+                          .creation.truncates = truncates};
+    bool is_added = false;
+
+    if (is_writable(parent) && may_note(request, place->path)) {
+        running.is_temporary = jn_track(request->journal, place->path, JN_USAGE_CHANGES);
+        request->failure = jn_note_create(&request->journal->recorder, place->path, &running.creation);
+        is_added = request->failure == 0 && running.path != NULL && jn_add_running(request->journal, running);
+    }
+    free(is_added ? NULL : running.path);
+    free(parent);
+}
+
+void jn_open_place(jn_request *request, const jn_place *place, uint64_t flags)
+{
+    (void)jn_succeeds(request, remember_if_long(request->journal, place));
+    if ((flags & O_CREAT) != 0) {
+        jn_create_place(request, place, (flags & O_TRUNC) != 0);
+    }
+    if ((flags & O_TRUNC) != 0 && (flags & (O_CREAT | O_EXCL)) != (O_CREAT | O_EXCL)) {
+        jn_change_place(request, place, (jn_entry){.flags = JN_RESIZE, .length = JN_END});
+    }
+}
+
+void jn_remove_place(jn_request *request, const jn_place *place)
+{
+    if (place->state.mode != 0 && place->link[0] == '\0' && is_named(request, place) &&
+        may_note(request, place->path)) {
+        jn_count_names(request->journal, &place->state, false);
+        (void)jn_track(request->journal, place->path, JN_USAGE_REMOVES);
+        request->failure = jn_note_remove(&request->journal->recorder, place->path);
+    }
+}
+
+void jn_rename_place(jn_request *request, const jn_place *from, const jn_place *to, uint64_t flags)
+{
+    if (from->state.mode == 0 || from->link[0] != '\0' || to->link[0] != '\0' ||
+        ((flags & RENAME_NOREPLACE) != 0 && to->state.mode != 0) ||
+        !(is_named(request, from) || is_named(request, to))) {
+        return;
+    }
+    if (S_ISSOCK(from->state.mode)) {
+        jn_remove_place(request, to);
+    } else if (jn_succeeds(request, remember_if_long(request->journal, to)) && may_note(request, from->path)) {
+        (void)jn_track(request->journal, from->path,
+                       (flags & RENAME_EXCHANGE) != 0 ? JN_USAGE_MOVES_IN : JN_USAGE_REMOVES);
+        (void)jn_track(request->journal, to->path, JN_USAGE_MOVES_IN);
+        if ((flags & RENAME_EXCHANGE) == 0) {
+            jn_count_names(request->journal, &to->state, false);
+        }
+        request->failure =
+            jn_note_rename(&request->journal->recorder, from->path, to->path, (flags & RENAME_EXCHANGE) != 0);
+    }
+}
+
+void jn_link_place(jn_request *request, const jn_place *from, const jn_place *to)
+{
+    if (from->state.mode != 0 && to->state.mode == 0 && is_named(request, to) && may_note(request, to->path)) {
+        jn_state state = from->state;
+
+        if (from->path != NULL || jn_succeeds(request, jn_look_through(from->link, true, &state))) {
+            (void)jn_track(request->journal, to->path, JN_USAGE_CHANGES);
+            jn_count_names(request->journal, &state, true);
+            if (state.links == 0) { /* it may have been mapped unseen */
+                (void)jn_table_set(&request->journal->writable, state.inode, 0, 1);
+            }
+            request->failure = jn_note_link(&request->journal->recorder, from->path, &state, to->path);
+        }
+    }
+}
+
+void jn_chmod_place(jn_request *request, const jn_place *place)
+{
+    if (place->state.mode != 0 && !S_ISLNK(place->state.mode) && is_named(request, place) &&
+        may_note(request, place->path)) {
+        (void)jn_track(request->journal, place->path, JN_USAGE_CHANGES);
+        request->failure = jn_note_mode(&request->journal->recorder, place->path);
+    }
+}

@@ -1,0 +1,431 @@
+/* Carries a plan out: it empties the slots that hold a wrong node, fills them from the top down,
+ * removes what is left over, and restores contents and modes. */
+#include "foundation/base/array.h"
+#include "transparent/journal/core/plan.h"
+
+#include <errno.h>
+
+/* Takes the path over. */
+static bool ended(jn_plan *plan, int failure, const char *why, char *path)
+{
+    if (failure != 0) {
+        return jn_fail(plan, failure, why, path);
+    }
+    free(path);
+    return true;
+}
+
+static uint64_t put(const jn_plan *plan, jn_entry entry, const char *name, uint64_t place)
+{
+    entry.stamp = plan->log->stamp(plan->log->context);
+    entry.payload_bytes = name == NULL ? 0 : (uint32_t)strlen(name);
+    return plan->log->put(plan->log->context, &entry, name, place);
+}
+
+static bool commit(jn_plan *plan, bool sync)
+{
+    return ended(plan, plan->log->commit(plan->log->context, sync), "write the journal", NULL);
+}
+
+static bool is_wrong(const jn_slot *slot)
+{
+    return slot->is_changed && !slot->is_temporary && slot->occupant != slot->target;
+}
+
+static void put_slot(const jn_plan *plan, uint32_t at, uint32_t kind, uint32_t flags, jn_id node)
+{
+    const jn_slot *slot = &plan->slots[at];
+
+    (void)put(plan, (jn_entry){.kind = kind, .flags = flags, .node = node, .parent = plan->nodes[slot->parent].id},
+              slot->name, 0);
+}
+
+/* Adds an empty slot beside another one, with a name that no other undo uses. Returns it, or 0. */
+static uint32_t add_slot_beside(jn_plan *plan, uint32_t at, bool is_foreign)
+{
+    const char *middle = is_foreign ? ".cairn-aside-" : ".cairn-undo-";
+    const size_t kept = is_foreign ? jn_min(strlen(plan->slots[at].name), 200) : 0;
+    char *name = calloc(1, kept + strlen(middle) + 42);
+    const uint64_t numbers[] = {plan->generation, at};
+
+    if (name == NULL) {
+        return jn_fail(plan, ENOMEM, "plan the undo", NULL);
+    }
+    memcpy(name, plan->slots[at].name, kept);
+    memcpy(name + kept, middle, strlen(middle) + 1);
+    for (size_t i = 0, end = strlen(name); i < 2; i++) {
+        uint64_t unit = 1;
+
+        while (numbers[i] / unit >= 10) {
+            unit *= 10;
+        }
+        for (; unit > 0; unit /= 10) {
+            name[end++] = (char)('0' + (numbers[i] / unit % 10));
+        }
+        name[end++] = i == 0 ? '-' : '\0';
+    }
+    const uint32_t added = jn_slot_of(plan, plan->slots[at].parent, name, true);
+
+    if (added == 0) {
+        free(name);
+        return 0;
+    }
+    plan->slots[added].own_name = name;
+    plan->slots[added].is_changed = plan->slots[added].is_temporary = true;
+    put_slot(plan, added, JN_NAME, 0, (jn_id){0});
+    return added;
+}
+
+static bool set_mode(jn_plan *plan, uint32_t index, uint32_t mode)
+{
+    jn_node *node = &plan->nodes[index];
+    char *path = jn_node_path(plan, index);
+
+    node->state.mode = (node->state.mode & S_IFMT) | mode;
+    return ended(plan, path == NULL ? ENOMEM : plan->files->set_mode(plan->files->context, path, mode),
+                 "restore the mode", path);
+}
+
+/* The job may have made read-only what it has written. Returns the permissions that the undo
+ * lacks. */
+static uint32_t missing_permissions(const jn_plan *plan, const jn_node *node)
+{
+    bool is_changed = S_ISREG(node->state.mode) && node->survives && node->has_size;
+
+    if (S_ISDIR(node->state.mode)) {
+        is_changed = node->place != 0 && is_wrong(&plan->slots[node->place]);
+        for (uint32_t at = node->first_slot; at != 0; at = plan->slots[at].next) {
+            is_changed |= is_wrong(&plan->slots[at]);
+        }
+    }
+    return is_changed ? (S_ISDIR(node->state.mode) ? 0700U : 0600U) & ~node->state.mode : 0;
+}
+
+/* With `force`: a directory that would be removed is moved aside if something foreign stays in
+ * it. */
+static void spread_foreign(jn_plan *plan, uint32_t index)
+{
+    while (plan->nodes[index].is_foreign && !plan->nodes[index].survives && plan->nodes[index].place != 0) {
+        index = plan->slots[plan->nodes[index].place].parent;
+        plan->nodes[index].is_foreign |= !plan->nodes[index].survives;
+    }
+}
+
+/* The check has accepted some nodes only for the slot that they are in, which they may leave
+ * now. */
+static void vouch_for(const jn_plan *plan, uint32_t index)
+{
+    const jn_node *node = &plan->nodes[index];
+
+    if (node->place == 0 || node->is_foreign || (!node->may_be_new && node->lost_until == 0)) {
+        return;
+    }
+    put_slot(plan, node->place, JN_SEEN, 0, node->id);
+    if (S_ISREG(node->state.mode)) {
+        const jn_entry entry = {.kind = JN_CHANGE,
+                                .flags = JN_SETTLED | (node->survives ? 0 : JN_BORN),
+                                .node = node->id,
+                                .size = node->state.size,
+                                .mtime = node->state.mtime};
+
+        (void)put(plan, entry, NULL, 0);
+    }
+}
+
+/* Writes the steps that only a durable entry makes recognisable. `asides` gets, for each slot, the
+ * one to which its occupant moves. */
+static bool announce(jn_plan *plan, uint32_t slots, uint32_t *asides)
+{
+    for (size_t i = 0; i < plan->adoption_count; i++) {
+        (void)put(plan, plan->adoptions[i], NULL, 0);
+    }
+    for (uint32_t i = 1; i <= plan->node_count; i++) {
+        jn_node *node = &plan->nodes[i];
+
+        spread_foreign(plan, i);
+        vouch_for(plan, i);
+        if (missing_permissions(plan, node) != 0 && !node->has_mode) {
+            node->has_mode = true;
+            node->mode = node->state.mode & 07777;
+            (void)put(plan, (jn_entry){.kind = JN_MODE, .node = node->id, .mode = node->mode}, NULL, 0);
+        }
+    }
+    for (uint32_t at = 1; at <= slots; at++) {
+        const jn_node *node = &plan->nodes[plan->slots[at].occupant];
+        const bool is_foreign = node->is_foreign && !node->survives;
+
+        if (is_wrong(&plan->slots[at]) && plan->slots[at].occupant != 0 &&
+            (node->is_target || is_foreign || S_ISDIR(node->state.mode)) &&
+            (asides[at] = add_slot_beside(plan, at, is_foreign)) == 0) {
+            return false;
+        }
+    }
+    bool ok = commit(plan, true);
+
+    for (uint32_t i = 1; ok && i <= plan->node_count; i++) {
+        const uint32_t missing = missing_permissions(plan, &plan->nodes[i]);
+
+        ok = missing == 0 || set_mode(plan, i, (plan->nodes[i].state.mode & 07777) | missing);
+    }
+    return ok;
+}
+
+/* Gives a node the name of an empty slot: by a rename from the slot `from`, or else by a hard
+ * link. */
+static bool move(jn_plan *plan, uint32_t index, uint32_t from, uint32_t to)
+{
+    const jn_files *files = plan->files;
+    char *source = from != 0 ? jn_slot_path(plan, from) : jn_node_path(plan, index);
+    char *goal = jn_slot_path(plan, to);
+    const bool may = commit(plan, false);
+    int failure = source == NULL || goal == NULL ? ENOMEM : 0;
+
+    if (may && failure == 0) {
+        failure = (from != 0 ? files->rename : files->link)(files->context, source, goal);
+    }
+    if (from != 0) {
+        plan->slots[from].occupant = 0;
+    }
+    plan->slots[to].occupant = index;
+    plan->nodes[index].place = to;
+    free(source);
+    return ended(plan, failure, "restore the name", goal) && may;
+}
+
+static bool empty(jn_plan *plan, uint32_t at)
+{
+    if (!commit(plan, false)) {
+        return false;
+    }
+    char *path = jn_slot_path(plan, at);
+
+    plan->slots[at].occupant = 0;
+    return ended(plan, path == NULL ? ENOMEM : plan->files->remove(plan->files->context, path), "remove", path);
+}
+
+/* The node is created empty, and its new id is durable before anything is put into it. */
+static bool recreate(jn_plan *plan, uint32_t index, uint32_t at)
+{
+    const jn_files *files = plan->files;
+    jn_node *node = &plan->nodes[index];
+    const uint32_t type = jn_type(node->id);
+    const char *target = NULL;
+
+    for (uint32_t i = node->first_item; i != 0 && type == S_IFLNK; i = plan->items[i].next) {
+        target = plan->items[i].entry.kind == JN_BYTES && plan->items[i].text != NULL ? plan->items[i].text : target;
+    }
+    put_slot(plan, at, JN_NAME, JN_CREATES, (jn_id){0});
+    if (!commit(plan, true)) {
+        return false;
+    }
+    char *path = jn_slot_path(plan, at);
+    int failure = path == NULL ? ENOMEM : files->make(files->context, path, type | 0700, target);
+
+    failure = failure != 0 ? failure : files->look(files->context, path, true, &node->state);
+    if (!ended(plan, failure == 0 && (node->state.mode & S_IFMT) != type ? ENOENT : failure, "create", path)) {
+        return false;
+    }
+    const jn_id id = jn_id_of(node->id, &node->state);
+
+    (void)put(plan,
+              (jn_entry){.kind = JN_ALIAS, .flags = node->is_freed ? JN_FREES : 0, .node = node->id, .parent = id},
+              NULL, 0);
+    if (type == S_IFREG) {
+        (void)put(plan, (jn_entry){.kind = JN_CHANGE, .flags = JN_UNTIMED, .node = id}, NULL, 0);
+    }
+    put_slot(plan, at, JN_SEEN, JN_CREATES, id);
+    plan->slots[at].occupant = index;
+    node->place = at;
+    return jn_swap_ids(plan, node->id, id) && commit(plan, true);
+}
+
+static bool fill(jn_plan *plan, uint32_t at)
+{
+    const jn_slot *slot = &plan->slots[at];
+    const uint32_t index = slot->is_changed ? slot->target : slot->occupant;
+    jn_node *node = &plan->nodes[index];
+
+    if (index == 0 || !node->survives) {
+        return true;
+    }
+    if (slot->occupant == index) {
+        node->place = at;
+        return true;
+    }
+    if (node->state.mode == 0) {
+        return recreate(plan, index, at);
+    }
+    return move(plan, index, node->place != 0 && plan->slots[node->place].is_temporary ? node->place : 0, at);
+}
+
+static uint32_t depth_of(const jn_plan *plan, uint32_t slot)
+{
+    uint32_t depth = 0;
+
+    for (; slot != 0; slot = plan->nodes[plan->slots[slot].parent].place) {
+        depth++;
+    }
+    return depth;
+}
+
+/* Removes spare names and emptied directories, the deepest first. */
+static bool clean(jn_plan *plan, uint32_t first)
+{
+    uint64_t *left = calloc((size_t)plan->slot_count + 1, sizeof *left);
+    size_t count = 0;
+    bool ok = true;
+
+    if (left == NULL) {
+        return jn_fail(plan, ENOMEM, "plan the undo", NULL);
+    }
+    for (uint32_t at = first; at <= plan->slot_count; at++) {
+        const jn_node *node = &plan->nodes[plan->slots[at].occupant];
+
+        if (plan->slots[at].occupant != 0 && (node->survives ? node->place != at : !node->is_foreign)) {
+            left[count++] = ((uint64_t)depth_of(plan, at) << 32) | at;
+        }
+    }
+    qsort(left, count, sizeof *left, cairn_descending_u64);
+    for (size_t i = 0; ok && i < count; i++) {
+        ok = empty(plan, (uint32_t)left[i]);
+    }
+    free(left);
+    return ok;
+}
+
+/* The job's processes are gone, so a socket that is still open is that of another program. */
+static bool has_stale_socket(jn_plan *plan, uint32_t at)
+{
+    char *path = plan->slots[at].has_socket && plan->files->is_stale_socket != NULL ? jn_slot_path(plan, at) : NULL;
+    const bool is_stale = path != NULL && plan->files->is_stale_socket(path);
+
+    free(path);
+    return is_stale;
+}
+
+static bool restore_names(jn_plan *plan)
+{
+    const uint32_t slots = plan->slot_count;
+    uint32_t *asides = calloc((size_t)slots + 1, sizeof *asides);
+
+    if (asides == NULL) {
+        return jn_fail(plan, ENOMEM, "plan the undo", NULL);
+    }
+    bool ok = announce(plan, slots, asides);
+
+    for (uint32_t at = 1; ok && at <= slots; at++) {
+        const uint32_t occupant = plan->slots[at].occupant;
+
+        if (is_wrong(&plan->slots[at]) && occupant != 0) {
+            ok = asides[at] != 0 ? move(plan, occupant, at, asides[at]) : empty(plan, at);
+            plan->nodes[occupant].place = plan->nodes[occupant].place == at ? 0 : plan->nodes[occupant].place;
+        } else if (plan->slots[at].is_changed && has_stale_socket(plan, at)) {
+            ok = empty(plan, at);
+        }
+    }
+    for (uint32_t i = 0; ok && i < plan->order_count; i++) {
+        for (uint32_t at = plan->nodes[plan->order[i]].first_slot; ok && at != 0; at = plan->slots[at].next) {
+            ok = fill(plan, at);
+        }
+    }
+    free(asides);
+    return ok && clean(plan, slots + 1);
+}
+
+static bool write_pieces(jn_plan *plan, const jn_node *node, const char *path, int *failure)
+{
+    const jn_files *files = plan->files;
+
+    for (size_t i = 0; *failure == 0 && i < node->piece_count; i++) {
+        const jn_piece *piece = &node->pieces[i];
+        const char *data = jn_read_piece(plan, piece);
+
+        if (data == NULL || !commit(plan, false)) {
+            return false;
+        }
+        if ((plan->items[piece->item].entry.flags & JN_HOLE) != 0) {
+            *failure = files->clear(files->context, path, piece->range);
+        } else if (piece->range.from < node->state.size || (plan->items[piece->item].entry.flags & JN_ZEROS) == 0) {
+            *failure = files->write(files->context, path, piece->range.from, data, piece->range.to - piece->range.from);
+        }
+    }
+    return true;
+}
+
+static bool restore_contents(jn_plan *plan, uint32_t index)
+{
+    const jn_files *files = plan->files;
+    jn_node *node = &plan->nodes[index];
+    jn_entry step = {
+        .kind = JN_CHANGE, .flags = JN_UNTIMED, .node = node->id, .offset = node->size, .size = node->state.size};
+    const uint64_t place = put(plan, step, NULL, 0);
+    char *path = jn_node_path(plan, index);
+    bool ok = commit(plan, false);
+    int failure = path == NULL ? ENOMEM : 0;
+    jn_state state = {0};
+
+    if (ok && failure == 0 && node->state.size != node->size) {
+        failure = files->resize(files->context, path, node->size);
+    }
+    ok = ok && write_pieces(plan, node, path, &failure);
+    if (ok && failure == 0) {
+        failure = files->set_time(files->context, path, node->mtime);
+        failure = failure == 0 || failure == EPERM ? files->look(files->context, path, true, &state) : failure;
+    }
+    if (ok && failure == 0) {
+        step = (jn_entry){.kind = JN_CHANGE, .flags = JN_SETTLED, .node = node->id, .size = state.size};
+        step.mtime = state.mtime;
+        (void)put(plan, step, NULL, place);
+    }
+    return ended(plan, ok ? failure : 0, "restore the contents", path) && ok;
+}
+
+static bool sync_node(jn_plan *plan, uint32_t index)
+{
+    char *path = jn_node_path(plan, index);
+
+    return ended(plan, path == NULL ? ENOMEM : plan->files->sync(plan->files->context, path), "sync", path);
+}
+
+bool jn_plan_apply(jn_plan *plan, const jn_log *log)
+{
+    plan->log = log;
+    bool ok = restore_names(plan);
+
+    /* Files that shrink come first, in case the disk is full. */
+    for (uint32_t i = 0; ok && i < 2 * plan->order_count; i++) {
+        const uint32_t index = plan->order[i % plan->order_count];
+        const jn_node *node = &plan->nodes[index];
+
+        if (node->has_size && (node->state.size > node->size) == (i < plan->order_count)) {
+            ok = restore_contents(plan, index);
+        }
+    }
+    for (uint32_t i = plan->order_count; ok && i-- > 0;) {
+        const uint32_t index = plan->order[i];
+        const jn_node *node = &plan->nodes[index];
+
+        if (node->has_mode && (node->state.mode & 07777) != node->mode && !S_ISLNK(node->state.mode)) {
+            ok = commit(plan, false) && set_mode(plan, index, node->mode);
+        }
+        /* Also if it was right already: the job, or an interrupted undo, may not have synced it. */
+        ok = ok && (!(node->has_size || node->has_mode || node->has_changed_slot) || sync_node(plan, index));
+    }
+    return ok;
+}
+
+bool jn_plan_guard(jn_plan *plan, jn_recorder *recorder)
+{
+    bool ok = true;
+
+    for (uint32_t i = 0; ok && i < plan->order_count; i++) {
+        const jn_node *node = &plan->nodes[plan->order[i]];
+
+        if (node->is_guarded && node->place != 0) {
+            char *path = jn_node_path(plan, plan->order[i]);
+
+            ok = ended(plan, path == NULL ? ENOMEM : jn_note_guard(recorder, path, JN_STILL), "examine", path);
+        }
+    }
+    return ok;
+}

@@ -1,0 +1,197 @@
+/* Compares the contents of a file with the digests in the journal. */
+#include "transparent/journal/core/review.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define VERIFIED_BYTES ((uint64_t)16 << 20) /* of the newest writes to a file */
+#define DOUBTS_MAX     64                   /* of the newest writes whose result is unknown */
+#define EDITED         "has other contents than the job left, so something else has changed it"
+
+/* Reads bytes of the file into `data`. *is_read is false if they are not there, or may not be
+ * read. */
+static bool read_range(review *r, jn_range range, char *data, bool *is_read)
+{
+    const jn_files *files = r->plan->files;
+    size_t got = 0;
+    const int failure = files->read(files->context, r->path, range.from, data, range.to - range.from, &got);
+
+    *is_read = failure == 0;
+    memset(data + got, 0, range.to - range.from - got);
+    return failure == 0 || failure == EACCES || jn_fail(r->plan, failure, "read", jn_copy(r->path));
+}
+
+static bool compare_written(review *r, const jn_entry *write)
+{
+    const jn_range range = {write->offset, write->offset + jn_min(write->length, r->plan->sample)};
+    bool is_read = false;
+
+    if (r->verified >= VERIFIED_BYTES || r->why != NULL) {
+        return true;
+    }
+    if (!read_range(r, range, r->plan->buffer, &is_read)) {
+        return false;
+    }
+    if (is_read && (range.to > r->node->state.size ||
+                    r->plan->files->digest(r->plan->buffer, range.to - range.from) != write->digest)) {
+        r->why = EDITED;
+    }
+    r->verified += is_read ? range.to - range.from : 0;
+    return true;
+}
+
+/* Replaces `data`, the present bytes of a range, by those of the snapshot. Sets *differs if any
+ * do. */
+static bool overlay(review *r, jn_range range, char *data, bool *differs)
+{
+    for (size_t i = 0; i < r->node->piece_count; i++) {
+        const jn_piece *piece = &r->node->pieces[i];
+        const jn_piece common = {{jn_max(piece->range.from, range.from), jn_min(piece->range.to, range.to)},
+                                 piece->item};
+        const char *old = common.range.from < common.range.to ? jn_read_piece(r->plan, &common) : "";
+
+        if (old == NULL) {
+            return false;
+        }
+        if (common.range.from < common.range.to) {
+            *differs |= memcmp(data + (common.range.from - range.from), old, common.range.to - common.range.from) != 0;
+            memcpy(data + (common.range.from - range.from), old, common.range.to - common.range.from);
+        }
+    }
+    return true;
+}
+
+/* The newest change before item `i` that overlaps it, or NULL. */
+static const jn_entry *change_below(const review *r, size_t i)
+{
+    const jn_range range = jn_range_of(entry_at(r, i));
+
+    for (size_t k = i + 1; k-- > 0;) {
+        const jn_entry *entry = entry_at(r, k);
+
+        if (entry->kind == JN_CHANGE && entry->replaced.from < range.to && range.from < entry->replaced.to) {
+            return entry_at(r, i); /* it is not known which */
+        }
+        if (entry->kind == JN_CHANGE && k < i && entry->offset < range.to &&
+            range.from < entry->offset + entry->length) {
+            return entry;
+        }
+    }
+    return NULL;
+}
+
+/* A write that is not known to have succeeded must be there, or else its last sector must be as
+ * before. */
+static bool compare_doubtful(review *r, size_t i)
+{
+    const jn_entry *write = entry_at(r, i);
+    const jn_entry *below = change_below(r, i);
+    const jn_range range = jn_range_of(write);
+    const jn_range tail = {jn_max(range.from, (range.to - 1) / JN_SECTOR * JN_SECTOR), range.to};
+    const bool is_first = below == NULL && r->node->survives && range.to <= r->node->size;
+    const bool is_repeated = below != NULL && below != write && has(below, JN_DONE) && has(below, JN_DIGEST) &&
+                             below->offset == write->offset && below->length == write->length &&
+                             tail.from == range.from;
+    char *data = r->plan->buffer;
+    bool is_read = false;
+    bool differs = false;
+
+    if (!(is_first || is_repeated) || write->length > r->plan->sample || r->why != NULL) {
+        return true;
+    }
+    if (!read_range(r, range, data, &is_read)) {
+        return false;
+    }
+    const uint64_t digest = r->plan->files->digest(data, write->length);
+
+    if (!is_read || digest == write->digest) {
+        return true;
+    }
+    if (is_first && !overlay(r, tail, data + (tail.from - range.from), &differs)) {
+        return false;
+    }
+    r->why = differs || (is_repeated && digest != below->digest) ? EDITED : NULL;
+    return true;
+}
+
+bool jn_review_newest(review *r, size_t first)
+{
+    const uint64_t size = r->node->state.size;
+    jn_ranges newer = {0};
+    bool is_last = true;
+    bool ok = true;
+
+    for (size_t i = r->count, doubts = 0; ok && i-- > first;) {
+        const jn_entry *entry = entry_at(r, i);
+        const bool has_grown =
+            is_last && !is_settled(entry) && size > entry->size && size == entry->offset + entry->length;
+
+        is_last = is_last && entry->kind == JN_NAME;
+        if (entry->kind != JN_CHANGE) {
+            continue;
+        }
+        if (has(entry, JN_DIGEST) && !jn_ranges_overlap(&newer, jn_range_of(entry))) {
+            ok = has(entry, JN_DONE) || has_grown ? compare_written(r, entry)
+                                                  : ++doubts > DOUBTS_MAX || compare_doubtful(r, i);
+        }
+        if (!jn_ranges_add(&newer, jn_range_of(entry)) || !jn_ranges_add(&newer, entry->replaced)) {
+            ok = jn_fail(r->plan, ENOMEM, "plan the undo", NULL);
+        }
+    }
+    free(newer.items);
+    return ok;
+}
+
+bool jn_review_disjoint(review *r)
+{
+    jn_ranges once = {0};
+    jn_ranges twice = {0};
+    bool ok = true;
+
+    for (size_t i = 0; ok && i < 2 * r->count; i++) {
+        const jn_entry *entry = entry_at(r, i / 2);
+        const jn_range range = i % 2 == 0 ? jn_range_of(entry) : entry->replaced;
+
+        ok = ((!jn_ranges_overlap(&once, range) || jn_ranges_add(&twice, range)) && jn_ranges_add(&once, range)) ||
+             jn_fail(r->plan, ENOMEM, "plan the undo", NULL);
+    }
+    for (size_t i = r->count; ok && i-- > 0;) {
+        const jn_entry *entry = entry_at(r, i);
+
+        if (has(entry, JN_DIGEST) && has(entry, JN_DONE) && !jn_ranges_overlap(&twice, jn_range_of(entry))) {
+            ok = compare_written(r, entry);
+        }
+    }
+    free(once.items);
+    free(twice.items);
+    return ok;
+}
+
+bool jn_review_rest(review *r, const char **why, bool *is_all)
+{
+    const jn_node *node = r->node;
+    const jn_entry *first = r->count > 0 ? entry_at(r, 0) : NULL;
+    char *data = r->plan->buffer;
+    bool is_read = true;
+    bool differs = false;
+    jn_range parts[2];
+
+    if (first == NULL || first->kind != JN_FILE || !has(first, JN_DIGEST) || r->is_shared || !node->survives ||
+        (node->has_size && first->size != node->size)) {
+        return true;
+    }
+    jn_sample(first->size, r->plan->sample, parts);
+    for (size_t i = 0; i < 2 && is_read && parts[i].from < parts[i].to; i++) {
+        if (!read_range(r, parts[i], data, &is_read) || !overlay(r, parts[i], data, &differs)) {
+            return false;
+        }
+        data += parts[i].to - parts[i].from;
+    }
+    if (is_read && r->plan->files->digest(r->plan->buffer, (size_t)(data - r->plan->buffer)) != first->digest) {
+        *why = EDITED;
+    }
+    *is_all = is_read && first->size <= r->plan->sample && node->piece_count == 0 &&
+              first->size + r->verified == node->state.size;
+    return true;
+}

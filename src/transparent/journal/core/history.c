@@ -1,0 +1,349 @@
+/* Chooses the sources of an undo, and turns their entries into nodes and slots. */
+#include "foundation/base/array.h"
+#include "transparent/journal/core/plan.h"
+
+#include <errno.h>
+
+jn_use jn_use_of(const jn_source *source, uint64_t attempt, const jn_source *undos, size_t count)
+{
+    bool is_undone = false;
+
+    for (size_t i = 0; i < count; i++) {
+        is_undone |= undos[i].is_done && undos[i].attempt <= source->attempt &&
+                     undos[i].generation + source->is_undo > source->generation;
+    }
+    if (source->is_undo) {
+        return !source->is_started ? JN_USE_NOTHING : is_undone ? JN_USE_ALIASES : JN_USE_ALL;
+    }
+    return !is_undone && source->attempt >= attempt ? JN_USE_ALL : JN_USE_NOTHING;
+}
+
+bool jn_is_abandoned(uint64_t generation, uint64_t attempt, const jn_source *undos, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (undos[i].is_started && undos[i].generation > generation && undos[i].attempt < attempt) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool jn_fail(jn_plan *plan, int error, const char *why, char *path)
+{
+    free(plan->fault.path);
+    plan->fault = (jn_fault){.error = error, .why = why, .path = path, .count = 1};
+    return false;
+}
+
+static bool no_memory(jn_plan *plan)
+{
+    return jn_fail(plan, ENOMEM, "plan the undo", NULL);
+}
+
+int64_t jn_deadline(const jn_source *source)
+{
+    return (int64_t)jn_min(source->mtime > 0 ? (uint64_t)source->mtime : 0, JN_END / 2) + JN_LEASE + JN_SLACK;
+}
+
+bool jn_plan_add(jn_plan *plan, uint32_t source, const jn_entry *entry, const char *payload, uint64_t place)
+{
+    jn_source *from = &plan->sources[source];
+    const bool is_still = entry->kind == JN_FILE && (entry->flags & JN_STILL) != 0;
+    char *text = NULL;
+
+    from->mtime = (int64_t)jn_min(jn_max(from->mtime > 0 ? (uint64_t)from->mtime : 0, entry->stamp), JN_END);
+    if (plan->item_count == UINT32_MAX - 1 || !CAIRN_RESERVE(plan->items, plan->item_capacity, plan->item_count + 2)) {
+        return no_memory(plan);
+    }
+    if (entry->payload_bytes > 0 && (entry->kind != JN_BYTES || jn_type(entry->node) == S_IFLNK)) {
+        text = calloc(1, (size_t)entry->payload_bytes + 1);
+        if (text == NULL) {
+            return no_memory(plan);
+        }
+        memcpy(text, payload, entry->payload_bytes);
+    }
+    plan->items[++plan->item_count] = (jn_item){.entry = *entry,
+                                                .place = place,
+                                                .text = text,
+                                                .source = source,
+                                                .era = (3 * from->generation) - (from->is_undo ? 2 : is_still)};
+    return true;
+}
+
+uint32_t jn_node_of(jn_plan *plan, jn_id id)
+{
+    const uint32_t found = jn_table_get(&plan->by_id, id.volume, id.inode);
+
+    if (found != 0) {
+        return found;
+    }
+    if (!CAIRN_RESERVE(plan->nodes, plan->node_capacity, (size_t)plan->node_count + 2) ||
+        !jn_table_set(&plan->by_id, id.volume, id.inode, plan->node_count + 1)) {
+        return no_memory(plan);
+    }
+    plan->nodes[++plan->node_count] =
+        (jn_node){.id = id, .root_item = jn_table_get(&plan->by_volume, id.volume >> 4, 0)};
+    return plan->node_count;
+}
+
+uint32_t jn_slot_of(jn_plan *plan, uint32_t parent, const char *name, bool adds)
+{
+    uint64_t key = plan->files->digest(name, strlen(name));
+    uint32_t found = jn_table_get(&plan->by_name, key, parent);
+
+    while (found != 0 && strcmp(plan->slots[found].name, name) != 0) {
+        found = jn_table_get(&plan->by_name, ++key, parent);
+    }
+    if (found != 0 || !adds) {
+        return found;
+    }
+    if (!CAIRN_RESERVE(plan->slots, plan->slot_capacity, (size_t)plan->slot_count + 2) ||
+        !jn_table_set(&plan->by_name, key, parent, plan->slot_count + 1)) {
+        return no_memory(plan);
+    }
+    plan->slots[++plan->slot_count] = (jn_slot){.name = name, .parent = parent, .next = plan->nodes[parent].first_slot};
+    plan->nodes[parent].first_slot = plan->slot_count;
+    return plan->slot_count;
+}
+
+/* A node that was created anew may have got the id of another one that is gone. An exchange keeps
+ * the two apart, and means the same to every later plan. */
+bool jn_swap_ids(jn_plan *plan, jn_id a, jn_id b)
+{
+    const uint32_t first = jn_table_get(&plan->by_id, a.volume, a.inode);
+    const uint32_t second = jn_table_get(&plan->by_id, b.volume, b.inode);
+
+    if (first != 0) {
+        plan->nodes[first].id = b;
+    }
+    if (second != 0) {
+        plan->nodes[second].id = a;
+    }
+    return (jn_table_set(&plan->by_id, a.volume, a.inode, second) &&
+            jn_table_set(&plan->by_id, b.volume, b.inode, first)) ||
+           no_memory(plan);
+}
+
+uint32_t jn_volume_flags(const jn_plan *plan, const jn_node *node)
+{
+    return node->root_item == 0 ? 0 : plan->items[node->root_item].entry.flags;
+}
+
+char *jn_node_path(const jn_plan *plan, uint32_t node)
+{
+    char *path = jn_copy("");
+
+    /* The slots of nodes that were not found may form a cycle. */
+    for (uint32_t depth = 0; path != NULL; depth++) {
+        const jn_node *at = &plan->nodes[node];
+        const uint32_t slot = at->place != 0 || at->path != NULL ? at->place : at->hint;
+        const bool is_top = slot == 0 || depth > plan->node_count;
+        const char *part = !is_top ? plan->slots[slot].name : at->path != NULL ? at->path : "?";
+        char *longer = depth == 0 ? jn_copy(part) : jn_join(part, path);
+
+        free(path);
+        path = longer;
+        if (is_top) {
+            break;
+        }
+        node = plan->slots[slot].parent;
+    }
+    return path;
+}
+
+char *jn_slot_path(const jn_plan *plan, uint32_t slot)
+{
+    char *directory = jn_node_path(plan, plan->slots[slot].parent);
+    char *path = directory == NULL ? NULL : jn_join(directory, plan->slots[slot].name);
+
+    free(directory);
+    return path;
+}
+
+static int oldest_first(const void *left, const void *right)
+{
+    const jn_item *a = left;
+    const jn_item *b = right;
+    const uint64_t keys[][2] = {
+        {a->era, b->era}, {a->entry.stamp, b->entry.stamp}, {a->source, b->source}, {a->place, b->place}};
+
+    for (size_t i = 0; i < CAIRN_COUNT_OF(keys); i++) {
+        if (keys[i][0] != keys[i][1]) {
+            return keys[i][0] < keys[i][1] ? -1 : 1;
+        }
+    }
+    return 0;
+}
+
+static bool add_to_slot(jn_plan *plan, jn_item *item, uint32_t index)
+{
+    const jn_entry *entry = &item->entry;
+    const jn_source *source = &plan->sources[item->source];
+    const uint32_t parent = jn_node_of(plan, entry->parent);
+
+    item->slot = parent == 0 ? 0 : jn_slot_of(plan, parent, item->text, true);
+    if (item->slot == 0) {
+        return false;
+    }
+    jn_slot *slot = &plan->slots[item->slot];
+    jn_node *node = &plan->nodes[index];
+
+    slot->seen = slot->seen == 0 && entry->kind == JN_SEEN ? index : slot->seen;
+    item->birth = index != 0 ? slot->creation : 0;
+    if (item->birth != 0 && (entry->flags & JN_CREATES) != 0) {
+        plan->items[item->birth].node = index;
+    }
+    if (entry->kind == JN_NAME) {
+        slot->creation = (entry->flags & JN_CREATES) != 0 ? (uint32_t)(item - plan->items) : 0;
+    }
+    if (entry->kind == JN_NAME && !slot->is_changed) {
+        slot->is_changed = plan->nodes[parent].has_changed_slot = true;
+        slot->target = index;
+        node->is_target = true;
+        node->hint = item->slot;
+    }
+    if ((entry->flags & JN_CREATES) != 0) {
+        slot->is_contended = slot->creating > 0 && (slot->is_contended || entry->kind == JN_NAME);
+        slot->creating += entry->kind == JN_NAME ? 1 : -1;
+        node->is_contended |= slot->is_contended && (entry->flags & JN_RESIZE) != 0;
+    }
+    if (entry->kind == JN_NAME && source->is_distant && jn_deadline(source) > slot->lost_until) {
+        slot->lost_until = jn_deadline(source);
+    }
+    node->hint = node->hint != 0 ? node->hint : item->slot;
+    node->is_removed |= (entry->flags & JN_REMOVES) != 0;
+    node->is_freed |= (entry->flags & JN_FREES) != 0;
+    return true;
+}
+
+/* `saved` has the newest JN_BYTES of each node and source. */
+static bool add_item(jn_plan *plan, uint32_t at, jn_table *saved)
+{
+    jn_item *item = &plan->items[at];
+    const jn_entry *entry = &item->entry;
+    const uint32_t index = entry->node.volume == 0 ? 0 : jn_node_of(plan, entry->node);
+
+    if ((index == 0 && entry->node.volume != 0) ||
+        ((entry->kind == JN_SEEN || entry->kind == JN_NAME) && !add_to_slot(plan, item, index))) {
+        return false;
+    }
+    plan->nodes[item->slot != 0 ? plan->slots[item->slot].parent : index].is_ambiguous |= item->is_ambiguous;
+    if (index == 0) {
+        return true;
+    }
+    jn_node *node = &plan->nodes[index];
+
+    *(node->last_item != 0 ? &plan->items[node->last_item].next : &node->first_item) = at;
+    node->last_item = at;
+    item->node = index;
+    item->next = 0;
+    item->saved = jn_table_get(saved, index, item->source);
+    node->is_modified |= (entry->kind == JN_MODE || entry->kind == JN_CHANGE) && (entry->flags & JN_REMOVES) == 0 &&
+                         !plan->sources[item->source].is_undo;
+    if (entry->kind == JN_MODE && !node->has_mode) {
+        node->has_mode = true;
+        node->mode = entry->mode & 07777;
+    } else if (entry->kind == JN_FILE) {
+        node->is_nameless |= (entry->flags & JN_NAMELESS) != 0;
+        node->is_guarded |=
+            (entry->flags & (JN_GUARD | JN_LINKED)) == JN_GUARD && plan->sources[item->source].attempt == plan->attempt;
+    } else if (entry->kind == JN_BYTES) {
+        return jn_table_set(saved, index, item->source, at) || no_memory(plan);
+    }
+    return true;
+}
+
+/* From a slot that has held the node. Its creation there may be among the lost entries. */
+static void inherit(jn_node *node, const jn_slot *slot)
+{
+    node->is_fixed |= !slot->is_changed;
+    if (!node->is_target && slot->lost_until > node->lost_until) {
+        node->lost_until = slot->lost_until;
+    }
+}
+
+static bool add_alias(jn_plan *plan, const jn_entry *entry)
+{
+    jn_node *node = &plan->nodes[jn_table_get(&plan->by_id, entry->node.volume, entry->node.inode)];
+
+    node->is_split |= node->is_modified && (entry->flags & (JN_FREES | JN_ADOPTED)) == 0;
+    node->is_adopted |= (entry->flags & JN_ADOPTED) != 0;
+    return jn_swap_ids(plan, entry->node, entry->parent);
+}
+
+static bool build(jn_plan *plan)
+{
+    jn_table saved = {0};
+    bool ok = (CAIRN_RESERVE_ZEROED(plan->nodes, plan->node_capacity, 1) &&
+               CAIRN_RESERVE_ZEROED(plan->slots, plan->slot_capacity, 1)) ||
+              no_memory(plan);
+
+    if (plan->item_count > 0) {
+        qsort(plan->items + 1, plan->item_count, sizeof *plan->items, oldest_first);
+    }
+    for (uint32_t at = 1; ok && at <= plan->item_count; at++) {
+        const jn_entry *entry = &plan->items[at].entry;
+
+        ok =
+            entry->kind != JN_ROOT || jn_table_set(&plan->by_volume, entry->node.volume >> 4, 0, at) || no_memory(plan);
+    }
+    for (uint32_t at = 1; ok && at <= plan->item_count; at++) {
+        const jn_entry *entry = &plan->items[at].entry;
+
+        ok = entry->kind == JN_ALIAS ? add_alias(plan, entry) : add_item(plan, at, &saved);
+    }
+    for (uint32_t i = 1; ok && i <= plan->node_count; i++) {
+        for (uint32_t at = plan->nodes[i].first_item; at != 0; at = plan->items[at].next) {
+            if (plan->items[at].slot != 0) {
+                inherit(&plan->nodes[i], &plan->slots[plan->items[at].slot]);
+            }
+        }
+    }
+    free(saved.cells);
+    return ok;
+}
+
+bool jn_build_history(jn_plan *plan)
+{
+    bool is_reordered = false;
+
+    if (!build(plan)) {
+        return false;
+    }
+    for (uint32_t i = 1; i <= plan->node_count; i++) {
+        const jn_node *node = &plan->nodes[i];
+
+        is_reordered |= node->is_target && node->is_freed && (jn_volume_flags(plan, node) & JN_REMOTE) != 0 &&
+                        jn_reorder_reuse(plan, i);
+    }
+    if (!is_reordered) {
+        return true;
+    }
+    free(plan->by_id.cells);
+    free(plan->by_name.cells);
+    plan->by_id = plan->by_name = (jn_table){0};
+    plan->node_count = plan->slot_count = 0;
+    return build(plan);
+}
+
+void jn_plan_free(jn_plan *plan)
+{
+    for (uint32_t i = 1; i <= plan->item_count; i++) {
+        free(plan->items[i].text);
+    }
+    for (uint32_t i = 1; i <= plan->slot_count; i++) {
+        free(plan->slots[i].own_name);
+    }
+    for (uint32_t i = 1; i <= plan->node_count; i++) {
+        free(plan->nodes[i].path);
+        free(plan->nodes[i].pieces);
+    }
+    void *const blocks[] = {plan->items,         plan->slots,           plan->nodes,        plan->by_id.cells,
+                            plan->by_name.cells, plan->by_volume.cells, plan->order,        plan->buffer,
+                            plan->payload,       plan->fault.path,      plan->skipped.path, plan->assumed.path,
+                            plan->lost.path,     plan->adoptions};
+    for (size_t i = 0; i < CAIRN_COUNT_OF(blocks); i++) {
+        free(blocks[i]);
+    }
+    *plan = (jn_plan){0};
+}

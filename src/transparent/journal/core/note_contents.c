@@ -1,0 +1,359 @@
+/* What the recorder writes about the contents of files. */
+#include "foundation/base/array.h"
+#include "transparent/journal/core/recorder.h"
+
+#include <errno.h>
+
+#define INHERITED (JN_OVERLAPPED | JN_RESIZED_BY_OTHER | JN_TOUCHED_BY_OTHER)
+
+static char *buffer_of(jn_recorder *recorder)
+{
+    if (recorder->buffer == NULL) {
+        recorder->buffer = malloc(recorder->limits.sample);
+    }
+    return recorder->buffer;
+}
+
+bool jn_digest_sample(const jn_files *files, const char *path, uint64_t size, uint64_t limit, char *buffer,
+                      uint64_t *digest)
+{
+    size_t used = 0;
+    jn_range parts[2];
+
+    jn_sample(size, limit, parts);
+    for (size_t i = 0; i < 2 && parts[i].from < parts[i].to; i++) {
+        const size_t bytes = parts[i].to - parts[i].from;
+        size_t got = 0;
+
+        if (files->read(files->context, path, parts[i].from, buffer + used, bytes, &got) != 0 || got != bytes) {
+            return false;
+        }
+        used += bytes;
+    }
+    *digest = files->digest(buffer, used);
+    return true;
+}
+
+/* A file that cannot be read gets no digest; it can still be appended to. */
+void jn_describe(jn_recorder *recorder, const char *access, const jn_state *state, jn_id id, uint32_t flags)
+{
+    jn_entry entry = {.kind = JN_FILE, .flags = flags, .node = id, .size = state->size, .mtime = state->mtime};
+    char *buffer = buffer_of(recorder);
+
+    if (buffer != NULL &&
+        jn_digest_sample(recorder->files, access, state->size, recorder->limits.sample, buffer, &entry.digest)) {
+        entry.flags |= JN_DIGEST;
+    }
+    jn_put(recorder, entry, NULL, 0);
+}
+
+/* Records the name of a file. One without a name gets a hard link, by which the undo finds it. */
+static int identify(jn_recorder *recorder, const jn_target *target, jn_known **known)
+{
+    const jn_log *log = recorder->log;
+    const char *path = target->path;
+    uint32_t flags = 0;
+    jn_id parent;
+
+    *known = jn_know(recorder, NULL, &target->state, (jn_id){0}, 0);
+    if (path == NULL && *known != NULL && ((*known)->is_touched || (*known)->is_born)) {
+        return 0;
+    }
+    path = path != NULL ? path : log->keep(log->context, target->access, target->state.inode);
+    if (path == NULL) {
+        return ENOENT;
+    }
+    int failure = jn_find_parent(recorder, path, target->path != NULL, &parent, &flags);
+    if (failure != 0) {
+        return failure;
+    }
+    const jn_id id = jn_id_of(parent, &target->state);
+    if (target->path != NULL) {
+        failure = jn_see(recorder, parent, jn_base(path), id);
+    } else {
+        jn_put(recorder, (jn_entry){.kind = JN_KEPT, .node = id}, NULL, 0);
+    }
+    *known = jn_know(recorder, path, &target->state, id, flags);
+    if (*known == NULL) {
+        return ENOMEM;
+    }
+    recorder->must_sync |= (*known)->needs_name;
+    (*known)->needs_name = false;
+    return failure;
+}
+
+static int touch(jn_recorder *recorder, const jn_target *target, jn_known *known, jn_state *state)
+{
+    const jn_files *files = recorder->files;
+    const int failure = files->look(files->context, target->access, true, state);
+
+    if (failure != 0 || state->inode != target->state.inode || !S_ISREG(state->mode)) {
+        return failure != 0 ? failure : ESTALE;
+    }
+    jn_describe(recorder, target->access, state, known->id, target->path == NULL && !known->is_born ? JN_NAMELESS : 0);
+    known->is_touched = true;
+    known->floor = state->size;
+    recorder->must_sync |= !known->is_born;
+    return 0;
+}
+
+static int save_data(jn_recorder *recorder, const char *access, jn_id id, jn_range gap)
+{
+    const jn_files *files = recorder->files;
+    char *buffer = buffer_of(recorder);
+
+    if (buffer == NULL) {
+        return ENOMEM;
+    }
+    for (size_t got = 1; gap.from < gap.to && got > 0; gap.from += got) {
+        const size_t wanted = jn_min(gap.to - gap.from, recorder->limits.sample);
+        const int failure = files->read(files->context, access, gap.from, buffer, wanted, &got);
+
+        if (failure != 0) {
+            return failure;
+        }
+        if (got > 0) { /* else another rank has cut the file off, and has saved the rest */
+            const bool zeros = buffer[0] == 0 && memcmp(buffer, buffer + 1, got - 1) == 0;
+            const jn_entry entry = {
+                .kind = JN_BYTES, .flags = zeros ? JN_ZEROS : 0, .node = id, .offset = gap.from, .length = got};
+
+            jn_put(recorder, entry, buffer, zeros ? 0 : got);
+        }
+    }
+    return 0;
+}
+
+/* A sparse file may be far larger than the disk, so its holes are not read. */
+static int save_gap(jn_recorder *recorder, const char *access, jn_id id, jn_range gap)
+{
+    const jn_files *files = recorder->files;
+    int failure = 0;
+    jn_range data;
+
+    while (failure == 0 && gap.to - gap.from > recorder->limits.sample &&
+           files->find_data(files->context, access, gap.from, &data) == 0 && data.to > gap.from) {
+        data = (jn_range){jn_min(data.from, gap.to), jn_min(data.to, gap.to)};
+        if (data.from > gap.from) {
+            const jn_entry hole = {.kind = JN_BYTES,
+                                   .flags = JN_ZEROS | JN_HOLE,
+                                   .node = id,
+                                   .offset = gap.from,
+                                   .length = data.from - gap.from};
+
+            jn_put(recorder, hole, NULL, 0);
+        }
+        failure = save_data(recorder, access, id, data);
+        gap.from = data.to;
+    }
+    return failure != 0 ? failure : save_data(recorder, access, id, gap);
+}
+
+/* Saves the old bytes of a range. The extent doubles while the program writes sequentially. */
+static int save(jn_recorder *recorder, const char *access, jn_known *known, jn_range range)
+{
+    const jn_limits *limits = &recorder->limits;
+    jn_range gap;
+
+    if (!jn_ranges_gap(&known->saved, range, &gap)) {
+        return 0;
+    }
+    const uint64_t last = known->last_save.to - known->last_save.from;
+    const uint64_t ahead = gap.from == known->last_save.to ? jn_min(2 * last, limits->ahead_max) : 0;
+
+    range.from = gap.from - (gap.from % limits->ahead_min);
+    range.to = jn_max(range.to, range.from + ahead);
+    range.to =
+        jn_min(range.to + ((limits->ahead_min - (range.to % limits->ahead_min)) % limits->ahead_min), known->floor);
+    known->last_save = range;
+    recorder->must_sync = true;
+    while (jn_ranges_gap(&known->saved, range, &gap)) {
+        const int failure = save_gap(recorder, access, known->id, gap);
+
+        if (failure != 0 || !jn_ranges_add(&known->saved, gap)) {
+            return failure != 0 ? failure : ENOMEM;
+        }
+    }
+    return 0;
+}
+
+static void rewrite_last(jn_recorder *recorder, jn_known *known)
+{
+    (void)recorder->log->put(recorder->log->context, &known->last, NULL, known->last_place);
+}
+
+/* Compares a file on which no call is running with what the last one should have left. */
+static uint32_t compare(jn_known *known, const jn_state *state)
+{
+    jn_entry *last = &known->last;
+    const bool is_timed = (last->flags & (JN_SETTLED | JN_MAPPED)) == JN_SETTLED && !known->is_remote;
+    const bool has_grown = state->size > last->size && state->size == last->offset + last->length;
+
+    if ((last->flags & (JN_DIGEST | JN_SETTLED | JN_OVERLAPPED)) == JN_DIGEST && has_grown) {
+        last->flags |= JN_DONE;
+    }
+    return (jn_size_follows(last, state->size) ? 0U : JN_RESIZED_BY_OTHER) |
+           (is_timed && state->mtime != last->mtime ? JN_TOUCHED_BY_OTHER : 0U);
+}
+
+static jn_range hull(jn_range a, jn_range b)
+{
+    if (a.from == a.to || b.from == b.to) {
+        return a.from == a.to ? b : a;
+    }
+    return (jn_range){jn_min(a.from, b.from), jn_max(a.to, b.to)};
+}
+
+/* Writes JN_CHANGE. A file that is written in millions of pieces does not get as many entries: each
+ * replaces the one before, unless that one says which rank was the first to change a byte or to
+ * shorten the file. */
+static void put_change(jn_recorder *recorder, jn_known *known, jn_entry change, bool stays)
+{
+    const jn_log *log = recorder->log;
+    const jn_entry *last = &known->last;
+    uint64_t place = 0;
+
+    if (known->changes >= recorder->limits.changes && known->last_place != 0 && !known->last_stays && !stays) {
+        place = known->last_place;
+        change.replaced = hull(last->replaced, jn_range_of(last));
+        change.flags |= (last->flags & (JN_APPEND | JN_RESIZE | JN_ANY_SIZE | JN_MIXED)) != 0 ? JN_MIXED : 0;
+    } else {
+        known->changes++;
+        if ((last->flags & JN_SETTLED) == 0 && ((last->flags & JN_DONE) != 0 || known->last_fell_short)) {
+            rewrite_last(recorder, known);
+        }
+    }
+    change.stamp = log->stamp(log->context);
+    known->last_place = log->put(log->context, &change, NULL, place);
+    known->last = change;
+    known->last_stays = stays;
+    known->last_fell_short = false;
+}
+
+int jn_note_change(jn_recorder *recorder, const jn_target *target, jn_entry change, uint32_t *file)
+{
+    jn_state state = target->state;
+    jn_known *known;
+    int failure = identify(recorder, target, &known);
+
+    if (failure == 0 && !known->is_touched) {
+        failure = touch(recorder, target, known, &state);
+    }
+    if (failure != 0) {
+        return failure;
+    }
+    change.kind = JN_CHANGE;
+    change.node = known->id;
+    change.size = state.size;
+    change.offset = jn_min((change.flags & JN_APPEND) != 0 ? state.size : change.offset, JN_END);
+    change.length = jn_min(change.length, JN_END - change.offset);
+    change.flags |= known->last.flags & (INHERITED | JN_MAPPED);
+    if (known->unfinished > 0) {
+        /* Calls that share a position may run in any order. */
+        const uint64_t others = (change.flags & (JN_POSITION | JN_APPEND)) != 0 ? known->unfinished_bytes : 0;
+
+        known->unfinished_bytes = jn_min(known->unfinished_bytes + change.length, JN_END);
+        change.length = jn_min(change.length + others, JN_END - change.offset);
+        change.flags = (change.flags | JN_OVERLAPPED) & ~(uint32_t)JN_DIGEST;
+    } else {
+        known->unfinished_bytes = change.length;
+        change.flags |= known->last.kind == JN_CHANGE ? compare(known, &state) : 0;
+    }
+    const jn_range old = {change.offset, jn_min(change.offset + change.length, known->floor)};
+    jn_range gap;
+    const bool is_first = jn_ranges_gap(&known->changed, old, &gap);
+
+    if (is_first) {
+        failure = save(recorder, target->access, known, old);
+        failure = failure == 0 && !jn_ranges_add(&known->changed, old) ? ENOMEM : failure;
+    }
+    const bool shrinks = (change.flags & (JN_RESIZE | JN_ANY_SIZE | JN_REMOVES)) != 0 && old.from < old.to;
+    const bool stays = is_first || (shrinks && !known->has_shrunk);
+
+    change.flags |= shrinks ? JN_SHRINKS : 0;
+    recorder->must_sync |= shrinks && !known->has_shrunk; /* other ranks find the file shorter from now on */
+    known->has_shrunk |= shrinks;
+    *file = (uint32_t)(known - recorder->known);
+    if (failure == 0 && !known->is_listed) {
+        uint32_t *listed = CAIRN_APPEND(recorder->unsettled, recorder->unsettled_count, recorder->unsettled_capacity);
+
+        if (listed == NULL) {
+            return ENOMEM;
+        }
+        *listed = *file;
+        known->is_listed = true;
+    }
+    if (failure == 0) {
+        put_change(recorder, known, change, stays);
+        known->unfinished++;
+    }
+    return failure;
+}
+
+void jn_finish(jn_recorder *recorder, uint32_t file, jn_outcome outcome)
+{
+    jn_known *known = &recorder->known[file];
+
+    if (--known->unfinished > 0 || (known->last.flags & JN_OVERLAPPED) != 0) {
+        return;
+    }
+    if (outcome == JN_SUCCEEDED) {
+        known->last.flags |= JN_DONE;
+    } else if (outcome == JN_FELL_SHORT) {
+        known->last.flags &= ~(uint32_t)JN_DIGEST;
+        known->last_fell_short = true;
+    }
+}
+
+static void settle(jn_recorder *recorder, jn_known *known)
+{
+    const jn_files *files = recorder->files;
+    jn_state state;
+
+    if (files->look(files->context, known->path, true, &state) == 0 && S_ISREG(state.mode) &&
+        state.inode == known->id.inode && !known->is_removed) {
+        const uint32_t others = compare(known, &state);
+
+        known->last.flags |= others | JN_SETTLED;
+        known->last.size = state.size;
+        known->last.mtime = state.mtime;
+        rewrite_last(recorder, known);
+    }
+}
+
+void jn_settle(jn_recorder *recorder, bool remote)
+{
+    uint32_t left = 0;
+
+    for (uint32_t i = 0; i < recorder->unsettled_count; i++) {
+        jn_known *known = &recorder->known[recorder->unsettled[i]];
+
+        known->is_listed = known->unfinished > 0 || (known->is_remote && !remote);
+        if (known->is_listed) {
+            recorder->unsettled[left++] = recorder->unsettled[i];
+        } else {
+            settle(recorder, known);
+        }
+    }
+    recorder->unsettled_count = left;
+}
+
+int jn_note_guard(jn_recorder *recorder, const char *path, uint32_t flags)
+{
+    const jn_files *files = recorder->files;
+    uint32_t ignored;
+    jn_state state;
+    jn_id parent;
+    int failure = files->look(files->context, path, true, &state);
+
+    if (failure != 0 || !S_ISREG(state.mode)) {
+        return failure;
+    }
+    failure = jn_find_parent(recorder, path, true, &parent, &ignored);
+    if (failure == 0) {
+        failure = jn_see(recorder, parent, jn_base(path), jn_id_of(parent, &state));
+    }
+    if (failure == 0) {
+        jn_describe(recorder, path, &state, jn_id_of(parent, &state), flags | JN_GUARD);
+    }
+    return failure;
+}

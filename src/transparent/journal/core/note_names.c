@@ -1,0 +1,280 @@
+/* What the recorder writes about names and modes. */
+#include "transparent/journal/core/recorder.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+typedef struct slot {
+    const char *path;
+    jn_id parent, node;
+    jn_state state;
+    uint32_t flags; /* of the volume */
+} slot;
+
+static int examine(jn_recorder *recorder, const char *path, slot *found)
+{
+    const jn_files *files = recorder->files;
+    int failure;
+
+    *found = (slot){.path = path};
+    failure = files->look(files->context, path, true, &found->state);
+    failure = failure != 0 ? failure : jn_find_parent(recorder, path, true, &found->parent, &found->flags);
+    found->node = jn_id_of(found->parent, &found->state);
+    return failure;
+}
+
+static jn_known *know(jn_recorder *recorder, const slot *found)
+{
+    return jn_know(recorder, found->path, &found->state, found->node, found->flags);
+}
+
+/* Makes the slot's directory known, so that it is synced. */
+static int know_parent(jn_recorder *recorder, const slot *found)
+{
+    const jn_files *files = recorder->files;
+    char *path = jn_copy(found->path);
+    jn_state state;
+
+    if (path == NULL) {
+        return ENOMEM;
+    }
+    path[jn_max((size_t)(jn_base(path) - path) - 1, 1)] = '\0';
+    int failure = files->look(files->context, path, false, &state);
+    if (failure == 0 && jn_know(recorder, path, &state, found->parent, found->flags) == NULL) {
+        failure = ENOMEM;
+    }
+    free(path);
+    return failure;
+}
+
+/* Only a slot's first entry says what it held at the cut, so only that one must be durable. */
+static int note_slot(jn_recorder *recorder, const slot *found, uint32_t flags, uint64_t incoming)
+{
+    const char *name = jn_base(found->path);
+    const size_t bytes = strlen(name);
+    const uint64_t key = recorder->files->digest(name, bytes) ^ found->parent.volume;
+
+    jn_put(
+        recorder,
+        (jn_entry){.kind = JN_NAME, .flags = flags, .node = found->node, .parent = found->parent, .digest = incoming},
+        name, bytes);
+    if (jn_table_get(&recorder->slots, key, found->parent.inode) != 0) {
+        return 0;
+    }
+    recorder->must_sync = true;
+    return jn_table_set(&recorder->slots, key, found->parent.inode, 1) ? know_parent(recorder, found) : ENOMEM;
+}
+
+static void note_mode(jn_recorder *recorder, jn_known *known, uint32_t mode, uint32_t flags)
+{
+    if (!known->has_mode) {
+        known->has_mode = true;
+        recorder->must_sync |= !known->is_born;
+        jn_put(recorder, (jn_entry){.kind = JN_MODE, .flags = flags, .node = known->id, .mode = mode & 07777}, NULL, 0);
+    }
+}
+
+static int copy_target(jn_recorder *recorder, const slot *found)
+{
+    char target[4096];
+    size_t bytes;
+    const int failure = recorder->files->read(recorder->files->context, found->path, 0, target, sizeof target, &bytes);
+
+    if (failure == 0) {
+        jn_put(recorder, (jn_entry){.kind = JN_BYTES, .node = found->node, .length = bytes}, target, bytes);
+    }
+    return failure;
+}
+
+/* Keeps a node that is about to lose a name: by a hard link if possible, and else by a copy. Sets
+ * the flags of its JN_NAME entry. */
+static int preserve(jn_recorder *recorder, const slot *found, uint32_t *flags)
+{
+    const jn_log *log = recorder->log;
+    const bool is_regular = S_ISREG(found->state.mode);
+    jn_known *known = know(recorder, found);
+    int failure = 0;
+
+    if (known == NULL) {
+        return ENOMEM;
+    }
+    const size_t index = (size_t)(known - recorder->known);
+    const char *kept = is_regular && !known->is_born ? log->keep(log->context, found->path, found->state.inode) : NULL;
+
+    recorder->must_sync |= !known->is_born;
+    if (kept != NULL) {
+        jn_put(recorder, (jn_entry){.kind = JN_KEPT, .node = found->node}, NULL, 0);
+        if (!known->is_touched && !known->is_kept) {
+            jn_describe(recorder, kept, &found->state, found->node, JN_GUARD | JN_LINKED);
+        }
+        known->is_kept = true;
+        return 0;
+    }
+    note_mode(recorder, known, found->state.mode, JN_REMOVES);
+    if (is_regular && !known->is_born) {
+        const jn_target target = {.path = found->path, .access = found->path, .state = found->state};
+        uint32_t file;
+
+        failure = jn_note_change(recorder, &target, (jn_entry){.flags = JN_REMOVES, .length = JN_END}, &file);
+        if (failure == 0) {
+            jn_finish(recorder, file, JN_UNKNOWN);
+        }
+    } else if (is_regular && !known->is_touched) { /* in case it is an old empty file that was moved here */
+        const jn_entry entry = {
+            .kind = JN_FILE, .node = found->node, .size = found->state.size, .mtime = found->state.mtime};
+
+        jn_put(recorder, entry, NULL, 0);
+    } else if (S_ISLNK(found->state.mode)) {
+        failure = copy_target(recorder, found);
+    }
+    *flags = JN_REMOVES | (S_ISDIR(found->state.mode) || found->state.links <= 1 ? JN_FREES : 0);
+    recorder->known[index].needs_name = true;
+    if ((*flags & JN_FREES) != 0) { /* the next node with this inode is another one */
+        recorder->known[index].is_removed = true;
+        if (!jn_table_set(&recorder->by_inode, found->state.device, found->state.inode, 0)) {
+            return ENOMEM;
+        }
+    }
+    return failure;
+}
+
+/* The slot is about to lose what it holds, if anything. */
+static int note_loss(jn_recorder *recorder, const slot *found, uint64_t incoming)
+{
+    uint32_t flags = 0;
+    const int failure = found->state.mode != 0 ? preserve(recorder, found, &flags) : 0;
+
+    return failure != 0 ? failure : note_slot(recorder, found, flags, incoming);
+}
+
+int jn_note_create(jn_recorder *recorder, const char *path, jn_creation *creation)
+{
+    slot found = {.path = path};
+    const int failure = jn_find_parent(recorder, path, true, &found.parent, &found.flags);
+
+    creation->parent = found.parent;
+    return failure != 0 ? failure : note_slot(recorder, &found, JN_CREATES | (creation->truncates ? JN_RESIZE : 0), 0);
+}
+
+/* Several ranks may have created the file at once, and one of them may have written to it since. */
+
+static int note_birth(jn_recorder *recorder, const slot *found, uint32_t flags)
+{
+    const bool is_regular = S_ISREG(found->state.mode);
+    jn_known *known = know(recorder, found);
+
+    if (known == NULL) {
+        return ENOMEM;
+    }
+    known->is_born |= is_regular && found->state.size == 0;
+    if (is_regular && !known->is_touched) {
+        const jn_entry entry = {.kind = JN_CHANGE,
+                                .flags = flags | JN_SETTLED | (found->state.size == 0 ? JN_BORN : 0),
+                                .node = found->node,
+                                .size = found->state.size,
+                                .mtime = found->state.mtime};
+
+        jn_put(recorder, entry, NULL, 0);
+    }
+    return 0;
+}
+
+int jn_created(jn_recorder *recorder, const char *path, const jn_creation *creation)
+{
+    const uint32_t flags = JN_CREATES | (creation->truncates ? JN_RESIZE : 0);
+    slot found;
+    int failure = examine(recorder, path, &found);
+
+    if (failure != 0 || found.parent.inode != creation->parent.inode) { /* another rank has renamed the directory */
+        return failure;
+    }
+    const jn_entry entry = {.kind = JN_SEEN, .flags = flags, .node = found.node, .parent = found.parent};
+
+    /* This entry ends the doubt about the slot, so it must not be the only one that a crash
+     * leaves. */
+    failure = found.state.mode != 0 ? note_birth(recorder, &found, flags) : 0;
+    jn_put(recorder, entry, jn_base(path), strlen(jn_base(path)));
+    return failure;
+}
+
+int jn_note_remove(jn_recorder *recorder, const char *path)
+{
+    slot found;
+    const int failure = examine(recorder, path, &found);
+
+    return failure != 0 || found.state.mode == 0 ? failure : note_loss(recorder, &found, 0);
+}
+
+/* The undo must find a node of a snapshot in its new slot. */
+static int note_move(jn_recorder *recorder, const slot *found, const char *to, uint64_t incoming)
+{
+    const jn_known *known = jn_know(recorder, NULL, &found->state, found->node, 0);
+
+    recorder->must_sync |= known == NULL || !known->is_born;
+    if (known != NULL && jn_know(recorder, to, &found->state, found->node, found->flags) == NULL) {
+        return ENOMEM;
+    }
+    return note_slot(recorder, found, 0, incoming);
+}
+
+int jn_note_rename(jn_recorder *recorder, const char *from, const char *to, bool exchanges)
+{
+    slot source;
+    slot goal;
+    int failure = examine(recorder, from, &source);
+
+    if (failure != 0 || source.state.mode == 0) {
+        return failure;
+    }
+    failure = examine(recorder, to, &goal);
+    if (failure != 0 || (exchanges && goal.state.mode == 0) || (source.parent.volume ^ goal.parent.volume) != 0 ||
+        (source.node.volume == goal.node.volume && source.node.inode == goal.node.inode)) {
+        return failure; /* the call fails, or does nothing */
+    }
+    failure =
+        exchanges ? note_move(recorder, &goal, from, source.node.inode) : note_loss(recorder, &goal, source.node.inode);
+    return failure != 0 ? failure : note_move(recorder, &source, to, exchanges ? goal.node.inode : 0);
+}
+
+int jn_note_link(jn_recorder *recorder, const char *from, const jn_state *state, const char *to)
+{
+    slot source = {0};
+    slot goal;
+    int failure = examine(recorder, to, &goal);
+
+    if (failure != 0 || goal.state.mode != 0) {
+        return failure;
+    }
+    if (from != NULL) {
+        failure = examine(recorder, from, &source);
+        failure = failure != 0 ? failure : jn_see(recorder, source.parent, jn_base(from), source.node);
+    } else if (S_ISREG(state->mode)) { /* if a snapshot has the file, then as a deleted one in its image */
+        const jn_entry entry = {.kind = JN_CHANGE,
+                                .flags = JN_SETTLED | JN_BORN,
+                                .node = jn_id_of(goal.parent, state),
+                                .size = state->size,
+                                .mtime = state->mtime};
+
+        jn_put(recorder, entry, NULL, 0);
+        failure = jn_know(recorder, to, state, entry.node, goal.flags) == NULL ? ENOMEM : 0;
+    }
+    return failure != 0 ? failure : note_slot(recorder, &goal, 0, source.node.inode);
+}
+
+int jn_note_mode(jn_recorder *recorder, const char *path)
+{
+    slot found;
+    int failure = examine(recorder, path, &found);
+
+    if (failure != 0 || found.state.mode == 0) {
+        return failure;
+    }
+    failure = jn_see(recorder, found.parent, jn_base(path), found.node);
+    jn_known *known = know(recorder, &found);
+    if (known == NULL) {
+        return ENOMEM;
+    }
+    note_mode(recorder, known, found.state.mode, 0);
+    return failure;
+}

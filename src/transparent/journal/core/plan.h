@@ -1,0 +1,182 @@
+/* The undo, as a pure core. Its driver adds the sources and their entries, and calls jn_plan_check,
+ * which touches nothing, and then jn_plan_apply.
+ *
+ * jn_plan_apply writes its own steps to a log before it takes them. If it is interrupted, that log
+ * is one more source of the next plan, which thus tells these steps from foreign changes. */
+#ifndef CAIRN_JOURNAL_CORE_PLAN_H
+#define CAIRN_JOURNAL_CORE_PLAN_H
+
+#include "transparent/journal/core/recorder.h"
+
+/* One file of the journal: a segment, with the entries of one rank after one cut, or an undo's
+ * log. */
+typedef struct jn_source {
+    uint64_t generation; /* the number of the undo that came before it, or that it is the log of */
+    uint64_t attempt;    /* of the cut before it, or that the undo rolls back to */
+    uint32_t rank;
+    bool is_undo;
+    bool is_started, is_done; /* the undo may have touched files; it is complete on all hosts */
+    bool is_ended;            /* its writer has closed it, and all its entries are durable */
+    bool is_distant;          /* its host may have failed, and lost what was not synced */
+    int64_t mtime;            /* of the file; jn_plan_add raises it to its last stamp */
+    char *kept;               /* the directory of its hard links */
+} jn_source;
+
+typedef enum jn_use { JN_USE_NOTHING, JN_USE_ALIASES, JN_USE_ALL } jn_use;
+
+/* What an undo to `attempt` needs of a source. `undos` are the logs of all earlier undos. */
+jn_use jn_use_of(const jn_source *source, uint64_t attempt, const jn_source *undos, size_t count);
+/* Whether a later undo has gone back behind this snapshot, whose files are thus lost. */
+bool jn_is_abandoned(uint64_t generation, uint64_t attempt, const jn_source *undos, size_t count);
+
+typedef struct jn_item {
+    jn_entry entry;
+    uint64_t place; /* in its source */
+    char *text;     /* the name or path of its payload */
+    uint32_t source;
+    uint32_t next;  /* the next item of its node; indexes of items, slots and nodes begin at 1 */
+    uint32_t saved; /* the newest JN_BYTES of this node and source before it */
+    uint32_t slot;
+    uint32_t node;     /* for a JN_NAME that creates: the node that has resulted */
+    uint32_t birth;    /* the JN_NAME by which the node seems to have been created in this slot */
+    bool is_ambiguous; /* it may be about either of two nodes with one id */
+    uint64_t era;      /* a generation has three: its undo, the guards after that, and the program */
+} jn_item;
+
+typedef struct jn_slot {
+    const char *name;
+    char *own_name; /* `name`, if no item has it */
+    uint32_t parent, next;
+    uint32_t target, occupant; /* nodes: at the snapshot, and now */
+    uint32_t seen;             /* the node of its oldest JN_SEEN */
+    uint32_t creation;         /* its newest JN_NAME, if that creates a node */
+    int32_t creating;          /* calls whose result is unknown */
+    bool is_changed;           /* by the job; otherwise it only leads to a node */
+    bool is_contended;         /* several calls were creating a node in it at once */
+    bool is_empty;             /* it was examined, and nothing has this name */
+    bool has_socket;           /* which is no node: a restore binds those of the snapshot again */
+    bool is_temporary;         /* this undo has made it */
+    int64_t lost_until;        /* entries about it may be lost, of changes before this time */
+} jn_slot;
+
+/* Bytes to write back: a range of a JN_BYTES item. */
+typedef struct jn_piece {
+    jn_range range;
+    uint32_t item;
+} jn_piece;
+
+typedef enum jn_reach {
+    JN_HERE,
+    JN_ELSEWHERE, /* another process undoes it */
+    JN_NOWHERE    /* it is on the disk of a host that takes no part */
+} jn_reach;
+
+typedef struct jn_node {
+    jn_id id;
+    uint32_t first_item, last_item, first_slot;
+    uint32_t root_item; /* of its volume */
+    uint32_t hint;      /* a slot that has held it */
+    bool is_target;     /* a changed slot held it at the snapshot */
+    bool is_fixed;      /* a slot that the job has not changed held it */
+    bool is_kept, is_removed, is_freed, is_nameless, is_guarded, is_contended, is_ambiguous;
+    bool is_modified; /* its contents or mode, by the job */
+    bool is_split;    /* it is a copy, and the modified original still has another name */
+    bool has_changed_slot, has_mode;
+    uint32_t mode;
+
+    /* Where it is now. */
+    jn_state state; /* `mode` is 0 if it was not found */
+    uint32_t place; /* a slot; if 0, `path` */
+    char *path;
+    uint32_t names;  /* changed slots and links of the journal that hold it */
+    bool is_adopted; /* `force` has taken another inode under its name for it */
+    bool may_be_new; /* its slot has a creation whose result is unknown */
+    int64_t lost_until;
+
+    /* What becomes of it. */
+    bool survives, is_foreign, is_assumed;
+    bool is_replaced; /* it is gone, and left to its copy */
+    bool has_size;
+    uint64_t size;
+    int64_t mtime;
+    jn_piece *pieces;
+    size_t piece_count, piece_capacity;
+} jn_node;
+
+typedef struct jn_fault {
+    int error;       /* an errno, or 0 for a change that is not the job's */
+    const char *why; /* what was tried, or what is wrong; NULL if there is no fault */
+    char *path;      /* may be NULL */
+    uint32_t source; /* for JN_NOWHERE: one that the missing host wrote, plus 1 */
+    bool is_gone;    /* the path is that of a directory, which is no longer there */
+    size_t count;    /* of paths; only the first is described */
+} jn_fault;
+
+/* Set the fields of the first group, and leave the others zero. */
+typedef struct jn_plan {
+    const jn_files *files;
+    uint64_t sample; /* as in the recorder's limits */
+    uint64_t generation, attempt;
+    bool force; /* files that others have changed are rolled back too, or renamed if they are in the way */
+    jn_source *sources;
+    size_t source_count;
+    void *context;
+    int (*read_payload)(void *context, const jn_item *item, void *data);
+    jn_reach (*reach)(void *context, const jn_entry *root);
+    /* Whether a copy will stand for what the snapshot has at this path, if it is gone. May be
+     * NULL. */
+    bool (*has_copy)(void *context, const char *path);
+
+    jn_fault fault;      /* why a call has failed */
+    jn_fault lost;       /* foreign changes that not even `force` rolls back */
+    jn_fault skipped;    /* files that the job has created on hosts that take no part */
+    jn_fault assumed;    /* differences that are put down to a lost host */
+    jn_entry *adoptions; /* JN_ALIAS entries, for the log */
+    size_t adoption_count, adoption_capacity;
+    jn_item *items;
+    jn_slot *slots;
+    jn_node *nodes;
+    uint32_t item_count, item_capacity, slot_count, slot_capacity, node_count, node_capacity;
+    jn_table by_id, by_name, by_volume;
+    uint32_t *order; /* the nodes that survive, each directory before what it holds */
+    uint32_t order_count, order_capacity;
+    int64_t lost_until; /* entries of an earlier undo may be lost, of changes before this time */
+    char *buffer, *payload;
+    uint32_t payload_item; /* whose bytes `payload` holds */
+    const jn_log *log;
+} jn_plan;
+
+/* These return false after they have set plan->fault. */
+bool jn_plan_add(jn_plan *plan, uint32_t source, const jn_entry *entry, const char *payload, uint64_t place);
+bool jn_plan_check(jn_plan *plan);
+bool jn_plan_apply(jn_plan *plan, const jn_log *log);
+/* Guards again the files that are open in the snapshot, as its old guards go with their
+ * segments. */
+bool jn_plan_guard(jn_plan *plan, jn_recorder *recorder);
+void jn_plan_free(jn_plan *plan);
+
+/* Between the files of the undo. */
+bool jn_build_history(jn_plan *plan);
+/* Returns whether stamps have changed, so that the history must be built again. */
+bool jn_reorder_reuse(jn_plan *plan, uint32_t index);
+uint32_t jn_node_of(jn_plan *plan, jn_id id);
+uint32_t jn_slot_of(jn_plan *plan, uint32_t parent, const char *name, bool adds);
+bool jn_swap_ids(jn_plan *plan, jn_id a, jn_id b);
+uint32_t jn_volume_flags(const jn_plan *plan, const jn_node *node);
+/* The time until which the source's writer may have changed files. */
+int64_t jn_deadline(const jn_source *source);
+/* The present path, or the last known one of a node that was not found. To be freed. */
+char *jn_node_path(const jn_plan *plan, uint32_t node);
+char *jn_slot_path(const jn_plan *plan, uint32_t slot);
+/* Sets the fault, which takes the path over, and returns false. */
+bool jn_fail(jn_plan *plan, int error, const char *why, char *path);
+/* Works out the size, time and bytes of a regular file at the snapshot. *is_whole: those that it
+ * lacks now are among them. */
+bool jn_find_pieces(jn_plan *plan, jn_node *node, bool *is_whole);
+/* Returns the bytes of a piece, in plan->payload, or NULL. Of a hole it has only the first
+ * JN_PAYLOAD_BYTES. */
+const char *jn_read_piece(jn_plan *plan, const jn_piece *piece);
+/* Sets *why if a regular file holds something that the job has not put there. */
+bool jn_verify(jn_plan *plan, uint32_t node, const char **why);
+
+#endif

@@ -1,0 +1,179 @@
+/* The recorder's tables, and how it identifies nodes. */
+#include "transparent/journal/core/recorder.h"
+
+#include "foundation/base/array.h"
+
+#include <errno.h>
+
+const jn_limits jn_default_limits = {
+    .ahead_min = 64 << 10, .ahead_max = 16 << 20, .sample = JN_PAYLOAD_BYTES, .changes = 4096};
+
+void jn_put(jn_recorder *recorder, jn_entry entry, const void *payload, size_t bytes)
+{
+    const jn_log *log = recorder->log;
+
+    entry.stamp = log->stamp(log->context);
+    entry.payload_bytes = (uint32_t)bytes;
+    (void)log->put(log->context, &entry, payload, 0);
+}
+
+int jn_commit(jn_recorder *recorder)
+{
+    const bool sync = recorder->must_sync;
+
+    recorder->must_sync = false;
+    return recorder->log->commit(recorder->log->context, sync);
+}
+
+const char *jn_base(const char *path)
+{
+    return strrchr(path, '/') + 1;
+}
+
+int jn_see(jn_recorder *recorder, jn_id parent, const char *name, jn_id node)
+{
+    const size_t bytes = strlen(name);
+    const uint64_t key = recorder->files->digest(name, bytes) ^ parent.volume ^ ~(node.inode * 0x9e3779b97f4a7c15U);
+
+    if (jn_table_get(&recorder->slots, key, parent.inode) != 0) {
+        return 0;
+    }
+    jn_put(recorder, (jn_entry){.kind = JN_SEEN, .node = node, .parent = parent}, name, bytes);
+    return jn_table_set(&recorder->slots, key, parent.inode, 1) ? 0 : ENOMEM;
+}
+
+/* Looks at the directory that is the first `length` bytes of `path`. */
+static int look_at_prefix(const jn_files *files, char *path, size_t length, jn_state *state)
+{
+    const char saved = path[length];
+
+    path[length] = '\0';
+    const int failure = files->look(files->context, length == 0 ? "/" : path, false, state);
+    path[length] = saved;
+    return failure == 0 && !S_ISDIR(state->mode) ? ENOENT : failure;
+}
+
+static int note_root(jn_recorder *recorder, const char *path, const jn_state *state, jn_id *id, uint32_t *flags)
+{
+    const jn_files *files = recorder->files;
+    const size_t bytes = strlen(path);
+    const uint64_t key = files->digest(path, bytes);
+    const uint32_t cached = jn_table_get(&recorder->slots, key, state->inode);
+
+    *flags = cached >> 1;
+    const int failure = cached == 0 ? files->classify(files->context, path, flags) : 0;
+    if (failure != 0) {
+        return failure;
+    }
+    const uint64_t host = (*flags & JN_PRIVATE) != 0 ? files->host : 0;
+
+    *id = jn_id_of((jn_id){.volume = key ^ host}, state);
+    if (cached == 0) {
+        jn_put(recorder, (jn_entry){.kind = JN_ROOT, .flags = *flags, .node = *id, .digest = host}, path, bytes);
+    }
+    return jn_table_set(&recorder->slots, key, state->inode, (*flags << 1) | 1) ? 0 : ENOMEM;
+}
+
+typedef struct level {
+    size_t length; /* of the directory's path */
+    jn_state state;
+} level;
+
+/* Lists the directories above `path` on the same file system, the nearest first. */
+static int climb(const jn_files *files, char *path, level **levels, size_t *count)
+{
+    size_t capacity = 0;
+
+    for (size_t length = strlen(path); length > 0;) {
+        level above;
+
+        while (path[--length] != '/') {
+        }
+        above.length = length;
+        const int failure = look_at_prefix(files, path, length, &above.state);
+        if (failure != 0 || (*count > 0 && above.state.device != (*levels)[0].state.device)) {
+            return failure;
+        }
+        if (!CAIRN_RESERVE(*levels, capacity, *count + 1)) {
+            return ENOMEM;
+        }
+        (*levels)[(*count)++] = above;
+    }
+    return *count > 0 ? 0 : EINVAL;
+}
+
+int jn_find_parent(jn_recorder *recorder, const char *path, bool with_slots, jn_id *parent, uint32_t *flags)
+{
+    level *levels = NULL;
+    size_t count = 0;
+    char *copy = jn_copy(path);
+    int failure = copy == NULL ? ENOMEM : climb(recorder->files, copy, &levels, &count);
+
+    for (size_t i = count; failure == 0 && i-- > 0;) {
+        copy[levels[i].length] = '\0';
+        if (i == count - 1) {
+            failure = note_root(recorder, levels[i].length == 0 ? "/" : copy, &levels[i].state, parent, flags);
+        } else {
+            const jn_id child = jn_id_of(*parent, &levels[i].state);
+
+            failure = with_slots ? jn_see(recorder, *parent, copy + levels[i + 1].length + 1, child) : 0;
+            *parent = child;
+        }
+    }
+    free(levels);
+    free(copy);
+    return failure;
+}
+
+static jn_known *find(const jn_recorder *recorder, const jn_state *state)
+{
+    const uint32_t index = jn_table_get(&recorder->by_inode, state->device, state->inode);
+    jn_known *known = index == 0 ? NULL : &recorder->known[index - 1];
+
+    return known != NULL && jn_type(known->id) == (state->mode & S_IFMT) ? known : NULL;
+}
+
+const jn_known *jn_knows(const jn_recorder *recorder, const jn_state *state)
+{
+    const jn_known *known = find(recorder, state);
+
+    return known != NULL && known->is_touched && !known->needs_name ? known : NULL;
+}
+
+jn_known *jn_know(jn_recorder *recorder, const char *path, const jn_state *state, jn_id id, uint32_t flags)
+{
+    jn_known *known = find(recorder, state);
+
+    if (path == NULL || (known != NULL && strcmp(known->path, path) == 0)) {
+        return known;
+    }
+    char *copy = jn_copy(path);
+    if (copy != NULL && known == NULL &&
+        CAIRN_RESERVE(recorder->known, recorder->known_capacity, (size_t)recorder->known_count + 1) &&
+        jn_table_set(&recorder->by_inode, state->device, state->inode, recorder->known_count + 1)) {
+        known = &recorder->known[recorder->known_count++];
+        *known = (jn_known){.id = id, .device = state->device, .is_remote = (flags & JN_REMOTE) != 0};
+    }
+    if (copy == NULL || known == NULL) {
+        free(copy);
+        return NULL;
+    }
+    free(known->path);
+    known->path = copy;
+    return known;
+}
+
+void jn_recorder_reset(jn_recorder *recorder)
+{
+    for (uint32_t i = 0; i < recorder->known_count; i++) {
+        free(recorder->known[i].path);
+        free(recorder->known[i].saved.items);
+        free(recorder->known[i].changed.items);
+    }
+    free(recorder->known);
+    free(recorder->by_inode.cells);
+    free(recorder->slots.cells);
+    free(recorder->unsettled);
+    free(recorder->buffer);
+    *recorder = (jn_recorder){.files = recorder->files, .log = recorder->log, .limits = recorder->limits};
+}

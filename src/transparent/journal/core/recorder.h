@@ -1,0 +1,118 @@
+/* Decides what a rank writes into the journal between two cuts. It is a pure core: files and the
+ * log are reached through the tables of entry.h.
+ *
+ * Before a call runs, its driver describes it with jn_note_*, and then calls jn_commit. Paths have
+ * no symbolic link before their last component. The functions return 0 or an errno; after an error
+ * the files cannot be rolled back to the last cut. */
+#ifndef CAIRN_JOURNAL_CORE_RECORDER_H
+#define CAIRN_JOURNAL_CORE_RECORDER_H
+
+#include "transparent/journal/core/sets.h"
+
+/* Sizes that the simulator makes small. */
+typedef struct jn_limits {
+    uint64_t ahead_min, ahead_max; /* old bytes are saved ahead of a write, to spare syncs */
+    uint64_t sample;               /* see jn_sample; at most JN_PAYLOAD_BYTES */
+    uint32_t changes;              /* a file's JN_CHANGE entries beyond these replace each other */
+} jn_limits;
+
+extern const jn_limits jn_default_limits;
+
+/* A node that the rank has changed since the cut, or a directory in which it has changed a slot. */
+typedef struct jn_known {
+    jn_id id;
+    uint64_t device;
+    char *path;
+    bool is_remote;
+    bool is_born; /* no snapshot has it */
+    bool is_kept, is_removed, has_mode, has_shrunk;
+    bool needs_name;    /* the one that the journal knows is gone, and no link keeps it */
+    bool is_touched;    /* it has its JN_FILE entry */
+    bool is_listed;     /* in `unsettled` */
+    uint64_t floor;     /* bytes from here on are newer than the cut, or were saved when they were cut off */
+    jn_ranges saved;    /* in JN_BYTES entries */
+    jn_ranges changed;  /* in JN_CHANGE entries that are never replaced */
+    jn_range last_save; /* where writing continues if it is sequential */
+    jn_entry last;      /* its newest JN_CHANGE */
+    uint64_t last_place;
+    bool last_stays, last_fell_short;
+    uint32_t changes;
+    uint32_t unfinished; /* calls */
+    uint64_t unfinished_bytes;
+} jn_known;
+
+/* Set the first three, and leave the rest zero. */
+typedef struct jn_recorder {
+    const jn_files *files;
+    const jn_log *log;
+    jn_limits limits;
+
+    jn_known *known;
+    uint32_t known_count, known_capacity;
+    jn_table by_inode; /* the index in `known`, plus 1 */
+    jn_table slots;    /* roots and slots that have an entry */
+    uint32_t *unsettled;
+    uint32_t unsettled_count, unsettled_capacity;
+    char *buffer;
+    bool must_sync;
+} jn_recorder;
+
+/* A regular file that is about to change. */
+typedef struct jn_target {
+    const char *path;   /* NULL if the name by which it was opened is gone, or if jn_knows it */
+    const char *access; /* a path by which it can be read */
+    jn_state state;     /* `mtime` is 0 if it is expensive to get */
+} jn_target;
+
+typedef struct jn_creation {
+    bool truncates; /* the call empties the file if another one has just created it */
+    jn_id parent;   /* jn_note_create sets it */
+} jn_creation;
+
+typedef enum jn_outcome { JN_UNKNOWN, JN_SUCCEEDED, JN_FELL_SHORT } jn_outcome;
+
+/* The file's record if its contents were changed since the cut, and else NULL. */
+const jn_known *jn_knows(const jn_recorder *recorder, const jn_state *state);
+
+/* `change` has the range, the digest and the flags of the call. Sets *file for jn_finish. */
+int jn_note_change(jn_recorder *recorder, const jn_target *target, jn_entry change, uint32_t *file);
+/* The call has returned. */
+void jn_finish(jn_recorder *recorder, uint32_t file, jn_outcome outcome);
+/* Records the size and time of files on which no call is running. `remote`: on network file systems
+ * too, where it flushes them. */
+void jn_settle(jn_recorder *recorder, bool remote);
+
+/* The slot is empty, and the call creates a node in it. Call jn_created afterwards. */
+int jn_note_create(jn_recorder *recorder, const char *path, jn_creation *creation);
+int jn_created(jn_recorder *recorder, const char *path, const jn_creation *creation);
+int jn_note_remove(jn_recorder *recorder, const char *path);
+int jn_note_rename(jn_recorder *recorder, const char *from, const char *to, bool exchanges);
+/* `from` is NULL for a file without a name. */
+int jn_note_link(jn_recorder *recorder, const char *from, const jn_state *state, const char *to);
+int jn_note_mode(jn_recorder *recorder, const char *path);
+/* The file is open for writing in the snapshot of the last cut. `flags` is 0, JN_STILL or
+ * JN_UNMAPPED. */
+int jn_note_guard(jn_recorder *recorder, const char *path, uint32_t flags);
+
+int jn_commit(jn_recorder *recorder);
+/* Forgets everything, and frees the memory. The driver has taken from `known` what it must sync. */
+void jn_recorder_reset(jn_recorder *recorder);
+
+/* The digest of JN_FILE. `buffer` has `limit` bytes. Returns false if the file cannot be read. */
+bool jn_digest_sample(const jn_files *files, const char *path, uint64_t size, uint64_t limit, char *buffer,
+                      uint64_t *digest);
+
+/* Between the recorder's files. */
+/* Writes JN_FILE. */
+void jn_describe(jn_recorder *recorder, const char *access, const jn_state *state, jn_id id, uint32_t flags);
+void jn_put(jn_recorder *recorder, jn_entry entry, const void *payload, size_t bytes);
+/* Finds the directory of `path`, and records the slots that lead to it. Sets JN_REMOTE in
+ * *flags. */
+int jn_find_parent(jn_recorder *recorder, const char *path, bool with_slots, jn_id *parent, uint32_t *flags);
+/* Records a slot with JN_SEEN, unless that was done. */
+int jn_see(jn_recorder *recorder, jn_id parent, const char *name, jn_id node);
+/* Finds or adds the record of a node. The address is valid until the next call. */
+jn_known *jn_know(jn_recorder *recorder, const char *path, const jn_state *state, jn_id id, uint32_t flags);
+const char *jn_base(const char *path);
+
+#endif

@@ -1,0 +1,50 @@
+/* The check of one regular file, for verify.c and digests.c. */
+#ifndef CAIRN_JOURNAL_CORE_REVIEW_H
+#define CAIRN_JOURNAL_CORE_REVIEW_H
+
+#include "transparent/journal/core/plan.h"
+
+typedef struct review {
+    jn_plan *plan;
+    const jn_node *node;
+    char *path;
+    uint32_t *items; /* those that count, the oldest first */
+    size_t count, capacity;
+    bool has_rank, is_shared; /* one rank has changed it; several have */
+    uint32_t rank;
+    uint32_t flags;       /* of all changes */
+    const jn_entry *undo; /* the last step of an interrupted undo */
+    bool is_remote;
+    int64_t deadline;   /* the job has not changed it later */
+    int64_t lost_until; /* data may be lost, of changes before this time */
+    int64_t open_until; /* and entries too */
+    const char *why;
+    bool is_too_long, is_touched;
+    uint64_t verified; /* bytes */
+} review;
+
+static inline const jn_entry *entry_at(const review *r, size_t i)
+{
+    return &r->plan->items[r->items[i]].entry;
+}
+
+static inline bool has(const jn_entry *entry, uint32_t flags)
+{
+    return (entry->flags & flags) != 0;
+}
+
+static inline bool is_settled(const jn_entry *entry)
+{
+    return entry->kind == JN_FILE || has(entry, JN_SETTLED);
+}
+
+/* These set r->why or *why if the contents differ, and return false after an error. */
+/* Compares the writes of one writer from item `first` on, where it has not written again. */
+bool jn_review_newest(review *r, size_t first);
+/* Compares the writes that no other change overlaps. */
+bool jn_review_disjoint(review *r);
+/* Compares the file as the undo will leave it with the digest from before the first change. Sets
+ * *is_all if every byte of the file has been compared now. */
+bool jn_review_rest(review *r, const char **why, bool *is_all);
+
+#endif

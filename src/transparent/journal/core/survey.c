@@ -1,0 +1,455 @@
+/* Finds the nodes of the history in the file system, and checks that the undo can bring back the
+ * snapshot's names without destroying anything that is not the job's. */
+#include "foundation/base/array.h"
+#include "transparent/journal/core/plan.h"
+
+#include <errno.h>
+
+#define LINK_CHANGED "was removed by the job, and the journal's link to it was changed or removed"
+
+static jn_reach reach_of(const jn_plan *plan, const jn_node *node)
+{
+    return node->root_item == 0 ? JN_ELSEWHERE : plan->reach(plan->context, &plan->items[node->root_item].entry);
+}
+
+static void report(const jn_plan *plan, jn_fault *fault, uint32_t index, const char *why, char *path)
+{
+    const jn_node *node = &plan->nodes[index];
+
+    if (fault->count++ == 0) {
+        fault->why = why;
+        fault->path = path;
+        fault->source = reach_of(plan, node) == JN_NOWHERE ? plan->items[node->root_item].source + 1 : 0;
+    } else {
+        free(path);
+    }
+}
+
+/* The user knows a removed file by its old name, and not by the journal's link. */
+static char *known_path(const jn_plan *plan, uint32_t index)
+{
+    const jn_node *node = &plan->nodes[index];
+
+    return node->place == 0 && node->is_target ? jn_slot_path(plan, node->hint) : jn_node_path(plan, index);
+}
+
+static void blame(jn_plan *plan, uint32_t node, const char *why)
+{
+    if (!plan->nodes[node].is_foreign) {
+        plan->nodes[node].is_foreign = true;
+        report(plan, &plan->fault, node, why, known_path(plan, node));
+    }
+}
+
+/* The outermost directory above a node, or the node itself, of which not even the name is left. */
+static uint32_t gone_directory(const jn_plan *plan, uint32_t index)
+{
+    for (uint32_t depth = 0; plan->nodes[index].hint != 0 && depth < plan->node_count; depth++) {
+        const jn_slot *slot = &plan->slots[plan->nodes[index].hint];
+
+        if (plan->nodes[slot->parent].state.mode != 0) {
+            return slot->is_empty && !slot->is_changed && jn_type(plan->nodes[index].id) == S_IFDIR ? index : 0;
+        }
+        index = slot->parent;
+    }
+    return 0;
+}
+
+/* The node cannot be brought back as it was. Only a forced undo counts it apart from the others. */
+static void give_up(jn_plan *plan, uint32_t index, const char *why)
+{
+    const uint32_t gone = plan->nodes[index].state.mode == 0 ? gone_directory(plan, index) : 0;
+
+    if (!plan->force) {
+        blame(plan, index, why);
+    }
+    plan->nodes[index].is_foreign = true;
+    plan->lost.is_gone |= plan->lost.count == 0 && gone != 0;
+    report(plan, &plan->lost, index, gone != 0 ? "is gone, and has files that must be rolled back" : why,
+           known_path(plan, gone != 0 ? gone : index));
+}
+
+/* With `force`: takes what has the name of a missing node for that node. A restore from a backup
+ * changes all inodes. check_node leaves a file alone unless its contents are the job's too. */
+static bool adopt(jn_plan *plan, uint32_t index, const jn_state *state)
+{
+    jn_node *node = &plan->nodes[index];
+    const jn_id id = jn_id_of(node->id, state);
+    const uint32_t other = jn_table_get(&plan->by_id, id.volume, id.inode);
+
+    if (!plan->force || index == 0 || index == other || node->state.mode != 0 || node->is_freed ||
+        id.volume != node->id.volume || S_ISLNK(state->mode) || plan->nodes[other].state.mode != 0) {
+        return true;
+    }
+    jn_entry *alias = CAIRN_APPEND(plan->adoptions, plan->adoption_count, plan->adoption_capacity);
+
+    if (alias == NULL) {
+        return jn_fail(plan, ENOMEM, "plan the undo", NULL);
+    }
+    *alias = (jn_entry){.kind = JN_ALIAS, .flags = JN_ADOPTED, .node = node->id, .parent = id};
+    node->is_adopted = true;
+    return jn_swap_ids(plan, node->id, id);
+}
+
+static bool enqueue(jn_plan *plan, uint32_t node)
+{
+    uint32_t *last = CAIRN_APPEND(plan->order, plan->order_count, plan->order_capacity);
+
+    if (last == NULL) {
+        return jn_fail(plan, ENOMEM, "plan the undo", NULL);
+    }
+    *last = node;
+    return true;
+}
+
+/* Takes the path over. */
+static bool look(jn_plan *plan, char *path, jn_state *state)
+{
+    const int failure = path == NULL ? ENOMEM : plan->files->look(plan->files->context, path, true, state);
+
+    if (failure != 0) {
+        return jn_fail(plan, failure, "examine", path);
+    }
+    free(path);
+    return true;
+}
+
+/* Takes the path over. */
+static bool has_copy(const jn_plan *plan, char *path)
+{
+    const bool has = path != NULL && plan->has_copy != NULL && plan->has_copy(plan->context, path);
+
+    free(path);
+    return has;
+}
+
+static bool locate_in(jn_plan *plan, uint32_t at)
+{
+    jn_slot *slot = &plan->slots[at];
+    jn_state state = {0};
+
+    if (!look(plan, jn_slot_path(plan, at), &state)) {
+        return false;
+    }
+    const jn_id id = jn_id_of(plan->nodes[slot->parent].id, &state);
+
+    slot->is_empty = state.mode == 0;
+    slot->has_socket = S_ISSOCK(state.mode);
+    if (state.mode == 0 || S_ISSOCK(state.mode)) {
+        return true;
+    }
+    if (!slot->is_changed && !adopt(plan, slot->seen, &state)) {
+        return false;
+    }
+    slot->occupant = slot->is_changed ? jn_node_of(plan, id) : jn_table_get(&plan->by_id, id.volume, id.inode);
+    /* After a disk was cleaned, a new directory may have the inode of any node that was there. */
+    if (!slot->is_changed && slot->occupant != slot->seen && has_copy(plan, jn_slot_path(plan, at))) {
+        slot->occupant = 0;
+    }
+    if (slot->occupant == 0) {
+        return !slot->is_changed;
+    }
+    jn_node *node = &plan->nodes[slot->occupant];
+    const bool is_new = node->state.mode == 0;
+
+    if (!is_new && S_ISDIR(state.mode)) { /* it is mounted twice, or is being moved */
+        slot->occupant = 0;
+        return !(slot->is_changed || plan->slots[node->place].is_changed) ||
+               jn_fail(plan, ELOOP, "examine", jn_slot_path(plan, at));
+    }
+    node->names += slot->is_changed;
+    node->may_be_new |= slot->creating > 0;
+    node->lost_until = slot->lost_until > node->lost_until ? slot->lost_until : node->lost_until;
+    if (is_new) {
+        node->state = state;
+        node->place = at;
+    }
+    if (node->is_freed && !slot->is_changed) { /* a stranger has the inode of a node that is gone */
+        blame(plan, slot->occupant, "was created by something other than the job");
+    }
+    return !S_ISDIR(state.mode) || enqueue(plan, slot->occupant);
+}
+
+static bool locate_kept(jn_plan *plan, const jn_item *item)
+{
+    const char *directory = plan->sources[item->source].kept;
+    jn_node *node = &plan->nodes[item->node];
+    char name[17] = "";
+    jn_state state = {0};
+
+    for (int i = 0; i < 16; i++) {
+        name[i] = "0123456789abcdef"[(item->entry.node.inode >> (60 - (4 * i))) & 15];
+    }
+    node->is_kept = true;
+    if (!look(plan, jn_join(directory, name), &state) || !adopt(plan, item->node, &state)) {
+        return false;
+    }
+    if (S_ISREG(state.mode) && state.inode == node->id.inode) {
+        node->names++;
+        node->state = node->state.mode == 0 ? state : node->state;
+        if (node->path == NULL) {
+            node->path = jn_join(directory, name);
+            return node->path != NULL || jn_fail(plan, ENOMEM, "plan the undo", NULL);
+        }
+    }
+    return true;
+}
+
+static bool locate_root(jn_plan *plan, uint32_t index)
+{
+    jn_node *node = &plan->nodes[index];
+
+    for (uint32_t at = node->first_item; at != 0 && node->path == NULL; at = plan->items[at].next) {
+        if (plan->items[at].entry.kind != JN_ROOT) {
+            continue;
+        }
+        node->path = jn_copy(plan->items[at].text);
+        if (reach_of(plan, node) == JN_HERE && !look(plan, jn_copy(plan->items[at].text), &node->state)) {
+            return false;
+        }
+        node->state.mode = S_ISDIR(node->state.mode) ? node->state.mode : 0;
+        return node->state.mode == 0 || enqueue(plan, index);
+    }
+    return true;
+}
+
+static bool locate(jn_plan *plan)
+{
+    bool ok = true;
+
+    for (uint32_t i = 1; ok && i <= plan->node_count; i++) {
+        ok = locate_root(plan, i);
+    }
+    for (uint32_t i = 0; ok && i < plan->order_count; i++) {
+        for (uint32_t at = plan->nodes[plan->order[i]].first_slot; ok && at != 0; at = plan->slots[at].next) {
+            ok = locate_in(plan, at);
+        }
+    }
+    for (uint32_t i = 1; ok && i <= plan->node_count; i++) {
+        jn_node *node = &plan->nodes[i];
+        uint32_t previous = UINT32_MAX;
+
+        for (uint32_t at = node->first_item; ok && at != 0; at = plan->items[at].next) {
+            const uint32_t source = plan->items[at].source;
+
+            if (plan->items[at].entry.kind == JN_KEPT && source != previous && reach_of(plan, node) == JN_HERE) {
+                ok = locate_kept(plan, &plan->items[at]);
+                previous = source;
+            }
+        }
+    }
+    return ok;
+}
+
+static bool can_recreate(const jn_plan *plan, const jn_node *node)
+{
+    bool has_target = jn_type(node->id) != S_IFLNK;
+
+    for (uint32_t at = node->first_item; at != 0; at = plan->items[at].next) {
+        has_target |= plan->items[at].entry.kind == JN_BYTES && plan->items[at].text != NULL;
+    }
+    return node->is_removed && node->has_mode && has_target;
+}
+
+/* Lists the nodes of the snapshot's tree in plan->order. It begins with the mount points, and with
+ * the files that only a link of the journal keeps. */
+static bool find_survivors(jn_plan *plan)
+{
+    bool ok = true;
+
+    plan->order_count = 0;
+    for (uint32_t i = 1; ok && i <= plan->node_count; i++) {
+        jn_node *node = &plan->nodes[i];
+
+        node->survives = node->state.mode != 0 && node->path != NULL &&
+                         (jn_type(node->id) == S_IFDIR || (node->is_nameless && !node->is_target));
+        ok = !node->survives || enqueue(plan, i);
+    }
+    for (uint32_t i = 0; ok && i < plan->order_count; i++) {
+        for (uint32_t at = plan->nodes[plan->order[i]].first_slot; ok && at != 0; at = plan->slots[at].next) {
+            const uint32_t index = plan->slots[at].is_changed ? plan->slots[at].target : plan->slots[at].occupant;
+            jn_node *node = &plan->nodes[index];
+
+            if (index != 0 && node->survives && jn_type(node->id) == S_IFDIR) { /* a directory has one name */
+                blame(plan, index, "was moved by something other than the job");
+                plan->slots[at].target = 0;
+                plan->slots[at].is_changed = true;
+            } else if (index != 0 && !node->survives && (node->state.mode != 0 || can_recreate(plan, node))) {
+                node->survives = true;
+                ok = enqueue(plan, index);
+            }
+        }
+    }
+    return ok;
+}
+
+/* Whether the snapshot has the node, and the undo has work to do on it. Scratch directories on a
+ * host's own disk are often removed when a job ends, and new files in them may go with them. */
+static bool is_needed(const jn_plan *plan, const jn_node *node)
+{
+    if (node->is_target ||
+        (node->is_fixed && node->has_changed_slot && (jn_volume_flags(plan, node) & JN_PRIVATE) == 0)) {
+        return true;
+    }
+    for (uint32_t at = node->first_item; at != 0 && node->is_fixed; at = plan->items[at].next) {
+        if (plan->items[at].entry.kind == JN_FILE && (plan->items[at].entry.flags & JN_LINKED) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Whether the file was empty when the job first saw it, or has a name that the undo leaves. */
+static bool may_discard(const jn_plan *plan, const jn_node *node)
+{
+    bool is_born = node->has_size ? node->size == 0 : node->state.size == 0;
+
+    for (uint32_t at = node->first_item; at != 0; at = plan->items[at].next) {
+        is_born |= plan->items[at].entry.kind == JN_CHANGE && (plan->items[at].entry.flags & JN_BORN) != 0;
+    }
+    return is_born || node->state.links > node->names;
+}
+
+/* Why a node of the snapshot cannot be brought back, as far as its names and its size tell. */
+static const char *find_loss(const jn_plan *plan, const jn_node *node, bool is_whole)
+{
+    const bool is_found = node->state.mode != 0;
+
+    if (node->is_ambiguous) {
+        return "was removed, and the clocks of the hosts differ too much to tell its changes from a new file's";
+    }
+    if (!node->survives && is_needed(plan, node)) {
+        return is_found        ? "was put there or moved by something other than the job"
+               : node->is_kept ? LINK_CHANGED
+                               : "was removed, moved or replaced by something other than the job";
+    }
+    if (node->survives && (node->is_split || (!is_found && node->is_modified && !node->is_freed))) {
+        return "was changed and removed by the job, and has another hard link that the journal cannot find";
+    }
+    return node->survives && !is_whole ? "was shortened or removed by something other than the job" : NULL;
+}
+
+/* A link of the journal may have outlived the directory of its file. */
+static bool leave_to_copy(jn_plan *plan, uint32_t index)
+{
+    jn_node *node = &plan->nodes[index];
+    const bool is_gone = node->state.mode == 0 || (node->place == 0 && !node->survives);
+
+    node->is_replaced = is_gone && has_copy(plan, known_path(plan, index));
+    if (node->is_replaced) {
+        node->survives = node->has_size = node->has_mode = node->has_changed_slot = node->is_guarded = false;
+    }
+    return node->is_replaced;
+}
+
+static bool check_node(jn_plan *plan, uint32_t index)
+{
+    jn_node *node = &plan->nodes[index];
+    const bool is_found = node->state.mode != 0;
+    const bool is_regular = jn_type(node->id) == S_IFREG;
+    const char *why = NULL;
+    bool is_whole = true;
+
+    node->lost_until = plan->lost_until > node->lost_until ? plan->lost_until : node->lost_until;
+    if (is_regular && (is_found || node->survives) && !jn_find_pieces(plan, node, &is_whole)) {
+        return false;
+    }
+    const char *loss = find_loss(plan, node, is_whole);
+
+    if (loss != NULL && leave_to_copy(plan, index)) {
+        return true;
+    }
+    if (loss == NULL && is_found && is_regular && (node->survives || node->place != 0) &&
+        !jn_verify(plan, index, &why)) {
+        return false;
+    }
+    if (why == NULL && is_found && !node->survives && node->place != 0 && node->state.mtime > node->lost_until &&
+        ((node->first_item == 0 && !node->may_be_new) || (is_regular && !may_discard(plan, node)))) {
+        why = "was created or replaced by something other than the job";
+    }
+    if (node->is_adopted && is_regular && (loss != NULL || why != NULL || node->is_assumed)) {
+        node->has_size = node->has_mode = node->is_guarded = false; /* it is the user's file */
+        loss = "was replaced by a file with other contents or another time";
+    } else if (why != NULL && node->survives && node->is_kept && node->place == 0) {
+        loss = LINK_CHANGED;
+    } else if (why == NULL && node->is_adopted && is_regular) {
+        why = "was replaced by a copy";
+    }
+    if (loss != NULL) {
+        give_up(plan, index, loss);
+    } else if (why != NULL) {
+        blame(plan, index, why);
+    } else if (node->is_assumed) {
+        report(plan, &plan->assumed, index, "is not as the journal last saw it", jn_node_path(plan, index));
+    }
+    return true;
+}
+
+typedef struct listing {
+    jn_plan *plan;
+    uint32_t directory;
+} listing;
+
+static bool check_name(void *argument, const char *name)
+{
+    const listing *list = argument;
+    jn_plan *plan = list->plan;
+    const uint32_t slot = jn_slot_of(plan, list->directory, name, false);
+
+    if (slot != 0 && plan->slots[slot].is_changed) {
+        return true;
+    }
+    char *directory = jn_node_path(plan, list->directory);
+
+    plan->nodes[list->directory].is_foreign = true;
+    report(plan, &plan->fault, list->directory, "is not the job's, and lies in a directory that the job has created",
+           directory == NULL ? NULL : jn_join(directory, name));
+    free(directory);
+    return false;
+}
+
+/* A directory that the undo removes must hold only what the undo takes out of it. */
+static bool check_directory(jn_plan *plan, uint32_t index)
+{
+    const jn_node *node = &plan->nodes[index];
+
+    if (!S_ISDIR(node->state.mode) || node->survives || node->names == 0) {
+        return true;
+    }
+    char *path = jn_node_path(plan, index);
+    const int failure =
+        path == NULL ? ENOMEM : plan->files->list(plan->files->context, path, check_name, &(listing){plan, index});
+
+    if (failure != 0) {
+        return jn_fail(plan, failure, "list", path);
+    }
+    free(path);
+    return true;
+}
+
+bool jn_plan_check(jn_plan *plan)
+{
+    plan->buffer = malloc(plan->sample);
+    plan->payload = malloc(JN_PAYLOAD_BYTES);
+    bool ok = (plan->buffer != NULL && plan->payload != NULL) || jn_fail(plan, ENOMEM, "plan the undo", NULL);
+
+    for (size_t i = 0; i < plan->source_count; i++) {
+        const jn_source *source = &plan->sources[i];
+
+        if (source->is_undo && source->is_distant && jn_deadline(source) > plan->lost_until) {
+            plan->lost_until = jn_deadline(source);
+        }
+    }
+    ok = ok && jn_build_history(plan) && locate(plan) && find_survivors(plan);
+    for (uint32_t i = 1; ok && i <= plan->node_count; i++) {
+        const jn_node *node = &plan->nodes[i];
+        const jn_reach reach = reach_of(plan, node);
+
+        ok = reach == JN_ELSEWHERE || (check_node(plan, i) && check_directory(plan, i));
+        if (ok && reach == JN_NOWHERE && !node->is_foreign && !node->is_replaced && !node->is_fixed &&
+            !node->is_freed && node->hint != 0) {
+            report(plan, &plan->skipped, i, "stays", jn_node_path(plan, i));
+        }
+    }
+    return ok && (plan->fault.count == 0 || plan->force);
+}

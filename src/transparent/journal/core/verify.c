@@ -1,0 +1,234 @@
+/* Tells whether something other than the job has changed a regular file. It compares the file's
+ * size, the digests of what the job has written, the digest of the rest, and the modification
+ * time. */
+#include "foundation/base/array.h"
+#include "transparent/journal/core/review.h"
+
+#include <errno.h>
+
+#define NS_PER_BYTE 1000 /* the slowest write */
+
+#define RESIZED  "has another size than the job left, so something else has changed it"
+#define MODIFIED "was modified by something other than the job"
+
+static int64_t later(int64_t a, int64_t b)
+{
+    return a > b ? a : b;
+}
+
+static void add_writer(review *r, const jn_entry *entry, const jn_source *source)
+{
+    const uint64_t duration = has(entry, JN_WRITE) ? jn_min(entry->length, INT32_MAX) * NS_PER_BYTE : 0;
+
+    r->deadline = later(r->deadline, jn_deadline(source) + (int64_t)duration);
+    r->lost_until = later(r->lost_until, source->is_distant ? r->deadline : 0);
+    r->open_until = later(r->open_until, source->is_distant && !source->is_ended ? r->deadline : 0);
+    if (source->is_undo) {
+        r->undo = entry;
+        return;
+    }
+    r->is_shared |= r->has_rank && r->rank != source->rank;
+    r->has_rank = true;
+    r->rank = source->rank;
+    r->flags |= entry->flags;
+}
+
+/* A rank's guard may have been taken while another rank was writing again, so only the writer's
+ * count. */
+static bool collect(review *r)
+{
+    const jn_plan *plan = r->plan;
+
+    for (uint32_t at = r->node->first_item; at != 0; at = plan->items[at].next) {
+        const jn_entry *entry = &plan->items[at].entry;
+
+        if (entry->kind == JN_CHANGE || (entry->kind == JN_NAME && has(entry, JN_FREES)) ||
+            (entry->kind == JN_FILE && !has(entry, JN_GUARD))) {
+            add_writer(r, entry, &plan->sources[plan->items[at].source]);
+        }
+    }
+    for (uint32_t at = r->node->first_item; at != 0; at = plan->items[at].next) {
+        const jn_entry *entry = &plan->items[at].entry;
+        const bool is_own =
+            has(entry, JN_LINKED)
+                ? !r->has_rank && r->undo == NULL && r->node->survives
+                : !r->has_rank || (!r->is_shared && plan->sources[plan->items[at].source].rank == r->rank);
+
+        if (entry->kind == JN_CHANGE || (entry->kind == JN_NAME && has(entry, JN_FREES)) ||
+            (entry->kind == JN_FILE && (is_own || !has(entry, JN_GUARD) || has(entry, JN_STILL)))) {
+            if (!CAIRN_RESERVE(r->items, r->capacity, r->count + 1)) {
+                return jn_fail(r->plan, ENOMEM, "plan the undo", NULL);
+            }
+            r->items[r->count++] = at;
+        }
+    }
+    return true;
+}
+
+static void compare_size(review *r, const jn_entry *last, uint64_t size)
+{
+    if (last->kind == JN_FILE ? size != last->size : !jn_size_follows(last, size)) {
+        r->why = RESIZED;
+    }
+}
+
+static bool has_exact_time(const review *r, const jn_entry *last)
+{
+    return is_settled(last) && !r->is_remote && ((r->flags & JN_MAPPED) == 0 || has(last, JN_UNMAPPED));
+}
+
+static void compare_final_time(review *r, const jn_entry *last)
+{
+    const int64_t mtime = r->node->state.mtime;
+
+    if (has_exact_time(r, last)) {
+        r->is_touched |= mtime != last->mtime;
+    } else if ((r->flags & JN_MAPPED) == 0 && mtime > JN_SLACK) {
+        r->is_touched |=
+            is_settled(last) ? mtime - JN_SLACK > last->mtime : mtime > r->deadline && !has(last, JN_UNTIMED);
+    }
+}
+
+/* The changes of one writer form a chain, in which each finds what the one before has left. */
+static bool review_chain(review *r)
+{
+    const uint64_t size = r->node->state.size;
+    const jn_entry *last = NULL;
+    size_t first = 0; /* entries before it are about an earlier node with this id */
+    bool was_freed = false;
+
+    for (size_t i = 0; i < r->count; i++) {
+        const jn_entry *entry = entry_at(r, i);
+
+        if (entry->kind == JN_NAME) {
+            was_freed = true;
+            continue;
+        }
+        if (was_freed || has(entry, JN_BORN)) {
+            first = i;
+        } else if (entry->kind == JN_FILE && last != NULL) {
+            compare_size(r, last, entry->size);
+            r->is_touched |= has_exact_time(r, last) && entry->mtime != last->mtime;
+        }
+        r->why = has(entry, JN_RESIZED_BY_OTHER) ? RESIZED : r->why;
+        r->is_touched |= has(entry, JN_TOUCHED_BY_OTHER) && (r->flags & JN_MAPPED) == 0;
+        was_freed = false;
+        last = entry;
+    }
+    if (last == NULL) {
+        return true;
+    }
+    compare_size(r, last, size);
+    compare_final_time(r, last);
+    return (r->flags & JN_MAPPED) != 0 || jn_review_newest(r, first);
+}
+
+/* Whether the size is within what all calls together can have made of it. */
+static void review_bounds(review *r, uint64_t unfinished_appends)
+{
+    const bool is_positional = (r->flags & (JN_APPEND | JN_MIXED | JN_FREES)) == 0;
+    uint64_t most = r->node->size;
+
+    for (size_t i = 0; i < r->count; i++) {
+        const jn_entry *entry = entry_at(r, i);
+
+        most = jn_max(most, has(entry, JN_WRITE) ? entry->offset + entry->length : 0);
+        most = jn_max(most, has(entry, JN_MIXED) ? 0 : entry->replaced.to);
+        most = jn_max(most, has(entry, JN_RESIZE) ? entry->offset : 0);
+        most = jn_max(most, has(entry, JN_ANY_SIZE) && !is_settled(entry) ? JN_END : 0);
+        most = jn_max(most, is_positional && (r->flags & JN_ANY_SIZE) == 0 && !has(entry, JN_BORN | JN_CREATES)
+                                ? 0
+                                : entry->size);
+    }
+    r->is_too_long = r->node->state.size > most + unfinished_appends;
+}
+
+/* Several ranks or threads have changed the file, in an order that is known only in part. When all
+ * their calls have returned, the last of them has seen the file as it must be now. */
+static bool review_writers(review *r, bool is_chain)
+{
+    const jn_state *state = &r->node->state;
+    jn_table seen = {0};
+    uint64_t appends = 0;
+    uint64_t era = 0; /* of the last change; calls of earlier launches have returned */
+    bool all_settled = !r->node->may_be_new;
+    bool has_size = false;
+    bool has_time = false;
+    bool ok = true;
+
+    for (size_t i = r->count; ok && i-- > 0;) {
+        const jn_entry *entry = entry_at(r, i);
+        const jn_item *item = &r->plan->items[r->items[i]];
+        const jn_source *source = &r->plan->sources[item->source];
+
+        era = era == 0 && entry->kind == JN_CHANGE ? item->era : era;
+        if (entry->kind == JN_CHANGE && item->era == era && jn_table_get(&seen, source->rank, 0) == 0) {
+            ok = jn_table_set(&seen, source->rank, 0, 1) || jn_fail(r->plan, ENOMEM, "plan the undo", NULL);
+            all_settled = all_settled && is_settled(entry);
+            appends = jn_min(appends + (has(entry, JN_APPEND) && !is_settled(entry) ? entry->length : 0), JN_END);
+        }
+        has_size |= entry->kind != JN_NAME && is_settled(entry) && entry->size == state->size;
+        has_time |= entry->kind != JN_NAME && is_settled(entry) && entry->mtime == state->mtime;
+    }
+    free(seen.cells);
+    review_bounds(r, appends);
+    if (is_chain) {
+        return ok;
+    }
+    r->why = r->is_too_long || (all_settled && !r->is_remote && !has_size) ? RESIZED : NULL;
+    if ((r->flags & JN_MAPPED) == 0) {
+        r->is_touched =
+            all_settled && !r->is_remote ? !has_time : state->mtime > r->deadline && !(r->flags & JN_UNTIMED);
+    }
+    const bool is_ordered = (r->flags & (JN_APPEND | JN_MIXED | JN_FREES | JN_RESIZE | JN_MAPPED)) == 0 &&
+                            !r->node->is_contended && !r->node->may_be_new;
+
+    return ok && (!is_ordered || jn_review_disjoint(r));
+}
+
+static void review_undo(review *r)
+{
+    const jn_entry *step = r->undo;
+    const uint64_t size = r->node->state.size;
+
+    if (is_settled(step) ? size != step->size
+                         : size != step->size && size != step->offset && (size < step->size || size > step->offset)) {
+        r->why = RESIZED;
+    }
+    compare_final_time(r, step);
+}
+
+bool jn_verify(jn_plan *plan, uint32_t index, const char **why)
+{
+    const jn_node *node = &plan->nodes[index];
+    review r = {.plan = plan,
+                .node = node,
+                .path = jn_node_path(plan, index),
+                .is_remote = (jn_volume_flags(plan, node) & JN_REMOTE) != 0,
+                .open_until = node->lost_until};
+    bool ok = r.path != NULL ? collect(&r) : jn_fail(plan, ENOMEM, "plan the undo", NULL);
+    bool is_all = false;
+
+    if (ok && r.undo != NULL) {
+        review_undo(&r);
+    } else if (ok && r.count > 0) {
+        const bool is_chain =
+            !r.has_rank || (!r.is_shared && (r.flags & JN_OVERLAPPED) == 0 && !node->is_contended && !node->may_be_new);
+
+        ok = review_writers(&r, is_chain) && (!is_chain || review_chain(&r));
+        is_all = is_chain && !node->survives && r.verified == node->state.size;
+    }
+    ok = ok && jn_review_rest(&r, why, &is_all);
+
+    /* A new time alone is no change if every byte is as the job left it. */
+    const char *found = r.why != NULL ? r.why : r.is_touched && !is_all ? MODIFIED : NULL;
+    const bool is_fresh = (node->may_be_new || node->is_freed) && node->state.size == 0;
+    const bool is_lost = node->state.mtime <= r.open_until ||
+                         (node->state.mtime <= r.lost_until && (!r.is_too_long || (r.flags & JN_MIXED) != 0));
+
+    plan->nodes[index].is_assumed = found != NULL && !is_fresh && is_lost;
+    *why = *why != NULL || is_fresh || is_lost ? *why : found;
+    free(r.items);
+    free(r.path);
+    return ok;
+}

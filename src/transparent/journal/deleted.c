@@ -1,0 +1,177 @@
+/* Open or mapped files whose names were removed. An image has a private copy of each, which is
+ * wrong if another hard link or another host still reaches the file. */
+#include "foundation/base/array.h"
+#include "foundation/base/fail.h"
+#include "foundation/os/links.h"
+#include "foundation/os/path.h"
+#include "transparent/journal/state.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <unistd.h>
+
+void jn_count_names(cairn_journal *journal, const jn_state *state, bool gains)
+{
+    const uint32_t known = jn_table_get(&journal->names_left, state->inode, 0);
+
+    if (!S_ISREG(state->mode)) {
+        return;
+    }
+    if (gains && (known > 0 || state->links == 0)) {
+        (void)jn_table_set(&journal->names_left, state->inode, 0, known + 1);
+    } else if (!gains && (known > 0 || state->links > 1)) {
+        const uint64_t names = known > 0 ? jn_min(known, state->links) : state->links;
+
+        (void)jn_table_set(&journal->names_left, state->inode, 0, (uint32_t)jn_max(names, 1) - 1);
+    }
+}
+
+/* The hard links by which the journals of all ranks keep a file. */
+static uint32_t count_kept(const cairn_journal *journal, const jn_state *state)
+{
+    char directory[CAIRN_PATH_BYTES];
+    char path[CAIRN_PATH_BYTES];
+    jn_listing listing = {0};
+    uint32_t count = 0;
+
+    if (state->device == journal->disk.shared_device) {
+        (void)jn_list(journal->directory, &listing, NULL);
+    }
+    for (size_t i = 0; i < listing.count; i++) {
+        count +=
+            jn_is(listing.names[i], "kept") &&
+            cairn_path_format(path, NULL, "%s/%016" PRIx64, jn_path(directory, journal->directory, listing.names[i]),
+                              state->inode) == CAIRN_OK &&
+            access(path, F_OK) == 0;
+    }
+    free(listing.names);
+    return count;
+}
+
+static cairn_status refuse_link(const char *shown, cairn_error *error)
+{
+    return cairn_fail(error, CAIRN_E_STATE,
+                      "the program uses %s, which still has a hard link in another directory; let it open the file by "
+                      "that name, or make that link a copy",
+                      shown);
+}
+
+static cairn_status add(cairn_journal *journal, const char *shown, uint64_t inode, bool writes, cairn_error *error)
+{
+    if (journal->options.ranks == 1) {
+        return CAIRN_OK;
+    }
+    for (size_t i = 0; i < journal->deleted_count; i++) {
+        if (journal->deleted[i].inode == inode && strcmp(journal->deleted[i].shown, shown) == 0) {
+            journal->deleted[i].writes |= writes;
+            return CAIRN_OK;
+        }
+    }
+    char *copy = jn_copy(shown);
+
+    if (copy == NULL || !CAIRN_RESERVE(journal->deleted, journal->deleted_capacity, journal->deleted_count + 1)) {
+        free(copy);
+        return cairn_fail(error, CAIRN_E_NOMEM, "no memory for the journal");
+    }
+    journal->deleted[journal->deleted_count++] = (jn_deleted){copy, inode, writes};
+    return CAIRN_OK;
+}
+
+cairn_status jn_add_deleted_mapping(cairn_journal *journal, const char *shown, uint64_t inode, bool writes,
+                                    cairn_error *error)
+{
+    if (journal->options.watches_itself) {
+        return CAIRN_OK;
+    }
+    return writes && jn_table_get(&journal->names_left, inode, 0) > 0 ? refuse_link(shown, error)
+                                                                      : add(journal, shown, inode, writes, error);
+}
+
+cairn_status jn_inspect_deleted(cairn_journal *journal, const char *link, bool writes, cairn_error *error)
+{
+    char shown[CAIRN_PATH_BYTES];
+    char path[CAIRN_PATH_BYTES];
+    const ssize_t length = readlink(link, shown, sizeof shown - 1);
+    jn_state state;
+    jn_state later;
+
+    shown[length > 0 ? length : 0] = '\0';
+    if (journal->options.watches_itself || !cairn_link_is_removed(shown) || cairn_link_is_memory(shown) ||
+        jn_look_through(link, false, &state) != 0 || !S_ISREG(state.mode)) {
+        return CAIRN_OK;
+    }
+    if (state.links == 0) {
+        return add(journal, shown, state.inode, writes, error);
+    }
+    if (cairn_link_find(shown, state.inode, path)) { /* the image has it by that name */
+        return !writes || jn_add_named(&journal->open_files, path, &state, false)
+                   ? CAIRN_OK
+                   : cairn_fail(error, CAIRN_E_NOMEM, "no memory for the journal");
+    }
+    /* Rank 0 may be pruning, so the links are read after those of the journal. A file that nobody
+     * writes to is as good as its copy. */
+    const uint32_t own = count_kept(journal, &state) + cairn_link_is_nfs_remnant(shown);
+
+    if ((writes || jn_knows(&journal->recorder, &state) != NULL) && jn_look_through(link, false, &later) == 0 &&
+        later.links > own) {
+        return refuse_link(shown, error);
+    }
+    return add(journal, shown, state.inode, writes, error);
+}
+
+/* The first host to be cut makes a symbolic link that is named after the file, and has "r" or "w"
+ * and the host's name as its target. The image refuses what the ranks of one host share. */
+static cairn_status claim(const cairn_journal *journal, const jn_deleted *file, uint64_t attempt, cairn_error *error)
+{
+    const jn_files *files = &journal->disk.files;
+    const char *host = journal->writer->header.host;
+    char directory[CAIRN_PATH_BYTES];
+    char path[CAIRN_PATH_BYTES];
+    char text[sizeof journal->writer->header.host + 2];
+    uint32_t flags = 0;
+
+    if (files->classify(files->context, cairn_path_parent(directory, file->shown), &flags) == 0 &&
+        (flags & JN_PRIVATE) != 0) {
+        return CAIRN_OK;
+    }
+    const uint64_t place = files->digest(directory, strlen(directory));
+
+    (void)jn_path(directory, journal->directory, (jn_name){"deleted", journal->writer->name.generation, attempt, 0});
+    (void)cairn_path_format(path, NULL, "%s/%016" PRIx64 "-%" PRIu64, directory, place, file->inode);
+    (void)snprintf(text, sizeof text, "%c%s", file->writes ? 'w' : 'r', host);
+    if ((mkdir(directory, 0700) == 0 || errno == EEXIST) && symlink(text, path) == 0) {
+        return CAIRN_OK;
+    }
+    const ssize_t length = errno == EEXIST ? readlink(path, text, sizeof text - 1) : -1;
+
+    if (length <= 0) {
+        return cairn_fail(error, CAIRN_E_STATE, "%s cannot be written: %s", directory, strerror(errno));
+    }
+    text[length] = '\0';
+    if (strcmp(text + 1, host) != 0 && (file->writes || text[0] == 'w')) {
+        return cairn_fail(error, CAIRN_E_STATE,
+                          "the program shares the file %s with a rank on host %s; let it remove that file only after "
+                          "it has closed it",
+                          file->shown, text + 1);
+    }
+    return CAIRN_OK;
+}
+
+cairn_status jn_check_deleted(const cairn_journal *journal, uint64_t attempt, cairn_error *error)
+{
+    cairn_status status = CAIRN_OK;
+
+    for (size_t i = 0; status == CAIRN_OK && i < journal->deleted_count; i++) {
+        status = claim(journal, &journal->deleted[i], attempt, error);
+    }
+    return status;
+}
+
+void jn_forget_deleted(cairn_journal *journal)
+{
+    for (size_t i = 0; i < journal->deleted_count; i++) {
+        free(journal->deleted[i].shown);
+    }
+    journal->deleted_count = 0;
+}

@@ -1,0 +1,94 @@
+#include "transparent/journal/intercept/actions.h"
+
+#include "foundation/os/rank/restart.h"
+#include "transparent/journal/intercept/caller.h"
+
+#include <signal.h>
+
+#define SIGNALS 64
+
+typedef void handler(int signal, siginfo_t *info, void *context);
+
+static _Atomic uint64_t handlers[SIGNALS + 1];
+
+/* A thread raises the others itself, between its calls. The last two are the C library's. */
+static bool is_asynchronous(int signal)
+{
+    return signal > 0 && signal <= SIGNALS && signal != SIGSEGV && signal != SIGBUS && signal != SIGFPE &&
+           signal != SIGILL && signal != SIGTRAP && signal != SIGSYS && signal != SIGABRT && signal != __SIGRTMIN &&
+           signal != __SIGRTMIN + 1;
+}
+
+bool jn_action_interrupts(int signal, const jn_action *action)
+{
+    return is_asynchronous(signal) && action->handler > (uint64_t)SIG_IGN && (action->flags & SA_RESTART) == 0;
+}
+
+/* The kernel passes the context also without SA_SIGINFO, and puts it behind the return address. A
+ * child process can read this action, and may call it as a function. */
+static void enter(int signal, siginfo_t *info, void *context)
+{
+    if (context == (void **)__builtin_frame_address(0) + 2) {
+        cairn_cancel_restart(context);
+    }
+    ((handler *)handlers[signal])(signal, info, context);
+}
+
+static bool exchange(int signal, const jn_action *action, jn_action *old)
+{
+    return syscall(SYS_rt_sigaction, signal, action, old, sizeof action->mask) == 0;
+}
+
+static void set(int signal, jn_action action)
+{
+    if (jn_action_interrupts(signal, &action)) {
+        if (action.handler != (uint64_t)enter) {
+            handlers[signal] = action.handler;
+        }
+        action.handler = (uint64_t)enter;
+        action.flags |= SA_RESTART;
+    }
+    (void)exchange(signal, &action, NULL);
+}
+
+void jn_actions_adopt(void)
+{
+    for (int signal = 1; signal <= SIGNALS; signal++) {
+        jn_action action;
+
+        if (exchange(signal, NULL, &action) && jn_action_interrupts(signal, &action)) {
+            set(signal, action);
+        }
+    }
+}
+
+bool jn_actions_answer(const jn_channel *channel, const jn_call *call)
+{
+    const int signal = (int)call->arguments[0];
+    const uint64_t address = call->arguments[1];
+    jn_action *old = (jn_action *)call->arguments[2];
+    jn_action action;
+    jn_action before;
+
+    if (channel->listener < 0 || call->number != SYS_rt_sigaction || !is_asynchronous(signal) || signal == SIGKILL ||
+        signal == SIGSTOP || call->arguments[3] != sizeof action.mask ||
+        syscall(SYS_tgkill, getpid(), call->thread, 0) != 0 ||
+        (address != 0 && jn_read_memory(call->thread, address, &action, sizeof action) != 0) ||
+        !exchange(signal, NULL, &before) || !exchange(signal, NULL, old)) {
+        return false;
+    }
+    if (before.handler == (uint64_t)enter) {
+        before.handler = handlers[signal];
+        before.flags &= ~(uint64_t)SA_RESTART;
+    }
+    if (old != NULL) {
+        *old = before;
+    }
+    if (address != 0) {
+        set(signal, action);
+    }
+    if (!jn_channel_complete(channel, call)) { /* a signal has come, and the thread will call again */
+        set(signal, before);
+    }
+    return true;
+}

@@ -1,0 +1,158 @@
+#include "transparent/journal/intercept/caller.h"
+
+#include "foundation/base/parse.h"
+#include "foundation/os/file.h"
+#include "foundation/os/proc.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/uio.h>
+#include <unistd.h>
+
+#define PAGE 4096
+
+void jn_caller_forget(jn_caller_cache *cache)
+{
+    cairn_close(&cache->counters);
+    cairn_close(&cache->position);
+    *cache = JN_CALLER_CACHE;
+}
+
+/* Reads a file of /proc from its start. It is opened if `is_open` is false, or if it is stale. */
+static bool read_again(int *fd, bool is_open, const char *path, char *text, size_t capacity)
+{
+    ssize_t got = is_open ? pread(*fd, text, capacity - 1, 0) : -1;
+
+    if (got <= 0) {
+        cairn_close(fd);
+        *fd = open(path, O_RDONLY | O_CLOEXEC);
+        got = *fd < 0 ? -1 : pread(*fd, text, capacity - 1, 0);
+    }
+    text[got > 0 ? got : 0] = '\0';
+    return got > 0;
+}
+
+static const char *field(const char *text, const char *name)
+{
+    const char *at = text == NULL ? NULL : strstr(text, name);
+
+    return cairn_take_text(&at, name) && cairn_take_spaces(&at) ? at : NULL;
+}
+
+bool jn_read_counters(jn_caller_cache *cache, pid_t thread, jn_counters *counters)
+{
+    char path[JN_LINK_BYTES];
+    char text[256];
+
+    (void)snprintf(path, sizeof path, JN_PROC "/%d/task/%d/io", thread, thread);
+    const bool is_read = read_again(&cache->counters, cache->counted == thread, path, text, sizeof text);
+    const char *bytes = field(text, "wchar:");
+    const char *calls = field(text, "syscw:");
+
+    cache->counted = thread;
+    return is_read && cairn_take_u64(&bytes, &counters->bytes) && cairn_take_u64(&calls, &counters->calls);
+}
+
+int jn_read_position(jn_caller_cache *cache, pid_t thread, int fd, uint64_t *position, uint64_t *flags)
+{
+    char path[JN_LINK_BYTES];
+    char text[128];
+    const bool is_open = cache->positioned == thread && cache->fd == fd;
+
+    (void)snprintf(path, sizeof path, JN_PROC "/%d/fdinfo/%d", thread, fd);
+    cache->positioned = thread;
+    cache->fd = fd;
+    if (!read_again(&cache->position, is_open, path, text, sizeof text)) {
+        return errno;
+    }
+    const char *offset = field(text, "pos:");
+    const char *octal = field(text, "flags:");
+
+    for (*flags = 0; octal != NULL && *octal >= '0' && *octal <= '7'; octal++) {
+        *flags = (*flags * 8) + (uint64_t)(*octal - '0');
+    }
+    return octal != NULL && cairn_take_u64(&offset, position) ? 0 : EIO;
+}
+
+bool jn_has_left(pid_t thread, int number)
+{
+    char path[JN_LINK_BYTES];
+    char text[32];
+    const char *at = text;
+    int64_t present;
+
+    (void)snprintf(path, sizeof path, JN_PROC "/%d/syscall", thread);
+    if (cairn_file_read_start(path, text, sizeof text) < 0) {
+        return cairn_proc_has_ended(thread);
+    }
+    return cairn_take_i64(&at, &present) && present != number; /* it says "running" if it cannot tell */
+}
+
+pid_t jn_process_of(pid_t thread)
+{
+    char *status = cairn_proc_read(thread, "status", NULL);
+    const pid_t process = (pid_t)cairn_leading_u64(field(status, "\nTgid:"), (uint64_t)thread);
+
+    free(status);
+    return process;
+}
+
+int jn_read_memory(pid_t thread, uint64_t address, void *data, size_t bytes)
+{
+    const ssize_t got =
+        process_vm_readv(thread, &(struct iovec){data, bytes}, 1, &(struct iovec){(void *)address, bytes}, 1, 0);
+
+    if (got < 0 && (errno == ENOSYS || errno == EPERM)) { /* some containers forbid only this call */
+        char path[JN_LINK_BYTES];
+
+        (void)snprintf(path, sizeof path, JN_PROC "/%d/mem", thread);
+        int fd = open(path, O_RDONLY | O_CLOEXEC);
+        const int failure = fd < 0 ? EPERM : cairn_pread_all(fd, data, bytes, address) == (ssize_t)bytes ? 0 : EFAULT;
+
+        cairn_close(&fd);
+        return failure;
+    }
+    return got < 0 ? errno : (size_t)got == bytes ? 0 : EFAULT;
+}
+
+int jn_read_string(pid_t thread, uint64_t address, char text[static CAIRN_PATH_BYTES])
+{
+    for (size_t done = 0; done < CAIRN_PATH_BYTES;) {
+        const size_t bytes = jn_min(PAGE - ((address + done) % PAGE), CAIRN_PATH_BYTES - done);
+        const int failure = jn_read_memory(thread, address + done, text + done, bytes);
+
+        if (failure != 0 || memchr(text + done, '\0', bytes) != NULL) {
+            return failure;
+        }
+        done += bytes;
+    }
+    return EFAULT; /* too long, for the kernel too */
+}
+
+const char *jn_link_of(char link[static JN_LINK_BYTES], pid_t thread, int fd)
+{
+    (void)snprintf(link, JN_LINK_BYTES, fd == AT_FDCWD ? JN_PROC "/%d/cwd" : JN_PROC "/%d/fd/%d", thread, fd);
+    return link;
+}
+
+void jn_each_process(pid_t process, void (*each)(void *context, pid_t process), void *context)
+{
+    cairn_dir threads = cairn_proc_threads(process);
+
+    each(context, process);
+    for (pid_t thread; (thread = cairn_proc_next(&threads)) > 0;) {
+        char file[JN_LINK_BYTES];
+        uint32_t child;
+
+        (void)snprintf(file, sizeof file, "task/%d/children", thread);
+        char *children = cairn_proc_read(process, file, NULL);
+        for (const char *at = children; at != NULL && cairn_take_spaces(&at) && cairn_take_u32(&at, &child);) {
+            jn_each_process((pid_t)child, each, context);
+        }
+        free(children);
+    }
+    cairn_dir_close(&threads);
+}

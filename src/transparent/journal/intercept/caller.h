@@ -1,0 +1,61 @@
+/* What the journal learns about a calling thread from /proc and from its memory. Functions that
+ * return an int return 0 or an errno. */
+#ifndef CAIRN_JOURNAL_INTERCEPT_CALLER_H
+#define CAIRN_JOURNAL_INTERCEPT_CALLER_H
+
+#include "foundation/base/limits.h"
+#include "transparent/journal/store/disk.h"
+
+#include <sys/types.h>
+
+#define JN_LINK_BYTES 64
+
+/* Files of /proc that stay open, as a program mostly writes to one descriptor from one thread. */
+typedef struct jn_caller_cache {
+    pid_t counted, positioned; /* the threads of the two files */
+    int fd;                    /* whose position is read */
+    int counters, position;
+} jn_caller_cache;
+
+#define JN_CALLER_CACHE ((jn_caller_cache){.counters = -1, .position = -1})
+void jn_caller_forget(jn_caller_cache *cache);
+
+/* The writes that a thread has completed, and the bytes that they have written. */
+typedef struct jn_counters {
+    uint64_t calls, bytes;
+} jn_counters;
+
+/* False if the kernel does not count, or the thread is gone. */
+bool jn_read_counters(jn_caller_cache *cache, pid_t thread, jn_counters *counters);
+int jn_read_position(jn_caller_cache *cache, pid_t thread, int fd, uint64_t *position, uint64_t *flags);
+/* Whether the thread is known to have left the call with this number. */
+bool jn_has_left(pid_t thread, int number);
+pid_t jn_process_of(pid_t thread);
+
+int jn_read_memory(pid_t thread, uint64_t address, void *data, size_t bytes);
+int jn_read_string(pid_t thread, uint64_t address, char text[static CAIRN_PATH_BYTES]);
+
+/* Writes the link in /proc of a descriptor, or of the working directory for AT_FDCWD. Returns
+ * it. */
+const char *jn_link_of(char link[static JN_LINK_BYTES], pid_t thread, int fd);
+
+/* Where a path of the caller leads. */
+typedef struct jn_place {
+    char *path;               /* absolute, without links before its end; NULL if the node has lost its name */
+    jn_state state;           /* of what is there */
+    int fd;                   /* if `link` is not empty */
+    char link[JN_LINK_BYTES]; /* to the node, if the path has led through a descriptor */
+} jn_place;
+
+/* Resolves a path as the kernel will for the caller. EPERM: the caller cannot be examined. EXDEV:
+ * it sees other files under the path than this process. Other errors of a path fail its call
+ * too. */
+int jn_resolve(const jn_files *files, pid_t thread, int directory, const char *text, bool follows, jn_place *place);
+/* The same for the node of a descriptor. ENAMETOOLONG leaves place->state valid. */
+int jn_resolve_link(const jn_files *files, const char *link, jn_place *place);
+void jn_place_free(jn_place *place);
+
+/* Calls `each` for a process and all its descendants. */
+void jn_each_process(pid_t process, void (*each)(void *context, pid_t process), void *context);
+
+#endif

@@ -1,0 +1,250 @@
+#include "transparent/journal/intercept/channel.h"
+
+#include "foundation/base/fail.h"
+#include "foundation/os/child.h"
+#include "foundation/os/file.h"
+#include "foundation/os/path.h"
+#include "transparent/journal/intercept/actions.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/prctl.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+/* The listener's interface, which the oldest headers lack. */
+typedef struct response {
+    uint64_t id;
+    int64_t value;
+    int32_t error;
+    uint32_t flags;
+} response;
+
+#define NOTIF_RECV      _IOWR('!', 0, jn_call)
+#define NOTIF_SEND      _IOWR('!', 1, response)
+#define NOTIF_ID_VALID  _IOR('!', 2, uint64_t) /* the number of Linux 5.0, which later ones accept */
+#define NOTIF_SET_FLAGS _IOW('!', 4, uint64_t)
+#define CONTINUE        1
+#define SYNC_WAKE_UP    1 /* the two threads hand the processor to each other */
+
+/* The messages of the attaching process. The reply is a negative errno, or else 0; or to the
+ * second, the tracer's pid. */
+typedef enum step { HAS_LISTENER, NEEDS_TRACER, ALLOWS_TRACER, HAS_NO_FILTER } step;
+
+typedef struct greeting {
+    int32_t step, pid, error;
+} greeting;
+
+typedef union one_descriptor {
+    struct cmsghdr header;
+    char bytes[CMSG_SPACE(sizeof(int))];
+} one_descriptor;
+
+cairn_status jn_channel_open(jn_channel *channel, const char *tools, cairn_error *error)
+{
+    *channel = (jn_channel){.tools = tools, .greeting = {-1, -1}, .listener = -1, .tracer = -1, .opener = getpid()};
+    return socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, channel->greeting) == 0
+               ? CAIRN_OK
+               : cairn_fail_errno(error, errno, "the journal", "create a socket");
+}
+
+static void end_tracer(jn_channel *channel)
+{
+    cairn_close(&channel->tracer);
+    if (channel->tracer_pid > 0) {
+        (void)kill(channel->tracer_pid, SIGKILL);
+        (void)cairn_child_wait(channel->tracer_pid);
+        channel->tracer_pid = 0;
+    }
+}
+
+void jn_channel_close(jn_channel *channel)
+{
+    cairn_close(&channel->greeting[0]);
+    cairn_close(&channel->greeting[1]);
+    cairn_close(&channel->listener);
+    end_tracer(channel);
+}
+
+static int greet(int socket, step which, int error, int fd)
+{
+    greeting message = {(int32_t)which, (int32_t)syscall(SYS_getpid), error};
+    one_descriptor control = {
+        .header = {.cmsg_len = CMSG_LEN(sizeof fd), .cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS}};
+    const struct msghdr header = {.msg_iov = &(struct iovec){&message, sizeof message},
+                                  .msg_iovlen = 1,
+                                  .msg_control = fd >= 0 ? &control : NULL,
+                                  .msg_controllen = fd >= 0 ? sizeof control : 0};
+    int32_t answer = -EPIPE;
+
+    memcpy(CMSG_DATA(&control.header), &fd, sizeof fd);
+    if (TEMP_FAILURE_RETRY(sendmsg(socket, &header, MSG_NOSIGNAL)) < 0 ||
+        TEMP_FAILURE_RETRY(recv(socket, &answer, sizeof answer, 0)) < 0) {
+        return -errno;
+    }
+    return answer;
+}
+
+int jn_channel_attach(const jn_channel *channel)
+{
+    const int socket = channel->greeting[1];
+    const bool is_own = syscall(SYS_getpid) == channel->opener;
+
+    if (is_own) {
+        jn_actions_adopt();
+    }
+    const int listener = jn_filter_with_listener(is_own);
+
+    if (listener >= 0) {
+        const int answer = greet(socket, HAS_LISTENER, 0, listener);
+
+        (void)close(listener);
+        return -answer;
+    }
+    int answer = greet(socket, NEEDS_TRACER, 0, -1);
+    if (answer > 0) {
+        (void)prctl(PR_SET_PTRACER, (unsigned long)answer, 0, 0, 0); /* fails without Yama, and is not needed then */
+        answer = greet(socket, ALLOWS_TRACER, 0, -1);
+    }
+    if (answer == 0 && jn_filter_with_tracer() != 0) {
+        answer = -errno;
+    }
+    return answer == 0 ? 0 : -greet(socket, HAS_NO_FILTER, -answer, -1);
+}
+
+static int start_tracer(jn_channel *channel)
+{
+    char path[CAIRN_PATH_BYTES];
+    int ends[2];
+
+    if (channel->tracer >= 0) {
+        return 0;
+    }
+    if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) != 0) {
+        return errno;
+    }
+    const cairn_child child = {.argv = CAIRN_ARGV(cairn_path_join(path, channel->tools, "cairn-tracer")),
+                               .env = CAIRN_ARGV("LD_PRELOAD"),
+                               .fds = {{STDIN_FILENO, ends[1]}, {STDOUT_FILENO, CAIRN_CHILD_NULL}},
+                               .close_others = true,
+                               .new_session = true,
+                               .default_signals = true};
+    const int failure = cairn_child_start(&child, &channel->tracer_pid, NULL) == CAIRN_OK ? 0 : errno;
+
+    cairn_close(&ends[1]);
+    channel->tracer = ends[0];
+    if (failure != 0) {
+        end_tracer(channel);
+    }
+    return failure;
+}
+
+/* No call comes through the tracer before its answer. Returns 0 or an errno. */
+static int ask_tracer(const jn_channel *channel, uint32_t request, pid_t process)
+{
+    jn_call message = {.thread = process, .flags = request};
+
+    return send(channel->tracer, &message, sizeof message, MSG_NOSIGNAL) == sizeof message &&
+                   recv(channel->tracer, &message, sizeof message, 0) == sizeof message
+               ? message.number
+               : EPIPE;
+}
+
+void jn_channel_reply(const jn_channel *channel, int32_t answer)
+{
+    (void)send(channel->greeting[0], &answer, sizeof answer, MSG_NOSIGNAL);
+}
+
+cairn_status jn_channel_greet(jn_channel *channel, int32_t *reply, cairn_error *error)
+{
+    greeting message = {.step = HAS_NO_FILTER};
+    one_descriptor control = {0};
+    struct msghdr header = {.msg_iov = &(struct iovec){&message, sizeof message},
+                            .msg_iovlen = 1,
+                            .msg_control = &control,
+                            .msg_controllen = sizeof control};
+    int32_t answer = 0;
+
+    if (recvmsg(channel->greeting[0], &header, MSG_CMSG_CLOEXEC) < 0) {
+        message.error = errno;
+    }
+    channel->first = message.pid;
+    if (message.step == HAS_LISTENER && header.msg_controllen >= CMSG_LEN(sizeof(int))) {
+        cairn_close(&channel->listener);
+        memcpy(&channel->listener, CMSG_DATA(&control.header), sizeof(int));
+        (void)ioctl(channel->listener, NOTIF_SET_FLAGS, SYNC_WAKE_UP); /* Linux 6.6 */
+    } else if (message.step == HAS_LISTENER) {
+        answer = -EMFILE;
+    } else if (message.step == NEEDS_TRACER) {
+        answer = -start_tracer(channel);
+        answer = answer == 0 ? channel->tracer_pid : answer;
+    } else if (message.step == ALLOWS_TRACER) {
+        answer = -ask_tracer(channel, JN_TRACE, message.pid);
+    }
+    *reply = answer;
+    if (message.step == HAS_NO_FILTER) {
+        return cairn_fail(error, CAIRN_E_STATE,
+                          "this host offers neither a seccomp listener nor ptrace (%s) to see how the program "
+                          "changes files",
+                          strerror(message.error));
+    }
+    return CAIRN_OK;
+}
+
+int jn_channel_descriptor(const jn_channel *channel)
+{
+    return channel->listener >= 0 ? channel->listener : channel->tracer;
+}
+
+bool jn_channel_receive(jn_channel *channel, int events, jn_call *call)
+{
+    *call = (jn_call){0};
+    if (channel->listener >= 0 && (events & POLLIN) != 0) {
+        return ioctl(channel->listener, NOTIF_RECV, call) == 0;
+    }
+    if (channel->listener < 0 && recv(channel->tracer, call, sizeof *call, 0) == sizeof *call) {
+        return true;
+    }
+    if (channel->listener < 0 || (events & POLLHUP) != 0) { /* all processes are gone, or the tracer is */
+        cairn_close(&channel->listener);
+        end_tracer(channel);
+    }
+    return false;
+}
+
+bool jn_channel_is_waiting(const jn_channel *channel, const jn_call *call)
+{
+    return channel->listener >= 0 ? ioctl(channel->listener, NOTIF_ID_VALID, &call->id) == 0 || errno != ENOENT
+                                  : channel->tracer >= 0;
+}
+
+/* It fails only if the thread no longer waits. */
+void jn_channel_resume(const jn_channel *channel, const jn_call *call)
+{
+    if (channel->listener >= 0) {
+        (void)ioctl(channel->listener, NOTIF_SEND, &(response){.id = call->id, .flags = CONTINUE});
+    } else {
+        (void)send(channel->tracer, &(jn_call){.thread = call->thread, .flags = JN_RESUME}, sizeof *call, MSG_NOSIGNAL);
+    }
+}
+
+bool jn_channel_complete(const jn_channel *channel, const jn_call *call)
+{
+    return ioctl(channel->listener, NOTIF_SEND, &(response){.id = call->id}) == 0;
+}
+
+int jn_channel_shield(jn_channel *channel, pid_t thread)
+{
+    if (channel->listener < 0) { /* no signal ends a stop for the tracer */
+        return 0;
+    }
+    int failure = start_tracer(channel);
+
+    failure = failure != 0 ? failure : ask_tracer(channel, JN_SHIELD, thread);
+    if (failure == EPIPE) {
+        end_tracer(channel);
+    }
+    return failure;
+}

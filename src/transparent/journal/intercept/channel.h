@@ -1,0 +1,45 @@
+/* How stopped calls reach the journal: through a seccomp listener, or else through cairn-tracer. */
+#ifndef CAIRN_JOURNAL_INTERCEPT_CHANNEL_H
+#define CAIRN_JOURNAL_INTERCEPT_CHANNEL_H
+
+#include "transparent/journal/intercept/filter.h"
+
+#include <cairn/status.h>
+#include <sys/types.h>
+
+typedef struct jn_channel {
+    const char *tools;
+    int greeting[2]; /* a socket: the journal's end, and that of the process which attaches */
+    int listener;
+    int tracer; /* a socket */
+    pid_t tracer_pid;
+    pid_t opener;    /* the journal's process */
+    bool has_warned; /* that a process cannot be shielded */
+    pid_t first;     /* the process that has attached */
+} jn_channel;
+
+cairn_status jn_channel_open(jn_channel *channel, const char *tools, cairn_error *error);
+void jn_channel_close(jn_channel *channel);
+
+/* For the process that is to be recorded; async-signal-safe. Returns 0 or an errno. */
+int jn_channel_attach(const jn_channel *channel);
+/* The journal's side of it, when greeting[0] is readable. CAIRN_E_STATE: the process runs without a
+ * filter, and the error says why. It waits for *reply, or for a negative errno in its place. */
+cairn_status jn_channel_greet(jn_channel *channel, int32_t *reply, cairn_error *error);
+void jn_channel_reply(const jn_channel *channel, int32_t answer);
+
+/* Is readable when a call waits. -1: no call will come. */
+int jn_channel_descriptor(const jn_channel *channel);
+/* `events` is what poll has returned. False: there is no call after all. */
+bool jn_channel_receive(jn_channel *channel, int events, jn_call *call);
+/* False if the call was interrupted, or its thread is gone. */
+bool jn_channel_is_waiting(const jn_channel *channel, const jn_call *call);
+void jn_channel_resume(const jn_channel *channel, const jn_call *call);
+/* Lets a call that waits for the listener return 0 without being made. False if it no longer
+ * waits. */
+bool jn_channel_complete(const jn_channel *channel, const jn_call *call);
+/* Keeps signals from failing the calls of the thread's process with EINTR, by ptrace. Returns 0 or
+ * an errno. */
+int jn_channel_shield(jn_channel *channel, pid_t thread);
+
+#endif

@@ -1,0 +1,90 @@
+#include "transparent/journal/intercept/filter.h"
+
+#include "foundation/base/array.h"
+#include "foundation/base/parse.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/audit.h>
+#include <linux/filter.h>
+#include <linux/seccomp.h>
+#include <sys/mman.h>
+#include <sys/prctl.h>
+#include <sys/utsname.h>
+#include <unistd.h>
+
+/* Of newer kernels than the oldest headers. */
+#define FLAG_SPEC_ALLOW    (1U << 2) /* the filter is no sandbox, so it need not slow the processor down */
+#define FLAG_NEW_LISTENER  (1U << 3)
+#define FLAG_WAIT_KILLABLE (1U << 5)
+#define RETURN_USER_NOTIF  0x7fc00000U
+
+#define LOAD(field)     BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, field))
+#define IS(value, y, n) BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, value, y, n)
+#define HAS(bits, y, n) BPF_JUMP(BPF_JMP | BPF_JSET | BPF_K, bits, y, n)
+#define STOP            BPF_STMT(BPF_RET | BPF_K, action)
+#define ALLOW           BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW)
+#define ABSENT          BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | ENOSYS)
+#define ALWAYS(call)    IS(call, 0, 1), STOP
+#define RULE(call)      ALWAYS(call),
+#define WRITES          (O_WRONLY | O_RDWR | O_CREAT | O_TRUNC)
+
+static int install(uint32_t action, unsigned flags, bool stops_queries)
+{
+    /* clang-format off */
+    struct sock_filter rules[] = {
+        LOAD(arch), IS(AUDIT_ARCH_X86_64, 1, 0), STOP,
+        LOAD(nr), IS(UINT32_MAX, 2, 0), HAS(JN_X32_BIT, 0, 1), STOP,
+        ALWAYS(SYS_write), ALWAYS(SYS_writev), ALWAYS(SYS_pwritev2), ALWAYS(SYS_sendfile),
+        IS(SYS_openat, 0, 4), LOAD(args[2]), HAS(WRITES, 0, 1), STOP, ALLOW,
+        IS(SYS_open, 0, 4), LOAD(args[1]), HAS(WRITES, 0, 1), STOP, ALLOW,
+        IS(SYS_mmap, 0, 5), LOAD(args[3]), HAS(MAP_ANONYMOUS, 2, 0), HAS(MAP_SHARED, 0, 1), STOP, ALLOW,
+        IS(SYS_ioctl, 0, 5), LOAD(args[1]), IS(JN_FICLONE, 1, 0), IS(JN_FICLONERANGE, 0, 1), STOP, ALLOW,
+        IS(SYS_rt_sigaction, 0, 4), LOAD(args[1]), IS(0, !stops_queries, 0), STOP, ALLOW,
+        /* A ring changes files without system calls. Libraries do without, as on an older
+         * kernel. */
+        IS(JN_SYS_IO_URING_SETUP, 0, 1), ABSENT,
+        ALWAYS(SYS_splice), JN_FILE_CALLS(RULE)
+        ALLOW,
+    };
+    /* clang-format on */
+    const struct sock_fprog program = {CAIRN_COUNT_OF(rules), rules};
+
+    if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0) {
+        return -1;
+    }
+    return (int)syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER, flags, &program);
+}
+
+/* Linux 5.0 to 5.4 have a listener, but it cannot let a call continue. */
+static bool can_continue(void)
+{
+    struct utsname system;
+    const char *at = system.release;
+    uint32_t major;
+    uint32_t minor;
+
+    return uname(&system) == 0 && cairn_take_u32(&at, &major) && cairn_take_text(&at, ".") &&
+           cairn_take_u32(&at, &minor) && (major > 5 || (major == 5 && minor >= 5));
+}
+
+int jn_filter_with_listener(bool stops_queries)
+{
+    if (!can_continue()) {
+        errno = ENOSYS;
+        return -1;
+    }
+    const int listener =
+        install(RETURN_USER_NOTIF, FLAG_NEW_LISTENER | FLAG_SPEC_ALLOW | FLAG_WAIT_KILLABLE, stops_queries);
+
+    return listener < 0 && errno == EINVAL
+               ? install(RETURN_USER_NOTIF, FLAG_NEW_LISTENER | FLAG_SPEC_ALLOW, stops_queries)
+               : listener;
+}
+
+int jn_filter_with_tracer(void)
+{
+    const int result = install(SECCOMP_RET_TRACE, FLAG_SPEC_ALLOW, false);
+
+    return result < 0 && errno == EINVAL ? install(SECCOMP_RET_TRACE, 0, false) : result;
+}

@@ -1,0 +1,224 @@
+/* Resolves the paths of another process. It goes one component at a time, because /proc/self, and
+ * so /dev/stdout and /dev/fd, would otherwise lead to this process. */
+#include "foundation/os/dir.h"
+#include "foundation/os/file.h"
+#include "transparent/journal/core/sets.h"
+#include "transparent/journal/intercept/caller.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/vfs.h>
+#include <unistd.h>
+
+#define PROC_TYPE 0x9fa0
+#define LINKS_MAX 40 /* as in the kernel */
+
+static const char *own_link(char link[static JN_LINK_BYTES], int fd)
+{
+    (void)snprintf(link, JN_LINK_BYTES, JN_PROC "/thread-self/fd/%d", fd);
+    return link;
+}
+
+/* Puts a component, or a path, before *rest. */
+static int prepend(const char *text, char **rest)
+{
+    char *longer = *rest == NULL ? jn_copy(text) : jn_join(text, *rest);
+
+    free(*rest);
+    *rest = longer;
+    return longer == NULL ? ENOMEM : 0;
+}
+
+/* Moves *fd to the parent of its directory, and prepends the directory's name to *path. */
+static int climb(int *fd, char **path)
+{
+    char link[JN_LINK_BYTES];
+    struct stat own;
+    struct stat found;
+    const int parent = fstat(*fd, &own) == 0 ? openat(*fd, "..", O_PATH | O_DIRECTORY | O_CLOEXEC) : -1;
+
+    cairn_close(fd);
+    *fd = parent;
+    CAIRN_DIR_EACH(entry, own_link(link, parent)) {
+        if (fstatat(entry.fd, entry.name, &found, AT_SYMLINK_NOFOLLOW) == 0 && found.st_ino == own.st_ino &&
+            found.st_dev == own.st_dev) {
+            return prepend(entry.name, path);
+        }
+    }
+    return EXDEV;
+}
+
+/* The kernel names no file whose path is longer than a page; a directory is then found from
+ * below. */
+static int read_path(const char *link, bool is_directory, char **path)
+{
+    char text[CAIRN_PATH_BYTES + 1];
+    char above[JN_LINK_BYTES];
+    int fd = -1;
+    int failure = 0;
+    ssize_t length;
+
+    while (failure == 0 && (length = readlink(link, text, sizeof text - 1)) < 0) {
+        failure = errno;
+        if (failure == ENAMETOOLONG && is_directory) {
+            fd = fd >= 0 ? fd : open(link, O_PATH | O_CLOEXEC);
+            failure = climb(&fd, path);
+            link = own_link(above, fd);
+        }
+    }
+    cairn_close(&fd);
+    if (failure == 0) {
+        text[length] = '\0';
+        failure = prepend(text, path);
+    }
+    return failure;
+}
+
+static bool is_in_proc(const char *path)
+{
+    struct statfs about;
+
+    return statfs(path, &about) == 0 && about.f_type == PROC_TYPE;
+}
+
+int jn_resolve_link(const jn_files *files, const char *link, jn_place *place)
+{
+    int failure = jn_look_through(link, false, &place->state);
+
+    /* The name may be changing. */
+    for (int tries = 0; failure == 0 && place->state.links > 0 && tries < 3; tries++) {
+        jn_state named = {0};
+
+        failure = read_path(link, S_ISDIR(place->state.mode), &place->path);
+        if (failure == 0 && place->path[0] == '/' && files->look(files->context, place->path, false, &named) == 0 &&
+            named.mode != 0 && named.device == place->state.device && named.inode == place->state.inode) {
+            return 0;
+        }
+        free(place->path);
+        place->path = NULL;
+        /* The /proc of a PID namespace has other files under the same names, and none rolls
+         * back. */
+        place->state.links = is_in_proc(link) ? 0 : place->state.links;
+    }
+    return failure;
+}
+
+typedef struct walk {
+    pid_t thread;
+    int fd;     /* what the components so far lead to */
+    char *text; /* holds `rest` */
+    char *rest;
+    int links;
+} walk;
+
+static int begin_at(walk *w, const char *link)
+{
+    cairn_close(&w->fd);
+    w->fd = open(link, O_PATH | O_CLOEXEC);
+    return w->fd >= 0 ? 0 : errno == EACCES ? EPERM : errno;
+}
+
+/* Continues with `text`, and then with what was left. */
+static int redirect(walk *w, const char *text)
+{
+    char *joined = w->rest != NULL && *w->rest != '\0' ? jn_join(text, w->rest) : jn_copy(text);
+    char link[JN_LINK_BYTES];
+
+    free(w->text);
+    w->text = w->rest = joined;
+    (void)snprintf(link, sizeof link, JN_PROC "/%d/root", w->thread);
+    return joined == NULL ? ENOMEM : ++w->links > LINKS_MAX + 1 ? ELOOP : text[0] == '/' ? begin_at(w, link) : 0;
+}
+
+static int enter(walk *w, const char *name)
+{
+    const int next = openat(w->fd, name, O_PATH | O_CLOEXEC);
+
+    cairn_close(&w->fd);
+    w->fd = next;
+    return next < 0 ? errno : 0;
+}
+
+/* In the /proc of the caller's PID namespace these links lead nowhere for this process. */
+static bool names_caller(const walk *w, const char *component)
+{
+    char link[JN_LINK_BYTES];
+
+    return (strcmp(component, "self") == 0 || strcmp(component, "thread-self") == 0) &&
+           is_in_proc(own_link(link, w->fd));
+}
+
+/* Sets *name to the last component, unless the path ends in "." or in the link of a descriptor. */
+static int walk_path(walk *w, bool follows, const char **name)
+{
+    int failure = 0;
+
+    while (failure == 0 && *(w->rest += strspn(w->rest, "/")) != '\0') {
+        char target[CAIRN_PATH_BYTES + 1];
+        char *component = w->rest;
+        const size_t length = strcspn(component, "/");
+        struct statfs about;
+
+        w->rest += length + strspn(component + length, "/");
+        component[length] = '\0';
+        const bool is_last = *w->rest == '\0';
+        const bool is_dots = strcmp(component, ".") == 0 || strcmp(component, "..") == 0;
+        const ssize_t bytes = is_last && !follows ? -1 : readlinkat(w->fd, component, target, sizeof target - 1);
+        const bool is_link = bytes >= 0 || (errno == ENAMETOOLONG && (follows || !is_last));
+
+        target[bytes > 0 ? bytes : 0] = '\0';
+        if ((follows || !is_last) && names_caller(w, component)) {
+            (void)snprintf(target, sizeof target, JN_PROC "/%d", w->thread);
+            failure = begin_at(w, target);
+        } else if (!is_link && is_last && !is_dots) {
+            *name = component;
+        } else if (is_link && fstatfs(w->fd, &about) == 0 && about.f_type != PROC_TYPE) {
+            failure = bytes < 0 ? ENOENT : redirect(w, target);
+        } else {
+            failure = enter(w, component);
+        }
+    }
+    return failure;
+}
+
+int jn_resolve(const jn_files *files, pid_t thread, int directory, const char *text, bool follows, jn_place *place)
+{
+    char link[JN_LINK_BYTES];
+    walk w = {.thread = thread, .fd = -1};
+    const char *name = NULL;
+    int failure = text[0] == '/' ? 0 : begin_at(&w, jn_link_of(link, thread, directory));
+
+    *place = (jn_place){0};
+    failure = failure != 0 ? failure : redirect(&w, text);
+    failure = failure != 0 ? failure : walk_path(&w, follows, &name);
+    failure = failure != 0 ? failure : jn_resolve_link(files, own_link(link, w.fd), place);
+    if (failure == 0 && name == NULL) {
+        place->fd = w.fd;
+        w.fd = -1;
+        (void)own_link(place->link, place->fd);
+    } else if (failure == 0 && (place->path == NULL || !S_ISDIR(place->state.mode))) {
+        failure = S_ISDIR(place->state.mode) && place->state.links > 0 ? EXDEV : ENOENT;
+    } else if (failure == 0) {
+        char *path = jn_join(place->path, name);
+
+        free(place->path);
+        place->path = path;
+        failure = path == NULL ? ENOMEM : files->look(files->context, path, true, &place->state);
+        failure = failure == ENAMETOOLONG ? ENOENT : failure;
+    }
+    cairn_close(&w.fd);
+    free(w.text);
+    return failure;
+}
+
+void jn_place_free(jn_place *place)
+{
+    if (place->link[0] != '\0') {
+        cairn_close(&place->fd);
+    }
+    free(place->path);
+    *place = (jn_place){0};
+}

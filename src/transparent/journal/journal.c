@@ -1,0 +1,393 @@
+/* The life of a rank's journal between two undos: watching, cuts and syncs. */
+#include "foundation/base/fail.h"
+#include "foundation/os/durable.h"
+#include "foundation/os/file.h"
+#include "foundation/os/proc.h"
+#include "foundation/os/thread.h"
+#include "transparent/journal/state.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/eventfd.h>
+#include <unistd.h>
+
+cairn_status cairn_journal_open(cairn_journal **out, const cairn_journal_options *options, cairn_error *error)
+{
+    cairn_status status = cairn_make_directories(options->directory, error);
+    cairn_journal *journal = calloc(1, sizeof *journal);
+    char *data = malloc(JN_PAYLOAD_BYTES);
+    char link[JN_LINK_BYTES];
+    struct stat about;
+
+    if (status != CAIRN_OK || journal == NULL || data == NULL ||
+        realpath(options->directory, journal->directory) == NULL || stat(journal->directory, &about) != 0 ||
+        (status = cairn_path_absolute(journal->tools, options->tools, error)) != CAIRN_OK) {
+        status = status != CAIRN_OK ? status : cairn_fail_errno(error, errno, options->directory, "open the journal");
+        free(journal);
+        free(data);
+        return status;
+    }
+    journal->options = *options;
+    journal->data = data;
+    journal->caller = JN_CALLER_CACHE;
+    jn_disk_init(&journal->disk, about.st_dev);
+    journal->recorder = (jn_recorder){.files = &journal->disk.files, .limits = jn_default_limits};
+    for (int i = 0; i < 2; i++) {
+        (void)jn_look_through(jn_link_of(link, getpid(), STDOUT_FILENO + i), false, &journal->streams[i]);
+    }
+    jn_temporary_open(journal);
+    (void)pthread_mutex_init(&journal->syncing, NULL);
+    (void)pthread_mutex_init(&journal->lock, NULL);
+    *out = journal;
+    return CAIRN_OK;
+}
+
+/* Records how the program has left its files, and hands them and the segment over to the next
+ * sync. */
+static bool retire_segment(cairn_journal *journal)
+{
+    jn_recorder *recorder = &journal->recorder;
+    bool ok = true;
+
+    jn_finish_calls(journal, true);
+    jn_settle(recorder, true);
+    for (uint32_t i = 0; i < recorder->known_count; i++) {
+        const jn_known *known = &recorder->known[i];
+        const jn_state state = {.device = known->device, .inode = known->id.inode};
+
+        if (jn_type(known->id) == S_IFREG || jn_type(known->id) == S_IFDIR) {
+            ok &= jn_add_named(&journal->unsynced, known->path, &state, known->is_removed || known->is_kept);
+        }
+    }
+    if (!ok) {
+        return false;
+    }
+    jn_recorder_reset(recorder);
+    free(journal->writable.cells);
+    free(journal->threads.cells);
+    journal->writable = journal->threads = (jn_table){0};
+    jn_writer_end(journal->retired);
+    journal->retired = journal->writer;
+    journal->writer = NULL;
+    return true;
+}
+
+bool jn_begin_segment(cairn_journal *journal, uint64_t generation, uint64_t attempt)
+{
+    const jn_name name = {"segment", generation, attempt, journal->options.rank};
+    jn_writer *writer = jn_writer_new(journal->directory, name, journal->options.clock, &journal->disk.files);
+
+    if (writer == NULL || !retire_segment(journal)) {
+        free(writer);
+        return false;
+    }
+    journal->writer = writer;
+    journal->recorder.log = &writer->log;
+    return true;
+}
+
+cairn_status cairn_journal_watch(cairn_journal *journal, cairn_error *error)
+{
+    if (journal->writer == NULL || journal->is_watching) {
+        return cairn_fail(error, CAIRN_E_STATE, "the journal watches only once after each undo");
+    }
+    if (!journal->keeps_channel) {
+        const cairn_status status = jn_channel_open(&journal->channel, journal->tools, error);
+
+        if (status != CAIRN_OK) {
+            return status;
+        }
+        journal->blindness.status = CAIRN_OK;
+    }
+    journal->keeps_channel = journal->options.watches_itself;
+    atomic_store(&journal->is_halted, false);
+    journal->is_closing = journal->has_unsaved_mapping = false;
+    journal->wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    const int failure = journal->wake < 0 ? errno : cairn_thread_start(&journal->thread, jn_serve, journal);
+    if (failure != 0) {
+        cairn_close(&journal->wake);
+        jn_channel_close(&journal->channel);
+        return cairn_fail_errno(error, failure, "the journal", "start its thread");
+    }
+    journal->is_watching = true;
+    return CAIRN_OK;
+}
+
+int cairn_journal_attach(void *journal)
+{
+    return jn_channel_attach(&((const cairn_journal *)journal)->channel);
+}
+
+cairn_status cairn_journal_check(const cairn_journal *journal, cairn_error *error)
+{
+    return journal->is_watching && atomic_load(&journal->is_halted)
+               ? cairn_fail(error, journal->halt.status, "%s", journal->halt.text)
+               : CAIRN_OK;
+}
+
+void cairn_journal_unwatch(cairn_journal *journal)
+{
+    cairn_journal_release(journal);
+    (void)pthread_mutex_lock(&journal->syncing);
+    (void)pthread_mutex_lock(&journal->lock);
+    if (journal->is_watching) {
+        journal->is_closing = true;
+        (void)eventfd_write(journal->wake, 1);
+        (void)pthread_mutex_unlock(&journal->lock);
+        (void)pthread_join(journal->thread, NULL);
+        (void)pthread_mutex_lock(&journal->lock);
+        journal->is_watching = false;
+        jn_guard_unmapped(journal);
+        cairn_close(&journal->wake);
+        if (!journal->keeps_channel) {
+            journal->held_count = 0;
+            jn_channel_close(&journal->channel);
+        }
+    }
+    if (!retire_segment(journal)) {
+        sync(); /* there is no memory for the list of files */
+        jn_recorder_reset(&journal->recorder);
+        (void)retire_segment(journal);
+    }
+    jn_writer_end(journal->retired);
+    journal->retired = NULL;
+    jn_caller_forget(&journal->caller);
+    (void)jn_temporary_finish(journal->temporary.writer);
+    journal->temporary.writer = NULL;
+    jn_forget_mapped(journal);
+    free(journal->names_left.cells);
+    journal->names_left = (jn_table){0};
+    (void)pthread_mutex_unlock(&journal->lock);
+    (void)pthread_mutex_unlock(&journal->syncing);
+}
+
+void cairn_journal_close(cairn_journal *journal)
+{
+    if (journal == NULL) {
+        return;
+    }
+    cairn_journal_unwatch(journal);
+    jn_disk_forget(&journal->disk);
+    jn_free_named(&journal->unsynced);
+    jn_free_named(&journal->open_files);
+    jn_free_named(&journal->long_paths);
+    (void)pthread_mutex_destroy(&journal->syncing);
+    (void)pthread_mutex_destroy(&journal->lock);
+    jn_track_compact(&journal->temporary, true);
+    jn_catalog_free(&journal->temporary.catalog);
+    free(journal->temporary.items);
+    free(journal->temporary.hosts);
+    free(journal->held);
+    free(journal->mapped);
+    free(journal->deleted);
+    free(journal->running);
+    free(journal->data);
+    free(journal);
+}
+
+bool cairn_journal_has_changes(cairn_journal *journal)
+{
+    (void)pthread_mutex_lock(&journal->lock);
+    const bool has_changes = journal->threads.count > 0;
+    (void)pthread_mutex_unlock(&journal->lock);
+    return has_changes;
+}
+
+/* The place is to be freed in any case. */
+static bool find_recorded_file(cairn_journal *journal, const char *link, jn_place *place)
+{
+    return jn_look_through(link, false, &place->state) == 0 && S_ISREG(place->state.mode) &&
+           jn_find_open_file(journal, link, place) == 0 && place->path != NULL && jn_rolls_back(journal, place);
+}
+
+bool cairn_journal_rolls_back(cairn_journal *journal, int fd, char path[static CAIRN_PATH_BYTES])
+{
+    char link[JN_LINK_BYTES];
+    jn_place place = {0};
+
+    (void)pthread_mutex_lock(&journal->lock);
+    const bool rolls_back = find_recorded_file(journal, jn_link_of(link, getpid(), fd), &place);
+    (void)pthread_mutex_unlock(&journal->lock);
+    (void)snprintf(path, CAIRN_PATH_BYTES, "%s", rolls_back ? place.path : "");
+    jn_place_free(&place);
+    return rolls_back;
+}
+
+typedef struct inspection {
+    cairn_journal *journal;
+    cairn_status status;
+    cairn_error *error;
+} inspection;
+
+static void inspect(void *context, pid_t process)
+{
+    inspection *found = context;
+    cairn_journal *journal = found->journal;
+    char directory[JN_LINK_BYTES];
+    char link[CAIRN_PATH_BYTES];
+
+    if (found->status == CAIRN_OK) {
+        found->status = jn_inspect_mappings(journal, process, found->error);
+    }
+    (void)snprintf(directory, sizeof directory, JN_PROC "/%d/fd", process);
+    CAIRN_DIR_EACH(entry, directory) {
+        jn_place place = {0};
+        struct stat about;
+
+        if (found->status != CAIRN_OK || fstatat(entry.fd, entry.name, &about, AT_SYMLINK_NOFOLLOW) != 0) {
+            continue;
+        }
+        const bool writes = (about.st_mode & S_IWUSR) != 0; /* the mode of the link is that of the descriptor */
+
+        (void)cairn_path_join(link, directory, entry.name);
+        if (!writes || !find_recorded_file(journal, link, &place)) {
+            found->status = jn_inspect_deleted(journal, link, writes, found->error);
+        } else if (!jn_add_named(&journal->open_files, place.path, &place.state, false)) {
+            found->status = cairn_fail(found->error, CAIRN_E_NOMEM, "no memory for the journal");
+        }
+        jn_place_free(&place);
+    }
+}
+
+static cairn_status cut(cairn_journal *journal, uint64_t attempt, cairn_error *error)
+{
+    inspection found = {journal, CAIRN_OK, error};
+
+    if (journal->writer == NULL || attempt <= journal->writer->name.attempt) {
+        return cairn_fail(error, CAIRN_E_INVALID, "the journal cannot be cut for attempt %" PRIu64 " now", attempt);
+    }
+    if (journal->is_watching && journal->blindness.status != CAIRN_OK) {
+        return cairn_fail(error, CAIRN_E_STATE, "%s", journal->blindness.text);
+    }
+    if (cairn_journal_check(journal, NULL) != CAIRN_OK) {
+        return cairn_fail(error, CAIRN_E_STATE, "%s", journal->halt.text);
+    }
+    jn_free_named(&journal->open_files);
+    jn_forget_mapped(journal);
+    if (journal->is_watching && journal->channel.first > 0) {
+        jn_each_process(journal->channel.first, inspect, &found);
+    }
+    cairn_status status = found.status == CAIRN_OK ? jn_check_mapped(journal, error) : found.status;
+
+    status = status == CAIRN_OK ? jn_check_deleted(journal, attempt, error) : status;
+    jn_forget_deleted(journal);
+    status = status == CAIRN_OK ? jn_temporary_save(journal, attempt, error) : status;
+    if (status == CAIRN_OK && !jn_begin_segment(journal, journal->writer->name.generation, attempt)) {
+        status = cairn_fail(error, CAIRN_E_NOMEM, "no memory for the journal");
+    }
+    for (size_t i = 0; status == CAIRN_OK && i < journal->mapped_count; i++) {
+        if (!jn_table_set(&journal->writable, journal->mapped[i].inode, 0, 1)) {
+            (void)cairn_fail(&journal->blindness, CAIRN_E_STATE, "no memory for the journal");
+        }
+    }
+    if (status != CAIRN_OK) { /* the last segment continues, and has saved them */
+        jn_forget_mapped(journal);
+    }
+    return status;
+}
+
+cairn_status cairn_journal_cut(cairn_journal *journal, uint64_t attempt, cairn_journal_position *position,
+                               cairn_error *error)
+{
+    cairn_journal_release(journal);
+    (void)pthread_mutex_lock(&journal->lock);
+    const cairn_status status = cut(journal, attempt, error);
+    if (status == CAIRN_OK) {
+        journal->is_holding = true;
+        *position = (cairn_journal_position){attempt, journal->writer->name.generation};
+    }
+    (void)pthread_mutex_unlock(&journal->lock);
+    return status;
+}
+
+/* Only now do the files that other ranks write stand still too. A guard that cannot be taken or
+ * written leaves its file unchecked until the rank changes it. */
+void cairn_journal_release(cairn_journal *journal)
+{
+    (void)pthread_mutex_lock(&journal->lock);
+    if (journal->is_holding) {
+        for (size_t i = 0; i < journal->open_files.count; i++) {
+            (void)jn_note_guard(&journal->recorder, journal->open_files.items[i].path, 0);
+        }
+        if (jn_writer_start_over(journal->writer)) { /* the disk may have space by the next change */
+            jn_recorder_reset(&journal->recorder);
+        }
+        jn_disk_forget(&journal->disk);
+        journal->is_holding = false;
+        if (journal->is_watching) {
+            (void)eventfd_write(journal->wake, 1);
+        }
+    }
+    (void)pthread_mutex_unlock(&journal->lock);
+}
+
+/* A file that is no longer under its path has been renamed, and is synced with its file system. */
+static cairn_status sync_files(const jn_files *files, const jn_named_list *list, cairn_error *error)
+{
+    jn_table volumes = {0};
+    cairn_status status = CAIRN_OK;
+
+    for (size_t i = 0; status == CAIRN_OK && i < list->count; i++) {
+        const jn_named *file = &list->items[i];
+        jn_state state;
+        int failure = 0;
+
+        if (jn_table_get(&volumes, file->device, 0) != 0) {
+            continue;
+        }
+        if (files->look(files->context, file->path, false, &state) == 0 && state.mode != 0 &&
+            state.inode == file->inode) {
+            failure = jn_sync_path(file->path);
+        }
+        /* It may also have been renamed just now. */
+        if (failure == 0 && !file->may_be_gone &&
+            (files->look(files->context, file->path, false, &state) != 0 || state.mode == 0 ||
+             state.inode != file->inode)) {
+            failure = jn_sync_volume(file->path, file->device);
+            (void)jn_table_set(&volumes, file->device, 0, 1);
+        }
+        status = failure == 0 ? CAIRN_OK : cairn_fail_errno(error, failure, file->path, "sync");
+    }
+    free(volumes.cells);
+    return status;
+}
+
+cairn_status cairn_journal_sync(cairn_journal *journal, cairn_error *error)
+{
+    (void)pthread_mutex_lock(&journal->syncing);
+    (void)pthread_mutex_lock(&journal->lock);
+    jn_named_list list = journal->unsynced;
+    jn_writer *retired = journal->retired;
+    jn_writer *copies = journal->temporary.writer;
+    const int earlier = journal->temporary.failure;
+    journal->temporary.writer = NULL;
+    journal->temporary.failure = 0;
+    journal->unsynced = (jn_named_list){0};
+    journal->retired = NULL;
+    (void)pthread_mutex_unlock(&journal->lock);
+
+    jn_writer_end(retired);
+    const int failure = jn_temporary_finish(copies);
+    const cairn_status status =
+        failure != 0 || earlier != 0
+            ? cairn_fail_errno(error, failure != 0 ? failure : earlier, journal->directory, "save the temporary files")
+            : sync_files(&journal->disk.files, &list, error);
+
+    (void)pthread_mutex_lock(&journal->lock);
+    for (size_t i = 0; status != CAIRN_OK && i < list.count; i++) { /* for the next attempt */
+        const jn_state state = {.device = list.items[i].device, .inode = list.items[i].inode};
+
+        if (!jn_add_named(&journal->unsynced, list.items[i].path, &state, list.items[i].may_be_gone)) {
+            sync();
+            break;
+        }
+    }
+    (void)pthread_mutex_unlock(&journal->lock);
+    (void)pthread_mutex_unlock(&journal->syncing);
+    jn_free_named(&list);
+    return status;
+}

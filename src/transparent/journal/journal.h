@@ -1,0 +1,118 @@
+/* The file journal of one rank: it records how to undo each change that the rank's program makes to
+ * a file, before the kernel makes it. A snapshot stores a position in the journal, and files roll
+ * back with it. core/entry.h explains the method.
+ *
+ * A thread of the journal serves the program's system calls. Unless a comment says otherwise, the
+ * functions are for one other thread. */
+#ifndef CAIRN_JOURNAL_JOURNAL_H
+#define CAIRN_JOURNAL_JOURNAL_H
+
+#include "foundation/base/limits.h"
+
+#include <cairn/status.h>
+#include <stdatomic.h>
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <sys/types.h>
+
+typedef struct cairn_journal cairn_journal;
+
+/* It is stored in snapshots, and is the same on all ranks. All zeros is the start of the run. */
+typedef struct cairn_journal_position {
+    uint64_t attempt;    /* the snapshot attempt that was cut here */
+    uint64_t generation; /* the number of calls of cairn_journal_undo before it */
+} cairn_journal_position;
+
+/* The strings are copied. */
+typedef struct cairn_journal_options {
+    const char *directory; /* of this run's journal; all hosts can reach it */
+    const char *tools;     /* the directory of cairn-tracer */
+    uint32_t rank, ranks;
+    /* The rank's Lamport clock, which its messages carry too. The journal raises it to the time of
+     * day in nanoseconds, so all 64 bits count. */
+    _Atomic uint64_t *clock;
+    /* Replaces each value by its maximum over all ranks. Only cairn_journal_undo calls it. */
+    cairn_status (*maximum)(void *context, uint64_t *values, size_t count, cairn_error *error);
+    /* Shows the user a warning, which is one line. Any thread may call it. */
+    void (*warn)(void *context, const char *text);
+    /* Names further paths that do not roll back. It may be NULL, and any thread may call it. */
+    bool (*is_exempt)(void *context, const char *path);
+    /* Whether a process of this host belongs to any rank. NULL: all are taken to. */
+    bool (*is_of_job)(void *context, pid_t process);
+    void *context;
+    /* A thread of this very process calls cairn_journal_attach, once. Its calls wait from each undo
+     * to the next cairn_journal_watch. No recorded thread may call the other functions. */
+    bool watches_itself;
+    /* Each cut copies the rank's temporary files (temporary/temporary.h), up to so many bytes. */
+    bool saves_temporary;
+    uint64_t temporary_bytes;
+} cairn_journal_options;
+
+cairn_status cairn_journal_open(cairn_journal **out, const cairn_journal_options *options, cairn_error *error);
+/* Accepts NULL. */
+void cairn_journal_close(cairn_journal *journal);
+
+/* Rolls the job's files back to a position. It is collective, and comes before every start or
+ * restore of the program, the first one too, when this rank's earlier program is gone. Rank 0
+ * undoes shared files, and one rank of each host those on the host's own disks. If it is
+ * interrupted, the next call completes it. Programs of ranks that were taken for dead can change no
+ * file afterwards.
+ *
+ * A failure of `maximum` is returned as it is. Otherwise all ranks return the same status, and the
+ * error has a text only on the ranks that found the cause. CAIRN_E_MISMATCH: something other than
+ * the job has changed a file, or the journal does not reach back to the position. No file was
+ * touched, and the error says what the user can do. CAIRN_E_BUSY: the files are rolled back, but
+ * the temporary ones cannot be supplied with the ranks on these hosts. */
+cairn_status cairn_journal_undo(cairn_journal *journal, cairn_journal_position position, cairn_error *error);
+
+/* After cairn_journal_undo: whether the journal vouches that this host has the file as it was at
+ * the position. That holds for temporary files, and for those that some rank has mapped for
+ * writing. */
+bool cairn_journal_restores(cairn_journal *journal, const char *path);
+
+/* After cairn_journal_undo: prepares to record a new process and its descendants. That process must
+ * call cairn_journal_attach with the journal before it executes anything, while it still has this
+ * process's descriptors. The call is async-signal-safe, and returns 0 or an errno. */
+cairn_status cairn_journal_watch(cairn_journal *journal, cairn_error *error);
+int cairn_journal_attach(void *journal);
+/* Fails once the journal could not be written, as on a full disk. The program's call then waits for
+ * ever, and the caller must end the program. Snapshots stay usable. The function never waits. */
+cairn_status cairn_journal_check(const cairn_journal *journal, cairn_error *error);
+/* The recorded processes are gone. Does nothing if the journal does not watch. */
+void cairn_journal_unwatch(cairn_journal *journal);
+
+/* Whether a call has been recorded since the last cut or undo. */
+bool cairn_journal_has_changes(cairn_journal *journal);
+/* Whether the file of a descriptor of this process would roll back, and then its path. */
+bool cairn_journal_rolls_back(cairn_journal *journal, int fd, char path[static CAIRN_PATH_BYTES]);
+/* Returns the position, or the older one that the files have been rolled back to since its cut. */
+cairn_journal_position cairn_journal_reachable(const cairn_journal *journal, cairn_journal_position position);
+
+/* The program is stopped for a snapshot. From now until cairn_journal_release, its calls that
+ * change a file wait. CAIRN_E_STATE: its changes cannot be undone, and the error says why. */
+cairn_status cairn_journal_cut(cairn_journal *journal, uint64_t attempt, cairn_journal_position *position,
+                               cairn_error *error);
+/* Thread-safe. Does nothing without a cut before it. */
+void cairn_journal_release(cairn_journal *journal);
+
+/* Whether the program has a file mapped shared and writable at the last cut. It must then stay
+ * stopped until all ranks have been cut, and until cairn_journal_save_mapped. */
+bool cairn_journal_has_mapped(cairn_journal *journal);
+/* Saves what stores to those files could change. If it returns false, the program must not resume,
+ * and cairn_journal_check fails. */
+bool cairn_journal_save_mapped(cairn_journal *journal);
+
+/* Makes durable all that the program has written before the newest cut, or before
+ * cairn_journal_unwatch. Thread-safe. */
+cairn_status cairn_journal_sync(cairn_journal *journal, cairn_error *error);
+/* No snapshot before this one will be restored, so older entries are removed. Only rank 0 acts, for
+ * all ranks. Thread-safe. */
+void cairn_journal_prune(cairn_journal *journal, uint64_t oldest_snapshot);
+
+/* Reads the entries and removed files that an undo to this position needs, of all ranks. It changes
+ * nothing, and the job may be running. CAIRN_E_CORRUPT, CAIRN_E_VERSION: they cannot be read.
+ * CAIRN_E_MISMATCH: the journal does not reach back to the position. */
+cairn_status cairn_journal_verify(const char *directory, cairn_journal_position position, cairn_error *error);
+
+#endif

@@ -1,0 +1,92 @@
+/* The journal lets the kernel make a call, and is not told when it returns. It finds that out from
+ * the thread's next call, or from /proc. */
+#include "foundation/base/array.h"
+#include "transparent/journal/state.h"
+
+bool jn_add_named(jn_named_list *list, const char *path, const jn_state *state, bool may_be_gone)
+{
+    char *copy = jn_copy(path);
+    jn_named *added = copy == NULL ? NULL : CAIRN_APPEND(list->items, list->count, list->capacity);
+
+    if (added == NULL) {
+        free(copy);
+        return false;
+    }
+    *added = (jn_named){copy, state->device, state->inode, may_be_gone};
+    return true;
+}
+
+void jn_free_named(jn_named_list *list)
+{
+    for (size_t i = 0; i < list->count; i++) {
+        free(list->items[i].path);
+    }
+    free(list->items);
+    *list = (jn_named_list){0};
+}
+
+bool jn_add_running(cairn_journal *journal, jn_running running)
+{
+    for (size_t i = 0; running.thread == 0 && i < journal->running_count; i++) {
+        if (journal->running[i].thread == 0 && journal->running[i].file == running.file) {
+            jn_finish(&journal->recorder, running.file, JN_UNKNOWN); /* one stands for all */
+            return true;
+        }
+    }
+    jn_running *added = CAIRN_APPEND(journal->running, journal->running_count, journal->running_capacity);
+
+    if (added != NULL) {
+        *added = running;
+    }
+    return added != NULL;
+}
+
+/* Returns false if the call may still be running. */
+static bool finish(cairn_journal *journal, size_t index, bool has_returned)
+{
+    const jn_running call = journal->running[index];
+    jn_outcome outcome = JN_UNKNOWN;
+    jn_counters now;
+
+    if (call.is_counted && jn_read_counters(&journal->caller, call.thread, &now)) {
+        journal->waiting = has_returned ? call.thread : journal->waiting;
+        journal->counters = has_returned ? now : journal->counters;
+        const bool is_whole = now.calls == call.before.calls + 1 && now.bytes - call.before.bytes == call.bytes;
+
+        outcome = is_whole ? JN_SUCCEEDED : JN_FELL_SHORT;
+        has_returned |= now.calls != call.before.calls;
+    }
+    if (!has_returned) {
+        if (call.thread == 0 || !jn_has_left(call.thread, call.number)) {
+            return false;
+        }
+        outcome = JN_UNKNOWN; /* it may have returned since the counters were read */
+    }
+    if (call.path != NULL) {
+        /* Without the result, the undo accepts an empty file in the slot. */
+        (void)jn_created(&journal->recorder, call.path, &call.creation);
+        if (call.is_temporary) {
+            jn_own(journal, call.path);
+        }
+        free(call.path);
+    } else {
+        jn_finish(&journal->recorder, call.file, outcome);
+    }
+    journal->running[index] = journal->running[--journal->running_count];
+    return true;
+}
+
+void jn_thread_has_returned(cairn_journal *journal, pid_t thread)
+{
+    journal->waiting = 0;
+    for (size_t i = 0; i < journal->running_count;) {
+        i += journal->running[i].thread != thread || !finish(journal, i, true);
+    }
+}
+
+void jn_finish_calls(cairn_journal *journal, bool all)
+{
+    for (size_t i = 0; i < journal->running_count;) {
+        i += !finish(journal, i, all);
+    }
+}

@@ -1,0 +1,179 @@
+/* The journal's thread. It records each call that the filter stops, and then resumes it. */
+#include "foundation/base/array.h"
+#include "foundation/base/fail.h"
+#include "transparent/journal/intercept/actions.h"
+#include "transparent/journal/state.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <sys/eventfd.h>
+
+/* After a pause of the program, the sizes and times of its files are recorded. */
+#define FIRST_PAUSE_MS 10
+#define LAST_PAUSE_MS  2560 /* only then on network file systems */
+
+static void warn(const cairn_journal *journal, const char *reason, const char *consequence)
+{
+    char text[sizeof(cairn_error) + 200];
+
+    (void)snprintf(text, sizeof text, "%s; %s", reason, consequence);
+    journal->options.warn(journal->options.context, text);
+}
+
+/* Gives up rolling back to the last cut, and tells the user. Returns 0, or an errno if not even
+ * that can be recorded. */
+static int give_up(cairn_journal *journal, const char *reason)
+{
+    if (journal->writer->is_broken) {
+        return 0;
+    }
+    const int failure = jn_writer_break(journal->writer, reason);
+    if (failure != 0) {
+        return failure;
+    }
+    warn(journal, reason,
+         journal->blindness.status != CAIRN_OK
+             ? "the program continues, but its files cannot be rolled back any more"
+             : "the program continues, but its files cannot be rolled back until the next snapshot");
+    return 0;
+}
+
+typedef enum verdict { ALLOW, KILL, HALT } verdict;
+
+/* A change without a record would cost all snapshots. That is accepted only for a call that could
+ * never be recorded; a journal that cannot be written now may be writable after a resume. */
+static verdict commit(cairn_journal *journal, const jn_request *request)
+{
+    const bool is_blind = journal->blindness.status != CAIRN_OK;
+    int written = request->is_noted || request->failure != 0 ? jn_commit(&journal->recorder) : 0;
+    cairn_error reason;
+
+    if (written == ECANCELED) { /* this rank was taken for dead, and its files have been rolled back */
+        return KILL;
+    }
+    if (is_blind || (written == 0 && request->failure != 0)) {
+        (void)cairn_fail(&reason, CAIRN_E_IO, "the change of %s cannot be recorded: %s",
+                         request->subject[0] != '\0' ? request->subject : "an open file", strerror(request->failure));
+        written = give_up(journal, is_blind ? journal->blindness.text : reason.text);
+    }
+    if (written != 0 && !atomic_load(&journal->is_halted)) {
+        (void)cairn_fail_errno(&journal->halt, written, journal->directory, "write the journal");
+        atomic_store(&journal->is_halted, true);
+    }
+    return written == 0 ? ALLOW : HALT;
+}
+
+/* Returns false if the call must wait for cairn_journal_release. */
+static bool answer(cairn_journal *journal, const jn_call *call)
+{
+    jn_request request;
+    int tries = 0;
+
+    jn_thread_has_returned(journal, call->thread);
+    if (journal->options.watches_itself && jn_actions_answer(&journal->channel, call)) {
+        return true;
+    }
+    const uint64_t end = journal->writer->end;
+
+    do { /* another rank may be renaming or removing the file */
+        request = (jn_request){.journal = journal, .call = call};
+        jn_decode(&request);
+        jn_disk_forget(&journal->disk);
+    } while ((request.failure == ENOENT || request.failure == ESTALE) && ++tries < 8);
+    if (request.failure != 0 && !jn_channel_is_waiting(&journal->channel, call)) {
+        return true;
+    }
+    if (request.must_wait) {
+        return false;
+    }
+    const verdict found = commit(journal, &request);
+
+    if (found == ALLOW) {
+        jn_channel_resume(&journal->channel, call);
+    } else if (found == HALT) { /* the call gets no answer: a script would continue after a killed command */
+        jn_writer_take_back(journal->writer, end);
+    } else if (jn_channel_is_waiting(&journal->channel, call)) {
+        (void)kill(call->thread, SIGKILL);
+    }
+    return true;
+}
+
+static void receive(cairn_journal *journal, int events)
+{
+    jn_call call;
+
+    if (jn_channel_receive(&journal->channel, events, &call) && !answer(journal, &call)) {
+        jn_call *held = CAIRN_APPEND(journal->held, journal->held_count, journal->held_capacity);
+
+        if (held != NULL) {
+            *held = call;
+        } else {
+            warn(journal, "the journal is out of memory", "the program is killed");
+            (void)kill(call.thread, SIGKILL);
+        }
+    }
+}
+
+static void answer_held(cairn_journal *journal)
+{
+    for (size_t i = 0; i < journal->held_count; i++) {
+        if (jn_channel_is_waiting(&journal->channel, &journal->held[i])) {
+            (void)answer(journal, &journal->held[i]);
+        }
+    }
+    journal->held_count = 0;
+}
+
+/* A process without a filter must not run before the journal says that it is incomplete. */
+static void greet(cairn_journal *journal)
+{
+    int32_t answer = 0;
+
+    if (jn_channel_greet(&journal->channel, &answer, &journal->blindness) != CAIRN_OK &&
+        give_up(journal, journal->blindness.text) != 0) {
+        answer = -ENOSPC;
+    }
+    jn_channel_reply(&journal->channel, answer);
+}
+
+void *jn_serve(void *argument)
+{
+    cairn_journal *journal = argument;
+    int pause = FIRST_PAUSE_MS;
+
+    (void)pthread_mutex_lock(&journal->lock);
+    while (!journal->is_closing) {
+        struct pollfd events[] = {{.fd = jn_channel_descriptor(&journal->channel), .events = POLLIN},
+                                  {.fd = journal->channel.greeting[0], .events = POLLIN},
+                                  {.fd = journal->wake, .events = POLLIN}};
+        const bool is_settled = journal->running_count == 0 && journal->recorder.unsettled_count == 0;
+        eventfd_t count;
+
+        (void)pthread_mutex_unlock(&journal->lock);
+        const int ready = poll(events, CAIRN_COUNT_OF(events), is_settled ? -1 : pause);
+        (void)pthread_mutex_lock(&journal->lock);
+
+        if (ready == 0) {
+            jn_finish_calls(journal, false);
+            jn_settle(&journal->recorder, pause == LAST_PAUSE_MS);
+            pause = pause < LAST_PAUSE_MS ? 2 * pause : pause;
+        }
+        if (events[2].revents != 0) {
+            (void)eventfd_read(journal->wake, &count);
+        }
+        if (!journal->is_holding) {
+            answer_held(journal);
+        }
+        if (events[0].revents != 0) {
+            receive(journal, events[0].revents);
+            pause = FIRST_PAUSE_MS;
+        }
+        if (events[1].revents != 0) {
+            greet(journal);
+        }
+    }
+    (void)pthread_mutex_unlock(&journal->lock);
+    return NULL;
+}

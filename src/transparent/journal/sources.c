@@ -1,0 +1,282 @@
+/* Chooses the files of the journal that an undo needs, reads them, and removes them. */
+#include "foundation/base/fail.h"
+#include "foundation/base/parse.h"
+#include "foundation/os/dir.h"
+#include "foundation/os/durable.h"
+#include "foundation/os/file.h"
+#include "foundation/os/path.h"
+#include "transparent/journal/state.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+jn_name jn_name_of(const jn_source *source)
+{
+    return (jn_name){source->is_undo ? "undo" : "segment", source->generation, source->attempt, source->rank};
+}
+
+static jn_source source_of(jn_name name)
+{
+    return (jn_source){
+        .generation = name.generation, .attempt = name.attempt, .rank = name.rank, .is_undo = jn_is(name, "undo")};
+}
+
+static cairn_status add_source(jn_sources *sources, jn_name name, const uint64_t *boots, size_t boot_count,
+                               cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+    jn_source *source = &sources->items[sources->count];
+    jn_header *header = &sources->headers[sources->count];
+
+    *source = source_of(name);
+    const cairn_status status = jn_read_header(sources->directory, name, header, &source->mtime, error);
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    source->is_started = (header->flags & JN_STARTED) != 0;
+    source->is_done = (header->flags & JN_FINISHED) != 0;
+    source->is_ended = (header->flags & JN_ENDED) != 0;
+    source->is_distant = true;
+    for (size_t i = 0; i < boot_count; i++) {
+        source->is_distant &= boots[i] != header->boot;
+    }
+    name.kind = "kept";
+    source->kept = jn_copy(jn_path(path, sources->directory, name));
+    sources->count++;
+    return source->kept != NULL ? CAIRN_OK : cairn_fail_errno(error, ENOMEM, sources->directory, "read");
+}
+
+static cairn_status read_pruned(const char *directory, uint64_t *oldest, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+    char line[32];
+
+    *oldest = 0;
+    if (!cairn_file_read_line(cairn_path_join(path, directory, "pruned"), line, sizeof line)) {
+        return errno == ENOENT ? CAIRN_OK : cairn_fail_errno(error, errno, path, "read");
+    }
+    return cairn_parse_u64(line, 0, UINT64_MAX, oldest) ? CAIRN_OK
+                                                        : cairn_fail(error, CAIRN_E_CORRUPT, "%s: damaged", path);
+}
+
+static cairn_status check_reach(const jn_sources *sources, const jn_listing *listing, size_t undos, cairn_error *error)
+{
+    const cairn_journal_position position = sources->position;
+    char path[CAIRN_PATH_BYTES];
+    uint64_t oldest;
+    const cairn_status status = read_pruned(sources->directory, &oldest, error);
+    bool has_begun = position.generation == 0;
+
+    for (size_t i = 0; i < undos; i++) {
+        const jn_source *log = &sources->items[i];
+
+        has_begun |= log->is_done && (log->generation == position.generation ||
+                                      (log->generation > position.generation && log->attempt == position.attempt));
+    }
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    if (!has_begun || position.attempt < oldest) {
+        return cairn_fail(error, CAIRN_E_MISMATCH,
+                          "the journal of the program's files no longer reaches back that far");
+    }
+    if (jn_is_abandoned(position.generation, position.attempt, sources->items, undos)) {
+        return cairn_fail(error, CAIRN_E_MISMATCH, "the program's files were rolled back to an older snapshot before");
+    }
+    for (size_t i = 0; i < listing->count; i++) {
+        const jn_source source = source_of(listing->names[i]);
+        char reason[300];
+
+        if (jn_is(listing->names[i], "broken") &&
+            jn_use_of(&source, position.attempt, sources->items, undos) != JN_USE_NOTHING) {
+            (void)cairn_file_read_line(jn_path(path, sources->directory, listing->names[i]), reason, sizeof reason);
+            return cairn_fail(error, CAIRN_E_MISMATCH, "rank %" PRIu32 " has changed files without a record (%s)",
+                              source.rank, reason[0] != '\0' ? reason : "the journal could not be written");
+        }
+    }
+    return CAIRN_OK;
+}
+
+/* Every file in the index that the undo would read must be there. */
+static cairn_status check_index(const jn_sources *sources, const jn_listing *index, size_t undos, cairn_error *error)
+{
+    for (size_t i = 0; i < index->count; i++) {
+        jn_name name = index->names[i];
+        const jn_source source = source_of(name);
+        const bool is_needed =
+            source.is_undo ? source.generation >= sources->position.generation
+                           : jn_use_of(&source, sources->position.attempt, sources->items, undos) != JN_USE_NOTHING;
+        char path[CAIRN_PATH_BYTES];
+        jn_header header;
+        int64_t mtime;
+
+        if (!is_needed || source.generation >= sources->generation) {
+            continue;
+        }
+        const cairn_status status = jn_read_header(sources->directory, name, &header, &mtime, error);
+
+        if (status != CAIRN_OK && status != CAIRN_E_NOT_FOUND) {
+            return status;
+        }
+        name.kind = "broken"; /* check_reach reports that */
+        if (header.version == 0 && access(jn_path(path, sources->directory, name), F_OK) != 0) {
+            return cairn_fail(error, CAIRN_E_CORRUPT, "%s is missing or empty",
+                              jn_path(path, sources->directory, index->names[i]));
+        }
+    }
+    return CAIRN_OK;
+}
+
+cairn_status jn_find_sources(jn_sources *sources, const uint64_t *boots, size_t boot_count, cairn_error *error)
+{
+    jn_listing index;
+    jn_listing listing = {0};
+    cairn_status status = jn_list_index(sources->directory, &index, error); /* first, as the job may be running */
+
+    status = status == CAIRN_OK ? jn_list(sources->directory, &listing, error) : status;
+    const size_t most = listing.count + 1;
+
+    sources->items = calloc(most, sizeof *sources->items);
+    sources->headers = calloc(most, sizeof *sources->headers);
+    sources->uses = calloc(most, sizeof *sources->uses);
+    if (sources->items == NULL || sources->headers == NULL || sources->uses == NULL) {
+        free(index.names);
+        free(listing.names);
+        return cairn_fail_errno(error, ENOMEM, sources->directory, "read");
+    }
+    for (size_t i = 0; status == CAIRN_OK && i < listing.count; i++) {
+        if (jn_is(listing.names[i], "undo") && listing.names[i].generation < sources->generation) {
+            status = add_source(sources, listing.names[i], boots, boot_count, error);
+        }
+    }
+    const size_t undos = sources->count;
+
+    for (size_t i = 0; status == CAIRN_OK && i < listing.count; i++) {
+        const jn_source source = source_of(listing.names[i]);
+
+        if (jn_is(listing.names[i], "segment") && source.generation < sources->generation &&
+            jn_use_of(&source, sources->position.attempt, sources->items, undos) != JN_USE_NOTHING) {
+            status = add_source(sources, listing.names[i], boots, boot_count, error);
+        }
+    }
+    for (size_t i = 0; i < sources->count; i++) {
+        sources->uses[i] = jn_use_of(&sources->items[i], sources->position.attempt, sources->items, undos);
+    }
+    status = status == CAIRN_OK ? check_index(sources, &index, undos, error) : status;
+    status = status == CAIRN_OK ? check_reach(sources, &listing, undos, error) : status;
+    free(index.names);
+    free(listing.names);
+    return status;
+}
+
+cairn_status jn_read_source(const jn_sources *sources, size_t index, jn_each each, void *context, cairn_error *error)
+{
+    const jn_source *source = &sources->items[index];
+
+    return sources->uses[index] == JN_USE_NOTHING
+               ? CAIRN_OK
+               : jn_read_entries(sources->directory, jn_name_of(source), &sources->headers[index],
+                                 source->is_distant && !source->is_ended, each, context, error);
+}
+
+void jn_free_sources(jn_sources *sources)
+{
+    for (size_t i = 0; i < sources->count; i++) {
+        free(sources->items[i].kept);
+    }
+    free(sources->items);
+    free(sources->headers);
+    free(sources->uses);
+    *sources =
+        (jn_sources){.directory = sources->directory, .position = sources->position, .generation = sources->generation};
+}
+
+static void remove_from(const char *directory, bool logs, uint64_t generation, jn_range attempts)
+{
+    char path[CAIRN_PATH_BYTES];
+    jn_listing listing;
+
+    (void)jn_list(directory, &listing, NULL);
+    for (size_t i = 0; i < listing.count; i++) {
+        const jn_name name = listing.names[i];
+
+        /* The snapshot that an undo has gone back to may be restored again. */
+        if (jn_is(name, "temporary") && name.attempt == attempts.from) {
+            continue;
+        }
+        if (jn_is(name, "undo") == logs && name.generation < generation && name.attempt >= attempts.from &&
+            name.attempt < attempts.to) {
+            (void)cairn_remove_tree(jn_path(path, directory, name), NULL);
+        }
+    }
+    free(listing.names);
+}
+
+void jn_remove_sources(const char *directory, bool logs, uint64_t generation, jn_range attempts)
+{
+    char index[CAIRN_PATH_BYTES];
+
+    remove_from(jn_index_path(index, directory), logs, generation, attempts);
+    remove_from(directory, logs, generation, attempts);
+}
+
+cairn_journal_position cairn_journal_reachable(const cairn_journal *journal, cairn_journal_position position)
+{
+    jn_listing listing = {0};
+
+    (void)jn_list(journal->directory, &listing, NULL); /* the undo reports a failure */
+    for (size_t i = 0; i < listing.count; i++) {
+        if (jn_is(listing.names[i], "undo") && listing.names[i].generation > position.generation) {
+            position.attempt = jn_min(position.attempt, listing.names[i].attempt);
+        }
+    }
+    free(listing.names);
+    return position;
+}
+
+static bool write_pruned(const char *directory, uint64_t oldest)
+{
+    char path[CAIRN_PATH_BYTES];
+    char line[32];
+    const int bytes = snprintf(line, sizeof line, "%" PRIu64 "\n", oldest);
+
+    return cairn_replace_file(cairn_path_join(path, directory, "pruned"), line, (size_t)bytes, NULL) == CAIRN_OK;
+}
+
+void jn_forget_pruning(const char *directory, uint64_t attempt)
+{
+    (void)write_pruned(directory, attempt); /* and no further, as the older entries may no longer fit */
+}
+
+/* What fails here is tried again after the next snapshot. */
+void cairn_journal_prune(cairn_journal *journal, uint64_t oldest_snapshot)
+{
+    jn_listing listing = {0};
+    uint64_t oldest = 0;
+    uint64_t end = 0;
+
+    if (journal->options.rank != 0) {
+        return;
+    }
+    (void)pthread_mutex_lock(&journal->syncing);
+    if (read_pruned(journal->directory, &oldest, NULL) == CAIRN_OK) {
+        (void)jn_list(journal->directory, &listing, NULL);
+    }
+    for (size_t i = 0; i < listing.count; i++) {
+        if (!jn_is(listing.names[i], "undo") && listing.names[i].attempt < oldest_snapshot) {
+            end = jn_max(end, listing.names[i].attempt + 1);
+        }
+    }
+    if (end > oldest && !write_pruned(journal->directory, end)) {
+        end = oldest;
+    }
+    if (listing.count > 0) {
+        jn_remove_sources(journal->directory, false, UINT64_MAX, (jn_range){0, end});
+    }
+    (void)pthread_mutex_unlock(&journal->syncing);
+    free(listing.names);
+}

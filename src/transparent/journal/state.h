@@ -1,0 +1,211 @@
+/* The journal of a rank, for the files of this directory. A file calls only those above it:
+ *
+ *   running.c   the calls that have been resumed, until they are known to have returned
+ *   deleted.c   refuses a cut if a private copy cannot stand for a deleted file
+ *   changes.c   turns a change of a file or a name into entries
+ *   mapped.c    saves the files that are mapped for writing at a cut
+ *   calls.c     decodes system calls into such changes
+ *   serve.c     the thread that answers the calls
+ *   sources.c   chooses and reads the files of the journal for an undo
+ *   writers.c   ends the processes that may still write to them
+ *   audit.c     checks them for `cairn verify`
+ *   journal.c   opens, watches, cuts, syncs
+ *   undo.c      the undo, on all ranks together
+ *
+ * core/ decides, store/ has the files, intercept/ stops the calls, and temporary/ copies what
+ * another host would lack. */
+#ifndef CAIRN_JOURNAL_STATE_H
+#define CAIRN_JOURNAL_STATE_H
+
+#include "transparent/journal/intercept/caller.h"
+#include "transparent/journal/intercept/channel.h"
+#include "transparent/journal/journal.h"
+#include "transparent/journal/store/segment.h"
+#include "transparent/journal/temporary/temporary.h"
+
+#include <pthread.h>
+
+/* A call that changes a file, or creates `path`, and that may still be running. */
+typedef struct jn_running {
+    pid_t thread; /* 0: it runs in the background, at most until the next cut */
+    int number;
+    uint32_t file;
+    char *path;
+    jn_creation creation;
+    bool is_temporary; /* `path` */
+    bool is_counted;
+    jn_counters before;
+    uint64_t bytes;
+} jn_running;
+
+/* A path of a node. */
+typedef struct jn_named {
+    char *path;
+    uint64_t device, inode;
+    bool may_be_gone;
+} jn_named;
+
+typedef struct jn_named_list {
+    jn_named *items;
+    size_t count, capacity;
+} jn_named_list;
+
+/* A file that is mapped for writing at a cut. Device and inode are those of /proc/PID/maps. */
+typedef struct jn_mapped {
+    char *path;
+    int fd;
+    uint64_t device, inode;
+    uint64_t offset; /* the lowest; mremap may extend a mapping */
+    pid_t process;
+} jn_mapped;
+
+typedef struct jn_deleted {
+    char *shown; /* its path in /proc */
+    uint64_t inode;
+    bool writes;
+} jn_deleted;
+
+struct cairn_journal {
+    cairn_journal_options options;
+    char directory[CAIRN_PATH_BYTES], tools[CAIRN_PATH_BYTES];
+    jn_state streams[2]; /* this process's output, which does not roll back if it is a file */
+
+    pthread_mutex_t syncing; /* for syncing, pruning and undoing; it is taken before `lock` */
+    pthread_mutex_t lock;    /* for the rest */
+    jn_disk disk;
+    jn_recorder recorder;
+    jn_writer *writer, *retired; /* the segments after and before the last cut */
+    jn_named_list unsynced;      /* what was changed before the last cut */
+    jn_named_list open_files;    /* for writing, at the last cut */
+    jn_named_list long_paths;    /* of files that /proc cannot name */
+    jn_table writable;           /* inodes that are or were mapped for writing since the last cut */
+    jn_table names_left;         /* by inode, of files that have lost one of several names */
+    jn_table threads;            /* that have a JN_PROCESS entry in the segment */
+    cairn_error blindness;       /* why calls may go unseen, for as long as the program runs */
+    cairn_error halt;            /* why a call was not allowed; it is constant once `is_halted` is set */
+    atomic_bool is_halted;
+
+    jn_mapped *mapped; /* at the last cut, until they are saved */
+    size_t mapped_count, mapped_capacity;
+    bool has_unsaved_mapping, has_warned_of_cost;
+    jn_deleted *deleted; /* during a cut */
+    size_t deleted_count, deleted_capacity;
+
+    jn_temporary temporary;
+
+    bool is_watching, is_closing, is_holding;
+    bool keeps_channel; /* between two watches of its own process */
+    pthread_t thread;
+    int wake; /* an eventfd */
+    jn_channel channel;
+    jn_caller_cache caller;
+    pid_t waiting; /* the thread whose call is being recorded, if these are its counters */
+    jn_counters counters;
+    jn_call *held;
+    size_t held_count, held_capacity;
+    jn_running *running;
+    size_t running_count, running_capacity;
+    char *data; /* JN_PAYLOAD_BYTES, for the digest of a write */
+};
+
+/* A call that is being decoded. The functions that take it do nothing once it has failed or must
+ * wait. */
+typedef struct jn_request {
+    cairn_journal *journal;
+    const jn_call *call;
+    bool is_noted, must_wait;
+    int failure;       /* an errno that keeps the call from being recorded */
+    char subject[256]; /* the end of the path that it is about */
+} jn_request;
+
+bool jn_add_named(jn_named_list *list, const char *path, const jn_state *state, bool may_be_gone);
+void jn_free_named(jn_named_list *list);
+
+/* running.c */
+bool jn_add_running(cairn_journal *journal, jn_running running);
+/* The thread makes a new call, so its last one has returned. */
+void jn_thread_has_returned(cairn_journal *journal, pid_t thread);
+/* Finishes the calls that are found to have returned, or all if the program is stopped or gone. */
+void jn_finish_calls(cairn_journal *journal, bool all);
+
+/* changes.c */
+/* The data of a write, in the caller. */
+typedef struct jn_data {
+    uint64_t address, count; /* of bytes, or of iovecs */
+    bool is_vector, ignores_append;
+} jn_data;
+
+bool jn_rolls_back(const cairn_journal *journal, const jn_place *place);
+/* Finds the file of a descriptor of the program. */
+int jn_find_open_file(cairn_journal *journal, const char *link, jn_place *place);
+/* With JN_POSITION the offset is the descriptor's. `data` may be NULL, and else gives the
+ * length. */
+void jn_change_descriptor(jn_request *request, int fd, jn_entry change, const jn_data *data);
+/* Sets the request's failure, unless the call itself fails for this reason. Returns `failure ==
+ * 0`. */
+bool jn_succeeds(jn_request *request, int failure);
+bool jn_find_place(jn_request *request, int directory, uint64_t address, int at_flags, jn_place *place);
+void jn_change_place(jn_request *request, const jn_place *place, jn_entry change);
+void jn_open_place(jn_request *request, const jn_place *place, uint64_t flags);
+void jn_create_place(jn_request *request, const jn_place *place, bool truncates);
+void jn_remove_place(jn_request *request, const jn_place *place);
+void jn_rename_place(jn_request *request, const jn_place *from, const jn_place *to, uint64_t flags);
+void jn_link_place(jn_request *request, const jn_place *from, const jn_place *to);
+void jn_chmod_place(jn_request *request, const jn_place *place);
+
+/* deleted.c */
+/* A file is about to gain or lose a name. A mapping does not show how many it has. */
+void jn_count_names(cairn_journal *journal, const jn_state *state, bool gains);
+/* At a cut, for each descriptor by its link in /proc, and for each mapping of a removed name. */
+cairn_status jn_inspect_deleted(cairn_journal *journal, const char *link, bool writes, cairn_error *error);
+cairn_status jn_add_deleted_mapping(cairn_journal *journal, const char *shown, uint64_t inode, bool writes,
+                                    cairn_error *error);
+/* Refuses those of them that a rank on another host has too. */
+cairn_status jn_check_deleted(const cairn_journal *journal, uint64_t attempt, cairn_error *error);
+void jn_forget_deleted(cairn_journal *journal);
+
+/* mapped.c */
+/* At a cut: adds the files of a process to journal->mapped. */
+cairn_status jn_inspect_mappings(cairn_journal *journal, pid_t process, cairn_error *error);
+/* Refuses those of them that a process outside the job may write to. */
+cairn_status jn_check_mapped(const cairn_journal *journal, cairn_error *error);
+void jn_forget_mapped(cairn_journal *journal);
+/* The program is gone, so the times of the files that it had mapped show foreign changes again. */
+void jn_guard_unmapped(cairn_journal *journal);
+
+/* calls.c */
+void jn_decode(jn_request *request);
+
+/* serve.c */
+void *jn_serve(void *journal);
+
+/* sources.c: the files that an undo to `position` reads. */
+typedef struct jn_sources {
+    const char *directory;
+    cairn_journal_position position;
+    uint64_t generation; /* only files of earlier ones count */
+    jn_source *items;
+    jn_header *headers;
+    jn_use *uses;
+    size_t count;
+} jn_sources;
+
+/* `boots` has the cairn_place_host of hosts that are running. CAIRN_E_MISMATCH: the
+ * journal does not reach back to the position. */
+cairn_status jn_find_sources(jn_sources *sources, const uint64_t *boots, size_t boot_count, cairn_error *error);
+jn_name jn_name_of(const jn_source *source);
+cairn_status jn_read_source(const jn_sources *sources, size_t index, jn_each each, void *context, cairn_error *error);
+void jn_free_sources(jn_sources *sources);
+/* Removes the segments, or the logs, of these attempts in generations before `generation`. */
+void jn_remove_sources(const char *directory, bool logs, uint64_t generation, jn_range attempts);
+
+/* Lets the journal reach back to this attempt again, after an undo that was forced. */
+void jn_forget_pruning(const char *directory, uint64_t attempt);
+
+/* writers.c. `boot` is the cairn_place_host of this host. */
+cairn_status jn_stop_writers(const jn_sources *sources, uint64_t boot, cairn_error *error);
+
+/* journal.c: begins a segment. Returns false if there is no memory. */
+bool jn_begin_segment(cairn_journal *journal, uint64_t generation, uint64_t attempt);
+
+#endif

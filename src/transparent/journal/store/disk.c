@@ -1,0 +1,489 @@
+#include "transparent/journal/store/disk.h"
+
+#include "foundation/base/array.h"
+#include "foundation/base/checksum.h"
+#include "foundation/base/text.h"
+#include "foundation/os/dir.h"
+#include "foundation/os/file.h"
+#include "foundation/os/host.h"
+#include "foundation/os/links.h"
+#include "foundation/os/path.h"
+#include "transparent/journal/core/sets.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <sys/sysmacros.h>
+#include <sys/vfs.h>
+#include <unistd.h>
+
+#define NS INT64_C(1000000000)
+
+/* Types of statfs(2): ext4, XFS, btrfs, F2FS, ZFS, bcachefs, tmpfs, ramfs, hugetlbfs, overlayfs. */
+static const uint32_t local_types[] = {0xef53,     0x58465342, 0x9123683e, 0xf2f52010, 0x2fc12fc1,
+                                       0xca451a4e, 0x01021994, 0x858458f6, 0x958458f6, 0x794c7630};
+/* proc, sysfs, cgroup, cgroup2, devpts, debugfs, tracefs, securityfs, selinuxfs, mqueue,
+ * resctrl. */
+static const uint32_t virtual_types[] = {0x9fa0,     0x62656572, 0x27e0eb,   0x63677270, 0x1cd1,   0x64626720,
+                                         0x74726163, 0x73636673, 0xf97cff8c, 0x19800202, 0x7655821};
+
+/* A path as a directory and a rest that the kernel accepts. */
+typedef struct spot {
+    int directory; /* -1: errno says why not */
+    const char *rest;
+} spot;
+
+static void leave(spot *at)
+{
+    if (at->directory != AT_FDCWD) {
+        cairn_close(&at->directory);
+    }
+}
+
+#define SPOT(name, path) __attribute__((cleanup(leave))) spot name = reach(path)
+
+static spot reach(const char *path)
+{
+    spot at = {path[0] == '/' ? AT_FDCWD : -1, path};
+
+    errno = EINVAL;
+
+    while (at.directory != -1 && strlen(at.rest) >= CAIRN_PATH_BYTES) {
+        char part[CAIRN_PATH_BYTES];
+        const char *slash = memrchr(at.rest + 1, '/', sizeof part - 2);
+        const size_t length = slash == NULL ? sizeof part - 1 : (size_t)(slash - at.rest);
+
+        memcpy(part, at.rest, length);
+        part[length] = '\0';
+        const int next = openat(at.directory, part, O_PATH | O_DIRECTORY | O_CLOEXEC);
+        leave(&at);
+        at = (spot){next, at.rest + length + 1};
+    }
+    return at;
+}
+
+static int result_of(int returned)
+{
+    return returned < 0 ? errno : 0;
+}
+
+int jn_open(const char *path, int flags)
+{
+    SPOT(at, path);
+
+    return at.directory == -1 ? -1 : openat(at.directory, at.rest, flags | O_CLOEXEC, 0600);
+}
+
+static bool has_type(const char *directory, const uint32_t *types, size_t count)
+{
+    struct statfs about;
+    int fd = jn_open(directory, O_PATH);
+    const bool is_known = fd >= 0 && fstatfs(fd, &about) == 0;
+
+    cairn_close(&fd);
+    for (size_t i = 0; is_known && i < count; i++) {
+        if (types[i] == (uint32_t)about.f_type) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool jn_is_virtual(const char *directory)
+{
+    return has_type(directory, virtual_types, CAIRN_COUNT_OF(virtual_types));
+}
+
+bool jn_is_session(const char *name, size_t length)
+{
+    char end[16];
+    const size_t bytes = length > 5 && cairn_starts_with(name, "ompi.")
+                             ? (size_t)snprintf(end, sizeof end, ".%u", (unsigned)geteuid())
+                             : length;
+
+    return bytes < length && memcmp(name + length - bytes, end, bytes) == 0;
+}
+
+static uint64_t digest(const void *data, size_t bytes)
+{
+    return cairn_digest_of(data, bytes).low;
+}
+
+static int examine(int directory, const char *name, int flags, bool with_time, jn_state *state)
+{
+    const unsigned mask =
+        STATX_TYPE | STATX_MODE | STATX_NLINK | STATX_INO | STATX_SIZE | (with_time ? STATX_MTIME : 0);
+    struct statx about;
+
+    *state = (jn_state){0};
+    if (directory == -1 || statx(directory, name, flags, mask, &about) != 0) {
+        return errno;
+    }
+    *state = (jn_state){.device = makedev(about.stx_dev_major, about.stx_dev_minor),
+                        .inode = about.stx_ino,
+                        .size = about.stx_size,
+                        .mode = about.stx_mode,
+                        .links = about.stx_nlink};
+    if (with_time && about.stx_mtime.tv_sec > -(INT64_MAX / NS) && about.stx_mtime.tv_sec < INT64_MAX / NS) {
+        state->mtime = (about.stx_mtime.tv_sec * NS) + about.stx_mtime.tv_nsec;
+    }
+    return 0;
+}
+
+int jn_look_through(const char *link, bool with_time, jn_state *state)
+{
+    return examine(AT_FDCWD, link, 0, with_time, state);
+}
+
+/* No file that rolls back is in /proc, so such a path is the link of a descriptor. */
+static bool is_descriptor(const char *path)
+{
+    return cairn_path_is_within(path, JN_PROC) && strstr(path, "/fd/") != NULL;
+}
+
+/* NFS checks its cache of a directory's names when the directory is opened. */
+static void refresh_parent(const spot *at)
+{
+    char parent[CAIRN_PATH_BYTES];
+    int fd = openat(at->directory, cairn_path_parent(parent, at->rest), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+    cairn_close(&fd);
+}
+
+static int look(void *context, const char *path, bool fresh, jn_state *state)
+{
+    const int flags = (is_descriptor(path) ? 0 : AT_SYMLINK_NOFOLLOW) | (fresh ? AT_STATX_FORCE_SYNC : 0);
+    SPOT(at, path);
+
+    if (fresh && at.directory != -1 && !is_descriptor(path)) {
+        refresh_parent(&at);
+    }
+    int failure = examine(at.directory, at.rest, flags, fresh, state);
+
+    if (failure == 0 && S_ISLNK(state->mode)) {
+        char target[CAIRN_PATH_BYTES];
+        const ssize_t length = readlinkat(at.directory, at.rest, target, sizeof target);
+
+        failure = length < 0 ? errno : 0;
+        state->inode ^= digest(target, length < 0 ? 0 : (size_t)length);
+    }
+    state->mode = failure == 0 ? state->mode : 0;
+    if (context != NULL && S_ISDIR(state->mode) && (~state->mode & (S_IRUSR | S_IXUSR)) != 0) {
+        (void)jn_lend_permissions(context, path, state->mode);
+    }
+    return failure == ENOENT || failure == ENOTDIR ? 0 : failure;
+}
+
+static int classify(void *context, const char *path, uint32_t *flags)
+{
+    const jn_disk *disk = context;
+    jn_state state;
+    const int failure = look(context, path, false, &state);
+
+    if (has_type(path, local_types, CAIRN_COUNT_OF(local_types))) {
+        *flags = state.device != disk->shared_device ? JN_PRIVATE : 0;
+    } else {
+        *flags = JN_REMOTE;
+    }
+    return failure;
+}
+
+void jn_disk_forget(jn_disk *disk)
+{
+    cairn_close(&disk->fd);
+    free(disk->path);
+    disk->path = NULL;
+}
+
+static int open_file(jn_disk *disk, const char *path, bool writes)
+{
+    if (disk->path != NULL && disk->is_writable == writes && strcmp(disk->path, path) == 0) {
+        return 0;
+    }
+    jn_disk_forget(disk);
+    disk->fd = jn_open(path, (writes ? O_WRONLY : O_RDONLY) | (is_descriptor(path) ? 0 : O_NOFOLLOW) | O_NONBLOCK);
+    if (disk->fd < 0) {
+        return errno;
+    }
+    disk->path = jn_copy(path);
+    disk->is_writable = writes;
+    return 0;
+}
+
+static int read_file(void *context, const char *path, uint64_t offset, void *data, size_t bytes, size_t *got)
+{
+    jn_disk *disk = context;
+    const int failure = open_file(disk, path, false);
+    ssize_t result;
+
+    if (failure == ELOOP) {
+        SPOT(at, path);
+
+        result = readlinkat(at.directory, at.rest, data, bytes);
+    } else if (failure == 0) {
+        result = cairn_pread_all(disk->fd, data, bytes, offset);
+    } else {
+        return failure;
+    }
+    *got = result < 0 ? 0 : (size_t)result;
+    return result < 0 ? errno : 0;
+}
+
+static int write_file(void *context, const char *path, uint64_t offset, const void *data, size_t bytes)
+{
+    jn_disk *disk = context;
+    const int failure = open_file(disk, path, true);
+
+    if (failure != 0) {
+        return failure;
+    }
+    return lseek(disk->fd, (off_t)offset, SEEK_SET) < 0 || !cairn_write_all(disk->fd, data, bytes) ? errno : 0;
+}
+
+/* For the file that is open. */
+static int seek_data(const jn_disk *disk, uint64_t offset, jn_range *data)
+{
+    const off_t from = lseek(disk->fd, (off_t)offset, SEEK_DATA);
+    const off_t to = from >= 0 ? lseek(disk->fd, from, SEEK_HOLE) : errno == ENXIO ? lseek(disk->fd, 0, SEEK_END) : -1;
+
+    if (to < 0) {
+        return errno;
+    }
+    *data = (jn_range){from >= 0 ? (uint64_t)from : (uint64_t)to, (uint64_t)to};
+    return 0;
+}
+
+static int find_data(void *context, const char *path, uint64_t offset, jn_range *data)
+{
+    const int failure = open_file(context, path, false);
+
+    return failure != 0 ? failure : seek_data(context, offset, data);
+}
+
+static int clear(void *context, const char *path, jn_range range)
+{
+    static const char zeros[1 << 16];
+    const jn_disk *disk = context;
+    int failure = open_file(context, path, true);
+    jn_range data = {0};
+
+    if (failure != 0 || fallocate(disk->fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, (off_t)range.from,
+                                  (off_t)(range.to - range.from)) == 0) {
+        return failure;
+    }
+    while (failure == 0 && (failure = seek_data(disk, range.from, &data)) == 0 &&
+           data.from < jn_min(data.to, range.to)) {
+        range.from = jn_min(jn_min(data.to, range.to), data.from + sizeof zeros);
+        failure = write_file(context, path, data.from, zeros, range.from - data.from);
+    }
+    return failure;
+}
+
+static int resize(void *context, const char *path, uint64_t size)
+{
+    jn_disk *disk = context;
+    const int failure = open_file(disk, path, true);
+
+    return failure != 0 ? failure : result_of(ftruncate(disk->fd, (off_t)size));
+}
+
+static int set_mode(void *context, const char *path, uint32_t mode)
+{
+    SPOT(at, path);
+
+    if (jn_lend_permissions(context, path, mode)) {
+        return 0;
+    }
+    return at.directory == -1 ? errno : result_of(fchmodat(at.directory, at.rest, mode, 0));
+}
+
+/* The file is closed first: NFS writes it then, which sets the time, and may fail. */
+static int set_time(void *context, const char *path, int64_t mtime)
+{
+    jn_disk *disk = context;
+    const int64_t rest = ((mtime % NS) + NS) % NS;
+    const struct timespec times[] = {{.tv_nsec = UTIME_OMIT}, {(mtime / NS) - (mtime % NS < 0), rest}};
+    const int failure = disk->fd >= 0 ? result_of(close(disk->fd)) : 0;
+
+    disk->fd = -1;
+    jn_disk_forget(disk);
+    SPOT(at, path);
+    if (failure != 0 || at.directory == -1) {
+        return failure != 0 ? failure : errno;
+    }
+    return result_of(utimensat(at.directory, at.rest, times, AT_SYMLINK_NOFOLLOW));
+}
+
+static int make(void *context, const char *path, uint32_t mode, const char *target)
+{
+    jn_disk_forget(context);
+    SPOT(at, path);
+
+    if (at.directory == -1) {
+        return errno;
+    }
+    if (S_ISLNK(mode)) {
+        return result_of(symlinkat(target, at.directory, at.rest));
+    }
+    if (S_ISREG(mode)) {
+        const int fd = openat(at.directory, at.rest, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode & 07777);
+
+        return fd < 0 ? errno : result_of(close(fd));
+    }
+    return result_of(S_ISDIR(mode) ? mkdirat(at.directory, at.rest, mode & 07777)
+                                   : mknodat(at.directory, at.rest, mode, 0));
+}
+
+static int link_once(const char *from, const char *to)
+{
+    SPOT(source, from);
+    SPOT(goal, to);
+
+    return result_of(
+        linkat(source.directory, source.rest, goal.directory, goal.rest, is_descriptor(from) ? AT_SYMLINK_FOLLOW : 0));
+}
+
+/* A link cannot cross mounts, and a restored program opens its files in a mount namespace of its
+ * own. */
+static int link_file(void *context, const char *from, const char *to)
+{
+    char inside[CAIRN_PATH_BYTES];
+
+    jn_disk_forget(context);
+    const int failure = link_once(from, to);
+    if (failure != EXDEV || !is_descriptor(from) ||
+        cairn_path_format(inside, NULL, "%.*s/root%s", (int)(strstr(from, "/fd/") - from), from, to) != CAIRN_OK) {
+        return failure;
+    }
+    return link_once(from, inside);
+}
+
+/* Never replaces anything, on file systems that can promise it. */
+static int rename_file(void *context, const char *from, const char *to)
+{
+    jn_disk_forget(context);
+    SPOT(source, from);
+    SPOT(goal, to);
+    const int failure =
+        result_of(renameat2(source.directory, source.rest, goal.directory, goal.rest, RENAME_NOREPLACE));
+
+    return failure == EINVAL || failure == ENOSYS
+               ? result_of(renameat(source.directory, source.rest, goal.directory, goal.rest))
+               : failure;
+}
+
+/* Sockets and Open MPI's directory are no nodes of the journal, and hold no data. */
+static bool is_litter(const cairn_dir *dir)
+{
+    struct stat about;
+
+    return jn_is_session(dir->name, strlen(dir->name)) ||
+           (fstatat(dir->fd, dir->name, &about, AT_SYMLINK_NOFOLLOW) == 0 && S_ISSOCK(about.st_mode));
+}
+
+/* Calls `each` for what is no litter, or removes the litter if it is NULL. */
+static int list(void *context, const char *path, bool (*each)(void *argument, const char *name), void *argument)
+{
+    char link[64];
+    char inside[CAIRN_PATH_BYTES];
+    int fd = jn_open(path, O_PATH | O_DIRECTORY | O_NOFOLLOW);
+
+    (void)context;
+    if (fd < 0) {
+        return errno;
+    }
+    (void)snprintf(link, sizeof link, JN_PROC "/thread-self/fd/%d", fd);
+    cairn_dir dir = cairn_dir_open(link);
+    for (bool more = true; more && cairn_dir_next(&dir);) {
+        if (each != NULL) {
+            more = is_litter(&dir) || each(argument, dir.name);
+        } else if (is_litter(&dir)) {
+            (void)cairn_remove_tree(cairn_path_join(inside, link, dir.name), NULL);
+        }
+    }
+    cairn_dir_close(&dir);
+    cairn_close(&fd);
+    return dir.error;
+}
+
+static int remove_file(void *context, const char *path)
+{
+    jn_disk_forget(context);
+    SPOT(at, path);
+    const int failure = at.directory == -1 ? errno : result_of(unlinkat(at.directory, at.rest, 0));
+
+    if (failure != EISDIR) {
+        return failure;
+    }
+    (void)list(context, path, NULL, NULL);
+    return result_of(unlinkat(at.directory, at.rest, AT_REMOVEDIR));
+}
+
+int jn_sync_volume(const char *path, uint64_t device)
+{
+    char *above = jn_copy(path);
+    int failure = above == NULL ? ENOMEM : ENOENT;
+
+    for (char *slash; failure == ENOENT && (slash = strrchr(above, '/')) != NULL;) {
+        struct stat about;
+
+        *slash = '\0';
+        int fd = jn_open(slash == above ? "/" : above, O_RDONLY | O_DIRECTORY);
+        if (fd >= 0 && fstat(fd, &about) == 0 && about.st_dev == device) {
+            failure = result_of(syncfs(fd));
+        }
+        cairn_close(&fd);
+    }
+    free(above);
+    return failure;
+}
+
+int jn_sync_path(const char *path)
+{
+    jn_state state;
+    int failure = look(NULL, path, false, &state);
+
+    if (failure != 0 || !(S_ISREG(state.mode) || S_ISDIR(state.mode))) {
+        return failure;
+    }
+    int fd = jn_open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK);
+    if (fd < 0) {
+        return jn_sync_volume(path, state.device);
+    }
+    failure = result_of(fsync(fd));
+    cairn_close(&fd);
+    return failure == EINVAL || failure == EROFS ? 0 : failure; /* it cannot be synced, or need not be */
+}
+
+static int sync_file(void *context, const char *path)
+{
+    (void)context;
+    return jn_sync_path(path);
+}
+
+void jn_disk_init(jn_disk *disk, uint64_t shared_device)
+{
+    char host[CAIRN_HOST_NAME_BYTES];
+
+    cairn_host_name(host);
+    *disk = (jn_disk){.shared_device = shared_device, .fd = -1};
+    disk->files = (jn_files){.context = disk,
+                             .host = digest(host, strlen(host)),
+                             .digest = digest,
+                             .look = look,
+                             .classify = classify,
+                             .read = read_file,
+                             .find_data = find_data,
+                             .clear = clear,
+                             .list = list,
+                             .is_stale_socket = cairn_link_is_stale_socket,
+                             .write = write_file,
+                             .resize = resize,
+                             .set_mode = set_mode,
+                             .set_time = set_time,
+                             .make = make,
+                             .link = link_file,
+                             .rename = rename_file,
+                             .remove = remove_file,
+                             .sync = sync_file};
+}

@@ -1,0 +1,54 @@
+/* The real file system, for the core. */
+#ifndef CAIRN_JOURNAL_STORE_DISK_H
+#define CAIRN_JOURNAL_STORE_DISK_H
+
+#include "transparent/journal/core/entry.h"
+
+#define JN_PROC "/proc"
+
+/* A directory that has more permissions than its mode for the time of an undo. */
+typedef struct jn_lent {
+    int fd;
+    uint32_t mode;
+    uint64_t device, inode;
+} jn_lent;
+
+typedef struct jn_disk {
+    jn_files files;
+    uint64_t shared_device; /* of the journal's directory, which all hosts reach */
+    /* The file that was read or written last. */
+    char *path;
+    int fd;
+    bool is_writable;
+    bool lends; /* until jn_return_permissions */
+    jn_lent *lent;
+    size_t lent_count, lent_capacity;
+} jn_disk;
+
+void jn_disk_init(jn_disk *disk, uint64_t shared_device);
+/* Closes the file that was read last. On NFS an open file would keep its directory from being
+ * removed. */
+void jn_disk_forget(jn_disk *disk);
+
+/* permissions.c: if disk->lends, a directory of this user that is to have `mode` stays readable for
+ * now. Returns whether that has set its mode. */
+bool jn_lend_permissions(jn_disk *disk, const char *path, uint32_t mode);
+void jn_return_permissions(jn_disk *disk);
+
+/* open(2) for a path of any length. */
+int jn_open(const char *path, int flags);
+/* Follows a link of /proc. Without `with_time` it does not make NFS flush the file. Returns 0 or an
+ * errno. */
+int jn_look_through(const char *link, bool with_time, jn_state *state);
+/* Syncs a file or directory, or its whole file system if it cannot be opened. Returns 0 or an
+ * errno. */
+int jn_sync_path(const char *path);
+/* Syncs the file system with this device, on which `path` is or was. Returns 0 or an errno. */
+int jn_sync_volume(const char *path, uint64_t device);
+
+/* Whether a directory is on a file system such as /proc, whose files hold no data. */
+bool jn_is_virtual(const char *directory);
+/* Whether the name is that of Open MPI's session directory, in which nothing rolls back. */
+bool jn_is_session(const char *name, size_t length);
+
+#endif

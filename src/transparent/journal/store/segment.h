@@ -1,0 +1,135 @@
+/* The files of the journal's directory. G is a generation, A an attempt and R a rank.
+ *
+ *   segment-G-A-R  the entries of a rank after a cut; it is created with the first one
+ *   kept-G-A-R/    the hard links of that segment, named by their inodes
+ *   broken-G-A-R   stands for a segment that could not be written, and says why
+ *   undo-G-A-R     the log of the undo to attempt A that began generation G
+ *   deleted-G-A-0/ a claim for each deleted file that a host has open at that cut
+ *   temporary-G-A-R  the rank's temporary files at that cut, in the form of a segment
+ *   hosts-G        the digest of each rank's host in that generation
+ *   made-R         a key for each temporary node that the rank has ever made
+ *   fence-G        that undo has begun: writers of earlier generations must stop
+ *   pruned         the oldest attempt that the journal reaches back to
+ *   origin         the directory's own path, which tells a copy from the original
+ *   force          made by the user: the next undo does not stop for anything
+ *
+ * The index is a second directory, whose name is the first one's with "-index". It gets an empty
+ * file of the same name for each segment or log that has been synced. So one that is lost is told
+ * from one that a rank never had to write, even if the whole journal is gone.
+ *
+ * A segment or log is a header of one sector, and records. A record is a jn_entry with two
+ * checksums, 128 bytes together, and a payload that is padded to a multiple of that. So neither a
+ * header nor a record without payload can be torn when it is rewritten. Numbers are
+ * little-endian. */
+#ifndef CAIRN_JOURNAL_STORE_SEGMENT_H
+#define CAIRN_JOURNAL_STORE_SEGMENT_H
+
+#include "foundation/base/limits.h"
+#include "foundation/os/host.h"
+#include "transparent/journal/core/plan.h"
+
+#include <cairn/status.h>
+#include <stdatomic.h>
+
+#define JN_VERSION 1
+#define JN_MAGIC   "CAIRNJNL"
+
+/* A writer looks for its fence if it has not for this many seconds. An undo waits a little
+ * longer. */
+#define JN_FENCE_SECONDS 0.2
+
+enum { JN_ENDED = 1, JN_STARTED = 2, JN_FINISHED = 4 };
+
+typedef struct jn_header {
+    char magic[8];
+    uint32_t version, flags;
+    uint64_t generation, attempt;
+    uint64_t rank;
+    uint64_t durable;     /* the file was synced up to here, so nothing before is torn */
+    uint64_t boot, place; /* of the writer: cairn_place_host, cairn_place */
+    char host[440];
+    uint64_t check;
+} jn_header;
+
+typedef struct jn_record {
+    jn_entry entry;
+    uint64_t payload_check, check;
+} jn_record;
+
+_Static_assert(sizeof(jn_header) == 512 && sizeof(jn_record) == 128, "the stored layout");
+
+typedef struct jn_name {
+    const char *kind; /* "segment", "undo", ... */
+    uint64_t generation, attempt;
+    uint32_t rank;
+} jn_name;
+
+/* These return `path`. */
+const char *jn_path(char path[static CAIRN_PATH_BYTES], const char *directory, jn_name name);
+const char *jn_fence_path(char path[static CAIRN_PATH_BYTES], const char *directory, uint64_t generation);
+const char *jn_index_path(char path[static CAIRN_PATH_BYTES], const char *directory);
+
+uint64_t jn_header_check(const jn_header *header);
+uint64_t jn_record_check(const jn_record *record, uint64_t place);
+uint64_t jn_record_bytes(const jn_entry *entry);
+
+/* Writes a segment or a log. */
+typedef struct jn_writer {
+    jn_log log;
+    const char *directory;
+    _Atomic uint64_t *clock;
+    const jn_files *files;
+    jn_name name;
+    jn_header header;
+    int fd;
+    uint64_t end;
+    int failure;                  /* the errno of a failed write */
+    bool is_named, has_kept;      /* the file's name is durable; the directory of links is */
+    bool is_dirty;                /* something was written since the last sync */
+    bool is_broken;               /* entries are dropped */
+    double synced_at, checked_at; /* by cairn_monotonic; 0: never */
+    char kept[CAIRN_PATH_BYTES];
+} jn_writer;
+
+/* Creates no file yet. Returns NULL if there is no memory. `commit` fails with ECANCELED after the
+ * writer was fenced. */
+jn_writer *jn_writer_new(const char *directory, jn_name name, _Atomic uint64_t *clock, const jn_files *files);
+/* Records a process that is about to change files, so that an undo on this host can end it. */
+void jn_writer_add_process(jn_writer *writer, int64_t pid);
+/* Sets flags in the header, durably. These two return 0 or an errno. */
+int jn_writer_mark(jn_writer *writer, uint32_t flags);
+/* Gives the segment up, so that no undo passes it. */
+int jn_writer_break(jn_writer *writer, const char *reason);
+/* If a write has failed: frees the space of the records from `end` on, whose call is not made. */
+void jn_writer_take_back(jn_writer *writer, uint64_t end);
+/* If a write has failed before the first commit: drops all records, and returns true. */
+bool jn_writer_start_over(jn_writer *writer);
+/* Syncs, marks as ended and frees. Accepts NULL. */
+void jn_writer_end(jn_writer *writer);
+
+/* What a directory holds. */
+typedef struct jn_listing {
+    jn_name *names;
+    size_t count, capacity;
+    uint64_t generation; /* of the newest fence */
+} jn_listing;
+
+cairn_status jn_list(const char *directory, jn_listing *listing, cairn_error *error);
+/* An index that does not exist is empty. */
+cairn_status jn_list_index(const char *directory, jn_listing *listing, cairn_error *error);
+bool jn_is(jn_name name, const char *kind);
+
+/* A file that was created but never synced may be empty: its header is then all zeros. */
+cairn_status jn_read_header(const char *directory, jn_name name, jn_header *header, int64_t *mtime, cairn_error *error);
+
+/* `payload` is valid during the call. */
+typedef cairn_status (*jn_each)(void *context, const jn_entry *entry, const char *payload, uint64_t place,
+                                cairn_error *error);
+/* A last record may be incomplete. If the writer's host may have failed (`may_be_torn`), reading
+ * ends at the first damaged record that was not synced. Any other damage is CAIRN_E_CORRUPT. */
+cairn_status jn_read_entries(const char *directory, jn_name name, const jn_header *header, bool may_be_torn,
+                             jn_each each, void *context, cairn_error *error);
+/* Reads a payload again, and checks it. Returns 0 or an errno. */
+int jn_read_payload(const char *directory, jn_name name, uint64_t place, const jn_entry *entry, void *data);
+
+#endif

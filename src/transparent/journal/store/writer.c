@@ -1,0 +1,292 @@
+/* Writes a segment, or the log of an undo. */
+#include "foundation/base/checksum.h"
+#include "foundation/os/dir.h"
+#include "foundation/os/file.h"
+#include "foundation/os/path.h"
+#include "foundation/os/proc.h"
+#include "foundation/os/time.h"
+#include "transparent/journal/store/disk.h"
+#include "transparent/journal/store/segment.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/uio.h>
+#include <unistd.h>
+
+static uint64_t stamp(void *context)
+{
+    const jn_writer *writer = context;
+    const uint64_t now = cairn_wall_ns();
+    uint64_t seen = atomic_load(writer->clock);
+
+    while (!atomic_compare_exchange_weak(writer->clock, &seen, jn_max(seen + 1, now))) {
+    }
+    return jn_max(seen + 1, now);
+}
+
+static void write_parts(jn_writer *writer, struct iovec *parts, int count, uint64_t place)
+{
+    while (writer->failure == 0 && count > 0) {
+        const ssize_t result = TEMP_FAILURE_RETRY(pwritev(writer->fd, parts, count, (off_t)place));
+        size_t written = result > 0 ? (size_t)result : 0;
+
+        writer->failure = result > 0 ? 0 : result < 0 ? errno : ENOSPC;
+        place += written;
+        for (; count > 0 && written >= parts->iov_len; count--) {
+            written -= parts++->iov_len;
+        }
+        if (count > 0) {
+            *parts = (struct iovec){(char *)parts->iov_base + written, parts->iov_len - written};
+        }
+    }
+}
+
+static void write_header(jn_writer *writer)
+{
+    writer->header.check = jn_header_check(&writer->header);
+    write_parts(writer, &(struct iovec){&writer->header, sizeof writer->header}, 1, 0);
+}
+
+static void create(jn_writer *writer)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    if (writer->fd < 0 && writer->failure == 0) {
+        writer->fd =
+            open(jn_path(path, writer->directory, writer->name), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+        writer->failure = writer->fd < 0 ? errno : 0;
+        write_header(writer);
+    }
+}
+
+static uint64_t put(void *context, const jn_entry *entry, const void *payload, uint64_t place)
+{
+    static const char zeros[sizeof(jn_record)];
+    jn_writer *writer = context;
+    const size_t bytes = entry->payload_bytes;
+    jn_record record = {.entry = *entry, .payload_check = cairn_digest_of(bytes > 0 ? payload : "", bytes).low};
+    struct iovec parts[] = {{&record, sizeof record},
+                            {(void *)payload, bytes},
+                            {(void *)zeros, jn_record_bytes(entry) - sizeof record - bytes}};
+
+    if (place == 0) {
+        place = writer->end;
+        writer->end += jn_record_bytes(entry);
+    }
+    writer->is_dirty = true;
+    if (!writer->is_broken) {
+        record.check = jn_record_check(&record, place);
+        create(writer);
+        write_parts(writer, parts, bytes > 0 ? 3 : 1, place);
+    }
+    return place;
+}
+
+/* The name is not synced: it matters only if the file, which is durable, gets lost too. */
+static int add_to_index(const jn_writer *writer)
+{
+    char index[CAIRN_PATH_BYTES];
+    char path[CAIRN_PATH_BYTES];
+    int fd = open(jn_path(path, jn_index_path(index, writer->directory), writer->name), O_WRONLY | O_CREAT | O_CLOEXEC,
+                  0600);
+
+    if (fd < 0 && errno == ENOENT && (mkdir(index, 0700) == 0 || errno == EEXIST)) {
+        fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    }
+    return fd < 0 || close(fd) != 0 ? errno : 0;
+}
+
+static void sync_file(jn_writer *writer)
+{
+    create(writer);
+    if (writer->failure == 0 && fdatasync(writer->fd) != 0) {
+        writer->failure = errno;
+    }
+    if (writer->failure == 0 && !writer->is_named) {
+        writer->failure = jn_sync_path(writer->directory);
+        writer->failure = writer->failure != 0 ? writer->failure : add_to_index(writer);
+        writer->is_named = true;
+    }
+    writer->is_dirty = false;
+    writer->synced_at = cairn_monotonic();
+    writer->header.durable = writer->end;
+    write_header(writer);
+}
+
+static int commit(void *context, bool sync)
+{
+    jn_writer *writer = context;
+
+    if (!writer->is_broken && ((sync && writer->is_dirty) || writer->synced_at == 0 ||
+                               cairn_monotonic() - writer->synced_at > JN_LEASE / 1e9)) {
+        sync_file(writer);
+    }
+    const double now = cairn_monotonic();
+
+    if (writer->checked_at == 0 || now - writer->checked_at > JN_FENCE_SECONDS) {
+        char path[CAIRN_PATH_BYTES];
+        jn_state state;
+        const int failure = writer->files->look(
+            writer->files->context, jn_fence_path(path, writer->directory, writer->name.generation + 1), true, &state);
+
+        if (failure != 0 || state.mode != 0) {
+            return failure != 0 ? failure : ECANCELED;
+        }
+        writer->checked_at = now;
+    }
+    return writer->is_broken ? 0 : writer->failure;
+}
+
+static jn_name sibling(const jn_writer *writer, const char *kind)
+{
+    jn_name name = writer->name;
+
+    name.kind = kind;
+    return name;
+}
+
+static const char *keep(void *context, const char *path, uint64_t inode)
+{
+    jn_writer *writer = context;
+    const jn_files *files = writer->files;
+    char directory[CAIRN_PATH_BYTES];
+    jn_state state;
+
+    if (writer->is_broken) {
+        return NULL;
+    }
+    (void)jn_path(directory, writer->directory, sibling(writer, "kept"));
+    if (!writer->has_kept &&
+        ((mkdir(directory, 0700) != 0 && errno != EEXIST) || jn_sync_path(writer->directory) != 0)) {
+        return NULL;
+    }
+    writer->has_kept = true;
+    (void)cairn_path_format(writer->kept, NULL, "%s/%016" PRIx64, directory, inode);
+    const int failure = files->link(files->context, path, writer->kept);
+    if ((failure != 0 && failure != EEXIST) || files->look(files->context, writer->kept, false, &state) != 0) {
+        return NULL;
+    }
+    if (state.inode != inode) { /* the name has got another file meanwhile */
+        (void)unlink(writer->kept);
+        return NULL;
+    }
+    /* The link is to a file of this device: one of another device cannot be linked, but may have
+     * this inode. */
+    jn_state original;
+    if (files->look(files->context, path, false, &original) != 0 ||
+        (original.mode != 0 && original.device != state.device)) {
+        return NULL;
+    }
+    return jn_sync_path(directory) == 0 ? writer->kept : NULL;
+}
+
+jn_writer *jn_writer_new(const char *directory, jn_name name, _Atomic uint64_t *clock, const jn_files *files)
+{
+    jn_writer *writer = calloc(1, sizeof *writer);
+
+    if (writer != NULL) {
+        writer->log = (jn_log){.context = writer, .stamp = stamp, .put = put, .commit = commit, .keep = keep};
+        writer->directory = directory;
+        writer->clock = clock;
+        writer->files = files;
+        writer->name = name;
+        writer->header = (jn_header){.version = JN_VERSION,
+                                     .generation = name.generation,
+                                     .attempt = name.attempt,
+                                     .rank = name.rank,
+                                     .boot = cairn_place_host(),
+                                     .place = cairn_place()};
+        memcpy(writer->header.magic, JN_MAGIC, sizeof writer->header.magic);
+        cairn_host_name(writer->header.host);
+        writer->fd = -1;
+        writer->end = sizeof writer->header;
+    }
+    return writer;
+}
+
+/* The fence is checked after the entry: either the undo finds the entry, or the writer the
+ * fence. */
+void jn_writer_add_process(jn_writer *writer, int64_t pid)
+{
+    cairn_proc_stat about;
+
+    if (cairn_proc_read_stat(pid, pid, &about) == CAIRN_OK) {
+        const jn_entry entry = {
+            .kind = JN_PROCESS, .stamp = stamp(writer), .offset = (uint64_t)pid, .length = about.started};
+
+        (void)put(writer, &entry, NULL, 0);
+    }
+    writer->checked_at = 0;
+}
+
+int jn_writer_mark(jn_writer *writer, uint32_t flags)
+{
+    create(writer);
+    writer->header.flags |= flags;
+    writer->is_dirty = true;
+    write_header(writer);
+    writer->checked_at = 0;
+    return commit(writer, true);
+}
+
+int jn_writer_break(jn_writer *writer, const char *reason)
+{
+    char segment[CAIRN_PATH_BYTES];
+    char path[CAIRN_PATH_BYTES];
+
+    /* A rename needs no space. */
+    (void)rename(jn_path(segment, writer->directory, writer->name),
+                 jn_path(path, writer->directory, sibling(writer, "broken")));
+    int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    const int failure = fd < 0 ? errno : jn_sync_path(writer->directory);
+
+    if (failure == 0) {
+        writer->is_broken = true;
+        (void)add_to_index(writer);
+        cairn_close(&writer->fd);
+        (void)cairn_remove_tree(jn_path(path, writer->directory, sibling(writer, "kept")), NULL);
+        (void)(ftruncate(fd, 0) == 0 && cairn_write_all(fd, reason, strlen(reason)));
+    }
+    cairn_close(&fd);
+    return failure;
+}
+
+void jn_writer_take_back(jn_writer *writer, uint64_t end)
+{
+    struct stat about;
+
+    if (writer->failure != 0 && writer->fd >= 0 && fstat(writer->fd, &about) == 0 && (uint64_t)about.st_size > end) {
+        (void)!ftruncate(writer->fd, (off_t)end);
+    }
+}
+
+bool jn_writer_start_over(jn_writer *writer)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    if (writer->failure == 0 || writer->synced_at != 0 ||
+        (writer->fd >= 0 && unlink(jn_path(path, writer->directory, writer->name)) != 0)) {
+        return false;
+    }
+    cairn_close(&writer->fd);
+    writer->failure = 0;
+    writer->end = sizeof writer->header;
+    return true;
+}
+
+void jn_writer_end(jn_writer *writer)
+{
+    if (writer != NULL && writer->fd >= 0) {
+        if (writer->is_dirty) {
+            sync_file(writer);
+        }
+        writer->header.flags |= JN_ENDED;
+        write_header(writer);
+        cairn_close(&writer->fd);
+    }
+    free(writer);
+}

@@ -1,0 +1,215 @@
+/* cairn-tracer: stands in for the seccomp listener where there is none. It traces a rank's program,
+ * passes the calls that the filter stops to the journal, and resumes them when the journal answers.
+ * It is a process of its own, since a tracer's waitpid would disturb that of the companion.
+ *
+ * Beside a listener it shields processes with signal handlers that lack SA_RESTART, where Cairn
+ * cannot add that flag (os/rank/restart.h). A signal ends a thread's wait for the listener with
+ * EINTR. The tracer sees the signal first, and makes the call restart.
+ *
+ * Its standard input is a socket to the journal, and it ends when that is closed. */
+#include "foundation/base/parse.h"
+#include "foundation/os/file.h"
+#include "foundation/os/proc.h"
+#include "transparent/journal/intercept/filter.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/audit.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/ptrace.h>
+#include <sys/signalfd.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
+#include <sys/user.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#define USER64_CS      0x33
+#define ERESTARTSYS    512 /* the kernel's: restart if the handler has SA_RESTART */
+#define ERESTARTNOINTR 513 /* restart in any case */
+
+static bool is_beside_listener;
+
+static void tell(const jn_call *message)
+{
+    if (send(STDIN_FILENO, message, sizeof *message, MSG_NOSIGNAL) != sizeof *message) {
+        _exit(0);
+    }
+}
+
+static void report_call(pid_t thread)
+{
+    struct user_regs_struct r;
+
+    if (ptrace(PTRACE_GETREGS, thread, NULL, &r) == 0) {
+        /* `int 0x80` in a 64-bit program is told by the two bytes before the return address. */
+        const long code = ptrace(PTRACE_PEEKTEXT, thread, (void *)(r.rip - 2), NULL);
+        const bool is_native = r.cs == USER64_CS && (code & 0xffff) != 0x80cd;
+
+        tell(&(jn_call){.thread = thread,
+                        .number = (int32_t)r.orig_rax,
+                        .architecture = is_native ? AUDIT_ARCH_X86_64 : AUDIT_ARCH_I386,
+                        .arguments = {r.rdi, r.rsi, r.rdx, r.r10, r.r8, r.r9}});
+    }
+}
+
+/* Whether a write to this descriptor would go ahead without waiting. */
+static bool is_ready(pid_t thread, int fd)
+{
+    char link[64];
+    struct stat about;
+
+    (void)snprintf(link, sizeof link, "/proc/%d/fd/%d", thread, fd);
+    if (stat(link, &about) != 0 || S_ISREG(about.st_mode)) {
+        return true;
+    }
+    if (!S_ISFIFO(about.st_mode)) { /* of devices only a pseudo-terminal is opened again */
+        const unsigned kind = S_ISCHR(about.st_mode) ? major(about.st_rdev) : 0;
+
+        if (kind < 136 || kind > 143) {
+            return kind == 1; /* /dev/null and the like */
+        }
+    }
+    struct pollfd own = {.fd = open(link, O_WRONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC), .events = POLLOUT};
+    const bool ready = own.fd >= 0 && poll(&own, 1, 0) > 0;
+
+    cairn_close(&own.fd);
+    return ready;
+}
+
+/* Whether the call could not have been interrupted without the filter. */
+static bool is_uninterruptible(pid_t thread, const struct user_regs_struct *r)
+{
+    switch (r->orig_rax) {
+    case SYS_write:
+    case SYS_writev:
+    case SYS_pwritev2:
+    case SYS_sendfile:
+        return is_ready(thread, (int)r->rdi);
+    case SYS_open:
+    case SYS_openat: /* also of a FIFO that waits for its reader, which cannot be told from here */
+        return ((r->orig_rax == SYS_open ? r->rsi : r->rdx) & (O_CREAT | O_TRUNC | O_RDWR)) != 0;
+    case SYS_ioctl:
+        return (uint32_t)r->rsi == JN_FICLONE || (uint32_t)r->rsi == JN_FICLONERANGE;
+    case SYS_mmap:
+    case SYS_rt_sigaction:
+#define CASE(call) case call:
+        JN_FILE_CALLS(CASE)
+        return true;
+    default:
+        return false;
+    }
+}
+
+static void shield_call(pid_t thread)
+{
+    struct user_regs_struct r;
+
+    if (ptrace(PTRACE_GETREGS, thread, NULL, &r) == 0 && (long)r.rax == -ERESTARTSYS &&
+        is_uninterruptible(thread, &r)) {
+        r.rax = (unsigned long long)-ERESTARTNOINTR;
+        (void)ptrace(PTRACE_SETREGS, thread, NULL, &r);
+    }
+}
+
+static void handle_stop(pid_t thread, int status)
+{
+    const int event = status >> 16;
+    const long signal = WSTOPSIG(status);
+
+    if (event == PTRACE_EVENT_SECCOMP && !is_beside_listener) {
+        report_call(thread);
+    } else if (event == PTRACE_EVENT_EXEC) { /* the new program has no handlers */
+        (void)ptrace(PTRACE_DETACH, thread, NULL, NULL);
+    } else if (event == PTRACE_EVENT_STOP && signal != SIGTRAP) { /* job control */
+        (void)ptrace(PTRACE_LISTEN, thread, NULL, NULL);
+    } else {
+        if (event == 0 && is_beside_listener) {
+            shield_call(thread);
+        }
+        (void)ptrace(PTRACE_CONT, thread, NULL, (void *)(event == 0 ? signal : 0));
+    }
+}
+
+static bool is_traced_here(pid_t thread)
+{
+    char *status = cairn_proc_read(thread, "status", NULL);
+    const char *at = status != NULL ? strstr(status, "TracerPid:\t") : NULL;
+    const bool is_traced = at != NULL && cairn_take_text(&at, "TracerPid:\t") && cairn_leading_i64(at, 0) == getpid();
+
+    free(status);
+    return is_traced;
+}
+
+/* A child of fork inherits the handlers. Returns 0 or an errno. */
+static int shield(pid_t process)
+{
+    const long options = PTRACE_O_TRACECLONE | PTRACE_O_TRACEFORK | PTRACE_O_TRACEEXEC;
+
+    is_beside_listener = true;
+    for (bool found = true; found;) {
+        cairn_dir threads = cairn_proc_threads(process);
+
+        found = false;
+        for (pid_t thread; (thread = cairn_proc_next(&threads)) > 0;) {
+            found |= ptrace(PTRACE_SEIZE, thread, NULL, (void *)options) == 0;
+        }
+        cairn_dir_close(&threads);
+    }
+    return is_traced_here(process) ? 0 : EPERM;
+}
+
+static void obey(jn_call *message)
+{
+    const long everything =
+        PTRACE_O_TRACESECCOMP | PTRACE_O_TRACECLONE | PTRACE_O_TRACEFORK | PTRACE_O_TRACEVFORK | PTRACE_O_EXITKILL;
+
+    if (message->flags == JN_RESUME) {
+        (void)ptrace(PTRACE_CONT, message->thread, NULL, NULL);
+        return;
+    }
+    if (message->flags == JN_TRACE) {
+        message->number = ptrace(PTRACE_SEIZE, message->thread, NULL, (void *)everything) == 0 ? 0 : errno;
+    } else {
+        message->number = shield(message->thread);
+    }
+    tell(message);
+}
+
+int main(void)
+{
+    sigset_t signals;
+
+    (void)sigfillset(&signals);
+    (void)sigprocmask(SIG_SETMASK, &signals, NULL);
+    (void)sigemptyset(&signals);
+    (void)sigaddset(&signals, SIGCHLD);
+    struct pollfd events[] = {{.fd = STDIN_FILENO, .events = POLLIN},
+                              {.fd = signalfd(-1, &signals, SFD_NONBLOCK), .events = POLLIN}};
+
+    while (events[1].fd >= 0 && (poll(events, 2, -1) >= 0 || errno == EINTR)) {
+        struct signalfd_siginfo signal;
+        jn_call message;
+        int status;
+
+        if (events[0].revents != 0) {
+            if (recv(STDIN_FILENO, &message, sizeof message, 0) != sizeof message) {
+                return 0;
+            }
+            obey(&message);
+        }
+        if (events[1].revents != 0 && read(events[1].fd, &signal, sizeof signal) > 0) {
+            for (pid_t thread; (thread = waitpid(-1, &status, __WALL | WNOHANG)) > 0;) {
+                if (WIFSTOPPED(status)) {
+                    handle_stop(thread, status);
+                }
+            }
+        }
+    }
+    return 1;
+}

@@ -1,0 +1,94 @@
+#include "transparent/port/port.h"
+
+#include "foundation/os/file.h"
+
+#include <fcntl.h>
+#include <stdio.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+
+#define PAGE_BYTES 4096U
+#define SPAN_MAX   (1U << 20)
+#define SPAN_MIN   (128U << 10)
+#define SPANS_ALL  (UINT64_C(1) << 30) /* address space of all lanes, unless each has SPAN_MIN */
+
+static size_t whole_pages(size_t bytes)
+{
+    return (bytes + PAGE_BYTES - 1) / PAGE_BYTES * PAGE_BYTES;
+}
+
+port_layout port_layout_for(uint32_t count)
+{
+    port_layout layout = {.cards = sizeof(port_header), .span = SPAN_MAX};
+
+    while (layout.span > SPAN_MIN && (uint64_t)layout.span * count > SPANS_ALL) {
+        layout.span /= 2;
+    }
+    layout.polled = layout.cards + (count * sizeof(port_card));
+    layout.controls = whole_pages(layout.polled + (count * sizeof(uint32_t)));
+    layout.up = whole_pages(layout.controls + (count * sizeof(stamped_control)));
+    layout.down = layout.up + PORT_RELAY_SPAN;
+    layout.lanes = layout.down + PORT_RELAY_SPAN;
+    layout.bytes = port_lane_offset(&layout, count);
+    return layout;
+}
+
+port port_at(void *memory, uint32_t count)
+{
+    const port_layout layout = port_layout_for(count);
+    port_header *header = memory;
+    char *bytes = memory;
+
+    return (port){.header = header,
+                  .cards = (port_card *)(void *)(bytes + layout.cards),
+                  .polled = (uint32_t *)(void *)(bytes + layout.polled),
+                  .up = {.control = &header->up, .data = bytes + layout.up, .span = PORT_RELAY_SPAN},
+                  .down = {.control = &header->down, .data = bytes + layout.down, .span = PORT_RELAY_SPAN},
+                  .layout = layout};
+}
+
+int cairn_port_open_file(pid_t pid, int fd)
+{
+    char path[64];
+
+    (void)snprintf(path, sizeof path, "/proc/%d/fd/%d", (int)pid, fd);
+    return open(path, O_RDWR | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
+}
+
+void *port_map(void *address, int fd, size_t offset, size_t bytes)
+{
+    const int flags = MAP_SHARED | (address != NULL ? MAP_FIXED : 0);
+    void *memory = mmap(address, bytes, PROT_READ | PROT_WRITE, flags, fd, (off_t)offset);
+
+    if (memory == MAP_FAILED) {
+        return NULL;
+    }
+    (void)madvise(memory, bytes, MADV_DONTDUMP); /* a core dump would allocate all unused lanes */
+    return memory;
+}
+
+static bool is_port_of(int fd, const port_card *card, const port_layout *layout)
+{
+    struct stat status;
+    uint64_t key = 0;
+
+    return fstat(fd, &status) == 0 && S_ISREG(status.st_mode) && (size_t)status.st_size == layout->bytes &&
+           cairn_pread_all(fd, &key, sizeof key, offsetof(port_header, key)) == (ssize_t)sizeof key && key == card->key;
+}
+
+port_header *port_map_neighbour(int (*open_file)(pid_t, int), const port_card *card, const port_layout *layout,
+                                uint32_t from, char **lane)
+{
+    int fd = open_file(card->pid, card->fd);
+    port_header *front = fd >= 0 && is_port_of(fd, card, layout) ? port_map(NULL, fd, 0, layout->up) : NULL;
+
+    if (front != NULL && lane != NULL) {
+        *lane = port_map(NULL, fd, port_lane_offset(layout, from), layout->span);
+        if (*lane == NULL) {
+            (void)munmap(front, layout->up);
+            front = NULL;
+        }
+    }
+    cairn_close(&fd);
+    return front;
+}

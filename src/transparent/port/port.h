@@ -1,0 +1,145 @@
+/* The port of a rank under --transparent: memory that its companion shares with its program, and
+ * with the companions and programs of the same host. It has no name, so it ends with its users.
+ *
+ *   header | a card for each rank | ranks to poll | lane controls | up | down | a lane from each rank
+ *
+ * `up` leads from the program to its companion, and `down` back. Only the lanes of ranks on this
+ * host are ever touched. The layout depends on the number of ranks alone, so that an image finds it
+ * again on any host. An image contains the code of the release that made it: PORT_VERSION covers
+ * this file, stamped.h, channel/bell.h and what transparent/remote puts into pieces. */
+#ifndef CAIRN_MPI_PORT_PORT_H
+#define CAIRN_MPI_PORT_PORT_H
+
+#include "foundation/os/path.h"
+#include "transparent/port/stamped.h"
+
+#include <sys/types.h>
+
+#define PORT_MAGIC   UINT64_C(0x74726f706e726163) /* "carnport" */
+#define PORT_VERSION 1U
+
+#define PORT_EXTERNAL 16 /* its id in the process tree (image/tree.h) */
+
+#define PORT_RELAY_SPAN (4U << 20)   /* of `up` and `down` */
+#define PORT_PIECE_MAX  (512U << 10) /* the longest body of a piece */
+
+/* Messages travel in pieces, which are numbered for each pair of ranks: one may take the lane, and
+ * the next one the way through the companions. */
+typedef enum port_piece_kind {
+    PIECE_MESSAGE, /* the start of a message; value: its length */
+    PIECE_MORE,    /* continues a message or a payload */
+    PIECE_OFFER,   /* a message without its bytes; value: their number; body: the sender's handle */
+    PIECE_REQUEST, /* for an offer's bytes; value: the sender's handle; body: the receiver's */
+    PIECE_PAYLOAD, /* the start of these bytes; value: the receiver's handle */
+    PIECE_CREDIT,  /* carries nothing but its credit */
+    PIECE_WINDOW,  /* value: the sender's enlarged window */
+    PIECE_PROBE,   /* looks for a cycle of waits (transparent/remote/flow.c) */
+    PIECE_FINAL,   /* of the barrier in MPI_Finalize; word: the round */
+    PIECE_LABEL,   /* to the rank's own companion; body: an event for the trace */
+    PIECE_STACK    /* the same; word: the stack_request; value: the bytes that follow in further pieces */
+} port_piece_kind;
+
+typedef struct port_piece {
+    uint64_t value;
+    uint64_t clock;  /* the sender's Lamport clock */
+    uint64_t credit; /* bytes of the receiver's messages that the sender's program has received */
+    uint32_t peer;   /* in `up` the receiver, in `down` the sender */
+    uint32_t number;
+    uint32_t word;
+    uint16_t session;
+    uint16_t kind;
+} port_piece;
+
+/* Where to find the port of a rank. */
+typedef struct port_card {
+    uint64_t key;
+    int32_t pid; /* of its companion; 0: there is no lane to this rank */
+    int32_t fd;
+} port_card;
+
+typedef enum port_phase { PORT_NO_MPI, PORT_INITIALIZED, PORT_FINALIZED, PORT_ABORTED, PORT_EXITED } port_phase;
+
+typedef struct port_header {
+    /* The companion writes these before it starts or restores the program. */
+    uint64_t magic;
+    uint32_t version;
+    uint32_t rank, count;
+    _Atomic uint32_t epoch; /* from 1; it rises with each restore */
+    uint64_t key;           /* random */
+    uint64_t run;
+    int32_t companion;      /* its pid */
+    int32_t bell_fd;        /* its descriptors */
+    int32_t offered_fd;     /* -1: none */
+    uint32_t polled_count;  /* ranks whose lanes may have records */
+    bool is_oversubscribed; /* there are more ranks than processors */
+    bool needs_polling;     /* some messages arrive only while the companion polls MPI */
+    bool is_traced;
+    /* The companion sets this at any time (transparent/remote/stacks.c). 0: none. Older images
+     * ignore it. */
+    _Atomic uint32_t stack_request;
+
+    /* The program writes these. */
+    _Alignas(STAMPED_LINE) _Atomic uint32_t phase; /* port_phase */
+    _Atomic int32_t status;                        /* PORT_ABORTED, PORT_EXITED */
+    _Atomic int32_t pid;                           /* the MPI process's own getpid(), or 0 */
+    _Atomic uint32_t session;                      /* counts the calls of MPI_Init in this rank */
+    _Atomic uint32_t waits;                        /* counts the waits that have slept */
+    _Alignas(STAMPED_LINE) _Atomic uint64_t clock;
+    _Alignas(STAMPED_LINE) _Atomic uint32_t sleeps; /* a futex (channel/bell.h) */
+
+    stamped_control up, down;
+    char scratch[CAIRN_PATH_BYTES]; /* back_scratch_directory */
+} port_header;
+_Static_assert(offsetof(port_header, phase) == STAMPED_LINE, "stored images expect it there");
+
+/* Offsets in a port. */
+typedef struct port_layout {
+    size_t cards, polled, controls;
+    size_t up; /* all before it is the front, which neighbours map too */
+    size_t down, lanes, bytes;
+    uint32_t span; /* of each lane */
+} port_layout;
+
+port_layout port_layout_for(uint32_t count);
+
+/* A mapped port. */
+typedef struct port {
+    port_header *header;
+    port_card *cards;
+    uint32_t *polled;
+    stamped_lane up, down;
+    port_layout layout;
+} port;
+
+port port_at(void *memory, uint32_t count);
+
+static inline stamped_control *port_control(port_header *header, const port_layout *layout, uint32_t from)
+{
+    return (stamped_control *)(void *)((char *)header + layout->controls) + from;
+}
+
+static inline size_t port_lane_offset(const port_layout *layout, uint32_t from)
+{
+    return layout->lanes + ((size_t)from * layout->span);
+}
+
+static inline stamped_lane port_lane(const port *own, uint32_t from)
+{
+    return (stamped_lane){.control = port_control(own->header, &own->layout, from),
+                          .data = (char *)own->header + port_lane_offset(&own->layout, from),
+                          .span = own->layout.span};
+}
+
+/* None of the following functions allocates memory. */
+
+/* Opens a memfd of another process for reading and writing. Returns -1 with errno set. */
+int cairn_port_open_file(pid_t pid, int fd);
+/* Maps a part of a port, at `address` unless that is NULL. Returns NULL with errno set. */
+void *port_map(void *address, int fd, size_t offset, size_t bytes);
+/* Maps the front of a neighbour's port and, unless `lane` is NULL, the lane that leads to it from
+ * `from`. `open_file` is cairn_port_open_file or does the same. NULL: it cannot be reached, or is
+ * not the port that the card names. */
+port_header *port_map_neighbour(int (*open_file)(pid_t, int), const port_card *card, const port_layout *layout,
+                                uint32_t from, char **lane);
+
+#endif

@@ -1,0 +1,205 @@
+#include "transparent/remote/attach.h"
+
+#include "foundation/os/file.h"
+#include "mpi/back.h"
+#include "rank/channel/bell.h"
+#include "transparent/image/agent/agent.h"
+
+#include <errno.h>
+#include <pthread.h>
+#include <sched.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+
+port remote_port;
+
+static char *bell_file;
+static uint32_t rank, size; /* they outlast the port */
+
+/* ---------------------------------------------------------------- the job */
+
+uint32_t back_rank(void)
+{
+    return rank;
+}
+
+uint32_t back_size(void)
+{
+    return size;
+}
+
+static cairn_bell *bell(void)
+{
+    return (cairn_bell *)(void *)(bell_file + CAIRN_BELL_AT);
+}
+
+void remote_ring_companion(void)
+{
+    cairn_bell_ring(bell());
+}
+
+void remote_run_companion(void)
+{
+    cairn_bell_ring(bell());
+    if (atomic_load(&bell()->rung) != 0) {
+        (void)sched_yield();
+    }
+}
+
+static void report(port_phase phase, int status)
+{
+    atomic_store(&remote_port.header->status, status);
+    atomic_store(&remote_port.header->phase, phase);
+    remote_ring_companion();
+}
+
+void back_abort(int exit_status, const char *format, ...)
+{
+    if (format != NULL) {
+        char why[1000]; /* one write, so that the lines of several ranks do not mix */
+        va_list arguments;
+
+        va_start(arguments, format);
+        (void)vsnprintf(why, sizeof why, format, arguments);
+        va_end(arguments);
+        if (size > 0) {
+            (void)fprintf(stderr, "cairn: process %u: %s\n", rank, why);
+        } else {
+            (void)fprintf(stderr, "cairn: %s\n", why);
+        }
+    }
+    (void)fflush(NULL);
+    if (remote_port.header != NULL) {
+        report(PORT_ABORTED, exit_status);
+    }
+    _exit(exit_status); /* as Open MPI does: an exit handler might wait for other ranks */
+}
+
+void remote_fail(const char *what, int cause)
+{
+    cairn_agent_note_failure();
+    back_abort(CAIRN_EXIT_FAILURE, "%s%s%s", what, cause != 0 ? ": " : "", cause != 0 ? strerror(cause) : "");
+}
+
+/* A later exit handler may still call MPI_Finalize. */
+static void report_exit(int status, void *unused)
+{
+    (void)unused;
+    if (remote_port.header != NULL) {
+        report(PORT_EXITED, status);
+    }
+}
+
+/* ---------------------------------------------------------------- attaching */
+
+/* Returns a descriptor of the companion's port and the start of its header, or -1. */
+static int open_port(port_header *header)
+{
+    const size_t bytes = offsetof(port_header, phase);
+    int fd = cairn_agent_open_external(PORT_EXTERNAL);
+
+    if (fd >= 0 && (cairn_pread_all(fd, header, bytes, 0) != (ssize_t)bytes || header->magic != PORT_MAGIC)) {
+        cairn_close(&fd);
+        errno = ENOENT;
+    }
+    return fd;
+}
+
+static void unmap(void)
+{
+    port_header *header = remote_port.header;
+
+    remote_port.header = NULL;
+    if (header != NULL) {
+        (void)munmap(header, remote_port.layout.bytes);
+    }
+    if (bell_file != NULL) {
+        (void)munmap(bell_file, CAIRN_BELL_FILE_BYTES);
+        bell_file = NULL;
+    }
+}
+
+static bool map(int fd, const port_header *header)
+{
+    void *memory = port_map(NULL, fd, 0, port_layout_for(header->count).bytes);
+
+    if (memory == NULL) {
+        return false;
+    }
+    remote_port = port_at(memory, header->count);
+    int bell_fd = cairn_agent_open_memfd(header->companion, header->bell_fd);
+
+    bell_file = bell_fd < 0 ? NULL : port_map(NULL, bell_fd, 0, CAIRN_BELL_FILE_BYTES);
+    cairn_close(&bell_fd);
+    return bell_file != NULL;
+}
+
+/* Returns NULL, or why it has failed, with errno set or 0. */
+static const char *connect_to_companion(void)
+{
+    port_header header;
+    int32_t nobody = 0;
+    int fd = open_port(&header);
+
+    if (fd < 0) {
+        return "MPI_Init: cannot reach the rank's companion";
+    }
+    errno = 0;
+    const bool is_mapped = header.version == PORT_VERSION && map(fd, &header);
+
+    cairn_close(&fd);
+    if (!is_mapped) {
+        return errno != 0 ? "MPI_Init: cannot map the companion's memory"
+                          : "MPI_Init: the companion is of another release of Cairn";
+    }
+    rank = header.rank;
+    size = header.count;
+    errno = 0;
+    if (!atomic_compare_exchange_strong(&remote_port.header->pid, &nobody, getpid())) {
+        return "MPI_Init: another process of this rank has called MPI_Init, and not MPI_Finalize";
+    }
+    /* In this order, or the companion might take the new session for finalized, and drop its
+     * pieces. */
+    report(PORT_INITIALIZED, 0);
+    atomic_fetch_add(&remote_port.header->session, 1);
+    return NULL;
+}
+
+void remote_attach(void)
+{
+    cairn_agent_defer();
+    errno = 0;
+    const char *failure = cairn_agent_owner() > 0 ? connect_to_companion()
+                                                  : "MPI_Init: this library works only under cairn run --transparent";
+    const int cause = errno;
+
+    if (failure != NULL) {
+        unmap();
+    }
+    cairn_agent_allow();
+    if (failure != NULL && cause != 0) {
+        remote_fail(failure, cause);
+    } else if (failure != NULL) {
+        back_abort(CAIRN_EXIT_FAILURE, "%s", failure);
+    }
+    if (pthread_atfork(NULL, NULL, unmap) != 0 || on_exit(report_exit, NULL) != 0) {
+        back_abort(CAIRN_EXIT_FAILURE, "MPI_Init: out of memory");
+    }
+}
+
+void remote_detach(void)
+{
+    report(PORT_FINALIZED, 0);
+    atomic_store(&remote_port.header->pid, 0);
+    unmap();
+}
+
+int remote_open_offered(void)
+{
+    const port_header *header = remote_port.header;
+
+    return header == NULL || header->offered_fd < 0 ? -1
+                                                    : cairn_agent_open_memfd(header->companion, header->offered_fd);
+}

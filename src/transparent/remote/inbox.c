@@ -1,0 +1,366 @@
+/* The pieces of a sender come by two ways, and are taken in the order of their numbers. A piece
+ * that is missing before one in `down` is in the sender's lane already; one that is missing before
+ * a piece in the lane is still with the companions.
+ *
+ * A message goes straight into the buffer of the receive that claims it. Any other one is queued,
+ * so that neither its sender nor what follows it has to wait. */
+#include "transparent/remote/remote.h"
+
+/* A queued message. Its bytes follow, unless it is deferred. */
+typedef struct letter {
+    struct letter *next;
+    back_message message;
+    bool is_complete;
+} letter;
+
+typedef struct source {
+    uint32_t pieces;   /* taken so far */
+    uint64_t messages; /* that have left the lanes */
+    /* Where PIECE_MORE goes. */
+    char *at;
+    uint64_t left;
+    bool *is_complete;
+
+    letter *first, *last;
+    struct source *next_ready;
+    bool is_ready; /* it is in that list, although its queue may be empty by now */
+} source;
+
+static source *sources;
+static source *ready, *last_ready;
+static uint32_t turn; /* among the polled lanes */
+static uint64_t final_rounds;
+
+void inbox_open(void)
+{
+    sources = memory_zeroed(back_size() * sizeof *sources);
+}
+
+_Noreturn static void fail_damaged(void)
+{
+    back_abort(CAIRN_EXIT_FAILURE, "the memory that carries the program's messages has been overwritten");
+}
+
+/* ---------------------------------------------------------------- the queues */
+
+static void make_ready(source *s)
+{
+    if (!s->is_ready) {
+        s->is_ready = true;
+        s->next_ready = NULL;
+        *(ready == NULL ? &ready : &last_ready->next_ready) = s;
+        last_ready = s;
+    }
+}
+
+static letter *enqueue(source *s, const back_message *message)
+{
+    letter *l = memory_alloc(sizeof *l + (message->deferred == NULL ? message->bytes : 0));
+
+    *l = (letter){.message = *message, .is_complete = message->deferred != NULL};
+    *(s->first == NULL ? &s->first : &s->last->next) = l;
+    s->last = l;
+    make_ready(s);
+    return l;
+}
+
+void inbox_add_own(uint32_t word, const void *data, size_t bytes)
+{
+    source *s = &sources[back_rank()];
+    letter *l = enqueue(s, &(back_message){.from = back_rank(), .word = word, .bytes = bytes, .number = ++s->messages});
+
+    if (bytes > 0) {
+        memcpy(l + 1, data, bytes);
+    }
+    l->is_complete = true;
+}
+
+/* Describes the message to the claim, and decides whether it takes the message, and to where. */
+static char *present(claim *wanted, const back_message *message)
+{
+    const back_target *target = wanted->target;
+
+    *wanted->message = *message;
+    wanted->is_described = true;
+    wanted->is_placed = message->deferred == NULL && target != NULL && message->bytes <= target->capacity &&
+                        ((message->word ^ target->word) & target->mask) == 0;
+    wanted->is_taken = wanted->is_placed || message->deferred != NULL || message->bytes <= wanted->capacity;
+    wanted->is_complete = !wanted->is_taken || message->deferred != NULL;
+    return wanted->is_placed ? target->data : wanted->data;
+}
+
+/* The first source that has a queued message. It goes to the end of the list. */
+static source *next_ready(void)
+{
+    while (ready != NULL) {
+        source *s = ready;
+
+        ready = s->next_ready;
+        s->is_ready = false;
+        if (s->first != NULL) {
+            make_ready(s);
+            return s;
+        }
+    }
+    return NULL;
+}
+
+void inbox_claim_queued(claim *wanted)
+{
+    source *s = wanted->from == BACK_ANY ? next_ready() : &sources[wanted->from];
+    letter *l = s == NULL ? NULL : s->first;
+
+    if (l == NULL) {
+        return;
+    }
+    char *data = present(wanted, &l->message);
+
+    if (!wanted->is_taken) {
+        return;
+    }
+    if (!wanted->is_complete) {
+        const uint64_t arrived = l->message.bytes - (l->is_complete ? 0 : s->left);
+
+        if (arrived > 0) {
+            memcpy(data, l + 1, arrived);
+        }
+        wanted->is_complete = l->is_complete;
+        if (!l->is_complete) {
+            s->at = data + arrived;
+            s->is_complete = &wanted->is_complete;
+        }
+    }
+    s->first = l->next;
+    free(l);
+}
+
+uint64_t inbox_visit(uint32_t from, void (*visit)(const back_message *message, const void *data, void *context),
+                     void *context)
+{
+    uint64_t taken = sources[from].messages;
+
+    for (const letter *l = sources[from].first; l != NULL; l = l->next, taken--) {
+        visit(&l->message, l->is_complete && l->message.deferred == NULL ? l + 1 : NULL, context);
+    }
+    return taken;
+}
+
+/* ---------------------------------------------------------------- pieces */
+
+static void expect(source *s, char *data, uint64_t bytes, bool *is_complete)
+{
+    s->at = data;
+    s->left = bytes;
+    s->is_complete = is_complete;
+}
+
+static void fill(source *s, const void *body, uint32_t bytes)
+{
+    if (bytes > s->left || s->is_complete == NULL) {
+        fail_damaged();
+    }
+    if (bytes > 0) {
+        memcpy(s->at, body, bytes);
+        s->at += bytes;
+        s->left -= bytes;
+    }
+    if (s->left == 0) {
+        *s->is_complete = true;
+        s->is_complete = NULL;
+    }
+}
+
+/* false: the claim has looked at the message, and left it where it is. */
+static bool start_message(uint32_t from, const port_piece *piece, claim *wanted)
+{
+    source *s = &sources[from];
+    const back_message message = {.from = from,
+                                  .word = piece->word,
+                                  .bytes = piece->value,
+                                  .number = s->messages + 1,
+                                  .deferred = piece->kind == PIECE_OFFER ? flow_offered(from, piece, piece + 1) : NULL};
+
+    if (wanted != NULL && !wanted->is_described && (wanted->from == from || wanted->from == BACK_ANY)) {
+        char *data = present(wanted, &message);
+
+        if (!wanted->is_taken) {
+            return false;
+        }
+        if (message.deferred == NULL) {
+            expect(s, data, message.bytes, &wanted->is_complete);
+        }
+    } else {
+        letter *l = enqueue(s, &message);
+
+        if (message.deferred == NULL) {
+            expect(s, (char *)(l + 1), message.bytes, &l->is_complete);
+        }
+    }
+    s->messages++;
+    return true;
+}
+
+static void merge_clock(uint64_t theirs)
+{
+    _Atomic uint64_t *clock = &remote_port.header->clock;
+    uint64_t own = atomic_load_explicit(clock, memory_order_relaxed);
+
+    while (own < theirs && !atomic_compare_exchange_weak(clock, &own, theirs)) {
+    }
+}
+
+/* Handles the piece that is due. false: it stays where it is. */
+static bool take_piece(uint32_t from, const stamped_record *record, claim *wanted)
+{
+    const port_piece *piece = (const port_piece *)(const void *)record->data;
+    const uint32_t bytes = record->bytes - (uint32_t)sizeof *piece;
+    source *s = &sources[from];
+
+    merge_clock(piece->clock);
+    switch (piece->kind) {
+    case PIECE_MESSAGE:
+        if (!start_message(from, piece, wanted)) {
+            return false;
+        }
+        fill(s, piece + 1, bytes);
+        break;
+    case PIECE_MORE:
+        fill(s, piece + 1, bytes);
+        break;
+    case PIECE_OFFER:
+        (void)start_message(from, piece, wanted);
+        break;
+    case PIECE_PAYLOAD: {
+        back_deferred *deferred = (back_deferred *)(uintptr_t)piece->value; // NOLINT(performance-no-int-to-ptr): own
+
+        expect(s, deferred->data, deferred->bytes, &deferred->has_arrived);
+        fill(s, piece + 1, bytes);
+        break;
+    }
+    case PIECE_REQUEST:
+    case PIECE_WINDOW:
+    case PIECE_PROBE:
+        flow_control(from, piece, piece + 1);
+        break;
+    case PIECE_FINAL:
+        final_rounds |= UINT64_C(1) << piece->word % 64;
+        break;
+    case PIECE_CREDIT:
+        break;
+    default:
+        fail_damaged();
+    }
+    flow_credited(from, piece->credit);
+    s->pieces++;
+    return true;
+}
+
+/* Returns whether the lane's writer waits for the space. */
+static bool release(const stamped_lane *lane, const stamped_record *record)
+{
+    _Atomic uint32_t *waits = &lane->control->writer_waits;
+
+    stamped_release(lane, record->end);
+    return atomic_load_explicit(waits, memory_order_relaxed) != 0 && atomic_exchange(waits, 0) != 0;
+}
+
+/* The first piece of a lane, or NULL. One of an earlier MPI program of this rank is stale. One of a
+ * later program stays, and proves that all ranks have entered MPI_Finalize. */
+static const port_piece *peek(const stamped_lane *lane, stamped_record *record, bool *is_stale)
+{
+    const stamped_peek_stage outcome = stamped_peek(lane, stamped_tail(lane), record);
+
+    if (outcome == STAMPED_EMPTY) {
+        return NULL;
+    }
+    if (outcome != STAMPED_FOUND || record->bytes < sizeof(port_piece)) {
+        fail_damaged();
+    }
+    const port_piece *piece = (const port_piece *)(const void *)record->data;
+    const int16_t ahead = (int16_t)(uint16_t)(piece->session - routes_session());
+
+    if (ahead > 0) {
+        final_rounds = UINT64_MAX;
+        return NULL;
+    }
+    *is_stale = ahead < 0;
+    return piece;
+}
+
+static bool is_satisfied(const claim *wanted)
+{
+    return wanted != NULL && wanted->is_complete;
+}
+
+bool inbox_poll_lane(uint32_t from, claim *wanted)
+{
+    const stamped_lane lane = port_lane(&remote_port, from);
+    const port_piece *piece;
+    stamped_record record;
+    bool is_stale = false;
+    bool has_taken = false;
+    /* A sender may be faster than this loop for ever. */
+    uint32_t quota = lane.span;
+
+    while (!is_satisfied(wanted) && (piece = peek(&lane, &record, &is_stale)) != NULL &&
+           (is_stale || (piece->number == sources[from].pieces && take_piece(from, &record, wanted)))) {
+        has_taken = true;
+        if (release(&lane, &record)) {
+            routes_wake(from);
+        }
+        if (quota <= record.bytes) {
+            break;
+        }
+        quota -= record.bytes;
+    }
+    return has_taken;
+}
+
+static bool poll_down(claim *wanted)
+{
+    const stamped_lane *lane = &remote_port.down;
+    const port_piece *piece;
+    stamped_record record;
+    bool is_stale = false;
+    bool has_taken = false;
+    bool has_freed = false;
+    uint64_t taken_bytes = 0;
+
+    while (!is_satisfied(wanted) && taken_bytes < lane->span && (piece = peek(lane, &record, &is_stale)) != NULL) {
+        if (piece->peer >= back_size()) {
+            fail_damaged();
+        }
+        has_taken = true;
+        if (!is_stale && piece->number != sources[piece->peer].pieces) {
+            if (!inbox_poll_lane(piece->peer, wanted) && !is_satisfied(wanted)) {
+                fail_damaged();
+            }
+        } else if (is_stale || take_piece(piece->peer, &record, wanted)) {
+            has_freed = release(lane, &record) || has_freed;
+            taken_bytes += record.bytes;
+        }
+    }
+    if (has_freed) {
+        remote_ring_companion();
+    }
+    return has_taken;
+}
+
+bool inbox_poll(claim *wanted)
+{
+    const uint32_t count = remote_port.header->polled_count;
+    bool has_taken = false;
+
+    /* `down` takes its turn among the lanes, as the last one. */
+    for (uint32_t i = 0; i <= count && !is_satisfied(wanted); i++) {
+        turn = turn < count ? turn + 1 : 0;
+        has_taken =
+            (turn == count ? poll_down(wanted) : inbox_poll_lane(remote_port.polled[turn], wanted)) || has_taken;
+    }
+    return has_taken || is_satisfied(wanted);
+}
+
+bool inbox_has_final(uint32_t round)
+{
+    return (final_rounds >> round & 1) != 0;
+}

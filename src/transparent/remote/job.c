@@ -1,0 +1,188 @@
+/* Beginning and ending, and the rest of back.h. An image has all of the front's state, and no
+ * program rolls back by itself, so the front's callbacks for snapshots are not used. */
+#include "transparent/remote/remote.h"
+
+#include "foundation/os/rank/other_mpi.h"
+#include "transparent/image/agent/agent.h"
+
+#define SERVE_MAX 256 /* messages at once: the program may be waiting to make a call */
+
+static const back_events *front;
+static uint64_t run;
+
+void back_init(int *argc, char ***argv, bool threads, const void *caller, const back_events *events)
+{
+    (void)caller;
+    front = events;
+    cairn_other_mpi_refuse(cairn_agent_note_refusal);
+    remote_attach();
+    run = remote_port.header->run;
+    routes_open();
+    outbox_open();
+    flow_open();
+    inbox_open();
+    stacks_open(events, threads);
+    lone_begin(argc, argv, threads);
+}
+
+__attribute__((destructor)) static void review_libraries(void)
+{
+    cairn_other_mpi_review(cairn_agent_note_refusal);
+}
+
+/* A dissemination barrier. A rank serves the others until all have entered it, and by then they
+ * have received all that they wanted. Its own pieces have to be out, since others wait for them. */
+static void await_all(void)
+{
+    uint32_t round = 0;
+
+    for (uint64_t distance = 1; distance < back_size(); distance *= 2, round++) {
+        back_sending final = {
+            .kind = PIECE_FINAL, .to = (uint32_t)((back_rank() + distance) % back_size()), .word = round};
+        waiter w = {.awaited = (uint32_t)((back_rank() + back_size() - distance) % back_size())};
+
+        if (!outbox_try(&final)) {
+            outbox_queue(&final);
+        }
+        while (final.state != SENDING_DONE || !inbox_has_final(round)) {
+            wait_step(&w);
+        }
+        wait_end(&w);
+    }
+}
+
+void back_finalize(void)
+{
+    if (remote_port.header == NULL) {
+        return; /* a forked child runs its parent's exit handlers */
+    }
+    background_end();
+    flow_finish();
+    stacks_finalizing();
+    await_all();
+    routes_close();
+    remote_detach();
+    lone_end();
+}
+
+uint64_t back_run_id(void)
+{
+    return run;
+}
+
+const char *back_scratch_directory(void)
+{
+    return remote_port.header != NULL && remote_port.header->scratch[0] != '\0' ? remote_port.header->scratch : NULL;
+}
+
+bool back_serve(void)
+{
+    int served = 0;
+
+    while (served < SERVE_MAX && front->poll(BACK_ANY)) {
+        served++;
+    }
+    return served > 0;
+}
+
+bool back_serve_in_background(void)
+{
+    return back_serve();
+}
+
+void back_trace_call(const char *function)
+{
+    if (remote_port.header != NULL && remote_port.header->is_traced) {
+        remote_enter();
+        outbox_post(back_rank(), PIECE_LABEL, 0, 0, function, strlen(function) + 1);
+        remote_leave();
+    }
+}
+
+/* The trace has the companions' messages, whose numbers the program does not know. */
+bool back_trace_match(const back_match *match)
+{
+    (void)match;
+    return false;
+}
+
+bool back_trace_unmatched(const back_match *message, bool is_unmatched)
+{
+    (void)message;
+    (void)is_unmatched;
+    return false;
+}
+
+/* back_abort follows, and names the function. */
+void back_report_missing(const char *function)
+{
+    (void)function;
+}
+
+/* `cairn run` refuses --watch with --transparent. */
+back_watch back_watched(void)
+{
+    return BACK_WATCH_NOTHING;
+}
+
+/* The journal would take back what the program writes to a file. */
+bool back_record_finding(const back_finding *finding)
+{
+    (void)finding;
+    return false;
+}
+
+bool back_is_replaying(void)
+{
+    return false;
+}
+
+bool back_is_recorded(void)
+{
+    return false;
+}
+
+bool back_may_defer(void)
+{
+    return true;
+}
+
+bool back_needs_buffering(void)
+{
+    return false;
+}
+
+/* The lone Open MPI has no other user. */
+void back_mpi_begin(void)
+{
+}
+
+/* The program's Open MPI always has its locks. */
+void back_thread_begins(void)
+{
+}
+
+void back_mpi_end(void)
+{
+}
+
+/* The front calls these three only from the callbacks for snapshots. */
+
+cairn_status back_write(back_sink *sink, const void *data, size_t bytes)
+{
+    (void)sink;
+    (void)data;
+    (void)bytes;
+    return CAIRN_E_BUG;
+}
+
+const void *back_deferred_bytes(const back_deferred *deferred)
+{
+    (void)deferred;
+    return NULL;
+}
+
+void back_discard(back_deferred *deferred)
+{
+    (void)deferred;
+}

@@ -1,0 +1,129 @@
+/* Each receiver has a queue of sendings that have found no space. The pieces of a sending follow
+ * each other without a gap, so PIECE_MORE always continues the latest one. */
+#include "transparent/remote/remote.h"
+
+#define COPIES_MAX (4U << 20) /* bytes */
+
+typedef struct queue {
+    back_sending *first, *last;
+    struct queue *next_busy;
+} queue;
+
+static queue *queues;
+static queue *busy; /* those that are not empty */
+static size_t copied_bytes;
+
+void outbox_open(void)
+{
+    queues = memory_zeroed(back_size() * sizeof *queues);
+}
+
+/* Returns whether a piece was put. */
+static bool put_pieces(back_sending *s)
+{
+    const uint32_t longest = routes_prepare(s->to, s->left, s->is_requested);
+    bool has_put = false;
+
+    while (s->state != SENDING_DONE) {
+        const uint32_t bytes = s->left < longest ? (uint32_t)s->left : longest;
+        port_piece piece = {.kind = (uint16_t)s->kind, .word = s->word, .value = s->value};
+
+        if (!routes_put(s->to, &piece, s->data, bytes)) {
+            break;
+        }
+        has_put = true;
+        s->kind = PIECE_MORE;
+        s->left -= bytes;
+        if (s->left > 0) {
+            s->data += bytes;
+        } else {
+            s->state = SENDING_DONE;
+        }
+    }
+    routes_flush();
+    return has_put;
+}
+
+bool outbox_push(void)
+{
+    bool has_put = false;
+
+    for (queue **at = &busy; *at != NULL;) {
+        queue *q = *at;
+        back_sending *s = q->first;
+        const size_t left = s->left;
+
+        has_put = put_pieces(s) || has_put;
+        if (s->state != SENDING_DONE) {
+            at = &q->next_busy;
+            continue;
+        }
+        q->first = s->next;
+        if (q->first == NULL) {
+            *at = q->next_busy;
+        }
+        if (s->is_copy) {
+            copied_bytes -= sizeof *s + left;
+            free(s);
+        }
+    }
+    return has_put;
+}
+
+bool outbox_try(back_sending *sending)
+{
+    const queue *q = &queues[sending->to];
+
+    sending->state = SENDING_QUEUED;
+    if (q->first != NULL) {
+        (void)outbox_push();
+    }
+    if (q->first == NULL) {
+        (void)put_pieces(sending);
+    }
+    return sending->state == SENDING_DONE;
+}
+
+void outbox_queue(back_sending *sending)
+{
+    queue *q = &queues[sending->to];
+
+    sending->next = NULL;
+    if (q->first == NULL) {
+        q->first = sending;
+        q->next_busy = busy;
+        busy = q;
+    } else {
+        q->last->next = sending;
+    }
+    q->last = sending;
+}
+
+void outbox_post(uint32_t to, port_piece_kind kind, uint32_t word, uint64_t value, const void *body, size_t bytes)
+{
+    back_sending now = {.kind = kind, .to = to, .word = word, .value = value, .data = body, .left = bytes};
+
+    if (outbox_try(&now)) {
+        return;
+    }
+    back_sending *copy = memory_alloc(sizeof *copy + bytes);
+
+    *copy = now;
+    copy->data = (const char *)(copy + 1);
+    copy->is_copy = true;
+    if (bytes > 0) {
+        memcpy(copy + 1, body, bytes);
+    }
+    copied_bytes += sizeof *copy + bytes;
+    outbox_queue(copy);
+}
+
+bool outbox_is_empty(void)
+{
+    return busy == NULL;
+}
+
+bool outbox_is_overloaded(void)
+{
+    return copied_bytes > COPIES_MAX;
+}

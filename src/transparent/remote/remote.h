@@ -1,0 +1,192 @@
+/* The back of a program under --transparent (mpi/back.h). Messages go in pieces: through a lane to
+ * a rank of this host, or else through the companions. The process may be saved and restored
+ * between any two instructions, which only routes.c has to know. A file calls only those above it.
+ *
+ *   attach.c      the port, and what the companion is told about the program
+ *   lone.c        Open MPI as a lone process, for the front's datatypes, attributes and files
+ *   exports.c     lookups in libmpi itself lead to the front too
+ *   routes.c      putting one piece; waking its receiver
+ *   outbox.c      sends that are cut into pieces, and wait for space
+ *   flow.c        flow control
+ *   inbox.c       taking pieces in order, into the program's buffer or a queue
+ *   stacks.c      the reply to `cairn status --stacks`
+ *   wait.c        spinning and sleeping
+ *   background.c  the thread that continues sends while the program computes
+ *   messages.c    the calls of back.h that send and receive
+ *   job.c         the others */
+#ifndef CAIRN_MPI_REMOTE_REMOTE_H
+#define CAIRN_MPI_REMOTE_REMOTE_H
+
+#include "mpi/back.h"
+#include "mpi/front/memory.h"
+#include "transparent/remote/attach.h"
+
+/* Messages up to this size are one piece. */
+#define REMOTE_SHORT_BYTES 4096U
+
+/* ---------------------------------------------------------------- lone.c */
+
+void lone_begin(int *argc, char ***argv, bool threads);
+void lone_end(void);
+
+/* ---------------------------------------------------------------- routes.c */
+
+void routes_open(void);
+void routes_close(void);
+/* The session of this process, which its pieces carry. */
+uint16_t routes_session(void);
+/* Whether pieces between this rank and the other one, or any, all go through the companions. */
+bool routes_are_relayed(uint32_t rank);
+/* Prepares for a message of this length, and returns the longest body of its pieces. */
+uint32_t routes_prepare(uint32_t to, size_t bytes, bool is_requested);
+/* Numbers a piece and puts it. false: there is no space, and the reader will wake this process. */
+bool routes_put(uint32_t to, port_piece *piece, const void *body, uint32_t bytes);
+/* Lets the companion forward what has been put for it: now, or at routes_settle. */
+void routes_flush(void);
+/* The program waits, polls or has received. `rings_itself`: the caller rings the companion next. */
+void routes_settle(bool rings_itself);
+/* Adds to the credit that the next piece for this rank carries, and returns the sum. */
+int64_t routes_add_credit(uint32_t to, int64_t bytes);
+void routes_wake(uint32_t rank);
+
+/* ---------------------------------------------------------------- outbox.c */
+
+typedef enum sending_state { SENDING_OFFERED, SENDING_QUEUED, SENDING_DONE } sending_state;
+
+struct back_sending {
+    back_sending *next;
+    sending_state state;
+    port_piece_kind kind; /* of its next piece */
+    uint32_t to, word;
+    uint64_t value;
+    const char *data;
+    size_t left;
+    bool is_copy;      /* the outbox frees it */
+    bool is_requested; /* the payload of an offer */
+};
+
+void outbox_open(void);
+/* Puts pieces while there is space and nothing is queued before them. true: all are put. */
+bool outbox_try(back_sending *sending);
+/* Keeps the sending until it is done. */
+void outbox_queue(back_sending *sending);
+/* Sends a copy of a short body, now or later. */
+void outbox_post(uint32_t to, port_piece_kind kind, uint32_t word, uint64_t value, const void *body, size_t bytes);
+/* Continues queued sendings. Returns whether a piece was put. */
+bool outbox_push(void);
+bool outbox_is_empty(void);
+/* Whether the copies take so much memory that the next send should wait. */
+bool outbox_is_overloaded(void);
+
+/* ---------------------------------------------------------------- flow.c */
+
+struct back_deferred {
+    back_deferred *next, **link; /* among its sender's offers; link NULL: its bytes are requested */
+    uint32_t from;
+    uint64_t bytes;
+    uint64_t handle; /* the sender's */
+    char *data;
+    bool is_prefetched; /* the data is its own */
+    bool has_arrived;
+};
+
+/* What a process waits for, while nothing happens. */
+typedef struct flow_stall {
+    uint32_t awaited;          /* BACK_ANY if that is unknown, or the program is only polling */
+    const back_sending *offer; /* or NULL */
+    double now;
+} flow_stall;
+
+void flow_open(void);
+/* From now on no credit is returned. */
+void flow_finish(void);
+bool flow_is_congested(uint32_t to, size_t bytes);
+void flow_sent(uint32_t to, size_t bytes);
+void flow_credited(uint32_t from, uint64_t credit);
+/* The front has got a message, with its bytes or deferred. */
+void flow_received(const back_message *message);
+void flow_buffered(uint32_t from, size_t bytes, bool begins);
+
+back_sending *flow_offer(uint32_t to, uint32_t word, const void *data, size_t bytes);
+bool flow_has_offers(void);
+back_deferred *flow_offered(uint32_t from, const port_piece *piece, const void *body);
+/* Requests the bytes, unless they are prefetched. */
+void flow_request(back_deferred *deferred, void *data);
+/* After the bytes have arrived: copies them if they were prefetched, and frees the message. */
+void flow_fetched(back_deferred *deferred, void *data);
+/* Handles PIECE_REQUEST, PIECE_WINDOW and PIECE_PROBE. */
+void flow_control(uint32_t from, const port_piece *piece, const void *body);
+/* Call it repeatedly during a wait. It ends the deadlocks that windows would cause. */
+void flow_stalled(const flow_stall *stall);
+
+/* ---------------------------------------------------------------- inbox.c */
+
+/* A receive of the front. */
+typedef struct claim {
+    uint32_t from; /* or BACK_ANY */
+    const back_target *target;
+    void *data;
+    size_t capacity;
+    back_message *message;
+    bool is_described; /* it has its message, whose bytes may still be arriving */
+    bool is_taken;     /* the message has left its channel */
+    bool is_placed;    /* in the target */
+    bool is_complete;
+} claim;
+
+void inbox_open(void);
+void inbox_add_own(uint32_t word, const void *data, size_t bytes);
+/* Gives the claim a message that is queued already, if there is one. */
+void inbox_claim_queued(claim *wanted);
+/* These take pieces until the claim, which may be NULL, is complete. Other messages are queued.
+ * They return whether there was a piece. */
+bool inbox_poll_lane(uint32_t from, claim *wanted);
+bool inbox_poll(claim *wanted);
+/* Whether the barrier of MPI_Finalize has its piece of this round, or is known to be complete. */
+bool inbox_has_final(uint32_t round);
+/* Shows the queued messages of a rank; `data` is NULL until all of it is there. Returns how many of
+ * its messages the front has taken. */
+uint64_t inbox_visit(uint32_t from, void (*visit)(const back_message *message, const void *data, void *context),
+                     void *context);
+
+/* ---------------------------------------------------------------- stacks.c */
+
+void stacks_open(const back_events *front, bool has_threads);
+void stacks_count_sent(uint32_t to);
+void stacks_finalizing(void);
+/* Call it repeatedly while the program waits, but not for the rest of a message that it has begun to
+ * receive. Returns true if the next call should come soon. */
+bool stacks_answer(double now);
+
+/* ---------------------------------------------------------------- wait.c */
+
+typedef struct waiter {
+    uint32_t awaited;          /* a rank, or BACK_ANY */
+    bool has_alternatives;     /* another rank may end the wait too */
+    bool is_fetching;          /* the bytes of a deferred message */
+    claim *wanted;             /* or NULL */
+    const back_sending *offer; /* or NULL */
+    /* Zero at first, and after each progress. */
+    uint32_t rounds;
+    bool is_armed, has_slept;
+    double since;
+} waiter;
+
+/* Makes progress, or else spins or sleeps a little. A wait calls it until it is over, then
+ * wait_end. */
+void wait_step(waiter *w);
+void wait_end(waiter *w);
+/* A poll of the program has found something, or nothing. */
+void wait_hit(void);
+void wait_missed(const back_sending *offer);
+void wait_yielded(void);
+void wait_idle(void);
+
+/* ---------------------------------------------------------------- background.c */
+
+/* These enclose each use of the files above. */
+void remote_enter(void);
+void remote_leave(void);
+void background_end(void);
+
+#endif

@@ -1,0 +1,249 @@
+/* A piece takes the lane to its receiver, unless there is none or it is shut: then it goes through
+ * the companions. A lane that is merely full is waited for.
+ *
+ * A restore replaces the mappings of neighbours with private zeros, in which all lanes are shut,
+ * and raises the port's epoch. Each route is then connected anew before its next piece. */
+#include "transparent/remote/remote.h"
+
+#include "foundation/os/time.h"
+#include "rank/channel/bell.h"
+#include "transparent/image/agent/agent.h"
+
+#include <sys/mman.h>
+
+/* A writer touches only as much of a lane as its limit. Limits double on demand, within a
+ * budget. */
+#define LIMIT_FIRST    (32U << 10)
+#define LIMIT_FIRST_UP (256U << 10)
+#define LIMIT_SHARED   (256U << 10) /* the maximum among many neighbours */
+#define LIMITS_OF_FEW  (32U << 20)  /* among few: this, divided by their number */
+#define GROWTH_BUDGET  (8U << 20)
+#define LANE_PIECE_MAX (32U << 10) /* the reader copies one piece while the writer copies the next */
+/* With its headers this is an eager message of Open MPI's TCP transport. A longer one has to wait
+ * until the other companion polls, which it does anyway for a payload that its program has
+ * requested. */
+#define EAGER_PIECE_MAX (63U << 10)
+#define PIECE_MARGIN    1024U /* more than the headers of a piece */
+
+#define PROMPT_SECONDS 50e-6
+#define STREAK_FIRST   16U
+
+typedef struct route {
+    stamped_writer writer;
+    port_header *neighbour; /* NULL: there is no lane */
+    uint32_t epoch;
+    uint32_t sent; /* pieces */
+    int64_t credit;
+} route;
+
+static route *routes;
+static stamped_writer up;
+static uint32_t budget = GROWTH_BUDGET;
+static uint16_t session;
+static bool must_flush;
+
+/* A hand-over to the companion costs two context switches. Most programs wait right after they have
+ * sent, which hands over anyway. So after a streak of such sends, a send leaves its pieces for that
+ * wait. If none follows, the companion finds them at its timeout, and the next streak has to be
+ * twice as long. */
+static struct {
+    double flushed_at; /* 0: it is settled */
+    uint64_t streak, needed;
+    bool is_postponed;
+} handover = {.needed = STREAK_FIRST};
+
+void routes_open(void)
+{
+    routes = memory_zeroed(back_size() * sizeof *routes);
+    up = stamped_writer_open(remote_port.up, LIMIT_FIRST_UP);
+    session = (uint16_t)atomic_load(&remote_port.header->session);
+}
+
+uint16_t routes_session(void)
+{
+    return session;
+}
+
+static void disconnect(route *r)
+{
+    if (r->neighbour != NULL) {
+        (void)munmap(r->neighbour, remote_port.layout.up);
+        (void)munmap(r->writer.lane.data, r->writer.lane.span);
+        r->neighbour = NULL;
+    }
+}
+
+void routes_close(void)
+{
+    for (uint32_t i = 0; i < back_size(); i++) {
+        disconnect(&routes[i]);
+    }
+}
+
+static __attribute__((noinline)) void reconnect(route *r, uint32_t to)
+{
+    const port_layout *layout = &remote_port.layout;
+    stamped_lane lane = {.span = layout->span};
+
+    cairn_agent_defer(); /* no image may have a descriptor of another rank's port */
+    disconnect(r);
+    r->epoch = atomic_load(&remote_port.header->epoch);
+    if (remote_port.cards[to].pid != 0) {
+        r->neighbour =
+            port_map_neighbour(cairn_agent_open_memfd, &remote_port.cards[to], layout, back_rank(), &lane.data);
+    }
+    if (r->neighbour != NULL) {
+        lane.control = port_control(r->neighbour, layout, back_rank());
+        r->writer = stamped_writer_open(lane, r->writer.limit > 0 ? r->writer.limit : LIMIT_FIRST);
+    }
+    cairn_agent_allow();
+}
+
+static route *route_to(uint32_t to)
+{
+    route *r = &routes[to];
+
+    if (__builtin_expect(r->epoch != atomic_load_explicit(&remote_port.header->epoch, memory_order_relaxed), 0)) {
+        reconnect(r, to);
+    }
+    return r;
+}
+
+bool routes_are_relayed(uint32_t rank)
+{
+    if (rank == BACK_ANY || rank == back_rank()) {
+        return remote_port.header->needs_polling;
+    }
+    return remote_port.cards[rank].pid == 0;
+}
+
+/* Doubles the limit if it may. */
+static bool grow(stamped_writer *writer)
+{
+    const uint32_t doubled = 2 * writer->limit;
+
+    if (doubled > writer->lane.span) {
+        return false;
+    }
+    if (writer != &up) {
+        if (writer->limit > budget ||
+            (doubled > LIMIT_SHARED && (uint64_t)doubled * remote_port.header->polled_count > LIMITS_OF_FEW)) {
+            return false;
+        }
+        budget -= writer->limit;
+    }
+    writer->limit = doubled;
+    return true;
+}
+
+uint32_t routes_prepare(uint32_t to, size_t bytes, bool is_requested)
+{
+    if (bytes <= REMOTE_SHORT_BYTES) {
+        return REMOTE_SHORT_BYTES;
+    }
+    route *r = route_to(to);
+    stamped_writer *writer = r->neighbour != NULL ? &r->writer : &up;
+
+    while (writer->limit / 2 < bytes + PIECE_MARGIN &&
+           grow(writer)) { /* then the sender need not wait for the receiver */
+    }
+    if (r->neighbour == NULL) {
+        return is_requested ? PORT_PIECE_MAX : EAGER_PIECE_MAX;
+    }
+    return writer->limit / 4 < LANE_PIECE_MAX ? writer->limit / 4 : LANE_PIECE_MAX;
+}
+
+static stamped_put_stage put(stamped_writer *writer, const port_piece *piece, const void *body, uint32_t bytes)
+{
+    _Atomic uint32_t *waits = &writer->lane.control->writer_waits;
+    const stamped_put_stage outcome = stamped_put(writer, piece, sizeof *piece, body, bytes);
+
+    if (outcome != STAMPED_FULL || atomic_load_explicit(waits, memory_order_relaxed) != 0) {
+        return outcome;
+    }
+    (void)grow(writer);
+    atomic_store(waits, 1);
+    return stamped_put(writer, piece, sizeof *piece, body, bytes);
+}
+
+bool routes_put(uint32_t to, port_piece *piece, const void *body, uint32_t bytes)
+{
+    route *r = route_to(to);
+    stamped_put_stage outcome = STAMPED_SHUT;
+
+    piece->clock = atomic_load_explicit(&remote_port.header->clock, memory_order_relaxed);
+    piece->credit = r->credit > 0 ? (uint64_t)r->credit : 0;
+    piece->peer = to;
+    piece->number = r->sent;
+    piece->session = session;
+    if (r->neighbour != NULL) {
+        outcome = put(&r->writer, piece, body, bytes);
+        if (outcome == STAMPED_DONE) {
+            cairn_futex_wake(&r->neighbour->sleeps);
+        }
+    }
+    if (outcome == STAMPED_SHUT) {
+        outcome = put(&up, piece, body, bytes);
+        must_flush = must_flush || outcome == STAMPED_DONE;
+    }
+    if (outcome != STAMPED_DONE) {
+        return false;
+    }
+    r->sent++;
+    r->credit -= (int64_t)piece->credit;
+    return true;
+}
+
+static void judge_handover(double now)
+{
+    if (now - handover.flushed_at < PROMPT_SECONDS) {
+        handover.streak++;
+    } else {
+        handover.needed *= handover.is_postponed ? 2 : 1;
+        handover.streak = 0;
+    }
+}
+
+void routes_flush(void)
+{
+    if (!must_flush) {
+        return;
+    }
+    must_flush = false;
+    const double now = cairn_monotonic();
+
+    if (handover.flushed_at > 0) {
+        judge_handover(now);
+    }
+    handover.is_postponed = handover.streak >= handover.needed && remote_port.header->needs_polling;
+    if (!handover.is_postponed) {
+        remote_run_companion();
+    }
+    handover.flushed_at = handover.is_postponed ? now : cairn_monotonic();
+}
+
+void routes_settle(bool rings_itself)
+{
+    if (handover.flushed_at > 0) {
+        judge_handover(cairn_monotonic());
+        handover.flushed_at = 0;
+        if (handover.is_postponed && !rings_itself) {
+            remote_run_companion();
+        }
+    }
+}
+
+int64_t routes_add_credit(uint32_t to, int64_t bytes)
+{
+    routes[to].credit += bytes;
+    return routes[to].credit;
+}
+
+void routes_wake(uint32_t rank)
+{
+    const route *r = route_to(rank);
+
+    if (r->neighbour != NULL) {
+        cairn_futex_wake(&r->neighbour->sleeps);
+    }
+}
